@@ -1,4 +1,4 @@
-/* The host of proto/gossip: it runs it, stores what it saves, and passes its events on to the users. */
+/* Hosts proto/gossip: runs the protocol, stores its records, and passes its events to the users. */
 #include "core/version.h"
 #include "route/cluster/internal.h"
 #include "store/replica.h"
@@ -10,10 +10,10 @@
 
 enum { RECORD_SCHEMA = 2, COMMIT_BYTES = 1 << 20, BACKLOG_MAX_BYTES = 256 << 20 };
 
-/* Old calls go on writing in a hand-over. These cover the users' last writes, and the syncs that follow from them. */
+/* Old calls keep writing during a hand-over. This many commits cover the users' last writes and the resulting syncs. */
 enum { LAST_COMMITS_MAX = 4 };
 
-#define COMMIT_EVERY_NS NS_PER_S /* of saves that nobody waits for */
+#define COMMIT_EVERY_NS NS_PER_S /* for saves that nobody waits for */
 #define COMMIT_RETRY_NS (200 * NS_PER_MS)
 #define FRAME_TIMEOUT_NS (30 * NS_PER_S)
 
@@ -71,7 +71,7 @@ static void note_last_heard(struct cluster *cluster)
 	}
 }
 
-/* Receiving and accepting start here, so after an error they are tried again a tick later. */
+/* Receiving and accepting start here, so after an error the next tick retries them. */
 void cluster_tick(struct cluster *cluster)
 {
 	uint64_t now_ns = cluster_now_ns(cluster);

@@ -1,4 +1,4 @@
-/* The thread's own copy of the settings, and the ring keys in it. */
+/* The cluster thread's own copy of the settings, including the ring keys. */
 #include "route/cluster/internal.h"
 
 #include <assert.h>
@@ -97,7 +97,7 @@ static void use_config(struct letter *message)
 	if (memcmp(&cluster->psk, &config->psk, sizeof(config->psk)) != 0)
 		use_keys(cluster, config);
 	cluster_seeds_configure(cluster, &config->settings.join);
-	if (cluster->config) /* shares of limits have to fit the table of members, which keeps its size */
+	if (cluster->config) /* Shares of limits must fit the member table, whose size is fixed. */
 		config->settings.max_nodes = cluster->config->settings.max_nodes;
 	free_config(cluster->config);
 	cluster->config = config;
@@ -116,7 +116,7 @@ int cluster_reload(struct cluster *cluster, const struct cluster_settings *setti
 {
 	struct cluster_config *config;
 
-	if (!settings->enabled) /* that takes a restart, and the other fields were not checked */
+	if (!settings->enabled) /* Disabling needs a restart, and the other fields were not validated. */
 		return 0;
 	config = make_config(cluster, settings);
 	if (!config)

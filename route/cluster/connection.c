@@ -1,4 +1,3 @@
-/* See connection.h. */
 #include "route/cluster/connection.h"
 
 #include "core/pack.h"
@@ -101,7 +100,7 @@ static void on_sent(struct stream *stream, int result)
 
 /* ---- receiving ---- */
 
-/* True: `to` is full. */
+/* Moves bytes from *data to `to`. Returns true once `to` is full. */
 static bool fill(struct cluster_connection *connection, char *to, size_t bytes, struct slice *data)
 {
 	size_t missing = bytes - connection->filled_bytes, taken = data->size < missing ? data->size : missing;
@@ -144,7 +143,7 @@ static void on_received(struct stream *stream, struct slice data, struct buffer 
 	}
 }
 
-/* ---- its beginning and end ---- */
+/* ---- opening and closing ---- */
 
 static void on_connected(struct stream *stream, int result)
 {

@@ -29,7 +29,7 @@ struct gossip_address cluster_address_of(const struct sockaddr_storage *address)
 	return to;
 }
 
-/* Linux takes an IPv4 destination on a dual-stack socket too. */
+/* Linux accepts an IPv4 destination on a dual-stack socket too. */
 struct sockaddr_storage cluster_sockaddr_of(const struct gossip_address *address)
 {
 	union address to = {.any = {0}};

@@ -1,4 +1,4 @@
-/* What the files of this room share. Unless it is atomic, all of it belongs to the cluster's thread. */
+/* State shared by the files of this folder. Everything that is not atomic belongs to the cluster's thread. */
 #ifndef ROUTE_CLUSTER_INTERNAL_H
 #define ROUTE_CLUSTER_INTERNAL_H
 
@@ -16,32 +16,32 @@
 
 enum { CLUSTER_USERS_MAX = 16, CLUSTER_RECEIVES = 8 };
 
-/* In the order of a node's life, which may go back from FLUSHING to SILENT. */
+/* The phases in the order of a node's life. A node can go back from FLUSHING to SILENT. */
 enum cluster_phase {
 	PHASE_SILENT,  /* sends no gossip and commits nothing */
 	PHASE_BOOTING, /* waits until its boot number is durable */
 	PHASE_SPEAKING,
 	PHASE_STOPPING, /* waits for the users' last writes */
-	PHASE_FLUSHING, /* takes nothing in; waits for the last commit and replies */
+	PHASE_FLUSHING, /* receives nothing; waits for the last commit and replies */
 	PHASE_RETIRED,  /* has no sockets of its own, but can still call other nodes */
 	PHASE_CLOSING,
 	PHASE_CLOSED,
 };
 
-/* What other threads want, and how far that has come. */
+/* The current phase, and the flags with which other threads request a change. */
 struct cluster_life {
 	_Atomic(enum cluster_phase) phase;
 	atomic_bool speak, retire, drain, leave, notified;
 	struct letter message;
 	struct timer timer;
-	uint64_t since_ns;      /* of the phase */
-	uint32_t stopped_users; /* a bit for each */
+	uint64_t since_ns;      /* when the phase began */
+	uint32_t stopped_users; /* one bit per user */
 };
 
 struct cluster_storage {
 	struct replica *replica;
 	bool committing, failing;
-	bool sync_wanted, syncing; /* gossip waits for the next commit; for the running one */
+	bool sync_wanted, syncing; /* Gossip waits for the next commit, or for the running one. */
 	bool boot_durable;
 	unsigned last_commits; /* begun since the start of PHASE_FLUSHING */
 	uint64_t committed_ns;
@@ -63,7 +63,7 @@ struct cluster_view {
 struct cluster_views {
 	_Atomic(struct cluster_view *) slots[GOSSIP_MEMBERS_MAX]; /* NULL: free */
 	atomic_uint used_slots;
-	struct cluster_view *newest; /* of all that were ever made */
+	struct cluster_view *newest; /* heads the list of all views ever made */
 	metric heard_ns;
 };
 
@@ -111,7 +111,7 @@ struct cluster {
 	struct tls_target target;
 	struct cluster_server server;
 	struct list outbound;    /* connections of rpc_client.c */
-	uint64_t outbound_count; /* ever opened */
+	uint64_t outbound_count; /* connections opened so far */
 	struct cluster_metrics metrics;
 };
 
@@ -135,7 +135,7 @@ static inline bool cluster_listens(const struct cluster *cluster)
 int cluster_gossip_open(struct cluster *cluster);
 void cluster_tick(struct cluster *cluster);
 void cluster_commit(struct cluster *cluster);           /* if one is due */
-bool cluster_backlogged(const struct cluster *cluster); /* the disk does not keep up, so gossip is dropped */
+bool cluster_backlogged(const struct cluster *cluster); /* true: the disk lags, so incoming gossip is dropped */
 
 /* config.c */
 int cluster_config_open(struct cluster *cluster);
@@ -156,10 +156,10 @@ uint64_t cluster_lag(const struct gossip *gossip, uint64_t origin);
 
 /* rpc_client.c. With call->node 0, cluster_call_address() reaches whichever node is there. */
 void cluster_call_address(struct cluster *cluster, struct cluster_call *call, const struct gossip_address *address);
-void cluster_calls_abort(struct cluster *cluster, uint64_t node); /* 0: to all nodes */
-void cluster_calls_reconnect(struct cluster *cluster);            /* those under way finish where they are */
+void cluster_calls_abort(struct cluster *cluster, uint64_t node); /* node 0: the calls to all nodes */
+void cluster_calls_reconnect(struct cluster *cluster);            /* calls in flight finish on their old connection */
 
-/* rpc_server.c. It takes `body` over. `replied` runs in a later turn, and takes the reply over. */
+/* rpc_server.c. cluster_dispatch() takes ownership of `body`. `replied` runs in a later turn and owns the reply. */
 typedef void cluster_replied(void *context, uint64_t number, int result, char *reply, size_t reply_bytes);
 struct cluster_dispatch {
 	uint64_t from, number;
@@ -170,7 +170,7 @@ struct cluster_dispatch {
 int cluster_dispatch(struct cluster *cluster, const struct cluster_dispatch *dispatch, char *body, size_t body_bytes);
 void cluster_server_accept(struct cluster *cluster);
 void cluster_server_dismiss(struct cluster *cluster);   /* clients finish their requests and connect again */
-void cluster_server_hand_over(struct cluster *cluster); /* the same, but follow-ups stay with this process */
+void cluster_server_hand_over(struct cluster *cluster); /* also dismisses, but still serves follow-ups */
 void cluster_server_abort(struct cluster *cluster);
 
 /* seeds.c */

@@ -14,8 +14,8 @@ enum { RING_ENTRIES = 256, RING_BUFFERS = 32, RING_BUFFER_BYTES = 16384, BACKLOG
 #define POLL_NS NS_PER_MS
 #define DRAIN_POLL_NS (10 * NS_PER_MS)
 #define USERS_WAIT_NS (5 * NS_PER_S)
-#define HANDLERS_WAIT_NS (250 * NS_PER_MS) /* before a hand-over takes the store from them */
-#define CLIENTS_WAIT_NS NS_PER_S           /* for them to read their last replies and close */
+#define HANDLERS_WAIT_NS (250 * NS_PER_MS) /* until a hand-over takes the store from the handlers */
+#define CLIENTS_WAIT_NS NS_PER_S           /* for clients to read their last replies and close */
 
 /* ---- phases: each function returns the next one ---- */
 
@@ -122,7 +122,7 @@ static void begin_flushing(struct cluster *cluster)
 		cluster_server_dismiss(cluster);
 }
 
-/* A commit that fails is not waited for. That is as safe as a crash, since its records never left this node. */
+/* A failed commit is not waited for. This is as safe as a crash, since its records never left this node. */
 static enum cluster_phase while_flushing(struct cluster *cluster)
 {
 	gossip_run(cluster->gossip);
@@ -156,7 +156,7 @@ static enum cluster_phase while_closing(struct cluster *cluster)
 static const struct {
 	void (*begin)(struct cluster *cluster);
 	enum cluster_phase (*next)(struct cluster *cluster);
-	bool lasts; /* until a flag changes */
+	bool lasts; /* The phase lasts until a flag changes. */
 } phases[] = {
 	[PHASE_SILENT] = {.next = while_silent, .lasts = true},
 	[PHASE_BOOTING] = {.next = while_booting},
@@ -168,7 +168,7 @@ static const struct {
 	[PHASE_CLOSED] = {.lasts = true},
 };
 
-/* One move a turn, so that the ring has submitted what a phase began before the next one ends. */
+/* Changes phase at most once per turn, so that the ring submits what one phase began before the next one ends. */
 static void advance(struct timer *timer)
 {
 	struct cluster *cluster = container_of(timer, struct cluster, life.timer);
@@ -190,7 +190,7 @@ static void advance(struct timer *timer)
 		timer_arm(&cluster->shard.timers, timer, now_ns + DRAIN_POLL_NS);
 }
 
-/* ---- what other threads ask ---- */
+/* ---- requests from other threads ---- */
 
 static void on_notified(struct letter *message)
 {

@@ -1,5 +1,5 @@
 /*
- * Opening and closing a node's part in a cluster. The calls are the control thread's, unless they say otherwise.
+ * Opening and closing a node's part in a cluster. Call these on the control thread, unless noted otherwise.
  *
  *   cluster_open() -> users register -> cluster_start() -> cluster_speak()
  *   -> cluster_drain() -> cluster_drained() -> cluster_stop() -> cluster_close()
@@ -18,9 +18,9 @@ struct cluster_sockets {
 };
 
 struct cluster_options {
-	const struct cluster_settings *settings; /* this and the next two are read by cluster_open() alone */
+	const struct cluster_settings *settings; /* only cluster_open() reads this and the next two */
 	const char *name, *region;               /* the region may be NULL */
-	const struct cluster_sockets *inherited; /* they go over to the cluster; NULL: none */
+	const struct cluster_sockets *inherited; /* the cluster takes ownership; NULL: none */
 	struct store *store;
 	struct log *log; /* NULL: no log */
 	uint32_t ring_without;
@@ -28,7 +28,7 @@ struct cluster_options {
 	void *context;
 };
 
-/* After a failure too, *cluster is drained, stopped and closed as usual unless it is NULL. */
+/* Even after a failure, the caller drains, stops and closes *cluster as usual unless it is NULL. */
 int cluster_open(struct cluster **cluster, const struct cluster_options *options, char *why, size_t why_bytes);
 
 /* Loads the stored records and starts the thread. */
@@ -38,17 +38,17 @@ int cluster_start(struct cluster *cluster, struct resolver *resolver, char *why,
 /* Copies the settings that a reload can change. 0 or -ENOMEM. */
 int cluster_reload(struct cluster *cluster, const struct cluster_settings *settings);
 
-void cluster_speak(struct cluster *cluster); /* any thread; also gives up a pause that has not been reached */
+void cluster_speak(struct cluster *cluster); /* any thread; also cancels a pause that has not taken effect */
 void cluster_pause(struct cluster *cluster);
 bool cluster_paused(const struct cluster *cluster);
 void cluster_retire(struct cluster *cluster);
-struct cluster_sockets cluster_sockets(const struct cluster *cluster); /* until it retires or drains */
+struct cluster_sockets cluster_sockets(const struct cluster *cluster); /* valid until the node retires or drains */
 
-void cluster_leave(struct cluster *cluster); /* any thread: the next drain is for good */
+void cluster_leave(struct cluster *cluster); /* any thread; makes the next drain a permanent departure */
 void cluster_drain(struct cluster *cluster);
 bool cluster_drained(const struct cluster *cluster);
 
-void cluster_stop(struct cluster *cluster);  /* before the resolver and the store close */
-void cluster_close(struct cluster *cluster); /* after them; NULL is nothing */
+void cluster_stop(struct cluster *cluster);  /* Call before the resolver and the store close. */
+void cluster_close(struct cluster *cluster); /* Call after the resolver and the store have closed. Accepts NULL. */
 
 #endif

@@ -7,7 +7,7 @@ _Static_assert((int)CLUSTER_SUSPECT == GOSSIP_SUSPECT && (int)CLUSTER_LEFT == GO
 
 /* ---- the cluster's thread ---- */
 
-/* The member's slot, else a free one, else GOSSIP_MEMBERS_MAX. */
+/* Returns the member's slot, else a free one, else GOSSIP_MEMBERS_MAX. */
 static unsigned find_slot(const struct cluster_views *views, uint64_t id)
 {
 	unsigned free_slot = views->used_slots;
@@ -48,7 +48,7 @@ static void log_state(struct cluster *cluster, const struct gossip_member *membe
 		LOG_TEXT("state", slice_of_string(gossip_state_names[member->state])));
 }
 
-/* What finds no slot or memory now comes again with the next refresh. */
+/* If there is no free slot or no memory, the next refresh retries the update. */
 void cluster_view_update(struct cluster *cluster, const struct gossip_member *member)
 {
 	struct cluster_views *views = &cluster->views;
@@ -107,7 +107,7 @@ uint64_t cluster_lag(const struct gossip *gossip, uint64_t origin)
 
 /* ---- any thread ---- */
 
-/* Moves *slot on. NULL: there are no more. */
+/* Advances *slot. Returns NULL after the last member. */
 static const struct cluster_member *next_member(const struct cluster *cluster, unsigned *slot)
 {
 	while (*slot < cluster->views.used_slots) {

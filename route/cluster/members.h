@@ -1,4 +1,4 @@
-/* The members as any thread sees them, without a lock. Only the cluster's thread writes. */
+/* The cluster's members, which any thread can read without a lock. Only the cluster's thread writes. */
 #ifndef ROUTE_CLUSTER_MEMBERS_H
 #define ROUTE_CLUSTER_MEMBERS_H
 
@@ -11,11 +11,11 @@ struct cluster;
 
 enum cluster_state { CLUSTER_ALIVE, CLUSTER_SUSPECT, CLUSTER_DEAD, CLUSTER_LEFT, CLUSTER_STATES };
 
-/* It stays readable until cluster_close(), even after the member was forgotten or renamed. */
+/* A member stays readable until cluster_close(), even after it was forgotten or renamed. */
 struct cluster_member {
 	uint64_t id;               /* never 0 */
-	struct slice name, region; /* each with a NUL behind it; the region may be empty */
-	bool same_region;          /* as this node */
+	struct slice name, region; /* both NUL-terminated; the region may be empty */
+	bool same_region;          /* The member is in this node's region. */
 	_Atomic(enum cluster_state) state;
 	atomic_bool draining;
 };
@@ -31,17 +31,17 @@ const struct cluster_member *cluster_self(const struct cluster *cluster);
 unsigned cluster_members(
 	const struct cluster *cluster, const struct cluster_member *members[static CONFIG_CLUSTER_MAX_NODES]);
 
-/* NULL: unknown. Of several with one name, one that is up comes first. */
+/* Both return NULL for an unknown member. If several members have the name, one that is up is preferred. */
 const struct cluster_member *cluster_member_by_id(const struct cluster *cluster, uint64_t id);
 const struct cluster_member *cluster_member_by_name(const struct cluster *cluster, struct slice name);
 
 /*
- * The rendezvous owner of `hash` among the members of `region` (NULL data: of all regions) that are up and do not
- * drain. All nodes must compute `hash` alike. NULL: there is none.
+ * Returns the rendezvous owner of `hash` among the members of `region` (NULL data: of all regions) that are up and not
+ * draining, or NULL if there is none. All nodes must compute `hash` in the same way.
  */
 const struct cluster_member *cluster_owner(const struct cluster *cluster, struct slice region, uint64_t hash);
 
-/* When another node was last heard, in monotonic time; at first, when this one started. */
+/* Returns the monotonic time at which another node was last heard from, or else this node's start time. */
 uint64_t cluster_last_heard_ns(const struct cluster *cluster);
 
 #endif

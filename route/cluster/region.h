@@ -1,10 +1,10 @@
-/* Which nodes a workspace's `residency` means. */
+/* Matches a node's region against a workspace's `residency`. */
 #ifndef ROUTE_CLUSTER_REGION_H
 #define ROUTE_CLUSTER_REGION_H
 
 #include "core/slice.h"
 
-/* "eu" has the regions "eu" and "eu-west", but not "europe". A residency of NULL has all. */
+/* "eu" includes the regions "eu" and "eu-west", but not "europe". A NULL residency includes all regions. */
 static inline bool region_is_within(struct slice region, const char *residency)
 {
 	struct slice name = slice_of_string(residency);

@@ -1,6 +1,6 @@
 /*
  * A request to a member and its reply, over TCP with TLS. Each service has its own connection to a member, on which any
- * number of requests are under way, so large bodies delay only their own service. A request is served at most once.
+ * number of requests can be in flight, so large bodies delay only their own service. A request is served at most once.
  */
 #ifndef ROUTE_CLUSTER_RPC_H
 #define ROUTE_CLUSTER_RPC_H
@@ -10,7 +10,7 @@
 
 struct cluster;
 
-/* These numbers travel. */
+/* These numbers are part of the wire format. */
 enum cluster_service {
 	CLUSTER_SERVICE_GOSSIP = 0,
 	CLUSTER_SERVICE_IDENTITY = 1,
@@ -25,17 +25,17 @@ enum cluster_service {
 
 enum { CLUSTER_BODY_MAX_BYTES = 80 << 20 };
 
-/* Embedded in its owner. It and the bytes that it names are the cluster's until done() runs, which it always does. */
+/* The caller embeds this struct. The cluster holds it and the bytes it points to until done(), which always runs. */
 struct cluster_call {
-	struct shard *shard; /* the caller's own: done() runs there, in a later turn */
+	struct shard *shard; /* the caller's shard: done() runs there, in a later turn */
 	void (*done)(struct cluster_call *call);
 	uint64_t node; /* may be this node */
 	enum cluster_service service;
 	struct slice head, body; /* they arrive as one body; either may be empty */
 	uint64_t timeout_ns;
 	/*
-	 * For CLUSTER_SERVICE_FORWARD. Out: the connection that was used. In: 0, or that of the call which this one
-	 * follows up. A follow-up reaches the same process as long as that runs, even after it has handed over.
+	 * For CLUSTER_SERVICE_FORWARD. Out: the connection used. In: 0, or the connection of the call that this one
+	 * follows up. A follow-up reaches the same process while that process runs, even after it has handed over.
 	 */
 	uint64_t connection;
 	/*
@@ -43,20 +43,20 @@ struct cluster_call {
 	 * -ETIMEDOUT, -ECONNRESET: it may have been served; -E2BIG; -ENOMEM.
 	 */
 	int result;
-	char *reply; /* NULL, or the caller's to free(); BUFFER_PADDING_BYTES of zeros follow it */
+	char *reply; /* NULL, or the caller must free() it; followed by BUFFER_PADDING_BYTES of zeros */
 	size_t reply_bytes;
-	/* The cluster's own. */
+	/* Private to the cluster. */
 	struct letter message;
 	struct cluster *cluster;
 };
 
 void cluster_call_start(struct cluster *cluster, struct cluster_call *call);
 
-/* A request that came. It is the handler's until cluster_reply(). */
+/* An incoming request. The handler owns it until cluster_reply(). */
 struct cluster_request {
 	uint64_t from;
 	struct slice body; /* BUFFER_PADDING_BYTES of zeros follow it */
-	/* Free for the handler, which may pass the request to another thread with them. */
+	/* The handler may use these two to pass the request to another thread. */
 	struct letter message;
 	void *user;
 };
@@ -64,12 +64,12 @@ struct cluster_request {
 /* Runs on the cluster's thread. */
 typedef void cluster_handler(void *context, struct cluster_request *request);
 
-/* Before cluster_start(). */
+/* Call before cluster_start(). */
 void cluster_serve(struct cluster *cluster, enum cluster_service service, cluster_handler *handler, void *context);
 
 /*
- * Once for each request, from any thread; `from` is the caller's shard. `body` is NULL or from malloc(), and goes over
- * to the cluster. A drain waits for all replies.
+ * Call once for each request, from any thread; `from` is the caller's shard. `body` is NULL or from malloc(), and the
+ * cluster takes ownership of it. A drain waits for all replies.
  */
 void cluster_reply(struct cluster_request *request, struct shard *from, int result, char *body, size_t body_bytes);
 

@@ -1,4 +1,4 @@
-/* The calling side of rpc.h. A request is copied when it is sent, so a call can end at any moment. */
+/* The client side of rpc.h. A request is copied when it is sent, so a call can end at any moment. */
 #include "core/pack.h"
 #include "route/cluster/connection.h"
 #include "route/cluster/internal.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #define CONNECT_TIMEOUT_NS (10 * NS_PER_S)
-/* After an outage TCP waits ever longer between its tries, so a connection that is this silent gets no new calls. */
+/* TCP backs off between retransmissions after an outage, so a connection that is silent this long gets no new calls. */
 #define STALLED_NS (3 * NS_PER_S)
 
 struct outbound {
@@ -22,15 +22,15 @@ struct outbound {
 	struct list calls;
 	struct timer connect_timer;
 	uint64_t last_number;
-	uint64_t waiting_since_ns; /* for any frame; 0: it does not */
-	bool connected, retiring;  /* retiring: it closes with its last call */
-	bool takes_follow_ups;     /* although it is retiring, so it stays open */
+	uint64_t waiting_since_ns; /* for any frame to arrive; 0: not waiting */
+	bool connected, retiring;  /* A retiring connection closes after its last call. */
+	bool takes_follow_ups;     /* keeps a retiring connection open */
 };
 
 struct pending {
 	struct list link;
 	struct cluster_call *call; /* NULL: a call to this node has timed out, and its handler still runs */
-	struct outbound *outbound; /* NULL: it goes to this node */
+	struct outbound *outbound; /* NULL: the call is to this node */
 	struct timer timer;
 	uint64_t number; /* 0: not sent */
 };
@@ -328,7 +328,7 @@ static void call_self(struct pending *pending)
 
 /* ---- the start of a call ---- */
 
-/* NULL: the call has ended. */
+/* Returns NULL if the call has already failed. */
 static struct pending *begin(struct cluster *cluster, struct cluster_call *call)
 {
 	struct pending *pending = calloc(1, sizeof(*pending));

@@ -1,4 +1,4 @@
-/* The serving side of rpc.h. It ends a connection with GOAWAY and lets the client close, so no request is lost. */
+/* The server side of rpc.h. To lose no request, it ends a connection with GOAWAY and lets the client close. */
 #include "core/pack.h"
 #include "route/cluster/connection.h"
 #include "route/cluster/internal.h"
@@ -25,7 +25,7 @@ struct inbound {
 	unsigned service, unanswered;
 	uint64_t last_number;
 	bool dismissed, takes_follow_ups;
-	bool closed; /* it is freed once it is closed and all is answered */
+	bool closed; /* The struct is freed once it is closed and every request has its reply. */
 };
 
 struct served {
@@ -201,7 +201,7 @@ static void on_timeout(struct timer *timer)
 		cluster_connection_close(&inbound->connection);
 }
 
-/* Closes the oldest of too many that wait for their HELLO. Strangers count apart, so they displace no member. */
+/* Closes the oldest connections if too many await their HELLO. Strangers count separately and displace no member. */
 static void limit_waiting(struct cluster *cluster, bool of_strangers)
 {
 	struct list *all = &cluster->server.connections;

@@ -1,6 +1,6 @@
 /*
- * The entries of cluster.join: their addresses, and which node is behind each. A node is asked for its id, since the
- * address in `join` need not be the one that it advertises.
+ * The entries of cluster.join: their addresses, and the node at each. A node is asked for its id, since the address in
+ * `join` may differ from the one that it advertises.
  */
 #include "core/resolve.h"
 #include "core/pack.h"
@@ -23,10 +23,10 @@ struct entry {
 	struct cluster *cluster;
 	char host[RESOLVE_NAME_MAX + 1];
 	uint16_t port;
-	struct resolve_query query; /* of an earlier host, if a reload came in between */
+	struct resolve_query query; /* may be for an earlier host, if a reload intervened */
 	bool resolving, warned;
 	uint64_t resolve_at_ns;
-	struct seed seeds[RESOLVE_ADDRESSES_MAX]; /* they stay while the name does not resolve */
+	struct seed seeds[RESOLVE_ADDRESSES_MAX]; /* kept while the name fails to resolve */
 	unsigned seed_count;
 };
 
@@ -78,7 +78,7 @@ unsigned cluster_seeds(const struct cluster *cluster, uint64_t ids[static GOSSIP
 
 /* ---- names ---- */
 
-/* Of a name with addresses of both families, those that match cluster.bind count. */
+/* If a name has addresses of both families, use those of cluster.bind's family. */
 static sa_family_t usable_family(const struct entry *entry)
 {
 	for (unsigned i = 0; i < entry->query.count; i++)
@@ -170,7 +170,7 @@ static void on_probed(struct cluster_call *call)
 		else
 			probe->entry->warned = false;
 		seed->id = id;
-		tell_gossip(call->cluster); /* it may have started after gossip last tried it */
+		tell_gossip(call->cluster); /* The node may have started after gossip last tried it. */
 	} else if (seed && !seed->id && cluster_listens(call->cluster)) {
 		seed->probe_at_ns = cluster_now_ns(call->cluster) + PROBE_RETRY_NS;
 		warn_once(probe->entry, "cluster.join names a node that is not reachable or has other keys");
@@ -215,7 +215,7 @@ void cluster_seeds_tick(struct cluster *cluster)
 
 /* ---- settings ---- */
 
-/* `peer` has passed check_peer(). True: the entry has changed. */
+/* `peer` must have passed check_peer(). Returns true if the entry changed. */
 static bool set_entry(struct entry *entry, const char *peer)
 {
 	const char *colon = strrchr(peer, ':');

@@ -1,15 +1,15 @@
-/* What operators see of the cluster. */
+/* The cluster's status and metrics, for operators. */
 #ifndef ROUTE_CLUSTER_STATUS_H
 #define ROUTE_CLUSTER_STATUS_H
 
 #include "route/cluster/cluster.h"
 
-/* Embedded in its owner, and the cluster's until done() runs on `shard`. */
+/* The caller embeds this struct. The cluster holds it until done() runs on `shard`. */
 struct cluster_status {
 	struct shard *shard;
 	void (*done)(struct cluster_status *status);
-	struct text json; /* out: the answer to GET /admin/cluster, to be freed; NULL data: memory is out */
-	/* The cluster's own. */
+	struct text json; /* out: the body for GET /admin/cluster, which the caller frees; NULL data: out of memory */
+	/* Private to the cluster. */
 	struct letter message;
 	struct cluster *cluster;
 };

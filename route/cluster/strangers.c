@@ -1,4 +1,3 @@
-/* See strangers.h. */
 #include "route/cluster/strangers.h"
 
 static bool same_host(const struct gossip_address *a, const struct gossip_address *b)
@@ -31,7 +30,7 @@ bool strangers_include(
 	return !is_proven(strangers, from);
 }
 
-/* The address comes first, so that one alone cannot use up the rate of all. */
+/* Check the per-address rate first, so that one address cannot use up the shared rate. */
 bool strangers_admit(struct strangers *strangers, const struct sockaddr_storage *from, uint64_t now_ns)
 {
 	return tls_ration_take_from(&strangers->ration, from, now_ns) && tls_ration_take(&strangers->ration, now_ns);

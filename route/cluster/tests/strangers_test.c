@@ -1,4 +1,4 @@
-/* Connections that never show a ring key, beside those of members. */
+/* Tests connections that never prove a ring key, alongside the connections of members. */
 #include "route/cluster/strangers.h"
 #include "route/cluster/tests/world.h"
 

@@ -1,4 +1,3 @@
-/* See world.h. */
 #include "route/cluster/tests/world.h"
 
 #include "core/resolve.h"
