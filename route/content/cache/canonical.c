@@ -5,7 +5,7 @@
 
 #include <math.h>
 
-enum { SORTED_MAX = 32 }; /* further unknown members count in the order in which they stand */
+enum { SORTED_MAX = 32 }; /* further unknown members are hashed in request order */
 
 void canonical_begin(struct canonical *form, const struct json_parser *json, enum api api)
 {
@@ -73,7 +73,7 @@ void canonical_token(struct canonical *form, enum canonical_tag tag, struct slic
 	canonical_close(form);
 }
 
-/* Beyond 2^53 a double does not tell neighbouring seeds apart, so those count as they are written. */
+/* Beyond 2^53 a double cannot distinguish neighbouring seeds, so such numbers are hashed as written. */
 static void write_number(struct canonical *form, json_ref value)
 {
 	char memory[2 * sizeof(double)];
@@ -162,7 +162,7 @@ static void insert_sorted(const struct json_parser *json, json_ref *sorted, unsi
 	sorted[count] = value;
 }
 
-/* The first known name tells the kind of object, so that a member of a part is not taken for one of its message. */
+/* The first known name identifies the kind of object, so that a part's member is not mistaken for its message's. */
 static void write_unknown(struct canonical *form, json_ref value, struct slice kind)
 {
 	canonical_dialect(form);
@@ -182,7 +182,7 @@ void canonical_split(struct canonical *form, json_ref object, const struct canon
 	if (object == JSON_NONE)
 		return;
 	if (!canonical_is(form, object, JSON_OBJECT)) {
-		form->uncached = true; /* it is malformed */
+		form->uncached = true; /* The request is malformed. */
 		return;
 	}
 	for (json_ref v = json_first(form->json, object); v != JSON_NONE; v = json_next(form->json, v)) {

@@ -1,7 +1,7 @@
 /*
- * The canonical form of a request, written straight into its hash. It is a row of tokens: a tag, a text in UTF-8, and
- * the byte 0xff, which UTF-8 never holds. Objects are read by canonical_split() alone, which writes every member that
- * its caller does not ask for, with the dialect. So a field that nobody here knows can cause a miss, never a false hit.
+ * The canonical form of a request, written straight into its hash. The form is a sequence of tokens: a tag, UTF-8 text,
+ * and the byte 0xff, which never occurs in UTF-8. Only canonical_split() reads objects, and it hashes every member that
+ * its caller does not ask for, together with the dialect. So an unknown field can cause a miss, but never a false hit.
  */
 #ifndef ROUTE_CONTENT_CACHE_CANONICAL_H
 #define ROUTE_CONTENT_CACHE_CANONICAL_H
@@ -36,34 +36,34 @@ struct canonical {
 	const struct json_parser *json;
 	enum api api;
 	bool uncached, wants_json;
-	bool verbatim;         /* the answer may hold what only its own dialect and form can say */
-	struct slice question; /* a user text that is written only once something follows it */
+	bool verbatim;         /* The response may not survive conversion to another dialect, or to or from a stream. */
+	struct slice question; /* the latest user text, hashed only if something follows it */
 	wc_Sha256 hash;
 	size_t size;
 	uint8_t pending[512];
 };
 
 void canonical_begin(struct canonical *form, const struct json_parser *json, enum api api);
-bool canonical_end(struct canonical *form, struct cache_key *key); /* false: it is uncached */
+bool canonical_end(struct canonical *form, struct cache_key *key); /* false: the request is not cacheable */
 
 void canonical_bytes(struct canonical *form, struct slice bytes);
 void canonical_open(struct canonical *form, enum canonical_tag tag);
 void canonical_close(struct canonical *form);
 void canonical_token(struct canonical *form, enum canonical_tag tag, struct slice text);
 
-/* Free of white space, escapes and the spelling of numbers. Members keep their order: models follow a schema's. */
+/* Hashes a value, ignoring white space, escapes and number format. Member order counts: models follow a schema's. */
 void canonical_value(struct canonical *form, json_ref value);
 void canonical_field(struct canonical *form, struct slice name, json_ref value); /* nothing for JSON_NONE */
 void canonical_dialect(struct canonical *form);
-void canonical_foreign(struct canonical *form, json_ref value); /* what has no neutral form */
+void canonical_foreign(struct canonical *form, json_ref value); /* for a value that has no neutral form */
 
 struct canonical_member {
 	struct slice name;
-	json_ref *value; /* becomes JSON_NONE where it is absent or null; NULL: it cannot change an answer */
-	uint32_t apis;   /* 1 << enum api, of those that have it; 0: all */
+	json_ref *value; /* set to JSON_NONE if absent or null; NULL: the member cannot affect the response */
+	uint32_t apis;   /* 1 << enum api, for each API that has the member; 0: all */
 };
 
-/* `object` may be anything, or JSON_NONE. */
+/* Extracts `members` and hashes all others. `object` may be any value, or JSON_NONE. */
 void canonical_split(struct canonical *form, json_ref object, const struct canonical_member *members, size_t count);
 
 #define IN_CHAT (1u << API_CHAT_COMPLETIONS)
@@ -87,7 +87,7 @@ static inline bool canonical_says(const struct canonical *form, json_ref value, 
 	return value != JSON_NONE && slice_equal(json_string(form->json, value), word);
 }
 
-/* key_messages.c: either may be JSON_NONE. */
+/* key_messages.c. Either argument may be JSON_NONE. */
 void canonical_conversation(struct canonical *form, json_ref system, json_ref messages);
 
 #endif

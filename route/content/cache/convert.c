@@ -1,4 +1,3 @@
-/* Whole answers and events: see convert.h. */
 #include "route/content/cache/convert.h"
 
 #include "core/arena_text.h"
@@ -85,7 +84,7 @@ static struct chat_part *last_call(const struct chat_parts *parts)
 	return call;
 }
 
-/* The part that an event continues, or a new one. A signature ends its thought. */
+/* Returns the part that an event continues, or a new one. A signature ends its thinking part. */
 static struct chat_part *part_for(struct chat *chat, struct chat_parts *parts, const struct chat_event *event)
 {
 	static const enum chat_part_kind kinds[] = {[CHAT_EVENT_TEXT] = CHAT_TEXT,
@@ -127,7 +126,7 @@ static void collect_piece(struct chat *chat, struct collected_choice *choice, co
 	}
 }
 
-/* What an event points to is gone with the next one. */
+/* Copies `bytes`, because an event's data is valid only until the next event. */
 static struct slice keep(struct chat *chat, struct slice bytes)
 {
 	struct slice copy = bytes.size ? arena_copy(chat->arena, bytes) : SLICE_NONE;
@@ -137,7 +136,7 @@ static struct slice keep(struct chat *chat, struct slice bytes)
 	return copy;
 }
 
-/* These two leave a failure in chat->err. */
+/* These two functions report a failure in chat->err. */
 static void collect_image(struct chat *chat, struct chat_answer *answer, const struct chat_event *event)
 {
 	(void)chat_add_image(chat, answer,

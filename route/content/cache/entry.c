@@ -1,4 +1,4 @@
-/* An entry's bytes: version, API, flags and finish, then numbers as varints, texts with their sizes, and the answer. */
+/* An entry's encoding: version, API, flags and finish, then numbers as varints, sized strings, and the response. */
 #include "route/content/cache/entry.h"
 
 #include "core/pack.h"

@@ -1,4 +1,4 @@
-/* One cached answer, and the bytes that memory and the vault hold of it. Pure. */
+/* One cached response, and its encoding in memory and in the vault. Pure. */
 #ifndef ROUTE_CONTENT_CACHE_ENTRY_H
 #define ROUTE_CONTENT_CACHE_ENTRY_H
 
@@ -8,10 +8,10 @@
 enum {
 	CACHE_WHOLE_BYTES_MAX = 512 * 1024,
 	CACHE_STREAM_BYTES_MAX = 4 << 20,
-	CACHE_PREFIX_BYTES = 256, /* of a question, which an exact entry keeps for a purge */
+	CACHE_PREFIX_BYTES = 256, /* how much of its question an exact entry keeps, for purges */
 };
 
-/* What playback_survey() has found in the beginning of an answer. */
+/* What playback_survey() has found so far in a response. */
 struct cache_survey {
 	uint64_t bytes, marks;
 };
@@ -24,20 +24,20 @@ struct cache_entry {
 	int64_t cost_nusd;
 	struct usage usage;
 	struct cache_survey survey;
-	uint64_t server; /* a hash of the base URL that its provider had; 0: not known */
+	uint64_t server; /* a hash of the provider's base URL at that time; 0: unknown */
 	struct slice workspace, key_id, model, provider;
-	struct slice dropped; /* as X-Gateway-Dropped told it */
+	struct slice dropped; /* the value of X-Gateway-Dropped */
 	struct slice question;
-	struct slice indexing; /* of cache_indexing_encode(); empty: the question is in no semantic index */
-	struct slice answer;   /* as its first client's dialect has it: a body, events, or the JSON of one vector */
+	struct slice indexing; /* from cache_indexing_encode(); empty: the question is in no semantic index */
+	struct slice answer;   /* in the first client's dialect: a body, events, or the JSON of one vector */
 };
 
-struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena); /* NULL data: memory is out */
+struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena); /* NULL data: out of memory */
 
-/* The entry points into `bytes`, and its answer ends where they do. False: they are no entry of a known version. */
+/* The entry points into `bytes`, and its response is their tail. False: they are not an entry of a known version. */
 bool cache_entry_decode(struct slice bytes, struct cache_entry *entry);
 
-/* A time that only a wrong clock can have written. The allowance is for the clocks of other nodes. */
+/* True for a future time that only a wrong clock can have written. The 60 s allow for the skew of other nodes. */
 static inline bool cache_time_is_void(uint64_t written_wall_ns, uint64_t now_wall_ns)
 {
 	return written_wall_ns > now_wall_ns + 60 * NS_PER_S;

@@ -1,4 +1,4 @@
-/* The messages of single-flight: see flight.h. Each section runs on another shard. */
+/* The messages of single-flight: see flight.h. Each section below runs on a different shard. */
 #include "route/content/cache/flight.h"
 
 #include <assert.h>
@@ -127,7 +127,7 @@ void flight_poll(struct flight *follower, size_t seen_bytes)
 	post(&follower->message, shard_of(follower), shard_of(follower->leader), on_poll);
 }
 
-/* The owner hears first, so that followers who try again do not find this leader. */
+/* Notify the owner first, so that followers that retry do not find this leader. */
 static void send_leaving(struct flight *flight)
 {
 	if (!flight->leads) {

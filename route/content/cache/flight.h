@@ -1,11 +1,11 @@
 /*
- * Single-flight over all shards. Equal calls ask the shard that owns their key; the first one leads, and the others
- * follow it. A follower polls the leader's shard, and reads the answer so far where it lies, in the leader's arena.
+ * Single-flight across all shards. Identical calls ask the shard that owns their key; the first leads, and the others
+ * follow. A follower polls the leader's shard and reads the partial response in place, in the leader's arena.
  *
- *   flight_join() -> changed() -> leader: flight_publish() ...  follower: flight_poll() -> changed() ... ->
- * flight_leave()
+ *   flight_join() -> changed() -> leader: flight_publish() ... follower: flight_poll() -> changed() ... ->
+ *   flight_leave()
  *
- * A leader's scope is held until the owner has forgotten it and its last follower has left. That is enough because
+ * A leader's scope is held until the owner has forgotten it and its last follower has left. This is enough because
  * messages between two shards keep their order: a join that the owner passed on arrives before the owner's last reply.
  */
 #ifndef ROUTE_CONTENT_CACHE_FLIGHT_H
@@ -26,10 +26,10 @@ enum flight_state {
 	FLIGHT_RUNNING,
 	FLIGHT_DONE,
 	FLIGHT_FAILED,   /* another call may do better */
-	FLIGHT_UNSHARED, /* its answer is too large, as that of an equal call will be */
+	FLIGHT_UNSHARED, /* the response is too large to share, and an identical call's will be too */
 };
 
-/* Bytes that were published never change. A running flight's entry lacks finish, usage and cost. */
+/* Published bytes never change. A running flight's entry lacks finish, usage and cost. */
 struct flight_news {
 	enum flight_state state;
 	struct cache_entry entry;
@@ -37,14 +37,14 @@ struct flight_news {
 
 /* One call's part in a flight; used once. */
 struct flight {
-	/* The caller's, with zeros in the rest. */
+	/* The caller sets these and zeroes the rest. */
 	const struct kept_scope *scope;
 	struct cache_key key;
 	struct shard *owner;
-	struct flight_table *table;            /* the owner's */
+	struct flight_table *table;            /* the owning shard's table */
 	void (*changed)(void *user);           /* a reply has come; never after flight_leave() */
-	void (*followers_changed)(void *user); /* of a leader: the first has come, or the last has left */
-	/* Of its own shard. */
+	void (*followers_changed)(void *user); /* leader only: the first follower joined, or the last left */
+	/* Only the call's own shard uses these. */
 	bool joined, leads, polling, left;
 	unsigned follower_count;
 	struct list polls;
@@ -59,12 +59,12 @@ struct flight {
 void flight_table_init(struct flight_table *table);
 
 void flight_join(struct flight *flight);
-void flight_publish(struct flight *leader); /* after a change of its news */
+void flight_publish(struct flight *leader); /* Call after changing leader->news. */
 
 /* The reply comes when the flight has ended, or has more than `seen_bytes`. */
 void flight_poll(struct flight *follower, size_t seen_bytes);
 
-/* At any time, also again. A leader that is still running fails. */
+/* Safe at any time, and idempotent. If a leader is still running, its flight fails. */
 void flight_leave(struct flight *flight);
 
 #endif

@@ -1,4 +1,3 @@
-/* See in_use.h. */
 #include "route/content/cache/in_use.h"
 
 #include <stdlib.h>
@@ -9,7 +8,7 @@ void cache_in_use_init(struct cache_in_use *table)
 		list_init(&table->buckets[i]);
 }
 
-/* The bytes decide, since a key's entry may have been replaced. Two entries differ in their first few, their time. */
+/* Compares bytes, since a key's entry may have been replaced. Different entries differ early, in their timestamp. */
 static struct cache_copy *find(struct list *bucket, struct slice value)
 {
 	for (struct list *link = bucket->next; link != bucket; link = link->next) {

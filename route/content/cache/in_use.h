@@ -17,7 +17,7 @@ struct cache_in_use {
 };
 
 struct cache_copy {
-	struct slice value; /* within `block`, or else behind this struct */
+	struct slice value; /* points into `block`, or else just after this struct */
 	struct cache_in_use *table;
 	struct list link;
 	unsigned reader_count;
@@ -27,12 +27,12 @@ struct cache_copy {
 void cache_in_use_init(struct cache_in_use *table);
 
 /*
- * A copy with these bytes, which has one more reader. `value` lies in the malloc'ed *block; a new copy takes that over
- * and clears *block. Without a `block`, a new copy allocates its own. NULL: memory is out.
+ * Finds or makes a copy of `value` and adds a reader to it. `value` lies in the malloc'ed *block; a new copy takes
+ * ownership and clears *block. Without a `block`, a new copy allocates its own. NULL: out of memory.
  */
 struct cache_copy *cache_copy_hold(
 	struct cache_in_use *table, const struct cache_key *key, struct slice value, char **block);
 
-void cache_copy_release(struct cache_copy *copy); /* NULL does nothing */
+void cache_copy_release(struct cache_copy *copy); /* accepts NULL */
 
 #endif

@@ -10,10 +10,10 @@ struct fields {
 	json_ref format, effort, verbosity, text, reasoning, output_config, thinking;
 };
 
-/* What makes an answer depend on the provider's state, or holds more than the neutral form of answers. */
+/* Fields that make a response depend on the provider's state, or contain more than the neutral form can hold. */
 static const struct {
 	struct slice name;
-	bool uncached; /* else verbatim */
+	bool uncached; /* false: the field only makes the form verbatim */
 } special_fields[] = {
 	{SLICE_INIT("background"), true},
 	{SLICE_INIT("container"), true},
@@ -57,7 +57,7 @@ static void find_special_fields(struct canonical *form)
 
 /* ---- tools ---- */
 
-/* The provider may run any other tool than a function, which a cached answer would skip. */
+/* The provider may itself run any tool that is not a function, and a cached response would skip that. */
 static void write_tool(struct canonical *form, json_ref tool)
 {
 	json_ref type = json_member(form->json, tool, SLICE("type")), name, description, parameters, strict;
@@ -185,7 +185,7 @@ static void write_options(struct canonical *form, const struct fields *fields)
 
 /* ---- requests ---- */
 
-/* An effort of Messages does not ask for thinking as the others' does, so it stays its dialect's own. */
+/* The effort of Messages, unlike that of other APIs, does not ask for thinking, so it is hashed with its dialect. */
 static void split_groups(struct canonical *form, struct fields *fields)
 {
 	const struct canonical_member text[] = {
@@ -259,7 +259,7 @@ static void write_chat(struct canonical *form)
 	if (!form->verbatim)
 		return;
 	write_form_of_answer(form, fields.stream);
-	form->uncached |= form->api == API_RESPONSES; /* its answers repeat the request, so they are never verbatim */
+	form->uncached |= form->api == API_RESPONSES; /* Its responses echo the request, so they are never verbatim. */
 }
 
 static void write_other(struct canonical *form)

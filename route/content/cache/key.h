@@ -1,6 +1,6 @@
 /*
- * The key of a cached answer: SHA-256 over all of a request that can change its answer, in a form that is the same in
- * every dialect. It is read from the JSON, and not from proto/llm/chat's form, which drops what it does not know. Pure.
+ * The key of a cached response: SHA-256 over everything in a request that can change the response, in a form that is
+ * the same in every dialect. The key is read from the JSON, because proto/llm/chat's form drops unknown fields. Pure.
  */
 #ifndef ROUTE_CONTENT_CACHE_KEY_H
 #define ROUTE_CONTENT_CACHE_KEY_H
@@ -12,29 +12,29 @@ struct cache_key {
 	uint8_t bytes[32];
 };
 
-/* What the answer depends on besides the body. */
+/* What the response depends on besides the request body. */
 struct cache_caller {
 	struct slice workspace, endpoint;
-	struct slice model;            /* its id; for `auto`, what the ranking is asked for */
+	struct slice model;            /* the model's id; for `auto`, what the ranking is asked for */
 	struct slice options;          /* headers that reach the provider */
-	uint64_t workspace_created_ns; /* tells it from a deleted one of the same id */
+	uint64_t workspace_created_ns; /* distinguishes it from a deleted workspace with the same id */
 };
 
 struct cache_request {
 	struct cache_key key;
-	struct cache_key context; /* of everything but the question */
+	struct cache_key context; /* the hash of everything but the question */
 	struct slice question;    /* the last user text, in the view; NULL data: something else ends the conversation */
-	bool wants_json;          /* by its format, with or without a schema */
+	bool wants_json;          /* The request's format asks for JSON, with or without a schema. */
 };
 
 /*
- * Of chats, completions and embeddings; the view holds the body. The key of embeddings leaves out their input. False:
- * the request is not cached, since the provider acts on it or holds a part of it.
+ * Computes the keys of a chat, completion or embeddings request whose body `json` holds. An embeddings key omits the
+ * input. False: the request is not cacheable, since the provider acts on it or holds a part of it.
  */
 bool cache_request_read(
 	const struct json_parser *json, enum api api, const struct cache_caller *caller, struct cache_request *request);
 
-/* The key of `bytes` within a context. False: hashing failed. */
+/* Derives the key of `bytes` within a context. False: hashing failed. */
 bool cache_key_derive(const struct cache_key *context, struct slice bytes, struct cache_key *key);
 bool cache_key_of_input(
 	const struct cache_key *context, const struct json_parser *json, json_ref input, struct cache_key *key);
@@ -44,7 +44,7 @@ static inline bool cache_key_equal(const struct cache_key *a, const struct cache
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
-/* Each table takes a word of its own, so that keys which collide in one are spread in the others. */
+/* Each table hashes by a different word of the key, so that keys that collide in one are spread in the others. */
 enum cache_key_word { KEY_WORD_MEMORY, KEY_WORD_VERSION, KEY_WORD_SHARD, KEY_WORD_FLIGHT };
 
 static inline uint32_t cache_key_word(const struct cache_key *key, enum cache_key_word which)

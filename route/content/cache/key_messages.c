@@ -1,6 +1,6 @@
 /*
- * The canonical form of a conversation. Dialects group tool calls and their results into messages differently, so
- * these stand between the turns here, and a turn begins with its first other part.
+ * The canonical form of a conversation. Dialects group tool calls and their results into messages differently, so here
+ * they stand between turns, and a turn begins with its first part of another kind.
  */
 #include "route/content/cache/canonical.h"
 
@@ -112,7 +112,7 @@ static void write_image(struct canonical *form, struct turn *turn, json_ref part
 
 /* ---- calls and results ---- */
 
-/* They are an object in one dialect and its text in the others, so they count as text without white space. */
+/* Arguments are an object in Messages and a JSON string elsewhere, so they are hashed as text without white space. */
 static void write_arguments(struct canonical *form, json_ref arguments)
 {
 	struct nesting nesting = {0};
@@ -196,7 +196,7 @@ static const struct {
 	{SLICE_INIT("tool_result"), IN_MESSAGES, false, write_result},
 };
 
-/* The provider may run a tool that a part offers, which a cached answer would skip. An entry has no place for a
+/* The provider may run a tool that a part offers, and a cached response would skip that. An entry cannot hold a
  * summary. */
 static void write_foreign(struct canonical *form, json_ref part, struct slice type)
 {

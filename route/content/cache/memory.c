@@ -1,4 +1,3 @@
-/* The ring of copies: see memory.h. */
 #include "route/content/cache/memory.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /*
- * One shard's copies of entries, in front of the vault. They are written one behind the other into a ring, so the
- * oldest are overwritten and nothing is allocated after the start. One that was lost here is read from the vault again.
+ * One shard's copies of entries, in front of the vault. Entries are appended to a ring buffer, so the oldest are
+ * overwritten and nothing is allocated after startup. An overwritten entry is read from the vault again.
  */
 #ifndef ROUTE_CONTENT_CACHE_MEMORY_H
 #define ROUTE_CONTENT_CACHE_MEMORY_H
@@ -15,12 +15,12 @@ struct cache_memory {
 	uint64_t head;   /* the next record's position, which never wraps */
 };
 
-int cache_memory_init(struct cache_memory *memory); /* -ENOMEM, and it has to be finished all the same */
+int cache_memory_init(struct cache_memory *memory); /* After -ENOMEM, still call cache_memory_fini(). */
 void cache_memory_fini(struct cache_memory *memory);
 
 void cache_memory_put(struct cache_memory *memory, const struct cache_key *key, uint32_t version, struct slice value);
 
-/* Among the last `window_bytes` that were written. Valid until the next put; NULL data: none of this version. */
+/* Searches the last `window_bytes` written. The result is valid until the next put; NULL data: none of this version. */
 struct slice cache_memory_get(
 	const struct cache_memory *memory, const struct cache_key *key, uint32_t version, uint64_t window_bytes);
 

@@ -1,4 +1,3 @@
-/* An entry's answer for another client: see playback.h. */
 #include "route/content/cache/playback.h"
 
 #include "core/arena_text.h"
@@ -15,17 +14,17 @@ static bool is_edited(const struct cache_entry *entry, enum api api, bool stream
 	return entry->api == api && entry->streamed == stream && api != API_RESPONSES;
 }
 
-/* What an answer may hold that the neutral form loses. */
+/* The features of a response that the neutral form can lose. */
 enum mark {
 	MARK_UNREAD = 1,
 	MARK_REASONING = 2,
 	MARK_STOP_SEQUENCE = 4,
-	MARK_CITED = 8,             /* the citations of Messages, which are not read */
-	MARK_IMAGE = 16,            /* Messages has none */
-	MARK_GEMINI_SIGNATURE = 32, /* a client of chat completions looks for it in the call */
+	MARK_CITED = 8,             /* Messages citations, which are not parsed */
+	MARK_IMAGE = 16,            /* Messages cannot carry an image */
+	MARK_GEMINI_SIGNATURE = 32, /* a chat completions client expects it in the tool call */
 };
 
-/* A text cannot be taken for a name, since its quotes are escaped. */
+/* Text inside a string cannot be mistaken for a member name, since its quotes are escaped. */
 static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
 {
 	static const struct {
@@ -70,7 +69,7 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 	if (entry->api == API_MESSAGES && api == API_MESSAGES)
 		lost = MARK_STOP_SEQUENCE;
 	else if (entry->api == API_CHAT_COMPLETIONS)
-		lost = complete ? MARK_UNREAD : MARK_UNREAD | MARK_REASONING; /* its signature may follow */
+		lost = complete ? MARK_UNREAD : MARK_UNREAD | MARK_REASONING; /* a signature may follow */
 	if (entry->api == API_MESSAGES)
 		lost |= MARK_CITED;
 	if (api == API_MESSAGES)
@@ -92,7 +91,7 @@ static void add(struct playback *playback, struct slice bytes)
 	text_add(&playback->out, bytes);
 }
 
-/* A copy, since the parser reads behind the end, where a leader on another thread may be writing. */
+/* Parses a copy, since the parser reads past the end, where a leader on another thread may be writing. */
 static int parse(struct playback *playback, struct slice document)
 {
 	struct text *line = &playback->line;
@@ -151,7 +150,7 @@ static void edit_whole(struct playback *playback, struct slice summary)
 	add_edited(playback, &edits);
 }
 
-/* The chunk of usage is written anew at the end, for a client that wants it. False: this is the old one. */
+/* Returns false for the old usage chunk. A new one is written at the end if the client wants it. */
 static bool edit_chunk(struct playback *playback, struct json_edits *edits)
 {
 	const struct json_parser *json = playback->json;
@@ -167,7 +166,7 @@ static bool edit_chunk(struct playback *playback, struct json_edits *edits)
 	return chat_first(json, json_member(json, 0, SLICE("choices"))) != JSON_NONE;
 }
 
-/* `lead` is all of the event before its data. */
+/* `lead` is the part of the event before its data. */
 static void edit_event(struct playback *playback, struct slice lead)
 {
 	struct json_edits edits;
@@ -268,7 +267,7 @@ int playback_begin(struct playback *playback)
 	return 0;
 }
 
-/* Without its blank line. NULL data: no whole event is left. */
+/* Returns the next event without its blank line. NULL data: no whole event is left. */
 static struct slice next_event(struct playback *playback, const struct cache_entry *entry)
 {
 	struct slice rest = slice_after(entry->answer, playback->read_bytes);
@@ -342,7 +341,7 @@ int playback_read(struct playback *playback, const struct cache_entry *entry, si
 	return playback->out.full ? -ENOMEM : err;
 }
 
-/* Of a whole entry, or of a streamed one that was collected. */
+/* Reads the response of a whole entry, or of a streamed one that was collected. */
 static int read_answer(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer)
 {
 	const struct chat_answer *collected;

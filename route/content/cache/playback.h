@@ -1,7 +1,7 @@
 /*
- * Tells an entry's answer to another client, with ids of its own. In the same dialect and form it is edited, and keeps
- * all that the provider sent. Otherwise it passes through the neutral form; so does every answer of the Responses API,
- * which repeats its request. Each function takes the view.
+ * Replays a cached response to another client, with new ids. In the same dialect and form (streamed or whole) it is
+ * only edited, and keeps all that the provider sent. Otherwise it passes through the neutral form, as does every
+ * response of the Responses API, which echoes its request. Each function overwrites the shard's JSON view.
  */
 #ifndef ROUTE_CONTENT_CACHE_PLAYBACK_H
 #define ROUTE_CONTENT_CACHE_PLAYBACK_H
@@ -10,46 +10,47 @@
 #include "route/content/cache/entry.h"
 
 struct playback {
-	/* The caller's, with zeros in the rest. */
+	/* The caller sets these and zeroes the rest. */
 	struct arena *arena;
 	struct json_parser *json;
 	enum api api;
 	bool stream;
 	struct chat_frame frame;
-	/* What was written. The caller may empty it between two reads. */
+	/* The output so far. The caller may empty it between two reads. */
 	struct text out;
-	size_t read_bytes; /* of the answer */
-	/* Its own. */
+	size_t read_bytes; /* how much of the entry's response was read */
+	/* Private. */
 	struct slice id_json, created_json;
-	struct text line; /* a padded copy of what is parsed */
+	struct text line; /* a padded copy of the document being parsed */
 	struct chat_sink sink;
 	struct chat_reader reader;
 	struct chat_writer writer;
 	struct collector *collector;
 };
 
-/* Called as a stream grows, it leaves less than PLAYBACK_SURVEY_BYTES for playback_is_faithful() to search. */
+/* Call playback_survey() as a stream grows, so that playback_is_faithful() has less than this left to search. */
 enum { PLAYBACK_SURVEY_BYTES = 32 * 1024 };
 void playback_survey(struct cache_survey *survey, struct slice events);
 
-/* False: this client would lose something of the answer, or of what may follow in one that is not `complete`. */
+/* False: this client would lose part of the response or, unless it is `complete`, part of what may follow. */
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream);
 
-/* These give 0, -EPROTO or -ENOMEM. */
+/* These return 0, -EPROTO or -ENOMEM. */
 int playback_begin(struct playback *playback);
 
-/* Reads the next whole events of a streamed entry, about so many bytes. It reads nothing if there is none. */
+/* Reads about `bytes` of whole events from a streamed entry. Reads nothing if no whole event is left. */
 int playback_read(struct playback *playback, const struct cache_entry *entry, size_t bytes);
 
-/* Writes the rest. `summary` is the member x-llm-gateway. A stream's last event is left to the caller. */
+/* Writes the rest. `summary` is the member x-llm-gateway. A stream's last event goes to *last for the caller. */
 int playback_end(struct playback *playback, const struct cache_entry *entry, struct slice summary, struct slice *last);
 
-/* For those who only look at an entry, and so need no playback_begin(). The parts of `answer` may lie in the view. */
+/* These only inspect an entry and need no playback_begin(). The parts of `answer` may point into the view. */
 int playback_collect(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer);
-int playback_parse_next(struct playback *playback, const struct cache_entry *entry); /* body or event. 1; 0: no more */
-struct slice playback_text(struct playback *playback, const struct chat_answer *answer); /* in `out` */
+/* Body or event; 1, or 0 at the end. */
+int playback_parse_next(struct playback *playback, const struct cache_entry *entry);
+struct slice playback_text(struct playback *playback, const struct chat_answer *answer); /* written to `out` */
 
-/* What a chat's first answer says. NULL data: it has no text, or memory is out. */
+/* Returns the text of a chat response's first choice. NULL data: it has no text, or out of memory. */
 struct slice cache_entry_text(const struct cache_entry *entry, struct arena *arena, struct json_parser *json);
 
 #endif

@@ -1,4 +1,3 @@
-/* Overrides, Cache-Control and excluded models: see policy.h. */
 #include "route/content/cache/policy.h"
 
 #include "route/routing/deployments/allowed.h"
@@ -50,7 +49,7 @@ static struct slice trim(struct slice text)
 	return text;
 }
 
-/* What is no number counts as 0, as RFC 9111 section 4.2.1 advises for answers. */
+/* An invalid number counts as 0, as RFC 9111 section 4.2.1 advises for responses. */
 static uint64_t read_seconds(struct slice digits, uint64_t max_s)
 {
 	uint64_t seconds = 0;

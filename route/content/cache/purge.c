@@ -1,4 +1,3 @@
-/* Removing entries by a filter: see purge.h. */
 #include "route/content/cache/purge.h"
 
 #include "core/kconfig.h"

@@ -1,4 +1,3 @@
-/* From stored entries back to questions: see reindex.h. */
 #include "route/content/cache/reindex.h"
 
 #include "route/content/cache/entry.h"
@@ -10,10 +9,10 @@ struct reindexed {
 	struct reindexed *next;
 	struct cache_reindex *reindex;
 	struct semantic_job job;
-	char bytes[]; /* the entry without its answer; the job points into them */
+	char bytes[]; /* the entry without its response; the job points into it */
 };
 
-/* A provider's vector was paid for. A built-in one is made anew, since the table or the lexicon may have changed. */
+/* Stores a provider's vector, which cost money. A built-in one is recomputed, as the table or lexicon may change. */
 struct slice cache_indexing_encode(const struct question *question, const struct ulid *request_id, struct arena *arena)
 {
 	enum { VARINT_BYTES = 10 };
@@ -67,7 +66,7 @@ static bool prepare_job(const struct cache_reindex *reindex, struct slice head, 
 	return decode_indexing(entry.indexing, job);
 }
 
-/* An entry that finds no memory is skipped, and gives exact hits only. */
+/* When out of memory, skips the entry, which then gives only exact hits. */
 static void add_to_batch(struct cache_reindex *reindex, struct slice head)
 {
 	struct reindexed *item = malloc(sizeof(*item) + head.size);
@@ -84,7 +83,7 @@ static void add_to_batch(struct cache_reindex *reindex, struct slice head)
 	reindex->batch = item;
 }
 
-/* It matches nothing, so the sweep keeps every entry. Those of this process are indexed already. */
+/* Always returns false, so the sweep keeps every entry. This process's own entries are already indexed. */
 static bool collect(const struct vault_sweep *sweep, struct slice value)
 {
 	struct cache_reindex *reindex = container_of(sweep, struct cache_reindex, sweep);

@@ -1,4 +1,4 @@
-/* The asking side of remote.h. */
+/* The client side of remote.h. */
 #include "route/content/cache/remote.h"
 
 #include "core/clock.h"
@@ -9,15 +9,15 @@
 
 #include <stdlib.h>
 
-/* The items of one operation, which sends one request to each of their owners. It lies in the scope's arena. */
+/* The items of one operation, which sends one request to each of their owners. Allocated in the scope's arena. */
 struct batch {
 	struct cache_access access;
 	struct remote_head head;
 	const struct cache_item *items;
 	unsigned count;
 	struct cache_read *read;
-	unsigned pending;  /* requests of a read */
-	uint64_t owners[]; /* of each item; 0: it needs no request */
+	unsigned pending;  /* a read's requests in flight */
+	uint64_t owners[]; /* one per item; 0: the item needs no request */
 };
 
 static bool is_missing(const struct cache_item *item)
@@ -25,7 +25,7 @@ static bool is_missing(const struct cache_item *item)
 	return !item->value.data && !item->found.bytes;
 }
 
-/* 0: this node, or none. All nodes must take the same bytes of the key. */
+/* Returns 0 if the owner is this node, or if there is none. All nodes must use the same bytes of the key. */
 static uint64_t owner_of(const struct cluster *cluster, const struct cache_key *key)
 {
 	const char *end = (const char *)key->bytes + sizeof(key->bytes);
@@ -138,7 +138,7 @@ static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 	return false;
 }
 
-/* With an owner of 0, it asks the whole region. */
+/* An owner of 0 means the whole region. */
 static void ask(struct batch *batch, uint64_t owner)
 {
 	size_t bytes = request_bytes(batch, owner);
@@ -182,7 +182,7 @@ static void outdate(const struct cache_access *access, const struct cache_item *
 		ask(batch, 0);
 }
 
-/* ---- copies: they may have megabytes, so the cluster's thread packs them ---- */
+/* ---- copies: they can be megabytes long, so the cluster's thread packs them ---- */
 
 struct copy {
 	struct letter message;
@@ -250,7 +250,7 @@ static void start_copy(struct batch *batch, uint64_t owner)
 	shard_post(copy->rpc.shard, &copy->message, scope->shard);
 }
 
-/* Entries are compared by their own times, so of two that are refreshed at once, one stays. */
+/* Entries are compared by their own timestamps, so one of two concurrent refreshes survives. */
 void cache_remote_write(
 	const struct cache_access *access, const struct cache_item *items, unsigned count, const struct vault_row *row)
 {

@@ -1,4 +1,3 @@
-/* See remote_message.h. */
 #include "route/content/cache/remote_message.h"
 
 size_t remote_head_bytes(const struct remote_head *head)

@@ -1,4 +1,4 @@
-/* The serving side of remote.h. Requests arrive on the cluster's thread, and are worked on the keeper's. */
+/* The server side of remote.h. Requests arrive on the cluster's thread and are processed on the keeper's. */
 #include "route/content/cache/remote.h"
 
 #include "route/content/cache/entry.h"
@@ -37,13 +37,13 @@ static int add_to_reply(struct served *served, struct slice value)
 	return 0;
 }
 
-/* What a wrong clock has dated ahead must not keep every later change out. */
+/* A future timestamp from a wrong clock must not block every later change. */
 static bool precedes_change(const struct served *served, uint64_t wall_ns)
 {
 	return wall_ns < served->head.wall_ns || cache_time_is_void(wall_ns, served->now_wall_ns);
 }
 
-/* A copy that a purge has overtaken on its way must not bring its entry back. */
+/* A copy that a purge overtook in transit must not restore its entry. */
 static bool takes_change(const struct served *served, const struct vault_row *row, struct slice present)
 {
 	struct cache_entry entry;
@@ -69,7 +69,7 @@ static int work_on_item(struct served *served, struct unpacker *items, struct va
 	if (!remote_unpack_item(items, head->verb, &key, &row.value))
 		return -EBADMSG;
 	err = vault_get(vault, &row.name, now_s, false, &found);
-	if (err < 0 && err != -ENOENT && err != -EBADMSG) /* an unreadable entry is missed, and then replaced */
+	if (err < 0 && err != -ENOENT && err != -EBADMSG) /* a corrupt entry is a miss, and gets replaced */
 		return err;
 	err = 0;
 	if (head->verb == REMOTE_READ) {

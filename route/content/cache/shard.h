@@ -14,15 +14,15 @@ struct cache_shard {
 	metric savings_nusd, followers;
 	struct cache_storage storage;
 	struct flight_table flights;
-	struct cache_reindex reindex; /* one shard uses its own */
+	struct cache_reindex reindex; /* only one shard uses this */
 };
 
-struct cache_shard *cache_shard_open(void); /* NULL: memory is out */
+struct cache_shard *cache_shard_open(void); /* NULL: out of memory */
 void cache_shard_close(struct cache_shard *shard);
 
 const char *cache_status_name(unsigned status);
 
-/* Of the shards' struct cache_shard. */
+/* `shards` holds each shard's struct cache_shard. */
 void cache_metrics_print(struct metrics_shards shards, struct text *text);
 
 #endif

@@ -1,11 +1,10 @@
-/* See soundness.h. */
 #include "route/content/cache/soundness.h"
 
 #include "proto/json/arena.h"
 #include "proto/llm/repair/judge.h"
 #include "route/content/cache/playback.h"
 
-/* A text that has to be JSON. It is a copy that is parsed at the end, since the parts of an answer lie in the view. */
+/* Text that must be JSON. It is copied, and parsed at the end, since the response's parts point into the view. */
 struct document {
 	struct document *next;
 	struct slice padded;
@@ -18,7 +17,7 @@ struct inspection {
 	struct document *documents;
 };
 
-/* False: memory is out. */
+/* False: out of memory. */
 static bool expect_json(struct inspection *inspection, struct slice text, bool is_object)
 {
 	struct arena *arena = inspection->playback.arena;
@@ -49,7 +48,7 @@ static bool check_call(struct inspection *inspection, const struct chat_part *ca
 	       (judge_no_arguments(call->arguments) || expect_json(inspection, call->arguments, true));
 }
 
-/* Thoughts alone are no content. */
+/* Thinking alone does not count as content. */
 static bool check_choice(struct inspection *inspection, const struct chat_answer *choice)
 {
 	bool has_text = false, has_calls = false, has_other = false;
@@ -95,7 +94,7 @@ static bool is_sound_chat(struct inspection *inspection, const struct cache_entr
 	return all_parse(inspection);
 }
 
-/* A bit for each choice of a completion. A list of prompts may have more choices; these share the bits. */
+/* One bit per choice of a completion. A list of prompts may have more than 64 choices, which then share bits. */
 struct completion {
 	uint64_t begun, has_text, ended;
 	bool interrupted;

@@ -1,4 +1,4 @@
-/* Whether a response is worth keeping. A client that cannot use one asks again, and must then reach a provider. */
+/* Decides whether a response is fit to cache. A client that cannot use one retries, and must then reach a provider. */
 #ifndef ROUTE_CONTENT_CACHE_SOUNDNESS_H
 #define ROUTE_CONTENT_CACHE_SOUNDNESS_H
 
@@ -11,8 +11,8 @@ struct cache_wish {
 };
 
 /*
- * Of a chat or a completion. True: each choice came to its natural end and has content, the arguments of each tool call
- * are a JSON object, and a text is JSON if that was the wish. False also when memory is out. It takes the view.
+ * For a chat or a completion. True: every choice ended naturally and has content, every tool call's arguments are a
+ * JSON object, and the text is JSON if that was requested. Also false when out of memory. Overwrites the view.
  */
 bool cache_entry_is_sound(
 	const struct cache_entry *entry, struct cache_wish wish, struct arena *arena, struct json_parser *json);

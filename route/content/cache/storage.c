@@ -1,4 +1,3 @@
-/* Reading and writing entries: see storage.h. */
 #include "route/content/cache/storage.h"
 
 #include "core/clock.h"
@@ -9,7 +8,7 @@
 #include <errno.h>
 
 enum {
-	COPIED_ITEMS_MAX = 8, /* a larger batch of embeddings would hold the shard, and flush its memory */
+	COPIED_ITEMS_MAX = 8, /* a larger batch of embeddings would stall the shard and evict its copies */
 	PENDING_WRITES_MAX = 1024,
 	READ_BYTES_MAX = 32 << 20,
 };
@@ -119,7 +118,7 @@ static void share_found(struct cache_read *read)
 		vault_found_fini(found);
 }
 
-/* After this node's own part. True: done() follows. */
+/* Call after the local lookup. True: done() follows. */
 static bool ask_cluster(struct cache_read *read)
 {
 	read->replied = true;
@@ -149,7 +148,7 @@ static void on_read(struct store_sealed *sealed)
 	scope->release(scope->user);
 }
 
-/* Until its reply comes, the shard's other calls do not wait for the vault. */
+/* Until the overdue reply arrives, the shard's other calls skip the vault. */
 static void on_overdue(struct timer *timer)
 {
 	struct cache_read *read = container_of(timer, struct cache_read, deadline);
@@ -178,7 +177,7 @@ static bool read_memory(struct cache_read *read)
 	return complete;
 }
 
-/* In this order, since a write stops being unwritten only after the vault has it. */
+/* Check `unwritten` before the store, since a write leaves that count only after the vault has it. */
 static bool vault_may_have(const struct cache_read *read)
 {
 	const struct cache_access *access = read->access;
@@ -218,7 +217,7 @@ struct write {
 	struct store_sealed sealed;
 };
 
-/* An entry that cannot be replaced goes, since its successor was asked for. */
+/* If an entry cannot be replaced, it is removed, since the caller asked for a newer one. */
 static int write_vault(struct store_sealed *sealed, struct vault *vault, uint64_t now_s)
 {
 	const struct write *write = container_of(sealed, struct write, sealed);
@@ -261,7 +260,7 @@ void cache_write(
 {
 	struct cache_storage *storage = access->storage;
 	struct write *write = arena_alloc(access->scope.arena, sizeof(*write));
-	uint32_t purges = atomic_load(&access->versions->purges); /* one that follows the message voids the copy */
+	uint32_t purges = atomic_load(&access->versions->purges); /* A later purge then invalidates the copy. */
 
 	if (!write || storage->pending_writes == PENDING_WRITES_MAX) {
 		metric_add(&storage->failures, 1);

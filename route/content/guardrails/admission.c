@@ -33,7 +33,7 @@ void guard_check_size(struct guard *guard, size_t body_bytes)
 
 /* ---- language ---- */
 
-/* Strings without a space or a character beyond ASCII are names, URLs or base64. */
+/* Skips strings without a space or a non-ASCII character: they are names, URLs or base64. */
 static void add_words(struct text *sample, struct slice string)
 {
 	size_t room = sample->capacity - sample->size, size = string.size < room ? string.size : room;
@@ -60,7 +60,7 @@ static void add_strings(struct text *sample, const struct json_parser *json, jso
 		add_strings(sample, json, inner);
 }
 
-/* The last message of the user, or all of a value that has none. */
+/* Returns the last user message, or the whole value if it has none. */
 static json_ref latest_words(const struct json_parser *json, json_ref value)
 {
 	json_ref latest = value;
@@ -74,7 +74,7 @@ static json_ref latest_words(const struct json_parser *json, json_ref value)
 void guard_check_language(struct guard *guard, const struct json_parser *body)
 {
 	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("prompt")};
-	char memory[SAMPLE_BYTES + 8] = ""; /* CLD2 looks at the character behind the end */
+	char memory[SAMPLE_BYTES + 8] = ""; /* CLD2 reads the character after the end */
 	struct text sample = text_over(memory, SAMPLE_BYTES);
 	struct slice code;
 
@@ -114,7 +114,7 @@ void guard_check_tool(struct guard *guard, struct slice name)
 			guard_block(guard, "tool", "The tool '", name, "' is not allowed here.");
 }
 
-/* Providers differ in which name they read, so each counts. A provider's own tool may have only a type. */
+/* Providers differ in which name they read, so check them all. A provider's own tool may have only a type. */
 static void check_offered(void *context, const struct json_parser *json, json_ref tool)
 {
 	struct guard *guard = context;

@@ -1,4 +1,3 @@
-/* See events.h. */
 #include "route/content/guardrails/events.h"
 
 #include "proto/llm/chat/chat.h"
@@ -8,12 +7,12 @@ enum { CHANNELS_MAX = 1024, PATH_BYTES_MAX = 160, EVERY_GROUP = -1 };
 struct channel {
 	struct channel *next;
 	struct slice path;
-	int64_t group; /* the index of its choice, block or item, with which it ends */
+	int64_t group; /* the index of the choice, block or item with which the channel ends */
 	unsigned traits;
 	void *state;
 	struct json_position position;
-	struct text opening, closing; /* of an event that has one delta of it, without the last brace */
-	bool in_event;                /* the current event has a delta of it */
+	struct text opening, closing; /* the text around a delta in an added event, without the last brace */
+	bool in_event;                /* The current event has a delta of this channel. */
 };
 
 struct event {
@@ -144,7 +143,7 @@ static void write_frame(struct event *event, const struct place *place, struct c
 	guard_add(event->guard, &channel->opening, place->element ? SLICE("[") : SLICE(":"));
 }
 
-/* Clients take a choice's text as complete once its next part begins. Tool calls may take turns. */
+/* Clients treat a choice's text as complete once its next part begins, so flush it. Tool calls may interleave. */
 static struct channel *open_channel(struct event *event, const struct place *place, struct channel wanted)
 {
 	struct event_filter *filter = event->filter;
@@ -168,11 +167,11 @@ static struct channel *open_channel(struct event *event, const struct place *pla
 	return channel;
 }
 
-/* Returns the choice or the event that the delta belongs to. JSON_NONE: the text is no delta. */
+/* Returns the choice or the event that the delta belongs to. JSON_NONE: the text is not a delta. */
 static json_ref trace_delta(const struct event *event, const struct place *place, struct text *path)
 {
 	const struct json_parser *json = event->walk.json;
-	bool delta = is_choice(place->up); /* of a completion */
+	bool delta = is_choice(place->up); /* a completion's text is directly in its choice */
 	json_ref owner = 0;
 
 	for (; place->up; place = place->up) {
@@ -192,7 +191,7 @@ static json_ref trace_delta(const struct event *event, const struct place *place
 	return delta ? owner : JSON_NONE;
 }
 
-/* The Responses API tells by an event's type what its `delta` is. */
+/* In the Responses API, the event's type says what its `delta` is. */
 static unsigned traits_of_delta(struct slice type, unsigned traits)
 {
 	if (slice_ends_with(type, SLICE("arguments.delta")))
@@ -206,7 +205,7 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 	struct channel *channel = event->filter->channels;
 	char memory[PATH_BYTES_MAX];
 	struct text path = text_over(memory, sizeof(memory));
-	bool is_summary = slice_equal(place->key, SLICE("summary")); /* of reasoning; in a request it is no prose */
+	bool is_summary = slice_equal(place->key, SLICE("summary")); /* of reasoning; not prose in a request */
 	bool may_be_delta = (piece->traits || is_summary) && json_type(walk->json, place->value) == JSON_STRING;
 	json_ref owner = may_be_delta ? trace_delta(event, place, &path) : JSON_NONE;
 	int64_t group;
@@ -237,7 +236,7 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 
 /* ---- events ---- */
 
-/* Events that were added move the numbers of those that follow. */
+/* Added events shift the sequence numbers of all later ones. */
 static void add_renumbered(struct event *event, struct slice document)
 {
 	struct event_filter *filter = event->filter;
@@ -282,7 +281,7 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 	}
 }
 
-/* Its last line has the data. */
+/* The event's data is on its last line. */
 static void pass_event(struct event_filter *filter, struct slice event)
 {
 	struct guard *guard = filter->editor->guard;

@@ -1,6 +1,6 @@
 /*
  * Edits a stream of server-sent events in a client's dialect. The deltas of one text form a channel, which the editor
- * sees as pieces. What it holds back at a channel's end leaves in an event of its own, before the one that ends it.
+ * sees as pieces. Text still held back when a channel ends is sent in an extra event, before the one that ends it.
  */
 #ifndef ROUTE_CONTENT_GUARDRAILS_EVENTS_H
 #define ROUTE_CONTENT_GUARDRAILS_EVENTS_H
@@ -9,9 +9,9 @@
 
 #define SUMMARY_COMMENT ": x-llm-gateway " /* no delta follows it */
 
-struct event_filter { /* zeroed but for the first */
+struct event_filter { /* Set `editor` and zero the rest. */
 	struct editor *editor;
-	struct text unfinished; /* the beginning of an event */
+	struct text unfinished; /* the start of an incomplete event */
 	struct text edited, out;
 	struct channel *channels;
 	unsigned channel_count;
@@ -19,10 +19,10 @@ struct event_filter { /* zeroed but for the first */
 	bool numbered;
 };
 
-/* Takes bytes as the gateway writes them, cut anywhere. Returns whole events, valid until the next call. */
+/* Accepts the gateway's output, split at any byte. Returns whole events, valid until the next call. */
 struct slice event_filter_add(struct event_filter *filter, struct slice bytes);
 
-/* Whether these bytes may go past the filter, if its editor has no interest in them. */
+/* Whether these bytes may bypass the filter, provided that its editor has no interest in them. */
 static inline bool event_filter_may_skip(const struct event_filter *filter, struct slice bytes)
 {
 	return !filter->unfinished.size && !filter->added_events && slice_ends_with(bytes, SLICE("\n\n"));

@@ -1,4 +1,3 @@
-/* See guard.h. */
 #include "route/content/guardrails/guard.h"
 
 #include "core/buffer.h"
@@ -7,7 +6,7 @@
 #include <stdlib.h>
 
 enum { ADMIN_LEVELS = 2 }; /* the gateway's and the workspace's */
-enum { COUNTS_BYTES_MAX = 255 /* a receipt keeps no more */, NAME_BYTES_MAX = 200, FIRST_SPARE_BYTES = 192 };
+enum { COUNTS_BYTES_MAX = 255 /* a receipt's limit */, NAME_BYTES_MAX = 200, FIRST_SPARE_BYTES = 192 };
 
 struct guard_tools *guard_tools_open(const struct json_parser *like)
 {
@@ -143,7 +142,7 @@ void *guard_alloc(struct guard *guard, size_t bytes)
 bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes)
 {
 	more_bytes += BUFFER_PADDING_BYTES;
-	if (!text->capacity) /* growing rounds up, which a large body cannot afford */
+	if (!text->capacity) /* Allocate exactly: growing rounds up, which a large body cannot afford. */
 		*text = arena_text(guard->arena, more_bytes + FIRST_SPARE_BYTES);
 	if (!text->full && arena_text_reserve(guard->arena, text, more_bytes))
 		return true;
@@ -159,7 +158,7 @@ void guard_add(struct guard *guard, struct text *text, struct slice bytes)
 	memset(text->data + text->size, 0, BUFFER_PADDING_BYTES);
 }
 
-/* Room for the worst case, six times the size, would exhaust the arena of a large body. */
+/* Reserving the worst case, six times the size, would exhaust the arena for a large body. */
 void guard_add_quoted(struct guard *guard, struct text *text, struct slice string)
 {
 	const size_t size = text->size;

@@ -1,6 +1,6 @@
 /*
- * The guardrails of one call: its policy, what was found, and its refusal. Nothing in this room does I/O. A refusal,
- * for want of memory too, stays in the guard, and what was written after it must not be used.
+ * The guardrails of one call: its policy, its findings and its refusal. Nothing in this folder does I/O. A refusal,
+ * including one for lack of memory, stays in the guard, and output written after it must not be used.
  */
 #ifndef ROUTE_CONTENT_GUARDRAILS_GUARD_H
 #define ROUTE_CONTENT_GUARDRAILS_GUARD_H
@@ -11,14 +11,14 @@
 #include "route/content/guardrails/placeholders.h"
 #include "route/types/guardrails.h"
 
-/* Of one thread. The parser is not the shard's view, which an attempt is using while its events pass. */
+/* One per thread. The parser is separate from the shard's view, which an attempt uses while its events pass. */
 struct guard_tools {
 	struct pii_scanner scanner;
 	struct json_parser *json;
 };
 
-struct guard_tools *guard_tools_open(const struct json_parser *like); /* NULL: memory is out */
-void guard_tools_close(struct guard_tools *tools);                    /* NULL is nothing */
+struct guard_tools *guard_tools_open(const struct json_parser *like); /* NULL: out of memory */
+void guard_tools_close(struct guard_tools *tools);                    /* accepts NULL */
 
 struct guard_policy {
 	unsigned level_count;
@@ -27,32 +27,32 @@ struct guard_policy {
 	uint8_t hook_moments; /* 1 << enum hook_moment */
 	enum guard_action action;
 	struct pii_rules rules;
-	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* as rules.custom */
+	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* parallel to rules.custom */
 };
 
 struct found_kind {
 	struct found_kind *next;
 	const char *name;
 	uint32_t count, last_number;
-	uint32_t count_before; /* a search that may have to begin again */
+	uint32_t count_before; /* `count` before a search that may have to restart */
 };
 
-struct guard { /* zeroed but for the first four */
+struct guard { /* Set the first four members and zero the rest. */
 	struct arena *arena;
 	struct guard_tools *tools;
-	const char *master_key, *workspace; /* under which thoughts are sealed */
+	const char *master_key, *workspace; /* the key that encrypts thoughts derives from these */
 	struct guard_policy policy;
 	struct placeholders placeholders;
 	struct found_kind *kinds;
-	struct text edited; /* an editor's result, until its next one */
+	struct text edited; /* an editor's result, valid until the next edit */
 	bool answer_is_json, answer_calls_tools, answer_altered;
 	struct api_error refusal; /* status 0: none */
 };
 
-/* `levels` begins with the gateway's; others may be NULL. They outlive the guard. */
+/* levels[0] is the gateway's; the others may be NULL. The levels must outlive the guard. */
 void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed);
 
-/* The first refusal stays. The message is `before`, `name` and `after` in a row. */
+/* Only the first refusal is kept. The message joins `before`, `name` and `after`. */
 void guard_block(struct guard *guard, const char *kind, const char *before, struct slice name, const char *after);
 void guard_refuse(struct guard *guard, struct api_error error);
 
@@ -61,9 +61,9 @@ static inline bool guard_refuses(const struct guard *guard)
 	return guard->refusal.status != 0;
 }
 
-/* These refuse when memory is out. */
+/* When out of memory, these make the guard refuse the call. */
 void *guard_alloc(struct guard *guard, size_t bytes);                          /* zeroed */
-bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes); /* and the parser's padding */
+bool guard_reserve(struct guard *guard, struct text *text, size_t more_bytes); /* also reserves parser padding */
 void guard_add(struct guard *guard, struct text *text, struct slice bytes);
 void guard_add_quoted(struct guard *guard, struct text *text, struct slice string);
 bool guard_parse(struct guard *guard, struct json_parser *json, struct slice padded); /* refuses bad JSON too */

@@ -1,4 +1,3 @@
-/* See hook_texts.h. */
 #include "route/content/guardrails/hook_texts.h"
 
 #include "proto/llm/chat/chat.h"
@@ -23,7 +22,7 @@ static bool is_shown(const struct hook_text *text, unsigned trait)
 	return text->shown_as == text && (text->traits & trait) && (text->text.size || trait == TEXT_OF_TOOL);
 }
 
-/* A stream announces a tool call with empty arguments, which its deltas then give. */
+/* A stream announces a tool call with empty arguments, and then sends them in deltas. */
 static bool is_announcement(const struct hook_text *text)
 {
 	return text && (text->traits & TEXT_REPEATED) && (text->traits & TEXT_OF_TOOL) &&
@@ -140,7 +139,7 @@ static struct slice replace(struct editor *editor, const struct piece *piece)
 	return continues ? SLICE("") : text->shown_as->replacement;
 }
 
-/* Arguments may go into an event as they are, so they lose their line ends. */
+/* Arguments may be copied verbatim into an event, so their line breaks become spaces. */
 static bool take_replacement(struct guard *guard, struct hook_text *text, struct slice with)
 {
 	struct text copy = {0};

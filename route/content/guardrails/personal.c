@@ -1,4 +1,3 @@
-/* See personal.h. */
 #include "route/content/guardrails/personal.h"
 
 #include "proto/llm/chat/chat.h"
@@ -6,7 +5,7 @@
 
 #include <ctype.h>
 
-enum { NAME_BYTES_MAX = 96 }; /* of a placeholder: a kind's name has at most 64 */
+enum { NAME_BYTES_MAX = 96 }; /* for a placeholder; a kind's name has at most 64 bytes */
 
 /* ---- replacing matches in a text ---- */
 
@@ -65,7 +64,7 @@ static void replace_value(struct edit *edit, const struct pii_match *match, stru
 		guard_add_quoted(guard, &guard->edited, with);
 }
 
-/* What is left of the string, or the word outside one, at the beginning of `bytes`. */
+/* Returns the length of the rest of the JSON string, or of the unquoted word, at the start of `bytes`. */
 static size_t token_bytes(const struct json_position *position, struct slice bytes)
 {
 	const char *ends = position->in_string ? "\"" : "\"{}[]:, \t\r\n";
@@ -81,8 +80,7 @@ static bool is_in_literal(struct slice word)
 	return memmem("true false null", strlen("true false null"), word.data, word.size);
 }
 
-/* A match may reach across the structure of JSON, which has to stay. The token that it continues is replaced already.
- */
+/* A match may span JSON structure, which must be kept. If it continues a token, that token was already replaced. */
 static void replace_match(struct edit *edit, const struct pii_match *match, struct slice value, char next)
 {
 	if (match->continues)
@@ -157,7 +155,7 @@ static struct slice edit_text(struct editor *editor, const struct piece *piece)
 	return piece->state ? edit_piece(&edit, piece) : edit_whole(&edit, piece->bytes);
 }
 
-/* ---- what stands for a value ---- */
+/* ---- replacements for values ---- */
 
 static const char *kind_name(const struct guard *guard, const struct pii_match *match)
 {
@@ -191,7 +189,7 @@ static struct slice redaction(struct pii_editor *editor, const struct pii_match 
 	return text_slice(&editor->scratch);
 }
 
-/* A value is kept as its reader sees it: without the escapes of JSON, and with those of any other text. */
+/* Values are stored as their reader sees them: JSON escapes are decoded, and those of any other text are kept. */
 static struct slice as_read(struct pii_editor *editor, struct slice value, unsigned traits)
 {
 	editor->scratch.size = 0;
@@ -219,7 +217,7 @@ static const struct placeholder *add_numbered(struct guard *guard, const struct 
 	return placeholder_add(&guard->placeholders, text_slice(&name), value);
 }
 
-/* Without the escapes of HTML and Markdown. */
+/* Returns the placeholder without HTML and Markdown escapes. */
 static struct slice plain_name(struct slice written, char memory[static NAME_BYTES_MAX])
 {
 	struct text name = text_over(memory, NAME_BYTES_MAX);
@@ -238,7 +236,7 @@ static bool stands_for_itself(const struct placeholder *entry)
 	return slice_equal(entry->text[PLACEHOLDER_NAME], entry->text[PLACEHOLDER_VALUE]);
 }
 
-/* A placeholder that the user wrote stands for itself, and stays. If it is taken, it is masked like a value. */
+/* A placeholder that the user wrote maps to itself and stays. If its name is taken, it is masked like a value. */
 static struct slice placeholder_for(struct guard *guard, const struct pii_match *match, struct slice value)
 {
 	struct placeholders *map = &guard->placeholders;
@@ -295,7 +293,7 @@ static struct slice survey_text(struct editor *editor, const struct piece *piece
 	return piece->bytes;
 }
 
-/* The part that grows from turn to turn comes last, so that numbers stay the same, and providers' caches valid. */
+/* Visit the turns last: they grow, and placeholder numbers must stay stable so that providers' caches stay valid. */
 static void survey_request(struct editor *editor, const struct json_parser *json)
 {
 	struct walk walk = {.editor = editor, .json = json};
@@ -340,7 +338,7 @@ static struct pii_rules request_rules(const struct guard *guard)
 	return rules;
 }
 
-/* Values that are put into an answer of JSON have to be escaped. */
+/* Values that are restored into a JSON response must be escaped. */
 static bool asks_for_json(const struct json_parser *json)
 {
 	static const struct slice members[] = {SLICE_INIT("response_format"), SLICE_INIT("text"),
@@ -359,7 +357,7 @@ static bool asks_for_json(const struct json_parser *json)
 	return false;
 }
 
-/* The gateway does not see its earlier turns, so <EMAIL_1> would stand for another value in each. */
+/* The gateway cannot see such a conversation's earlier turns, so <EMAIL_1> would mean a different value in each. */
 static void block_provider_conversation(struct guard *guard, const struct json_parser *request)
 {
 	if (chat_given(request, json_member(request, 0, SLICE("conversation"))))
@@ -387,7 +385,7 @@ static bool has_sealed_thoughts(const struct json_parser *request)
 	return memmem(document.data, document.size, SEALED_THOUGHT_MARK.data, SEALED_THOUGHT_MARK.size);
 }
 
-/* A value that was found by the words around it is hidden wherever else it stands, as in an earlier answer. */
+/* A value that was recognised by the words around it is hidden everywhere else too, as in an earlier response. */
 struct slice personal_hide(struct guard *guard, const struct json_parser *request)
 {
 	struct request_survey survey = {.pii = {.editor = {.guard = guard, .edit = survey_text, .of_request = true},
@@ -424,9 +422,9 @@ struct slice personal_hide_copy(struct guard *guard, const struct json_parser *c
 	return edit_document(&hider.editor, copy);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* `mask` redacts here: the client never had what the model says by itself. */
+/* `mask` redacts here: the client never had the values that the model produces by itself. */
 static struct slice screen_value(
 	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
 {
@@ -459,7 +457,7 @@ static void screen_tool(struct editor *editor, struct slice name)
 	guard_check_tool(editor->guard, name);
 }
 
-/* The next request is searched for placeholders too, and its thoughts have their values by then. */
+/* Use the request's rules: the next request is searched for placeholders too, and its thoughts are restored by then. */
 static bool seal_thought(struct walk *walk, const struct place *place)
 {
 	struct pii_editor *editor = (struct pii_editor *)walk->editor;
@@ -489,7 +487,7 @@ static struct slice redact_value(
 	return redaction(editor, match);
 }
 
-/* `block` redacts here, since the client is to learn why its call failed. */
+/* `block` only redacts here, since the client should learn why its call failed. */
 struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits)
 {
 	struct pii_editor editor = {.editor.guard = guard, .rules = guard->policy.rules, .substitute = redact_value};
@@ -523,7 +521,7 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 		.of_answer = true};
 }
 
-/* A placeholder begins with <, & or an escape. Texts of JSON are followed from their first byte. */
+/* A placeholder begins with <, & or an escape. JSON texts must be tracked from their first byte. */
 bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json)
 {
 	static const struct slice signs[] = {SLICE_INIT("<"), SLICE_INIT("&"), SLICE_INIT("\\"),

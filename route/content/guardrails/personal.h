@@ -1,4 +1,4 @@
-/* What is done with personal data: hidden in a request, screened in an answer, and put back for the client. */
+/* Hides personal data in a request, screens it in a response, and restores it for the client. */
 #ifndef ROUTE_CONTENT_GUARDRAILS_PERSONAL_H
 #define ROUTE_CONTENT_GUARDRAILS_PERSONAL_H
 
@@ -7,25 +7,25 @@
 struct pii_editor {
 	struct editor editor;
 	struct pii_rules rules;
-	/* What stands in the place of a value. NULL data: it stays. */
+	/* Returns the replacement for a value. NULL data: keep the value. */
 	struct slice (*substitute)(
 		struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits);
 	bool of_answer, counts;
-	size_t held_bytes; /* of all its texts that come in pieces */
+	size_t held_bytes; /* held back in all streamed texts together */
 	struct text scratch;
-	struct thought_sealer sealer; /* of the screen */
+	struct thought_sealer sealer; /* used only for screening */
 };
 
-/* Checks the deny patterns too. Returns the request's document, or its padded edition. */
+/* Hides personal data and checks the deny patterns. Returns the request's document, or a padded, edited copy. */
 struct slice personal_hide(struct guard *guard, const struct json_parser *request);
 
-/* After that, for a copy of a part of the request. Nothing is counted. */
+/* Call after personal_hide(), for a copy of a part of the request. Counts no findings. */
 struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy);
 
 void personal_screen_init(struct pii_editor *editor, struct guard *guard); /* checks the called tools too */
 void personal_restore_init(struct pii_editor *editor, struct guard *guard);
 
-/* For a provider's error, whatever the guard has refused: redacted with pii_responses. NULL data: memory is out. */
+/* Redacts a provider's error if pii_responses is on, even after a refusal. NULL data: out of memory. */
 struct slice personal_screen_error(struct guard *guard, struct slice text, unsigned traits);
 
 /* False: the restorer would neither change these bytes nor learn from them, so they need not be parsed. */

@@ -1,4 +1,3 @@
-/* See placeholders.h. */
 #include "route/content/guardrails/placeholders.h"
 
 #include "core/seeded_hash.h"

@@ -1,4 +1,4 @@
-/* The values that a conversation's placeholders stand for. All of it lies in an arena. */
+/* Maps a conversation's placeholders to their values and back. All memory comes from an arena. */
 #ifndef ROUTE_CONTENT_GUARDRAILS_PLACEHOLDERS_H
 #define ROUTE_CONTENT_GUARDRAILS_PLACEHOLDERS_H
 
@@ -11,7 +11,7 @@ struct placeholder {
 	struct placeholder *in_bucket[PLACEHOLDER_SIDES], *earlier;
 };
 
-struct placeholders { /* zeroed but for the first two */
+struct placeholders { /* Set the first two members and zero the rest. */
 	struct arena *arena;
 	uint64_t seed;
 	size_t count, bucket_count;
@@ -21,10 +21,10 @@ struct placeholders { /* zeroed but for the first two */
 const struct placeholder *placeholder_find(
 	const struct placeholders *map, enum placeholder_side side, struct slice text);
 
-/* Copies both. NULL: memory is out. */
+/* Copies the name and the value. NULL: out of memory. */
 const struct placeholder *placeholder_add(struct placeholders *map, struct slice name, struct slice value);
 
-/* A session's row: the newest 64 KiB of names and values, each behind its size. NULL data: memory is out. */
+/* Encodes a session's row: the newest 64 KiB of names and values, each after its size. NULL data: out of memory. */
 struct slice placeholders_write(const struct placeholders *map);
 int placeholders_read(struct placeholders *map, struct slice row); /* 0; -EBADMSG; -ENOMEM */
 

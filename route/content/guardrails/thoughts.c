@@ -1,5 +1,4 @@
-/* See thoughts.h. Behind the mark stand, in base64: a nonce, a tag, and the encrypted signature, a NUL and the thought.
- */
+/* See thoughts.h. After the mark come, in base64: a nonce, a tag, and the encrypted signature, NUL and thought. */
 #include "route/content/guardrails/thoughts.h"
 
 #include "proto/llm/chat/chat.h"
@@ -12,9 +11,9 @@
 #include <wolfssl/wolfcrypt/hmac.h>
 
 enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, HEAD_BYTES = NONCE_BYTES + TAG_BYTES };
-enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is sealed unseen */
+enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is simply encrypted */
 
-/* ---- the seal ---- */
+/* ---- encryption ---- */
 
 struct keys {
 	byte cipher[KEY_BYTES], nonce[KEY_BYTES];
@@ -29,7 +28,7 @@ static bool derive_keys(const struct guard *guard, struct keys *keys)
 		       sizeof(*keys)) == 0;
 }
 
-/* The nonce is a keyed hash of the text, so that a stream that repeats a thought repeats its seal. */
+/* The nonce is a keyed hash of the text, so that a thought repeated in a stream gets the same ciphertext. */
 static bool encrypt(const struct guard *guard, struct slice plain, byte *sealed)
 {
 	const byte *text = (const byte *)plain.data;
@@ -44,7 +43,7 @@ static bool encrypt(const struct guard *guard, struct slice plain, byte *sealed)
 	return good;
 }
 
-/* NULL data: the guard refuses. */
+/* NULL data: the guard has refused the call. */
 static struct slice seal(struct guard *guard, struct slice signature, struct slice thought)
 {
 	const size_t plain_bytes = signature.size + 1 + thought.size, mark_bytes = SEALED_THOUGHT_MARK.size;
@@ -66,7 +65,7 @@ static struct slice seal(struct guard *guard, struct slice signature, struct sli
 	return SLICE_NONE;
 }
 
-/* NULL data: it was altered, or is of another workspace or master key. */
+/* NULL data: `code` was altered, or belongs to another workspace or master key. */
 static struct slice unseal(struct guard *guard, struct slice code)
 {
 	word32 size = (word32)code.size;
@@ -95,7 +94,7 @@ static const struct shape {
 };
 static const struct shape *const item_shape = &shapes[2], *const detail_shape = &shapes[3];
 
-/* Of the object that has this member. NULL: it is no thought. */
+/* Returns the shape of the object that has this member. NULL: the object is not a thought. */
 static const struct shape *shape_around(const struct walk *walk, const struct place *place)
 {
 	struct slice type = chat_member_text(walk->json, place->up->value, SLICE("type"));
@@ -106,7 +105,7 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 	return NULL;
 }
 
-/* Each sign has a g, which is rare in an event. One search for that letter costs far less than one for each sign. */
+/* Every sign contains a g, which is rare in an event. One search for g costs far less than one for each sign. */
 bool thoughts_may_be_in(struct slice json)
 {
 	static const struct {
@@ -125,7 +124,7 @@ bool thoughts_may_be_in(struct slice json)
 	return false;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void follow_detail(struct thought_sealer *sealer, struct walk *walk, json_ref detail)
 {
@@ -155,7 +154,7 @@ static void follow_delta(
 	}
 }
 
-/* What the object's signature covers. It is valid until the next delta. */
+/* Returns the text that the object's signature covers, valid until the next delta. */
 static struct slice take_thought(
 	struct thought_sealer *sealer, struct walk *walk, json_ref object, const struct shape *shape)
 {
@@ -193,7 +192,7 @@ static bool has_value(struct guard *guard, const struct pii_rules *rules, struct
 	return err || found.count;
 }
 
-/* In a chat stream a block finds its text by an offset, which an edit before it moves. So all later ones are sealed. */
+/* In a chat stream a block finds its text by offset, which an earlier edit shifts. So encrypt all later blocks too. */
 bool thought_seal(
 	struct thought_sealer *sealer, const struct pii_rules *rules, struct walk *walk, const struct place *place)
 {
@@ -223,7 +222,7 @@ bool thought_seal(
 
 /* ---- requests ---- */
 
-/* NULL: this is neither the text nor the signature of a sealed thought. */
+/* NULL: this is neither the text nor the signature of an encrypted thought. */
 static const struct shape *sealed_shape(const struct walk *walk, const struct place *place)
 {
 	const struct shape *shape = shape_around(walk, place);
@@ -241,7 +240,7 @@ bool thought_is_sealed(struct walk *walk, const struct place *place)
 	return sealed_shape(walk, place);
 }
 
-/* One that does not open keeps only the mark, by which it is left out as another provider's would be. */
+/* A thought that fails to decrypt keeps only the mark, so it is later dropped like another provider's. */
 static void open_object(struct thought_opener *opener, struct walk *walk, json_ref object, const struct shape *shape)
 {
 	struct slice sealed = chat_member_text(walk->json, object, shape->signature_key);
@@ -259,7 +258,7 @@ static void add_thought(struct guard *guard, struct text *json, const struct sha
 	guard_add(guard, json, shape == item_shape ? SLICE("}]") : SLICE(""));
 }
 
-/* A member that is repeated becomes null, so that a request cannot multiply a thought. */
+/* A duplicate member becomes null, so that a request cannot multiply a thought. */
 bool thought_open(struct thought_opener *opener, struct walk *walk, const struct place *place)
 {
 	const struct shape *shape = sealed_shape(walk, place);

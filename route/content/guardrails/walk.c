@@ -1,4 +1,3 @@
-/* See walk.h. */
 #include "route/content/guardrails/walk.h"
 
 #include "core/glob.h"
@@ -7,21 +6,21 @@
 
 enum member_trait {
 	MEMBER_TEXT_TRAITS = TEXT_PROSE | TEXT_JSON | TEXT_OF_TOOL | TEXT_IN_JSON,
-	MEMBER_NO_TEXT = 1 << 5,   /* as a string: an id, an address, or encoded bytes */
-	MEMBER_SKIPPED = 1 << 6,   /* with all that is in it */
-	MEMBER_FREE_FORM = 1 << 7, /* as an object: names and numbers are the user's too, so it is one text of JSON */
+	MEMBER_NO_TEXT = 1 << 5,   /* if a string: an id, an address, or encoded bytes */
+	MEMBER_SKIPPED = 1 << 6,   /* skipped with all its contents */
+	MEMBER_FREE_FORM = 1 << 7, /* if an object: one JSON text, since its names and numbers are the user's too */
 	MEMBER_ECHO = 1 << 8,
 	MEMBER_LOGPROBS = 1 << 9,
 	MEMBER_MOSTLY_CODE = 1 << 10, /* an id or encoded bytes in the protocols, but a usual name in documents too */
-	MEMBER_ENCRYPTED = 1 << 11,   /* encrypted, but for what responses_is_plain() knows */
-	MEMBER_WORD = 1 << 12,        /* as a string: a word of the protocol */
-	MEMBER_OF_THOUGHT = 1 << 13,  /* see struct editor */
-	MEMBER_PARTS = 1 << 14,       /* its objects are the protocol's */
-	MEMBER_RESULT = 1 << 15,      /* or, in a tool's result, the user's */
+	MEMBER_ENCRYPTED = 1 << 11,   /* encrypted, unless responses_is_plain() says otherwise */
+	MEMBER_WORD = 1 << 12,        /* if a string: a protocol keyword */
+	MEMBER_OF_THOUGHT = 1 << 13,  /* see `takes` in struct editor */
+	MEMBER_PARTS = 1 << 14,       /* its objects belong to the protocol */
+	MEMBER_RESULT = 1 << 15,      /* with MEMBER_PARTS: in a tool's result, they may be the user's */
 	MEMBER_UNKNOWN = 1 << 16,
 };
 
-enum { NUMBER_DIGITS_MIN = 9 }; /* shorter numbers beside the protocol's members are taken for parameters */
+enum { NUMBER_DIGITS_MIN = 9 }; /* shorter numbers among the protocol's members are treated as parameters */
 
 #define ROOT "/"
 
@@ -34,7 +33,7 @@ enum { NUMBER_DIGITS_MIN = 9 }; /* shorter numbers beside the protocol's members
 static const struct member {
 	struct slice name;
 	unsigned traits;
-	const char *const *owners; /* in a request: globs of the name or type of the objects that have it. NULL: all */
+	const char *const *owners; /* in a request: globs for the name or type of the containing object; NULL: any */
 } members[] = {
 	MEMBER("role", MEMBER_WORD),
 	MEMBER("content", TEXT_PROSE | MEMBER_PARTS | MEMBER_RESULT),
@@ -111,7 +110,7 @@ static const struct member {
 	PLACED("x-fallback-chain", MEMBER_SKIPPED, ROOT),
 };
 
-/* The other members whose objects are the protocol's. They are apart, since only an object or an array is looked up. */
+/* More members whose objects belong to the protocol. The list is separate, as only objects and arrays are looked up. */
 static const struct slice containers[] = {SLICE_INIT("function"), SLICE_INIT("tool_calls"), SLICE_INIT("cache_control"),
 	SLICE_INIT("stream_options"), SLICE_INIT("source"), SLICE_INIT("file"), SLICE_INIT("response_format"),
 	SLICE_INIT("json_schema"), SLICE_INIT("format"), SLICE_INIT("output_config"), SLICE_INIT("output_format"),
@@ -162,7 +161,7 @@ static bool is_owner(const struct walk *walk, const struct place *object, const 
 	return false;
 }
 
-/* Out of its place in a request, a member is text like any other. */
+/* In a request, a member outside its usual position is text like any other. */
 static unsigned traits_of(const struct walk *walk, const struct place *place)
 {
 	for (const struct member *member = members; member < members + sizeof(members) / sizeof(members[0]); member++) {
@@ -175,7 +174,7 @@ static unsigned traits_of(const struct walk *walk, const struct place *place)
 	return MEMBER_UNKNOWN;
 }
 
-/* Copies the document up to `old`, and passes over that. */
+/* Copies the document up to `old`, and skips `old`. */
 static void cut_out(struct walk *walk, struct slice old)
 {
 	struct slice document = json_document(walk->json);
@@ -203,7 +202,7 @@ void walk_replace(struct walk *walk, json_ref value, struct slice with)
 		guard_add(walk->editor->guard, walk->out, with);
 }
 
-/* As the protocols write their names, types and roles. */
+/* Whether the text looks like a protocol's member name, type or role. */
 static bool is_word(struct slice text)
 {
 	for (size_t i = 0; i < text.size; i++) {
@@ -222,7 +221,7 @@ static bool is_code(const struct walk *walk, const struct place *place, struct s
 	return !slice_equal(place->key, SLICE("data")) || !slice_equal(type_of(walk, place->up), SLICE("text"));
 }
 
-/* Whether the string is a signature that wraps one of `reasoning_details`, and so has plain text behind its first
+/* Whether the string is a signature that wraps an item of `reasoning_details`, and so has plain text after its first
  * space. */
 static bool is_detail(const struct walk *walk, const struct place *place, struct slice string)
 {
@@ -234,7 +233,7 @@ static bool is_detail(const struct walk *walk, const struct place *place, struct
 	return slice_starts_with(string, SIGNATURE_DETAIL_MARK) && memchr(string.data, ' ', string.size);
 }
 
-/* The ids and the provider's signature before that text stay as they are. An answer has the text as thinking, too. */
+/* Keeps the ids and the provider's signature that precede the text. A response also has the text as thinking. */
 static void visit_detail(struct walk *walk, const struct place *place, struct slice signature)
 {
 	struct slice rest = signature, ids = slice_cut(&rest, ' ');
@@ -306,7 +305,7 @@ static void visit_name_and_number(struct walk *walk, const struct place *place, 
 	visit_fragment(walk, has_number ? slice_of(name.data, (size_t)(value.data - name.data) + value.size) : name);
 }
 
-/* A part has a type, and stands in an array unless a provider's own tool gave it. */
+/* A protocol part has a type, and is in an array unless a provider's own tool returned it. */
 static bool is_result_of_user(const struct walk *walk, const struct place *place)
 {
 	struct slice holder;
@@ -333,7 +332,7 @@ static bool is_free_form(const struct walk *walk, const struct place *place, uns
 
 static void visit(struct walk *walk, const struct place *place, enum json_type type, unsigned traits);
 
-/* Most numbers are parameters, and are passed over before their names are looked up. */
+/* Most numbers are parameters, and are skipped before their names are looked up. */
 static bool is_passed_over(const struct walk *walk, const struct place *place)
 {
 	const struct editor *editor = walk->editor;

@@ -1,4 +1,3 @@
-/* What a workspace wants kept of its calls: see content.h. */
 #include "route/content/kept/content.h"
 
 #include "core/arena_text.h"

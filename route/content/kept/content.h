@@ -1,10 +1,10 @@
 /*
- * Prompts and answers, kept where a workspace says so (`retention.store_prompts`, `store_responses`): sealed, apart
- * from the receipt, under its id and for as long. Nothing waits for them, and what finds no room is counted.
+ * Stores prompts and responses where a workspace asks for it (`retention.store_prompts`, `store_responses`): encrypted,
+ * apart from the receipt, but with its id and lifetime. Nothing waits for the write, and lost content is counted.
  *
- *   row: u8 version, u8 flags, u32 bytes of the request, the request, the answer
+ *   row: u8 version, u8 flags, u32 bytes of the request, the request, the response
  *
- * A streamed answer is kept as the text of its first choice. What is longer than CONTENT_BYTES_MAX is cut, and says so.
+ * A stream is stored as the text of its first choice. Content over CONTENT_BYTES_MAX is truncated and flagged.
  */
 #ifndef ROUTE_CONTENT_KEPT_CONTENT_H
 #define ROUTE_CONTENT_KEPT_CONTENT_H
@@ -13,8 +13,8 @@
 #include "route/content/kept/kept.h"
 
 enum {
-	CONTENT_BYTES_MAX = 1 << 20, /* of a request, of an answer, and of the events of a stream */
-	CONTENT_WAITING_MAX = 64,    /* of a shard: each is memory until the store has it */
+	CONTENT_BYTES_MAX = 1 << 20, /* each, for a request, a response, and a stream's events */
+	CONTENT_WAITING_MAX = 64,    /* per shard: each write holds memory until the store has it */
 };
 
 struct content {
@@ -23,7 +23,7 @@ struct content {
 };
 
 struct content_shard {
-	unsigned waiting; /* for the store */
+	unsigned waiting; /* writes that wait for the store */
 	metric lost;
 };
 
@@ -31,7 +31,7 @@ struct content_shard {
 void content_keep(struct content_shard *shard, const struct kept_scope *scope, struct slice request_id,
 	const struct content *content);
 
-/* The slices point into the row. -EBADMSG: it is no such row. */
+/* The slices point into the row. -EBADMSG: the row is malformed. */
 int content_read(struct slice row, struct content *content);
 
 #endif

@@ -1,4 +1,3 @@
-/* Conversations of the Responses API: see conversation.h. */
 #include "route/content/kept/conversation.h"
 
 #include "proto/json/arena.h"
@@ -42,7 +41,7 @@ static enum kept_progress want_previous(struct conversation *conversation, struc
 	return want(conversation, conversation->previous_id, refusal);
 }
 
-/* A reference that is not looked up here stays in the request: the provider, or the translation, judges it. */
+/* A reference that is not looked up here stays in the request, for the provider or the translation to handle. */
 static enum kept_progress want_items(struct conversation *conversation, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
@@ -82,7 +81,7 @@ static struct slice without_brackets(struct slice list)
 	return slice_of(list.data + 1, list.size - 2);
 }
 
-/* The items of the row, which the view holds; and the link by which the next row inherits its input. */
+/* Reads the items of the row in the view, and sets the link by which the next row inherits its input. */
 static int read_history(struct conversation *conversation, struct text *items)
 {
 	const struct kept *kept = &conversation->kept;
@@ -102,7 +101,7 @@ static int read_history(struct conversation *conversation, struct text *items)
 	return 0;
 }
 
-/* The edited body, with what the row inherits at the beginning of `input`. That is most of it, and is copied once. */
+/* Returns the edited body with the inherited items at the start of `input`. They are the bulk, and are copied once. */
 static struct slice join_history(
 	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice input)
 {
@@ -153,7 +152,7 @@ static int merge_previous(
 	return 0;
 }
 
-/* Puts a response's items in the places that refer to them. The view holds the row. */
+/* Replaces the references to a response's items with the items. The view holds the row. */
 static int merge_items(const struct kept *kept, struct slice body, struct json_edits *edits, struct slice *merged)
 {
 	struct json_parser *json = kept->scope.json;
@@ -169,7 +168,7 @@ static int merge_items(const struct kept *kept, struct slice body, struct json_e
 	err = json_parse(json, body, &error);
 	if (err)
 		return err;
-	input = arena_text(kept->scope.arena, body.size + texts.size); /* each item is meant to be there once */
+	input = arena_text(kept->scope.arena, body.size + texts.size); /* assumes one reference per item */
 	if (input.full || texts.full)
 		return -ENOMEM;
 	if (!responses_write_referred(json, items, count, &input))
@@ -232,7 +231,7 @@ void conversation_edit_answer(const struct conversation *conversation, json_ref 
 		json_replace(edits, json, value, conversation->previous_json);
 }
 
-/* The input behind the history, as a list. NULL data: it does not begin with that history, byte for byte. */
+/* Returns the input after the history, as a list. NULL data: the input does not begin with exactly that history. */
 static struct slice new_input(const struct conversation *conversation)
 {
 	struct slice items, rest;
@@ -269,7 +268,7 @@ int conversation_write_whole(struct conversation *conversation)
 	return write_row(conversation, conversation->input);
 }
 
-/* The turn before may have gone meanwhile; or the chain is beyond a quota, which a row without its answers may fit. */
+/* The previous turn may be gone by now, or the chain exceeds a quota that one row without its responses may fit. */
 bool conversation_needs_whole(const struct conversation *conversation)
 {
 	int result = conversation->kept.result;

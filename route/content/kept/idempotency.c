@@ -1,4 +1,3 @@
-/* Claims and kept answers: see idempotency.h. */
 #include "route/content/kept/idempotency.h"
 
 #include "core/arena_text.h"
@@ -11,7 +10,7 @@
 #include <wolfssl/wolfcrypt/sha256.h>
 
 enum { KEY_BYTES_MAX = 255, STARTED_AT = 1, HASH_AT = 9, TTL_S = 24 * 3600, STREAM_BYTES_MAX = 4 * 1024 * 1024 };
-enum { ROUNDS_MAX = 12 }; /* their pauses double from 1 ms on */
+enum { ROUNDS_MAX = 12 }; /* the pause starts at 1 ms and doubles each round */
 enum state { TENTATIVE = 't', CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
 
 static void free_key_if_due(struct idempotency *idempotency)
@@ -120,7 +119,7 @@ static void ask_peers_again(struct timer *pause)
 	kept->scope.release(kept->scope.user);
 }
 
-/* Behind another request's tentative claim on this node, the answer may lie on another node. */
+/* If another request has a tentative claim on this node, the response may still be on another node. */
 static void on_claimed_tentatively(struct kept *kept)
 {
 	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
@@ -136,7 +135,7 @@ static void on_claimed_tentatively(struct kept *kept)
 
 /* ---- a request ---- */
 
-/* A form's boundary is drawn anew each time that the same form is sent. */
+/* Skips the multipart boundary, which is random each time that the same form is sent. */
 static void hash_body(wc_Sha256 *sha, const struct http_request *request)
 {
 	struct slice rest = request->body, boundary;

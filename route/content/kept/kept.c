@@ -1,4 +1,3 @@
-/* The one operation on kept rows: see kept.h. */
 #include "route/content/kept/kept.h"
 
 #include "core/arena_text.h"
@@ -56,7 +55,7 @@ void kept_finish(struct kept *kept)
 	kept->scope.release(kept->scope.user);
 }
 
-/* Stored content is asked for where its receipt is, and idempotency keys have their own way. */
+/* Stored content is read on its receipt's node, and idempotency keys have their own protocol. */
 static bool is_shared(const struct kept *kept)
 {
 	return kept->scope.cluster && (kept->name.purpose == SEALED_RESPONSE || kept->name.purpose == SEALED_SESSION);

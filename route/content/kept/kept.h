@@ -1,9 +1,9 @@
 /*
- * What is kept for later, sealed, in the store: one operation that asks for a row or keeps one. Its users are
- * conversations, sessions, idempotent answers and stored content; each knows its own rows' format, and no more.
+ * One operation that reads or writes an encrypted row in the store. Its users are conversations, sessions, idempotent
+ * responses and stored content; each knows only the format of its own rows.
  *
- * An operation runs on a store thread and replies on the shard that started it, never from inside its start. It holds
- * its scope until done() has returned, and done() may start it again.
+ * An operation runs on a store thread and replies on the shard that started it, never from within the starting call. It
+ * holds its scope until done() has returned, and done() may start it again.
  */
 #ifndef ROUTE_CONTENT_KEPT_KEPT_H
 #define ROUTE_CONTENT_KEPT_KEPT_H
@@ -15,16 +15,16 @@
 /* The request that an operation works for. */
 struct kept_scope {
 	struct store *store;
-	struct cluster *cluster; /* NULL: there is none; else see remote.h */
+	struct cluster *cluster; /* NULL: no cluster; otherwise see remote.h */
 	struct shard *shard;
 	struct arena *arena;
 	struct json_parser *json;
-	const struct key_settings *key;             /* NULL: an administrator asks */
+	const struct key_settings *key;             /* NULL: an administrator's request */
 	const struct workspace_settings *workspace; /* NULL: unknown */
 	void *user;
 	void (*hold)(void *user); /* the arena lives until release() */
 	void (*release)(void *user);
-	bool (*adopt)(void *user, char *block, size_t bytes); /* NULL, or false: a found row is copied instead */
+	bool (*adopt)(void *user, char *block, size_t bytes); /* if NULL or false, a found row is copied instead */
 };
 
 struct kept;
@@ -37,25 +37,25 @@ struct kept {
 	kept_done *done;
 	bool busy;
 	/* The reply. */
-	int result;             /* as store/vault/vault.h has it */
+	int result;             /* as defined in store/vault/vault.h */
 	struct slice found;     /* the row, padded, in the arena */
-	struct slice inherited; /* by kept_get_chain(); it lies right before `found` */
+	struct slice inherited; /* set by kept_get_chain(); directly precedes `found` in memory */
 	uint64_t serial;        /* for a link to the row */
 	uint64_t owner;         /* the other node that has the row; 0: this one */
 };
 
-/* What a user of the operation tells its caller. */
+/* The status that the operation's users return to their callers. */
 enum kept_progress { KEPT_READY, KEPT_WAITING /* done() follows */, KEPT_REFUSED };
 
-/* Names a row of the scope's key, or of a workspace. The id is copied. False: memory is out. */
+/* Names a row of the scope's key, or of a workspace. The id is copied. False: out of memory. */
 bool kept_name(struct kept *kept, enum sealed_purpose purpose, struct slice id);
 bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, struct slice workspace, struct slice id);
 
-/* Each works on the row that was named last. A value lives until done(), which may be NULL. */
+/* Each works on the row that was named last. `value` must live until done(), which may be NULL. */
 void kept_get(struct kept *kept, kept_done *done);
 void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done);
 void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done);
-void kept_get_chain(struct kept *kept, kept_done *done); /* with what it inherits: store/vault/vault.h */
+void kept_get_chain(struct kept *kept, kept_done *done); /* also reads the inherited bytes: store/vault/vault.h */
 void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done);
 void kept_remove(struct kept *kept, kept_done *done);
 /* Asks only the other nodes of the region. False: done() does not follow, and `result` is set. */

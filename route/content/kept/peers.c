@@ -1,4 +1,3 @@
-/* See peers.h. */
 #include "route/content/kept/peers.h"
 
 #include "core/arena_text.h"
@@ -63,7 +62,7 @@ static const char *residency_of(const struct kept_scope *scope)
 	return scope->workspace ? scope->workspace->residency : NULL;
 }
 
-/* Requests are forwarded to any node within a residency, so a client cannot tell its regions apart. */
+/* Requests are forwarded to any node within a residency, so all its regions look the same to a client. */
 bool peers_are_near(const struct kept_scope *scope, const struct cluster_member *member)
 {
 	return residency_of(scope) ? region_is_within(member->region, residency_of(scope)) : member->same_region;

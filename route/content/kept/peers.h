@@ -6,14 +6,14 @@
 #include "route/cluster/rpc.h"
 #include "route/content/kept/kept.h"
 
-/* None goes beyond the workspace's residency. */
+/* No reach goes beyond the workspace's residency. */
 enum peers_reach {
 	PEERS_ONE,    /* `node` */
 	PEERS_REGION, /* the others of this node's region, or of the residency if there is one */
 	PEERS_ALL,    /* all others */
 };
 
-/* It and the bytes that it names lie in the scope's arena, and it is used once. */
+/* A single-use call. The struct and the bytes it points to must be in the scope's arena. */
 struct peers_call {
 	const struct kept_scope *scope;
 	enum cluster_service service;
@@ -21,12 +21,12 @@ struct peers_call {
 	uint64_t node;
 	struct slice head, body;
 	uint64_t timeout_ns;
-	bool insists; /* it tries again for a moment where no connection stands */
-	/* Both may be NULL. replied() may take the reply over, and returns true when no other is needed. */
+	bool insists; /* Retry briefly if a connection fails. */
+	/* Both may be NULL. replied() may take ownership of the reply, and returns true if no more are needed. */
 	bool (*replied)(struct peers_call *call, struct cluster_call *reply);
 	void (*done)(struct peers_call *call);
-	/* Out. */
-	bool some_dead; /* a member was not asked, and has not left either */
+	/* Results. */
+	bool some_dead; /* A member was not asked because it is dead (but has not left). */
 	unsigned pending;
 	bool finished;
 };
@@ -36,7 +36,7 @@ bool peers_are_near(const struct kept_scope *scope, const struct cluster_member 
 /* 1: done() follows, in a later turn. 0: there is nobody to ask. -ENOMEM. */
 int peers_call_start(struct peers_call *call);
 
-/* The reply's first bytes, padded, as the arena's. NULL data: memory is out. */
+/* Returns the reply's first `bytes`, padded and owned by the arena. NULL data: out of memory. */
 struct slice peers_take_reply(const struct peers_call *call, struct cluster_call *reply, size_t bytes);
 
 #endif

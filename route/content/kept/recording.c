@@ -1,4 +1,3 @@
-/* What a stream has sent: see recording.h. */
 #include "route/content/kept/recording.h"
 
 #include "core/arena_text.h"
@@ -16,7 +15,7 @@ void recording_add(struct recording *recording, struct arena *arena, struct slic
 		recording->cut = true;
 }
 
-/* The text that an event of any of the dialects adds to the first answer. */
+/* Returns the text that an event, in any dialect, adds to the first choice. */
 static struct slice delta_of(const struct json_parser *json)
 {
 	json_ref choices = json_member(json, 0, SLICE("choices")), delta = json_member(json, 0, SLICE("delta"));
@@ -43,7 +42,7 @@ static struct slice delta_of(const struct json_parser *json)
 	return slice_ends_with(text, SLICE("text.delta")) ? chat_member_text(json, 0, SLICE("delta")) : SLICE_NONE;
 }
 
-/* What follows a line is padding enough for the parser. */
+/* The bytes after a line serve as the parser's padding. */
 struct slice recording_text(struct recording *recording, struct arena *arena, struct json_parser *json)
 {
 	const struct slice lead = SLICE("data: ");

@@ -1,4 +1,4 @@
-/* A bounded copy of the events that a stream sent to its client, for those who keep them or their text. */
+/* A bounded copy of the events that a stream sent to its client, for modules that store the events or their text. */
 #ifndef ROUTE_CONTENT_KEPT_RECORDING_H
 #define ROUTE_CONTENT_KEPT_RECORDING_H
 
@@ -9,12 +9,12 @@
 struct recording {
 	struct text events;
 	size_t bytes_max;
-	bool cut; /* more was sent than it holds */
+	bool cut; /* More was sent than the recording holds. */
 };
 
 void recording_add(struct recording *recording, struct arena *arena, struct slice bytes);
 
-/* The text of the first choice, in whichever dialect. Takes the view. NULL data: no events, or memory is out. */
+/* Returns the first choice's text, in any dialect. Overwrites the view. NULL data: no events, or out of memory. */
 struct slice recording_text(struct recording *recording, struct arena *arena, struct json_parser *json);
 
 #endif

@@ -1,4 +1,3 @@
-/* See remote.h. */
 #include "route/content/kept/remote.h"
 
 #include "core/clock.h"
@@ -13,7 +12,7 @@ enum { TRAILER_BYTES = 16 };
 
 #define TIMEOUT_NS (10 * NS_PER_S)
 
-/* ---- asking ---- */
+/* ---- requests to other nodes ---- */
 
 struct search {
 	struct peers_call peers;
@@ -21,7 +20,7 @@ struct search {
 	char head[KEPT_FIELDS_BYTES];
 };
 
-/* Several members may claim one idempotency key at once. Of those, the lowest counts. */
+/* Several members may claim one idempotency key at once. The claim of the lowest node id counts. */
 static bool is_final(const struct kept *kept, struct slice row)
 {
 	return kept->name.purpose != SEALED_IDEMPOTENCY || !idempotency_is_tentative(row);
@@ -62,7 +61,7 @@ static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 	return result == 0 && is_final(kept, kept->found);
 }
 
-/* Whatever kept a turn from its parent's owner, the whole conversation can be kept here instead. */
+/* If a turn could not be stored on its parent's owner, -ESTALE makes the caller store the whole conversation here. */
 static void conclude(const struct search *search)
 {
 	struct kept *kept = search->kept;
@@ -81,7 +80,7 @@ static void on_done(struct peers_call *peers)
 	kept_finish(search->kept);
 }
 
-/* NULL: memory is out. The head has NULL data if the name is longer than any row's. */
+/* NULL: out of memory. The head has NULL data if the name is too long for any row. */
 static struct search *make_search(struct kept *kept, enum peers_reach reach, uint64_t node)
 {
 	struct search *search = arena_alloc(kept->scope.arena, sizeof(*search));
@@ -128,7 +127,7 @@ void kept_node_tag(const struct cluster_member *member, char tag[static KEPT_TAG
 		tag[KEPT_TAG_BYTES - 1 - i] = "0123456789abcdef"[member->id >> 4 * i & 15];
 }
 
-/* 0: the id is from before the cluster, or its owner is gone, and that store may serve under a new id. */
+/* 0: the session predates the cluster, or its owner is gone and that store may now serve under a new node id. */
 static uint64_t session_owner(const struct kept *kept)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
@@ -143,7 +142,7 @@ static uint64_t session_owner(const struct kept *kept)
 	return 0;
 }
 
-/* The owner stays set when it lacks the row, so a session's further rows are first written there too. */
+/* The owner stays set even if it lacks the row, so that a session's further rows are first written there too. */
 bool kept_remote_find(struct kept *kept)
 {
 	uint64_t owner = kept->name.purpose == SEALED_SESSION ? session_owner(kept) : 0;
@@ -154,7 +153,7 @@ bool kept_remote_find(struct kept *kept)
 	return kept_remote_start(kept, owner ? PEERS_ONE : PEERS_ALL);
 }
 
-/* Any will do, since a lookup asks all. 0: there is none. */
+/* Picks a random nearby member: any will do, since a lookup asks all. 0: there is none. */
 static uint64_t draw_neighbour(const struct kept_scope *scope)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];

@@ -10,7 +10,7 @@
 
 #include "route/content/kept/peers.h"
 
-/* Serves this node's rows to the others. It lives as long as the cluster. */
+/* Serves this node's rows to other nodes. The struct must live as long as the cluster. */
 struct kept_service {
 	struct cluster *cluster;
 	struct store *store;
@@ -20,15 +20,15 @@ struct kept_service {
 void kept_service_register(struct kept_service *service); /* before cluster_start() */
 
 /*
- * Runs the operation of `kept` on other members. True: kept_finish() follows. False: kept->result says why not. A row
- * that a silent member may have is -EHOSTUNREACH, not -ENOENT.
+ * Runs the operation of `kept` on other members. True: kept_finish() follows. False: kept->result says why not. If an
+ * unreachable member may have the row, the result is -EHOSTUNREACH, not -ENOENT.
  */
 bool kept_remote_start(struct kept *kept, enum peers_reach reach);
 
-/* Likewise, for a row that this node lacks: on its owner if its name tells that, else on all. */
+/* The same, for a row that this node lacks: asks its owner if the name identifies one, else all members. */
 bool kept_remote_find(struct kept *kept);
 
-/* Sends the row that was just put, and will never change, to a second node of the region. Nothing waits for it. */
+/* Copies the row that was just put, which never changes, to a second node of the region, in the background. */
 void kept_remote_copy(struct kept *kept);
 
 /* A session's id ends in its owner's tag, and so do the names of its rows. */

@@ -1,4 +1,3 @@
-/* Sessions of endpoints: see session.h. */
 #include "route/content/kept/session.h"
 
 #include "proto/llm/chat/chat.h"
@@ -98,7 +97,7 @@ enum kept_progress session_take_history(struct session *session, struct api_erro
 	return KEPT_READY;
 }
 
-/* The newest messages that the endpoint's bounds leave, from one of the user's on. The view holds the list. */
+/* Returns the newest messages within the endpoint's limits, starting at a user message. The view holds the list. */
 static struct slice newest(const struct json_parser *json, const struct endpoint_settings *bounds)
 {
 	uint64_t bytes_max = (uint64_t)bounds->session_tokens_max * USAGE_BYTES_PER_TOKEN;

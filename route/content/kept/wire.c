@@ -1,7 +1,6 @@
-/* See wire.h. */
 #include "route/content/kept/wire.h"
 
-/* Its size plus one, or 0 for NULL data. */
+/* Writes the size plus one (0 for NULL data), then the bytes. */
 void kept_pack_slice(struct packer *p, struct slice bytes)
 {
 	pack_varint(p, bytes.data ? bytes.size + 1 : 0);

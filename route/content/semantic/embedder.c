@@ -78,7 +78,7 @@ void embedder_close(const struct embedder *embedder)
 		munmap((void *)(uintptr_t)embedder, table_bytes(embedder));
 }
 
-/* Slots are checked here and not at the start, so that an unused table takes no memory. */
+/* Slots are validated here and not at startup, so that an unused table takes no memory. */
 static unsigned find_piece(const struct embedder *embedder, const char *begin, const char *end)
 {
 	uint64_t hash = seeded_hash(1, slice_of(begin, end - begin));
@@ -158,7 +158,7 @@ unsigned embedder_tokenize(
 	return count;
 }
 
-/* 0 inside a word. U+0080 to U+00BF and U+2000 to U+203F are punctuation too. */
+/* Returns 0 inside a word. U+0080 to U+00BF and U+2000 to U+203F are punctuation too. */
 static size_t separator_bytes(struct slice text, size_t at)
 {
 	struct slice rest = slice_after(text, at);

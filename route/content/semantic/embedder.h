@@ -13,9 +13,9 @@
 enum {
 	EMBEDDER_DIMENSIONS = 256,
 	EMBEDDER_SLOTS = 65536,
-	EMBEDDER_FIRST_BYTE = 3, /* the 256 pieces from here stand for single bytes */
+	EMBEDDER_FIRST_BYTE = 3, /* the first of 256 pieces that stand for single bytes */
 	EMBEDDER_WORD_BYTES_MAX = 47,
-	EMBEDDER_PIECES_MAX = EMBEDDER_WORD_BYTES_MAX + 1, /* of one word */
+	EMBEDDER_PIECES_MAX = EMBEDDER_WORD_BYTES_MAX + 1, /* per word */
 };
 
 /* The file as tools/build/embedder/fetch writes it, little-endian. */
@@ -30,11 +30,11 @@ struct embedder {
 	} rows[];
 };
 
-/* A NULL path looks beside the program, then in ../share/tollgate. 0, or -errno; -EINVAL: the file is no table. */
+/* A NULL path looks beside the program, then in ../share/tollgate. 0, or -errno; -EINVAL: the file is not a table. */
 int embedder_open(const struct embedder **embedder, const char *path);
 void embedder_close(const struct embedder *embedder);
 
-/* Returns the number of pieces. Of a longer word the first EMBEDDER_WORD_BYTES_MAX count. */
+/* Returns the number of pieces. Only the first EMBEDDER_WORD_BYTES_MAX bytes of the word count. */
 unsigned embedder_tokenize(
 	const struct embedder *embedder, struct slice word, uint16_t pieces[static EMBEDDER_PIECES_MAX]);
 

@@ -13,11 +13,11 @@ enum { CAPACITY_MIN = 16, CANDIDATES_MAX = 16 };
 struct semantic_entry {
 	struct question question;
 	struct semantic_answer answer;
-	float threshold; /* of a lesson */
+	float threshold; /* lessons only */
 	int8_t bytes[];  /* the vector, then the texts */
 };
 
-/* Highest score first; of equal ones the newest. */
+/* Highest score first; the newest wins a tie. */
 struct ranking {
 	unsigned count;
 	struct ranked {
@@ -222,7 +222,7 @@ static struct semantic_match judge(
 
 	if (candidate.score < search->threshold)
 		return match;
-	terms_read(&terms, search->vetoes.lexicon, candidate.entry->question.text); /* as when it was added */
+	terms_read(&terms, search->vetoes.lexicon, candidate.entry->question.text); /* succeeded when it was added */
 	match.objection = vetoes_objection(&search->vetoes, search->terms, &terms);
 	if (!match.objection && lesson_forbids(index, &search->question->vector, candidate))
 		match.objection = "learned";

@@ -1,6 +1,6 @@
 /*
- * The questions of one workspace, each with the cache key of its answer. A search scans the sign bits of all, takes
- * exact cosines of the nearest few, and puts those to the vetoes. For one thread; it uses the heap.
+ * The questions of one workspace, each with the cache key of its response. A search scans the sign bits of all entries,
+ * computes exact cosines for the nearest few, and applies the vetoes to those. Not thread-safe; uses the heap.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_INDEX_H
 #define ROUTE_CONTENT_SEMANTIC_INDEX_H
@@ -15,18 +15,18 @@ struct question {
 	uint64_t embedder_id;                /* vectors of different embedders are not comparable */
 	struct slice text;
 	struct vector vector;
-	struct slice key_id, model; /* who asked and what answered, for a purge */
+	struct slice key_id, model; /* the calling key and the responding model, for purges */
 };
 
 struct semantic_answer {
 	uint8_t key[SEMANTIC_KEY_BYTES];
-	struct ulid request_id; /* of the call that stored it */
+	struct ulid request_id; /* the call that stored the response */
 	uint64_t expires_ns;
 };
 
 struct semantic_search {
 	const struct question *question;
-	const struct terms *terms; /* of its text */
+	const struct terms *terms; /* the terms of the question's text */
 	struct vetoes vetoes;
 	float threshold;
 	uint64_t now_ns;
@@ -35,14 +35,14 @@ struct semantic_search {
 struct semantic_match {
 	struct semantic_answer answer;
 	float similarity;
-	const char *objection; /* "threshold", "learned" or a veto's name; NULL: it matches */
+	const char *objection; /* "threshold", "learned" or a veto's name; NULL: a match */
 };
 
-/* Zeroed, it is empty. */
+/* A zeroed index is empty. */
 struct semantic_index {
-	/* These hold [first, end) in the order of arrival. A forgotten entry is NULL until they are compacted. */
+	/* These arrays hold [first, end) in arrival order. A removed entry is NULL until they are compacted. */
 	struct signs *signs;
-	uint8_t *tags; /* in the same block */
+	uint8_t *tags; /* in the same allocation as `signs` */
 	struct semantic_entry **entries;
 	size_t first, end, capacity;
 	size_t count, bytes;
@@ -52,7 +52,7 @@ struct semantic_index {
 
 void semantic_index_clear(struct semantic_index *index);
 
-/* Copies the question. False: memory is out. */
+/* Copies the question. False: out of memory. */
 bool semantic_index_add(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
 
@@ -62,7 +62,7 @@ void semantic_index_trim(struct semantic_index *index, size_t count_max, uint64_
 bool semantic_index_find(
 	const struct semantic_index *index, const struct semantic_search *search, struct semantic_match *match);
 
-/* Of the entries that this search can find, drops those that lead to `answer`. */
+/* Drops the entries that this search can find and that lead to `answer`. */
 void semantic_index_forget(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
 
@@ -71,10 +71,10 @@ struct semantic_filter {
 };
 void semantic_index_purge(struct semantic_index *index, const struct semantic_filter *filter);
 
-/* A hit at this similarity was false, so questions near this one need more from now on. False: memory is out. */
+/* Records a false hit at this similarity: nearby questions need a higher one from now on. False: out of memory. */
 bool semantic_index_learn(struct semantic_index *index, const struct question *question, float similarity);
 
-/* The nearest entries of any context, best first. It takes every cosine, so it is not for calls. */
+/* Lists the nearest entries of any context, best first. Computes every cosine, so it is too slow for calls. */
 unsigned semantic_index_nearest(const struct semantic_index *index, const struct semantic_search *search,
 	struct semantic_match matches[static SEMANTIC_NEAREST_MAX]);
 

@@ -7,7 +7,7 @@
 
 enum { SEMANTIC_BUCKETS = 256 };
 
-/* It stays until the end. Any thread may read `next`, `figures` and `id`. */
+/* Lives until semantic_close(). Any thread may read `next`, `figures` and `id`. */
 struct semantic_workspace {
 	struct semantic_workspace *next, *next_in_bucket;
 	metric figures[SEMANTIC_FIGURES];

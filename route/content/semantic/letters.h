@@ -9,7 +9,7 @@ static inline bool is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* Of the letter at `at`: ASCII, or U+00C0 to U+017F without the signs of multiplication and division. 0: none. */
+/* Returns the size of the letter at `at`, or 0: ASCII, or U+00C0 to U+017F except the multiply and divide signs. */
 static inline size_t letter_bytes(struct slice text, size_t at)
 {
 	unsigned first = at < text.size ? (unsigned char)text.data[at] : 0, second;

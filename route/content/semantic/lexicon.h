@@ -32,10 +32,10 @@ struct lexeme {
 /* Groups are separated by spaces, synonyms in a group by "=", and the words of a phrase by "_". */
 extern const char *const lexicon_words[LANGUAGES][TERM_KINDS];
 
-struct lexicon *lexicon_open(void); /* NULL: memory is out */
+struct lexicon *lexicon_open(void); /* NULL: out of memory */
 void lexicon_close(struct lexicon *lexicon);
 
-/* Of a word in any case. `phrase` is the hash of the words before it, or 0. */
+/* Hashes a word regardless of case. `phrase` is the hash of the words before it, or 0. */
 uint64_t lexicon_hash(uint64_t phrase, struct slice word);
 
 /* An unknown word has a lexeme of zeros. */

@@ -71,7 +71,7 @@ static void trim(
 	metric_set(&workspace->figures[SEMANTIC_ENTRIES], workspace->index.count);
 }
 
-/* One more workspace loses its expired entries with each job, so an idle one does too. The largest makes room. */
+/* Each job expires entries of one more workspace, so idle ones shrink too. Over the limit, the largest is trimmed. */
 static void sweep(struct semantic_thread *thread, const struct semantic_job *job)
 {
 	thread->swept = thread->swept && thread->swept->next ? thread->swept->next : atomic_load(&thread->workspaces);
@@ -96,7 +96,7 @@ static void verify(struct semantic_job *job, struct semantic_workspace *workspac
 	semantic_index_learn(&workspace->index, &job->question, job->match.similarity);
 }
 
-/* An entry or a lesson that finds no memory is skipped, as a cache may. */
+/* When out of memory, an entry or a lesson is skipped, which is safe for a cache. */
 static void perform(
 	struct semantic_job *job, struct semantic_workspace *workspace, const struct semantic_search *search)
 {

@@ -23,23 +23,23 @@ enum semantic_figure {
 
 enum semantic_verb {
 	SEMANTIC_FIND,
-	SEMANTIC_FIND_ANOTHER, /* the match's answer has left the cache */
-	SEMANTIC_ADD,          /* the question, with the match's answer */
+	SEMANTIC_FIND_ANOTHER, /* the previous match's response has left the cache */
+	SEMANTIC_ADD,          /* adds the question with match.answer */
 	SEMANTIC_VERIFY,       /* compares `answers`; a false match is forgotten and learned from */
 	SEMANTIC_NEAREST,
 };
 
-/* The sender keeps it, and all that it points to, until done() runs on the sender's shard. */
+/* The sender keeps the job, and all that it points to, alive until done() runs on the sender's shard. */
 struct semantic_job {
 	struct offload_job offload;
 	struct semantic *semantic;
 	enum semantic_verb verb;
 	struct slice workspace;
-	/* With embedder_id 0 the first job fills the vector in. Otherwise one without values failed to come. */
+	/* With embedder_id 0 the first job fills in the vector. Otherwise no values means that embedding failed. */
 	struct question question;
 	float threshold;
 	uint64_t now_ns;
-	size_t entries_max, bytes_max; /* of the workspace; of all together */
+	size_t entries_max, bytes_max; /* per workspace; for all workspaces together */
 	struct slice answers[2];
 	struct semantic_match *nearest; /* room for SEMANTIC_NEAREST_MAX */
 	/* Results. */
@@ -49,7 +49,7 @@ struct semantic_job {
 	int8_t memory[EMBEDDER_DIMENSIONS];
 };
 
-/* Takes the embedder over, which may be NULL. NULL: memory is out. */
+/* Takes ownership of the embedder, which may be NULL. Returns NULL when out of memory. */
 struct semantic *semantic_open(const struct offload *offload, const struct embedder *embedder);
 void semantic_close(struct semantic *semantic); /* after the offload threads have stopped */
 bool semantic_has_embedder(const struct semantic *semantic);
@@ -57,7 +57,7 @@ bool semantic_has_embedder(const struct semantic *semantic);
 void semantic_start(
 	struct semantic_job *job, enum semantic_verb verb, struct shard *shard, void (*done)(struct offload_job *job));
 
-/* Visits each thread in turn. Zeroed but for the first four; it lives until done() runs on the sender's shard. */
+/* Visits each thread in turn. Set the first four members, zero the rest, and keep the struct until done() runs. */
 struct semantic_purge {
 	struct semantic *semantic;
 	struct slice workspace; /* NULL data: any */

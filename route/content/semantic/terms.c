@@ -1,4 +1,4 @@
-/* A text is split into words and literals, its words vote for a language, and that language's lexicon sorts them. */
+/* Splits a text into words and literals. The words vote for a language, whose lexicon then classifies them. */
 #include "route/content/semantic/terms.h"
 
 #include "core/seeded_hash.h"
@@ -66,7 +66,7 @@ static void add_word(struct splitter *splitter, struct slice word)
 	add(splitter, term);
 }
 
-/* Takes a word off `rest`, with an apostrophe or hyphen that joins it to the next. Empty: no letter comes. */
+/* Cuts a word from `rest`, and skips an apostrophe or hyphen that joins it to the next. Empty: no letter is next. */
 static struct slice cut_word(struct slice *rest)
 {
 	struct slice word = slice_of(rest->data, 0);
@@ -92,7 +92,7 @@ static enum term_kind kind_of_chunk(struct slice chunk)
 	return has_one_of(chunk, "0123456789") ? TERM_NUMBER : TERM_CODE;
 }
 
-/* The mark counts in a factorial, in "cd ..", and behind "no": "No, quiero" is the opposite of "No quiero". */
+/* The mark counts in a factorial, in "cd ..", and after "no": "No, quiero" is the opposite of "No quiero". */
 static bool ends_in_punctuation(struct slice chunk)
 {
 	const char *last = chunk.data + chunk.size - 1;
@@ -124,7 +124,7 @@ static size_t take_chunk(struct splitter *splitter, struct slice rest)
 	return taken;
 }
 
-/* One that is never closed runs to the end. A mark before a letter is an apostrophe. */
+/* A quotation that is never closed runs to the end. A closing mark before a letter is an apostrophe. */
 static size_t take_quotation(struct splitter *splitter, struct slice rest)
 {
 	for (const struct quotation *marks = quotations; marks < quotations + COUNT(quotations); marks++) {
@@ -141,7 +141,7 @@ static size_t take_quotation(struct splitter *splitter, struct slice rest)
 	return 0;
 }
 
-/* As guardrails write them: <EMAIL_1>, [REDACTED_EMAIL]. 0: none begins here. */
+/* Returns the size of a guardrail placeholder such as <EMAIL_1> or [REDACTED_EMAIL]. 0: none begins here. */
 static size_t placeholder_bytes(struct slice rest)
 {
 	size_t end = 1;
@@ -213,7 +213,7 @@ static enum language vote(const struct terms *terms, const struct lexicon *lexic
 	return winner;
 }
 
-/* Gives `term` the sense of the longest phrase at `at`, and returns its words. 0: the language has none. */
+/* Gives `term` the meaning of the longest phrase at `at`, and returns its word count. 0: not in the lexicon. */
 static unsigned look_up(const struct terms *terms, const struct lexicon *lexicon, unsigned at, struct term *term)
 {
 	unsigned words = 0;
@@ -284,7 +284,7 @@ static bool classify(struct terms *terms, const struct lexicon *lexicon)
 		if (is_word && term.kind == TERM_QUOTE)
 			return false;
 		if (after_number && term.kind == TERM_WORD && term.text.size <= UNIT_SYMBOL_BYTES_MAX)
-			term = literal(TERM_UNIT, term.text); /* with its case: 5 Mb are not 5 MB */
+			term = literal(TERM_UNIT, term.text); /* case matters: 5 Mb is not 5 MB */
 		after_number = !is_word && term.kind == TERM_NUMBER;
 		if (!is_filler(terms, &term))
 			terms->list[kept++] = term;

@@ -7,17 +7,17 @@
 enum { TERMS_TEXT_BYTES_MAX = 2048, TERMS_MAX = 512 };
 
 struct term {
-	struct slice text; /* borrowed; of a word of the lexicon its first synonym */
+	struct slice text; /* borrowed; for a lexicon word, its first synonym */
 	uint64_t meaning;
 	enum term_kind kind;
-	bool name;    /* it has a capital that the start of a sentence does not explain */
-	bool acronym; /* "US", "vitamin A": not the word of the lexicon */
+	bool name;    /* The word has a capital that the start of a sentence does not explain. */
+	bool acronym; /* As in "US" or "vitamin A"; not looked up in the lexicon. */
 };
 
 struct terms {
 	enum language language;
 	unsigned count;
-	uint64_t digests[TERM_WORD]; /* of the terms of each strict kind */
+	uint64_t digests[TERM_WORD]; /* one hash per strict kind, over its terms */
 	struct term list[TERMS_MAX];
 };
 

@@ -18,7 +18,7 @@ static inline __attribute__((always_inline)) unsigned distance(const struct sign
 #define AVX2 __attribute__((target("avx2,popcnt")))
 #define WITH_AVX2(call, otherwise) (__builtin_cpu_supports("avx2") ? (call) : (otherwise))
 
-/* Each of these returns how far it came. */
+/* Each of these returns the index at which it stopped. */
 AVX2 static uint32_t add_blocks(float *sum, const int8_t *values, float scale, uint32_t count)
 {
 	uint32_t at = 0;

@@ -16,9 +16,9 @@ struct signs {
 	uint64_t words[SIGN_WORDS];
 };
 
-struct vector vector_over(const int8_t *values, uint32_t count); /* that vector_make() has made */
+struct vector vector_over(const int8_t *values, uint32_t count); /* values from vector_make() */
 
-/* `memory` has a byte for each number. False: they are all zero, or one is not finite. */
+/* `memory` has a byte for each number. False: the numbers are all zero, or one is not finite. */
 bool vector_make(struct vector *vector, int8_t *memory, const float *numbers, uint32_t count);
 
 /* 0 for vectors of different dimensions. */
@@ -28,17 +28,17 @@ void vector_add_scaled(float *sum, const int8_t *values, float scale, uint32_t c
 
 struct signs vector_signs(const struct vector *vector);
 
-/* Vectors of this cosine hardly ever differ in more sign bits. */
+/* Returns the number of differing sign bits that two vectors with this cosine almost never exceed. */
 unsigned signs_distance_max(float cosine);
 unsigned signs_distance(const struct signs *a, const struct signs *b);
 
 struct signs_query {
 	struct signs signs;
-	uint8_t tag;    /* must be equal; it spares reading most signs */
+	uint8_t tag;    /* must be equal; lets a scan skip most signs */
 	unsigned below; /* fewer bits than this may differ */
 };
 
-/* The first place in [from, count) that fits, or `count`. */
+/* Returns the first index in [from, count) that matches the query, or `count`. */
 size_t signs_find(
 	const struct signs *list, const uint8_t *tags, size_t from, size_t count, const struct signs_query *query);
 

@@ -57,7 +57,7 @@ static struct gap take_gap(const struct terms *terms, unsigned *at, const struct
 	return gap;
 }
 
-/* As "lock" and "unlock", "import" and "export", or "einschalten" and "ausschalten" do. */
+/* True for pairs such as "lock" and "unlock", "import" and "export", or "einschalten" and "ausschalten". */
 static bool differ_in_prefix(struct slice a, struct slice b)
 {
 	size_t stem = 0;
@@ -73,7 +73,7 @@ static bool is_plural_of(struct slice plural, struct slice word)
 	       slice_equal_nocase(slice_of(plural.data, plural.size - 1), word);
 }
 
-/* Words of several pieces are near when they are spelled alike, as "prednisone" and "prednisolone" are. */
+/* Accepts only one-piece words: others are near when merely spelled alike, as "prednisone" and "prednisolone" are. */
 static bool embed_whole_word(const struct embedder *embedder, struct slice word, struct vector *vector, int8_t *memory)
 {
 	uint16_t pieces[EMBEDDER_PIECES_MAX];
@@ -92,7 +92,7 @@ static bool are_synonyms(const struct embedder *embedder, struct slice a, struct
 	       embed_whole_word(embedder, b, &right, memory[1]) && vector_cosine(&left, &right) >= SYNONYM_COSINE_MIN;
 }
 
-/* Models take "hermano" for "hermana" too. */
+/* Even contextual models confuse words such as "hermano" and "hermana". */
 static bool begin_alike(struct slice a, struct slice b)
 {
 	return a.size >= STEM_BYTES_MIN && b.size >= STEM_BYTES_MIN && strncasecmp(a.data, b.data, STEM_BYTES_MIN) == 0;
@@ -162,7 +162,7 @@ static bool facts_differ(const struct lexicon *lexicon, struct slice a, struct s
 	       (has_other_name(&left, &right) && has_other_name(&right, &left));
 }
 
-/* A model words a long answer anew each time, so only short ones are held to their facts. */
+/* A model words a long response differently each time, so facts are compared only in short ones. */
 bool vetoes_answers_agree(const struct vetoes *vetoes, struct slice a, struct slice b)
 {
 	int8_t memory[2][EMBEDDER_DIMENSIONS];

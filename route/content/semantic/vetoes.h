@@ -1,6 +1,6 @@
 /*
- * What a threshold cannot tell: "turn on" is as near to "turn off" as to any paraphrase. The vetoes compare two texts
- * term by term, and name the first reason why they may not share an answer. Pure and symmetric.
+ * Catches what a threshold cannot: "turn on" is as near to "turn off" as to any paraphrase. The vetoes compare two
+ * texts term by term, and name the first reason why they must not share a response. Pure and symmetric.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_VETOES_H
 #define ROUTE_CONTENT_SEMANTIC_VETOES_H
@@ -17,7 +17,7 @@ struct vetoes {
 /* The name of the veto that objects; NULL: none does. */
 const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b);
 
-/* Whether two answers to one question seem to say the same. It is an estimate from their words. */
+/* Estimates from their words whether two responses to one question say the same. */
 bool vetoes_answers_agree(const struct vetoes *vetoes, struct slice a, struct slice b);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Properties of the key. Requests are drawn from fields that are spelt out in each dialect; a rewriter that knows
+ * Properties of the key. Requests are made of random fields that are spelt out in each dialect; a rewriter that knows
  * nothing of them then changes either their spelling or any one of their values. JSON is written with ' for " here.
  */
 #include "route/content/cache/key.h"

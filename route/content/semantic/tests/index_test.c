@@ -1,4 +1,4 @@
-/* The index, with drawn vectors. */
+/* Tests the index with random vectors. */
 #include "route/content/semantic/index.h"
 
 #include "core/rand.h"

@@ -1,4 +1,4 @@
-/* An embedder's table with a few pieces and drawn vectors. The caller frees it. */
+/* An embedder's table with a few pieces and random vectors. The caller frees it. */
 #ifndef ROUTE_CONTENT_SEMANTIC_TESTS_SMALL_TABLE_H
 #define ROUTE_CONTENT_SEMANTIC_TESTS_SMALL_TABLE_H
 
