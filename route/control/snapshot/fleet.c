@@ -1,4 +1,3 @@
-/* See fleet.h. */
 #include "route/control/snapshot/fleet.h"
 
 #include "route/providers/dialects/aws_region.h"
@@ -9,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Those that are in use: a reload may have removed a provider or a region. With a NULL list they are only counted. */
+/* Lists the usable connections (a reload may have removed a provider or region). With a NULL list, only counts them. */
 static unsigned list_connections(
 	const struct tenancy_version *version, const char *workspace, struct fleet_connection *list)
 {

@@ -5,7 +5,7 @@
 #include "route/routing/deployments/fleet.h"
 #include "route/control/tenancy/tenancy.h"
 
-/* It shares the parts of the previous snapshot that the change does not touch. NULL: memory is out. */
+/* The view shares the parts of the previous snapshot's that the change does not touch. NULL: out of memory. */
 struct fleet_view *snapshot_fleet_make(struct fleet *fleet, const struct tenancy_version *version);
 
 #endif

@@ -1,4 +1,3 @@
-/* See shard_snapshot.h. */
 #include "route/control/snapshot/shard_snapshot.h"
 
 #include "core/clock.h"
@@ -65,7 +64,7 @@ bool shard_snapshots_resolving(const struct shard_snapshots *owner)
 	return false;
 }
 
-/* A retired configuration goes with its last user and its last question to the resolver. */
+/* A retired snapshot is freed once it has no user and no pending DNS query. */
 static void local_free_if_unused(struct shard_snapshot *snapshot)
 {
 	if (snapshot->retired && snapshot->users == 0 && !local_is_resolving(snapshot))
@@ -87,7 +86,7 @@ static void resolved(struct resolve_query *query)
 	uint64_t again_s = query->ttl_s;
 
 	origin->resolving = false;
-	/* Calls that began before a drain or a reload may wait for it. */
+	/* Calls that began before a drain or a reload may be waiting for these addresses. */
 	http_origin_set_addresses(origin->origin, query->addresses, query->result == 0 ? query->count : 0);
 	if (snapshot->retired || owner->draining) {
 		local_free_if_unused(snapshot);
@@ -224,7 +223,7 @@ static struct shard_snapshot *local_open(
 	return c;
 }
 
-/* Other keys alone: origins, certificates and bounds stay. */
+/* Opens a snapshot with the same base as `current`: origins, certificates and limits stay the same. */
 static struct shard_snapshot *local_open_over(
 	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *c)
 {
@@ -247,7 +246,7 @@ static void retire(struct shard_snapshot *snapshot, bool with_root)
 	struct shard_snapshot *root = snapshot->root;
 
 	if (root && with_root)
-		root->retired = true; /* it goes with the last that uses its origins */
+		root->retired = true; /* freed after the last snapshot that uses its origins */
 	snapshot->retired = root || with_root;
 	local_free_if_unused(snapshot);
 }

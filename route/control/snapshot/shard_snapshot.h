@@ -1,5 +1,5 @@
 /*
- * A snapshot as one shard uses it: with the providers' origins, whose addresses it keeps resolved, and with a count of
+ * A snapshot as one shard uses it. It adds the providers' origins, whose addresses it keeps resolved, and a count of
  * users that needs no atomic operation. Everything here belongs to the shard's thread.
  */
 #ifndef ROUTE_CONTROL_SNAPSHOT_SHARD_SNAPSHOT_H
@@ -27,18 +27,18 @@ struct shard_origin {
 	const char *host;
 	struct shard_origin *next; /* the provider's hosts in other regions, each opened by its first call */
 	struct resolve_query query;
-	struct timer again; /* resolves once more when the answer's time to live is over */
+	struct timer again; /* resolves the host again when its TTL expires */
 	struct shard_snapshot *snapshot;
 	bool resolving;
 };
 
 /*
- * A configuration as this shard uses it; freed when it was replaced and its last user has ended. One that differs
- * from another in keys alone has that one's origins, and counts as a user of it.
+ * A configuration as this shard uses it; freed once it has been replaced and its last user has ended. A snapshot with
+ * the same base as an earlier one borrows that one's origins, and counts as a user of it.
  */
 struct shard_snapshot {
 	struct snapshot *shared;
-	struct shard_snapshot *root;  /* whose origins it has; NULL: its own */
+	struct shard_snapshot *root;  /* the owner of the origins; NULL: this snapshot */
 	struct shard_origin *origins; /* by the provider's index */
 	unsigned origin_count;
 	uint32_t users;
@@ -47,12 +47,12 @@ struct shard_snapshot {
 	struct list link;
 };
 
-/* Opens a shard's first snapshot and borrows `snapshot`. NULL: memory is out. */
+/* Opens a shard's first snapshot and borrows `snapshot`. NULL: out of memory. */
 struct shard_snapshot *shard_snapshot_open(struct shard_snapshots *owner, struct snapshot *snapshot);
 
 /*
- * Returns the successor of `current`, which lives on until its last user ends. Takes over `spare`, zeroed memory for
- * the result. NULL: memory is out and `current` stays; that cannot happen when both have the same base.
+ * Returns the successor of `current`, which lives until its last user ends. Takes ownership of `spare`, zeroed memory
+ * for the result. NULL: out of memory, and `current` stays; this cannot happen when both have the same base.
  */
 struct shard_snapshot *shard_snapshot_replace(
 	struct shard_snapshot *current, struct snapshot *snapshot, struct shard_snapshot *spare);
@@ -68,7 +68,7 @@ void shard_snapshot_give(struct shard_snapshot *snapshot);
 struct http_origin *shard_snapshot_regional_origin(
 	struct shard_origin *first, const struct credential_settings *credential);
 
-/* Where calls with `credential` go, which may be NULL. NULL: memory is out. */
+/* Returns the origin for calls with `credential`, which may be NULL. NULL: out of memory. */
 static inline struct http_origin *shard_snapshot_origin(
 	struct shard_snapshot *snapshot, unsigned provider, const struct credential_settings *credential)
 {
@@ -79,7 +79,7 @@ static inline struct http_origin *shard_snapshot_origin(
 	return first->origin;
 }
 
-/* To end: drain, which stops resolving names again; wait until no query is pending; close. */
+/* To shut down: drain, which stops re-resolving names; wait until no query is pending; then close. */
 void shard_snapshot_drain(struct shard_snapshot *current);
 bool shard_snapshots_resolving(const struct shard_snapshots *owner);
 void shard_snapshot_close(struct shard_snapshot *current);

@@ -1,4 +1,3 @@
-/* See snapshot.h. */
 #include "route/control/snapshot/snapshot.h"
 
 #include "core/kconfig.h"
@@ -92,7 +91,7 @@ static bool bind_all(const struct limit_binder *binder, const struct tenant_inde
 	       limit_bind_upstream(binder);
 }
 
-/* A workspace or a team, and its members. */
+/* Binds the changed workspace or team, and its members. */
 static bool bind_group(const struct limit_binder *binder, const struct tenancy_version *version)
 {
 	const void *before = tenant_index_item(version->previous->tenants, version->kind, version->id);

@@ -18,13 +18,13 @@ struct tenancy_version;
 struct tls_tickets;
 
 /*
- * Settings and what is derived from them. Each shard that uses it holds one reference. Catalog and certificates are
- * those of `base`. Look tenants up in `keys`: the settings list only the keys and teams that the file declares.
+ * Settings and what is derived from them. Each shard that uses the snapshot holds one reference. The catalog and the
+ * certificates belong to `base`. Look tenants up in `keys`: the settings list only the file's keys and teams.
  */
 struct snapshot {
 	struct settings *settings;
-	struct snapshot *base;     /* NULL: all of it is its own */
-	struct snapshot *upstream; /* whose providers, routing, fleet and endpoints it has; NULL: its own */
+	struct snapshot *base;     /* NULL: this snapshot is a base */
+	struct snapshot *upstream; /* owns the providers, routing, fleet and endpoints; NULL: this snapshot does */
 	void (*settings_free)(struct settings *settings);
 	struct tenant_index *keys; /* and all other tenants; NULL in a base */
 	struct catalog *catalog;
@@ -37,17 +37,17 @@ struct snapshot {
 };
 
 /*
- * Takes over `settings` (also when it fails), and reads the certificates that they name. The caller holds the first
- * reference. NULL and `why`: memory is out, or a certificate cannot be used.
+ * Takes ownership of `settings`, even on failure, and reads the certificates that they name. The caller holds the first
+ * reference. NULL and `why`: out of memory, or a certificate cannot be used.
  */
 struct snapshot *snapshot_make(
 	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
 
-/* A snapshot that serves requests. Takes over what `version` owns, also on failure. NULL: memory is out. */
+/* Makes a snapshot that serves requests. Takes over what `version` owns, even on failure. NULL: out of memory. */
 struct settings_ref *snapshot_make_version(
 	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store);
 
-/* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: memory is out. */
+/* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: out of memory. */
 bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book);
 
 struct snapshot *snapshot_borrow(struct snapshot *snapshot);

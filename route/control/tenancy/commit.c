@@ -1,4 +1,4 @@
-/* The way of a change that was checked: into the tables, to the store, and to every shard. */
+/* Commits a validated change: to the tables, to the store, and to every shard. */
 #include "route/control/tenancy/internal.h"
 
 #include "route/routing/deployments/fleet.h"
@@ -118,14 +118,14 @@ static void spread(struct tenancy *tenancy)
 	struct settings_ref *old = tenancy->config;
 
 	tenancy->config = change->config;
-	change->config = old; /* given when it is over */
+	change->config = old; /* released when the change is finished */
 	if (change->base) {
 		struct settings_ref *old_base = tenancy->base;
 
 		tenancy->base = change->base;
 		change->base = old_base;
 	}
-	/* It visits every workspace. Indexes that have the same workspaces share that trie. */
+	/* Learning visits every workspace, so skip it if both indexes share the workspace trie. */
 	if (tenancy->config->tenants->by_id[TENANT_WORKSPACE].root != old->tenants->by_id[TENANT_WORKSPACE].root)
 		tenancy_retention_learn(tenancy, false);
 	tenancy->spreading = tenancy->shard_count;
@@ -177,7 +177,7 @@ static void on_written(struct records_write *write)
 	if (change->job)
 		change->job->written(change->job);
 	else if (tenancy->replicator &&
-		 change->ask->note.record.table == RECORDS_DISABLED) /* a job may have come between */
+		 change->ask->note.record.table == RECORDS_DISABLED) /* a job may have run since */
 		tenancy_disable_deployment(
 			tenancy, change->ask->note.object, change->ask->note.record.value.data != NULL);
 	if (change->config)
@@ -191,7 +191,7 @@ static void on_write_skipped(struct letter *message)
 	on_written(container_of(message, struct records_write, letter));
 }
 
-/* After a `result` below 0, or without records, the change ends in a later turn all the same. */
+/* If `result` is negative or there are no records, nothing is written, but the change still ends in a later turn. */
 static void start_write(struct tenancy *tenancy, const struct record *records, unsigned count, int result)
 {
 	tenancy->busy = true;

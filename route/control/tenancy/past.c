@@ -1,5 +1,5 @@
-/* The ledger and receipts go by a workspace's id alone. So they are neither given up nor inherited unless that is asked
- * for. */
+/* The ledger and receipts identify a workspace only by its id. So they are neither abandoned nor inherited unless the
+ * request forces it. */
 #include "route/control/tenancy/draft.h"
 
 #include "store/ledger.h"
@@ -18,7 +18,7 @@ static bool has_revoked_key(const struct tenancy *tenancy, struct slice id, uint
 	return false;
 }
 
-/* What cannot be read counts as there. Other nodes may have receipts of any workspace that could have had calls. */
+/* A failed read counts as a past. Other nodes may have receipts of any workspace that could have had calls. */
 bool tenancy_workspace_has_past(const struct tenancy *tenancy, struct slice id)
 {
 	const struct known_workspace *known = trie_get(&tenancy->retention.workspaces, id);
@@ -57,7 +57,7 @@ bool draft_may_take_workspace_id(struct draft *d, const char *id)
 		id);
 }
 
-/* In a cluster, what other nodes have spent is not taken off. */
+/* In a cluster, the balance does not subtract what other nodes have spent. */
 bool draft_may_delete_workspace(struct draft *d, const char *id)
 {
 	const struct store *store = d->tenancy->store;
@@ -66,7 +66,7 @@ bool draft_may_delete_workspace(struct draft *d, const char *id)
 	struct text usd = text_over(memory, sizeof(memory) - 1);
 	int64_t left_nusd;
 
-	if (is_forced(d) || strcmp(id, "default") == 0) /* which only loses its settings */
+	if (is_forced(d) || strcmp(id, "default") == 0) /* `default` only loses its settings */
 		return true;
 	if (ledger_state(store, slice_of_string(id), &ledger) < 0)
 		return draft_refuse(d, 503, SLICE("store_not_writable"), NULL,

@@ -1,6 +1,6 @@
 /*
- * A change with new patterns steps aside until another thread has compiled them, and is then worked off anew. So the
- * tenancy's thread compiles none, and later changes do not wait.
+ * A change with new patterns waits until another thread has compiled them, and is then processed again. So the
+ * tenancy's thread compiles nothing, and later changes do not wait.
  */
 #include "route/control/tenancy/draft.h"
 
@@ -17,18 +17,18 @@ struct waiting_ask {
 	struct list link;
 	struct tenancy_ask *ask;
 	const struct patterns *awaited;
-	/* One of them: what was read, which keeps its sets until they are read again. */
+	/* One of these two holds what was parsed, to keep its patterns alive until the request is parsed again. */
 	struct tenant *tenant;
 	struct stored_section *section;
 };
 
-/* What is in use already was accepted before, so it is neither weighed nor waited for. */
+/* Patterns that are already in use were accepted earlier, so they are neither checked for cost nor waited for. */
 static bool is_new(const struct patterns *patterns)
 {
 	return patterns && patterns->state == PATTERNS_PENDING && !patterns_are_in_use(patterns);
 }
 
-/* `path` leads to the level's fields. False: refused. */
+/* `path` is the prefix of the level's fields. False: the change is refused. */
 static bool check_level(struct draft *d, const struct guardrails *level, const char *path)
 {
 	for (unsigned list = 0; list < PATTERN_LISTS; list++) {
@@ -47,13 +47,13 @@ static bool check_level(struct draft *d, const struct guardrails *level, const c
 	return true;
 }
 
-/* Notes the first that is not compiled yet. */
+/* Starts compiling, and sets *awaited to the first pattern set that is not compiled yet. */
 static void start_level(const struct guardrails *level, const struct patterns **awaited)
 {
 	for (unsigned list = 0; list < PATTERN_LISTS; list++) {
 		const struct patterns *patterns = guardrails_patterns(level, list);
 
-		/* One that has failed since check_level() is refused in the next turn. */
+		/* A set that has failed since check_level() is refused in the next turn. */
 		if (!is_new(patterns) && !(patterns && patterns->state == PATTERNS_FAILED))
 			continue;
 		patterns_compile_later(patterns, false);

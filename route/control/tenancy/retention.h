@@ -1,6 +1,6 @@
 /*
- * What decides when receipts and audit records are erased, and outlives a restart: the trusted clock, the running time
- * since the last sweep, and each workspace's retention, also of those that are gone. For the tenancy's thread.
+ * The persistent state that decides when receipts and audit records are erased: the trusted clock, the running time
+ * since the last sweep, and each workspace's retention, even after its deletion. For the tenancy's thread.
  *
  *   RECORDS_RETENTION  "/clock"     u64 time, u64 doubted, u64 doubted for, u64 since the sweep (nanoseconds)
  *                      a workspace  u32 receipts_days, u32 audit_days, u8 exists, u8 declared
@@ -15,11 +15,11 @@
 struct tenancy;
 struct tenancy_ask;
 
-/* A longer retention counts at once, and a shorter one only after a sweep has seen it. */
+/* A longer retention applies at once, and a shorter one only after a sweep has seen it. */
 struct known_workspace {
 	uint32_t receipts_days, audit_days;
 	bool exists;
-	bool declared; /* by the file, at some time */
+	bool declared; /* The file has declared it at some time. */
 	bool unsaved;
 };
 
@@ -28,34 +28,34 @@ struct tenancy_retention {
 	uint64_t since_sweep_ns;
 	struct trie workspaces;                   /* of struct known_workspace; none is removed */
 	uint64_t started_ns, ticked_ns, saved_ns; /* monotonic */
-	bool all_known;                           /* `workspaces` has those of the current configuration */
+	bool all_known;                           /* `workspaces` includes all those of the current configuration */
 	bool unsaved, ahead;
-	struct retention_write *write; /* NULL: none is under way */
-	_Atomic uint64_t ahead_s;      /* for any thread */
+	struct retention_write *write; /* NULL: no write in flight */
+	_Atomic uint64_t ahead_s;      /* any thread may read it */
 };
 
 struct tenancy_sweep {
 	bool running;
-	uint64_t now_ns; /* trusted */
+	uint64_t now_ns; /* by the trusted clock */
 	uint64_t receipts, audit_records;
 	struct store_retention blanking;
 	struct retention_rule *list;
 	struct retention_rules rules;
-	struct list asks, next_asks; /* that this sweep answers, and the next one */
+	struct list asks, next_asks; /* the requests that wait for this sweep, and for the next */
 };
 
 /* retention.c */
 int tenancy_retention_load(struct tenancy *tenancy); /* 0, -ENOMEM, -EIO */
 void tenancy_retention_fini(struct tenancy_retention *retention);
 void tenancy_retention_tick(struct tenancy *tenancy);
-void tenancy_retention_confirm(struct tenancy *tenancy); /* the wall clock is right */
+void tenancy_retention_confirm(struct tenancy *tenancy); /* accepts the wall clock as correct */
 void tenancy_retention_save(struct tenancy *tenancy);    /* in the background */
-/* Takes in the current configuration's workspaces; with `shorten` also their shorter retention. */
+/* Records the current configuration's workspaces; with `shorten`, also applies their shorter retention. */
 void tenancy_retention_learn(struct tenancy *tenancy, bool shorten);
 
 /* sweep.c */
 void tenancy_sweep_if_due(struct tenancy *tenancy);
-void tenancy_sweep_ask(struct tenancy *tenancy, struct tenancy_ask *ask); /* answered when its sweep has ended */
+void tenancy_sweep_ask(struct tenancy *tenancy, struct tenancy_ask *ask); /* responds when the sweep has ended */
 void tenancy_sweep_show(struct tenancy *tenancy, struct tenancy_ask *ask);
 
 #endif

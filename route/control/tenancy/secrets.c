@@ -1,7 +1,7 @@
 /*
- * Secrets that no stored row would name after they end: those of declared keys, rotated keys and deleted tokens.
- * Whoever presents one is not guessing. They are stored in the background, so that a start or a reload does not depend
- * on a writable store.
+ * Remembers secrets that no stored row would name after they end: those of declared keys, rotated keys and deleted
+ * tokens. A client that presents one is not guessing. They are stored in the background, so that startup and reloads do
+ * not depend on a writable store.
  */
 #include "route/control/tenancy/internal.h"
 
@@ -59,7 +59,7 @@ static bool complete_override(struct tenancy *tenancy, const struct key_settings
 	       tenant_tables_set_override(&tenancy->tables, &override);
 }
 
-/* The master key's hash stays out of the store, where it could be guessed at leisure. */
+/* The master key's hash stays out of the store, where it could be brute-forced offline. */
 bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *base)
 {
 	uint8_t master[SECRET_HASH_BYTES];
@@ -131,7 +131,7 @@ void tenancy_store_secrets(struct tenancy *tenancy)
 	const struct trie_entry *at = trie_first(&tenancy->secrets.unwritten);
 	struct secrets_write *batch;
 
-	if (!at || tenancy->secrets.write || tenancy->busy) /* a change in the tables may yet be taken back */
+	if (!at || tenancy->secrets.write || tenancy->busy) /* a change in the tables may still be undone */
 		return;
 	batch = tenancy->secrets.write = malloc(sizeof(*batch));
 	if (!batch)

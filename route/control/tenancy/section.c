@@ -1,11 +1,11 @@
-/* A section of the configuration in the admin API: a patch of what is stored, refused whole or done whole. */
+/* Changes a section of the configuration through the admin API: a patch of what is stored, applied atomically. */
 #include "route/control/tenancy/draft.h"
 
 #include "route/control/tenancy/shown_urls.h"
 
 #include <stdlib.h>
 
-/* What the file gives is changed there; the rest of what may not change is refused as well. *rows: what is patched. */
+/* Refuses fields that the file sets or that only the file may set. *rows gets a bit for each patched field. */
 static bool check_names(struct draft *d, const struct config_node *patch, uint32_t *rows)
 {
 	uint32_t declared = d->tenancy->base->settings->declared[d->ask->section];
@@ -16,7 +16,7 @@ static bool check_names(struct draft *d, const struct config_node *patch, uint32
 		int row = section_field(d->ask->section, entry->key->text);
 
 		if (row < 0)
-			continue; /* told when it is read, with what it might have meant */
+			continue; /* an unknown name is reported later, with a suggestion */
 		if (declared >> row & 1)
 			return draft_refuse(d, 409, SLICE("declared_in_config"), name,
 				"The configuration file says %s.%s: change it there and reload.",
@@ -29,7 +29,7 @@ static bool check_names(struct draft *d, const struct config_node *patch, uint32
 	return true;
 }
 
-/* What the patched fields refer to; `shown` has the change. */
+/* Checks what the patched fields refer to; `shown` includes the change. */
 static bool check_references(struct draft *d, uint32_t rows, const struct settings *shown)
 {
 	struct endpoint_complaint complaint;
@@ -40,7 +40,7 @@ static bool check_references(struct draft *d, uint32_t rows, const struct settin
 		d, 400, SLICE("invalid_value"), complaint.member, "%s: %s", complaint.member, complaint.message);
 }
 
-/* What is stored, with the patch, whose entries it takes; null takes away. NULL: refused. */
+/* Returns the stored section merged with the patch, whose entries it takes; null removes a field. NULL: refused. */
 static struct config_node *merge(struct draft *d, const struct config_node *patch)
 {
 	struct slice row = stored_section_row_of(d->tenancy->tables.sections[d->ask->section]);
@@ -87,7 +87,7 @@ static bool add_records(struct draft *d, const struct stored_section *before, co
 	return tenancy_audit_add(d->tenancy, "update", name, id, NULL, old, new);
 }
 
-/* Takes `after` over. */
+/* Takes ownership of `after`. */
 static bool commit(struct draft *d, struct stored_section *after, const struct settings *shown)
 {
 	struct tenancy_change *change = &d->tenancy->change;

@@ -13,7 +13,7 @@ struct settings_ref {
 	const struct settings *settings;
 	void (*destroy)(struct settings_ref *ref); /* frees the struct that embeds it */
 	_Atomic uint32_t count;
-	const struct tenant_index *tenants; /* NULL in one of the file alone */
+	const struct tenant_index *tenants; /* NULL if the settings are only the file's */
 };
 
 static inline struct settings_ref *settings_ref_borrow(struct settings_ref *ref)
@@ -22,7 +22,7 @@ static inline struct settings_ref *settings_ref_borrow(struct settings_ref *ref)
 	return ref;
 }
 
-/* Sets *ref to NULL, which it may already be. */
+/* Drops the reference and sets *ref to NULL. *ref may already be NULL. */
 static inline void settings_ref_give(struct settings_ref **ref)
 {
 	struct settings_ref *given = *ref;

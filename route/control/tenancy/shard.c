@@ -1,4 +1,3 @@
-/* See shard.h. */
 #include "route/control/tenancy/shard.h"
 
 static const struct metrics_row rows[] = {

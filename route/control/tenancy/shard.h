@@ -12,7 +12,7 @@ struct tenancy_metrics {
 enum { LOOKUP_SLOTS = 16 };
 #define LOOKUP_UNDER_WAY UINT64_MAX
 
-/* An unknown secret that the other members of a cluster are asked for, or lately were. */
+/* An unknown secret that the cluster's other members are being asked for, or recently were. */
 struct lookup_slot {
 	uint8_t sha256[SECRET_HASH_BYTES];
 	uint64_t until_ns; /* the slot is free from then on */

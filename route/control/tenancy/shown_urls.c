@@ -1,4 +1,4 @@
-/* See shown_urls.h. It works on the text, because the audit log has settings in no other form. */
+/* See shown_urls.h. This code edits JSON text, because the audit log holds settings in no other form. */
 #include "route/control/tenancy/shown_urls.h"
 
 enum { DEPTH_MAX = 8 }; /* the deepest is a hook in an audit record of a project */
@@ -26,7 +26,7 @@ enum whole_urls whole_urls_of(enum admin_role role, enum tenant_kind kind, bool 
 	return !declared && role_may(role, ACTION_CHANGE_ALERTS) ? WHOLE_URLS_OF_ALERTS : WHOLE_URLS_NONE;
 }
 
-/* Where the string that opens at `at` has its closing quote. */
+/* Returns the position of the closing quote of the string that opens at `at`. */
 static size_t string_end(const struct text *json, size_t at)
 {
 	for (at++; at < json->size && json->data[at] != '"'; at++)

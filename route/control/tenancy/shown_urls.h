@@ -1,6 +1,6 @@
 /*
- * The path and the query of a webhook's or a hook's URL may hold a token. Whoever may not change the URL sees
- * "https://host/…", which is no valid URL, so it cannot be stored in place of the real one. Pure.
+ * The path and the query of a webhook's or a hook's URL may hold a token. A role that may not change the URL sees
+ * "https://host/…", which is not a valid URL, so it cannot be stored in place of the real one. Pure.
  */
 #ifndef ROUTE_CONTROL_TENANCY_SHOWN_URLS_H
 #define ROUTE_CONTROL_TENANCY_SHOWN_URLS_H
@@ -12,16 +12,16 @@
 
 enum whole_urls { WHOLE_URLS_NONE, WHOLE_URLS_OF_ALERTS, WHOLE_URLS_ALL };
 
-/* What a role sees of a tenant. What the file declares is changed by the owner alone. */
+/* Returns which of a tenant's URLs a role sees in full. Only the owner can change what the file declares. */
 enum whole_urls whole_urls_of(enum admin_role role, enum tenant_kind kind, bool declared);
 
-/* Shortens the others in the settings that stand in `json` from byte `from` on. They are JSON without white space. */
+/* Shortens the URLs that `whole` does not cover, in the settings from byte `from` on: JSON without white space. */
 void urls_shorten(struct text *json, size_t from, enum whole_urls whole);
 
 /* Shortens the one URL whose JSON string opens at byte `from`. */
 void url_shorten(struct text *json, size_t from);
 
-/* section_print(), as the role may see it. */
+/* Like section_print(), but shortens the URLs that the role may not see. */
 void section_print_for(enum admin_role role, enum section section, const struct settings *settings, struct text *json);
 
 #endif

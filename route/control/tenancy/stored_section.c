@@ -1,4 +1,3 @@
-/* See stored_section.h. */
 #include "route/control/tenancy/stored_section.h"
 
 #include "core/config_json.h"
@@ -7,15 +6,15 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-enum { MEMORY_BYTES_MAX = 16 << 20 }; /* twice a draft's: what was stored is read again */
+enum { MEMORY_BYTES_MAX = 16 << 20 }; /* twice a draft's limit, so that what was stored can be read again */
 
 struct stored_section {
 	_Atomic uint32_t references;
 	struct config_memory memory;
 	enum section section;
-	uint32_t given; /* rows */
+	uint32_t given; /* one bit per row of the schema */
 	const char *json;
-	struct settings values; /* of which the rows given are filled in */
+	struct settings values; /* only the `given` rows are filled in */
 };
 
 static void read_values(

@@ -1,4 +1,3 @@
-/* See tenant_index.h. */
 #include "route/control/tenancy/tenant_index.h"
 
 #include "core/rand.h"
@@ -64,9 +63,9 @@ const void *tenant_walk_next(struct tenant_walk *walk)
 	return &tenant->item;
 }
 
-/* ---- entering a tenant, and taking it out ---- */
+/* ---- adding and removing a tenant ---- */
 
-/* `owner` is NULL when it is in no such group. */
+/* `owner` is NULL if the tenant is in no such group. */
 static bool link_group(
 	struct tenant_index *index, struct tenant *tenant, enum tenant_group group, const char *owner, bool in)
 {
@@ -79,7 +78,7 @@ static bool link_group(
 	return in ? trie_put(&index->groups, name, tenant, NULL) : trie_remove(&index->groups, name);
 }
 
-/* The file may declare the secret of a stored key. A revoked key then answers for it, or else the declared one. */
+/* The file may declare the secret of a stored key. Then a revoked key takes precedence, or else the declared one. */
 static unsigned precedence(const struct tenant *key)
 {
 	return key->item.key.revoked_at_ns ? 2 : key->declared;
@@ -113,7 +112,7 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 	       link_group(index, tenant, GROUP_EXPIRING, key->expires_at_ns || key->previous_until_ns ? "" : NULL, in);
 }
 
-/* A key whose workspace or team has left the configuration is disabled until that is back. NULL: memory is out. */
+/* A key whose workspace or team has left the configuration is disabled until that returns. NULL: out of memory. */
 static struct tenant *settle_key(
 	const struct tenant_index *index, const struct tenant_tables *tables, struct tenant *tenant)
 {
@@ -133,7 +132,7 @@ static struct tenant *settle_key(
 	return tenant_with_state(tenant, disabled, revoked_ns);
 }
 
-/* Borrows `source`, which replaces the tenant of its id. */
+/* Borrows `source`, which replaces the tenant with the same id. */
 static bool enter(struct tenant_index *index, const struct tenant_tables *tables, struct tenant *source)
 {
 	struct trie *by_id = &index->by_id[source->kind];
@@ -163,7 +162,7 @@ static bool enter_declared(
 
 /* ---- versions ---- */
 
-/* The one workspace that exists without being declared gives way to a stored one; what is declared does not. */
+/* A stored workspace replaces the built-in one, but never anything that the file declares. */
 static bool gives_way(enum tenant_kind kind, const void *declared)
 {
 	return kind == TENANT_WORKSPACE && ((const struct workspace_settings *)declared)->built_in;
@@ -230,7 +229,7 @@ void tenant_index_free(struct tenant_index *index)
 	free(index);
 }
 
-/* After a tenant came or went. The walk is over a version of its own, since entering changes the index. */
+/* Updates the keys of an added or removed tenant. Walks a copy of the index, since enter() changes the original. */
 static bool settle_members(
 	struct tenant_index *index, const struct tenant_tables *tables, enum tenant_kind kind, struct slice id)
 {

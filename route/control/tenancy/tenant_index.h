@@ -1,6 +1,6 @@
 /*
- * The tenants of one snapshot, declared and stored, by id, by secret and by what they belong to. An index is read-only
- * once a shard sees it. The next one shares all that its change does not touch.
+ * The tenants of one snapshot, declared and stored, by id, by secret and by owner. An index is read-only once a shard
+ * sees it. The next index shares everything that its change does not touch.
  */
 #ifndef ROUTE_CONTROL_TENANCY_TENANT_INDEX_H
 #define ROUTE_CONTROL_TENANCY_TENANT_INDEX_H
@@ -11,32 +11,32 @@
 struct tenant_tables;
 
 struct tenant_index {
-	uint64_t id;                     /* random and never 0: a cache tells indexes apart by it */
+	uint64_t id;                     /* random and never 0: a cache distinguishes indexes by it */
 	struct trie by_id[TENANT_KINDS]; /* holds the references */
-	struct trie keys_by_secret;      /* by SHA-256, also that of a secret in its overlap */
+	struct trie keys_by_secret;      /* by SHA-256, including rotated secrets that are still valid */
 	struct trie groups;              /* by kind, group and id */
 	struct trie known_secrets;       /* secrets.c */
 };
 
-/* `base` outlives the result; `tables` need not, and is NULL when nothing is stored. NULL: memory is out. */
+/* `base` must outlive the result; `tables` need not, and is NULL when nothing is stored. NULL: out of memory. */
 struct tenant_index *tenant_index_make(const struct settings *base, const struct tenant_tables *tables);
 struct tenant_index *tenant_index_share(const struct tenant_index *previous);
-void tenant_index_free(struct tenant_index *index); /* NULL is nothing */
+void tenant_index_free(struct tenant_index *index); /* accepts NULL */
 
-/* Takes in what the tables now say of one tenant. False: memory is out, and the index can only be freed. */
+/* Updates one tenant from the tables. False: out of memory, and the index can only be freed. */
 bool tenant_index_update(struct tenant_index *index, const struct settings *base, const struct tenant_tables *tables,
 	enum tenant_kind kind, struct slice id);
 
-/* The settings of that id. NULL: none. */
+/* Returns the settings of the tenant with this id, or NULL. */
 const void *tenant_index_item(const struct tenant_index *index, enum tenant_kind kind, struct slice id);
 
-bool tenant_index_declares(const struct tenant_index *index, enum tenant_kind kind, const char *id); /* the file does */
+bool tenant_index_declares(const struct tenant_index *index, enum tenant_kind kind, const char *id); /* in the file */
 
 enum tenant_group {
 	GROUP_ALL,
 	GROUP_WORKSPACE,
 	GROUP_TEAM,
-	GROUP_EXPIRING, /* keys with an end, or with a secret that has one */
+	GROUP_EXPIRING, /* keys that expire, or whose previous secret does */
 };
 
 /* Walks the tenants of a kind in a group, in the order of their ids. */
@@ -48,7 +48,7 @@ struct tenant_walk {
 	struct slice after; /* an id; empty: from the first */
 };
 
-const void *tenant_walk_next(struct tenant_walk *walk); /* its settings; NULL at the end */
+const void *tenant_walk_next(struct tenant_walk *walk); /* the next tenant's settings; NULL at the end */
 
 static inline struct tenant_walk tenant_workspaces(const struct tenant_index *index)
 {
@@ -60,7 +60,7 @@ static inline unsigned tenant_workspace_count(const struct tenant_index *index)
 	return (unsigned)index->by_id[TENANT_WORKSPACE].count;
 }
 
-/* Walks those of a kind that belong to a workspace or a team. */
+/* Walks the tenants of a kind that belong to a workspace or a team. */
 static inline struct tenant_walk tenant_members(
 	const struct tenant_index *index, enum tenant_kind kind, enum tenant_kind owner_kind, struct slice owner)
 {

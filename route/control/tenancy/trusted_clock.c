@@ -1,11 +1,10 @@
-/* See trusted_clock.h. */
 #include "route/control/tenancy/trusted_clock.h"
 
 #include <sys/param.h>
 
 enum { CATCH_UP_PARTS = 8 };
 
-/* It does not follow a clock that steps back at once, since the step forward would then look like a jump. */
+/* A step back of the wall clock is not followed at once, since the step forward would then look like a jump. */
 void trusted_clock_advance(struct trusted_clock *clock, uint64_t ran_ns, uint64_t wall_ns)
 {
 	if (clock->time_ns < wall_ns)

@@ -1,5 +1,5 @@
 /*
- * The time by which things are erased. Erasing cannot be undone, so this clock follows the wall clock only a little
+ * The clock that decides when data is erased. Erasing cannot be undone, so it follows the wall clock only a little
  * faster than the gateway has really run. A larger difference may be a wrong clock or a long stop, which look the same:
  * it is accepted once it has lasted for a week of running, summed over restarts. Pure.
  */
@@ -12,7 +12,7 @@
 
 struct trusted_clock {
 	uint64_t time_ns;
-	uint64_t doubted_ns;     /* the wall clock when it was first more than a day off; 0: it is not */
+	uint64_t doubted_ns;     /* the wall clock when it was first more than a day off; 0: it is not off */
 	uint64_t doubted_for_ns; /* how long the gateway has run since */
 };
 

@@ -1,6 +1,6 @@
 /*
- * The next configuration: the file's settings with the stored tenants. All are in the index. Tokens and projects are
- * also listed in the settings, and a list is made again only when one of its kind changes.
+ * Builds the next configuration: the file's settings plus the stored tenants. All tenants are in the index. Tokens and
+ * projects are also listed in the settings, and a list is rebuilt only when an item of its kind changes.
  */
 #include "route/control/tenancy/internal.h"
 
@@ -8,7 +8,7 @@
 
 static const enum tenant_kind listed_kinds[] = {TENANT_TOKEN, TENANT_PROJECT};
 
-/* Copies of settings, whose texts the index keeps alive. */
+/* Copies of settings, whose strings the index keeps alive. */
 struct item_list {
 	_Atomic uint32_t references;
 	unsigned count;
@@ -18,7 +18,7 @@ struct item_list {
 struct merged {
 	struct settings settings; /* first: merged_free() gets its address */
 	struct item_list *lists[TENANT_KINDS];
-	struct stored_section *sections[SECTION_COUNT]; /* whose texts the settings refer to */
+	struct stored_section *sections[SECTION_COUNT]; /* the settings point to their strings */
 };
 
 static void merged_free(struct settings *settings)
@@ -40,7 +40,7 @@ struct tenant *tenancy_stored(const struct tenancy *tenancy, enum tenant_kind ki
 	return current && !current->declared ? trie_get(&tenancy->tables.of[kind], id) : NULL;
 }
 
-/* The declared ones come first, in the file's order. */
+/* Declared items come first, in the file's order. */
 static struct item_list *make_list(const struct tenancy_version *version, enum tenant_kind kind)
 {
 	const struct tenant_shape *shape = &tenant_shapes[kind];

@@ -1,4 +1,4 @@
-/* A snapshot made from the previous one equals one made from nothing, and its cost does not grow with the tenants. */
+/* A snapshot made from the previous one equals one made from scratch, and its cost does not grow with the tenants. */
 #include "route/routing/deployments/parts.h"
 #include "route/metering/limits/limits.h"
 #include "route/control/snapshot/snapshot.h"

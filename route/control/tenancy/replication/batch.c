@@ -35,7 +35,7 @@ void batch_free(struct batch *batch)
 		free(item->deployment);
 	}
 	for (unsigned i = 0; i < batch->record_count; i++)
-		if (!batch->records[i].owner.data) /* a sealed one points to its item's secret */
+		if (!batch->records[i].owner.data) /* an encrypted record points to its item's secret */
 			free((void *)(uintptr_t)batch->records[i].value.data);
 	free(batch);
 }
@@ -108,7 +108,7 @@ static void add_stored(struct batch *batch, const char *name, bool with_secret)
 	item->adopted = stored.adopted;
 	if (with_secret && connection &&
 		stored.credential_version == object_credential_version(object_bytes(&item->object)))
-		item->secret = strdup(connection->item.connection.sealed); /* without it, the asker tries again */
+		item->secret = strdup(connection->item.connection.sealed); /* if this fails, the peer retries */
 }
 
 static bool scan_record(void *context, struct slice id, struct slice value)

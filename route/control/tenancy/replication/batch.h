@@ -9,12 +9,12 @@ enum { BATCH_ITEMS_MAX = 256, BATCH_BYTES = 4 << 20, RECORDS_AN_ITEM = 3 };
 struct batch_item {
 	char name[OBJECT_NAME_BYTES];
 	struct object object;
-	struct object override_before; /* what the store had, which may be in no record yet */
-	char *secret; /* of a connection, in the version that the object names; NULL: it is not known */
+	struct object override_before; /* the override in the store, which may be in no record yet */
+	char *secret;                  /* a connection's secret, in the version that the object names; NULL: unknown */
 	enum object_state state;
 	bool adopted;
-	bool store_had_more; /* than what was applied; `object` now holds both */
-	char *deployment;    /* its name, if it is to be disabled or enabled */
+	bool store_had_more; /* The store had more than was applied; `object` now holds both. */
+	char *deployment;    /* the name of a deployment to disable or enable */
 	bool disabled;
 };
 
@@ -46,18 +46,18 @@ static inline bool batch_is_full(const struct batch *batch)
 	return batch->count == BATCH_ITEMS_MAX || batch->bytes >= BATCH_BYTES;
 }
 
-struct batch_item *batch_add(struct batch *batch, const char *name, struct object object); /* takes the object over */
-void batch_free(struct batch *batch);                                                      /* NULL is nothing */
+struct batch_item *batch_add(struct batch *batch, const char *name, struct object object); /* takes ownership */
+void batch_free(struct batch *batch);                                                      /* accepts NULL */
 
-/* For a reply to another node. The bytes are from malloc(); NULL: memory is out. */
+/* Encodes the batch for a reply to another node. The bytes are from malloc(); NULL: out of memory. */
 char *batch_encode(const struct batch *batch, size_t *size);
 int batch_decode(struct batch *batch, struct slice bytes);
 
 /* Merges the items, which have distinct names, into the store and makes them current on every shard. */
 tenancy_job_run batch_apply;
-/* Fills the batch with this node's objects behind the cursor. */
+/* Fills the batch with this node's objects after the cursor. */
 tenancy_job_run batch_scan;
-/* Fills the batch with what is wanted: a connection with its secret, a token, or a key with its team and workspace. */
+/* Fills the batch with `wanted`: a connection with its secret, a token, or a key with its team and workspace. */
 tenancy_job_run batch_find;
 
 #endif

@@ -1,7 +1,7 @@
 /*
- * Other nodes' objects become rows and a configuration. Each takes one step in memory, and all share one write and one
- * message to each shard. A row is stored only after it was read as a start reads it, so no object can fail a start.
- * What a row refers to is not checked: as after a reload, the rooms above cope with whatever is missing.
+ * Turns other nodes' objects into rows and a configuration. Each is one step in memory, and all share one write and one
+ * message to each shard. A row is stored only if it parses as it would at startup, so no object can break startup. A
+ * row's references are not checked: as after a reload, the higher modules cope with whatever is missing.
  */
 #include "route/control/tenancy/replication/batch.h"
 
@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* The functions that take it return 0, -ENOMEM, -EIO, or another -errno when the object cannot be read. */
+/* The functions that take this struct return 0, -ENOMEM, -EIO, or another -errno if the object is unreadable. */
 struct applying {
 	struct tenancy *tenancy;
 	struct batch *batch;
@@ -39,7 +39,7 @@ static int add_row(const struct applying *a)
 	return 0;
 }
 
-/* Takes the step that tenancy->change describes, and clears it for the next. */
+/* Applies the step that tenancy->change describes, and clears it for the next. */
 static int step(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
@@ -81,7 +81,7 @@ static int remove_tenant(const struct applying *a, struct tenant *before)
 	return step_tenant(a->tenancy, before, NULL) < 0 ? -ENOMEM : add_row(a);
 }
 
-/* Until its new secret is here, a connection takes all other changes and keeps the old secret. */
+/* Until its new secret arrives, a connection accepts all other changes and keeps the old secret. */
 static int give_secret(struct applying *a, const struct tenant *before, struct tenant *after)
 {
 	uint64_t version = object_credential_version(object_bytes(&a->stored.object));
@@ -111,7 +111,7 @@ static int put_tenant(struct applying *a, struct tenant *before, struct tenant *
 		if (rc < 0 || !after->item.connection.sealed)
 			return rc;
 	}
-	/* The name was made again in another workspace. */
+	/* The name was created again in another workspace. */
 	if (moves && step_tenant(a->tenancy, before, NULL) < 0)
 		return -ENOMEM;
 	return step_tenant(a->tenancy, moves ? NULL : before, after) < 0 ? -ENOMEM : add_row(a);
@@ -225,7 +225,7 @@ static int apply_row(struct applying *a)
 	return name[0] == OBJECT_DEPLOYMENT ? apply_deployment(a) : apply_tenant(a);
 }
 
-/* What is not applied whole is tried again whenever it comes, and all objects come at each start. */
+/* An object that was not fully applied is retried whenever it arrives, and all objects arrive at each startup. */
 static int merge_and_apply(struct applying *a)
 {
 	int rc = object_merge(&a->stored.object, object_bytes(&a->item->object));
@@ -255,7 +255,7 @@ static int copy_override(const struct applying *a)
 	return object_merge(&a->item->override_before, object_bytes(&a->stored.object)) < 0 ? -ENOMEM : 0;
 }
 
-/* Takes the stored object over. */
+/* Takes ownership of the stored object. */
 static void note_outcome(struct batch_item *item, struct stored_object *stored)
 {
 	item->state = stored->state;

@@ -1,4 +1,3 @@
-/* See object.h. */
 #include "route/control/tenancy/replication/object.h"
 
 #include "core/pack.h"
@@ -49,7 +48,7 @@ struct object_field object_field(struct slice bytes, struct slice name)
 	return (struct object_field){.name = name};
 }
 
-/* The shorter comes first, so that decimal numbers are in their order. */
+/* Shorter values come first, so that decimal numbers sort numerically. */
 static int compare(struct slice a, struct slice b)
 {
 	if (a.size != b.size)

@@ -1,5 +1,5 @@
 /*
- * An object is the replicated form of something that the admin API makes. Pure.
+ * An object is the replicated form of something that the admin API creates. Pure.
  *
  *   birth varint, deleted u8, then fields in the order of their names: {name string, stamp varint, value string}
  *
@@ -22,13 +22,13 @@ struct object { /* zeroed: none */
 struct object_field {
 	struct slice name;
 	uint64_t stamp;
-	struct slice value; /* empty: it is unset */
+	struct slice value; /* empty: the field is unset */
 };
 
 struct object_view {
 	uint64_t birth;
 	bool deleted;
-	struct slice fields; /* those not read yet */
+	struct slice fields; /* the fields not read yet */
 };
 
 static inline struct slice object_bytes(const struct object *object)
@@ -38,7 +38,7 @@ static inline struct slice object_bytes(const struct object *object)
 
 struct object_view object_view(struct slice bytes);
 bool object_next_field(struct object_view *view, struct object_field *field);
-struct object_field object_field(struct slice bytes, struct slice name); /* without stamp and value if it is absent */
+struct object_field object_field(struct slice bytes, struct slice name); /* an absent field has no stamp or value */
 
 /* Both return 1 if `object` changed, 0 if it did not, or -EBADMSG, -E2BIG or -ENOMEM. */
 int object_merge(struct object *object, struct slice other);

@@ -1,4 +1,4 @@
-/* The kinds of objects, and the way from a change of a stored row to its object and back. Pure. */
+/* The kinds of objects, and the conversion of a changed row to its object and back. Pure. */
 #ifndef ROUTE_CONTROL_TENANCY_REPLICATION_OBJECT_ROW_H
 #define ROUTE_CONTROL_TENANCY_REPLICATION_OBJECT_ROW_H
 
@@ -7,8 +7,8 @@
 #include "route/control/tenancy/tenant.h"
 
 /*
- * An object's name is a byte for its kind, and the id of its row. The numbers travel. Objects are applied in the order
- * of their names, so a workspace comes before its keys.
+ * An object's name is a byte for its kind, then the id of its row. The numbers are part of the wire format. Objects are
+ * applied in the order of their names, so a workspace comes before its keys.
  */
 enum object_kind {
 	OBJECT_WORKSPACE = 1,
@@ -28,7 +28,7 @@ enum { OBJECT_NAME_BYTES = 1 + TENANT_ID_BYTES_MAX + 1 }; /* with a NUL */
 struct object_shape {
 	const char *name;
 	enum record_table table;
-	enum tenant_kind tenant; /* TENANT_KINDS: it is none */
+	enum tenant_kind tenant; /* TENANT_KINDS: not a tenant */
 	size_t id_bytes_max;
 };
 
@@ -39,7 +39,7 @@ static inline const struct object_shape *object_shape_of(const char *name)
 	return &object_shapes[(unsigned char)name[0]];
 }
 
-/* False: this version has no such objects. */
+/* False: this version does not know such objects. */
 bool object_name_read(char name[static OBJECT_NAME_BYTES], struct slice bytes);
 bool object_name_of_row(char name[static OBJECT_NAME_BYTES], enum record_table table, struct slice id);
 
@@ -53,26 +53,25 @@ struct row_change {
 	const char *name;
 	struct slice before, after; /* NULL data: there is no row */
 	uint64_t now_ns;            /* the cluster's time */
-	uint64_t created_ns;        /* of a tenant without `before` */
-	bool new_credential;        /* of a connection */
+	uint64_t created_ns;        /* set for a tenant without `before` */
+	bool new_credential;        /* A connection's secret has changed. */
 };
 
-/* Stamps what differs between the two rows. Returns as object_merge(). */
+/* Stamps the fields that differ between the two rows. The result is that of object_merge(). */
 int object_take_change(struct object *object, const struct row_change *change, struct object_scratch *scratch);
 
 struct object_row {
 	struct slice bytes; /* padded, in the scratch memory; NULL data: there is no row */
-	size_t meta_bytes;  /* of a tenant's row, up to the value of its "settings" */
+	size_t meta_bytes;  /* the size of a tenant's row up to the value of "settings" */
 	bool partial;       /* the object has fields that this version does not know */
 };
 
 int object_to_row(const char *name, struct slice object, struct object_scratch *scratch, struct object_row *row);
 
-/* The name under which a declared key's revocation holds to its secret alone. False: the object is no such revocation.
- */
+/* Names a declared key's revocation by its secret alone. False: the object is not such a revocation. */
 bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object);
 
-/* A connection's object holds no secret, but this number, which changes with the secret. 0: it has none. */
+/* A connection's object holds this number instead of the secret; it changes with the secret. 0: there is none. */
 uint64_t object_credential_version(struct slice object);
 
 #endif

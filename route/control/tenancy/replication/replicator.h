@@ -11,7 +11,7 @@
 #include "route/control/tenancy/tenancy.h"
 
 /* Any thread. Both are false without a cluster. */
-bool replicator_is_joining(const struct tenancy *tenancy); /* it is new or behind, and has not caught up */
+bool replicator_is_joining(const struct tenancy *tenancy); /* the node is new or behind, and has not caught up */
 bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns);
 
 /* Any thread, in a cluster: the node has started, and may lack revocations that a reachable member has. */
@@ -19,7 +19,7 @@ bool replicator_is_behind(const struct tenancy *tenancy);
 
 enum lookup_outcome { LOOKUP_FOUND, LOOKUP_DENIED /* by every member */, LOOKUP_UNSURE };
 
-/* Asks the other members for the key or token of a secret. What they have is current on every shard at done(). */
+/* Asks the other members for the key or token of a secret. What they return is current on every shard at done(). */
 struct replicator_lookup {
 	struct letter message;
 	struct shard *shard;
@@ -31,11 +31,11 @@ struct replicator_lookup {
 
 void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *lookup);
 
-/* For the tenancy. It opens before cluster_start(), and closes after both threads have ended. NULL: memory is out. */
+/* The tenancy opens this before cluster_start(), and closes it after both threads have ended. NULL: out of memory. */
 struct replicator *replicator_open(struct tenancy *tenancy, struct cluster *cluster);
 void replicator_close(struct replicator *replicator);
 
-/* Sends the object that the question names to all members, and answers once they confirm it, or after a second. */
+/* Sends the object that `ask` names to all members, and responds once they confirm it, or after a second. */
 void replicator_confirm(struct replicator *replicator, struct tenancy_ask *ask);
 
 #endif

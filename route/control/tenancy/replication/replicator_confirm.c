@@ -1,4 +1,4 @@
-/* The answer to a change waits here for the other members, while the tenancy goes on to the next question. */
+/* The response to a change waits here for the other members, while the tenancy goes on to the next request. */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
 #include "core/clock.h"
@@ -72,7 +72,7 @@ static void on_change(struct letter *message)
 	object_free(&replication->object);
 	if (trie_find(&replicator->unreadable, slice_of_string(replication->name)))
 		replicator_note_arrival(
-			replicator, slice_of_string(replication->name)); /* the change may have mended it */
+			replicator, slice_of_string(replication->name)); /* the change may have repaired it */
 	replication->deadline_ns = replicator_now_ns(replicator) + CONFIRM_WAIT_NS;
 	list_append(&replicator->confirming, &ask->link);
 	replicator_answer_confirmed(replicator);

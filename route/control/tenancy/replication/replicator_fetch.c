@@ -1,6 +1,6 @@
 /*
- * Requests for single objects: the key of an unknown secret, and a connection with its secret. That secret is in no
- * record. It travels only here, over TLS, and each node seals it under its own key.
+ * Requests for single objects: the key of an unknown secret, and a connection with its secret. A connection's secret is
+ * in no record. It travels only here, over TLS, and each node encrypts it with its own key.
  */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
@@ -22,11 +22,11 @@ struct fetch_call {
 
 struct fetch {
 	struct replicator *replicator;
-	struct replicator_lookup *lookup; /* until it is answered */
+	struct replicator_lookup *lookup; /* NULL once it has its reply */
 	char wanted[OBJECT_NAME_BYTES];
 	bool first;       /* the first attempt at a connection's secret */
-	bool found, done; /* a reply is being applied; it gave what was wanted */
-	unsigned silent;  /* members that may have it */
+	bool found, done; /* found: a reply is being applied; done: it had what was wanted */
+	unsigned silent;  /* members that may have the object */
 	unsigned holds, count;
 	struct fetch_call calls[];
 };
@@ -57,7 +57,7 @@ void replicator_serve(void *context, struct cluster_request *request)
 	replicator_start_job(replicator, batch, batch_find, on_found);
 }
 
-/* ---- asking ---- */
+/* ---- fetching ---- */
 
 static void on_lookup_reply(struct letter *message)
 {
@@ -92,12 +92,12 @@ static void release(struct fetch *fetch)
 	free(fetch);
 }
 
-/* What was fetched is published too, in case its only other holder is lost before it has gossiped it. */
+/* Also publishes the fetched objects, in case their only other holder is lost before it has gossiped them. */
 static void on_applied(struct tenancy_job *job)
 {
 	struct batch *batch = batch_of(job);
 	struct fetch *fetch = batch->user;
-	enum object_state state = batch->items[batch->count - 1].state; /* of what was wanted */
+	enum object_state state = batch->items[batch->count - 1].state; /* the wanted object comes last */
 
 	for (unsigned i = 0; i < batch->count; i++)
 		replicator_publish(
@@ -182,7 +182,7 @@ static void on_lookup(struct letter *message)
 	}
 	replicator->lookups++;
 	fetch->lookup = lookup;
-	fetch->silent = atomic_load(&replicator->joining); /* it may not know all members */
+	fetch->silent = atomic_load(&replicator->joining); /* a joining node may not know all members */
 	memcpy(fetch->wanted + 1, lookup->sha256, SECRET_HASH_BYTES);
 	for (size_t i = 1; i < gossip_member_count(gossip); i++)
 		ask(fetch, gossip_member_at(gossip, i), 1 + SECRET_HASH_BYTES);
@@ -196,7 +196,7 @@ void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *
 	shard_post(cluster_thread(tenancy->replicator->cluster), &lookup->message, lookup->shard);
 }
 
-/* At first the connection's last writer, then any live member. NULL: there is none. */
+/* Chooses the connection's last writer for the first attempt, else any live member. NULL: there is none. */
 static const struct gossip_member *choose_member(struct replicator *replicator, struct slice name, bool first)
 {
 	const struct gossip *gossip = cluster_gossip(replicator->cluster);

@@ -1,13 +1,13 @@
-/* Whether this node knows enough to serve: it has caught up, and hears the others. */
+/* Decides whether this node knows enough to serve: it has caught up, and hears the other members. */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
 #include "route/cluster/lifecycle.h"
 
 #include <sys/param.h>
 
-/* Each node writes these two records once. Their ids are no object's name. */
-static const struct slice mark_published = SLICE_INIT("published"); /* all that its store had is in its log */
-static const struct slice mark_joined = SLICE_INIT("joined");       /* it has been ready */
+/* Each node writes these two records once. Their ids cannot be an object's name. */
+static const struct slice mark_published = SLICE_INIT("published"); /* all of the node's store is in its log */
+static const struct slice mark_joined = SLICE_INIT("joined");       /* the node has been ready */
 
 /* A store that has served without a cluster goes on serving. */
 static bool must_join(const struct tenancy *tenancy)
@@ -22,7 +22,7 @@ static bool must_join(const struct tenancy *tenancy)
 void replicator_open_join(struct replicator *replicator)
 {
 	replicator->joining = must_join(replicator->tenancy);
-	replicator->may_be_behind = cluster_sockets(replicator->cluster).listener < 0; /* it has inherited none */
+	replicator->may_be_behind = cluster_sockets(replicator->cluster).listener < 0; /* no inherited socket */
 	replicator->behind = replicator->may_be_behind && replicator->joining;
 	replicator->fresh_ns = cluster_last_heard_ns(replicator->cluster);
 }
@@ -88,7 +88,7 @@ static void follow_freshness(struct replicator *replicator)
 	}
 }
 
-/* If it fails, the next tick tries again. */
+/* If the write fails, the next tick tries again. */
 static void set_mark(struct replicator *replicator, struct slice mark)
 {
 	struct gossip *gossip = cluster_gossip(replicator->cluster);
@@ -110,7 +110,7 @@ static bool has_published(const struct gossip *gossip, uint64_t node)
 	return false;
 }
 
-/* A node that is alone begins the cluster if it is one of the seeds. */
+/* A node that is alone founds the cluster if it is one of the seeds. */
 static bool is_founder(struct replicator *replicator)
 {
 	uint64_t seeds[GOSSIP_SEEDS_MAX];

@@ -67,7 +67,7 @@ int stored_deployment_read(struct tenancy *tenancy, struct slice id, struct slic
 	return read_record(tenancy, RECORDS_DISABLED, id, deployment);
 }
 
-/* Describes the making of the row that the tables hold. It is printed anew, so that it compares with the next one. */
+/* Describes the tables' row as a creation. The row is printed again, so that it is comparable with the next one. */
 static int describe_row(struct tenancy *tenancy, const struct tenant_tables *tables, struct row_change *row)
 {
 	struct text text = text_over(tenancy->objects->row, OBJECT_BYTES_MAX);
@@ -164,7 +164,7 @@ static int adopt_built_in(
 	return object_take_change(&stored->object, &made, &tenancy->objects->scratch);
 }
 
-/* A section that cannot be read is replaced whole by the next change, or the nodes would never agree again. */
+/* The next change replaces an unreadable section entirely; otherwise the nodes would never agree again. */
 static int find_row_before(struct tenancy *tenancy, struct stored_object *stored, struct row_change *change)
 {
 	const struct tenant *workspace =

@@ -8,19 +8,19 @@
 #include "route/control/tenancy/replication/object_row.h"
 #include "route/control/tenancy/internal.h"
 
-/* How much of an object its row has. These numbers are stored. */
+/* How much of an object has been applied to its row. These numbers are stored. */
 enum object_state { OBJECT_APPLIED, OBJECT_PARTIAL, OBJECT_LACKS_SECRET, OBJECT_UNREADABLE };
 
 struct stored_object {
 	struct object object;
 	enum object_state state;
-	uint64_t credential_version; /* of the secret that this node has */
-	bool adopted;                /* it was just made from a row that had none */
+	uint64_t credential_version; /* the version of the secret that this node has */
+	bool adopted;                /* The object was just made from a row that had none. */
 };
 
 struct stored_objects {
-	bool existed;                    /* the store had some at the start */
-	_Atomic int64_t clock_offset_ms; /* the cluster's time less ours */
+	bool existed;                    /* The store had objects at startup. */
+	_Atomic int64_t clock_offset_ms; /* the cluster's time minus this node's */
 	struct object_scratch scratch;
 	char row[OBJECT_BYTES_MAX + BUFFER_PADDING_BYTES];
 };
@@ -30,15 +30,15 @@ int stored_objects_open(struct tenancy *tenancy, bool needed);
 
 uint64_t stored_objects_now_ns(const struct tenancy *tenancy); /* the cluster's time, or else the wall clock */
 
-/* The object is none if it never had a row here. The caller frees it, also after -errno. */
+/* The object is empty if it never had a row here. The caller frees it, even after -errno. */
 int stored_object_read(
 	struct tenancy *tenancy, const struct tenant_tables *tables, const char *name, struct stored_object *stored);
-struct text stored_object_print(const struct stored_object *stored); /* from malloc(); NULL data: memory is out */
+struct text stored_object_print(const struct stored_object *stored); /* from malloc(); NULL data: out of memory */
 
-/* The name that a disabled deployment's row holds, in objects->row; NULL data: it is enabled. */
+/* Reads the name in a disabled deployment's row into objects->row. NULL data: the deployment is enabled. */
 int stored_deployment_read(struct tenancy *tenancy, struct slice id, struct slice *deployment);
 
-/* Adds its object to the records of tenancy->change, and names it in the question. 0 or -errno. */
+/* Adds the changed object to the records of tenancy->change, and names it in the change's `ask`. 0 or -errno. */
 int stored_object_add_to_change(struct tenancy *tenancy);
 
 #endif

@@ -1,4 +1,4 @@
-/* Objects merge to the same bytes in any order, what has ended stays so, and unknown fields survive a change. */
+/* Objects merge to the same bytes in any order, deletions and revocations last, and unknown fields survive a change. */
 #include "core/clock.h"
 #include "core/rand.h"
 #include "core/schema.h"

@@ -1,4 +1,4 @@
-/* The time by which things are erased: slow to believe a jump, and right in the end however the gateway runs. */
+/* The trusted clock is slow to accept a jump, and ends up right however the gateway is stopped and started. */
 #include "route/control/tenancy/trusted_clock.h"
 
 #include <setjmp.h>
