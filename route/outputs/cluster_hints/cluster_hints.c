@@ -1,4 +1,4 @@
-/* See cluster_hints.h. A record's value is an enum health_fact (1 byte), and until when it holds (the cluster's ms, 8
+/* See cluster_hints.h. A record's value is an enum health_fact (1 byte) and its expiry (the cluster's time in ms, 8
  * bytes). */
 #include "route/outputs/cluster_hints/cluster_hints.h"
 
@@ -20,7 +20,7 @@ enum {
 	LIFETIME_MS = 10000, /* for an open breaker, beyond its next probe; the others take effect when they arrive */
 	HOLDS_MS_MAX = GOSSIP_SOFT_LIFETIME_MS_MAX - LIFETIME_MS,
 	OPEN_PEERS_MIN = 2,
-	HINTS_PER_TICK = 20, /* of each kind: strangers cause lockouts, and must not fill the network with them */
+	HINTS_PER_TICK = 20, /* per kind: strangers cause lockouts, and must not flood the network with them */
 };
 
 struct cluster_hints {
@@ -31,7 +31,7 @@ struct cluster_hints {
 	metric heard[HINT_KINDS], dropped;
 };
 
-/* ---- telling ---- */
+/* ---- sending ---- */
 
 struct hint {
 	struct letter message;
@@ -77,7 +77,7 @@ static void on_tick(void *context)
 	memset(cluster_hints->written, 0, sizeof(cluster_hints->written));
 }
 
-/* A hint follows a change of state, never a call that went well, so it comes from malloc(). */
+/* Only a change of state causes a hint, never a successful call, so malloc() is acceptable here. */
 static void post(struct cluster_hints *cluster_hints, enum hint_kind kind, enum health_fact fact, struct slice name,
 	uint64_t for_ns, struct shard *from)
 {
@@ -116,9 +116,9 @@ void cluster_hints_lock_secret(
 	post(cluster_hints, LOCK, 0, lockout_name_of_secret(secret, name), for_ns, from);
 }
 
-/* ---- hearing ---- */
+/* ---- receiving ---- */
 
-/* 0: it does not hold, or is malformed. */
+/* Returns 0 if the hint was withdrawn or is malformed. */
 static uint64_t until_ms_of(const struct gossip_record *record)
 {
 	struct unpacker in = unpacker_over(record->value);
@@ -129,7 +129,7 @@ static uint64_t until_ms_of(const struct gossip_record *record)
 	return in.bad ? 0 : until_ms;
 }
 
-/* Monotonic; 0: it is over. */
+/* Returns the expiry in monotonic time; 0: the hint has expired. */
 static uint64_t until_ns_of(struct cluster_hints *cluster_hints, const struct gossip_record *record)
 {
 	uint64_t until_ms = until_ms_of(record), now_ms = gossip_time_ms(cluster_gossip(cluster_hints->cluster));
@@ -139,7 +139,7 @@ static uint64_t until_ns_of(struct cluster_hints *cluster_hints, const struct go
 	return shard_now_ns(cluster_thread(cluster_hints->cluster)) + MIN(until_ms - now_ms, HOLDS_MS_MAX) * NS_PER_MS;
 }
 
-/* At least two peers, and half of the region's live members. */
+/* A breaker counts as open at the peers if at least two report it, and at least half of the region's live members. */
 static void count_open(struct cluster_hints *cluster_hints, struct slice name, uint64_t expired_origin)
 {
 	struct gossip *gossip = cluster_gossip(cluster_hints->cluster);

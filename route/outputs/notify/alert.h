@@ -1,6 +1,6 @@
 /*
- * Alerts: the log, and a workspace's webhook, are told when a budget comes near its end and when it has got there; each
- * once in the budget's window, by the shard that counts it.
+ * Alerts go to the log and to a workspace's webhook when a budget is nearly spent and when it is exhausted. The shard
+ * that counts the budget sends each alert once per budget window.
  */
 #ifndef ROUTE_OUTPUTS_NOTIFY_ALERT_H
 #define ROUTE_OUTPUTS_NOTIFY_ALERT_H
@@ -17,8 +17,8 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 	const struct escrow_alert *alert);
 
 /*
- * Appends the member `text`, which chat services show, without its closing quote. They read markup in it, so the id
- * keeps only harmless characters. `kind` is "key" or the like; with a NULL id the workspace alone is named.
+ * Appends the member `text`, which chat services show, without its closing quote. They interpret markup, so the id
+ * keeps only harmless characters. `kind` is "key" or the like; with a NULL id only the workspace is named.
  */
 void alert_begin_text(struct text *json, const char *what, const char *workspace, const char *kind, const char *id);
 

@@ -1,4 +1,3 @@
-/* See hook_call.h. */
 #include "route/outputs/notify/hook_call.h"
 
 #include "core/kconfig.h"

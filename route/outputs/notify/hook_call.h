@@ -1,4 +1,4 @@
-/* A signed POST whose answer a shard waits for. The courier tries it once. */
+/* A signed POST whose response a shard waits for. The courier tries it once. */
 #ifndef ROUTE_OUTPUTS_NOTIFY_HOOK_CALL_H
 #define ROUTE_OUTPUTS_NOTIFY_HOOK_CALL_H
 

@@ -1,4 +1,3 @@
-/* See post.h. */
 #include "route/outputs/notify/post.h"
 
 #include "core/arena_text.h"
@@ -69,7 +68,7 @@ static void on_failed(struct http_call *call, enum http_failure failure, int err
 	fail(container_of(call, struct post, call), http_failure_name(failure));
 }
 
-/* The connection goes to these very addresses, so a name cannot change between the check and the call. */
+/* The connection uses exactly these addresses, so DNS cannot change between the check and the call. */
 static void on_resolved(struct resolve_query *query)
 {
 	struct post *post = container_of(query, struct post, query);
@@ -91,7 +90,7 @@ static void on_resolved(struct resolve_query *query)
 	http_call_start(post->courier->client, &post->call);
 }
 
-/* Posts with `allow` have origins of their own: they must not use the addresses or connections of the others. */
+/* Posts with `allow` have their own origins: they must not use the addresses or connections of other posts. */
 static struct http_origin *find_origin(const struct post *post)
 {
 	const struct url_parts *url = &post->url;

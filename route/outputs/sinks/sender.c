@@ -1,4 +1,3 @@
-/* See sender.h. */
 #include "route/outputs/sinks/sender.h"
 
 #include "core/clock.h"
@@ -12,7 +11,7 @@
 #include <sys/param.h>
 
 #define RETRY_MAX_NS (30 * NS_PER_S)
-#define SAVE_NS NS_PER_S /* each one is a sync on the thread that commits receipts */
+#define SAVE_NS NS_PER_S /* each save is a sync on the thread that commits receipts */
 
 struct sender {
 	char name[SINK_NAME_BYTES];
@@ -21,18 +20,18 @@ struct sender {
 	struct transport *transport;
 	struct sender_metrics *metrics;
 	struct timer timer;
-	uint64_t interval_ns, retry_ns; /* retry_ns 0: it does not fail */
-	struct feed_position position;  /* all before it is confirmed */
+	uint64_t interval_ns, retry_ns; /* retry_ns 0: the sink is not failing */
+	struct feed_position position;  /* everything before it is confirmed */
 	struct feed_batch batch;
 	bool loaded, sending, stopping;
-	bool told_expiry; /* since it last caught up */
-	/* The position's row: u64 block, u32 index. It is synced behind the blocks that it has passed. */
+	bool told_expiry; /* Expiry was logged since the sender last caught up. */
+	/* The position's row: u64 block, u32 index. It is synced after the blocks that it has passed. */
 	bool unsaved, saving;
 	uint64_t save_after_ns;
 	char row[sizeof(uint64_t) + sizeof(uint32_t)];
 	struct record record;
 	struct records_write write;
-	char lines[]; /* only what is written takes memory */
+	char lines[]; /* untouched pages take no memory */
 };
 
 static void say(const struct sender *sender, enum log_level level, const char *message, const char *cause)
@@ -58,7 +57,7 @@ static bool take_position(void *context, struct slice id, struct slice value)
 	return false;
 }
 
-/* A position that is not stored costs doubles, so a stop does not wait for a store that fails. */
+/* An unsaved position only causes duplicates, so a stop does not wait for a failing store. */
 static void on_saved(struct records_write *write)
 {
 	struct sender *sender = container_of(write, struct sender, write);
@@ -167,7 +166,7 @@ static void send_next(struct timer *timer)
 	}
 }
 
-/* ---- from start to end ---- */
+/* ---- lifecycle ---- */
 
 struct sender *sender_make(
 	const struct sink_settings *settings, struct store *store, struct courier *courier, char *why, size_t why_bytes)

@@ -1,4 +1,3 @@
-/* See sinks.h. */
 #include "route/outputs/sinks/sinks.h"
 
 #include "core/clock.h"
@@ -9,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PATIENCE_NS (5 * NS_PER_S) /* with the far side, at a reload and at the end */
+#define PATIENCE_NS (5 * NS_PER_S) /* the wait for the receiver, at a reload and at shutdown */
 #define LOOK_NS (5 * NS_PER_MS)
 
 struct sink_set {
@@ -23,7 +22,7 @@ struct sinks {
 	struct store *store;
 	struct courier *courier;
 	struct courier_options options;
-	struct sink_set *current, *next; /* the next starts from the positions at which the current one has stopped */
+	struct sink_set *current, *next; /* `next` starts from the positions at which `current` stopped */
 	struct timer change;
 	uint64_t change_until_ns, flush_until_ns;
 	struct sender_metrics metrics[SINKS_MAX];

@@ -1,6 +1,6 @@
 /*
- * Receipt sinks: every receipt goes at least once to each Kafka topic or HTTP receiver of the configuration. They have
- * a courier of their own, since reading the store and ending a producer block, and calls wait for the other's hooks.
+ * Receipt sinks: every receipt goes at least once to each configured Kafka topic or HTTP receiver. Sinks have their own
+ * courier, since reading the store and closing a producer block, and calls wait for hooks on the other courier.
  *
  *   sinks_open() -> sinks_configure(), any number of times -> sinks_drain(), sinks_drained() -> sinks_stop()
  *   -> the store closes -> sinks_close()
@@ -15,15 +15,15 @@
 struct sinks;
 struct sink_set; /* the sinks of one configuration */
 
-/* options->senders_drained() tells that no more receipts are made. */
+/* options->senders_drained() returns true once no more receipts will be made. */
 int sinks_open(
 	struct sinks **sinks, struct store *store, const struct courier_options *options, char *why, size_t why_bytes);
 
-/* Nothing is sent before sinks_configure(), which takes the set over. */
+/* Nothing is sent before sinks_configure(), which takes ownership of the set. */
 struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *settings, char *why, size_t why_bytes);
 void sinks_configure(struct sink_set *set);
 
-/* These accept NULL. A drain sends for a few seconds; what is left goes after the next start. */
+/* These accept NULL. A drain sends for a few seconds; the rest is sent after the next startup. */
 void sink_set_free(struct sink_set *set);
 void sinks_drain(struct sinks *sinks);
 bool sinks_drained(const struct sinks *sinks);

@@ -1,4 +1,4 @@
-/* A batch as the body of one POST. Any 2xx confirms it. */
+/* Sends a batch as the body of one POST. Any 2xx confirms it. */
 #include "route/outputs/sinks/transport.h"
 
 #include "core/kconfig.h"
@@ -12,7 +12,7 @@
 struct http_transport {
 	struct transport transport;
 	struct post post;
-	struct text head_start; /* what all requests share, in `head` */
+	struct text head_start; /* the start of `head`, which all requests share */
 	char url[SINK_TEXT_BYTES_MAX + 1], trust[SINK_TEXT_BYTES_MAX + sizeof("sink ")];
 	char head[3 * SINK_TEXT_BYTES_MAX];
 };
@@ -22,7 +22,7 @@ static struct http_transport *http_of(struct transport *transport)
 	return container_of(transport, struct http_transport, transport);
 }
 
-/* The answer's body is not told, since it may repeat the URL or the credentials. */
+/* The response's body is not reported, since it may repeat the URL or the credentials. */
 static void on_posted(struct post *post)
 {
 	struct transport *transport = &container_of(post, struct http_transport, post)->transport;

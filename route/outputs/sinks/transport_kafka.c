@@ -1,4 +1,4 @@
-/* A batch as one Kafka message for each line, through an idempotent producer. librdkafka has threads of its own. */
+/* Sends each line of a batch as a Kafka message, through an idempotent producer. librdkafka has its own threads. */
 #include "route/outputs/sinks/transport.h"
 
 #include "core/clock.h"
@@ -15,9 +15,9 @@ struct kafka_transport {
 	struct shard *shard;
 	struct timer poll;
 	rd_kafka_conf_t *conf;
-	rd_kafka_t *producer; /* NULL: it has failed for good, and the next batch makes another */
+	rd_kafka_t *producer; /* NULL after a fatal error; the next batch makes another */
 	unsigned unconfirmed;
-	rd_kafka_resp_err_t error;      /* the batch's first */
+	rd_kafka_resp_err_t error;      /* the batch's first error */
 	rd_kafka_resp_err_t connection; /* the last failure to reach a broker, which says more than "timed out" */
 	char topic[256];
 };
@@ -87,7 +87,7 @@ static void on_poll(struct timer *timer)
 	kafka->transport.done(kafka->transport.owner, kafka->error ? rd_kafka_err2str(kafka->error) : NULL);
 }
 
-/* The key is the request's id, with which every line begins, so that a compacted topic drops doubles. */
+/* The key is the request id, with which every line begins, so that a compacted topic drops duplicates. */
 static rd_kafka_resp_err_t produce(const struct kafka_transport *kafka, struct slice line)
 {
 	struct slice rest = slice_after(line, strlen("{\"request_id\":\"")), id = slice_cut(&rest, '"');
@@ -123,7 +123,7 @@ static void cancel(struct transport *transport)
 	transport->done(transport->owner, "cancelled");
 }
 
-/* ---- making ---- */
+/* ---- setup ---- */
 
 static void free_transport(struct transport *transport)
 {
@@ -134,7 +134,7 @@ static void free_transport(struct transport *transport)
 	free(kafka);
 }
 
-/* The library's own message would repeat the value. Its Kerberos runs `kinit` and loads plug-ins. */
+/* Hides the library's error, which would repeat the value. Refuses Kerberos, which runs `kinit` and loads plug-ins. */
 static bool set_all(
 	rd_kafka_conf_t *conf, const struct named_value *properties, size_t count, char *why, size_t why_bytes)
 {
@@ -169,7 +169,7 @@ static bool configure(rd_kafka_conf_t *conf, const struct sink_settings *setting
 	snprintf(timeout_ms, sizeof(timeout_ms), "%u", (unsigned)(settings->timeout_ns / NS_PER_MS));
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	rd_kafka_conf_set_error_cb(conf, on_error);
-	rd_kafka_conf_set_log_cb(conf, NULL); /* it would write to standard error, past the gateway's log */
+	rd_kafka_conf_set_log_cb(conf, NULL); /* by default it bypasses the gateway's log for standard error */
 	return set_all(conf, own, sizeof(own) / sizeof(own[0]), why, why_bytes) &&
 	       (!settings->option_count || set_all(conf, settings->options, settings->option_count, why, why_bytes));
 }

@@ -1,4 +1,3 @@
-/* See exporter.h. */
 #include "route/outputs/telemetry/exporter.h"
 
 #include "core/clock.h"
@@ -14,12 +13,12 @@
 #include <sys/param.h>
 
 enum {
-	BODY_BYTES = OTLP_METRICS_BYTES_MAX, /* only what is written takes memory */
+	BODY_BYTES = OTLP_METRICS_BYTES_MAX, /* untouched pages take no memory */
 	BATCH_BYTES = 1 << 20,               /* of spans */
 	TEXT_BYTES = OTLP_TEXT_BYTES_MAX + 1,
 	HEADERS_BYTES = 3 * TEXT_BYTES,
 	RESOURCE_BYTES = 8 * TEXT_BYTES,
-	MESSAGE_BYTES_MAX = 256, /* of a receiver's words in the log */
+	MESSAGE_BYTES_MAX = 256, /* the most that is logged of a receiver's message */
 	TRIES_MAX = 4,
 };
 
@@ -42,12 +41,12 @@ enum signal { SIGNAL_NONE, SIGNAL_TRACES, SIGNAL_METRICS, SIGNALS };
 struct exporter {
 	struct telemetry *telemetry;
 	struct shard *shard;                        /* the courier's */
-	struct export_target *target, *next_target; /* which waits for the end of a request */
+	struct export_target *target, *next_target; /* next_target waits for the current request to end */
 	struct timer timer;
 	uint64_t metrics_sent_ns, flush_until_ns; /* flush_until_ns 0: not flushing */
 	bool last_metrics_due;
-	bool spans_are_next;                       /* after metrics, however short their interval is */
-	bool failing[SIGNALS], rejecting[SIGNALS]; /* the log has been told */
+	bool spans_are_next;                       /* Spans follow metrics, however short the metrics' interval is. */
+	bool failing[SIGNALS], rejecting[SIGNALS]; /* already logged */
 	unsigned next_shard;
 	char instance[ULID_TEXT_BYTES];
 	/* The request that is being sent, or waits for its next try. */
@@ -182,7 +181,7 @@ static enum signal write_body(struct exporter *exporter)
 	return signal == SIGNAL_TRACES && !exporter->span_count ? SIGNAL_NONE : signal;
 }
 
-/* Many receivers' manuals give the URL of one signal. */
+/* Strips a signal's path, since many receivers' manuals give the URL of one signal. */
 static struct slice base_path(struct slice path)
 {
 	path.size -= slice_ends_with(path, SLICE("/"));
@@ -234,7 +233,7 @@ static void log_change(struct exporter *exporter, bool failed)
 	exporter->failing[exporter->signal] = failed;
 }
 
-/* The statuses are OTLP's. Metrics are cumulative, so the next export makes up for a lost one. */
+/* OTLP specifies these statuses. Metrics are cumulative, so the next export makes up for a lost one. */
 static bool may_retry(const struct exporter *exporter)
 {
 	unsigned status = exporter->post.status;
@@ -243,7 +242,7 @@ static bool may_retry(const struct exporter *exporter)
 	       (status == 0 || status == 429 || (status >= 502 && status <= 504));
 }
 
-/* About 1, 2 and 4 seconds. The jitter keeps nodes that lost a receiver together from returning together. */
+/* About 1, 2 and 4 seconds. The jitter keeps nodes that lost a receiver together from retrying together. */
 static uint64_t backoff_ns(struct exporter *exporter)
 {
 	uint64_t delay_ns = NS_PER_S << (exporter->tries - 1);

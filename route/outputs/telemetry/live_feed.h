@@ -15,19 +15,19 @@ struct live_feed {
 	uint64_t first_id;
 	_Atomic uint64_t next_id;
 	atomic_bool ended;    /* another process has taken over */
-	atomic_uint watchers; /* their requests are not shown as in flight */
+	atomic_uint watchers; /* open feeds, whose requests are not shown as in flight */
 	struct live_slot {
 		_Atomic uint64_t id; /* 0 while it is written */
 		_Atomic uint64_t size, words[LIVE_EVENT_BYTES / 8];
 	} slots[LIVE_EVENTS];
 };
 
-struct live_feed *live_feed_open(uint64_t wall_ns); /* for free(); NULL: memory is out */
+struct live_feed *live_feed_open(uint64_t wall_ns); /* release with free(); NULL: out of memory */
 
 /* An event that is too long is skipped. */
 void live_feed_add(struct live_feed *feed, const char *name, struct slice json);
 
-/* The event after *id, which moves on; the oldest one if *id is unknown. Empty: there is none yet. */
+/* Returns the event after *id (the oldest one if *id is unknown) and advances *id. Empty: there is none yet. */
 struct slice live_feed_next(const struct live_feed *feed, uint64_t *id, uint64_t memory[static LIVE_EVENT_BYTES / 8]);
 
 #endif

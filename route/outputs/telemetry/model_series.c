@@ -1,4 +1,3 @@
-/* See model_series.h. */
 #include "route/outputs/telemetry/model_series.h"
 
 #include "core/clock.h"
@@ -8,10 +7,10 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-/* Shards that pass the bound together take a slot each, and a search needs an empty one to end at. */
+/* More than MODEL_SERIES_MAX: racing shards may each take a slot beyond it, and a search must end at an empty one. */
 enum { SLOTS = 1024, OTHER = SLOTS };
 
-/* Those of OpenTelemetry's GenAI conventions, with two more times each for models that reason for minutes. */
+/* The bounds of OpenTelemetry's GenAI conventions, plus two longer times each for models that reason for minutes. */
 #define MS NS_PER_MS
 const uint64_t duration_bounds_ns[SERIES_BUCKETS] = {10 * MS, 20 * MS, 40 * MS, 80 * MS, 160 * MS, 320 * MS, 640 * MS,
 	1280 * MS, 2560 * MS, 5120 * MS, 10240 * MS, 20480 * MS, 40960 * MS, 81920 * MS, 163840 * MS, 327680 * MS,
@@ -31,7 +30,7 @@ struct shard_series {
 struct model_series {
 	unsigned shard_count;
 	atomic_uint count;
-	_Atomic uint64_t hashes[SLOTS]; /* of the names, which only operators choose; 0: free */
+	_Atomic uint64_t hashes[SLOTS]; /* hashes of the names, which only operators choose; 0: free */
 	atomic_bool named[SLOTS + 1];   /* readers may look at the slot */
 	struct series_name names[SLOTS + 1];
 	struct shard_series shards[];

@@ -15,7 +15,7 @@ enum { MODEL_SERIES_MAX = 500, SERIES_NAME_BYTES = 256, SERIES_BUCKETS = 20 };
 
 enum series_outcome { SERIES_OK, SERIES_ERROR, SERIES_GONE, SERIES_OUTCOMES };
 
-/* Upper bounds of buckets, included; the last one is UINT64_MAX. */
+/* Inclusive upper bounds of the buckets; the last one is UINT64_MAX. */
 extern const uint64_t duration_bounds_ns[SERIES_BUCKETS], first_token_bounds_ns[SERIES_BUCKETS],
 	token_bounds[SERIES_BUCKETS];
 
@@ -40,10 +40,10 @@ struct series_key {
 
 struct model_series;
 
-struct model_series *model_series_open(unsigned shard_count); /* NULL: memory is out */
+struct model_series *model_series_open(unsigned shard_count); /* NULL: out of memory */
 void model_series_close(struct model_series *series);
 
-/* On the shard of that index. */
+/* Call on the shard with that index. */
 struct series_figures *model_series_find(struct model_series *series, unsigned shard, const struct series_key *key);
 void series_count_usage(struct series_figures *figures, const struct usage *usage, int64_t cost_nusd);
 
@@ -64,7 +64,7 @@ uint64_t series_count(const struct series_histogram *histogram);
 
 void model_series_print(const struct model_series *series, struct text *prometheus);
 
-/* As `gen_ai.operation.name` of OpenTelemetry, where that has one. */
+/* Returns OpenTelemetry's `gen_ai.operation.name` for the API, where the conventions have one. */
 const char *series_operation(enum api api);
 
 #endif

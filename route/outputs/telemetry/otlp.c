@@ -1,4 +1,3 @@
-/* See otlp.h. */
 #include "route/outputs/telemetry/otlp.h"
 
 #include "core/version.h"
@@ -16,7 +15,7 @@ enum { DATA_POINTS = 1, DATA_TEMPORALITY = 2, DATA_MONOTONIC = 3 };
 enum { POINT_START = 2, POINT_TIME = 3, NUMBER_DOUBLE = 4, NUMBER_ATTRIBUTES = 7 };
 enum { BUCKETS_COUNT = 4, BUCKETS_SUM = 5, BUCKETS_COUNTS = 6, BUCKETS_BOUNDS = 7, BUCKETS_ATTRIBUTES = 9 };
 enum { RESPONSE_PARTIAL_SUCCESS = 1, PARTIAL_REJECTED = 1, PARTIAL_MESSAGE = 2 };
-/* Values of its enumerations. */
+/* Values of the enumerations in opentelemetry/proto. */
 enum { KIND_SERVER = 2, KIND_CLIENT = 3, CODE_ERROR = 2, CUMULATIVE = 2 };
 
 #define BILLION 1e9
@@ -140,11 +139,11 @@ static const char *const text_names[SPAN_TEXTS] = {
 	[SPAN_TAGS] = "tollgate.tags",
 };
 
-/* The conventions have renamed one of them, and queries may use either name. */
+/* The conventions renamed the cache write tokens, and queries may use either name. */
 static const struct number_name {
 	enum span_number number;
 	const char *name;
-	bool billionths; /* of the unit that is exported */
+	bool billionths; /* The value is in billionths of the exported unit. */
 } number_names[] = {
 	{SPAN_STATUS, "http.response.status_code", false},
 	{SPAN_PORT, "server.port", false},
@@ -251,7 +250,7 @@ struct points {
 
 struct instrument {
 	const char *name, *unit;
-	const uint64_t *bounds; /* NULL: it is a sum */
+	const uint64_t *bounds; /* NULL: the instrument is a sum */
 	double per_unit;
 	void (*add)(const struct points *points);
 };

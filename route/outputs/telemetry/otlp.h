@@ -8,7 +8,7 @@
 
 enum { OTLP_METRICS_BYTES_MAX = 12 << 20 }; /* all series, with the longest names */
 
-/* What all requests say of their source. The operator's attributes replace the gateway's own of the same name. */
+/* Writes the resource, which all requests share. The operator's attributes replace the gateway's of the same name. */
 void otlp_write_resource(
 	struct text *out, const struct telemetry_settings *settings, struct slice node, struct slice instance);
 

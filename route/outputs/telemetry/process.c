@@ -1,4 +1,3 @@
-/* See process.h. */
 #include "route/outputs/telemetry/process.h"
 
 #include "core/clock.h"

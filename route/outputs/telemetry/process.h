@@ -1,4 +1,4 @@
-/* What the kernel knows of the process. The control thread samples it, since a shard makes no system call. */
+/* The kernel's figures for this process. The control thread samples them, since a shard makes no system call. */
 #ifndef ROUTE_OUTPUTS_TELEMETRY_PROCESS_H
 #define ROUTE_OUTPUTS_TELEMETRY_PROCESS_H
 
@@ -10,7 +10,7 @@ struct process_metrics {
 	metric cpu_ns, resident_bytes, virtual_bytes, open_fds, max_fds, disk_free_bytes, disk_bytes;
 };
 
-/* It keeps its files open, so that it also works when descriptors are out. What it cannot read stays as it was. */
+/* The sampler keeps its files open, to work even when descriptors run out. A figure it cannot read keeps its value. */
 struct process_sampler {
 	DIR *fds;
 	int statm, data_dir;

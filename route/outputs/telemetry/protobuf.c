@@ -1,4 +1,3 @@
-/* See protobuf.h. */
 #include "route/outputs/telemetry/protobuf.h"
 
 #include <endian.h>

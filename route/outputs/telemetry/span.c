@@ -1,4 +1,3 @@
-/* See span.h. */
 #include "route/outputs/telemetry/span.h"
 
 #include <sys/param.h>

@@ -48,7 +48,7 @@ struct span {
 	struct trace_context context;
 	uint64_t parent_id; /* 0: none */
 	uint64_t start_wall_ns, end_wall_ns;
-	const char *provider_kind; /* static; NULL: it is the span of the call, not of an attempt */
+	const char *provider_kind; /* static; NULL: the span is the call's, not an attempt's */
 	enum api api;
 	bool stream, failed;
 	uint64_t numbers[SPAN_NUMBERS];
@@ -74,14 +74,14 @@ struct span_queue {
 	_Atomic uint64_t read;
 };
 
-/* It leaves the slots untouched, so that they take no memory without tracing. */
+/* Leaves the slots untouched, so that they take no memory without tracing. */
 void span_queue_init(struct span_queue *queue);
 
-/* The writer's: a cleared span, which push hands over. NULL: the queue is full, and the loss is counted. */
+/* For the writer: returns a cleared span, which push publishes. NULL: the queue is full, and the loss is counted. */
 struct span *span_queue_reserve(struct span_queue *queue);
 void span_queue_push(struct span_queue *queue);
 
-/* The reader's: the oldest span, valid until pop. NULL: there is none. */
+/* For the reader: returns the oldest span, valid until pop. NULL: there is none. */
 const struct span *span_queue_peek(const struct span_queue *queue);
 void span_queue_pop(struct span_queue *queue);
 

@@ -1,4 +1,3 @@
-/* See telemetry.h. */
 #include "route/outputs/telemetry/telemetry.h"
 
 #include "core/clock.h"

@@ -19,7 +19,7 @@ struct telemetry {
 	metric spans_exported, spans_undelivered, exports_failed;
 };
 
-struct telemetry *telemetry_open(struct slice node, unsigned shard_count); /* NULL: memory is out */
+struct telemetry *telemetry_open(struct slice node, unsigned shard_count); /* NULL: out of memory */
 void telemetry_close(struct telemetry *telemetry);                         /* accepts NULL */
 
 void telemetry_count_reload(struct telemetry *telemetry, bool succeeded);

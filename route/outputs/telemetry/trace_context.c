@@ -1,4 +1,3 @@
-/* See trace_context.h. */
 #include "route/outputs/telemetry/trace_context.h"
 
 enum { VERSION_INVALID = 0xff };

@@ -6,7 +6,7 @@
 
 enum { TRACEPARENT_BYTES = 55, TRACE_SAMPLED = 1, TRACE_RANDOM = 2 };
 
-/* The ids are opaque bytes, in the order of the wire. None is all zeros. */
+/* The ids are opaque bytes, in wire order. An id is never all zeros. */
 struct trace_context {
 	uint64_t trace_id[2], span_id;
 	uint8_t flags;
