@@ -82,7 +82,7 @@ static const struct schema_field fact_fields[] = {
 static const struct schema fact_schema = SCHEMA(fact_fields);
 static_assert(sizeof(fact_fields) / sizeof(fact_fields[0]) <= CATALOG_FIELDS_MAX, "a match holds every field");
 
-/* A file, or one provider in it. It is read only to be checked. */
+/* A file, or one provider in it. The struct is read only for validation. */
 struct named_list {
 	char *name;
 	unsigned count;
@@ -180,7 +180,7 @@ void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_
 	config_memory_fini(&memory);
 }
 
-/* enum chat_need: what the dialect can say and the model takes. */
+/* Returns the enum chat_need bits that both the dialect and the model support. */
 static uint32_t needs_met(const struct model_facts *facts, const struct dialect *dialect)
 {
 	uint32_t met = dialect ? dialect->chat->has & ~dialect->lacks : 0;
@@ -194,7 +194,7 @@ static uint32_t needs_met(const struct model_facts *facts, const struct dialect 
 	met &= ~(facts->traits.refuses_forced_tools ? CHAT_FORCED_TOOLS : 0u);
 	met &= ~(facts->traits.refuses_several_answers ? CHAT_N : 0u);
 	met &= ~(facts->traits.lacks_native_schema ? CHAT_JSON_SCHEMA : 0u);
-	if (met & CHAT_FORCED_TOOLS) /* one can stand in for both */
+	if (met & CHAT_FORCED_TOOLS) /* a forced tool can emulate both */
 		met |= CHAT_JSON_SCHEMA | CHAT_JSON_OBJECT;
 	return met & ~(facts->refuses_json_mode ? CHAT_JSON_OBJECT : 0u);
 }
@@ -216,7 +216,7 @@ bool model_facts_allow(const struct model_facts *facts, const struct provider_ki
 	};
 
 	if (strcmp(facts->use, "chat") != 0) {
-		/* Pictures and sound can be streamed, too. */
+		/* Images and audio can be streamed too. */
 		bool streams = strcmp(facts->use, "embeddings") != 0 && strcmp(facts->use, "moderations") != 0;
 
 		return strcmp(capability, facts->use) == 0 || (streams && strcmp(capability, "streaming") == 0);

@@ -17,15 +17,15 @@ struct model_facts {
 	bool served; /* as in struct catalog_match */
 };
 
-/* The catalog with that file before the built-in one. NULL: the file's errors were told. */
+/* Returns a catalog with this file ahead of the built-in one. NULL: the file has errors, which were reported. */
 const struct catalog_source *settings_catalog_load(
 	const char *path, struct config_memory *memory, settings_complain *complain, void *context);
 
-/* What the facts point to lies in walk->memory. */
+/* Looks up a model's facts. What they point to is allocated in walk->memory. */
 void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
 	const char *model, struct model_facts *facts);
 
-/* The facts of one row, if it has a price; otherwise none. They lie in walk->memory too. */
+/* Reads the facts of one row if it has a price, and otherwise none. They are allocated in walk->memory too. */
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts);
 
 /* Whether a model with a known `use` has one of capability_names at a provider of that kind. */

@@ -1,4 +1,3 @@
-/* See changes.h. */
 #include "route/settings/changes.h"
 
 #include <stdio.h>
@@ -30,7 +29,7 @@ static const char *member_text(const struct config_node *node, const char *name)
 	return config_is_null(member) ? NULL : member->text.data;
 }
 
-/* A key's name is unique only within its workspace. A listener has no name, so it has its number. */
+/* A key's name is unique only within its workspace. A listener has no name, so its number is used. */
 static void print_path(char *path, size_t bytes, const char *section, const struct config_entry *entry, unsigned number)
 {
 	const char *id = entry->key ? entry->key->text.data : member_text(entry->value, "id");

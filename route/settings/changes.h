@@ -15,10 +15,10 @@ struct settings_outline {
 	unsigned count;
 };
 
-/* `root` is a map. memory->failed tells when memory is out. */
+/* `root` is a map. Sets memory->failed when out of memory. */
 struct settings_outline settings_outline_make(const struct config_node *root, struct config_memory *memory);
 
-/* Only for what settings_load() or settings_parse() returned. */
+/* `settings` must come from settings_load() or settings_parse(). */
 const struct settings_outline *settings_outline(const struct settings *settings);
 
 /* `change` is "added", "changed" or "removed". */

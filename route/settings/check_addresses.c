@@ -2,7 +2,7 @@
 #include "route/settings/load.h"
 #include "route/settings/text.h"
 
-/* Listeners share their port between shards, so two of the same address would share its connections by chance. */
+/* Shards share a listener's port, so two listeners with one address would split its connections at random. */
 static void check_admin_address(struct settings_load *load)
 {
 	const struct settings *settings = load->settings;

@@ -1,4 +1,4 @@
-/* What the section `cluster` needs beside its table. */
+/* Helpers for the `cluster` section, beyond its schema table. */
 #ifndef ROUTE_SETTINGS_CLUSTER_H
 #define ROUTE_SETTINGS_CLUSTER_H
 
@@ -9,7 +9,7 @@ struct gossip_key;
 /* False: the text is not 32 bytes in Base64. */
 bool settings_read_ring_key(struct slice text, struct gossip_key *key);
 
-/* The first changed setting that a running cluster cannot take over; NULL: there is none. */
+/* Returns the first changed setting that a running cluster cannot apply, or NULL. */
 const char *settings_cluster_needs_restart(const struct settings *before, const struct settings *after);
 
 #endif

@@ -1,4 +1,4 @@
-/* A model's `defaults`, sorted into the fields that every dialect can say and those of its provider alone. */
+/* Sorts a model's `defaults` into the fields that every dialect can express and those specific to its provider. */
 #include "core/config_json.h"
 #include "core/glob.h"
 #include "core/schema_value.h"
@@ -21,7 +21,7 @@ static const struct common_field {
 	{{"frequency_penalty"}, NUMBER},
 };
 
-/* Planning and budgets have read these before a model is chosen. */
+/* These fields can have no default: routing and budgets read them before a model is chosen. */
 static const char *const clients_fields[] = {"model", "messages", "input", "prompt", "system", "instructions",
 	"stream*", "n", "best_of", "tool*", "function*", "service_tier", "speed", "modalities", "prediction",
 	"web_search_options", "store", "max_output_tokens", NULL};

@@ -31,7 +31,7 @@ __attribute__((format(printf, 2, 3))) static void found(const struct survey *sur
 	survey->tell(survey->context, line);
 }
 
-/* It finds short, published, repeated and counted texts. It cannot show that a secret is random. */
+/* Detects short, published, repeating and sequential secrets. It cannot prove that a secret is random. */
 static bool is_guessable(const char *secret)
 {
 	size_t size = strlen(secret), jumps = 0;

@@ -1,4 +1,4 @@
-/* What a valid configuration leaves open: the list that `tollgate check` and `tollgate run` print. Pure. */
+/* The security gaps of a valid configuration: the list that `tollgate check` and `tollgate run` print. Pure. */
 #ifndef ROUTE_SETTINGS_EXPOSURE_H
 #define ROUTE_SETTINGS_EXPOSURE_H
 

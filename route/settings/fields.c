@@ -1,4 +1,3 @@
-/* See fields.h. */
 #include "route/settings/fields.h"
 
 #include "route/settings/tables.h"

@@ -12,17 +12,17 @@ struct settings;
 
 struct field_digest {
 	uint64_t hash;
-	bool has_variable;            /* that was replaced, by its value or its default */
+	bool has_variable;            /* A variable was replaced, by its value or its default. */
 	struct field_digest *members; /* one for each row of its schema; NULL: none was given */
 };
 
-/* memory->failed tells when memory is out. */
+/* Sets memory->failed when out of memory. */
 struct field_digest settings_digest_make(const struct config_node *root, struct config_memory *memory);
 
-/* Only for what settings_load() or settings_parse() returned. */
+/* `settings` must come from settings_load() or settings_parse(). */
 const struct field_digest *settings_digest(const struct settings *settings);
 
-/* Tells, in the schema's order, of each field that has changed or that has a variable in `after`. */
+/* Called, in the schema's order, for each field that has changed or that has a variable in `after`. */
 typedef void settings_tell_field(void *context, const char *path, bool changed, bool has_variable);
 void settings_compare_fields(
 	const struct settings *before, const struct settings *after, settings_tell_field *tell, void *context);

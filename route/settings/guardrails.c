@@ -1,4 +1,3 @@
-/* See guardrails.h. */
 #include "route/settings/guardrails.h"
 
 #include "core/kconfig.h"
@@ -147,7 +146,7 @@ void guardrails_compile_later(const struct guardrails *level)
 			patterns_compile_later(guardrails_patterns(level, list), true);
 }
 
-/* Of a list that is not empty. */
+/* `list` must not be empty. */
 static const struct config_node *item_of(const struct config_node *list, unsigned index)
 {
 	const struct config_entry *entry = list->first;
@@ -210,7 +209,7 @@ static void read_custom(struct schema_walk *walk, struct config_report *report, 
 	for (unsigned i = 0; i < level->custom_count; i++) {
 		expressions[i] = level->custom[i].pattern;
 		if (!expressions[i])
-			return; /* which was told */
+			return; /* already reported */
 	}
 	level->custom->compiled = read_patterns(
 		walk, report, node, (struct pattern_source){PATTERN_LIST_CUSTOM, expressions, level->custom_count});
@@ -258,7 +257,7 @@ static void finish(struct schema_walk *walk, struct config_report *of_custom, co
 		read_denied(walk, node, &level->deny_patterns);
 }
 
-/* Release 0.1.0 took any text as a pattern here, and could turn nothing on. Such a file still loads. */
+/* Release 0.1.0 accepted any text as a pattern here, and could not enable guardrails. Such a file still loads. */
 void guardrails_finish(struct schema_walk *walk, const struct config_node *node, void *target)
 {
 	finish(walk, walk->typed || guardrails_are_active(target) ? walk->errors : walk->warnings, node, target);

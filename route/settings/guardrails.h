@@ -1,4 +1,4 @@
-/* Reading and checking guardrails. The patterns of the file are compiled as they are read, and no others. */
+/* Reads and checks guardrails. Only the file's patterns are compiled as they are read. */
 #ifndef ROUTE_SETTINGS_GUARDRAILS_H
 #define ROUTE_SETTINGS_GUARDRAILS_H
 
@@ -7,7 +7,7 @@
 extern const struct schema guardrail_schema, guardrail_override_schema;
 schema_finish guardrails_finish, guardrail_overrides_finish;
 
-/* The row of a workspace, a key or an endpoint. */
+/* The schema row for the guardrails of a workspace, a key or an endpoint. */
 #define ROW_GUARDRAILS(s, says)                                                                                        \
 	{                                                                                                              \
 		.name = "guardrails", .type = SCHEMA_OBJECT, .offset = offsetof(s, guardrails), .restricts = true,     \
@@ -21,10 +21,10 @@ extern const char *const pattern_list_names[PATTERN_LISTS];
 
 const struct patterns *guardrails_patterns(const struct guardrails *level, enum pattern_list list); /* NULL: none */
 
-/* For a level that comes into force: other threads compile its patterns, and its calls wait for them. */
+/* Call when a level takes effect: other threads compile its patterns, and its calls wait for them. */
 void guardrails_compile_later(const struct guardrails *level);
 
-/* False: a hook of the admin API has an address that webhooks.allow forbids. */
+/* False: a hook set through the admin API has an address that webhooks.allow forbids. */
 bool guardrails_check_hooks(
 	const struct settings *settings, const struct guardrails *level, struct endpoint_complaint *complaint);
 

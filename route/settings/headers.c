@@ -1,4 +1,4 @@
-/* The check of an operator's own headers, which go into every request's head as they are. */
+/* Checks an operator's custom headers, which are copied verbatim into every request's head. */
 #include "core/glob.h"
 #include "route/settings/load.h"
 #include "route/settings/text.h"
@@ -7,7 +7,7 @@
 
 static const struct {
 	const char *pattern;
-	bool of_credentials; /* a provider without credentials may have it */
+	bool of_credentials; /* allowed for a provider without credentials */
 } reserved[] = {{"host", false}, {"content-*", false}, {"transfer-encoding", false}, {"connection", false},
 	{"upgrade", false}, {"expect", false}, {"te", false}, {"accept", false}, {"accept-encoding", false},
 	{"user-agent", false}, {"traceparent", false}, {"tracestate", false}, {"anthropic-version", false},
@@ -26,7 +26,7 @@ bool settings_header_is_reserved(const char *name, bool has_credentials)
 	return false;
 }
 
-/* Cuts final line ends, which a value from a file has. False: a control character is left. */
+/* Strips trailing line breaks, which a value from a file has. False: a control character remains. */
 static bool trim_value(char *value)
 {
 	size_t size = strlen(value);

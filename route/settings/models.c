@@ -1,4 +1,4 @@
-/* See models.h. What the configuration says wins over the catalog, each field by itself. */
+/* See models.h. The configuration overrides the catalog, field by field. */
 #include "route/settings/models.h"
 
 #include "route/providers/catalog/model_names.h"
@@ -41,7 +41,7 @@ static const struct catalog_source *load_catalog(struct settings_load *load)
 	return catalog ? catalog : catalog_built_in;
 }
 
-/* The id without "PROVIDER/" before it. A wildcard loses its first part whatever that is. */
+/* Returns the id without its prefix "PROVIDER/". A wildcard loses its first part, whatever that is. */
 static char *default_upstream_model(char *id, const char *provider_name)
 {
 	char *slash = strchr(id, '/');
@@ -144,7 +144,7 @@ static void fill_traits(struct deployment_settings *deployment, const struct mod
 		traits->thinking = THINKING_UNKNOWN;
 }
 
-/* Each deployment has its own traits. The first one tells what the model is and costs. */
+/* Each deployment has its own traits. The first deployment determines the model's capabilities and price. */
 static void apply_catalog(struct settings_load *load, const struct catalog_source *catalog,
 	struct model_settings *model, const struct config_node *node)
 {
@@ -169,7 +169,7 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 	}
 }
 
-/* Done here, so that no call has to. */
+/* Quotes the name at load time, so that no call has to. */
 static struct slice quote_name(struct settings_load *load, const char *name)
 {
 	char memory[256];

@@ -1,22 +1,22 @@
-/* What follows for the configured models: their deployments, what wildcards stand for, and what the catalog knows. */
+/* Derives the configured models' deployments, expands wildcards, and fills in what the catalog knows. */
 #ifndef ROUTE_SETTINGS_MODELS_H
 #define ROUTE_SETTINGS_MODELS_H
 
 #include "route/providers/catalog/model_catalog.h"
 #include "route/settings/load.h"
 
-/* `context_window` is 0 where the provider does not tell it. */
+/* `context_window` is 0 if the provider does not report it. */
 typedef void model_lister_visit(void *context, struct slice name, uint32_t context_window);
 
 /* What a running gateway knows of models beyond its configuration. */
 struct model_lister {
-	/* Asks a provider, which may block, and reports its own failures. `credential` is NULL where it has none. */
+	/* Asks a provider, which may block, and reports its own failures. `credential` is NULL if there is none. */
 	void (*list)(struct model_lister *lister, const struct provider_settings *provider,
 		const struct credential_settings *credential, model_lister_visit *visit, void *context);
 	const char *price_update; /* the path of the stored update; "": there is none; NULL: the one in data_dir */
 };
 
-/* The providers have been derived. Like all of that, this runs after wrong fields too: any string may be missing. */
+/* Call after the providers are derived. This also runs after validation errors, so any string may be missing. */
 void settings_derive_models(struct settings_load *load);
 
 /* Replaces each wildcard with its models, in the settings and in the tree, where they all have the wildcard's node. */
@@ -28,7 +28,7 @@ void settings_derive_price(struct price_settings *price);
 /* Makes the settings' price_lists, once every deployment has its catalog provider. */
 void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);
 
-/* NULL: none has the name that the deployment gives. */
+/* NULL: no provider has the name that the deployment gives. */
 const struct provider_settings *settings_provider_of(
 	const struct settings *settings, const struct deployment_settings *deployment);
 

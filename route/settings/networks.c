@@ -1,4 +1,3 @@
-/* See networks.h. */
 #include "route/settings/networks.h"
 
 #include <arpa/inet.h>
@@ -37,7 +36,7 @@ static struct address_bits bits_of(const struct sockaddr_storage *address)
 	return bits;
 }
 
-/* "10.0.0.0/8", "2001:db8::/32", or an address alone. False when it is none of these. */
+/* Parses "10.0.0.0/8", "2001:db8::/32", or a plain address. Returns false for anything else. */
 static bool parse_range(const char *range, struct address_bits *bits, unsigned *prefix_bits)
 {
 	char text[INET6_ADDRSTRLEN], *end;

@@ -7,7 +7,7 @@
 
 #include <sys/socket.h>
 
-/* Makes sorted ranges for `networks->compiled`, so that a look-up is a binary search. NULL: memory is out. */
+/* Makes sorted ranges for `networks->compiled`, so that a look-up is a binary search. NULL: out of memory. */
 const void *networks_compile(const struct strings *networks, struct config_memory *memory);
 
 /* A list that was not compiled is parsed entry by entry. */

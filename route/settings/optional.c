@@ -1,6 +1,6 @@
 /*
- * Optional providers. One that lacks a variable leaves the tree before the tree is read, with its deployments and the
- * models that have no other. So no later stage meets half a provider.
+ * Optional providers. A provider that lacks a variable is removed from the tree before the tree is read, with its
+ * deployments and the models that have no other. So no later stage sees an incomplete provider.
  */
 #include "core/config_expand.h"
 #include "route/settings/load.h"
@@ -50,7 +50,7 @@ static void note(struct settings_load *load, const char *what, const char *name,
 	load->switched_off = off;
 }
 
-/* Blank counts too, since container tools pass an unset variable so. A disabled credential needs none. */
+/* A blank variable counts as missing, since container tools pass unset ones so. A disabled credential needs none. */
 static const char *missing_variable(const struct config_node *node)
 {
 	const char *variable = node->unset ? node->unset : node->blank;
@@ -62,7 +62,7 @@ static const char *missing_variable(const struct config_node *node)
 	return variable;
 }
 
-/* Each returns the variable for lack of which the item is off; NULL: it stays. */
+/* Returns the missing variable that switches the item off; NULL: the item stays. */
 typedef const char *item_lacks(struct settings_load *load, const struct config_node *item);
 
 static const char *provider_lacks(struct settings_load *load, const struct config_node *provider)

@@ -11,7 +11,7 @@
 
 enum { SERVICE_NAME_BYTES_MAX = 128 };
 
-/* NULL data: it is unset or empty. */
+/* NULL data: the variable is unset or empty. */
 static struct slice variable(const struct settings_load *load, const char *name)
 {
 	const char *value = load->source->lookup ? load->source->lookup(load->source->lookup_context, name) : NULL;
@@ -24,7 +24,7 @@ static void ignore(const struct settings_load *load, const char *name, const cha
 	settings_warning(load, NULL, NULL, "%s is ignored: %s", name, why);
 }
 
-/* The exporter refuses to start without issuers to trust, and a small container often has none. */
+/* The exporter refuses to start without trusted CAs, and a small container often has none. */
 static bool has_issuers(const struct telemetry_settings *telemetry)
 {
 	const struct tls_client_options options = {.ca = telemetry->otlp_ca};
@@ -66,7 +66,7 @@ static char *copy_decoded(struct settings_load *load, struct slice text)
 	return copy;
 }
 
-/* "a=b,c=d", percent-encoded. As the specification demands, one bad pair voids them all. */
+/* Parses "a=b,c=d", percent-encoded. As the specification requires, one bad pair invalidates them all. */
 static void take_pairs(struct settings_load *load, const char *name, bool (*is_valid)(struct named_value *pair),
 	struct named_value **list, unsigned *count)
 {
@@ -124,7 +124,7 @@ static void check_attributes(struct settings_load *load, const struct config_nod
 			"resource_attributes has %zu bytes (expected at most %d)", bytes, OTLP_TEXT_BYTES_MAX);
 }
 
-/* The variable's headers may hold a token, which must not go to another receiver than the variables name. */
+/* The variable's headers may hold a token, which must go only to the receiver that the variables name. */
 static bool variables_name_another_receiver(const struct settings_load *load)
 {
 	struct slice endpoint = variable(load, "OTEL_EXPORTER_OTLP_ENDPOINT");

@@ -14,10 +14,10 @@ extern const struct schema preference_schema;
 		.object = &preference_schema, .meaning = (says)                                                        \
 	}
 
-/* False: `settings` lacks this embedding_model of a cache, which may be NULL. */
+/* False: `settings` has no model with this name. `model` is a cache's embedding_model, and may be NULL. */
 bool settings_check_embedder(const struct settings *settings, const char *model, struct endpoint_complaint *complaint);
 
-/* False: they name a model or a provider that `settings` lacks. */
+/* False: the preferences name a model or a provider that `settings` lacks. */
 bool settings_check_preferences(const struct settings *settings, const struct routing_preferences *preferences,
 	struct endpoint_complaint *complaint);
 

@@ -1,4 +1,3 @@
-/* See price_update.h. */
 #include "route/settings/price_update.h"
 
 #include "route/settings/catalog.h"

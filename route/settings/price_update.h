@@ -6,12 +6,12 @@
 
 #include <limits.h>
 
-/* "" where `data_dir` is NULL or too long. Returns `path`. */
+/* Returns `path`, which is "" if `data_dir` is NULL or too long. */
 const char *price_update_path(const char *data_dir, char path[static PATH_MAX]);
 
 /*
- * `catalog` with the update at `path`, if one is there. An update that cannot be read is left out with a warning: it is
- * not the operator's file, and the gateway has to run for it to be replaced. NULL when memory is out.
+ * Returns `catalog` with the update at `path`, if there is one. An unreadable update is skipped with a warning: it is
+ * not the operator's file, and the gateway must run for it to be replaced. NULL: out of memory.
  */
 const struct catalog_source *settings_add_price_update(const struct catalog_source *catalog, const char *path,
 	struct config_memory *memory, struct config_report *warnings);

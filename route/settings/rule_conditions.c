@@ -1,7 +1,7 @@
 /* Finds the rules that no request can reach. */
 #include "route/settings/rule_conditions.h"
 
-/* All that `later` lets through, `earlier` does. */
+/* True if `earlier` accepts every value that `later` does. */
 static bool covers_range(const struct comparison_settings *earlier, const struct comparison_settings *later)
 {
 	struct comparison_range outer = comparison_range(earlier), inner = comparison_range(later);
@@ -17,7 +17,7 @@ static bool is_empty(const struct comparison_settings *c)
 	return range.least > range.most;
 }
 
-/* One of the same clock alone: two zones' clocks may part on any day. */
+/* Spans are comparable only within one time zone: the clocks of two zones may diverge on any day. */
 static bool same_clock(const struct zone *a, const struct zone *b)
 {
 	return a == b || (a && b && memcmp(a, b, sizeof(*a)) == 0);
@@ -48,7 +48,7 @@ static bool covers_choice(int8_t earlier, int8_t later)
 	return earlier < 0 || earlier == later;
 }
 
-/* What the later rule asks for, the earlier one asks for as well, or for less. */
+/* True if `earlier` matches every request that `later` does. */
 static bool covers(const struct rule_settings *earlier, const struct rule_settings *later)
 {
 	const struct key_settings tags = {.tag_count = later->tag_count, .tags = later->tags};

@@ -1,4 +1,4 @@
-/* What the conditions of a routing rule let through. Matching and the check for unreachable rules share it. Pure. */
+/* What the conditions of a routing rule accept. Matching and the check for unreachable rules share this. Pure. */
 #ifndef ROUTE_RULE_CONDITIONS_H
 #define ROUTE_RULE_CONDITIONS_H
 
@@ -10,7 +10,7 @@
 
 enum { DAY_MINUTES = 24 * 60 };
 
-/* The values that a comparison lets through; none where least > most. */
+/* The values that a comparison accepts; none if least > most. */
 struct comparison_range {
 	int64_t least, most;
 };
@@ -54,8 +54,8 @@ static inline bool rule_tags_match(const struct key_settings *key, const struct 
 }
 
 /*
- * The first rule, from `from` on, that no request reaches: since an earlier one, *shadowed_by, matches all that it
- * does, or since its own conditions exclude each other, then *shadowed_by is its own place. `count`: there is none.
+ * Returns the first unreachable rule at or after `from`, or `count` if there is none. *shadowed_by is an earlier rule
+ * that matches all of its requests, or the rule itself if its conditions exclude each other.
  */
 unsigned rules_unreachable(const struct rule_settings *rules, unsigned count, unsigned from, unsigned *shadowed_by);
 

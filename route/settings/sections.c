@@ -1,4 +1,3 @@
-/* See sections.h. */
 #include "route/settings/sections.h"
 
 #include "core/text.h"
@@ -31,7 +30,7 @@ static const struct {
 	const char *file_only[3]; /* ends with NULL */
 	bool (*check)(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint);
 } sections[SECTION_COUNT] = {
-	/* The breakers are the fleet's, which changes with the file alone; rules are checked as it is read. */
+	/* Breakers belong to the fleet, which only the file changes. Rules are checked while the file is read. */
 	[SECTION_ROUTING] = {"routing", {"breaker", "rules"}, settings_check_routing},
 	[SECTION_CACHE] = {"cache", {NULL}, check_cache},
 	[SECTION_GUARDRAILS] = {"guardrails", {NULL}, check_guardrails},

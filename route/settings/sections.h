@@ -5,11 +5,11 @@
 #include "core/schema.h"
 #include "route/settings/settings.h"
 
-enum { SECTION_FIELDS_MAX = 32 }; /* a set of fields is a word of bits */
+enum { SECTION_FIELDS_MAX = 32 }; /* a set of fields is a 32-bit mask */
 
 const struct schema_field *section_row(enum section section); /* in settings_schema */
 
-/* Both give -1 for an unknown name. */
+/* Both return -1 for an unknown name. */
 int section_named(struct slice name);
 int section_field(enum section section, struct slice name);
 

@@ -1,4 +1,3 @@
-/* See sinks.h. */
 #include "route/settings/sinks.h"
 
 #include "core/glob.h"
@@ -54,7 +53,7 @@ static const struct schema_field sink_fields[] = {
 };
 const struct schema sink_schema = SCHEMA(sink_fields);
 
-/* Other properties would weaken the delivery, load libraries or run commands. */
+/* Other properties could weaken delivery, load libraries or run commands. */
 static bool is_allowed_option(const char *name)
 {
 	static const char *const patterns[] = {"security.protocol", "sasl.mechanism*", "sasl.username", "sasl.password",

@@ -15,7 +15,7 @@ static struct slice trim(struct slice s)
 	return s;
 }
 
-/* "a.b": no part of it is empty. */
+/* True for a path such as "a.b", with no empty part. */
 static bool is_path(struct slice path)
 {
 	char before = '.';
@@ -28,7 +28,7 @@ static bool is_path(struct slice path)
 	return before != '.';
 }
 
-/* What stands between the braces; the path behind "input". */
+/* Parses the text between the braces, and sets *path to what follows "input". */
 static bool read_place(struct slice inside, struct slice *path)
 {
 	struct slice name = SLICE("input");

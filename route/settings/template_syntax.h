@@ -7,15 +7,16 @@
 
 struct template_part {
 	bool filled;
-	struct slice text; /* escaped, as it stands; filled: the path behind "input.", empty for the input itself */
+	/* Plain text (escaped in a `struct template`); if `filled`, the path after "input." (empty: all the input). */
+	struct slice text;
 };
 
 #define EXPECTED_TEMPLATE "a text whose every {{...}} is {{input}} or {{input.field}}"
 
-/* Whether each place that is to be filled says how. */
+/* True if every {{...}} in the text is valid. */
 bool template_check(struct slice text);
 
-/* The next part of *rest, taken off it; its text is not escaped. False: what is there cannot be read. */
+/* Removes the next part from *rest; its text is not escaped. False: the template is malformed. */
 bool template_next_part(struct slice *rest, struct template_part *part);
 
 #endif

@@ -1,4 +1,3 @@
-/* See webhook_rule.h. */
 #include "route/settings/webhook_rule.h"
 
 #include "core/resolve.h"

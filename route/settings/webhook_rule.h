@@ -10,7 +10,7 @@
 bool address_is_loopback(const struct sockaddr_storage *address);
 bool webhook_may_reach(const struct strings *allow, const struct sockaddr_storage *address);
 
-/* False only when the host is a literal address that it may not reach. Names are judged after each resolution. */
+/* False only if the host is a forbidden literal address. Names are checked after each DNS lookup. */
 bool webhook_url_is_allowed(const struct strings *allow, const char *url);
 
 #endif

@@ -14,7 +14,7 @@ struct listed {
 struct expansion {
 	struct settings_load *load;
 	struct config_node list; /* of struct listed */
-	unsigned room;           /* for more models from wildcards */
+	unsigned room;           /* how many more models wildcards may add */
 	/* The current wildcard. */
 	const struct model_settings *wildcard;
 	struct config_node *node;
@@ -68,7 +68,7 @@ static struct slice before_star(const char *pattern)
 	return slice_of(pattern, strlen(pattern) - 1);
 }
 
-/* NULL when memory is out. */
+/* NULL: out of memory. */
 static char *fill_star(struct config_memory *memory, const char *pattern, struct slice rest)
 {
 	struct slice prefix = before_star(pattern);
@@ -110,7 +110,7 @@ static void add_model(struct expansion *expansion, const char *id, struct slice 
 	expansion->room--;
 }
 
-/* The id that the current wildcard gives it; NULL: none. A provider's names go into paths and headers. */
+/* Returns the id that the wildcard gives `name`, or NULL. Names are checked, as they go into paths and headers. */
 static const char *id_for(const struct expansion *expansion, struct slice name, struct slice *rest)
 {
 	struct slice prefix = before_star(expansion->wildcard->deployments[0].upstream_model);
@@ -135,8 +135,7 @@ static void offer_name(void *context, struct slice name)
 		expansion->overflowed = true;
 }
 
-/* The catalog may have offered the name before. An engine's own window wins over the one that the model was made for.
- */
+/* The catalog may have offered the name already. The context window that an engine lists overrides the catalog's. */
 static void offer_listed(void *context, struct slice name, uint32_t context_window)
 {
 	struct expansion *expansion = context;
@@ -152,7 +151,7 @@ static void offer_listed(void *context, struct slice name, uint32_t context_wind
 	}
 }
 
-/* The deployment's own, or the provider's first. NULL: there is none. */
+/* Returns the deployment's credential, or else the provider's first enabled one. NULL: there is none. */
 static const struct credential_settings *credential_of(
 	const struct provider_settings *provider, const struct deployment_settings *deployment)
 {
@@ -163,7 +162,7 @@ static const struct credential_settings *credential_of(
 	return NULL;
 }
 
-/* False: it has an error, which was told here or will be by settings_check(). */
+/* False: the wildcard has an error, which was reported here or will be by settings_check(). */
 static bool check_wildcard(
 	struct settings_load *load, const struct model_settings *model, const struct config_node *node)
 {
@@ -217,7 +216,8 @@ static void expand(
 static void replace_models(struct settings_load *load, const struct config_node *list)
 {
 	struct model_settings *models = config_alloc(load->walk.memory, list->count, sizeof(*models));
-	struct config_node *node = config_alloc(load->scratch, 1, sizeof(*node)); /* an alias may share the old one */
+	/* Make a new node, since a YAML alias may share the old one. */
+	struct config_node *node = config_alloc(load->scratch, 1, sizeof(*node));
 
 	if (!models || !node)
 		return;

@@ -1,4 +1,4 @@
-/* What configurations leave open comes from the catalog, their own words win, and wildcards become models. */
+/* The catalog fills in what a configuration omits, explicit settings win, and wildcards become models. */
 #include "route/settings/catalog.h"
 
 #include <setjmp.h>

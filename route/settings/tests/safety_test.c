@@ -1,4 +1,4 @@
-/* Mistakes that would leave a gateway open or send a broken head, and what the operator is told of them. */
+/* Mistakes that would expose a gateway or send a broken request head, and the messages that report them. */
 #include "route/settings/tests/told.h"
 
 #include "route/settings/exposure.h"
