@@ -80,7 +80,7 @@ enum call_step limits_count_refusal(struct call *call)
 bool limits_settle_one(
 	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use)
 {
-	if (claim)
+	if (CONFIG(CLUSTER) && claim)
 		quota_claim_settle(claim, use);
 	if (limit_request_settle(limit, use) == 1)
 		return true;
@@ -139,7 +139,7 @@ int limits_ask(struct call *call, struct limit_request *limit, struct quota_clai
 	ask.day = call_day(call);
 	if (limit->subject->counts_tokens && call->kind->tokens && !call->limits.only_counted)
 		ask.tokens = call->kind->tokens(call, limit);
-	if (quota && claim && limit->subject->scope_count) {
+	if (CONFIG(CLUSTER) && quota && claim && limit->subject->scope_count) {
 		if (!*claim)
 			*claim = arena_alloc(&request->arena, sizeof(**claim));
 		result = *claim ? quota_claim_start(quota, *claim, limit, &ask) : -ENOMEM;
