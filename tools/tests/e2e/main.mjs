@@ -13,8 +13,8 @@ const fileOf = (name) => `${name}.test.mjs`;
 const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "outputs/log", "store/durability"].map(fileOf);
 const LONG = [...ALONE, ...[
   // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace or further shells.
-  "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/sinks",
-  "providers/wildcards", "store/damage",
+  "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
+  "outputs/sinks", "providers/wildcards", "store/damage", "translation/threads",
   // These are slow.
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "store/retention", "translation/conversations",
