@@ -82,7 +82,7 @@ static void run_plan(void *state, uint64_t times)
 
 	while (times--)
 		micro_expect(
-			step_plan(planner->call) == CALL_NEXT && planner->call->plan.candidate_count == 2, "planning");
+			step_plan(&planner->call->base) == CALL_NEXT && planner->call->plan.candidate_count == 2, "planning");
 }
 
 struct callers {
