@@ -6,10 +6,8 @@
 #include "core/kconfig.h"
 #include "fuzz/sim/seal.h"
 
-static bool is_sealed(const struct line *line)
-{
-	return CONFIG(TLS) && line->seal;
-}
+/* A macro, so that a build without TLS refers to no seal even when nothing is inlined. */
+#define is_sealed(line) (CONFIG(TLS) && (line)->seal)
 
 /* The memory is the actor's again: who is about to look at it has to know. */
 static void let_go(struct line *line)
