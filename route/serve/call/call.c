@@ -5,12 +5,11 @@
 
 #include <assert.h>
 
-static enum call_step next_row(const struct call_step_row *rows, enum call_step step)
+static enum call_step skip_empty_rows(const struct call_step_row *rows, enum call_step step)
 {
-	while (++step < CALL_REFUSE)
-		if (rows[step].run)
-			return step;
-	return CALL_DONE;
+	while (step < CALL_REFUSE && !rows[step].run)
+		step++;
+	return step < CALL_REFUSE ? step : CALL_DONE;
 }
 
 static void drive(struct call *call, call_step_function *function)
@@ -20,8 +19,10 @@ static void drive(struct call *call, call_step_function *function)
 
 	call->waiting = false;
 	while ((next = function(call)) != CALL_WAIT) {
-		assert(next == CALL_NEXT ? step < CALL_REFUSE : rows[step].jumps >> next & 1);
-		step = next == CALL_NEXT ? next_row(rows, step) : next;
+		assert(next == CALL_NEXT ? step < CALL_SHADOW : rows[step].jumps >> next & 1);
+		step = next == CALL_NEXT ? step + 1 : next;
+		if (__builtin_expect(next == CALL_NEXT && !rows[step].run, false))
+			step = skip_empty_rows(rows, step);
 		call->step = step;
 		if (step == CALL_DONE)
 			return;
