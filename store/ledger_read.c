@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "core/array.h"
+#include "core/json_write.h"
 #include "core/text.h"
 #include "store/ledger.h"
 #include "core/pack.h"
@@ -179,17 +180,13 @@ static void print_line(struct text *json, const struct line *line)
 	text_string(json, line->number ? ledger_kind_name(line->kind) : "usage");
 	text_literal(json, "\",\"amount_usd\":");
 	text_usd(json, line->amount_nusd);
-	text_literal(json, ",\"created_at\":");
-	text_json(json, text_slice(&time));
+	json_put_text(json, "created_at", text_slice(&time));
 	if (line->number) {
-		text_literal(json, ",\"note\":");
-		text_json_or_null(json, slice_of(line->note_bytes ? line->note : NULL, line->note_bytes));
-		text_literal(json, ",\"reference\":");
-		text_json_or_null(
-			json, slice_of(line->reference_bytes ? line->reference : NULL, line->reference_bytes));
+		json_put_text_or_null(json, "note", slice_of(line->note_bytes ? line->note : NULL, line->note_bytes));
+		json_put_text_or_null(json, "reference",
+			slice_of(line->reference_bytes ? line->reference : NULL, line->reference_bytes));
 	} else {
-		text_literal(json, ",\"requests\":");
-		text_u64(json, line->requests);
+		json_put_u64(json, "requests", line->requests);
 	}
 	text_char(json, '}');
 }
@@ -245,7 +242,7 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 {
 	int rc = 0;
 
-	text_literal(json, ",\"free_allowances\":[");
+	json_put_array(json, "free_allowances");
 	for (unsigned i = 0; rc == 0 && i < query->allowance_count; i++) {
 		const struct store_allowance *allowance = &query->allowances[i];
 		uint64_t used;
@@ -254,14 +251,12 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 		used += query->elsewhere && query->elsewhere->free_tokens[i] > 0
 				? (uint64_t)query->elsewhere->free_tokens[i]
 				: 0;
-		text_string(json, i ? ",{\"model\":" : "{\"model\":");
-		text_json(json, allowance->model);
-		text_literal(json, ",\"tokens_per_month\":");
-		text_u64(json, allowance->tokens_a_month);
-		text_literal(json, ",\"used_tokens\":");
-		text_u64(json, used);
-		text_literal(json, ",\"left_tokens\":");
-		text_u64(json, used < allowance->tokens_a_month ? allowance->tokens_a_month - used : 0);
+		json_put_object(json, NULL);
+		json_put_text(json, "model", allowance->model);
+		json_put_u64(json, "tokens_per_month", allowance->tokens_a_month);
+		json_put_u64(json, "used_tokens", used);
+		json_put_u64(
+			json, "left_tokens", used < allowance->tokens_a_month ? allowance->tokens_a_month - used : 0);
 		text_char(json, '}');
 	}
 	text_char(json, ']');
@@ -273,18 +268,13 @@ static int print_balance(struct text *json, struct kv *kv, const struct store_qu
 	int64_t lost_nusd = query->elsewhere ? query->elsewhere->lost_nusd : 0;
 	int rc;
 
-	text_literal(json, "{\"workspace\":");
-	text_json(json, query->workspace);
-	text_literal(json, ",\"balance_usd\":");
-	text_usd(json, lines->credit_nusd - add_nusd(lines->used_nusd, lost_nusd));
-	text_literal(json, ",\"credited_usd\":");
-	text_usd(json, lines->credit_nusd);
-	text_literal(json, ",\"used_usd\":");
-	text_usd(json, lines->used_nusd);
-	if (query->elsewhere) {
-		text_literal(json, ",\"unaccounted_usd\":");
-		text_usd(json, lost_nusd);
-	}
+	text_char(json, '{');
+	json_put_text(json, "workspace", query->workspace);
+	json_put_usd(json, "balance_usd", lines->credit_nusd - add_nusd(lines->used_nusd, lost_nusd));
+	json_put_usd(json, "credited_usd", lines->credit_nusd);
+	json_put_usd(json, "used_usd", lines->used_nusd);
+	if (query->elsewhere)
+		json_put_usd(json, "unaccounted_usd", lost_nusd);
 	rc = print_allowances(json, kv, query);
 	text_literal(json, "}\n");
 	return rc;

@@ -9,6 +9,7 @@
 #include <sys/param.h>
 
 #include "core/array.h"
+#include "core/json_write.h"
 #include "core/text.h"
 #include "store/export/spend_row.h"
 #include "core/pack.h"
@@ -336,9 +337,9 @@ static int print(struct store_query *query, const struct rows *rows, const struc
 	if (!query->json)
 		return -ENOMEM;
 	json = text_over(query->json, bytes);
-	text_literal(&json, "{\"by\":");
-	text_json(&json, slice_of_string(counter_dimension_name(query->dimension)));
-	text_literal(&json, ",\"data\":[");
+	text_char(&json, '{');
+	json_put_string(&json, "by", counter_dimension_name(query->dimension));
+	json_put_array(&json, "data");
 	for (size_t i = from; i < to; i++) {
 		text_string(&json, i > from ? "," : "");
 		spend_print_row(query, row_name(rows, &rows->list[i]), &rows->list[i].counter, &json);

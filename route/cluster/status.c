@@ -1,6 +1,7 @@
 /* See status.h. */
 #include "route/cluster/status.h"
 
+#include "core/json_write.h"
 #include "core/metrics_print.h"
 #include "route/cluster/internal.h"
 #include "route/settings/text.h"
@@ -12,31 +13,17 @@ enum { STATUS_FIRST_BYTES = 16384, STATUS_MAX_BYTES = 64 << 20 };
 
 /* ---- GET /admin/cluster ---- */
 
-/* Each takes what stands before the value, such as `,"name":`. */
-static void print_string(struct text *json, const char *before, const char *value)
+/* An empty value is written as null. */
+static void print_string(struct text *json, const char *name, const char *value)
 {
-	text_string(json, before);
-	text_json_or_null(json, value[0] ? slice_of_string(value) : SLICE_NONE);
+	json_put_string(json, name, value[0] ? value : NULL);
 }
 
-static void print_number(struct text *json, const char *before, uint64_t value)
-{
-	text_string(json, before);
-	text_u64(json, value);
-}
-
-static void print_flag(struct text *json, const char *before, bool value)
-{
-	text_string(json, before);
-	text_string(json, value ? "true" : "false");
-}
-
-static void print_hex(struct text *json, const char *before, uint64_t value, size_t bytes)
+static void print_hex(struct text *json, const char *name, uint64_t value, size_t bytes)
 {
 	uint64_t big_endian = htobe64(value);
 
-	text_string(json, before);
-	text_char(json, '"');
+	text_char(json_put(json, name), '"');
 	text_hex(json, (const char *)&big_endian + sizeof(value) - bytes, bytes);
 	text_char(json, '"');
 }
@@ -47,35 +34,33 @@ static void print_member(struct text *json, const struct gossip *gossip, const s
 	char address_text[ADDRESS_TEXT_BYTES];
 
 	format_address(&address, address_text);
-	print_string(json, "{\"node\":", member->is.name);
-	print_hex(json, ",\"id\":", member->is.id, 8);
-	print_string(json, ",\"region\":", member->is.region);
-	print_string(json, ",\"address\":", address_text);
-	print_string(json, ",\"state\":", gossip_state_names[member->state]);
-	print_flag(json, ",\"draining\":", member->draining);
-	print_flag(json, ",\"bridge\":", member->bridge);
-	print_string(json, ",\"version\":", member->is.version);
-	print_number(json, ",\"lag\":", cluster_lag(gossip, member->is.id));
-	text_literal(json, ",\"rtt_ms\":");
-	if (member->rtt_ns)
+	json_put_object(json, NULL);
+	print_string(json, "node", member->is.name);
+	print_hex(json, "id", member->is.id, 8);
+	print_string(json, "region", member->is.region);
+	print_string(json, "address", address_text);
+	print_string(json, "state", gossip_state_names[member->state]);
+	json_put_bool(json, "draining", member->draining);
+	json_put_bool(json, "bridge", member->bridge);
+	print_string(json, "version", member->is.version);
+	json_put_u64(json, "lag", cluster_lag(gossip, member->is.id));
+	if (json_put_known(json, "rtt_ms", member->rtt_ns))
 		text_milli(json, member->rtt_ns / NS_PER_US);
-	else
-		text_literal(json, "null");
-	text_literal(json, ",\"clock_offset_ms\":");
-	text_i64(json, member->clock_offset_ms);
-	text_literal(json, ",\"keys\":[");
+	text_i64(json_put(json, "clock_offset_ms"), member->clock_offset_ms);
+	json_put_array(json, "keys");
 	for (unsigned i = 0; i < GOSSIP_KEYS_MAX && member->fingerprints[i]; i++)
-		print_hex(json, i ? "," : "", member->fingerprints[i], 4);
+		print_hex(json, NULL, member->fingerprints[i], 4);
 	text_literal(json, "]}");
 }
 
 static void print_head(struct text *json, struct gossip_head head)
 {
-	print_hex(json, "{\"origin\":", head.origin, 8);
-	print_string(json, ",\"log\":", head.kind == GOSSIP_DURABLE ? "durable" : "bulk");
-	print_number(json, ",\"have\":", head.have);
-	print_number(json, ",\"known\":", head.known);
-	print_hex(json, ",\"hash\":", head.hash, 8);
+	json_put_object(json, NULL);
+	print_hex(json, "origin", head.origin, 8);
+	print_string(json, "log", head.kind == GOSSIP_DURABLE ? "durable" : "bulk");
+	json_put_u64(json, "have", head.have);
+	json_put_u64(json, "known", head.known);
+	print_hex(json, "hash", head.hash, 8);
 	text_char(json, '}');
 }
 
@@ -84,25 +69,23 @@ static void print_status(struct text *json, const struct cluster *cluster)
 	const struct gossip *gossip = cluster->gossip;
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
 
-	print_string(json, "{\"enabled\":true,\"node\":", self->name);
-	print_hex(json, ",\"id\":", self->id, 8);
-	print_string(json, ",\"region\":", self->region);
+	text_char(json, '{');
+	json_put_bool(json, "enabled", true);
+	print_string(json, "node", self->name);
+	print_hex(json, "id", self->id, 8);
+	print_string(json, "region", self->region);
 	if (cluster_restored_from(cluster))
-		print_hex(json, ",\"restored_from\":", cluster_restored_from(cluster), 8);
-	text_literal(json, ",\"members\":[");
-	for (size_t i = 0; i < gossip_member_count(gossip); i++) {
-		text_string(json, i ? "," : "");
+		print_hex(json, "restored_from", cluster_restored_from(cluster), 8);
+	json_put_array(json, "members");
+	for (size_t i = 0; i < gossip_member_count(gossip); i++)
 		print_member(json, gossip, gossip_member_at(gossip, i));
-	}
 	text_literal(json, "],\"heads\":[");
-	for (size_t i = 0; i < gossip_head_count(gossip); i++) {
-		text_string(json, i ? "," : "");
+	for (size_t i = 0; i < gossip_head_count(gossip); i++)
 		print_head(json, gossip_head_at(gossip, i));
-	}
 	text_literal(json, "],\"alarms\":[");
-	for (unsigned i = 0, count = 0; i < GOSSIP_ALARMS; i++)
+	for (unsigned i = 0; i < GOSSIP_ALARMS; i++)
 		if (gossip_counters(gossip)->alarms[i])
-			print_string(json, count++ ? "," : "", gossip_alarm_names[i]);
+			print_string(json, NULL, gossip_alarm_names[i]);
 	text_char(json, ']');
 	for (const struct cluster_user *user = cluster->users; user < cluster->users_end; user++)
 		if (user->status)

@@ -1,6 +1,7 @@
 /* See feed.h. */
 #include "store/export/feed.h"
 
+#include "core/json_write.h"
 #include "store/commit.h"
 #include "core/pack.h"
 #include "store/store_internal.h"
@@ -12,10 +13,9 @@ static void print_line(const struct receipt *receipt, struct feed_position at, s
 {
 	receipt_print(receipt, lines);
 	lines->size -= strlen("}");
-	text_literal(lines, ",\"chain\":{\"block\":");
-	text_u64(lines, at.block);
-	text_literal(lines, ",\"index\":");
-	text_u64(lines, at.index);
+	json_put_object(lines, "chain");
+	json_put_u64(lines, "block", at.block);
+	json_put_u64(lines, "index", at.index);
 	text_literal(lines, ",\"sha256\":\"");
 	text_hex(lines, hash.bytes, sizeof(hash.bytes));
 	text_literal(lines, "\"}}\n");

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "store/export/csv.h"
 
 enum { SHORTCUTS = 4096, DAY_TEXT_BYTES = 10, HOUR_TEXT_BYTES = 13, ROW_BYTES = 16 * DIMENSION_VALUE_BYTES };
@@ -201,11 +202,10 @@ static void print_head(const struct store_query *query, struct text *text)
 		text_literal(text, ",requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd\r\n");
 		return;
 	}
-	text_literal(text, "{\"by\":");
-	text_json(text, slice_of_string(dimension_names[query->by]));
-	text_literal(text, ",\"then\":");
-	text_json_or_null(text, slice_of_string(dimension_names[query->then]));
-	text_literal(text, ",\"data\":[");
+	text_char(text, '{');
+	json_put_string(text, "by", dimension_names[query->by]);
+	json_put_string(text, "then", dimension_names[query->then]);
+	json_put_array(text, "data");
 }
 
 static void print_group(const struct store_query *query, const struct group *group, struct text *text)
@@ -221,8 +221,7 @@ static void print_group(const struct store_query *query, const struct group *gro
 	} else {
 		text_string(text, query->count ? ",{\"name\":" : "{\"name\":");
 		text_json_or_null(text, first.size ? first : SLICE_NONE);
-		text_literal(text, ",\"then\":");
-		text_json_or_null(text, second.size ? second : SLICE_NONE);
+		json_put_text_or_null(text, "then", second.size ? second : SLICE_NONE);
 	}
 	text_char(text, ',');
 	print_sum(&group->sum, query->format == STORE_FORMAT_CSV, text);
@@ -252,7 +251,8 @@ static int print(struct search *search)
 	text.size = 0;
 	text_literal(&text, "],\"total\":{");
 	print_sum(&breakdown->total, false, &text);
-	text_string(&text, count > query->limit ? ",\"has_more\":true}" : ",\"has_more\":false}");
+	json_put_bool(&text, "has_more", count > query->limit);
+	text_char(&text, '}');
 	return page_add(query, text_slice(&text));
 }
 

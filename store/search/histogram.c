@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "core/clock.h"
+#include "core/json_write.h"
 
 struct bucket {
 	uint64_t requests, errors;
@@ -82,9 +83,9 @@ static int print(struct search *search)
 	struct text json = text_over(memory, sizeof(memory));
 	int rc;
 
-	text_literal(&json, "{\"step_seconds\":");
-	text_u64(&json, query->step_ns / NS_PER_S);
-	text_literal(&json, ",\"data\":[");
+	text_char(&json, '{');
+	json_put_u64(&json, "step_seconds", query->step_ns / NS_PER_S);
+	json_put_array(&json, "data");
 	rc = page_add(query, text_slice(&json));
 	for (uint64_t i = 0; rc == 0 && i < buckets->count; i++) {
 		json.size = 0;
@@ -92,8 +93,7 @@ static int print(struct search *search)
 		text_rfc3339(&json, (buckets->first + i) * query->step_ns);
 		text_literal(&json, "\",\"requests\":");
 		text_u64(&json, buckets->at[i].requests);
-		text_literal(&json, ",\"errors\":");
-		text_u64(&json, buckets->at[i].errors);
+		json_put_u64(&json, "errors", buckets->at[i].errors);
 		text_char(&json, '}');
 		rc = page_add(query, text_slice(&json));
 	}

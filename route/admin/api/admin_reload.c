@@ -1,4 +1,5 @@
 /* The shard's side of reloading and editing the configuration: see reload.h. */
+#include "core/json_write.h"
 #include "route/admin/api/admin.h"
 #include "route/admin/api/reload.h"
 #include "route/serve/request/authenticate.h"
@@ -82,10 +83,9 @@ void reload_job_change(struct reload_job *job, const char *path, const char *cha
 {
 	struct text text = begin_item(&job->changes);
 
-	text_literal(&text, "{\"path\":");
-	text_json(&text, slice_of_string(path));
-	text_literal(&text, ",\"change\":");
-	text_json(&text, slice_of_string(change));
+	text_char(&text, '{');
+	json_put_string(&text, "path", path);
+	json_put_string(&text, "change", change);
 	text_char(&text, '}');
 	end_item(&job->changes, &text);
 }
@@ -131,9 +131,8 @@ static void on_audited(struct tenancy_ask *audit)
 	struct text *answer = &job->answer;
 
 	answer->size--; /* opens the audited object again */
-	text_literal(answer, ",\"warning_count\":");
-	text_u64(answer, job->warnings.count);
-	text_literal(answer, ",\"warnings\":[");
+	json_put_u64(answer, "warning_count", job->warnings.count);
+	json_put_array(answer, "warnings");
 	text_add(answer, text_slice(&job->warnings.text));
 	text_string(answer, audit->status == 200 ? "],\"audited\":true}\n" : "],\"audited\":false}\n");
 	if (!job->request->gone)
@@ -151,9 +150,9 @@ static void start_audit(struct reload_job *job)
 		[TASK_UPDATE_PRICES] = "update_prices",
 		[TASK_RESET_PRICES] = "reset_prices"};
 
-	text_literal(&job->answer, "{\"change_count\":");
-	text_u64(&job->answer, job->changes.count);
-	text_literal(&job->answer, ",\"changes\":[");
+	text_char(&job->answer, '{');
+	json_put_u64(&job->answer, "change_count", job->changes.count);
+	json_put_array(&job->answer, "changes");
 	text_add(&job->answer, text_slice(&job->changes.text));
 	text_literal(&job->answer, "]}");
 	job->audit.note = (struct tenancy_note){.kind = "configuration",

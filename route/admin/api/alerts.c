@@ -4,6 +4,7 @@
  */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "core/schema.h"
 #include "route/serve/request/authenticate.h"
 #include "route/control/tenancy/shown_urls.h"
@@ -16,10 +17,9 @@ static void print_row(const struct workspace_settings *workspace, enum whole_url
 	const char *url = workspace->alert_webhook_url_from_variable ? SCHEMA_HIDDEN_VARIABLE : workspace->alert_webhook_url;
 	size_t url_at;
 
-	text_string(json, slice_ends_with(text_slice(json), SLICE("[")) ? "{\"workspace\":" : ",{\"workspace\":");
-	text_json(json, slice_of_string(workspace->id));
-	text_literal(json, ",\"threshold_percent\":");
-	text_u64(json, workspace->alert_threshold_percent);
+	json_put_object(json, NULL);
+	json_put_string(json, "workspace", workspace->id);
+	json_put_u64(json, "threshold_percent", workspace->alert_threshold_percent);
 	text_literal(json, ",\"webhook_url\":");
 	url_at = json->size;
 	text_json_or_null(json, slice_of_string(url));

@@ -4,6 +4,7 @@
  */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "core/schema_value.h"
 #include "route/metering/limits/cluster.h"
 #include "store/ledger.h"
@@ -144,15 +145,12 @@ static void print_transaction(const struct ledger_post *post, struct text *json)
 	text_string(json, ledger_kind_name(post->kind));
 	text_literal(json, "\",\"workspace\":");
 	text_json(json, post->workspace);
-	text_literal(json, ",\"amount_usd\":");
-	text_usd(json, post->amount_nusd);
-	text_literal(json, ",\"note\":");
-	text_json_or_null(json, post->note);
-	text_literal(json, ",\"reference\":");
-	text_json_or_null(json, post->reference);
-	text_literal(json, ",\"credited_usd\":");
-	text_usd(json, post->state.credit_nusd);
-	text_string(json, post->repeated ? ",\"repeated\":true}" : ",\"repeated\":false}");
+	json_put_usd(json, "amount_usd", post->amount_nusd);
+	json_put_text_or_null(json, "note", post->note);
+	json_put_text_or_null(json, "reference", post->reference);
+	json_put_usd(json, "credited_usd", post->state.credit_nusd);
+	json_put_bool(json, "repeated", post->repeated);
+	text_char(json, '}');
 }
 
 /* What is new goes to the audit log, also when the client has left. */

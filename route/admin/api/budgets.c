@@ -5,6 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/metering/limits/limits.h"
 
 enum { WORK_A_PAGE = 1000 }; /* owners looked at, and rows printed */
@@ -27,13 +28,6 @@ struct owner {
 	const char *id, *name, *workspace;
 };
 
-static void print_day(const char *opening, uint32_t day, struct text *json)
-{
-	text_string(json, opening);
-	text_rfc3339(json, day * NS_PER_DAY);
-	text_char(json, '"');
-}
-
 static void print_state(const struct budget_scope *scope, enum budget_window window, uint32_t day, struct text *json)
 {
 	static const uint32_t longest_days[BUDGET_WINDOWS] = {1, 7, 31};
@@ -41,16 +35,12 @@ static void print_state(const struct budget_scope *scope, enum budget_window win
 	const struct budget_account *account = &scope->meter->accounts->of[window][period % 2];
 	bool current = account->period == period;
 
-	text_literal(json, ",\"window\":");
-	text_json(json, slice_of_string(budget_window_name(window)));
-	text_literal(json, ",\"limit_usd\":");
-	text_usd(json, scope->limits_nusd[window]);
-	text_literal(json, ",\"spent_usd\":");
-	text_usd(json, budget_spent_nusd(scope->meter, window, day));
-	text_literal(json, ",\"reserved_usd\":");
-	text_usd(json, current ? account->reserved_nusd : 0);
-	print_day(",\"starts_at\":\"", first_day, json);
-	print_day(",\"resets_at\":\"", budget_first_day(window, first_day + longest_days[window]), json);
+	json_put_string(json, "window", budget_window_name(window));
+	json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
+	json_put_usd(json, "spent_usd", budget_spent_nusd(scope->meter, window, day));
+	json_put_usd(json, "reserved_usd", current ? account->reserved_nusd : 0);
+	json_put_time(json, "starts_at", first_day * NS_PER_DAY);
+	json_put_time(json, "resets_at", budget_first_day(window, first_day + longest_days[window]) * NS_PER_DAY);
 }
 
 /* A subject also has the budgets above its owner. */
@@ -67,12 +57,9 @@ static void print_budgets(struct page *page, const struct limit_subject *subject
 			continue;
 		text_string(json, page->rows++ ? ",{\"scope\":" : "{\"scope\":");
 		text_json(json, slice_of_string(budget_scope_name(owner.place)));
-		text_literal(json, ",\"id\":");
-		text_json(json, slice_of_string(owner.id));
-		text_literal(json, ",\"name\":");
-		text_json_or_null(json, slice_of_string(owner.name));
-		text_literal(json, ",\"workspace\":");
-		text_json(json, slice_of_string(owner.workspace));
+		json_put_string(json, "id", owner.id);
+		json_put_string(json, "name", owner.name);
+		json_put_string(json, "workspace", owner.workspace);
 		print_state(scope, window, (uint32_t)(page->request->received_wall_ns / NS_PER_DAY), json);
 		text_char(json, '}');
 	}

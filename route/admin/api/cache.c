@@ -1,6 +1,7 @@
 /* /admin/cache: the settings and figures of the response cache, and the removal of entries. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "route/content/cache/purge.h"
 #include "route/serve/model/cache.h"
 #include "route/content/semantic/semantic.h"
@@ -20,10 +21,8 @@ static void print_size(const struct count *count, struct text *json)
 		text_literal(json, ",\"entries\":null,\"bytes\":null");
 		return;
 	}
-	text_literal(json, ",\"entries\":");
-	text_u64(json, count->usage.rows);
-	text_literal(json, ",\"bytes\":");
-	text_u64(json, count->usage.bytes);
+	json_put_u64(json, "entries", count->usage.rows);
+	json_put_u64(json, "bytes", count->usage.bytes);
 }
 
 static void print_cache(const struct request *request, struct text *json)
@@ -40,8 +39,7 @@ static void print_cache(const struct request *request, struct text *json)
 		text_string(json, members[status]);
 		text_u64(json, metrics_sum(shards, offsetof(struct cache_shard, calls) + status * sizeof(metric)));
 	}
-	text_literal(json, ",\"savings_usd\":");
-	text_usd(json, (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
+	json_put_usd(json, "savings_usd", (int64_t)metrics_sum(shards, offsetof(struct cache_shard, savings_nusd)));
 	text_literal(json, ",\"semantic_index\":");
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_print_json(request->worker->services->semantic, SLICE_NONE, json);
@@ -139,8 +137,8 @@ static void answer_removed(struct removal *removal)
 	struct tenancy_note note = {.kind = "cache", .verb = "purge", .object = SLICE("cache")};
 	struct text *json = &removal->answer;
 
-	text_literal(json, "{\"deleted\":");
-	text_u64(json, removal->purge.sweep.removed);
+	text_char(json, '{');
+	json_put_u64(json, "deleted", removal->purge.sweep.removed);
 	chat_write_text(json, SLICE("workspace"), filter->workspace);
 	chat_write_text(json, SLICE("key"), filter->key_id);
 	chat_write_text(json, SLICE("model"), filter->model);

@@ -1,4 +1,5 @@
 /* GET /admin/cluster. */
+#include "core/json_write.h"
 #include "core/version.h"
 #include "route/admin/api/admin.h"
 #include "route/cluster/status.h"
@@ -12,10 +13,8 @@ struct asking {
 
 static void print_self(const struct request *request, struct text *json)
 {
-	text_literal(json, "\"node\":");
-	text_json(json, request->worker->services->node);
-	text_literal(json, ",\"region\":");
-	text_json_or_null(json, slice_of_string(request->settings->region));
+	json_put_text(json, "node", request->worker->services->node);
+	json_put_string(json, "region", request->settings->region);
 }
 
 static void print_single_node(const struct request *request, struct text *json)

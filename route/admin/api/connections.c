@@ -5,6 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/serve/attempt/failure.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/errors.h"
@@ -92,22 +93,21 @@ static void print_provider_error(struct connection_test *test, struct text *json
 	if (!test->answer.full)
 		dialect_read_error(test->dialect, parser, text_slice(&test->answer), &error);
 	means = dialect_error_means(test->dialect, test->status, &error, &wait_s);
-	text_literal(json, "{\"kind\":");
-	text_json(json, means == 401 || means == 403 ? SLICE("credential")
-			: means == 429               ? SLICE("rate_limited")
-						     : SLICE("status"));
-	text_literal(json, ",\"message\":");
-	text_json_or_null(json, quote(test, error.message));
-	text_literal(json, "}");
+	text_char(json, '{');
+	json_put_text(json, "kind",
+		means == 401 || means == 403 ? SLICE("credential")
+		: means == 429               ? SLICE("rate_limited")
+					     : SLICE("status"));
+	json_put_text_or_null(json, "message", quote(test, error.message));
+	text_char(json, '}');
 }
 
 static void print_failure(struct text *json, struct slice kind, struct slice message)
 {
-	text_literal(json, "{\"kind\":");
-	text_json(json, kind);
-	text_literal(json, ",\"message\":");
-	text_json(json, message);
-	text_literal(json, "}");
+	text_char(json, '{');
+	json_put_text(json, "kind", kind);
+	json_put_text(json, "message", message);
+	text_char(json, '}');
 }
 
 /* `failure` is empty when there was an answer. */
@@ -121,17 +121,13 @@ static void answer(struct connection_test *test, struct slice failure)
 		request_refuse_memory(request);
 		return;
 	}
-	text_literal(&json, "{\"id\":");
-	text_json(&json, slice_of_string(test->connection->id));
-	text_literal(&json, ",\"provider\":");
-	text_json(&json, slice_of_string(test->provider->name));
-	text_string(&json, ok ? ",\"ok\":true,\"status\":" : ",\"ok\":false,\"status\":");
-	if (test->status)
+	text_char(&json, '{');
+	json_put_string(&json, "id", test->connection->id);
+	json_put_string(&json, "provider", test->provider->name);
+	json_put_bool(&json, "ok", ok);
+	if (json_put_known(&json, "status", test->status))
 		text_u64(&json, test->status);
-	else
-		text_literal(&json, "null");
-	text_literal(&json, ",\"latency_ms\":");
-	text_milli(&json, test->latency_ns / NS_PER_US);
+	text_milli(json_put(&json, "latency_ms"), test->latency_ns / NS_PER_US);
 	text_literal(&json, ",\"error\":");
 	if (ok)
 		text_literal(&json, "null");

@@ -2,6 +2,7 @@
  * rest. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "proto/json/arena.h"
 #include "route/content/kept/content.h"
 #include "route/serve/request/offload.h"
@@ -47,18 +48,13 @@ static void write_page(void *user)
 	size_t bytes = name->owner.size + content->request.size + content->answer.size;
 	struct text json = arena_text(&page->request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
 
-	text_literal(&json, "{\"request_id\":");
-	text_json(&json, name->id);
-	text_literal(&json, ",\"workspace\":");
-	text_json(&json, name->owner);
-	text_literal(&json, ",\"request\":");
-	print_text(page, content->request, !content->request_cut, &json);
-	text_literal(&json, ",\"request_truncated\":");
-	text_string(&json, content->request_cut ? "true" : "false");
-	text_literal(&json, ",\"response\":");
-	print_text(page, content->answer, !content->answer_cut && !content->streamed, &json);
-	text_literal(&json, ",\"response_truncated\":");
-	text_string(&json, content->answer_cut ? "true" : "false");
+	text_char(&json, '{');
+	json_put_text(&json, "request_id", name->id);
+	json_put_text(&json, "workspace", name->owner);
+	print_text(page, content->request, !content->request_cut, json_put(&json, "request"));
+	json_put_bool(&json, "request_truncated", content->request_cut);
+	print_text(page, content->answer, !content->answer_cut && !content->streamed, json_put(&json, "response"));
+	json_put_bool(&json, "response_truncated", content->answer_cut);
 	text_literal(&json, "}\n");
 	page->body = text_or(&json, SLICE_NONE);
 }

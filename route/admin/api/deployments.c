@@ -5,6 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/parts.h"
@@ -12,19 +13,10 @@
 static const char *const breaker_names[] = {
 	[BREAKER_CLOSED] = "closed", [BREAKER_OPEN] = "open", [BREAKER_HALF_OPEN] = "half_open"};
 
-static void add_milliseconds(struct text *text, struct slice name, uint64_t ns)
+static void add_milliseconds(struct text *text, const char *name, uint64_t ns)
 {
-	text_add(text, name);
-	if (ns)
+	if (json_put_known(text, name, ns))
 		text_milli(text, ns / NS_PER_US);
-	else
-		text_literal(text, "null");
-}
-
-static void add_number(struct text *text, struct slice name, uint64_t number)
-{
-	text_add(text, name);
-	text_u64(text, number);
 }
 
 static bool is_first_of_its_model(const struct fleet_option *first, const struct fleet_option *use)
@@ -36,14 +28,10 @@ static bool is_first_of_its_model(const struct fleet_option *first, const struct
 
 static void add_models(const struct fleet_option *first, struct text *text)
 {
-	text_literal(text, ",\"models\":[");
-	for (const struct fleet_option *use = first; use; use = use->next_use) {
-		if (!is_first_of_its_model(first, use))
-			continue;
-		if (use != first)
-			text_char(text, ',');
-		text_json(text, slice_of_string(use->model->id));
-	}
+	json_put_array(text, "models");
+	for (const struct fleet_option *use = first; use; use = use->next_use)
+		if (is_first_of_its_model(first, use))
+			json_put_string(text, NULL, use->model->id);
 	text_char(text, ']');
 }
 
@@ -65,24 +53,22 @@ static void print_deployment(const struct request *request, const struct fleet_o
 	struct deployment_figures f;
 
 	deployment_sum(request->snapshot->fleet, d, &f);
-	text_literal(text, "{\"deployment\":");
-	text_json(text, slice_of_string(d->name));
+	text_char(text, '{');
+	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
-	text_literal(text, ",\"state\":\"");
-	text_string(text, state_name(&f, now_ns));
-	text_literal(text, "\",\"breaker\":\"");
-	text_string(text, breaker_names[f.breaker]);
-	text_literal(text, "\",\"disabled\":");
-	text_add(text, f.disabled ? SLICE("true") : SLICE("false"));
-	add_milliseconds(
-		text, SLICE(",\"cooling_ms\":"), f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
-	add_number(text, SLICE(",\"in_flight\":"), f.in_flight);
-	add_number(text, SLICE(",\"provider_calls_max\":"), fleet_calls_max(first_use));
-	add_milliseconds(text, SLICE(",\"ewma_ms\":{\"unary\":"), f.ewma_ns[BALANCE_UNARY]);
-	add_milliseconds(text, SLICE(",\"first_token\":"), f.ewma_ns[BALANCE_STREAM]);
-	add_number(text, SLICE("},\"attempts\":"), f.attempts);
-	add_number(text, SLICE(",\"failures\":"), f.failures);
-	add_number(text, SLICE(",\"breaker_openings\":"), f.openings);
+	json_put_string(text, "state", state_name(&f, now_ns));
+	json_put_string(text, "breaker", breaker_names[f.breaker]);
+	json_put_bool(text, "disabled", f.disabled);
+	add_milliseconds(text, "cooling_ms", f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
+	json_put_u64(text, "in_flight", f.in_flight);
+	json_put_u64(text, "provider_calls_max", fleet_calls_max(first_use));
+	json_put_object(text, "ewma_ms");
+	add_milliseconds(text, "unary", f.ewma_ns[BALANCE_UNARY]);
+	add_milliseconds(text, "first_token", f.ewma_ns[BALANCE_STREAM]);
+	text_char(text, '}');
+	json_put_u64(text, "attempts", f.attempts);
+	json_put_u64(text, "failures", f.failures);
+	json_put_u64(text, "breaker_openings", f.openings);
 	text_char(text, '}');
 }
 
@@ -92,11 +78,8 @@ static void print_deployments(const struct request *request, struct text *text)
 	const struct fleet_option *use;
 
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	for (unsigned i = 0; (use = fleet_walk_next(&walk)); i++) {
-		if (i)
-			text_char(text, ',');
-		print_deployment(request, use, text);
-	}
+	while ((use = fleet_walk_next(&walk)))
+		print_deployment(request, use, json_put(text, NULL));
 	text_literal(text, "]}\n");
 }
 

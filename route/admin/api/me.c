@@ -1,6 +1,7 @@
 /* GET /admin/me: who asks, and which routes their role opens. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "core/version.h"
 #include "route/admin/api/reload.h"
 
@@ -26,9 +27,10 @@ static void print_client_listener(const struct request *request, struct text *js
 {
 	const struct listener_settings *listener = request->settings->listeners;
 
-	text_literal(json, ",\"client_listener\":{\"port\":");
-	text_u64(json, ntohs(((const struct sockaddr_in *)&listener->address)->sin_port)); /* where IPv6 has it too */
-	text_string(json, listener->has_tls ? ",\"tls\":true" : ",\"tls\":false");
+	/* IPv6 has the port at the same place. */
+	json_put_object(json, "client_listener");
+	json_put_u64(json, "port", ntohs(((const struct sockaddr_in *)&listener->address)->sin_port));
+	json_put_bool(json, "tls", listener->has_tls);
 	text_string(json, request->on_admin_listener ? ",\"same_origin\":false}" : ",\"same_origin\":true}");
 }
 
@@ -37,17 +39,14 @@ static void print_me(const struct request *request, struct text *json)
 	const struct admin_token_settings *token = request->admin_token;
 	enum admin_role role = token ? token->role : ROLE_OWNER;
 
-	text_literal(json, "{\"name\":");
-	text_json_or_null(json, slice_of_string(token ? token->name : NULL));
-	text_literal(json, ",\"role\":");
-	text_json(json, slice_of_string(role_name(role)));
-	text_literal(json, ",\"version\":");
-	text_json(json, slice_of_string(tollgate_version));
-	text_literal(json, ",\"node\":");
-	text_json(json, request->worker->services->node);
-	text_string(json, is_first_run(request->settings) ? ",\"first_run\":true" : ",\"first_run\":false");
+	text_char(json, '{');
+	json_put_string(json, "name", token ? token->name : NULL);
+	json_put_string(json, "role", role_name(role));
+	json_put_string(json, "version", tollgate_version);
+	json_put_text(json, "node", request->worker->services->node);
+	json_put_bool(json, "first_run", is_first_run(request->settings));
 	print_client_listener(request, json);
-	text_literal(json, ",\"may\":[");
+	json_put_array(json, "may");
 	print_routes(role, json);
 	text_literal(json, "]}\n");
 }

@@ -1,6 +1,7 @@
 /* The models with their prices and limits, and the keys that may use one. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "route/metering/money/price.h"
 
 enum { KEYS_A_PAGE = 1000 }; /* looked at */
@@ -18,38 +19,16 @@ static struct catalog_viewer viewer_of(const struct request *request, const stru
 		&request->settings->routing.more};
 }
 
-static void print_text(const char *opening, const char *value, struct text *json)
-{
-	text_string(json, opening);
-	text_json_or_null(json, slice_of_string(value));
-}
-
-static void print_texts(const char *opening, const struct strings *strings, struct text *json)
-{
-	text_string(json, opening);
-	for (unsigned i = 0; i < strings->count; i++)
-		print_text(i ? "," : "", strings->list[i], json);
-	text_char(json, ']');
-}
-
-static void print_bound(const char *opening, uint32_t tokens, struct text *json)
-{
-	text_string(json, opening);
-	if (tokens)
-		text_u64(json, tokens);
-	else
-		text_literal(json, "null");
-}
-
 static void print_providers(const struct model_settings *model, struct text *json)
 {
+	json_put_array(json, "providers");
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		unsigned first = 0;
 
 		while (model->deployments[first].provider != model->deployments[i].provider)
 			first++;
 		if (first == i)
-			print_text(i ? "," : ",\"providers\":[", model->deployments[i].provider_name, json);
+			json_put_string(json, NULL, model->deployments[i].provider_name);
 	}
 	text_char(json, ']');
 }
@@ -57,29 +36,30 @@ static void print_providers(const struct model_settings *model, struct text *jso
 /* A pico-USD a token is a thousand nano-USD a million tokens. */
 static void print_price(const struct price_settings *price, struct text *json)
 {
-	text_literal(json, "{\"input\":");
-	text_usd(json, 1000 * price->input_pusd);
-	text_literal(json, ",\"cached_input\":");
-	text_usd(json, 1000 * (price->has_cached_input ? price->cached_input_pusd : price->input_pusd));
-	text_literal(json, ",\"output\":");
-	text_usd(json, 1000 * price->output_pusd);
+	text_char(json, '{');
+	json_put_usd(json, "input", 1000 * price->input_pusd);
+	json_put_usd(
+		json, "cached_input", 1000 * (price->has_cached_input ? price->cached_input_pusd : price->input_pusd));
+	json_put_usd(json, "output", 1000 * price->output_pusd);
 	text_char(json, '}');
 }
 
 static void print_model(const struct model_settings *model, uint64_t wall_ns, struct text *json)
 {
-	print_text("{\"id\":", model->id, json);
-	print_texts(",\"aliases\":[", &model->aliases, json);
+	text_char(json, '{');
+	json_put_string(json, "id", model->id);
+	json_put_strings(json, "aliases", model->aliases.list, model->aliases.count);
 	print_providers(model, json);
-	text_string(json, model->price.known ? ",\"price\":" : ",\"price\":null");
-	if (model->price.known)
+	if (json_put_known(json, "price", model->price.known))
 		print_price(price_at(&model->price, wall_ns), json);
-	print_bound(",\"context_window\":", model->context_window, json);
-	print_bound(",\"max_output_tokens\":", model->max_output_tokens, json);
-	text_literal(json, ",\"quality\":");
-	text_milli(json, model->quality_milli);
-	print_texts(",\"capabilities\":[", &model->capabilities, json);
-	text_string(json, model->hosted ? ",\"hosted\":true}" : ",\"hosted\":false}");
+	if (json_put_known(json, "context_window", model->context_window))
+		text_u64(json, model->context_window);
+	if (json_put_known(json, "max_output_tokens", model->max_output_tokens))
+		text_u64(json, model->max_output_tokens);
+	text_milli(json_put(json, "quality"), model->quality_milli);
+	json_put_strings(json, "capabilities", model->capabilities.list, model->capabilities.count);
+	json_put_bool(json, "hosted", model->hosted);
+	text_char(json, '}');
 }
 
 static void print_models(const struct request *request, struct text *json)
@@ -142,19 +122,20 @@ static void print_keys(const struct request *request, struct text *json)
 	const struct question *question = request->handler;
 	struct tenant_walk walk = {.index = request->snapshot->keys, .kind = TENANT_KEY, .after = question->cursor};
 	const struct key_settings *key = NULL;
-	unsigned count = 0;
 
 	text_literal(json, "{\"data\":[");
 	for (unsigned i = 0; i < KEYS_A_PAGE && (key = tenant_walk_next(&walk)); i++) {
 		if (!may_use(request, key, question->model))
 			continue;
-		print_text(count++ ? ",{\"id\":" : "{\"id\":", key->id, json);
-		print_text(",\"name\":", key->name, json);
-		print_text(",\"workspace\":", key->workspace, json);
-		print_text(",\"team\":", key->team, json);
+		json_put_object(json, NULL);
+		json_put_string(json, "id", key->id);
+		json_put_string(json, "name", key->name);
+		json_put_string(json, "workspace", key->workspace);
+		json_put_string(json, "team", key->team);
 		text_char(json, '}');
 	}
-	print_text("],\"next_cursor\":", key ? key->id : NULL, json);
+	text_char(json, ']');
+	json_put_string(json, "next_cursor", key ? key->id : NULL);
 	text_literal(json, "}\n");
 }
 

@@ -2,6 +2,7 @@
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/admin/api/receipt_query.h"
 #include "route/routing/auto/decision.h"
 
@@ -24,8 +25,8 @@ static void answer_list(struct request *request, const struct store_query *query
 	enum { FRAME_BYTES = 64 };
 	struct text json = arena_text(&request->arena, query->json_size + FRAME_BYTES);
 
-	text_literal(&json, "{\"data\":");
-	text_add(&json, slice_of(query->json, query->json_size));
+	text_char(&json, '{');
+	text_add(json_put(&json, "data"), slice_of(query->json, query->json_size));
 	if (query->next_cursor) {
 		text_literal(&json, ",\"next_cursor\":\"");
 		text_u64(&json, query->next_cursor);

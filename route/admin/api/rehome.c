@@ -2,6 +2,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/arena_text.h"
+#include "core/json_write.h"
 #include "route/cluster/members.h"
 #include "route/metering/limits/cluster.h"
 
@@ -38,17 +39,13 @@ static void print_answer(const struct rehome *rehome, struct text *json)
 	const struct cluster *cluster = rehome->request->worker->services->cluster;
 	const struct escrow_move *move = &rehome->move;
 
-	text_literal(json, "{\"workspace\":");
-	text_json_or_null(json, rehome->workspace);
-	text_literal(json, ",\"home\":");
-	escrow_print_node(cluster, rehome->workspace.data ? move->home.owner : move->rehome.to, json);
-	text_literal(json, ",\"generation\":");
-	text_u64(json, move->home.generation);
-	text_literal(json, ",\"lost\":");
-	escrow_print_node(cluster, move->rehome.lost, json);
-	text_literal(json, ",\"at_risk_usd\":");
-	text_usd(json, move->rehome.at_risk_nusd);
-	text_literal(json, ",\"unconfirmed\":[");
+	text_char(json, '{');
+	json_put_text_or_null(json, "workspace", rehome->workspace);
+	escrow_print_node(cluster, rehome->workspace.data ? move->home.owner : move->rehome.to, json_put(json, "home"));
+	json_put_u64(json, "generation", move->home.generation);
+	escrow_print_node(cluster, move->rehome.lost, json_put(json, "lost"));
+	json_put_usd(json, "at_risk_usd", move->rehome.at_risk_nusd);
+	json_put_array(json, "unconfirmed");
 	for (unsigned i = 0; i < move->unconfirmed_count; i++) {
 		text_string(json, i ? "," : "");
 		escrow_print_node(cluster, move->unconfirmed[i], json);

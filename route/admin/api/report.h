@@ -7,7 +7,7 @@
 
 #include "route/admin/api/admin.h"
 #include "route/control/tenancy/tables.h"
-#include "route/admin/what_if/members.h"
+#include "route/admin/what_if/coverage.h"
 
 /* It lies in its request's arena, which work() must not use. */
 struct report {

@@ -1,6 +1,7 @@
 /* /admin/cache/semantic: a workspace's figures, and which cached questions a text would have matched. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "core/kconfig.h"
 #include "route/serve/model/semantic_embedding.h"
 #include "route/serve/model/semantic.h"
@@ -43,16 +44,12 @@ static void print_match(const struct semantic_match *match, const struct cache_e
 	char id[REQUEST_ID_BYTES];
 
 	request_id_print(&match->answer.request_id, id);
-	text_literal(json, "{\"request_id\":");
-	text_json(json, slice_of(id, sizeof(id)));
-	text_literal(json, ",\"model\":");
-	text_json(json, entry->model);
-	text_literal(json, ",\"similarity\":");
-	text_milli(json, match->similarity > 0 ? (uint64_t)(match->similarity * 1000) : 0);
-	text_literal(json, ",\"match\":");
-	text_string(json, match->objection ? "false" : "true");
-	text_literal(json, ",\"refused_by\":");
-	text_json_or_null(json, slice_of_string(match->objection));
+	text_char(json, '{');
+	json_put_text(json, "request_id", slice_of(id, sizeof(id)));
+	json_put_text(json, "model", entry->model);
+	text_milli(json_put(json, "similarity"), match->similarity > 0 ? (uint64_t)(match->similarity * 1000) : 0);
+	json_put_bool(json, "match", !match->objection);
+	json_put_string(json, "refused_by", match->objection);
 	text_char(json, '}');
 }
 

@@ -1,6 +1,7 @@
 /* Pulling the members' answers, no faster than the merge takes them, and answering the client. */
 #include "route/admin/fanout/internal.h"
 
+#include "core/json_write.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/offload.h"
@@ -171,7 +172,7 @@ static void list_unanswered(const struct fanout *fanout, struct text *text, void
 
 void fanout_print_unanswered(const struct fanout *fanout, struct text *json)
 {
-	text_literal(json, ",\"unanswered\":[");
+	json_put_array(json, "unanswered");
 	list_unanswered(fanout, json, text_json);
 	text_char(json, ']');
 }

@@ -1,6 +1,7 @@
 /* Merges of whole answers: the one that was found, sums, and a page of the audit log. The last two are offloaded. */
 #include "route/admin/fanout/internal.h"
 
+#include "core/json_write.h"
 #include "route/serve/request/offload.h"
 
 enum { FIGURES_BYTES_MAX = 256, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
@@ -334,12 +335,12 @@ static void print_audit(struct merging *merging)
 	for (size_t i = 0; i < to; i++) {
 		text_string(out, i ? "," : "");
 		text_add(out, slice_of(rows[i].names.data, rows[i].names.size - 1));
-		text_literal(out, ",\"node\":");
-		text_json(out, fanout->sources[rows[i].figures[0]].member->name);
+		json_put_text(out, "node", fanout->sources[rows[i].figures[0]].member->name);
 		text_char(out, '}');
 	}
-	text_literal(out, "],\"next_cursor\":");
-	text_json_or_null(out, to == fanout->limit && to < merging->count ? rows[to - 1].order : merging->horizon);
+	text_char(out, ']');
+	json_put_text_or_null(
+		out, "next_cursor", to == fanout->limit && to < merging->count ? rows[to - 1].order : merging->horizon);
 	fanout_print_unanswered(fanout, out);
 	text_char(out, '}');
 }

@@ -106,8 +106,8 @@ static void print_action(const struct recommendation *r, struct text *json)
 static void open_figure(const struct recommendation_rule *rule, int64_t value, struct text *json)
 {
 	text_char(json, '{');
-	member_string(json, "metric", rule->metric);
-	rule->print(member(json, "value"), value);
+	json_put_string(json, "metric", rule->metric);
+	rule->print(json_put(json, "value"), value);
 }
 
 void recommendation_print(const struct recommendation *r, bool measured, struct text *json)
@@ -115,28 +115,28 @@ void recommendation_print(const struct recommendation *r, bool measured, struct 
 	const struct recommendation_rule *rule = recommendation_rules[r->kind];
 
 	text_char(json, '{');
-	member_string(json, "id", r->id);
-	member_string(json, "kind", rule->name);
-	member_string(json, "category", rule->category);
-	member_string(json, "subject", r->subject);
-	member_string(json, "title", r->title);
-	member_string(json, "description", r->description);
-	open_figure(rule, r->estimate, member(json, "estimate"));
+	json_put_string(json, "id", r->id);
+	json_put_string(json, "kind", rule->name);
+	json_put_string(json, "category", rule->category);
+	json_put_string(json, "subject", r->subject);
+	json_put_string(json, "title", r->title);
+	json_put_string(json, "description", r->description);
+	open_figure(rule, r->estimate, json_put(json, "estimate"));
 	text_literal(json, "},\"evidence\":{");
 	text_string(json, r->evidence);
 	text_char(json, '}');
-	print_action(r, member(json, "action"));
-	member_string(json, "status", recommendation_statuses[r->status]);
+	print_action(r, json_put(json, "action"));
+	json_put_string(json, "status", recommendation_statuses[r->status]);
 	if (r->status == RECOMMENDATION_OPEN)
-		member_string(json, "decided_at", NULL);
+		json_put_null(json, "decided_at");
 	else
-		member_time(json, "decided_at", r->decided_ns);
+		json_put_time(json, "decided_at", r->decided_ns);
 	if (measured && r->status == RECOMMENDATION_APPLIED) {
-		open_figure(rule, r->outcome, member(json, "outcome"));
-		text_u64(member(json, "requests"), r->requests);
+		open_figure(rule, r->outcome, json_put(json, "outcome"));
+		json_put_u64(json, "requests", r->requests);
 		text_char(json, '}');
 	} else {
-		member_string(json, "outcome", NULL);
+		json_put_null(json, "outcome");
 	}
 	text_char(json, '}');
 }

@@ -137,20 +137,19 @@ int review_print(const struct review *review, enum recommendation_status status,
 	if (!json->data)
 		return -ENOMEM;
 	text_literal(json, "{\"object\":\"list\"");
-	member_coverage(json, &review->coverage);
-	text_char(member(json, "data"), '[');
+	coverage_print(json, &review->coverage);
+	json_put_array(json, "data");
 	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS; kind++) {
 		for (const struct trie_entry *at = NULL; row_next(&review->all, &at);) {
 			const struct recommendation *one = at->value;
 
 			if (one->kind != kind || (status != RECOMMENDATION_STATUSES && one->status != status))
 				continue;
-			member_comma(json);
-			recommendation_print(one, true, json);
+			recommendation_print(one, true, json_put(json, NULL));
 		}
 	}
 	text_char(json, ']');
-	member_flag(json, "has_more",
+	json_put_bool(json, "has_more",
 		review->has_more && (status == RECOMMENDATION_OPEN || status == RECOMMENDATION_STATUSES));
 	text_literal(json, "}\n");
 	return json->full ? -ENOMEM : 0;

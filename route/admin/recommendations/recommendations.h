@@ -7,7 +7,7 @@
 
 #include "route/admin/recommendations/recommendation.h"
 #include "route/admin/recommendations/traffic.h"
-#include "route/admin/what_if/members.h"
+#include "route/admin/what_if/coverage.h"
 #include "store/scan/scan.h"
 
 /* The caller sets traffic.snapshot, the coverage and what it needs of the next four; the rest is zero. */

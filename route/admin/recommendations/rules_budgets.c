@@ -72,11 +72,11 @@ static void offer(struct review *review, const struct holder *holder, const stru
 		"to %s.",
 		window, enough);
 	evidence = TEXT_OF(draft.evidence);
-	text_usd(member(&evidence, "limit_usd"), forecast->limit_nusd);
-	text_usd(member(&evidence, "spent_usd"), forecast->spent_nusd);
-	text_usd(member(&evidence, "daily_usd"), llround(forecast->daily_nusd));
-	member_time(&evidence, "runs_out_at", out_ns);
-	member_time(&evidence, "resets_at", forecast->end_day * LIMIT_DAY_NS);
+	json_put_usd(&evidence, "limit_usd", forecast->limit_nusd);
+	json_put_usd(&evidence, "spent_usd", forecast->spent_nusd);
+	json_put_usd(&evidence, "daily_usd", llround(forecast->daily_nusd));
+	json_put_time(&evidence, "runs_out_at", out_ns);
+	json_put_time(&evidence, "resets_at", forecast->end_day * LIMIT_DAY_NS);
 	draft.estimate = forecast->expected_nusd - forecast->limit_nusd;
 	draft.before[BEFORE_LIMIT_NUSD] = forecast->limit_nusd;
 	draft.before[BEFORE_FIRST_DAY] = forecast->first_day;

@@ -44,9 +44,9 @@ static void judge_idle(struct review *review, const struct tenant *tenant)
 	WRITE(draft.title, "Disable the idle key %s", key->name);
 	WRITE(draft.description, "It has made no call for %d days. A disabled key can be enabled again.", TRAFFIC_DAYS);
 	evidence = TEXT_OF(draft.evidence);
-	member_string(&evidence, "workspace", key->workspace);
-	text_u64(member(&evidence, "idle_days"), TRAFFIC_DAYS);
-	text_u64(member(&evidence, "earlier_requests"), earlier);
+	json_put_string(&evidence, "workspace", key->workspace);
+	json_put_u64(&evidence, "idle_days", TRAFFIC_DAYS);
+	json_put_u64(&evidence, "earlier_requests", earlier);
 	draft.estimate = 1;
 	draft.target = TENANT_KEY;
 	WRITE(draft.patch, "{\"disabled\":true}");
@@ -113,8 +113,7 @@ static unsigned list_needed(const struct traffic *traffic, const struct key_sett
 	for (unsigned i = 0; i < settings->model_count; i++) {
 		if (!needed[i] || !key_allows_model(traffic->snapshot->catalog, key, &settings->models[i]))
 			continue;
-		member_comma(json);
-		text_json(json, slice_of_string(settings->models[i].id));
+		json_put_string(json, NULL, settings->models[i].id);
 		count++;
 	}
 	return count;
@@ -136,10 +135,10 @@ static void judge_wide(struct review *review, const struct key_settings *key, co
 	WRITE(draft.description, "It may use %u models, and needs %u with their fallbacks. Set its models to [%s].",
 		allowed, needed, memory);
 	evidence = TEXT_OF(draft.evidence);
-	text_u64(member(&evidence, "requests"), used->served);
-	member_time(&evidence, "first_request_at", used->first_ns);
-	text_u64(member(&evidence, "models_allowed"), allowed);
-	text_u64(member(&evidence, "models_needed"), needed);
+	json_put_u64(&evidence, "requests", used->served);
+	json_put_time(&evidence, "first_request_at", used->first_ns);
+	json_put_u64(&evidence, "models_allowed", allowed);
+	json_put_u64(&evidence, "models_needed", needed);
 	draft.estimate = allowed - needed;
 	draft.before[0] = allowed;
 	draft.target = TENANT_KEY;

@@ -52,10 +52,10 @@ static void judge_cheaper(struct review *review, struct slice subject, const str
 		"{ when: { model: \"%s\", bucket: simple }, use: { model: \"%s\" } }",
 		large->id, small->id);
 	evidence = TEXT_OF(draft.evidence);
-	text_u64(member(&evidence, "shadows_compared"), shadows->compared);
-	text_u64(member(&evidence, "shadows_agreed"), shadows->agreed);
-	text_u64(member(&evidence, "simple_requests"), simple->requests);
-	text_usd(member(&evidence, "simple_spend_usd"), simple->cost_nusd);
+	json_put_u64(&evidence, "shadows_compared", shadows->compared);
+	json_put_u64(&evidence, "shadows_agreed", shadows->agreed);
+	json_put_u64(&evidence, "simple_requests", simple->requests);
+	json_put_usd(&evidence, "simple_spend_usd", simple->cost_nusd);
 	if (draft.estimate > 0)
 		review_offer(review, &draft);
 }
@@ -122,9 +122,9 @@ static void judge_prefix(struct review *review, struct slice subject, const stru
 		"part, as with cache_control. The estimate is for the first %d tokens alone.",
 		PREFIX_TOKENS);
 	evidence = TEXT_OF(draft.evidence);
-	text_u64(member(&evidence, "sampled_requests"), prefix->samples);
-	text_u64(member(&evidence, "with_repeated_prefix"), prefix->repeats);
-	text_u64(member(&evidence, "with_cached_tokens"), prefix->cached);
+	json_put_u64(&evidence, "sampled_requests", prefix->samples);
+	json_put_u64(&evidence, "with_repeated_prefix", prefix->repeats);
+	json_put_u64(&evidence, "with_cached_tokens", prefix->cached);
 	if (draft.estimate > 0)
 		review_offer(review, &draft);
 }

@@ -104,10 +104,10 @@ static void judge_hours(struct review *review, struct slice name, const struct h
 		"%s at least twice as long then. Give the model a second deployment, or add a rule with time_of_day.",
 		stream ? "A stream's first token takes" : "A whole answer takes");
 	evidence = TEXT_OF(draft.evidence);
-	member_string(&evidence, "hours_utc", when);
-	text_u64(member(&evidence, "slow_requests"), slow.requests);
-	print_ms(member(&evidence, "slow_ms"), wait_us(&slow));
-	print_ms(member(&evidence, "usual_ms"), wait_us(&usual));
+	json_put_string(&evidence, "hours_utc", when);
+	json_put_u64(&evidence, "slow_requests", slow.requests);
+	print_ms(json_put(&evidence, "slow_ms"), wait_us(&slow));
+	print_ms(json_put(&evidence, "usual_ms"), wait_us(&usual));
 	review_offer(review, &draft);
 }
 
@@ -170,11 +170,11 @@ static void judge_gpu(struct review *review, const struct provider_settings *pro
 		even_percent > 100 ? "No load pays for it: use a cheaper server, or none."
 				   : "Give it more calls, or use a cheaper server, or none.");
 	evidence = TEXT_OF(draft.evidence);
-	text_u64(member(&evidence, "requests"), gpu->requests);
-	text_usd(member(&evidence, "monthly_server_usd"), rent);
-	text_usd(member(&evidence, "monthly_api_usd"), api);
-	text_milli(member(&evidence, "utilisation_percent"), llround(percent * 1000));
-	text_milli(member(&evidence, "break_even_percent"), llround(even_percent * 1000));
+	json_put_u64(&evidence, "requests", gpu->requests);
+	json_put_usd(&evidence, "monthly_server_usd", rent);
+	json_put_usd(&evidence, "monthly_api_usd", api);
+	text_milli(json_put(&evidence, "utilisation_percent"), llround(percent * 1000));
+	text_milli(json_put(&evidence, "break_even_percent"), llround(even_percent * 1000));
 	draft.estimate = rent - api;
 	draft.before[BEFORE_RENT_NUSD] = rent;
 	draft.before[BEFORE_API_NUSD] = api;

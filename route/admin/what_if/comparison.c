@@ -96,12 +96,12 @@ static bool add_to_model(struct comparison *comparison, enum side side, const st
 static void print_outcome(struct text *json, const struct outcome *outcome)
 {
 	text_char(json, '{');
-	text_u64(member(json, "status"), outcome->status);
-	text_json_or_null(member(json, "model"), outcome->model);
-	text_json_or_null(member(json, "provider"), outcome->provider);
-	text_json_or_null(member(json, "credential"), outcome->credential);
-	text_usd(member(json, "cost_usd"), outcome->cost_nusd);
-	text_milli(member(json, "latency_ms"), outcome->latency_ns / NS_PER_US);
+	json_put_u64(json, "status", outcome->status);
+	json_put_text_or_null(json, "model", outcome->model);
+	json_put_text_or_null(json, "provider", outcome->provider);
+	json_put_text_or_null(json, "credential", outcome->credential);
+	json_put_usd(json, "cost_usd", outcome->cost_nusd);
+	text_milli(json_put(json, "latency_ms"), outcome->latency_ns / NS_PER_US);
 	text_char(json, '}');
 }
 
@@ -110,15 +110,14 @@ static void print_difference(struct text *json, const struct receipt *receipt, c
 	char id[REQUEST_ID_BYTES];
 
 	request_id_print(&receipt->request_id, id);
-	member_comma(json);
-	text_char(json, '{');
-	text_json(member(json, "request_id"), slice_of(id, sizeof(id)));
-	member_time(json, "timestamp", receipt->wall_ns);
-	text_json(member(json, "key_id"), receipt->key_id);
-	text_json_or_null(member(json, "requested_model"), receipt->requested_model);
-	member_flag(json, "replayed", result->replayed);
-	print_outcome(member(json, side_names[PAST]), &result->past);
-	print_outcome(member(json, side_names[WHAT_IF]), &result->what_if);
+	json_put_object(json, NULL);
+	json_put_text(json, "request_id", slice_of(id, sizeof(id)));
+	json_put_time(json, "timestamp", receipt->wall_ns);
+	json_put_text(json, "key_id", receipt->key_id);
+	json_put_text_or_null(json, "requested_model", receipt->requested_model);
+	json_put_bool(json, "replayed", result->replayed);
+	print_outcome(json_put(json, side_names[PAST]), &result->past);
+	print_outcome(json_put(json, side_names[WHAT_IF]), &result->what_if);
 	text_char(json, '}');
 }
 
@@ -160,36 +159,36 @@ static void print_latency(struct text *json, const struct sums *sums)
 		return;
 	}
 	text_char(json, '{');
-	text_milli(member(json, "mean"), sums->latency_us / sums->served);
-	text_milli(member(json, "p50"), percentile_us(sums, 50));
-	text_milli(member(json, "p95"), percentile_us(sums, 95));
-	text_milli(member(json, "p99"), percentile_us(sums, 99));
+	text_milli(json_put(json, "mean"), sums->latency_us / sums->served);
+	text_milli(json_put(json, "p50"), percentile_us(sums, 50));
+	text_milli(json_put(json, "p95"), percentile_us(sums, 95));
+	text_milli(json_put(json, "p99"), percentile_us(sums, 99));
 	text_char(json, '}');
 }
 
 static void print_sums(struct text *json, const struct sums *sums)
 {
 	text_char(json, '{');
-	text_u64(member(json, "served"), sums->served);
-	text_u64(member(json, "refused"), sums->over_budget + sums->rate_limited + sums->refused_otherwise);
-	text_u64(member(json, "failed"), sums->failed);
-	text_usd(member(json, "spend_usd"), sums->spend_nusd);
-	text_char(member(json, "refusals"), '{');
-	text_u64(member(json, "budget"), sums->over_budget);
-	text_u64(member(json, "rate_limit"), sums->rate_limited);
-	text_u64(member(json, "other"), sums->refused_otherwise);
+	json_put_u64(json, "served", sums->served);
+	json_put_u64(json, "refused", sums->over_budget + sums->rate_limited + sums->refused_otherwise);
+	json_put_u64(json, "failed", sums->failed);
+	json_put_usd(json, "spend_usd", sums->spend_nusd);
+	json_put_object(json, "refusals");
+	json_put_u64(json, "budget", sums->over_budget);
+	json_put_u64(json, "rate_limit", sums->rate_limited);
+	json_put_u64(json, "other", sums->refused_otherwise);
 	text_char(json, '}');
-	print_latency(member(json, "latency_ms"), sums);
+	print_latency(json_put(json, "latency_ms"), sums);
 	text_char(json, '}');
 }
 
 static void print_group(struct text *json, const struct group *group)
 {
 	text_char(json, '{');
-	text_u64(member(json, "receipts"), group->receipts);
-	text_u64(member(json, "different"), group->different);
+	json_put_u64(json, "receipts", group->receipts);
+	json_put_u64(json, "different", group->different);
 	for (enum side side = 0; side < SIDES; side++)
-		print_sums(member(json, side_names[side]), &group->sides[side]);
+		print_sums(json_put(json, side_names[side]), &group->sides[side]);
 	text_char(json, '}');
 }
 
@@ -199,13 +198,12 @@ static void print_models(struct text *json, const struct trie *models)
 	for (const struct trie_entry *at = NULL; row_next(models, &at);) {
 		const struct model_sums *sums = at->value;
 
-		member_comma(json);
-		text_char(json, '{');
-		text_json(member(json, "model"), at->name);
+		json_put_object(json, NULL);
+		json_put_text(json, "model", at->name);
 		for (enum side side = 0; side < SIDES; side++) {
-			text_char(member(json, side_names[side]), '{');
-			text_u64(member(json, "requests"), sums->requests[side]);
-			text_usd(member(json, "spend_usd"), sums->spend_nusd[side]);
+			json_put_object(json, side_names[side]);
+			json_put_u64(json, "requests", sums->requests[side]);
+			json_put_usd(json, "spend_usd", sums->spend_nusd[side]);
 			text_char(json, '}');
 		}
 		text_char(json, '}');
@@ -224,19 +222,19 @@ bool comparison_print(
 		return false;
 	coverage.receipts = comparison->replayed.receipts + comparison->repriced.receipts;
 	text_literal(json, "{\"object\":\"what_if\"");
-	member_coverage(json, &coverage);
-	print_group(member(json, "replayed"), &comparison->replayed);
-	print_group(member(json, "repriced"), &comparison->repriced);
-	text_u64(member(json, "assumed"), comparison->assumed);
-	text_u64(member(json, "without_history"), comparison->without_history);
-	text_char(member(json, "ignored"), '[');
+	coverage_print(json, &coverage);
+	print_group(json_put(json, "replayed"), &comparison->replayed);
+	print_group(json_put(json, "repriced"), &comparison->repriced);
+	json_put_u64(json, "assumed", comparison->assumed);
+	json_put_u64(json, "without_history", comparison->without_history);
+	json_put_array(json, "ignored");
 	text_add(json, ignored);
 	text_char(json, ']');
-	print_models(member(json, "models"), &comparison->models);
-	text_char(member(json, "differences"), '[');
+	print_models(json_put(json, "models"), &comparison->models);
+	json_put_array(json, "differences");
 	text_add(json, text_slice(&comparison->differences));
 	text_char(json, ']');
-	member_flag(json, "has_more", different_count(comparison) > comparison->differences_max);
+	json_put_bool(json, "has_more", different_count(comparison) > comparison->differences_max);
 	text_literal(json, "}\n");
 	return !json->full && !comparison->differences.full;
 }

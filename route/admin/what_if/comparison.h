@@ -2,7 +2,7 @@
 #ifndef ROUTE_ADMIN_WHAT_IF_COMPARISON_H
 #define ROUTE_ADMIN_WHAT_IF_COMPARISON_H
 
-#include "route/admin/what_if/members.h"
+#include "route/admin/what_if/coverage.h"
 #include "route/admin/what_if/replay.h"
 
 struct comparison *comparison_open(unsigned differences_max); /* NULL: memory is out */

@@ -51,10 +51,9 @@ static const char *gap_of(const char *path)
 
 static void print_item(struct text *json, const char *path, const char *reason)
 {
-	member_comma(json);
-	text_char(json, '{');
-	member_string(json, "field", path);
-	member_string(json, "reason", reason);
+	json_put_object(json, NULL);
+	json_put_string(json, "field", path);
+	json_put_string(json, "reason", reason);
 	text_char(json, '}');
 }
 

@@ -6,7 +6,7 @@
 #define ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
 
 #include "route/control/tenancy/tables.h"
-#include "route/admin/what_if/members.h"
+#include "route/admin/what_if/coverage.h"
 
 /* posted.c: as settings_parse(), of a text that gets at no variable and at no file that `running` has not read. */
 struct settings *what_if_parse(

@@ -1,6 +1,7 @@
 /* The figures of each workspace, for the admin API and for Prometheus. */
 #include "route/content/semantic/internal.h"
 
+#include "core/json_write.h"
 #include "core/metrics_print.h"
 
 #define GAUGE(name) name, "tollgate_cache_semantic_" name, METRICS_GAUGE
@@ -34,8 +35,8 @@ void semantic_print_json(const struct semantic *semantic, struct slice workspace
 {
 	uint64_t sums[SEMANTIC_FIGURES];
 
-	text_literal(text, "{\"builtin_embedder\":");
-	text_string(text, semantic->embedder ? "true" : "false");
+	text_char(text, '{');
+	json_put_bool(text, "builtin_embedder", semantic->embedder);
 	for (unsigned figure = 0; figure < SEMANTIC_FIGURES; figure++) {
 		sums[figure] = sum(semantic, workspace, figure);
 		text_char(text, ',');
@@ -43,11 +44,8 @@ void semantic_print_json(const struct semantic *semantic, struct slice workspace
 		text_char(text, ':');
 		text_u64(text, sums[figure]);
 	}
-	text_literal(text, ",\"false_hit_rate\":");
-	if (sums[SEMANTIC_VERIFIED])
+	if (json_put_known(text, "false_hit_rate", sums[SEMANTIC_VERIFIED]))
 		text_milli(text, 1000 * sums[SEMANTIC_FALSE_HITS] / sums[SEMANTIC_VERIFIED]);
-	else
-		text_literal(text, "null");
 	text_char(text, '}');
 }
 

@@ -7,6 +7,7 @@
 
 #include "core/buffer.h"
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/control/tenancy/shown_urls.h"
 #include "store/export/csv.h"
 
@@ -32,20 +33,14 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 		text_literal(json, "\"anonymous\"");
 	else
 		text_add(json, actor->id.data ? SLICE("\"token\"") : SLICE("\"master_key\""));
-	text_literal(json, ",\"id\":");
-	text_json_or_null(json, actor->id);
-	text_literal(json, ",\"name\":");
-	text_json_or_null(json, actor->name);
-	text_literal(json, ",\"role\":");
-	text_json_or_null(json, slice_of_string(actor->anonymous ? NULL : role_name(actor->role)));
-	if (actor->client_certificate.data) {
-		text_literal(json, ",\"client_certificate\":");
-		text_json(json, actor->client_certificate);
-	}
-	text_literal(json, "},\"address\":");
-	text_json(json, slice_of_string(actor->address));
-	text_literal(json, ",\"request_id\":");
-	text_json_or_null(json, actor->request_id);
+	json_put_text_or_null(json, "id", actor->id);
+	json_put_text_or_null(json, "name", actor->name);
+	json_put_string(json, "role", actor->anonymous ? NULL : role_name(actor->role));
+	if (actor->client_certificate.data)
+		json_put_text(json, "client_certificate", actor->client_certificate);
+	text_char(json, '}');
+	json_put_string(json, "address", actor->address);
+	json_put_text_or_null(json, "request_id", actor->request_id);
 }
 
 bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *kind, struct slice id,
@@ -71,12 +66,9 @@ bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *ki
 	text_string(&json, verb);
 	text_literal(&json, "\",\"object\":");
 	text_json(&json, id);
-	text_literal(&json, ",\"workspace\":");
-	text_json_or_null(&json, slice_of_string(workspace));
-	text_literal(&json, ",\"before\":");
-	text_add(&json, before.data ? before : SLICE("null"));
-	text_literal(&json, ",\"after\":");
-	text_add(&json, after.data ? after : SLICE("null"));
+	json_put_string(&json, "workspace", workspace);
+	text_add(json_put(&json, "before"), before.data ? before : SLICE("null"));
+	text_add(json_put(&json, "after"), after.data ? after : SLICE("null"));
 	text_char(&json, '}');
 	urls_shorten(&json, 0, WHOLE_URLS_NONE);
 	if (tenancy_add_record(&tenancy->change, RECORDS_AUDIT, slice_of(audit_id, sizeof(audit_id)), &json))
@@ -265,9 +257,8 @@ static int print_piece(struct audit_page *page)
 	page->cursor = SLICE_NONE;
 	if (page->csv || page->progress->more)
 		return rc;
-	text_literal(&page->text, "],\"next_cursor\":");
-	text_json_or_null(
-		&page->text, page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
+	text_char(&page->text, ']');
+	json_put_text_or_null(&page->text, "next_cursor", page->has_next_page ? slice_of(page->progress->last, ULID_TEXT_BYTES) : SLICE_NONE);
 	text_char(&page->text, '}');
 	return rc;
 }

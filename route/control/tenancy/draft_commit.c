@@ -1,6 +1,7 @@
 /* Turns a checked draft into a change: its records, its audit entry and its answer. */
 #include "route/control/tenancy/draft.h"
 
+#include "core/json_write.h"
 #include "route/control/tenancy/shown_urls.h"
 
 #include <stdlib.h>
@@ -16,10 +17,8 @@ static void print_changed(const struct tenancy *tenancy, const void *context, st
 	text_char(text, '{');
 	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
 	urls_shorten(text, 0, whole_urls_of(d->ask->actor.role, d->ask->kind, !d->stored));
-	if (d->secret_bytes) {
-		text_literal(text, ",\"secret\":");
-		text_json(text, slice_of(d->secret, d->secret_bytes));
-	}
+	if (d->secret_bytes)
+		json_put_text(text, "secret", slice_of(d->secret, d->secret_bytes));
 	text_char(text, '}');
 }
 

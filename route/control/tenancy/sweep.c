@@ -4,6 +4,7 @@
  */
 #include "route/control/tenancy/internal.h"
 
+#include "core/json_write.h"
 #include "core/log.h"
 
 #include <stdlib.h>
@@ -17,20 +18,15 @@ static void print_state(const struct tenancy *tenancy, const void *context, stru
 	const struct trusted_clock *clock = &tenancy->retention.clock;
 	const struct tenancy_sweep *sweep = context;
 
-	text_literal(json, "{\"trusted_time\":\"");
-	text_rfc3339(json, trusted_clock_ns(clock, tenancy_wall_ns(tenancy)));
-	text_literal(json, "\",\"clock_ahead_s\":");
-	text_u64(json, tenancy_clock_ahead_s(tenancy));
-	text_literal(json, ",\"trusts_clock_in_s\":");
-	if (tenancy->retention.ahead)
+	text_char(json, '{');
+	json_put_time(json, "trusted_time", trusted_clock_ns(clock, tenancy_wall_ns(tenancy)));
+	json_put_u64(json, "clock_ahead_s", tenancy_clock_ahead_s(tenancy));
+	if (json_put_known(json, "trusts_clock_in_s", tenancy->retention.ahead))
 		text_u64(json, (TRUSTED_CLOCK_PATIENCE_NS - clock->doubted_for_ns) / NS_PER_S);
-	else
-		text_literal(json, "null");
 	if (sweep) {
-		text_literal(json, ",\"erased\":{\"receipts\":");
-		text_u64(json, sweep->receipts);
-		text_literal(json, ",\"audit_records\":");
-		text_u64(json, sweep->audit_records);
+		json_put_object(json, "erased");
+		json_put_u64(json, "receipts", sweep->receipts);
+		json_put_u64(json, "audit_records", sweep->audit_records);
 		text_char(json, '}');
 	}
 	text_char(json, '}');

@@ -2,6 +2,7 @@
 #include "route/control/tenancy/tenant.h"
 
 #include "core/buffer.h"
+#include "core/json_write.h"
 #include "core/rand.h"
 #include "core/ulid.h"
 #include "route/settings/guardrails.h"
@@ -398,12 +399,6 @@ struct tenant *tenant_copy(const struct tenant *tenant, struct json_parser *json
 
 /* ---- as people see them ---- */
 
-static void print_time(struct text *json, struct slice name, uint64_t wall_ns)
-{
-	text_add(json, name);
-	print_time_or_null(&wall_ns, json);
-}
-
 const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns)
 {
 	if (key->revoked_at_ns)
@@ -415,12 +410,11 @@ const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns)
 
 static void print_key(const struct key_settings *key, const struct tenant *tenant, uint64_t wall_ns, struct text *json)
 {
-	text_literal(json, "\"status\":\"");
-	text_string(json, tenant_key_status(key, wall_ns));
-	text_literal(json, "\",\"secret_prefix\":");
-	text_json_or_null(json, slice_of_string(tenant ? tenant->meta.secret_prefix : NULL));
-	print_time(json, SLICE(",\"previous_secret_until\":"), key->revoked_at_ns ? 0 : key->previous_until_ns);
-	print_time(json, SLICE(",\"revoked_at\":"), key->revoked_at_ns);
+	json_put_string(json, "status", tenant_key_status(key, wall_ns));
+	json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
+	print_time_or_null(
+		&(uint64_t){key->revoked_at_ns ? 0 : key->previous_until_ns}, json_put(json, "previous_secret_until"));
+	print_time_or_null(&(uint64_t){key->revoked_at_ns}, json_put(json, "revoked_at"));
 	text_char(json, ',');
 }
 
@@ -429,17 +423,12 @@ void tenant_print(
 {
 	const struct tenant_shape *shape = &tenant_shapes[kind];
 
-	if (!shape->param_id) {
-		text_literal(json, "\"id\":");
-		text_json(json, slice_of_string(shape->id_of(item)));
-		text_char(json, ',');
-	}
-	text_literal(json, "\"object\":\"");
-	text_string(json, shape->name);
-	text_literal(json, "\",\"declared\":");
-	text_add(json, tenant ? SLICE("false") : SLICE("true"));
-	print_time(json, SLICE(",\"created_at\":"), tenant ? tenant->meta.created_ns : 0);
-	print_time(json, SLICE(",\"updated_at\":"), tenant ? tenant->meta.updated_ns : 0);
+	if (!shape->param_id)
+		json_put_string(json, "id", shape->id_of(item));
+	json_put_string(json, "object", shape->name);
+	json_put_bool(json, "declared", !tenant);
+	print_time_or_null(&(uint64_t){tenant ? tenant->meta.created_ns : 0}, json_put(json, "created_at"));
+	print_time_or_null(&(uint64_t){tenant ? tenant->meta.updated_ns : 0}, json_put(json, "updated_at"));
 	text_char(json, ',');
 	if (kind == TENANT_KEY)
 		print_key(item, tenant, wall_ns, json);

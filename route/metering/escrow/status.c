@@ -1,4 +1,5 @@
 /* `rights` in GET /admin/cluster, and the escrow's metrics. */
+#include "core/json_write.h"
 #include "core/metrics_print.h"
 #include "route/metering/escrow/service_internal.h"
 
@@ -21,34 +22,27 @@ void escrow_print_node(const struct cluster *cluster, uint64_t id, struct text *
 
 static void print_sums(struct escrow_sums sums, struct text *json)
 {
-	text_literal(json, ",\"held_usd\":");
-	text_usd(json, sums.held_nusd);
-	text_literal(json, ",\"held_elsewhere_usd\":");
-	text_usd(json, sums.held_elsewhere_nusd);
-	text_literal(json, ",\"lent_usd\":");
-	text_usd(json, sums.lent_nusd);
-	text_literal(json, ",\"unaccounted_usd\":");
-	text_usd(json, sums.lost_nusd);
+	json_put_usd(json, "held_usd", sums.held_nusd);
+	json_put_usd(json, "held_elsewhere_usd", sums.held_elsewhere_nusd);
+	json_put_usd(json, "lent_usd", sums.lent_nusd);
+	json_put_usd(json, "unaccounted_usd", sums.lost_nusd);
 }
 
 static void print_workspace(struct escrow_service *service, const struct escrow_tenant *tenant, struct text *json)
 {
 	struct escrow_home home = escrow_home(service->escrow, tenant->hash);
 
-	text_literal(json, "{\"workspace\":");
-	text_json(json, slice_of_string(tenant->id));
-	text_literal(json, ",\"home\":");
-	escrow_print_node(service->options.cluster, home.owner, json);
-	text_literal(json, ",\"deputy\":");
-	escrow_print_node(service->options.cluster, home.holder == home.owner ? 0 : home.holder, json);
-	text_literal(json, ",\"generation\":");
-	text_u64(json, home.generation);
-	text_literal(json, ",\"state\":\"");
-	text_string(json, !home.generation ? "unclaimed"
-			  : !home.accepted ? "moving"
-			  : home.frozen    ? "frozen"
-					   : "ready");
-	text_char(json, '"');
+	text_char(json, '{');
+	json_put_string(json, "workspace", tenant->id);
+	escrow_print_node(service->options.cluster, home.owner, json_put(json, "home"));
+	escrow_print_node(
+		service->options.cluster, home.holder == home.owner ? 0 : home.holder, json_put(json, "deputy"));
+	json_put_u64(json, "generation", home.generation);
+	json_put_string(json, "state",
+		!home.generation ? "unclaimed"
+		: !home.accepted ? "moving"
+		: home.frozen    ? "frozen"
+				 : "ready");
 	print_sums(escrow_workspace_sums(service->escrow, tenant->hash), json);
 	text_char(json, '}');
 }
@@ -59,13 +53,12 @@ void escrow_print_status(void *context, struct text *json)
 	struct escrow_service *service = context;
 	const struct trie_entry *at;
 
-	text_literal(json, ",\"rights\":{\"mode\":");
-	text_json(json, slice_of_string(modes[cluster_settings(service->options.cluster)->budget_mode]));
+	json_put_object(json, "rights");
+	json_put_string(json, "mode", modes[cluster_settings(service->options.cluster)->budget_mode]);
 	print_sums(escrow_sums(service->escrow), json);
 	pthread_mutex_lock(&service->lock);
-	text_literal(json, ",\"workspace_count\":");
-	text_u64(json, service->tenants.count);
-	text_literal(json, ",\"workspaces\":[");
+	json_put_u64(json, "workspace_count", service->tenants.count);
+	json_put_array(json, "workspaces");
 	at = trie_first(&service->tenants);
 	for (unsigned i = 0; at && i < WORKSPACES_SHOWN; i++, at = trie_after(&service->tenants, at->name)) {
 		text_string(json, i ? "," : "");

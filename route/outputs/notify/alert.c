@@ -2,6 +2,7 @@
 #include "route/outputs/notify/alert.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "core/ulid.h"
 #include "route/metering/limits/cluster.h"
 #include "route/outputs/notify/auto_reload.h"
@@ -78,32 +79,20 @@ static void print_body(const struct webhook_shard *own, const struct report *r, 
 	text_literal(json, "{\"id\":\"alert_");
 	text_add(json, slice_of(id_text, sizeof(id_text)));
 	text_string(json, r->full ? "\",\"type\":\"budget.exceeded\"" : "\",\"type\":\"budget.threshold\"");
-	text_literal(json, ",\"created_at\":\"");
-	text_rfc3339(json, shard_wall_ns(own->shard));
-	text_literal(json, "\",\"node\":");
-	text_json(json, own->node);
-	text_literal(json, ",\"workspace\":");
-	text_json(json, slice_of_string(r->workspace->id));
-	text_literal(json, ",\"scope\":\"");
-	text_string(json, budget_scope_name(r->scope->place));
-	text_literal(json, "\",\"scope_id\":");
-	text_json_or_null(json, slice_of_string(scope_id(r)));
-	text_literal(json, ",\"window\":\"");
-	text_string(json, budget_window_name(r->window));
-	text_literal(json, "\",\"window_begins\":");
-	print_day(json, budget_first_day(r->window, r->day));
-	text_literal(json, ",\"threshold_percent\":");
-	text_u64(json, r->full ? 100 : r->workspace->alert_threshold_percent);
-	text_literal(json, ",\"budget_usd\":");
-	text_usd(json, limit_nusd);
-	text_literal(json, ",\"spent_usd\":");
-	text_usd(json, r->account->used_nusd);
-	text_literal(json, ",\"reserved_usd\":");
-	text_usd(json, r->account->reserved_nusd);
-	text_literal(json, ",\"unaccounted_usd\":");
-	text_usd(json, r->account->lost_nusd);
+	json_put_time(json, "created_at", shard_wall_ns(own->shard));
+	json_put_text(json, "node", own->node);
+	json_put_string(json, "workspace", r->workspace->id);
+	json_put_string(json, "scope", budget_scope_name(r->scope->place));
+	json_put_string(json, "scope_id", scope_id(r));
+	json_put_string(json, "window", budget_window_name(r->window));
+	print_day(json_put(json, "window_begins"), budget_first_day(r->window, r->day));
+	json_put_u64(json, "threshold_percent", r->full ? 100 : r->workspace->alert_threshold_percent);
+	json_put_usd(json, "budget_usd", limit_nusd);
+	json_put_usd(json, "spent_usd", r->account->used_nusd);
+	json_put_usd(json, "reserved_usd", r->account->reserved_nusd);
+	json_put_usd(json, "unaccounted_usd", r->account->lost_nusd);
 	print_text(r, json);
-	text_literal(json, "}");
+	text_char(json, '}');
 }
 
 static void deliver(struct webhook_shard *own, const struct report *report)

@@ -2,6 +2,7 @@
 #include "route/outputs/notify/auto_reload.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "store/ledger.h"
 
 #include <stdlib.h>
@@ -96,19 +97,16 @@ static void print_body(
 {
 	const struct webhook_shard *own = reload->own;
 
-	text_literal(json, "{\"id\":");
-	text_json(json, slice_of(reload->reference, reload->reference_bytes));
+	text_char(json, '{');
+	json_put_text(json, "id", slice_of(reload->reference, reload->reference_bytes));
 	text_literal(json, ",\"type\":\"balance.reload\",\"created_at\":\"");
 	text_rfc3339(json, shard_wall_ns(own->shard));
 	text_literal(json, "\",\"workspace\":");
 	text_json(json, slice_of_string(workspace->id));
-	text_literal(json, ",\"amount_usd\":");
-	text_usd(json, workspace->auto_reload_amount_nusd);
-	text_literal(json, ",\"balance_usd\":");
-	text_usd(json, left_nusd);
-	text_literal(json, ",\"threshold_usd\":");
-	text_usd(json, workspace->auto_reload_threshold_nusd);
-	text_literal(json, "}");
+	json_put_usd(json, "amount_usd", workspace->auto_reload_amount_nusd);
+	json_put_usd(json, "balance_usd", left_nusd);
+	json_put_usd(json, "threshold_usd", workspace->auto_reload_threshold_nusd);
+	text_char(json, '}');
 }
 
 static bool is_low(const struct workspace_settings *workspace, int64_t left_nusd)

@@ -2,6 +2,7 @@
 #include "route/routing/auto/decision.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 
 static const char *const reasons[] = {
 	[VERDICT_CHOSEN] = "it served the request",
@@ -25,58 +26,36 @@ static const char *const reasons[] = {
 
 _Static_assert(sizeof(reasons) / sizeof(reasons[0]) == VERDICT_COUNT, "each verdict has a reason");
 
-static void add_text(struct text *t, struct slice name, struct slice value)
+static void add_milli(struct text *t, const char *name, bool known, uint64_t value)
 {
-	text_add(t, name);
-	text_json_or_null(t, value);
-}
-
-static void add_bool(struct text *t, struct slice name, bool value)
-{
-	text_add(t, name);
-	text_string(t, value ? "true" : "false");
-}
-
-static void add_milli(struct text *t, struct slice name, bool known, uint64_t value)
-{
-	text_add(t, name);
-	if (known)
+	if (json_put_known(t, name, known))
 		text_milli(t, value);
-	else
-		text_literal(t, "null");
 }
 
-static void add_number(struct text *t, struct slice name, bool known, uint64_t value)
+static void add_number(struct text *t, const char *name, bool known, uint64_t value)
 {
-	text_add(t, name);
-	if (known)
+	if (json_put_known(t, name, known))
 		text_u64(t, value);
-	else
-		text_literal(t, "null");
 }
 
 static void print_figures(const struct receipt_figures *f, struct text *t)
 {
-	add_number(t, SLICE(",\"place\":"), f->place, f->place);
-	add_milli(t, SLICE(",\"quality\":"), true, f->quality_milli);
-	text_literal(t, ",\"cost_usd\":");
-	if (f->priced)
+	add_number(t, "place", f->place, f->place);
+	add_milli(t, "quality", true, f->quality_milli);
+	if (json_put_known(t, "cost_usd", f->priced))
 		text_usd(t, f->cost_nusd);
-	else
-		text_literal(t, "null");
-	add_milli(t, SLICE(",\"latency_ms\":"), f->latency_ns, f->latency_ns / NS_PER_US);
-	add_number(t, SLICE(",\"context_window\":"), f->context_tokens, f->context_tokens);
+	add_milli(t, "latency_ms", f->latency_ns, f->latency_ns / NS_PER_US);
+	add_number(t, "context_window", f->context_tokens, f->context_tokens);
 }
 
 static void print_candidates(const struct receipt *r, struct text *t)
 {
-	text_literal(t, ",\"candidates\":[");
+	json_put_array(t, "candidates");
 	for (unsigned i = 0; i < r->candidate_count; i++) {
-		if (i)
-			text_char(t, ',');
-		add_text(t, SLICE("{\"model\":"), r->candidates[i].model);
-		add_text(t, SLICE(",\"verdict\":"), receipt_verdict_name(r->candidates[i].verdict));
-		add_text(t, SLICE(",\"why\":"), slice_of_string(reasons[r->candidates[i].verdict]));
+		json_put_object(t, NULL);
+		json_put_text_or_null(t, "model", r->candidates[i].model);
+		json_put_text_or_null(t, "verdict", receipt_verdict_name(r->candidates[i].verdict));
+		json_put_text_or_null(t, "why", slice_of_string(reasons[r->candidates[i].verdict]));
 		if (r->decision.made && r->figures[i].known)
 			print_figures(&r->figures[i], t);
 		text_char(t, '}');
@@ -90,17 +69,17 @@ static void print_request(const struct receipt *r, struct text *t)
 	const struct receipt_decision *d = &r->decision;
 	bool ranked = d->made && d->automatic;
 
-	add_number(t, SLICE(",\"rule\":"), d->made && d->rule, d->rule);
-	add_text(t, SLICE(",\"priority\":"), ranked ? priorities[d->priority] : slice_of(NULL, 0));
-	add_text(t, SLICE(",\"bucket\":"), r->bucket);
-	add_milli(t, SLICE(",\"score\":"), r->has_score, r->score_milli);
-	add_bool(t, SLICE(",\"unsure\":"), ranked && d->unsure);
-	add_text(t, SLICE(",\"reason\":"), r->reason);
-	add_milli(t, SLICE(",\"quality_needed\":"), ranked, d->quality_milli);
-	add_bool(t, SLICE(",\"quality_asked\":"), ranked && d->quality_asked);
-	add_number(t, SLICE(",\"max_latency_ms\":"), ranked && d->latency_ns, d->latency_ns / NS_PER_MS);
-	add_number(t, SLICE(",\"tokens\":"), ranked, d->tokens);
-	add_number(t, SLICE(",\"output_cap\":"), r->output_cap_tokens, r->output_cap_tokens);
+	add_number(t, "rule", d->made && d->rule, d->rule);
+	json_put_text_or_null(t, "priority", ranked ? priorities[d->priority] : slice_of(NULL, 0));
+	json_put_text_or_null(t, "bucket", r->bucket);
+	add_milli(t, "score", r->has_score, r->score_milli);
+	json_put_bool(t, "unsure", ranked && d->unsure);
+	json_put_text_or_null(t, "reason", r->reason);
+	add_milli(t, "quality_needed", ranked, d->quality_milli);
+	json_put_bool(t, "quality_asked", ranked && d->quality_asked);
+	add_number(t, "max_latency_ms", ranked && d->latency_ns, d->latency_ns / NS_PER_MS);
+	add_number(t, "tokens", ranked, d->tokens);
+	add_number(t, "output_cap", r->output_cap_tokens, r->output_cap_tokens);
 }
 
 static void print_replay(const struct receipt *r, struct text *t)
@@ -108,16 +87,14 @@ static void print_replay(const struct receipt *r, struct text *t)
 	struct decision_replay replay;
 
 	if (!decision_replay(r, &replay)) {
-		text_literal(t, ",\"replay\":null");
+		json_put_null(t, "replay");
 		return;
 	}
 	text_literal(t, ",\"replay\":{\"order\":[");
-	for (unsigned i = 0; i < replay.count; i++) {
-		if (i)
-			text_char(t, ',');
-		text_json(t, r->candidates[replay.order[i]].model);
-	}
-	add_bool(t, SLICE("],\"agrees\":"), replay.agrees);
+	for (unsigned i = 0; i < replay.count; i++)
+		json_put_text(t, NULL, r->candidates[replay.order[i]].model);
+	text_char(t, ']');
+	json_put_bool(t, "agrees", replay.agrees);
 	text_char(t, '}');
 }
 
@@ -128,15 +105,14 @@ void decision_print(const struct receipt *r, struct text *t)
 	ulid_print(&r->request_id, id);
 	text_literal(t, "{\"request_id\":\"req_");
 	text_add(t, slice_of(id, sizeof(id)));
-	text_literal(t, "\",\"timestamp\":\"");
-	text_rfc3339(t, r->wall_ns);
-	add_text(t, SLICE("\",\"requested_model\":"), r->requested_model);
-	add_text(t, SLICE(",\"winner\":"), r->winner);
-	add_text(t, SLICE(",\"strategy\":"), r->strategy);
-	add_number(t, SLICE(",\"status\":"), true, r->status);
-	text_literal(t, ",\"error\":");
-	receipt_print_error(&r->error, t);
-	add_bool(t, SLICE(",\"fallback_used\":"), receipt_fallback_used(r));
+	text_char(t, '"');
+	json_put_time(t, "timestamp", r->wall_ns);
+	json_put_text_or_null(t, "requested_model", r->requested_model);
+	json_put_text_or_null(t, "winner", r->winner);
+	json_put_text_or_null(t, "strategy", r->strategy);
+	json_put_u64(t, "status", r->status);
+	receipt_print_error(&r->error, json_put(t, "error"));
+	json_put_bool(t, "fallback_used", receipt_fallback_used(r));
 	print_request(r, t);
 	print_candidates(r, t);
 	print_replay(r, t);

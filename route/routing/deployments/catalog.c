@@ -6,6 +6,7 @@
 
 #include "core/clock.h"
 #include "core/glob.h"
+#include "core/json_write.h"
 #include "core/nearest.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/metering/money/price.h"
@@ -305,49 +306,36 @@ bool catalog_suggest(const struct catalog *catalog, struct slice name, struct te
 	return count > 0;
 }
 
-static void print_capabilities(const struct strings *capabilities, struct text *text)
-{
-	text_literal(text, ",\"capabilities\":[");
-	for (unsigned i = 0; i < capabilities->count; i++) {
-		if (i)
-			text_char(text, ',');
-		text_json(text, slice_of_string(capabilities->list[i]));
-	}
-	text_char(text, ']');
-}
-
 /* Pico-USD a token as USD per million tokens. */
 static void print_rate(struct text *text, const char *name, int64_t pusd)
 {
-	text_string(text, name);
-	text_usd(text, pusd * 1000);
+	json_put_usd(text, name, pusd * 1000);
 }
 
 static void print_piece(struct text *text, const char *name, int64_t nusd)
 {
-	if (nusd == 0)
-		return;
-	text_string(text, name);
-	text_usd(text, nusd);
+	if (nusd)
+		json_put_usd(text, name, nusd);
 }
 
 /* The main rates, in the words and units of the configuration. */
 static void print_price(const struct price_settings *price, struct text *text)
 {
-	print_rate(text, ",\"price\":{\"input\":", price->input_pusd);
+	json_put_object(text, "price");
+	print_rate(text, "input", price->input_pusd);
 	if (price->has_cached_input)
-		print_rate(text, ",\"cached_input\":", price->cached_input_pusd);
+		print_rate(text, "cached_input", price->cached_input_pusd);
 	if (price->has_cache_write)
-		print_rate(text, ",\"cache_write\":", price->cache_write_pusd);
-	print_rate(text, ",\"output\":", price->output_pusd);
-	print_piece(text, ",\"image\":", price->image_nusd);
-	print_piece(text, ",\"per_minute\":", price->per_minute_nusd);
-	print_piece(text, ",\"per_million_chars\":", price->per_million_chars_nusd);
+		print_rate(text, "cache_write", price->cache_write_pusd);
+	print_rate(text, "output", price->output_pusd);
+	print_piece(text, "image", price->image_nusd);
+	print_piece(text, "per_minute", price->per_minute_nusd);
+	print_piece(text, "per_million_chars", price->per_million_chars_nusd);
 	if (price->above_tokens) {
-		text_literal(text, ",\"above\":{\"tokens\":");
-		text_u64(text, price->above_tokens);
-		print_rate(text, ",\"input\":", price->above_input_pusd);
-		print_rate(text, ",\"output\":", price->above_output_pusd);
+		json_put_object(text, "above");
+		json_put_u64(text, "tokens", price->above_tokens);
+		print_rate(text, "input", price->above_input_pusd);
+		print_rate(text, "output", price->above_output_pusd);
 		text_char(text, '}');
 	}
 	text_char(text, '}');
@@ -367,22 +355,17 @@ void catalog_print_model(const struct catalog *catalog, const struct model_setti
 	const char *owner = model->deployment_count ? catalog->settings->providers[model->deployments[0].provider].name
 						    : "tollgate";
 
-	text_literal(text, "{\"id\":");
-	text_json(text, listed_name(model));
+	text_char(text, '{');
+	json_put_text(text, "id", listed_name(model));
 	text_literal(text, ",\"object\":\"model\",\"created\":");
 	text_u64(text, created_s);
-	text_literal(text, ",\"owned_by\":");
-	text_json(text, slice_of_string(owner));
-	if (model->context_window) {
-		text_literal(text, ",\"context_window\":");
-		text_u64(text, model->context_window);
-	}
-	if (model->max_output_tokens) {
-		text_literal(text, ",\"max_output_tokens\":");
-		text_u64(text, model->max_output_tokens);
-	}
+	json_put_string(text, "owned_by", owner);
+	if (model->context_window)
+		json_put_u64(text, "context_window", model->context_window);
+	if (model->max_output_tokens)
+		json_put_u64(text, "max_output_tokens", model->max_output_tokens);
 	if (model->capabilities.count)
-		print_capabilities(&model->capabilities, text);
+		json_put_strings(text, "capabilities", model->capabilities.list, model->capabilities.count);
 	if (model->price.known)
 		print_price(price_at(&model->price, wall_ns), text);
 	if (model->hosted)
@@ -398,41 +381,26 @@ bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, 
 void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
 	uint64_t wall_ns, struct text *text)
 {
-	bool first = true;
-
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < catalog->settings->model_count; i++) {
 		const struct model_settings *model = &catalog->settings->models[i];
 
-		if (!catalog_shows(catalog, viewer, model))
-			continue;
-		if (!first)
-			text_char(text, ',');
-		first = false;
-		catalog_print_model(catalog, model, created_s, wall_ns, text);
+		if (catalog_shows(catalog, viewer, model))
+			catalog_print_model(catalog, model, created_s, wall_ns, json_put(text, NULL));
 	}
 	text_literal(text, "]}");
-}
-
-static void print_limit(struct text *text, const char *name, uint32_t limit)
-{
-	text_string(text, name);
-	if (limit)
-		text_u64(text, limit);
-	else
-		text_literal(text, "null");
 }
 
 void catalog_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
 {
 	text_literal(text, "{\"type\":\"model\",\"id\":");
 	text_json(text, listed_name(model));
-	text_literal(text, ",\"display_name\":");
-	text_json(text, listed_name(model));
-	text_literal(text, ",\"created_at\":\"");
-	text_rfc3339(text, created_s * NS_PER_S);
-	print_limit(text, "\",\"max_input_tokens\":", model->context_window);
-	print_limit(text, ",\"max_tokens\":", model->max_output_tokens);
+	json_put_text(text, "display_name", listed_name(model));
+	json_put_time(text, "created_at", created_s * NS_PER_S);
+	if (json_put_known(text, "max_input_tokens", model->context_window))
+		text_u64(text, model->context_window);
+	if (json_put_known(text, "max_tokens", model->max_output_tokens))
+		text_u64(text, model->max_output_tokens);
 	text_char(text, '}');
 }
 
@@ -478,16 +446,12 @@ void catalog_print_messages_list(const struct catalog *catalog, struct catalog_v
 
 		if (!catalog_shows(catalog, viewer, model))
 			continue;
-		if (first)
-			text_char(text, ',');
-		else
-			first = model;
+		first = first ? first : model;
 		last = model;
-		catalog_print_messages_model(model, created_s, text);
+		catalog_print_messages_model(model, created_s, json_put(text, NULL));
 	}
 	text_string(text, range.more ? "],\"has_more\":true,\"first_id\":" : "],\"has_more\":false,\"first_id\":");
 	text_json_or_null(text, first ? listed_name(first) : SLICE_NONE);
-	text_literal(text, ",\"last_id\":");
-	text_json_or_null(text, last ? listed_name(last) : SLICE_NONE);
+	json_put_text_or_null(text, "last_id", last ? listed_name(last) : SLICE_NONE);
 	text_char(text, '}');
 }

@@ -1,6 +1,6 @@
 /* `tollgate what-if`: the past and its replay under another configuration, side by side. */
+#include "core/json_write.h"
 #include "route/settings/load.h"
-#include "route/admin/what_if/members.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/table.h"
@@ -148,10 +148,10 @@ static bool ask(struct client *client, struct slice config, const char *since, c
 	if (!body.data)
 		return client_fail(client, "out of memory");
 	text_char(&body, '{');
-	text_json_or_null(member(&body, "config"), config);
-	member_string(&body, "since", since);
-	member_string(&body, "until", until);
-	text_u64(member(&body, "limit"), limit);
+	json_put_text_or_null(&body, "config", config);
+	json_put_string(&body, "since", since);
+	json_put_string(&body, "until", until);
+	json_put_u64(&body, "limit", limit);
 	text_char(&body, '}');
 	if (terminal_of(stderr).width)
 		fputs("Replaying...\n", stderr);

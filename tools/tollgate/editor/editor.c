@@ -1,6 +1,7 @@
 /* See editor.h. This file shows, checks and applies a text. */
 #include "tools/tollgate/editor/edit.h"
 
+#include "core/json_write.h"
 #include "core/kconfig.h"
 #include "route/settings/exposure.h"
 #include "route/settings/changes.h"
@@ -55,14 +56,11 @@ static void show(struct edit *edit)
 	if (edit->file.text.data && !text.data)
 		reason = "The file is not valid YAML in UTF-8, so its secrets cannot be hidden. Repair it on the "
 			 "host, or restore a version.";
-	text_literal(&json, "{\"source\":");
-	text_json(&json, slice_of_string(edit->file.source));
-	text_literal(&json, ",\"path\":");
-	text_json_or_null(&json, slice_of_string(edit->editor->config->source.path));
-	text_literal(&json, ",\"text\":");
-	text_json_or_null(&json, text);
-	text_literal(&json, ",\"version\":");
-	text_json_or_null(&json, config_version(edit, edit->file.text));
+	text_char(&json, '{');
+	json_put_string(&json, "source", edit->file.source);
+	json_put_string(&json, "path", edit->editor->config->source.path);
+	json_put_text_or_null(&json, "text", text);
+	json_put_text_or_null(&json, "version", config_version(edit, edit->file.text));
 	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
 	text_json_or_null(&json, slice_of_string(reason));
 	text_literal(&json, "}\n");
@@ -76,10 +74,9 @@ static void show_version(struct edit *edit)
 
 	if (!found.data)
 		return;
-	text_literal(&json, "{\"text\":");
-	text_json_or_null(&json, text);
-	text_literal(&json, ",\"diff\":");
-	text_json(&json, diff);
+	text_char(&json, '{');
+	json_put_text_or_null(&json, "text", text);
+	json_put_text(&json, "diff", diff);
 	text_literal(&json, "}\n");
 	edit_answer(edit, &json);
 }
@@ -112,10 +109,9 @@ static void print_change(void *context, const char *path, const char *change)
 {
 	struct text *list = context, json = *list;
 
-	text_string(&json, json.size ? ",{\"path\":" : "{\"path\":");
-	text_json(&json, slice_of_string(path));
-	text_literal(&json, ",\"change\":");
-	text_json(&json, slice_of_string(change));
+	json_put_object(&json, NULL);
+	json_put_string(&json, "path", path);
+	json_put_string(&json, "change", change);
 	text_char(&json, '}');
 	if (!json.full)
 		*list = json;
@@ -123,12 +119,10 @@ static void print_change(void *context, const char *path, const char *change)
 
 static void print_complaint(void *json, unsigned line, unsigned column, const char *message)
 {
-	text_string(json, slice_ends_with(text_slice(json), SLICE("[")) ? "{\"line\":" : ",{\"line\":");
-	text_u64(json, line);
-	text_literal(json, ",\"column\":");
-	text_u64(json, column);
-	text_literal(json, ",\"message\":");
-	text_json(json, slice_of_string(message));
+	json_put_object(json, NULL);
+	json_put_u64(json, "line", line);
+	json_put_u64(json, "column", column);
+	json_put_string(json, "message", message);
 	text_char(json, '}');
 }
 
@@ -182,8 +176,8 @@ static void check(struct edit *edit)
 	config_report_tell(&edit->warnings, print_complaint, &json);
 	text_literal(&json, "],\"changes\":[");
 	text_add(&json, text_slice(&changes));
-	text_literal(&json, "],\"diff\":");
-	text_json(&json, diff);
+	text_char(&json, ']');
+	json_put_text(&json, "diff", diff);
 	text_literal(&json, "}\n");
 	edit_answer(edit, &json);
 }

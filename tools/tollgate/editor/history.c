@@ -5,6 +5,7 @@
 #include "tools/tollgate/editor/edit.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/serve/request/parameters.h"
 #include "tools/tollgate/cli/private_file.h"
 
@@ -118,12 +119,11 @@ void history_list(struct edit *edit)
 			continue;
 		text_string(&json, count++ ? ",{\"id\":" : "{\"id\":");
 		text_u64(&json, id);
-		text_literal(&json, ",\"version\":");
-		text_json(&json, config_version(edit, version.text));
+		json_put_text(&json, "version", config_version(edit, version.text));
 		text_char(&json, ',');
 		text_add(&json, version.members);
-		text_string(&json, id == newest && slice_equal(version.text, edit->file.text) ? ",\"current\":true}"
-											      : ",\"current\":false}");
+		json_put_bool(&json, "current", id == newest && slice_equal(version.text, edit->file.text));
+		text_char(&json, '}');
 	}
 	text_literal(&json, "]}\n");
 	edit_answer(edit, &json);

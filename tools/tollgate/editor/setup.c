@@ -4,6 +4,7 @@
  */
 #include "tools/tollgate/editor/edit.h"
 
+#include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "tools/tollgate/litellm/services.h"
 
@@ -32,13 +33,13 @@ void setup_show(struct edit *edit)
 		is_first_run(node_settings(edit->editor->node)) ? "{\"first_run\":true" : "{\"first_run\":false");
 	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
 	text_json_or_null(&json, slice_of_string(edit->file.read_only));
-	text_literal(&json, ",\"services\":[");
+	json_put_array(&json, "services");
 	for (const struct service *service = known_services; service->kind; service++) {
 		text_string(&json, count++ ? ",{\"name\":" : "{\"name\":");
 		text_json(&json, slice_of_string(service->names[0]));
 		text_string(&json, service->keyless ? ",\"needs_key\":false" : ",\"needs_key\":true");
-		text_string(
-			&json, needs_base_url(service) ? ",\"needs_base_url\":true}" : ",\"needs_base_url\":false}");
+		json_put_bool(&json, "needs_base_url", needs_base_url(service));
+		text_char(&json, '}');
 	}
 	text_literal(&json, "]}\n");
 	edit_answer(edit, &json);
@@ -106,11 +107,9 @@ static void answer_trial(const struct trial *trial, const struct settings *setti
 
 	text_string(&json, ok ? "{\"ok\":true,\"error\":" : "{\"ok\":false,\"error\":");
 	text_json_or_null(&json, slice_of_string(trial->error));
-	text_string(&json, ok && settings->providers->kind->list_path ? ",\"verified\":true" : ",\"verified\":false");
-	text_literal(&json, ",\"model\":");
-	text_json_or_null(&json, slice_of_string(ok && settings->model_count ? starter_example_model(settings) : NULL));
-	text_literal(&json, ",\"model_count\":");
-	text_u64(&json, ok ? settings->model_count : 0);
+	json_put_bool(&json, "verified", ok && settings->providers->kind->list_path);
+	json_put_string(&json, "model", ok && settings->model_count ? starter_example_model(settings) : NULL);
+	json_put_u64(&json, "model_count", ok ? settings->model_count : 0);
 	text_literal(&json, "}\n");
 	edit_answer(trial->edit, &json);
 }

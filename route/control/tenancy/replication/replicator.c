@@ -6,6 +6,7 @@
 #include "route/control/tenancy/replication/replicator_internal.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "core/log.h"
 
 #include <errno.h>
@@ -339,13 +340,12 @@ static void print_status(void *context, struct text *json)
 {
 	const struct replicator *replicator = context;
 
-	text_literal(json, ",\"objects\":{\"pending\":");
-	text_u64(json, replicator->arrivals[0].names.count + replicator->arrivals[1].names.count);
-	text_literal(json, ",\"without_secret\":");
-	text_u64(json, replicator->secrets_new.count + replicator->secrets_due.count + replicator->secrets_later.count +
-			       replicator->secret_fetches);
-	text_literal(json, ",\"unreadable\":");
-	text_u64(json, replicator->unreadable.count);
+	json_put_object(json, "objects");
+	json_put_u64(json, "pending", replicator->arrivals[0].names.count + replicator->arrivals[1].names.count);
+	json_put_u64(json, "without_secret",
+		replicator->secrets_new.count + replicator->secrets_due.count + replicator->secrets_later.count +
+			replicator->secret_fetches);
+	json_put_u64(json, "unreadable", replicator->unreadable.count);
 	text_char(json, '}');
 }
 
