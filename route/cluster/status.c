@@ -1,4 +1,3 @@
-/* See status.h. */
 #include "route/cluster/status.h"
 
 #include "core/json_write.h"
@@ -212,10 +211,11 @@ static void print_member_metrics(const struct cluster *cluster, struct text *tex
 		"How far this node is behind a member's records, in sequence numbers.");
 	for (unsigned i = 0; i < count; i++) {
 		const struct cluster_view *view = container_of(members[i], struct cluster_view, member);
-		unsigned state = atomic_load(&members[i]->state); /* gcc 12 reads an atomic index plainly */
+		/* GCC 12 reads an atomic array index non-atomically. */
+		unsigned state = atomic_load(&members[i]->state);
 
 		by_state[state]++;
-		if (cluster_member_by_name(cluster, members[i]->name) == members[i]) /* one series for a name */
+		if (cluster_member_by_name(cluster, members[i]->name) == members[i]) /* one series per name */
 			metrics_print_labelled(
 				text, "tollgate_cluster_lag", "origin", view->name, metric_get(&view->lag));
 	}
