@@ -1,4 +1,4 @@
-/* Turns a checked draft into a change: its records, its audit entry and its answer. */
+/* Turns a validated draft into a change: its records, its audit entry and its response. */
 #include "route/control/tenancy/draft.h"
 
 #include "core/json_write.h"
@@ -71,7 +71,7 @@ static bool add_audit(struct draft *d, const char *verb, const void *before, con
 	return good;
 }
 
-/* A connection's secrets are sealed in a record of their own, which is rewritten only when they change. */
+/* A connection's secrets are encrypted in a record of their own, which is rewritten only when they change. */
 static bool add_connection_key(struct tenancy_change *change, const struct tenant *before, const struct tenant *after)
 {
 	const struct tenant *either = after ? after : before;
@@ -82,7 +82,7 @@ static bool add_connection_key(struct tenancy_change *change, const struct tenan
 						    slice_of_string(either->id), slice_of_string(new));
 }
 
-/* Begins the change if it has all its records and its answer can be printed. Otherwise drops it. */
+/* Begins the change if it has all its records and its response can be printed. Otherwise drops it. */
 static bool begin(struct draft *d, bool has_records, unsigned status)
 {
 	struct tenancy_change *change = &d->tenancy->change;

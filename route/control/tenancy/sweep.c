@@ -1,6 +1,6 @@
 /*
- * After each hour of running, and when an operator asks: the audit records and then the receipts whose retention is
- * over by the trusted clock are erased, a few at a time on the store's thread (store/retention.h).
+ * Erases the audit records and then the receipts that have expired by the trusted clock, after each hour of running and
+ * on an operator's request. The store's thread erases a few at a time (store/retention.h).
  */
 #include "route/control/tenancy/internal.h"
 
@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { RECEIPTS_DAYS_MOST = 3650 }; /* of a workspace whose retention the store has never seen */
+enum { RECEIPTS_DAYS_MOST = 3650 }; /* for a workspace whose retention the store has never seen */
 
 #define SWEEP_NS (3600 * NS_PER_S)
 
@@ -102,7 +102,7 @@ static void sweep_receipts(struct tenancy *tenancy)
 	store_retention_start(tenancy->store, &sweep->blanking);
 }
 
-/* An operator who asks vouches for the configuration, so a shorter retention counts at once. */
+/* An operator who requests a sweep vouches for the configuration, so a shorter retention applies at once. */
 void tenancy_sweep_if_due(struct tenancy *tenancy)
 {
 	struct tenancy_sweep *sweep = &tenancy->sweep;

@@ -59,7 +59,7 @@ bool object_name_of_row(char name[static OBJECT_NAME_BYTES], enum record_table t
 	return make_name(name, kind, id);
 }
 
-/* It is the id that tenant_override_identify() gives to a later secret. */
+/* The name is the id that tenant_override_identify() gives to a later secret. */
 bool object_name_by_revoked_secret(char by_secret[static OBJECT_NAME_BYTES], const char *name, struct slice object)
 {
 	const struct slice label = SLICE("\"secret_sha256\":\"");
@@ -177,7 +177,7 @@ static void copy_map(struct copy *copy, const struct schema *schema, json_ref ma
 	text_char(&copy->out, '}');
 }
 
-/* The first field of a list's items tells them apart, as an endpoint's slug does. */
+/* The first field identifies a list's item, as an endpoint's slug does. */
 static json_ref same_item(const struct json_parser *json, const struct schema *schema, json_ref item, json_ref list)
 {
 	struct slice name = slice_of_string(schema->fields[0].name);
@@ -303,7 +303,7 @@ struct edit {
 	struct object_field fields[CHANGED_FIELDS_MAX];
 };
 
-/* The result has the field's stamp so far. */
+/* The returned field has its previous stamp. */
 static struct object_field *add_field(struct edit *edit, char letter, struct slice name)
 {
 	struct text *out = &edit->copy.out;
@@ -316,7 +316,7 @@ static struct object_field *add_field(struct edit *edit, char letter, struct sli
 	return &edit->fields[edit->count++];
 }
 
-/* A change beats all that its node has seen, whatever the clocks say. */
+/* A change wins over everything that its node has seen, whatever the clocks say. */
 static void stamp_now(const struct edit *edit, struct object_field *field)
 {
 	field->stamp = MAX(field->stamp + 1, edit->change->now_ns / NS_PER_MS);
@@ -358,7 +358,7 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 	until->stamp++;
 	hashes = add_field(edit, 'k', SLICE(""));
 	hashes->stamp = until->stamp << ROTATIONS_SHIFT | MIN(edit->change->now_ns / NS_PER_MS, ROTATED_MS_MAX);
-	start = out->size + 1; /* behind the first comma */
+	start = out->size + 1; /* after the first comma */
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (member(json, after, names[i]) == JSON_NONE)
 			continue;
@@ -446,7 +446,7 @@ int object_take_change(struct object *object, const struct row_change *change, s
 	bool deleted = kind != TENANT_KINDS && !change->after.data;
 	int rc = 0;
 
-	if (kind != TENANT_KINDS && tenant_shapes[kind].param_id && !change->before.data) { /* only names come again */
+	if (kind != TENANT_KINDS && tenant_shapes[kind].param_id && !change->before.data) { /* only names are reused */
 		birth = MAX(birth + 1, change->created_ns);
 		edit.old = SLICE_NONE;
 	}

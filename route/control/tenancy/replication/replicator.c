@@ -1,7 +1,7 @@
 /*
- * Between gossip's records and the tenancy. A node's record of an object is all that it knew at its last change, and
- * the object is the merge of all nodes' records. Each start compares the two sides whole: every loaded record arrives
- * again, and a scan publishes what only the store has. That repairs a crash between them, in either direction.
+ * Connects gossip's records and the tenancy. A node's record of an object is all that it knew at its last change, and
+ * the object is the merge of all nodes' records. Each startup reconciles both sides: every loaded record arrives again,
+ * and a scan publishes what only the store has. This repairs a crash between the two, in either direction.
  */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
@@ -31,7 +31,7 @@ static int merge_records(const struct gossip *gossip, struct slice name, struct 
 static void scan_again(struct replicator *replicator)
 {
 	replicator->scan = (struct batch_cursor){.kind = OBJECT_WORKSPACE};
-	replicator->scanning = false; /* the cursor of a batch under way no longer counts */
+	replicator->scanning = false; /* ignore the cursor of a batch in flight */
 }
 
 static int write_record(struct replicator *replicator, const char *name, struct slice object, uint64_t *seq)
@@ -66,7 +66,7 @@ static int publish_revoked_secret(struct replicator *replicator, const char *nam
 		return 0;
 	rc = write_record(replicator, by_secret, object, NULL);
 	if (rc == 0)
-		replicator_note_arrival(replicator, slice_of_string(by_secret)); /* which stores it */
+		replicator_note_arrival(replicator, slice_of_string(by_secret)); /* so that it is stored */
 	return rc;
 }
 
@@ -92,7 +92,7 @@ void replicator_end_job(struct replicator *replicator, struct batch *batch)
 	replicator_work(replicator);
 }
 
-/* ---- what arrives ---- */
+/* ---- incoming records ---- */
 
 void replicator_add_name(struct replicator *replicator, struct trie *names, struct slice name)
 {
@@ -153,7 +153,7 @@ static void take_outcome(struct replicator *replicator, const struct batch_item 
 	struct slice name = slice_of_string(item->name);
 
 	publish_revoked_secret(replicator, item->name, object_bytes(&item->override_before));
-	/* A node whose disk was set back may have replaced the only record of a revocation. */
+	/* A node whose disk was rolled back may have replaced the only record of a revocation. */
 	if (item->store_had_more)
 		replicator_publish(replicator, item->name, object_bytes(&item->object), NULL);
 	trie_remove(&replicator->unreadable, name);
@@ -211,7 +211,7 @@ static void take_names(struct replicator *replicator, struct batch *batch, const
 	}
 }
 
-/* A revocation does not wait behind a join's backlog, since each batch has room for what came later. */
+/* A revocation does not wait for a join's backlog, since each batch reserves room for newer arrivals. */
 static void apply_arrivals(struct replicator *replicator, struct batch *batch)
 {
 	take_names(
@@ -248,12 +248,12 @@ static void on_scanned(struct tenancy_job *job)
 		const struct batch_item *item = &batch->items[i];
 
 		if (replicator_publish(replicator, item->name, object_bytes(&item->object), NULL) == 0 && item->adopted)
-			replicator_note_arrival(replicator, slice_of_string(item->name)); /* which stores it */
+			replicator_note_arrival(replicator, slice_of_string(item->name)); /* so that it is stored */
 	}
 	end_batch(replicator, batch);
 }
 
-/* Scanning and applying take turns, unless requests wait for what has arrived. */
+/* Scanning and applying alternate, unless requests are waiting for the arrivals. */
 static void start_batch(struct replicator *replicator)
 {
 	bool has_arrivals = replicator->arrivals[0].names.count || replicator->arrivals[1].names.count;
@@ -319,7 +319,7 @@ static void on_progress(void *context)
 	struct replicator *replicator = context;
 
 	replicator_answer_confirmed(replicator);
-	if (replicator->running && replicator->catching_up) { /* requests wait for it */
+	if (replicator->running && replicator->catching_up) { /* requests are waiting for the catch-up */
 		replicator_follow_join(replicator);
 		replicator_work(replicator);
 	}
