@@ -11,11 +11,11 @@ static bool open_snapshot(struct planner *planner, struct settings *settings)
 {
 	char why[256];
 
-	if (fleet_open(&planner->fleet, 1) < 0) {
+	if (deployments_open(&planner->deployments, 1) < 0) {
 		settings_free(settings);
 		return false;
 	}
-	planner->snapshot = snapshot_make(settings, planner->fleet, NULL, why, sizeof(why));
+	planner->snapshot = snapshot_make(settings, planner->deployments, NULL, why, sizeof(why));
 	planner->limits = limit_book_open(1);
 	if (!planner->snapshot || !planner->limits)
 		return false;
@@ -64,7 +64,7 @@ void planner_close(struct planner *planner)
 	snapshot_give(&planner->snapshot);
 	if (planner->limits)
 		limit_book_close(planner->limits);
-	fleet_close(planner->fleet);
+	deployments_close(planner->deployments);
 	arena_fini(&planner->request.arena);
 	arena_pool_fini(&planner->shard.arenas);
 	free((char *)planner->body.data);

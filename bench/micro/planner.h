@@ -10,7 +10,7 @@ struct planner {
 	struct call_shard calls;
 	struct model_shard models;
 	struct request request;
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct limit_book *limits;
 	struct snapshot *snapshot;
 	struct model_call *call;

@@ -83,11 +83,11 @@ static void *open_routing(unsigned models)
 /* Some deployments have become faster, slower, busier, or have broken. */
 static void draw_states(struct routing *r)
 {
-	const struct fleet_view *view = r->planner.snapshot->fleet;
+	const struct deployment_view *view = r->planner.snapshot->deployments;
 	struct rand *rand = &r->planner.shard.rand;
 
 	for (unsigned i = 0; i < CHANGES; i++) {
-		struct fleet_deployment *d = view->options[rand_below(rand, view->option_count)].of;
+		struct deployment *d = view->options[rand_below(rand, view->option_count)].of;
 		struct health_state *s = d->health.states;
 
 		peak_ewma_add(&d->states->ewma[BALANCE_UNARY][0], rand_below(rand, 2 * NS_PER_S), r->now_ns);

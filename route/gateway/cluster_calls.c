@@ -18,7 +18,7 @@ int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, cha
 	kept_service_register(&calls->kept);
 	cache_service_register(&calls->cache);
 	services->quota = quota_open(cluster, gateway->limits, services->store, services->shard_count);
-	services->cluster_hints = cluster_hints_open(cluster, gateway->fleet, services->lockout);
+	services->cluster_hints = cluster_hints_open(cluster, gateway->deployments, services->lockout);
 	services->residency = residency_open(services, gateway->sockets ? &gateway->sockets->client_relay : NULL);
 	if (services->quota && services->cluster_hints && services->residency)
 		return 0;

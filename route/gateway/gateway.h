@@ -32,7 +32,7 @@ struct gateway {
 	struct limit_book *limits;       /* what was used; every configuration's table points into it */
 	struct tls_tickets *tickets;     /* NULL: no tickets for TLS clients */
 	_Atomic int64_t tls_not_after_s; /* when the first current certificate ends; INT64_MAX: there is none */
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct exporter *exporter;
 	struct watch *watch; /* NULL: no reminders are sent */
 };

@@ -166,7 +166,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	model_metrics_print(&gateway->services, text);
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_print_metrics(gateway->services.semantic, text);
-	deployment_metrics_print(request->snapshot->fleet, text);
+	deployment_metrics_print(request->snapshot->deployments, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
 	limit_gauges_print(request->snapshot->limits, (uint32_t)(request->received_wall_ns / NS_PER_DAY), text);

@@ -67,11 +67,11 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	made->gateway.services.started_wall_ns = clock_wall_ns();
 	if (CONFIG(TLS))
 		made->gateway.tickets = tls_tickets_make();
-	if (fleet_open(&made->gateway.fleet, options->shard_count) < 0) {
+	if (deployments_open(&made->gateway.deployments, options->shard_count) < 0) {
 		settings_free(options->settings);
 		return -ENOMEM;
 	}
-	made->config = snapshot_make(options->settings, made->gateway.fleet, made->gateway.tickets, why, why_bytes);
+	made->config = snapshot_make(options->settings, made->gateway.deployments, made->gateway.tickets, why, why_bytes);
 	made->shards = calloc(options->shard_count, sizeof(*made->shards));
 	if (!made->config || !made->shards)
 		return made->config ? -ENOMEM : -EINVAL;
@@ -91,9 +91,9 @@ bool node_lacks_embedder(const struct node *node)
 	return CONFIG(SEMANTIC_CACHE) && cache->semantic && !cache->embedding_model && !semantic_has_embedder(node->gateway.services.semantic);
 }
 
-const struct fleet_view *node_fleet(const struct node *node)
+const struct deployment_view *node_deployments(const struct node *node)
 {
-	return node->config->fleet;
+	return node->config->deployments;
 }
 
 const struct snapshot_tls *node_tls(const struct node *node)
@@ -103,7 +103,7 @@ const struct snapshot_tls *node_tls(const struct node *node)
 
 int node_reload(struct node *node, struct settings *settings, char *why, size_t why_bytes)
 {
-	struct snapshot *config = snapshot_make(settings, node->gateway.fleet, node->gateway.tickets, why, why_bytes);
+	struct snapshot *config = snapshot_make(settings, node->gateway.deployments, node->gateway.tickets, why, why_bytes);
 
 	return config ? node_use_config(node, config, why, why_bytes) : -EINVAL;
 }

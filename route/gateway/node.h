@@ -51,7 +51,7 @@ int node_start_result(const struct node *node, unsigned index, char *why, size_t
 int node_reload(struct node *node, struct settings *settings, char *why, size_t why_bytes);
 const struct settings *node_settings(const struct node *node);
 const struct snapshot_tls *node_tls(const struct node *node); /* of these settings */
-const struct fleet_view *node_fleet(const struct node *node); /* likewise */
+const struct deployment_view *node_deployments(const struct node *node); /* likewise */
 bool node_lacks_embedder(const struct node *node);            /* which these settings need */
 
 /* To take a reload back. The second takes the reference over, and fails as node_reload() does. */

@@ -104,7 +104,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	struct tenancy_options tenancy = {.store = gateway->services.store,
 		.shard_count = gateway->services.shard_count,
 		.cluster = gateway->services.cluster,
-		.fleet = gateway->fleet,
+		.deployments = gateway->deployments,
 		.base = &node->config->ref,
 		.hooks = &node_tenancy_hooks,
 		.context = gateway,
@@ -148,7 +148,7 @@ static bool disable(void *context, struct slice id, struct slice name)
 	struct node *node = context;
 
 	(void)id;
-	return fleet_set_disabled(node->gateway.fleet, name, true) == 0;
+	return deployments_set_disabled(node->gateway.deployments, name, true) == 0;
 }
 
 static bool share_accounts(struct node *node)
@@ -281,7 +281,7 @@ void node_close(struct node *node)
 	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);
-	fleet_close(node->gateway.fleet);
+	deployments_close(node->gateway.deployments);
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);

@@ -13,7 +13,7 @@ static struct settings_ref *make_snapshot(void *context, const struct tenancy_ve
 {
 	struct gateway *gateway = context;
 
-	return snapshot_make_version(version, gateway->fleet, gateway->limits, gateway->services.store);
+	return snapshot_make_version(version, gateway->deployments, gateway->limits, gateway->services.store);
 }
 
 static struct gateway_shard *started_shard(struct gateway *gateway, unsigned index)

@@ -189,7 +189,7 @@ static void look_at_drain(struct gateway_shard *gs)
 		http_client_close(gs->calls.worker.client);
 	}
 	if (http_client_idle(gs->calls.worker.client)) {
-		health_shard_stop(&gs->fleet); /* what it would tell concerns nobody any more */
+		health_shard_stop(&gs->health); /* what it would tell concerns nobody any more */
 		timer_disarm(&gs->shard->timers, &gs->calls.revocation.timer);
 		atomic_store(&gs->drained, true);
 	}
@@ -313,7 +313,7 @@ static int open_rooms(struct gateway_shard *gs, struct snapshot *snapshot)
 		.store = gateway->services.store,
 		.node = gateway->services.node};
 	limit_shard_open(&gs->limits, gs->shard, gateway->limits, &hooks);
-	health_shard_open(&gs->fleet, gs->shard, fleet_health(gateway->fleet));
+	health_shard_open(&gs->health, gs->shard, deployments_health(gateway->deployments));
 	make_current(gs, first);
 	return 0;
 }
@@ -416,7 +416,7 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 		.shard = shard,
 		.tenancy = &gs->tenancy,
 		.limits = &gs->limits,
-		.fleet = &gs->fleet};
+		.health = &gs->health};
 	timer_init(&gs->second, second_expired);
 	err = open_parts(gs, snapshot->settings, why, why_bytes);
 	if (err)
@@ -432,7 +432,7 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 void gateway_shard_close(struct gateway_shard *gs)
 {
 	assert(atomic_load(&gs->drained));
-	health_shard_close(&gs->fleet);
+	health_shard_close(&gs->health);
 	limit_shard_close(&gs->limits);
 	atomic_store(&gs->gateway->services.workers[gs->shard->index], NULL);
 	http_server_close(gs->server);

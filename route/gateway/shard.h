@@ -41,7 +41,7 @@ struct gateway_shard {
 	struct model_shard models;
 	struct limit_shard limits;
 	struct webhook_shard webhooks;
-	struct health_shard fleet;
+	struct health_shard health;
 	struct timer second;                   /* copies counts, watches the drain */
 	bool draining, closing, client_closed; /* in this order */
 	atomic_bool quiet;                     /* while draining: no request here */

@@ -30,7 +30,7 @@ static const struct {
 	const char *file_only[3]; /* ends with NULL */
 	bool (*check)(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint);
 } sections[SECTION_COUNT] = {
-	/* Breakers belong to the fleet, which only the file changes. Rules are checked while the file is read. */
+	/* Breakers belong to the deployments, which only the file changes. Rules are checked while the file is read. */
 	[SECTION_ROUTING] = {"routing", {"breaker", "rules"}, settings_check_routing},
 	[SECTION_CACHE] = {"cache", {NULL}, check_cache},
 	[SECTION_GUARDRAILS] = {"guardrails", {NULL}, check_guardrails},

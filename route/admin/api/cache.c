@@ -124,7 +124,7 @@ static bool read_filter(struct request *request, struct cache_filter *filter)
 			return false;
 		}
 	}
-	model = filter->model.data ? catalog_find(request->snapshot->catalog, filter->model) : NULL;
+	model = filter->model.data ? model_index_find(request->snapshot->model_index, filter->model) : NULL;
 	if (model)
 		filter->model = slice_of_string(model->id);
 	return true;

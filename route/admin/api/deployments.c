@@ -19,17 +19,17 @@ static void add_milliseconds(struct text *text, const char *name, uint64_t ns)
 		text_milli(text, ns / NS_PER_US);
 }
 
-static bool is_first_of_its_model(const struct fleet_option *first, const struct fleet_option *use)
+static bool is_first_of_its_model(const struct deployment_option *first, const struct deployment_option *use)
 {
 	while (first->model != use->model)
 		first = first->next_use;
 	return first == use;
 }
 
-static void add_models(const struct fleet_option *first, struct text *text)
+static void add_models(const struct deployment_option *first, struct text *text)
 {
 	json_put_array(text, "models");
-	for (const struct fleet_option *use = first; use; use = use->next_use)
+	for (const struct deployment_option *use = first; use; use = use->next_use)
 		if (is_first_of_its_model(first, use))
 			json_put_string(text, NULL, use->model->id);
 	text_char(text, ']');
@@ -46,13 +46,14 @@ static const char *state_name(const struct deployment_figures *f, uint64_t now_n
 	return f->breaker == BREAKER_CLOSED ? "in_use" : "breaker_open";
 }
 
-static void print_deployment(const struct request *request, const struct fleet_option *first_use, struct text *text)
+static void print_deployment(
+	const struct request *request, const struct deployment_option *first_use, struct text *text)
 {
-	const struct fleet_deployment *d = first_use->of;
+	const struct deployment *d = first_use->of;
 	uint64_t now_ns = request_now_ns(request);
 	struct deployment_figures f;
 
-	deployment_sum(request->snapshot->fleet, d, &f);
+	deployment_sum(request->snapshot->deployments, d, &f);
 	text_char(text, '{');
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
@@ -61,7 +62,7 @@ static void print_deployment(const struct request *request, const struct fleet_o
 	json_put_bool(text, "disabled", f.disabled);
 	add_milliseconds(text, "cooling_ms", f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
 	json_put_u64(text, "in_flight", f.in_flight);
-	json_put_u64(text, "provider_calls_max", fleet_calls_max(first_use));
+	json_put_u64(text, "provider_calls_max", deployment_calls_max(first_use));
 	json_put_object(text, "ewma_ms");
 	add_milliseconds(text, "unary", f.ewma_ns[BALANCE_UNARY]);
 	add_milliseconds(text, "first_token", f.ewma_ns[BALANCE_STREAM]);
@@ -74,11 +75,11 @@ static void print_deployment(const struct request *request, const struct fleet_o
 
 static void print_deployments(const struct request *request, struct text *text)
 {
-	struct fleet_walk walk = {.view = request->snapshot->fleet};
-	const struct fleet_option *use;
+	struct deployment_walk walk = {.view = request->snapshot->deployments};
+	const struct deployment_option *use;
 
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	while ((use = fleet_walk_next(&walk)))
+	while ((use = deployment_walk_next(&walk)))
 		print_deployment(request, use, json_put(text, NULL));
 	text_literal(text, "]}\n");
 }
@@ -95,7 +96,7 @@ static bool refuse_deployment(struct request *request, unsigned status, struct s
 }
 
 /* The deployment that the body names. False: refused. */
-static bool read_name(struct request *request, struct fleet_deployment **deployment)
+static bool read_name(struct request *request, struct deployment **deployment)
 {
 	struct json_parser *json = request->worker->json;
 	struct json_error json_error;
@@ -107,7 +108,7 @@ static bool read_name(struct request *request, struct fleet_deployment **deploym
 	if (name == JSON_NONE || json_type(json, name) != JSON_STRING)
 		return refuse_deployment(request, 400, SLICE("invalid_type"),
 			SLICE("Name the deployment: {\"deployment\": \"provider/credential/model\"}."));
-	*deployment = fleet_view_find(request->snapshot->fleet, json_string(json, name));
+	*deployment = deployment_view_find(request->snapshot->deployments, json_string(json, name));
 	if (!*deployment)
 		return refuse_deployment(request, 404, SLICE("deployment_not_found"),
 			SLICE("There is no deployment of this name. GET /admin/deployments lists them."));
@@ -118,32 +119,31 @@ static bool read_name(struct request *request, struct fleet_deployment **deploym
 static void take_back(void *asker, const struct tenancy_note *note)
 {
 	struct request *request = asker;
-	struct fleet_deployment *deployment = fleet_view_find(request->snapshot->fleet, note->object);
+	struct deployment *deployment = deployment_view_find(request->snapshot->deployments, note->object);
 
 	if (deployment)
 		atomic_store(&deployment->disabled, note->record.value.data == NULL);
 }
 
 /* Answers with the deployment as it is now, once the note is down. */
-static void note_down(
-	struct request *request, const struct fleet_deployment *deployment, const struct tenancy_note *note)
+static void note_down(struct request *request, const struct deployment *deployment, const struct tenancy_note *note)
 {
-	struct fleet_walk walk = {.view = request->snapshot->fleet};
+	struct deployment_walk walk = {.view = request->snapshot->deployments};
 	size_t capacity = 6 * strlen(deployment->name) + 4096 + 512 * request->settings->model_count;
 	struct text text = arena_text(&request->arena, capacity);
 
-	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));)
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));)
 		if (use->of == deployment)
 			print_deployment(request, use, &text);
 	admin_note(request, note, text_slice(&text));
 }
 
 /* What became of a deployment that was in use or not. */
-static void note_use(struct request *request, const struct fleet_deployment *deployment, bool was_disabled)
+static void note_use(struct request *request, const struct deployment *deployment, bool was_disabled)
 {
 	static const struct slice states[] = {{"{\"disabled\":false}", 18}, {"{\"disabled\":true}", 17}};
 	bool disabled = atomic_load(&deployment->disabled);
-	char id[FLEET_ID_BYTES];
+	char id[DEPLOYMENT_ID_BYTES];
 	struct tenancy_note note = {.kind = "deployment",
 		.verb = disabled ? "disable" : "enable",
 		.object = slice_of_string(deployment->name),
@@ -151,7 +151,7 @@ static void note_use(struct request *request, const struct fleet_deployment *dep
 		.after = states[disabled],
 		.undo = was_disabled == disabled ? NULL : take_back};
 
-	fleet_deployment_id(deployment->name, id);
+	deployment_id(deployment->name, id);
 	note.record = (struct record){.table = RECORDS_DISABLED,
 		.id = arena_copy(&request->arena, slice_of(id, sizeof(id))),
 		.value = disabled ? note.object : SLICE_NONE};
@@ -160,7 +160,7 @@ static void note_use(struct request *request, const struct fleet_deployment *dep
 
 static void admin_deployment_disable(struct request *request)
 {
-	struct fleet_deployment *deployment;
+	struct deployment *deployment;
 
 	if (read_name(request, &deployment))
 		note_use(request, deployment, atomic_exchange(&deployment->disabled, true));
@@ -168,11 +168,11 @@ static void admin_deployment_disable(struct request *request)
 
 static void admin_deployment_enable(struct request *request)
 {
-	struct fleet_deployment *deployment;
+	struct deployment *deployment;
 
 	if (!read_name(request, &deployment))
 		return;
-	fleet_reset(deployment, request->worker->fleet);
+	deployment_reset(deployment, request->worker->health);
 	note_use(request, deployment, atomic_exchange(&deployment->disabled, false));
 }
 
@@ -183,15 +183,15 @@ static void admin_deployment_reset(struct request *request)
 		[BREAKER_OPEN] = {"{\"breaker\":\"open\"}", 18},
 		[BREAKER_HALF_OPEN] = {"{\"breaker\":\"half_open\"}", 23}};
 	struct tenancy_note note = {.kind = "deployment", .verb = "reset", .after = states[BREAKER_CLOSED]};
-	struct fleet_deployment *deployment;
+	struct deployment *deployment;
 	struct deployment_figures figures;
 
 	if (!read_name(request, &deployment))
 		return;
-	deployment_sum(request->snapshot->fleet, deployment, &figures);
+	deployment_sum(request->snapshot->deployments, deployment, &figures);
 	note.object = slice_of_string(deployment->name);
 	note.before = states[figures.breaker];
-	fleet_reset(deployment, request->worker->fleet);
+	deployment_reset(deployment, request->worker->health);
 	note_down(request, deployment, &note);
 }
 

@@ -109,18 +109,18 @@ static void note_changes(struct live_sampler *sampler, const struct services *se
 
 /* Returns how many are not closed. */
 static unsigned note_breakers(
-	struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet)
+	struct live_sampler *sampler, const struct services *services, const struct deployment_view *deployments)
 {
 	struct names *before = &sampler->open_breakers[sampler->now], *now = &sampler->open_breakers[!sampler->now];
-	struct fleet_walk walk = {.view = fleet};
+	struct deployment_walk walk = {.view = deployments};
 	unsigned changes = 0;
 
-	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));) {
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
 		struct slice name = slice_of_string(use->of->name);
 		struct deployment_figures figures;
 		bool open;
 
-		deployment_sum(fleet, use->of, &figures);
+		deployment_sum(deployments, use->of, &figures);
 		open = figures.breaker != BREAKER_CLOSED && names_add(now, name) > 0;
 		if (open != names_have(before, name) && changes++ < CHANGES_A_SAMPLE)
 			add_change(
@@ -198,7 +198,8 @@ static void print_difference(const struct live_totals *now, const struct live_to
 	print_percentiles(&now->first_token_ns, &before->first_token_ns, json);
 }
 
-void live_sample(struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet)
+void live_sample(
+	struct live_sampler *sampler, const struct services *services, const struct deployment_view *deployments)
 {
 	uint64_t before_ns = sampler->sampled_ns, in_flight = 0;
 	struct live_totals totals = {0};
@@ -224,7 +225,7 @@ void live_sample(struct live_sampler *sampler, const struct services *services, 
 	text_literal(&json, ",\"in_flight\":");
 	text_u64(&json, in_flight - MIN(in_flight, atomic_load(&services->telemetry->live->watchers)));
 	text_literal(&json, ",\"breakers_open\":");
-	text_u64(&json, note_breakers(sampler, services, fleet));
+	text_u64(&json, note_breakers(sampler, services, deployments));
 	text_char(&json, '}');
 	live_feed_add(services->telemetry->live, "sample", text_slice(&json));
 	sampler->totals = totals;

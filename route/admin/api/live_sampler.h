@@ -2,7 +2,7 @@
 #ifndef ROUTE_ADMIN_API_LIVE_SAMPLER_H
 #define ROUTE_ADMIN_API_LIVE_SAMPLER_H
 
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 #include "route/serve/request/worker.h"
 #include "store/search/names.h"
 
@@ -32,7 +32,8 @@ struct live_sampler {
 	bool now;
 };
 
-void live_sample(struct live_sampler *sampler, const struct services *services, const struct fleet_view *fleet);
+void live_sample(
+	struct live_sampler *sampler, const struct services *services, const struct deployment_view *deployments);
 void live_sampler_fini(struct live_sampler *sampler);
 
 #endif

@@ -7,14 +7,14 @@
 enum { KEYS_A_PAGE = 1000 }; /* looked at */
 
 struct question {
-	struct catalog_viewer viewer;
+	struct model_index_viewer viewer;
 	const struct model_settings *model;
 	struct slice cursor;
 };
 
-static struct catalog_viewer viewer_of(const struct request *request, const struct key_settings *key)
+static struct model_index_viewer viewer_of(const struct request *request, const struct key_settings *key)
 {
-	return (struct catalog_viewer){key,
+	return (struct model_index_viewer){key,
 		tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace)),
 		&request->settings->routing.more};
 }
@@ -71,7 +71,7 @@ static void print_models(const struct request *request, struct text *json)
 	for (unsigned i = 0; i < request->settings->model_count; i++) {
 		const struct model_settings *model = &request->settings->models[i];
 
-		if (question->viewer.key && !catalog_shows(request->snapshot->catalog, question->viewer, model))
+		if (question->viewer.key && !model_index_shows(request->snapshot->model_index, question->viewer, model))
 			continue;
 		text_string(json, count++ ? "," : "");
 		print_model(model, request->received_wall_ns, json);
@@ -114,7 +114,7 @@ static bool may_use(const struct request *request, const struct key_settings *ke
 	bool expired = key->expires_at_ns && key->expires_at_ns <= request->received_wall_ns;
 
 	return !key->disabled && !key->revoked_at_ns && !expired &&
-	       catalog_shows(request->snapshot->catalog, viewer_of(request, key), model);
+	       model_index_shows(request->snapshot->model_index, viewer_of(request, key), model);
 }
 
 static void print_keys(const struct request *request, struct text *json)
@@ -146,7 +146,7 @@ static void admin_model_keys(struct request *request)
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("model"))) {
-			question.model = catalog_find(request->snapshot->catalog, value);
+			question.model = model_index_find(request->snapshot->model_index, value);
 		} else if (slice_equal(name, SLICE("cursor")) && value.size <= RECORD_ID_BYTES_MAX) {
 			question.cursor = value;
 		} else {

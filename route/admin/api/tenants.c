@@ -60,7 +60,7 @@ static void add_unmatched(const struct request *request, json_ref object, struct
 		if (json_type(json, m) != JSON_STRING)
 			continue;
 		text_add(&text, json_string(json, m));
-		if (!list_entry_is_idle(request->snapshot->catalog, entry))
+		if (!list_entry_is_idle(request->snapshot->model_index, entry))
 			continue;
 		text_string(items, items->size ? "," : "");
 		text_add(items, json_raw(json, m));

@@ -78,7 +78,7 @@ static unsigned count_allowed(const struct snapshot *snapshot, const struct key_
 	unsigned count = 0;
 
 	for (unsigned i = 0; key && i < settings->model_count; i++)
-		count += key_allows_model(snapshot->catalog, key, &settings->models[i]);
+		count += key_allows_model(snapshot->model_index, key, &settings->models[i]);
 	return count;
 }
 
@@ -111,7 +111,7 @@ static unsigned list_needed(const struct traffic *traffic, const struct key_sett
 		need(traffic, needed, used->models[i]->fallback.list, used->models[i]->fallback.count);
 	}
 	for (unsigned i = 0; i < settings->model_count; i++) {
-		if (!needed[i] || !key_allows_model(traffic->snapshot->catalog, key, &settings->models[i]))
+		if (!needed[i] || !key_allows_model(traffic->snapshot->model_index, key, &settings->models[i]))
 			continue;
 		json_put_string(json, NULL, settings->models[i].id);
 		count++;

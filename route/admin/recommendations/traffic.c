@@ -14,7 +14,7 @@
 
 const struct model_settings *traffic_model(const struct traffic *traffic, struct slice name)
 {
-	return name.size ? catalog_find(traffic->snapshot->catalog, name) : NULL;
+	return name.size ? model_index_find(traffic->snapshot->model_index, name) : NULL;
 }
 
 const struct provider_settings *traffic_gpu(const struct traffic *traffic, struct slice name)

@@ -158,7 +158,7 @@ static bool find_place(const struct model_call *call, const struct outcome *outc
 {
 	const struct snapshot *snapshot = call->request->snapshot;
 	const struct model_settings *model =
-		outcome->model.data ? catalog_find(snapshot->catalog, outcome->model) : NULL;
+		outcome->model.data ? model_index_find(snapshot->model_index, outcome->model) : NULL;
 
 	*place = (struct candidate){.model = model};
 	for (unsigned i = 0; model && i < model->deployment_count; i++) {
@@ -191,7 +191,7 @@ static struct lines credential_lines(
 static bool serve_from_cache(struct model_call *call)
 {
 	struct request *request = call->request;
-	const struct model_settings *model = catalog_find(request->snapshot->catalog, call->choice.model);
+	const struct model_settings *model = model_index_find(request->snapshot->model_index, call->choice.model);
 	struct cache_policy policy = {.settings = request->settings->cache,
 		.overrides = {[CACHE_OF_WORKSPACE] = request->workspace ? &request->workspace->cache : NULL,
 			[CACHE_OF_ENDPOINT] = call->base.endpoint ? &call->base.endpoint->settings->cache : NULL,

@@ -36,7 +36,7 @@ bool speeds_add(struct speeds *speeds, const struct receipt *receipt)
 		       receipt);
 }
 
-const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct fleet_option *option)
+const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct deployment_option *option)
 {
 	char memory[ROW_NAME_BYTES];
 	struct slice provider = slice_of_string(option->provider->name);
@@ -62,12 +62,12 @@ uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens)
 	return (uint64_t)llround(fmax(took_ns + token_ns * ((double)answer_tokens - tokens), 0));
 }
 
-void speeds_teach(const struct speeds *speeds, const struct fleet_view *view)
+void speeds_teach(const struct speeds *speeds, const struct deployment_view *view)
 {
-	struct fleet_walk walk = {.view = view};
-	const struct fleet_option *option;
+	struct deployment_walk walk = {.view = view};
+	const struct deployment_option *option;
 
-	while ((option = fleet_walk_next(&walk))) {
+	while ((option = deployment_walk_next(&walk))) {
 		const struct speeds_sums *sums = speeds_of(speeds, option);
 
 		for (unsigned kind = 0; sums && kind < BALANCE_KINDS; kind++)

@@ -2,7 +2,7 @@
 #ifndef ROUTE_ADMIN_WHAT_IF_SPEEDS_H
 #define ROUTE_ADMIN_WHAT_IF_SPEEDS_H
 
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 
 /* Of answers that came at the first attempt. */
 struct speeds_sums {
@@ -18,12 +18,12 @@ struct speeds {           /* zeroed: empty */
 bool speeds_add(struct speeds *speeds, const struct receipt *receipt); /* false: memory is out */
 
 /* Of that model at its provider, else of the provider. NULL: it has served nothing. */
-const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct fleet_option *option);
+const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct deployment_option *option);
 
 uint64_t speeds_answer_tokens(const struct speeds_sums *sums);                   /* the mean */
 uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens); /* by least squares */
 
 /* Gives each deployment its mean latency, for ranking and balancing. */
-void speeds_teach(const struct speeds *speeds, const struct fleet_view *view);
+void speeds_teach(const struct speeds *speeds, const struct deployment_view *view);
 
 #endif

@@ -125,7 +125,7 @@ static int play_all(struct run *run)
 	run->replay.meters = (struct meters){.store = run->question->store,
 		.first_day = (uint32_t)(run->earliest_ns[0] / LIMIT_DAY_NS),
 		.today = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS)};
-	speeds_teach(&run->replay.speeds, run->replay.world->snapshot->fleet);
+	speeds_teach(&run->replay.speeds, run->replay.world->snapshot->deployments);
 	err = scan_run(&run->scan, false, hold, run);
 	return err ? err : play_until(run, UINT64_MAX);
 }

@@ -23,12 +23,13 @@ static bool open_snapshot(struct world *world, struct settings *settings, const 
 	struct settings_ref *made;
 
 	world->base = (struct snapshot){.settings = settings,
-		.catalog = catalog_make(settings),
-		.fleet = fleet_view_make(world->fleet, settings),
+		.model_index = model_index_make(settings),
+		.deployments = deployment_view_make(world->deployments, settings),
 		.ref = {.settings = settings, .count = 1}};
-	if (!world->base.catalog || !world->base.fleet || !tenancy_version_make(&version, &world->base.ref, stored))
+	if (!world->base.model_index || !world->base.deployments ||
+		!tenancy_version_make(&version, &world->base.ref, stored))
 		return false;
-	made = snapshot_make_version(&version, world->fleet, world->book, NULL);
+	made = snapshot_make_version(&version, world->deployments, world->book, NULL);
 	world->snapshot = made ? snapshot_of(made) : NULL;
 	return made != NULL;
 }
@@ -50,7 +51,7 @@ struct world *world_open(struct settings *settings, const struct tenant_tables *
 	world->calls.models = &world->models;
 	world->models.kind = &model_call_kind;
 	world->book = limit_book_open(1);
-	if (!world->calls.worker.json || !world->book || fleet_open(&world->fleet, 1) < 0 ||
+	if (!world->calls.worker.json || !world->book || deployments_open(&world->deployments, 1) < 0 ||
 		!open_snapshot(world, settings, stored)) {
 		world_close(world);
 		return NULL;
@@ -65,10 +66,10 @@ void world_close(struct world *world)
 	if (!world)
 		return;
 	snapshot_give(&world->snapshot);
-	fleet_view_free(world->base.fleet);
-	if (world->base.catalog)
-		catalog_free(world->base.catalog);
-	fleet_close(world->fleet);
+	deployment_view_free(world->base.deployments);
+	if (world->base.model_index)
+		model_index_free(world->base.model_index);
+	deployments_close(world->deployments);
 	if (world->book)
 		limit_book_close(world->book);
 	json_parser_close(world->calls.worker.json);

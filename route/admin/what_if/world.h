@@ -16,7 +16,7 @@ struct world {
 	struct model_shard models;
 	struct limit_shard limits;
 	struct limit_book *book;
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct snapshot base, *snapshot;
 };
 

@@ -3,7 +3,7 @@
 #include "core/kconfig.h"
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/metering/limits/limits.h"
-#include "route/control/snapshot/fleet.h"
+#include "route/control/snapshot/deployments.h"
 #include "route/control/snapshot/tls.h"
 #include "route/control/tenancy/tenancy.h"
 
@@ -12,9 +12,9 @@
 
 static void free_own(struct snapshot *snapshot)
 {
-	fleet_view_free(snapshot->fleet);
-	if (snapshot->catalog)
-		catalog_free(snapshot->catalog);
+	deployment_view_free(snapshot->deployments);
+	if (snapshot->model_index)
+		model_index_free(snapshot->model_index);
 	if (CONFIG(TLS))
 		snapshot_tls_free(snapshot->tls);
 }
@@ -25,8 +25,8 @@ static void destroy(struct settings_ref *ref)
 
 	if (!c->base)
 		free_own(c);
-	else if (!c->upstream && c->fleet != c->base->fleet)
-		fleet_view_free(c->fleet);
+	else if (!c->upstream && c->deployments != c->base->deployments)
+		deployment_view_free(c->deployments);
 	if (!c->upstream)
 		endpoint_table_free(c->endpoints);
 	limit_table_free(c->limits);
@@ -37,8 +37,8 @@ static void destroy(struct settings_ref *ref)
 	free(c);
 }
 
-struct snapshot *snapshot_make(
-	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes)
+struct snapshot *snapshot_make(struct settings *settings, struct deployments *deployments,
+	const struct tls_tickets *tickets, char *why, size_t why_bytes)
 {
 	struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
 
@@ -51,9 +51,9 @@ struct snapshot *snapshot_make(
 	snapshot->settings_free = settings_free;
 	snapshot->ref = (struct settings_ref){.settings = settings, .destroy = destroy, .count = 1};
 	snapshot->endpoints = endpoint_table_make(settings);
-	snapshot->catalog = catalog_make(settings);
-	snapshot->fleet = fleet_view_make(fleet, settings);
-	if (!snapshot->endpoints || !snapshot->catalog || !snapshot->fleet ||
+	snapshot->model_index = model_index_make(settings);
+	snapshot->deployments = deployment_view_make(deployments, settings);
+	if (!snapshot->endpoints || !snapshot->model_index || !snapshot->deployments ||
 		(CONFIG(TLS) && snapshot_tls_make(&snapshot->tls, settings, tickets, why, why_bytes) < 0))
 		snapshot_give(&snapshot);
 	return snapshot;
@@ -141,20 +141,22 @@ static void share_upstream(struct snapshot *snapshot, struct snapshot *previous)
 {
 	snapshot->upstream = snapshot_borrow(previous->upstream ? previous->upstream : previous);
 	snapshot->endpoints = previous->endpoints;
-	snapshot->fleet = previous->fleet;
+	snapshot->deployments = previous->deployments;
 }
 
-static void make_upstream(struct snapshot *snapshot, const struct tenancy_version *version, struct fleet *fleet)
+static void make_upstream(
+	struct snapshot *snapshot, const struct tenancy_version *version, struct deployments *deployments)
 {
 	const struct settings *settings = snapshot->settings;
-	bool own_fleet = version->tenants->by_id[TENANT_CONNECTION].count || settings->project_count;
+	bool own_deployments = version->tenants->by_id[TENANT_CONNECTION].count || settings->project_count;
 
 	snapshot->endpoints = endpoint_table_make(settings);
-	snapshot->fleet = own_fleet ? snapshot_fleet_make(fleet, version) : snapshot->base->fleet;
+	snapshot->deployments =
+		own_deployments ? snapshot_deployments_make(deployments, version) : snapshot->base->deployments;
 }
 
-struct settings_ref *snapshot_make_version(
-	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store)
+struct settings_ref *snapshot_make_version(const struct tenancy_version *version, struct deployments *deployments,
+	struct limit_book *book, const struct store *store)
 {
 	struct snapshot *snapshot = malloc(sizeof(*snapshot)), *base = snapshot_of(version->base);
 
@@ -167,14 +169,14 @@ struct settings_ref *snapshot_make_version(
 		.settings_free = version->free_settings,
 		.base = snapshot_borrow(base),
 		.ref = {.settings = version->settings, .destroy = destroy, .count = 1},
-		.catalog = base->catalog,
+		.model_index = base->model_index,
 		.tls = base->tls};
 	take_tenants(snapshot, version->tenants);
 	if (version->same_upstream)
 		share_upstream(snapshot, snapshot_of(version->previous));
 	else
-		make_upstream(snapshot, version, fleet);
-	if (snapshot->endpoints && snapshot->fleet && bind_limits(snapshot, version, book, store))
+		make_upstream(snapshot, version, deployments);
+	if (snapshot->endpoints && snapshot->deployments && bind_limits(snapshot, version, book, store))
 		return &snapshot->ref;
 	destroy(&snapshot->ref);
 	return NULL;

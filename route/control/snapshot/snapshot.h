@@ -5,8 +5,8 @@
 #ifndef ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
 #define ROUTE_CONTROL_SNAPSHOT_SNAPSHOT_H
 
-#include "route/routing/deployments/catalog.h"
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/model_index.h"
+#include "route/routing/deployments/deployments.h"
 #include "route/control/tenancy/keys.h"
 #include "route/control/tenancy/settings_ref.h"
 
@@ -23,13 +23,14 @@ struct tls_tickets;
  */
 struct snapshot {
 	struct settings *settings;
-	struct snapshot *base;     /* NULL: this snapshot is a base */
-	struct snapshot *upstream; /* owns the providers, routing, fleet and endpoints; NULL: this snapshot does */
+	struct snapshot *base; /* NULL: this snapshot is a base */
+	struct snapshot
+		*upstream; /* owns the providers, routing, deployments and endpoints; NULL: this snapshot does */
 	void (*settings_free)(struct settings *settings);
 	struct tenant_index *keys; /* and all other tenants; NULL in a base */
-	struct catalog *catalog;
+	struct model_index *model_index;
 	struct endpoint_table *endpoints;
-	struct fleet_view *fleet;
+	struct deployment_view *deployments;
 	struct snapshot_tls *tls;   /* NULL without CONFIG_TLS */
 	struct limit_table *limits; /* every snapshot that serves requests has one */
 	bool default_has_keys;      /* some key belongs to the workspace `default` */
@@ -40,12 +41,12 @@ struct snapshot {
  * Takes ownership of `settings`, even on failure, and reads the certificates that they name. The caller holds the first
  * reference. NULL and `why`: out of memory, or a certificate cannot be used.
  */
-struct snapshot *snapshot_make(
-	struct settings *settings, struct fleet *fleet, const struct tls_tickets *tickets, char *why, size_t why_bytes);
+struct snapshot *snapshot_make(struct settings *settings, struct deployments *deployments,
+	const struct tls_tickets *tickets, char *why, size_t why_bytes);
 
 /* Makes a snapshot that serves requests. Takes over what `version` owns, even on failure. NULL: out of memory. */
-struct settings_ref *snapshot_make_version(
-	const struct tenancy_version *version, struct fleet *fleet, struct limit_book *book, const struct store *store);
+struct settings_ref *snapshot_make_version(const struct tenancy_version *version, struct deployments *deployments,
+	struct limit_book *book, const struct store *store);
 
 /* Lets a snapshot from snapshot_make() serve the declared keys, without a tenancy or a store. False: out of memory. */
 bool snapshot_bind_declared(struct snapshot *snapshot, struct limit_book *book);

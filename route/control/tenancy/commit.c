@@ -1,7 +1,7 @@
 /* Commits a validated change: to the tables, to the store, and to every shard. */
 #include "route/control/tenancy/internal.h"
 
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 #include "route/control/tenancy/replication/stored_object.h"
 
 #include <assert.h>
@@ -140,7 +140,7 @@ static void spread(struct tenancy *tenancy)
 
 void tenancy_disable_deployment(struct tenancy *tenancy, struct slice name, bool disabled)
 {
-	if (fleet_set_disabled(tenancy->fleet, name, disabled) < 0)
+	if (deployments_set_disabled(tenancy->deployments, name, disabled) < 0)
 		tenancy->change.result = -ENOMEM;
 }
 

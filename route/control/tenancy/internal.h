@@ -73,7 +73,7 @@ struct tenancy {
 		struct secrets_write *write; /* NULL: none is under way */
 	} secrets;
 	struct json_parser *json;
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct stored_objects *objects; /* NULL: the store was never in a cluster */
 	struct replicator *replicator;  /* NULL: no cluster */
 	struct list asks, jobs;

@@ -255,7 +255,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	made->shard_count = options->shard_count;
 	made->hooks = options->hooks;
 	made->context = options->context;
-	made->fleet = options->fleet;
+	made->deployments = options->deployments;
 	list_init(&made->asks);
 	list_init(&made->jobs);
 	list_init(&made->reloads);

@@ -49,8 +49,8 @@ struct tenancy_hooks {
 
 struct tenancy_options {
 	struct store *store;
-	struct cluster *cluster; /* NULL: none */
-	struct fleet *fleet;     /* needed with a cluster */
+	struct cluster *cluster;         /* NULL: none */
+	struct deployments *deployments; /* needed with a cluster */
 	unsigned shard_count;
 	struct settings_ref *base; /* of the configuration file; borrowed */
 	const struct tenancy_hooks *hooks;

@@ -25,7 +25,7 @@ enum {
 
 struct cluster_hints {
 	struct cluster *cluster;
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct lockout *lockout;
 	unsigned written[HINT_KINDS]; /* in this tick */
 	metric heard[HINT_KINDS], dropped;
@@ -143,7 +143,7 @@ static uint64_t until_ns_of(struct cluster_hints *cluster_hints, const struct go
 static void count_open(struct cluster_hints *cluster_hints, struct slice name, uint64_t expired_origin)
 {
 	struct gossip *gossip = cluster_gossip(cluster_hints->cluster);
-	struct fleet_deployment *deployment = fleet_find(cluster_hints->fleet, name);
+	struct deployment *deployment = deployments_find(cluster_hints->deployments, name);
 	unsigned members = 1, open = 0;
 
 	if (!deployment)
@@ -162,11 +162,11 @@ static void count_open(struct cluster_hints *cluster_hints, struct slice name, u
 
 static void hear_cooldown(struct cluster_hints *cluster_hints, const struct gossip_record *record, uint64_t until_ns)
 {
-	struct fleet_deployment *deployment = fleet_find(cluster_hints->fleet, record->id);
+	struct deployment *deployment = deployments_find(cluster_hints->deployments, record->id);
 
 	if (deployment)
-		fleet_hear_cooling(cluster_hints->fleet, deployment, (uint8_t)record->value.data[0], until_ns,
-			cluster_thread(cluster_hints->cluster));
+		deployments_hear_cooling(cluster_hints->deployments, deployment, (uint8_t)record->value.data[0],
+			until_ns, cluster_thread(cluster_hints->cluster));
 }
 
 static void on_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
@@ -215,13 +215,14 @@ static void print_metrics(void *context, struct text *text)
 	metrics_print_rows(text, (struct metrics_shards){&base, 1, 0}, rows, sizeof(rows) / sizeof(rows[0]));
 }
 
-struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout)
+struct cluster_hints *cluster_hints_open(
+	struct cluster *cluster, struct deployments *deployments, struct lockout *lockout)
 {
 	struct cluster_hints *cluster_hints = malloc(sizeof(*cluster_hints));
 
 	if (!cluster_hints)
 		return NULL;
-	*cluster_hints = (struct cluster_hints){.cluster = cluster, .fleet = fleet, .lockout = lockout};
+	*cluster_hints = (struct cluster_hints){.cluster = cluster, .deployments = deployments, .lockout = lockout};
 	for (enum hint_kind kind = 0; kind < HINT_KINDS; kind++) {
 		const struct gossip_class class = {.class = (uint8_t)(FIRST_CLASS + kind),
 			.kind = GOSSIP_SOFT,
@@ -234,7 +235,7 @@ struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *
 	}
 	cluster_add_user(
 		cluster, &(struct cluster_user){.context = cluster_hints, .tick = on_tick, .metrics = print_metrics});
-	fleet_health(fleet)->listener = (struct health_listener){tell, cluster_hints};
+	deployments_health(deployments)->listener = (struct health_listener){tell, cluster_hints};
 	return cluster_hints;
 }
 

@@ -9,11 +9,12 @@
 #include "core/slice.h"
 
 struct cluster;
-struct fleet;
+struct deployments;
 struct lockout;
 
 /* Call before cluster_start() and before the first shard opens. NULL: out of memory. */
-struct cluster_hints *cluster_hints_open(struct cluster *cluster, struct fleet *fleet, struct lockout *lockout);
+struct cluster_hints *cluster_hints_open(
+	struct cluster *cluster, struct deployments *deployments, struct lockout *lockout);
 void cluster_hints_close(
 	struct cluster_hints *cluster_hints); /* after the cluster's thread has stopped; accepts NULL */
 

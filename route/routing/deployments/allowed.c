@@ -11,9 +11,9 @@ static bool matches_any(const struct strings *patterns, struct slice text)
 	return false;
 }
 
-static bool matches_an_id(const struct catalog *catalog, const char *entry)
+static bool matches_an_id(const struct model_index *index, const char *entry)
 {
-	const struct settings *settings = catalog_settings(catalog);
+	const struct settings *settings = model_index_settings(index);
 
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (glob_match(entry, slice_of_string(settings->models[i].id)))
@@ -26,7 +26,7 @@ static bool matches_an_id(const struct catalog *catalog, const char *entry)
  * the models, and a list that needs too many passes for one model does not allow it.
  */
 static bool allows_by_other_name(
-	const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
+	const struct model_index *index, const struct strings *list, const struct model_settings *model)
 {
 	enum { PASSES_MAX = 8 };
 	unsigned passes = 0;
@@ -34,66 +34,67 @@ static bool allows_by_other_name(
 	for (unsigned i = 0; i < list->count; i++) {
 		const char *entry = list->list[i];
 
-		if (!catalog_entry_reaches(catalog, entry, model))
+		if (!model_index_entry_reaches(index, entry, model))
 			continue;
-		if (!strpbrk(entry, "*?") || (passes++ < PASSES_MAX && !matches_an_id(catalog, entry)))
+		if (!strpbrk(entry, "*?") || (passes++ < PASSES_MAX && !matches_an_id(index, entry)))
 			return true;
 	}
 	return false;
 }
 
-static bool allows(const struct catalog *catalog, const struct strings *list, const struct model_settings *model)
+static bool allows(const struct model_index *index, const struct strings *list, const struct model_settings *model)
 {
-	return matches_any(list, slice_of_string(model->id)) || allows_by_other_name(catalog, list, model);
+	return matches_any(list, slice_of_string(model->id)) || allows_by_other_name(index, list, model);
 }
 
-static bool entry_blocks(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+static bool entry_blocks(const struct model_index *index, const char *entry, const struct model_settings *model)
 {
-	return glob_match(entry, slice_of_string(model->id)) || catalog_entry_covers(catalog, entry, model);
+	return glob_match(entry, slice_of_string(model->id)) || model_index_entry_covers(index, entry, model);
 }
 
-static bool passes_lists(const struct catalog *catalog, const struct strings *allowed, const struct strings *blocked,
+static bool passes_lists(const struct model_index *index, const struct strings *allowed, const struct strings *blocked,
 	const struct model_settings *model)
 {
 	for (unsigned i = 0; i < blocked->count; i++)
-		if (entry_blocks(catalog, blocked->list[i], model))
+		if (entry_blocks(index, blocked->list[i], model))
 			return false;
-	return !allowed->count || allows(catalog, allowed, model);
+	return !allowed->count || allows(index, allowed, model);
 }
 
 static inline bool preferences_allow_model(
-	const struct catalog *catalog, const struct routing_preferences *routing, const struct model_settings *model)
+	const struct model_index *index, const struct routing_preferences *routing, const struct model_settings *model)
 {
-	return !routing->given || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model);
+	return !routing->given || passes_lists(index, &routing->allowed_models, &routing->blocked_models, model);
 }
 
-bool key_allows_model(const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model)
+bool key_allows_model(
+	const struct model_index *index, const struct key_settings *key, const struct model_settings *model)
 {
-	return preferences_allow_model(catalog, &key->routing, model) && allows(catalog, &key->models, model);
+	return preferences_allow_model(index, &key->routing, model) && allows(index, &key->models, model);
 }
 
-bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
 	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model)
 {
-	return (!key || key_allows_model(catalog, key, model)) &&
-	       (!workspace || preferences_allow_model(catalog, &workspace->routing, model)) &&
-	       (!routing || passes_lists(catalog, &routing->allowed_models, &routing->blocked_models, model));
+	return (!key || key_allows_model(index, key, model)) &&
+	       (!workspace || preferences_allow_model(index, &workspace->routing, model)) &&
+	       (!routing || passes_lists(index, &routing->allowed_models, &routing->blocked_models, model));
 }
 
-bool list_entry_is_idle(const struct catalog *catalog, const char *entry)
+bool list_entry_is_idle(const struct model_index *index, const char *entry)
 {
-	const struct settings *settings = catalog_settings(catalog);
+	const struct settings *settings = model_index_settings(index);
 
-	if (strcmp(entry, "*") == 0 || catalog_find(catalog, slice_of_string(entry)))
+	if (strcmp(entry, "*") == 0 || model_index_find(index, slice_of_string(entry)))
 		return false;
 	for (unsigned i = 0; i < settings->model_count; i++)
-		if (entry_blocks(catalog, entry, &settings->models[i]))
+		if (entry_blocks(index, entry, &settings->models[i]))
 			return false;
 	return true;
 }
 
 struct review {
-	const struct catalog *catalog;
+	const struct model_index *index;
 	void (*say)(void *context, const char *line);
 	void *context;
 	const char *owner_kind, *owner; /* of the lists that are being read */
@@ -106,7 +107,7 @@ static void review_list(struct review *review, const char *field, const struct s
 	char line[512];
 
 	for (unsigned i = 0; i < list->count && review->warnings < WARNINGS_MAX; i++) {
-		if (!list_entry_is_idle(review->catalog, list->list[i]))
+		if (!list_entry_is_idle(review->index, list->list[i]))
 			continue;
 		snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind,
 			review->owner, list->list[i], field);
@@ -127,10 +128,10 @@ static void review_routing(struct review *review, const char *owner_kind, const 
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context)
 {
 	const struct routing_features *routing = &settings->routing.more;
-	struct catalog *catalog = catalog_make(settings);
-	struct review review = {.catalog = catalog, .say = say, .context = context};
+	struct model_index *index = model_index_make(settings);
+	struct review review = {.index = index, .say = say, .context = context};
 
-	if (!catalog) {
+	if (!index) {
 		say(context, "memory is out, so the lists of models were not checked");
 		return;
 	}
@@ -147,7 +148,7 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 		review_routing(&review, "key ", own->name, &own->routing.allowed_models, &own->routing.blocked_models);
 		review_list(&review, "models", &own->models);
 	}
-	catalog_free(catalog);
+	model_index_free(index);
 }
 
 bool key_allows_endpoint(const struct key_settings *key, struct slice name)

@@ -4,22 +4,22 @@
 
 #include "core/glob.h"
 #include "core/slice.h"
-#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/model_index.h"
 
 /* Checks the key's `models` and its preferences. A list may use any of a model's names. */
 bool key_allows_model(
-	const struct catalog *catalog, const struct key_settings *key, const struct model_settings *model);
+	const struct model_index *index, const struct key_settings *key, const struct model_settings *model);
 bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* project/slug */
 
 /*
  * Checks the lists of the gateway, the workspace and the key, if not NULL. `routing` must be the current one,
  * since a catalog outlives changes through the admin API. Below too, `workspace` may be NULL.
  */
-bool lists_allow_model(const struct catalog *catalog, const struct routing_features *routing,
+bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
 	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model);
 
 /* Whether an entry of such a list matches no model, which is probably a typing error. */
-bool list_entry_is_idle(const struct catalog *catalog, const char *entry);
+bool list_entry_is_idle(const struct model_index *index, const char *entry);
 
 /* Reports each entry of a configuration that matches no model, at most 20. */
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);

@@ -24,17 +24,17 @@ struct deployment_update {
 	struct cooling cooling;
 };
 
-static struct deployment_state *state_of(struct fleet_deployment *d, const struct shard *shard)
+static struct deployment_state *state_of(struct deployment *d, const struct shard *shard)
 {
 	return &d->states[shard->index];
 }
 
-static struct credential_state *credential_of(struct fleet_deployment *d, const struct shard *shard)
+static struct credential_state *credential_of(struct deployment *d, const struct shard *shard)
 {
 	return &d->credential->states[shard->index];
 }
 
-static void show(struct fleet_deployment *d, const struct shard *shard)
+static void show(struct deployment *d, const struct shard *shard)
 {
 	struct deployment_state *s = state_of(d, shard);
 	struct credential_state *c = credential_of(d, shard);
@@ -47,7 +47,7 @@ static void show(struct fleet_deployment *d, const struct shard *shard)
 	metric_set(&c->shown_rejected_until_ns, c->rejected_until_ns);
 }
 
-static void reset(struct fleet_deployment *d, const struct shard *shard)
+static void reset(struct deployment *d, const struct shard *shard)
 {
 	struct deployment_state *s = state_of(d, shard);
 	struct credential_state *c = credential_of(d, shard);
@@ -78,7 +78,7 @@ static void apply_cooling(struct cooling *cooling, const struct deployment_updat
 static void apply(const struct health_update *head)
 {
 	const struct deployment_update *update = container_of(head, struct deployment_update, head);
-	struct fleet_deployment *d = container_of(head->health, struct fleet_deployment, health);
+	struct deployment *d = container_of(head->health, struct deployment, health);
 	struct deployment_state *s = state_of(d, head->to);
 	struct credential_state *c = credential_of(d, head->to);
 
@@ -106,14 +106,14 @@ static void apply(const struct health_update *head)
 	show(d, head->to);
 }
 
-static void broadcast(struct fleet_deployment *d, struct deployment_update update, const struct health_group *group, struct shard *from)
+static void broadcast(struct deployment *d, struct deployment_update update, const struct health_group *group, struct shard *from)
 {
 	update.head.apply = apply;
 	update.head.health = &d->health;
 	health_broadcast(&update.head, sizeof(update), group, from);
 }
 
-void fleet_hear_cooling(struct fleet *fleet, struct fleet_deployment *deployment, enum health_fact fact,
+void deployments_hear_cooling(struct deployments *deployments, struct deployment *deployment, enum health_fact fact,
 	uint64_t until_ns, struct shard *from)
 {
 	const struct deployment_update update = {.head.until_ns = until_ns,
@@ -121,7 +121,7 @@ void fleet_hear_cooling(struct fleet *fleet, struct fleet_deployment *deployment
 		.of_other_node = true,
 		.cooling.overloaded = fact == HEALTH_FACT_OVERLOADED};
 
-	broadcast(deployment, update, &fleet->health, from);
+	broadcast(deployment, update, &deployments->health, from);
 }
 
 static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)
@@ -137,7 +137,7 @@ struct exclusion {
 	uint32_t *times; /* in a row */
 };
 
-static struct exclusion exclusion_of(struct fleet_deployment *d, enum update_kind kind, const struct shard *shard)
+static struct exclusion exclusion_of(struct deployment *d, enum update_kind kind, const struct shard *shard)
 {
 	struct credential_state *c = credential_of(d, shard);
 	struct deployment_state *s = state_of(d, shard);
@@ -147,7 +147,7 @@ static struct exclusion exclusion_of(struct fleet_deployment *d, enum update_kin
 	return (struct exclusion){&s->forbidden_until_ns, &s->forbidden_probe_ns, &s->forbidden};
 }
 
-static void tell_exclusion(struct fleet_deployment *d, enum update_kind kind, struct health_shard *own)
+static void tell_exclusion(struct deployment *d, enum update_kind kind, struct health_shard *own)
 {
 	const struct exclusion out = exclusion_of(d, kind, own->shard);
 	const struct deployment_update update = {
@@ -164,7 +164,7 @@ static uint64_t probe_wait_ns(uint32_t times)
 enum probe_event { PROBE_BEGUN, PROBE_ABANDONED, PROBE_ACCEPTED };
 
 /* While a probe is under way the next one waits. One that learnt nothing makes room for the next at once. */
-static void note_probe(struct fleet_deployment *d, enum probe_event event, struct health_shard *own)
+static void note_probe(struct deployment *d, enum probe_event event, struct health_shard *own)
 {
 	uint64_t now_ns = shard_now_ns(own->shard);
 
@@ -180,7 +180,7 @@ static void note_probe(struct fleet_deployment *d, enum probe_event event, struc
 	}
 }
 
-void fleet_call_accepted(struct fleet_call *call, struct health_shard *own)
+void deployment_call_accepted(struct deployment_call *call, struct health_shard *own)
 {
 	call->probes_credential = false;
 	note_probe(call->deployment, PROBE_ACCEPTED, own);
@@ -188,7 +188,7 @@ void fleet_call_accepted(struct fleet_call *call, struct health_shard *own)
 }
 
 /* Exact over all shards: who would pass the bound takes its count back. */
-static bool take_place(struct fleet_provider *provider, uint32_t calls_max)
+static bool take_place(struct provider_load *provider, uint32_t calls_max)
 {
 	if (atomic_fetch_add_explicit(&provider->in_flight, 1, memory_order_relaxed) < calls_max)
 		return true;
@@ -196,25 +196,25 @@ static bool take_place(struct fleet_provider *provider, uint32_t calls_max)
 	return false;
 }
 
-bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
+bool deployment_call_begin(struct deployment_call *call, const struct deployment_view *view, const struct deployment_option *option,
 	bool last_resort, uint64_t tokens, struct health_shard *own, bool *full)
 {
 	struct shard *shard = own->shard;
-	struct fleet_deployment *d = option->of;
+	struct deployment *d = option->of;
 	uint64_t now_ns = shard_now_ns(shard);
 
 	*full = false;
 	if (!last_resort && !breaker_allows(&d->health.states[shard->index].breaker, now_ns))
 		return false;
-	*full = option->calls_max && !take_place(d->provider, fleet_calls_max(option));
+	*full = option->calls_max && !take_place(d->provider, deployment_calls_max(option));
 	if (*full)
 		return false;
-	*call = (struct fleet_call){.deployment = d,
+	*call = (struct deployment_call){.deployment = d,
 		.view = view,
 		.pool_max = option->filled_first ? option->calls_max : 0,
 		.counted = option->calls_max > 0};
 	call->probe = health_begin(&d->health, own);
-	if (last_resort && fleet_is_rejected(d, shard->index, now_ns)) {
+	if (last_resort && deployment_is_rejected(d, shard->index, now_ns)) {
 		call->probes_credential = true;
 		note_probe(d, PROBE_BEGUN, own);
 	}
@@ -223,9 +223,9 @@ bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, co
 }
 
 /* What a second saw goes into one step of the limit; of shards that come at once one does it. */
-static void step_pool(struct fleet_provider *provider, uint32_t most, uint64_t now_ns)
+static void step_pool(struct provider_load *provider, uint32_t most, uint64_t now_ns)
 {
-	struct fleet_pool *pool = &provider->pool;
+	struct provider_pool *pool = &provider->pool;
 	struct pool_seen seen;
 	uint32_t in_flight = atomic_load_explicit(&provider->in_flight, memory_order_relaxed);
 
@@ -242,12 +242,12 @@ static void step_pool(struct fleet_provider *provider, uint32_t most, uint64_t n
 }
 
 /* A step that comes between time and count misjudges one answer of its second, no more. */
-static void learn_pool(const struct fleet_call *call, const struct fleet_end *end, uint64_t now_ns)
+static void learn_pool(const struct deployment_call *call, const struct deployment_end *end, uint64_t now_ns)
 {
-	struct fleet_provider *provider = call->deployment->provider;
-	struct fleet_pool *pool = &provider->pool;
+	struct provider_load *provider = call->deployment->provider;
+	struct provider_pool *pool = &provider->pool;
 
-	if (end->outcome == FLEET_SERVED) {
+	if (end->outcome == DEPLOYMENT_SERVED) {
 		atomic_fetch_add_explicit(&pool->took_ns[end->kind], end->took_ns, memory_order_relaxed);
 		atomic_fetch_add_explicit(&pool->count[end->kind], 1, memory_order_relaxed);
 	}
@@ -255,8 +255,8 @@ static void learn_pool(const struct fleet_call *call, const struct fleet_end *en
 		step_pool(provider, call->pool_max, now_ns);
 }
 
-static enum fleet_change cool(
-	struct fleet_deployment *d, enum update_kind kind, const struct fleet_end *end, struct health_shard *own)
+static enum deployment_change cool(
+	struct deployment *d, enum update_kind kind, const struct deployment_end *end, struct health_shard *own)
 {
 	struct shard *shard = own->shard;
 	struct cooling *cooling =
@@ -266,7 +266,7 @@ static enum fleet_change cool(
 
 	/* Calls that were under way together share one cooldown, and of two stated times the later one holds. */
 	if (wait_ns ? now_ns + wait_ns <= cooling->stated_until_ns : now_ns < cooling->until_ns)
-		return FLEET_SAME;
+		return DEPLOYMENT_SAME;
 	if (wait_ns) {
 		cooling->stated_until_ns = now_ns + wait_ns;
 	} else {
@@ -278,33 +278,33 @@ static enum fleet_change cool(
 	broadcast(d, (struct deployment_update){.kind = kind, .cooling = *cooling}, own->group, shard);
 	if (cooling->stated_until_ns > now_ns) /* a wait that was only guessed stays on this node */
 		health_publish(&d->health, end->overloaded ? HEALTH_FACT_OVERLOADED : fact, cooling->stated_until_ns - now_ns, own);
-	return FLEET_COOLING;
+	return DEPLOYMENT_COOLING;
 }
 
 /* The time a credential is left out doubles like a breaker's. Calls that were under way together count once. */
-static enum fleet_change leave_out(const struct fleet_call *call, enum update_kind kind, struct health_shard *own)
+static enum deployment_change leave_out(const struct deployment_call *call, enum update_kind kind, struct health_shard *own)
 {
 	const struct exclusion out = exclusion_of(call->deployment, kind, own->shard);
 	uint64_t open_ns = call->view->rules.open_ns, now_ns = shard_now_ns(own->shard);
 
 	if (*out.until_ns > now_ns && !call->probes_credential)
-		return FLEET_SAME;
+		return DEPLOYMENT_SAME;
 	++*out.times;
 	*out.until_ns = now_ns + doubled_ns(open_ns, *out.times, MAX(open_ns, BREAKER_OPEN_MAX_NS));
 	*out.probe_ns = now_ns + probe_wait_ns(*out.times);
 	tell_exclusion(call->deployment, kind, own);
-	return FLEET_CREDENTIAL_OUT;
+	return DEPLOYMENT_CREDENTIAL_OUT;
 }
 
-static void end_probe(struct fleet_call *call, enum fleet_outcome outcome, struct health_shard *own)
+static void end_probe(struct deployment_call *call, enum deployment_outcome outcome, struct health_shard *own)
 {
-	if (outcome == FLEET_SERVED || outcome == FLEET_ANSWERED)
-		fleet_call_accepted(call, own);
-	else if (outcome == FLEET_ABANDONED || outcome == FLEET_OUTRUN)
+	if (outcome == DEPLOYMENT_SERVED || outcome == DEPLOYMENT_ANSWERED)
+		deployment_call_accepted(call, own);
+	else if (outcome == DEPLOYMENT_ABANDONED || outcome == DEPLOYMENT_OUTRUN)
 		note_probe(call->deployment, PROBE_ABANDONED, own);
 }
 
-static void forgive(struct fleet_deployment *d, const struct shard *shard)
+static void forgive(struct deployment *d, const struct shard *shard)
 {
 	state_of(d, shard)->forbidden = 0;
 	state_of(d, shard)->cooling.guesses = 0;
@@ -312,50 +312,50 @@ static void forgive(struct fleet_deployment *d, const struct shard *shard)
 	credential_of(d, shard)->rejections = 0;
 }
 
-enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end *end, struct health_shard *own)
+enum deployment_change deployment_call_end(struct deployment_call *call, const struct deployment_end *end, struct health_shard *own)
 {
 	struct shard *shard = own->shard;
-	struct fleet_deployment *d = call->deployment;
+	struct deployment *d = call->deployment;
 	struct deployment_state *s = state_of(d, shard);
 	unsigned class = hedge_class(end->tokens);
 	const struct health_end ended = {
-		.outcome = end->outcome <= FLEET_FAULT ? (enum health_outcome)end->outcome : HEALTH_ABANDONED,
+		.outcome = end->outcome <= DEPLOYMENT_FAULT ? (enum health_outcome)end->outcome : HEALTH_ABANDONED,
 		.probe = call->probe,
 		.took_ns = end->took_ns,
 		.latency = &s->ewma[end->kind][class],
 		.rules = &call->view->rules};
-	enum fleet_change result = FLEET_SAME;
+	enum deployment_change result = DEPLOYMENT_SAME;
 	enum breaker_change change;
 
 	if (call->pool_max)
 		learn_pool(call, end, shard_now_ns(shard));
 	if (call->counted)
 		atomic_fetch_sub_explicit(&d->provider->in_flight, 1, memory_order_relaxed);
-	if (end->outcome == FLEET_SERVED || end->outcome == FLEET_OUTRUN)
+	if (end->outcome == DEPLOYMENT_SERVED || end->outcome == DEPLOYMENT_OUTRUN)
 		hedge_times_add(&s->times[end->kind][class], end->took_ns);
 	change = health_end(&d->health, &ended, own);
 	if (change == BREAKER_OPENED)
-		result = FLEET_BREAKER_OPENED;
+		result = DEPLOYMENT_BREAKER_OPENED;
 	else if (change == BREAKER_RECOVERED)
-		result = FLEET_BREAKER_CLOSED;
+		result = DEPLOYMENT_BREAKER_CLOSED;
 	if (call->probes_credential)
 		end_probe(call, end->outcome, own);
-	if (end->outcome == FLEET_SERVED)
+	if (end->outcome == DEPLOYMENT_SERVED)
 		forgive(d, shard);
-	else if (end->outcome == FLEET_THROTTLED)
+	else if (end->outcome == DEPLOYMENT_THROTTLED)
 		result = cool(d, UPDATE_COOLING, end, own);
-	else if (end->outcome == FLEET_ALL_THROTTLED)
+	else if (end->outcome == DEPLOYMENT_ALL_THROTTLED)
 		result = cool(d, UPDATE_ALL_COOLING, end, own);
-	else if (end->outcome == FLEET_REJECTED)
+	else if (end->outcome == DEPLOYMENT_REJECTED)
 		result = leave_out(call, UPDATE_REJECTED, own);
-	else if (end->outcome == FLEET_FORBIDDEN)
+	else if (end->outcome == DEPLOYMENT_FORBIDDEN)
 		result = leave_out(call, UPDATE_FORBIDDEN, own);
 	show(d, shard);
-	*call = (struct fleet_call){0};
+	*call = (struct deployment_call){0};
 	return result;
 }
 
-void fleet_reset(struct fleet_deployment *deployment, struct health_shard *own)
+void deployment_reset(struct deployment *deployment, struct health_shard *own)
 {
 	reset(deployment, own->shard);
 	broadcast(deployment, (struct deployment_update){.kind = UPDATE_RESET}, own->group, own->shard);

@@ -7,36 +7,37 @@
 
 #include "route/routing/deployments/rejection.h"
 
-struct fleet_call { /* zeroed: none */
-	struct fleet_deployment *deployment;
-	const struct fleet_view *view;
+struct deployment_call { /* zeroed: none */
+	struct deployment *deployment;
+	const struct deployment_view *view;
 	uint32_t pool_max; /* the concurrency bound of a self-hosted server, else 0 */
 	bool probe, counted;
 	bool probes_credential; /* the credential is out of use, but the call has no other candidate */
 };
 
 /* False if the breaker does not allow the call, or the provider's bound is reached (*full). */
-bool fleet_call_begin(struct fleet_call *call, const struct fleet_view *view, const struct fleet_option *option,
-	bool last_resort, uint64_t tokens, struct health_shard *own, bool *full);
+bool deployment_call_begin(struct deployment_call *call, const struct deployment_view *view,
+	const struct deployment_option *option, bool last_resort, uint64_t tokens, struct health_shard *own,
+	bool *full);
 
 /* The provider has accepted the credential of a call that probes it, so it is in use again. */
-void fleet_call_accepted(struct fleet_call *call, struct health_shard *own);
+void deployment_call_accepted(struct deployment_call *call, struct health_shard *own);
 
-enum fleet_outcome {
-	FLEET_SERVED = HEALTH_SERVED, /* `took_ns` is to the first token, or to the whole answer */
-	FLEET_ANSWERED = HEALTH_ANSWERED,
-	FLEET_ABANDONED = HEALTH_ABANDONED,
-	FLEET_OUTRUN = HEALTH_OUTRUN,
-	FLEET_FAULT = HEALTH_FAULT,
+enum deployment_outcome {
+	DEPLOYMENT_SERVED = HEALTH_SERVED, /* `took_ns` is to the first token, or to the whole answer */
+	DEPLOYMENT_ANSWERED = HEALTH_ANSWERED,
+	DEPLOYMENT_ABANDONED = HEALTH_ABANDONED,
+	DEPLOYMENT_OUTRUN = HEALTH_OUTRUN,
+	DEPLOYMENT_FAULT = HEALTH_FAULT,
 	/* The breaker counts the rest as abandoned. */
-	FLEET_THROTTLED,     /* retry after `wait_ns`; 0: the provider named no time */
-	FLEET_ALL_THROTTLED, /* the same for all models of its credential */
-	FLEET_REJECTED,      /* the provider rejected the credential */
-	FLEET_FORBIDDEN      /* the credential may not use this model */
+	DEPLOYMENT_THROTTLED,     /* retry after `wait_ns`; 0: the provider named no time */
+	DEPLOYMENT_ALL_THROTTLED, /* the same for all models of its credential */
+	DEPLOYMENT_REJECTED,      /* the provider rejected the credential */
+	DEPLOYMENT_FORBIDDEN      /* the credential may not use this model */
 };
 
-struct fleet_end {
-	enum fleet_outcome outcome;
+struct deployment_end {
+	enum deployment_outcome outcome;
 	enum balance_kind kind;
 	uint64_t took_ns, wait_ns;
 	uint64_t tokens; /* an estimate of the prompt's size */
@@ -44,12 +45,19 @@ struct fleet_end {
 };
 
 /* What the end of a call changed for all shards; for the log. */
-enum fleet_change { FLEET_SAME, FLEET_BREAKER_OPENED, FLEET_BREAKER_CLOSED, FLEET_COOLING, FLEET_CREDENTIAL_OUT };
+enum deployment_change {
+	DEPLOYMENT_SAME,
+	DEPLOYMENT_BREAKER_OPENED,
+	DEPLOYMENT_BREAKER_CLOSED,
+	DEPLOYMENT_COOLING,
+	DEPLOYMENT_CREDENTIAL_OUT
+};
 
 /* Ends the call, zeroes it, and sends any change of state to the other shards. */
-enum fleet_change fleet_call_end(struct fleet_call *call, const struct fleet_end *end, struct health_shard *own);
+enum deployment_change deployment_call_end(
+	struct deployment_call *call, const struct deployment_end *end, struct health_shard *own);
 
 /* Clears the deployment's breaker, cooldowns and rejections on every shard, at an operator's request. */
-void fleet_reset(struct fleet_deployment *deployment, struct health_shard *own);
+void deployment_reset(struct deployment *deployment, struct health_shard *own);
 
 #endif

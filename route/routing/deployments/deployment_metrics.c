@@ -9,7 +9,7 @@
 /* The worst state has the highest number; the metric shows these numbers. */
 static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
 
-void deployment_sum(const struct fleet_view *view, const struct fleet_deployment *d, struct deployment_figures *f)
+void deployment_sum(const struct deployment_view *view, const struct deployment *d, struct deployment_figures *f)
 {
 	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
 	for (unsigned i = 0; i < view->shard_count; i++) {
@@ -65,13 +65,13 @@ static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
 	return *(const uint64_t *)(const void *)((const char *)&samples + offset);
 }
 
-void deployment_metrics_print(const struct fleet_view *view, struct text *text)
+void deployment_metrics_print(const struct deployment_view *view, struct text *text)
 {
 	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
-		struct fleet_walk walk = {.view = view};
+		struct deployment_walk walk = {.view = view};
 
 		metrics_print_head(text, row->name, row->type, row->help);
-		for (const struct fleet_option *use; (use = fleet_walk_next(&walk));) {
+		for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
 			struct deployment_figures figures;
 
 			deployment_sum(view, use->of, &figures);

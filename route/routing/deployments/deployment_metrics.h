@@ -3,7 +3,7 @@
 #define ROUTE_ROUTING_DEPLOYMENTS_DEPLOYMENT_METRICS_H
 
 #include "core/text.h"
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 
 /* A deployment over all shards: counts are sums, the rest is the worst shard's. Any thread may read it. */
 struct deployment_figures {
@@ -12,7 +12,7 @@ struct deployment_figures {
 	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
 };
 void deployment_sum(
-	const struct fleet_view *view, const struct fleet_deployment *deployment, struct deployment_figures *figures);
-void deployment_metrics_print(const struct fleet_view *view, struct text *text);
+	const struct deployment_view *view, const struct deployment *deployment, struct deployment_figures *figures);
+void deployment_metrics_print(const struct deployment_view *view, struct text *text);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "route/providers/catalog/model_names.h"
 #include "route/routing/deployments/allowed.h"
-#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/model_index.h"
 #include "route/settings/catalog.h"
 #include "route/settings/models.h"
 
@@ -21,7 +21,7 @@ static bool names_credential(
 	       slice_equal(slice_cut(&rest, ':'), slice_of_string(credential->name));
 }
 
-bool failover_names(const char *entry, const struct fleet_option *option)
+bool failover_names(const char *entry, const struct deployment_option *option)
 {
 	const char *colon = strchr(entry, ':');
 
@@ -29,7 +29,8 @@ bool failover_names(const char *entry, const struct fleet_option *option)
 	       (!colon || strcmp(colon + 1, option->deployment->upstream_model) == 0);
 }
 
-static const struct failover *find(const struct fleet_view *view, const char *entry, const struct model_settings *model)
+static const struct failover *find(
+	const struct deployment_view *view, const char *entry, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < view->failover_count; i++) {
 		const struct failover *failover = &view->failovers[i];
@@ -40,8 +41,8 @@ static const struct failover *find(const struct fleet_view *view, const char *en
 	return NULL;
 }
 
-const struct fleet_option *failover_find(
-	const struct fleet_view *view, const char *entry, const struct model_settings *model)
+const struct deployment_option *failover_find(
+	const struct deployment_view *view, const char *entry, const struct model_settings *model)
 {
 	const struct failover *failover = find(view, entry, model);
 
@@ -164,7 +165,7 @@ static bool resolve(const struct settings *settings, char *entry, struct failove
 	return true;
 }
 
-static void add_entries(struct fleet_view *view, const struct strings *entries, const struct model_settings *model)
+static void add_entries(struct deployment_view *view, const struct strings *entries, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < entries->count; i++) {
 		struct failover *failover = &view->failovers[view->failover_count];
@@ -180,19 +181,19 @@ static void add_entries(struct fleet_view *view, const struct strings *entries, 
 }
 
 static void add_for_name(
-	struct fleet_view *view, const struct catalog *catalog, const struct strings *entries, const char *name)
+	struct deployment_view *view, const struct model_index *index, const struct strings *entries, const char *name)
 {
 	if (name && entries->count)
-		add_entries(view, entries, catalog_find(catalog, slice_of_string(name)));
+		add_entries(view, entries, model_index_find(index, slice_of_string(name)));
 }
 
 static void add_endpoint(
-	struct fleet_view *view, const struct catalog *catalog, const struct endpoint_settings *endpoint)
+	struct deployment_view *view, const struct model_index *index, const struct endpoint_settings *endpoint)
 {
-	add_for_name(view, catalog, &endpoint->failover,
+	add_for_name(view, index, &endpoint->failover,
 		endpoint->model ? endpoint->model : view->settings->routing.default_model);
 	for (unsigned i = 0; i < endpoint->rule_count; i++)
-		add_for_name(view, catalog, &endpoint->failover, endpoint->rules[i].use_model);
+		add_for_name(view, index, &endpoint->failover, endpoint->rules[i].use_model);
 }
 
 static size_t failovers_max(const struct settings *settings)
@@ -208,26 +209,26 @@ static size_t failovers_max(const struct settings *settings)
 	return count;
 }
 
-bool failover_list(struct fleet_view *view)
+bool failover_list(struct deployment_view *view)
 {
 	const struct settings *settings = view->settings;
 	size_t most = failovers_max(settings);
-	struct catalog *catalog;
+	struct model_index *index;
 
 	if (!most)
 		return true;
 	view->failovers = calloc(most, sizeof(*view->failovers));
-	catalog = view->failovers ? catalog_make(settings) : NULL;
-	if (!catalog)
+	index = view->failovers ? model_index_make(settings) : NULL;
+	if (!index)
 		return false;
 	for (unsigned p = 0; p < settings->project_count; p++)
 		for (unsigned e = 0; e < settings->projects[p].endpoint_count; e++)
-			add_endpoint(view, catalog, &settings->projects[p].endpoints[e]);
-	catalog_free(catalog);
+			add_endpoint(view, index, &settings->projects[p].endpoints[e]);
+	model_index_free(index);
 	return true;
 }
 
-void failover_free(struct fleet_view *view)
+void failover_free(struct deployment_view *view)
 {
 	for (unsigned i = 0; i < view->failover_count; i++)
 		config_memory_fini(&view->failovers[i].memory);

@@ -31,7 +31,7 @@ void plan_verdict(struct plan *plan, const struct model_settings *model, enum re
 
 /* What does not change with time. */
 static enum receipt_verdict judge_settings(
-	const struct plan_request *r, const struct fleet_option *option, const struct dialect *dialect)
+	const struct plan_request *r, const struct deployment_option *option, const struct dialect *dialect)
 {
 	const struct provider_settings *provider = option->provider;
 
@@ -46,9 +46,9 @@ static enum receipt_verdict judge_settings(
 
 /* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
 static inline enum receipt_verdict judge_state(
-	const struct plan_request *r, const struct fleet_option *option, bool as_probe, uint64_t *until_ns)
+	const struct plan_request *r, const struct deployment_option *option, bool as_probe, uint64_t *until_ns)
 {
-	const struct fleet_deployment *d = option->of;
+	const struct deployment *d = option->of;
 	const struct deployment_state *s = &d->states[r->shard];
 	const struct credential_state *c = &d->credential->states[r->shard];
 	const struct breaker *breaker = &d->health.states[r->shard].breaker;
@@ -70,22 +70,22 @@ static inline enum receipt_verdict judge_state(
 		return VERDICT_BREAKER_OPEN;
 	*until_ns = 0;
 	if (option->calls_max &&
-		atomic_load_explicit(&d->provider->in_flight, memory_order_relaxed) >= fleet_calls_max(option))
+		atomic_load_explicit(&d->provider->in_flight, memory_order_relaxed) >= deployment_calls_max(option))
 		return VERDICT_LIMITED;
 	return VERDICT_CHOSEN;
 }
 
 /* When the cooldown ends that the gateway chose itself, after a 429 without a time. */
-static uint64_t guessed_until_ns(const struct plan_request *r, const struct fleet_deployment *d)
+static uint64_t guessed_until_ns(const struct plan_request *r, const struct deployment *d)
 {
 	return MAX(d->credential->states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
 }
 
-static bool credential_probe_is_due(const struct plan_request *r, const struct fleet_option *option)
+static bool credential_probe_is_due(const struct plan_request *r, const struct deployment_option *option)
 {
 	uint64_t until_ns;
 
-	return fleet_may_probe(option->of, r->shard, r->now_ns) &&
+	return deployment_may_probe(option->of, r->shard, r->now_ns) &&
 	       judge_state(r, option, true, &until_ns) == VERDICT_CHOSEN;
 }
 
@@ -99,7 +99,7 @@ static void offer_last_resort(struct plan *plan, const struct candidate *candida
 }
 
 static struct fact_health read_health(
-	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+	const struct plan_request *r, const struct deployment_option *option, uint64_t *until_ns)
 {
 	const struct breaker *breaker = &option->of->health.states[r->shard].breaker;
 	struct fact_health health = {.verdict = judge_state(r, option, false, until_ns)};
@@ -127,7 +127,7 @@ static struct fact_health read_health(
 }
 
 static struct fact_health recall_health(
-	const struct plan_request *r, const struct fleet_option *option, uint64_t *until_ns)
+	const struct plan_request *r, const struct deployment_option *option, uint64_t *until_ns)
 {
 	struct fact_health health = {.deployment = plan_fact_name(option)};
 
@@ -154,7 +154,7 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 }
 
 static void judge_option(
-	struct plan *plan, const struct plan_request *r, struct choice *choice, const struct fleet_option *option)
+	struct plan *plan, const struct plan_request *r, struct choice *choice, const struct deployment_option *option)
 {
 	struct candidate candidate = {.model = choice->model,
 		.deployment = option->deployment,
@@ -188,7 +188,7 @@ static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 /* A replay reads its own states of a deployment that the call did not weigh. */
 static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
-	const struct fleet_deployment *d = candidate->option->of;
+	const struct deployment *d = candidate->option->of;
 	const struct peak_ewma *ewma = balance_ewma(
 		d->states[r->shard].ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
 	const struct balance_option now =
@@ -252,7 +252,7 @@ static void keep_together(const struct plan_request *r, struct choice *choice, u
 	uint32_t in_flight[PLAN_CANDIDATES_MAX];
 
 	for (unsigned i = 0; i < count; i++) {
-		const struct fleet_deployment *d = choice->candidates[i].option->of;
+		const struct deployment *d = choice->candidates[i].option->of;
 
 		replicas[i] = XXH3_64bits(d->name, strlen(d->name));
 		in_flight[i] = balance_option_of(r, &choice->candidates[i]).in_flight;
@@ -313,23 +313,24 @@ static bool judge_model(struct plan *plan, const struct plan_request *r, const s
 	return false;
 }
 
-static void judge_span(struct plan *plan, const struct plan_request *r, struct choice *choice, struct fleet_span span)
+static void judge_span(
+	struct plan *plan, const struct plan_request *r, struct choice *choice, struct deployment_options span)
 {
-	for (const struct fleet_option *option = span.first; option < span.end; option++)
+	for (const struct deployment_option *option = span.first; option < span.end; option++)
 		judge_option(plan, r, choice, option);
 }
 
 void plan_model(struct plan *plan, const struct plan_request *r, const struct model_settings *model)
 {
-	unsigned index = fleet_model_index(r->view, model), own;
+	unsigned index = deployment_view_slot(r->view, model), own;
 	struct choice choice;
 
 	choice.model = model;
 	choice.count = 0;
 	if (!judge_model(plan, r, model))
 		return;
-	judge_span(plan, r, &choice, fleet_connections(r->view, index, r->workspace));
-	judge_span(plan, r, &choice, fleet_common(r->view, index));
+	judge_span(plan, r, &choice, deployment_connection_options(r->view, index, r->workspace));
+	judge_span(plan, r, &choice, deployment_common_options(r->view, index));
 	own = fill_first(&choice);
 	if (own > 1 && (r->conversation.size || facts_have(r->facts, FACT_AFFINITY)))
 		keep_together(r, &choice, own);
@@ -342,7 +343,7 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 		plan->candidates[plan->candidate_count++] = choice.candidates[i];
 }
 
-void plan_option(struct plan *plan, const struct plan_request *r, const struct fleet_option *option)
+void plan_option(struct plan *plan, const struct plan_request *r, const struct deployment_option *option)
 {
 	struct choice choice = {.model = option->model};
 
@@ -381,7 +382,7 @@ void plan_stay_by_hash(struct plan *plan, const struct plan_request *r, uint64_t
 	double best_rank = 0;
 
 	for (unsigned i = 0; i < plan->candidate_count && ranks_alike(r, &candidates[0], &candidates[i]); i++) {
-		const struct fleet_option *option = candidates[i].option;
+		const struct deployment_option *option = candidates[i].option;
 		const char *name = option->of->name;
 		double rank = affinity_rank(XXH3_64bits(name, strlen(name)), option->weight, conversation);
 

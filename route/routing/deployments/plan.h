@@ -7,7 +7,7 @@
 #define ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
 
 #include "route/routing/facts/facts.h"
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 #include "store/receipt.h"
 
 enum { PLAN_CANDIDATES_MAX = RECEIPT_CANDIDATES_MAX, PLAN_PROVIDER_EXCLUDED = 255, PLAN_PROVIDER_UNRANKED = 254 };
@@ -18,14 +18,14 @@ struct candidate {
 	const struct provider_settings *provider;
 	const struct credential_settings *credential; /* NULL: none needed */
 	const struct dialect *dialect;
-	const struct fleet_option *option;
+	const struct deployment_option *option;
 	bool last_resort;  /* it would be skipped, but nothing else is left */
 	bool probe_due;    /* its breaker is not closed */
 	int64_t most_nusd; /* what a call of it costs at most; as its call finds, where that is reserved */
 };
 
 struct plan_request {
-	const struct fleet_view *view;
+	const struct deployment_view *view;
 	unsigned shard; /* whose states */
 	uint64_t now_ns;
 	uint64_t seed; /* of all that is drawn */
@@ -58,7 +58,7 @@ struct plan { /* plan_begin() empties it */
 };
 
 /* Of the deployment, for its state. */
-static inline uint64_t plan_fact_name(const struct fleet_option *option)
+static inline uint64_t plan_fact_name(const struct deployment_option *option)
 {
 	return facts_name(slice_of_string(option->of->name));
 }
@@ -75,7 +75,7 @@ void plan_begin(struct plan *plan);
 void plan_model(struct plan *plan, const struct plan_request *request, const struct model_settings *model);
 
 /* Appends one option, if it can serve. */
-void plan_option(struct plan *plan, const struct plan_request *request, const struct fleet_option *option);
+void plan_option(struct plan *plan, const struct plan_request *request, const struct deployment_option *option);
 
 /* Of the first model's candidates, the one at this credential goes first, unless more than balance put it behind. */
 void plan_stay(struct plan *plan, const struct plan_request *request, uint32_t credential);

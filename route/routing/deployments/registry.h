@@ -1,4 +1,4 @@
-/* The fleet's providers, credentials and deployments by name: what fleet.c offers to view.c. */
+/* Providers, credentials and deployments by name: what deployments.c offers to view.c. */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_REGISTRY_H
 #define ROUTE_ROUTING_DEPLOYMENTS_REGISTRY_H
 
@@ -13,16 +13,16 @@ struct registry {
 	size_t name_offset, item_bytes;
 };
 
-struct fleet {
+struct deployments {
 	pthread_mutex_t making; /* held while the control or tenancy thread builds a view */
-	struct registry providers, credentials, deployments;
+	struct registry providers, credentials, by_name;
 	struct health_group health;
 	_Atomic(struct health_shard *) shards[SETTINGS_SHARDS_MAX]; /* the memory of health.shards */
 	struct sticky_table sticky;
 };
 
 /* Finds or creates a deployment. The caller holds the lock. NULL: out of memory. */
-struct fleet_deployment *fleet_register(
-	struct fleet *fleet, const char *provider, const char *credential, const char *model);
+struct deployment *deployments_register(
+	struct deployments *deployments, const char *provider, const char *credential, const char *model);
 
 #endif

@@ -1,4 +1,4 @@
-/* One configuration's view of the fleet: see fleet.h. */
+/* One configuration's view of the deployments: see deployments.h. */
 #include "route/routing/deployments/registry.h"
 
 #include "route/routing/deployments/allowed.h"
@@ -35,16 +35,17 @@ static uint32_t calls_max(const struct provider_settings *provider)
 }
 
 /* `credential` is NULL where the provider needs none. */
-static bool add_option(struct fleet *fleet, struct fleet_view *view, const struct model_settings *model,
-	const struct deployment_settings *deployment, const struct credential_settings *credential)
+static bool add_option(struct deployments *deployments, struct deployment_view *view,
+	const struct model_settings *model, const struct deployment_settings *deployment,
+	const struct credential_settings *credential)
 {
 	const struct provider_settings *provider = &view->settings->providers[deployment->provider];
-	struct fleet_deployment *d = fleet_register(
-		fleet, provider->name, credential ? credential->name : "none", deployment->upstream_model);
+	struct deployment *d = deployments_register(
+		deployments, provider->name, credential ? credential->name : "none", deployment->upstream_model);
 
 	if (!d)
 		return false;
-	view->options[view->option_count++] = (struct fleet_option){.model = model,
+	view->options[view->option_count++] = (struct deployment_option){.model = model,
 		.deployment = deployment,
 		.provider = provider,
 		.credential = credential,
@@ -56,8 +57,8 @@ static bool add_option(struct fleet *fleet, struct fleet_view *view, const struc
 }
 
 /* Credentials that every workspace may use; a provider that needs none has one option without. */
-static bool add_common(struct fleet *fleet, struct fleet_view *view, const struct model_settings *model,
-	const struct deployment_settings *deployment)
+static bool add_common(struct deployments *deployments, struct deployment_view *view,
+	const struct model_settings *model, const struct deployment_settings *deployment)
 {
 	const struct provider_settings *provider = &view->settings->providers[deployment->provider];
 
@@ -67,26 +68,26 @@ static bool add_common(struct fleet *fleet, struct fleet_view *view, const struc
 		if (deployment->credential && strcmp(deployment->credential, credential->name) != 0)
 			continue;
 		if (credential_serves(credential, model, deployment) &&
-			!add_option(fleet, view, model, deployment, credential))
+			!add_option(deployments, view, model, deployment, credential))
 			return false;
 	}
-	return provider->credential_count || add_option(fleet, view, model, deployment, NULL);
+	return provider->credential_count || add_option(deployments, view, model, deployment, NULL);
 }
 
-static bool add_model(struct fleet *fleet, struct fleet_view *view, unsigned index)
+static bool add_model(struct deployments *deployments, struct deployment_view *view, unsigned index)
 {
 	const struct model_settings *model = &view->settings->models[index];
 
 	for (unsigned d = 0; d < model->deployment_count; d++)
-		if (!add_common(fleet, view, model, &model->deployments[d]))
+		if (!add_common(deployments, view, model, &model->deployments[d]))
 			return false;
 	view->first_option[index + 1] = view->option_count;
 	return true;
 }
 
-static void list_deployments(struct fleet_view *view)
+static void list_deployments(struct deployment_view *view)
 {
-	for (struct fleet_option *option = view->options; option < view->options + view->option_count; option++) {
+	for (struct deployment_option *option = view->options; option < view->options + view->option_count; option++) {
 		if (option->of->last_use) {
 			option->of->last_use->next_use = option;
 		} else {
@@ -99,29 +100,29 @@ static void list_deployments(struct fleet_view *view)
 		view->deployments[i]->last_use = NULL;
 }
 
-static bool fill_locked(struct fleet *fleet, struct fleet_view *view)
+static bool fill_locked(struct deployments *deployments, struct deployment_view *view)
 {
 	for (unsigned m = 0; m < view->settings->model_count; m++)
-		if (!add_model(fleet, view, m))
+		if (!add_model(deployments, view, m))
 			return false;
 	for (unsigned i = 0; i < view->failover_count; i++) {
 		struct failover *failover = &view->failovers[i];
 
 		failover->option = &view->options[view->option_count];
-		if (!add_option(fleet, view, failover->model, &failover->deployment, failover->credential))
+		if (!add_option(deployments, view, failover->model, &failover->deployment, failover->credential))
 			return false;
 	}
 	list_deployments(view);
 	return true;
 }
 
-static bool fill(struct fleet *fleet, struct fleet_view *view)
+static bool fill(struct deployments *deployments, struct deployment_view *view)
 {
 	bool filled;
 
-	pthread_mutex_lock(&fleet->making);
-	filled = fill_locked(fleet, view);
-	pthread_mutex_unlock(&fleet->making);
+	pthread_mutex_lock(&deployments->making);
+	filled = fill_locked(deployments, view);
+	pthread_mutex_unlock(&deployments->making);
 	return filled;
 }
 
@@ -139,16 +140,16 @@ static size_t options_max(const struct settings *settings)
 	return count;
 }
 
-static bool allocate_options(struct fleet_view *view, size_t most)
+static bool allocate_options(struct deployment_view *view, size_t most)
 {
 	view->options = calloc(most, sizeof(*view->options));
-	view->deployments = calloc(most, sizeof(struct fleet_deployment *));
-	view->first_uses = calloc(most, sizeof(struct fleet_option *));
+	view->deployments = calloc(most, sizeof(struct deployment *));
+	view->first_uses = calloc(most, sizeof(struct deployment_option *));
 	view->first_option = calloc(view->settings->model_count + 1, sizeof(*view->first_option));
 	return view->options && view->deployments && view->first_uses && view->first_option;
 }
 
-static bool allocate(struct fleet_view *view)
+static bool allocate(struct deployment_view *view)
 {
 	const struct settings *settings = view->settings;
 	size_t slots = ((size_t)settings->model_count + 1) * view->shard_count;
@@ -158,14 +159,14 @@ static bool allocate(struct fleet_view *view)
 	return view->budgets && view->hedges && allocate_options(view, options_max(settings) + view->failover_count);
 }
 
-struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *settings)
+struct deployment_view *deployment_view_make(struct deployments *deployments, const struct settings *settings)
 {
-	struct fleet_view *view = calloc(1, sizeof(*view));
+	struct deployment_view *view = calloc(1, sizeof(*view));
 
 	if (!view)
 		return NULL;
 	view->settings = settings;
-	view->shard_count = fleet->health.shard_count;
+	view->shard_count = deployments->health.shard_count;
 	view->rules = (struct breaker_rules){
 		.consecutive_failures = settings->routing.more.breaker.consecutive_failures,
 		.error_rate_milli = settings->routing.more.breaker.error_rate_milli,
@@ -173,15 +174,15 @@ struct fleet_view *fleet_view_make(struct fleet *fleet, const struct settings *s
 		.window_ns = settings->routing.more.breaker.window_ns,
 		.open_ns = settings->routing.more.breaker.open_ns,
 	};
-	view->sticky = &fleet->sticky;
-	if (!failover_list(view) || !allocate(view) || !fill(fleet, view)) {
-		fleet_view_free(view);
+	view->sticky = &deployments->sticky;
+	if (!failover_list(view) || !allocate(view) || !fill(deployments, view)) {
+		deployment_view_free(view);
 		return NULL;
 	}
 	return view;
 }
 
-void fleet_view_free(struct fleet_view *view)
+void deployment_view_free(struct deployment_view *view)
 {
 	if (!view)
 		return;
@@ -199,13 +200,13 @@ void fleet_view_free(struct fleet_view *view)
 /* ---- parts ---- */
 
 struct part {
-	struct fleet_view view; /* first: fleet_view_free() frees the whole */
+	struct deployment_view view; /* first: deployment_view_free() frees the whole */
 	unsigned count;
-	struct fleet_connection connections[];
+	struct deployment_connection connections[];
 };
 
 /* A connection replaces a deployment's credential, so deployments that differ only in that share one option. */
-static bool add_connections(struct fleet *fleet, struct part *part, const struct model_settings *model,
+static bool add_connections(struct deployments *deployments, struct part *part, const struct model_settings *model,
 	const struct deployment_settings *deployment)
 {
 	for (const struct deployment_settings *earlier = model->deployments; earlier < deployment; earlier++)
@@ -214,7 +215,7 @@ static bool add_connections(struct fleet *fleet, struct part *part, const struct
 			return true;
 	for (unsigned i = 0; i < part->count; i++)
 		if (part->connections[i].provider == deployment->provider &&
-			!add_option(fleet, &part->view, model, deployment, &part->connections[i].credential))
+			!add_option(deployments, &part->view, model, deployment, &part->connections[i].credential))
 			return false;
 	return true;
 }
@@ -231,15 +232,15 @@ static size_t part_options_max(const struct part *part)
 	return count;
 }
 
-static bool fill_part_locked(struct fleet *fleet, struct part *part)
+static bool fill_part_locked(struct deployments *deployments, struct part *part)
 {
-	struct fleet_view *view = &part->view;
+	struct deployment_view *view = &part->view;
 
 	for (unsigned m = 0; m < view->settings->model_count; m++) {
 		const struct model_settings *model = &view->settings->models[m];
 
 		for (unsigned d = 0; d < model->deployment_count; d++)
-			if (!add_connections(fleet, part, model, &model->deployments[d]))
+			if (!add_connections(deployments, part, model, &model->deployments[d]))
 				return false;
 		view->first_option[m + 1] = view->option_count;
 	}
@@ -249,11 +250,11 @@ static bool fill_part_locked(struct fleet *fleet, struct part *part)
 
 static void free_part(void *part)
 {
-	fleet_view_free(part);
+	deployment_view_free(part);
 }
 
-bool fleet_view_connect(struct fleet *fleet, struct fleet_view *view, const char *workspace,
-	const struct fleet_connection *connections, unsigned count)
+bool deployment_view_connect(struct deployments *deployments, struct deployment_view *view, const char *workspace,
+	const struct deployment_connection *connections, unsigned count)
 {
 	struct part *part;
 	bool filled;
@@ -266,25 +267,27 @@ bool fleet_view_connect(struct fleet *fleet, struct fleet_view *view, const char
 	memcpy(part->connections, connections, count * sizeof(*connections));
 	part->count = count;
 	part->view.settings = view->settings;
-	pthread_mutex_lock(&fleet->making);
-	filled = allocate_options(&part->view, part_options_max(part)) && fill_part_locked(fleet, part);
-	pthread_mutex_unlock(&fleet->making);
+	pthread_mutex_lock(&deployments->making);
+	filled = allocate_options(&part->view, part_options_max(part)) && fill_part_locked(deployments, part);
+	pthread_mutex_unlock(&deployments->making);
 	part->view.settings = NULL; /* the part outlives them */
 	return filled;
 }
 
-struct fleet_span fleet_connections(const struct fleet_view *view, unsigned model, const char *workspace)
+struct deployment_options deployment_connection_options(
+	const struct deployment_view *view, unsigned model, const char *workspace)
 {
-	const struct fleet_view *part =
+	const struct deployment_view *part =
 		view->parts.count && workspace ? trie_get(&view->parts, slice_of_string(workspace)) : NULL;
 
-	return part ? fleet_common(part, model) : (struct fleet_span){view->options, view->options};
+	return part ? deployment_common_options(part, model)
+		    : (struct deployment_options){view->options, view->options};
 }
 
-const struct fleet_option *fleet_walk_next(struct fleet_walk *walk)
+const struct deployment_option *deployment_walk_next(struct deployment_walk *walk)
 {
 	const struct trie *parts = &walk->view->parts;
-	const struct fleet_view *current = walk->part ? walk->part->value : walk->view;
+	const struct deployment_view *current = walk->part ? walk->part->value : walk->view;
 
 	while (walk->at == current->deployment_count) {
 		const struct trie_entry *next = walk->part ? trie_after(parts, walk->part->name) : trie_first(parts);
@@ -298,11 +301,11 @@ const struct fleet_option *fleet_walk_next(struct fleet_walk *walk)
 	return current->first_uses[walk->at++];
 }
 
-struct fleet_deployment *fleet_view_find(const struct fleet_view *view, struct slice name)
+struct deployment *deployment_view_find(const struct deployment_view *view, struct slice name)
 {
-	struct fleet_walk walk = {.view = view};
+	struct deployment_walk walk = {.view = view};
 
-	for (const struct fleet_option *use; (use = fleet_walk_next(&walk));)
+	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));)
 		if (slice_equal(slice_of_string(use->of->name), name))
 			return use->of;
 	return NULL;

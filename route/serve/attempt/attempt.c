@@ -24,7 +24,7 @@ static void disconnect(struct attempt *attempt)
 	request_release(attempt->request);
 }
 
-static void stop(struct attempt *attempt, enum fleet_outcome outcome)
+static void stop(struct attempt *attempt, enum deployment_outcome outcome)
 {
 	disconnect(attempt);
 	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
@@ -36,9 +36,9 @@ static void stop(struct attempt *attempt, enum fleet_outcome outcome)
 
 static void report_failed(struct attempt *attempt)
 {
-	enum fleet_outcome outcome = attempt->unwritten ? FLEET_ABANDONED : deployment_outcome(attempt);
+	enum deployment_outcome outcome = attempt->unwritten ? DEPLOYMENT_ABANDONED : deployment_outcome_of(attempt);
 
-	attempt->failure.provider_fault = outcome == FLEET_FAULT;
+	attempt->failure.provider_fault = outcome == DEPLOYMENT_FAULT;
 	stop(attempt, outcome);
 	if (!attempt->unwritten)
 		metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
@@ -54,7 +54,7 @@ static void report_served(struct attempt *attempt)
 		disconnect(attempt);
 	if (attempt->connected && attempt->pauses)
 		http_call_resume(&attempt->http);
-	deployment_leave(attempt, deployment_outcome(attempt));
+	deployment_leave(attempt, deployment_outcome_of(attempt));
 	attempt->options.sink->served(attempt);
 }
 
@@ -73,7 +73,7 @@ void attempt_report(struct attempt *attempt)
 	report(attempt);
 }
 
-void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome)
+void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome)
 {
 	assert(attempt_is_running(attempt));
 	attempt->state = ATTEMPT_CANCELLED;
@@ -208,7 +208,7 @@ static bool send_request(struct attempt *attempt)
 
 bool attempt_start(struct attempt *attempt)
 {
-	assert(attempt->state == ATTEMPT_NEW && attempt->fleet_call.deployment);
+	assert(attempt->state == ATTEMPT_NEW && attempt->deployment_call.deployment);
 	attempt->whole.begun_ns = request_now_ns(attempt->request);
 	if (request_is_traced(attempt->request))
 		trace_add_attempt(attempt);
@@ -217,17 +217,17 @@ bool attempt_start(struct attempt *attempt)
 	attempt->payload->attempts = attempt;
 	if (send_request(attempt))
 		return true;
-	deployment_leave(attempt, FLEET_ABANDONED);
+	deployment_leave(attempt, DEPLOYMENT_ABANDONED);
 	return false;
 }
 
-/* To the fleet each batch of embeddings is a call of its own. */
+/* To its deployment each batch of embeddings is a call of its own. */
 static void send_next_batch(struct attempt *attempt)
 {
 	enum receipt_verdict verdict;
 
 	assert(attempt->state == ATTEMPT_COLLECTING && attempt->vectors);
-	stop(attempt, FLEET_SERVED);
+	stop(attempt, DEPLOYMENT_SERVED);
 	attempt->state = ATTEMPT_SENDING;
 	if (attempt_time_left_ns(attempt->payload, attempt->candidate->provider) == 0) {
 		attempt_fail(attempt, FAILURE_TOTAL_TIMEOUT,

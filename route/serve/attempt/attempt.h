@@ -120,7 +120,7 @@ struct attempt {
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
 	struct fit_changes *changes; /* what must be undone in the response; NULL: nothing */
-	struct fleet_call fleet_call;
+	struct deployment_call deployment_call;
 	struct timer first_token_timer;
 	uint64_t started_ns, committed_ns;
 	struct {
@@ -157,7 +157,7 @@ enum receipt_verdict attempt_admit(struct attempt *attempt);
 bool attempt_start(struct attempt *attempt);
 
 /* Cancels a running attempt; the sink is not called again. The caller holds the request. */
-void attempt_cancel(struct attempt *attempt, enum fleet_outcome outcome);
+void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome);
 
 /* Ends a stream with reason "length"; a finished stream only if more output comes. Never call it from the sink. */
 void attempt_cut(struct attempt *attempt);

@@ -39,14 +39,14 @@ struct event_out {
 void sink_event(struct attempt *attempt, const struct event_out *event);
 struct slice sink_copy_event(struct attempt *attempt, const struct event_out *event); /* into the arena instead */
 
-/* deployment.c: what the fleet knows and learns. */
+/* deployment.c: what routing knows and learns. */
 void deployment_read_head(struct attempt *attempt);
 enum refusable_option { OPTION_SAMPLING = 1, OPTION_EFFORT = 2, OPTION_STREAM_OPTIONS = 4 };
 uint8_t deployment_refused_options(const struct attempt *attempt);
 /* Omits the option from this call's next attempt; if `lasting`, from all calls. False: it was omitted already. */
 bool deployment_leave_out(struct attempt *attempt, enum refusable_option option, bool lasting);
-enum fleet_outcome deployment_outcome(const struct attempt *attempt);
-void deployment_leave(struct attempt *attempt, enum fleet_outcome outcome);
+enum deployment_outcome deployment_outcome_of(const struct attempt *attempt);
+void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome);
 
 /* provider_error.c: the first runs on either thread, the others fail the attempt. */
 struct error_reading {

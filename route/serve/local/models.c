@@ -14,14 +14,14 @@ static bool is_anthropic(const struct request *request)
 	return request_header(request, SLICE("anthropic-version")).size > 0;
 }
 
-static struct catalog_viewer viewer_of(const struct request *request)
+static struct model_index_viewer viewer_of(const struct request *request)
 {
-	return (struct catalog_viewer){request->key, request->workspace, &request->settings->routing.more};
+	return (struct model_index_viewer){request->key, request->workspace, &request->settings->routing.more};
 }
 
 static bool is_shown(const struct request *request, const struct model_settings *model)
 {
-	return model && catalog_shows(request->snapshot->catalog, viewer_of(request), model);
+	return model && model_index_shows(request->snapshot->model_index, viewer_of(request), model);
 }
 
 /* ---- pages of a list, as Anthropic's clients ask for them ----------------------------------------------------- */
@@ -61,7 +61,7 @@ static bool read_cursor(struct request *request, struct slice name, const struct
 	*model = NULL;
 	if (!id.size)
 		return true;
-	*model = catalog_find(request->snapshot->catalog, request_unescape(request, id));
+	*model = model_index_find(request->snapshot->model_index, request_unescape(request, id));
 	return is_shown(request, *model);
 }
 
@@ -70,21 +70,22 @@ static void refuse_query(struct request *request, struct slice param, struct sli
 	request_refuse_invalid(request, SLICE("invalid_query"), message, param);
 }
 
-static void answer_list(struct request *request, const struct catalog_page *page)
+static void answer_list(struct request *request, const struct model_index_page *page)
 {
 	enum { FRAME_BYTES = 1024 };
-	const struct catalog *catalog = request->snapshot->catalog;
+	const struct model_index *index = request->snapshot->model_index;
 	unsigned model_count = request->settings->model_count;
-	size_t capacity = FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * CATALOG_MODEL_BYTES;
+	size_t capacity =
+		FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * MODEL_INDEX_OBJECT_BYTES;
 	struct text text = arena_text(&request->arena, capacity);
 
-	catalog_print_messages_list(catalog, viewer_of(request), created_s(request), page, &text);
+	model_index_print_messages_list(index, viewer_of(request), created_s(request), page, &text);
 	request_answer_json(request, &text);
 }
 
 static void list_for_anthropic(struct request *request)
 {
-	struct catalog_page page = {0};
+	struct model_index_page page = {0};
 
 	if (!read_limit(parameter(request, SLICE("limit")), &page.limit))
 		refuse_query(request, SLICE("limit"), SLICE("'limit' has to be a number from 1 to 1000."));
@@ -101,8 +102,8 @@ static void list_for_anthropic(struct request *request)
 
 static void print_models(const struct request *request, struct text *text)
 {
-	catalog_print_list(
-		request->snapshot->catalog, viewer_of(request), created_s(request), request->received_wall_ns, text);
+	model_index_print_list(request->snapshot->model_index, viewer_of(request), created_s(request),
+		request->received_wall_ns, text);
 }
 
 static void page_models(struct request *request)
@@ -115,13 +116,13 @@ static void page_models(struct request *request)
 
 static void print_model(const struct request *request, struct text *text)
 {
-	const struct catalog *catalog = request->snapshot->catalog;
-	const struct model_settings *model = catalog_find(catalog, request->argument);
+	const struct model_index *index = request->snapshot->model_index;
+	const struct model_settings *model = model_index_find(index, request->argument);
 
 	if (is_anthropic(request))
-		catalog_print_messages_model(model, created_s(request), text);
+		model_index_print_messages_model(model, created_s(request), text);
 	else
-		catalog_print_model(catalog, model, created_s(request), request->received_wall_ns, text);
+		model_index_print_model(index, model, created_s(request), request->received_wall_ns, text);
 }
 
 static void page_model(struct request *request)
@@ -132,7 +133,7 @@ static void page_model(struct request *request)
 		.message = SLICE("There is no model of this name. GET /v1/models lists them.")};
 
 	request->argument = request_unescape(request, request->argument);
-	if (is_shown(request, catalog_find(request->snapshot->catalog, request->argument)))
+	if (is_shown(request, model_index_find(request->snapshot->model_index, request->argument)))
 		request_answer_printed(request, MEDIA_JSON, print_model);
 	else
 		request_refuse(request, &error);

@@ -41,7 +41,7 @@ static void keep_only(struct model_call *call, struct attempt *attempt)
 		return;
 	if (attempt_reached_provider(outrun))
 		bill_charge_earlier(call, outrun);
-	attempt_cancel(outrun, FLEET_OUTRUN);
+	attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
 	receipt_add_attempt(call, outrun);
 }
 
@@ -58,7 +58,7 @@ void model_cancel(struct call *base)
 	/* Embeddings have the usage of their earlier batches while they wait for the next. */
 	if (call->base.outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
 		unfinished_charge(call, attempt);
-	attempt_cancel(attempt, FLEET_ABANDONED);
+	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 }
 
 /* ---- the sink ---- */
@@ -73,7 +73,7 @@ static bool on_commit(struct attempt *attempt)
 		metric_add(&call->shard->metrics.hedges_won, 1);
 	keep_only(call, attempt);
 	if (call->plan.conversation)
-		sticky_remember(call->request->snapshot->fleet->sticky, call->plan.conversation,
+		sticky_remember(call->request->snapshot->deployments->sticky, call->plan.conversation,
 			attempt->candidate->option->of->credential->number);
 	count_overhead(call, request_now_ns(call->request));
 	call->base.overhead_ns +=
@@ -149,8 +149,8 @@ static bool take_retry_budget(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct failure *failure = call->attempts.failure;
-	struct retry_budget *budget =
-		fleet_budget(request->snapshot->fleet, request->worker->shard->index, call->plan.candidates[0].model);
+	struct retry_budget *budget = model_retry_budget(
+		request->snapshot->deployments, request->worker->shard->index, call->plan.candidates[0].model);
 
 	if (call->attempts.count == 0) {
 		retry_budget_request(budget, request_now_ns(request));

@@ -52,7 +52,7 @@ int64_t auto_usual_cost_nusd(
 	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
 }
 
-uint64_t auto_latency_ns(const struct model_call *call, const struct fleet_option *option)
+uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option)
 {
 	const struct deployment_state *state = &option->of->states[call->request->worker->shard->index];
 	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
@@ -60,7 +60,7 @@ uint64_t auto_latency_ns(const struct model_call *call, const struct fleet_optio
 	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;
 }
 
-static uint64_t ranked_latency_ns(struct model_call *call, const struct fleet_option *option)
+static uint64_t ranked_latency_ns(struct model_call *call, const struct deployment_option *option)
 {
 	bool recalled = call->facts.replayed && facts_have(&call->facts, FACT_RANKED);
 	struct fact_latency fact = {.latency_ns = recalled ? 0 : auto_latency_ns(call, option)};
@@ -75,11 +75,11 @@ static uint64_t ranked_latency_ns(struct model_call *call, const struct fleet_op
 	return fact.latency_ns;
 }
 
-static uint64_t fastest_in_ns(struct model_call *call, struct fleet_span span)
+static uint64_t fastest_in_ns(struct model_call *call, struct deployment_options span)
 {
 	uint64_t fastest = 0;
 
-	for (const struct fleet_option *option = span.first; option < span.end; option++) {
+	for (const struct deployment_option *option = span.first; option < span.end; option++) {
 		uint64_t latency_ns = ranked_latency_ns(call, option);
 
 		if (latency_ns && (!fastest || latency_ns < fastest))
@@ -91,9 +91,9 @@ static uint64_t fastest_in_ns(struct model_call *call, struct fleet_span span)
 /* The workspace's own connections are called first, so their time counts where it is known. */
 static uint64_t fastest_ns(struct model_call *call, const struct plan_request *wanted, unsigned model)
 {
-	uint64_t own_ns = fastest_in_ns(call, fleet_connections(wanted->view, model, wanted->workspace));
+	uint64_t own_ns = fastest_in_ns(call, deployment_connection_options(wanted->view, model, wanted->workspace));
 
-	return own_ns ? own_ns : fastest_in_ns(call, fleet_common(wanted->view, model));
+	return own_ns ? own_ns : fastest_in_ns(call, deployment_common_options(wanted->view, model));
 }
 
 /* That of the most preferred provider that has the model. */

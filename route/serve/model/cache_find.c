@@ -108,7 +108,7 @@ static bool find_asked(const struct model_call *call, struct call_cache *cache)
 {
 	if (call->choice.automatic)
 		return true;
-	cache->asked = catalog_find(call->request->snapshot->catalog, call->choice.model);
+	cache->asked = model_index_find(call->request->snapshot->model_index, call->choice.model);
 	return cache->asked && call_may_use(call, cache->asked) && !cache_policy_excludes(&cache->policy, cache->asked);
 }
 
@@ -244,7 +244,7 @@ bool cache_accepts(struct model_call *call, bool complete)
 	const struct model_settings *model = cache->asked;
 
 	if (!model || !slice_equal(slice_of_string(model->id), entry->model)) {
-		model = catalog_find(call->request->snapshot->catalog, entry->model);
+		model = model_index_find(call->request->snapshot->model_index, entry->model);
 		if (!takes_other_model(call, model))
 			return false;
 	}

@@ -123,8 +123,8 @@ enum call_step step_check_output(struct call *base)
 bool endpoint_sends_schema(const struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
-	const struct model_settings *model =
-		catalog_find(call->request->snapshot->catalog, slice_of_string(call->base.endpoint->settings->model));
+	const struct model_settings *model = model_index_find(
+		call->request->snapshot->model_index, slice_of_string(call->base.endpoint->settings->model));
 
 	if (!call->base.endpoint->output_schema || !model)
 		return call->base.endpoint->output_schema;

@@ -9,7 +9,8 @@ static struct hedge_share *share_of(const struct model_call *call)
 {
 	const struct request *request = call->request;
 
-	return fleet_hedges(request->snapshot->fleet, request->worker->shard->index, call->plan.candidates[0].model);
+	return model_hedge_share(
+		request->snapshot->deployments, request->worker->shard->index, call->plan.candidates[0].model);
 }
 
 uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first)

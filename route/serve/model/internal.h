@@ -31,8 +31,8 @@ static inline bool call_may_use(const struct model_call *call, const struct mode
 {
 	const struct request *request = call->request;
 
-	return lists_allow_model(
-		request->snapshot->catalog, &request->settings->routing.more, request->workspace, request->key, model);
+	return lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
+		request->key, model);
 }
 
 /* A budget or a balance reserves one attempt at a time, and a conversation keeps one provider's answer. */
@@ -84,7 +84,7 @@ struct slice choice_bucket(const struct model_call *call);
 /* auto.c */
 int64_t auto_usual_cost_nusd(
 	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model);
-uint64_t auto_latency_ns(const struct model_call *call, const struct fleet_option *option); /* 0: not known */
+uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option); /* 0: not known */
 enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
 void auto_fill_receipt(struct model_call *call); /* once the receipt has the candidates that were tried */
 

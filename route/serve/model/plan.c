@@ -101,7 +101,7 @@ static enum call_step rank_providers(struct model_call *call)
 static const struct model_settings *add_named(
 	struct model_call *call, const struct plan_request *wanted, struct slice name, struct slice param)
 {
-	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, name);
+	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, name);
 
 	if (!model) {
 		plan_refuse_unknown(call, name, param);
@@ -123,7 +123,7 @@ static enum call_step add_chain(struct model_call *call, const struct plan_reque
 	facts_mark(&call->facts, FACT_CHAINED);
 	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m)) {
 		const struct model_settings *model =
-			catalog_find(call->request->snapshot->catalog, json_string(json, m));
+			model_index_find(call->request->snapshot->model_index, json_string(json, m));
 		uint64_t name = model ? facts_name(slice_of_string(model->id)) : 0;
 
 		FACTS_NOTE(&call->facts, FACT_CHAIN, &name);
@@ -151,7 +151,7 @@ static void add_declared(struct model_call *call, const struct plan_request *wan
 {
 	for (unsigned i = 0; i < names->count; i++) {
 		const struct model_settings *model =
-			catalog_find(call->request->snapshot->catalog, slice_of_string(names->list[i]));
+			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i]));
 
 		if (!model)
 			continue;
@@ -296,11 +296,12 @@ static void stay_as_recalled(struct model_call *call, const struct plan_request 
 /* Self-hosted replicas have an affinity of their own, which also bounds their load. */
 static void stay_with_credential(struct model_call *call, const struct plan_request *wanted)
 {
-	const struct fleet_view *view = wanted->view;
+	const struct deployment_view *view = wanted->view;
 	const struct payload *payload = &call->payload;
 	struct plan *plan = &call->plan;
-	unsigned model = fleet_model_index(view, plan->candidates[0].model);
-	struct fleet_span common = fleet_common(view, model), own = fleet_connections(view, model, wanted->workspace);
+	unsigned model = deployment_view_slot(view, plan->candidates[0].model);
+	struct deployment_options common = deployment_common_options(view, model),
+				  own = deployment_connection_options(view, model, wanted->workspace);
 	const struct survey *survey = &call->body.survey;
 	uint32_t credential;
 
@@ -336,10 +337,10 @@ static bool is_planned(const struct plan *plan, const char *entry)
 static void add_failover(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct strings *entries = &call->base.endpoint->settings->failover;
-	const struct model_settings *model = catalog_find(call->request->snapshot->catalog, call->choice.model);
+	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, call->choice.model);
 
 	for (unsigned i = 0; i < entries->count; i++) {
-		const struct fleet_option *option = failover_find(wanted->view, entries->list[i], model);
+		const struct deployment_option *option = failover_find(wanted->view, entries->list[i], model);
 
 		if (!option || is_planned(&call->plan, entries->list[i]))
 			continue;
@@ -405,7 +406,7 @@ enum call_step plan_candidates(struct model_call *call)
 	const struct request *request = call->request;
 	const struct shard *shard = request->worker->shard;
 	struct plan_request wanted = {
-		.view = request->snapshot->fleet,
+		.view = request->snapshot->deployments,
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
 		.seed = seed_of(&request->id),

@@ -52,7 +52,7 @@ enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, s
 	text_add(&message, shown);
 	if (shown.size < name.size)
 		text_literal(&message, "...");
-	if (catalog_suggest(call->request->snapshot->catalog, shown, &near) && !near.full) {
+	if (model_index_suggest(call->request->snapshot->model_index, shown, &near) && !near.full) {
 		text_literal(&message, "\". Near names: ");
 		text_add(&message, text_slice(&near));
 		text_literal(&message, ". GET /v1/models lists all.");

@@ -81,7 +81,7 @@ static int64_t savings_nusd(const struct model_call *call, const struct attempt 
 
 	if (!name || payload_is_media(&call->payload) || call->base.charge.cost.source == COST_SOURCE_NONE)
 		return 0;
-	baseline = catalog_find(call->request->snapshot->catalog, slice_of_string(name));
+	baseline = model_index_find(call->request->snapshot->model_index, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
 		return 0;
 	cost = cost_at_price(call, attempt, &baseline->price);

@@ -21,7 +21,7 @@ struct embedding {
 /* A reload may put another upstream model behind the same name. */
 static uint64_t embedder_id(const struct request *request, struct slice name)
 {
-	const struct model_settings *model = catalog_find(request->snapshot->catalog, name);
+	const struct model_settings *model = model_index_find(request->snapshot->model_index, name);
 
 	return seeded_hash(seeded_hash(1, name), slice_of_string(model ? model->deployments[0].upstream_model : NULL)) |
 	       1;

@@ -62,7 +62,7 @@ struct worker {
 	struct http_client *client;
 	struct tenancy_shard *tenancy;
 	struct limit_shard *limits;
-	struct health_shard *fleet;
+	struct health_shard *health;
 	struct spares spare_requests;
 	struct worker_metrics metrics;
 };

@@ -2,7 +2,7 @@
 #include "core/clock.h"
 #include "core/config_json.h"
 #include "route/providers/catalog/model_names.h"
-#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/model_index.h"
 #include "route/settings/catalog.h"
 #include "route/settings/price_update.h"
 #include "tools/tollgate/commands/catalog_update.h"
@@ -99,9 +99,9 @@ static bool print_named(struct query *query, const char *name)
 
 static bool print_configured(struct query *query, const struct settings *settings, const char *name)
 {
-	struct catalog *names = catalog_make(settings);
-	const struct model_settings *model = names ? catalog_find(names, slice_of_string(name)) : NULL;
-	char memory[4 * CATALOG_MODEL_BYTES];
+	struct model_index *names = model_index_make(settings);
+	const struct model_settings *model = names ? model_index_find(names, slice_of_string(name)) : NULL;
+	char memory[4 * MODEL_INDEX_OBJECT_BYTES];
 	struct text json = text_over(memory, sizeof(memory));
 	uint64_t wall_ns = clock_wall_ns();
 
@@ -115,10 +115,10 @@ static bool print_configured(struct query *query, const struct settings *setting
 		print_match(query, hint->provider, upstream, &match);
 	}
 	if (model) {
-		catalog_print_model(names, model, wall_ns / NS_PER_S, wall_ns, &json);
+		model_index_print_model(names, model, wall_ns / NS_PER_S, wall_ns, &json);
 		printf("with the configuration's own fields\n  %.*s\n", (int)json.size, json.data);
 	}
-	catalog_free(names);
+	model_index_free(names);
 	return model != NULL;
 }
 

@@ -96,7 +96,7 @@ void run_watch_tick(struct run_watch *watch)
 		return;
 	watch->next_ns = now_ns + NS_PER_S;
 	process_sample(&watch->sampler, process);
-	live_sample(&watch->live, &node_gateway(watch->node)->services, node_fleet(watch->node));
+	live_sample(&watch->live, &node_gateway(watch->node)->services, node_deployments(watch->node));
 	watch_disk(watch, process);
 	watch_store(watch, process);
 	watch_damage(watch);

@@ -20,7 +20,7 @@ static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
 
 static struct world {
 	struct tenancy tenancy;
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct limit_book *book;
 	struct rand rand;
 } world;
@@ -28,7 +28,7 @@ static struct world {
 static struct settings_ref *make_snapshot(void *context, const struct tenancy_version *version)
 {
 	(void)context;
-	return snapshot_make_version(version, world.fleet, world.book, NULL);
+	return snapshot_make_version(version, world.deployments, world.book, NULL);
 }
 
 static void complain(void *context, unsigned line, unsigned column, const char *message)
@@ -62,9 +62,9 @@ static int set_up(void **state)
 		.tenancy = {.hooks = &hooks, .json = json_parser_open(ROW_BYTES)}, .book = limit_book_open(2)};
 	print_message("seed %d\n", SEED);
 	rand_seed(&world.rand, SEED);
-	assert_int_equal(fleet_open(&world.fleet, 2), 0);
+	assert_int_equal(deployments_open(&world.deployments, 2), 0);
 	world.tenancy.base = &snapshot_make(
-		settings_parse(slice_of_string(yaml), complain, NULL, NULL), world.fleet, NULL, why, sizeof(why))
+		settings_parse(slice_of_string(yaml), complain, NULL, NULL), world.deployments, NULL, why, sizeof(why))
 				      ->ref;
 	world.tenancy.config = &make((struct tenancy_change){0})->ref;
 	return 0;
@@ -80,7 +80,7 @@ static int tear_down(void **state)
 	trie_fini(&world.tenancy.secrets.unwritten);
 	json_parser_close(world.tenancy.json);
 	limit_book_close(world.book);
-	fleet_close(world.fleet);
+	deployments_close(world.deployments);
 	return 0;
 }
 
@@ -211,30 +211,30 @@ static void a_change_shares_the_rest(void **state)
 	}
 }
 
-static void a_connection_changes_one_part_of_the_fleet(void **state)
+static void a_connection_changes_one_part_of_the_deployments(void **state)
 {
 	(void)state;
 	for (unsigned step = 0; step < 300; step++) {
 		struct snapshot *before = snapshot_borrow(current()), *whole;
-		struct fleet_walk stepped, reloaded;
+		struct deployment_walk stepped, reloaded;
 
 		change(TENANT_CONNECTION, below(40), below(3) == 0);
-		assert_in_range(entries_not_shared(&current()->fleet->parts, &before->fleet->parts), 0, 1);
+		assert_in_range(entries_not_shared(&current()->deployments->parts, &before->deployments->parts), 0, 1);
 		snapshot_give(&before);
 		whole = make((struct tenancy_change){.base = world.tenancy.base});
-		stepped = (struct fleet_walk){.view = current()->fleet};
-		reloaded = (struct fleet_walk){.view = whole->fleet};
-		for (const struct fleet_option *expected; (expected = fleet_walk_next(&reloaded));) {
-			const struct fleet_option *option = fleet_walk_next(&stepped);
+		stepped = (struct deployment_walk){.view = current()->deployments};
+		reloaded = (struct deployment_walk){.view = whole->deployments};
+		for (const struct deployment_option *expected; (expected = deployment_walk_next(&reloaded));) {
+			const struct deployment_option *option = deployment_walk_next(&stepped);
 
 			assert_true(option->of == expected->of && option->provider == expected->provider);
 			if (expected->credential)
 				assert_ptr_equal(option->credential->workspace, expected->credential->workspace);
 		}
-		assert_null(fleet_walk_next(&stepped));
+		assert_null(deployment_walk_next(&stepped));
 		snapshot_give(&whole);
 	}
-	assert_true(current()->fleet->parts.count > 10);
+	assert_true(current()->deployments->parts.count > 10);
 }
 
 static void an_override_of_0_1_0_takes_its_secret(void **state)
@@ -265,7 +265,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(steps_equal_a_reload, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_change_shares_the_rest, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(a_connection_changes_one_part_of_the_fleet, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_connection_changes_one_part_of_the_deployments, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(an_override_of_0_1_0_takes_its_secret, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(networks_are_compiled, set_up, tear_down),
 	};

@@ -191,12 +191,12 @@ static void test_routing(void **state)
 							  .blocked_models = blocked_list,
 							  .allowed_providers = allowed_list,
 							  .blocked_providers = blocked_list}};
-		struct catalog *catalog = catalog_make(&settings);
+		struct model_index *index = model_index_make(&settings);
 
-		assert_non_null(catalog);
-		assert_int_equal(lists_allow_model(catalog, &settings.routing.more, NULL, NULL,
+		assert_non_null(index);
+		assert_int_equal(lists_allow_model(index, &settings.routing.more, NULL, NULL,
 			 &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
-		catalog_free(catalog);
+		model_index_free(index);
 		assert_int_equal(routing_allows_provider(&settings, rows[i].name), rows[i].provider);
 	}
 }

@@ -30,9 +30,9 @@ static const char yaml[] =
 	"{ provider: a, credential: two, upstream_model: x }] }\n";
 
 struct world {
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct settings *settings;
-	struct fleet_view *view;
+	struct deployment_view *view;
 	struct rand rand;
 	uint8_t ranks[3];
 	bool ranked;
@@ -55,10 +55,10 @@ static int open_world(void **state)
 	struct world *w = calloc(1, sizeof(*w));
 
 	assert_non_null(w);
-	assert_int_equal(fleet_open(&w->fleet, 2), 0);
+	assert_int_equal(deployments_open(&w->deployments, 2), 0);
 	w->settings = settings_parse(slice_of_string(yaml), complain, keep_quiet, NULL);
 	assert_non_null(w->settings);
-	w->view = fleet_view_make(w->fleet, w->settings);
+	w->view = deployment_view_make(w->deployments, w->settings);
 	assert_non_null(w->view);
 	rand_seed(&w->rand, 1);
 	*state = w;
@@ -69,16 +69,16 @@ static int close_world(void **state)
 {
 	struct world *w = *state;
 
-	fleet_view_free(w->view);
+	deployment_view_free(w->view);
 	settings_free(w->settings);
-	fleet_close(w->fleet);
+	deployments_close(w->deployments);
 	free(w);
 	return 0;
 }
 
-static struct fleet_deployment *find(struct world *w, const char *name)
+static struct deployment *find(struct world *w, const char *name)
 {
-	struct fleet_deployment *d = fleet_view_find(w->view, slice_of_string(name));
+	struct deployment *d = deployment_view_find(w->view, slice_of_string(name));
 
 	if (!d)
 		fail_msg("no deployment %s", name);
@@ -244,12 +244,12 @@ static void pure(void **state)
 static void reloads_keep_states(void **state)
 {
 	struct world *w = *state;
-	struct fleet_view *other = fleet_view_make(w->fleet, w->settings);
+	struct deployment_view *other = deployment_view_make(w->deployments, w->settings);
 
 	assert_non_null(other);
-	assert_ptr_equal(fleet_view_find(other, SLICE("a/one/x")), find(w, "a/one/x"));
-	assert_null(fleet_view_find(other, SLICE("a/one/nothing")));
-	fleet_view_free(other);
+	assert_ptr_equal(deployment_view_find(other, SLICE("a/one/x")), find(w, "a/one/x"));
+	assert_null(deployment_view_find(other, SLICE("a/one/nothing")));
+	deployment_view_free(other);
 }
 
 int main(void)

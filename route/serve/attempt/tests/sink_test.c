@@ -90,9 +90,10 @@ static void read_payload(const char *path, const char *body)
 static struct candidate *candidate_of(const char *name)
 {
 	const struct snapshot *snapshot = payload.request->snapshot;
-	const struct model_settings *model = catalog_find(snapshot->catalog, slice_of_string(name));
-	const struct fleet_view *fleet = snapshot->fleet;
-	const struct fleet_option *option = &fleet->options[fleet->first_option[fleet_model_index(fleet, model)]];
+	const struct model_settings *model = model_index_find(snapshot->model_index, slice_of_string(name));
+	const struct deployment_view *deployments = snapshot->deployments;
+	const struct deployment_option *option =
+		&deployments->options[deployments->first_option[deployment_view_slot(deployments, model)]];
 	struct candidate *candidate = arena_alloc(&payload.request->arena, sizeof(*candidate));
 
 	*candidate = (struct candidate){.model = model,
@@ -341,14 +342,14 @@ SPEC(reading_resumes_when_no_reason_to_pause_is_left)
 	assert_true(upstreams[0].paused);
 	attempt_resume(attempt, PAUSE_BUDGET);
 	assert_false(upstreams[0].paused);
-	attempt_cancel(attempt, FLEET_ABANDONED);
+	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 }
 
 SPEC(nothing_follows_a_cancel)
 {
 	start_chat("solo", STREAM("solo"));
 	provider_streams(0, OPENING);
-	attempt_cancel(attempt, FLEET_ABANDONED);
+	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 	assert_true(upstreams[0].cancelled);
 	attempt_pause(attempt, PAUSE_CLIENT);
 	attempt_resume(attempt, PAUSE_CLIENT);

@@ -52,8 +52,8 @@ static struct {
 	struct shard shards[SHARDS];
 	struct limit_book *book;
 	struct limit_shard limits[SHARDS];
-	struct fleet *fleet;
-	struct health_shard fleets[SHARDS];
+	struct deployments *deployments;
+	struct health_shard healths[SHARDS];
 	struct tenancy_shard tenancy;
 	struct shard_snapshot snapshot;
 	struct shard_origin origins[PROVIDERS_MAX];
@@ -122,7 +122,7 @@ static void open_snapshot(const char *more_yaml)
 
 	snprintf(yaml, sizeof(yaml), "%s%s\n", settings_yaml, more_yaml);
 	settings = settings_parse(slice_of_string(yaml), complain, NULL, NULL);
-	snapshot = snapshot_make(settings, world.fleet, NULL, why, sizeof(why));
+	snapshot = snapshot_make(settings, world.deployments, NULL, why, sizeof(why));
 	assert_non_null(snapshot);
 	assert_true(snapshot_bind_declared(snapshot, world.book));
 	world.snapshot = (struct shard_snapshot){.shared = snapshot, .origins = world.origins};
@@ -170,7 +170,7 @@ static void open_shard(unsigned index)
 	list_init(&shard->turn_end);
 	list_init(&shard->turn_end);
 	limit_shard_open(&world.limits[index], shard, world.book, &hooks);
-	health_shard_open(&world.fleets[index], shard, fleet_health(world.fleet));
+	health_shard_open(&world.healths[index], shard, deployments_health(world.deployments));
 	world.limits[index].table = world.snapshot.shared->limits;
 }
 
@@ -185,7 +185,7 @@ int fixture_open(void **state)
 	world.services.lockout = lockout_open();
 	world.services.offload = (struct offload){&world.shards[OWNER], 1};
 	world.book = limit_book_open(SHARDS);
-	assert_int_equal(fleet_open(&world.fleet, SHARDS), 0);
+	assert_int_equal(deployments_open(&world.deployments, SHARDS), 0);
 	open_snapshot(*state);
 	give_limits_to_owner();
 	open_shard(OWN);
@@ -195,7 +195,7 @@ int fixture_open(void **state)
 		.json = json_parser_open(1 << 20),
 		.tenancy = &world.tenancy,
 		.limits = &world.limits[OWN],
-		.fleet = &world.fleets[OWN]};
+		.health = &world.healths[OWN]};
 	call_shard_init(&calls);
 	if (fixture_kind.open)
 		fixture_kind.open();
@@ -231,7 +231,7 @@ int64_t fixture_reserved_nusd(void)
 /* Leases end within the seconds that pass here; a call's own timers are longer, so one that is left over shows. */
 void fixture_settle(void)
 {
-	const struct fleet_view *fleet = world.snapshot.shared->fleet;
+	const struct deployment_view *view = world.snapshot.shared->deployments;
 
 	if (client.request)
 		client_close();
@@ -248,8 +248,8 @@ void fixture_settle(void)
 	assert_int_equal(world.shards[OWN].timers.armed_count, 0);
 	if (fixture_kind.check_idle)
 		fixture_kind.check_idle();
-	for (unsigned i = 0; i < fleet->deployment_count; i++)
-		assert_int_equal(metric_get(&fleet->deployments[i]->health.states[OWN].in_flight), 0);
+	for (unsigned i = 0; i < view->deployment_count; i++)
+		assert_int_equal(metric_get(&view->deployments[i]->health.states[OWN].in_flight), 0);
 }
 
 int fixture_close(void **state)
@@ -261,12 +261,12 @@ int fixture_close(void **state)
 		fixture_kind.close();
 	call_shard_fini(&calls);
 	for (unsigned i = 0; i < SHARDS; i++) {
-		health_shard_close(&world.fleets[i]);
+		health_shard_close(&world.healths[i]);
 		limit_shard_close(&world.limits[i]);
 		arena_pool_fini(&world.shards[i].arenas);
 	}
 	snapshot_give(&world.snapshot.shared);
-	fleet_close(world.fleet);
+	deployments_close(world.deployments);
 	limit_book_close(world.book);
 	lockout_close(world.services.lockout);
 	return 0;

@@ -1,7 +1,8 @@
 /*
- * A gateway without sockets, threads or a real clock, for the tests of attempts and calls. Settings, limits and fleet
- * are real (fixture.c). The test plays the client, the providers and the store through link-time twins (twins.c).
- * Requests run on one shard. Another owns all limits and does offloaded work, and replies only when the test lets it.
+ * A gateway without sockets, threads or a real clock, for the tests of attempts and calls. Settings, limits and
+ * deployments are real (fixture.c). The test plays the client, the providers and the store through link-time twins
+ * (twins.c). Requests run on one shard. Another owns all limits and does offloaded work, and replies only when the test
+ * lets it.
  */
 #ifndef ROUTE_SERVE_CALL_TESTS_FIXTURE_H
 #define ROUTE_SERVE_CALL_TESTS_FIXTURE_H

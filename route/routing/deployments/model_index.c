@@ -1,8 +1,9 @@
 /*
  * Names of models. One table holds every name with the model it means; where two models want a name, an id wins over an
- * alias, that over provider/model, that over pr/slug, that over a plain name, that over one without its tag, and the earlier model over the later.
+ * alias, that over provider/model, that over pr/slug, that over a plain name, that over one without its tag, and the
+ * earlier model over the later.
  */
-#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/model_index.h"
 
 #include "core/clock.h"
 #include "core/glob.h"
@@ -28,25 +29,25 @@ struct entry {
 	char *owned; /* the name's memory, where the settings have none for it */
 };
 
-struct catalog {
+struct model_index {
 	const struct settings *settings;
 	bool has_patterns; /* among the public names */
 	size_t slot_mask;
 	struct entry slots[]; /* open addressing, at most half full */
 };
 
-static struct entry *slot_of(struct catalog *catalog, struct slice name)
+static struct entry *slot_of(struct model_index *index, struct slice name)
 {
-	size_t slot = XXH3_64bits(name.data, name.size) & catalog->slot_mask;
+	size_t slot = XXH3_64bits(name.data, name.size) & index->slot_mask;
 
-	while (catalog->slots[slot].name.data && !slice_equal(catalog->slots[slot].name, name))
-		slot = (slot + 1) & catalog->slot_mask;
-	return &catalog->slots[slot];
+	while (index->slots[slot].name.data && !slice_equal(index->slots[slot].name, name))
+		slot = (slot + 1) & index->slot_mask;
+	return &index->slots[slot];
 }
 
-static void add(struct catalog *catalog, const struct model_settings *model, struct slice name)
+static void add(struct model_index *index, const struct model_settings *model, struct slice name)
 {
-	struct entry *entry = slot_of(catalog, name);
+	struct entry *entry = slot_of(index, name);
 
 	if (!entry->name.data)
 		*entry = (struct entry){name, model, NULL};
@@ -54,7 +55,7 @@ static void add(struct catalog *catalog, const struct model_settings *model, str
 
 /* Under "prefix/name"; false when memory is out. */
 static bool add_composed(
-	struct catalog *catalog, const struct model_settings *model, const char *prefix, const char *name)
+	struct model_index *index, const struct model_settings *model, const char *prefix, const char *name)
 {
 	size_t prefix_bytes = strlen(prefix), bytes = prefix_bytes + 1 + strlen(name);
 	char *composed = malloc(bytes + 1);
@@ -65,7 +66,7 @@ static bool add_composed(
 	memcpy(composed, prefix, prefix_bytes);
 	composed[prefix_bytes] = '/';
 	memcpy(composed + prefix_bytes + 1, name, bytes - prefix_bytes);
-	entry = slot_of(catalog, slice_of(composed, bytes));
+	entry = slot_of(index, slice_of(composed, bytes));
 	if (entry->name.data)
 		free(composed);
 	else
@@ -85,41 +86,41 @@ static const char *slug_of(const struct model_settings *model)
 	return model->slug ? model->slug : after_last_slash(model->id);
 }
 
-static void add_unless_reserved(struct catalog *catalog, const struct model_settings *model, struct slice name)
+static void add_unless_reserved(struct model_index *index, const struct model_settings *model, struct slice name)
 {
 	if (!slice_equal(name, SLICE("auto")) && !slice_starts_with(name, SLICE("pr/")))
-		add(catalog, model, name);
+		add(index, model, name);
 }
 
 /* What an application would send to the provider itself. That name may have slashes of its own. */
-static void add_plain_names(struct catalog *catalog, const struct model_settings *model)
+static void add_plain_names(struct model_index *index, const struct model_settings *model)
 {
-	add_unless_reserved(catalog, model, slice_of_string(after_last_slash(model->id)));
+	add_unless_reserved(index, model, slice_of_string(after_last_slash(model->id)));
 	if (model->from_wildcard)
-		add_unless_reserved(catalog, model, slice_of_string(model->deployments[0].upstream_model));
+		add_unless_reserved(index, model, slice_of_string(model->deployments[0].upstream_model));
 }
 
 /* Ollama lists "smol:latest", and takes "smol" for it. */
-static void add_untagged_names(struct catalog *catalog, const struct model_settings *model)
+static void add_untagged_names(struct model_index *index, const struct model_settings *model)
 {
 	const struct slice tag = SLICE(":latest");
-	const char *const names[] = {
-		model->id, after_last_slash(model->id), model->from_wildcard ? model->deployments[0].upstream_model : ""};
+	const char *const names[] = {model->id, after_last_slash(model->id),
+		model->from_wildcard ? model->deployments[0].upstream_model : ""};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		struct slice name = slice_of_string(names[i]);
 
 		if (name.size > tag.size && slice_ends_with(name, tag))
-			add_unless_reserved(catalog, model, slice_of(name.data, name.size - tag.size));
+			add_unless_reserved(index, model, slice_of(name.data, name.size - tag.size));
 	}
 }
 
-static void add_public_name(struct catalog *catalog, const struct model_settings *model)
+static void add_public_name(struct model_index *index, const struct model_settings *model)
 {
 	if (!model->public_name)
 		return;
-	add(catalog, model, slice_of_string(model->public_name));
-	catalog->has_patterns |= strchr(model->public_name, '*') != NULL;
+	add(index, model, slice_of_string(model->public_name));
+	index->has_patterns |= strchr(model->public_name, '*') != NULL;
 }
 
 static struct slice listed_name(const struct model_settings *model)
@@ -127,122 +128,125 @@ static struct slice listed_name(const struct model_settings *model)
 	return slice_of_string(model->public_name ? model->public_name : model->id);
 }
 
-static bool add_all(struct catalog *catalog)
+static bool add_all(struct model_index *index)
 {
-	const struct settings *s = catalog->settings;
+	const struct settings *s = index->settings;
 
 	for (unsigned i = 0; i < s->model_count; i++)
-		add(catalog, &s->models[i], slice_of_string(s->models[i].id));
+		add(index, &s->models[i], slice_of_string(s->models[i].id));
 	for (unsigned i = 0; i < s->model_count; i++)
 		for (unsigned a = 0; a < s->models[i].aliases.count; a++)
-			add(catalog, &s->models[i], slice_of_string(s->models[i].aliases.list[a]));
+			add(index, &s->models[i], slice_of_string(s->models[i].aliases.list[a]));
 	for (unsigned i = 0; i < s->model_count; i++)
-		add_public_name(catalog, &s->models[i]);
+		add_public_name(index, &s->models[i]);
 	for (unsigned i = 0; i < s->model_count; i++) {
 		const struct model_settings *model = &s->models[i];
 
 		for (unsigned d = 0; d < model->deployment_count; d++)
 			if (model->deployments[d].upstream_model &&
-				!add_composed(catalog, model, s->providers[model->deployments[d].provider].name,
+				!add_composed(index, model, s->providers[model->deployments[d].provider].name,
 					model->deployments[d].upstream_model))
 				return false;
 	}
 	for (unsigned i = 0; i < s->model_count; i++)
-		if (s->models[i].hosted && !add_composed(catalog, &s->models[i], "pr", slug_of(&s->models[i])))
+		if (s->models[i].hosted && !add_composed(index, &s->models[i], "pr", slug_of(&s->models[i])))
 			return false;
 	for (unsigned i = 0; i < s->model_count; i++)
-		add_plain_names(catalog, &s->models[i]);
+		add_plain_names(index, &s->models[i]);
 	for (unsigned i = 0; i < s->model_count; i++)
-		add_untagged_names(catalog, &s->models[i]);
+		add_untagged_names(index, &s->models[i]);
 	return true;
 }
 
-struct catalog *catalog_make(const struct settings *settings)
+struct model_index *model_index_make(const struct settings *settings)
 {
 	size_t name_count = 0, slot_count = 16;
-	struct catalog *catalog;
+	struct model_index *index;
 
 	for (unsigned i = 0; i < settings->model_count; i++)
 		name_count += OWN_NAMES_MAX + settings->models[i].aliases.count + settings->models[i].deployment_count;
 	while (slot_count < 2 * name_count)
 		slot_count *= 2;
-	catalog = calloc(1, sizeof(*catalog) + slot_count * sizeof(catalog->slots[0]));
-	if (!catalog)
+	index = calloc(1, sizeof(*index) + slot_count * sizeof(index->slots[0]));
+	if (!index)
 		return NULL;
-	catalog->settings = settings;
-	catalog->slot_mask = slot_count - 1;
-	if (!add_all(catalog)) {
-		catalog_free(catalog);
+	index->settings = settings;
+	index->slot_mask = slot_count - 1;
+	if (!add_all(index)) {
+		model_index_free(index);
 		return NULL;
 	}
-	return catalog;
+	return index;
 }
 
-void catalog_free(struct catalog *catalog)
+void model_index_free(struct model_index *index)
 {
-	if (!catalog)
+	if (!index)
 		return;
-	for (size_t i = 0; i <= catalog->slot_mask; i++)
-		free(catalog->slots[i].owned);
-	free(catalog);
+	for (size_t i = 0; i <= index->slot_mask; i++)
+		free(index->slots[i].owned);
+	free(index);
 }
 
 /* The longest pattern wins. `auto` and hosted models are never meant, nor is a name too long for a model. */
-static __attribute__((noinline)) const struct model_settings *find_by_pattern(const struct settings *settings, struct slice name)
+static __attribute__((noinline)) const struct model_settings *find_by_pattern(
+	const struct settings *settings, struct slice name)
 {
 	const struct model_settings *best = NULL;
 
-	if (!name.size || name.size > MATCHED_BYTES_MAX || slice_equal(name, SLICE("auto")) || slice_starts_with(name, SLICE("pr/")))
+	if (!name.size || name.size > MATCHED_BYTES_MAX || slice_equal(name, SLICE("auto")) ||
+		slice_starts_with(name, SLICE("pr/")))
 		return NULL;
-	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count; model++)
+	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
+		model++)
 		if (model->public_name && glob_match(model->public_name, name) &&
 			(!best || strlen(model->public_name) > strlen(best->public_name)))
 			best = model;
 	return best;
 }
 
-const struct model_settings *catalog_find(const struct catalog *catalog, struct slice name)
+const struct model_settings *model_index_find(const struct model_index *index, struct slice name)
 {
-	size_t slot = XXH3_64bits(name.data, name.size) & catalog->slot_mask;
+	size_t slot = XXH3_64bits(name.data, name.size) & index->slot_mask;
 
-	for (; catalog->slots[slot].name.data; slot = (slot + 1) & catalog->slot_mask)
-		if (slice_equal(catalog->slots[slot].name, name))
-			return catalog->slots[slot].model;
-	return catalog->has_patterns ? find_by_pattern(catalog->settings, name) : NULL;
+	for (; index->slots[slot].name.data; slot = (slot + 1) & index->slot_mask)
+		if (slice_equal(index->slots[slot].name, name))
+			return index->slots[slot].model;
+	return index->has_patterns ? find_by_pattern(index->settings, name) : NULL;
 }
 
-const struct settings *catalog_settings(const struct catalog *catalog)
+const struct settings *model_index_settings(const struct model_index *index)
 {
-	return catalog->settings;
+	return index->settings;
 }
 
 /* Its public name, its aliases, then its plain names. NULL: there are no more. */
-static const char *short_name(const struct model_settings *model, unsigned index)
+static const char *short_name(const struct model_settings *model, unsigned place)
 {
-	if (model->public_name && index-- == 0)
+	if (model->public_name && place-- == 0)
 		return model->public_name;
-	if (index < model->aliases.count)
-		return model->aliases.list[index];
-	if (index == model->aliases.count)
+	if (place < model->aliases.count)
+		return model->aliases.list[place];
+	if (place == model->aliases.count)
 		return after_last_slash(model->id);
-	return index == model->aliases.count + 1 && model->from_wildcard ? model->deployments[0].upstream_model : NULL;
+	return place == model->aliases.count + 1 && model->from_wildcard ? model->deployments[0].upstream_model : NULL;
 }
 
-bool catalog_entry_reaches(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+bool model_index_entry_reaches(const struct model_index *index, const char *entry, const struct model_settings *model)
 {
 	const char *name;
 
 	if (!strpbrk(entry, "*?"))
-		return catalog_find(catalog, slice_of_string(entry)) == model;
+		return model_index_find(index, slice_of_string(entry)) == model;
 	for (unsigned i = 0; (name = short_name(model, i)); i++)
-		if (glob_match(entry, slice_of_string(name)) && catalog_find(catalog, slice_of_string(name)) == model)
+		if (glob_match(entry, slice_of_string(name)) && model_index_find(index, slice_of_string(name)) == model)
 			return true;
 	return false;
 }
 
-bool catalog_entry_covers(const struct catalog *catalog, const char *entry, const struct model_settings *model)
+bool model_index_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model)
 {
-	const struct model_settings *named = catalog_find(catalog, slice_of_string(entry));
+	const struct model_settings *named = model_index_find(index, slice_of_string(entry));
 	const char *name;
 
 	if (named && (named == model || strcmp(named->id, entry) == 0))
@@ -276,15 +280,15 @@ static unsigned distance_to(const struct edit_pattern *wanted, const struct mode
 	return whole < last ? whole : last;
 }
 
-bool catalog_suggest(const struct catalog *catalog, struct slice name, struct text *text)
+bool model_index_suggest(const struct model_index *index, struct slice name, struct text *text)
 {
 	const struct model_settings *near[SUGGESTED_MAX];
 	struct edit_pattern wanted;
 	unsigned distances[SUGGESTED_MAX], count = 0, worst = 1 + (unsigned)(name.size < 48 ? name.size : 48) / 3;
 
 	edit_pattern_begin(&wanted, name);
-	for (unsigned i = 0; i < catalog->settings->model_count && i < COMPARED_MAX; i++) {
-		const struct model_settings *model = &catalog->settings->models[i];
+	for (unsigned i = 0; i < index->settings->model_count && i < COMPARED_MAX; i++) {
+		const struct model_settings *model = &index->settings->models[i];
 		unsigned distance = distance_to(&wanted, model, worst),
 			 at = count < SUGGESTED_MAX ? count : SUGGESTED_MAX - 1;
 
@@ -349,11 +353,11 @@ static void print_hosted(const struct model_settings *model, struct text *text)
 	text_u64(text, model->free_tokens_per_month);
 }
 
-void catalog_print_model(const struct catalog *catalog, const struct model_settings *model, uint64_t created_s,
+void model_index_print_model(const struct model_index *index, const struct model_settings *model, uint64_t created_s,
 	uint64_t wall_ns, struct text *text)
 {
-	const char *owner = model->deployment_count ? catalog->settings->providers[model->deployments[0].provider].name
-						    : "tollgate";
+	const char *owner =
+		model->deployment_count ? index->settings->providers[model->deployments[0].provider].name : "tollgate";
 
 	text_char(text, '{');
 	json_put_text(text, "id", listed_name(model));
@@ -373,25 +377,26 @@ void catalog_print_model(const struct catalog *catalog, const struct model_setti
 	text_char(text, '}');
 }
 
-bool catalog_shows(const struct catalog *catalog, struct catalog_viewer viewer, const struct model_settings *model)
+bool model_index_shows(
+	const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model)
 {
-	return lists_allow_model(catalog, viewer.routing, viewer.workspace, viewer.key, model);
+	return lists_allow_model(index, viewer.routing, viewer.workspace, viewer.key, model);
 }
 
-void catalog_print_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
+void model_index_print_list(const struct model_index *index, struct model_index_viewer viewer, uint64_t created_s,
 	uint64_t wall_ns, struct text *text)
 {
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	for (unsigned i = 0; i < catalog->settings->model_count; i++) {
-		const struct model_settings *model = &catalog->settings->models[i];
+	for (unsigned i = 0; i < index->settings->model_count; i++) {
+		const struct model_settings *model = &index->settings->models[i];
 
-		if (catalog_shows(catalog, viewer, model))
-			catalog_print_model(catalog, model, created_s, wall_ns, json_put(text, NULL));
+		if (model_index_shows(index, viewer, model))
+			model_index_print_model(index, model, created_s, wall_ns, json_put(text, NULL));
 	}
 	text_literal(text, "]}");
 }
 
-void catalog_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
+void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text)
 {
 	text_literal(text, "{\"type\":\"model\",\"id\":");
 	text_json(text, listed_name(model));
@@ -411,18 +416,18 @@ struct range {
 };
 
 static struct range page_range(
-	const struct catalog *catalog, struct catalog_viewer viewer, const struct catalog_page *page)
+	const struct model_index *index, struct model_index_viewer viewer, const struct model_index_page *page)
 {
-	const struct model_settings *models = catalog->settings->models;
+	const struct model_settings *models = index->settings->models;
 	struct range range = {.begin = page->after ? (unsigned)(page->after - models) + 1 : 0,
-		.end = page->before ? (unsigned)(page->before - models) : catalog->settings->model_count};
+		.end = page->before ? (unsigned)(page->before - models) : index->settings->model_count};
 	bool backwards = page->before && !page->after;
 	unsigned shown = 0;
 
 	for (unsigned n = 0; range.begin + n < range.end; n++) {
 		unsigned i = backwards ? range.end - 1 - n : range.begin + n;
 
-		if (!catalog_shows(catalog, viewer, &models[i]) || shown++ < page->limit)
+		if (!model_index_shows(index, viewer, &models[i]) || shown++ < page->limit)
 			continue;
 		range.more = true;
 		if (backwards)
@@ -434,21 +439,21 @@ static struct range page_range(
 	return range;
 }
 
-void catalog_print_messages_list(const struct catalog *catalog, struct catalog_viewer viewer, uint64_t created_s,
-	const struct catalog_page *page, struct text *text)
+void model_index_print_messages_list(const struct model_index *index, struct model_index_viewer viewer,
+	uint64_t created_s, const struct model_index_page *page, struct text *text)
 {
-	struct range range = page_range(catalog, viewer, page);
+	struct range range = page_range(index, viewer, page);
 	const struct model_settings *first = NULL, *last = NULL;
 
 	text_literal(text, "{\"data\":[");
 	for (unsigned i = range.begin; i < range.end; i++) {
-		const struct model_settings *model = &catalog->settings->models[i];
+		const struct model_settings *model = &index->settings->models[i];
 
-		if (!catalog_shows(catalog, viewer, model))
+		if (!model_index_shows(index, viewer, model))
 			continue;
 		first = first ? first : model;
 		last = model;
-		catalog_print_messages_model(model, created_s, json_put(text, NULL));
+		model_index_print_messages_model(model, created_s, json_put(text, NULL));
 	}
 	text_string(text, range.more ? "],\"has_more\":true,\"first_id\":" : "],\"has_more\":false,\"first_id\":");
 	text_json_or_null(text, first ? listed_name(first) : SLICE_NONE);

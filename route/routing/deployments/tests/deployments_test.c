@@ -1,6 +1,6 @@
 /* Calls to deployments as one shard sees them: what each outcome does to breaker, credential and counts, and for how
  * long. */
-#include "route/routing/deployments/fleet.h"
+#include "route/routing/deployments/deployments.h"
 
 #include "route/routing/deployments/call.h"
 
@@ -26,12 +26,12 @@ static const char yaml[] =
 	"routing: { breaker: { consecutive_failures: 2, open_ms: 30000 } }\n";
 
 struct world {
-	struct fleet *fleet;
+	struct deployments *deployments;
 	struct health_shard own; /* the only shard: nobody to tell */
 	struct shard shard;
 	struct settings *settings;
-	struct fleet_view *view;
-	struct fleet_deployment *x, *y;
+	struct deployment_view *view;
+	struct deployment *x, *y;
 	struct credential_state *credential;
 };
 
@@ -48,14 +48,14 @@ static int open_world(void **state)
 	assert_non_null(w);
 	w->shard.now_ns = 1000 * S;
 	rand_seed(&w->shard.rand, 1);
-	assert_int_equal(fleet_open(&w->fleet, 1), 0);
-	health_shard_open(&w->own, &w->shard, fleet_health(w->fleet));
+	assert_int_equal(deployments_open(&w->deployments, 1), 0);
+	health_shard_open(&w->own, &w->shard, deployments_health(w->deployments));
 	w->settings = settings_parse(slice_of_string(yaml), complain, complain, NULL);
 	assert_non_null(w->settings);
-	w->view = fleet_view_make(w->fleet, w->settings);
+	w->view = deployment_view_make(w->deployments, w->settings);
 	assert_non_null(w->view);
-	w->x = fleet_view_find(w->view, SLICE("a/one/x"));
-	w->y = fleet_view_find(w->view, SLICE("a/one/y"));
+	w->x = deployment_view_find(w->view, SLICE("a/one/x"));
+	w->y = deployment_view_find(w->view, SLICE("a/one/y"));
 	assert_non_null(w->x);
 	assert_non_null(w->y);
 	w->credential = &w->x->credential->states[0];
@@ -67,29 +67,31 @@ static int close_world(void **state)
 {
 	struct world *w = *state;
 
-	fleet_view_free(w->view);
+	deployment_view_free(w->view);
 	settings_free(w->settings);
-	fleet_close(w->fleet);
+	deployments_close(w->deployments);
 	free(w);
 	return 0;
 }
 
 /* False: it may not begin; *full says why. */
-static bool begin(struct world *w, struct fleet_call *call, unsigned model, bool *full)
+static bool begin(struct world *w, struct deployment_call *call, unsigned model, bool *full)
 {
-	return fleet_call_begin(call, w->view, &w->view->options[model], false, 10, &w->own, full);
+	return deployment_call_begin(call, w->view, &w->view->options[model], false, 10, &w->own, full);
 }
 
-static enum fleet_change end(struct world *w, struct fleet_call *call, enum fleet_outcome outcome, uint64_t wait_ns)
+static enum deployment_change end(
+	struct world *w, struct deployment_call *call, enum deployment_outcome outcome, uint64_t wait_ns)
 {
-	struct fleet_end ended = {.outcome = outcome, .kind = BALANCE_UNARY, .took_ns = 100 * MS, .wait_ns = wait_ns};
+	struct deployment_end ended = {
+		.outcome = outcome, .kind = BALANCE_UNARY, .took_ns = 100 * MS, .wait_ns = wait_ns};
 
-	return fleet_call_end(call, &ended, &w->own);
+	return deployment_call_end(call, &ended, &w->own);
 }
 
-static enum fleet_change call(struct world *w, enum fleet_outcome outcome, uint64_t wait_ns)
+static enum deployment_change call(struct world *w, enum deployment_outcome outcome, uint64_t wait_ns)
 {
-	struct fleet_call one;
+	struct deployment_call one;
 	bool full;
 
 	assert_true(begin(w, &one, 0, &full));
@@ -99,19 +101,19 @@ static enum fleet_change call(struct world *w, enum fleet_outcome outcome, uint6
 static void outcomes(void **state)
 {
 	static const struct {
-		enum fleet_outcome outcome;
+		enum deployment_outcome outcome;
 		uint64_t wait_ns;
-		enum fleet_change change;
+		enum deployment_change change;
 		uint64_t failures, ewma_ns, cooling_ns, rejected_ns, forbidden_ns;
 	} table[] = {
-		{FLEET_SERVED, 0, FLEET_SAME, 0, 100 * MS, 0, 0, 0},
-		{FLEET_ANSWERED, 0, FLEET_SAME, 0, 0, 0, 0, 0},
-		{FLEET_ABANDONED, 0, FLEET_SAME, 0, 0, 0, 0, 0},
-		{FLEET_OUTRUN, 0, FLEET_SAME, 0, 100 * MS, 0, 0, 0},
-		{FLEET_FAULT, 0, FLEET_SAME, 1, 100 * MS, 0, 0, 0},
-		{FLEET_THROTTLED, 7 * S, FLEET_COOLING, 0, 0, 7 * S, 0, 0},
-		{FLEET_REJECTED, 0, FLEET_CREDENTIAL_OUT, 0, 0, 0, 30 * S, 0},
-		{FLEET_FORBIDDEN, 0, FLEET_CREDENTIAL_OUT, 0, 0, 0, 0, 30 * S},
+		{DEPLOYMENT_SERVED, 0, DEPLOYMENT_SAME, 0, 100 * MS, 0, 0, 0},
+		{DEPLOYMENT_ANSWERED, 0, DEPLOYMENT_SAME, 0, 0, 0, 0, 0},
+		{DEPLOYMENT_ABANDONED, 0, DEPLOYMENT_SAME, 0, 0, 0, 0, 0},
+		{DEPLOYMENT_OUTRUN, 0, DEPLOYMENT_SAME, 0, 100 * MS, 0, 0, 0},
+		{DEPLOYMENT_FAULT, 0, DEPLOYMENT_SAME, 1, 100 * MS, 0, 0, 0},
+		{DEPLOYMENT_THROTTLED, 7 * S, DEPLOYMENT_COOLING, 0, 0, 7 * S, 0, 0},
+		{DEPLOYMENT_REJECTED, 0, DEPLOYMENT_CREDENTIAL_OUT, 0, 0, 0, 30 * S, 0},
+		{DEPLOYMENT_FORBIDDEN, 0, DEPLOYMENT_CREDENTIAL_OUT, 0, 0, 0, 0, 30 * S},
 	};
 
 	for (size_t i = 0; i < COUNT(table); i++) {
@@ -143,18 +145,18 @@ static void coolings_double(void **state)
 	struct world *w = *state;
 
 	for (size_t i = 0; i < COUNT(seconds); i++) {
-		assert_int_equal(call(w, FLEET_THROTTLED, 0), FLEET_COOLING);
+		assert_int_equal(call(w, DEPLOYMENT_THROTTLED, 0), DEPLOYMENT_COOLING);
 		assert_in_range(
 			w->x->states[0].cooling.until_ns - w->shard.now_ns, seconds[i] * S, seconds[i] * S * 11 / 10);
-		assert_int_equal(call(w, FLEET_THROTTLED, 0), FLEET_SAME); /* was under way with it */
+		assert_int_equal(call(w, DEPLOYMENT_THROTTLED, 0), DEPLOYMENT_SAME); /* was under way with it */
 		w->shard.now_ns = w->x->states[0].cooling.until_ns;
 	}
-	call(w, FLEET_SERVED, 0);
-	call(w, FLEET_THROTTLED, 0);
+	call(w, DEPLOYMENT_SERVED, 0);
+	call(w, DEPLOYMENT_THROTTLED, 0);
 	assert_true(w->x->states[0].cooling.until_ns - w->shard.now_ns <= S * 11 / 10);
 	/* The longer word holds. */
-	call(w, FLEET_THROTTLED, 90 * S);
-	assert_int_equal(call(w, FLEET_THROTTLED, 5 * S), FLEET_SAME);
+	call(w, DEPLOYMENT_THROTTLED, 90 * S);
+	assert_int_equal(call(w, DEPLOYMENT_THROTTLED, 5 * S), DEPLOYMENT_SAME);
 	assert_int_equal(w->x->states[0].cooling.until_ns - w->shard.now_ns, 90 * S);
 }
 
@@ -162,10 +164,10 @@ static void a_limit_is_one_models_unless_told_otherwise(void **state)
 {
 	struct world *w = *state;
 
-	call(w, FLEET_THROTTLED, 7 * S);
+	call(w, DEPLOYMENT_THROTTLED, 7 * S);
 	assert_int_equal(w->y->states[0].cooling.until_ns, 0);
 	assert_int_equal(w->credential->cooling.until_ns, 0);
-	call(w, FLEET_ALL_THROTTLED, 7 * S);
+	call(w, DEPLOYMENT_ALL_THROTTLED, 7 * S);
 	assert_int_equal(w->credential->cooling.stated_until_ns, 1007 * S);
 }
 
@@ -175,45 +177,45 @@ static void rejections_double(void **state)
 	struct world *w = *state;
 
 	for (size_t i = 0; i < COUNT(seconds); i++) {
-		assert_int_equal(call(w, FLEET_REJECTED, 0), FLEET_CREDENTIAL_OUT);
+		assert_int_equal(call(w, DEPLOYMENT_REJECTED, 0), DEPLOYMENT_CREDENTIAL_OUT);
 		assert_int_equal(w->credential->rejected_until_ns - w->shard.now_ns, seconds[i] * S);
 		w->shard.now_ns = w->credential->rejected_until_ns;
 	}
-	call(w, FLEET_SERVED, 0);
-	call(w, FLEET_REJECTED, 0);
+	call(w, DEPLOYMENT_SERVED, 0);
+	call(w, DEPLOYMENT_REJECTED, 0);
 	assert_int_equal(w->credential->rejected_until_ns - w->shard.now_ns, 30 * S);
 }
 
-static void begin_probe(struct world *w, struct fleet_call *probe)
+static void begin_probe(struct world *w, struct deployment_call *probe)
 {
 	bool full;
 
-	assert_true(fleet_may_probe(w->x, 0, w->shard.now_ns));
-	assert_true(fleet_call_begin(probe, w->view, &w->view->options[0], true, 10, &w->own, &full));
-	assert_false(fleet_may_probe(w->x, 0, w->shard.now_ns)); /* one at a time */
+	assert_true(deployment_may_probe(w->x, 0, w->shard.now_ns));
+	assert_true(deployment_call_begin(probe, w->view, &w->view->options[0], true, 10, &w->own, &full));
+	assert_false(deployment_may_probe(w->x, 0, w->shard.now_ns)); /* one at a time */
 }
 
 static void probes_of_a_credential_back_off(void **state)
 {
 	static const uint64_t seconds[] = {1, 2, 4, 8, 16, 30, 30};
 	struct world *w = *state;
-	struct fleet_call probe;
+	struct deployment_call probe;
 
-	for (enum fleet_outcome outcome = FLEET_REJECTED; outcome <= FLEET_FORBIDDEN; outcome++) {
+	for (enum deployment_outcome outcome = DEPLOYMENT_REJECTED; outcome <= DEPLOYMENT_FORBIDDEN; outcome++) {
 		call(w, outcome, 0);
 		for (size_t i = 0; i < COUNT(seconds); i++) {
 			w->shard.now_ns += seconds[i] * S;
-			assert_false(fleet_may_probe(w->x, 0, w->shard.now_ns - 1));
+			assert_false(deployment_may_probe(w->x, 0, w->shard.now_ns - 1));
 			begin_probe(w, &probe);
-			end(w, &probe, FLEET_ABANDONED, 0); /* a client that leaves delays nobody */
+			end(w, &probe, DEPLOYMENT_ABANDONED, 0); /* a client that leaves delays nobody */
 			begin_probe(w, &probe);
-			assert_int_equal(end(w, &probe, outcome, 0), FLEET_CREDENTIAL_OUT);
+			assert_int_equal(end(w, &probe, outcome, 0), DEPLOYMENT_CREDENTIAL_OUT);
 		}
 		w->shard.now_ns += 30 * S;
 		begin_probe(w, &probe);
-		assert_true(fleet_is_rejected(w->x, 0, w->shard.now_ns));
-		end(w, &probe, FLEET_SERVED, 0);
-		assert_false(fleet_is_rejected(w->x, 0, w->shard.now_ns));
+		assert_true(deployment_is_rejected(w->x, 0, w->shard.now_ns));
+		end(w, &probe, DEPLOYMENT_SERVED, 0);
+		assert_false(deployment_is_rejected(w->x, 0, w->shard.now_ns));
 	}
 }
 
@@ -221,11 +223,11 @@ static void a_breaker_opens_and_closes(void **state)
 {
 	struct world *w = *state;
 	struct health_state *s = &w->x->health.states[0];
-	struct fleet_call probe, other;
+	struct deployment_call probe, other;
 	bool full;
 
-	assert_int_equal(call(w, FLEET_FAULT, 0), FLEET_SAME);
-	assert_int_equal(call(w, FLEET_FAULT, 0), FLEET_BREAKER_OPENED);
+	assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_SAME);
+	assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_BREAKER_OPENED);
 	assert_int_equal(metric_get(&s->shown_breaker), BREAKER_OPEN);
 	assert_int_equal(metric_get(&s->openings), 1);
 	assert_false(begin(w, &other, 0, &full));
@@ -233,23 +235,23 @@ static void a_breaker_opens_and_closes(void **state)
 	w->shard.now_ns = s->breaker.until_ns;
 	assert_true(begin(w, &probe, 0, &full));
 	assert_false(begin(w, &other, 0, &full));
-	assert_int_equal(end(w, &probe, FLEET_ABANDONED, 0), FLEET_SAME);
-	assert_int_equal(call(w, FLEET_SERVED, 0), FLEET_SAME);
+	assert_int_equal(end(w, &probe, DEPLOYMENT_ABANDONED, 0), DEPLOYMENT_SAME);
+	assert_int_equal(call(w, DEPLOYMENT_SERVED, 0), DEPLOYMENT_SAME);
 	assert_int_equal(metric_get(&s->shown_breaker), BREAKER_HALF_OPEN);
-	assert_int_equal(call(w, FLEET_SERVED, 0), FLEET_BREAKER_CLOSED);
+	assert_int_equal(call(w, DEPLOYMENT_SERVED, 0), DEPLOYMENT_BREAKER_CLOSED);
 	assert_int_equal(metric_get(&s->shown_breaker), BREAKER_CLOSED);
 	/* An operator's word closes it too. */
-	call(w, FLEET_FAULT, 0);
-	assert_int_equal(call(w, FLEET_FAULT, 0), FLEET_BREAKER_OPENED);
-	fleet_reset(w->x, &w->own);
-	assert_int_equal(call(w, FLEET_SERVED, 0), FLEET_SAME);
+	call(w, DEPLOYMENT_FAULT, 0);
+	assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_BREAKER_OPENED);
+	deployment_reset(w->x, &w->own);
+	assert_int_equal(call(w, DEPLOYMENT_SERVED, 0), DEPLOYMENT_SAME);
 }
 
 /* Both models' calls are the provider's; each end gives its place back. */
 static void a_provider_has_its_bound(void **state)
 {
 	struct world *w = *state;
-	struct fleet_call first, second, third;
+	struct deployment_call first, second, third;
 	bool full;
 
 	assert_true(begin(w, &first, 0, &full));
@@ -257,18 +259,18 @@ static void a_provider_has_its_bound(void **state)
 	assert_false(begin(w, &third, 0, &full));
 	assert_true(full);
 	assert_int_equal(atomic_load(&w->x->provider->in_flight), 2);
-	end(w, &second, FLEET_FAULT, 0);
+	end(w, &second, DEPLOYMENT_FAULT, 0);
 	assert_true(begin(w, &third, 0, &full));
-	end(w, &third, FLEET_SERVED, 0);
-	end(w, &first, FLEET_SERVED, 0);
+	end(w, &third, DEPLOYMENT_SERVED, 0);
+	end(w, &first, DEPLOYMENT_SERVED, 0);
 	assert_int_equal(atomic_load(&w->x->provider->in_flight), 0);
 }
 
 /* As many as it has places for, each of which takes so long; a second passes. */
 static unsigned fill_own_server(struct world *w, uint64_t took_ns)
 {
-	struct fleet_call calls[9];
-	struct fleet_end ended = {.outcome = FLEET_SERVED, .kind = BALANCE_STREAM, .took_ns = took_ns};
+	struct deployment_call calls[9];
+	struct deployment_end ended = {.outcome = DEPLOYMENT_SERVED, .kind = BALANCE_STREAM, .took_ns = took_ns};
 	unsigned count = 0;
 	bool full = false;
 
@@ -277,7 +279,7 @@ static unsigned fill_own_server(struct world *w, uint64_t took_ns)
 	assert_true(full);
 	w->shard.now_ns += S;
 	for (unsigned i = 0; i < count; i++)
-		fleet_call_end(&calls[i], &ended, &w->own);
+		deployment_call_end(&calls[i], &ended, &w->own);
 	return count;
 }
 
@@ -291,7 +293,7 @@ static void own_servers_get_what_they_serve(void **state)
 	for (unsigned second = 0; second < 20; second++) /* they wait for each other there */
 		count = fill_own_server(w, 800 * MS);
 	assert_in_range(count, 4, 5);
-	assert_in_range(fleet_calls_max(&w->view->options[2]), 4, 5);
+	assert_in_range(deployment_calls_max(&w->view->options[2]), 4, 5);
 	for (unsigned second = 0; second < 60; second++)
 		count = fill_own_server(w, 100 * MS);
 	assert_int_equal(count, 8);

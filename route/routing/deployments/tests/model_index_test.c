@@ -1,5 +1,5 @@
 /* The catalog: every name of a model, which one wins, suggestions, what clients see. */
-#include "route/routing/deployments/catalog.h"
+#include "route/routing/deployments/model_index.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -50,17 +50,17 @@ static void test_names(void **state)
 		{"gpt-4o-mini", 0},
 		{"openai/mini", -1},
 	};
-	struct catalog *catalog = catalog_make(&settings);
+	struct model_index *index = model_index_make(&settings);
 
 	(void)state;
-	assert_non_null(catalog);
+	assert_non_null(index);
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const struct model_settings *expected = rows[i].model < 0 ? NULL : &models[rows[i].model];
 
-		if (catalog_find(catalog, slice_of_string(rows[i].name)) != expected)
+		if (model_index_find(index, slice_of_string(rows[i].name)) != expected)
 			fail_msg("%s", rows[i].name);
 	}
-	catalog_free(catalog);
+	model_index_free(index);
 }
 
 static void test_suggest(void **state)
@@ -74,31 +74,32 @@ static void test_suggest(void **state)
 		{"claude-3-haiku", ""},
 		{"", ""},
 	};
-	struct catalog *catalog = catalog_make(&settings);
+	struct model_index *index = model_index_make(&settings);
 
 	(void)state;
-	assert_non_null(catalog);
+	assert_non_null(index);
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		char memory[256];
 		struct text text = text_over(memory, sizeof(memory) - 1);
 
-		assert_int_equal(catalog_suggest(catalog, slice_of_string(rows[i].name), &text), *rows[i].near != '\0');
+		assert_int_equal(
+			model_index_suggest(index, slice_of_string(rows[i].name), &text), *rows[i].near != '\0');
 		memory[text.size] = '\0';
 		assert_string_equal(memory, rows[i].near);
 	}
-	catalog_free(catalog);
+	model_index_free(index);
 }
 
 static void test_print(void **state)
 {
 	char *allowed[] = {(char[]){"*t*o"}, (char[]){"a/*"}}, memory[1024];
 	struct key_settings key = {.models = {.count = 2, .list = allowed}};
-	struct catalog *catalog = catalog_make(&settings);
+	struct model_index *index = model_index_make(&settings);
 	struct text text = text_over(memory, sizeof(memory));
 
 	(void)state;
-	assert_non_null(catalog);
-	catalog_print_list(catalog, (struct catalog_viewer){.key = &key}, 17, 0, &text);
+	assert_non_null(index);
+	model_index_print_list(index, (struct model_index_viewer){.key = &key}, 17, 0, &text);
 	text_char(&text, '\0');
 	assert_string_equal(memory,
 		"{\"object\":\"list\",\"data\":[{\"id\":\"a/gpt-4o-mini\",\"object\":\"model\",\"created\":17,"
@@ -107,13 +108,13 @@ static void test_print(void **state)
 		"\"owned_by\":\"local\",\"hosted_name\":\"pr/two\",\"free_tokens_per_month\":0}]}");
 	text = text_over(memory, sizeof(memory));
 	key.models.count = 0;
-	catalog_print_list(catalog, (struct catalog_viewer){.key = &key}, 17, 0, &text);
+	model_index_print_list(index, (struct model_index_viewer){.key = &key}, 17, 0, &text);
 	text_char(&text, '\0');
 	assert_string_equal(memory, "{\"object\":\"list\",\"data\":[]}");
 	text = text_over(memory, 20);
-	catalog_print_model(catalog, &models[0], 17, 0, &text);
+	model_index_print_model(index, &models[0], 17, 0, &text);
 	assert_true(text.full);
-	catalog_free(catalog);
+	model_index_free(index);
 }
 
 #define A                                                                                                              \
@@ -133,7 +134,7 @@ static void test_print(void **state)
 static void test_pages(void **state)
 {
 	static const struct {
-		struct catalog_page page;
+		struct model_index_page page;
 		bool narrow; /* a key of the first and the last */
 		const char *expected;
 	} rows[] = {
@@ -152,33 +153,33 @@ static void test_pages(void **state)
 	};
 	char *allowed[] = {(char[]){"a/*"}, (char[]){"three"}}, memory[1024];
 	struct key_settings key = {.models = {.count = 2, .list = allowed}};
-	struct catalog *catalog = catalog_make(&settings);
+	struct model_index *index = model_index_make(&settings);
 	struct text text;
 
 	(void)state;
-	assert_non_null(catalog);
+	assert_non_null(index);
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		text = text_over(memory, sizeof(memory));
-		catalog_print_messages_list(catalog, (struct catalog_viewer){.key = rows[i].narrow ? &key : NULL}, 17,
-			&rows[i].page, &text);
+		model_index_print_messages_list(index, (struct model_index_viewer){.key = rows[i].narrow ? &key : NULL},
+			17, &rows[i].page, &text);
 		text_char(&text, '\0');
 		assert_string_equal(memory, rows[i].expected);
 	}
-	catalog_free(catalog);
+	model_index_free(index);
 }
 
 static void test_empty(void **state)
 {
 	struct settings none = {.model_count = 0};
-	struct catalog *catalog = catalog_make(&none);
+	struct model_index *index = model_index_make(&none);
 	char memory[8];
 	struct text text = text_over(memory, sizeof(memory));
 
 	(void)state;
-	assert_non_null(catalog);
-	assert_null(catalog_find(catalog, SLICE("x")));
-	assert_false(catalog_suggest(catalog, SLICE("x"), &text));
-	catalog_free(catalog);
+	assert_non_null(index);
+	assert_null(model_index_find(index, SLICE("x")));
+	assert_false(model_index_suggest(index, SLICE("x"), &text));
+	model_index_free(index);
 }
 
 int main(void)

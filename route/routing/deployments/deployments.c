@@ -1,4 +1,4 @@
-/* The registry of deployments: see fleet.h and registry.h. */
+/* The registry of deployments: see deployments.h and registry.h. */
 #include "route/routing/deployments/registry.h"
 
 #include <errno.h>
@@ -68,80 +68,81 @@ static void free_registry(struct registry *registry, void (*free_item)(void *ite
 	free(registry->slots);
 }
 
-int fleet_open(struct fleet **fleet, unsigned shard_count)
+int deployments_open(struct deployments **deployments, unsigned shard_count)
 {
-	*fleet = calloc(1, sizeof(**fleet));
-	if (!*fleet)
+	*deployments = calloc(1, sizeof(**deployments));
+	if (!*deployments)
 		return -ENOMEM;
-	(*fleet)->health = (struct health_group){.shard_count = shard_count, .shards = (*fleet)->shards};
-	(*fleet)->providers = REGISTRY_OF(struct fleet_provider);
-	(*fleet)->credentials = REGISTRY_OF(struct fleet_credential);
-	(*fleet)->deployments = REGISTRY_OF(struct fleet_deployment);
-	pthread_mutex_init(&(*fleet)->making, NULL);
+	(*deployments)->health = (struct health_group){.shard_count = shard_count, .shards = (*deployments)->shards};
+	(*deployments)->providers = REGISTRY_OF(struct provider_load);
+	(*deployments)->credentials = REGISTRY_OF(struct deployment_credential);
+	(*deployments)->by_name = REGISTRY_OF(struct deployment);
+	pthread_mutex_init(&(*deployments)->making, NULL);
 	return 0;
 }
 
 static void free_credential(void *item)
 {
-	free(((struct fleet_credential *)item)->states);
+	free(((struct deployment_credential *)item)->states);
 	free(item);
 }
 
 static void free_deployment(void *item)
 {
-	health_fini(&((struct fleet_deployment *)item)->health);
-	free(((struct fleet_deployment *)item)->states);
+	health_fini(&((struct deployment *)item)->health);
+	free(((struct deployment *)item)->states);
 	free(item);
 }
 
-void fleet_close(struct fleet *fleet)
+void deployments_close(struct deployments *deployments)
 {
-	if (!fleet)
+	if (!deployments)
 		return;
-	free_registry(&fleet->deployments, free_deployment);
-	free_registry(&fleet->credentials, free_credential);
-	free_registry(&fleet->providers, free);
-	pthread_mutex_destroy(&fleet->making);
-	free(fleet);
+	free_registry(&deployments->by_name, free_deployment);
+	free_registry(&deployments->credentials, free_credential);
+	free_registry(&deployments->providers, free);
+	pthread_mutex_destroy(&deployments->making);
+	free(deployments);
 }
 
-struct health_group *fleet_health(struct fleet *fleet)
+struct health_group *deployments_health(struct deployments *deployments)
 {
-	return &fleet->health;
+	return &deployments->health;
 }
 
-static struct fleet_credential *credential_named(struct fleet *fleet, struct slice name)
+static struct deployment_credential *credential_named(struct deployments *deployments, struct slice name)
 {
-	struct fleet_credential *c = find_or_add(&fleet->credentials, name);
+	struct deployment_credential *c = find_or_add(&deployments->credentials, name);
 
 	if (!c || c->states)
 		return c;
 	if (!c->number)
-		c->number = (uint32_t)fleet->credentials.count;
-	c->states = calloc(fleet->health.shard_count, sizeof(*c->states));
+		c->number = (uint32_t)deployments->credentials.count;
+	c->states = calloc(deployments->health.shard_count, sizeof(*c->states));
 	return c->states ? c : NULL;
 }
 
-static struct fleet_deployment *deployment_named(struct fleet *fleet, struct slice name)
+static struct deployment *deployment_named(struct deployments *deployments, struct slice name)
 {
-	struct fleet_deployment *d = find_or_add(&fleet->deployments, name);
+	struct deployment *d = find_or_add(&deployments->by_name, name);
 
 	if (!d || d->states)
 		return d;
-	if (!d->health.states && !health_init(&d->health, d->name, fleet->deployments.count - 1, &fleet->health))
+	if (!d->health.states &&
+		!health_init(&d->health, d->name, deployments->by_name.count - 1, &deployments->health))
 		return NULL;
-	d->states = calloc(fleet->health.shard_count, sizeof(*d->states));
+	d->states = calloc(deployments->health.shard_count, sizeof(*d->states));
 	return d->states ? d : NULL;
 }
 
-struct fleet_deployment *fleet_register(
-	struct fleet *fleet, const char *provider, const char *credential, const char *model)
+struct deployment *deployments_register(
+	struct deployments *deployments, const char *provider, const char *credential, const char *model)
 {
 	size_t credential_bytes = strlen(provider) + 1 + strlen(credential),
 	       bytes = credential_bytes + 1 + strlen(model);
 	char *memory = malloc(bytes);
 	struct text name = text_over(memory, bytes);
-	struct fleet_deployment *d;
+	struct deployment *d;
 
 	if (!memory)
 		return NULL;
@@ -150,49 +151,49 @@ struct fleet_deployment *fleet_register(
 	text_string(&name, credential);
 	text_char(&name, '/');
 	text_string(&name, model);
-	d = deployment_named(fleet, text_slice(&name));
+	d = deployment_named(deployments, text_slice(&name));
 	free(memory);
 	if (!d)
 		return NULL;
 	if (!d->provider)
-		d->provider = find_or_add(&fleet->providers, slice_of_string(provider));
+		d->provider = find_or_add(&deployments->providers, slice_of_string(provider));
 	if (!d->credential)
-		d->credential = credential_named(fleet, slice_of(d->name, credential_bytes));
+		d->credential = credential_named(deployments, slice_of(d->name, credential_bytes));
 	return d->provider && d->credential ? d : NULL;
 }
 
-struct fleet_deployment *fleet_find(struct fleet *fleet, struct slice name)
+struct deployment *deployments_find(struct deployments *deployments, struct slice name)
 {
-	struct fleet_deployment *d;
+	struct deployment *d;
 
-	pthread_mutex_lock(&fleet->making);
-	d = fleet->deployments.count ? *slot_of(&fleet->deployments, name) : NULL;
+	pthread_mutex_lock(&deployments->making);
+	d = deployments->by_name.count ? *slot_of(&deployments->by_name, name) : NULL;
 	if (d && !d->credential) /* it was only disabled */
 		d = NULL;
-	pthread_mutex_unlock(&fleet->making);
+	pthread_mutex_unlock(&deployments->making);
 	return d;
 }
 
-int fleet_set_disabled(struct fleet *fleet, struct slice name, bool disabled)
+int deployments_set_disabled(struct deployments *deployments, struct slice name, bool disabled)
 {
-	struct fleet_deployment *d;
+	struct deployment *d;
 
-	pthread_mutex_lock(&fleet->making);
-	d = deployment_named(fleet, name);
-	pthread_mutex_unlock(&fleet->making);
+	pthread_mutex_lock(&deployments->making);
+	d = deployment_named(deployments, name);
+	pthread_mutex_unlock(&deployments->making);
 	if (!d)
 		return -ENOMEM;
 	atomic_store(&d->disabled, disabled);
 	return 0;
 }
 
-void fleet_deployment_id(const char *name, char id[static FLEET_ID_BYTES])
+void deployment_id(const char *name, char id[static DEPLOYMENT_ID_BYTES])
 {
 	static const char digits[] = "0123456789abcdef";
 	XXH128_canonical_t hash;
 
 	XXH128_canonicalFromHash(&hash, XXH3_128bits(name, strlen(name)));
-	for (unsigned i = 0; i < FLEET_ID_BYTES / 2; i++) {
+	for (unsigned i = 0; i < DEPLOYMENT_ID_BYTES / 2; i++) {
 		id[2 * i] = digits[hash.digest[i] >> 4];
 		id[2 * i + 1] = digits[hash.digest[i] & 15];
 	}

@@ -1,0 +1,69 @@
+/*
+ * The model index: which model a name means. It is read-only, finds the settings' models by id, alias, provider/model,
+ * pr/slug and plain name, and is shared by shards.
+ */
+#ifndef ROUTE_ROUTING_DEPLOYMENTS_MODEL_INDEX_H
+#define ROUTE_ROUTING_DEPLOYMENTS_MODEL_INDEX_H
+
+#include "core/text.h"
+#include "route/settings/settings.h"
+
+struct model_index;
+
+struct model_index *model_index_make(const struct settings *settings); /* NULL when memory is out */
+void model_index_free(struct model_index *index);
+
+/* NULL when the name means nothing. */
+const struct model_settings *model_index_find(const struct model_index *index, struct slice name);
+
+const struct settings *model_index_settings(const struct model_index *index);
+
+/*
+ * How an entry of a list of models is read, where it does not match the model's id. A list that allows is read
+ * narrowly, and one that blocks widely. Only an entry without wildcards means provider/model or pr/slug, so that
+ * a glob on a provider's name does not take in every model that has one deployment there.
+ *
+ * The first is true if a request could reach the model by a name that the entry matches. The second is true also where
+ * another model has taken that name, unless the entry is that model's very id.
+ */
+bool model_index_entry_reaches(const struct model_index *index, const char *entry, const struct model_settings *model);
+bool model_index_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model);
+
+/* Up to three names nearest to `name` among the first 512 models, as `"a", "b"` appended to text; false when nothing is
+ * near. */
+bool model_index_suggest(const struct model_index *index, struct slice name, struct text *text);
+
+/* Who asks for models. NULL does not restrict them. */
+struct model_index_viewer {
+	const struct key_settings *key;
+	const struct workspace_settings *workspace;
+	const struct routing_features *routing; /* in force */
+};
+
+/*
+ * {"object":"list","data":[...]} of what the key may use, or one model object, with the prices at `wall_ns`. `text` may
+ * come out full: try with more.
+ */
+void model_index_print_list(const struct model_index *index, struct model_index_viewer viewer, uint64_t created_s,
+	uint64_t wall_ns, struct text *text);
+void model_index_print_model(const struct model_index *index, const struct model_settings *model, uint64_t created_s,
+	uint64_t wall_ns, struct text *text);
+
+/* Whether the viewer may use the model, and routing reaches it. */
+bool model_index_shows(
+	const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model);
+
+/*
+ * The same as Anthropic's clients (Messages) expect them, in pages: the models behind `after`, or the last ones before
+ * `before`; NULL: from the first, to the last. An object of theirs takes at most MODEL_INDEX_OBJECT_BYTES.
+ */
+enum { MODEL_INDEX_OBJECT_BYTES = 1024 };
+struct model_index_page {
+	const struct model_settings *after, *before;
+	unsigned limit;
+};
+void model_index_print_messages_list(const struct model_index *index, struct model_index_viewer viewer,
+	uint64_t created_s, const struct model_index_page *page, struct text *text);
+void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text);
+
+#endif
