@@ -94,6 +94,15 @@ const tests = {
     assert.deepEqual(listed, captures(stdout, /^ {2}(\S.*)$/gm).map((line) => line.replace(/ +/, " ")));
   },
 
+  "the diagram of the architecture shows the folders that exist": async () => {
+    const page = read("docs/internals/architecture.md");
+    for (const top of ["tools", "route", "proto"]) {
+      const drawn = page.match(new RegExp(`subgraph ${top} .*\\n.*\\n +(.*)`))[1].split(" ~~~ ");
+      const folders = fs.readdirSync(path.join(ROOT, top), { withFileTypes: true }).filter((entry) => entry.isDirectory());
+      assert.deepEqual(drawn.sort(), folders.map(({ name }) => name).sort());
+    }
+  },
+
   "make targets in the text exist": async () => {
     for (const page of PAGES) for (const words of captures(prose(read(page)), /`make ([^`]+)`/g)) checkMake(wordsOf(words));
   },
