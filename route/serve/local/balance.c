@@ -4,7 +4,7 @@
 #include "core/kconfig.h"
 #include "route/metering/limits/cluster.h"
 
-/* NULL: memory is out. */
+/* Returns what other nodes have used, or NULL when out of memory. */
 static const struct ledger_elsewhere *used_elsewhere(struct request *request, const struct store_query *query)
 {
 	const struct limit_book *book = request->worker->limits->book;
@@ -34,7 +34,7 @@ void page_ask_ledger(struct request *request, struct store_query *query)
 		page_ask_store(request, query, page_answer_found);
 }
 
-/* The store tells what was used of this month's allowances. */
+/* Asks the store for the balance, and for what was used of this month's allowances. */
 void page_answer_balance(struct request *request, const char *workspace)
 {
 	const struct limit_balance *balance = limit_balance_of(request->snapshot->limits, slice_of_string(workspace));

@@ -10,7 +10,7 @@ struct dashboard_file {
 	struct slice plain, gzip, brotli;
 };
 
-/* It ends with a row of zeros. It is NULL in a program that is linked without the table. */
+/* The table ends with a row of zeros. It is NULL in a program that is linked without it. */
 extern const struct dashboard_file dashboard_files[] __attribute__((weak));
 
 #endif

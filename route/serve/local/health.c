@@ -1,4 +1,4 @@
-/* For load balancers: whether the process lives, and whether it takes calls. */
+/* Health checks for load balancers: whether the process is alive, and whether it accepts calls. */
 #include "route/serve/local/pages.h"
 
 #include "route/control/tenancy/replication/replicator.h"

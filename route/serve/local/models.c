@@ -26,7 +26,7 @@ static bool is_shown(const struct request *request, const struct model_settings 
 
 /* ---- pages of a list, as Anthropic's clients ask for them ----------------------------------------------------- */
 
-/* The query's part of that name, as it is; empty: none. */
+/* Returns the value of a query parameter, still escaped; empty if there is none. */
 static struct slice parameter(const struct request *request, struct slice wanted)
 {
 	struct slice rest = request->http->head.query, value, name;
@@ -53,7 +53,7 @@ static bool read_limit(struct slice text, unsigned *limit)
 	return *limit > 0 && *limit <= LIMIT_MAX;
 }
 
-/* False: it names a model that is not there. */
+/* Returns false if the cursor names a model that the list does not show. */
 static bool read_cursor(struct request *request, struct slice name, const struct model_settings **model)
 {
 	struct slice id = parameter(request, name);

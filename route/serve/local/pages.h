@@ -1,4 +1,4 @@
-/* What the gateway answers its clients itself, without a provider. Each file ends with its routes. */
+/* The routes that the gateway serves to clients itself, without a provider. Each file ends with its routes. */
 #ifndef ROUTE_SERVE_LOCAL_PAGES_H
 #define ROUTE_SERVE_LOCAL_PAGES_H
 
@@ -13,17 +13,17 @@ extern const struct route page_balance_routes[], page_dashboard_routes[], page_h
 /* Ends a request with an error of its status's usual type. */
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
 
-/* What the store's reader found; valid during the call. It does not run after an error, or when the client has left. */
+/* Receives a query's result, valid until it returns. It does not run after an error, or when the client has left. */
 typedef void page_found(struct request *request, const struct store_query *query);
-page_found page_answer_found; /* as it is */
+page_found page_answer_found; /* sends the result unchanged */
 
 /* query.c. What a query points to lives as long as the request. An error ends the request. */
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found);
-void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* that the path names */
-void page_refuse_store(struct request *request);                                             /* it could not be read */
+void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* by the path's id */
+void page_refuse_store(struct request *request);                                             /* a read failed */
 
 /* balance.c */
 void page_answer_balance(struct request *request, const char *workspace);
-void page_ask_ledger(struct request *request, struct store_query *query); /* with what other nodes have used */
+void page_ask_ledger(struct request *request, struct store_query *query); /* adds other nodes' usage */
 
 #endif

@@ -1,4 +1,4 @@
-/* Pages that wait for the store's reader, and the one of a key's own receipts. */
+/* Pages that wait for the store's reader, including the page of a key's own receipts. */
 #include "route/serve/local/pages.h"
 
 #include "core/clock.h"
@@ -14,7 +14,7 @@ struct page_query {
 	page_found *found;
 };
 
-/* A missing receipt does not tell whose it was, so for an admin the shortest retention counts. */
+/* The workspace of a missing receipt is unknown, so for an admin the shortest retention counts. */
 static uint32_t receipts_days(const struct request *request)
 {
 	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);

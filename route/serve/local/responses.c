@@ -1,4 +1,4 @@
-/* What clients ask of responses that were kept: one whole, the input that it answered, or that it goes. */
+/* The routes for a kept response: fetch it, list its input, or delete it. */
 #include "route/serve/local/pages.h"
 
 #include "route/serve/request/offload.h"
@@ -13,7 +13,7 @@ struct page {
 	const struct kept *kept;
 	struct json_parser *parser;
 	bool readable;
-	struct slice body; /* NULL data: memory is out */
+	struct slice body; /* NULL data: out of memory */
 };
 
 static void refuse_not_found(struct request *request)
@@ -36,7 +36,7 @@ static struct slice write_items(struct request *request, struct slice inherited,
 	return text_or(&json, SLICE_NONE);
 }
 
-/* On either thread. */
+/* Runs on the shard or on the offload thread. */
 static void write_page(void *user)
 {
 	struct page *page = user;
@@ -134,7 +134,7 @@ static void ask(struct request *request)
 		kept_get(kept, replied);
 }
 
-/* An answer is kept as a whole, not as the events that it came in. */
+/* A response is kept whole, not as events, so it cannot be streamed again. */
 static void show(struct request *request)
 {
 	const struct slice query = request->http->head.query, stream = SLICE("stream=true");

@@ -1,11 +1,11 @@
-/* The step that makes a model's answer ready, and what a model call adds to the shared ways of ending. */
+/* The step that prepares a model's response, and what a model call adds to the shared final steps. */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/unfinished.h"
 
 #include <assert.h>
 
-/* It was charged when its summary was written into it. */
+/* The attempt was already charged when the summary was written into its response. */
 static bool prepare_whole(struct model_call *call, const struct attempt *attempt)
 {
 	struct response *response = &call->base.response;
@@ -47,12 +47,12 @@ enum call_step step_settle(struct call *base)
 	return ready ? CALL_NEXT : call_fail(base, failure_error(&(struct failure){.kind = FAILURE_NO_MEMORY}));
 }
 
-/* Once the head is out, a stream ends with an error event, and audio is broken off. */
+/* Once the head is sent, a stream ends with an error event, and audio is broken off. */
 void model_end_with_error(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	client_stream_stop_keepalive(call); /* which would begin another answer while the receipt is under way */
+	client_stream_stop_keepalive(call); /* a keep-alive would start a response during the receipt's write */
 	if (!call->request->head_sent) {
 		headers_add_model(call, &base->response.headers);
 		return;

@@ -1,6 +1,6 @@
 /*
- * The steps that make attempts: one candidate after the other, until one serves or none is left. A hedge is a second
- * attempt beside the first; a continuation is one behind a stream that broke. This is the sink of them all.
+ * The steps that make attempts: one candidate after another, until one serves or none is left. A hedge is a second
+ * attempt beside the first; a continuation follows a stream that broke. This file is the sink of every attempt.
  */
 #include "route/serve/model/internal.h"
 
@@ -18,9 +18,9 @@ static void count_overhead(struct model_call *call, uint64_t since_ns)
 	call->base.overhead_ns += clock_monotonic_ns() - since_ns;
 }
 
-/* ---- two side by side ---- */
+/* ---- hedged attempts ---- */
 
-/* The one that runs beside `attempt`, or NULL. No hedge begins after this. */
+/* Returns the attempt that runs beside `attempt`, or NULL. No hedge begins after this. */
 static struct attempt *end_race(struct model_call *call, const struct attempt *attempt)
 {
 	struct call_attempts *attempts = &call->attempts;
@@ -31,7 +31,7 @@ static struct attempt *end_race(struct model_call *call, const struct attempt *a
 	return other;
 }
 
-/* What the other one has sent is paid for: the prompt, and whatever came of an answer. */
+/* Cancels the other attempt of a hedge, and charges for its prompt and any output so far. */
 static void keep_only(struct model_call *call, struct attempt *attempt)
 {
 	struct attempt *outrun = end_race(call, attempt);
@@ -133,7 +133,7 @@ static const struct attempt_sink sink = {
 	.failed = on_ended,
 };
 
-/* ---- starting one ---- */
+/* ---- starting an attempt ---- */
 
 static void note_number(struct model_call *call, enum fact_kind kind, uint64_t number)
 {
@@ -141,9 +141,9 @@ static void note_number(struct model_call *call, enum fact_kind kind, uint64_t n
 }
 
 /*
- * The first attempt is counted, and each further one has to fit the retry budget: what providers get stays in
- * proportion to what clients send. A credential that was rejected or has to wait is out of use, which bounds such
- * retries itself.
+ * The first attempt is counted, and each further one must fit the retry budget, so that the load on providers stays in
+ * proportion to what clients send. Retries after a rejected or rate-limited credential are exempt: that credential goes
+ * out of use, which already bounds them.
  */
 static bool take_retry_budget(struct model_call *call)
 {
@@ -196,7 +196,7 @@ static void note_skip(struct model_call *call, const struct candidate *candidate
 	FACTS_NOTE(&call->facts, FACT_SKIP, &skip);
 }
 
-/* The attempt runs, or has failed already. NULL: the deployment has no place for it. */
+/* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
 static struct attempt *launch(struct model_call *call, const struct candidate *candidate)
 {
 	const struct attempt_options options = options_of(call);
@@ -323,7 +323,7 @@ enum call_step step_attempt(struct call *base)
 
 /* ---- after a failure ---- */
 
-/* A fallback that could never serve does not hide why the earlier candidate failed, which waiting may mend. */
+/* Whether the client gets this failure. A fallback that could never serve must not hide an earlier, transient one. */
 static bool is_told(const struct model_call *call, const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
@@ -331,8 +331,7 @@ static bool is_told(const struct model_call *call, const struct attempt *attempt
 	if (kind == FAILURE_MODEL_GONE || kind == FAILURE_OVER_QUOTA ||
 		(kind == FAILURE_REFUSED_REQUEST && attempt->failure.only_this_call && !attempt->committed))
 		return !call->attempts.failure || call->attempts.failure->try_same_again;
-	return !attempt->options.continues ||
-	       !attempt->recovery.possible; /* else the client hears why its stream broke */
+	return !attempt->options.continues || !attempt->recovery.possible; /* else report why the stream broke */
 }
 
 void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure)
@@ -384,7 +383,7 @@ static enum call_step continue_stream(struct model_call *call, struct attempt *b
 	return CALL_ATTEMPT;
 }
 
-/* What the client has seen is paid for, and no other attempt can begin the answer anew. */
+/* Content that the client has seen is charged, and no other attempt can restart the response. */
 static enum call_step after_content(struct model_call *call, struct attempt *attempt)
 {
 	if (attempt->recovery.possible)
@@ -396,7 +395,7 @@ static enum call_step after_content(struct model_call *call, struct attempt *att
 
 static enum call_step before_content(struct model_call *call, struct attempt *attempt)
 {
-	struct limit_use use = {.undone = attempt->unwritten}; /* else a request */
+	struct limit_use use = {.undone = attempt->unwritten}; /* otherwise it counts as a request */
 	struct attempt *other;
 
 	if (unfinished_failure_is_charged(call, attempt)) {

@@ -10,9 +10,9 @@
 
 enum {
 	REASON_BYTES = 320,
-	OUTPUT_TOKENS_USUAL = 500,                /* of an answer whose length is not bounded */
-	OWN_TOKENS_PER_S = 50,                    /* assumed of a server that costs by the hour */
-	SKIPPED_MAX = RECEIPT_CANDIDATES_MAX / 2, /* on a receipt, which needs room for what is tried */
+	OUTPUT_TOKENS_USUAL = 500,                /* assumed when the output has no limit */
+	OWN_TOKENS_PER_S = 50,                    /* assumed for a server priced by the hour */
+	SKIPPED_MAX = RECEIPT_CANDIDATES_MAX / 2, /* per receipt, to leave room for tried candidates */
 	RANKED_MAX = RECEIPT_CANDIDATES_MAX + SKIPPED_MAX
 };
 
@@ -28,7 +28,7 @@ static uint64_t asked_output_tokens(const struct model_call *call)
 	return chat && chat->max_tokens > 0 ? (uint64_t)chat->max_tokens : 0;
 }
 
-/* Own servers are filled first, so the first of them says what the model costs. */
+/* Self-hosted servers are filled first, so the first of them sets the model's cost. */
 static const struct provider_settings *paid_provider(
 	const struct settings *settings, const struct model_settings *model)
 {
@@ -88,7 +88,7 @@ static uint64_t fastest_in_ns(struct model_call *call, struct deployment_options
 	return fastest;
 }
 
-/* The workspace's own connections are called first, so their time counts where it is known. */
+/* The workspace's own connections are called first, so their latency counts where it is known. */
 static uint64_t fastest_ns(struct model_call *call, const struct plan_request *wanted, unsigned model)
 {
 	uint64_t own_ns = fastest_in_ns(call, deployment_connection_options(wanted->view, model, wanted->workspace));
@@ -96,7 +96,7 @@ static uint64_t fastest_ns(struct model_call *call, const struct plan_request *w
 	return own_ns ? own_ns : fastest_in_ns(call, deployment_common_options(wanted->view, model));
 }
 
-/* That of the most preferred provider that has the model. */
+/* Returns the rank of the most preferred provider that has the model. */
 static uint8_t preference_of(const struct model_settings *model, const uint8_t *provider_ranks)
 {
 	uint8_t best = PLAN_PROVIDER_EXCLUDED;
@@ -123,7 +123,7 @@ static struct rank_model describe(struct model_call *call, const struct plan_req
 		described.verdict = VERDICT_EXCLUDED;
 	} else if (!dialect_model_lists(model, "chat")) {
 		described.verdict = VERDICT_NO_CAPABILITY;
-		described.preference = PLAN_PROVIDER_EXCLUDED; /* a refusal tells of the chat models first */
+		described.preference = PLAN_PROVIDER_EXCLUDED; /* so a refusal is about the chat models first */
 	}
 	return described;
 }
@@ -174,7 +174,7 @@ static void name_skipped(struct model_call *call, struct rank_model *models, uns
 	}
 }
 
-/* A receipt has no preferences, so its places are by the figures alone, and can be replayed. */
+/* A receipt records no preferences, so its ranking uses the figures alone and can be replayed. */
 static unsigned place_among(
 	const struct rank_model *model, const struct rank_model *models, unsigned count, enum route_priority priority)
 {
@@ -223,7 +223,7 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (!settings->models[i].by_name_only &&
-			call_may_use(call, &settings->models[i])) /* others are not even named */
+			call_may_use(call, &settings->models[i])) /* the receipt does not name the others */
 			models[count++] = describe(call, wanted, i);
 	fit = rank_judge(models, count, &rules);
 	plan_best(call, wanted, models, fit);
@@ -233,7 +233,7 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 
 /* ---- the receipt ---- */
 
-/* 0: it has none. */
+/* Returns the model's rank, or 0 if it has none. */
 static unsigned place_of(const struct call_choice *choice, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < choice->ranked_count; i++)
@@ -242,7 +242,7 @@ static unsigned place_of(const struct call_choice *choice, const struct model_se
 	return 0;
 }
 
-/* One with better figures than the winner lost by the request's preferred providers. */
+/* A model with better figures than the winner lost because of the request's preferred providers. */
 static void name_runners_up(struct model_call *call, const struct candidate *winner)
 {
 	unsigned won_at = place_of(&call->choice, winner->model);
@@ -256,7 +256,7 @@ static void name_runners_up(struct model_call *call, const struct candidate *win
 	}
 }
 
-/* A model may stand on a receipt once for each of its deployments; its figures stand there once. */
+/* A model may appear on a receipt once for each of its deployments; its figures appear only once. */
 static struct receipt_figures figures_of(struct call_choice *choice, struct slice model)
 {
 	for (unsigned i = 0; i < choice->ranked_count; i++)

@@ -1,4 +1,4 @@
-/* What a call used and costs, over all its attempts that are paid for; and the summary that tells its client. */
+/* The usage and cost of a call over all its charged attempts, and the summary that reports them to the client. */
 #include "route/serve/model/internal.h"
 
 #include "core/clock.h"
@@ -17,7 +17,7 @@ const struct allowance *bill_allowance(const struct model_call *call, const stru
 	return reserved && limit_allowance_of(key->subject, model) == reserved ? reserved : NULL;
 }
 
-/* As many tokens as were reserved of the allowance are free, and so is their part of the price. */
+/* Tokens are free up to the amount reserved from the allowance, and the cost falls in proportion. */
 static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_tokens, struct cost *cost)
 {
 	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
@@ -39,7 +39,7 @@ struct cost bill_cost(const struct model_call *call, struct attempt *attempt)
 
 	if (!hourly_applies(candidate->provider, candidate->model))
 		return cost_of_usage(call, attempt);
-	if (!attempt->whole.ended_ns) /* the cost that the answer tells is final */
+	if (!attempt->whole.ended_ns) /* fixed once, so the cost in the response is final */
 		attempt->whole.ended_ns = request_now_ns(call->request);
 	cost = hourly_cost(
 		candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(&call->base));
@@ -118,7 +118,7 @@ void bill_print_summary(const struct model_call *call, const struct attempt *att
 	text_literal(json, ",\"latency_ms\":");
 	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
 	text_add(json, call_used_fallback(call) ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
-	if (call->payload.stream) { /* whose headers could not know these */
+	if (call->payload.stream) { /* a stream's headers were sent before these were known */
 		text_literal(json, ",\"model\":");
 		text_add(json, attempt ? attempt->model_json : call->cache->model_json);
 		print_usage(&call->base.charge.usage, json);

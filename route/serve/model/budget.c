@@ -1,7 +1,7 @@
 /*
- * More money for a call that was admitted: for a candidate that is dearer than the one that was reserved for, for more
- * than the least output (output.h), and for a stream, which reserves as it goes and ends where nothing more is to be
- * had. One extension is under way at a time.
+ * Extends the reservation of an admitted call: for a more expensive candidate, for more than the least output
+ * (output.h), and for a stream, which reserves as it goes and ends when no money is left. Only one extension is in
+ * flight at a time.
  */
 #include "route/serve/model/internal.h"
 
@@ -56,7 +56,7 @@ static void returned(struct limit_extension *extension)
 	request_release(container_of(extension, struct model_call, limits.extension)->request);
 }
 
-/* What is granted to a call that was settled meanwhile goes back. */
+/* A grant that arrives after the call was settled is given back. */
 static void decided(struct limit_extension *extension)
 {
 	struct model_call *call = container_of(extension, struct model_call, limits.extension);
@@ -68,7 +68,7 @@ static void decided(struct limit_extension *extension)
 	request_release(call->request);
 }
 
-/* The extension's amounts are set. Where only the cost of a single request is bounded, nobody has to be asked. */
+/* The caller has set the amounts. If only the cost per request is limited, no owner shard has to be asked. */
 static enum admission extend(struct model_call *call)
 {
 	struct limit_extension *extension = &call->limits.extension;
@@ -94,7 +94,7 @@ static enum admission extend(struct model_call *call)
 
 /* ---- what a candidate has ---- */
 
-/* The free tokens that the call was admitted with, unless an earlier attempt may have used them. */
+/* The allowance that the call was admitted with, unless an earlier attempt may have used it. */
 static const struct allowance *allowance_of(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct charge *earlier = &call->bill.earlier;
@@ -139,14 +139,14 @@ static void ask_for_tokens(struct model_call *call, const struct candidate *cand
 
 /* ---- another candidate ---- */
 
-/* What is reserved stays so until the end, so a cheaper candidate needs nothing. */
+/* A reservation is held until the call ends, so a cheaper candidate needs nothing more. */
 static bool needs_more(const struct model_call *call, const struct candidate *candidate, struct limit_extension *more)
 {
 	const struct limit_ask *reserved = &call->base.limits.key.ask;
 	int64_t needed_nusd = least_nusd(call, candidate);
 
 	if (allowance_of(call, candidate))
-		return false; /* the same model: what is free of it is reserved, and the rest */
+		return false; /* the same model: both its free and its paid part are reserved */
 	more->allowance = NULL;
 	more->flexible = false;
 	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
@@ -155,7 +155,7 @@ static bool needs_more(const struct model_call *call, const struct candidate *ca
 	return more->nusd || more->balance_nusd;
 }
 
-/* A receipt has one payer, and its free tokens are of one model. So what was billed binds the attempts that follow. */
+/* A receipt has one payer and free tokens of one model, so an earlier charge restricts later attempts. */
 static bool changes_payer(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct charge *earlier = &call->bill.earlier;
@@ -184,7 +184,7 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 
 /* ---- more than the least output ---- */
 
-/* A request that names its limit has asked for much. A stream with a long prompt is an agent's, which writes files. */
+/* A request with its own limit gets a large portion. A stream with a long prompt is likely an agent writing files. */
 static enum portion portion_for(const struct payload *payload)
 {
 	if (payload->counts.output_bounded)
@@ -214,7 +214,7 @@ static enum admission widen(struct model_call *call, const struct candidate *can
 	return extend(call);
 }
 
-/* Whatever comes of it, the candidate is called: the least is reserved. */
+/* The candidate is called even if nothing more is granted, since the least output is reserved. */
 static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
 {
 	uint64_t tokens;
@@ -252,7 +252,7 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 
 /* ---- a stream ---- */
 
-/* A token has at least a byte. In whole steps, so that one is left beyond what has come. */
+/* A token has at least one byte. Reserve whole steps, so that one step is left beyond the bytes received. */
 static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_bytes)
 {
 	uint64_t wanted = output_bytes + BUDGET_STEP_TOKENS, have = budget->output_tokens;
@@ -291,6 +291,6 @@ bool budget_meter_stream(struct model_call *call, struct attempt *attempt)
 	if (admission == ADMITTED)
 		let_stream_go_on(call, attempt);
 	else if (admission == ADMISSION_PENDING && attempt->output_bytes >= call->budget.output_tokens)
-		attempt_pause(attempt, PAUSE_BUDGET); /* what was read may be all that is reserved */
+		attempt_pause(attempt, PAUSE_BUDGET); /* the output so far may have used up the reservation */
 	return admission != ADMISSION_REFUSED;
 }

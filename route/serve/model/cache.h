@@ -1,7 +1,7 @@
 /*
- * A call's way through the response cache (route/content/cache/). A hit skips the plan, and passes its limits as a
- * request without tokens or cost. A miss is planned and admitted like any call before it looks for an equal one under
- * way, so it can still call a provider itself if that one fails.
+ * A call's path through the response cache (route/content/cache/). A hit skips the plan, and passes its limits as a
+ * request without tokens or cost. A miss is planned and admitted like any call before it looks for an equal call in
+ * flight, so it can still call a provider itself if that one fails.
  */
 #ifndef ROUTE_SERVE_MODEL_CACHE_H
 #define ROUTE_SERVE_MODEL_CACHE_H
@@ -19,11 +19,11 @@ struct call_cache {
 	struct slice question;   /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
 	struct slice name_space; /* JSON, in the client's body: a part of the key. NULL data: none */
 	bool reads, writes, wants_json;
-	uint32_t version;              /* of the key, before it was looked up */
-	struct cache_read *read;       /* the latest */
-	uint64_t read_wall_ns;         /* when that began */
-	struct cache_vectors *vectors; /* of embeddings */
-	struct cache_item item;        /* that it stores */
+	uint32_t version;              /* the key's version before the lookup */
+	struct cache_read *read;       /* the latest lookup */
+	uint64_t read_wall_ns;         /* when that lookup began */
+	struct cache_vectors *vectors; /* only for embeddings */
+	struct cache_item item;        /* what the call stores */
 	/* What is served. A follower's entry lies in its leader's memory until it leaves. */
 	enum cache_status status;
 	struct cache_entry entry;
@@ -34,14 +34,14 @@ struct call_cache {
 	int64_t savings_nusd;
 	struct playback *playback;
 	bool client_is_slow;
-	struct timer timer; /* to a playback's next slice, or to a leader's look at its followers */
+	struct timer timer; /* for a playback's next slice, or a leader's check of its followers */
 	/* Single-flight. */
-	struct flight *flight; /* NULL: it is in none */
+	struct flight *flight; /* NULL: the call is in no flight */
 	unsigned flight_count;
 	bool follows;
-	bool lingers;               /* its client has left, and it goes on for its followers */
-	struct recording recording; /* of its own provider's stream */
-	struct cache_survey survey; /* of that */
+	bool lingers;               /* the client has left, but the call goes on for its followers */
+	struct recording recording; /* the stream from the call's own provider */
+	struct cache_survey survey; /* describes `recording` */
 };
 
 static inline bool call_is_cached(const struct model_call *call)
@@ -64,29 +64,29 @@ static inline struct model_call *call_of_scope(void *user)
 	return ((struct request *)user)->handler;
 }
 
-/* cache_find.c. A fetch gives CALL_NEXT, or CALL_WAIT and wakes the step that asked. */
+/* cache_find.c. A fetch returns CALL_NEXT, or CALL_WAIT and wakes the step that asked. */
 enum cache_found { CACHE_ABSENT, CACHE_UNUSABLE /* for this caller */, CACHE_USABLE };
 enum call_step cache_fetch(struct model_call *call, const struct cache_key *key);
 enum call_step cache_fetch_own(
 	struct model_call *call, const struct cache_key *key); /* the entry outlasts cache_end() */
 enum call_step cache_fetch_items(struct model_call *call, struct cache_item *items, unsigned count);
-enum cache_found cache_found(struct model_call *call);                     /* of the last fetch; sets `entry` */
-enum cache_found cache_judge(struct model_call *call, struct slice value); /* likewise */
-bool cache_accepts(struct model_call *call, bool complete);                /* `entry`; sets `model` and `provider` */
-enum call_step cache_serve(struct model_call *call, enum cache_status status); /* what was found usable */
+enum cache_found cache_found(struct model_call *call);                     /* judges the last fetch; sets `entry` */
+enum cache_found cache_judge(struct model_call *call, struct slice value); /* the same for `value` */
+bool cache_accepts(struct model_call *call, bool complete);                /* checks `entry`; sets model and provider */
+enum call_step cache_serve(struct model_call *call, enum cache_status status); /* serves a usable entry */
 struct cache_access cache_access_of(struct request *request);
 uint64_t cache_workspace_created_ns(const struct request *request);
 
 /* cache_share.c */
-struct cache_entry cache_entry_of(const struct model_call *call); /* the latest attempt's, without its answer */
-bool cache_record(struct model_call *call, struct slice bytes);   /* of its stream. True: others follow it */
+struct cache_entry cache_entry_of(const struct model_call *call); /* from the latest attempt, without the body */
+bool cache_record(struct model_call *call, struct slice bytes);   /* records a stream; true: it has followers */
 void cache_land(struct model_call *call, enum flight_state state, const struct cache_entry *entry);
 void cache_leave_flight(struct model_call *call);
 bool cache_outlives_client(struct model_call *call);
 void cache_stop_lingering(struct model_call *call);
 
 /* cache_play.c */
-struct slice cache_summary(struct model_call *call); /* the member x-llm-gateway; NULL data: memory is out */
+struct slice cache_summary(struct model_call *call); /* the member x-llm-gateway; NULL data: out of memory */
 void cache_add_headers(const struct model_call *call, struct text *headers);
 void cache_client_drained(struct model_call *call);
 void cache_write_error(struct model_call *call);
@@ -94,17 +94,17 @@ void cache_write_error(struct model_call *call);
 /* cache_store.c */
 void cache_put(struct model_call *call, const struct cache_item *items, unsigned count);
 void cache_drop(struct request *request, const struct cache_key *key);
-void cache_end(struct model_call *call); /* however the call ends, before its receipt */
+void cache_end(struct model_call *call); /* runs before the receipt, however the call ends */
 
 /* cache_vectors.c */
-bool cache_vectors_open(struct model_call *call); /* the view holds the payload. False: it is not cached */
+bool cache_vectors_open(struct model_call *call); /* needs the payload in the view; false: not cacheable */
 call_step_function cache_vectors_fetch, cache_vectors_found;
 enum call_step cache_vectors_answer(
-	struct model_call *call, call_step_function *then); /* `entry` has what was bought */
+	struct model_call *call, call_step_function *then); /* `entry` has the new vectors */
 void cache_vectors_put(struct model_call *call);
-struct slice cache_vectors_body(const struct model_call *call); /* NULL data: the provider's answer stays */
+struct slice cache_vectors_body(const struct model_call *call); /* NULL data: send the provider's body */
 
-/* metrics.c: for any thread. */
+/* metrics.c: any thread may call this. */
 struct metrics_shards cache_shards(const struct services *services, const void *bases[static SETTINGS_SHARDS_MAX]);
 
 #endif

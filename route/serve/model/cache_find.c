@@ -1,4 +1,4 @@
-/* The steps that make a call's key and look it up, and who may have what was found. */
+/* The steps that build a call's cache key and look it up, and the checks of who may use an entry. */
 #include "route/serve/model/cache.h"
 
 #include "core/clock.h"
@@ -52,7 +52,7 @@ static void add_line(struct model_call *call, struct text *text, struct slice li
 	text_char(text, '\n');
 }
 
-/* With what the configuration makes of it, so that a reload which changes the model's answers changes their keys. */
+/* Includes the model's configuration, so that a reload which changes its responses also changes their keys. */
 static void describe_model(struct model_call *call, const struct model_settings *model, struct text *text)
 {
 	add_line(call, text, slice_of_string(model->id));
@@ -103,7 +103,7 @@ static bool read_request(struct model_call *call, struct call_cache *cache)
 	return true;
 }
 
-/* The plan refuses what is left out here. */
+/* Returns false if the cache does not apply to the model. Planning then refuses an unknown or forbidden one. */
 static bool find_asked(const struct model_call *call, struct call_cache *cache)
 {
 	if (call->choice.automatic)
@@ -118,7 +118,7 @@ static enum call_step bypass(struct model_call *call)
 	return CALL_PLAN;
 }
 
-/* LiteLLM's clients say in the member `cache` what others say in Cache-Control. It is not meant for the provider. */
+/* LiteLLM's clients send cache controls in the member `cache`. Read it, and remove it from the provider's request. */
 static bool take_controls(struct model_call *call, struct call_cache *cache)
 {
 	struct payload *payload = &call->payload;
@@ -151,14 +151,14 @@ static enum call_step make_key(struct call *base)
 		return bypass(call);
 	if (choice_make(call) != CALL_NEXT || !find_asked(call, call->cache))
 		return bypass(call);
-	if (payload->api == API_RESPONSES && !payload_chat(payload)) /* which reads what its answer repeats */
+	if (payload->api == API_RESPONSES && !payload_chat(payload)) /* parses the fields that the response echoes */
 		return bypass(call);
 	if (!read_request(call, call->cache))
 		return bypass(call);
 	return payload->api != API_EMBEDDINGS || cache_vectors_open(call) ? CALL_NEXT : bypass(call);
 }
 
-/* A shadow's chat is meant to reach a provider. */
+/* A shadow's chat must reach a provider, so it is never cached. */
 static bool is_cacheable(const struct model_call *call)
 {
 	if (!kept_allows_conversations(call->request->workspace))
@@ -191,7 +191,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct model_call *ca
 		.access = cache_access_of(request),
 		.reads = policy.max_age_s > 0,
 		.writes = policy.share_bytes && may_be_stored(call)};
-	/* Half, since the vault counts an overhead: a copy is not to outlive an entry that a small quota pushed out. */
+	/* Halved for the vault's overhead: a copy must not outlive an entry that a small quota evicted. */
 	cache->access.memory_bytes = policy.share_bytes / 2 / request->worker->services->shard_count;
 	cache->access.refreshes = policy.max_age_s < policy.settings.ttl_s;
 	call->cache = cache;
@@ -224,7 +224,7 @@ static const struct provider_settings *allowed_provider(const struct request *re
 	return NULL;
 }
 
-/* Vectors of two models cannot be compared, so a fallback's are for its own call alone. */
+/* Vectors of two models cannot be compared, so a fallback's vectors are not served to other calls. */
 static bool takes_other_model(const struct model_call *call, const struct model_settings *model)
 {
 	const struct request *request = call->request;

@@ -1,4 +1,4 @@
-/* The step that gives a client a cached answer, or that of the call which it follows. */
+/* The step that sends the client a cached response, or the response of the call that it follows. */
 #include "route/serve/model/cache.h"
 
 #include "core/clock.h"
@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-enum { SLICE_BYTES = 32 * 1024 /* of events, in one turn of the shard */, SUMMARY_BYTES = 1024 };
+enum { SLICE_BYTES = 32 * 1024 /* of events per turn of the shard */, SUMMARY_BYTES = 1024 };
 
 #define BEHIND_SETTLE (CALL_SETTLE + 1)
 
@@ -35,7 +35,7 @@ void cache_add_headers(const struct model_call *call, struct text *headers)
 		header_add_number(headers, SLICE("Age: "), wall_ns > stored_ns ? (wall_ns - stored_ns) / NS_PER_S : 0);
 }
 
-/* An entry that cannot be told would fail again until it expires. */
+/* Drop an entry that cannot be played, or it would fail again until it expires. */
 static enum call_step fail(struct model_call *call, int err)
 {
 	if (err == -ENOMEM)
@@ -85,7 +85,7 @@ static enum call_step serve_whole(struct model_call *call, struct slice body)
 	return response->headers.full ? fail(call, -ENOMEM) : serve(call);
 }
 
-/* False: memory is out. */
+/* Returns false when out of memory. */
 static bool send_events(struct model_call *call)
 {
 	struct text *out = &call->cache->playback->out;
@@ -134,7 +134,7 @@ void cache_client_drained(struct model_call *call)
 		call_wake(&call->base, CALL_PLAY);
 }
 
-/* It waits for one thing at a time: its client, the next turn, or its leader. */
+/* Playback waits for one thing at a time: its client, the next turn, or its leader. */
 static enum call_step play_events(struct model_call *call, bool complete)
 {
 	struct call_cache *cache = call->cache;
@@ -156,7 +156,7 @@ static enum call_step play_events(struct model_call *call, bool complete)
 	return CALL_WAIT;
 }
 
-/* False: the stream has broken, or a model has continued it that this caller may not use. */
+/* Returns false if the stream broke, or was continued by a model that this caller may not use. */
 static bool take_news(struct model_call *call, const struct flight_news *news)
 {
 	struct cache_entry *entry = &call->cache->entry;

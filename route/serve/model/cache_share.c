@@ -6,7 +6,7 @@
 #include "route/serve/model/internal.h"
 
 enum {
-	FLIGHTS_MAX = 3, /* then a call goes alone: equal calls that all fail are not to do so one after the other */
+	FLIGHTS_MAX = 3, /* after these a call goes alone, so that equal failing calls do not run in series */
 	FOLLOWED_BYTES_MAX = 32 << 20,
 };
 
@@ -81,7 +81,7 @@ static void on_followers_changed(void *user)
 	timer_arm(request_timers(request), &call_of_scope(user)->cache->timer, request_now_ns(request));
 }
 
-/* A further attempt needs the request's head and body. */
+/* A further attempt needs the request's head and body, so pin them. */
 bool cache_outlives_client(struct model_call *call)
 {
 	call->cache->lingers = is_followed(call->cache);
@@ -98,7 +98,7 @@ static void unpin(struct timer *timer)
 		http_unpin(request->http);
 }
 
-/* By a timer, since it may free the call. */
+/* Unpin from a timer, since unpinning may free the call. */
 void cache_stop_lingering(struct model_call *call)
 {
 	timer_init(&call->cache->timer, unpin);
@@ -146,7 +146,7 @@ static void on_changed(void *user)
 	call_wake(&call->base, call->base.step);
 }
 
-/* A provider's total_ms has run while the call followed another. */
+/* A provider's total_ms may have run out while the call followed another. */
 static enum call_step call_provider(struct model_call *call)
 {
 	static const struct failure too_late = {.kind = FAILURE_TOTAL_TIMEOUT};
@@ -196,7 +196,7 @@ static enum call_step await_news(struct model_call *call, size_t seen_bytes)
 	return CALL_WAIT;
 }
 
-/* A client that takes no stream waits for the end, and so is still free to go another way until then. */
+/* A non-streaming follower waits for the end, so until then it can still call a provider itself. */
 static enum call_step follow(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
@@ -230,7 +230,7 @@ enum call_step step_lead(struct call *base)
 
 	if (cache->vectors || cache_version(cache->access.versions, &cache->key) == cache->version)
 		return call_provider(call);
-	/* Its followers may read the entry after this call has ended. */
+	/* Followers may read the entry after this call has ended. */
 	return cache_fetch_own(call, &cache->key) == CALL_WAIT ? CALL_WAIT : step_lead_fetched(base);
 }
 

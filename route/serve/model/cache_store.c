@@ -1,4 +1,4 @@
-/* The step that stores an answer and hands it to its followers, and what the cache adds to a receipt. */
+/* The step that stores a response and hands it to the call's followers, and what the cache adds to a receipt. */
 #include "route/serve/model/cache.h"
 
 #include "core/kconfig.h"
@@ -8,7 +8,7 @@
 #include "route/serve/model/semantic.h"
 #include "route/serve/model/unfinished.h"
 
-/* The vault's account of whoever has a share of its own. NULL data: nobody has, or memory is out. */
+/* The vault account of the level that has its own cache share. NULL data: no level has one, or out of memory. */
 static struct slice share_account(struct model_call *call)
 {
 	const struct key_settings *key = call->request->key;
@@ -24,7 +24,7 @@ static struct slice share_account(struct model_call *call)
 	return arena_join_padded(&call->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
 }
 
-/* The vault counts whole seconds, so its row lasts one more than the entry. */
+/* The vault counts whole seconds, so its row lasts one second longer than the entry. */
 void cache_put(struct model_call *call, const struct cache_item *items, unsigned count)
 {
 	const struct cache_policy *policy = &call->cache->policy;
@@ -47,7 +47,7 @@ void cache_drop(struct request *request, const struct cache_key *key)
 	cache_write(&access, item, 1, &(struct vault_row){0});
 }
 
-/* The attempt tells the first choice's reason alone. Within a text these quotes would be escaped. */
+/* The attempt reports only the first choice's finish reason. Inside a string these quotes would be escaped. */
 static bool has_cut_choice(const struct model_call *call, struct slice answer)
 {
 	return call->payload.counts.answers > 1 &&
@@ -61,7 +61,7 @@ static bool is_whole(const struct model_call *call, const struct cache_entry *en
 	       !has_cut_choice(call, entry->answer);
 }
 
-/* As the provider's attempt wrote it, before guardrails put anything back. NULL data: it is too large. */
+/* The response as the attempt wrote it, before guardrails restored masked values. NULL data: it is too large. */
 static struct slice answer_of(struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
@@ -73,7 +73,7 @@ static struct slice answer_of(struct model_call *call)
 	return arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
 }
 
-/* A call that went on for its followers alone ends as one whose client left. */
+/* A call that went on only for its followers ends as abandoned. */
 static enum call_step land(struct model_call *call, enum flight_state state)
 {
 	cache_land(call, state, &call->cache->entry);
@@ -84,7 +84,7 @@ static enum call_step land(struct model_call *call, enum flight_state state)
 	return CALL_RECEIPT;
 }
 
-/* A translation calls every unknown finish reason a stop, so the attempt has to tell of those. */
+/* Translation maps every unknown finish reason to a stop, so ask the attempt whether it was interrupted. */
 static bool is_sound(struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
@@ -95,7 +95,7 @@ static bool is_sound(struct model_call *call)
 	return cache_entry_is_sound(&call->cache->entry, wish, &call->request->arena, call->payload.json);
 }
 
-/* Leaves the item without a value if the answer is unsound. */
+/* Leaves the item without a value if the response is not fit to be cached. */
 static enum call_step encode_answer(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -204,7 +204,7 @@ void cache_end(struct model_call *call)
 	cache_leave_flight(call);
 	if (cache->lingers)
 		cache_stop_lingering(call);
-	if (call->base.outcome == OUTCOME_REFUSED) { /* the cache did nothing for it */
+	if (call->base.outcome == OUTCOME_REFUSED) { /* the cache did not serve the call */
 		if (call_is_cached(call))
 			call->choice = (struct call_choice){0}; /* nothing was ranked */
 		call->cache = NULL;

@@ -11,14 +11,14 @@ enum { TEXTS_MAX = 2048, ITEM_BYTES = 64, FRAME_BYTES = 2048 };
 struct cached_text {
 	struct slice input;  /* JSON, in the client's body */
 	struct slice prefix; /* a copy */
-	struct slice vector; /* JSON; NULL data: it is missing */
+	struct slice vector; /* JSON; NULL data: not in the cache */
 };
 
 struct cache_vectors {
 	unsigned count, missing_count, new_count;
 	struct cached_text *texts;
 	struct cache_item *items, *new_items;
-	unsigned *missing; /* their places in `texts` */
+	unsigned *missing; /* indexes into `texts` */
 	uint64_t found_tokens, found_bytes, missing_input_bytes;
 	struct slice client_body, summary, body;
 };
@@ -32,7 +32,7 @@ static bool allocate(struct cache_vectors *vectors, struct arena *arena)
 	return vectors->texts && vectors->items && vectors->new_items && vectors->missing;
 }
 
-/* A list of numbers is one text, as tokens. */
+/* A list of integers counts as one tokenised text. */
 bool cache_vectors_open(struct model_call *call)
 {
 	const struct json_parser *json = call->payload.json;
@@ -84,7 +84,7 @@ static void take_found(struct model_call *call, unsigned place)
 	cache->savings_nusd += cache->entry.cost_nusd;
 }
 
-/* The empty chain keeps a fallback's vectors, which mean something else, from joining the cached ones. */
+/* An empty fallback chain keeps another model's vectors from being mixed with the cached ones. */
 static struct slice write_request(struct model_call *call)
 {
 	const struct cache_vectors *vectors = call->cache->vectors;
@@ -159,7 +159,7 @@ enum call_step cache_vectors_found(struct call *base)
 
 /* ---- the answer ---- */
 
-/* False: it has not one vector for each missing text. */
+/* Returns false unless the response has exactly one vector for each missing text. */
 static bool read_bought(struct model_call *call)
 {
 	struct cache_vectors *vectors = call->cache->vectors;
@@ -194,7 +194,7 @@ static uint64_t take_part(uint64_t *left, uint64_t bytes, uint64_t left_bytes)
 	return part;
 }
 
-/* As a list of numbers or as base64. */
+/* A vector is a list of numbers or a base64 string. */
 static bool has_values(struct slice vector)
 {
 	return vector.size > 2 && (vector.data[0] == '[' || vector.data[0] == '"') &&
@@ -283,7 +283,7 @@ enum call_step cache_vectors_answer(struct model_call *call, call_step_function 
 		attempt ? iovec_bytes(attempt->pieces, attempt->answer.piece_count) : call->cache->entry.answer.size;
 
 	vectors->summary = cache_summary(call);
-	if (call->request->http) /* stored content is what the client asked */
+	if (call->request->http) /* store the client's original request */
 		call->payload.body = vectors->client_body;
 	return call_offload(&call->base, vectors->found_bytes + bytes, write_answer, then);
 }

@@ -1,4 +1,4 @@
-/* A model call: what it has besides the state of every call. steps.c has the table of its steps. */
+/* The state that a model call adds to struct call. steps.c has the table of its steps. */
 #ifndef ROUTE_SERVE_MODEL_CALL_H
 #define ROUTE_SERVE_MODEL_CALL_H
 
@@ -12,7 +12,7 @@
 
 /* What planning needs of a payload, found by one walk through all of it: plan.c. */
 struct survey {
-	struct slice reference; /* to what a provider stores; NULL data: none, or there is one workspace */
+	struct slice reference; /* names data at a provider; NULL data: none, or there is only one workspace */
 	struct slice beginning; /* the prompt's first bytes */
 	const uint8_t *provider_ranks;
 	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
@@ -23,8 +23,8 @@ struct survey {
 
 /* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
 struct side_bound {
-	int64_t nusd;                    /* at most, at the dearest candidate, for the call's least output */
-	const struct sides *growing;     /* NULL: a longer answer does not make side calls cost more */
+	int64_t nusd;                    /* upper bound, at the most expensive candidate and the least output */
+	const struct sides *growing;     /* NULL: a longer response does not make side calls cost more */
 	const struct api_error *refusal; /* NULL: the cost has a bound */
 	struct slice field;              /* static: what the refusal is about */
 };
@@ -36,7 +36,7 @@ struct model_body {
 	struct side_bound side;
 };
 
-/* Where the call goes, as far as that is the gateway's choice: choice.c, auto.c. */
+/* The gateway's routing decision for the call: choice.c, auto.c. */
 struct call_choice {
 	struct slice model;                 /* as asked for, or as a rule says */
 	const struct model_settings *named; /* NULL: the model is `auto`, or the call was not planned */
@@ -45,9 +45,9 @@ struct call_choice {
 	unsigned rule; /* the number of the rule that applied; 0: none did */
 	struct score score;
 	enum route_priority priority;
-	uint32_t quality_milli; /* at least */
-	uint64_t latency_ns;    /* at most */
-	uint64_t tokens;        /* prompt and answer, which a model's context has to hold */
+	uint32_t quality_milli; /* lower bound */
+	uint64_t latency_ns;    /* upper bound */
+	uint64_t tokens;        /* prompt plus output, which a model's context must hold */
 	struct slice reason;    /* why `auto` chose its model */
 	unsigned ranked_count;
 	struct ranked_figures *ranked; /* for the receipt */
@@ -55,28 +55,28 @@ struct call_choice {
 
 /* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
 struct call_budget {
-	uint64_t prompt_tokens, output_tokens; /* at most; the output of all answers together */
+	uint64_t prompt_tokens, output_tokens; /* upper bounds; output is summed over all answers */
 	uint64_t predicted_tokens;             /* per answer; rejected predictions are billed as output */
 	uint64_t least_tokens;                 /* per answer; the call is admitted for this many */
 	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
-	uint64_t endpoint_cap_tokens;          /* that cap as the endpoint set it */
-	uint64_t extend_at_bytes;              /* a stream asks for more money at this size; 0: never */
+	uint64_t endpoint_cap_tokens;          /* the cap that the endpoint set */
+	uint64_t extend_at_bytes;              /* a stream extends its reservation at this size; 0: never */
 	uint64_t end_tokens;                   /* the most output that a metered stream can have */
 	uint64_t asked_tokens;                 /* what a stream's latest extension asked for */
-	int64_t drawn_nusd; /* the price of the output beyond the least that is reserved where tokens may be free */
+	int64_t drawn_nusd; /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras; /* enum price_extra */
 	bool open_ended;       /* the answer may be longer than the least */
 	bool reasoning_asked;
 	bool extending;                      /* the owner shard's reply is awaited */
-	const struct candidate *asked_for;   /* the last for which more was asked; it is not asked twice */
-	const struct candidate *widened_for; /* the last for which more than the least output was asked */
+	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
+	const struct candidate *widened_for; /* the last one to ask for more than the least output */
 };
 
 /* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
 struct model_limits {
 	uint64_t prompt_tokens, output_tokens;
-	bool output_guessed;                  /* the payload does not bound its answer */
+	bool output_guessed;                  /* the payload does not bound its output */
 	bool credential_asked;                /* for the next candidate */
 	bool credential_busy;                 /* a message about `credential` is under way */
 	struct quota_claim *credential_claim; /* NULL: the cluster was not asked */
@@ -84,7 +84,7 @@ struct model_limits {
 	struct limit_extension extension;
 };
 
-/* attempts.c. */
+/* The call's attempts: attempts.c. */
 struct call_attempts {
 	unsigned next_candidate, count;
 	struct attempt *latest;        /* the one that headers and the receipt name; NULL: no provider was called */
@@ -96,19 +96,19 @@ struct call_attempts {
 	struct timer hedge_timer;
 };
 
-/* An answer that is sent to the client as it arrives: client_stream.c. */
+/* A response that is streamed to the client as it arrives: client_stream.c. */
 struct client_stream {
 	bool opened;
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_write_ns;
 	struct timer keepalive_timer;
-	struct recording recording; /* for a session or stored content; bytes_max 0: nobody wants it */
+	struct recording recording; /* for a session or stored content; bytes_max 0: not recorded */
 };
 
 /* The parts of the call's charge: bill.c. */
 struct call_bill {
-	struct charge earlier;         /* the part of attempts that were outrun or continued */
-	struct slice summary;          /* as written into a whole answer */
+	struct charge earlier;         /* for attempts that lost a hedge or were continued */
+	struct slice summary;          /* as written into a non-streamed response */
 	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };
 

@@ -20,7 +20,7 @@ static const struct {
 
 /* ---- the score ---- */
 
-/* The last message of the user's that has text, all of its texts; else the last that anybody said. */
+/* Returns the last user message that has text, or else the last message of any role that has text. */
 static const struct chat_message *last_said(const struct chat *chat)
 {
 	const struct chat_message *last = NULL, *last_of_user = NULL;
@@ -36,7 +36,7 @@ static const struct chat_message *last_said(const struct chat *chat)
 	return last_of_user ? last_of_user : last;
 }
 
-/* One text as it stands; several joined by line ends in the arena, or the last of them where memory is out. */
+/* Returns the message's texts, joined by newlines in the arena if there are several; only the last if out of memory. */
 static struct slice text_of(struct model_call *call, const struct chat_message *message)
 {
 	struct text joined = text_over(NULL, 0);
@@ -78,7 +78,7 @@ static struct analysis_shape shape_of(const struct model_call *call, const struc
 	return shape;
 }
 
-/* What cannot be read as a chat is for a provider to refuse; until then it is neither easy nor hard. */
+/* A body that is not a valid chat is left for the provider to refuse, and is scored neither easy nor hard. */
 static void score_request(struct model_call *call)
 {
 	const struct chat *chat = recall_chat(call);
@@ -104,7 +104,7 @@ static void score_request(struct model_call *call)
 
 /* ---- rules ---- */
 
-/* The endpoint's own come first. */
+/* The endpoint's own rules come first. */
 static const struct rule_settings *match(struct model_call *call, const struct rule_facts *facts)
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
@@ -136,7 +136,7 @@ static bool rules_need(const struct model_call *call, bool (*need)(const struct 
 		       need(call->base.endpoint->settings->rules, call->base.endpoint->settings->rule_count));
 }
 
-/* A call notes its shape for rules to come. A replay that needs none does not have to assume one. */
+/* A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. */
 static void apply_rules(struct model_call *call)
 {
 	uint64_t shape = call->facts.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
@@ -270,7 +270,7 @@ enum call_step choice_make(struct model_call *call)
 	return call->payload.asked.hints == JSON_NONE ? CALL_NEXT : read_hints(call);
 }
 
-/* ---- as receipts and headers name it ---- */
+/* ---- names in receipts and headers ---- */
 
 struct slice choice_priority_name(enum route_priority priority)
 {

@@ -1,6 +1,6 @@
 /*
- * An answer that reaches the client while it comes: events, or sound. Its head waits for the first content, so that a
- * call that fails before has a status of its own; or for keepalive_ms, after which comments keep the connection open.
+ * Streams a response (events or audio) to the client. The head waits for the first content, so that an earlier failure
+ * gets its own status. After keepalive_ms the head is sent anyway, and comments keep the connection open.
  */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
@@ -65,7 +65,7 @@ static bool send_events_head(struct model_call *call)
 	return send_head(call, &head);
 }
 
-/* The cost is known: what is spoken was counted in the request. */
+/* The cost of speech is known up front, since it is priced by the request's text. */
 static bool send_sound_head(struct model_call *call, struct attempt *attempt)
 {
 	struct response head;
@@ -92,17 +92,17 @@ static void keep_alive(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
-	if (!call->payload.stream) /* a transcription has come whole after all */
+	if (!call->payload.stream) /* a transcription turned out not to be streamed */
 		return;
 	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
 		if (!send_events_head(call))
-			return; /* memory is out: the call fails where it next needs some */
+			return; /* out of memory: the call fails at its next allocation */
 		client_stream_send(call, SLICE(": keep-alive\n\n"));
 	}
 	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
 }
 
-/* Nothing may be answered while the client still sends. */
+/* No response may begin while the client is still uploading. */
 void client_stream_open(struct model_call *call)
 {
 	const struct request *request = call->request;

@@ -1,4 +1,3 @@
-/* See cost.h. */
 #include "route/serve/model/cost.h"
 
 #include "route/metering/money/budget.h"
@@ -12,7 +11,7 @@ static bool is_configured(const struct price_settings *price)
 	return price->known && !price->from_catalog;
 }
 
-/* NULL: that model has no price. */
+/* Returns NULL if the named model has no price. */
 static const struct price_settings *price_by_name(
 	const struct model_call *call, const struct candidate *candidate, struct slice name)
 {
@@ -37,7 +36,7 @@ static void take_away(struct usage *rest, const struct usage *part)
 	rest->cache_write_1h_tokens -= MIN(rest->cache_write_1h_tokens, part->cache_write_1h_tokens);
 }
 
-/* A model without a price is charged as the attempt's own. */
+/* An item whose model has no price is charged at the price of the attempt's own model. */
 static struct cost cost_of_item(const struct model_call *call, const struct attempt *attempt,
 	const struct usage_item *item, const struct price_settings *own)
 {
@@ -53,8 +52,8 @@ static struct cost cost_of_item(const struct model_call *call, const struct atte
 	return cost;
 }
 
-/* Each item has its own rates, also by the length of its prompt. What no item accounts for, such as searches, is added.
- */
+/* Each item is charged at its own rates, which may depend on its prompt's length. Usage outside the items, such as
+ * searches, is added. */
 static struct cost cost_of_items(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *own)
 {

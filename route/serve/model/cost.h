@@ -1,6 +1,6 @@
 /*
- * What one attempt costs by its usage. The first of these that there is decides: the model's configured price, the cost
- * that the provider reported, the price of the model that the response names, the catalog's price of the model.
+ * What one attempt costs by its usage. The first available source decides: the model's configured price, the cost that
+ * the provider reported, the price of the model that the response names, the catalog's price of the model.
  */
 #ifndef ROUTE_SERVE_MODEL_COST_H
 #define ROUTE_SERVE_MODEL_COST_H
@@ -9,17 +9,17 @@
 
 struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt);
 
-/* The same, if `price` were that of the attempt's own model. Other models that it ran keep theirs. */
+/* As cost_of_usage(), with `price` for the attempt's own model. Other models that it ran keep their prices. */
 struct cost cost_at_price(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
 /* The tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */
 struct usage cost_counted_usage(const struct attempt *attempt);
 
-/* False: the attempt's tokens at its model's price are not all that a replay needs. */
+/* Whether the attempt's tokens and its model's price are all that a replay needs to compute the cost. */
 bool cost_is_plain(const struct attempt *attempt);
 
-/* Notes the rest, which holds in a replay that calls the same model. Any other costs `by_tokens`. */
+/* Notes and recalls what else set the cost. That applies to a replay of the same model; others cost `by_tokens`. */
 void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact);
 struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
 	const struct fact_charge *fact, struct cost by_tokens);

@@ -1,6 +1,6 @@
 /*
- * A credential's own limits, which the operator sets to what the provider grants. Their owner shard is asked before
- * each attempt, and a refusal there means the next candidate.
+ * A credential's own limits, which the operator sets to the provider's quota. Their owner shard is asked before each
+ * attempt, and a refusal there moves on to the next candidate.
  */
 #include "route/serve/model/internal.h"
 
@@ -20,7 +20,7 @@ const struct limit_subject *credential_subject(const struct model_call *call, co
 	return subject->scope_count ? subject : NULL;
 }
 
-/* Of a decision or of a settlement: the next attempt may wait for either. */
+/* Handles the reply to an admission or a settlement: the next attempt may be waiting for either. */
 static void replied(struct limit_request *limit)
 {
 	struct model_call *call = container_of(limit, struct model_call, limits.credential);
@@ -63,7 +63,7 @@ enum admission credential_admit(struct model_call *call, const struct candidate 
 	if (!subject)
 		return ADMITTED;
 	result = limits->credential_asked ? 1 : ask(call, subject);
-	if (result < 0) /* its owner shard has not started yet, or memory is out */
+	if (result < 0) /* the owner shard has not started yet, or out of memory */
 		return skip(call, candidate, request_now_ns(call->request) + NS_PER_S);
 	if (result == 0) {
 		limits->credential_busy = true;

@@ -23,7 +23,7 @@ static enum call_step refuse_unknown(struct model_call *call)
 						near.data ? text_or(&message, plain) : plain, SLICE_NONE));
 }
 
-/* Another workspace's endpoint is unknown, so that nobody learns what others have. */
+/* Another workspace's endpoint is reported as unknown, so that its existence does not leak. */
 enum call_step endpoint_find_for_call(struct model_call *call)
 {
 	const struct request *request = call->request;
@@ -92,7 +92,7 @@ static bool has_session(const struct model_call *call)
 								  kept_allows_conversations(call->request->workspace));
 }
 
-/* The view may have gone to other documents meanwhile. */
+/* Read the input again, since the view may hold another document by now. */
 static enum call_step write_session_request(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -122,7 +122,7 @@ static enum call_step open_session(struct call *base)
 	return next == CALL_NEXT ? continue_session(call) : next;
 }
 
-/* The request of a session is written once that is open. */
+/* With a session, the request is written only after the session is open. */
 static enum call_step take_input(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -179,7 +179,7 @@ static enum call_step refuse_tokens(struct model_call *call, uint64_t prompt_tok
 	return CALL_REFUSE;
 }
 
-/* The answer may have what the prompt leaves: that is sent as a cap where the request has none. */
+/* The output may use the tokens that the prompt leaves. They are sent as a cap if the request has no limit. */
 enum call_step endpoint_bound_tokens(struct model_call *call)
 {
 	uint64_t most = call->base.endpoint->settings->request_tokens_max, answers, prompt, output;
@@ -198,7 +198,7 @@ enum call_step endpoint_bound_tokens(struct model_call *call)
 
 /* ---- failover ---- */
 
-/* What the list does not name and has the first one's model, what it names in its order, the rest. */
+/* The order is: unlisted deployments of the first model, then the failover list in its order, then the rest. */
 static unsigned rank(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct strings *failover = &call->base.endpoint->settings->failover;
@@ -209,7 +209,7 @@ static unsigned rank(const struct model_call *call, const struct candidate *cand
 	return candidate->model == call->plan.candidates[0].model ? 0 : failover->count + 1;
 }
 
-/* Stable: what ranks alike stays in the plan's order. */
+/* The sort is stable: candidates of equal rank keep the plan's order. */
 void endpoint_order_failover(struct model_call *call)
 {
 	struct candidate *list = call->plan.candidates;

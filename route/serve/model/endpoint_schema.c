@@ -1,5 +1,4 @@
-/* An endpoint's schemas: what a call's input and a model's answer have to be, and the 422 that says where they are not.
- */
+/* Checks a call's input and the model's output against an endpoint's schemas. A 422 says where they do not match. */
 #include "route/serve/model/internal.h"
 
 #include <errno.h>
@@ -56,7 +55,7 @@ enum call_step endpoint_check_input(struct model_call *call, json_ref input)
 	return CALL_REFUSE;
 }
 
-/* Each choice's text, padded; tool calls and refusals are no output. Their number, or -ENOMEM. */
+/* Copies each choice's text, padded, and skips tool calls and refusals. Returns the count, or -ENOMEM. */
 static int copy_outputs(struct model_call *call, struct slice outputs[static CHAT_CHOICES_MAX])
 {
 	struct json_parser *json = call->payload.json;

@@ -1,5 +1,4 @@
-/* A call that is read and planned, and then told instead of made: its score, its rule, its candidates, and those
- * skipped. */
+/* Reads and plans a call without making it, and reports its score, rule, candidates and skipped candidates. */
 #include "route/serve/model/internal.h"
 
 #include "core/clock.h"

@@ -1,4 +1,4 @@
-/* Guardrails on the way out: a stream's events as they pass, and the step for a whole answer or a stream's end. */
+/* Guardrails on the response: a stream's events as they pass, and the step for a whole response or a stream's end. */
 #include "route/serve/model/guard.h"
 
 #include "route/serve/model/internal.h"
@@ -79,7 +79,7 @@ struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 	return SLICE_NONE;
 }
 
-/* A hook's reason is the operator's own text. */
+/* A hook's reason is the operator's own text, so it is not screened. */
 void guard_screen_error(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
@@ -96,8 +96,8 @@ void guard_screen_error(struct model_call *call)
 		error->message = SLICE("The provider's error could not be checked, so it was withheld.");
 }
 
-/* It is numbered behind the events that were added. What is held back may be the beginning of a value, and is dropped.
- */
+/* The error is numbered after any events that were added. Held-back text may be the start of a value, so it is
+ * dropped. */
 struct slice guard_pass_error(struct model_call *call, struct slice event)
 {
 	struct slice passed = restore_events(call->guard, screen_events(call->guard, event));
@@ -105,7 +105,7 @@ struct slice guard_pass_error(struct model_call *call, struct slice event)
 	return guard_refuses(&call->guard->guard) ? event : passed;
 }
 
-/* Where the summary begins. From there on a stream waits for its receipt. */
+/* Returns where the summary begins. The rest of a stream waits for the receipt. */
 static size_t summary_offset(struct slice events)
 {
 	const char *summary = memmem(events.data, events.size, "\n" SUMMARY_COMMENT, strlen("\n" SUMMARY_COMMENT));
@@ -193,7 +193,7 @@ static void wake_answer(struct kept *kept)
 	call_wake(call_of_kept(kept), CALL_GUARD_ANSWER);
 }
 
-/* It is written just before the session's own row, and has to last as long. */
+/* The map is written just before the session's own row, and must last at least as long. */
 static enum call_step keep_session_map(struct model_call *call)
 {
 	struct slice row = placeholders_write(&call->guard->guard.placeholders);
@@ -267,7 +267,7 @@ enum call_step step_guard_answer_woken(struct call *base)
 	return CALL_NEXT;
 }
 
-/* Nothing is stored of a call that did not pass. */
+/* Nothing is stored for a call whose request did not pass the guardrails. */
 void guard_mask_content(struct model_call *call, struct content *content)
 {
 	struct call_guard *own = call->guard;

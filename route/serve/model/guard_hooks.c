@@ -1,10 +1,10 @@
-/* Asks the operator's hooks about a request or an answer, one after the other: see guard.h. */
+/* Asks the operator's hooks about a request or a response, one after the other: see guard.h. */
 #include "route/serve/model/guard.h"
 
 #include "route/content/guardrails/hook_texts.h"
 #include "route/outputs/notify/hook_call.h"
 
-/* It holds the request until the courier has replied, which may be after its time is over. */
+/* One call of a hook. It holds the request until the courier replies, which may be after the deadline. */
 struct hook_turn {
 	struct model_call *call;
 	enum call_step step;
@@ -12,7 +12,7 @@ struct hook_turn {
 	const struct hook_settings *settings;
 	struct hook_texts texts;
 	struct hook_call hook_call;
-	struct timer deadline; /* also bounds the name's lookup */
+	struct timer deadline; /* also bounds the DNS lookup */
 	struct slice reply;
 	const char *failure; /* static; NULL: none */
 };
@@ -115,7 +115,7 @@ static bool is_due(const struct model_call *call, const struct hook_settings *ho
 	return hook->when == HOOK_RESPONSE || (hook->when == HOOK_TOOL_CALL && call->guard->guard.answer_calls_tools);
 }
 
-/* After the last one it begins anew, for the next step. */
+/* After the last hook, returns NULL and resets the position for the next step. */
 static const struct hook_settings *next_hook(struct model_call *call)
 {
 	struct call_guard *own = call->guard;
@@ -160,8 +160,8 @@ static void apply_reply(struct model_call *call)
 	call->guard->guard.answer_altered |= call->base.step == CALL_GUARD_ANSWER;
 }
 
-/* A URL's path may be a secret, so the log has its host alone. An answer was bought, so SDKs are not to buy it again.
- */
+/* A URL's path may be a secret, so log only the host. A failure after the response is final, so that SDKs do not retry
+ * a call that was paid for. */
 static enum call_step go_on(struct call *base)
 {
 	struct model_call *call = model_call_of(base);

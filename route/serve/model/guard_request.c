@@ -1,4 +1,4 @@
-/* The step of guardrails on the way in. Behind it the payload has only what may leave. */
+/* The step that applies guardrails to the request. After it the payload holds only what may leave the gateway. */
 #include "route/serve/model/guard.h"
 
 #include "core/clock.h"
@@ -87,7 +87,7 @@ static void redact_turn(struct guard *guard, struct slice *turn)
 		*turn = slice_of(hidden.data + 1, hidden.size - 2);
 }
 
-/* With `mask` a conversation keeps the client's own words, sealed, and they are masked anew in each turn. */
+/* With `mask` a conversation keeps the client's own words, encrypted, and they are masked again in each turn. */
 static void redact_kept_turn(struct model_call *call)
 {
 	struct conversation *conversation = call->payload.conversation;
@@ -98,7 +98,7 @@ static void redact_kept_turn(struct model_call *call)
 		redact_turn(&call->guard->guard, &conversation->input);
 }
 
-/* A client that leaves while a hook checks its answer takes its body along, and the turn is kept after that. */
+/* Copy the input: the body is freed if the client leaves during a response hook, and the turn is stored later. */
 static void detach_kept_turn(struct model_call *call)
 {
 	struct conversation *conversation = call->payload.conversation;
@@ -107,7 +107,7 @@ static void detach_kept_turn(struct model_call *call)
 		conversation->input = copy_or_refuse(&call->guard->guard, conversation->input);
 }
 
-/* Size and language are those of what the client sent, without templates and earlier turns. */
+/* Size and language are checked on what the client sent, without templates and earlier turns. */
 static void check_request(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
@@ -153,7 +153,7 @@ static enum call_step let_pass(struct call *base)
 	return guard_result(call);
 }
 
-/* The steps that follow expect the payload in the view, which a hook's reply has taken. */
+/* Later steps expect the payload in the view, where a hook's reply may have replaced it. */
 static enum call_step take_content(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -169,7 +169,7 @@ static enum call_step ask_hooks(struct call *base)
 	return guard_ask_hooks(model_call_of(base), take_content);
 }
 
-/* Its placeholders stay if it gives up, since the next try finds the same ones first. */
+/* Placeholders are kept if the search gives up, since the next try finds the same ones first. */
 static void try_check_request(struct model_call *call)
 {
 	guard_try_search(call, check_request);
@@ -230,7 +230,7 @@ static enum call_step take_session_map(struct model_call *call)
 #define PATTERNS_LOOK_NS (5 * NS_PER_MS)
 #define PATTERNS_WAIT_NS (60 * NS_PER_S)
 
-/* It holds the request while its timer is armed. */
+/* The wait holds the request while its timer is armed. */
 struct patterns_wait {
 	struct timer timer;
 	struct model_call *call;
@@ -238,7 +238,7 @@ struct patterns_wait {
 	const struct patterns *hurried;
 };
 
-/* One that the call needs and that is not READY. NULL: there is none. */
+/* Returns a pattern set that the call needs and that is not READY, or NULL. */
 static const struct patterns *find_unready(const struct guard_policy *policy)
 {
 	bool searches = policy->searches_requests || policy->searches_answers;
@@ -325,7 +325,7 @@ __attribute__((noinline)) static enum call_step begin(struct model_call *call)
 	return check_when_ready(call);
 }
 
-/* A call's shadow is made from a payload that has passed, and one of the admin API is not. */
+/* A shadow of a client's call has a payload that already passed the guardrails; a shadow of an admin call does not. */
 static bool has_passed(const struct model_call *call)
 {
 	return call->shadow && call->shadow->original->route->access == ACCESS_KEY;

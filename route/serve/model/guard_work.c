@@ -2,7 +2,7 @@
 #include "route/serve/model/guard.h"
 
 enum { COST_FACTOR = 8 };                /* text that is full of numbers costs far more to search than to parse */
-enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns a byte */
+enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns per byte */
 
 enum call_step guard_result(struct model_call *call)
 {

@@ -1,4 +1,4 @@
-/* The headers of a model call's answer, whether it is whole, a stream or an error. A new one is a line here. */
+/* The headers of a model call's response, whether it is whole, a stream or an error. Add new headers here. */
 #include "route/serve/model/internal.h"
 
 #include "core/clock.h"
@@ -26,7 +26,7 @@ static void add_route(
 		text_milli(headers, call->choice.score.permille);
 		text_literal(headers, "\r\n");
 	}
-	/* A new session exists only once it has an answer. */
+	/* A new session exists only once it has a response. */
 	if (call->session && (call->session->history.data || call->request->status == 200))
 		header_add(headers, SLICE("X-Session-ID: "), slice_of(call->session->id, SESSION_ID_BYTES));
 	if (call->cache)

@@ -1,7 +1,7 @@
 /*
- * When to hedge, and with whom. Where the first attempt takes longer than most do, a second goes to the next candidate
- * beside it. The first to bring content, or its whole answer, has the client; the other is broken off and paid for.
- * Credentials with limits of their own take no part, since a call asks one of them at a time.
+ * When to hedge, and with which candidate. If the first attempt is slower than most, a second goes to the next
+ * candidate beside it. The first to deliver content or a whole response wins; the other is cancelled and charged.
+ * Credentials with limits of their own are not hedged, since a call asks only one of them at a time.
  */
 #include "route/serve/model/internal.h"
 
@@ -34,7 +34,7 @@ const struct candidate *hedge_candidate(struct model_call *call, const struct at
 	struct plan *plan = &call->plan;
 	const struct candidate *candidate;
 
-	if (first->state == ATTEMPT_COLLECTING || call->shadow) /* the answer is coming, or nobody waits for it */
+	if (first->state == ATTEMPT_COLLECTING || call->shadow) /* the response is arriving, or no client waits */
 		return NULL;
 	plan_other_provider_first(plan, (unsigned)(first->candidate - plan->candidates), call->attempts.next_candidate);
 	candidate = call_next_candidate(call);

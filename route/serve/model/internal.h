@@ -1,6 +1,6 @@
 /*
  * What the steps of a model call share; each file calls only those listed before it. A function that returns a step
- * gives CALL_NEXT when all is well, and else what its caller has to return.
+ * returns CALL_NEXT on success, and otherwise the step that its caller must return.
  */
 #ifndef ROUTE_SERVE_MODEL_INTERNAL_H
 #define ROUTE_SERVE_MODEL_INTERNAL_H
@@ -20,7 +20,7 @@ static inline void call_add_verdict(
 			(struct receipt_candidate){slice_of_string(model->id), verdict};
 }
 
-/* A candidate of the plan is not called after all. */
+/* Records that a candidate of the plan is skipped, and why. */
 static inline void call_skip(struct model_call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
 	call->plan.verdicts_given |= 1u << verdict;
@@ -43,7 +43,7 @@ static inline bool call_may_pay_twice(const struct model_call *call)
 	return payload_is_chat(&call->payload) && !call->payload.conversation && !reserves_money;
 }
 
-/* NULL: the plan, or routing.max_attempts, is used up. */
+/* Returns NULL when the plan or routing.max_attempts is used up. */
 static inline const struct candidate *call_next_candidate(const struct model_call *call)
 {
 	const struct call_attempts *attempts = &call->attempts;
@@ -59,7 +59,7 @@ static inline bool call_has_failover(const struct model_call *call)
 	return call->base.endpoint && call->base.endpoint->settings->failover.count;
 }
 
-/* The latest attempt went to another model than the one that was named. */
+/* Whether the latest attempt went to another model than the one that was named. */
 static inline bool call_is_at_fallback(const struct model_call *call)
 {
 	const struct attempt *attempt = call->attempts.latest;
@@ -73,7 +73,7 @@ static inline bool call_used_fallback(const struct model_call *call)
 	return call->base.receipt.attempt_count || call_is_at_fallback(call);
 }
 
-/* choice.c: the view holds the payload for the first two. */
+/* choice.c. The first two functions need the payload in the view. */
 json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
 enum call_step choice_make(struct model_call *call);
 struct slice choice_priority_name(enum route_priority priority);
@@ -86,26 +86,25 @@ int64_t auto_usual_cost_nusd(
 	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model);
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option); /* 0: not known */
 enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
-void auto_fill_receipt(struct model_call *call); /* once the receipt has the candidates that were tried */
+void auto_fill_receipt(struct model_call *call); /* call after the tried candidates are on the receipt */
 
 /* bill.c */
 const struct allowance *bill_allowance(
 	const struct model_call *call, const struct model_settings *model); /* NULL: none */
-void bill_charge(struct model_call *call, struct attempt *attempt); /* in place of the last one that was charged */
-void bill_charge_earlier(
-	struct model_call *call, struct attempt *attempt); /* for good, and another attempt comes on top */
+void bill_charge(struct model_call *call, struct attempt *attempt);         /* replaces the previous charge */
+void bill_charge_earlier(struct model_call *call, struct attempt *attempt); /* permanent: later charges add to it */
 void bill_print_summary(const struct model_call *call, const struct attempt *attempt, struct text *json);
 
 /* headers.c */
 void headers_add(const struct model_call *call, struct text *headers);
-void headers_add_model(const struct model_call *call, struct text *headers); /* the same without the limits' */
+void headers_add_model(const struct model_call *call, struct text *headers); /* omits the headers of limits */
 void headers_add_cost(const struct model_call *call, struct text *headers);
 
 /* client_stream.c */
 void client_stream_open(struct model_call *call);                            /* may be repeated */
 bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: out of memory */
 bool client_stream_write(struct model_call *call, struct slice bytes);       /* false: the client reads slowly */
-bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same, after the guardrails */
+bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same, but skips the guardrails */
 void client_stream_stop_keepalive(struct model_call *call);
 
 /* keep.c */
@@ -129,8 +128,7 @@ enum call_step plan_refuse_empty(struct model_call *call);
 enum call_step plan_candidates(struct model_call *call);
 
 /* limits.c */
-bool limits_guess_output(
-	const struct model_call *call, const struct limit_subject *subject); /* for a limit of tokens */
+bool limits_guess_output(const struct model_call *call, const struct limit_subject *subject); /* for token limits */
 void limits_settle_credential(struct model_call *call, const struct limit_use *use);
 uint64_t model_tokens(const struct call *base, const struct limit_request *limit);
 void model_skip_prices(struct call *base, unsigned count);
@@ -145,7 +143,7 @@ const struct limit_subject *credential_subject(
 enum admission credential_admit(struct model_call *call, const struct candidate *candidate);
 
 /* price.c */
-bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* the balance pays */
+bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* true: the balance pays */
 int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
 	uint64_t output_tokens);
 
@@ -159,7 +157,7 @@ uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first);    
 const struct candidate *hedge_candidate(struct model_call *call, const struct attempt *first); /* NULL: none now */
 
 /* receipt.c */
-void receipt_add_attempt(struct model_call *call, const struct attempt *attempt); /* one that failed or was outrun */
+void receipt_add_attempt(struct model_call *call, const struct attempt *attempt); /* for a failure or a lost hedge */
 void model_fill_receipt(struct call *base);
 
 /* The other members of model_call_kind: read.c, attempts.c, answer.c. */

@@ -1,4 +1,4 @@
-/* The steps that ask for what was kept, and keep what a call came to (route/content/kept/). */
+/* The steps that load kept data and store a call's results (route/content/kept/). */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
@@ -14,7 +14,7 @@ static size_t answer_bytes(const struct model_call *call)
 				    : iovec_bytes(call->base.response.body, call->base.response.body_count);
 }
 
-/* A replay goes out as JSON or as events, so plain text and sound are not kept. */
+/* A replay is sent as JSON or as events, so plain text and audio are not kept. */
 enum call_step step_model_keep_replay(struct call *base)
 {
 	const struct payload *payload = &model_call_of(base)->payload;
@@ -92,7 +92,7 @@ static struct slice streamed_text(struct model_call *call)
 	return recording_text(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
-/* A turn is copied several times on its way to the store, so its size can be the cause although the store is well. */
+/* A turn is copied several times on its way to the store, so its size can be the cause even with a healthy store. */
 static struct slice why_turn_is_lost(const struct model_call *call, int result)
 {
 	static_assert(
@@ -116,7 +116,7 @@ static struct slice why_turn_is_lost(const struct model_call *call, int result)
 		     "without.");
 }
 
-/* A client that had the answer would continue from a turn that is not there. */
+/* Fail the call: a client that got the response would continue from a turn that was not stored. */
 static enum call_step fail_lost_turn(struct model_call *call)
 {
 	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
@@ -211,7 +211,7 @@ enum call_step step_turn_kept(struct call *base)
 
 /* ---- stored content ---- */
 
-/* One byte more than is kept shows that it was cut. */
+/* Copy one byte more than is kept, to show that the response was cut. */
 static struct slice beginning_of_answer(struct model_call *call)
 {
 	size_t bytes = answer_bytes(call);

@@ -1,4 +1,3 @@
-/* See levels.h. */
 #include "route/serve/model/levels.h"
 
 #include "route/serve/model/internal.h"
@@ -74,7 +73,7 @@ void levels_note_rates(struct model_call *call, const struct limit_request *limi
 		note_all_rates(call, limit, attempt);
 		return;
 	}
-	for (unsigned i = 0; i < subject->scope_count; i++) /* no answer tells how many calls run */
+	for (unsigned i = 0; i < subject->scope_count; i++) /* no decision reports how many calls run */
 		note(call, level_rate_line(&subject->scopes[i], LIMIT_CONCURRENCY, attempt), 0,
 			subject->scopes[i].limits.concurrency);
 }
@@ -83,18 +82,18 @@ void levels_note_rates(struct model_call *call, const struct limit_request *limi
 
 /* What a call learnt of the room in an account. */
 struct room {
-	int64_t granted_nusd; /* -1: nothing was */
-	int64_t refused_nusd; /* the least; INT64_MAX: nothing was */
+	int64_t granted_nusd; /* -1: nothing was granted */
+	int64_t refused_nusd; /* the smallest refused amount; INT64_MAX: none */
 };
 
-/* The account to which refusals are put down: the owner shard names it only if it refuses all candidates. */
+/* The account that refusals are attributed to. The owner shard names it only if it refuses all candidates. */
 struct tightest {
 	const struct budget_scope *scope;
 	enum budget_window window;
 	int64_t left_nusd;
 };
 
-/* budget_left() is for the owner shard, since it may begin a period. */
+/* Only the owner shard may call budget_left(), since that may begin a new period. */
 static int64_t left_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
 {
 	const struct budget_account *account = &scope->meter->accounts->of[window][budget_period(window, day) & 1];
@@ -139,7 +138,7 @@ static void note_free_tokens(
 	note(call, level_at_attempt(level_allowance_line(allowance), attempt), were_all ? level : 0, level + 1);
 }
 
-/* Less its free part, which was not all of it. */
+/* Returns a refused price minus its free part, which cannot have been the whole price. */
 static int64_t refused_price_nusd(struct model_call *call, const struct limit_price *price, uint64_t attempt)
 {
 	const struct allowance *allowance = price->allowance;
@@ -154,7 +153,7 @@ static int64_t refused_price_nusd(struct model_call *call, const struct limit_pr
 	return allowance_rest_nusd(price->nusd, price->tokens, free_tokens);
 }
 
-/* Where all was refused, the accounts before the one that said so had room for the first price. */
+/* If every price was refused, the accounts before the refusing one had room for the first price. */
 static void note_budgets(struct model_call *call, const struct tightest *tightest, struct room room)
 {
 	const struct limit_request *key = &call->base.limits.key;
@@ -187,7 +186,7 @@ static void note_balance(struct model_call *call, struct room room, uint64_t att
 	note_room(call, level_at_attempt(level_line(LEVEL_BALANCE, 0, 0), attempt), credit, room);
 }
 
-/* Of one candidate, behind which the call went on. Others may have settled before it asked again. */
+/* Notes one candidate that the call skipped. Other calls may have settled before it asked again. */
 static void note_skipped(struct model_call *call, int64_t nusd, int64_t balance_nusd, uint64_t attempt)
 {
 	const struct limit_request *key = &call->base.limits.key;
@@ -246,7 +245,7 @@ static __attribute__((noinline)) void note_refused(struct model_call *call)
 		note_balance(call, balance, 0);
 }
 
-/* In this period and the last, which saves working out which is which. */
+/* Checks both this period and the last, which saves working out which is which. */
 static bool are_budgets_ample(const struct limit_subject *subject, int64_t nusd)
 {
 	for (unsigned i = 0; i < subject->budget_count; i++)

@@ -1,7 +1,7 @@
 /*
- * How full a call found its limits. Receipts alone cannot tell that: shards race and hold leases, restarts forget
- * minutes, and other nodes take their share. But each answer of a limit bounds what others had taken of it, and the
- * call notes those bounds. A limit that is far from full gets no note.
+ * How full a call found its limits. Receipts alone cannot show that: shards race and hold leases, restarts lose the
+ * per-minute counts, and other nodes take their share. But each decision of a limit bounds what other calls had taken
+ * of it, and the call notes those bounds. A limit that is far from full gets no note.
  */
 #ifndef ROUTE_SERVE_MODEL_LEVELS_H
 #define ROUTE_SERVE_MODEL_LEVELS_H
@@ -13,7 +13,7 @@ enum level_measure {
 	LEVEL_BUDGET, /* + enum budget_window */
 	LEVEL_BALANCE = 3,
 	LEVEL_ALLOWANCE,
-	LEVEL_MONTH_SPENT, /* as rules read it, without what is reserved */
+	LEVEL_MONTH_SPENT, /* as routing rules see it: without reservations */
 	LEVEL_RATE,        /* + 2 * enum limit_kind, + 1 for a pace, whose level is in nanoseconds */
 };
 
@@ -22,13 +22,13 @@ static inline uint64_t level_line(unsigned measure, unsigned place, uint64_t nam
 	return measure | place << 5 | name << 9;
 }
 
-/* A line that is asked again for an attempt, whose plan_attempt_name() this is; 0: at the call's admission. */
+/* The line of a limit that is checked again for an attempt. `attempt` is its plan_attempt_name(), or 0 at admission. */
 static inline uint64_t level_at_attempt(uint64_t line, uint64_t attempt)
 {
 	return line ^ level_line(0, 0, attempt);
 }
 
-/* In place of an attempt's name, which is odd: for the candidate at that index, which the admission skipped. */
+/* Stands in for an attempt's name, which is always odd, when admission skipped the candidate at `index`. */
 static inline uint64_t level_turn(unsigned index)
 {
 	return 2 * (index + 1);
@@ -56,10 +56,10 @@ static inline uint64_t level_rate_line(const struct limit_scope *scope, enum lim
 		level_line(LEVEL_RATE + 2 * kind + level_is_paced(scope, kind), scope->place, 0), attempt);
 }
 
-/* The limits have answered. */
+/* Call these after the limits have decided. */
 void levels_note_rates(struct model_call *call, const struct limit_request *limit, uint64_t attempt);
-void levels_note_extension(struct model_call *call, uint64_t attempt); /* that was refused */
-void levels_note_money(struct model_call *call);                       /* before it is settled */
+void levels_note_extension(struct model_call *call, uint64_t attempt); /* for a refused extension */
+void levels_note_money(struct model_call *call);                       /* call before settling */
 
 int64_t levels_month_percent(struct model_call *call); /* as budget_month_percent() of the key's budgets */
 

@@ -3,7 +3,7 @@
 
 #include <sys/param.h>
 
-/* A stream's own limit is reserved only where that is little: agents name the most that their model can write. */
+/* A stream's own output limit is reserved only if it is small, since agents send their model's maximum. */
 bool limits_guess_output(const struct model_call *call, const struct limit_subject *subject)
 {
 	enum { SMALL_PARTS = 16, LARGE_PARTS = 4 };

@@ -1,4 +1,3 @@
-/* See output.h. */
 #include "route/serve/model/output.h"
 
 #include "route/serve/attempt/defaults.h"
@@ -9,9 +8,8 @@
 #include <sys/param.h>
 
 enum {
-	RESPONSES_CAP_MIN = 16, /* no lower one is sent, since OpenAI refuses it */
-	/* Of a model whose limits are not known: what it is taken to write at most, and the highest cap it surely
-	   takes. */
+	RESPONSES_CAP_MIN = 16, /* OpenAI refuses a lower cap */
+	/* For a model with unknown limits: its assumed longest output, and the highest cap that it surely accepts. */
 	UNKNOWN_OUTPUT_TOKENS = 262144,
 	UNKNOWN_CAP_TOKENS = 4096,
 };
@@ -73,7 +71,7 @@ void output_bound(struct model_call *call)
 
 /* ---- the most ---- */
 
-/* Where the answer ends without a budget's doing; UINT64_MAX: nothing tells. */
+/* The output's limit apart from any budget, or UINT64_MAX if none is known. */
 static uint64_t known_end_tokens(const struct model_call *call, const struct model_settings *model)
 {
 	const struct payload_counts *counts = &call->payload.counts;
@@ -92,7 +90,7 @@ static uint64_t whole_tokens(const struct model_call *call, const struct model_s
 	return MAX(tokens == UINT64_MAX ? UNKNOWN_OUTPUT_TOKENS : tokens, call->budget.least_tokens);
 }
 
-/* Providers bill thoughts that they summarise or leave out, so a stream's bytes do not bound them. */
+/* Providers bill reasoning that they summarise or leave out, so a stream's bytes do not bound it. */
 static bool may_reason_unseen(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct model_traits *traits = &candidate->deployment->traits;
@@ -107,8 +105,8 @@ static bool may_reason_unseen(const struct model_call *call, const struct candid
 }
 
 /*
- * A meter sees an event only after it is bought, and one event may hold the whole answer. So it serves only where a cap
- * would be the greater harm: for a stream of completions that names no limit.
+ * A meter sees an event only after it is billed, and one event may hold the whole output. So a meter is used only where
+ * a cap would do more harm: for a stream of completions that sets no limit.
  */
 static bool can_meter(const struct model_call *call, const struct candidate *candidate)
 {
@@ -169,7 +167,7 @@ uint64_t output_paid_tokens(const struct model_call *call, const struct model_se
 	return paid;
 }
 
-/* In a cluster the money may be out of reach, and a hosted model may have free tokens: the owner shard weighs those. */
+/* Returns 0 in a cluster (money may be out of reach) and for a hosted model (free tokens): the owner shard decides. */
 int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct limit_subject *subject = call->base.limits.key.subject;

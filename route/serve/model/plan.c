@@ -34,7 +34,7 @@ static enum call_step refuse_hint(struct model_call *call, struct slice param)
 				     SLICE("This routing hint has to be an array of provider names."), param));
 }
 
-/* Where `name` stands in a list of strings; UINT_MAX: not there. */
+/* Returns the index of `name` in a list of strings, or UINT_MAX. */
 static unsigned place_in(const struct json_parser *json, json_ref list, const char *name)
 {
 	unsigned place = 0;
@@ -62,7 +62,7 @@ static uint8_t hinted_rank(struct model_call *call, json_ref exclude, json_ref p
 	return (uint8_t)hint.rank;
 }
 
-/* The preferred ones in their order, then all others; those that hints or settings exclude not at all. */
+/* Ranks preferred providers in their order, then all others, and marks those that hints or settings exclude. */
 static enum call_step rank_providers(struct model_call *call)
 {
 	const struct settings *settings = call->request->settings;
@@ -97,7 +97,7 @@ static enum call_step rank_providers(struct model_call *call)
 
 /* ---- models ---- */
 
-/* What the request names has to exist and to be allowed. NULL: refused. */
+/* A model that the request names must exist and be allowed. Returns NULL, with the error set, otherwise. */
 static const struct model_settings *add_named(
 	struct model_call *call, const struct plan_request *wanted, struct slice name, struct slice param)
 {
@@ -146,7 +146,7 @@ static enum call_step add_recalled_chain(struct model_call *call, const struct p
 	return CALL_NEXT;
 }
 
-/* Fallbacks of the configuration: those that this key may not use are skipped, and the receipt says so. */
+/* Adds the configured fallbacks. Those that this key may not use are skipped, and the receipt says so. */
 static void add_declared(struct model_call *call, const struct plan_request *wanted, const struct strings *names)
 {
 	for (unsigned i = 0; i < names->count; i++) {
@@ -195,7 +195,7 @@ static void choose_dialect(struct model_call *call, struct candidate *candidate)
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
 }
 
-/* The image would be billed, and lost. */
+/* The image would be billed, but could not be returned. */
 static bool refuse_images(struct payload *payload)
 {
 	payload->problem = (struct api_problem){SLICE("unsupported_feature"),
@@ -293,7 +293,7 @@ static void stay_as_recalled(struct model_call *call, const struct plan_request 
 			plan_stay(&call->plan, wanted, call->plan.candidates[i].option->of->credential->number);
 }
 
-/* Self-hosted replicas have an affinity of their own, which also bounds their load. */
+/* Keeps a conversation on one credential. Self-hosted replicas have their own affinity, which also bounds load. */
 static void stay_with_credential(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct deployment_view *view = wanted->view;
@@ -333,7 +333,7 @@ static bool is_planned(const struct plan *plan, const char *entry)
 	return false;
 }
 
-/* What an endpoint's failover names beyond the deployments of its model and that model's fallbacks. */
+/* Adds what an endpoint's failover names beyond the deployments of its model and that model's fallbacks. */
 static void add_failover(struct model_call *call, const struct plan_request *wanted)
 {
 	const struct strings *entries = &call->base.endpoint->settings->failover;
@@ -360,13 +360,13 @@ static struct slice prompt_beginning(const struct payload *payload)
 	return slice_of(raw.data, raw.size < AFFINITY_PROMPT_BYTES ? raw.size : AFFINITY_PROMPT_BYTES);
 }
 
-/* Of a large chat, everything that a candidate might ask for is worked out beforehand. */
+/* For a large chat, compute here, off the shard, everything that a candidate might need. */
 static void survey_payload(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
 	struct survey *survey = &call->body.survey;
 
-	facts_begin(&call->facts); /* anew after the cache's choice, or the plan of a form that is gathered now */
+	facts_begin(&call->facts); /* again after the cache's choice, or after planning a form that is now buffered */
 	if (payload->body.size >= PREFIX_BYTES)
 		recall_note_prefix(call);
 	*survey = (struct survey){.reference = find_reference(call), .beginning = prompt_beginning(payload)};
@@ -392,7 +392,7 @@ enum call_step plan_survey(struct call *base)
 	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;
 }
 
-/* The id is random and on the receipt, so a replay draws the same. */
+/* The id is random and on the receipt, so a replay makes the same random choices. */
 static uint64_t seed_of(const struct ulid *id)
 {
 	uint64_t seed;
@@ -435,7 +435,7 @@ enum call_step plan_candidates(struct model_call *call)
 
 /* ---- the step ---- */
 
-/* count_tokens for a model whose provider has no such call: the estimate that limits use, marked as one. */
+/* Answers count_tokens where the provider has no such call, with the estimate that limits use, marked as estimated. */
 static enum call_step write_estimate(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -462,7 +462,7 @@ static enum call_step send_estimate(struct call *base)
 	return CALL_RECEIPT;
 }
 
-/* A second candidate would need the whole recording again. */
+/* An upload is streamed only to a sole candidate, since a second one would need the whole recording again. */
 static enum call_step pass_or_gather(struct model_call *call)
 {
 	if (call->plan.candidate_count == 1) {

@@ -1,4 +1,4 @@
-/* What the client is told when its model is unknown, or no candidate is left. */
+/* The errors that a client gets when its model is unknown, or no candidate is left. */
 #include "route/serve/model/internal.h"
 
 #include "core/clock.h"
@@ -72,7 +72,7 @@ static uint32_t retry_after_s(const struct model_call *call)
 	return (uint32_t)(seconds < RETRY_AFTER_MAX_S ? seconds : RETRY_AFTER_MAX_S);
 }
 
-/* The client hears what an attempt would have come to. */
+/* The client gets the error that an attempt would have ended with. */
 enum call_step plan_refuse_for_now(struct model_call *call)
 {
 	uint32_t given = call->plan.verdicts_given & TEMPORARY;

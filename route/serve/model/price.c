@@ -24,7 +24,7 @@ static bool may_hold_sound(const struct model_call *call)
 	return call->body.prompt.has_recording;
 }
 
-/* Only a request that could be charged a dearer rate is searched for one. */
+/* Only a request that could be charged a higher rate is searched for one. */
 static uint32_t find_extras(const struct model_call *call)
 {
 	if (payload_is_media(&call->payload))
@@ -102,7 +102,7 @@ static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct
 	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd).total_nusd;
 }
 
-/* `bounded` reserves what a prompt's text usually comes to. A balance and a budget for one request stay strict. */
+/* `bounded` reserves for the usual token count of the prompt's text. Balances and per-request budgets stay strict. */
 static __attribute__((noinline)) void reserve_estimate(const struct model_call *call, struct candidate *candidate)
 {
 	struct prompt_bound prompt = call->body.prompt;
@@ -117,13 +117,13 @@ static __attribute__((noinline)) void reserve_estimate(const struct model_call *
 		candidate->most_nusd = price_most_nusd(call, model, tokens, call->budget.output_tokens);
 }
 
-/* Of the candidates that are skipped. */
+/* Why candidates were skipped. */
 struct pricing {
 	bool unbounded, side, fast;
-	int64_t least_nusd; /* of those that are too dear for one request; INT64_MAX: none is */
+	int64_t least_nusd; /* the lowest price above the per-request budget; INT64_MAX: none */
 };
 
-/* Sets candidate->most_nusd. VERDICT_CHOSEN: it stays. */
+/* Sets candidate->most_nusd. Returns VERDICT_CHOSEN if the candidate stays in the plan. */
 static enum receipt_verdict price_candidate(
 	struct model_call *call, struct pricing *pricing, struct candidate *candidate)
 {
@@ -195,7 +195,7 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 				     SLICE("model")));
 }
 
-/* The owner shard reserves for the first of them that fits. */
+/* Lists the candidates' prices. The owner shard reserves for the first that fits. */
 static enum call_step list_prices(struct model_call *call)
 {
 	const struct plan *plan = &call->plan;

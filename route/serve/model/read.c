@@ -62,7 +62,7 @@ enum call_step call_read(struct call *base)
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;
-	if (!call->shadow) /* which asks another model than its body names */
+	if (!call->shadow) /* a shadow calls another model than its body names */
 		call->model_name = arena_copy(&call->request->arena, call->payload.asked.model);
 	if (!call->model_name.data)
 		return call_refuse_memory(base);

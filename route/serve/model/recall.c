@@ -1,4 +1,3 @@
-/* See recall.h. */
 #include "route/serve/model/recall.h"
 
 #include "route/serve/attempt/media.h"
@@ -202,7 +201,7 @@ void recall_bound(struct model_call *call)
 
 void recall_note_prefix(struct model_call *call)
 {
-	/* In the order in which providers cache them. */
+	/* The parts are in the order in which providers cache them. */
 	static const char *const parts[] = {"tools", "system", "instructions", "messages", "input"};
 	const struct json_parser *json = call->payload.json;
 	size_t missing = PREFIX_BYTES;

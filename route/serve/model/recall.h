@@ -7,7 +7,7 @@
 
 #include "route/serve/model/call.h"
 
-/* For call_offload(). */
+/* The size to pass to call_offload(). */
 static inline size_t call_work_bytes(const struct model_call *call)
 {
 	return call->facts.replayed ? 0 : call->payload.body.size;
@@ -20,21 +20,21 @@ static inline enum call_step call_note_refusal(struct model_call *call, enum cal
 	return refusal;
 }
 
-/* The second makes a payload without a document; false: memory is out. */
+/* recall_request() builds a payload without a document, and returns false when out of memory. */
 void recall_note_request(struct model_call *call);
 bool recall_request(struct model_call *call, const struct fact_request *request);
 
-/* The view holds the payload for these. */
+/* These functions need the payload in the view. */
 const struct chat *recall_chat(struct model_call *call); /* as payload_chat(); a replay's has no messages */
 uint64_t recall_shape(struct model_call *call);          /* as in struct fact_chat */
 uint64_t recall_prompt_tokens(struct model_call *call);
 struct usage recall_media_most(const struct model_call *call);
 
-/* Of call->body.prompt and call->budget.price_extras. */
+/* Note and recall call->body.prompt and call->budget.price_extras. */
 void recall_note_bound(struct model_call *call);
 void recall_bound(struct model_call *call);
 
-/* Of a sample of long prompts, so that route/admin/recommendations/ can tell whether they begin alike. */
+/* A sample of long prompts has its prefix hashed, so that route/admin/recommendations/ can find shared prefixes. */
 enum { PREFIX_TOKENS = 1024, PREFIX_BYTES = PREFIX_TOKENS * USAGE_BYTES_PER_TOKEN, PREFIX_ONE_IN = 16 };
 void recall_note_prefix(struct model_call *call);
 

@@ -72,7 +72,7 @@ void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
 
 /* ---- its fields ---- */
 
-/* What the baseline's model would have cost more for the same tokens; negative when it would have been cheaper. */
+/* How much more the same tokens would have cost at the baseline model; negative if it is cheaper. */
 static int64_t savings_nusd(const struct model_call *call, const struct attempt *attempt)
 {
 	const char *name = call->request->settings->routing.baseline_model;
@@ -160,7 +160,7 @@ static bool is_replayable(const struct model_call *call)
 		return false;
 	if (facts_have(&call->facts, FACT_REFUSED))
 		return !call->base.limits.only_counted || (status != 429 && status != 401);
-	/* The status is checked first: the owner shard may still be writing its answer to a call that was cut. */
+	/* The status is checked first: the owner shard may still be writing its reply to a call that was cut. */
 	return (status == 402 || status == 422 || status == 429) && key->asked && !key->answer.admitted;
 }
 

@@ -8,10 +8,10 @@
 struct cost bill_cost(const struct model_call *call, struct attempt *attempt);
 void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost);
 
-/* Reserves for an answer of so many tokens, as far as it draws on free tokens: a replay caps and cuts no answer. */
+/* Reserves free tokens for an output of `output_tokens`. A replay never caps or cuts an output. */
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);
 
-/* These arrange the candidates that are left after a failure. False: none of them can continue a stream. */
+/* These reorder the candidates left after a failure. The second returns false if none can continue a stream. */
 void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure);
 bool attempts_keep_prefill(struct model_call *call);
 

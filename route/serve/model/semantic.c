@@ -12,7 +12,7 @@
 
 #include <assert.h>
 
-enum { SEARCHES_MAX = 4 }; /* of one call, when its matches have left the cache */
+enum { SEARCHES_MAX = 4 }; /* per call, when matches have left the cache */
 
 static_assert(sizeof(struct cache_key) == SEMANTIC_KEY_BYTES, "the index holds whole keys");
 
@@ -96,7 +96,7 @@ static enum call_step fetch_match(struct call *base)
 
 	if (!semantic->job.found)
 		return miss(call);
-	if (cache_key_equal(&key, &call->cache->key)) /* it has just missed, and is added again with the new answer */
+	if (cache_key_equal(&key, &call->cache->key)) /* this key has just missed, and will be indexed again */
 		return search(call, SEMANTIC_FIND_ANOTHER);
 	semantic->resume = judge_entry;
 	return cache_fetch(call, &key) == CALL_WAIT ? CALL_WAIT : judge_entry(base);
@@ -107,7 +107,7 @@ static enum call_step search_first(struct call *base)
 	return search(model_call_of(base), SEMANTIC_FIND);
 }
 
-/* A completion continues its prompt's very words, so only chats are compared. */
+/* A completion continues its prompt's exact words, so only chats are compared. */
 static bool is_eligible(const struct model_call *call)
 {
 	const struct call_cache *cache = call->cache;
@@ -144,7 +144,7 @@ enum call_step step_semantic_resume(struct call *base)
 	return model_call_of(base)->semantic->resume(base);
 }
 
-/* A tool call acts on the words of its question, so it is never given to another one. */
+/* A tool call depends on the exact words of its question, so it is never served for a similar one. */
 struct slice call_semantic_indexing(struct model_call *call)
 {
 	const struct question *question = &call->semantic->job.question;

@@ -14,7 +14,7 @@ struct embedding {
 	struct request *request;
 	struct question *question;
 	void (*done)(struct request *request);
-	struct timer deadline; /* armed while done() is owed */
+	struct timer deadline; /* armed while done() has not run */
 	int8_t memory[VECTOR_DIMENSIONS_MAX];
 };
 

@@ -1,4 +1,4 @@
-/* A share of semantic hits is put to the model after all, once the client has its answer, and the two are compared. */
+/* Verifies a share of semantic hits: after the client is served, the model is called and the responses are compared. */
 #include "route/serve/model/semantic.h"
 
 #include "proto/json/arena.h"
@@ -14,7 +14,7 @@ static void remove_member(struct json_edits *edits, const struct json_parser *js
 		json_remove(edits, json, 0, member);
 }
 
-/* The same request, for a whole answer that begins no conversation. */
+/* Returns the same request, changed so that it is neither streamed nor stored. */
 static struct slice body_to_verify(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
@@ -62,7 +62,7 @@ static void on_compared(struct offload_job *job)
 	request_release(semantic->call->request);
 }
 
-/* An answer that failed or was cut proves nothing. One that calls a tool instead has no text, and so disagrees. */
+/* A response that failed or was cut proves nothing. One that calls a tool instead has no text, and so disagrees. */
 static void on_answered(struct model_call *shadow)
 {
 	struct model_call *call = shadow->shadow->original->handler;

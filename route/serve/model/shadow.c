@@ -10,7 +10,7 @@
 #include "route/serve/model/internal.h"
 #include "route/serve/model/semantic.h"
 
-enum { SHADOWS_AT_ONCE = 8 /* in the background, on a shard */ };
+enum { SHADOWS_AT_ONCE = 8 /* background shadows per shard */ };
 
 /* ---- what an answer says ---- */
 
@@ -24,7 +24,7 @@ static struct slice join_texts(struct model_call *call, json_ref parts)
 	return text_or(&joined, SLICE_NONE);
 }
 
-/* A chat completion's first choice, or a message. */
+/* Returns the content of a chat completion's first choice, or of a message. */
 static json_ref content_of(const struct json_parser *json, enum api api)
 {
 	json_ref at = 0;
@@ -39,7 +39,7 @@ static json_ref content_of(const struct json_parser *json, enum api api)
 								     : JSON_NONE;
 }
 
-/* As the model said it, before guardrails. Takes the view. NULL data: it has no text, or memory is out. */
+/* The model's text before guardrails. Takes the view. NULL data: there is no text, or out of memory. */
 static struct slice text_of_answer(struct model_call *call)
 {
 	struct json_parser *json = call->payload.json;
@@ -75,7 +75,7 @@ static void start(struct timer *timer)
 	call_start(&call->base, CALL_READ);
 }
 
-/* No client asked, so it is in no count of requests. */
+/* No client sent a shadow, so it counts in usage and cost but not in requests. */
 static void end(struct timer *timer)
 {
 	struct model_call *call = container_of(timer, struct shadow, timer)->call;
@@ -147,7 +147,7 @@ static bool is_drawn(const struct model_call *call)
 	       rand_below(&request->worker->shard->rand, 100) < percent;
 }
 
-/* Of those that might have served the request; NULL: none is better than the one that did. */
+/* Returns the best model in the plan, or NULL if none is better than the one that served. */
 static const struct model_settings *better_model(const struct model_call *call)
 {
 	const struct model_settings *best = call->attempts.latest->candidate->model;

@@ -12,25 +12,25 @@ enum { SHADOW_BODY_BYTES_MAX = 256 * 1024 };
 struct shadow_kind {
 	struct slice name;                           /* the receipt's strategy, and a tag with the value "true" */
 	struct slice reason;                         /* the receipt's; the original request's id follows */
-	bool background;                             /* it counts for shadow_has_room() */
+	bool background;                             /* counts in shadow_has_room() */
 	void (*note)(struct model_call *shadow);     /* adds to the facts of its receipt; may be NULL */
-	void (*finished)(struct model_call *shadow); /* behind its receipt, whatever the outcome */
+	void (*finished)(struct model_call *shadow); /* runs after the receipt, whatever the outcome */
 };
 
 struct shadow {
 	const struct shadow_kind *kind;
 	void *user;
-	bool may_be_stored; /* in the cache, whose entry has the beginning of the text */
+	bool may_be_stored; /* in the cache, whose entry holds the start of the text */
 	struct request *original;
 	struct model_call *call;
-	struct timer timer; /* to its start, then to its end: neither may run inside a step */
+	struct timer timer; /* defers the start, then the end: neither may run inside a step */
 };
 
-/* Copies the body. It starts in a later turn, and `original` is held until it has ended. NULL: memory is out. */
+/* Copies the body and holds `original` until the end. The shadow starts in a later turn. NULL: out of memory. */
 struct model_call *shadow_start(
 	struct request *original, const struct shadow_kind *kind, enum api api, const char *model, struct slice body);
 
-/* Books it to the same end user and tags. */
+/* Attributes the shadow to the original's end user and tags. */
 void shadow_attribute(struct model_call *shadow, const struct model_call *original);
 
 bool shadow_has_room(const struct model_call *original);

@@ -16,32 +16,32 @@ struct model_metrics {
 	struct histogram overhead_ns, first_token_ns;
 };
 
-/* It belongs to its shard's thread; any thread may read the metrics. */
+/* The shard's thread owns this; any thread may read the metrics. */
 struct model_shard {
 	const struct call_kind *kind; /* model_call_kind, unless a test traces the steps */
 	struct analysis_terms *terms;
 	struct guard_tools *guard_tools;
 	struct cache_shard *cache;
 	struct spares spare_calls;
-	unsigned shadow_count; /* under way */
+	unsigned shadow_count; /* shadows in flight */
 	struct content_shard content;
 	struct model_metrics metrics;
 	struct attempt_shard attempts;
-	struct list usage_waits; /* of calls whose clients have left: unfinished.c */
+	struct list usage_waits; /* calls whose clients have left: unfinished.c */
 	bool aborting;
 };
 
 extern const struct call_kind model_call_kind;
 extern const struct route *const model_call_routes[];
 
-/* Takes zeroed memory, and becomes calls->models. Returns 0 or -ENOMEM; the shard has to be finished either way. */
+/* Takes zeroed memory and sets calls->models. Returns 0 or -ENOMEM; call model_shard_fini() either way. */
 int model_shard_init(struct model_shard *shard, struct call_shard *calls);
 void model_shard_fini(struct model_shard *shard);
 
-/* Call before the server is aborted: no call waits any longer without a client. */
+/* Call before the server is aborted. Ends the waits of calls whose clients have left. */
 void model_shard_abort(struct model_shard *shard);
 
-/* Answers with the plan that request->key would get for this body. Nobody is called, and nothing is counted. */
+/* Responds with the plan that request->key would get for this body. No provider is called, and nothing is counted. */
 void call_explain(struct request *request, enum api api);
 
 /* Any thread may call these. The first sums the metric at `offset` in struct model_shard over all shards. */

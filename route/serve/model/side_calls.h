@@ -18,21 +18,21 @@ static inline bool side_is_possible(const struct payload *payload)
 	return api_traits[payload->api].side_calls;
 }
 
-/* side_cost.c. What a limit of so many tokens adds to call->body.side.nusd. call->body.side.growing is set. */
+/* side_cost.c. What an output limit adds to call->body.side.nusd. Requires call->body.side.growing. */
 int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens);
 
-/* The view holds the payload for all that follow. All but the first need the call's plan. */
+/* The functions below need the payload in the view. All but the first also need the call's plan. */
 
-/* side_models.c. Sets call->body.survey.side_models, and may be offloaded. CALL_NEXT, or CALL_REFUSE without memory. */
+/* side_models.c. Sets call->body.survey.side_models; may be offloaded. Returns CALL_REFUSE when out of memory. */
 enum call_step side_survey_models(struct model_call *call);
-/* CALL_NEXT, or CALL_REFUSE if the key may not use one of those models. */
+/* Returns CALL_NEXT, or CALL_REFUSE if the key may not use one of those models. */
 enum call_step side_check_models(struct model_call *call);
-/* Whether the provider of `candidate` is given `name` for a call of `model`. */
+/* Whether `name` is the upstream name of `model` at the provider of `candidate`. */
 bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model);
 
 /* side_cost.c. Sets call->body.side, after call->body.prompt. */
 void side_bound(struct model_call *call);
-extern const struct api_error side_provider_tool; /* in a replay it stands for any of its refusals */
+extern const struct api_error side_provider_tool; /* a replay uses this for every refusal of side_bound() */
 
 /* side_thread.c. */
 bool thread_is_asked(const struct model_call *call);

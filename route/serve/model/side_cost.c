@@ -19,7 +19,7 @@ enum {
 	/* A model may go on asking an advisor that is used up. By default Anthropic pauses a turn after so many passes.
 	 */
 	LOOP_PASSES = 10,
-	PASS_FRAME_TOKENS = 1024, /* the provider's own words for an advisor or a summary */
+	PASS_FRAME_TOKENS = 1024, /* the provider's added prompt for an advisor or a summary */
 	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
 };
 
@@ -63,11 +63,11 @@ static void refuse(struct sides *sides, const struct api_error *by_kind, const s
 	sides->refused_field = side->field;
 }
 
-/* A model as it takes part in the call. */
+/* A model that takes part in the call, with its price and limits. */
 struct speaker {
 	const struct price_settings *price;
-	uint64_t output_tokens;         /* of one pass */
-	uint64_t summary_tokens;        /* all that the model can write; 0: not known */
+	uint64_t output_tokens;         /* per pass */
+	uint64_t summary_tokens;        /* the model's maximum output; 0: not known */
 	uint64_t context_window_tokens; /* 0: not known */
 };
 
@@ -75,8 +75,8 @@ struct cost_sum {
 	const struct model_call *call;
 	const struct candidate *candidate;
 	struct sides *sides;
-	uint64_t limit_tokens;  /* the request's, or what that is lowered to */
-	uint64_t prompt_tokens; /* at most, by now */
+	uint64_t limit_tokens;  /* the request's limit, possibly lowered */
+	uint64_t prompt_tokens; /* upper bound so far */
 	int64_t nusd;
 };
 
@@ -100,7 +100,7 @@ static void add_passes(struct cost_sum *sum, const struct speaker *speaker, uint
 	sum->nusd += times_nusd(pass_nusd(sum, speaker, output_tokens), passes);
 }
 
-/* A limit counts also above the model's `max_output_tokens`: the gateway lowers only the request's own to that. */
+/* `max_tokens` counts even above the model's `max_output_tokens`, since only the request's own limit is lowered. */
 static struct speaker speaker_of(const struct model_settings *model, uint64_t max_tokens)
 {
 	uint64_t most = model ? model->max_output_tokens : 0;
@@ -110,7 +110,7 @@ static struct speaker speaker_of(const struct model_settings *model, uint64_t ma
 		.context_window_tokens = model ? model->context_window : 0};
 }
 
-/* As it is sent to the candidate. 0: the request has no limit that its provider is sure to heed. */
+/* The output limit as sent to the candidate. 0: the request has no limit that its provider is sure to obey. */
 static uint64_t request_limit_tokens(const struct cost_sum *sum)
 {
 	uint64_t tokens = sum->call->payload.counts.output_bounded ? sum->limit_tokens : 0;
@@ -119,7 +119,7 @@ static uint64_t request_limit_tokens(const struct cost_sum *sum)
 	return most ? MIN(tokens, most) : tokens;
 }
 
-/* False: the refusal is set. */
+/* Returns false if sides->refusal is set. */
 static bool find_speaker(struct cost_sum *sum, const struct side_call *side, struct speaker *speaker)
 {
 	const struct settings *settings = sum->call->request->settings;
@@ -138,7 +138,7 @@ static bool find_speaker(struct cost_sum *sum, const struct side_call *side, str
 	return !sum->sides->refusal;
 }
 
-/* Lets the prompt grow by all advice, and returns the passes of the turn. */
+/* Adds all advisors' output to the prompt, and returns the number of passes in the turn. */
 static uint64_t count_passes(struct cost_sum *sum)
 {
 	const struct sides *sides = sum->sides;
@@ -185,7 +185,7 @@ static void add_turn(struct cost_sum *sum, const struct speaker *speaker)
 	sum->prompt_tokens += speaker->output_tokens;
 }
 
-/* Beyond the one plain pass that every call reserves. 0 for a candidate that its own price or prompt refuses. */
+/* The cost beyond the one pass that every call reserves; 0 if the candidate's own price or prompt gives no bound. */
 static int64_t candidate_nusd(struct cost_sum *sum)
 {
 	const struct model_call *call = sum->call;
@@ -250,7 +250,7 @@ int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens)
 	return MAX(nusd - call->body.side.nusd, 0);
 }
 
-/* A copy that outlives the view. NULL: memory is out. */
+/* Returns a copy that outlives the view, or NULL when out of memory. */
 static const struct sides *copy_sides(struct arena *arena, const struct sides *sides)
 {
 	struct sides *copy = arena_alloc(arena, sizeof(*copy));

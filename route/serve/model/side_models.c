@@ -1,4 +1,4 @@
-/* The lists of models that bound a key also hold for the models that its provider calls. */
+/* The model lists that restrict a key also apply to the models that its provider calls. */
 #include "route/serve/model/side_calls.h"
 
 #include "proto/llm/known/side_calls.h"
@@ -13,7 +13,7 @@ bool side_names(const struct candidate *candidate, struct slice name, const stru
 	return false;
 }
 
-/* Lists speak of configured models, so they allow no other name, and no choice that is left to the provider. */
+/* Lists name configured models, so they allow no other name, and no choice that is left to the provider. */
 static bool may_use_name(const struct model_call *call, const struct candidate *candidate, struct slice name)
 {
 	const struct settings *settings = call->request->settings;
@@ -26,7 +26,7 @@ static bool may_use_name(const struct model_call *call, const struct candidate *
 
 enum { SIDE_MODELS_MAX = 16 };
 
-/* Each name once. They lie in the view, so they last only as long as planning does. */
+/* Holds each name once. The names point into the view, so they are valid only during planning. */
 struct side_models {
 	unsigned count;
 	struct side_model {
@@ -34,7 +34,7 @@ struct side_models {
 	} list[SIDE_MODELS_MAX];
 };
 
-/* Where names are too many, the last place loses its name, and so no list allows it. */
+/* With too many names, the last entry's name is cleared, so that no list allows it. */
 static void list_model(void *context, const struct side_call *side)
 {
 	struct side_models *models = context;

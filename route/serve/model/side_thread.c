@@ -21,7 +21,7 @@ static const struct api_error unkept = REFUSAL("This workspace keeps no conversa
 static const struct api_error homeless = REFUSAL(
 	"A thread needs one Anthropic credential that serves all its turns untranslated, and no other workspace.");
 
-/* Verdicts that keep every turn away from a deployment. Any other stands for a place where a turn might go. */
+/* Verdicts that keep every turn from a deployment. With any other verdict, a later turn might go there. */
 enum { NEVER_CALLED = 1u << VERDICT_NOT_ALLOWED | 1u << VERDICT_EXCLUDED | 1u << VERDICT_RESIDENCY };
 
 bool thread_is_asked(const struct model_call *call)
@@ -32,7 +32,7 @@ bool thread_is_asked(const struct model_call *call)
 	       chat_given(payload->json, json_member(payload->json, 0, SLICE("thread")));
 }
 
-/* A request is written anew, without its thread, where a forced tool has to stand in for its format. */
+/* A request is rewritten, and loses its thread, if a forced tool has to stand in for its output format. */
 static bool passes_as_it_is(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct json_parser *json = call->payload.json;
@@ -55,7 +55,7 @@ static bool has_one_home(const struct model_call *call)
 	return plan->candidate_count && !(plan->verdicts_given & ~NEVER_CALLED);
 }
 
-/* A placeholder from an earlier turn could not be put back, and its name would stand for another value. */
+/* A placeholder from an earlier turn could not be restored, and its name would stand for another value. */
 static bool masks(const struct model_call *call)
 {
 	return call->guard && call->guard->guard.policy.searches_requests &&

@@ -8,24 +8,24 @@
 const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The head: the key, the endpoint that the path names, the media type. */
 	[CALL_AUTHENTICATE] = {step_authenticate, NULL, TO(REFUSE)},
-	/* The body, or the beginning of a form that may pass while it comes. */
+	/* The body, or the beginning of a form that may be streamed upstream. */
 	[CALL_RECEIVE] = {step_wait, step_model_received, TO(REFUSE)},
 	/* The end user that a header names gets meters on first sight. */
 	[CALL_USER] = {step_user, step_user_found, TO(REFUSE)},
-	/* An Idempotency-Key is claimed, or has its answer already. */
+	/* An Idempotency-Key is claimed, or already has a stored response. */
 	[CALL_CLAIM] = {step_claim, step_claimed, TO(REFUSE) | TO(RECEIPT)},
 	/* An endpoint's input and session become a chat request. */
 	[CALL_ENDPOINT] = {step_endpoint, step_session_found, TO(REFUSE)},
 	[CALL_READ] = {step_read, NULL, TO(REFUSE)},
-	/* What a request of the Responses API refers to is put in, and the request is read again. */
+	/* The references of a Responses API request are expanded, and the request is read again. */
 	[CALL_EXPAND_REFERENCES] = {step_expand_references, step_references_expanded, TO(REFUSE) | TO(READ)},
 
 	/* Guardrails. The payload is whole, and the steps below see only what may leave. */
 	[CALL_GUARD] = {step_guard, step_guard_woken, TO(REFUSE)},
-	/* A call that the cache does not concern goes to its plan, and a hit skips it. */
+	/* A call that does not use the cache goes to its plan, and a hit skips the plan. */
 	[CALL_CACHE_KEY] = {step_cache_key, NULL, TO(PLAN)},
 	[CALL_CACHE_FIND] = {step_cache_find, step_cache_found, TO(REFUSE) | TO(PRICE)},
-	/* The answer to a question in other words. */
+	/* The semantic cache is searched for a similar question. */
 	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
@@ -35,38 +35,38 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
-	/* A miss follows an equal call that is under way, or leads those that come. */
+	/* A miss follows an equal call in flight, or leads later ones. */
 	[CALL_SHARE] = {step_share, step_shared, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */
 	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
-	/* A cached or shared answer passes to the client, and joins the others after CALL_SETTLE. */
+	/* A cached or shared response is sent to the client, and joins the normal path after CALL_SETTLE. */
 	[CALL_PLAY] = {step_play, step_play_on, TO(GUARD_ANSWER) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
 	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL) | TO(ABANDON)},
-	/* The cost is final. The answer, or a stream's end, is made ready and held. */
+	/* The cost is final. The response, or a stream's end, is prepared and held. */
 	[CALL_SETTLE] = {step_settle, NULL, TO(FAIL)},
-	/* The client's answer is screened and gets masked values back. The cache takes the attempt's own. */
+	/* The client's response is screened and unmasked. The cache gets the attempt's unchanged response. */
 	[CALL_GUARD_ANSWER] = {step_guard_answer, step_guard_answer_woken, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
-	/* The turn of a conversation or a session. */
+	/* The turn of a conversation or a session is stored. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
-	/* The answer to an Idempotency-Key. One that cannot be kept is sent all the same, and frees its key. */
+	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */
 	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},
 	/* The receipt becomes as durable as promised, and reservations are settled. */
 	[CALL_RECEIPT] = {step_model_receipt, step_go_on, 0},
 	[CALL_ANSWER] = {step_model_answer, NULL, 0},
-	/* A share of simple requests is put to a better model too. */
+	/* A share of simple requests is sent to a better model too. */
 	[CALL_SHADOW] = {step_shadow, NULL, TO(DONE)},
 
-	/* A large body was work, so its refusal counts in the limits first. */
+	/* A large body took work to read, so its refusal is counted in the limits first. */
 	[CALL_REFUSE] = {step_model_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS)},
 	[CALL_FAIL] = {step_model_fail, NULL, TO(RECEIPT)},
-	/* Its client has left. It may wait on for the provider's usage. */
+	/* The client has left. The call may still wait for the provider's usage. */
 	[CALL_ABANDON] = {step_model_abandon, NULL, TO(RECEIPT) | TO(AWAIT)},
-	/* Its key has ended. */
+	/* The call's API key is no longer valid. */
 	[CALL_CUT] = {step_cut, NULL, TO(REFUSE) | TO(FAIL)},
 };
 
@@ -77,7 +77,7 @@ static enum call_work work(const struct call *base)
 	return call_is_cached(model_call_of(base)) ? WORK_CACHED : WORK_NONE;
 }
 
-/* A provider bills a whole answer that it has begun, and only that answer says how much. So such a call finishes. */
+/* A provider bills a non-streamed response once begun, and only the response has the usage. So such a call finishes. */
 static bool can_be_cut(const struct call *base)
 {
 	const struct model_call *call = model_call_of(base);

@@ -1,4 +1,3 @@
-/* See unfinished.h. */
 #include "route/serve/model/unfinished.h"
 
 #include "route/serve/model/cache.h"
@@ -10,7 +9,7 @@
 
 /* ---- the estimate ---- */
 
-/* What a client has received is booked in full. */
+/* Caps an estimate at the reservation, unless the client received the content: that is charged in full. */
 static void cap_estimate(struct model_call *call, const struct attempt *attempt, int64_t earlier_nusd)
 {
 	struct cost *cost = &call->base.charge.cost;
@@ -73,15 +72,15 @@ bool unfinished_failure_is_charged(const struct model_call *call, const struct a
 
 /* ---- the wait ---- */
 
-/* It pins the request's head and body, which the attempt still reads. */
+/* The wait pins the request's head and body, which the attempt still reads. */
 struct usage_wait {
 	struct list link; /* in shard->usage_waits */
 	struct timer timer;
 	struct model_call *call;
-	bool ended; /* the call needs the pin no longer */
+	bool ended; /* the call no longer needs the pin */
 };
 
-/* By a timer, since either may free the call. */
+/* Runs from a timer, since interrupting or unpinning may free the call. */
 static void end_wait(struct timer *timer)
 {
 	struct usage_wait *wait = container_of(timer, struct usage_wait, timer);
@@ -118,7 +117,7 @@ void model_shard_abort(struct model_shard *shard)
 
 /*
  * Hanging up stops a stream, and so saves its owner money. But the operator pays for a hosted model, and only the usage
- * tells of reasoning. Speech is priced by its request, and batches of embeddings would buy more.
+ * reports reasoning tokens. Speech is priced by its request, and batches of embeddings would buy more.
  */
 static bool is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {
@@ -145,7 +144,7 @@ static bool begin_wait(struct model_call *call)
 	timer_init(&wait->timer, end_wait);
 	call->body.usage_wait = wait;
 	http_pin(call->request->http);
-	if (call->cache && !call->cache->lingers) { /* the cache takes the response, and equal calls may follow it */
+	if (call->cache && !call->cache->lingers) { /* the response will be cached, and equal calls may follow */
 		call->cache->lingers = true;
 		http_pin(call->request->http);
 	}
@@ -156,7 +155,7 @@ bool unfinished_await_usage(struct model_call *call)
 {
 	struct attempt *attempt = call->attempts.latest;
 
-	if (call->body.usage_wait) /* a keep-alive or content has set another */
+	if (call->body.usage_wait) /* a keep-alive or content has overwritten the status */
 		call->request->status = STATUS_CLIENT_GONE;
 	if (!attempt || call->request->internal || call->shard->aborting || !is_worth_waiting(call, attempt))
 		return false;

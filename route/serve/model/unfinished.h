@@ -1,7 +1,7 @@
 /*
  * What is paid for an attempt whose response does not reach its client. A provider bills such a request all the same.
  * Where money is reserved and hanging up would not stop the provider, the call waits for the provider's usage.
- * Otherwise it pays an estimate, which never passes its reservation.
+ * Otherwise it pays an estimate, which never exceeds its reservation.
  */
 #ifndef ROUTE_SERVE_MODEL_UNFINISHED_H
 #define ROUTE_SERVE_MODEL_UNFINISHED_H
@@ -12,19 +12,19 @@
 void unfinished_charge(struct model_call *call, struct attempt *attempt);
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt);
 
-/* Of one that failed before any content. A bill that is only presumed is dropped where it would bar a fallback. */
+/* Whether an attempt that failed before any content is charged. A presumed bill is dropped if it bars a fallback. */
 bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt);
 
-/* The client has left. True: the running attempt goes on, and the call makes no other. */
+/* Call when the client has left. Returns true if the running attempt goes on; the call then makes no other. */
 bool unfinished_await_usage(struct model_call *call);
 
-/* That attempt was served. Returns the next step. */
+/* Call when the awaited attempt has succeeded. Returns the next step. */
 enum call_step unfinished_take_usage(struct model_call *call);
 
 /* Whether the call has waited, and keeps its response for a retry with its Idempotency-Key. It then ends as served. */
 bool unfinished_keeps_replay(const struct model_call *call);
 
-/* At the end of a call that has waited. */
+/* Call at the end of a call that has waited. */
 void unfinished_end(struct model_call *call);
 
 #endif

@@ -1,4 +1,4 @@
-/* The end of a tunnel at the client. Bytes pass through memory, and nothing of them is stored. */
+/* The client's end of a tunnel. Bytes only pass through memory, and are never stored. */
 #include "route/serve/residency/residency.h"
 
 #include "proto/http/parser.h"
@@ -35,7 +35,7 @@ struct forward {
 	struct timer pause;
 	unsigned tries;
 	bool opened, paused, unwritable, blocked;
-	bool ended; /* the client has had all that it will get */
+	bool ended; /* nothing more will be sent to the client */
 	struct http_parser *parser;
 	struct http_head answer;
 };
@@ -51,7 +51,7 @@ const char *residency_elsewhere(const struct request *request)
 {
 	const struct caller caller = request->caller;
 
-	/* These are refused here, since the region's node may not have heard of their end. */
+	/* Revoked and disabled keys are refused here, since the region's node may not know of the change yet. */
 	if (request->route->access != ACCESS_KEY || !caller.key || caller.key->revoked_at_ns || caller.key->disabled)
 		return NULL;
 	return residency_foreign(request->worker->services->cluster, caller.subject->workspace);
@@ -110,7 +110,7 @@ static void fail(struct forward *forward)
 	end(forward);
 }
 
-/* Each hop has its own of these. The client's address travels apart. */
+/* Each hop sets these headers itself. The client's address is sent separately. */
 static bool is_of_hop(struct slice name)
 {
 	static const struct slice names[] = {SLICE_INIT("connection"), SLICE_INIT("content-length"), SLICE_INIT("date"),
@@ -142,7 +142,7 @@ static void print_headers(const struct http_head *head, struct text *text)
 	}
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 /* The log line takes the id that the client is given. */
 static void pass_head(struct forward *forward, struct slice rest)
@@ -252,7 +252,7 @@ static void on_written(struct cluster_call *rpc)
 	request_release(forward->request);
 }
 
-/* Each try takes the next one, from a random start. 0: there is none. */
+/* Each try takes the next node of the region, from a random start. Returns 0 if there is none. */
 static uint64_t choose_node(const struct forward *forward)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
@@ -358,7 +358,7 @@ static bool queue_head(struct forward *forward)
 	       tunnel_append(&forward->queued, text_slice(&text));
 }
 
-/* ---- the client's doings ---- */
+/* ---- the client's events ---- */
 
 static void on_body_piece(struct request *request, struct slice piece)
 {

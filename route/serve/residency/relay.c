@@ -27,7 +27,7 @@ struct relay {
 	struct stream stream;
 	char preface[HTTP_RELAY_PREFACE_BYTES];
 	struct iovec sending[2];
-	struct cluster_request *write, *read; /* that wait for their replies */
+	struct cluster_request *write, *read; /* requests that wait for their replies */
 	struct tunnel_bytes answer;
 	struct timer timer;
 	bool ended, closing;
@@ -77,7 +77,7 @@ static void reply_to_read(struct relay *relay)
 	arm(relay, SILENCE_NS);
 }
 
-/* A relay that has sent all stays until it is closed, so that its process does not exit over the last reply. */
+/* A finished relay stays until it is closed, so that its process does not exit before the last reply is sent. */
 static void advance(struct relay *relay)
 {
 	if (relay->read && relay->answer.size)
@@ -100,7 +100,7 @@ static void on_timer(struct timer *timer)
 
 static void on_ended(struct stream *stream, int error)
 {
-	(void)error; /* the answer's framing tells whether it is whole */
+	(void)error; /* the response's framing shows whether it is complete */
 	relay_of(stream)->ended = true;
 	advance(relay_of(stream));
 }
@@ -117,7 +117,7 @@ static void on_received(struct stream *stream, struct slice data, struct buffer 
 		close_relay(relay);
 }
 
-/* A server that refuses a request early stops reading, and its answer still comes. */
+/* A server that refuses a request early stops reading, and still sends its response. */
 static void on_sent(struct stream *stream, int result)
 {
 	struct relay *relay = relay_of(stream);
@@ -200,7 +200,7 @@ static struct relay *find_relay(const struct worker *worker, uint64_t from, uint
 	return NULL;
 }
 
-/* 0: the relay replies later. */
+/* Returns 0 if the relay will reply later. */
 static int take_request(struct worker *worker, struct cluster_request *request)
 {
 	struct unpacker u = unpacker_over(request->body);
@@ -236,7 +236,7 @@ static void on_request(struct letter *message)
 		cluster_reply(request, worker->shard, err, NULL, 0);
 }
 
-/* On the cluster's thread. A shard that drains and has no request may have stopped. */
+/* Runs on the cluster's thread. A shard that drains and has no request may have stopped. */
 static void serve(void *context, struct cluster_request *request)
 {
 	struct services *services = ((struct residency *)context)->services;

@@ -11,13 +11,13 @@
 #include <sys/un.h>
 
 /*
- * Before cluster_start(). `server` is where this node takes relays (proto/http/server_relay.h), and outlives it;
- * with NULL it takes none. Returns NULL when memory is out.
+ * Call before cluster_start(). `server` is where this node accepts relays (proto/http/server_relay.h), and must outlive
+ * the result; with NULL the node accepts none. Returns NULL when out of memory.
  */
 struct residency *residency_open(struct services *services, const struct sockaddr_un *server);
-void residency_close(struct residency *residency); /* NULL is nothing */
+void residency_close(struct residency *residency); /* accepts NULL */
 
-bool residency_relays(const struct residency *residency, const struct shard *shard); /* anything, on this shard */
+bool residency_relays(const struct residency *residency, const struct shard *shard); /* any on this shard */
 
 /* Ends what this shard relays, without waiting for the other nodes to fetch the rest. */
 void residency_abort(struct residency *residency, const struct shard *shard);
@@ -25,11 +25,11 @@ void residency_abort(struct residency *residency, const struct shard *shard);
 /* The workspace's region if this node lies outside it, else NULL. Either argument may be NULL. */
 const char *residency_foreign(const struct cluster *cluster, const struct workspace_settings *workspace);
 
-/* The region that has to serve a request whose head is there; NULL: this node may. */
+/* The region that must serve a request whose head has arrived, or NULL if this node may serve it. */
 const char *residency_elsewhere(const struct request *request);
 
 /* Takes the request over. request->dialect is that of its route. */
 void residency_forward(struct request *request, const char *region);
-bool residency_forwards(const struct request *request); /* which has a route */
+bool residency_forwards(const struct request *request); /* the request must have a route */
 
 #endif

@@ -13,7 +13,7 @@
 enum tunnel_verb {
 	TUNNEL_OPEN,  /* the client's address and certificate, then as a write. -ESHUTDOWN: ask another node. */
 	TUNNEL_WRITE, /* bytes of the request; the reply comes when the server has them */
-	TUNNEL_READ,  /* the reply has bytes of the answer, or none after TUNNEL_POLL_NS. -ENOENT: no more will come. */
+	TUNNEL_READ,  /* replies with response bytes, or with none after TUNNEL_POLL_NS. -ENOENT: no more will come. */
 	TUNNEL_CLOSE,
 };
 
@@ -26,7 +26,7 @@ struct tunnel_bytes {
 	size_t size;
 };
 
-/* False: memory is out. */
+/* Returns false when out of memory. */
 static inline bool tunnel_append(struct tunnel_bytes *bytes, struct slice more)
 {
 	char *grown = realloc(bytes->data, bytes->size + more.size + 1);

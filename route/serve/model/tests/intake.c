@@ -1,4 +1,4 @@
-/* The steps from CALL_AUTHENTICATE to CALL_PLAN, and forms that pass while they come. */
+/* The steps from CALL_AUTHENTICATE to CALL_PLAN, and forms that are streamed upstream. */
 #include "route/serve/model/tests/steps_test.h"
 
 #include "route/content/kept/session.h"

@@ -1,4 +1,4 @@
-/* Wherever its arena runs out, a call ends with one answer and gives all back. The twins fail on a second answer. */
+/* Wherever its arena runs out, a call sends one response and frees everything. The test doubles fail on a second. */
 #include "route/serve/model/tests/steps_test.h"
 
 enum { ARENA_STEP_BYTES = 16 /* the smallest allocation */, ENOUGH_BYTES = 256 * 1024 };

@@ -1,4 +1,4 @@
-/* Runs the topics beside this file on a traced table of steps, and then demands that they took every way in it. */
+/* Runs the topics beside this file on a traced table of steps, then checks that they took every transition in it. */
 #include "route/serve/model/tests/steps_test.h"
 
 uint64_t trace[CALL_DONE];

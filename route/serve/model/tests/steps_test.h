@@ -1,4 +1,4 @@
-/* What the topics of steps_test share: a client's doings, and the trace of its call through the table. */
+/* What the topics of steps_test share: a client's actions, and the trace of its call through the table. */
 #ifndef ROUTE_SERVE_MODEL_TESTS_STEPS_TEST_H
 #define ROUTE_SERVE_MODEL_TESTS_STEPS_TEST_H
 
