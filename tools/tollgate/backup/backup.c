@@ -24,10 +24,10 @@ static const char draft_name[] = "unfinished-backup";
 struct backup {
 	const struct arguments *arguments;
 	char data_dir[PATH_MAX];
-	struct disk_lock *lock; /* of a stopped gateway */
+	struct disk_lock *lock; /* held if the gateway is stopped */
 	/* Descriptors; negative: none. */
 	int channel, data, databases, target, previous, draft, sums;
-	const char *database; /* whose files are being copied */
+	const char *database; /* the database being copied */
 	uint64_t bytes, written_bytes;
 };
 
@@ -90,7 +90,7 @@ static int open_draft(struct backup *backup)
 	return CLI_DONE;
 }
 
-/* Tables never change, but a restored store uses their names again, and an old copy may have decayed. */
+/* Links a table to the previous backup if the sums match: a restored store reuses names, and old copies can decay. */
 static bool share_with_previous(const struct backup *backup, int from, const char *path, struct file_sum *sum)
 {
 	struct file_sum before;
@@ -137,8 +137,8 @@ static int add_if_database(void *context, const char *name)
 }
 
 /*
- * A gateway that was killed has left receipts in its journals. Those of a running one are in the checkpoint. With the
- * marks of a stopped one, the copy of a store that has lost writes fails its checks.
+ * A killed gateway leaves receipts in its journals; a running one has them in the checkpoint. A stopped gateway's marks
+ * are copied too, so that the copy of a store that has lost writes fails its checks.
  */
 static int add_if_needed(void *context, const char *name)
 {

@@ -1,4 +1,3 @@
-/* See files.h. */
 #include "tools/tollgate/backup/files.h"
 
 #include "core/text.h"
@@ -29,7 +28,7 @@ int files_open_folder(int parent, const char *name)
 	return checked(openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
 }
 
-/* Returns `fd`. */
+/* As root, gives the file to the folder's owner. Returns `fd`, or -errno after closing it. */
 static int give_to_owner(int folder, int fd)
 {
 	struct stat status;
@@ -108,7 +107,7 @@ static int write_all(int fd, const byte *bytes, size_t size)
 	return 0;
 }
 
-/* `out` may be -1. */
+/* Hashes `in`, and copies it to `out` unless that is -1. */
 static int read_through(int in, int out, struct file_sum *sum)
 {
 	byte piece[64 << 10], hash[WC_SHA256_DIGEST_SIZE];

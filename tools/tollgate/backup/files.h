@@ -14,18 +14,18 @@ struct file_sum {
 
 /* A `path` is "NAME" or "FOLDER/NAME". */
 int files_open_folder(int parent, const char *name);
-int files_open(int folder, const char *path); /* a regular file, to read */
+int files_open(int folder, const char *path); /* opens a regular file for reading */
 int files_sum(int folder, const char *path, struct file_sum *sum);
 
-/* These never replace anything. What they make belongs to the owner of the folder that it is made in. */
-int files_make_folder(int parent, const char *name);                      /* and opens it */
-int files_create(int folder, const char *path);                           /* to write */
-int files_copy(int from, int to, const char *path, struct file_sum *sum); /* synced, with its name */
+/* These never replace an existing file. A new file gets the owner of the folder that it is made in. */
+int files_make_folder(int parent, const char *name);                      /* also opens it */
+int files_create(int folder, const char *path);                           /* opens for writing */
+int files_copy(int from, int to, const char *path, struct file_sum *sum); /* syncs the file and its folder */
 int files_link(int from, int to, const char *path);
 
-/* Until `each` returns other than 0, which is returned. */
+/* Calls `each` for every name in the folder, until it returns nonzero. Returns that value. */
 int files_each(int folder, int (*each)(void *context, const char *name), void *context);
 
-int files_remove_tree(int parent, const char *name); /* it need not be there */
+int files_remove_tree(int parent, const char *name); /* a missing name is no error */
 
 #endif

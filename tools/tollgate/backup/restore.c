@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 static const char draft_name[] = UNFINISHED_RESTORE;
-static const char finished_name[] = "finished-restore"; /* what is left of the draft, on its way out */
+static const char finished_name[] = "finished-restore"; /* the draft's remains, about to be removed */
 static const char moved_name[] = "moved"; /* in the draft: an empty file for each name that may have moved up */
 
 struct restore {
@@ -43,7 +43,7 @@ static int open_backup(struct restore *restore)
 	return CLI_DONE;
 }
 
-/* A file system's root has lost+found, and a restore that failed has left the rest. */
+/* Refuses any file but a file system's lost+found and what a failed restore left. */
 static int refuse_content(void *context, const char *name)
 {
 	const struct restore *restore = context;
@@ -72,7 +72,7 @@ static int remove_from(void *folder, const char *name)
 	return files_remove_tree(*(int *)folder, name);
 }
 
-/* Takes back what an earlier restore had moved up, and only then forgets which names those were. */
+/* Removes what an earlier restore had moved up, and only then the record of those names. */
 static int empty_draft(struct restore *restore)
 {
 	int moved = files_open_folder(restore->draft, moved_name);
@@ -84,7 +84,7 @@ static int empty_draft(struct restore *restore)
 	return rc < 0 ? rc : files_each(restore->draft, remove_from, &restore->draft);
 }
 
-/* The lock keeps a gateway from starting an empty store here until the draft does. */
+/* The lock keeps a gateway from starting an empty store here until the draft exists and blocks it. */
 static int open_draft(struct restore *restore)
 {
 	char why[PATH_MAX];
@@ -136,7 +136,7 @@ static int move_up(void *context, const char *name)
 	return !moves_up(name) || renameat(restore->draft, name, restore->target, name) == 0 ? 0 : -errno;
 }
 
-/* The store is whole on the disk before one rename lets a gateway start. */
+/* The store is complete on disk before one rename lets a gateway start. */
 static int move_all_up(struct restore *restore)
 {
 	int rc = restore->moved = files_make_folder(restore->draft, moved_name);
@@ -161,7 +161,7 @@ static int publish(struct restore *restore)
 
 	if (rc < 0)
 		return command_error(restore->arguments, "%s is incomplete: %s", restore->data_dir, strerror(-rc));
-	files_remove_tree(restore->target, finished_name); /* what stays does no harm */
+	files_remove_tree(restore->target, finished_name); /* leftovers are harmless */
 	printf("%s: restored from %s%s%s; verified\n", restore->data_dir, restore->arguments->operand,
 		restore->name.text[0] ? "/" : "", restore->name.text);
 	return CLI_DONE;
@@ -183,7 +183,7 @@ static int run_restore(const struct arguments *arguments)
 	if (status == CLI_DONE)
 		status = publish(&restore);
 	if (restore.draft >= 0)
-		empty_draft(&restore); /* it frees the space; the next restore repeats what fails here */
+		empty_draft(&restore); /* frees the space; the next restore retries if this fails */
 	if (restore.lock)
 		disk_unlock(restore.lock);
 	close_descriptor(&restore.moved);

@@ -1,4 +1,3 @@
-/* See verify.h. */
 #include "tools/tollgate/backup/verify.h"
 
 #include "core/clock.h"
@@ -60,7 +59,7 @@ static int verify_line(const struct arguments *arguments, const char *line, int 
 	return CLI_DONE;
 }
 
-/* `lock` is listed last, so a list that was cut short shows. */
+/* `lock` is listed last, so a truncated list is detected. */
 int backup_verify_files(const struct arguments *arguments, int backup, int copy_to)
 {
 	int fd = files_open(backup, BACKUP_SUMS), status = CLI_DONE;
@@ -105,7 +104,7 @@ int backup_open_target(const struct arguments *arguments, const char *path)
 		command_error(arguments, "cannot make or open %s: %s", path, strerror(errno));
 		return -1;
 	}
-	/* NFS cannot lock a folder, and is used all the same. */
+	/* NFS cannot lock a folder, so go on without the lock there. */
 	if (flock(folder, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
 		return folder;
 	command_error(arguments, "another backup or restore is writing to %s", path);

@@ -1,4 +1,3 @@
-/* See client.h. */
 #include "tools/tollgate/cli/client.h"
 
 #include "tools/tollgate/cli/outline.h"
@@ -9,7 +8,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may match nothing for long */ };
+enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may not match for long */ };
 
 bool client_fail(struct client *client, const char *format, ...)
 {
@@ -26,7 +25,7 @@ bool client_fail(struct client *client, const char *format, ...)
 	return false;
 }
 
-/* A key from a file often ends with a line end. */
+/* A key from a file often ends with a newline. */
 static bool take_key(struct client *client, const char *key)
 {
 	size_t size = strcspn(key, "\r\n");
@@ -80,7 +79,7 @@ static bool parse_answer(struct client *client)
 	return json_parse(client->parser, slice_of(client->answer.body, client->answer.body_bytes), &error) == 0;
 }
 
-/* The gateway's own words, when its answer has some. */
+/* Reports the gateway's own error message, if the response has one. */
 static bool fail_with_refusal(struct client *client, bool parsed)
 {
 	struct slice message;

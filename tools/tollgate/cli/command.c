@@ -111,7 +111,7 @@ static int refuse_word(const struct arguments *arguments, const char *problem, c
 	return usage_error(arguments, "%s \"%s\" (expected one of: %s)", problem, word, choices);
 }
 
-/* What follows "=" is not repeated: it may be a key. */
+/* What follows "=" is not echoed: it may be a key. */
 static int refuse_long_option(const struct arguments *arguments, const char *word)
 {
 	struct slice name = slice_of(word + 2, strcspn(word + 2, "="));
@@ -188,7 +188,7 @@ static int read_options(struct arguments *arguments, int argc, char **argv)
 	return CLI_DONE;
 }
 
-/* `word` may be NULL. NULL after a line on stderr. */
+/* `word` may be NULL. Returns NULL after a line on stderr. */
 static const struct command_verb *read_verb(const struct arguments *arguments, const char *word)
 {
 	char memory[WORDS_BYTES] = "";

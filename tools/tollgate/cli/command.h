@@ -17,7 +17,7 @@ struct command_option {
 	char letter;
 	const char *choices;  /* words; NULL: any value */
 	const char *verbs;    /* words: the verbs that take it; NULL: all */
-	const char *needs;    /* another option */
+	const char *needs;    /* an option that must be given too */
 	const char *excludes; /* words: other options */
 	bool required;
 };
@@ -36,11 +36,11 @@ struct command {
 	const struct command_verb *verbs; /* both end with a row of zeros, and may be NULL */
 	const struct command_option *options;
 	const char *default_verb; /* NULL: a verb has to be given. Its operand, if it has one, may stand alone. */
-	bool asks_gateway;        /* it also takes the options that client_open() reads */
+	bool asks_gateway;        /* also takes the options that client_open() reads */
 	int (*run)(const struct arguments *arguments);
 };
 
-/* A command line that suits its command. The strings are argv's. */
+/* A command line that is valid for its command. The strings point into argv. */
 struct arguments {
 	const struct command *command;
 	const char *verb, *operand; /* NULL: none */
@@ -60,7 +60,7 @@ int arguments_read(struct arguments *arguments, const struct command *command, i
 /* The last value of the option, "" for a switch; NULL when it was not given. */
 const char *argument(const struct arguments *arguments, const char *name);
 
-/* Leaves *number alone when the option was not given. False after a line on stderr. */
+/* Leaves *number alone when the option was not given. Returns false after a line on stderr. */
 bool argument_number(const struct arguments *arguments, const char *name, unsigned min, unsigned max, unsigned *number);
 
 /* Each prints one line on stderr. They return CLI_USAGE and CLI_FAILED. */

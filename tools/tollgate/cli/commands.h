@@ -26,10 +26,10 @@ extern const struct command command_top;
 extern const struct command command_upgrade;
 extern const struct command command_version;
 
-/* In the order of the help; NULL ends it. */
+/* The commands in the order of the help, ending with NULL. */
 extern const struct command *const commands[];
 
-/* NULL after a line on stderr. */
+/* Returns NULL, after a line on stderr, for an unknown name. */
 const struct command *command_find(const char *name);
 
 #endif

@@ -1,4 +1,3 @@
-/* See key_names.h. */
 #include "tools/tollgate/cli/key_names.h"
 
 #include <search.h>

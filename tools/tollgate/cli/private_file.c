@@ -1,4 +1,3 @@
-/* See private_file.h. */
 #include "tools/tollgate/cli/private_file.h"
 
 #include <errno.h>

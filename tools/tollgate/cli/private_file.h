@@ -4,10 +4,10 @@
 
 #include "tools/tollgate/cli/command.h"
 
-/* Makes a new file. 0 or -errno; a failure leaves nothing behind. */
+/* Makes a new file. Returns 0 or -errno; a failure leaves nothing behind. */
 int private_file_create(const char *path, struct slice content);
 
-/* A command's result: "-" is standard output, and only --force replaces a file. Returns the exit status. */
+/* Writes a command's result: "-" is standard output, and only --force replaces a file. Returns the exit status. */
 int private_file_output(const struct arguments *arguments, const char *path, struct slice content);
 
 #endif

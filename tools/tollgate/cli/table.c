@@ -1,4 +1,3 @@
-/* See table.h. */
 #include "tools/tollgate/cli/table.h"
 
 #include "core/array.h"
@@ -46,7 +45,7 @@ void table_add(struct table *table, struct slice cell)
 	*widest = cells > *widest ? cells : *widest;
 }
 
-/* Shortens the widest names. False when that is not enough. */
+/* Shortens the widest names. Returns false when that is not enough. */
 static bool shorten(const struct table *table, unsigned *widths, unsigned name_width_min)
 {
 	unsigned total = 0;
@@ -103,11 +102,11 @@ static const char *colour_of(enum column_kind kind, const char *cell)
 											  : TERMINAL_YELLOW;
 }
 
-/* `style` is the whole row's, or NULL. */
+/* `style` applies to the whole row, and may be NULL. */
 static void print_row(
 	const struct table *table, const char *const *cells, const unsigned *widths, const char *style, FILE *to)
 {
-	unsigned spaces = 0; /* owed before the next cell, so that no line ends in spaces */
+	unsigned spaces = 0; /* printed before the next cell, so that no line ends in spaces */
 
 	fputs(style ? style : "", to);
 	for (unsigned i = 0; i < table->column_count; i++) {

@@ -14,12 +14,12 @@ enum column_kind {
 	COLUMN_WHOLE,  /* useless when shortened: ids, times */
 	COLUMN_STATE,  /* coloured by its word */
 	COLUMN_NUMBER, /* aligned right */
-	COLUMN_STATUS, /* of HTTP: both */
+	COLUMN_STATUS, /* an HTTP status: coloured and aligned right */
 };
 
 struct column {
 	const char *head; /* NULL ends the columns */
-	const char *path; /* of its value, for the table's user */
+	const char *path; /* where the table's user finds the value */
 	enum column_kind kind;
 	unsigned pipe_width; /* 0: shown on terminals only */
 	unsigned drop;       /* the highest is dropped first */
@@ -44,7 +44,7 @@ void table_fini(struct table *table);
 /* Copies the next cell. Every row has one for each column. */
 void table_add(struct table *table, struct slice cell);
 
-/* Prints the rows added since the last call, after a head if the columns are new. False after a line on stderr. */
+/* Prints the rows added since the last call, with a header if the columns changed. False after a line on stderr. */
 bool table_print(struct table *table, FILE *to);
 
 #endif

@@ -1,4 +1,3 @@
-/* See terminal.h. */
 #include "tools/tollgate/cli/terminal.h"
 
 #include "core/text.h"
@@ -9,7 +8,7 @@
 #include <sys/ioctl.h>
 #include <wchar.h>
 
-enum { DEFAULT_WIDTH = 80, DEFAULT_HEIGHT = 24 }; /* a serial line tells no size */
+enum { DEFAULT_WIDTH = 80, DEFAULT_HEIGHT = 24 }; /* a serial line reports no size */
 
 struct terminal terminal_of(FILE *stream)
 {

@@ -1,4 +1,4 @@
-/* What a stream can show, and printing foreign text so that nobody's model name drives a terminal. */
+/* A terminal's capabilities, and printing untrusted text so that it cannot send control sequences. */
 #ifndef TOOLS_TOLLGATE_CLI_TERMINAL_H
 #define TOOLS_TOLLGATE_CLI_TERMINAL_H
 

@@ -1,4 +1,3 @@
-/* See channel.h. */
 #include "tools/tollgate/client/channel.h"
 
 #include "store/sealed.h"
@@ -131,7 +130,7 @@ int channel_expect(int channel, enum message_type type, struct message *message,
 	return rc;
 }
 
-/* A peer that has gone needs no reason. */
+/* A failed send is ignored: a peer that has gone needs no reason. */
 void channel_refuse(int channel, const char *why)
 {
 	channel_send(channel, MESSAGE_REFUSED, slice_of_string(why), -1);

@@ -11,13 +11,13 @@
 
 #include <sys/un.h>
 
-/* Of all that two gateways share: these messages, a relay's preface, journals, reservations and accounts. */
+/* The version of all that two gateways share: these messages, a relay's preface, journals, reservations, accounts. */
 enum { CHANNEL_VERSION = 2 };
 
 enum message_type {
 	/* Commands of any version understand these. */
 	MESSAGE_OK = 1,
-	MESSAGE_REFUSED = 2, /* why, in words */
+	MESSAGE_REFUSED = 2, /* the body is the reason, as text */
 	MESSAGE_UPGRADE = 3,
 	MESSAGE_CHECKPOINT = 4,
 	/* A hand-over, in this order: see predecessor.c. */
@@ -32,7 +32,7 @@ enum message_type {
 
 struct message {
 	uint32_t version, type;
-	struct slice body; /* a NUL follows it */
+	struct slice body; /* NUL-terminated */
 	int fd;            /* -1: none; whoever keeps it sets this to -1 */
 };
 
@@ -40,20 +40,20 @@ int channel_send(int channel, enum message_type type, struct slice body, int fd)
 int channel_receive(int channel, struct message *message); /* -ECONNRESET: the peer has gone */
 void message_fini(struct message *message);                /* also after a failure; it wipes the body */
 
-/* Receives a message of that type. -ECANCELED: the peer refused. `why` tells of any failure. */
+/* Receives a message of that type. -ECANCELED: the peer refused. `why` describes any failure. */
 int channel_expect(int channel, enum message_type type, struct message *message, char *why, size_t why_bytes);
 void channel_refuse(int channel, const char *why);
 
-/* A descriptor of data_dir/run. Addresses go through it, so that data_dir may have any length. */
+/* Opens data_dir/run. Socket addresses use its descriptor, so that data_dir may have any length. */
 int channel_open_folder(const char *data_dir);
 struct sockaddr_un channel_address(int folder, const char *name);
 
 int channel_connect(int folder, unsigned timeout_s); /* to the serving process */
 void channel_set_timeout(int channel, unsigned timeout_s);
 
-/* For commands: both steps. -ESRCH: no gateway listens there. `why` tells of any failure. */
+/* For commands: opens the folder and connects. -ESRCH: no gateway listens there. `why` describes any failure. */
 int channel_dial(const char *data_dir, unsigned timeout_s, char *why, size_t why_bytes);
 
-void close_descriptor(int *fd); /* unless it is negative; -1 afterwards */
+void close_descriptor(int *fd); /* closes *fd unless negative, and sets it to -1 */
 
 #endif

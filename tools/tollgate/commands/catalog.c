@@ -1,4 +1,4 @@
-/* `tollgate catalog`: what the catalog holds for a model, and which source says it. */
+/* `tollgate catalog`: what the catalog holds for a model, and which source it comes from. */
 #include "core/clock.h"
 #include "core/config_json.h"
 #include "route/providers/catalog/model_names.h"
@@ -186,7 +186,7 @@ static int run(const struct arguments *arguments)
 	if (strcmp(arguments->verb, "reset") == 0)
 		return catalog_reset(arguments);
 	for (unsigned i = 0; i < arguments->count; i++)
-		if (!arguments->given[i].option->verbs) /* the others ask no gateway */
+		if (!arguments->given[i].option->verbs) /* the other verbs call no gateway */
 			return usage_error(
 				arguments, "%s does not take --%s", arguments->verb, arguments->given[i].option->name);
 	return strcmp(arguments->verb, "convert") == 0 ? catalog_convert(arguments) : show_catalog(arguments);

@@ -1,4 +1,4 @@
-/* See catalog_update.h. The command converts the data, so the gateway reads no other format than its own. */
+/* The command converts the data of genai-prices, so that the gateway reads only its own format. */
 #include "tools/tollgate/commands/catalog_update.h"
 
 #include "core/clock.h"
@@ -27,7 +27,7 @@ struct update {
 	char yaml[YAML_BYTES_MAX], unused[UNUSED_BYTES_MAX], body[RELOAD_BODY_BYTES];
 };
 
-/* The gateway's key and the options of its TLS do not apply here. */
+/* The gateway's key and its TLS options do not apply here. */
 static int download(const struct arguments *arguments, struct http_answer *data)
 {
 	const char *url = arguments->operand, *host = strstr(url, "://") + strlen("://");
@@ -40,7 +40,7 @@ static int download(const struct arguments *arguments, struct http_answer *data)
 		if ((unsigned char)*c <= ' ')
 			return usage_error(arguments, "the URL has a space or a control character");
 	snprintf(base, sizeof(base), "%.*s", (int)(path - url), url);
-	if (http_ask(base, &(struct http_trust){0}, &question, data, why) < 0) /* its hint is about gateways */
+	if (http_ask(base, &(struct http_trust){0}, &question, data, why) < 0) /* cut the hint about gateways */
 		return command_error(arguments, "cannot download the data: %.*s", (int)strcspn(why, ";"), why);
 	if (data->status != 200)
 		return command_error(
@@ -89,7 +89,7 @@ static int convert(struct update *update, struct slice data)
 	return status;
 }
 
-/* The data has no date of its own. Whatever the clock says, an update is no older than the program that took it. */
+/* The data has no date of its own. Whatever the clock says, an update is no older than the program that imports it. */
 static void choose_day(struct update *update)
 {
 	const char *built_in = catalog_source_day(catalog_built_in_prices()),
@@ -173,7 +173,7 @@ static void print_warnings(const struct client *client)
 	}
 }
 
-/* `update` NULL: the gateway forgets its update. */
+/* Sends the update to the gateway. If `update` is NULL, the gateway removes its update. */
 static int tell_gateway(struct client *client, struct update *update)
 {
 	if (!client_ask(client, update ? "PUT" : "DELETE", "/admin/catalog", update ? update->body : NULL))

@@ -1,4 +1,4 @@
-/* The verbs of `tollgate catalog` that take the data of genai-prices, or forget it. Each returns the exit status. */
+/* The verbs of `tollgate catalog` that import or remove the data of genai-prices. Each returns the exit status. */
 #ifndef TOOLS_TOLLGATE_COMMANDS_CATALOG_UPDATE_H
 #define TOOLS_TOLLGATE_COMMANDS_CATALOG_UPDATE_H
 

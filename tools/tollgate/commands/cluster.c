@@ -175,7 +175,7 @@ static bool rehome(struct client *client, const struct arguments *arguments)
 	return ask_rehome(client, arguments, dry_run);
 }
 
-/* The name guards against a URL that leads to another node, as a load balancer's does. */
+/* Check the name first, since the URL may lead to another node, as a load balancer's does. */
 static bool stop_node(struct client *client, const char *name, const char *path)
 {
 	struct slice reached;

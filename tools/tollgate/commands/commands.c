@@ -1,4 +1,3 @@
-/* See commands.h. */
 #include "tools/tollgate/cli/commands.h"
 
 #include "core/nearest.h"

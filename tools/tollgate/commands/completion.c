@@ -52,12 +52,12 @@ static const char fish[] = "function __tollgate_offers\n"
 			   "end\n"
 			   "complete -c tollgate -f -a '(__tollgate_offers)'\n";
 
-/* What the words before the cursor have settled. */
+/* What the words before the cursor have determined. */
 struct typed {
 	bool has_command, has_operand;
 	const struct command *command; /* NULL: none yet, or an unknown one */
 	const struct command_verb *verb;
-	const struct command_option *option; /* whose value comes next */
+	const struct command_option *option; /* the option whose value comes next */
 };
 
 static const struct command_option *option_with_value(const struct command *command, const char *word)

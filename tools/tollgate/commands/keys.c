@@ -1,5 +1,4 @@
-/* `tollgate keys`: virtual keys through the admin API. What a key shall be is options, which become the members of a
- * JSON body. */
+/* `tollgate keys`: manages virtual keys through the admin API. Options become the members of a JSON body. */
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
@@ -88,7 +87,7 @@ static const struct member {
 };
 enum { MEMBERS = sizeof(members) / sizeof(members[0]) };
 
-/* Numbers, true, false and null go as they are; anything else as a text, so that the gateway says what it expected. */
+/* Numbers, true, false and null are sent as they are, anything else as a string, so that the gateway validates it. */
 static bool is_plain(const char *text)
 {
 	size_t digits = strspn(text, "0123456789");
@@ -114,7 +113,7 @@ static void add_value(struct text *json, enum form form, const char *text)
 	}
 }
 
-/* All values of one member; of forms that take one, the last counts. */
+/* Writes all values of one member. For a form that takes a single value, the last one counts. */
 static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
 {
 	enum form form = members[member].form;
@@ -142,7 +141,7 @@ static void add_member(const struct arguments *arguments, unsigned member, struc
 		add_value(json, form, last);
 }
 
-/* Members of a part stand together in the table. */
+/* Members of a part are adjacent in the table. */
 static bool print_body(const struct arguments *arguments, struct text *json)
 {
 	const char *part = NULL;

@@ -1,7 +1,7 @@
 /*
- * `tollgate receipts`: the newest, those of a time, one by its id, or new ones as they come. Following takes the
- * stream's position, prints the list, and then reads the stream from that position. So it misses none, and skips those
- * that are in both.
+ * `tollgate receipts`: the newest receipts, those of a period, one by its id, or new ones as they arrive. Following
+ * saves the stream's position, prints the list, and then reads the stream from there. So it misses none, and skips
+ * those that are in both.
  */
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
@@ -32,7 +32,7 @@ static const struct column columns[] = {
 	{0},
 };
 
-/* A receipt that waits for the older ones. */
+/* A receipt that is held until the older ones are printed. */
 struct held {
 	struct held *newer;
 	size_t size;
@@ -183,7 +183,7 @@ static bool catch_up(struct follower *f)
 	return good && flush(f->receipts);
 }
 
-/* False ends the stream. The first one is only opened for its position. */
+/* Returns false to end the stream. The first stream is opened only to get its position. */
 static bool take_line(struct follower *f)
 {
 	struct slice value = text_slice(&f->line), field = slice_cut(&value, ' ');
@@ -224,7 +224,7 @@ static bool read_stream(struct follower *f)
 	return client_stream(&f->receipts->client, path, f->receipts->filters, take_piece, f) && !f->failed;
 }
 
-/* Only a failure ends it. After an upgrade, the new process goes on where the old one's stream ended. */
+/* Runs until a failure. After an upgrade, the new process goes on where the old one's stream ended. */
 static bool follow(struct receipts *r)
 {
 	struct follower f = {

@@ -1,4 +1,4 @@
-/* `tollgate spend`: what was spent, by workspace or another dimension, the dearest first; days in their order. */
+/* `tollgate spend`: what was spent, by workspace or another dimension, the highest first; days by date. */
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
@@ -13,7 +13,7 @@ struct spend {
 	const char *by, *since, *until, *node;
 };
 
-/* "name", of teams and tags "workspace/name", of tags with "=value". */
+/* Returns "name"; for teams and tags "workspace/name"; for tags also "=value". */
 static struct slice row_name(struct spend *s, json_ref row, char memory[static NAME_BYTES])
 {
 	struct text name = text_over(memory, NAME_BYTES);

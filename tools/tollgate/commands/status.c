@@ -1,4 +1,4 @@
-/* `tollgate status`: what a running gateway says of itself, as an indented outline. */
+/* `tollgate status`: what a running gateway reports about itself, as an indented outline. */
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 

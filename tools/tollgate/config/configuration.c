@@ -1,4 +1,4 @@
-/* See configuration.h. Every source becomes YAML of ours, so one loader checks them all. */
+/* Every source is converted to our own YAML, so one loader checks them all. */
 #include "tools/tollgate/config/configuration.h"
 
 #include "route/settings/load.h"
@@ -16,8 +16,8 @@ struct reading {
 	struct configuration *configuration;
 	configuration_tell *tell;
 	void *context;
-	bool generated; /* its lines are not the user's */
-	bool failed;    /* for lack of a variable of ours: further errors would mislead */
+	bool generated; /* the YAML's line numbers mean nothing to the user */
+	bool failed;    /* one of our variables is missing: further errors would mislead */
 	struct adaptation adaptation;
 };
 
@@ -248,7 +248,7 @@ void configuration_welcome(const struct configuration *configuration, const stru
 	if (!configuration->path)
 		puts("`tollgate init` writes this setup to " CONFIGURATION_HERE ".\n");
 	fflush(stdout);
-	clearerr(stdout); /* a gateway that nobody listened to has not failed */
+	clearerr(stdout); /* a closed stdout is no failure of the gateway */
 }
 
 void configuration_fini(struct configuration *configuration)

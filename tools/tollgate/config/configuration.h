@@ -9,30 +9,30 @@
 #define CONFIGURATION_HERE "tollgate.yaml"
 #define CONFIGURATION_OF_HOST "/etc/tollgate/tollgate.yaml"
 
-/* `line` begins with its place, and with "warning:" after that unless it is an error. */
+/* `line` begins with the location, followed by "warning:" unless it is an error. */
 typedef void configuration_tell(void *context, bool is_error, const char *line);
-configuration_tell configuration_print_error; /* on stderr; it skips warnings */
+configuration_tell configuration_print_error; /* prints errors to stderr, and skips warnings */
 
 struct configuration {
 	const char *path;              /* NULL: the environment */
-	const char *listen, *data_dir; /* for the sources that do not say them; NULL: the defaults */
+	const char *listen, *data_dir; /* for sources that do not set them; NULL: the defaults */
 	struct model_lister *lister;   /* may be NULL */
-	bool serves;                   /* keys that are made are stored, and the demo model is started */
-	struct slice draft;            /* stands for the file, or else for STARTER_SETUP_FILE; NULL data: none */
-	struct shifts draft_shifts;    /* from the text that its author saw, where errors are placed */
+	bool serves;                   /* generated keys are stored, and the demo model is started */
+	struct slice draft;            /* replaces the file, or else for STARTER_SETUP_FILE; NULL data: none */
+	struct shifts draft_shifts;    /* map errors back to the text that the author saw */
 
 	bool loaded;
 	struct demo *demo;
 	char keys[STARTER_KEYS][STARTER_KEY_BYTES]; /* from data_dir; "": not needed */
 };
 
-/* -c, else the first of the two files above; NULL: none. */
+/* Returns the file of -c, else the first of the two files above that exists, else NULL. */
 const char *configuration_find(const struct arguments *arguments);
 
-/* NULL: there were errors, which were told. */
+/* Returns NULL after reporting errors. */
 struct settings *configuration_load(struct configuration *configuration, configuration_tell *tell, void *context);
 
-/* A text of ours that is only looked at. `warn` may be NULL. */
+/* Parses a text in our format for inspection only. `warn` may be NULL. */
 struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
 	settings_complain *complain, settings_complain *warn, void *context);
 

@@ -1,4 +1,3 @@
-/* See data_dir.h. */
 #include "tools/tollgate/config/data_dir.h"
 
 #include <limits.h>
@@ -7,7 +6,7 @@
 
 enum { NOT_OWNER = S_IRWXG | S_IRWXO, LINE_BYTES = PATH_MAX + 128 };
 
-/* 0: it is closed, or it is no directory, which is the store's to report. */
+/* Returns the mode if others have access. Otherwise 0, also for a non-directory, which the store reports. */
 static mode_t open_mode(const char *path)
 {
 	struct stat status;
@@ -33,7 +32,7 @@ void data_dir_review(const char *path, exposure_tell *tell, void *context)
 void data_dir_close(const char *path, exposure_tell *tell, void *context)
 {
 	mode_t mode = open_mode(path);
-	bool shared = mode & S_ISVTX; /* as /tmp is: closing it would break other programs */
+	bool shared = mode & S_ISVTX; /* like /tmp: closing it would break other programs */
 	char line[LINE_BYTES];
 
 	if (mode && !shared && chmod(path, mode & ~NOT_OWNER) == 0) {

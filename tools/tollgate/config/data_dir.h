@@ -4,7 +4,7 @@
 
 #include "route/settings/exposure.h"
 
-/* Both tell when group or others have access. The second takes that access away if it can. */
+/* Both report when group or others have access. The second takes that access away if it can. */
 void data_dir_review(const char *path, exposure_tell *tell, void *context);
 void data_dir_close(const char *path, exposure_tell *tell, void *context);
 

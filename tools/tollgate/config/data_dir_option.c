@@ -1,4 +1,3 @@
-/* See data_dir_option.h. */
 #include "tools/tollgate/config/data_dir_option.h"
 
 #include "tools/tollgate/config/configuration.h"

@@ -1,4 +1,4 @@
-/* How `upgrade`, `backup` and `restore` are told which data directory is meant. */
+/* The options by which `upgrade`, `backup` and `restore` find the data directory. */
 #ifndef TOOLS_TOLLGATE_CONFIG_DATA_DIR_OPTION_H
 #define TOOLS_TOLLGATE_CONFIG_DATA_DIR_OPTION_H
 
@@ -8,7 +8,7 @@
 
 extern const struct command_option data_dir_options[];
 
-/* CLI_DONE, or another status after a line on stderr. */
+/* Returns CLI_DONE, or another status after a line on stderr. */
 int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX]);
 
 #endif

@@ -1,4 +1,3 @@
-/* See demo.h. */
 #include "tools/tollgate/config/demo.h"
 
 #include "core/clock.h"
@@ -24,7 +23,7 @@ struct demo {
 	struct letter quit;
 	struct timer idle_timer;
 	sem_t started;
-	int result; /* of the start */
+	int result; /* the result of starting */
 	uint64_t answer_count;
 	char url[32];
 };

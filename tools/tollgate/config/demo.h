@@ -11,7 +11,7 @@
 
 struct demo;
 
-/* Before system calls are restricted, with signals blocked. NULL: `why` says what failed. */
+/* Call with signals blocked, before system calls are restricted. On failure returns NULL and fills `why`. */
 struct demo *demo_open(char *why, size_t why_bytes);
 void demo_close(struct demo *demo); /* may be NULL */
 

@@ -1,4 +1,3 @@
-/* See list_fetch.h. */
 #include "tools/tollgate/config/list_fetch.h"
 
 #include "core/clock.h"
@@ -11,7 +10,7 @@
 
 enum { TIMEOUT_S = 5, PAGES_MAX = 50, ANSWER_BYTES_MAX = 16 << 20, MODELS_BYTES_MAX = 320 << 10, PATH_BYTES = 8192 };
 
-/* How lists tell of a next page, and how that is asked for: Anthropic's, Gemini's and Cohere's. */
+/* How lists announce a next page, and how to request it: for Anthropic, Gemini and Cohere. */
 static const struct paging {
 	const char *only_if, *cursor, *parameter;
 } pagings[] = {
@@ -55,7 +54,7 @@ static json_ref find_models(const struct json_parser *json)
 	return data != JSON_NONE ? data : typed_member(json, 0, "models", JSON_ARRAY);
 }
 
-/* llama.cpp tells the context of one slot, and vLLM its limit. 0: the list does not say. */
+/* llama.cpp reports the context of one slot, and vLLM its limit. 0: the list does not say. */
 static uint32_t context_window_of(const struct json_parser *json, json_ref model)
 {
 	json_ref meta = typed_member(json, model, "meta", JSON_OBJECT);
@@ -136,7 +135,7 @@ static int ask_page(struct list_fetch *fetch, struct http_answer *answer)
 		.headers = fetch->header_memory,
 		.server_name = fetch->server_name,
 		.timeout_s = TIMEOUT_S};
-	struct text path = fetch->path; /* each page's query takes the place of the last one's */
+	struct text path = fetch->path; /* a copy, so that each page has only its own query */
 	int rc;
 
 	if (fetch->query.size) {
@@ -147,7 +146,7 @@ static int ask_page(struct list_fetch *fetch, struct http_answer *answer)
 	if (path.full || fetch->headers.full)
 		return fail(fetch, -E2BIG, "the request is too long");
 	rc = http_ask(fetch->origin, &trust, &question, answer, fetch->result.why);
-	/* Its own words for this one are meant for somebody who calls the gateway. */
+	/* Replace http_ask()'s message for this error, which is written for callers of the gateway. */
 	return rc == -ECONNREFUSED ? fail(fetch, rc, "it refused the connection") : rc;
 }
 
@@ -196,7 +195,7 @@ static void write_request(struct list_fetch *fetch, const struct provider_settin
 	text_char(&fetch->headers, '\0');
 }
 
-/* False: memory is out. */
+/* Returns false when out of memory. */
 static bool copy_optional(char **to, const char *from)
 {
 	return !from || (*to = strdup(from));

@@ -17,11 +17,11 @@ struct list_result {
 	char why[HTTP_GET_WHY_BYTES];
 };
 
-/* The provider's kind has a list_path. `credential` may be NULL. NULL: memory is out. */
+/* The provider's kind must have a list_path. `credential` may be NULL. Returns NULL when out of memory. */
 struct list_fetch *list_fetch_open(
 	const struct provider_settings *provider, const struct credential_settings *credential);
 
-void list_fetch_close(struct list_fetch *fetch); /* in place of running it; NULL is let pass */
+void list_fetch_close(struct list_fetch *fetch); /* closes without running; accepts NULL */
 
 /* Blocks for some seconds, and closes `fetch`, which may be NULL. */
 struct list_result list_fetch_run(struct list_fetch *fetch);

@@ -1,4 +1,3 @@
-/* See provider_lists.h. */
 #include "tools/tollgate/config/provider_lists.h"
 
 #include "core/clock.h"
@@ -14,24 +13,24 @@ enum { WAIT_FIRST_S = 1, WAIT_MAX_S = 30 };
 struct provider_list {
 	struct provider_list *next;
 	char *key;       /* provider, credential and URL */
-	char *models;    /* as in struct list_result; NULL: it never answered */
-	unsigned wait_s; /* between the last request, which failed, and the next; 0: none is due */
+	char *models;    /* as in struct list_result; NULL: no response yet */
+	unsigned wait_s; /* the delay from the last failure to the retry; 0: none is due */
 	uint64_t due_ns;
 };
 
 /*
- * One thread makes all retries, because a thread that has spoken TLS leaves its heap behind (tls/secret_heap.c). It
- * owns `fetch` and `result` from `asked` until `answered`.
+ * One thread makes all retries, because a thread that has used TLS leaves its heap behind (tls/secret_heap.c). It owns
+ * `fetch` and `result` from `asked` until `answered`.
  */
 struct list_retry {
 	pthread_t thread;
 	sem_t asked, answered;
-	struct provider_list *list; /* NULL: a reload has asked since */
+	struct provider_list *list; /* NULL: a reload has fetched the list since */
 	struct list_fetch *fetch;   /* NULL: none is under way */
 	struct list_result result;
 };
 
-/* The caller frees it. NULL when memory is out. */
+/* The caller frees the result. Returns NULL when out of memory. */
 static char *key_of(const struct provider_settings *provider, const struct credential_settings *credential)
 {
 	char *key;
@@ -41,7 +40,7 @@ static char *key_of(const struct provider_settings *provider, const struct crede
 		       : key;
 }
 
-/* NULL when memory is out. */
+/* Returns NULL when out of memory. */
 static struct provider_list *find_or_add(struct provider_lists *lists, const struct provider_settings *provider,
 	const struct credential_settings *credential)
 {
@@ -77,7 +76,7 @@ static void plan_retry(struct provider_list *list, bool wanted)
 	list->due_ns = clock_monotonic_ns() + list->wait_s * NS_PER_S;
 }
 
-/* Takes over the result's models. True: they differ from the last ones. */
+/* Takes over the result's models. Returns true if they differ from the last ones. */
 static bool take_result(struct provider_list *list, const struct list_result *result)
 {
 	bool differs = result->models && (!list->models || strcmp(list->models, result->models) != 0);
@@ -130,7 +129,7 @@ static void list_models(struct model_lister *lister, const struct provider_setti
 	}
 }
 
-/* ---- asking again ---- */
+/* ---- retries ---- */
 
 static bool is_list_of(const struct provider_list *list, const struct provider_settings *provider,
 	const struct credential_settings *credential)
@@ -142,7 +141,7 @@ static bool is_list_of(const struct provider_list *list, const struct provider_s
 	return same;
 }
 
-/* NULL: these settings do not have its provider and credential, or memory is out. */
+/* Returns NULL if these settings lack the list's provider and credential, or when out of memory. */
 static struct list_fetch *open_fetch(const struct provider_list *list, const struct settings *settings)
 {
 	for (unsigned i = 0; i < settings->provider_count; i++) {
@@ -159,11 +158,11 @@ static struct list_fetch *open_fetch(const struct provider_list *list, const str
 
 static void wait_for(sem_t *semaphore)
 {
-	while (sem_wait(semaphore) < 0) /* a signal has interrupted it */
+	while (sem_wait(semaphore) < 0) /* interrupted by a signal */
 		continue;
 }
 
-/* Ends when it is asked without a fetch. */
+/* The thread exits when it is woken without a fetch. */
 static void *run_retries(void *argument)
 {
 	struct list_retry *retry = argument;
@@ -175,7 +174,7 @@ static void *run_retries(void *argument)
 	return NULL;
 }
 
-/* NULL: there is no memory, or no thread. */
+/* Returns NULL if memory or the thread cannot be had. */
 static struct list_retry *open_retry(void)
 {
 	struct list_retry *retry = calloc(1, sizeof(*retry));
@@ -206,7 +205,7 @@ static void start_retry(struct provider_lists *lists, struct provider_list *list
 	sem_post(&lists->retry->asked);
 }
 
-/* The thread has answered. True: a list has changed. */
+/* Call when the thread has finished a fetch. Returns true if a list has changed. */
 static bool finish_retry(struct list_retry *retry)
 {
 	retry->fetch = NULL;

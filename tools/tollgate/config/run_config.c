@@ -1,4 +1,3 @@
-/* See run_config.h. */
 #include "tools/tollgate/config/run_config.h"
 
 #include "core/clock.h"
@@ -29,8 +28,8 @@ struct reading {
 };
 
 /*
- * A reader may be just behind, as after a batch of the access log. One that lets the wait pass gets no other until it
- * reads again, since this thread also takes the signals.
+ * Waits for stderr, whose reader may lag briefly, as after a batch of the access log. After one timeout there is no
+ * more waiting until the reader catches up, since this thread also handles signals.
  */
 static bool can_say(void)
 {
@@ -171,7 +170,7 @@ static void on_change(void *job, const char *path, const char *change)
 	reload_job_change(job, path, change);
 }
 
-/* Whoever reads "reloaded" may rely on it. The bound keeps signals answered while the tenancy waits for a disk. */
+/* "reloaded" is logged only once it is true. The bound keeps signals handled while the tenancy waits for a disk. */
 static void wait_until_current(struct node *node)
 {
 	enum { WAIT_MS_MAX = 10000 };
@@ -235,7 +234,7 @@ bool run_config_try(struct run_config *config, struct node *node, struct reload_
 	config->job = job;
 	done = reload(config, node, settings) == RELOAD_DONE;
 	config->job = NULL;
-	if (done) /* a refused draft leaves no broken file to alert of */
+	if (done) /* a refused draft leaves no broken file to alert about */
 		telemetry_count_reload(node_gateway(node)->services.telemetry, true);
 	return done;
 }
@@ -272,7 +271,7 @@ static void note_change(void *changed, const char *path, const char *change)
 	*(bool *)changed = true;
 }
 
-/* NULL: the source has been edited, and an edit waits for its author's reload. */
+/* Returns NULL if the source has been edited: an edit takes effect only with its author's reload. */
 static struct settings *load_unchanged(struct run_config *config, const struct settings *current)
 {
 	struct settings *settings;

@@ -1,4 +1,4 @@
-/* The configuration file of `tollgate run`: reading it, reading it again, and reporting on it. The control thread's. */
+/* The configuration file of `tollgate run`: loading, reloading and reporting on it. For the control thread only. */
 #ifndef TOOLS_TOLLGATE_CONFIG_RUN_CONFIG_H
 #define TOOLS_TOLLGATE_CONFIG_RUN_CONFIG_H
 
@@ -10,10 +10,10 @@
 struct run_config {
 	struct configuration source;
 	enum log_format format; /* of the current configuration; LOG_HUMAN until there is one */
-	struct log *log;        /* whose file also gets these lines; NULL: none is open */
+	struct log *log;        /* its file also gets these lines; NULL: none is open */
 	bool serving;
 	struct provider_lists lists;
-	struct reload_job *job; /* that asked for the reload under way; NULL: none */
+	struct reload_job *job; /* the job that asked for the current reload; NULL: none */
 };
 
 void run_config_read_options(struct run_config *config, const struct arguments *arguments);
@@ -26,13 +26,13 @@ void run_say(const struct run_config *config, enum log_level level, const char *
 /* `config` is a struct run_config. */
 void run_warn(void *config, const char *line);
 
-/* NULL: the file has errors, which were reported. */
+/* Returns NULL after reporting the file's errors. */
 struct settings *run_config_load(struct run_config *config);
 
 /* Warns of what the node's configuration leaves open, and of certificates that expire. */
 void run_config_review(struct run_config *config, const struct node *node);
 
-/* Tells each change that a reload does not bring about. */
+/* Reports each change that needs a restart, since a reload does not apply it. */
 void run_list_restarts(const struct settings *before, const struct settings *after,
 	void (*tell)(void *context, const char *line), void *context);
 
@@ -42,7 +42,7 @@ struct settings *run_config_load_draft(
 	struct run_config *config, struct reload_job *job, struct slice draft, struct shifts shifts);
 bool run_config_try(struct run_config *config, struct node *node, struct reload_job *job, struct settings *settings);
 
-/* Takes a draft back. `earlier` is from node_borrow_config(). False: the draft stays current, and the log says why. */
+/* Reverts a draft to `earlier`, from node_borrow_config(). False: the draft stays current, and the log says why. */
 bool run_config_revert(struct run_config *config, struct node *node, struct snapshot *earlier);
 
 /* Finishes `job`, which is NULL for a signal. */

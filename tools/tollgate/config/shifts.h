@@ -1,4 +1,4 @@
-/* How places moved when parts of a text were replaced, so that an error can point into the text as it was. */
+/* How positions moved when parts of a text were replaced, so that an error can point into the text as it was. */
 #ifndef TOOLS_TOLLGATE_CONFIG_SHIFTS_H
 #define TOOLS_TOLLGATE_CONFIG_SHIFTS_H
 

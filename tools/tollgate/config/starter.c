@@ -37,7 +37,7 @@ static const char demo[] = "providers:\n"
 			   "    price: { input: 0, output: 0 }\n"
 			   "    capabilities: [chat, streaming, tools, parallel_tools, vision, sampling]\n";
 
-/* Each "%" stands for the next string, and each "@" for it in quotes. */
+/* Each "%" is replaced by the next string, and each "@" by that string in quotes. */
 static void add(struct text *yaml, const char *pattern, ...)
 {
 	va_list strings;
@@ -54,7 +54,7 @@ static void add(struct text *yaml, const char *pattern, ...)
 	va_end(strings);
 }
 
-/* What the welcome told a shell to export names this gateway, not a provider. */
+/* Skips variables that the welcome text told the user to export: they name this gateway, not a provider. */
 static const char *first_set(const char *const *variables, const char *listen)
 {
 	for (; *variables; variables++) {
@@ -211,7 +211,7 @@ int starter_key_get(enum starter_key which, const char *data_dir, bool keep, cha
 	text_hex(&text, bytes, sizeof(bytes));
 	text_char(&text, '\0');
 	explicit_bzero(bytes, sizeof(bytes));
-	if (!keep || damage_restore_unfinished(data_dir)) /* that start fails, and the restore brings the keys */
+	if (!keep || damage_restore_unfinished(data_dir)) /* this start will fail; the restore has the keys */
 		return 0;
 	if (mkdir(data_dir, 0700) < 0 && errno != EEXIST)
 		return -errno;

@@ -6,7 +6,7 @@
 #include "route/settings/settings.h"
 
 #define STARTER_LISTEN "127.0.0.1:8080"
-#define STARTER_SETUP_FILE "setup.yaml" /* in data_dir: the provider that POST /admin/setup was given */
+#define STARTER_SETUP_FILE "setup.yaml" /* in data_dir: the provider from POST /admin/setup */
 
 enum { STARTER_BYTES = 32768, STARTER_KEY_BYTES = 258 };
 enum starter_key { STARTER_MASTER_KEY, STARTER_APP_KEY, STARTER_KEYS };
@@ -19,18 +19,18 @@ extern const struct starter_key_kind {
 
 struct starter {
 	const char *listen, *data_dir;  /* NULL: the defaults */
-	const char *keys[STARTER_KEYS]; /* NULL: its variable */
-	struct slice setup;             /* stands for STARTER_SETUP_FILE; NULL data: that is read */
+	const char *keys[STARTER_KEYS]; /* NULL: refer to the key's variable */
+	struct slice setup;             /* replaces STARTER_SETUP_FILE; NULL data: read the file */
 	bool is_file;
 };
 
 /*
- * With a provider for each key in the environment, or else that of the setup, or else the demo model.
- * -errno: STARTER_SETUP_FILE is there and cannot be read.
+ * Writes a configuration with a provider for each key in the environment, or else the setup's provider, or else the
+ * demo model. Returns -errno if STARTER_SETUP_FILE exists and cannot be read.
  */
 int starter_write(const struct starter *starter, struct text *yaml);
 
-/* The sections `providers` and `models` for one service. `base` and `key` may be NULL. */
+/* Writes the sections `providers` and `models` for one service. `base` and `key` may be NULL. */
 struct service;
 void starter_write_provider(const struct service *service, const char *base, const char *key, struct text *yaml);
 
@@ -39,7 +39,7 @@ const char *starter_example_model(const struct settings *settings);
 /* Reads the key from data_dir, which may be NULL. Otherwise makes one, and stores it if `keep`. 0 or -errno. */
 int starter_key_get(enum starter_key which, const char *data_dir, bool keep, char secret[static STARTER_KEY_BYTES]);
 
-/* How to make a first call. `app_key` is what a shell turns into the key. */
+/* Prints how to make a first call. `app_key` is a shell expression for the key. */
 void starter_print_welcome(const struct settings *settings, const char *app_key);
 void starter_print_admin(const struct settings *settings, bool made_key);
 

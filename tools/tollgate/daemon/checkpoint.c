@@ -49,7 +49,7 @@ void checkpoint_begin(struct control *control, struct control_request *request)
 	channel_send(control->backup, MESSAGE_OK, SLICE_NONE, -1);
 }
 
-/* The answer tells the command that the checkpoint was whole for all the time of its copy. */
+/* The reply confirms to the command that the checkpoint was intact during the whole copy. */
 void checkpoint_confirm(struct control *control)
 {
 	struct message message;

@@ -32,7 +32,7 @@ void control_init(struct control *control, struct run_config *config, const stru
 		.predecessor = -1,
 		.backup = -1};
 	systemd_open(&control->systemd);
-	launcher_open(&control->launcher, arguments); /* without one, `tollgate upgrade` is told so */
+	launcher_open(&control->launcher, arguments); /* without a launcher, `tollgate upgrade` gets an error */
 }
 
 /* ---- the start ---- */
@@ -71,7 +71,7 @@ static int open_folder(struct control *control)
 	return strlen(control->sockets.client_relay.sun_path) < HTTP_RELAY_PATH_BYTES ? 0 : -EMFILE;
 }
 
-/* All that can fail without the store comes first, while the predecessor still serves. */
+/* Everything that can fail without the store comes first, while the predecessor still serves. */
 static int take_over(struct control *control, const struct settings *settings, char *why, size_t why_bytes)
 {
 	int rc = successor_prepare(control, settings, why, why_bytes);
@@ -92,7 +92,7 @@ int control_inherit(
 {
 	int rc = 0;
 
-	/* Calls wait at inherited sockets already, and would be refused while other shards still start. */
+	/* Calls already wait at inherited sockets, and would be refused while other shards are starting. */
 	control->sockets.paused = control->takes_over || control->activated_count;
 	control->shard_count = shard_count;
 	control->data_dir = strdup(settings->data_dir);
@@ -112,7 +112,7 @@ int control_inherit(
 	return listeners_try(&control->sockets, settings, why, why_bytes);
 }
 
-/* The store's lock is held, so a socket of that name is a dead process's. */
+/* The store's lock is held, so a socket of that name was left by a dead process. */
 static int listen_at(const struct control *control, const char *name)
 {
 	struct sockaddr_un address = channel_address(control->folder, name);
@@ -155,7 +155,7 @@ static int listen_in_folder(struct control *control)
 	return 0;
 }
 
-/* A sandbox or a file system may forbid Unix sockets. The gateway serves there all the same. */
+/* A sandbox or a file system may forbid Unix sockets. The gateway then still serves. */
 int control_listen(struct control *control, const struct settings *settings, char *why, size_t why_bytes)
 {
 	int rc;
@@ -231,7 +231,7 @@ static void serve_request(struct control *control)
 
 	// cppcheck-suppress nullPointer ; accept4() takes NULL for an address that is not wanted
 	request.channel = accept4(control->listener, NULL, NULL, SOCK_CLOEXEC);
-	if (request.channel < 0) { /* descriptors are out: trying at once would only spin */
+	if (request.channel < 0) { /* out of descriptors: retrying at once would spin */
 		poll(NULL, 0, ACCEPT_AGAIN_MS);
 		return;
 	}
@@ -270,7 +270,7 @@ bool control_wait(struct control *control, int signals, unsigned wait_ms)
 void control_stop(struct control *control)
 {
 	if (control->listener < 0 || (control->takes_over && !control->gateway))
-		return; /* the names are another process's */
+		return; /* the names belong to another process */
 	checkpoint_end(control);
 	unlinkat(control->folder, control_name, 0);
 	unlinkat(control->folder, client_relay_name, 0);

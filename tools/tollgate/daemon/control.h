@@ -20,10 +20,10 @@ struct control {
 	char *data_dir;          /* as at the start */
 	unsigned shard_count, activated_count;
 	bool takes_over, inherits_accounts;
-	bool must_drain; /* of a retired process: the whole gateway stops */
-	bool failed;     /* it gave the store away, and nobody has it */
+	bool must_drain; /* set in a retired process when the whole gateway stops */
+	bool failed;     /* the store was released, and no process has it */
 	struct gateway_sockets sockets;
-	struct cluster_sockets cluster_sockets; /* that came from the predecessor, for the cluster to take over */
+	struct cluster_sockets cluster_sockets; /* from the predecessor, for the cluster to take over */
 	struct systemd systemd;
 	struct launcher launcher;
 	void *accounts; /* mapped from accounts_fd; NULL: none */
@@ -36,18 +36,18 @@ struct control {
 
 void control_init(struct control *control, struct run_config *config, const struct arguments *arguments);
 
-/* Takes over the sockets of socket activation; or with --take-over those of the running gateway, and frees its store.
- */
+/* Takes over the sockets of socket activation, or with --take-over those of the running gateway, which then releases
+ * its store. */
 int control_inherit(
 	struct control *control, const struct settings *settings, unsigned shard_count, char *why, size_t why_bytes);
 int control_listen(struct control *control, const struct settings *settings, char *why, size_t why_bytes);
 void control_ready(struct control *control, struct gateway *gateway);
 void control_report_failure(struct control *control, const char *why); /* in place of control_ready() */
 
-/* Serves other processes until something happens or `wait_ms` are over. True: `signals` can be read. */
+/* Serves other processes until an event or until `wait_ms` have passed. Returns true if `signals` is readable. */
 bool control_wait(struct control *control, int signals, unsigned wait_ms);
 
-void control_stop(struct control *control); /* while the store is still locked */
+void control_stop(struct control *control); /* call while the store is still locked */
 void control_fini(struct control *control);
 
 /* ---- between this folder's files ---- */

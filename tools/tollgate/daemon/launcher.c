@@ -1,4 +1,3 @@
-/* See launcher.h. */
 #include "tools/tollgate/daemon/launcher.h"
 
 #include "tools/tollgate/client/channel.h"
@@ -17,7 +16,7 @@
 enum { FIRST_FD = 3 };
 static const char report_variable[] = "TOLLGATE_LAUNCHED";
 
-/* By the path that this program was started with, so that a new file or a changed link counts. */
+/* Use the path that this program was started with, so that a new file or a changed link takes effect. */
 static const char *program_path(void)
 {
 	return (const char *)getauxval(AT_EXECFN);
@@ -51,7 +50,7 @@ static _Noreturn void become_successor(const struct arguments *arguments, int re
 	fail(report);
 }
 
-/* The process in between ends at once, so the service manager is the successor's parent. */
+/* The intermediate process exits at once, so the service manager is the successor's parent. */
 static void launch(const struct arguments *arguments, int report)
 {
 	pid_t between = fork(), successor;
@@ -70,7 +69,7 @@ static void launch(const struct arguments *arguments, int report)
 	_exit(0);
 }
 
-/* It keeps no other descriptor: a listening socket has to close with its gateway. */
+/* The launcher keeps no other descriptor: a listening socket has to close with its gateway. */
 static _Noreturn void run_launcher(const struct arguments *arguments, int channel)
 {
 	struct message message;

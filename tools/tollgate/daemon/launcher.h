@@ -1,7 +1,7 @@
 /*
- * The launcher starts a gateway's successor. A gateway cannot: its system call filter forbids that, and would be
- * inherited. So it forks this small process first, which can do one thing: run the gateway's own command line again,
- * with --take-over. The successor so gets the same user, environment, standard error and service.
+ * The launcher starts a gateway's successor. The gateway cannot: its system call filter forbids that, and would be
+ * inherited. So it first forks this small process, which can do one thing: run the gateway's command line again, with
+ * --take-over. The successor thus gets the same user, environment, standard error and service.
  */
 #ifndef TOOLS_TOLLGATE_DAEMON_LAUNCHER_H
 #define TOOLS_TOLLGATE_DAEMON_LAUNCHER_H
@@ -15,7 +15,7 @@ struct launcher {
 	pid_t pid;
 };
 
-/* Before any thread starts. The launcher ends with this process. 0 or -errno. */
+/* Call before any thread starts. The launcher ends with this process. Returns 0 or -errno. */
 int launcher_open(struct launcher *launcher, const struct arguments *arguments);
 void launcher_close(struct launcher *launcher);
 

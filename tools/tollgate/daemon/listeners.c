@@ -1,6 +1,6 @@
 /*
- * Shards share each address among them (SO_REUSEPORT), and so would a second gateway: each would get a part of the
- * calls, by mistake more often than by wish. So each address is first asked for alone.
+ * Shards share each address (SO_REUSEPORT), and so would a second gateway, which would get a part of the calls, most
+ * likely by mistake. So each address is first bound exclusively as a test.
  */
 #include "tools/tollgate/daemon/listeners.h"
 
@@ -85,7 +85,7 @@ int listeners_add(struct gateway_sockets *sockets, int fd, int listener)
 	return 0;
 }
 
-/* Connections inherit its TCP options. */
+/* Accepted connections inherit the listener's TCP options. */
 static bool prepare_inherited(int fd, struct sockaddr_storage *address)
 {
 	socklen_t address_bytes = sizeof(*address), flag_bytes = sizeof(int);
@@ -117,8 +117,8 @@ int listeners_adopt(
 }
 
 /*
- * Closing a socket resets the connections in its queue. So all inherited ones stay in use, and further shards share
- * them: a socket of their own would take its queue along if this process failed to start.
+ * Closing a socket resets the connections in its queue. So all inherited sockets stay in use, and further shards share
+ * them: a new socket would lose its queue if this process failed to start.
  */
 static int spread(struct gateway_sockets *sockets, int listener, unsigned shard_count)
 {

@@ -5,15 +5,15 @@
 #include "route/gateway/sockets.h"
 #include "route/settings/settings.h"
 
-/* These two take the socket over, also on failure. -ENOENT: it has no configured address. */
+/* Both take ownership of the socket, even on failure. -ENOENT: the socket's address is not configured. */
 int listeners_add(struct gateway_sockets *sockets, int fd, int listener);
 int listeners_adopt(
 	struct gateway_sockets *sockets, int fd, const struct settings *settings, char *why, size_t why_bytes);
 
-/* Whether the addresses without an inherited socket are free. */
+/* Checks that the addresses without an inherited socket are free. */
 int listeners_try(const struct gateway_sockets *sockets, const struct settings *settings, char *why, size_t why_bytes);
 
-/* Opens those, and gives every shard at least one socket of each listener. */
+/* Opens the missing sockets, and gives every shard at least one socket of each listener. */
 int listeners_complete(struct gateway_sockets *sockets, const struct settings *settings, unsigned shard_count,
 	char *why, size_t why_bytes);
 

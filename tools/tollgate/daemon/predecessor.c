@@ -99,7 +99,7 @@ static int send_descriptors(const struct control *control, int channel, char why
 	return rc;
 }
 
-/* Waits a moment, without starving the log or the watchdog. True: `channel` can be read. */
+/* Waits a moment, without starving the log or the watchdog. Returns true if `channel` is readable. */
 static bool tick(struct control *control, int channel)
 {
 	log_flush(control->gateway->log);
@@ -172,7 +172,7 @@ static int hand_over(struct control *control, const struct control_request *requ
 		return rc;
 	}
 	systemd_notify(&control->systemd, "MAINPID=%d", (int)request->peer.pid);
-	control->systemd.address_bytes = 0; /* the successor speaks for the service */
+	control->systemd.address_bytes = 0; /* the successor notifies from now on */
 	channel_send(request->channel, MESSAGE_OK, SLICE_NONE, -1);
 	retire(control, &handover);
 	run_say(control->config, LOG_INFO,

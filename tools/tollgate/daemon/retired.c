@@ -1,6 +1,6 @@
 /*
- * What a retired process asks of the serving one, and the answers. Each question has a connection of its own, which
- * waits in the control socket's queue during another hand-over, and so always reaches the process that has the store.
+ * A retired process's requests to the serving one, and the replies. Each request has its own connection, which waits in
+ * the control socket's queue during another hand-over, and so always reaches the process that has the store.
  */
 #include "tools/tollgate/daemon/control.h"
 
@@ -55,7 +55,7 @@ static int unpack_found(struct unpacker u, struct vault_found *found)
 	return result;
 }
 
-/* On the keeper's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
+/* Runs on the keeper's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
 int retired_forward_kept(void *control, struct store_sealed *asked)
 {
 	size_t bytes = asked->row.value.size + KEPT_FIELDS_BYTES;
@@ -79,7 +79,7 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 	return rc;
 }
 
-/* A retired process does not know which others live, so it takes nobody's claim. Its client's retry comes here. */
+/* A retired process does not know which others live, so it never takes over a claim. The client's retry comes here. */
 static bool replaces_nothing(struct slice found, struct slice value)
 {
 	(void)found;
@@ -114,7 +114,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 	store_sealed_fini(&asked);
 }
 
-/* ---- keys: the question is sorted rows, and the answer is the same with `end` and `draining` filled in ---- */
+/* ---- keys: the request is sorted rows, and the reply is the same with `end` and `draining` filled in ---- */
 
 struct key_row {
 	char id[31]; /* padded with NULs */
@@ -130,7 +130,7 @@ struct key_list {
 struct keys {
 	struct key_list *list;
 	size_t count, capacity;
-	struct gateway_shard *shard; /* whose snapshot answers */
+	struct gateway_shard *shard; /* the shard whose snapshot is used */
 };
 
 static_assert(sizeof(((struct key_settings *)NULL)->id) <= sizeof(((struct key_row *)NULL)->id), "an id fits its row");
@@ -189,7 +189,7 @@ static void drop_repeats(struct keys *keys)
 	keys->count = count;
 }
 
-/* While nobody answers, nobody can revoke a key either. */
+/* A missing reply is harmless: while no process replies, no key can be revoked either. */
 void retired_check_keys(struct control *control)
 {
 	struct gateway *gateway = control->gateway;

@@ -1,6 +1,6 @@
 /*
- * See run_seccomp.h. Any other call fails with ENOSYS, so a library that has learnt a newer call falls back to the
- * older one. That also turns clone3(), whose flags a filter cannot read, into clone().
+ * Any call not listed here fails with ENOSYS, so a library that knows a newer call falls back to the older one. That
+ * also turns clone3(), whose flags a filter cannot read, into clone().
  */
 #include "tools/tollgate/daemon/run_seccomp.h"
 
@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 
 static const int allowed[] = {
-	/* The rings that exist. */
+	/* Rings that already exist. */
 	SCMP_SYS(io_uring_enter),
 	SCMP_SYS(io_uring_register),
 	/* Memory. */
@@ -114,7 +114,7 @@ static const int allowed[] = {
 	/* librdkafka's threads wake each other. */
 	SCMP_SYS(pipe),
 	SCMP_SYS(pipe2),
-	/* The control socket, and the launcher's end. */
+	/* The control socket, and the launcher's exit. */
 	SCMP_SYS(accept4),
 	SCMP_SYS(geteuid),
 	SCMP_SYS(wait4),

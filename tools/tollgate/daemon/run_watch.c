@@ -1,4 +1,3 @@
-/* See run_watch.h. */
 #include "tools/tollgate/daemon/run_watch.h"
 
 #include "core/clock.h"
@@ -74,7 +73,7 @@ static void watch_damage(struct run_watch *watch)
 	watch->damage = damage;
 }
 
-/* At the limit descriptors come and go, so a sample seldom finds all in use. Two marks keep the log from fluttering. */
+/* Near the limit a sample seldom finds all descriptors in use. Two thresholds keep the log from flapping. */
 static void watch_descriptors(struct run_watch *watch, const struct process_metrics *process)
 {
 	uint64_t used = metric_get(&process->open_fds), limit = metric_get(&process->max_fds);

@@ -12,15 +12,15 @@ struct run_watch {
 	struct process_sampler sampler;
 	struct live_sampler live;
 	uint64_t next_ns, failed_commits;
-	const char *damage;                            /* the store's, as last logged */
+	const char *damage;                            /* the store's damage, as last logged */
 	bool disk_low, store_failing, descriptors_out; /* as last logged */
 };
 
-/* Before the store opens: says which directory that is, and whether it is new. */
+/* Call before the store opens. Logs the data directory, and whether it is new. */
 void run_say_data_dir(const struct run_config *config, const char *data_dir);
 
 void run_watch_open(struct run_watch *watch, struct run_config *config, struct node *node);
-void run_watch_tick(struct run_watch *watch);   /* while serving; it works once a second */
+void run_watch_tick(struct run_watch *watch);   /* call while serving; works once a second */
 void run_watch_retire(struct run_watch *watch); /* sends the live page to the next process */
 void run_watch_close(struct run_watch *watch);
 

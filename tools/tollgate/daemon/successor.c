@@ -50,7 +50,7 @@ static int keep_descriptor(
 		return listeners_add(&control->sockets, fd, SOCKET_ADMIN_RELAY);
 	default:
 		rc = listeners_adopt(&control->sockets, fd, settings, why, why_bytes);
-		return rc == -ENOENT ? 0 : rc; /* the address has left the configuration */
+		return rc == -ENOENT ? 0 : rc; /* the address is no longer configured */
 	}
 }
 
@@ -92,7 +92,7 @@ static int step(struct control *control, enum message_type type, char *why, size
 	return rc;
 }
 
-/* A process that was killed may close its connection before its lock. */
+/* A process that was killed may close its connection before it releases its lock. */
 static int wait_for_lock(const char *data_dir, char *why, size_t why_bytes)
 {
 	enum { TRIES = 500, TRY_AGAIN_MS = 10 };

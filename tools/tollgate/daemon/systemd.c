@@ -1,4 +1,3 @@
-/* See systemd.h. */
 #include "tools/tollgate/daemon/systemd.h"
 
 #include "core/clock.h"
@@ -11,7 +10,7 @@
 
 enum { PROBES_A_PERIOD = 4, SOCKETS_MAX = 4096, BUSY_S = 600 };
 
-/* 0: not set, or no number. */
+/* Returns 0 if the variable is unset or not a number. */
 static uint64_t variable(const char *name)
 {
 	const char *value = getenv(name);
@@ -61,7 +60,7 @@ void systemd_open(struct systemd *systemd)
 	channel_set_timeout(systemd->fd, 1);
 }
 
-/* A message that is lost shows at the manager, as a timeout. */
+/* Errors are ignored: the service manager sees a lost message as a timeout. */
 void systemd_notify(const struct systemd *systemd, const char *format, ...)
 {
 	char text[1024];

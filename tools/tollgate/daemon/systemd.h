@@ -1,4 +1,4 @@
-/* What the gateway tells a service manager, by the protocol of sd_notify(3). Without one, every call does nothing. */
+/* Notifies a service manager by the protocol of sd_notify(3). Without one, every call does nothing. */
 #ifndef TOOLS_TOLLGATE_DAEMON_SYSTEMD_H
 #define TOOLS_TOLLGATE_DAEMON_SYSTEMD_H
 
@@ -16,17 +16,17 @@ struct systemd {
 	} probes[SETTINGS_SHARDS_MAX];
 };
 
-/* Of zeroed memory, before any thread starts. It leaves the environment fit for a successor. */
+/* Takes zeroed memory; call before any thread starts. Leaves the environment fit for a successor. */
 void systemd_open(struct systemd *systemd);
 void systemd_notify(const struct systemd *systemd, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Feeds the watchdog while every shard turns. To be called several times a second. */
+/* Feeds the watchdog as long as every shard's loop runs. Call several times a second. */
 void systemd_tick(struct systemd *systemd, struct gateway *gateway);
 
-/* Around work that keeps the control thread from that: the watchdog is patient in between. */
+/* Call around work that keeps the control thread from ticking. The watchdog's timeout is longer in between. */
 void systemd_set_busy(const struct systemd *systemd, bool busy);
 
-/* The sockets of socket activation are so many descriptors from SYSTEMD_FIRST_SOCKET on. Only the first call tells. */
+/* Returns the number of activated sockets, which begin at SYSTEMD_FIRST_SOCKET. Only the first call reports them. */
 enum { SYSTEMD_FIRST_SOCKET = 3 };
 unsigned systemd_take_sockets(void);
 

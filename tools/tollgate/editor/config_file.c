@@ -58,7 +58,7 @@ static const char *folder_of(struct edit *edit, const char *path)
 	return edit_print(edit, "%.*s", (int)(strrchr(path, '/') + 1 - path), path);
 }
 
-/* The mode counts even for root, whom the kernel would let write. */
+/* Respect a read-only mode even as root, whom the kernel would let write. */
 static const char *why_read_only(struct edit *edit, const char *path)
 {
 	struct statx status;
@@ -168,7 +168,7 @@ static bool make_current(struct edit *edit, struct slice text, const char *draft
 	return false;
 }
 
-/* What was written on the host in the last moment goes to the history. */
+/* First saves the file to the history, in case it was edited on the host at the last moment. */
 static int replace_file(struct edit *edit, const char *draft)
 {
 	struct slice latest = SLICE_NONE;
@@ -179,7 +179,7 @@ static int replace_file(struct edit *edit, const char *draft)
 	return rc == 0 && rename(draft, edit->file.path) < 0 ? -errno : rc;
 }
 
-/* A reload would not lead back: the file may be invalid, or may hold an edit that was never current. */
+/* Revert to the snapshot, not by a reload: the file may be invalid, or hold an edit that was never current. */
 static void save_or_revert(struct edit *edit, struct slice text, const char *draft, struct snapshot *earlier)
 {
 	int rc = replace_file(edit, draft);
@@ -198,7 +198,7 @@ void config_file_apply(struct edit *edit, struct slice text)
 	struct snapshot *earlier = node_borrow_config(edit->editor->node);
 	int rc = edit->memory.failed ? -ENOMEM : text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : 0;
 
-	unlink(draft); /* of a crash */
+	unlink(draft); /* left by a crash */
 	if (rc == 0 && edit->file.text.data)
 		rc = history_add(edit, edit->file.text, SLICE_NONE);
 	if (rc == 0)

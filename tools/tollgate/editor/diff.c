@@ -1,5 +1,4 @@
-/* See diff.h. After a difference it goes on at the nearest pair of equal lines: not always the shortest diff, but
- * quick. */
+/* After a difference the diff resumes at the nearest pair of equal lines: not always minimal, but fast. */
 #include "tools/tollgate/editor/diff.h"
 
 #include "core/text.h"
@@ -21,7 +20,7 @@ struct lines {
 struct step {
 	char sign;
 	struct slice line;
-	size_t before, after; /* lines of each text in front of it */
+	size_t before, after; /* lines of each text before this step */
 };
 
 static struct lines split(struct slice text, struct config_memory *memory)
@@ -52,7 +51,7 @@ static void find_equal(const struct lines *a, const struct lines *b, size_t *rem
 	*added = b->count - b->done;
 }
 
-/* A step without a line follows the last. */
+/* Returns the number of steps. A sentinel step without a line follows the last. */
 static size_t compare(struct lines a, struct lines b, struct step *steps)
 {
 	size_t count = 0, removed, added;

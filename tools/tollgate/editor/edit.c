@@ -1,4 +1,4 @@
-/* A job's body and its answer: see edit.h. */
+/* A job's body and its response: see edit.h. */
 #include "tools/tollgate/editor/edit.h"
 
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-/* One job of the editor, as the files of this folder share it. All its texts lie in `memory`, which is wiped. */
+/* One job of the editor, as the files of this folder share it. All its texts are in `memory`, which is wiped. */
 #ifndef TOOLS_TOLLGATE_EDITOR_EDIT_H
 #define TOOLS_TOLLGATE_EDITOR_EDIT_H
 
@@ -10,8 +10,8 @@ enum { EDIT_FILE_BYTES_MAX = 1 << 20 };
 
 struct config_file {
 	const char *source;    /* "file", "litellm" or "environment" */
-	char path[PATH_MAX];   /* behind any links */
-	struct slice text;     /* NULL data: it cannot be shown */
+	char path[PATH_MAX];   /* with links resolved */
+	struct slice text;     /* NULL data: the file cannot be shown */
 	const char *read_only; /* why, in a sentence; NULL: it can be written */
 };
 
@@ -20,17 +20,17 @@ struct edit {
 	struct reload_job *job;
 	struct config_memory memory;
 	struct config_report errors, warnings;
-	struct shifts shifts; /* by the secrets that were put into the posted text */
+	struct shifts shifts; /* caused by restoring secrets in the posted text */
 	struct json_parser *body;
 	struct config_file file;
 };
 
-/* edit.c. What returns false or NULL data has refused the job. */
-bool edit_read_body(struct edit *edit, const char *const *fields);  /* an object of these strings, up to NULL */
+/* edit.c. A function that returns false or NULL data has refused the job. */
+bool edit_read_body(struct edit *edit, const char *const *fields);  /* an object with these fields; NULL ends them */
 struct slice edit_field(const struct edit *edit, const char *name); /* NULL data: it is absent */
 bool edit_requires(struct edit *edit, const char *name);
 const char *edit_print(struct edit *edit, const char *format, ...) __attribute__((format(printf, 2, 3)));
-struct text edit_text(struct edit *edit, size_t capacity); /* full when memory is out */
+struct text edit_text(struct edit *edit, size_t capacity); /* full when out of memory */
 void edit_answer(struct edit *edit, const struct text *json);
 
 /* config_file.c */
@@ -41,7 +41,7 @@ struct slice config_version(struct edit *edit, struct slice text);
 bool config_file_is_writable(struct edit *edit);
 void config_file_refuse_changed(struct edit *edit);
 
-/* Makes `text` both current and the file's content, or neither. */
+/* Makes `text` both the running configuration and the file's content, or neither. */
 void config_file_apply(struct edit *edit, struct slice text);
 
 /* history.c. `actor` has NULL data for a version that was written by other means. */

@@ -1,4 +1,4 @@
-/* See editor.h. This file shows, checks and applies a text. */
+/* Shows, checks and applies a configuration's text: see editor.h. */
 #include "tools/tollgate/editor/edit.h"
 
 #include "core/json_write.h"
@@ -12,7 +12,7 @@
 
 enum {
 	MEMORY_BYTES_MAX = 512 << 20,
-	ESCAPED_BYTES = 6, /* of a byte in JSON, at most */
+	ESCAPED_BYTES = 6, /* the most that one byte takes in JSON */
 	FRAME_BYTES = 16 * PATH_MAX,
 	CHANGES_BYTES = 64 << 10,
 };
@@ -29,7 +29,7 @@ static struct slice hidden(struct edit *edit, struct slice text)
 	return text.data ? secrets_hide(&secrets, text) : SLICE_NONE;
 }
 
-/* NULL data: see edit->errors. */
+/* On failure returns NULL data, and fills edit->errors. */
 static struct slice posted_text(struct edit *edit)
 {
 	const struct secrets secrets = secrets_of(edit);
@@ -104,7 +104,7 @@ static void on_general_warning(void *edit, const char *message)
 	on_warning(edit, 0, 0, message);
 }
 
-/* Those that do not fit are left out. */
+/* Changes that do not fit are left out. */
 static void print_change(void *context, const char *path, const char *change)
 {
 	struct text *list = context, json = *list;
@@ -184,7 +184,7 @@ static void check(struct edit *edit)
 
 /* ---- applying ---- */
 
-/* False: the job was refused. */
+/* Returns false if the job was refused. */
 static bool begin_change(struct edit *edit, const char *const *fields)
 {
 	bool valid = edit_read_body(edit, fields) && config_file_is_writable(edit);

@@ -10,12 +10,12 @@
 struct editor {
 	struct run_config *config;
 	struct node *node;
-	char data_dir[PATH_MAX];     /* of the start: a reload does not move it */
-	char price_update[PATH_MAX]; /* the file in it */
+	char data_dir[PATH_MAX];     /* as at the start: a reload does not move it */
+	char price_update[PATH_MAX]; /* a file in data_dir */
 	uint8_t salt[SECRETS_SALT_BYTES];
 };
 
 void editor_init(struct editor *editor, struct run_config *config, struct node *node);
-void editor_serve(const struct editor *editor, struct reload_job *job); /* and finishes it */
+void editor_serve(const struct editor *editor, struct reload_job *job); /* also finishes the job */
 
 #endif

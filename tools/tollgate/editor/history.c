@@ -65,7 +65,7 @@ static int write_version(struct edit *edit, uint64_t id, struct slice content)
 		return -ENOMEM;
 	if (mkdir(folder_of(edit), 0700) < 0 && errno != EEXIST)
 		return -errno;
-	unlink(draft); /* of a crash */
+	unlink(draft); /* left by a crash */
 	rc = private_file_create(draft, content);
 	if (rc == 0 && rename(draft, path_of(edit, id)) < 0)
 		return -errno;

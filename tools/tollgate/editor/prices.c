@@ -1,6 +1,6 @@
 /*
- * /admin/catalog: storing and forgetting an update of prices. As with the configuration file, the new state becomes
- * current first and then takes the file's name.
+ * /admin/catalog: storing and removing a price update. As with the configuration file, the new state becomes current
+ * first and then takes the file's name.
  */
 #include "tools/tollgate/editor/edit.h"
 
@@ -20,7 +20,7 @@ static void refuse_write(struct edit *edit, int rc, bool unchanged)
 		SLICE_NONE);
 }
 
-/* `draft` NULL: no update is to be left. */
+/* Stores the draft, or removes the stored update if `draft` is NULL. */
 static int store(const struct editor *editor, const char *draft)
 {
 	if (draft)
@@ -67,7 +67,7 @@ static void report_error(void *context, unsigned line, unsigned column, const ch
 	reload_job_error(edit->job, edit_print(edit, "text:%u:%u: %s", line, column, message));
 }
 
-/* False: the job was refused. */
+/* Returns false if the job was refused. */
 static bool check_draft(struct edit *edit, const char *draft)
 {
 	const struct catalog_source *update = settings_catalog_load(draft, &edit->memory, report_error, edit);
@@ -87,7 +87,7 @@ void prices_update(struct edit *edit)
 
 	if (!edit_read_body(edit, (const char *const[]){"text", NULL}) || !edit_requires(edit, "text"))
 		return;
-	unlink(draft); /* of a crash */
+	unlink(draft); /* left by a crash */
 	rc = private_file_create(draft, edit_field(edit, "text"));
 	if (rc < 0)
 		refuse_write(edit, rc, true);

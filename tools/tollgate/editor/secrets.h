@@ -1,7 +1,7 @@
 /*
- * A configuration's text without its secrets, and back. A secret stands as <secret-HASH>, and all other bytes stay.
- * Secrets are the values of secret and of unknown fields, unless they only name a variable, and words in comments that
- * look like keys. Pure. Results lie in `memory`.
+ * Hides the secrets in a configuration's text, and restores them. A secret becomes <secret-HASH>, and all other bytes
+ * stay. Secrets are the values of secret and of unknown fields, unless they only name a variable, and words in comments
+ * that look like keys. Pure. Results are allocated in `memory`.
  */
 #ifndef TOOLS_TOLLGATE_EDITOR_SECRETS_H
 #define TOOLS_TOLLGATE_EDITOR_SECRETS_H
@@ -12,13 +12,13 @@
 enum { SECRETS_SALT_BYTES = 32 };
 
 struct secrets {
-	const uint8_t *salt; /* random, so that a placeholder lets nobody test a guess */
+	const uint8_t *salt; /* random, so that a placeholder cannot be used to test a guess */
 	struct config_memory *memory;
 	struct config_report *errors;
 	struct shifts *shifts; /* secrets_restore() sets them: from `edited` to its result */
 };
 
-/* NULL data: the text is not YAML, so nobody knows where its secrets are. */
+/* Returns NULL data if the text is not YAML, since its secrets cannot be found then. */
 struct slice secrets_hide(const struct secrets *secrets, struct slice yaml);
 
 /* Puts the secrets of `original` into `edited`, where they stay hidden and unchanged. NULL data: see the errors. */

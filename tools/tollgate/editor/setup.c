@@ -1,6 +1,6 @@
 /*
- * The first provider. Its `providers` and `models` replace those of the file. A gateway without a file keeps them in
- * data_dir, where the starter finds them.
+ * Setting up the first provider, whose `providers` and `models` replace those of the file. A gateway without a file
+ * keeps them in data_dir, where the starter finds them.
  */
 #include "tools/tollgate/editor/edit.h"
 
@@ -87,7 +87,7 @@ static bool write_sections(struct edit *edit, struct text *yaml)
 
 struct trial {
 	struct edit *edit;
-	const char *error; /* the first */
+	const char *error; /* the first error */
 };
 
 static void on_error(void *context, unsigned line, unsigned column, const char *message)
@@ -114,7 +114,7 @@ static void answer_trial(const struct trial *trial, const struct settings *setti
 	edit_answer(trial->edit, &json);
 }
 
-/* Listing models takes the key, and costs nothing. */
+/* Tests the key by listing models, which needs the key and costs nothing. */
 void setup_test(struct edit *edit)
 {
 	struct text yaml = edit_text(edit, STARTER_BYTES);
@@ -139,7 +139,7 @@ void setup_test(struct edit *edit)
 
 struct layout {
 	struct slice lines;  /* after any byte order mark */
-	struct slice indent; /* of the sections' names */
+	struct slice indent; /* the indent of section names */
 	bool crlf, flow;
 };
 
@@ -175,7 +175,7 @@ static bool begins_section(struct slice line, struct slice name)
 	       slice_starts_with(skip(slice_after(line, name.size), "\"' \t"), SLICE(":"));
 }
 
-/* Returns what is left from the document's end marker on. */
+/* Returns the rest of the text, from the document's end marker on. */
 static struct slice copy_other_sections(const struct layout *layout, struct text *yaml)
 {
 	struct slice rest = layout->lines;

@@ -1,4 +1,4 @@
-/* See genai_prices.h. This file walks providers and models. */
+/* Walks the providers and models of the data: see genai_prices.h. */
 #include "tools/tollgate/genai_prices/reader.h"
 
 #include "route/providers/catalog/model_names.h"
@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { NAMES_BYTES_MAX = 7680 /* with the id, less than a row may have */, SECTION_NAMES_BYTES_MAX = 1 << 20 };
+enum { NAMES_BYTES_MAX = 7680 /* with the id, below a row's limit */, SECTION_NAMES_BYTES_MAX = 1 << 20 };
 
-/* Those that are no kind of provider are in route/providers/catalog/model_names.c. */
+/* Names that are not a provider kind are listed in route/providers/catalog/model_names.c. */
 static const struct provider {
 	const char *name, *id; /* in the catalog and in the data */
 	const char *models;    /* patterns of the ids that are taken; NULL: all, and those of its fallback providers */
-	unsigned min_audio_s;  /* the package has this in its code, not in its data */
+	unsigned min_audio_s;  /* genai-prices has this in its code, not in its data */
 } providers[] = {
 	{"openai", .id = "openai"},
 	{"anthropic", .id = "anthropic"},
@@ -36,14 +36,14 @@ static const struct provider {
 
 enum { PROVIDER_COUNT = sizeof(providers) / sizeof(providers[0]) };
 
-/* Ids that are the data's own labels, and no name that a provider takes. */
+/* Ids that are the data's own labels, which no provider accepts as a model name. */
 #define LABELS "regional.* ft:* moderation *-"
 
 struct section {
 	struct genai_reader *reader;
 	const char *models; /* as in struct provider */
 	struct text *yaml;
-	struct text earlier; /* the patterns of each row so far, with a NUL behind each row's */
+	struct text earlier; /* the patterns of each row so far, with a NUL after each row */
 	unsigned row_count;
 };
 
@@ -57,7 +57,7 @@ static bool is_taken_earlier(const struct section *section, const char *id)
 	return false;
 }
 
-/* Wildcards need whole names, and some rules have only patterns. So the id comes first where it finds this row. */
+/* Wildcards need whole names, and some rules have only patterns. So the id comes first if it resolves to this row. */
 static void write_names(struct section *section, const char *id, const char *patterns)
 {
 	bool is_name = genai_is_literal(slice_of_string(id)) && !model_patterns_match(LABELS, id) &&
@@ -120,7 +120,7 @@ static struct slice id_of(struct genai_reader *reader, json_ref object)
 	return genai_expect(reader, id, JSON_STRING, "id") ? json_string(reader->json, id) : SLICE("");
 }
 
-/* A provider's fallback lends it the standard prices alone. */
+/* A fallback provider contributes only its standard prices. */
 static void write_models(struct section *section, json_ref provider, bool is_own)
 {
 	struct genai_reader *reader = section->reader;
@@ -204,7 +204,7 @@ static bool is_known(struct slice id)
 	return false;
 }
 
-/* Reads every provider into nothing, since data with a mistake anywhere is not to be trusted. */
+/* Checks every provider without writing it, since data with a mistake anywhere cannot be trusted. */
 static void check_providers(struct genai_reader *reader, json_ref list)
 {
 	const struct json_parser *json = reader->json;
@@ -226,7 +226,7 @@ static void check_providers(struct genai_reader *reader, json_ref list)
 	text_string(unused, unused->size ? "\n" : "");
 }
 
-/* JSON_NONE after an error. */
+/* Returns JSON_NONE after an error. */
 static json_ref find_list(struct genai_reader *reader)
 {
 	json_ref list = genai_member(reader, 0, "providers"), units = genai_member(reader, 0, "units");

@@ -19,7 +19,7 @@ struct genai_conversion {
 	char error[GENAI_ERROR_BYTES]; /* where the data is wrong, and what was expected */
 };
 
-/* False: see `error`, and use nothing else. */
+/* On failure returns false, and only `error` is valid. */
 bool genai_convert(const struct json_parser *data, struct genai_conversion *conversion);
 
 #endif

@@ -8,7 +8,7 @@
 
 enum { QUOTED_BYTES_MAX = 100 };
 
-/* The one lookahead that the data has. It stands in an `and`, beside a rule that speech models would match too. */
+/* The one lookahead that the data has. It appears in an `and`, beside a rule that speech models would match too. */
 #define NOT_SPEECH "^(?!.*-[tT][tT][sS](?:$|-))"
 
 static bool is_literal(char c)
@@ -38,7 +38,7 @@ static bool is_plain(char c)
 	return isalnum((unsigned char)c) || (c && strchr("_/:@-", c));
 }
 
-/* A piece of a regular expression that stands for one character, as the same in a pattern. NULL data: another piece. */
+/* Converts a one-character piece of a regular expression to a pattern. Returns NULL data for any other piece. */
 static struct slice take_atom(struct slice *rest)
 {
 	struct slice atom = slice_of(rest->data, 1);
@@ -135,7 +135,7 @@ static bool write_text_rule(struct genai_reader *reader, json_ref value, struct 
 	return false;
 }
 
-/* `value` is the rule's only member. False: no pattern stands for it. */
+/* `value` is the rule's only member. Returns false if no pattern can express it. */
 static bool write_rule(struct genai_reader *reader, json_ref value, struct text *patterns)
 {
 	const struct json_parser *json = reader->json;

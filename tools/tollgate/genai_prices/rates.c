@@ -7,14 +7,14 @@ enum { MILLION = 1000000, RATE_MAX = MILLION /* in the data's units; the catalog
 
 struct unit {
 	const char *key;
-	int64_t per;      /* the data's rate is for so many tokens, characters, searches or seconds */
+	int64_t per;      /* the data's rate is for this many tokens, characters, searches or seconds */
 	const char *name; /* NULL: only some calls incur it, and the gateway does not count it */
 	unsigned divisor; /* to the catalog's unit, which then has nine decimals; 0: the same unit, with six */
 	bool tiered;      /* the catalog has another rate for long prompts */
 	int rate_max;     /* in the data's unit, where the catalog takes less than RATE_MAX */
 };
 
-/* Of two neighbours with one name, the first that a price has is taken. */
+/* If two adjacent rows have the same name, the first that a price has is used. */
 static const struct unit units[] = {
 	{"input_mtok", MILLION, "input", .tiered = true},
 	{"cache_read_mtok", MILLION, "cached_input", .tiered = true},
@@ -172,7 +172,7 @@ static void take_rate(struct genai_reader *reader, json_ref rate, struct price *
 			price->above_tokens = start_of(reader, tier);
 }
 
-/* Each with a comma before it. */
+/* Writes each rate with a comma before it. */
 static void write_rates(const struct genai_reader *reader, const json_ref *rates, struct text *yaml)
 {
 	const char *written = "";

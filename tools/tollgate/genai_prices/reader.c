@@ -1,4 +1,4 @@
-/* Types of values, and what is said of wrong and of unusable ones: see reader.h. */
+/* Checks the types of values, and reports wrong and unusable ones: see reader.h. */
 #include "tools/tollgate/genai_prices/reader.h"
 
 #include <ctype.h>
@@ -20,7 +20,7 @@ bool genai_refuse(struct genai_reader *reader, json_ref value, const char *what,
 	return false;
 }
 
-/* Adds " PLACE" to the line that has a newline at `end`. A model's prices may all have the same cause. */
+/* Adds " PLACE" to the line that has a newline at `end`. Skips a repeat of the last place. */
 static void add_place(struct text *unused, char *end, const char *place)
 {
 	const size_t offset = (size_t)(end - unused->data), rest = unused->size - offset, size = strlen(place);

@@ -8,8 +8,8 @@ struct genai_reader {
 	const struct json_parser *json;
 	struct genai_conversion *conversion;
 	char place[256];      /* the provider and the model that are being read */
-	bool quiet;           /* the model is only checked, or has been read before */
-	unsigned min_audio_s; /* of the provider */
+	bool quiet;           /* the model is only being checked, or was read before */
+	unsigned min_audio_s; /* the provider's minimum */
 };
 
 /* reader.c. Only the first error is kept, so a walk may go on after one. Both return false. */
@@ -21,7 +21,7 @@ bool genai_read_count(struct genai_reader *reader, json_ref value, const char *w
 
 /* match.c. Appends the patterns of a match rule, each with a space before it. */
 void genai_write_patterns(struct genai_reader *reader, json_ref rule, struct text *patterns);
-bool genai_is_literal(struct slice name); /* it can stand in a row's names, and matches only itself */
+bool genai_is_literal(struct slice name); /* is valid in a row's names, and matches only itself */
 
 /* rates.c. Each layer is a checked object of rates, and the first that has a rate decides it. */
 void genai_check_units(struct genai_reader *reader, json_ref units);

@@ -1,6 +1,6 @@
 /*
- * When which rates of a model hold: by day, hour and service tier. The data has lists of conditions. This file asks
- * them at each moment where one begins or ends, and writes each answer as a whole price. See reader.h.
+ * Which rates of a model apply by day, hour and service tier. The data has lists of conditions. This file evaluates
+ * them at each moment where one begins or ends, and writes each result as a whole price. See reader.h.
  */
 #include "tools/tollgate/genai_prices/reader.h"
 
@@ -9,7 +9,7 @@
 
 enum { ENTRIES_MAX = 64, DAY_BYTES = sizeof("2026-01-31"), MINUTES_PER_DAY = 24 * 60, NO_MINUTE = -1 };
 
-/* The catalog's service tiers, and what the data's variants say `when` for them. */
+/* The catalog's service tiers, and the `when` condition of each in the data's variants. */
 static const struct {
 	const char *name, *key, *value;
 } tiers[] = {
@@ -40,7 +40,7 @@ struct moment {
 	int minute; /* NO_MINUTE: outside every span of hours */
 };
 
-/* Whether all of a short string has that form of strptime(). */
+/* Whether the whole of a short string matches the strptime() format `form`. */
 static bool read_time(const struct genai_reader *reader, json_ref value, const char *form, struct tm *time)
 {
 	struct slice text =
@@ -190,7 +190,7 @@ static bool holds(const struct entry *entry, unsigned tier, struct moment moment
 	return entry->from_minute <= entry->until_minute ? begun && !ended : begun || !ended;
 }
 
-/* The last standard price that holds, or else the first, lies under all of the tier's variants that hold. */
+/* Lists the tier's variants that apply, then the last standard price that applies (or else the first). */
 static unsigned layers_at(const struct schedule *schedule, struct moment moment, json_ref layers[static ENTRIES_MAX])
 {
 	json_ref standard = schedule->entries[0].rates;
@@ -243,7 +243,7 @@ static int next_minute(const struct schedule *schedule, int minute)
 	return next < MINUTES_PER_DAY ? next : NO_MINUTE;
 }
 
-/* NULL: no price begins after that day. */
+/* Returns NULL if no price begins after `day`. */
 static const char *next_day(const struct schedule *schedule, const char *day)
 {
 	const char *next = NULL;

@@ -3,12 +3,12 @@
 
 enum { MEMORY_BYTES_MAX = 256 << 20 };
 
-/* Of two that set the same thing, the later wins. */
+/* If two sections set the same thing, the later wins. */
 static const char *const sections[] = {"general_settings", "litellm_settings", "router_settings", NULL};
 
 #define TOP_LEVEL "model_list include general_settings litellm_settings router_settings"
 
-/* Spares most of our own files a second parse. UTF-16 hides the words. */
+/* A quick test that spares most of our own files a second parse. A NUL may mean UTF-16, which hides the words. */
 static bool may_be_litellm(struct slice yaml)
 {
 	for (struct slice rest = SLICE(TOP_LEVEL); rest.data;) {

@@ -35,15 +35,15 @@ struct adapt_options {
 };
 
 struct adaptation {
-	struct config_memory memory; /* of all below */
+	struct config_memory memory; /* owns all the members below */
 	struct slice yaml;
-	struct adapt_place *origins; /* of each line of `yaml` */
+	struct adapt_place *origins; /* one for each line of `yaml` */
 	unsigned line_count;
 };
 
 bool adapt_recognizes(struct slice yaml);
 
-/* False: there were errors, which were told. The caller finishes result->memory either way. */
+/* Returns false after reporting errors. The caller finishes result->memory either way. */
 bool adapt(struct slice yaml, const struct adapt_options *options, struct adaptation *result);
 
 #endif

@@ -39,7 +39,7 @@ static const struct mapping parameters[] = {
 	{0},
 };
 
-/* These stand in litellm_params, in model_info, or beside them. */
+/* These settings may appear in litellm_params, in model_info, or beside them. */
 static const struct mapping anywhere[] = {
 	{"rpm tpm", AS_NUMBER, "credentials.limits.", "it is always enforced"},
 	{"max_parallel_requests", AS_NUMBER, .to = "providers.max_concurrency"},
@@ -139,7 +139,7 @@ static void read_parameters(struct adapter *a, struct item *section, struct item
 	read_map(a, item_member(section, "extra_headers"), draft, "providers.headers");
 	read_map(a, item_member(section, "extra_body"), draft, "models.defaults");
 	read_ssl_verify(a, item_member(section, "ssl_verify"), draft);
-	if (item_first(organization)) /* the others of a list are reported as left out */
+	if (item_first(organization)) /* the rest of a list is reported as left out */
 		organization = organization->first;
 	if (organization && *organization->text) {
 		item_set(a, draft, "credentials.organization", item_string(a, organization->text, organization));
@@ -234,7 +234,7 @@ static const char *choose_azure_api(struct adapter *a, const struct service *ser
 	return item_find(draft, "providers.api_version") ? NULL : service->path;
 }
 
-/* A whole URL of Azure names the deployment, whatever `model` says, and may name the API's version. */
+/* A full Azure URL names the deployment, whatever `model` says, and may name the API's version. */
 static void read_azure_url(struct adapter *a, const char *url, struct item *draft)
 {
 	static const struct {
@@ -447,12 +447,12 @@ static bool is_star(const struct item *entry)
 	{
 		if (globs_match("api_key api_base base_url custom_llm_provider litellm_credential_name *headers",
 			    param->name))
-			return false; /* what is one provider's must not reach the others */
+			return false; /* one provider's settings must not reach the others */
 	}
 	return strcmp(item_text(entry, "model_name"), "*") == 0 && strcmp(item_text(params, "model"), "*") == 0;
 }
 
-/* Unlike item_copy(), it has no origin, so notes on it reach the report. */
+/* Unlike item_copy(), this copy has no origin, so notes on it reach the report. */
 static struct item *copy_of_input(struct adapter *a, struct item *item)
 {
 	struct item *copy = item_new(a, item->kind, NULL);

@@ -8,14 +8,14 @@
 /* A node of either tree. Variables are spelled ${NAME} in both, and a literal ${ is $${. */
 struct item {
 	enum config_kind kind;
-	const char *name; /* in its map; else "" */
-	const char *text; /* of a scalar; else "" */
-	bool plain;       /* it may be a number or a boolean */
+	const char *name; /* the key in its map; else "" */
+	const char *text; /* a scalar's value; else "" */
+	bool plain;       /* unquoted, so it may be a number or a boolean */
 	struct item *first, *last, *next;
 	struct adapt_place place;
-	struct item *origin; /* of the output: what it was made from; may be NULL */
+	struct item *origin; /* in the output: the item it was made from; may be NULL */
 	enum adapt_verdict verdict;
-	const char *note; /* of the input: NULL until it has been read. Of the output: a comment. */
+	const char *note; /* in the input: NULL until read; in the output: a comment */
 };
 
 struct adapter {
@@ -80,13 +80,13 @@ struct mapping {
 };
 
 void rules_apply(struct adapter *a, const struct mapping *table, struct item *section, struct item *target);
-struct item *rules_convert(struct adapter *a, struct item *setting, enum conversion conversion); /* NULL: noted */
+struct item *rules_convert(struct adapter *a, struct item *setting, enum conversion conversion); /* NULL: see note */
 struct item *rules_number(struct adapter *a, double number, struct item *origin);
 bool globs_match(const char *globs, const char *name);
 
-/* deployment.c: an entry of model_list as a map of providers, credentials, deployments and models. NULL: noted. */
+/* deployment.c: an entry of model_list as a map of providers, credentials, deployments and models. NULL: see note. */
 struct item *deployment_draft(struct adapter *a, struct item *entry);
-void deployment_expand_stars(struct adapter *a, struct item *list); /* of model_list */
+void deployment_expand_stars(struct adapter *a, struct item *list); /* `list` is model_list */
 void deployment_read_shared(struct adapter *a, struct item *section);
 
 /* prices.c. A draft without any price gets the member `unpriced`. */
@@ -97,7 +97,7 @@ void prices_complete_model(struct adapter *a, struct item *model, const struct i
 
 /* models.c. */
 void models_adapt(struct adapter *a);
-bool models_only_embeds(const struct item *model); /* of the output */
+bool models_only_embeds(const struct item *model); /* for a model of the output */
 void models_adapt_routes(struct adapter *a, struct item *section);
 
 /* settings.c. */

@@ -62,7 +62,7 @@ static const char *provider_for(struct adapter *a, struct item *known, struct it
 	copy_fields(a, provider, item_member(draft, "providers"));
 	if (credential)
 		item_push(a, provider, "credentials", item_copy(a, credential));
-	if (has_variable(provider)) /* LiteLLM starts without it, too */
+	if (has_variable(provider)) /* LiteLLM also starts without the variable */
 		item_set(a, provider, "optional", item_plain(a, "true", NULL));
 	item_push(a, a->out, "providers", provider);
 	return name;
@@ -85,7 +85,7 @@ static bool all_have(const struct item *group, const char *path)
 	return true;
 }
 
-/* LiteLLM shares calls by weight, else by rpm, else by tpm. */
+/* LiteLLM balances calls by weight, else by rpm, else by tpm. */
 static const char *weight_path(const struct item *group)
 {
 	bool by_limit = group->first != group->last;
@@ -208,7 +208,7 @@ static const char *unset_variable(struct adapter *a, const struct item *item)
 	return variable;
 }
 
-/* A variable for lack of which the model is off. NULL: one of its providers is on. */
+/* Returns an unset variable that keeps the model disabled, or NULL if one of its providers is enabled. */
 static const char *awaited_variable(struct adapter *a, const struct item *model)
 {
 	const char *variable = NULL;
@@ -227,7 +227,7 @@ static const char *awaited_variable(struct adapter *a, const struct item *model)
 	return variable;
 }
 
-/* A rule takes any name, so clients need no change. One that led to a model that is off would stop the start. */
+/* A rule matches any name, so clients need no change. A rule to a disabled model would prevent the start. */
 static void add_rule(struct adapter *a, const char *name, const struct item *model, struct item *origin)
 {
 	const char *id = item_text(model, "id"), *variable = awaited_variable(a, model);
@@ -339,7 +339,7 @@ static struct item *declare(struct adapter *a, struct item *wildcard, const char
 	return model;
 }
 
-/* NULL: there is none, which is noted on `setting`. */
+/* Returns NULL if there is no such model, and notes that on `setting`. */
 static struct item *find_model(struct adapter *a, const char *name, struct item *setting)
 {
 	const char *id = valid_id(a, name);
@@ -393,7 +393,7 @@ static void add_aliases(struct adapter *a, struct item *map)
 	}
 }
 
-/* Without a model, it is every model's. */
+/* If `model` is NULL, the fallback applies to every model. */
 static void add_fallback(struct adapter *a, struct item *model, struct item *name)
 {
 	const char *path = model ? "fallback" : "routing.fallback_chain";

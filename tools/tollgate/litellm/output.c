@@ -1,4 +1,4 @@
-/* The results: our tree as YAML, with the origin of each line, and the notes on their tree as a list. */
+/* The results: our tree as YAML, with the origin of each line, and the notes on LiteLLM's tree as a list. */
 #include "tools/tollgate/litellm/internal.h"
 
 #include "core/text.h"

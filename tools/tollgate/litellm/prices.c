@@ -31,7 +31,7 @@ static bool is_priced_at(struct adapter *a, const char *provider, const struct i
 	return priced;
 }
 
-/* Whose rows of the catalog the gateway would take by itself. */
+/* Returns the provider whose catalog rows the gateway would use by default. */
 static const char *rows_of(struct adapter *a, const struct item *draft)
 {
 	const char *url = input_value(a, item_text(draft, "providers.base_url"));

@@ -25,7 +25,7 @@ bool globs_match(const char *globs, const char *name)
 	return false;
 }
 
-/* Takes 1_000 and 3e-05. */
+/* Accepts forms such as 1_000 and 3e-05. */
 static bool read_number(const char *text, double *number)
 {
 	char digits[WORD_BYTES], *end = digits;

@@ -1,4 +1,3 @@
-/* See services.h. */
 #include "tools/tollgate/litellm/services.h"
 
 #include "core/slice.h"

@@ -12,9 +12,9 @@ enum { SERVICE_NAMES_MAX = 5 };
 struct service {
 	const char *names[SERVICE_NAMES_MAX]; /* ours, then LiteLLM's other prefixes */
 	const char *kind;
-	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* variables */
+	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* names of variables */
 	const char *url;                                                /* NULL: the kind's */
-	const char *path;    /* that people leave off its address; NULL: none */
+	const char *path;                                               /* often left off the address; NULL: none */
 	const char *example; /* a cheap model for a first call; may be NULL */
 	bool keyless;
 };
@@ -23,10 +23,10 @@ extern const struct service known_services[]; /* ends with a row of zeros */
 
 const struct service *service_find(const char *name);
 
-/* The length of `url` without the operation, which people paste along from their provider's console. */
+/* Returns the length of `url` without the operation's path, which people often paste from a provider's console. */
 int service_base_length(const char *url);
 
-/* What `base` lacks of `path`, which may be NULL. */
+/* Returns the part that `base` lacks of `path`, which may be NULL. */
 const char *service_missing_path(const char *base, const char *path);
 
 /* Whether `base` is this host at the port of `listen`, as in a shell that was set up to call the gateway. */

@@ -50,7 +50,7 @@ static const struct {
 	{"*", {{"max_budget", AS_NUMBER, "workspaces.budget.monthly_usd", "it starts again each month"}}},
 };
 
-/* In LiteLLM a budget of 0 is none. */
+/* In LiteLLM a budget of 0 means no budget. */
 static void adapt_budget(struct adapter *a, struct item *section)
 {
 	struct item *budget = item_member(section, "max_budget");
@@ -79,7 +79,7 @@ static bool has_type(const struct item *types, const char *globs)
 	return false;
 }
 
-/* The cache is set by model here, and LiteLLM's by API. */
+/* Our cache is enabled by model, and LiteLLM's by API. */
 static void adapt_call_types(struct adapter *a, struct item *types)
 {
 	bool embeddings = has_type(types, "*embedding"), chats = has_type(types, "completion acompletion");
@@ -206,7 +206,7 @@ void settings_adapt_finish(struct adapter *a)
 		"nothing is filtered until tollgate's own guardrails are set");
 }
 
-/* LiteLLM's master key both administers and calls. Without one it lets everybody in, which we never do. */
+/* LiteLLM's master key serves both the admin API and calls. Without one it lets everybody in, which we never do. */
 void settings_adapt_access(struct adapter *a)
 {
 	struct item *setting = item_find(a->in, "general_settings.master_key"), *key = item_new(a, CONFIG_MAP, setting);

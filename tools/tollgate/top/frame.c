@@ -1,4 +1,3 @@
-/* See frame.h. */
 #include "tools/tollgate/top/frame.h"
 
 #include "core/clock.h"

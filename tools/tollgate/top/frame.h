@@ -24,7 +24,7 @@ enum traffic_column {
 
 struct view {
 	const char *name;
-	const char *path;             /* of its list in the admin API; NULL: it comes from receipts */
+	const char *path;             /* the list in the admin API; NULL: built from receipts */
 	const struct column *columns; /* a column's path is its name for --sort and --json */
 	unsigned sort;                /* the default column */
 };
@@ -42,7 +42,7 @@ struct rows {
 };
 
 struct frame {
-	struct config_memory memory; /* of all below */
+	struct config_memory memory; /* owns all the members below */
 	const char *node, *status;
 	double now_s; /* by the gateway's clock */
 	double uptime_s, in_flight, window_s;
@@ -54,7 +54,7 @@ struct frame {
 	struct rows rows[VIEW_COUNT];
 };
 
-/* False: client->error says why. frame_fini() follows either way. */
+/* On failure returns false, and client->error says why. Call frame_fini() either way. */
 bool frame_read(struct frame *frame, const struct frame *previous, struct client *client, struct key_names *names,
 	unsigned window_s);
 void frame_fini(struct frame *frame);
@@ -62,7 +62,7 @@ void frame_fini(struct frame *frame);
 /* Sorts the view's rows that contain `filter` to the front, and returns them. Numbers descend, texts ascend. */
 struct rows frame_select(struct frame *frame, enum view_index view, const char *filter, unsigned sort);
 
-/* Members of the client's last answer; NULL or NAN when there is none. */
+/* Members of the client's last response; NULL or NAN when there is none. */
 const char *frame_text(struct frame *frame, const struct client *client, json_ref object, const char *path);
 double frame_number(const struct client *client, json_ref object, const char *path);
 double frame_time_s(const struct client *client, json_ref object, const char *path);

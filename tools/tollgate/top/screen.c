@@ -26,8 +26,8 @@ struct screen {
 	struct termios saved;
 	bool done, paused, stale, filtering;
 	uint64_t refresh_at_ns;
-	int selected, first, page; /* rows */
-	const char *action;        /* that waits for a yes; NULL: none */
+	int selected, first, page; /* counted in rows */
+	const char *action;        /* awaits confirmation; NULL: none */
 	char target[TOP_LINE_BYTES / 4];
 	char message[TOP_LINE_BYTES]; /* until the next key */
 };
@@ -141,7 +141,7 @@ static int draw(struct screen *screen)
 	return !good ? -ENOMEM : fflush(stdout) == 0 ? 0 : -errno;
 }
 
-/* The name is copied, because rows move while the question stands. */
+/* The name is copied, because rows move while the confirmation is pending. */
 static void propose(struct screen *screen, const char *action)
 {
 	struct rows rows = current_rows(screen->top);
@@ -308,7 +308,7 @@ static int open_signals(void)
 
 int screen_run(struct top *top)
 {
-	static char buffer[1 << 16]; /* a frame leaves in one write, so it does not flicker */
+	static char buffer[1 << 16]; /* a frame is sent in one write, so it does not flicker */
 	struct screen screen = {.top = top};
 	int signal_fd, rc;
 

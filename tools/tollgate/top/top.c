@@ -22,7 +22,7 @@ bool top_refresh(struct top *top)
 	top->frame = frame;
 	if (!is_first || !frame.sampled)
 		return true;
-	sleep(1); /* its rates need two counts */
+	sleep(1); /* rates need two counts */
 	return top_refresh(top);
 }
 

@@ -16,7 +16,7 @@ struct top {
 	char filter[128];
 };
 
-/* False: client.error says why, and the frame is the old one. */
+/* On failure returns false and keeps the old frame; client.error says why. */
 bool top_refresh(struct top *top);
 
 void top_print_summary(const struct frame *frame, struct terminal terminal, FILE *to);

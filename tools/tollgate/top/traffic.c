@@ -94,7 +94,7 @@ static int compare_numbers(const void *left, const void *right)
 	return (*a > *b) - (*a < *b);
 }
 
-/* By nearest rank. */
+/* Uses the nearest-rank method. */
 static double percentile(double *numbers, unsigned count, unsigned percent)
 {
 	if (!count)
