@@ -1,4 +1,3 @@
-/* See audit.h. */
 #include "fuzz/cluster/audit.h"
 
 #include "route/metering/limits/terms.h"
@@ -86,7 +85,7 @@ struct ask *audit_call(struct machine *machine, const char *key, unsigned tokens
 
 /* ---- P1 ---- */
 
-/* `room` is what the nodes could reserve besides, without asking anybody. */
+/* Returns what is taken. `room` gets what the nodes could still reserve without asking another node. */
 static int64_t read_meters(struct audit *audit, unsigned window, int64_t *room)
 {
 	const struct world *world = audit->world;
@@ -116,7 +115,7 @@ int64_t audit_taken(struct audit *audit, unsigned window)
 	return read_meters(audit, window, &room);
 }
 
-/* The provider's count is checked too, since a node's own forgets what a crash took. */
+/* The provider's count is checked too, since a crash makes a node lose part of its own. */
 static void check_bound(struct world *world)
 {
 	struct audit *audit = world->context;
@@ -153,12 +152,12 @@ static unsigned index_of(const struct audit *audit, uint64_t id)
 	broken(audit->world->sim, P2, "the records name %016" PRIx64 ", which never ran", id);
 }
 
-/* By lender and borrower, as each of the two has recorded it. */
+/* Loans by lender and borrower, as each of the two has recorded them. */
 struct loans {
 	int64_t given[AUDIT_NODES_MAX][AUDIT_NODES_MAX], taken[AUDIT_NODES_MAX][AUDIT_NODES_MAX];
 };
 
-/* Only a lender that is gone may have taken the record of a loan along. */
+/* A lender's record may lack a loan only if the lender is gone. */
 static void add_loans(struct audit *audit, const struct loans *loans, struct books *books)
 {
 	for (unsigned lender = 0; lender < AUDIT_NODES_MAX; lender++) {
@@ -199,7 +198,7 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 	return books;
 }
 
-/* NULL: the node's rows agree with its bill. Those of a node that is gone may be old. */
+/* Returns NULL if the node's rows agree with its bill. The rows of a node that is gone may be old. */
 static const char *find_error(struct audit *audit, const struct audited_node *node, const struct node_books *sum)
 {
 	if (sum->spent - sum->lost > node->billed + node->unsure)

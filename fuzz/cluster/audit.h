@@ -1,5 +1,5 @@
 /*
- * Holds one account of the workspace `default` against the provider's bill: P1 after every event, and P2 on request.
+ * Checks one account of the workspace `default` against the provider's bill: P1 after every event, and P2 on request.
  * Amounts are nano-USD, or tokens in an allowance.
  */
 #ifndef FUZZ_CLUSTER_AUDIT_H
@@ -14,9 +14,9 @@ enum { AUDIT_NODES_MAX = 2 * MACHINES_MAX }; /* a machine loses its disk at most
 struct audited_node {
 	const struct machine *machine; /* NULL: it never ran */
 	uint64_t id;
-	unsigned start; /* of the process whose meters these are */
+	unsigned start; /* the start of the process that these meters belong to */
 	struct escrow_terms terms[2];
-	int64_t used[2]; /* which stays while it is down */
+	int64_t used[2]; /* kept while the node is down */
 	int64_t billed;
 	int64_t unsure; /* the whole price of long streams that were cut, or are under way */
 };
@@ -25,7 +25,7 @@ struct audit { /* the world's context */
 	struct world *world;
 	enum escrow_kind kind;
 	int64_t bound;
-	int64_t limit;    /* of all calls from now on, which cannot use a share under a higher one; 0: they differ */
+	int64_t limit;    /* for all later calls, which cannot use a share under a higher limit; 0: limits differ */
 	bool overdraws;   /* a node may spend more than its rights */
 	unsigned windows; /* 2 where the month ends */
 	uint32_t first_day;
@@ -33,16 +33,16 @@ struct audit { /* the world's context */
 	struct audited_node nodes[AUDIT_NODES_MAX];
 };
 
-/* What one node's records say of all, in the order of audit->nodes. */
+/* What one node's records say about all nodes, in the order of audit->nodes. */
 struct books {
 	struct node_books {
 		int64_t held, block, spent, lost;
 	} nodes[AUDIT_NODES_MAX];
-	/* It has a loan that the lender's record lacks. Until the records rest, a LEND may have overtaken that. */
+	/* The node has a loan that the lender's record lacks. Until records converge, a LEND may just be ahead. */
 	bool unfounded[AUDIT_NODES_MAX];
 };
 
-void audit_start(struct audit *audit); /* once the world has started */
+void audit_start(struct audit *audit); /* call once the world has started */
 struct audited_node *audit_node(struct audit *audit, const struct machine *machine);
 bool audit_is_gone(struct audit *audit, const struct audited_node *node);
 
@@ -51,6 +51,6 @@ struct ask *audit_call(struct machine *machine, const char *key, unsigned tokens
 
 int64_t audit_taken(struct audit *audit, unsigned window); /* used and reserved at all nodes */
 struct books audit_books(struct audit *audit, const struct machine *machine, unsigned window);
-void audit_check_books(struct audit *audit); /* waits until the records rest */
+void audit_check_books(struct audit *audit); /* waits until the records converge */
 
 #endif

@@ -1,4 +1,4 @@
-/* Money over whole gateways. audit.c checks P1 and P2; here are the histories, and P7: what is left can be had. */
+/* Budgets on whole gateways. audit.c checks P1 and P2; this file has the histories, and P7: what is left is usable. */
 #include "fuzz/cluster/audit.h"
 #include "store/disk_sim.h"
 #include "store/store_internal.h"
@@ -15,8 +15,8 @@ struct run {
 	struct world *world;
 	unsigned limit_percent, largest_call_percent;
 	bool daily;   /* the key has an ample budget too, so a call needs rights in two accounts */
-	bool hasty;   /* the operator forfeits in the storm, at a node that may know little */
-	bool refused; /* in the race */
+	bool hasty;   /* the operator forfeits during the storm, at a node that may be out of date */
+	bool refused; /* a call was refused in the race */
 	char model_yaml[48];
 };
 
@@ -66,7 +66,7 @@ static void configure(struct machine *machine, struct bytes *yaml)
 		bytes_add(yaml, SLICE("workspaces: [{ id: default }]\n"));
 }
 
-/* Nodes learn of it one by one, so the highest limit so far is the bound. */
+/* Nodes learn of a new limit one by one, so the highest limit so far is the bound. */
 static void set_limit(struct run *run, unsigned percent)
 {
 	int64_t before = limit_of(run);
@@ -79,7 +79,7 @@ static void set_limit(struct run *run, unsigned percent)
 			percent * PERCENT_TOKENS);
 }
 
-/* Each is repeated, and must count once. */
+/* Each deposit is repeated, and must count once. */
 static struct ask *deposit(struct machine *machine, unsigned up_to_percent)
 {
 	char body[64];
@@ -150,7 +150,7 @@ static bool all_know_who_is_gone(struct world *world)
 	return true;
 }
 
-/* What the nodes that are gone have spent and not reported, at most. */
+/* Returns the most that the nodes that are gone have spent and not reported. */
 static int64_t unseen_spend(struct audit *audit, const struct machine *machine)
 {
 	struct books books[2] = {0};
@@ -168,7 +168,7 @@ static int64_t unseen_spend(struct audit *audit, const struct machine *machine)
 	return unseen;
 }
 
-/* All are named at once, since one may be the deputy of another. Returns what may be spent twice. */
+/* Declares all of them lost at once, since one may be the deputy of another. Returns what may be spent twice. */
 static int64_t forfeit_the_gone(struct run *run)
 {
 	struct world *world = run->world;
@@ -190,7 +190,7 @@ static int64_t forfeit_the_gone(struct run *run)
 
 /* ---- P7 ---- */
 
-/* A crash takes the whole block. A node that is gone may have told the home of more spend than its row has. */
+/* A crash uses up the whole block. A node that is gone may have reported more spend to the home than its row has. */
 static int64_t tokens_left(struct run *run, const struct machine *machine, unsigned window)
 {
 	struct books books = audit_books(&run->audit, machine, window);
@@ -228,7 +228,7 @@ static void take_the_rest(struct run *run)
 
 /* ---- a storm ---- */
 
-/* The disk hangs until the power fails, while the node goes on lending and serving as far as it dares. */
+/* The disk hangs until the power fails, while the node goes on lending and serving as far as it may. */
 static void die_in_a_sync(struct machine *machine)
 {
 	if (machine->state != MACHINE_UP)
@@ -301,7 +301,7 @@ static void lower_the_bound(struct run *run, int64_t unseen)
 		audit->bound = escrow_max(limit_of(run) + unseen, escrow_max(audit->billed, audit_taken(audit, 0)));
 }
 
-/* A pause outlasts the heal, and a paused node may agree with all others. */
+/* A pause can outlast world_heal(), and a paused node may still look converged, so wait for each node. */
 static void await_pauses(struct world *world)
 {
 	for (unsigned i = 0; world->faults & FAULT_PAUSE && i < world->machine_count; i++)
@@ -382,7 +382,7 @@ static void spend_until(struct machine *machine, enum machine_state state)
 	world_converge(machine->world);
 }
 
-/* Nothing is refused while nodes restart or a home leaves, nor until 99.5 % are taken. */
+/* Nothing is refused while nodes restart or a home leaves, nor until 99.5 % of the limit is taken. */
 static uint64_t calm(uint64_t seed)
 {
 	struct machine *first, *second;
@@ -443,7 +443,7 @@ static bool knows_of_clone(const struct machine *machine)
 	return machine->state == MACHINE_UP && gossip_cloned(machine_gossip(machine));
 }
 
-/* A copy of a borrower's disk has its rights a second time. Both stop spending when they hear of each other. */
+/* A clone of a borrower's disk duplicates its rights. Both nodes stop spending when they learn of each other. */
 static uint64_t cloned(uint64_t seed)
 {
 	struct machine *original, *copy;
@@ -470,7 +470,7 @@ static uint64_t cloned(uint64_t seed)
 			audit_call(world_pick(world), KEY, (unsigned)(1 + seed % 3) * PERCENT_TOKENS, false);
 		world_run(world, 50 * NS_PER_MS);
 	}
-	world_run(world, 200 * NS_PER_MS); /* the escrow's next look */
+	world_run(world, 200 * NS_PER_MS); /* until the escrow's next check */
 	if (spend(original, 1)->status != 402 || spend(copy, 1)->status != 402)
 		broken(world->sim, "P1 never over a budget", "a node spends though it knows of its clone");
 	for (int64_t percent = 64; percent; percent /= 2)

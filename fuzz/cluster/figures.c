@@ -1,5 +1,4 @@
-/* The properties that are figures, on bare cores: the detector (P6), the delay of urgent records (P3) and bytes (P9).
- */
+/* The numeric properties, on bare cores: the detector (P6), the delay of urgent records (P3) and bytes (P9). */
 #include <math.h>
 #include <stdlib.h>
 
@@ -11,7 +10,7 @@ enum { URGENT_WRITES = 300, DEPLOYMENTS = 50, UDP_BYTES = 28, MEASURED_S = 30 };
 
 static const struct shape {
 	unsigned nodes, regions;
-	unsigned writers;                /* above 100 keys: all nodes would make up to 20 million records */
+	unsigned writers;                /* used above 100 keys, where all nodes would make up to 20 million records */
 	unsigned planned_bytes_per_s[3]; /* for 100, 1,000 and 10,000 active keys */
 	int urgent_ticks[2];             /* at 10 and 30 % loss */
 } shapes[] = {
@@ -40,7 +39,7 @@ static uint64_t finish(struct network *network)
 	return hash;
 }
 
-/* At 5 % loss, and with one node that pauses for 5 s in each minute. A death counts once, however many hear of it. */
+/* Runs at 5 % loss, with one node pausing for 5 s each minute. A death counts once, however many nodes see it. */
 static unsigned count_false_deaths(struct network *network, unsigned minutes)
 {
 	unsigned count = 0;
@@ -60,7 +59,7 @@ static unsigned count_false_deaths(struct network *network, unsigned minutes)
 	return count;
 }
 
-/* The bound is a rate, so a history that has a false death goes on until it can tell that rate. */
+/* The bound is a rate, so a history that has a false death goes on until that rate can be measured. */
 static void check_false_deaths(struct network *network, unsigned minutes)
 {
 	enum { NODE_MINUTES = 100000, NODE_MINUTES_A_DEATH = 10000 };
@@ -115,7 +114,7 @@ static int compare_delays(const void *a, const void *b)
 	return *(const int *)a - *(const int *)b;
 }
 
-/* From the write until the last member has it. The sync and one trip come on top of the ticks. */
+/* Measures from the write until the last member has the record. The bound adds a sync and one trip to the ticks. */
 static void check_urgent(struct network *network, unsigned loss_percent, int ticks, bool wan)
 {
 	int most_ms = 200 * ticks + 5 + (wan ? 80 : 0);
@@ -216,7 +215,7 @@ static uint64_t figures(uint64_t seed)
 	struct network *network = joined(seed, shape->nodes, shape->regions);
 
 	printf("%u nodes, %u regions\n", shape->nodes, shape->regions);
-	network_run(network, 20 * NS_PER_S); /* the hurried HEADS of the join end */
+	network_run(network, 20 * NS_PER_S); /* lets the join's fast HEADS end */
 	check_idle_datagrams(network);
 	check_false_deaths(network, 2);
 	network->loss = 0;

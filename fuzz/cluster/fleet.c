@@ -12,7 +12,7 @@ static void configure(struct machine *machine, struct bytes *yaml)
 
 /*
  * Pauses, crashes and partitions in a row can keep a started node from catching up in the 10 s that
- * docs/reference/cluster.md gives it. Without such a fault during the wait, it has no excuse.
+ * docs/reference/cluster.md gives it. Without such a fault during the wait, a refusal is a failure.
  */
 static bool waited_out_a_start(const struct ask *call)
 {
@@ -47,7 +47,7 @@ static struct machine *start_clone(struct world *world)
 	sim_disk_close(clone->disk);
 	clone->disk = sim_disk_clone(world->machines[2].disk);
 	clone->ring_step = world->machines[2].ring_step;
-	/* Boots follow the clock. The original could not take over from a copy whose clock was ahead. */
+	/* Boot numbers follow the clock. The original could not take over from a copy whose clock was ahead. */
 	sim_step_wall(clone->host, (int64_t)(sim_wall_ns(world->machines[2].host) - sim_wall_ns(clone->host)));
 	machine_start_after(clone, 0);
 	if (!world_run_until(world, 20 * NS_PER_S, both_know))

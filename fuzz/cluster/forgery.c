@@ -1,5 +1,5 @@
 /*
- * P8: a history with restarts runs without and with bad packets behind every good one. Both must have the same hash,
+ * P8: a history with restarts runs without and with bad packets after every good one. Both must have the same hash,
  * which covers every datagram sent, every message and change of a member, and the heads at the end. A packet from
  * before a restart of its sender or receiver may be answered, so with those replays only the state must be the same.
  */
@@ -11,7 +11,7 @@ enum { NODES = 3, KEPT = 64, WRITES = 36 };
 
 struct kept {
 	unsigned from, to;
-	uint32_t boots; /* of both, added */
+	uint32_t boots; /* the sum of both nodes' boots */
 	size_t size;
 	char bytes[GOSSIP_DATAGRAM_BYTES_MAX];
 };
@@ -19,7 +19,7 @@ struct kept {
 struct forger {
 	struct rand rand;
 	bool across_restarts;
-	bool replays; /* a node has counted one */
+	bool replays; /* a node has counted a replay */
 	struct kept kept[KEPT];
 	size_t count;
 };
@@ -111,7 +111,7 @@ static void add_record(void *sum, const struct gossip_record *record)
 	*(uint64_t *)sum += seeded_hash(seeded_hash(record->origin, record->id), record->value);
 }
 
-/* Of each node's records, members and alarms. */
+/* Hashes each node's records, members and alarms. */
 static uint64_t state_hash(const struct network *network)
 {
 	uint64_t sum = 0;

@@ -67,7 +67,7 @@ static bool has_stopped(struct world *world)
 	return ((struct counts *)world->context)->stopping->state == MACHINE_DOWN;
 }
 
-/* It is killed, or it stops and stays away for two calls. */
+/* The machine is killed, or it stops and stays away for two calls. */
 static void restart(struct world *world, struct machine *machine)
 {
 	expect_status(machine, 200);
@@ -100,7 +100,7 @@ static void renew(struct world *world)
 	expect_status(world_pick(world), 429);
 }
 
-/* Not every seed, since quotas.c checks more in less time. A restart in a partition may forget calls. */
+/* Runs only some seeds, since quotas.c checks more in less time. A restart in a partition may forget calls. */
 static uint64_t limits(uint64_t seed)
 {
 	static const char *const settings[STORIES] = {

@@ -1,4 +1,4 @@
-/* One machine of the cluster: its configuration, and the lives of the gateway on it. */
+/* One machine of the cluster: its configuration, and the starts and stops of its gateway. */
 #include "fuzz/cluster/world.h"
 #include "route/cluster/internal.h"
 #include "route/cluster/lifecycle.h"
@@ -219,7 +219,7 @@ void machine_leave(struct machine *machine)
 	machine_drain(machine);
 }
 
-/* It writes an unknown class of each kind, and sends an unknown message to all. */
+/* Acts as a newer version: writes an unknown class of each kind, and sends an unknown message to all. */
 void machine_act_newer(struct machine *machine)
 {
 	struct cluster *cluster = node_gateway(machine->node)->services.cluster;

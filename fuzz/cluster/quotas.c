@@ -19,7 +19,7 @@ struct event {
 	void (*happen)(struct event *event);
 	struct quota_lease *lease;
 	uint64_t from, used_tokens;
-	uint64_t stops; /* of its node when it was made */
+	uint64_t stops; /* the node's stops when the event was made */
 	uint8_t type;
 	size_t size;
 	char body[];
@@ -128,7 +128,7 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 	}
 }
 
-/* As from its receipts. */
+/* Restores a meter as a node would from its receipts. */
 static void host_restore(void *context, uint64_t id, struct slice name, struct limit_meter *meter)
 {
 	const struct quota_machine *node = context;
@@ -272,14 +272,14 @@ static void on_demand(struct timer *timer)
 	} else if (waits) {
 		gap_ns *= 2;
 	} else if (world->now_ns - BEGIN_NS - LIMIT_MINUTE_NS < 4 * NS_PER_S) {
-		gap_ns /= 2; /* the first slots come free, where a count that ends early would show */
+		gap_ns /= 2; /* the first slots come free here, which exposes a count that ends early */
 	}
 	while (count--)
 		start_call(world, pick_worker(world));
 	if (world->now_ns < world->end_ns)
 		timer_arm(&world->timers, timer, world->now_ns + 1 + gap_ns);
 	else
-		tell_members(world); /* or a node that is down is asked for ever */
+		tell_members(world); /* otherwise a node that is down is asked forever */
 }
 
 static void on_tick(struct timer *timer)
@@ -292,7 +292,7 @@ static void on_tick(struct timer *timer)
 	timer_arm(&world->timers, timer, world->now_ns + QUOTA_TICK_NS);
 }
 
-/* ---- the lives of nodes ---- */
+/* ---- starting and stopping nodes ---- */
 
 static void boot(struct quota_machine *node)
 {
@@ -320,7 +320,7 @@ static bool holds_leases(const struct quota_machine *node)
 	return false;
 }
 
-/* Its calls end with it. */
+/* Stops the node and ends its calls. */
 static void stop(struct quota_machine *node)
 {
 	for (struct worker *worker = node->workers; worker < node->workers + node->world->shard_count; worker++) {
@@ -339,7 +339,7 @@ static void stop(struct quota_machine *node)
 	node->draining = true;
 	node->in_flight[false] = node->in_flight[true] = 0;
 	node->stops++;
-	if (draw(node->world, 2)) /* or else the others still take it for alive */
+	if (draw(node->world, 2)) /* otherwise the others still think it is alive */
 		tell_members(node->world);
 }
 
@@ -352,7 +352,7 @@ static void move_home(struct quota_world *world)
 	world->generation++;
 }
 
-/* Returns the time until its next step. */
+/* Returns the time until the renewal's next step. */
 static uint64_t renew(struct quota_world *world, struct quota_machine *node)
 {
 	bool moves = node == world->nodes && (!node->core || !node->draining);
@@ -405,7 +405,7 @@ static void on_change(struct timer *timer)
 
 /* ---- a seed ---- */
 
-/* Many shards get leases only of a large limit, which makes a dear seed. */
+/* Many shards get leases only with a large limit, which makes a seed slow. */
 static void choose_shape(struct quota_world *world)
 {
 	static const enum limit_kind kinds[] = {
@@ -461,7 +461,7 @@ static void close_node(struct quota_world *world, struct quota_machine *node)
 	stop(node);
 }
 
-/* A first burst fetches a lease, which the flood finds at about the end of its life. */
+/* A first burst fetches a lease, which is about to expire when the flood begins. */
 static uint64_t quotas(uint64_t seed)
 {
 	struct quota_world *world = must(calloc(1, sizeof(*world)));

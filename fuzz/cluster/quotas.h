@@ -1,4 +1,4 @@
-/* The world of the workload `quotas`: quotas.c makes its history, and quotas_bounds.c judges it. */
+/* The world of the workload `quotas`: quotas.c makes its history, and quotas_bounds.c checks it. */
 #ifndef FUZZ_CLUSTER_QUOTAS_H
 #define FUZZ_CLUSTER_QUOTAS_H
 
@@ -13,24 +13,24 @@ enum story {
 	STEADY,
 	LIMIT_CHANGES,
 	WITHIN_LIMIT, /* a renewal under 60 % of the limit */
-	LOSSY,        /* this and the following lose messages */
+	LOSSY,        /* this and later stories lose messages */
 	HOME_MOVES,
 	HOME_CRASHES,
-	HAND_OVER, /* of the home, after a member has gone */
+	HAND_OVER, /* the home hands over after a member has gone */
 	RENEWAL,   /* each node stops and starts in turn */
 	CUT_OFF,
 	STORIES
 };
 
-#define SETTLED_NS (8 * NS_PER_S) /* after which no call or lease has a former limit */
+#define SETTLED_NS (8 * NS_PER_S) /* after this, no call or lease has an earlier limit */
 
 struct quota_machine {
 	struct quota_world *world;
 	uint64_t id, offset_ns, drift_ppm;
-	struct quota_node *core; /* NULL: it is down */
+	struct quota_node *core; /* NULL: the node is down */
 	struct timer run;
-	uint64_t news_ns;             /* when it learns of the home's last move */
-	uint64_t stops, in_flight[2]; /* the latter by whether they were cut off */
+	uint64_t news_ns;             /* when the node learns of the home's last move */
+	uint64_t stops, in_flight[2]; /* in_flight is indexed by whether the calls were cut off */
 	bool draining;
 	struct worker {
 		struct quota_machine *node;
@@ -45,10 +45,10 @@ struct quota_world {
 	enum story story;
 	enum limit_kind kind;
 	uint64_t limit, first_limit, delay_ns, loss_percent, flood_ns, event_ns, end_ns;
-	uint64_t retry_ns;   /* as the last answer has it */
+	uint64_t retry_ns;   /* from the last decision */
 	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
 	unsigned boots, renewed;
-	uint64_t hiccup_ns; /* by which the first grants are late */
+	uint64_t hiccup_ns; /* the delay of the first grants */
 	struct cluster_settings settings;
 	unsigned node_count, shard_count;
 	struct quota_machine nodes[NODES_MAX];

@@ -49,7 +49,7 @@ static uint64_t admitted_between(const struct quota_world *world, uint64_t from_
 	return sum;
 }
 
-/* The bound is for demand that waits. Here it has gaps and travels, for which the interval is longer. */
+/* The bound assumes constant demand. Here demand has gaps and network delays, so the interval is longer. */
 static void check_lower_bound(struct quota_world *world)
 {
 	uint64_t interval_ns = 64 * NS_PER_S + 2 * world->delay_ns, sum;

@@ -1,4 +1,4 @@
-/* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of all writes is the judge. */
+/* P3 on bare cores, which allow longer storms and more nodes than whole gateways. A book of writes is the oracle. */
 #include "fuzz/cluster/workload.h"
 #include "proto/gossip/tests/network.h"
 #include "core/pack.h"
@@ -8,7 +8,7 @@ enum { IDS = 12, ROUNDS = 150, WRITES_MAX = ROUNDS * 4, HALF = SIM_ALWAYS / 2 };
 struct write {
 	uint64_t origin, seq;
 	uint8_t class, id;
-	bool seen; /* by another node */
+	bool seen; /* another node has seen the write */
 };
 
 /* A record's value begins with the number of its write. */
@@ -46,7 +46,7 @@ static bool is_dated_ahead(const struct core *core, const struct gossip_record *
 	return own && own->hlc >> 16 > gossip_time_ms(core->gossip) + 60000;
 }
 
-/* A wrong date stays with the record that got it. */
+/* A wrong date must not spread to records other than the one that got it. */
 static uint64_t write_dated(struct core *core, struct gossip_record record)
 {
 	bool was_ahead = is_dated_ahead(core, &record);
@@ -188,7 +188,7 @@ static void change_version(struct core *core)
 	core->newer = !core->newer;
 }
 
-/* It starts with a clock up to a year off, writes alone, and then has its clock set. */
+/* The node starts with a clock up to a year off, writes alone, and then has its clock corrected. */
 static void misdate(struct core *core)
 {
 	int64_t error_ns = (int64_t)(sim_between(core->network->sim, 0, 730 * NS_PER_DAY) - 365 * NS_PER_DAY);

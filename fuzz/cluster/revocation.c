@@ -1,6 +1,6 @@
 /*
  * Admins change, rotate and revoke at any node, under every fault. P4: a node that confirmed the end of a secret never
- * admits it again. After quiet no node does, and all serve the same objects.
+ * admits it again. Once the cluster has converged, no node does, and all serve the same objects.
  */
 #include "core/sim/sim_datagram.h"
 #include "fuzz/cluster/world.h"
@@ -11,7 +11,7 @@
 enum { STEPS = 28, SECRETS_MAX = STEPS + 4, TEXT_BYTES = 160 };
 
 struct secret {
-	char path[TEXT_BYTES], text[TEXT_BYTES]; /* the admin API's path of its key or token */
+	char path[TEXT_BYTES], text[TEXT_BYTES]; /* `path` is the key's or token's path in the admin API */
 	bool is_token;
 	unsigned ended_on[MACHINES_MAX]; /* 1 + disks_lost of a machine that confirmed its end */
 };
@@ -61,7 +61,7 @@ static bool has_confirmed(const struct machine *machine, const struct secret *se
 	return secret->ended_on[machine->index] == 1 + machine->disks_lost;
 }
 
-/* A node that joined the asked one after the request was sent may be neither named nor told. */
+/* A node that joined after the request was sent may be neither listed as unconfirmed nor notified. */
 static bool is_confirmed_by(const struct ask *ask, const struct machine *machine)
 {
 	struct slice names = look_member(bytes_slice(&ask->body), "unconfirmed");
@@ -111,7 +111,7 @@ static void make_secret(struct machine *machine, bool token)
 		->done = on_made;
 }
 
-/* Whether it is its key's first secret, which any rotation without an overlap ends, whatever that node has seen. */
+/* Whether this is its key's first secret, which any rotation without an overlap ends, whatever that node has seen. */
 static bool is_first(const struct history *history, const struct secret *secret)
 {
 	const struct secret *at = history->secrets;
@@ -179,7 +179,7 @@ static void act(struct machine *machine, unsigned step)
 		change_secret(machine, secret, step);
 	if (step % 2)
 		change_other(machine);
-	else if (step % 8 == 0) /* a query over all members has to end, whatever befalls them */
+	else if (step % 8 == 0) /* a query over all members must end, whatever their faults */
 		admin(machine, "GET", step % 16 ? "/admin/audit" : "/admin/audit?format=csv", NULL);
 }
 
@@ -197,7 +197,7 @@ static void check_same(struct world *world, const char *target)
 	}
 }
 
-/* An end is lost only with the disks of all who had it. */
+/* A secret's end may be lost only with the disks of all nodes that confirmed it. */
 static void check_ended(struct world *world, struct secret *secret)
 {
 	bool ended = false;
@@ -279,7 +279,7 @@ static void write_foreign(struct machine *machine, const struct secret *key, con
 	world_run(machine->world, 2 * NS_PER_S);
 }
 
-/* As during a long reload. */
+/* Keeps the tenancy busy, as a long reload does. */
 static void hold_tenancy(struct machine *machine)
 {
 	struct tenancy *tenancy = node_gateway(machine->node)->services.tenancy;
@@ -292,7 +292,7 @@ static void hold_tenancy(struct machine *machine)
 static void release_tenancy(struct machine *machine)
 {
 	node_gateway(machine->node)->services.tenancy->busy = false;
-	ask_wait(admin(machine, "GET", "/admin/teams", NULL)); /* which wakes it */
+	ask_wait(admin(machine, "GET", "/admin/teams", NULL)); /* wakes the tenancy */
 }
 
 static bool second_is_up(struct world *world)
@@ -306,7 +306,7 @@ static void store_unpublished_team(struct machine *machine)
 	struct tenancy *tenancy = node_gateway(machine->node)->services.tenancy;
 	struct replicator *replicator = tenancy->replicator;
 
-	world_run(machine->world, 2 * NS_PER_S); /* the replicator's jobs end */
+	world_run(machine->world, 2 * NS_PER_S); /* lets the replicator's jobs end */
 	tenancy->replicator = NULL;
 	expect_status(admin(machine, "POST", "/admin/teams", "{\"id\":\"t\"}"), 201, "a team is made");
 	tenancy->replicator = replicator;
@@ -368,7 +368,7 @@ static void bring_up(struct machine *machine)
 		world_run(machine->world, NS_PER_MS);
 }
 
-/* The seed returns, perhaps having seen the others die. Its nearest peer may have missed the revocation too. */
+/* The seed node returns, perhaps having seen the others die. Its nearest peer may have missed the revocation too. */
 static void revoked_while_down(struct world *world, const struct secret *key)
 {
 	struct machine *absent = &world->machines[0], *near = &world->machines[1], *far = &world->machines[2];

@@ -11,7 +11,7 @@ struct workload {
 	const char *name;
 	uint64_t (*run)(uint64_t seed); /* returns the hash of the history */
 	bool on_request;                /* runs only when it is named */
-	bool sampled; /* its histories vary little, so beyond seed 300 it runs only each 11th, unless it is named */
+	bool sampled; /* histories vary little, so beyond seed 300 only every 11th runs, unless it is named */
 };
 
 /* Adds a row to the table of workloads, which the linker gathers. */

@@ -22,7 +22,7 @@ enum { MACHINES_MAX = 8, HTTP_PORT = 8080, GOSSIP_PORT = 7946 };
 enum { INPUT_TOKEN_NUSD = 1000, OUTPUT_TOKEN_NUSD = 10000 }; /* the model's prices */
 
 enum fault {
-	FAULT_LOSS = 1 << 0,      /* up to 60 % of the datagrams, and up to 40 % twice */
+	FAULT_LOSS = 1 << 0,      /* loses up to 60 % of the datagrams, and duplicates up to 40 % */
 	FAULT_DELAY = 1 << 1,     /* up to 400 ms, which reorders */
 	FAULT_PARTITION = 1 << 2, /* whole, partial and one-way */
 	FAULT_CRASH = 1 << 3,     /* SIGKILL or a power cut: at any time, inside a write, or just after a datagram */
@@ -31,9 +31,9 @@ enum fault {
 	FAULT_CLOCK = 1 << 6,     /* offsets up to 120 s and drift up to 200 ppm */
 	FAULT_PAUSE = 1 << 7,     /* up to 5 s */
 	FAULT_FORGERY = 1 << 8,   /* datagrams are replayed, redirected, cut and changed */
-	FAULT_ROTATION = 1 << 9,  /* of the ring key, by reloads */
+	FAULT_ROTATION = 1 << 9,  /* the ring key is rotated by reloads */
 	FAULT_JOIN = 1 << 10,     /* the last machine starts late */
-	FAULT_LEAVE = 1 << 11,    /* one machine, for good; never the first one */
+	FAULT_LEAVE = 1 << 11,    /* one machine leaves permanently; never the first one */
 	FAULT_MIDNIGHT = 1 << 12, /* a day and a month end 10 to 30 s after the start */
 	FAULT_NEWER = 1 << 13,    /* records and messages that this version does not know */
 	FAULTS_ALL = (1 << 14) - 1,
@@ -48,10 +48,10 @@ struct machine {
 	enum machine_state state;
 	struct sim_host *host;
 	struct sim_disk *disk;
-	struct sim_process *process; /* NULL while it is down */
+	struct sim_process *process; /* NULL while the machine is down */
 	struct node *node;
 	unsigned starts, crashes, disks_lost;
-	bool gone; /* it stays down */
+	bool gone; /* the machine stays down */
 	bool dies_after_send;
 	unsigned shards_started, ring_step;
 	uint64_t drain_ends_ns;
@@ -65,10 +65,10 @@ struct ask {
 	void *context;
 	uint64_t sent_ns;
 	bool ended;
-	unsigned status; /* 0: no whole answer came */
+	unsigned status; /* 0: no complete response came */
 	struct bytes body;
 	struct wire wire; /* for wire_header() */
-	/* Of a call: what the provider counts, and what it has billed. The workload may change the first four. */
+	/* For a call: what the provider counts, and what it has billed. The workload may change the first four. */
 	unsigned input_tokens, output_tokens; /* the output is cut to the cap that the provider is sent */
 	uint64_t provider_ns;
 	bool verbose; /* its stream has four bytes of text for each token */
@@ -83,14 +83,14 @@ struct world {
 	unsigned faults, machine_count, region_count, shard_count;
 	const char *durability;
 	bool hosted; /* the balance pays for the model */
-	/* The workload's. Each may be NULL. */
+	/* Set by the workload. Each may be NULL. */
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */
 	const char *model_yaml;   /* likewise, of the model */
 	void (*configure)(struct machine *machine, struct bytes *yaml); /* appends workspaces, keys and the like */
 	void (*stepped)(struct world *world);                           /* after every event */
 	void (*billed)(struct ask *call, int64_t nusd);                 /* a call has reached the provider */
-	void (*ending)(struct machine *machine, bool crash);            /* its node is about to go */
+	void (*ending)(struct machine *machine, bool crash);            /* the machine's node is about to stop */
 
 	bool storming;
 	uint64_t cut_until_ns;    /* the end of the last partition so far */
@@ -115,19 +115,19 @@ uint64_t world_close(struct world *world); /* drains all machines, and returns t
 
 void world_run(struct world *world, uint64_t duration_ns);
 bool world_run_until(struct world *world, uint64_t most_ns, bool (*done)(struct world *world));
-struct machine *world_pick(struct world *world); /* one that is up, or NULL */
+struct machine *world_pick(struct world *world); /* returns a machine that is up, or NULL */
 
 /* traffic.c. `key` and `body` may be NULL. Set `done` and `context` in what is returned. */
 struct ask *ask_http(
 	struct machine *machine, const char *key, const char *method, const char *target, const char *body);
 struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream); /* 0: no cap */
-struct ask *ask_wait(struct ask *ask); /* runs the world until it has ended; not from an event */
+struct ask *ask_wait(struct ask *ask); /* runs the world until the request ends; do not call from an event */
 void provider_open(struct world *world);
 
 /* machine.c. Enter machine->process before a call into its node that reads a clock or the disk. */
 void machine_open(struct world *world, unsigned index);
 void machine_start_after(struct machine *machine, uint64_t delay_ns);
-void machine_crash(struct machine *machine, bool power); /* it starts again by itself, unless it is `gone` */
+void machine_crash(struct machine *machine, bool power); /* restarts later, unless it is `gone` */
 void machine_drain(struct machine *machine);             /* likewise */
 void machine_leave(struct machine *machine);
 void machine_act_newer(struct machine *machine);

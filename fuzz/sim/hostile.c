@@ -10,7 +10,7 @@ enum { TEXT_BYTES_PER_TOKEN = 4, ESTIMATE_LEAST_PERCENT = 75 };
 #define SERVED_LATELY_NS (10 * NS_PER_S)
 #define UNPAID(s, ...) scenario_break((s), "a hostile tenant pays what the provider bills", __VA_ARGS__)
 
-/* In a quarter of the seeds it runs out. */
+/* In a quarter of the seeds the budget runs out. */
 static int64_t budget_nusd(const struct scenario *s)
 {
 	return s->seed % 4 ? INT64_C(900000000000) : 200000000;
@@ -43,7 +43,7 @@ void hostile_print_workspace(const struct scenario *s, struct bytes *yaml)
 		(long long)(budget_nusd(s) % 1000000000));
 }
 
-/* ---- What it sends ---- */
+/* ---- what the hostile workspace sends ---- */
 
 /* Only another workspace's success tells the gateway that a 500 is the request's fault. */
 static bool other_was_served_lately(const struct scenario *s, unsigned model)
@@ -95,7 +95,7 @@ struct call *hostile_add_call(struct scenario *s, unsigned client)
 	return call;
 }
 
-/* A pattern that is accepted would be compiled by a real thread, which no seed governs. */
+/* A pattern that is accepted would be compiled by a real thread, which no seed controls. */
 void hostile_write_admin_body(const struct call *call, struct bytes *json)
 {
 	if (call->kind == CALL_COSTLY_PATTERN)
@@ -115,7 +115,7 @@ void hostile_draw_figures(struct scenario *s, const struct call *call, struct fi
 	figures->reasoning = (int64_t)pick(s, 0, (uint64_t)figures->completion);
 }
 
-/* ---- What has to hold ---- */
+/* ---- invariants ---- */
 
 void hostile_check_call(struct scenario *s, const struct call *call)
 {
@@ -128,7 +128,7 @@ void hostile_check_call(struct scenario *s, const struct call *call)
 			call_kind_name(call->kind), call->status, call->attempt_count, model_terms[call->model].id);
 }
 
-/* A budget that runs out may have chosen a cheaper one than was asked for. */
+/* A budget that runs out may have chosen a cheaper model than was asked for. */
 static unsigned model_called(const struct scenario *s, const struct call *call)
 {
 	return call->attempt_count ? book_attempt(&s->book, call->id, 1)->model : call->model;
@@ -146,7 +146,7 @@ static struct figures billed_figures(const struct scenario *s, const struct call
 }
 
 /*
- * The gateway cannot have the usage of an oversized response, or of a stream that it stops for a client who pays the
+ * The gateway cannot get the usage of an oversized response, or of a stream that it stops for a client who pays the
  * provider itself. It estimates their prompts, and does not know the output of such a stream that never reached it.
  */
 static void check_estimate(

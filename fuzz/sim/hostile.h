@@ -13,10 +13,10 @@
 
 #define HOSTILE_FROM UINT64_C(3000000001)
 
-enum { HOSTILE_OUTPUT_TOKENS = 1000 }; /* the limit that its requests name */
+enum { HOSTILE_OUTPUT_TOKENS = 1000 }; /* the limit in its requests */
 
-void hostile_draw(struct scenario *s);                                      /* over terms that are drawn */
-void hostile_print_workspace(const struct scenario *s, struct bytes *yaml); /* its members */
+void hostile_draw(struct scenario *s);                                      /* changes the drawn terms */
+void hostile_print_workspace(const struct scenario *s, struct bytes *yaml); /* prints its members */
 
 /* Adds the client's next call to the book. NULL: the client is not hostile. */
 struct call *hostile_add_call(struct scenario *s, unsigned client);
@@ -24,7 +24,7 @@ struct call *hostile_add_call(struct scenario *s, unsigned client);
 void hostile_write_admin_body(const struct call *call, struct bytes *json);
 void hostile_draw_figures(struct scenario *s, const struct call *call, struct figures *figures);
 
-void hostile_check_call(struct scenario *s, const struct call *call); /* of either workspace, with its whole response */
+void hostile_check_call(struct scenario *s, const struct call *call); /* for a finished call of either workspace */
 void hostile_check_receipt(struct scenario *s, const struct call *call, const struct receipt *receipt);
 
 static inline bool call_is_hostile(const struct scenario *s, const struct call *call)
