@@ -4,7 +4,7 @@
 
 #include "tools/mockllm/mock.h"
 
-/* After the prompt was counted: a thread adds its history. False: refused. */
+/* Call after the prompt was counted, since a thread adds its history. Returns false if the request was refused. */
 bool mock_messages_check_betas(struct mock_connection *c, const struct json_parser *p);
 
 #endif

@@ -1,5 +1,4 @@
-/* Which tools an answer calls. As a model does, it calls those that the request offers, and always one that is forced.
- */
+/* Which tools a response calls. Like a real model, it calls only offered tools, and always a forced one. */
 #include "tools/mockllm/mock.h"
 #include "tools/mockllm/select.h"
 
@@ -56,7 +55,7 @@ void mock_calls_choose(struct mock_request *r, const struct json_parser *p)
 		named = mock_find(p, 0, paths->named);
 		r->forced = named != JSON_NONE || mock_find(p, 0, paths->forced) != JSON_NONE;
 	}
-	/* A model that must call some tool and wants to answer takes the tool for answers, which comes last. */
+	/* A model that must call some tool and wants to answer in JSON picks the tool for answers, the last one. */
 	if (r->forced && r->plan.json && named == JSON_NONE)
 		mock_select(p, 0, slice_of_string(paths->offered), &(struct mock_filter){remember, &named});
 	if (r->forced) {

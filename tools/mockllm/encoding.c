@@ -1,5 +1,4 @@
-/* How an answer's bytes travel: in chunks, and on demand with CRLF, in several data lines, compressed or cut anywhere.
- */
+/* How a response is encoded: in chunks, and on request with CRLF, in several data lines, compressed or cut anywhere. */
 #include "tools/mockllm/mock.h"
 
 #include <stdlib.h>
@@ -59,7 +58,7 @@ static void add_chunk(struct mock_connection *c, struct slice payload)
 	mock_out_add(c, SLICE("\r\n"));
 }
 
-/* Where "frames" cuts depends on the request alone. */
+/* The cut points of the option "frames" depend only on the request. */
 static void add_chunks(struct mock_connection *c, struct slice bytes)
 {
 	while (bytes.size) {
@@ -80,7 +79,7 @@ static void add_compressed(struct mock_connection *c, struct slice bytes, bool l
 	free(t.data);
 }
 
-/* A data line is broken behind each brace that opens an object: inside a string, the quote behind it is escaped. */
+/* Breaks a data line after each brace that a quote follows. Inside a string, that quote would be escaped. */
 static struct text rewrite_lines(const struct mock_plan *plan, struct slice event)
 {
 	struct text t = allocate(event.size * sizeof("\r\ndata: "));

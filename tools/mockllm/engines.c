@@ -1,5 +1,5 @@
 /*
- * See engines.h. The answers are those of llama.cpp b9222 and Ollama 0.24.0, but for those marked as reported, which
+ * See engines.h. The responses are those of llama.cpp b9222 and Ollama 0.24.0, except those marked as reported, which
  * come from their users' reports. In these texts ' stands for a quote and ` for an escaped quote.
  */
 #include "tools/mockllm/engines.h"
@@ -8,7 +8,7 @@
 
 enum { ANSWER_BYTES = 1024, BATCH_BYTES = 2048 };
 
-/* A request meets it if its body holds `trigger` and has at least `body_bytes`. */
+/* A refusal applies if the request's body contains `trigger` and has at least `body_bytes`. */
 struct refusal {
 	const char *trigger;
 	unsigned status;
@@ -110,7 +110,7 @@ void mock_engine_list_models(const struct mock_engine *engine, struct mock_conne
 	mock_answer_whole(c, 200, SLICE_NONE, expand(engine->models, memory));
 }
 
-/* The first row that fits decides. One without a status lets the request pass. */
+/* The first row that matches decides. A row without a status lets the request pass. */
 bool mock_engine_refuses(const struct mock_engine *engine, struct mock_connection *c)
 {
 	struct slice body = c->request.body;

@@ -9,12 +9,12 @@
 
 struct mock_engine;
 
-/* Takes the engine's name from the front of the path. NULL: it names none. */
+/* Takes the engine's name from the front of the path. Returns NULL if the path names no engine. */
 const struct mock_engine *mock_engine_take(struct slice *path);
 
 void mock_engine_list_models(const struct mock_engine *engine, struct mock_connection *c);
 
-/* True: the engine has answered the request with an error. */
+/* Returns true if the engine has answered the request with an error. */
 bool mock_engine_refuses(const struct mock_engine *engine, struct mock_connection *c);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * Answers that some real server sends and no specification describes, written out. An option of the model's name
+ * Responses that some real server sends and no specification describes, written out. An option of the model's name
  * chooses one. In these texts ' stands for a quote and ` for an escaped quote.
  */
 #include "tools/mockllm/mock.h"

@@ -1,4 +1,4 @@
-/* Which tables of rules hold for a request, the tests that rules share, and the refusal. */
+/* Which tables of rules apply to a request, the tests that rules share, and the refusal. */
 #include "tools/mockllm/rules.h"
 
 #include <ctype.h>
@@ -18,7 +18,7 @@ static const struct table {
 	const char *models;
 	bool of_tools;    /* skipped for chats without any, such as the benchmarks' */
 	const char *root; /* where its paths begin; NULL: at the body */
-	const char *lead; /* before each message */
+	const char *lead; /* a prefix for each message */
 } tables[] = {
 	{API(MISTRAL), .rules = mock_mistral_rules},
 	{API(GROQ), .rules = mock_groq_rules},

@@ -21,11 +21,11 @@ typedef bool mock_test(const struct mock_check *check, json_ref value); /* true:
 
 struct mock_rule {
 	const char *at;     /* a path (select.h); NULL ends a table */
-	mock_test *refuses; /* NULL: whatever stands there */
-	const char *words;  /* for the test, as are the numbers */
+	mock_test *refuses; /* NULL: any value is refused */
+	const char *words;  /* arguments of the test, as are least and most */
 	double least, most;
 	const char *models, *except; /* for mock_model_is(); NULL: all, none */
-	const char *when, *unless;   /* paths that must select something, and nothing */
+	const char *when, *unless;   /* `when` must select something, and `unless` nothing */
 	const char *says;            /* %p: the place, %b: the same with brackets, %k: the key, %v: the value */
 	const char *code;
 	unsigned status; /* 0: 400 */
@@ -56,7 +56,7 @@ extern const struct mock_rule mock_chat_rules[], mock_chat_tool_rules[], mock_ca
 /* Whether the model's name, with a dash appended, contains one of "a|b": "gpt-5-" is gpt-5 and not gpt-5.1. */
 bool mock_model_is(const struct mock_request *r, const char *models);
 
-/* False: it has answered with the refusal of the first rule that is broken. */
+/* Returns false after responding with the refusal of the first rule that is broken. */
 bool mock_rules_check(struct mock_connection *c, const struct json_parser *p);
 
 #endif

@@ -1,10 +1,10 @@
-/* What Anthropic's Messages and Bedrock's Converse refuse, and what Claude's models refuse behind either. */
+/* What Anthropic's Messages and Bedrock's Converse refuse, and what Claude's models refuse through either. */
 #include "tools/mockllm/rules.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 
-#define BY_BUDGET "claude-3|-4-2025|-4-0|-4-1|haiku-4-5|sonnet-4-5" /* and without effort */
+#define BY_BUDGET "claude-3|-4-2025|-4-0|-4-1|haiku-4-5|sonnet-4-5" /* these also take no effort */
 #define ALWAYS_THINKING "opus-5-5|sonnet-5-5|fable"
 #define LATER_SYSTEM "claude-opus-4-8|" MOCK_CLAUDE_5
 #define NO_PREFILL "-4-6|" MOCK_CLAUDE_SINCE_4_7
@@ -109,7 +109,7 @@ static bool has_too_many_marks(const struct mock_check *check, json_ref body)
 	return marks > CACHE_MARKS_MAX;
 }
 
-/* The second thought of an interleaved answer stood behind its first call. */
+/* The second thought of an interleaved answer must stay after its first tool call. */
 static bool is_reordered(const struct mock_check *check, json_ref content)
 {
 	return mock_find(check->p, content, "*.?signature=" MOCK_SECOND_SIGNATURE) <
@@ -169,7 +169,7 @@ const struct mock_rule mock_anthropic_rules[] = {
 	{0},
 };
 
-/* These also hold for what Converse hands to the model in additionalModelRequestFields. */
+/* These also apply to what Converse hands to the model in additionalModelRequestFields. */
 const struct mock_rule mock_claude_rules[] = {
 	{"output_config.effort", NO_EFFORT},
 	{"output_config.effort", EFFORTS("low|medium|high|max"), .models = "-4-6"},

@@ -1,4 +1,4 @@
-/* What OpenAI refuses, at its own address and at Azure's, and what other servers of chat completions refuse with it. */
+/* What OpenAI refuses, directly and on Azure, and what other servers of chat completions refuse as well. */
 #include "tools/mockllm/rules.h"
 
 #define O_SERIES "o1-|o3-|o4-"
@@ -74,7 +74,7 @@ static bool is_open(const struct mock_check *check, json_ref schema)
 	return mock_find(p, schema, "?additionalProperties=false") == JSON_NONE;
 }
 
-/* Chat completions and the Responses API say it in different places. */
+/* Chat completions and the Responses API have the effort in different places. */
 static json_ref effort_of(const struct json_parser *p)
 {
 	json_ref effort = mock_find(p, 0, "reasoning_effort");
@@ -126,7 +126,7 @@ const struct mock_rule mock_chat_tool_rules[] = {
 	{0},
 };
 
-/* No such limit is known of Groq and Together. */
+/* No such limit is known for Groq and Together. */
 const struct mock_rule mock_call_id_rules[] = {
 	{"messages.*.tool_calls.*.id", AT_MOST(64)},
 	{0},

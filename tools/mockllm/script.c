@@ -14,7 +14,7 @@ enum { SCRIPT_BYTES = 65536, STEPS_MAX = 64, BYTES_PER_TOKEN = 4 };
 
 struct step {
 	regex_t when;
-	char *tool; /* NULL: a text */
+	char *tool; /* NULL: the step is text */
 	char *content;
 	bool is_object;
 	int64_t thinking_tokens;
@@ -164,7 +164,7 @@ static json_ref find_tool(const struct json_parser *p, const struct api *api, co
 	return tool;
 }
 
-/* False: the request has no such tool. `arguments` is room for those that have to be made. */
+/* Returns false if the request offers no such tool. `arguments` is a buffer for arguments that must be built. */
 static bool plan_call(struct mock_turn *turn, const struct step *step, const struct json_parser *p,
 	const struct api *api, struct text *arguments)
 {
@@ -188,7 +188,7 @@ static bool plan_call(struct mock_turn *turn, const struct step *step, const str
 	return true;
 }
 
-/* Behind the first step, half of a prompt comes from the cache. Anthropic has one only where the request marks it. */
+/* After the first step, half of a prompt comes from the cache. Anthropic caches only where the request marks it. */
 static void count_tokens(struct mock_turn *turn, const struct mock_request *r, bool first)
 {
 	bool on_request = r->path == MOCK_MESSAGES;

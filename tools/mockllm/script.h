@@ -17,7 +17,7 @@
 
 #include "tools/mockllm/mock.h"
 
-enum { MOCK_TURN_BYTES = 4096 }; /* bound of a step's text or input */
+enum { MOCK_TURN_BYTES = 4096 }; /* the limit of a step's text or input */
 
 enum mock_turn_kind {
 	MOCK_TURN_TEXT,
@@ -27,7 +27,7 @@ enum mock_turn_kind {
 	MOCK_TURN_KINDS,
 };
 
-/* What a step comes to for one request. */
+/* What a step produces for one request. */
 struct mock_turn {
 	enum mock_turn_kind kind;
 	struct slice tool;
@@ -38,7 +38,7 @@ struct mock_turn {
 };
 
 /* script.c */
-struct mock_script *mock_script_load(const char *path); /* NULL: it has printed why */
+struct mock_script *mock_script_load(const char *path); /* NULL: the error was printed */
 void mock_script_free(struct mock_script *script);
 bool mock_script_covers(enum mock_path path);
 void mock_script_answer(struct mock_connection *c);

@@ -207,7 +207,7 @@ static void send_events(struct writer *w, const char *template)
 		mock_stream_chunk(w->c, text_slice(&w->t));
 }
 
-/* It ends between two characters. */
+/* A piece never ends inside a UTF-8 character. */
 static struct slice take_piece(struct slice *rest)
 {
 	struct slice piece = slice_of(rest->data, rest->size < PIECE_BYTES ? rest->size : PIECE_BYTES);

@@ -102,7 +102,7 @@ json_ref mock_find_text(const struct json_parser *p, json_ref from, const char *
 	return mock_select(p, from, slice_of_string(path), &(struct mock_filter){is_wanted, &wanted});
 }
 
-/* Values are numbered in document order, so a value lies in the last child that does not begin behind it. */
+/* Values are numbered in document order, so a value lies in the last child that does not begin after it. */
 void mock_write_place(struct text *t, const struct json_parser *p, json_ref value, bool brackets)
 {
 	for (json_ref parent = 0, child; parent != value; parent = child) {

@@ -27,7 +27,7 @@ json_ref mock_find_text(const struct json_parser *p, json_ref from, const char *
 struct slice mock_text(const struct json_parser *p, json_ref value);
 bool mock_listed(struct slice word, struct slice words); /* "a|b" */
 
-/* Where a value stands: "messages.1.id", or with brackets "messages[1].id". */
+/* Writes a value's path: "messages.1.id", or with brackets "messages[1].id". */
 void mock_write_place(struct text *t, const struct json_parser *p, json_ref value, bool brackets);
 
 #endif
