@@ -1,4 +1,4 @@
-/* The simulated clients and provider around the measured gateway. They send fixed bytes and check each answer. */
+/* The simulated clients and provider around the measured gateway. They send fixed bytes and check each response. */
 #ifndef BENCH_INSTRUCTIONS_PEERS_H
 #define BENCH_INSTRUCTIONS_PEERS_H
 
@@ -8,13 +8,13 @@ enum { CLIENT_COUNT = 16, INBOX_BYTES = 65536 };
 
 struct client_request {
 	const char *path, *key, *body;
-	const char *answer_end; /* text that only a complete answer has */
+	const char *answer_end; /* text that only a complete response has */
 };
 
 struct peer {
 	struct sim_peer socket;
 	struct peers *peers;
-	struct sim_event next_event; /* of the provider's stream */
+	struct sim_event next_event; /* the next event of the provider's stream */
 	unsigned events_left;
 	size_t inbox_bytes;
 	char inbox[INBOX_BYTES]; /* NUL-terminated */
@@ -27,10 +27,10 @@ struct peers {
 	unsigned upstream_count, event_count;
 };
 
-/* `peers` is zeroed. The provider listens at 10.0.0.2:80, and the clients connect to port 80 of `gateway`. */
+/* `peers` must be zeroed. The provider listens at 10.0.0.2:80, and the clients connect to port 80 of `gateway`. */
 void peers_connect(struct peers *peers, struct sim *sim, const struct sim_host *gateway);
 
-/* All clients make one call at once. The answer is a stream of `event_count` text events, or unary when that is 0. */
+/* All clients make one call at once. The response is a stream of `event_count` text events, or unary when that is 0. */
 void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count);
 
 #endif

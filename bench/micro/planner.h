@@ -1,4 +1,4 @@
-/* A call that was read, with no more around it than its plan looks at. bench/tests/run runs every step once. */
+/* A parsed call with only the state that planning needs. bench/tests/run runs every step once. */
 #ifndef BENCH_MICRO_PLANNER_H
 #define BENCH_MICRO_PLANNER_H
 
@@ -17,7 +17,7 @@ struct planner {
 	struct slice body;
 };
 
-/* Of zeroed memory; takes over the settings, which may be NULL. It has to be closed either way. */
+/* Takes zeroed memory, and owns the settings, which may be NULL. Call planner_close() either way. */
 bool planner_open(struct planner *planner, struct settings *settings, size_t request_bytes, struct slice model);
 void planner_close(struct planner *planner);
 

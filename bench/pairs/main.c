@@ -1,4 +1,4 @@
-/* Stores the first text of each pair in an index, asks for the second, and counts what the labels say of the hits. */
+/* Stores the first text of each pair in an index, looks up the second, and counts the hits by their labels. */
 #include "bench/pairs/speed.h"
 #include "core/buffer.h"
 #include "proto/json/json.h"
@@ -61,7 +61,7 @@ static bool read_vector(const struct run *run, json_ref array, struct side *side
 	return count && vector_make(&side->question.vector, side->memory, numbers, count);
 }
 
-/* False: the gateway would not look this text up. */
+/* Returns false if the gateway would not look this text up. */
 static bool read_side(struct run *run, struct side *side, struct slice name, struct slice vector_name)
 {
 	json_ref text = json_member(run->json, 0, name), vector = json_member(run->json, 0, vector_name);

@@ -64,7 +64,7 @@ static void score_own(struct bench *bench, uint64_t seed)
 	print_scores(bench);
 }
 
-/* Spans count characters. */
+/* Converts a span's offset from characters to bytes. */
 static uint32_t byte_offset(const struct json_parser *json, json_ref value, struct slice text)
 {
 	int64_t characters;
@@ -123,7 +123,7 @@ static void search_whole(struct bench *bench, struct slice text)
 	find(bench, text);
 }
 
-/* In pieces of a token's size. */
+/* Searches the text as a stream, in pieces of a token's size. */
 static void search_stream(struct bench *bench, struct slice text)
 {
 	struct pii_stream stream = {0};
@@ -141,7 +141,7 @@ static void search_stream(struct bench *bench, struct slice text)
 	arena_pool_fini(&pool);
 }
 
-/* Of the quickest pass. */
+/* Returns the time per byte of the fastest pass. */
 static double ns_per_byte(struct bench *bench, void (*search)(struct bench *bench, struct slice text), size_t size)
 {
 	double least = 0;
