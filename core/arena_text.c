@@ -1,4 +1,3 @@
-/* Texts that live in an arena: see arena_text.h. */
 #include "core/arena_text.h"
 
 #include "core/buffer.h"

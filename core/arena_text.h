@@ -1,6 +1,6 @@
 /*
- * Texts that live in an arena. Where memory is out a text is full from the start, so its writer checks once, at the
- * end, and a slice has NULL data. "Padded" means BUFFER_PADDING_BYTES of zeros behind the end, for the JSON parser.
+ * Texts allocated in an arena. If allocation fails, a text starts out full, so its writer checks once at the end, and a
+ * slice has NULL data. "Padded" means that BUFFER_PADDING_BYTES of zeros follow, for the JSON parser.
  */
 #ifndef CORE_ARENA_TEXT_H
 #define CORE_ARENA_TEXT_H
@@ -17,7 +17,7 @@ static inline struct text arena_text(struct arena *arena, size_t capacity)
 	return (struct text){.data = memory, .capacity = memory ? capacity : 0, .full = !memory};
 }
 
-/* What was written, or `fallback` when some of it did not fit. */
+/* Returns the text, or `fallback` if some of it did not fit. */
 static inline struct slice text_or(const struct text *text, struct slice fallback)
 {
 	return text->full ? fallback : text_slice(text);
@@ -31,13 +31,13 @@ static inline struct iovec iovec_of(struct slice bytes)
 size_t iovec_bytes(const struct iovec *pieces, unsigned count);
 void text_add_pieces(struct text *text, const struct iovec *pieces, unsigned count);
 
-/* Makes room for `more_bytes`, doubling; the text may move. False: memory is out, and the text is as it was. */
+/* Makes room for `more_bytes` by doubling, which may move the text. False if out of memory; the text is unchanged. */
 bool arena_text_reserve(struct arena *arena, struct text *text, size_t more_bytes);
 
 struct slice arena_join_padded(struct arena *arena, const struct iovec *pieces, unsigned count);
 struct slice arena_copy_padded(struct arena *arena, struct slice bytes);
 
-/* As a JSON string, with its quotes. */
+/* Returns `string` as a JSON string, with its quotes. */
 struct slice arena_quote(struct arena *arena, struct slice string);
 
 #endif

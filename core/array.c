@@ -1,4 +1,3 @@
-/* See array.h. */
 #include "core/array.h"
 
 #include <stdlib.h>

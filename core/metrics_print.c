@@ -1,4 +1,3 @@
-/* See metrics_print.h. */
 #include "core/metrics_print.h"
 
 /* Upper bounds of the buckets shown, in microseconds; the histograms themselves are finer. */
@@ -91,7 +90,7 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 	unsigned bucket = 0;
 
 	for (unsigned b = 0; b < sizeof(bounds_us) / sizeof(bounds_us[0]); b++) {
-		/* A bucket of ours belongs to the first bound that its own upper end does not pass. */
+		/* An internal bucket counts toward the first bound that is at or above its upper end. */
 		while (bucket + 1 < HISTOGRAM_BUCKETS && histogram_bucket_floor(bucket + 1) <= bounds_us[b] * 1000)
 			below += metrics_sum(
 				shards, offset + offsetof(struct histogram, buckets) + bucket++ * sizeof(metric));

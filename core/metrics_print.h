@@ -10,7 +10,7 @@
 
 #include <stddef.h>
 
-/* One struct on every shard: it lies `offset` bytes behind each of the `count` bases. */
+/* A struct that every shard has, at `offset` bytes after each of the `count` bases. */
 struct metrics_shards {
 	const void *const *bases;
 	unsigned count;
@@ -33,8 +33,8 @@ struct metrics_row {
 	const char *name;
 	enum metrics_type type;
 	const char *help;
-	size_t offset; /* of a metric, or of a histogram of nanoseconds, which is printed in seconds */
-	/* With a label, `offset` is that of an array of `label_count` metrics. */
+	size_t offset; /* locates a metric, or a histogram of nanoseconds that is printed in seconds */
+	/* With a label, `offset` locates an array of `label_count` metrics. */
 	const char *label;
 	const char *(*label_value)(unsigned index);
 	unsigned label_count;
@@ -42,7 +42,7 @@ struct metrics_row {
 
 void metrics_print_rows(struct text *text, struct metrics_shards shards, const struct metrics_row *rows, size_t count);
 
-/* For families that no row describes. */
+/* These print the metric families that no row describes. */
 void metrics_print_head(struct text *text, const char *name, enum metrics_type type, const char *help);
 void metrics_print_sample(struct text *text, const char *name, uint64_t value);
 void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number);

@@ -1,6 +1,6 @@
 /*
- * Threads for work that would hold a shard too long. They are shards without sockets, so the simulation runs them as it
- * runs any other. Each shard always uses the same one, and its jobs run in the order of their start.
+ * Threads for work that would block a shard too long. They are shards without sockets, so the simulation runs them like
+ * any other. Each shard always uses the same thread, and its jobs run in the order in which they were started.
  */
 #ifndef CORE_OFFLOAD_H
 #define CORE_OFFLOAD_H
@@ -12,17 +12,17 @@ struct offload {
 	unsigned count;
 };
 
-/* It lies in its owner's struct, which lives until done() is called. */
+/* A job is embedded in its owner's struct, which must live until done() is called. */
 struct offload_job {
 	struct letter message;
 	struct shard *shard;
-	void (*run)(struct offload_job *job);  /* on the other thread */
-	void (*done)(struct offload_job *job); /* back on the shard; NULL: run() frees the job */
+	void (*run)(struct offload_job *job);  /* runs on the offload thread */
+	void (*done)(struct offload_job *job); /* runs on the shard; if NULL, run() frees the job */
 };
 
-/* Of zeroed memory. After a failure it is stopped and closed all the same. */
+/* `offload` must be zeroed. Stop and close it even if this fails. */
 int offload_open(struct offload *offload, unsigned count, unsigned ring_without, char *why, size_t why_bytes);
-void offload_stop(struct offload *offload); /* after the shards have stopped, before they are closed */
+void offload_stop(struct offload *offload); /* Call after the shards have stopped and before they are closed. */
 void offload_close(struct offload *offload);
 
 static inline struct shard *offload_thread(const struct offload *offload, const struct shard *shard)

@@ -1,4 +1,4 @@
-/* A hash for tables whose names clients choose: without the seed they cannot aim at a bucket. It is no MAC. */
+/* A hash for tables whose keys clients choose. Without the seed, a client cannot target a bucket. Not a MAC. */
 #ifndef CORE_SEEDED_HASH_H
 #define CORE_SEEDED_HASH_H
 

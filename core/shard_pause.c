@@ -1,4 +1,3 @@
-/* See shard_pause.h. */
 #include "core/shard_pause.h"
 
 #include <assert.h>
@@ -17,7 +16,7 @@ static void wait_for(sem_t *semaphore)
 		assert(errno == EINTR);
 }
 
-/* A paused shard may owe this one a wake-up that it has not submitted, so the mailbox's word does not count. */
+/* Always wakes the shard, whatever the mailbox reports: a paused shard may hold a wake-up that it has not submitted. */
 static void post(struct shard *shard, struct letter *message)
 {
 	mailbox_post(&shard->mailbox, message);

@@ -1,4 +1,4 @@
-/* Blocking ways into a running shard, for the control thread's rare work. The simulation has no use for them. */
+/* Blocking calls into a running shard, for the control thread's rare work. The simulation does not use them. */
 #ifndef CORE_SHARD_PAUSE_H
 #define CORE_SHARD_PAUSE_H
 
@@ -14,7 +14,7 @@ struct shard_pause {
 	sem_t reached, resumed;
 };
 
-/* Between these two the shard's thread stands still, and its data but for the ring belongs to the caller. */
+/* Between these two calls the shard's thread is blocked, and the caller owns all of its data except the ring. */
 void shard_pause(struct shard *shard, struct shard_pause *pause);
 void shard_resume(struct shard_pause *pause);
 

@@ -1,5 +1,4 @@
-/* Allocations of one size that are kept for reuse, so that a steady load needs no malloc. Zeroed: none. For one thread.
- */
+/* A free list of same-sized allocations, so that a steady load needs no malloc. Starts zeroed. For one thread only. */
 #ifndef CORE_SPARES_H
 #define CORE_SPARES_H
 
@@ -9,11 +8,11 @@
 enum { SPARES_MAX = 1024 };
 
 struct spares {
-	void *first; /* a list through the pieces' first bytes */
+	void *first; /* linked through the first bytes of each allocation */
 	uint32_t count;
 };
 
-/* Not zeroed. NULL: memory is out. */
+/* Returns memory that is not zeroed, or NULL if out of memory. */
 static inline void *spares_take(struct spares *spares, size_t size_bytes)
 {
 	void *piece = spares->first;

@@ -9,14 +9,14 @@
 
 enum { TALLY_BUCKETS = 8192 }; /* chains stay short up to some ten thousand names */
 
-/* Zeroed, with a random seed. An empty one owns no memory. */
+/* Start with a zeroed struct and a random seed. An empty tally owns no memory. */
 struct tally {
 	uint64_t seed;
 	struct tally_entry *buckets[TALLY_BUCKETS];
 };
 
 uint64_t tally_get(struct tally *tally, struct slice name);
-bool tally_add(struct tally *tally, struct slice name, uint64_t amount); /* false: memory is out */
+bool tally_add(struct tally *tally, struct slice name, uint64_t amount); /* false if out of memory */
 void tally_subtract(struct tally *tally, struct slice name, uint64_t amount);
 
 #endif

@@ -1,4 +1,3 @@
-/* See tcp_options.h. */
 #include "core/tcp_options.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /*
- * A Patricia trie over half bytes: a branch stands where the names below it first differ, and has at least two
- * children. Nodes count their references, and only a node with one reference is changed in place.
+ * A Patricia trie over nibbles: a branch sits where the names below it first differ, and has at least two children.
+ * Nodes are reference-counted, and only a node with one reference is changed in place.
  */
 #include "core/trie.h"
 
@@ -12,7 +12,7 @@ enum { FANOUT = 16, NOWHERE = INT32_MAX };
 
 struct trie_node {
 	_Atomic uint32_t references;
-	uint32_t position; /* of the half byte that chooses a child; NOWHERE: a leaf */
+	uint32_t position; /* index of the nibble that selects a child; NOWHERE in a leaf */
 };
 
 struct branch {
@@ -96,7 +96,7 @@ static struct trie_node *child_from(struct trie_node *branch, unsigned digit)
 	return NULL;
 }
 
-/* An entry that has the longest beginning in common with `name`; for an empty name the first. */
+/* Returns an entry that shares the longest prefix with `name`, or the first entry if `name` is empty. */
 static const struct trie_entry *nearest(struct trie_node *node, struct slice name)
 {
 	while (node && node->position != NOWHERE) {
@@ -153,7 +153,7 @@ static struct trie_node *make_branch(uint32_t position)
 	return &branch->node;
 }
 
-/* Copies the branch in `slot` if another version shares it. Returns its slot for `name`; NULL: memory is out. */
+/* Copies the branch in `slot` if another version shares it. Returns its slot for `name`, or NULL if out of memory. */
 static struct trie_node **descend(struct trie_node **slot, struct slice name)
 {
 	struct trie_node *shared = *slot, *own = shared;
@@ -170,7 +170,7 @@ static struct trie_node **descend(struct trie_node **slot, struct slice name)
 	return &children_of(own)[digit_at(name, own->position)];
 }
 
-/* The slot that holds `name`, or an empty one for it. NULL: memory is out. */
+/* Returns the slot that holds `name` or an empty one for it, or NULL if out of memory. */
 static struct trie_node **make_slot(struct trie *trie, struct slice name)
 {
 	const struct trie_entry *near = nearest(trie->root, name);

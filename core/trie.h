@@ -22,16 +22,16 @@ struct trie trie_share(const struct trie *trie);
 void trie_fini(struct trie *trie);
 
 /*
- * Adds or replaces an entry. It copies the name and takes the value over, also on failure: release(), unless NULL,
- * runs when no version holds the entry. Both return false when memory is out, and the entries are then as before.
+ * Adds or replaces an entry. Copies the name and takes ownership of the value, even on failure: release(), unless NULL,
+ * runs when no version holds the entry. Both return false if out of memory, and leave the entries unchanged.
  */
 bool trie_put(struct trie *trie, struct slice name, void *value, void (*release)(void *value));
-bool trie_remove(struct trie *trie, struct slice name); /* it need not be there */
+bool trie_remove(struct trie *trie, struct slice name); /* `name` need not exist */
 
-/* NULL: there is none. */
+/* These return NULL if there is no such entry. */
 const struct trie_entry *trie_find(const struct trie *trie, struct slice name);
 const struct trie_entry *trie_first(const struct trie *trie);
-const struct trie_entry *trie_after(const struct trie *trie, struct slice name); /* which need not be there */
+const struct trie_entry *trie_after(const struct trie *trie, struct slice name); /* `name` need not exist */
 
 static inline void *trie_get(const struct trie *trie, struct slice name)
 {

@@ -2,13 +2,12 @@
 #ifndef CORE_VERSION_H
 #define CORE_VERSION_H
 
-/* The release alone: for the names of packages, for documents, and for what providers are told. */
+/* The release number alone, for package names, documents and requests to providers. */
 #ifndef TOLLGATE_VERSION
 #define TOLLGATE_VERSION "0.2.0"
 #endif
 
-/* What an operator is shown: the release, with "+gCOMMIT" in a program that was built from git. JSON needs no escape
- * for it. */
+/* The version shown to operators: the release, plus "+gCOMMIT" if built from git. Needs no escaping in JSON. */
 extern const char tollgate_version[];
 
 #endif

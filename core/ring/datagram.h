@@ -6,14 +6,14 @@
 
 struct datagram_op {
 	struct op op;
-	struct sockaddr_storage peer; /* where it goes, or where it came from */
-	struct iovec bytes;           /* the owner's memory: what is sent, or room for what comes */
+	struct sockaddr_storage peer; /* the destination or the source */
+	struct iovec bytes;           /* the owner's memory: the data to send, or the receive buffer */
 };
 
-/* A bound UDP socket that shares its port with nobody, or -errno. A system call: at set-up only. */
+/* Returns a bound UDP socket with an exclusive port, or -errno. Makes system calls, so use it only at startup. */
 int ring_bind_datagrams(struct ring *ring, const struct sockaddr_storage *address);
 
-/* Receives one datagram. The result is its size; one that does not fit is cut. */
+/* Receives one datagram. The result is its size; a datagram that does not fit is truncated. */
 void ring_receive_datagram(struct ring *ring, struct datagram_op *datagram, int socket);
 
 /* Never waits for room in the socket: it fails with -EAGAIN instead. */

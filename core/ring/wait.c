@@ -49,7 +49,7 @@ static int wait_in_ring(struct ring *ring, uint64_t wait_ns)
 		sizeof(argument));
 }
 
-/* The ring is looked at once more after the eventfd is turned on, so no completion can come unseen in between. */
+/* Checks the ring again after enabling the eventfd, so that no completion is missed in between. */
 static int wait_on_eventfd(struct ring *ring, uint64_t wait_ns)
 {
 	const struct timespec timeout = {(time_t)(wait_ns / NS_PER_S), (long)(wait_ns % NS_PER_S)};
@@ -87,10 +87,7 @@ static int wait_without_flag(struct ring *ring, uint64_t until_ns)
 	return wait_on_eventfd(ring, time_left_ns(until_ns, MIN(now_ns, until_ns)));
 }
 
-/*
- * What CONFIG_VALGRIND is for: looks once a millisecond. poll() on the ring would not do: it is not told of what other
- * rings post.
- */
+/* Polls once a millisecond, for CONFIG_VALGRIND. poll() on the ring would miss what other rings post. */
 static int look_until(struct ring *ring, uint64_t until_ns)
 {
 	static const struct timespec pause = {.tv_nsec = (long)NS_PER_MS};

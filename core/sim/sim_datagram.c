@@ -1,4 +1,4 @@
-/* Datagrams under way, and the kernel's side of the sockets that send and receive them. */
+/* Datagrams in flight, and the kernel's side of the sockets that send and receive them. */
 #include "core/sim/sim_datagram.h"
 
 #include "core/ring/datagram.h"
@@ -11,7 +11,7 @@
 enum { QUEUED_MAX = 256 }; /* about what Linux's default receive buffer holds */
 
 struct packet {
-	struct list link; /* in the world while under way, then in its socket */
+	struct list link; /* in the world's list while in flight, then in its socket's */
 	struct sim_event arrival;
 	struct sim_datagram datagram;
 	char bytes[];

@@ -5,14 +5,14 @@
 #include "core/sim/sim.h"
 #include "core/slice.h"
 
-/* Of one direction between two hosts. sim_calm() clears all but `delay_ns`. */
+/* One direction between two hosts. sim_calm() clears everything but `delay_ns`. */
 struct sim_link {
-	uint64_t delay_ns;        /* on top of the world's own; of TCP too */
-	uint64_t jitter_ns;       /* each datagram waits up to so much longer, which reorders them */
-	uint32_t loss, duplicate; /* of 65,536 datagrams */
+	uint64_t delay_ns;        /* added to the world's delay; applies to TCP too */
+	uint64_t jitter_ns;       /* the most extra delay per datagram, which reorders them */
+	uint32_t loss, duplicate; /* per 65,536 datagrams */
 };
 
-/* All zero at first. The scenario changes it as it goes. */
+/* A link starts zeroed. The scenario may change it at any time. */
 struct sim_link *sim_link(struct sim_host *from, struct sim_host *to);
 
 struct sim_datagram {
@@ -21,11 +21,11 @@ struct sim_datagram {
 	struct slice bytes;
 };
 
-/* Sees each datagram that a process sends, before any fault. False drops it. */
+/* Sees each datagram that a process sends, before any fault. Returns false to drop the datagram. */
 typedef bool sim_datagram_tap(void *context, const struct sim_datagram *datagram);
 void sim_tap_datagrams(struct sim *sim, sim_datagram_tap *tap, void *context);
 
-/* A copy arrives after exactly `delay_ns`, past the tap and the link's faults. */
+/* Delivers a copy after exactly `delay_ns`, bypassing the tap and the link's faults. */
 void sim_datagram_inject(const struct sim_datagram *datagram, uint64_t delay_ns);
 
 #endif

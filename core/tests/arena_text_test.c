@@ -1,4 +1,4 @@
-/* Texts in an arena: growth, padding, quoting, and what each gives when memory is out. */
+/* Texts in an arena: growth, padding, quoting, and what each returns when out of memory. */
 #include "core/arena_text.h"
 
 #include "core/buffer.h"

@@ -1,6 +1,6 @@
 /*
- * Work as the number of functions entered, which no machine's speed changes. The test includes the source that it
- * counts, and its Build.mk compiles it with -finstrument-functions.
+ * Measures work as the number of functions entered, which is independent of the machine's speed. The test includes the
+ * source that it counts, and its Build.mk compiles it with -finstrument-functions.
  */
 #ifndef CORE_TESTS_COUNT_WORK_H
 #define CORE_TESTS_COUNT_WORK_H
