@@ -1,4 +1,3 @@
-/* See issuers.h. */
 #include "tls/issuers.h"
 
 #include "tls/certificate.h"
@@ -39,8 +38,8 @@ const char *tls_issuers_of_system(void)
 }
 
 /*
- * One by one, because wolfSSL's result for a whole file does not tell which of them it refused. Returns how many
- * certificates there are.
+ * Loads the certificates one by one, because wolfSSL's result for a whole file does not show which it rejected. Returns
+ * how many certificates there are.
  */
 static unsigned trust_each(WOLFSSL_CTX *ctx, const char *pem, size_t bytes, struct tls_skipped_issuers *skipped)
 {

@@ -1,4 +1,4 @@
-/* The issuers that one side trusts: where the system keeps its own, and the reading of a PEM file of them. */
+/* Finds the system's trusted issuers, and loads trusted issuers from a PEM file. */
 #ifndef TLS_ISSUERS_H
 #define TLS_ISSUERS_H
 
@@ -13,10 +13,10 @@ struct tls_skipped_issuers {
 	unsigned first_unusable_at; /* its number among the file's certificates, from 1 */
 };
 
-/* The file that SSL_CERT_FILE names, or else the distribution's store. NULL: there is none. */
+/* Returns the file that SSL_CERT_FILE names, else the distribution's store, or NULL if there is none. */
 const char *tls_issuers_of_system(void);
 
-/* Trusts the issuers of a PEM file, or with NULL those of the system. -errno and `why`, which names the file. */
+/* Trusts the issuers of a PEM file, or the system's if `path` is NULL. On -errno, `why` names the file. */
 int tls_issuers_trust(
 	struct WOLFSSL_CTX *ctx, const char *path, struct tls_skipped_issuers *skipped, char *why, size_t why_bytes);
 

@@ -1,4 +1,3 @@
-/* See psk.h. */
 #include "tls/psk.h"
 
 #include "tls/client.h"

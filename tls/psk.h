@@ -19,7 +19,7 @@ struct tls_psk_keys {
 	unsigned count;
 };
 
-/* `keys` outlives all connections. NULL when memory is out. A target of this client has an empty host. */
+/* `keys` must outlive all connections. These return NULL if out of memory. This client's targets have an empty host. */
 struct tls_server *tls_psk_server(struct tls_psk_keys *keys);
 struct tls_client *tls_psk_client(struct tls_psk_keys *keys);
 
