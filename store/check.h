@@ -1,4 +1,4 @@
-/* store_check() for a caller that shows how far it is. */
+/* store_check() for a caller that shows progress. */
 #ifndef STORE_CHECK_H
 #define STORE_CHECK_H
 

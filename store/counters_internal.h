@@ -1,4 +1,4 @@
-/* Between counters.c, which holds the totals, and counters_keys.c, which names them. */
+/* Shared by counters.c, which holds the totals, and counters_keys.c, which builds their keys. */
 #ifndef STORE_COUNTERS_INTERNAL_H
 #define STORE_COUNTERS_INTERNAL_H
 
@@ -6,7 +6,7 @@
 
 enum { DAY_BYTES = 4 };
 
-void counters_note_day(struct counters *counters, uint32_t day); /* of a receipt */
+void counters_note_day(struct counters *counters, uint32_t day); /* a receipt's day */
 void counters_add_to(struct counters *counters, struct slice key, const struct receipt *receipt);
 
 #endif

@@ -54,8 +54,7 @@ size_t counters_day_key(
 	return p.full ? 0 : (size_t)(p.at - key);
 }
 
-/* A name of up to three parts, with a NUL between them; null parts are as empty ones. Packed behind room for the day.
- */
+/* Packs a name of up to three NUL-separated parts, after room for the day. A null part counts as empty. */
 static struct slice print_name(
 	char key[static COUNTER_KEY_BYTES_MAX], unsigned dimension, const struct slice *parts, unsigned part_count)
 {
@@ -68,7 +67,7 @@ static struct slice print_name(
 			pack_u8(&p, 0);
 		pack_bytes(&p, parts[i].data, parts[i].size);
 	}
-	if (p.full) /* no receipt decodes to texts that long; were one to, it still counts */
+	if (p.full) /* No receipt decodes to texts that long. If one did, it would still count. */
 		p.at = key + DAY_BYTES + 2;
 	return packed(&p);
 }
@@ -86,7 +85,7 @@ static void add_total(struct counters *counters, unsigned dimension, const struc
 	counters_add_to(counters, print_name(key, dimension, parts, part_count), receipt);
 }
 
-/* To the total, and to the day's. */
+/* Adds the receipt to the all-time total and to the day's total. */
 static void add(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
 	const struct receipt *receipt)
 {
@@ -101,7 +100,7 @@ static void add(struct counters *counters, unsigned dimension, const struct slic
 	counters_add_to(counters, slice_of(key, DAY_BYTES + name.size), receipt);
 }
 
-/* What stands before the slash of "project/slug". */
+/* Returns the part of "project/slug" before the slash. */
 static struct slice project_of(struct slice endpoint)
 {
 	const char *slash = endpoint.size ? memchr(endpoint.data, '/', endpoint.size) : NULL;

@@ -1,4 +1,3 @@
-/* See damage.h. */
 #include "store/damage.h"
 
 #include <errno.h>
@@ -13,8 +12,8 @@
 #define KEK_HASH_KEY SLICE("kek") /* a row of KV_META */
 
 /*
- * Another: empty while a process uses the file reservations, and its hash after an orderly stop. Every start removes
- * it with the positions of old journals before it changes the file, also the start of a release that knows no hash.
+ * A row of KV_META: empty while a process uses the file `reservations`, and the file's hash after an orderly stop.
+ * Every start, even of a release that knows no hash, removes it with old journals' positions before changing the file.
  */
 #define RESERVATIONS_KEY SLICE("journal/reservations")
 
@@ -72,7 +71,7 @@ int damage_check_restore(const char *data_dir, char *why, size_t why_bytes)
 
 /* ---- the database ---- */
 
-/* The mark comes back if the database does not open without it either, so that a repair can be checked against it. */
+/* Restores the mark if the database does not open without it either, so that a repair can be checked against it. */
 static int open_without_mark(struct kv **kv, const char *path, char *why, size_t why_bytes)
 {
 	char mark[PATH_BYTES + 8], aside[PATH_BYTES + 16];
@@ -113,7 +112,7 @@ static int read_vital_rows(struct damage *damage, struct kv *kv, char *why, size
 		if (read_family(kv, families[i]) == 0)
 			continue;
 		snprintf(why, why_bytes, "%s", kv_damage(kv) ? kv_damage(kv) : "the database cannot be read");
-		/* The start needs the other two whole, but not the audit log or old rows of the ledger. */
+		/* Startup needs KV_META and KV_COUNTERS intact, but not the audit log or old ledger rows. */
 		damage->beyond_accepting = families[i] != KV_RECORDS;
 		if (!kv_damage(kv))
 			return -EIO;
@@ -153,7 +152,7 @@ static int hash_kek(const char *data_dir, char hash[static SEALED_HASH_BYTES])
 	return rc;
 }
 
-/* 1 or 0; -ENOENT: the database knows no hash; -EIO. */
+/* Returns 1 or 0, -ENOENT if the database has no hash, or -EIO. */
 static int is_known_hash(struct kv *kv, const char hash[static SEALED_HASH_BYTES])
 {
 	struct kv_row row;

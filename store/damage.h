@@ -1,8 +1,7 @@
 /*
- * What a start does about damage in data_dir. Damage that may have cost an acknowledged change stops the start, unless
- * the operator accepts the loss. Whatever the start goes on with raises the alarm of store_damage().
- *
- * Functions that take `why` return 0, -EBADMSG for damage that stops the start, or another -errno.
+ * Handles damage in data_dir at startup. Damage that may have lost an acknowledged change stops the start, unless the
+ * operator accepts the loss. Any damage that the start continues with raises the alarm of store_damage(). Functions
+ * that take `why` return 0, -EBADMSG for damage that stops the start, or another -errno.
  */
 #ifndef STORE_DAMAGE_H
 #define STORE_DAMAGE_H
@@ -15,15 +14,15 @@
 struct damage {
 	bool accept_loss;
 	bool beyond_accepting; /* accepting the loss would not help */
-	char noted[768];       /* the first damage that the start went on with; empty: none */
+	char noted[768];       /* the first damage that the start continued with, or empty */
 };
 
 void damage_note(struct damage *damage, const char *what);
 
-/* `what` was lost: -EBADMSG, or 0 if the operator accepts that. A NULL `damage` accepts nothing. */
+/* Reports that `what` was lost. Returns 0 if the operator accepts that, else -EBADMSG, also for a NULL `damage`. */
 int damage_lose(struct damage *damage, const char *what);
 
-/* Adds the way to recover to the damage that `why` describes. */
+/* Appends advice on recovery to the description of the damage in `why`. */
 void damage_advise(const struct damage *damage, char *why, size_t why_bytes);
 
 bool damage_restore_unfinished(const char *data_dir);
@@ -34,15 +33,15 @@ int damage_open_database(struct damage *damage, struct kv **kv, const char *data
 
 /*
  * The file `kek` has no checksum, so the database keeps its hash. With `has_secret` the operator has a key of their
- * own, and may have removed the file. Checking comes before sealed_open(), remembering after it.
+ * own, and may have removed the file. Check before sealed_open(), and remember after it.
  */
 int damage_check_kek(
 	struct damage *damage, struct kv *kv, const char *data_dir, bool has_secret, char *why, size_t why_bytes);
 int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
 /*
- * Checking comes before the journals are opened. Remembering comes after the file is opened, with no `hash`, and again
- * when no process can change it any more. If remembering fails, the next start only checks less.
+ * Check before the journals are opened. Remember after the file is opened, with no `hash`, and again when no process
+ * can change it any more. If remembering fails, the next start only checks less.
  */
 int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 void damage_remember_reservations(struct kv *kv, const uint64_t *hash);

@@ -1,4 +1,3 @@
-/* See handover_file.h. */
 #include "store/handover_file.h"
 
 #include "core/clock.h"
@@ -11,7 +10,7 @@
 #include <stdlib.h>
 
 #define MAGIC "TGHAND1"
-#define AGE_MAX_NS (120 * NS_PER_S) /* no hand-over takes as long */
+#define AGE_MAX_NS (120 * NS_PER_S) /* longer than any hand-over takes */
 
 struct header {
 	char magic[8];
@@ -76,6 +75,6 @@ int handover_file_take(const struct store *store, const char *name, void **conte
 		return -ENAMETOOLONG;
 	rc = read_content(path, content, bytes);
 	if (rc != -ENOENT)
-		disk_remove(path); /* if it stays, it goes stale */
+		disk_remove(path); /* If this fails, the file goes stale. */
 	return rc;
 }

@@ -1,4 +1,3 @@
-/* See journal_list.h. */
 #include "store/journal_list.h"
 
 #include <errno.h>
@@ -11,8 +10,8 @@
 #include "store/disk.h"
 
 /*
- * The list counts only while KV_META has this row. Every start removes it with the positions of old journals, also the
- * start of a release that knows no list and may remove listed journals.
+ * The list is valid only while KV_META has this row. Every start removes the row with the positions of old journals,
+ * even the start of a release that knows no list and may remove listed journals.
  */
 #define LISTED_KEY SLICE("journal/list")
 
@@ -28,7 +27,7 @@ static void path_of(char path[static PATH_BYTES], const char *data_dir)
 	snprintf(path, PATH_BYTES, "%s/journals.mark", data_dir);
 }
 
-/* The sync also makes it final that the start has removed the hash of the reservations (damage.c). */
+/* The sync also makes the start's removal of the reservations' hash durable (damage.c). */
 static int put_row(struct kv *kv)
 {
 	struct kv_batch *batch = kv_batch_open();

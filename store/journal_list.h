@@ -7,10 +7,10 @@
 
 #include "store/kv.h"
 
-/* Lists the files journal-NUMBER; a number beyond COMMIT_JOURNALS_MAX is no file. 0 or -errno. */
+/* Lists the files journal-NUMBER, skipping numbers from COMMIT_JOURNALS_MAX up. Returns 0 or -errno. */
 int journal_list_write(struct kv *kv, const char *data_dir, const uint16_t *numbers, unsigned count);
 
-/* 0, -EBADMSG: a listed journal is missing or the list is damaged, or another -errno; `why` tells. */
+/* Returns 0, -EBADMSG if a listed journal is missing or the list is damaged, or another -errno. `why` explains. */
 int journal_list_check(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
 bool journal_list_exists(const char *data_dir);

@@ -1,4 +1,3 @@
-/* See kv_flushes.h. */
 #include "store/kv_flushes.h"
 
 #include <cstring>

@@ -1,4 +1,4 @@
-/* What RocksDB's C API lacks about flushes. */
+/* The flush functions that RocksDB's C API lacks. */
 #ifndef STORE_KV_FLUSHES_H
 #define STORE_KV_FLUSHES_H
 
@@ -12,7 +12,7 @@ extern "C" {
 /* RocksDB's threads call `changed` when a flush or a compaction is in the manifest. */
 void kv_flushes_watch(rocksdb_options_t *options, void (*changed)(void *context), void *context);
 
-/* Flushes the families as one. Returns NULL, or an error for rocksdb_free(). */
+/* Flushes the families together. Returns NULL, or an error for rocksdb_free(). */
 char *kv_flushes_run(rocksdb_t *db, rocksdb_column_family_handle_t *const *families, unsigned count, bool wait);
 
 #ifdef __cplusplus

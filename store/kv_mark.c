@@ -1,4 +1,3 @@
-/* See kv_mark.h. */
 #include "store/kv_mark.h"
 
 #include <errno.h>
@@ -25,7 +24,7 @@ static uint64_t checksum_of(const struct kv_progress *progress)
 
 /* ---- the manifest ---- */
 
-/* The file CURRENT names it. */
+/* The file CURRENT names the manifest. */
 static int read_manifest_number(const char *database, uint64_t *number)
 {
 	char path[PATH_BYTES], name[64] = "", *end;
@@ -44,7 +43,7 @@ static int read_manifest_number(const char *database, uint64_t *number)
 	return strncmp(name, manifest_start, strlen(manifest_start)) == 0 && strcmp(end, "\n") == 0 ? 0 : -EBADMSG;
 }
 
-/* Hashes at most `bytes_max` of manifest `prefix->number`. With `sync`, a power cut cannot take those bytes. */
+/* Hashes at most `bytes_max` of manifest `prefix->number`. With `sync`, those bytes survive a power cut. */
 static int hash_manifest(const char *database, struct manifest_prefix *prefix, uint64_t bytes_max, bool sync)
 {
 	char path[PATH_BYTES], piece[PIECE_BYTES];
@@ -140,7 +139,7 @@ int kv_mark_check_sequence(
 	return -EBADMSG;
 }
 
-/* ---- keeping ---- */
+/* ---- updating ---- */
 
 void kv_mark_init(struct kv_mark *mark, const char *database)
 {
@@ -171,7 +170,7 @@ static int write_progress(const struct kv_mark *mark)
 	return pwrite(mark->fd, copies, sizeof(copies), 0) == sizeof(copies) ? 0 : -EIO;
 }
 
-/* The database's folder is on the disk before its mark is. */
+/* Syncs the name of the database's folder first, so that a mark never exists without its database. */
 static int make_file(const struct kv_mark *mark, const char *path)
 {
 	struct kv_progress copies[COPIES];

@@ -1,11 +1,9 @@
 /*
- * The mark of a database: a small file beside its folder that says how far the database had come.
- *
- * RocksDB takes a damaged, cut or missing log or manifest for the torn end that a power cut leaves, and opens without
- * the rest. The mark tells the two apart. It is written after what it describes, so a crash can only leave it behind,
- * and it needs no sync of its own. A program that does not know of marks leaves it behind too.
- *
- * Writes that were not synced are demanded only until the machine boots again.
+ * A database's mark is a small file beside its folder that records how far the database had come. RocksDB treats a
+ * damaged, truncated or missing log or manifest like the torn end that a power cut leaves, and opens without the rest.
+ * The mark distinguishes the two cases. It is written after what it describes, so a crash can only make it lag, and it
+ * needs no sync of its own. A program that does not know of marks also makes it lag. Writes that were not synced are
+ * required to be present only until the machine reboots.
  */
 #ifndef STORE_KV_MARK_H
 #define STORE_KV_MARK_H
@@ -29,28 +27,28 @@ struct kv_progress {
 };
 
 struct kv_mark {
-	const char *database;          /* its folder */
+	const char *database;          /* the database's folder */
 	pthread_mutex_t manifest_lock; /* held while the manifest is read, and taken before `lock` */
 	pthread_mutex_t lock;
-	int fd; /* -1: this process does not keep the mark now */
+	int fd; /* -1 while this process does not maintain the mark */
 	struct kv_progress progress;
 };
 
 void kv_mark_init(struct kv_mark *mark, const char *database);
 void kv_mark_fini(struct kv_mark *mark);
 
-/* These return -EBADMSG for damage or another -errno, and `why` tells. Without a mark, reading gives -ENOENT. */
+/* These return -EBADMSG for damage or another -errno, and `why` explains. Reading a missing mark gives -ENOENT. */
 int kv_mark_read(const char *database, struct kv_progress *progress, char *why, size_t why_bytes);
 int kv_mark_check_sequence(
 	const char *database, const struct kv_progress *progress, uint64_t sequence, char *why, size_t why_bytes);
-/* 1: the manifest begins as it did. 0: a later one has replaced it, of which the mark knows nothing. */
+/* Returns 1 if the manifest begins as the mark recorded, and 0 if a later manifest has replaced it. */
 int kv_mark_check_manifest(const char *database, const struct kv_progress *progress, char *why, size_t why_bytes);
 
-/* For a database that was just opened, and has all up to `sequence` on the disk. 0 or -errno. */
+/* Call when the database has just opened, with everything up to `sequence` on disk. Returns 0 or -errno. */
 int kv_mark_begin(struct kv_mark *mark, uint64_t sequence);
-void kv_mark_end(struct kv_mark *mark); /* after the database was closed */
+void kv_mark_end(struct kv_mark *mark); /* Call after the database has closed. */
 
-/* Any thread. A mark that cannot be written stays behind, which loses nothing. */
+/* Any thread may call these. A mark that cannot be written only lags, which loses nothing. */
 void kv_mark_sequence(struct kv_mark *mark, uint64_t sequence, bool synced);
 void kv_mark_manifest(struct kv_mark *mark);
 

@@ -13,7 +13,7 @@
 #include "core/ulid.h"
 #include "store/api.h"
 
-/* Of the records that are written. Stores of schema 9 hold versions 1 to 3. */
+/* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
 enum { RECEIPT_VERSION = 7 };
 
 enum receipt_verdict {
@@ -37,7 +37,7 @@ enum receipt_verdict {
 	VERDICT_COUNT
 };
 
-/* Whose price made a cost. */
+/* The source of the price that a cost was computed from. */
 enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
 enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 19456 };
@@ -48,26 +48,26 @@ struct receipt_candidate {
 	enum receipt_verdict verdict;
 };
 
-/* What ranked a candidate, so that the ranking can be done again (route/routing/auto/decision.h). */
+/* The figures that ranked a candidate, so that the ranking can be repeated (route/routing/auto/decision.h). */
 struct receipt_figures {
-	uint8_t place; /* in the order to be tried, 1 the first; 0: skipped */
+	uint8_t place; /* position in the order of attempts, from 1; 0 if skipped */
 	bool priced;
-	bool known;                             /* the rest is */
+	bool known;                             /* The members below are valid. */
 	uint32_t declared;                      /* its number in the configuration */
-	uint32_t quality_milli, context_tokens; /* context_tokens 0: no bound */
-	int64_t cost_nusd;                      /* of this request, about */
-	uint64_t latency_ns;                    /* to the first token; 0: not known */
+	uint32_t quality_milli, context_tokens; /* context_tokens is 0 if there is no limit */
+	int64_t cost_nusd;                      /* the estimated cost of this request */
+	uint64_t latency_ns;                    /* time to the first token; 0 if unknown */
 };
 
-/* What the ranking was asked for; the score and the bucket stand beside it. */
+/* The requirements of the ranking. The score and the bucket are in struct receipt. */
 struct receipt_decision {
-	bool made; /* by a rule or for `auto`; else nothing of this is told */
+	bool made; /* by a rule or for `auto`; if false, the other members are not reported */
 	bool automatic, quality_asked, unsure;
 	uint8_t priority, bucket; /* enum route_priority, enum route_bucket */
-	uint32_t rule;            /* its number; 0: none applied */
-	uint32_t quality_milli;   /* at least */
-	uint64_t latency_ns;      /* at most; 0: no bound */
-	uint64_t tokens;          /* prompt and answer */
+	uint32_t rule;            /* the rule's number; 0 if none applied */
+	uint32_t quality_milli;   /* the minimum */
+	uint64_t latency_ns;      /* the maximum; 0 if there is no limit */
+	uint64_t tokens;          /* prompt and response */
 };
 
 struct receipt_attempt {
@@ -78,7 +78,7 @@ struct receipt_attempt {
 
 /* Why a call failed. */
 struct receipt_error {
-	struct slice code; /* NULL data: it did not fail, or the record is older than this */
+	struct slice code; /* NULL data if the call did not fail, or the record predates this field */
 	struct slice kind, message, scope;
 };
 
@@ -91,10 +91,10 @@ struct receipt {
 	uint64_t wall_ns; /* when the head was received */
 	struct slice node, region, workspace, team, key_id, endpoint, user;
 	enum api api;
-	uint8_t version; /* of the record that it was decoded from */
+	uint8_t version; /* the version of the record that it was decoded from */
 	bool stream;
 	uint16_t status;
-	bool fallback_served; /* another model than the requested one served */
+	bool fallback_served; /* A model other than the requested one served. */
 	struct slice finish_reason;
 	struct receipt_error error;
 	/* routing */
@@ -118,13 +118,13 @@ struct receipt {
 	bool hosted;             /* paid from the workspace's balance */
 	bool client_gone;        /* the client left before the end */
 	struct slice
-		client_certificate; /* who the client proved to be (tls/identity.h); NULL data: none was asked for */
-	struct slice facts; /* what its decisions read, as route/routing/facts/facts.h codes it; NULL data: not kept */
+		client_certificate; /* the client's verified identity (tls/identity.h); NULL data if not requested */
+	struct slice facts; /* what its decisions read, coded by route/routing/facts/facts.h; NULL data if not kept */
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
 	/* The large lists come last, this one first: callers clear a receipt only up to it. */
 	struct receipt_candidate candidates[RECEIPT_CANDIDATES_MAX];
-	struct receipt_figures figures[RECEIPT_CANDIDATES_MAX]; /* of each candidate, where a decision was made */
+	struct receipt_figures figures[RECEIPT_CANDIDATES_MAX]; /* one per candidate, if a decision was made */
 	struct receipt_attempt attempts[RECEIPT_ATTEMPTS_MAX];
 	struct receipt_tag tags[RECEIPT_TAGS_MAX];
 };

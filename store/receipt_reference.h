@@ -7,16 +7,16 @@
 /* What the reference says of a format. */
 struct receipt_format {
 	const char *type;
-	const struct slice *names;         /* all of its values, where they are few */
+	const struct slice *names;         /* the possible values, if they are few */
 	const struct reference_row *items; /* the fields of an object, or of an array's items */
 	size_t name_count, item_count;
 };
 
 struct reference_row {
-	const char *path, *meaning; /* NULL: no field has this position */
+	const char *path, *meaning; /* NULL if no field has this position */
 	const struct receipt_format *format;
 };
 
-extern const struct receipt_format receipt_fields; /* they are its items */
+extern const struct receipt_format receipt_fields; /* The receipt's fields are its items. */
 
 #endif

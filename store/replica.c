@@ -23,7 +23,7 @@ static const struct sealed_name identity_name = {SEALED_CLUSTER, SLICE_INIT("nod
 
 struct row {
 	struct list link;
-	size_t key_bytes, value_bytes; /* without a value it is a deletion */
+	size_t key_bytes, value_bytes; /* A row without a value is a deletion. */
 	char bytes[];
 };
 
@@ -33,7 +33,7 @@ struct replica {
 	struct replica_identity identity;
 	Aes aes;
 	uint8_t nonce[NONCE_BYTES];  /* counts up from a random start */
-	struct list queued, writing; /* `writing` is the store writer's during a commit */
+	struct list queued, writing; /* The store's writer owns `writing` during a commit. */
 	size_t unsynced_bytes;
 	int error, result;
 	struct letter message;
@@ -154,7 +154,7 @@ static int identify(struct replica *replica, uint8_t key[static KEY_BYTES], char
 			strerror(-rc));
 		return rc;
 	}
-	/* The clock keeps it rising when a disk was rolled back to a snapshot. */
+	/* Using the clock keeps `boot` rising even after a disk was rolled back to a snapshot. */
 	identity->boot = now_s > identity->boot ? now_s : identity->boot + 1;
 	if (wc_AesGcmSetKey(&replica->aes, key, KEY_BYTES) != 0)
 		return -ENOMEM;

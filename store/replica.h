@@ -1,10 +1,9 @@
 /*
- * What a member of a cluster stores: who it is, and its copy of the replicated rows. Each value is sealed with
- * AES-256-GCM under a key of this store. That key lies in a sealed row (sealed.h), which each start writes anew, so one
- * start is enough to move it to a new TOLLGATE_KEK.
- *
- * The node's id is in that row and in the file REPLICA_ID_FILE, which no backup holds. Unless both agree, the store
- * becomes a new node: its rows may show rights that the old node has spent since.
+ * What a member of a cluster stores: its identity, and its copy of the replicated rows. Each value is encrypted with
+ * AES-256-GCM under a key of this store. That key is in an encrypted row (sealed.h), which each start rewrites, so one
+ * start is enough to move it to a new TOLLGATE_KEK. The node's id is in that row and in the file REPLICA_ID_FILE, which
+ * no backup holds. Unless both agree, the store becomes a new node: its rows may show rights that the old node has
+ * spent since.
  */
 #ifndef STORE_REPLICA_H
 #define STORE_REPLICA_H
@@ -22,9 +21,9 @@ struct replica_identity {
 	uint32_t boot; /* above all earlier ones; durable with the first commit */
 };
 
-/* It belongs to the caller until `shard` starts, and then to that. Nothing is written to the database yet. */
+/* The caller owns the replica until `shard` starts, then that shard does. Nothing is written to the database yet. */
 int replica_open(struct replica **replica, struct store *store, struct shard *shard, char *why, size_t why_bytes);
-void replica_close(struct replica *replica); /* after store_close(); NULL is nothing */
+void replica_close(struct replica *replica); /* Call after store_close(). Accepts NULL. */
 
 const struct replica_identity *replica_identity(const struct replica *replica);
 
@@ -32,11 +31,11 @@ const struct replica_identity *replica_identity(const struct replica *replica);
 int replica_load(
 	struct replica *replica, int (*load)(void *context, struct slice key, struct slice value), void *context);
 
-/* Queues a copy; NULL data deletes. If memory is out, no commit succeeds any more, since it would leave a gap. */
+/* Queues a copy; NULL data deletes. After running out of memory, every commit fails, since it would leave a gap. */
 void replica_save(struct replica *replica, struct slice key, struct slice value);
 size_t replica_unsynced_bytes(const struct replica *replica);
 
-/* Writes and syncs all that is queued, one commit at a time. After an error it all stays queued. */
+/* Writes and syncs everything queued, one commit at a time. After an error, everything stays queued. */
 void replica_commit(struct replica *replica, void (*done)(void *context, int result), void *context);
 
 #endif

@@ -1,4 +1,3 @@
-/* See schema.h. */
 #include "store/schema.h"
 
 #include <errno.h>
@@ -42,7 +41,7 @@ int schema_check_version(struct slice value, char *why, size_t why_bytes)
 	return -ENOTSUP;
 }
 
-/* Secrets in a damaged block were lost before; the start goes on, and the vault reports the damage. */
+/* Secrets in a damaged block were already lost, so the start continues, and the vault reports the damage. */
 static int copy_connections(struct kv *kv, struct kv_batch *batch)
 {
 	static const char prefix[] = {'d', SEALED_CONNECTION};

@@ -12,7 +12,7 @@
  * wrote raises it to SCHEMA_NEWEST, so the old process can still take the store back from a successor that fails.
  */
 enum { SCHEMA_OLDEST = 9, SCHEMA_VERSION = 10, SCHEMA_NEWEST = 11 };
-enum { SCHEMA_NEWEST_RECEIPT_VERSION = 6 }; /* the first that needs it */
+enum { SCHEMA_NEWEST_RECEIPT_VERSION = 6 }; /* the first receipt version that needs SCHEMA_NEWEST */
 
 /* The row of KV_META that holds the version, as a u32. */
 #define SCHEMA_KEY SLICE("schema")

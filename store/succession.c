@@ -1,4 +1,3 @@
-/* See succession.h. */
 #include "store/succession.h"
 
 #include "core/clock.h"
@@ -38,7 +37,7 @@ static void resume_threads(struct store *store)
 	shard_resume(&store->paused.writer);
 }
 
-/* A successor can follow only files. */
+/* A successor can follow only journals that are files. */
 static int share_journals(struct store *store, char *why, size_t why_bytes)
 {
 	struct writer *writer = &store->writer;
@@ -74,7 +73,7 @@ int store_release(struct store *store, char *why, size_t why_bytes)
 	shard_pause(&store->reader, &store->paused.reader);
 	shard_pause(&store->keeper.shard, &store->paused.keeper);
 	rc = share_journals(store, why, why_bytes);
-	if (rc == 0) { /* the successor removes these journals in the end */
+	if (rc == 0) { /* The successor will remove these journals. */
 		snprintf(why, why_bytes, "the list of journals cannot be removed");
 		rc = journal_list_remove(store->data_dir);
 	}
@@ -87,7 +86,7 @@ int store_release(struct store *store, char *why, size_t why_bytes)
 	return 0;
 }
 
-/* The process that failed may have committed receipts, so all that was known of the database is read again. */
+/* The failed successor may have committed receipts, so all state from the database is read again. */
 static int reopen_commit(struct store *store, char *why, size_t why_bytes)
 {
 	struct retention *retention;
@@ -138,20 +137,20 @@ int store_reclaim(struct store *store, char *why, size_t why_bytes)
 		rc = reopen_commit(store, why, why_bytes);
 	if (rc == 0)
 		rc = skip_committed(store, why, why_bytes);
-	if (rc == 0 && store->writer.spool) { /* it is empty, and goes like the journals of the process that failed */
+	if (rc == 0 && store->writer.spool) { /* The empty spool is removed like the failed successor's journals. */
 		journal_close(store->writer.spool);
 		store->writer.spool = NULL;
 	}
 	if (rc == 0)
 		rc = journals_follow(&store->journals, store->kv, why, why_bytes);
-	if (rc == 0) /* the list of the process that failed names journals that are about to go */
+	if (rc == 0) /* The failed successor's list names journals that are about to be removed. */
 		rc = journals_list(&store->journals, store->kv, why, why_bytes);
 	if (rc < 0) {
 		journals_unfollow(&store->journals);
 		close_databases(store);
 		return rc;
 	}
-	/* A vault that fails warns, and is tried again with its next operation. */
+	/* If the vault fails to open, it logs a warning, and its next operation tries again. */
 	vault_recover(store->keeper.vault, shard_wall_ns(&store->keeper.shard) / NS_PER_S);
 	writer_restart(&store->writer);
 	resume_threads(store);

@@ -20,13 +20,13 @@ void store_flush(struct store *store);
  */
 int store_release(struct store *store, char *why, size_t why_bytes);
 
-/* Undoes that. On failure the store stays released; -EBUSY: another process has it. */
+/* Undoes store_release(). On failure the store stays released. Returns -EBUSY if another process has it. */
 int store_reclaim(struct store *store, char *why, size_t why_bytes);
 
-/* The threads go on without the databases: queries and records get -EIO. `forward` runs on the keeper's thread. */
+/* Resumes the threads without the databases: queries and records get -EIO. `forward` runs on the keeper's thread. */
 void store_retire(struct store *store, int (*forward)(void *context, struct store_sealed *asked), void *context);
 
-/* Does what a retired process has forwarded. */
+/* Performs an operation that a retired process has forwarded. */
 int store_sealed_perform(struct store *store, struct store_sealed *asked);
 
 /* Whether retired processes still run, or have left receipts that are not committed yet. */

@@ -1,4 +1,3 @@
-/* See csv.h. */
 #include "store/export/csv.h"
 
 /* Some spreadsheets trim a cell before they look at it. */

@@ -1,4 +1,3 @@
-/* See feed.h. */
 #include "store/export/feed.h"
 
 #include "core/json_write.h"

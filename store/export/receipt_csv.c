@@ -1,10 +1,9 @@
-/* See receipt_csv.h. */
 #include "store/export/receipt_csv.h"
 
 #include "core/clock.h"
 #include "store/export/csv.h"
 
-/* Those after request_id. Users' scripts count columns, so a new one goes at the end. */
+/* The columns after request_id. Users' scripts count columns, so a new one goes at the end. */
 #define COLUMNS(COLUMN)                                                                                                \
 	COLUMN("timestamp", text_rfc3339, r->wall_ns)                                                                  \
 	COLUMN("node", csv_text, r->node)                                                                              \

@@ -1,4 +1,3 @@
-/* See spend_row.h. */
 #include "store/export/spend_row.h"
 
 #include "core/clock.h"
@@ -8,7 +7,7 @@
 
 enum { PARTS_MAX = 3, DATE_BYTES = 10 };
 
-/* What the parts of a name, between its NULs, are called. */
+/* Sets the column names for the NUL-separated parts of a name, and returns their count. */
 static unsigned part_names(enum counter_dimension dimension, const char *names[static PARTS_MAX])
 {
 	unsigned count = 0;

@@ -6,7 +6,7 @@
 
 void spend_csv_head(const struct store_query *query, struct text *csv);
 
-/* `name` is as in the counter's key, behind its day in a daily export. Empty: the names that found no room. */
+/* `name` is as in the counter's key, after its day in a daily export. It is empty for names that found no room. */
 void spend_print_row(
 	const struct store_query *query, struct slice name, const struct counter *counter, struct text *text);
 void spend_print_figures(const struct counter *counter, bool csv, struct text *text);

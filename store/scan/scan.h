@@ -1,7 +1,7 @@
 /*
- * Reads many receipts on a thread of the caller's own, so that no query waits for it. It holds the database only while
- * it copies a few blocks. All functions give 0, -ENOMEM, -EBADMSG or -EIO; the last also once an upgrade has taken the
- * database away.
+ * Reads many receipts on the caller's own thread, so that no query waits. A scan holds the database only while it
+ * copies a few blocks. All functions return 0, -ENOMEM, -EBADMSG or -EIO. They also return -EIO once an upgrade has
+ * taken the database away.
  */
 #ifndef STORE_SCAN_SCAN_H
 #define STORE_SCAN_SCAN_H
@@ -13,7 +13,7 @@ struct scan {
 	uint64_t first_block, end_block;
 };
 
-/* Of the blocks that were committed in that time. Later commits are not part of it. */
+/* Selects the blocks that were committed in that period. Commits after this call are not included. */
 int scan_open(struct scan *scan, const struct store *store, uint64_t since_ns, uint64_t until_ns);
 
 /* The record and the receipt are valid during the call. Any result but 0 ends the scan, which returns it. */
@@ -25,7 +25,7 @@ struct scan_counter {
 	struct slice first, second;
 };
 
-/* A running total as it is stored, which may lack the last seconds: of all time, or of the days before `end_day`. */
+/* These read a stored total, which may lack the last seconds: for all time, or for the days before `end_day`. */
 int scan_total(const struct store *store, struct scan_counter name, struct counter *sum);
 int scan_days(
 	const struct store *store, struct scan_counter name, uint32_t first_day, uint32_t end_day, struct counter *sum);

@@ -1,4 +1,3 @@
-/* See blocks.h. */
 #include "store/search/blocks.h"
 
 #include <endian.h>

@@ -1,4 +1,3 @@
-/* See filter.h. */
 #include "store/search/filter.h"
 
 #include "core/clock.h"

@@ -30,8 +30,8 @@ enum dimension {
 extern const char *const dimension_names[DIMENSION_NONE + 1]; /* the last is NULL */
 
 struct receipt_filter {                         /* zeroed: every receipt */
-	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any; empty: receipts without a value */
-	uint64_t since_ns, until_ns;            /* wall; the end is excluded, and 0 is none */
+	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any value; empty: receipts without a value */
+	uint64_t since_ns, until_ns;            /* wall time; until_ns is excluded, and 0 means no end */
 	uint64_t min_latency_ms, min_cost_nusd;
 };
 
@@ -39,7 +39,7 @@ bool filter_matches(const struct receipt_filter *filter, const struct receipt *r
 
 enum { DIMENSION_VALUE_BYTES = 512 };
 
-/* DIMENSION_TAG + i is the receipt's i-th tag. The value lies in the receipt or in `memory`. */
+/* DIMENSION_TAG + i is the receipt's i-th tag. The value points into the receipt or into `memory`. */
 struct slice dimension_value(
 	const struct receipt *receipt, unsigned dimension, char memory[static DIMENSION_VALUE_BYTES]);
 

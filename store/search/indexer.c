@@ -1,4 +1,3 @@
-/* See indexer.h. */
 #include "store/search/indexer.h"
 
 #include <errno.h>
@@ -14,7 +13,7 @@ enum fill_end { FILL_PAUSED, FILL_COMPLETE, FILL_NO_MORE_BLOCKS };
 struct rows {
 	struct kv *kv;
 	struct kv_batch *batch;
-	unsigned count; /* that were put into the batch, or that differ */
+	unsigned count; /* rows that were put into the batch, or that differ */
 };
 
 bool indexer_is_due(const struct indexer *indexer, uint64_t receipts)
@@ -91,7 +90,7 @@ static void put_row(void *context, struct slice key, struct slice value)
 /* Rows that nothing reads any more, in the order of their keys: 0.1.0's lists by key, and 0.1.1's segments. */
 static const struct slice old_prefixes[] = {SLICE_INIT("k"), SLICE_INIT("r\1"), SLICE_INIT("s\1")};
 
-/* It goes on from the last key that it removed, so that no step walks over the removals of the steps before. */
+/* Resumes at the last key removed, so that no step walks over the deletions of earlier steps. */
 static void sweep_prefix(struct indexer *indexer, struct rows *rows, struct kv_walk *walk, struct slice prefix)
 {
 	struct slice last = slice_of(indexer->swept, sizeof(indexer->swept));
@@ -191,7 +190,7 @@ static int check_segments(struct kv *kv, struct kv_walk *walk, struct segment_bu
 
 		segment_builder_clear(builder);
 		rc = fill_from(builder, kv, &block, segment.last_block, INT_MAX);
-		/* A gap at its end may have joined the next one since, and taken its later time along. */
+		/* A gap at the segment's end may since have merged into the next gap, along with its later time. */
 		if (builder->segment.committed_ns < segment.committed_ns)
 			builder->segment.committed_ns = segment.committed_ns;
 		if (rc >= 0)

@@ -1,6 +1,6 @@
 /*
- * Makes the segments (segment.h) that are missing: of new receipts, of an older release's store, and of blocks that
- * retention has changed. It works in short steps on the writer's thread, between groups.
+ * Builds the missing segments (segment.h): for new receipts, for an older release's store, and for blocks that
+ * retention has changed. The indexer works in short steps on the writer's thread, between groups.
  */
 #ifndef STORE_SEARCH_INDEXER_H
 #define STORE_SEARCH_INDEXER_H
@@ -9,21 +9,21 @@
 
 enum { RELEASE_KEY_ROW_BYTES = 10 };
 
-struct indexer { /* zeroed: it begins at the first block */
+struct indexer { /* A zeroed indexer begins at the first block. */
 	struct segment_builder *builder;
-	uint64_t block;                    /* all up to it are in a segment or in the builder */
-	uint64_t receipts;                 /* of the store's count, how many it has dealt with */
-	char swept[RELEASE_KEY_ROW_BYTES]; /* the beginning of the last old key that it removed */
+	uint64_t block;                    /* all blocks up to this one are in a segment or the builder */
+	uint64_t receipts;                 /* how many of the store's receipts it has handled */
+	char swept[RELEASE_KEY_ROW_BYTES]; /* a prefix of the last old key that it removed */
 	bool all_swept;
 };
 
-/* `receipts` counts all that the store ever took. */
+/* `receipts` is the number of receipts that the store has ever accepted. */
 bool indexer_is_due(const struct indexer *indexer, uint64_t receipts);
 
-/* -EIO: a write failed. After any other failure searches stay right but slow, and it tries again when next due. */
+/* Returns -EIO if a write failed. After other failures searches stay correct but slow, and a later step retries. */
 int indexer_step(struct indexer *indexer, struct kv *kv, uint64_t receipts);
 
-/* Frees its memory. It is needed whenever another has changed blocks or segments. */
+/* Frees the indexer's memory. Call it whenever other code has changed blocks or segments. */
 void indexer_reset(struct indexer *indexer);
 
 /* Compares each segment with its blocks. *wrong_block is the first block of the first that differs, or 0. */

@@ -1,9 +1,8 @@
 /*
- * A page of receipts, newest first. Blocks are in the order in which calls ended, so the search goes on until no
- * earlier block can hold a receipt that began after the page's last.
- *
- * A cursor is CURSOR_PLACE | the place of the next receipt. One without that bit is of release 0.1.0, which listed by
- * place: the receipts before it are still due.
+ * A page of receipts, newest first. Blocks are in the order in which calls ended, so the search continues until no
+ * earlier block can hold a receipt that began after the page's last. A cursor is CURSOR_PLACE | the place of the next
+ * receipt. A cursor without that bit is from release 0.1.0, which listed by place: the receipts before that place
+ * remain to be listed.
  */
 #include "store/search/search.h"
 
@@ -47,7 +46,7 @@ static void release_block(struct search *search)
 	list->holds_block = false;
 }
 
-/* 1, 0: it has expired, or -errno. */
+/* Returns 1, 0 if the receipt has expired, or -errno. */
 static int read_place(struct search *search, uint64_t place, struct receipt *receipt)
 {
 	struct listing *list = search->state;
@@ -67,7 +66,7 @@ static int read_place(struct search *search, uint64_t place, struct receipt *rec
 	return block_read_receipt(&list->view, (uint16_t)place, receipt);
 }
 
-/* When a block was committed, or the gap that has taken its place. */
+/* Finds the commit time of a block, or of the gap that has replaced it. */
 static int committed_at(struct kv *kv, uint64_t block, uint64_t *wall_ns)
 {
 	struct kv_walk *walk = kv_walk_open(kv, KV_RECEIPTS);
@@ -83,7 +82,7 @@ static int committed_at(struct kv *kv, uint64_t block, uint64_t *wall_ns)
 	return rc;
 }
 
-/* If the cursor's receipt has expired since, the list goes on from its commit: it may repeat some, and skips none. */
+/* If the cursor's receipt has expired, the list resumes at its commit time: it may repeat receipts, but skips none. */
 static int find_first(struct search *search, struct position *first)
 {
 	struct receipt receipt;
@@ -116,7 +115,7 @@ static int begin(struct search *search)
 	return rc;
 }
 
-/* One more than a page is kept, for the next cursor. Nothing older than that one matters any more. */
+/* Keeps one receipt more than a page, for the next cursor. Older receipts no longer matter. */
 static void keep_newest(struct search *search)
 {
 	struct listing *list = search->state;

@@ -1,4 +1,4 @@
-/* Numbers texts from 1 on, in the order in which they first come. The empty text is 0. A zeroed table is empty. */
+/* Numbers distinct texts from 1, in order of first appearance. The empty text is 0. A zeroed table is empty. */
 #ifndef STORE_SEARCH_NAMES_H
 #define STORE_SEARCH_NAMES_H
 
@@ -6,18 +6,18 @@
 
 struct names {
 	char *bytes;
-	uint32_t *ends;  /* in `bytes`, by number */
+	uint32_t *ends;  /* each text's end offset in `bytes`, by number */
 	uint32_t *slots; /* numbers by hash, at most half full */
 	size_t size, capacity;
 	uint32_t count, slot_count;
-	uint32_t latest; /* neighbours often have the same name */
+	uint32_t latest; /* a cache, since consecutive names are often equal */
 };
 
 int names_add(struct names *names, struct slice name); /* its number, or -ENOMEM */
 bool names_have(const struct names *names, struct slice name);
 void names_clear(struct names *names); /* frees its memory */
 
-/* It lives until the next change. */
+/* The result is valid until the table next changes. */
 static inline struct slice names_at(const struct names *names, uint32_t number)
 {
 	if (!number)

@@ -1,4 +1,4 @@
-/* The text of a query's answer, which grows in query->json. The functions return 0 or -ENOMEM. */
+/* Appends to a query's response, which grows in query->json. The functions return 0 or -ENOMEM. */
 #ifndef STORE_SEARCH_PAGE_H
 #define STORE_SEARCH_PAGE_H
 
@@ -6,7 +6,7 @@
 
 int page_add(struct store_query *query, struct slice bytes);
 
-/* In the query's format; it is counted. */
+/* Prints the receipt in the query's format, and increments query->count. */
 int page_add_receipt(struct store_query *query, const struct receipt *receipt, uint64_t place);
 
 #endif

@@ -1,4 +1,3 @@
-/* See search.h. */
 #include "store/search/search.h"
 
 #include <assert.h>
@@ -101,7 +100,7 @@ static bool keep_equal(struct search *search, enum dimension dimension, struct s
 static bool apply_filter(struct search *search)
 {
 	const struct receipt_filter *filter = &search->filter;
-	uint64_t last_ns = filter->until_ns - 1; /* no end becomes the greatest time */
+	uint64_t last_ns = filter->until_ns - 1; /* 0, which means no end, wraps to the greatest time */
 	bool left = true;
 
 	for (enum dimension d = 0; left && d < FILTER_DIMENSIONS; d++)
@@ -182,7 +181,7 @@ static int visit_blocks(struct search *search, const struct collector *collector
 	return rc < 0 ? rc : visit(search, collector, &search->builder->segment, false);
 }
 
-/* `walk` stands at the last segment that ends at search->block or earlier, and stays so. */
+/* Invariant: `walk` is at the last segment that ends at search->block or earlier. */
 static int visit_next(struct search *search, const struct collector *collector, struct kv_walk *walk)
 {
 	struct segment segment;

@@ -13,10 +13,10 @@ struct search {
 	struct store_query *query;
 	void *state;                  /* the collector's, zeroed at first */
 	struct receipt_filter filter; /* the collector may narrow it */
-	uint64_t block;               /* the newest that is still to be searched; 0: none */
+	uint64_t block;               /* the newest block still to be searched; 0 if none */
 	struct segment segment;
 	uint8_t matches[SEGMENT_ROWS_MAX]; /* 0 or 1 for each of its rows */
-	/* The search's own. */
+	/* Private to search.c. */
 	struct segment_builder *builder;
 	bool stored;
 	uint64_t loaded; /* a bit for each column */
@@ -26,8 +26,8 @@ struct search {
 };
 
 /*
- * A column of the current segment. NULL: return search->error. Retention may have removed the segment, whose receipts
- * then come again, so a collector asks for all its columns before it counts anything.
+ * Returns a column of the current segment. On NULL, return search->error. Retention may have removed the segment, whose
+ * receipts are then visited again, so a collector fetches all its columns before it counts anything.
  */
 const struct column *search_column(struct search *search, unsigned number);
 
@@ -41,7 +41,7 @@ struct collector {
 
 extern const struct collector list_collector, histogram_collector, breakdown_collector;
 
-/* 0, -errno, or -EAGAIN: call again for the next slice. */
+/* Returns 0, -errno, or -EAGAIN if it must be called again for the next slice. */
 int search_run(struct kv *kv, struct store_query *query, const struct collector *collector);
 
 #endif

@@ -14,7 +14,7 @@ enum {
 	KEY_BYTES = 23,
 	BLOOM_PROBES = 4, /* with 16 bits a name, one look-up in 400 reads a column in vain */
 	BLOOM_BYTES_A_NAME = 2,
-	ENCODED_BYTES_A_ROW = BLOOM_BYTES_A_NAME * NAMED_COLUMNS, /* at most, beside the names; the head fits too */
+	ENCODED_BYTES_A_ROW = BLOOM_BYTES_A_NAME * NAMED_COLUMNS, /* an upper bound without names; the head fits too */
 };
 
 static struct slice head_key(char key[static KEY_BYTES], uint64_t last_block)

@@ -18,7 +18,7 @@
 
 enum {
 	SEGMENT_VERSION = 2, /* the indexer removes the rows of older ones */
-	SEGMENT_ROWS = 8192, /* a search reads up to so many of the newest receipts whole */
+	SEGMENT_ROWS = 8192, /* a search reads up to this many of the newest receipts in full */
 	SEGMENT_ROWS_MAX = SEGMENT_ROWS + BLOCK_RECEIPTS_MAX,
 	PLACE_INDEX_BITS = 16, /* a receipt's place is block << 16 | its index in the block */
 };
@@ -49,10 +49,10 @@ struct column {
 	uint64_t values[SEGMENT_ROWS_MAX];
 };
 
-/* Over KV_INDEX: to the first segment that ends at `block` or later, or the last that ends there or earlier. */
+/* These seek in KV_INDEX: to the first segment that ends at or after `block`, or the last that ends at or before it. */
 void segment_seek(struct kv_walk *walk, uint64_t block);
 void segment_seek_back(struct kv_walk *walk, uint64_t block);
-int segment_at(const struct kv_walk *walk, struct segment *segment); /* 1, 0: there is none, -EIO, -EBADMSG */
+int segment_at(const struct kv_walk *walk, struct segment *segment); /* 1, 0 if there is none, -EIO or -EBADMSG */
 
 int segment_get(struct kv *kv, const struct segment *segment, unsigned column, struct kv_row *row); /* as kv_get() */
 int column_decode(struct slice value, uint32_t rows, struct column *column); /* names point into `value`; -EBADMSG */
@@ -67,12 +67,12 @@ struct segment_builder {
 	uint64_t values[COLUMN_BLOOM][SEGMENT_ROWS_MAX];
 };
 
-struct segment_builder *segment_builder_open(void);          /* NULL: memory is out */
+struct segment_builder *segment_builder_open(void);          /* NULL if out of memory */
 void segment_builder_close(struct segment_builder *builder); /* accepts NULL */
 void segment_builder_clear(struct segment_builder *builder);
 bool segment_builder_is_full(const struct segment_builder *builder);
 
-/* Adds the matches in the block at which a walk stands; NULL is no filter. The work done in receipts, or -errno. */
+/* Adds the receipts of the walk's block that match `filter` (NULL: all). Returns the work in receipts, or -errno. */
 int segment_builder_add(
 	struct segment_builder *builder, const struct kv_walk *walk, const struct receipt_filter *filter);
 void segment_builder_column(const struct segment_builder *builder, unsigned number, struct column *column);

@@ -18,7 +18,7 @@ static bool is_account(const char account[static ACCOUNT_BYTES])
 
 /* ---- sums ---- */
 
-/* A row that is not there has zeros. */
+/* A missing row reads as zeros. */
 static int read_numbers(struct vault *vault, struct slice key, uint64_t *numbers, unsigned count)
 {
 	struct kv_row row;
@@ -176,7 +176,7 @@ static void set_index(struct vault *vault, struct slice key, const struct entry 
 		kv_batch_delete(vault->kv, vault->batch, KV_INDEX, key);
 }
 
-/* A retired row without children is due at once, so that the sweep finds what a crash left of a removal. */
+/* A retired row without children expires at once, so that the sweep finishes a removal that a crash interrupted. */
 static void set_indexes(struct vault *vault, const struct entry *entry, bool listed)
 {
 	char key[INDEX_KEY_BYTES_MAX];
@@ -234,7 +234,7 @@ int entry_decode(struct slice key, struct slice value, struct entry *entry)
 	entry->inherited_bytes = unpack_u32(&u);
 	entry->children = unpack_u32(&u);
 	entry->retired = unpack_u8(&u);
-	/* A parent is older than its child, so no chain is a circle. */
+	/* A parent is older than its child, so a chain has no cycle. */
 	if ((size_t)(u.end - u.at) != sizeof(entry->accounts) + sizeof(entry->parent) ||
 		entry->parent_serial >= entry->serial)
 		return -EBADMSG;
@@ -308,7 +308,7 @@ static int unlink_entry(struct vault *vault, const struct entry *entry)
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* Some servers repeat the ids of their responses. A row that has children makes way, and stays for them. */
+/* Some servers repeat the ids of their responses. A row that has children moves to another key, and stays for them. */
 int entry_displace(struct vault *vault, const struct entry *entry)
 {
 	struct entry moved = *entry;
@@ -362,7 +362,7 @@ int entry_delete(struct vault *vault, const struct entry *entry, bool sync)
 	return rc < 0 ? rc : count_and_write(vault, NULL, entry, sync);
 }
 
-/* ---- finding what has to go ---- */
+/* ---- finding rows to remove ---- */
 
 static int first_of_account(struct vault *vault, struct slice from, struct entry *entry)
 {
@@ -380,7 +380,7 @@ static int first_of_account(struct vault *vault, struct slice from, struct entry
 	return rc;
 }
 
-/* The floor spares the next search the deleted rows before it, which RocksDB would step over one by one. */
+/* The floor lets the next search skip the deleted rows before it, which RocksDB would step over one by one. */
 int entry_oldest_beyond(
 	struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max, struct entry *oldest)
 {

@@ -1,13 +1,13 @@
 /*
- * What a row inherits. The histories that were asked for last stay in memory, so that the next turn of a conversation
- * reads one row more, and not all that came before.
+ * Assembles what a row inherits. The most recently requested histories stay in memory, so that the next turn of a
+ * conversation reads one more row, and not all earlier ones.
  */
 #include "store/vault/internal.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-enum { HISTORY_BYTES_MAX = 32 << 20 }; /* of all, besides the newest */
+enum { HISTORY_BYTES_MAX = 32 << 20 }; /* for all histories, not counting the newest */
 
 static struct history *slot_of(struct vault *vault, uint64_t serial)
 {
@@ -44,7 +44,7 @@ static void remember(struct vault *vault, struct history history)
 	vault->history_bytes += history.size;
 }
 
-/* The parent's own time may be over. */
+/* Reads the parent even if it has expired. */
 static int copy_piece(struct vault *vault, const struct entry *child, const struct entry *parent, char *to)
 {
 	size_t size;
@@ -63,7 +63,7 @@ static int copy_piece(struct vault *vault, const struct entry *child, const stru
 	return rc;
 }
 
-/* From the end, up to the first ancestor whose history is known. */
+/* Fills `bytes` from the end, back to the first ancestor whose history is cached. */
 static int fill(struct vault *vault, struct entry entry, char *bytes)
 {
 	while (entry.inherited_bytes) {

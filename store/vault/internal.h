@@ -21,16 +21,16 @@ enum { ACCOUNT_BYTES = SEALED_HASH_BYTES, ACCOUNT_SLOTS = 64, HISTORY_SLOTS = 40
 
 struct entry {
 	char key[SEALED_KEY_BYTES + 8];
-	bool displaced; /* another row has its name: its serial follows its key */
+	bool displaced; /* Another row took its name, so its serial is appended to its key. */
 	uint64_t serial, expires_s;
-	uint64_t bytes, chain_bytes;                  /* its own; with its ancestors' */
+	uint64_t bytes, chain_bytes;                  /* its own size; the size with its ancestors */
 	char accounts[VAULT_ACCOUNTS][ACCOUNT_BYTES]; /* zeros: none */
-	char parent[SEALED_HASH_BYTES];               /* the hash of its id */
-	uint64_t parent_serial;                       /* 0: it has none */
-	uint32_t offset, size;                        /* of what it inherits from the parent's value */
+	char parent[SEALED_HASH_BYTES];               /* the hash of the parent's id */
+	uint64_t parent_serial;                       /* 0 if it has no parent */
+	uint32_t offset, size;                        /* the piece that it inherits from the parent's value */
 	uint32_t inherited_bytes;                     /* from all its ancestors, with the commas */
 	uint32_t children;
-	bool retired; /* it is there for its children alone */
+	bool retired; /* The row remains only for its children. */
 };
 
 static inline struct slice entry_key(const struct entry *entry)
@@ -50,7 +50,7 @@ struct account {
 	uint64_t numbers[ACCOUNT_NUMBERS];
 };
 
-/* What a row inherits, as it was put together last. */
+/* A cached copy of what a row inherits. */
 struct history {
 	uint64_t serial; /* 0: the slot is empty */
 	char *bytes;
@@ -60,13 +60,13 @@ struct history {
 struct vault {
 	struct vault_options options;
 	char data_dir[VAULT_PATH_BYTES], path[VAULT_PATH_BYTES];
-	struct kv *kv; /* NULL: it could not be opened */
+	struct kv *kv; /* NULL if it could not be opened */
 	struct kv_batch *batch;
 	struct vault_totals totals;
 	uint64_t expired, evicted;
 	uint64_t freed_bytes;            /* since the last compaction */
 	bool damaged;                    /* at any time since it was opened */
-	bool short_of_disk, unavailable; /* so that each is said once */
+	bool short_of_disk, unavailable; /* so that each warning is logged once */
 	struct history histories[HISTORY_SLOTS];
 	size_t history_bytes;
 	unsigned history_hand;
@@ -74,30 +74,30 @@ struct vault {
 	struct presence presence;
 };
 
-/* A compaction writes what stays once more. Where that reaches the reserve, it may take half of what is free. */
+/* A compaction rewrites the kept rows. If that would reach into the reserve, it may use half of the free space. */
 static inline bool compaction_fits(uint64_t kept_bytes, uint64_t free_bytes, uint64_t reserve_bytes)
 {
 	return kept_bytes <= free_bytes / 2 || (free_bytes > reserve_bytes && kept_bytes <= free_bytes - reserve_bytes);
 }
 
-/* entry.c. Those that write do so in one batch, with indexes, accounts and the parent's count of children. */
+/* entry.c. Each write is one batch, with the indexes, the accounts and the parent's count of children. */
 int totals_read(struct vault *vault);
-int totals_sync(struct vault *vault); /* and so all that was written before */
+int totals_sync(struct vault *vault); /* also syncs all earlier writes */
 int account_read(struct vault *vault, const char account[static ACCOUNT_BYTES], struct vault_usage *usage);
 int entry_decode(struct slice key, struct slice value, struct entry *entry);
 int entry_read(struct vault *vault, struct slice key, struct entry *entry);
-int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent); /* -ENOENT: it has none */
+int entry_read_parent(struct vault *vault, const struct entry *child, struct entry *parent); /* -ENOENT if none */
 int entry_insert(struct vault *vault, const struct entry *entry, struct slice sealed, const struct entry *parent,
 	const struct entry *replaced, bool sync);
 int entry_update(struct vault *vault, const struct entry *before, const struct entry *after, bool sync);
 int entry_displace(struct vault *vault, const struct entry *entry);
 int entry_delete(struct vault *vault, const struct entry *entry, bool sync);
 int entry_oldest_beyond(struct vault *vault, const char account[static ACCOUNT_BYTES], uint64_t bytes_max,
-	struct entry *oldest); /* -ENOENT: it is within */
+	struct entry *oldest); /* -ENOENT if the account is within bytes_max */
 int entry_each_expired(
 	struct vault *vault, uint64_t now_s, unsigned rows_max, int (*each)(struct vault *vault, struct entry entry));
 
-/* history.c: *inherited is valid until the next call of either. */
+/* history.c: *inherited is valid until the next call of any of these. */
 int history_of(struct vault *vault, const struct entry *entry, struct slice *inherited);
 void history_forget(struct vault *vault, uint64_t serial);
 void history_forget_all(struct vault *vault);

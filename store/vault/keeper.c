@@ -30,7 +30,7 @@ static void publish_counts(struct keeper *keeper)
 	metric_set(&keeper->damaged, counts.damaged);
 }
 
-/* A vault that takes nothing is sent nothing, so it is looked at each second until it does. */
+/* A vault that accepts no rows gets no messages, so it is checked each second until it accepts them again. */
 static void plan_sweep(struct keeper *keeper, uint64_t after_ns)
 {
 	bool takes_rows = vault_takes_rows(keeper->vault);
@@ -41,7 +41,7 @@ static void plan_sweep(struct keeper *keeper, uint64_t after_ns)
 		timer_arm(&keeper->shard.timers, &keeper->sweep, due_ns);
 }
 
-/* At most once a second, since a full disk fails again at once. */
+/* Tries at most once a second, since a full disk fails again at once. */
 static bool recover(struct keeper *keeper)
 {
 	if (shard_now_ns(&keeper->shard) < keeper->recover_after_ns)

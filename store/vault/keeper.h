@@ -14,17 +14,17 @@ struct keeper {
 	uint64_t recover_after_ns;
 	int (*forward)(void *context, struct store_sealed *asked); /* NULL until store_retire() */
 	void *forward_context;
-	_Atomic uint64_t trusted_s; /* of store_trust_time() */
-	atomic_bool takes_rows;     /* for any thread, as these: */
+	_Atomic uint64_t trusted_s; /* set by store_trust_time() */
+	atomic_bool takes_rows;     /* Any thread may read this and the metrics below. */
 	metric rows, bytes, expired, evicted, damaged;
 };
 
-/* Of zeroed memory, before anybody else writes to `receipts`; it has to be closed either way. */
+/* `keeper` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
 int keeper_open(struct keeper *keeper, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes);
 void keeper_close(struct keeper *keeper);
 
-/* In its thread; sets asked->result. */
+/* Runs on the keeper's thread, and sets asked->result. */
 void keeper_perform(struct keeper *keeper, struct store_sealed *asked);
 
 #endif

@@ -13,7 +13,7 @@ static size_t slot_of(const char id_hash[static SEALED_HASH_BYTES])
 	return word % PRESENCE_SLOTS;
 }
 
-/* A slot that was full once has lost count, and stays full. */
+/* A slot that has saturated no longer knows its count, and stays saturated. */
 static void add(struct presence *presence, const char key[static SEALED_KEY_BYTES], int rows)
 {
 	atomic_uchar *count = &presence->counts[slot_of(key + ID_AT)];
@@ -30,7 +30,7 @@ void presence_count(struct presence *presence, const char key[static SEALED_KEY_
 		add(presence, key, rows);
 }
 
-/* A row is counted once the walk has moved beyond it, so a walk that fails leaves `next` true. */
+/* A row is counted once the walk has moved past it, so `next` stays correct if the walk fails. */
 static void count_next_rows(struct presence *presence, struct kv_walk *walk)
 {
 	bool uncounted = false;
@@ -50,7 +50,7 @@ static void count_next_rows(struct presence *presence, struct kv_walk *walk)
 	}
 }
 
-/* A shard that has been looking since the database closed may get a miss, as it would from that database. */
+/* A shard whose lookup began before the database closed may get a miss, as it would from that closed database. */
 static void begin(struct presence *presence)
 {
 	for (size_t i = 0; presence->stale && i < PRESENCE_SLOTS; i++)

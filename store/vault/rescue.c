@@ -29,7 +29,7 @@ static void warn_of_damage(struct vault *vault, const char *detail)
 	warn(vault, "kept content is damaged", detail);
 }
 
-/* -EBADMSG: the walk met damage. */
+/* Returns -EBADMSG if the walk met damage. */
 static int walk_one_way(struct copy *copy, enum kv_family family, bool forwards, row_function *each)
 {
 	struct kv_walk *walk = kv_walk_open(copy->from, family);
@@ -49,7 +49,7 @@ static int walk_one_way(struct copy *copy, enum kv_family family, bool forwards,
 	return rc;
 }
 
-/* A walk ends at a damaged block, so the rows behind it are reached from the other end. */
+/* A walk ends at a damaged block, so the rows after it are reached from the other end. */
 static int walk_around_damage(struct copy *copy, enum kv_family family, row_function *each)
 {
 	int rc = walk_one_way(copy, family, true, each);
@@ -84,7 +84,7 @@ static int rescue_row(struct copy *copy, struct slice key, struct slice value)
 	return rc;
 }
 
-/* Some may be lost, and a rescue that was cut short may have counted others. */
+/* Resets the count of children: some may be lost, and an interrupted rescue may have counted others. */
 static int forget_children(struct copy *copy, struct slice key, struct slice value)
 {
 	struct entry entry, childless;
@@ -111,7 +111,7 @@ static int count_as_child(struct copy *copy, struct slice key, struct slice valu
 	return entry_update(copy->vault, &parent, &counted, false);
 }
 
-/* An empty `damage` gets the words for what the walk meets. */
+/* If `damage` is empty, it receives the description of any damage that the walk meets. */
 static int rescue_rows(struct vault *vault, const char *path, char damage[static WHY_BYTES])
 {
 	struct copy old = {.vault = vault}, new = {.vault = vault, .from = vault->kv};
@@ -134,7 +134,7 @@ static int rescue_rows(struct vault *vault, const char *path, char damage[static
 
 struct aside {
 	char path[LONG_PATH_BYTES];
-	const char *damage; /* RocksDB's words, which name the file */
+	const char *damage; /* RocksDB's message, which names the file */
 };
 
 static int remove_if_sound(void *context, const char *name)
@@ -148,7 +148,7 @@ static int remove_if_sound(void *context, const char *name)
 	return disk_remove(path);
 }
 
-/* Any other damage may have hidden tables or rows, which the operator may still want. */
+/* Damage outside a table file may have hidden tables or rows, which the operator may still want. */
 static bool is_confined(const char *damage)
 {
 	return !damage[0] || strstr(damage, ".sst");
@@ -166,7 +166,7 @@ static void close_database(struct vault *vault)
 	vault->kv = NULL;
 }
 
-/* -EBADMSG: it is damaged. */
+/* Returns -EBADMSG if the database is damaged. */
 static int open_database(struct vault *vault, char why[static WHY_BYTES])
 {
 	int rc = kv_open(&vault->kv, vault->path, false, why, WHY_BYTES);
@@ -201,7 +201,7 @@ static bool is_rescue_due(const struct vault *vault)
 	return disk_each_name(vault->data_dir, is_rescuing, NULL) == 1;
 }
 
-/* During a rescue the damaged database is only a part of a copy. */
+/* Damage during a rescue hits only a partial copy, which is set aside under another name. */
 static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES])
 {
 	char path[LONG_PATH_BYTES];
@@ -222,8 +222,8 @@ static int start_anew(struct vault *vault, uint64_t now_s, char why[static WHY_B
 }
 
 /*
- * Where not all could be copied, the whole old database stays for the operator. Nothing is served before it has its
- * last name, since another rescue would bring back the rows that clients delete.
+ * If not all rows could be copied, the whole old database stays for the operator. Nothing is served before it has its
+ * final name, since another rescue would bring back the rows that clients delete.
  */
 static int rescue(struct vault *vault, uint64_t now_s, char why[static WHY_BYTES])
 {
@@ -301,7 +301,7 @@ void vault_close(struct vault *vault)
 
 /* ---- from schema 9 ---- */
 
-/* Its rows do not say whose they are, so they count against no quota until they expire. */
+/* Rows of schema 9 do not name their accounts, so they count against no quota until they expire. */
 static int adopt_row(struct copy *copy, struct slice key, struct slice value)
 {
 	struct entry entry = {.serial = copy->vault->totals.last_serial + 1,
@@ -328,7 +328,7 @@ static int delete_if_adopted(struct copy *copy, struct slice key, struct slice v
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* Otherwise the next start would bring back the rows that clients delete until then. */
+/* Deletes the adopted originals, or the next start would bring back the rows that clients delete until then. */
 static int delete_adopted(struct copy *copy)
 {
 	int rc;

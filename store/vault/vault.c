@@ -24,7 +24,7 @@ static int retire(struct vault *vault, const struct entry *entry, bool sync)
 	return entry_update(vault, entry, &retired, sync);
 }
 
-/* Ancestors that were there for it alone go with it. */
+/* Also removes the retired ancestors that remained only for this row. */
 static int drop(struct vault *vault, struct entry entry, bool sync)
 {
 	int rc;
@@ -118,7 +118,7 @@ static int expire(struct vault *vault, struct entry entry)
 	return drop(vault, entry, false);
 }
 
-/* RocksDB frees deleted rows as later ones are written, and none may come. */
+/* RocksDB frees deleted rows only as later ones are written, which may never happen. So compact explicitly. */
 static void give_space_back(struct vault *vault)
 {
 	enum { WORTH_BYTES = 16 << 20 };
@@ -141,7 +141,7 @@ int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max)
 	return count;
 }
 
-/* ---- keeping ---- */
+/* ---- storing ---- */
 
 bool vault_has_room(struct vault *vault, uint64_t bytes)
 {
@@ -158,7 +158,7 @@ bool vault_has_room(struct vault *vault, uint64_t bytes)
 static void name_account(enum vault_account kind, struct slice name, char account[static ACCOUNT_BYTES])
 {
 	sealed_hash(name, account);
-	account[0] = (char)(1 + kind); /* a key and a workspace may have one name */
+	account[0] = (char)(1 + kind); /* a key and a workspace may have the same name */
 }
 
 static struct entry entry_for(const struct vault *vault, const struct vault_row *row, uint64_t now_s)
@@ -193,7 +193,7 @@ static int link_to_parent(struct vault *vault, const struct vault_link *link, st
 	return 0;
 }
 
-/* A row that replaces another stands alone, so that neither's ancestors change. Serial 0: nothing is to be replaced. */
+/* A row that replaces another may have no parent, so that neither's ancestors change. Serial 0: nothing to replace. */
 static int find_replaced(struct vault *vault, const struct entry *entry, struct entry *replaced)
 {
 	int rc = read_named(vault, entry->key, replaced);
@@ -247,7 +247,7 @@ static int evict(struct vault *vault, const struct entry *newest, enum vault_acc
 	return rc == -ENOENT ? 0 : rc;
 }
 
-/* The key's quota comes first, so that a key beyond its own pushes out nobody else's rows. */
+/* The key's quota is enforced first, so that a key over its own quota evicts nobody else's rows. */
 int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
 	struct entry entry = entry_for(vault, row, now_s), parent, replaced;
@@ -312,7 +312,7 @@ bool vault_lacks_cached(const struct vault *vault, struct slice id)
 	return presence_lacks_id(&vault->presence, id);
 }
 
-/* A row that cannot be unsealed is nobody's. */
+/* A row that cannot be decrypted counts as absent. */
 int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s, vault_replaces *replaces,
 	struct vault_found *found)
 {

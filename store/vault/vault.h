@@ -1,12 +1,10 @@
 /*
- * The vault: sealed rows that clients' calls leave behind (responses, sessions, idempotent answers, stored content). It
- * is a database of its own, data_dir/kept, so that neither its size nor its damage reaches receipts.
- *
- * Each row counts against the quotas of a workspace and a key; beyond either, that one's oldest rows go. A row may
+ * The vault: encrypted rows that clients' calls leave behind (responses, sessions, idempotent responses, stored
+ * content). It is a database of its own, data_dir/kept, so that neither its size nor its damage affects receipts. Each
+ * row counts against the quotas of a workspace and a key; an account over its quota loses its oldest rows. A row may
  * continue another: it inherits a piece of its parent's value, and all that the parent inherited. A parent that
- * expires, is removed or is pushed out cannot be asked for any more, but stays, and counts, until its last child goes.
- *
- * One thread uses a vault. After -EIO, vault_recover() has to come first.
+ * expires, is removed or is evicted can no longer be read, but stays, and counts, until its last child is gone. One
+ * thread uses a vault. After -EIO, call vault_recover() before anything else.
  */
 #ifndef STORE_VAULT_VAULT_H
 #define STORE_VAULT_VAULT_H
@@ -17,7 +15,7 @@ struct vault;
 
 enum vault_account { VAULT_KEY, VAULT_WORKSPACE, VAULT_ACCOUNTS };
 
-enum { VAULT_ROW_OVERHEAD_BYTES = 512 }; /* counted for each row: its seal, entry and indexes */
+enum { VAULT_ROW_OVERHEAD_BYTES = 512 }; /* added per row for its encryption, entry and indexes */
 
 struct vault_quota {
 	struct slice account; /* its name; NULL data: none */
@@ -27,20 +25,20 @@ struct vault_quota {
 /* The parent has the same purpose and owner as its child. */
 struct vault_link {
 	struct slice parent_id;
-	uint64_t parent_serial; /* as it was found; 0: there is no parent */
-	uint32_t offset, size;  /* of the piece in the parent's value */
+	uint64_t parent_serial; /* as vault_get() returned it; 0 if there is no parent */
+	uint32_t offset, size;  /* the inherited piece of the parent's value */
 };
 
 struct vault_row {
 	struct sealed_name name;
 	struct slice value;
 	uint32_t ttl_s;
-	bool expendable; /* it is never synced */
+	bool expendable; /* The write is never synced. */
 	struct vault_quota quotas[VAULT_ACCOUNTS];
 	struct vault_link link;
 };
 
-/* For vault_found_fini(). */
+/* Free with vault_found_fini(). */
 struct vault_found {
 	char *bytes; /* the inherited pieces, oldest first and each followed by a comma; then the value, padded */
 	size_t size, inherited_size;
@@ -49,14 +47,14 @@ struct vault_found {
 
 struct vault_options {
 	const char *data_dir;
-	const struct sealed *keys; /* outlive the vault */
+	const struct sealed *keys; /* must outlive the vault */
 	uint64_t reserve_bytes;    /* nothing is kept while less of the disk is free */
 	bool sync;
 	void (*warn)(void *context, const char *message, const char *detail); /* `message` is static */
 	void *context;
 };
 
-/* NULL: memory is out. A vault whose database does not open warns, and gives -EIO until it has recovered. */
+/* Returns NULL if out of memory. If the database does not open, the vault warns and gives -EIO until it recovers. */
 struct vault *vault_open(const struct vault_options *options, uint64_t now_s);
 void vault_close(struct vault *vault);
 void vault_suspend(struct vault *vault); /* closes its files until vault_recover() */
@@ -65,28 +63,28 @@ void vault_suspend(struct vault *vault); /* closes its files until vault_recover
 int vault_recover(struct vault *vault, uint64_t now_s);
 
 /*
- * Replaces what had that name. -EDQUOT: with what it inherits it is larger than a quota. -ENOSPC: the reserve is
- * reached. -ESTALE: the parent is gone, or the name is taken; it can be kept without its link. -E2BIG;
- * -ENOMEM.
+ * Stores a row, replacing any of that name. Returns -EDQUOT if the row and its ancestors exceed a quota, -ENOSPC at the
+ * disk reserve, -E2BIG or -ENOMEM. Returns -ESTALE if a linked row's parent is gone or its name is taken; the row can
+ * then be stored without its link.
  */
 int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s);
 
-/* Likewise, but a row that is there stays unless `replaces` says otherwise: -EEXIST, and *found. */
+/* Like vault_put(), but keeps an existing row unless `replaces` is true: returns -EEXIST, with the row in *found. */
 typedef bool vault_replaces(struct slice found, struct slice value);
 int vault_claim(struct vault *vault, const struct vault_row *row, uint64_t now_s, vault_replaces *replaces,
 	struct vault_found *found);
 
-/* -ENOENT; -EBADMSG: it was altered, or is under an unknown key; -ENOMEM. */
+/* Returns 0, -ENOENT, -ENOMEM, or -EBADMSG if the row was altered or is encrypted under an unknown key. */
 int vault_get(struct vault *vault, const struct sealed_name *name, uint64_t now_s, bool with_inherited,
 	struct vault_found *found);
 void vault_found_fini(struct vault_found *found);
 
-/* True: no row of SEALED_CACHE has this id. False: one may. Any thread may ask. */
+/* True if no SEALED_CACHE row has this id, false if one may. Any thread may call this. */
 bool vault_lacks_cached(const struct vault *vault, struct slice id);
 
-int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT */
+int vault_remove(struct vault *vault, const struct sealed_name *name); /* -ENOENT if there is no such row */
 
-struct vault_sweep { /* zeroed but for the first three */
+struct vault_sweep { /* Set the first three members, and zero the rest. */
 	enum sealed_purpose purpose;
 	bool (*matches)(const struct vault_sweep *sweep, struct slice value);
 	const void *context;
@@ -94,7 +92,7 @@ struct vault_sweep { /* zeroed but for the first three */
 	char next[SEALED_KEY_BYTES];
 };
 
-/* Looks at the next few rows of a purpose, and removes those that match or cannot be read. 1: more are left. */
+/* Checks the next few rows of a purpose, and removes those that match or cannot be read. Returns 1 if more remain. */
 int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s);
 
 struct vault_usage {
@@ -102,7 +100,7 @@ struct vault_usage {
 };
 int vault_usage(struct vault *vault, enum vault_account kind, struct slice account, struct vault_usage *usage);
 
-/* Removes at most so many rows whose time is over, and returns how many. */
+/* Removes at most `rows_max` expired rows, and returns how many. */
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max);
 
 /* Whether its database is open and the disk is above its reserve. */
@@ -111,7 +109,7 @@ bool vault_takes_rows(struct vault *vault);
 struct vault_counts {
 	uint64_t rows, bytes;      /* as quotas count them */
 	uint64_t expired, evicted; /* since it was opened */
-	bool damaged;              /* likewise */
+	bool damaged;              /* at any time since it was opened */
 };
 struct vault_counts vault_counts(const struct vault *vault);
 

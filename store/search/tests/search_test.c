@@ -1,4 +1,4 @@
-/* A search gives the same answer with all, some or none of its segments, also while they come and go. */
+/* A search gives the same result with all, some or none of its segments, even while they come and go. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
