@@ -40,22 +40,21 @@ extern const struct route admin_status_routes[];
 extern const struct route admin_tenants_routes[];
 extern const struct route admin_what_if_routes[];
 
-/* Hands the request to the tenancy's thread: its route has an enum tenancy_verb, and an enum tenant_kind as subject. */
+/* Hands the request to the tenancy's thread. The route's verb is an enum tenancy_verb, its subject a tenant_kind. */
 void admin_tenancy(struct request *request);
 
-/* A change of a workspace; `id` lives as long as the request. */
+/* Updates a workspace. `id` must live as long as the request. */
 void admin_workspace_update(struct request *request, struct slice id, struct slice body);
 
-/* Answers 200 once the change is in the audit log. The answer, and what the note points to, live as long as the
- * request. */
+/* Responds 200 once the change is in the audit log. `answer` and the note's data must live as long as the request. */
 void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer);
 
-/* The same in two steps, when the client may leave in between. NULL: memory is out. */
+/* admin_note() in two steps, for when the client may leave in between. Returns NULL if out of memory. */
 struct admin_ask *admin_ask_make(struct request *request);
 void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer);
 
-void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* as the tenancy refused it */
-bool admin_has_options(struct slice body);                                     /* it is neither empty nor {} */
+void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
+bool admin_has_options(struct slice body);                                     /* true unless empty or {} */
 void admin_audit(struct request *request);
 
 #endif

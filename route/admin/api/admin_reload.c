@@ -13,7 +13,7 @@ enum {
 	FRAME_BYTES = 128, /* the JSON around the lists */
 };
 
-/* It counts all items, and lists those that fit. */
+/* Counts all items, and lists those that fit. */
 struct json_items {
 	struct text text;
 	unsigned count;
@@ -25,15 +25,15 @@ struct reload_job {
 	struct request *request; /* held */
 	struct reload_order order;
 	enum reload_result result;
-	struct api_error refusal; /* status 0: the configuration has errors */
-	char *json;               /* of RELOAD_ANSWERED, from the heap */
+	struct api_error refusal; /* status 0 means that the configuration has errors */
+	char *json;               /* the response for RELOAD_ANSWERED, on the heap */
 	size_t json_bytes;
 	struct text errors, answer;
 	struct json_items changes, warnings;
 	struct tenancy_ask audit;
 };
 
-/* With one taker, a job cannot leave the queue and return between the load and the exchange. */
+/* With a single consumer, a job cannot leave the queue and return between the load and the exchange. */
 struct reload_job *reload_queue_take(struct reload_queue *queue)
 {
 	struct reload_job *job = atomic_load(&queue->newest);
@@ -54,7 +54,7 @@ void reload_job_error(struct reload_job *job, const char *line)
 	text_string(&job->errors, line);
 }
 
-/* The item is written to the returned copy, which end_item() takes over if all of it fitted. */
+/* Write the item to the returned copy. end_item() keeps the copy if the whole item fit. */
 static struct text begin_item(struct json_items *items)
 {
 	struct text text = items->text;
@@ -130,7 +130,7 @@ static void on_audited(struct tenancy_ask *audit)
 	struct reload_job *job = container_of(audit, struct reload_job, audit);
 	struct text *answer = &job->answer;
 
-	answer->size--; /* opens the audited object again */
+	answer->size--; /* Drop the closing brace, to extend the audited object. */
 	json_put_u64(answer, "warning_count", job->warnings.count);
 	json_put_array(answer, "warnings");
 	text_add(answer, text_slice(&job->warnings.text));
@@ -140,7 +140,7 @@ static void on_audited(struct tenancy_ask *audit)
 	request_release(job->request);
 }
 
-/* The tenancy works in order, so every shard has the new configuration when it replies to this note. */
+/* The tenancy handles messages in order, so every shard has the new configuration when it replies to this note. */
 static void start_audit(struct reload_job *job)
 {
 	static const char *const verbs[RELOAD_TASKS] = {[TASK_RELOAD] = "reload",

@@ -1,4 +1,4 @@
-/* The audit log, piece by piece from the tenancy's thread, no faster than the client reads. */
+/* Streams the audit log in pieces from the tenancy's thread, no faster than the client reads. */
 #include "route/admin/api/admin.h"
 
 #include "route/serve/request/capture.h"

@@ -8,7 +8,7 @@
 #include "core/json_write.h"
 #include "route/metering/limits/limits.h"
 
-enum { WORK_A_PAGE = 1000 }; /* owners looked at, and rows printed */
+enum { WORK_A_PAGE = 1000 }; /* counts owners examined plus rows printed */
 
 struct cursor {
 	uint64_t part;
@@ -43,7 +43,7 @@ static void print_state(const struct budget_scope *scope, enum budget_window win
 	json_put_time(json, "resets_at", budget_first_day(window, first_day + longest_days[window]) * NS_PER_DAY);
 }
 
-/* A subject also has the budgets above its owner. */
+/* A subject also lists the budgets of its owner's parents, which are skipped here. */
 static void print_budgets(struct page *page, const struct limit_subject *subject, struct owner owner)
 {
 	const struct budget_scope *scope = subject->budgets, *end = scope + subject->budget_count;
@@ -137,7 +137,7 @@ static void print_endpoints(
 	}
 }
 
-/* Endpoints' subjects are numbered through all projects. */
+/* Endpoints' subjects are numbered consecutively across all projects. */
 static bool print_next_projects(struct page *page)
 {
 	const struct limit_subject *subjects = page->request->snapshot->limits->endpoints;
@@ -157,7 +157,7 @@ static bool print_next_projects(struct page *page)
 	return i < settings->project_count;
 }
 
-/* False: the part has ended. */
+/* Each returns false when its part has ended. */
 static bool (*const parts[])(struct page *page) = {
 	print_next_workspace, print_next_team, print_next_projects, print_next_key};
 

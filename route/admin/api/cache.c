@@ -103,7 +103,7 @@ static struct slice *filter_named(struct cache_filter *filter, struct slice name
 	return slice_equal(name, SLICE("prefix")) ? &filter->prefix : NULL;
 }
 
-/* A filter that is empty or misspelt must not remove everything. False: refused. */
+/* An empty or misspelt filter must not remove everything. Returns false after rejecting the request. */
 static bool read_filter(struct request *request, struct cache_filter *filter)
 {
 	struct slice rest = request->http->head.query, name, value;
@@ -130,7 +130,7 @@ static bool read_filter(struct request *request, struct cache_filter *filter)
 	return true;
 }
 
-/* A prefix is a user's text, so the audit log does not get it. */
+/* A prefix is a user's text, so it stays out of the audit log. */
 static void answer_removed(struct removal *removal)
 {
 	const struct cache_filter *filter = &removal->purge.filter;

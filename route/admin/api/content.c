@@ -1,5 +1,4 @@
-/* What was kept of one call's request and answer: its receipt tells whose workspace it was, the sealed store has the
- * rest. */
+/* Serves a call's stored request and response. The receipt names the workspace; the encrypted store has the rest. */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
@@ -16,7 +15,7 @@ struct page {
 	const struct sealed_name *name;
 	struct content content;
 	struct json_parser *parser;
-	struct slice body; /* NULL data: memory is out */
+	struct slice body; /* NULL data if out of memory */
 };
 
 static void refuse_not_kept(struct request *request)
@@ -30,7 +29,7 @@ static void refuse_not_kept(struct request *request)
 	request_refuse(request, &error);
 }
 
-/* JSON that is whole stays as it is; anything else becomes a string. */
+/* Complete JSON is embedded unchanged; anything else becomes a string. */
 static void print_text(const struct page *page, struct slice text, bool whole, struct text *json)
 {
 	if (text.size && whole && json_parse_copy(page->parser, &page->request->arena, text) == 0)
@@ -39,7 +38,7 @@ static void print_text(const struct page *page, struct slice text, bool whole, s
 		text_json_or_null(json, text);
 }
 
-/* On either thread. */
+/* Runs on the shard or on an offload thread. */
 static void write_page(void *user)
 {
 	struct page *page = user;
@@ -59,7 +58,7 @@ static void write_page(void *user)
 	page->body = text_or(&json, SLICE_NONE);
 }
 
-/* Nothing is shown before the reading is in the audit log. */
+/* Nothing is shown before the access is in the audit log. */
 static void send_page(void *user)
 {
 	const struct page *page = user;
@@ -116,7 +115,7 @@ static void content_found(struct kept *kept)
 		answer_content(request, &kept->name, &content);
 }
 
-/* The id is printed anew, since the path may spell it in another case. */
+/* The id is printed again, since the path may spell it in another case. */
 static bool name_content(struct kept *kept, const struct store_query *receipt)
 {
 	const struct kept_scope *scope = &kept->scope;

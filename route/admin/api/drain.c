@@ -1,6 +1,6 @@
 /*
- * POST /admin/drain: what SIGTERM does. The control thread sees services->drain_announced, and does the rest.
- * POST /admin/cluster/leave: the same, and the node tells the others that it will not return.
+ * POST /admin/drain does what SIGTERM does: the control thread sees services->drain_announced and does the rest. POST
+ * /admin/cluster/leave also announces to the other nodes that this one will not return.
  */
 #include "route/admin/api/admin.h"
 #include "route/cluster/lifecycle.h"
@@ -13,7 +13,7 @@ struct drain {
 	struct tenancy_ask audit;
 };
 
-/* A gateway whose store takes no audit record can be drained too. */
+/* The drain proceeds even if the store cannot write the audit record. */
 static void on_audited(struct tenancy_ask *audit)
 {
 	struct request *request = container_of(audit, struct drain, audit)->request;

@@ -1,4 +1,4 @@
-/* GET /admin/live. A shard only copies what live_sampler.c has written, whatever the traffic. */
+/* GET /admin/live. A shard only copies the events that live_sampler.c wrote, so the cost is independent of traffic. */
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
@@ -76,7 +76,7 @@ static void admin_live(struct request *request)
 		return;
 	}
 	*watcher = (struct watcher){.request = request, .feed = request->worker->services->telemetry->live};
-	parameter_u64(request_header(request, SLICE("last-event-id")), &watcher->last_id); /* any other is unknown */
+	parameter_u64(request_header(request, SLICE("last-event-id")), &watcher->last_id); /* invalid ids are ignored */
 	atomic_fetch_add(&watcher->feed->watchers, 1);
 	timer_init(&watcher->timer, on_timer);
 	request->handler = watcher;

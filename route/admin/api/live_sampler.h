@@ -28,7 +28,7 @@ struct live_sampler {
 	uint64_t sampled_ns, reloads;
 	struct live_totals totals;
 	struct ulid audited;
-	struct names open_breakers[2]; /* then, and now */
+	struct names open_breakers[2]; /* the previous and the current sample's, indexed by `now` */
 	bool now;
 };
 

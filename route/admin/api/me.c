@@ -1,4 +1,4 @@
-/* GET /admin/me: who asks, and which routes their role opens. */
+/* GET /admin/me: the caller's identity, and the routes that its role may use. */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
@@ -27,7 +27,7 @@ static void print_client_listener(const struct request *request, struct text *js
 {
 	const struct listener_settings *listener = request->settings->listeners;
 
-	/* IPv6 has the port at the same place. */
+	/* sockaddr_in6 has the port at the same offset. */
 	json_put_object(json, "client_listener");
 	json_put_u64(json, "port", ntohs(((const struct sockaddr_in *)&listener->address)->sin_port));
 	json_put_bool(json, "tls", listener->has_tls);

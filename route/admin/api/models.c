@@ -4,7 +4,7 @@
 #include "core/json_write.h"
 #include "route/metering/money/price.h"
 
-enum { KEYS_A_PAGE = 1000 }; /* looked at */
+enum { KEYS_A_PAGE = 1000 }; /* keys examined, not keys listed */
 
 struct question {
 	struct model_index_viewer viewer;
@@ -33,7 +33,7 @@ static void print_providers(const struct model_settings *model, struct text *jso
 	text_char(json, ']');
 }
 
-/* A pico-USD a token is a thousand nano-USD a million tokens. */
+/* One pico-USD per token is 1,000 nano-USD per million tokens. */
 static void print_price(const struct price_settings *price, struct text *json)
 {
 	text_char(json, '{');

@@ -1,4 +1,3 @@
-/* See receipt_query.h. */
 #include "route/admin/api/receipt_query.h"
 
 #include "core/clock.h"
@@ -58,7 +57,7 @@ static bool read_until(struct slice value, void *member)
 	return parameter_time(value, member);
 }
 
-/* 0 is left to mean that none was given. */
+/* Never stores 0, which means that no time was given. */
 static bool read_since(struct slice value, void *member)
 {
 	uint64_t *since_ns = member;

@@ -6,17 +6,17 @@
 
 struct receipt_parameter {
 	const char *name;
-	const char *type; /* of JSON Schema */
+	const char *type; /* a JSON Schema type */
 	const char *meaning;
 	unsigned kinds; /* 1 << enum store_query_kind */
 	bool (*read)(struct slice value, void *member);
 	size_t offset;            /* in struct store_query */
-	const char *const *names; /* all its values, up to NULL; NULL: there are many */
+	const char *const *names; /* the allowed values, ending with NULL; NULL if not an enum */
 };
 
 extern const struct receipt_parameter receipt_parameters[]; /* ends with a row of zeros */
 
-/* Reads those that query->kind takes. False: the request was refused. */
+/* Reads the parameters that query->kind accepts. Returns false after rejecting the request. */
 bool receipt_query_read(struct request *request, struct store_query *query);
 
 #endif

@@ -65,7 +65,7 @@ static void admin_receipts_stream(struct request *request)
 		admin_send_rows(request, &query, query.limit ? query.limit : ROWS_ALL);
 }
 
-/* The step follows from the span alone, so every node of a cluster takes the same. */
+/* The step depends on the span alone, so every node of a cluster chooses the same step. */
 static uint64_t step_for(uint64_t span_ns)
 {
 	static const uint32_t steps_s[] = {1, 5, 15, 30, 60, 300, 900, 1800, 3600, 10800, 21600, 43200};

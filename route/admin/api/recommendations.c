@@ -1,4 +1,4 @@
-/* /admin/recommendations. One is worked out again before it is decided, so that none is applied on old evidence. */
+/* /admin/recommendations. A recommendation is recomputed before a decision, so none is applied on stale evidence. */
 #include "route/admin/api/report.h"
 
 #include "core/clock.h"
@@ -12,8 +12,8 @@
 
 struct job {
 	struct report report;
-	enum recommendation_status status; /* to list, or to give */
-	struct slice id;                   /* NULL data: it is a list */
+	enum recommendation_status status; /* the filter of a list, or the status to set */
+	struct slice id;                   /* NULL data for a list */
 	struct timer retry;
 	struct recommendation found;
 	struct tenancy_ask change;
@@ -110,7 +110,7 @@ static void end_turn(struct request *request)
 	request->worker->services->deciding = false;
 }
 
-/* Decisions take turns, so each sees the one before: a request is held until its decision is stored. */
+/* Decisions run one at a time, so each sees the previous one. A request is held until its decision is stored. */
 static void take_turn(struct timer *retry)
 {
 	static const struct request_events events = {.broken = page_broken, .done = page_done, .freed = end_turn};

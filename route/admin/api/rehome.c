@@ -14,7 +14,7 @@ enum { ANSWER_BYTES = 2048, NODE_JSON_BYTES = 6 * GOSSIP_NAME_BYTES, ID_DIGITS =
 struct rehome {
 	struct request *request;
 	struct admin_ask *audit;
-	struct slice workspace; /* NULL data: all */
+	struct slice workspace; /* NULL data means all workspaces */
 	struct escrow_move move;
 };
 
@@ -32,7 +32,7 @@ static bool refuse_value(struct request *request, const char *message, struct sl
 	return refuse(request, 400, SLICE("invalid_value"), message, param);
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 static void print_answer(const struct rehome *rehome, struct text *json)
 {
@@ -85,7 +85,7 @@ enum field { WORKSPACE, TO, LOST, FORFEIT, DRY_RUN, FIELDS };
 static const struct slice field_names[FIELDS] = {
 	SLICE_INIT("workspace"), SLICE_INIT("to"), SLICE_INIT("lost"), SLICE_INIT("forfeit"), SLICE_INIT("dry_run")};
 
-/* What is missing, null or false has NULL data. A misspelt field is refused, since its default may do more. */
+/* A missing, null or false field has NULL data. A misspelt one is rejected, since its default may do more. */
 static bool read_fields(struct request *request, struct slice values[static FIELDS])
 {
 	struct json_parser *json = request->worker->json;
@@ -111,7 +111,7 @@ static bool read_fields(struct request *request, struct slice values[static FIEL
 	return true;
 }
 
-/* A replacement often has the lost node's name, so one that is down comes first. A forgotten one has only its id. */
+/* Prefers a node that is down, since a replacement often reuses the name. A forgotten node is found only by id. */
 static uint64_t find_lost(const struct cluster *cluster, struct slice name)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];

@@ -1,6 +1,6 @@
 /*
- * /admin/reload, /admin/config, /admin/catalog and /admin/setup between two threads. A shard queues a job. The control
- * thread, which alone reads files, takes it, reports into it and finishes it. The shard then answers.
+ * Passes /admin/reload, /admin/config, /admin/catalog and /admin/setup between two threads. A shard queues a job. The
+ * control thread, which alone reads files, takes it, records the results and finishes it. The shard then responds.
  */
 #ifndef ROUTE_ADMIN_API_RELOAD_H
 #define ROUTE_ADMIN_API_RELOAD_H
@@ -41,7 +41,7 @@ struct reload_order {
 	struct slice body; /* padded for the JSON parser */
 };
 
-/* These are the control thread's. NULL: no job waits. A finished job is the shard's again. */
+/* For the control thread. reload_queue_take() returns NULL if no job waits. The shard owns a finished job again. */
 struct reload_job *reload_queue_take(struct reload_queue *queue);
 const struct reload_order *reload_job_order(const struct reload_job *job);
 void reload_job_error(struct reload_job *job, const char *line);
@@ -49,12 +49,12 @@ void reload_job_warning(struct reload_job *job, const char *line);
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
 void reload_job_finish(struct reload_job *job, enum reload_result result);
 
-/* These finish a job without a reload, and copy all but `code`. NULL data for `json`: memory is out. */
+/* These finish a job without a reload, and copy everything but `code`. NULL data in `json` means out of memory. */
 void reload_job_answer(struct reload_job *job, struct slice json);
 void reload_job_refuse(
 	struct reload_job *job, unsigned status, struct slice code, const char *message, struct slice param);
 
-/* There is no provider yet, or only the built-in demo. */
+/* True if there is no provider yet, or only the built-in demo. */
 bool is_first_run(const struct settings *settings);
 
 #endif

@@ -1,4 +1,3 @@
-/* See report.h. */
 #include "route/admin/api/report.h"
 
 #include "core/clock.h"
@@ -83,7 +82,7 @@ static void spawn(struct letter *message)
 	reply(report);
 }
 
-/* A query passes the store's writer, so every call that was answered before is committed. The scan meets any error. */
+/* The query passed through the store's writer, so all finished calls are committed. The scan reports any error. */
 static void on_committed(struct store_query *barrier)
 {
 	struct report *report = container_of(barrier, struct report, barrier);

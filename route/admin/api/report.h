@@ -1,6 +1,6 @@
 /*
- * An answer that takes many receipts to work out. Each gets a thread for its time, so that nothing else waits for it.
- * Shards make no system calls: the tenancy's thread starts and joins it.
+ * A response that is computed from many receipts. Each report runs on a thread of its own, so that nothing else waits
+ * for it. Shards make no system calls, so the tenancy's thread starts and joins that thread.
  */
 #ifndef ROUTE_ADMIN_API_REPORT_H
 #define ROUTE_ADMIN_API_REPORT_H
@@ -9,20 +9,20 @@
 #include "route/control/tenancy/tables.h"
 #include "route/admin/what_if/coverage.h"
 
-/* It lies in its request's arena, which work() must not use. */
+/* A report lives in its request's arena, which work() must not use. */
 struct report {
 	struct request *request;
-	int (*work)(struct report *report);  /* 0, -ECANCELED, or as store/scan/scan.h */
-	void (*done)(struct report *report); /* on the shard, after 0 and no refusal; NULL: `json` is the answer */
-	/* For work(). */
+	int (*work)(struct report *report);  /* returns 0, -ECANCELED, or an error of store/scan/scan.h */
+	void (*done)(struct report *report); /* runs on the shard after success; if NULL, `json` is sent */
+	/* Inputs of work(). */
 	struct services *services;
-	struct coverage coverage; /* up to now, without a beginning */
+	struct coverage coverage; /* ends now, and has no start */
 	struct tenant_tables stored;
 	atomic_bool cancelled; /* the client has left, or the gateway drains */
-	/* From work(). */
+	/* Outputs of work(). */
 	struct text json;         /* from malloc() */
-	struct api_error refusal; /* status 0: none */
-	/* Its own. */
+	struct api_error refusal; /* status 0 if there is none */
+	/* Private to report.c. */
 	struct store_query barrier;
 	struct letter message;
 	struct timer timer;
@@ -30,6 +30,6 @@ struct report {
 	int err;
 };
 
-void report_start(struct report *report); /* its first three members are set, and the others zero */
+void report_start(struct report *report); /* Set the first three members, and zero the others. */
 
 #endif

@@ -1,5 +1,4 @@
-/* GET /admin/retention: the time by which this node erases. POST /admin/retention/sweep: erase now, after an audit
- * record. */
+/* GET /admin/retention: the time that this node erases by. POST /admin/retention/sweep: audit, then erase now. */
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
@@ -34,7 +33,7 @@ static void on_answer(struct tenancy_ask *ask)
 	request_release(request);
 }
 
-/* The operator names the date, so that a script cannot confirm whatever the clock says. False: refused. */
+/* The operator must name the date, so that a script cannot confirm a wrong clock. False after rejecting. */
 static bool read_confirmation(struct request *request, bool *confirms)
 {
 	struct slice rest = request->http->head.query, name, value;

@@ -1,4 +1,3 @@
-/* See rows.h. */
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
@@ -86,7 +85,7 @@ static bool send_head(struct request *request, const struct store_query *query)
 	return true;
 }
 
-/* An id without data keeps the connection alive, and tells where to resume. */
+/* An id without data keeps the connection alive, and shows the client where to resume. */
 static bool write_position(struct sending *sending)
 {
 	uint64_t now_ns = request_now_ns(sending->request);
@@ -161,7 +160,7 @@ static void take_piece(struct sending *sending)
 static void on_piece(struct store_query *query)
 {
 	struct sending *sending = container_of(query, struct sending, query);
-	struct store_query piece = *query; /* the query may be the reader's again before this is freed */
+	struct store_query piece = *query; /* The reader may reuse the query before this piece is freed. */
 
 	if (!sending->request->gone)
 		take_piece(sending);

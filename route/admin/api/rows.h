@@ -1,4 +1,4 @@
-/* Answers of any length from the store's reader: one piece at a time, no faster than the client reads. */
+/* Streams responses of any length from the store's reader, one piece at a time, no faster than the client reads. */
 #ifndef ROUTE_ADMIN_API_ROWS_H
 #define ROUTE_ADMIN_API_ROWS_H
 
@@ -8,11 +8,11 @@
 
 bool admin_read_format(struct slice name, enum store_format *format);
 
-/* Follows the query's cursors for at most `count` rows. What the query points to lives as long as the request. */
+/* Follows the query's cursors for at most `count` rows. The query's data must live as long as the request. */
 void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count);
 
-/* For any admin answer that lasts. */
-bool admin_stream_begin(struct request *request, struct slice media_type); /* sends its head; false: memory is out */
+/* For any long-lived admin response. */
+bool admin_stream_begin(struct request *request, struct slice media_type); /* sends the head; false if out of memory */
 bool admin_caller_stands(const struct request *request);
 
 #endif

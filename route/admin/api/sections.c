@@ -1,4 +1,4 @@
-/* The current settings of routing, cache and guardrails, and their change. */
+/* Shows and changes the current settings of routing, cache and guardrails. */
 #include "route/admin/api/admin.h"
 
 #include "route/serve/request/authenticate.h"

@@ -38,7 +38,7 @@ struct preview {
 	struct cache_read read;
 };
 
-/* The question's text is left to the route of a receipt's content, which is audited. */
+/* Omits the question's text. Only the audited route for a receipt's content shows that. */
 static void print_match(const struct semantic_match *match, const struct cache_entry *entry, struct text *json)
 {
 	char id[REQUEST_ID_BYTES];
@@ -73,7 +73,7 @@ static void print_matches(const struct request *request, struct text *json)
 	text_literal(json, "]}\n");
 }
 
-/* A similarity tells what others asked, so nothing is shown before the search is in the audit log. */
+/* A similarity reveals what others asked, so nothing is shown before the search is in the audit log. */
 static void answer_matches(struct request *request)
 {
 	enum { MATCH_BYTES = 2048 };
@@ -144,7 +144,7 @@ static bool reject_param(struct request *request, const char *param, struct slic
 	return false;
 }
 
-/* The view holds the body. False: refused. */
+/* The shard's parser holds the parsed body. Returns false after rejecting the request. */
 static bool read_body(struct request *request, struct preview *preview)
 {
 	const struct json_parser *json = request->worker->json;
@@ -188,7 +188,7 @@ static void admin_matches(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	/* Its index is not here, and the embedding would leave a receipt and a cache entry. */
+	/* A foreign workspace's index is not here, and embedding would leave a receipt and a cache entry. */
 	if (CONFIG(CLUSTER) && residency_foreign(request->worker->services->cluster, request->workspace)) {
 		page_refuse(request, 403, SLICE("residency"),
 			SLICE("This key's workspace is served only by nodes of its region. Ask one of those."),

@@ -12,7 +12,7 @@ enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MA
 
 struct job {
 	struct report report;
-	struct slice body, config; /* config NULL data: the running one */
+	struct slice body, config; /* config has NULL data for the running configuration */
 	struct what_if question;
 	struct text errors, ignored;
 };

@@ -1,4 +1,4 @@
-/* Bytes that were added and not taken yet, in one piece with BUFFER_PADDING_BYTES behind it. */
+/* A queue of bytes, kept contiguous and followed by BUFFER_PADDING_BYTES. */
 #ifndef ROUTE_ADMIN_FANOUT_BYTE_QUEUE_H
 #define ROUTE_ADMIN_FANOUT_BYTE_QUEUE_H
 
@@ -8,11 +8,11 @@
 
 struct byte_queue { /* zeroed: empty */
 	struct slice bytes;
-	char *memory; /* to be freed */
+	char *memory; /* The owner frees it. */
 	size_t capacity;
 };
 
-/* The bytes move. False: memory is out, and the queue is empty. */
+/* May move the queued bytes. Returns false if out of memory, and the queue is then empty. */
 static inline bool byte_queue_add(struct byte_queue *queue, struct slice more)
 {
 	size_t kept = queue->bytes.size, size = kept + more.size;

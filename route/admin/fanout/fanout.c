@@ -1,4 +1,4 @@
-/* Pulling the members' answers, no faster than the merge takes them, and answering the client. */
+/* Pulls the members' responses, no faster than the merge consumes them, and responds to the client. */
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
@@ -275,7 +275,7 @@ bool fanout_goes_on(struct fanout *fanout)
 
 /* ---- steps ---- */
 
-/* The first member judges the query for all. Another's refusal, as of an older version, makes it unanswered. */
+/* The client gets the first member's error. Another member's error, as from an older version, marks it unanswered. */
 static bool has_statuses(struct fanout *fanout)
 {
 	const struct source *first = &fanout->sources[0];

@@ -1,4 +1,4 @@
-/* Between the files of this room. A fanout lies in its request's arena, and belongs to that request's shard. */
+/* Shared by the files of this folder. A fanout lives in its request's arena, and belongs to that request's shard. */
 #ifndef ROUTE_ADMIN_FANOUT_INTERNAL_H
 #define ROUTE_ADMIN_FANOUT_INTERNAL_H
 
@@ -13,32 +13,32 @@
 
 #include <sys/param.h>
 
-/* One member's answer, as far as it has come. */
+/* One member's response, as far as it has arrived. */
 struct source {
 	struct fanout *fanout;
 	const struct cluster_member *member;
 	struct cluster_call call;
-	enum part_verb asking; /* 0: no call is under way */
+	enum part_verb asking; /* 0 if no call is in flight */
 	uint64_t asked_ns;
 	unsigned status; /* 0: none yet */
 	struct slice media_type;
 	bool open;    /* the member has more */
-	bool failed;  /* it counts as unanswered */
-	bool named;   /* as unanswered, in the head of a stream */
+	bool failed;  /* The member counts as unanswered. */
+	bool named;   /* The stream's head listed the member as unanswered. */
 	bool starved; /* the merge needs more, however much is queued */
 	struct byte_queue queue;
-	/* The merge's. */
-	size_t line_bytes; /* of the queue's first line, once it was read */
+	/* The state of the merge. */
+	size_t line_bytes; /* the size of the queue's first line, once it was read */
 	uint64_t lines;    /* taken so far */
-	uint64_t position; /* that line's time in microseconds; of a live stream, the member's cursor */
+	uint64_t position; /* that line's time in microseconds; in a live stream, the member's cursor */
 	struct sum_row row;
 	struct text row_texts;
 };
 
-/* Where a list of receipts goes on. Lists are by time, then by node id, then in the node's own order. */
+/* Where a list of receipts resumes. Lists are sorted by time, then by node id, then in the node's own order. */
 struct list_cursor {
 	uint64_t time_us, node;
-	uint64_t ties; /* receipts of that time so far */
+	uint64_t ties; /* receipts seen so far with that time */
 	char id[ULID_TEXT_BYTES];
 };
 
@@ -48,20 +48,19 @@ struct fanout {
 	struct request *request;
 	struct timer timer;
 	uint64_t session;
-	/* What the client asks. */
-	struct text query; /* for the members: without node, and without a cursor of the cluster's */
+	/* The client's request. */
+	struct text query; /* sent to the members, without `node` and without a cluster cursor */
 	struct slice node, cursor, by;
 	enum store_format format;
 	bool has_format;
 	uint64_t limit, offset, until_ns;
-	/* The merge runs after each reply: at once with `eager`, else when every member has given a status or failed.
-	 */
+	/* The merge runs after each reply: at once with `eager`, else once all members sent a status or failed. */
 	fanout_step *merge;
 	bool eager, by_name;
 	struct slice csv_head;
 	struct list_cursor last;
 	bool resuming;        /* the line of `last` has not come yet */
-	uint64_t lines_asked; /* of each member, for a page */
+	uint64_t lines_asked; /* lines requested from each member for a page */
 	uint64_t rows;
 	struct text out;
 	size_t step_bytes;
@@ -70,22 +69,22 @@ struct fanout {
 	struct source sources[]; /* this node first */
 };
 
-/* routes.c: only the routes that fan out. */
+/* routes.c: finds only the routes that fan out. */
 bool fanout_find_route(enum http_method method, struct slice path, struct route_match *match);
 
 /* fanout.c */
 void fanout_start(struct fanout *fanout);
-/* True when all answers are whole, and no call is under way. It refuses the request if they grow too large. */
+/* True when all responses are complete and no call is in flight. Rejects the request if they grow too large. */
 bool fanout_has_all(struct fanout *fanout);
-void fanout_print_unanswered(const struct fanout *fanout, struct text *json); /* a member, with a comma before it */
-size_t fanout_frame_bytes(const struct fanout *fanout); /* enough for that and the rest of a list's frame */
+void fanout_print_unanswered(const struct fanout *fanout, struct text *json); /* a JSON member, with a leading comma */
+size_t fanout_frame_bytes(const struct fanout *fanout); /* room for that member and the rest of a list's frame */
 
-/* These finish it. */
+/* These finish the fanout. */
 void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_type, struct slice body);
 void fanout_refuse_unanswered(struct fanout *fanout);
-void fanout_end(struct fanout *fanout); /* of a stream */
+void fanout_end(struct fanout *fanout); /* ends a stream */
 
-/* Streams. fanout_goes_on() is false when the client is slow, or the step has had its share of the shard. */
+/* Streams. fanout_goes_on() is false when the client is slow, or this step has used its share of the shard's time. */
 bool fanout_send_head(struct fanout *fanout, struct slice media_type);
 void fanout_write(struct fanout *fanout, struct slice bytes);
 bool fanout_goes_on(struct fanout *fanout);

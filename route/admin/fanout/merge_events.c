@@ -13,7 +13,7 @@ static uint64_t short_id(const struct source *source)
 	return source->member->id & ((UINT64_C(1) << 48) - 1);
 }
 
-/* A plain number is from before the cluster, or from a stream of one node. */
+/* A plain number is a cursor from before the node joined a cluster, or from a single node's stream. */
 bool events_cursor_read(struct fanout *fanout)
 {
 	struct slice rest = fanout->cursor;
@@ -48,7 +48,7 @@ static void write_id(struct fanout *fanout)
 	fanout_write(fanout, text_slice(&id));
 }
 
-/* Takes the source's next event, and returns what follows its id. NULL data: it has none. */
+/* Takes the source's next event and returns what follows its id, or NULL data if there is no event. */
 static struct slice take_event(struct source *source)
 {
 	struct slice event = source->queue.bytes;
@@ -81,7 +81,7 @@ static bool members_changed(const struct fanout *fanout)
 	return up > streaming && request_now_ns(request) > request->received_ns + RETRY_SILENT_NS;
 }
 
-/* A stream without a cursor begins with a bare id. All of these are taken first, so that the first id is complete. */
+/* A stream without a cursor begins with a bare id. Takes all of those first, so that our first id is complete. */
 static bool begin(struct fanout *fanout)
 {
 	for (struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)

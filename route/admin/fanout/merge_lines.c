@@ -3,7 +3,7 @@
 
 enum { LINE_BYTES_MAX = 8 << 20 };
 
-/* One member's answer as it is. */
+/* Forwards one member's response unchanged. */
 void merge_alone(struct fanout *fanout)
 {
 	struct source *source = &fanout->sources[0];
@@ -22,7 +22,7 @@ void merge_alone(struct fanout *fanout)
 
 /* ---- lines ---- */
 
-/* With its end; 0: it is not whole. A quoted cell of CSV may hold line ends. */
+/* Returns a line's size with its newline, or 0 if it is incomplete. A quoted CSV cell may contain newlines. */
 static size_t measure_line(struct slice bytes, bool csv)
 {
 	const char *end = bytes.size ? memchr(bytes.data, '\n', bytes.size) : NULL;
@@ -63,7 +63,7 @@ static void read_line(struct source *source, bool csv, line_reader *read)
 	}
 }
 
-/* True when every source has its next line or has ended. An export that loses a member midway is broken off. */
+/* True when every source has its next line or has ended. Aborts an export that loses a member midway. */
 static bool read_lines(struct fanout *fanout, bool csv, line_reader *read)
 {
 	bool all = true;
@@ -129,7 +129,7 @@ static struct source *find_newest(struct fanout *fanout)
 	return newest;
 }
 
-/* A member that gave all the lines it was asked for may have newer ones than the others' next. */
+/* A member that sent all the lines requested may have more, which are newer than the other members' next lines. */
 static bool may_skip_a_line(const struct fanout *fanout)
 {
 	for (const struct source *at = fanout->sources; at < fanout->sources + fanout->count; at++)
@@ -165,7 +165,7 @@ static void print_cursor(const struct list_cursor *cursor, struct text *json)
 	text_char(json, '"');
 }
 
-/* Moves the cursor to the source's line. False: an earlier page had that line. */
+/* Moves the cursor to the source's line. Returns false if an earlier page had that line. */
 static bool move_cursor(struct fanout *fanout, const struct source *source)
 {
 	struct slice id = behind(line_of(source), SLICE("req_"));

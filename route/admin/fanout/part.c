@@ -1,7 +1,7 @@
 /*
- * One member's part of an answer: an internal request, whose answer the asker pulls. The asker has authenticated the
- * caller, and this side holds the caller's role and workspace against the route. All that touches the request happens
- * in the part's timer, so never inside its handler or while it is offloaded.
+ * One member's part of a response: an internal request, whose response the asker pulls. The asker has authenticated the
+ * caller, and this side checks the caller's role and workspace against the route. Everything that touches the request
+ * runs in the part's timer, so never inside its handler or while it is offloaded.
  */
 #include "route/admin/fanout/internal.h"
 
@@ -17,7 +17,7 @@ enum { PARTS_A_SHARD_MAX = 1024 };
 struct part_server {
 	struct services *services;
 	fanout_snapshot *snapshot;
-	struct list parts[]; /* each shard's own */
+	struct list parts[]; /* one list per shard */
 };
 
 struct part {
@@ -48,7 +48,7 @@ static void on_begin(struct capture *capture, const struct response *response)
 	assert(response->body_count <= 1);
 	part->reply.status = part->request->status;
 	part->reply.media_type = slice_cut(&headers, '\r');
-	if (response->body_count) /* it lives as long as the request */
+	if (response->body_count) /* The body lives as long as the request. */
 		part->queue.bytes = slice_of(response->body->iov_base, response->body->iov_len);
 	wake(part);
 }
@@ -199,7 +199,7 @@ static bool fill_request(struct request *request, struct slice *texts)
 	return match.route->access == ACCESS_KEY ? set_key(request, texts) : set_admin(request, texts);
 }
 
-/* A node that drains takes no new work from others. Its own asker keeps the drain from ending. */
+/* A draining node accepts no new work from others. It accepts its own, since that asker delays the drain. */
 static struct part *open_part(
 	struct part_server *server, struct worker *worker, uint64_t from, struct part_message *message)
 {
@@ -244,7 +244,7 @@ static struct part *find_part(
 								       : NULL;
 }
 
-/* NULL: the message is malformed, or the session's shard does not run. */
+/* Returns NULL if the message is malformed, or the session's shard is not running. */
 static struct worker *find_worker(const struct cluster_request *pull, struct part_message *message)
 {
 	struct services *services = ((struct part_server *)pull->user)->services;

@@ -1,4 +1,3 @@
-/* See part_message.h. */
 #include "route/admin/fanout/part_message.h"
 
 #include "route/control/tenancy/replication/object.h"

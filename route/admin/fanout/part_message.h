@@ -18,9 +18,9 @@ enum part_text {
 	PART_REQUEST_ID,
 	PART_ADDRESS, /* the client's: 4 or 16 bytes */
 	PART_CERTIFICATE,
-	PART_WORKSPACE, /* of a key */
-	PART_ROLE,      /* of an admin */
-	PART_CALLER_ID, /* empty: the master key */
+	PART_WORKSPACE, /* if the caller is a key */
+	PART_ROLE,      /* if the caller is an admin */
+	PART_CALLER_ID, /* empty for the master key */
 	PART_CALLER_NAME,
 	PART_TEXTS
 };
@@ -29,8 +29,8 @@ enum {
 	PART_HEAD_BYTES = 9,
 	PART_PIECE_BYTES = 128 * 1024,
 	PART_POLL_S = 1,    /* a member replies within this time, even with nothing */
-	PART_TIMEOUT_S = 5, /* or else it has not answered */
-	PART_IDLE_S = 15,   /* a session that nobody asks for or keeps is closed */
+	PART_TIMEOUT_S = 5, /* A member that takes longer counts as unanswered. */
+	PART_IDLE_S = 15,   /* A session without a PART_NEXT or PART_KEEP for this long is closed. */
 };
 
 struct part_message {

@@ -1,6 +1,6 @@
 /*
- * The routes that answer for all members: what each asks them, and how their answers merge. The members get the
- * client's own parameters, so their handlers judge them. Ours come behind, where they count instead.
+ * The routes that respond for all members: what each requests from them, and how their responses merge. The members get
+ * the client's own parameters, so their handlers validate them. Ours are appended, and so override the client's.
  */
 #include "route/admin/fanout/internal.h"
 
@@ -30,7 +30,7 @@ static void add_until(struct fanout *fanout, uint64_t wall_ns)
 
 	add_parameter(fanout, "&until=", wall_ns / NS_PER_S);
 	point = query->size;
-	text_u64(query, NS_PER_S + wall_ns % NS_PER_S); /* nine digits behind a 1 */
+	text_u64(query, NS_PER_S + wall_ns % NS_PER_S); /* a 1, then nine digits */
 	if (!query->full)
 		query->data[point] = '.';
 }
@@ -48,7 +48,7 @@ static void limit_page(struct fanout *fanout, uint64_t usual, uint64_t most)
 	fanout->limit = fanout->limit == ROWS_ALL ? usual : MIN(fanout->limit, most);
 }
 
-/* A plan that chooses no merge leaves the request to this node's handler, which refuses what is wrong with it. */
+/* A plan that chooses no merge leaves the request to this node's handler, which reports what is wrong with it. */
 
 static void plan_receipt(struct fanout *fanout)
 {
@@ -57,7 +57,7 @@ static void plan_receipt(struct fanout *fanout)
 	fanout->eager = true;
 }
 
-/* A cursor from before the cluster is this node's alone. */
+/* A cursor from before the node joined a cluster applies to this node alone. */
 static void plan_receipts(struct fanout *fanout)
 {
 	struct list_cursor *cursor = &fanout->last;
@@ -75,7 +75,7 @@ static void plan_receipts(struct fanout *fanout)
 	} else if (fanout->resuming) {
 		add_parameter(fanout, "&limit=", UINT32_MAX);
 	}
-	cursor->ties = 0; /* they are counted again */
+	cursor->ties = 0; /* The merge counts them again. */
 	fanout->merge = merge_newest;
 }
 
@@ -112,7 +112,7 @@ static void plan_export(struct fanout *fanout, bool daily)
 	fanout->merge = merge_sum_lines;
 }
 
-/* The dearest rows of the sum may be cheap on every member, so each gives all of its rows. */
+/* The most expensive rows of the sum may be cheap on every member, so each member sends all of its rows. */
 static void plan_spend(struct fanout *fanout)
 {
 	if (fanout->format != STORE_FORMAT_JSON) {
@@ -142,7 +142,7 @@ static void plan_breakdown(struct fanout *fanout)
 		fanout->merge = merge_sums;
 }
 
-/* Its cursor is an id that begins with the time, so it means the same on every member. */
+/* The audit cursor is an id that begins with the time, so it means the same on every member. */
 static void plan_audit(struct fanout *fanout)
 {
 	pass_cursor(fanout);

@@ -1,4 +1,4 @@
-/* A row of sums as JSON: its numbers are figures, which add exactly, and its other members name it. Pure. */
+/* A row of sums as JSON. Its numbers are "figures", which add exactly; its other members are its names. Pure. */
 #ifndef ROUTE_ADMIN_FANOUT_SUM_ROW_H
 #define ROUTE_ADMIN_FANOUT_SUM_ROW_H
 
@@ -17,19 +17,19 @@ enum figure {
 };
 
 struct sum_row {
-	struct slice order; /* its names, with a NUL between them, as the store orders rows */
-	struct slice names; /* as they are printed, each with a comma behind it */
+	struct slice order; /* the names, separated by NULs, which is how the store orders rows */
+	struct slice names; /* as printed, each followed by a comma */
 	uint32_t present;   /* a bit for each figure */
 	int64_t figures[FIGURES];
 };
 
-/* What the texts of a row take at most, and what it takes when printed. */
+/* An upper bound for the size of a row's texts, and of the printed row. */
 static inline size_t sum_row_bytes(struct slice json)
 {
 	return 4 * json.size + 512;
 }
 
-/* The row's texts go to `texts`. False: it is malformed, or they do not fit. Unknown figures are skipped. */
+/* Appends the row's texts to `texts`. False if the row is malformed or they do not fit. Skips unknown figures. */
 bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts);
 int sum_row_compare(const struct sum_row *a, const struct sum_row *b); /* by name */
 void sum_row_add(struct sum_row *sum, const struct sum_row *row);

@@ -51,7 +51,7 @@ static const char *const suffixes[USES] = {"Settings", "Input", "Patch"};
 
 static const struct {
 	const char *name;
-	const struct schema *shown, *taken; /* `taken` NULL: the same */
+	const struct schema *shown, *taken; /* `taken` is NULL if the input has the same schema */
 } tables[] = {
 	{"Key", &key_admin_schema, NULL},
 	{"Team", &team_schema, NULL},
@@ -87,7 +87,7 @@ static void print_part(const struct schema *schema, enum use use, struct text *y
 	print_fields(schema, use, yaml);
 }
 
-/* Whether schema_print_members() may print null for it. */
+/* Whether schema_print_members() may print null for the field. */
 static bool may_be_unset(const struct schema_field *field)
 {
 	if (field->required || field->fallback)
@@ -183,7 +183,7 @@ static void print_format(const struct receipt_format *format, struct text *yaml)
 	text_string(yaml, slice_equal(rest, SLICE("or null")) ? " | null" : "");
 }
 
-/* Prints the object of the rows whose paths begin with `prefix`. Returns the first row behind them. */
+/* Prints the object of the rows whose paths begin with `prefix`. Returns the first row after them. */
 static const struct reference_row *print_rows(
 	const struct reference_row *row, const struct reference_row *end, struct slice prefix, struct text *yaml)
 {

@@ -4,7 +4,7 @@
 
 #include "route/control/tenancy/tenant.h"
 
-/* Stores keep the numbers of both. */
+/* The values of both enums are stored, so they must not change. */
 enum recommendation_kind {
 	RECOMMEND_CHEAPER_MODEL,
 	RECOMMEND_IDLE_KEY,
@@ -30,15 +30,15 @@ struct recommendation {
 	enum recommendation_kind kind;
 	enum recommendation_status status;
 	uint64_t decided_ns;
-	char id[RECOMMENDATION_ID_BYTES + 1]; /* follows from kind and subject */
-	char subject[512];                    /* words; the first is a name that the receipts which concern it have */
+	char id[RECOMMENDATION_ID_BYTES + 1]; /* derived from kind and subject */
+	char subject[512];                    /* words; the first is a name that the relevant receipts carry */
 	char title[512], description[1536];
 	char evidence[1024]; /* members of a JSON object */
 	int64_t estimate;
-	enum tenant_kind target; /* whose id is the subject's first word */
-	char patch[4096];        /* of that; empty: it is advice */
-	int64_t before[4];       /* what its rule compares the outcome with */
-	/* Since it was applied; these are not stored. */
+	enum tenant_kind target; /* the kind of tenant whose id is the subject's first word */
+	char patch[4096];        /* a PATCH body for that tenant; empty if this is only advice */
+	int64_t before[4];       /* the baseline that the rule compares the outcome with */
+	/* Measured since the recommendation was applied, and not stored. */
 	uint64_t requests;
 	double sum;
 	int64_t outcome;

@@ -54,7 +54,7 @@ bool review_goes_on(struct review *review)
 	return !review->err && review->open_count <= (review->wanted.data ? 0 : OPEN_MAX);
 }
 
-/* Where the receipts were cut short, a short time says nothing against their being usual. */
+/* If the receipts were cut short, a span below a day is still typical traffic, so it is scaled as it is. */
 int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns)
 {
 	const struct coverage *coverage = &review->coverage;

@@ -1,6 +1,6 @@
 /*
- * Recommendations from recent receipts: docs/receipts.md. Open ones are worked out for each question, and only
- * decided ones are stored. The rules are in rules.h.
+ * Recommendations from recent receipts: docs/receipts.md. Open ones are computed for each request, and only decided
+ * ones are stored. The rules are in rules.h.
  */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATIONS_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATIONS_H
@@ -10,32 +10,32 @@
 #include "route/admin/what_if/coverage.h"
 #include "store/scan/scan.h"
 
-/* The caller sets traffic.snapshot, the coverage and what it needs of the next four; the rest is zero. */
+/* The caller sets traffic.snapshot, `coverage`, and any of the next four members that it needs. The rest is zero. */
 struct review {
 	struct traffic traffic;
 	struct coverage coverage;
 	struct slice wanted; /* an id; NULL data: all */
 	const struct store *store;
 	const atomic_bool *cancelled;
-	/* Of the days before `end_day`; with both 0, of all time. review_run() reads the store's. */
+	/* Sums the days from `first_day` until before `end_day`; all time if both are 0. review_run() sets it. */
 	struct counter (*total)(struct review *review, struct scan_counter name, uint32_t first_day, uint32_t end_day);
 	struct trie all;     /* by id */
 	struct trie applied; /* by the subject's first word and the id */
-	unsigned open_count; /* of the rule that runs */
+	unsigned open_count; /* found by the rule that is running */
 	bool cut_short;      /* there were too many receipts to read all */
 	bool has_more;
-	int err; /* the first */
+	int err; /* the first error */
 };
 
-/* Blocks. 0, -ECANCELED, or as store/scan/scan.h. */
+/* Blocks. Returns 0, -ECANCELED, or an error of store/scan/scan.h. */
 int review_run(struct review *review);
 
-/* Its parts, which are pure, in their order. */
+/* The pure steps of review_run(), in order. */
 void review_add_decided(struct review *review, struct slice record);
 void review_add_receipt(struct review *review, const struct receipt *receipt); /* the newest first */
 void review_conclude(struct review *review);
 
-/* With RECOMMENDATION_STATUSES, all. The JSON is from malloc(). 0 or -ENOMEM. */
+/* RECOMMENDATION_STATUSES selects every status. The caller frees the JSON. Returns 0 or -ENOMEM. */
 int review_print(const struct review *review, enum recommendation_status status, struct text *json);
 void review_fini(struct review *review);
 

@@ -14,7 +14,7 @@ struct recommendation_rule {
 	void (*print)(struct text *json, int64_t value);
 	bool needs_all_nodes; /* one node's receipts would mislead it */
 	void (*find)(struct review *review);
-	/* A receipt since it was applied, which has the subject's first word. False: it does not concern it. */
+	/* Counts a later receipt that has the subject's first word. Returns false if the receipt is irrelevant. */
 	bool (*count)(const struct review *review, struct recommendation *applied, const struct receipt *receipt);
 	int64_t (*outcome)(struct review *review, const struct recommendation *applied);
 };
@@ -23,15 +23,15 @@ extern const struct recommendation_rule *const recommendation_rules[RECOMMENDATI
 extern const struct recommendation_rule rule_cheaper_model, rule_idle_key, rule_wide_key, rule_prompt_cache,
 	rule_slow_hours, rule_budget, rule_gpu;
 
-void review_offer(struct review *review, const struct recommendation *draft); /* copies it */
+void review_offer(struct review *review, const struct recommendation *draft); /* copies the draft */
 bool review_goes_on(struct review *review); /* false: the rule has found enough, or something failed */
 
 bool review_key_is_active(const struct review *review, const struct key_settings *key); /* false for NULL */
 
-/* An amount since then, for 30 days. Less than a day counts as a day. */
+/* Scales an amount accrued since `since_ns` to 30 days. Less than a day counts as a day. */
 int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns);
 
-/* Into the texts of a draft. */
+/* These write the text fields of a draft. */
 #define WRITE(field, ...) snprintf(field, sizeof(field), __VA_ARGS__)
 #define TEXT_OF(field) text_over(field, sizeof(field) - 1)
 

@@ -35,7 +35,7 @@ static struct holder holder_of(const struct tenant *tenant)
 	return (struct holder){tenant, tenant->id, &tenant->item.workspace.budget, {COUNTER_WORKSPACE, id, SLICE("")}};
 }
 
-/* Since the first of the last days on which it spent anything. 0: that is today, which shows no pace. */
+/* Returns the daily spend since the first recent day with any, or 0 if that day is today, which shows no pace. */
 static double daily_nusd(struct review *review, struct scan_counter counter, uint32_t today)
 {
 	for (uint32_t day = today - PACE_DAYS; day < today; day++)
@@ -87,7 +87,7 @@ static void offer(struct review *review, const struct holder *holder, const stru
 	review_offer(review, &draft);
 }
 
-/* A budget of 0 is meant to refuse. */
+/* A budget of 0 is meant to reject calls, so it gets no recommendation. */
 static void judge(struct review *review, const struct holder *holder, enum budget_window window, int64_t limit_nusd)
 {
 	uint64_t now_ns = review->coverage.until_ns;

@@ -21,7 +21,7 @@ static bool count_call(const struct review *review, struct recommendation *appli
 
 /* ---- idle ---- */
 
-/* The totals decide, since receipts expire. A key of the file has no date, so only earlier calls show its age. */
+/* Uses the totals, since receipts expire. A key from the file has no date, so only earlier calls show its age. */
 static void judge_idle(struct review *review, const struct tenant *tenant)
 {
 	const struct key_settings *key = &tenant->item.key;
@@ -33,7 +33,7 @@ static void judge_idle(struct review *review, const struct tenant *tenant)
 
 	if (!review_key_is_active(review, key) || trie_find(&review->traffic.keys, name.first))
 		return;
-	if (!(key->scopes & ~(SCOPE_MODELS | SCOPE_RECEIPTS))) /* what it may do leaves no receipt */
+	if (!(key->scopes & ~(SCOPE_MODELS | SCOPE_RECEIPTS))) /* Calls with these scopes leave no receipt. */
 		return;
 	if (MAX(tenant->meta.created_ns, tenant->meta.updated_ns) + TRAFFIC_DAYS * LIMIT_DAY_NS > now_ns)
 		return;
@@ -92,7 +92,7 @@ static void need(const struct traffic *traffic, bool *needed, char *const *names
 	}
 }
 
-/* Those that it used, and those to which a failure or a rule may send it. Returns their count. */
+/* Lists the models that the key used, and those that a fallback or a rule may send it to. Returns their count. */
 static unsigned list_needed(const struct traffic *traffic, const struct key_settings *key,
 	const struct key_traffic *used, struct text *json)
 {

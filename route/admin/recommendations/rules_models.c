@@ -1,4 +1,4 @@
-/* Ways to pay less for the same answers: a cheaper model, and a provider's prompt cache. */
+/* Ways to pay less for the same responses: a cheaper model, and a provider's prompt cache. */
 #include "route/admin/recommendations/rules.h"
 
 #include "route/serve/model/recall.h"
@@ -21,7 +21,7 @@ static int64_t monthly_savings(struct review *review, const struct recommendatio
 
 /* ---- a cheaper model ---- */
 
-/* By the mean request, since a sum of prompts would reach the price of long contexts. */
+/* Prices the mean request, since the sum of all prompts would be charged at the long-context price. */
 static double savings_nusd(
 	const struct review *review, const struct simple_traffic *simple, const struct model_settings *small)
 {
@@ -86,7 +86,7 @@ const struct recommendation_rule rule_cheaper_model = {
 
 /* ---- a prefix to cache ---- */
 
-/* Against sending the same tokens without a cache. */
+/* Compares with sending the same tokens without a cache. */
 static double cache_savings_nusd(
 	const struct model_settings *model, uint64_t read_tokens, uint64_t written_tokens, uint64_t wall_ns)
 {

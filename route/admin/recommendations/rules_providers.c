@@ -1,4 +1,4 @@
-/* Providers that are slow at some hours, and own servers that cost more than an API would. */
+/* Providers that are slow at some hours, and self-hosted servers that cost more than an API would. */
 #include "route/admin/recommendations/rules.h"
 
 #include "route/admin/what_if/outcome.h"
@@ -10,7 +10,7 @@
 enum { HOUR_REQUESTS_MIN = 20, HOUR_DAYS_MIN = 3, HOURS_MIN = 6, SLOWER_TIMES = 2, SLOWER_US_MIN = 100000 };
 enum { BEFORE_WAIT_US, BEFORE_HOURS, BEFORE_STREAM };
 
-/* The geometric mean, which a few timeouts do not sway. */
+/* Returns the geometric mean, which a few timeouts do not skew. */
 static int64_t wait_us(const struct hour_traffic *hour)
 {
 	return llround(expm1(hour->log_wait / (double)hour->requests));
@@ -26,7 +26,7 @@ static int by_wait(const void *a, const void *b)
 	return (wait_us(a) > wait_us(b)) - (wait_us(a) < wait_us(b));
 }
 
-/* False: too few hours are known. */
+/* Returns false if too few hours have enough data. */
 static bool find_median(const struct hour_traffic *hours, struct hour_traffic *median)
 {
 	struct hour_traffic known[DAY_HOURS];
@@ -42,7 +42,7 @@ static bool find_median(const struct hour_traffic *hours, struct hour_traffic *m
 	return true;
 }
 
-/* Larger requests, as of a nightly batch, may take as much longer. */
+/* Larger requests, such as a nightly batch's, may take proportionally longer without counting as slow. */
 static bool is_slow(const struct hour_traffic *hour, const struct hour_traffic *usual)
 {
 	double larger = (double)(hour->tokens / hour->requests + 1) / (double)(usual->tokens / usual->requests + 1);
@@ -120,7 +120,7 @@ static void find_slow(struct review *review)
 	}
 }
 
-/* Whoever serves the model's calls now. */
+/* Counts the model's calls, whichever provider serves them now. */
 static bool count_wait(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
 {
 	(void)review;
@@ -142,7 +142,7 @@ static int64_t wait_saved_us(struct review *review, const struct recommendation 
 const struct recommendation_rule rule_slow_hours = {
 	"slow_hours", "performance", "latency_saved_ms", print_ms, .find = find_slow, count_wait, wait_saved_us};
 
-/* ---- own servers ---- */
+/* ---- self-hosted servers ---- */
 
 enum { MONTH_HOURS = 30 * DAY_HOURS };
 enum { BEFORE_RENT_NUSD, BEFORE_API_NUSD };
@@ -199,7 +199,7 @@ static bool count_served(const struct review *review, struct recommendation *app
 	return true;
 }
 
-/* How much less the server loses against the API. Its load counts as unchanged until a day has shown otherwise. */
+/* Returns how much less the server loses against the API. Assumes an unchanged load for the first day. */
 static int64_t loss_saved_nusd(struct review *review, const struct recommendation *applied)
 {
 	int64_t rent = rent_nusd(traffic_gpu(&review->traffic, recommendation_word(applied, 0)));

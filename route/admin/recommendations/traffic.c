@@ -1,4 +1,3 @@
-/* See traffic.h. */
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/routing/auto/agreement.h"
@@ -46,7 +45,7 @@ static bool is_sold(const struct settings *settings, const struct model_settings
 	return false;
 }
 
-/* Where the call would go without the server: the model elsewhere, a fallback, or the baseline. */
+/* Prices the call as if the server were gone: the same model elsewhere, a fallback, or the baseline. */
 int64_t traffic_api_nusd(const struct traffic *traffic, const struct receipt *receipt)
 {
 	const struct settings *settings = traffic->snapshot->settings;

@@ -1,4 +1,4 @@
-/* What the rules know of recent receipts. These are added from the newest to the oldest. Pure. */
+/* Summarizes recent receipts for the rules. Receipts are added from the newest to the oldest. Pure. */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 
@@ -9,7 +9,7 @@ enum { TRAFFIC_DAYS = 14, DAY_HOURS = 24, KEY_MODELS_MAX = 8, PREFIXES_KEPT = 8 
 
 struct key_traffic {
 	uint64_t served, first_ns;
-	bool roams; /* it uses more models than the list holds, or lets `auto`, a chain or an endpoint choose */
+	bool roams; /* The key uses more models than fit the list, or `auto`, a chain or an endpoint chooses. */
 	unsigned model_count;
 	const struct model_settings *models[KEY_MODELS_MAX];
 };
@@ -32,7 +32,7 @@ struct prefix_traffic {
 
 struct hour_traffic {
 	uint64_t requests, tokens;
-	uint32_t days; /* a bit for each */
+	uint32_t days; /* a bit for each day with requests */
 	double log_wait;
 };
 
@@ -48,14 +48,14 @@ struct traffic {
 	struct trie simple;   /* by "MODEL" */
 	struct trie shadows;  /* by "SMALL_MODEL LARGE_MODEL" */
 	struct trie prefixes; /* by "KEY MODEL" */
-	struct trie hours[2]; /* of whole answers and of streams, by "MODEL PROVIDER": DAY_HOURS of them */
+	struct trie hours[2]; /* for non-streamed and streamed calls, by "MODEL PROVIDER": arrays of DAY_HOURS */
 	struct trie gpus;     /* by "PROVIDER" */
 };
 
-bool traffic_add(struct traffic *traffic, const struct receipt *receipt); /* false: memory is out */
+bool traffic_add(struct traffic *traffic, const struct receipt *receipt); /* false if out of memory */
 void traffic_fini(struct traffic *traffic);
 
-/* Each gives NULL for none. */
+/* These return NULL if there is no match. */
 const struct model_settings *traffic_model(const struct traffic *traffic, struct slice name);
 const struct provider_settings *traffic_gpu(const struct traffic *traffic, struct slice name);
 
@@ -63,6 +63,6 @@ int64_t traffic_cost_nusd(const struct model_settings *model, const struct recei
 int64_t traffic_api_nusd(const struct traffic *traffic, const struct receipt *receipt); /* -1: no price is known */
 unsigned traffic_hour(const struct receipt *receipt);
 double traffic_log_wait(
-	const struct receipt *receipt); /* of the microseconds to a stream's first token, or to an answer */
+	const struct receipt *receipt); /* log of the microseconds to a stream's first token, or to a response */
 
 #endif

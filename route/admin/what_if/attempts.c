@@ -1,4 +1,4 @@
-/* A replay's attempts: a deployment fails where it failed that call, and otherwise serves. */
+/* A replay's attempts: a deployment fails if it failed that call in the past, and otherwise serves it. */
 #include "route/admin/what_if/replay.h"
 
 #include "route/serve/model/cost.h"
@@ -15,10 +15,10 @@ struct trial {
 	struct model_call *call;
 	const struct receipt *receipt;
 	struct replay_result *result;
-	struct fact_failure failures[FAILURES_MAX]; /* one that was met has no deployment any more */
+	struct fact_failure failures[FAILURES_MAX]; /* `deployment` becomes 0 once the failure is replayed */
 	unsigned failure_count;
-	bool unanswered;                /* it was refused, or providers failed it */
-	uint64_t past_lost_ns, lost_ns; /* to failures */
+	bool unanswered;                /* The past call was rejected, or providers failed it. */
+	uint64_t past_lost_ns, lost_ns; /* time lost to failures */
 	const struct candidate *latest;
 };
 
@@ -62,7 +62,7 @@ void replay_guess_output(const struct model_call *call, const struct limit_subje
 
 /* ---- failures ---- */
 
-/* One that was outrun ran beside the other. */
+/* An attempt that was outrun ran in parallel with the winner, so it cost no time. */
 static uint64_t lost_ns(const struct fact_failure *failure)
 {
 	return failure->flags & FAILED_OUTRUN ? 0 : failure->took_ns;
@@ -84,7 +84,7 @@ static void read_failures(struct trial *trial)
 	}
 }
 
-/* NULL: it did not fail so. */
+/* Replays the candidate's past failure that has `flags`. Returns NULL if there was none. */
 static const struct fact_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
 	struct fact_charge charge = {.deployment = plan_attempt_name(candidate)};
@@ -109,7 +109,7 @@ static const struct fact_failure *meet_failure(struct trial *trial, const struct
 	return NULL;
 }
 
-/* A hedge that won or failed is met as the next attempt. */
+/* Replays a hedge that was outrun. A hedge that won or failed is replayed as the next attempt. */
 static void hedge(struct trial *trial)
 {
 	struct model_call *call = trial->call;
@@ -126,7 +126,7 @@ static void hedge(struct trial *trial)
 	}
 }
 
-/* False: no other attempt follows. */
+/* Returns false if no other attempt follows. */
 static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
 {
 	const struct failure failure = {
@@ -144,7 +144,7 @@ static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
 	return !FACTS_FIND(&call->facts, FACT_NO_RETRY, &count);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static struct fact_charge guess_charge(struct trial *trial, const struct speeds_sums *sums)
 {
@@ -161,7 +161,7 @@ static struct fact_charge guess_charge(struct trial *trial, const struct speeds_
 	return charge;
 }
 
-/* A call that its client ended, or whose request no provider takes, ends so anywhere. */
+/* A call that its client ended, or whose request no provider accepts, ends the same way on any deployment. */
 static void serve(struct trial *trial)
 {
 	const struct speeds_sums *sums = speeds_of(&trial->replay->speeds, trial->latest->option);
@@ -189,7 +189,7 @@ static void serve(struct trial *trial)
 		outcome->latency_ns = past->latency_ns - MIN(trial->past_lost_ns - trial->lost_ns, past->latency_ns);
 }
 
-/* ---- one after the other ---- */
+/* ---- the sequence of attempts ---- */
 
 static bool ask(struct trial *trial, const struct candidate *candidate, const struct limit_subject *subject,
 	enum admission (*decide)(struct model_call *call, const struct candidate *candidate))
@@ -213,7 +213,7 @@ static bool admit(struct trial *trial, const struct candidate *candidate)
 		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
 		return false;
 	}
-	/* The first candidate has its money already. */
+	/* The budget for the first candidate is already reserved. */
 	if (candidate != call->plan.candidates && !ask(trial, candidate, call->base.limits.key.subject, budget_admit))
 		return false;
 	replay_guess_output(call, subject, skip.deployment);
@@ -256,7 +256,7 @@ enum call_step replay_attempts(
 	}
 	if (!failure)
 		return plan_refuse_for_now(call);
-	/* The client is not always told of the last failure. */
+	/* The client does not always get the status of the last failure. */
 	result->what_if.status = receipt->status != 200 ? receipt->status : (unsigned)failure->status;
 	result->what_if.latency_ns = receipt->status != 200 ? receipt->latency_ns : trial.lost_ns;
 	return CALL_NEXT;

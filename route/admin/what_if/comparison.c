@@ -1,4 +1,3 @@
-/* See comparison.h. */
 #include "route/admin/what_if/comparison.h"
 
 #include "route/admin/what_if/rows.h"
@@ -19,7 +18,7 @@ static const char *const side_names[SIDES] = {"past", "what_if"};
 struct sums {
 	uint64_t served, failed, over_budget, rate_limited, refused_otherwise;
 	int64_t spend_nusd;
-	uint64_t latency_us, latencies[LATENCY_BUCKETS]; /* of those served */
+	uint64_t latency_us, latencies[LATENCY_BUCKETS]; /* served calls only */
 };
 
 struct group {
@@ -60,7 +59,7 @@ void comparison_close(struct comparison *comparison)
 	free(comparison);
 }
 
-/* A call that came as far as its plan gets a 422 only from its endpoint's budget. */
+/* Once a call has reached its plan, only its endpoint's budget can give it a 422. */
 static void add_to_sums(struct sums *sums, const struct receipt *receipt, const struct outcome *outcome)
 {
 	sums->spend_nusd = add_nusd(sums->spend_nusd, outcome->cost_nusd);

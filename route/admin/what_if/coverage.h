@@ -6,7 +6,7 @@
 
 struct coverage {
 	struct slice node;
-	bool whole; /* false: other nodes have receipts too */
+	bool whole; /* false if other nodes have receipts too */
 	uint64_t since_ns, until_ns, receipts;
 };
 

@@ -9,7 +9,7 @@
 
 static const char unread[] = "A replay does not read it.";
 
-/* The first row that matches holds. */
+/* The first row that matches applies. */
 static const struct {
 	const char *reason;
 	const char *const *paths;
@@ -39,7 +39,7 @@ static const struct {
 	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional")},
 };
 
-/* NULL: the field is replayed. */
+/* Returns why the field is not replayed, or NULL if it is. */
 static const char *gap_of(const char *path)
 {
 	for (size_t i = 0; i < sizeof(gaps) / sizeof(gaps[0]); i++)

@@ -1,4 +1,3 @@
-/* See meters.h. */
 #include "route/admin/what_if/meters.h"
 
 #include "route/serve/model/internal.h"
@@ -9,7 +8,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-/* A window or a pace forgets, and cannot count below 0: so there is one for more and one for less. */
+/* A window or a pace forgets, and cannot go below 0. So sliding[0] counts positive drift and sliding[1] negative. */
 struct drift {
 	bool opened;
 	uint32_t period;
@@ -18,11 +17,11 @@ struct drift {
 };
 
 struct line_type {
-	/* Each is for the call's time. */
+	/* Each function works at the call's time. */
 	int64_t (*level)(const struct line *line, const struct model_call *call);
-	void (*raise)(const struct line *line, const struct model_call *call, int64_t amount); /* behind level() */
+	void (*raise)(const struct line *line, const struct model_call *call, int64_t amount); /* after level() */
 	int64_t (*amount)(const struct line *line, const struct outcome *outcome);
-	uint32_t (*period)(const struct line *line, const struct model_call *call); /* NULL: it has none */
+	uint32_t (*period)(const struct line *line, const struct model_call *call); /* NULL if it has no period */
 	int (*open)(
 		const struct line *line, const struct model_call *call, const struct meters *meters); /* may be NULL */
 	bool slides;
@@ -56,7 +55,7 @@ static int64_t sliding_level(const struct line *line, const struct model_call *c
 	return read_sliding(line, line->meter, request_now_ns(call->request));
 }
 
-/* Only for a shift: no time passes until it is taken back, so a window's slots stay as they are. */
+/* Only for a shift: no time passes until it is undone, so a window's slots stay as they are. */
 static void sliding_raise(const struct line *line, const struct model_call *call, int64_t amount)
 {
 	struct limit_sliding *sliding = line->meter;
@@ -169,7 +168,7 @@ static struct scan_counter counter_of(
 	}
 }
 
-/* It was bound with today's periods. */
+/* Resets the meter to the replay's first day, since it was bound with today's periods. */
 static int budget_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	struct budget_meter *meter = line->budget->meter;
@@ -186,7 +185,7 @@ static int budget_open(const struct line *line, const struct model_call *call, c
 static const struct line_type budget_type = {
 	budget_level, budget_raise, budget_amount, window_period, .open = budget_open};
 
-/* What rules read is a copy, which the level of the monthly line before this one has renewed. */
+/* Rules read a copy of the month's spend. The monthly line precedes this one, and its level() refreshes the copy. */
 static int64_t month_level(const struct line *line, const struct model_call *call)
 {
 	(void)call;
@@ -225,7 +224,7 @@ static int64_t balance_amount(const struct line *line, const struct outcome *out
 	return outcome->hosted ? outcome->cost_nusd : 0;
 }
 
-/* It has today's credit until a call tells what there was. */
+/* The balance has today's credit until a call's facts show the credit at that time. */
 static int balance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {COUNTER_HOSTED, slice_of_string(call->request->key->workspace), SLICE("")};
@@ -389,7 +388,7 @@ bool lines_are_noted(const struct lines *lines)
 	return false;
 }
 
-/* All levels are read before any is shifted, since reading a budget's renews the copy for rules. */
+/* Reads all levels before shifting any, since reading a budget's level refreshes the copy that rules read. */
 void lines_shift(const struct lines *lines)
 {
 	for (unsigned i = 0; i < lines->count; i++) {

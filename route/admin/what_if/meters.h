@@ -1,8 +1,8 @@
 /*
- * Keeps a replay's limits and budgets true to the past. Their meters count what the replay admits. A line's drift is
- * how much more that is than the past admitted, so its level less its drift is the past's level, as far as receipts
- * tell. Where a call noted another level (route/serve/model/levels.h), the difference was taken by what receipts do not
- * show, and it is added while that call asks. The limits then decide by themselves.
+ * Keeps a replay's limits and budgets true to the past. A "line" is one limit or budget, whose meter counts what the
+ * replay admits. Its drift is that amount minus what the past admitted, so its level minus its drift is the past's
+ * level, as far as receipts show. If a call recorded another level (route/serve/model/levels.h), usage that receipts do
+ * not show took the difference, which is added during that call's admission. The ordinary limit code then decides.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_METERS_H
 #define ROUTE_ADMIN_WHAT_IF_METERS_H
@@ -12,12 +12,12 @@
 
 struct meters {
 	const struct store *store;
-	uint32_t first_day, today; /* what was spent before the first day comes from the store's totals */
+	uint32_t first_day, today; /* spend before first_day comes from the store's totals */
 	struct trie drifts;
-	int err; /* the first; what follows it means nothing */
+	int err; /* the first error; later results are meaningless */
 };
 
-/* A balance has neither of the three scopes. */
+/* At most one of `rate`, `budget` and `allowance` is set. A balance has none. */
 struct line {
 	const struct line_type *type;
 	uint64_t name;
@@ -28,10 +28,10 @@ struct line {
 	unsigned measure; /* enum limit_kind, or enum budget_window */
 	struct drift *drift;
 	int64_t shift;
-	uint64_t first_slot; /* of a window, before the shift */
+	uint64_t first_slot; /* a sliding window's first slot, before the shift */
 };
 
-/* What holds one call. It lives in that call's arena. */
+/* The limits and budgets that apply to one call. They live in that call's arena. */
 struct lines {
 	const struct model_call *call;
 	struct line *list;
@@ -42,13 +42,13 @@ struct lines {
 struct lines lines_of(
 	struct meters *meters, const struct model_call *call, const struct limit_subject *subject, uint64_t attempt);
 
-bool lines_are_noted(const struct lines *lines); /* the call noted a level of any */
+bool lines_are_noted(const struct lines *lines); /* whether the call recorded a level for any line */
 void lines_shift(const struct lines *lines);
 void lines_shift_back(const struct lines *lines);
 
-void lines_book(const struct lines *lines, const struct outcome *outcome); /* of a call that does not ask */
+void lines_book(const struct lines *lines, const struct outcome *outcome); /* for a call that skips admission */
 
-/* `sign` is 1 for a replay's outcome and -1 for the past's. The second is for the time at which that call ends. */
+/* `sign` is 1 for a replay's outcome and -1 for the past's. Call lines_drift_ended() at the time that call ends. */
 void lines_drift(const struct lines *lines, const struct outcome *outcome, int sign);
 void lines_drift_ended(const struct lines *lines, const struct outcome *outcome, int sign);
 

@@ -6,8 +6,8 @@
 
 struct outcome {
 	unsigned status;
-	bool admitted, hosted;                    /* admitted: it counts in its limits */
-	struct slice model, provider, credential; /* that served or was tried last; NULL data: none */
+	bool admitted, hosted;                    /* admitted: the call counts toward its limits */
+	struct slice model, provider, credential; /* the ones tried last; NULL data if none */
 	int64_t cost_nusd;
 	uint64_t tokens, free_tokens, latency_ns;
 };

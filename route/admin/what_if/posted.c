@@ -1,6 +1,6 @@
 /*
- * A configuration that somebody posted. No variable is looked up. Before its tree becomes settings, all that a replay
- * does not read is taken out of it, and with that every name of a file; secrets and addresses get stand-ins.
+ * Parses a posted configuration, without looking up any variable. Everything that a replay does not read, including
+ * every file name, is removed from the tree before it becomes settings. Secrets and addresses get placeholders.
  */
 #include "route/admin/what_if/what_if.h"
 
@@ -25,7 +25,7 @@ static const char *const unread_fields[] = {"tls", "address", "headers", "allow_
 	"table_file", "guardrails", "alerts", "auto_reload", NULL};
 static const char *const secrets[] = {"master_key", "secret", "secret_sha256", "api_key", "access_key_id",
 	"secret_access_key", "session_token", "organization", NULL};
-static const char *const tag_maps[] = {"tags", "key_tag", NULL}; /* whose names are the operator's own */
+static const char *const tag_maps[] = {"tags", "key_tag", NULL}; /* maps whose keys the operator chooses */
 
 static bool is_among(const struct config_entry *entry, const char *const *names)
 {
@@ -48,7 +48,7 @@ static void take_out(struct config_node *node, const char *const *names)
 	}
 }
 
-/* By a new node, since an alias may share the old one. */
+/* Makes a new node, since a YAML alias may share the old one. */
 static void stand_in(struct posted *posted, struct config_entry *entry, const char *text)
 {
 	struct config_node *node = config_alloc(posted->memory, 1, sizeof(*node));
@@ -61,7 +61,7 @@ static void stand_in(struct posted *posted, struct config_entry *entry, const ch
 	entry->value = node;
 }
 
-/* An optional provider is on if it is so in the running gateway, or needs no variable. */
+/* An optional provider is on if it is on in the running gateway, or needs no variable. */
 static bool stays_off(const struct posted *posted, const struct config_node *node)
 {
 	const struct config_node *optional = config_member(node, "optional"), *name = config_member(node, "name");
@@ -127,7 +127,7 @@ static void edit(void *context, struct config_node *root, struct config_memory *
 	confine_catalog(posted, root);
 }
 
-/* Wildcards stand for what the running gateway has found. */
+/* Wildcards expand to the models that the running gateway has found. */
 static void list_known(struct model_lister *lister, const struct provider_settings *provider,
 	const struct credential_settings *credential, model_lister_visit *visit, void *context)
 {

@@ -1,4 +1,3 @@
-/* See replay.h. */
 #include "route/admin/what_if/replay.h"
 
 #include "route/serve/model/cache.h"
@@ -13,7 +12,7 @@
 
 enum { ENDINGS_MAX = 4096 }; /* beyond this, calls end early: each takes tens of kilobytes */
 
-/* A call of the replay. It lives until it has ended, and until its past has where that differs. */
+/* A replayed call. It lives until it has ended and, if the outcomes differ, until the past call has ended too. */
 struct rerun {
 	struct request request;
 	struct model_call *call;
@@ -21,14 +20,14 @@ struct rerun {
 	bool drifts;
 	struct ending {
 		struct rerun *rerun;
-		struct outcome outcome; /* whose names are not valid any more */
+		struct outcome outcome; /* Its names are no longer valid. */
 		int sign;
 	} own, past;
 	struct shadow shadow;
 	struct shadow_kind shadow_kind;
 };
 
-/* ---- a call's life ---- */
+/* ---- a call's lifecycle ---- */
 
 static void release(struct rerun *rerun)
 {
@@ -74,7 +73,7 @@ static void advance(struct replay *replay, uint64_t wall_ns)
 	shard->now_ns = MAX(shard->now_ns, wall_ns);
 }
 
-/* NULL: memory is out. */
+/* Returns NULL if out of memory. */
 static struct rerun *begin(struct replay *replay, const struct receipt *receipt)
 {
 	struct world *world = replay->world;
@@ -100,9 +99,9 @@ static struct rerun *begin(struct replay *replay, const struct receipt *receipt)
 	return NULL;
 }
 
-/* ---- who calls ---- */
+/* ---- the caller ---- */
 
-/* Those that have a budget, as a header would name them. NULL data: memory is out. */
+/* Returns the receipt's tags that have a budget, as a header would list them. NULL data if out of memory. */
 static struct slice budgeted_tags(struct request *request, const struct receipt *receipt)
 {
 	struct text header =
@@ -121,7 +120,7 @@ static struct slice budgeted_tags(struct request *request, const struct receipt 
 	return text_or(&header, SLICE_NONE);
 }
 
-/* Returns the status of a refusal, 0 or -ENOMEM. A key is good for as long as the configuration knows it. */
+/* Returns the status of a rejection, 0 or -ENOMEM. A key counts as valid if the configuration knows it. */
 static int find_caller(struct replay *replay, struct rerun *rerun, const struct receipt *receipt)
 {
 	struct request *request = &rerun->request;
@@ -153,7 +152,7 @@ static int find_caller(struct replay *replay, struct rerun *rerun, const struct 
 	return call->base.endpoint && !endpoint_is_allowed(call->base.endpoint, key) ? 403 : 0;
 }
 
-/* Where an outcome was, in the replay's configuration. False: it has no such place. */
+/* Finds an outcome's model, provider and credential in the replay's configuration. False if the deployment is gone. */
 static bool find_place(const struct model_call *call, const struct outcome *outcome, struct candidate *place)
 {
 	const struct snapshot *snapshot = call->request->snapshot;
@@ -187,7 +186,7 @@ static struct lines credential_lines(
 
 /* ---- the steps ---- */
 
-/* An answer that the cache had is there again, if the cache is on for the call and the key may use its model. */
+/* A past cache hit is a hit again, if the cache is on for the call and the key may use its model. */
 static bool serve_from_cache(struct model_call *call)
 {
 	struct request *request = call->request;
@@ -208,7 +207,7 @@ static bool serve_from_cache(struct model_call *call)
 	return call->cache != NULL;
 }
 
-/* Asks for so many of the prices, and leaves no trace. */
+/* Tries admission with the first `price_count` prices, and leaves no trace. */
 static enum call_step probe(struct model_call *call, unsigned price_count)
 {
 	const struct limit_ask whole = call->base.limits.key.ask;
@@ -221,7 +220,7 @@ static enum call_step probe(struct model_call *call, unsigned price_count)
 	return next;
 }
 
-/* Where the past skipped candidates, each meets the budgets as they were at its turn. */
+/* If the past call skipped candidates, each is checked against the budgets as they were at its turn. */
 static void skip_too_dear(struct replay *replay, struct model_call *call)
 {
 	struct limit_request *key = &call->base.limits.key;
@@ -295,7 +294,7 @@ static int run(struct replay *replay, struct rerun *rerun, const struct receipt 
 
 	FACTS_FIRST(&call->facts, FACT_REQUEST, &request);
 	if (request.flags & REQUEST_SHADOW) {
-		rerun->shadow.kind = &rerun->shadow_kind; /* without a name: its tag is among the receipt's */
+		rerun->shadow.kind = &rerun->shadow_kind; /* no name, since its tag is among the receipt's tags */
 		call->shadow = &rerun->shadow;
 		call->payload.api = (enum api)(request.shadow_api % API_COUNT);
 		call->request->dialect = dialect_of_api(call->payload.api);
@@ -315,7 +314,7 @@ static int run(struct replay *replay, struct rerun *rerun, const struct receipt 
 
 /* ---- receipts that keep their decision ---- */
 
-/* Of images and sound, such a receipt does not tell how much was bought. */
+/* A receipt without facts does not show how many images or how much audio was bought, so media keep their cost. */
 static void price_anew(struct model_call *call, const struct receipt *receipt, struct outcome *outcome)
 {
 	const struct fact_charge charge = replay_charge_of(receipt);

@@ -1,6 +1,6 @@
 /*
- * Makes a call of a receipt, and leads it through the gateway's own steps from the plan to the settlement. Its facts
- * stand in for its request (route/serve/model/recall.h) and for the providers' answers (attempts.c).
+ * Rebuilds a call from a receipt, and runs it through the gateway's own steps from the plan to the settlement. The
+ * receipt's facts stand in for the request (route/serve/model/recall.h) and the providers' responses (attempts.c).
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_REPLAY_H
 #define ROUTE_ADMIN_WHAT_IF_REPLAY_H
@@ -19,13 +19,13 @@ struct replay {
 
 struct replay_result {
 	struct outcome past, what_if;
-	bool replayed; /* false: the receipt is older than facts, and was only priced anew */
+	bool replayed; /* false if the receipt predates facts, and was only repriced */
 	bool assumed, without_history;
 };
 
-/* Receipts come in the order of their times. 0, or as store/scan/scan.h. */
+/* Pass receipts in time order. Returns 0 or an error of store/scan/scan.h. */
 int replay_receipt(struct replay *replay, const struct receipt *receipt, struct replay_result *result);
-int replay_book(struct replay *replay, const struct receipt *receipt); /* counts it in its limits, as it was */
+int replay_book(struct replay *replay, const struct receipt *receipt); /* counts it in its limits, unchanged */
 void replay_fini(struct replay *replay);
 
 /* attempts.c, for replay.c. */

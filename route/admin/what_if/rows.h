@@ -1,4 +1,4 @@
-/* Sums by name, which begin as zeros. */
+/* Rows of sums by name, which start as zeros. */
 #ifndef ROUTE_ADMIN_WHAT_IF_ROWS_H
 #define ROUTE_ADMIN_WHAT_IF_ROWS_H
 
@@ -9,7 +9,7 @@
 
 enum { ROW_NAME_BYTES = 512 };
 
-/* A name of two parts, with a space between them. */
+/* Joins two parts into a name, with a space between them. */
 static inline struct slice row_name(char memory[static ROW_NAME_BYTES], struct slice first, struct slice second)
 {
 	struct text name = text_over(memory, ROW_NAME_BYTES);
@@ -20,7 +20,7 @@ static inline struct slice row_name(char memory[static ROW_NAME_BYTES], struct s
 	return text_slice(&name);
 }
 
-/* Finds or makes one. NULL: memory is out. */
+/* Finds or creates a row. Returns NULL if out of memory. */
 static inline void *row_of(struct trie *rows, struct slice name, size_t size)
 {
 	void *row = trie_get(rows, name);
@@ -31,7 +31,7 @@ static inline void *row_of(struct trie *rows, struct slice name, size_t size)
 	return row && trie_put(rows, name, row, free) ? row : NULL;
 }
 
-/* Steps through them in the order of their names, from NULL. */
+/* Iterates over the rows in the order of their names. Start with *at = NULL. */
 static inline bool row_next(const struct trie *rows, const struct trie_entry **at)
 {
 	*at = *at ? trie_after(rows, (*at)->name) : trie_first(rows);

@@ -1,4 +1,3 @@
-/* See speeds.h. */
 #include "route/admin/what_if/speeds.h"
 
 #include "route/routing/deployments/parts.h"
@@ -51,7 +50,7 @@ uint64_t speeds_answer_tokens(const struct speeds_sums *sums)
 	return (uint64_t)llround(sums->tokens / fmax(sums->count, 1));
 }
 
-/* Neither a token nor the wait for the first one takes less than no time. */
+/* Clamps the fit, so that neither the time per token nor the wait for the first token is negative. */
 uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens)
 {
 	double tokens = sums->tokens / sums->count, took_ns = sums->took_ns / sums->count;

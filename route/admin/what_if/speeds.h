@@ -4,7 +4,7 @@
 
 #include "route/routing/deployments/deployments.h"
 
-/* Of answers that came at the first attempt. */
+/* Sums over the responses that came at the first attempt. */
 struct speeds_sums {
 	double count, tokens, tokens_squared, took_ns, tokens_by_took_ns;
 	double counts[BALANCE_KINDS], first_ns[BALANCE_KINDS];
@@ -15,9 +15,9 @@ struct speeds {           /* zeroed: empty */
 	struct speeds_sums all;
 };
 
-bool speeds_add(struct speeds *speeds, const struct receipt *receipt); /* false: memory is out */
+bool speeds_add(struct speeds *speeds, const struct receipt *receipt); /* false if out of memory */
 
-/* Of that model at its provider, else of the provider. NULL: it has served nothing. */
+/* Returns the sums of the model at its provider, else of the provider, or NULL if the provider served nothing. */
 const struct speeds_sums *speeds_of(const struct speeds *speeds, const struct deployment_option *option);
 
 uint64_t speeds_answer_tokens(const struct speeds_sums *sums);                   /* the mean */

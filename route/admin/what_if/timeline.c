@@ -1,4 +1,3 @@
-/* See timeline.h. */
 #include "route/admin/what_if/timeline.h"
 
 #include "core/array.h"

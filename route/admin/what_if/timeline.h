@@ -1,4 +1,4 @@
-/* Items in the order of their times, and those of one time in the order in which they were added: a binary heap. */
+/* A binary heap of items ordered by time, and by insertion among equal times. */
 #ifndef ROUTE_ADMIN_WHAT_IF_TIMELINE_H
 #define ROUTE_ADMIN_WHAT_IF_TIMELINE_H
 
@@ -13,8 +13,8 @@ struct timeline { /* zeroed: empty */
 	uint64_t added;
 };
 
-bool timeline_add(struct timeline *timeline, uint64_t at_ns, void *item); /* false: memory is out */
-void *timeline_take(struct timeline *timeline, uint64_t until_ns);        /* NULL: none is that early */
+bool timeline_add(struct timeline *timeline, uint64_t at_ns, void *item); /* false if out of memory */
+void *timeline_take(struct timeline *timeline, uint64_t until_ns);        /* NULL if none is due by then */
 void timeline_fini(struct timeline *timeline, void (*release)(void *item));
 
 #endif

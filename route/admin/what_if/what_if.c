@@ -1,6 +1,6 @@
 /*
- * Reads the receipts twice. They are stored in the order of their ends, and are replayed in that of their starts: so
- * the first pass notes the earliest start behind each stretch of blocks, and the second holds receipts back until then.
+ * Reads the receipts twice, since they are stored by end time but replayed by start time. The first pass notes the
+ * earliest start in or after each stretch of blocks, and the second holds receipts back until that time.
  */
 #include "route/admin/what_if/what_if.h"
 
@@ -20,7 +20,7 @@ struct held {
 
 struct run {
 	const struct what_if *question;
-	uint64_t from_ns; /* receipts before the question's time fill the limits */
+	uint64_t from_ns; /* receipts from here until since_ns only fill the limits */
 	struct scan scan;
 	struct replay replay;
 	struct comparison *comparison;

@@ -1,6 +1,6 @@
 /*
- * What stored calls would have come to under another configuration: docs/reference/receipts.md. Start reading at
- * replay.c. These functions block, and belong on a thread of their own.
+ * Computes how stored calls would have ended under another configuration: docs/reference/receipts.md. Start reading at
+ * replay.c. These functions block, so run them on a thread of their own.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
 #define ROUTE_ADMIN_WHAT_IF_WHAT_IF_H
@@ -8,17 +8,17 @@
 #include "route/control/tenancy/tables.h"
 #include "route/admin/what_if/coverage.h"
 
-/* posted.c: as settings_parse(), of a text that gets at no variable and at no file that `running` has not read. */
+/* posted.c: like settings_parse(), but the text can read no variable, and no file that `running` has not read. */
 struct settings *what_if_parse(
 	struct slice yaml, const struct settings *running, settings_complain *complain, void *context);
 
-/* ignored.c: prints the items of `ignored`, at most one for each field of the schema. Both settings are of files. */
+/* ignored.c: prints the items of `ignored`, at most one per field of the schema. Both settings come from files. */
 enum { WHAT_IF_IGNORED_BYTES = 64 << 10 };
 void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json);
 
 struct what_if {
 	const struct store *store;
-	struct settings *settings; /* of a file */
+	struct settings *settings; /* as parsed from a file */
 	const struct tenant_tables *stored;
 	struct coverage coverage;
 	struct slice ignored;
@@ -26,7 +26,7 @@ struct what_if {
 	const atomic_bool *cancelled;
 };
 
-/* 0, -ECANCELED, or as store/scan/scan.h. The caller frees json->data. */
+/* Returns 0, -ECANCELED, or an error of store/scan/scan.h. The caller frees json->data. */
 int what_if_run(const struct what_if *question, struct text *json);
 
 #endif

@@ -1,4 +1,3 @@
-/* See world.h. */
 #include "route/admin/what_if/world.h"
 
 #include "route/control/tenancy/tenancy.h"
@@ -16,7 +15,7 @@ static void alert_nobody(struct limit_shard *owner, const struct limit_subject *
 	(void)refusal;
 }
 
-/* Not by snapshot_make(), which reads certificates. */
+/* Avoids snapshot_make(), which reads certificates. */
 static bool open_snapshot(struct world *world, struct settings *settings, const struct tenant_tables *stored)
 {
 	struct tenancy_version version;

@@ -1,6 +1,6 @@
 /*
- * A gateway for a replay: a snapshot, deployments and limits of its own, on one shard whose clock the replay sets. It
- * has no ring, no HTTP client and no store to write to, so nothing of it can reach a provider or the real gateway.
+ * A gateway for a replay: its own snapshot, deployments and limits, on one shard whose clock the replay sets. It has no
+ * ring, no HTTP client and no store to write to, so it cannot reach a provider or the real gateway.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_WORLD_H
 #define ROUTE_ADMIN_WHAT_IF_WORLD_H
@@ -20,8 +20,8 @@ struct world {
 	struct snapshot base, *snapshot;
 };
 
-/* The settings, which are those of a file, outlive it. NULL: memory is out. */
+/* `settings` come from a file, and must outlive the world. Returns NULL if out of memory. */
 struct world *world_open(struct settings *settings, const struct tenant_tables *stored);
-void world_close(struct world *world); /* NULL is nothing */
+void world_close(struct world *world); /* accepts NULL */
 
 #endif
