@@ -1,6 +1,6 @@
 /*
- * Catching up with every member that answers. A member's first HEADS say what has to be here, so later writes do not
- * prolong it. Patience is counted in ticks, so a pause of this node makes no member seem silent.
+ * Catches up with every member that responds. A member's first HEADS set the target, so later writes do not prolong the
+ * wait. The timeout is counted in ticks, so a pause of this node makes no member seem silent.
  */
 #include "proto/gossip/state.h"
 
@@ -21,7 +21,7 @@ static bool may_answer(const struct peer *peer)
 	return peer && peer->member.state != GOSSIP_LEFT && peer->catch_up.unanswered < SILENT_TICKS;
 }
 
-/* A crash may take what a member had not synced. */
+/* A member that restarted may have lost the records that it had not synced. */
 static bool still_has(const struct peer *source)
 {
 	return may_answer(source) && source->catch_up.instance == source->session.instance;
@@ -44,7 +44,7 @@ void gossip_catch_up_tick(struct gossip *gossip)
 {
 	if (!gossip->catching_up)
 		return;
-	/* The others may have a part of what a source had that fell silent or restarted. */
+	/* If a source fell silent or restarted, start over: other members may have some of its records. */
 	for (size_t i = 0; i < gossip->log_count; i++)
 		if (is_behind(gossip->logs[i]) && !still_has(gossip_peer(gossip, gossip->logs[i]->catch_up.source)))
 			forget_heads(gossip);
@@ -84,7 +84,7 @@ void gossip_catch_up_note_part(struct peer *peer, unsigned part, bool last)
 
 void gossip_catch_up_check(struct gossip *gossip)
 {
-	/* The head of an own log jumps with the first of its lost records, so it does not show that all are back. */
+	/* Our own log's head jumps when the first lost record returns, so it cannot show that all are back. */
 	if (!gossip->catching_up || !gossip->caught_up || !gossip->recovered)
 		return;
 	/* A member that was dead when this node stopped may be the only one that has a record now. */

@@ -26,7 +26,7 @@ void gossip_find_median(struct gossip *gossip)
 
 	clocks_ms[0] = own_ms;
 	FOR_OTHERS (peer, gossip) {
-		/* A node that is cut off from all keeps their time. */
+		/* A node that is cut off from all members keeps using their clocks. */
 		bool counts = is_live(peer) || (gossip->live_count == 1 && peer->member.state == GOSSIP_DEAD);
 
 		if (!peer->member.heard_ns || !counts)
@@ -65,7 +65,7 @@ uint64_t gossip_next_hlc(struct gossip *gossip)
 {
 	uint64_t now = gossip_time_ms(gossip) << HLC_COUNTER_BITS;
 
-	/* It is in the future after our own time was set back. */
+	/* The HLC can be in the future after our own time was set back. */
 	gossip->hlc = gossip_is_future(gossip, gossip->hlc + 1) ? now : MAX(gossip->hlc + 1, now);
 	return gossip->hlc;
 }

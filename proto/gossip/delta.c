@@ -1,13 +1,13 @@
 /*
- * How records travel. A DELTA says: these are all the live records of a log from `lo` to `hi` that I hold. It may carry
- * later ones too, and says nothing about what lies between those. Urgent writes are repeated until they are ACKED.
+ * Sends and receives records. A DELTA holds all of the sender's live records of a log from `lo` to `hi`. It may carry
+ * later ones too, but says nothing about the gaps between those. Urgent writes are repeated until they are ACKED.
  */
 #include <stdlib.h>
 
 #include "proto/gossip/state.h"
 
 enum {
-	DELTA_ACKNOWLEDGE = 1, /* from the origin */
+	DELTA_ACKNOWLEDGE = 1, /* the origin asks for an ACKED */
 	DELTA_RUMOUR = 2,      /* the receiver passes on the urgent records that are new to it */
 	DELTA_MORE = 4,        /* the receiver asks for what follows */
 	DELTA_LAST = 8,        /* nothing follows */
@@ -16,7 +16,7 @@ enum {
 	EAGER_TICKS = 10, /* afterwards only each tenth tick repeats an urgent write */
 };
 
-/* A walk over the entries that a peer gets. */
+/* Iterates over the log entries to send to a peer. */
 struct cursor {
 	const struct log *log;
 	uint64_t lo;
@@ -28,7 +28,7 @@ static struct cursor cursor_from(const struct log *log, uint64_t seq)
 	return (struct cursor){log, seq, gossip_log_seek(log, seq), gossip_log_seek(log, gossip_log_top(log) + 1)};
 }
 
-/* Makes one DELTA of as many records as fit, and moves the cursor behind them. */
+/* Builds one DELTA from as many records as fit, and moves the cursor past them. */
 static struct slice make_delta(struct cursor *cursor, unsigned flags, uint8_t *bytes, size_t capacity)
 {
 	const struct log *log = cursor->log;
@@ -71,7 +71,7 @@ static void send_datagram(struct gossip *gossip, struct peer *to, struct cursor 
 	gossip_post(gossip, to, MESSAGE_DELTA, make_delta(&cursor, flags, bytes, gossip_message_bytes_max(gossip)));
 }
 
-/* Returns false, and sends nothing, if the records need more than a train. */
+/* Returns false, and sends nothing, if the records need more than TRAIN_DATAGRAMS_MAX datagrams. */
 static bool send_train(struct gossip *gossip, struct peer *to, struct cursor cursor, unsigned flags)
 {
 	uint8_t bytes[TRAIN_DATAGRAMS_MAX][GOSSIP_DATAGRAM_BYTES_MAX];
@@ -113,7 +113,7 @@ static void send_log(struct gossip *gossip, struct peer *to, const struct log *l
 
 	if (send_train(gossip, to, cursor, flags))
 		return;
-	/* An impatient peer asks again for a frame that is still on its way. */
+	/* Ignore a repeated request for a frame that may still be in flight. */
 	if (to->frame.log == log && to->frame.from_seq == from_seq && gossip->now_ns < to->frame.until_ns)
 		return;
 	to->frame.log = log;
@@ -142,7 +142,7 @@ static void send_ack(struct gossip *gossip, const struct log *log)
 		gossip_post(gossip, origin, MESSAGE_ACKED, packed(&writer));
 }
 
-/* Returns whether all were taken. `record` is left as the last one. */
+/* Returns whether all records were accepted. Leaves the last one in `record`. */
 static bool apply_records(
 	struct gossip *gossip, struct log *log, struct unpacker *body, bool rumour, struct gossip_record *record)
 {
@@ -327,7 +327,7 @@ static void spread_rumour(struct gossip *gossip, const struct group *group, stru
 			send_datagram(gossip, listeners[count], cursor_from(log, log->rumour.from_seq), DELTA_RUMOUR);
 }
 
-/* Origins push their own logs. With bridges, durable logs enter and leave a region through those, and bulk stays. */
+/* Origins push their own logs. With bridges, only bridges carry durable logs between regions; bulk logs stay local. */
 static bool pushes(struct gossip *gossip, const struct group *group, const struct log *log)
 {
 	const struct gossip_member *origin;

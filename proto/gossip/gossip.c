@@ -1,4 +1,4 @@
-/* The life of a node: opening, the timers, and the table of messages. */
+/* A node's lifecycle: opening, the timers, and the table of message handlers. */
 #include <assert.h>
 #include <stdlib.h>
 

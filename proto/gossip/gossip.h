@@ -1,9 +1,8 @@
 /*
- * One node's side of the cluster protocol (docs/internals/cluster-protocol.md): sealed packets, membership and
- * replication.
- *
- * The code is pure. Its host owns the sockets, the storage and the clocks, and calls it from one thread. Records are in
- * records.h. Messages are gathered into datagrams, so the host calls gossip_run() after it has called anything else.
+ * One node's side of the cluster protocol (docs/internals/cluster-protocol.md): encrypted packets, membership and
+ * replication. The code does no I/O. Its host owns the sockets, the storage and the clocks, and calls it from one
+ * thread. Records are in records.h. Messages are batched into datagrams, so the host calls gossip_run() after any other
+ * call.
  */
 #ifndef PROTO_GOSSIP_GOSSIP_H
 #define PROTO_GOSSIP_GOSSIP_H
@@ -41,7 +40,7 @@ struct gossip_identity {
 	uint64_t id;                   /* not 0 */
 	uint64_t instance;             /* random for each process */
 	uint32_t boot;                 /* higher at each start, and durable before gossip_open() */
-	uint16_t schema;               /* the newest form of records that it reads */
+	uint16_t schema;               /* the newest record format that the node reads */
 	struct gossip_address address; /* with an unspecified IP, peers take the source of its packets */
 	char name[GOSSIP_NAME_BYTES], region[GOSSIP_NAME_BYTES], version[GOSSIP_NAME_BYTES];
 };
@@ -52,10 +51,10 @@ struct gossip_member {
 	enum gossip_state state;
 	bool self, wan, bridge, draining;
 	uint32_t incarnation;
-	uint32_t fingerprints[GOSSIP_KEYS_MAX]; /* of its ring keys; 0 behind the last */
-	uint64_t since_ns, heard_ns;            /* monotonic: its state's start; its last packet, or 0 */
+	uint32_t fingerprints[GOSSIP_KEYS_MAX]; /* one per ring key; unused ones are 0 */
+	uint64_t since_ns, heard_ns;            /* monotonic: last change of state; last packet, or 0 */
 	uint64_t rtt_ns;                        /* 0 until measured */
-	int64_t clock_offset_ms;                /* its wall clock less ours */
+	int64_t clock_offset_ms;                /* the member's wall clock minus ours */
 };
 
 enum gossip_alarm {
@@ -75,11 +74,11 @@ struct gossip_host {
 	uint64_t (*monotonic_ns)(void *context);
 	uint64_t (*wall_ns)(void *context);
 	void (*send)(void *context, const struct gossip_address *to, struct slice datagram);
-	/* Carries the frame whole over an authenticated stream to gossip_receive_frame(), or loses it. */
+	/* Delivers the whole frame over an authenticated stream to gossip_receive_frame(), or loses it. */
 	void (*send_frame)(void *context, const struct gossip_member *to, struct slice frame);
 	/* Puts a value, or deletes the key if value.data is NULL. A crash may lose only the newest saves. */
 	void (*save)(void *context, struct slice key, struct slice value);
-	/* Asks for gossip_synced() once all earlier saves are durable. At most one is under way. */
+	/* Asks for gossip_synced() once all earlier saves are durable. At most one sync is in flight. */
 	void (*sync)(void *context);
 
 	/* These may be NULL. They may read, write and send. */
@@ -93,7 +92,7 @@ struct gossip_host {
 struct gossip_options {
 	struct gossip_identity self;
 	struct gossip_host host;
-	unsigned max_members;    /* live ones; 0 means GOSSIP_MEMBERS_MAX */
+	unsigned max_members;    /* counts live members; 0 means GOSSIP_MEMBERS_MAX */
 	unsigned datagram_bytes; /* 0 means 1200 */
 };
 
@@ -110,10 +109,10 @@ enum gossip_reject {
 
 struct gossip_counters {
 	uint64_t datagrams_sent, datagrams_received, frames_sent, frames_received;
-	uint64_t sent_bytes, wan_sent_bytes, received_bytes; /* of datagrams and frames, without IP, UDP, TCP and TLS */
+	uint64_t sent_bytes, wan_sent_bytes, received_bytes; /* datagrams and frames, without IP, UDP, TCP and TLS */
 	uint64_t rejected[GOSSIP_REJECTS];
 	uint64_t alarms[GOSSIP_ALARMS];
-	uint64_t refutations; /* of accusations against this node */
+	uint64_t refutations; /* accusations that this node refuted */
 	uint64_t flaps;       /* members that were declared dead and returned without a restart */
 	uint64_t repairs;     /* logs that were sent again whole */
 	uint64_t records;     /* held now */
@@ -123,27 +122,27 @@ extern const char *const gossip_state_names[GOSSIP_LEFT + 1];
 extern const char *const gossip_reject_names[GOSSIP_REJECTS];
 extern const char *const gossip_alarm_names[GOSSIP_ALARMS];
 
-/* A start goes: open, set keys and seeds, register classes, load all that was saved in the order of its keys, start. */
-struct gossip *gossip_open(const struct gossip_options *options); /* NULL without memory */
-/* The first key seals, and all open. Returns 0 or -EINVAL. Keys and seeds may be set again at any time. */
+/* Startup order: open, set keys and seeds, register classes, load everything saved in key order, start. */
+struct gossip *gossip_open(const struct gossip_options *options); /* NULL if out of memory */
+/* The first key encrypts, and any key decrypts. Returns 0 or -EINVAL. Keys and seeds may be set again at any time. */
 int gossip_set_keys(struct gossip *gossip, const struct gossip_key *keys, size_t count);
 void gossip_set_seeds(struct gossip *gossip, const struct gossip_address *seeds, size_t count);
 int gossip_load(struct gossip *gossip, struct slice key, struct slice value); /* 0, -EBADMSG or -ENOMEM */
 void gossip_start(struct gossip *gossip);
 void gossip_close(struct gossip *gossip);
 
-/* Does what is due and sends what has gathered. Returns the monotonic time at which it wants to run again. */
+/* Runs due timers and sends queued messages. Returns the monotonic time at which to call it again. */
 uint64_t gossip_run(struct gossip *gossip);
 void gossip_receive(struct gossip *gossip, const struct gossip_address *from, struct slice datagram);
 void gossip_receive_frame(struct gossip *gossip, struct slice frame);
 void gossip_synced(struct gossip *gossip);
 
-/* Sends a message of the host's, without any promise of arrival. Returns 0, -ENOENT (no such peer) or -EMSGSIZE. */
+/* Sends a host message, with no guarantee of delivery. Returns 0, -ENOENT (no such peer) or -EMSGSIZE. */
 int gossip_send(struct gossip *gossip, uint64_t to, uint8_t type, struct slice body);
 size_t gossip_message_bytes_max(const struct gossip *gossip);
 
 void gossip_set_draining(struct gossip *gossip, bool draining);
-/* Tells everyone that this node leaves. A later boot joins again. */
+/* Announces that this node is leaving. A later boot joins again. */
 void gossip_leave(struct gossip *gossip);
 
 /* Members in any state. Index 0 is this node. */

@@ -1,9 +1,8 @@
-/* Repair. Two members compare the heads of their logs, and each asks for what it lacks. A start catches up the same
- * way. */
+/* Repair: two members compare their log heads, and each requests what it lacks. Startup catches up the same way. */
 #include "proto/gossip/state.h"
 
 enum {
-	HEADS_ANSWER = 1, /* the receiver sends its own */
+	HEADS_ANSWER = 1, /* the receiver replies with its own HEADS */
 	HEADS_LAST = 2,
 	HEADS_CAUGHT_UP = 4,
 	HEADS_PART_SHIFT = 3,
@@ -83,7 +82,7 @@ void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log,
 	gossip_post(gossip, peer, MESSAGE_WANT, packed(&writer));
 }
 
-/* Where one member lacked something, others may too. */
+/* Sends the next HEADS sooner: if one member lacked a record, others may too. */
 static void hurry(struct gossip *gossip)
 {
 	for (struct group *group = gossip->groups; group < gossip->groups + GROUPS; group++) {
@@ -137,7 +136,7 @@ void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, ui
 	ask_if_due(gossip, log);
 }
 
-/* Hashes differ at equal heads when an origin has lost records that only some peers got, or through a fault of ours. */
+/* Hashes differ at equal heads if an origin lost records that only some peers received, or because of a bug. */
 static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
 {
 	if (!gossip_allow(gossip, &log->repair_ns, NS_PER_S << MIN(log->repairs, REPAIR_DOUBLINGS_MAX), 1))
@@ -149,7 +148,7 @@ static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
 	hurry(gossip);
 }
 
-/* What is about to be pushed anyway is not asked for. */
+/* Returns how long to wait before requesting records, since they may be about to be pushed anyway. */
 static uint64_t patience_ns(const struct gossip *gossip, const struct log *log)
 {
 	const struct timers *timers = gossip->groups[is_far(gossip, log)].timers;
@@ -207,7 +206,7 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct u
 	gossip_catch_up_note_part(from->peer, (unsigned)flags >> HEADS_PART_SHIFT, flags & HEADS_LAST);
 	if (!(flags & HEADS_LAST))
 		return;
-	/* A peer that is starting too may have nothing yet. It will do if no other is found. */
+	/* A peer that is also starting may have nothing yet, so rely on it only if no other is found. */
 	if ((flags & HEADS_CAUGHT_UP) || gossip->now_ns - gossip->started_ns >= START_PATIENCE_NS / 3) {
 		gossip->caught_up &= gossip->heads_seen || holds_first_heads(gossip);
 		gossip->heads_seen = true;

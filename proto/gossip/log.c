@@ -174,7 +174,7 @@ static uint64_t mix_bytes(uint64_t hash, struct slice bytes)
 	return mix(hash, bytes.size);
 }
 
-/* Part of the protocol: all versions must agree on it. */
+/* This hash is part of the protocol: all versions must agree on it. */
 uint64_t gossip_record_hash(const struct gossip_record *record)
 {
 	uint64_t hash = mix(mix(mix(0, record->seq), record->hlc), record->class);

@@ -128,7 +128,7 @@ static void take_name(struct unpacker *reader, char zeroed[GOSSIP_NAME_BYTES])
 		reader->bad = true;
 }
 
-/* Returns the seconds for which the member has been gone. */
+/* Returns how many seconds the member has been gone. */
 static uint64_t take_member(struct unpacker *reader, struct gossip_member *member)
 {
 	uint64_t gone_s;
@@ -255,7 +255,7 @@ void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser)
 	start_rumour(gossip, peer);
 }
 
-/* Tells every live member what this node now says about itself. */
+/* Sends this node's current MEMBER, with a new incarnation, to every live member. */
 void gossip_announce(struct gossip *gossip)
 {
 	if (!gossip->started)
@@ -300,7 +300,7 @@ static void found_clone(struct gossip *gossip)
 	gossip_raise(gossip, GOSSIP_ALARM_CLONE, own_id(gossip));
 }
 
-/* Only a process that ran at the same time can name our instance, so no replay of a predecessor does. */
+/* Only a process that ran at the same time can know our instance, so a predecessor's replayed packet cannot match. */
 void gossip_on_clone(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	if (unpack_u64(body) == gossip->peers->member.is.instance && from->sender == own_id(gossip))
@@ -375,7 +375,7 @@ static void hear_of_peer(struct gossip *gossip, struct peer *peer, const struct 
 	if (order > 0 || (order == 0 && news->incarnation > known->incarnation))
 		update_peer(gossip, peer, news);
 	else if (known->state == GOSSIP_DEAD && gossip_is_live(news))
-		gossip_ping(gossip, peer); /* The teller may be from the other side of a healed partition. */
+		gossip_ping(gossip, peer); /* The sender may be from the other side of a healed partition. */
 }
 
 static bool is_unspecified(const struct gossip_address *address)
@@ -399,7 +399,7 @@ void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct 
 		hear_of_self(gossip, from, &news);
 	} else if (peer) {
 		hear_of_peer(gossip, peer, &news);
-	} else if (gone_s < FORGET_S / 2) { /* Otherwise members would remind each other for ever. */
+	} else if (gone_s < FORGET_S / 2) { /* Otherwise members would re-add it to each other forever. */
 		peer = add_peer(gossip, &news, from->peer);
 		if (peer) {
 			update_peer(gossip, peer, &news);
@@ -425,7 +425,7 @@ int gossip_load_member(struct gossip *gossip, struct slice value)
 	return 0;
 }
 
-/* Returns the live peer whom the accusation fits, or NULL. */
+/* Returns the live peer that the accusation applies to, or NULL. */
 static struct peer *take_accusation(
 	struct gossip *gossip, struct peer *teller, struct unpacker *body, uint64_t *accuser)
 {
@@ -460,8 +460,7 @@ void gossip_on_dead(struct gossip *gossip, const struct arrival *from, struct un
 
 	if (!peer)
 		return;
-	/* The verdict may come from behind a partition that has just healed, so the member gets a last ping from here.
-	 */
+	/* The verdict may come from across a partition that just healed, so ping the member one last time. */
 	gossip_suspect(gossip, peer, accuser);
 	gossip_last_ping(gossip, peer);
 }

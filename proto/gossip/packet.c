@@ -1,4 +1,4 @@
-/* Datagrams and frames: how messages are gathered and sent, and which packets are accepted. */
+/* Datagrams and frames: how messages are batched and sent, and which packets are accepted. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ enum {
 	FRAME_HEADER_BYTES_MAX = 32,
 	STRANGER_TRIES_PER_S = 50,
 	RECEIVED_PER_S = 5000,
-	SENT_PER_S = 4000, /* of datagrams that are not full */
+	SENT_PER_S = 4000, /* limits only datagrams that are not full */
 };
 
 #define ACCEPTED GOSSIP_REJECTS
@@ -38,7 +38,7 @@ static void put_message(struct packer *writer, uint8_t type, struct slice body)
 	pack_string(writer, body);
 }
 
-/* An introduction is our own MEMBER, without which a stranger reads nothing. It is skipped if it does not fit. */
+/* `introduce` prepends our own MEMBER, if it fits. A node that does not know us ignores our messages without it. */
 static size_t send_packet(
 	struct gossip *gossip, const struct gossip_address *to, uint64_t id, bool introduce, struct slice messages)
 {
@@ -112,7 +112,7 @@ void gossip_post_to_address(
 	send_packet(gossip, to, id, true, packed(&writer));
 }
 
-/* Without memory the frame is lost, as any frame may be. */
+/* Drops the frame if out of memory; any frame may be lost. */
 void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body)
 {
 	size_t capacity = FRAME_HEADER_BYTES_MAX + body.size;
@@ -209,13 +209,13 @@ static enum gossip_reject open_packet(struct gossip *gossip, struct session *ses
 	sent_ms = (int64_t)unpack_fixed(&text, 6);
 	packet->messages = unpack_rest(&text);
 	packet->from.clock_ms = sent_ms - (int64_t)(gossip->now_ns / NS_PER_MS);
-	/* Our window has not seen what was sent to another member, and a loan to that one must not count here too. */
+	/* Our replay window does not cover packets to other members, and a loan to one must not count here too. */
 	if (packet->receiver && packet->receiver != own_id(gossip))
 		return GOSSIP_REJECT_STRANGER;
 	return llabs(sent_ms - (int64_t)wall_ms(gossip)) > PACKET_AGE_MS_MAX ? GOSSIP_REJECT_CLOCK : ACCEPTED;
 }
 
-/* If the replaced process still runs, it learns from this that it has a clone. */
+/* Sends a replaced process the MEMBER of its successor. If it still runs, it learns that it has a clone. */
 static void name_successor(struct gossip *gossip, struct peer *peer, const struct gossip_address *to)
 {
 	uint8_t bytes[MEMBER_BYTES_MAX];
@@ -227,7 +227,7 @@ static void name_successor(struct gossip *gossip, struct peer *peer, const struc
 	gossip_post_to_address(gossip, to, peer->member.is.id, MESSAGE_MEMBER, packed(&writer));
 }
 
-/* Opens the packet of a process that has no session here, and begins one. */
+/* Decrypts a packet from a process that has no session here, and starts a session. */
 static enum gossip_reject open_first_packet(struct gossip *gossip, struct packet *packet)
 {
 	struct session session = {.boot = packet->boot, .instance = packet->instance};
@@ -267,7 +267,7 @@ static bool same_ip(const struct gossip_address *a, const struct gossip_address 
 	return memcmp(a->ip, b->ip, sizeof(a->ip)) == 0;
 }
 
-/* Packets from such a source are always tried: a forger could use up any limit on them, and so shut out the member. */
+/* Decryption is not rate-limited for known sources: a forger could use up the limit and shut out the member. */
 static bool source_is_known(const struct gossip *gossip, const struct arrival *from)
 {
 	const struct peer *peer = from->peer;
@@ -280,7 +280,7 @@ static bool source_is_known(const struct gossip *gossip, const struct arrival *f
 	return false;
 }
 
-/* Only the tries that fail count, so any number of nodes can join at once. */
+/* Only failures count toward the rate limit, so any number of nodes can join at once. */
 static enum gossip_reject authenticate_stranger(struct gossip *gossip, struct packet *packet)
 {
 	const struct gossip_address *source = packet->from.address;

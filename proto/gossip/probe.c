@@ -10,14 +10,14 @@ static void post_number(struct gossip *gossip, struct peer *to, uint8_t type, ui
 	uint8_t bytes[4];
 	struct packer writer = PACKER(bytes);
 
-	/* An accused member hears of it with every probe and answer, so that it can refute. */
+	/* Send an accused member its state with every ping and response, so that it can refute. */
 	if (to->member.state != GOSSIP_ALIVE)
 		gossip_tell_state(gossip, to, to);
 	pack_fixed(&writer, number, 4);
 	gossip_post(gossip, to, type, packed(&writer));
 }
 
-/* A ping outside the probes: nothing follows from its loss. */
+/* Sends a ping that is not part of a probe, so its loss has no effect. */
 void gossip_ping(struct gossip *gossip, struct peer *peer)
 {
 	if (gossip_allow(gossip, &peer->ping_rate_ns, NS_PER_S, 1))
@@ -195,7 +195,7 @@ static void judge(struct gossip *gossip, struct peer *suspect)
 		gossip_last_ping(gossip, suspect);
 }
 
-/* Without this the two sides of a healed partition would never speak again. */
+/* Pings dead members. Otherwise the two sides of a healed partition would never reconnect. */
 static void probe_dead(struct gossip *gossip, struct group *group)
 {
 	struct peer *dead[FAN_OUT_MAX];
@@ -222,7 +222,7 @@ bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_addres
 	return false;
 }
 
-/* A node that has company goes on too, because two groups may have formed around different seeds. */
+/* Keeps pinging seeds even after joining, because two groups may have formed around different seeds. */
 static void probe_seeds(struct gossip *gossip)
 {
 	static const uint8_t no_number[4];

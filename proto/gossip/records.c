@@ -1,4 +1,4 @@
-/* The life of durable and bulk records on one node: written, synced, published, applied, loaded and expired. */
+/* The lifecycle of durable and bulk records on one node: written, synced, published, applied, loaded and expired. */
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
@@ -60,7 +60,7 @@ static void save_row(struct gossip *gossip, const struct row *row, struct slice 
 	gossip->host.save(gossip->host.context, packed(&key), value);
 }
 
-/* Puts the record in the place of `before` in the table and the storage. Both are then in the log. */
+/* Replaces `before` with the record in the table and in storage. Both rows are then in the log. */
 static struct row *insert(
 	struct gossip *gossip, struct log *log, const struct gossip_record *record, struct row *before)
 {
@@ -102,7 +102,7 @@ static struct row *replace(
 	return row;
 }
 
-/* A durable write reserves just its own seq, and so waits for a sync. Bulk writes find theirs reserved ahead. */
+/* A durable write reserves only its own seq, and so waits for a sync. Bulk seqs are reserved ahead in blocks. */
 void gossip_use_seq(struct gossip *gossip, struct own_log *own, uint64_t seq)
 {
 	uint64_t ahead = own->log->head.kind == GOSSIP_BULK ? SEQ_BLOCK : 0;
@@ -132,7 +132,7 @@ static struct row *write_own(struct gossip *gossip, struct own_log *own, struct 
 	return row;
 }
 
-/* recover() tells the later of two own records by the HLC, so it rises even above one from a wrong clock. */
+/* recover() orders two of our own records by HLC, so the new HLC must exceed even one from a wrong clock. */
 static uint64_t hlc_for(struct gossip *gossip, const struct gossip_record *record)
 {
 	const struct gossip_record *before = gossip_get(gossip, record->class, record->id, own_id(gossip));
@@ -241,7 +241,7 @@ void gossip_sweep(struct gossip *gossip)
 	/* A clock that is days ahead must not drop what this node has lent and spent. */
 	if (!gossip_time_is_shared(gossip))
 		horizon_s = MIN(horizon_s, gossip->sweep.horizon_s);
-	/* The median wavers, so the horizon follows it back only after a real step of the clocks. */
+	/* The median fluctuates, so the horizon moves back only after a real step of the clocks. */
 	if (horizon_s > gossip->sweep.horizon_s || horizon_s + HORIZON_STEP_S < gossip->sweep.horizon_s) {
 		gossip->sweep.horizon_s = horizon_s;
 		start_sweep(gossip);
@@ -258,7 +258,7 @@ void gossip_sweep(struct gossip *gossip)
 	}
 }
 
-/* A member's time may have been ahead for a moment. It cannot go back, and no repair happens until we are level. */
+/* A member's time may have been ahead briefly. Its horizon cannot go back, and repair needs equal horizons. */
 void gossip_follow_horizon(struct gossip *gossip, uint32_t horizon_s)
 {
 	if (horizon_s <= gossip->sweep.horizon_s || horizon_s > (gossip_time_ms(gossip) + PACKET_AGE_MS_MAX) / 1000)
@@ -283,7 +283,7 @@ size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merg
 	return packed_bytes(&writer);
 }
 
-/* A peer has a record of ours. If we had lost it, it is merged and written again under a seq that replaces both. */
+/* Handles our own record from a peer. If we had lost it, merges and rewrites it under a seq that replaces both. */
 static enum applied recover(
 	struct gossip *gossip, struct own_log *own, const struct gossip_record *found, const struct row *ours)
 {
@@ -326,7 +326,7 @@ enum applied gossip_apply(struct gossip *gossip, struct log *log, const struct g
 		return APPLIED_KNOWN;
 	if (!before && has_expired(gossip, record))
 		return APPLIED_KNOWN;
-	/* It is taken all the same: it may be a revocation, or have one behind it. */
+	/* Accept a record from the future anyway: it may be a revocation, or one may follow it. */
 	if (gossip_is_future(gossip, record->hlc) && !(before && gossip_is_future(gossip, before->record.hlc)))
 		gossip_raise(gossip, GOSSIP_ALARM_FUTURE, record->origin);
 	gossip_follow_hlc(gossip, record->hlc);

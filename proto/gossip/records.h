@@ -1,8 +1,8 @@
 /*
- * Replicated records. A record is named by its class, its id and its origin, and only the origin writes it: a later
- * write replaces the earlier one everywhere. The records of several origins under one id stand side by side, and their
- * reader combines them: as a sum, as a maximum, or field by field. Values mean nothing here, and records of unknown
- * classes are stored and forwarded like the others.
+ * Replicated records. A record is identified by its class, id and origin, and only the origin writes it: a later write
+ * replaces the earlier one everywhere. Records of several origins coexist under one id, and the reader combines them:
+ * as a sum, as a maximum, or field by field. Values are opaque here, and records of unknown classes are stored and
+ * forwarded like the others.
  */
 #ifndef PROTO_GOSSIP_RECORDS_H
 #define PROTO_GOSSIP_RECORDS_H
@@ -17,17 +17,17 @@ enum {
 };
 
 enum gossip_kind {
-	GOSSIP_DURABLE, /* leaves this node only once it is synced, and reaches all members */
-	GOSSIP_BULK,    /* stored, but leaves before it is synced; stays in its region where there are bridges */
+	GOSSIP_DURABLE, /* is sent only after it is synced, and reaches all members */
+	GOSSIP_BULK,    /* is stored, but sent before it is synced; with bridges it stays in its region */
 	GOSSIP_SOFT,    /* never stored or repaired, has a lifetime, and fits a datagram */
 };
 
 /* A record that the module hands out is valid until the next write, run, receive or sync. */
 struct gossip_record {
 	uint8_t class;
-	bool urgent; /* durable: goes out at once, until acknowledged. Soft: goes out at once, and three times. */
+	bool urgent;          /* Send at once. Repeat a durable record until acknowledged, and a soft one twice. */
 	uint32_t expires_s;   /* durable and bulk: dropped from 5 min before to 1 h after this Unix time; 0: never */
-	uint32_t lifetime_ms; /* soft: from its arrival */
+	uint32_t lifetime_ms; /* soft: counted from its arrival */
 	struct slice id, value;
 
 	/* gossip_write() ignores these. */
@@ -41,11 +41,11 @@ struct gossip_class {
 	bool regional; /* soft: only for the members of our region */
 	void *context;
 	/*
-	 * A record was loaded, came from a peer, or is one of our own that a peer gave back. `before` is the same
-	 * origin's previous one, or NULL. gossip_write() does not call it. It may write, except while loading.
+	 * Called when a record is loaded or arrives from a peer, including one of our own that we had lost. `before` is
+	 * the origin's previous record, or NULL. gossip_write() does not call it. It may write, except while loading.
 	 */
 	void (*changed)(void *context, const struct gossip_record *record, const struct gossip_record *before);
-	/* A record has expired. May be NULL. It must not write. */
+	/* Called when a record has expired. May be NULL, and must not write. */
 	void (*expired)(void *context, const struct gossip_record *record);
 	/*
 	 * Merges our own value with one that we lost and a peer still had, into GOSSIP_MERGED_BYTES_MAX at most, and
@@ -57,7 +57,7 @@ struct gossip_class {
 /* The merge rule for a value that is a row of varints: the maximum of each. */
 size_t gossip_merge_maximum(struct slice ours, struct slice found, uint8_t *merged);
 
-void gossip_register(struct gossip *gossip, const struct gossip_class *class); /* copies it */
+void gossip_register(struct gossip *gossip, const struct gossip_class *class); /* copies `class` */
 
 /* Writes this node's record of a registered class. Returns 0, -EMSGSIZE or -ENOMEM. `seq` may be NULL. */
 int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint64_t *seq);
@@ -66,17 +66,17 @@ int gossip_write(struct gossip *gossip, const struct gossip_record *record, uint
 bool gossip_durable(const struct gossip *gossip, uint64_t seq);
 /* Whether the member has applied and synced the urgent write with this seq, and every earlier durable one. */
 bool gossip_confirmed(const struct gossip *gossip, uint64_t member, uint64_t seq);
-/* Whether the peers have given back what this node lost, or had 3 s to do so. Lend and flush only afterwards. */
+/* Whether the peers have returned the records that this node lost, or had 3 s to. Lend and flush only afterwards. */
 bool gossip_recovered(const struct gossip *gossip);
 /* Whether this node holds the durable records that its first peer had, or has found no peer for 3 s. */
 bool gossip_caught_up(const struct gossip *gossip);
-/* Fetches the durable records that each member has now, unless it is silent for 3 s. The end counts as progress. */
+/* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */
 void gossip_catch_up(struct gossip *gossip);
 bool gossip_catching_up(const struct gossip *gossip);
 
 /*
- * A `changed` whose effect takes time holds back the acknowledgement of its record and of later ones. The hold lies in
- * the caller's memory until it is released, or until gossip_close().
+ * A `changed` callback whose effect takes time holds back the acknowledgement of its record and of later ones. The
+ * caller keeps the hold in memory until it is released, or until gossip_close().
  */
 struct gossip_hold {
 	struct gossip_hold *next, *previous;
@@ -87,10 +87,10 @@ void gossip_release(struct gossip *gossip, struct gossip_hold *hold);
 
 /* Readers see this node's writes even before they are durable. All return NULL for none. */
 const struct gossip_record *gossip_get(const struct gossip *gossip, uint8_t class, struct slice id, uint64_t origin);
-/* Each origin's record of one id, in no order. */
+/* These iterate over each origin's record of one id, in no order. */
 const struct gossip_record *gossip_first(const struct gossip *gossip, uint8_t class, struct slice id);
 const struct gossip_record *gossip_next(const struct gossip_record *record);
-/* The last writer's, by hlc and then origin. A wrong clock can win here, so nothing that must be safe rests on it. */
+/* Returns the last writer's record, by hlc and then origin. A wrong clock can win, so never rely on it for safety. */
 const struct gossip_record *gossip_latest(const struct gossip *gossip, uint8_t class, struct slice id);
 
 /*

@@ -1,5 +1,4 @@
-/* Ring keys, what is derived from them, and the cipher. Each process seals with a key of its own and counts its nonces.
- */
+/* Ring keys, key derivation and the cipher. Each process encrypts with its own key and uses a counter as nonce. */
 #include <errno.h>
 
 #include <wolfssl/options.h>
@@ -52,8 +51,7 @@ int gossip_set_keys(struct gossip *gossip, const struct gossip_key *keys, size_t
 	return 0;
 }
 
-/* The instance is part of the key, because a cloned or restored disk repeats id and boot, and so would repeat nonces.
- */
+/* The key depends on the instance, because a cloned or restored disk repeats id and boot, and would reuse nonces. */
 bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, size_t ring_index)
 {
 	uint32_t fingerprint = gossip->peers->member.fingerprints[ring_index];

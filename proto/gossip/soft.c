@@ -64,7 +64,7 @@ int gossip_write_soft(struct gossip *gossip, const struct gossip_record *record)
 	return 0;
 }
 
-/* The packet's seq tells which of two is newer. */
+/* The packet's seq decides which of two records is newer. */
 void gossip_on_soft(struct gossip *gossip, const struct arrival *from, struct unpacker *body)
 {
 	struct gossip_record record = {.origin = from->peer->member.is.id, .seq = from->seq};

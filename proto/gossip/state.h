@@ -51,12 +51,12 @@ struct timers {
 	unsigned confirmations, fan_out;
 };
 
-/* What we know of the packets of one process. */
+/* The keys and the replay window for the packets of one process. */
 struct session {
 	uint32_t boot;
 	uint64_t instance;
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
-	uint32_t derived_from[GOSSIP_KEYS_MAX]; /* fingerprints */
+	uint32_t derived_from[GOSSIP_KEYS_MAX]; /* the fingerprint of each key's ring key */
 	uint64_t newest_seq, seen[REPLAY_WINDOW / 64];
 	uint64_t rate_ns;
 	bool knows_us;
@@ -65,33 +65,33 @@ struct session {
 struct peer {
 	struct gossip_member member;
 	struct session session;
-	struct gossip_address source; /* of its last packet; behind NAT that is not its address */
+	struct gossip_address source; /* where its last packet came from; NAT can change that */
 	uint64_t accusers[CONFIRMATIONS_MAX + 1];
 	unsigned accuser_count;
-	uint64_t verdict_ns;      /* when a suspect that got its last ping is dead; 0 before that ping */
-	unsigned rumours[GROUPS]; /* how often its state is still to be told */
+	uint64_t verdict_ns;      /* when a suspect is declared dead; 0 before its last ping */
+	unsigned rumours[GROUPS]; /* how many more times to send its state */
 	unsigned rank;            /* by id, among the live members of its region */
 	bool probed;              /* in this round */
 	uint64_t ping_rate_ns, table_rate_ns, clone_rate_ns, send_rate_ns;
-	int64_t clock_ms;         /* its wall clock less our monotonic one, once it was heard */
-	uint64_t confirmed;       /* seq of our durable log */
-	bool returned[LOG_KINDS]; /* it has given back what we had lost */
+	int64_t clock_ms;         /* its wall clock minus our monotonic clock; valid once heard */
+	uint64_t confirmed;       /* the highest seq of our durable log that it acknowledged */
+	bool returned[LOG_KINDS]; /* The peer has returned the records that we had lost. */
 	struct {
 		const struct log *log;
 		uint64_t from_seq, until_ns;
-	} frame; /* the last one that it was sent */
+	} frame; /* the last frame sent to the peer */
 	struct {
-		uint64_t instance;   /* whose HEADS have come */
-		uint32_t parts;      /* a bit for each of their datagrams, which are numbered modulo 32 */
+		uint64_t instance;   /* the process whose HEADS have arrived */
+		uint32_t parts;      /* one bit per HEADS datagram, numbered modulo 32 */
 		bool compared;       /* all parts have come */
-		unsigned unanswered; /* requests for them */
+		unsigned unanswered; /* requests for HEADS since the last response */
 	} catch_up;
 	size_t outbox_bytes;
 	uint8_t outbox[GOSSIP_DATAGRAM_BYTES_MAX];
 };
 
 struct probe {
-	uint64_t target; /* 0 once it has answered */
+	uint64_t target; /* 0 once the target has responded */
 	uint64_t instance;
 	uint32_t number;
 	bool indirect;
@@ -112,7 +112,7 @@ struct group {
 	uint64_t tick_ns, heads_ns, bulk_ns, dead_probe_ns; /* when each is due */
 	uint64_t heads_sent_ns, heads_with;
 	size_t heads_turn;      /* index of the last regular partner; 0 before the first */
-	unsigned heads_hurried; /* so many HEADS still follow each other quickly */
+	unsigned heads_hurried; /* how many more HEADS use the short interval */
 };
 
 struct row {
@@ -147,9 +147,9 @@ struct log {
 	size_t count, holes, capacity;
 	struct {
 		uint64_t lo, hi;
-	} ranges[TRAIN_DATAGRAMS_MAX]; /* that have arrived: a DELTA may overtake the one before it */
+	} ranges[TRAIN_DATAGRAMS_MAX]; /* received ranges, since DELTAs may arrive out of order */
 	uint64_t pushed[GROUPS];
-	uint64_t first_known; /* what catching up means */
+	uint64_t first_known; /* the head in the first peer's HEADS, which startup must reach */
 	struct {
 		uint64_t seq, source, due_ns, rate_ns;
 		unsigned tries;
@@ -186,7 +186,7 @@ struct gossip {
 
 	struct gossip_key keys[GOSSIP_KEYS_MAX];
 	uint64_t packet_seq;
-	uint64_t stranger_rate_ns[STRANGER_BUCKETS]; /* of rejected packets, by a hash of their source's IP */
+	uint64_t stranger_rate_ns[STRANGER_BUCKETS]; /* limits rejected packets, by a hash of the source IP */
 	struct gossip_address seeds[GOSSIP_SEEDS_MAX];
 	size_t seed_count;
 	uint64_t seeds_ns;
@@ -195,7 +195,7 @@ struct gossip {
 	struct relay relays[RELAYS_MAX];
 	uint32_t probe_number;
 	unsigned health;  /* 0 is best */
-	int64_t clock_ms; /* the cluster's time less our monotonic one */
+	int64_t clock_ms; /* the cluster's time minus our monotonic clock */
 	uint64_t hlc;
 
 	struct gossip_class classes[UINT8_MAX + 1];
@@ -218,7 +218,7 @@ struct gossip {
 	bool acks_waiting, catching_up;
 	struct list soft_unsent, soft_sent;
 	struct {
-		uint32_t horizon_s; /* what expires up to here is gone, unless `running` */
+		uint32_t horizon_s; /* records that expire by this time are gone, unless `running` */
 		bool running;
 		size_t bucket;
 	} sweep;
@@ -235,7 +235,7 @@ struct arrival {
 	int64_t clock_ms;
 };
 
-/* Handlers set body->bad for a malformed message, and ignore bytes behind the fields that they know. */
+/* Handlers set body->bad for a malformed message, and ignore any bytes after the fields that they know. */
 typedef void message_handler(struct gossip *gossip, const struct arrival *from, struct unpacker *body);
 message_handler gossip_on_ping, gossip_on_ack, gossip_on_pingreq, gossip_on_nack, gossip_on_member, gossip_on_suspect,
 	gossip_on_dead, gossip_on_clone, gossip_on_delta, gossip_on_heads, gossip_on_soft, gossip_on_acked,
@@ -268,18 +268,18 @@ void gossip_dispatch(struct gossip *gossip, const struct arrival *from, struct s
 /* seal.c */
 enum { SEAL_HEADER_BYTES = 32, SEAL_TAG_BYTES = 16 };
 bool gossip_derive(struct gossip *gossip, struct session *session, uint64_t id, size_t ring_index);
-/* `packet` has its header. The sealed text and the tag follow it. */
+/* `packet` already holds its header. The ciphertext and the tag are written after it. */
 bool gossip_seal(const struct gossip_key *key, uint64_t seq, struct slice text, uint8_t *packet);
 bool gossip_unseal(const struct gossip_key *key, uint64_t seq, struct slice packet, uint8_t *text);
 
 /* packet.c */
-enum { PREAMBLE_BYTES = 14 }; /* sealed, before the messages: the receiver and the sender's clock */
+enum { PREAMBLE_BYTES = 14 }; /* encrypted, before the messages: the receiver and the sender's clock */
 void gossip_post(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
 void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, struct slice body);
 /* Sends our own MEMBER and one message at once. `id` is 0 for whoever listens there. */
 void gossip_post_to_address(
 	struct gossip *gossip, const struct gossip_address *to, uint64_t id, uint8_t type, struct slice body);
-uint64_t gossip_flush(struct gossip *gossip); /* returns when the rest may go */
+uint64_t gossip_flush(struct gossip *gossip); /* returns when the remaining messages may be sent */
 
 /* members.c */
 enum { MEMBER_BYTES_MAX = 80 + 3 * GOSSIP_NAME_BYTES };
@@ -308,7 +308,7 @@ bool gossip_seed_is_live(const struct gossip *gossip, const struct gossip_addres
 /* clock.c */
 void gossip_read_clock(struct gossip *gossip);
 void gossip_find_median(struct gossip *gossip);
-bool gossip_time_is_shared(struct gossip *gossip); /* by another member's clock, or there is no other member */
+bool gossip_time_is_shared(struct gossip *gossip); /* true if another member's clock agrees, or none exists */
 bool gossip_is_future(const struct gossip *gossip, uint64_t hlc);
 uint64_t gossip_next_hlc(struct gossip *gossip);
 void gossip_follow_hlc(struct gossip *gossip, uint64_t hlc);
@@ -321,7 +321,7 @@ void gossip_table_add(struct gossip *gossip, struct row *row);
 void gossip_table_remove(struct gossip *gossip, struct row *row);
 
 /* log.c */
-struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind); /* made if new; may be NULL */
+struct log *gossip_log(struct gossip *gossip, uint64_t origin, enum gossip_kind kind); /* creates it; may be NULL */
 struct log *gossip_take_log(struct gossip *gossip, struct unpacker *reader);
 void gossip_put_log(struct packer *writer, const struct log *log);
 uint64_t gossip_take_seq(struct unpacker *reader, uint64_t base); /* a varint above `base`, below 2^63 */
@@ -329,7 +329,7 @@ size_t gossip_log_seek(const struct log *log, uint64_t seq);      /* the first e
 uint64_t gossip_log_top(const struct log *log);                   /* the highest seq that peers may get */
 bool gossip_log_add(struct log *log, struct row *row);
 void gossip_log_remove(struct row *row);
-/* Records are coded against their predecessor, which is zeroed for the first. Taking overwrites it. */
+/* A record is encoded relative to its predecessor (zeroed for the first). Decoding overwrites the predecessor. */
 void gossip_put_record(struct packer *writer, const struct gossip_record *record, const struct gossip_record *previous);
 void gossip_take_record(struct unpacker *reader, struct gossip_record *record);
 uint64_t gossip_record_hash(const struct gossip_record *record);
@@ -354,7 +354,7 @@ void gossip_send_acks(struct gossip *gossip);
 
 /* heads.c */
 void gossip_ask(struct gossip *gossip, struct peer *peer, const struct log *log, uint64_t from_seq);
-/* Notes that a peer holds a log up to `seq`. It is asked if that has not come after `patience_ns`. */
+/* Notes that a peer holds a log up to `seq`. Requests the records if they have not arrived after `patience_ns`. */
 void gossip_want(struct gossip *gossip, struct peer *source, struct log *log, uint64_t seq, uint64_t patience_ns);
 void gossip_ask_heads(struct gossip *gossip, struct peer *peer);
 void gossip_heads_soon(struct gossip *gossip, const struct peer *with);

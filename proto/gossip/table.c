@@ -34,7 +34,7 @@ static void link_row(struct gossip *gossip, struct row *row)
 	*bucket = row;
 }
 
-/* Without memory the chains get longer. */
+/* If out of memory, the table does not grow and its chains get longer. */
 static void split_bucket(struct gossip *gossip)
 {
 	struct row **buckets = gossip->table.buckets, *row;
