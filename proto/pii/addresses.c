@@ -1,4 +1,4 @@
-/* The deciders for addresses of e-mail, IP and MAC, and for placeholders. */
+/* The deciders for e-mail, IP and MAC addresses, and for placeholders. */
 #include "proto/pii/internal.h"
 
 #include <arpa/inet.h>
@@ -6,7 +6,7 @@
 enum { LOCAL_BYTES_MAX = 64, DOMAIN_BYTES_MAX = 253 }; /* RFC 5321 */
 enum { LABEL_BYTES_MAX = 72, NUMBER_DIGITS_MAX = 7 };  /* of a placeholder */
 
-/* Letters, digits, `others`, and the accented Latin letters U+00C0 to U+017F. */
+/* Skips letters, digits, `others`, and the accented Latin letters U+00C0 to U+017F. */
 static inline size_t skip_name(struct probe *probe, size_t at, size_t last, const char *others)
 {
 	while (at < last) {
@@ -22,7 +22,7 @@ static inline size_t skip_name(struct probe *probe, size_t at, size_t last, cons
 	return at;
 }
 
-/* Files such as logo@2x.png, and systemd's units. */
+/* Recognizes the extensions of files such as logo@2x.png, and of systemd units. */
 static bool is_file_ending(struct slice label)
 {
 	static const char *const endings[] = {"png", "jpg", "jpeg", "gif", "svg", "webp", "js", "css", "json", "tgz",
@@ -35,7 +35,7 @@ static bool is_file_ending(struct slice label)
 	return false;
 }
 
-/* Behind the last label that can be a top-level domain; 0: there is none. */
+/* Returns the end of the last label that can be a top-level domain, or 0 if there is none. */
 static size_t domain_end(struct probe *probe, size_t at)
 {
 	size_t last = at + DOMAIN_BYTES_MAX, end = 0, dot;
@@ -59,7 +59,7 @@ static bool is_one_of(struct slice word, const char *const *list)
 	return *list;
 }
 
-/* As in widget@2.0.0-rc.next and mod@v1.2.3-beta.one. */
+/* Recognizes versions, as in widget@2.0.0-rc.next and mod@v1.2.3-beta.one. */
 static bool is_version(struct probe *probe, size_t domain)
 {
 	size_t major = domain + (probe->bytes[domain] == 'v'), dot = skip(probe, major, is_digit, LOCAL_BYTES_MAX);
@@ -76,7 +76,7 @@ static bool has_capital(struct slice word)
 	return false;
 }
 
-/* Kotlin's this@Outer.size, and Python's products such as x@self.weight. A usual top-level domain rules them out. */
+/* Recognizes Kotlin's this@Outer.size and Python's x@self.weight. A common top-level domain rules code out. */
 static bool is_code(struct probe *probe, struct slice local, struct slice domain)
 {
 	static const char *const usual[] = {"com", "org", "net", "edu", "gov", "info", "biz", "dev", "example", NULL};
@@ -94,7 +94,7 @@ static bool is_code(struct probe *probe, struct slice local, struct slice domain
 	return top.size > 2 && (peek(probe, end) == '(' || (!is_upper(top.data[0]) && has_capital(top)));
 }
 
-/* A user at a host. In smtp://ann@example.org:secret@host the user is an address all the same. */
+/* Recognizes user@host logins. In smtp://ann@example.org:secret@host the user is still an e-mail address. */
 static bool is_login(struct probe *probe, size_t begin, size_t end)
 {
 	bool has_colon = peek(probe, end) == ':';
@@ -131,7 +131,7 @@ static bool is_in_ipv6(int c)
 	return is_hex(c) || c == ':' || c == '.';
 }
 
-/* Its end; 0: there is none. */
+/* Returns the end of the address, or 0 if there is none. */
 static size_t read_ip(struct probe *probe, size_t begin, int family, uint8_t address[static 16])
 {
 	char text[INET6_ADDRSTRLEN];
@@ -163,7 +163,7 @@ bool pii_decide_ip(struct probe *probe, size_t begin)
 	       pii_accept(probe, PII_KIND_IP, begin, end, SCORE_CERTAIN);
 }
 
-/* Six pairs, and no part of a longer row such as a fingerprint. */
+/* Accepts exactly six pairs, unless they are part of a longer sequence such as a fingerprint. */
 bool pii_decide_mac(struct probe *probe, size_t begin)
 {
 	size_t end = skip(probe, begin, is_hex, 2), pairs = 1;
@@ -183,7 +183,7 @@ static bool is_in_placeholder(int c)
 	return is_upper(c) || is_digit(c) || c == '_' || c == '\\';
 }
 
-/* Also as models write it in HTML and Markdown: &lt;EMAIL_1&gt; and <EMAIL\_1>. */
+/* Also accepts the forms that models write in HTML and Markdown: &lt;EMAIL_1&gt; and <EMAIL\_1>. */
 bool pii_decide_placeholder(struct probe *probe, size_t begin)
 {
 	bool in_html = probe->bytes[begin] == '&';

@@ -1,4 +1,4 @@
-/* The words around a value, which raise or lower its score. A word that ends in `*` stands for all that begin so. */
+/* The words around a value, which raise or lower its score. A listed word that ends in `*` matches as a prefix. */
 #include "proto/pii/internal.h"
 
 enum { BEFORE_BYTES = CONTEXT_BYTES - 1, AFTER_BYTES = 24 };
@@ -49,7 +49,7 @@ static bool begins_word(const struct probe *probe, size_t at)
 	return !is_in_word(before) || (is_upper(probe->bytes[at]) && !is_upper(before));
 }
 
-/* "My number" is a phone's, where "number" alone is anything's. */
+/* "My number" suggests a phone number, while "number" alone could be anything. */
 static bool is_owned_number(const unsigned char *word, size_t size, size_t bytes_to_value)
 {
 	static const char *const owners[] = {"my", "our", "your", "his", "her", "their", NULL};
@@ -58,7 +58,7 @@ static bool is_owned_number(const unsigned char *word, size_t size, size_t bytes
 	       is_listed(owners, word, size);
 }
 
-/* A word for the kind cancels a label in its own clause: "the card for this order is 4111…". Not so "call". */
+/* A word for the kind cancels a label in its clause ("the card for this order is 4111…"), except for phones. */
 static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at)
 {
 	size_t first = at > BEFORE_BYTES ? at - BEFORE_BYTES : 0, word_end = at, value = at;
@@ -84,7 +84,7 @@ static int weigh_before(const struct probe *probe, enum pii_kind kind, size_t at
 	return lowered ? -1 : 0;
 }
 
-/* To the end of the sentence: "… is my mobile", "… (fax)". */
+/* Looks for a cue after the value, up to the end of the clause: "… is my mobile", "… (fax)". */
 static bool is_raised_after(struct probe *probe, enum pii_kind kind, size_t at)
 {
 	for (size_t last = at + AFTER_BYTES; at < last && !is_any(peek(probe, at), ".,;\n\"");) {
@@ -97,7 +97,7 @@ static bool is_raised_after(struct probe *probe, enum pii_kind kind, size_t at)
 	return false;
 }
 
-/* "Work phone" and "Tel. no", but not "phone id". */
+/* Accepts "Work phone" and "Tel. no", but not "phone id". */
 bool pii_is_phone_heading(const struct probe *probe, size_t begin, size_t end)
 {
 	static const char *const nouns[] = {"phone", "phones", "phonenumber", "telephone", "tel", "telefon*", "tél*",

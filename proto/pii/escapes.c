@@ -9,7 +9,7 @@ struct escape {
 	bool unfinished;
 };
 
-/* -1: there are no four hexadecimal digits. */
+/* Returns the value of four hexadecimal digits, or -1. */
 static int read_hex(struct probe *probe, size_t at)
 {
 	int code = 0;
@@ -21,7 +21,7 @@ static int read_hex(struct probe *probe, size_t at)
 	return code;
 }
 
-/* A surrogate without its partner reads as U+FFFD. Only behind an odd number of backslashes can it have one. */
+/* An unpaired surrogate reads as U+FFFD. A surrogate can be paired only after an odd number of backslashes. */
 static void read_code_point(struct probe *probe, size_t at, struct escape *escape)
 {
 	int code = read_hex(probe, at), low = 0;
@@ -48,7 +48,7 @@ static bool is_backslash(int c)
 	return c == '\\';
 }
 
-/* The text begins with a backslash. One that begins no escape stands for itself. */
+/* `text` begins with a backslash. A backslash that starts no escape stands for itself. */
 static struct escape read_escape(struct slice text)
 {
 	static const char letters[] = "nrtbf/", meanings[] = "\n\r\t\b\f/";

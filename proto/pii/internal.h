@@ -1,7 +1,7 @@
 /*
- * The deciders. Each says whether a value of its kinds begins at a place. It reads at most CONTEXT_BYTES before that
- * place, and a bounded way ahead, through peek(). So a search takes linear time, and knows when a decision depended on
- * bytes that have not come yet.
+ * The deciders. Each decides whether a value of its kinds begins at an offset. It reads at most CONTEXT_BYTES before
+ * that offset, and a bounded distance ahead through peek(). So a search takes linear time, and knows when a decision
+ * depended on bytes that have not arrived yet.
  */
 #ifndef PROTO_PII_INTERNAL_H
 #define PROTO_PII_INTERNAL_H
@@ -20,9 +20,9 @@ struct probe {
 	size_t size;
 	const struct pii_rules *rules;
 	bool hit_end;
-	struct pii_match match; /* of the decider that said yes */
-	enum pii_tail tail;     /* of that match */
-	struct pii_table table; /* at table_at; it is followed only as far as a number asks for it */
+	struct pii_match match; /* set by the decider that accepts */
+	enum pii_tail tail;     /* the tail of `match` */
+	struct pii_table table; /* the state at table_at, advanced only when a number needs it */
 	size_t table_at;
 };
 
@@ -85,7 +85,7 @@ static inline bool is_any(int c, const char *set)
 	return false;
 }
 
-/* The end of at most `most` characters of a class. */
+/* Skips at most `most` characters of a class, and returns the offset after them. */
 static inline size_t skip(struct probe *probe, size_t at, bool (*belongs)(int c), size_t most)
 {
 	for (; most && belongs(peek(probe, at)); most--)
@@ -98,29 +98,29 @@ static inline bool is_wanted(const struct probe *probe, enum pii_kind kind)
 	return probe->rules->kinds >> kind & 1;
 }
 
-/* What a value's form alone says. The words nearby add or take one, and SCORE_LIKELY is enough. */
+/* The score of a value's form alone. Nearby words add or subtract one, and SCORE_LIKELY is accepted. */
 enum score { SCORE_POSSIBLE, SCORE_LIKELY, SCORE_CERTAIN };
 
-/* cues.c. True: it is probe->match. */
+/* cues.c. If pii_accept() returns true, the value is in probe->match. */
 bool pii_accept(struct probe *probe, enum pii_kind kind, size_t begin, size_t end, enum score score);
 bool pii_is_known(const struct probe *probe, enum pii_kind kind, size_t begin, size_t end);
 bool pii_is_phone_heading(const struct probe *probe, size_t begin, size_t end);
-bool pii_has_any(struct slice text, const char *const *parts); /* in any case; the list ends with NULL */
+bool pii_has_any(struct slice text, const char *const *parts); /* ignores case; the list ends with NULL */
 
-/* names.c: what stands before a value. */
+/* names.c: the text before a value. */
 struct assignment {
 	enum value_name { NAME_OTHER, NAME_PHONE, NAME_KEY, NAME_PASSWORD, NAME_PASSPHRASE } name;
-	int quote;     /* that opens the value; 0: none */
+	int quote;     /* the quote that opens the value, or 0 */
 	bool of_shell; /* NAME=value */
 };
 struct assignment pii_read_assignment(const struct probe *probe, size_t begin);
-struct slice pii_user_of_url(const struct probe *probe, size_t begin); /* NULL data: no ://user: stands there */
+struct slice pii_user_of_url(const struct probe *probe, size_t begin); /* NULL data unless after ://user: */
 bool pii_is_in_authority(const struct probe *probe, size_t begin);     /* of a URL */
 bool pii_is_argument_of_login(const struct probe *probe, size_t begin, bool has_path);
 
 /* table.c */
 void pii_table_advance(struct pii_table *table, const struct probe *probe, size_t from, size_t to);
-bool pii_is_in_phone_column(struct probe *probe, size_t begin); /* in rising order */
+bool pii_is_in_phone_column(struct probe *probe, size_t begin); /* `begin` must not decrease between calls */
 
 typedef bool decider(struct probe *probe, size_t begin);
 decider pii_decide_email, pii_decide_ip, pii_decide_mac, pii_decide_placeholder; /* addresses.c */
@@ -128,12 +128,12 @@ decider pii_decide_number, pii_decide_iban;                                     
 decider pii_decide_key, pii_decide_private_key;                                  /* secrets.c */
 decider pii_decide_password, pii_decide_known_password;                          /* passwords.c */
 
-/* secrets.c: it has entropy, and changes between digits, capitals and small letters more often than names do. */
+/* secrets.c: true if the text has entropy, and mixes digits, capitals and lowercase more than names do. */
 bool pii_looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes);
 
 void pii_print_key_prefixes(struct text *expression); /* secrets.c: as alternatives */
 
-/* secrets.c: how far a key that reaches to `end` is sure to go. It can be called again from there with more text. */
+/* secrets.c: returns how far a key that reaches `end` certainly extends. Can resume from there with more text. */
 size_t pii_follow_tail(struct probe *probe, size_t end, enum pii_tail *tail);
 
 /* escapes.c: a walk over a text and its unescaped copy. */
@@ -141,7 +141,7 @@ struct escape_walk {
 	struct slice text;
 	size_t at, plain_at;
 };
-size_t pii_escaped_offset(struct escape_walk *walk, size_t plain_at); /* in rising order */
+size_t pii_escaped_offset(struct escape_walk *walk, size_t plain_at); /* `plain_at` must not decrease */
 size_t pii_whole_escapes(struct slice text);                          /* the size without an unfinished last escape */
 
 #endif

@@ -17,7 +17,7 @@ static int last(const struct reader *reader)
 	return reader->at > reader->first ? reader->bytes[reader->at - 1] : 0;
 }
 
-/* Returns the character. 0: it is none of these. */
+/* Takes one character of `set` and returns it, or returns 0. */
 static int take_one(struct reader *reader, const char *set)
 {
 	return is_any(last(reader), set) ? reader->bytes[--reader->at] : 0;
@@ -32,7 +32,7 @@ static bool take_all(struct reader *reader, const char *set)
 	return reader->at < from;
 }
 
-/* In any case. A space stands for one separator or none, and ^ for the beginning of a word, as in botToken. */
+/* Ignores case. In `words`, a space matches an optional separator, and ^ the start of a word, as in botToken. */
 static bool take_words(struct reader *reader, const char *words)
 {
 	struct reader ahead = *reader;
@@ -72,7 +72,7 @@ static bool is_in_name(int c)
 	return is_alnum(c) || is_any(c, "_-.");
 }
 
-/* What stands before the name. */
+/* Returns a reader for the text before the name. */
 static struct reader before_name(struct reader reader)
 {
 	while (is_in_name(last(&reader)))
@@ -89,7 +89,7 @@ static bool is_in_capitals(struct reader reader)
 	return reader.at < end && !is_letter(last(&reader));
 }
 
-/* Keys of maps and tokens of pages are no secrets. */
+/* Whether the name suggests a secret. Map keys and page tokens are not secrets. */
 static bool names_a_key(struct reader name)
 {
 	static const char *const certain[] = {"api key", "access key", "secret key", "private key", "account key",
@@ -113,7 +113,7 @@ static bool names_a_key(struct reader name)
 	return !ends_with_any(rest, harmless);
 }
 
-/* --name VALUE, or a Dockerfile's ENV NAME VALUE. */
+/* Recognizes --name VALUE, and a Dockerfile's ENV NAME VALUE. */
 static bool takes_argument(struct reader name)
 {
 	struct reader before = before_name(name);
@@ -140,7 +140,7 @@ static enum value_name classify(struct reader name, bool has_operator)
 	return has_operator && ends_with_any(name, phones) ? NAME_PHONE : NAME_OTHER;
 }
 
-/* One of = : := => ==, the end of a tag, or the comma of define('NAME', 'value'). */
+/* Takes one of = : := => ==, the end of a tag, or the comma in define('NAME', 'value'). */
 static bool take_operator(struct reader *reader, bool quoted)
 {
 	struct reader name = *reader;
@@ -164,7 +164,7 @@ static bool take_operator(struct reader *reader, bool quoted)
 	return c;
 }
 
-/* The name may stand further back: `name: X, value: …` and `X: str = …`. */
+/* Skips back to the name in `name: X, value: …` and `X: str = …`. */
 static void take_link(struct reader *reader)
 {
 	struct reader name = *reader;
@@ -179,7 +179,7 @@ static void take_link(struct reader *reader)
 		*reader = name;
 }
 
-/* A stream asks at every word of prose, so the last letters rule most names out first. */
+/* A fast filter on the last three letters, because a stream runs this check at every word of prose. */
 static bool may_name_a_secret(const struct reader *name)
 {
 	static const char endings[][4] = {
@@ -196,7 +196,7 @@ static bool may_name_a_secret(const struct reader *name)
 	return false;
 }
 
-/* One, or three of a kind. Two are an empty string. */
+/* Takes one quote, or three of a kind. Two quotes are an empty string. */
 static int take_opening_quote(struct reader *reader)
 {
 	int quote = take_one(reader, QUOTES);
@@ -264,7 +264,7 @@ static bool is_in_argument(int c)
 	return c > ' ' && !is_any(c, "\"'`(;|&");
 }
 
-/* The word before the reader's, on the same line. */
+/* Takes the previous word on the same line. */
 static struct slice take_argument(struct reader *reader)
 {
 	size_t end;
@@ -275,8 +275,7 @@ static struct slice take_argument(struct reader *reader)
 	return slice_of(reader->bytes + reader->at, end - reader->at);
 }
 
-/* The host of ssh comes behind options alone, each with at most one value. That of scp has a path, and comes anywhere.
- */
+/* Only options, with at most one value each, precede ssh's host. scp's host has a path and may be anywhere. */
 bool pii_is_argument_of_login(const struct probe *probe, size_t begin, bool has_path)
 {
 	static const struct {

@@ -7,14 +7,14 @@ struct number {
 	size_t begin;
 	unsigned group_count;
 	struct group {
-		unsigned size, total; /* its digits; with those before it */
-		int separator;        /* before it; of several, the last that is no space */
+		unsigned size, total; /* digits in this group, and in all groups up to it */
+		int separator;        /* before the group; of several, the last that is not a space */
 		size_t end;
 	} groups[GROUPS_MAX];
 	char digits[DIGITS_MAX];
 };
 
-/* Steps over one. No-break and thin spaces count as ' ', typographic hyphens as '-'. 0: there is none. */
+/* Takes one separator and returns it, or 0. No-break and thin spaces count as ' ', typographic hyphens as '-'. */
 static int take_separator(struct probe *probe, size_t *at)
 {
 	static const struct {
@@ -37,7 +37,7 @@ static int take_separator(struct probe *probe, size_t *at)
 	return 0;
 }
 
-/* A point that no digit follows ends a sentence. */
+/* Stops after a period, since a period that no digit follows ends a sentence. */
 static int take_separators(struct probe *probe, size_t *at)
 {
 	int separator = 0, next;
@@ -90,7 +90,7 @@ static bool ends_number(struct probe *probe, size_t end)
 	return !is_alnum(next) && !(is_any(next, ".-") && is_digit(peek(probe, end + 1)));
 }
 
-/* ORD-4111… is an identifier, unless words say otherwise. */
+/* ORD-4111… is an identifier, unless nearby words say otherwise. */
 static bool is_suffix(const struct probe *probe, size_t begin)
 {
 	return is_any(peek_back(probe, begin, 1), "-_/+") && is_alnum(peek_back(probe, begin, 2));
@@ -113,7 +113,7 @@ static bool passes_luhn(const char *digits, unsigned count)
 static bool has_issuer(const char *digits, unsigned count)
 {
 	static const struct {
-		uint16_t first, last; /* of the first four digits */
+		uint16_t first, last; /* the range of the first four digits */
 		uint8_t shortest, longest;
 	} issuers[] = {
 		{4000, 4999, 13, 13}, {4000, 4999, 16, 16}, {4000, 4999, 19, 19}, /* Visa */
@@ -143,13 +143,13 @@ static bool is_grouped_as_card(const struct number *number, unsigned count)
 	return count == 1 || (count > 2 && number->groups[0].size == 4);
 }
 
-/* Unix times of this era, in ms, µs or ns. */
+/* Recognizes present-day Unix times in ms, µs or ns. */
 static bool is_like_time(const struct number *number, unsigned digit_count)
 {
 	return number->digits[0] == '1' && digit_count % 3 == 1;
 }
 
-/* An expiry date or a code may follow it, so each count of groups is tried. */
+/* An expiry date or a security code may follow the number, so each count of groups is tried. */
 static bool decide_card(struct probe *probe, const struct number *number)
 {
 	for (unsigned count = number->group_count; count && number->groups[count - 1].total >= 12; count--) {
@@ -182,8 +182,7 @@ static bool decide_ssn(struct probe *probe, const struct number *number)
 
 /* ---- phones ---- */
 
-/* The digits behind the country code, without a trunk prefix as in +44 (0)20. The first row that has the code counts.
- */
+/* Checks the length after the country code, allowing a trunk prefix as in +44 (0)20. The first matching row wins. */
 static bool fits_country(const struct number *number, unsigned digit_count)
 {
 	static const struct {
@@ -213,7 +212,7 @@ static bool is_year(const char *digits)
 	return value_of(digits, 2) == 19 || value_of(digits, 2) == 20;
 }
 
-/* Dates, spans of years, decimals, versions, IPv4 addresses and round amounts. */
+/* Recognizes dates, ranges of years, decimals, versions, IPv4 addresses and round amounts. */
 static bool is_other_number(const struct number *number, unsigned count)
 {
 	const struct group *groups = number->groups, *last = &groups[count - 1];
@@ -231,7 +230,7 @@ static bool is_other_number(const struct number *number, unsigned count)
 	return number->digits[0] != '0' && widest == 3 && !value_of(number->digits + last->total - 3, 3);
 }
 
-/* As in IL 62704-1234. */
+/* Recognizes a ZIP+4 code, as in IL 62704-1234. */
 static bool is_zip_code(const struct probe *probe, const struct number *number, const struct group *last)
 {
 	return number->groups[0].size == 5 && last->total == 9 && is_upper(peek_back(probe, number->begin, 2)) &&
@@ -243,7 +242,7 @@ static size_t skip_extension(struct probe *probe, size_t at)
 	return peek(probe, at) == 'x' && is_digit(peek(probe, at + 1)) ? skip(probe, at + 1, is_digit, 6) : at;
 }
 
-/* What follows a whole number after a space may be the next one: 555-0100 555-0101. */
+/* After a complete number, a space may start the next number: 555-0100 555-0101. */
 static unsigned phone_group_count(const struct number *number, bool international)
 {
 	for (unsigned i = 1; !international && i < number->group_count; i++)
@@ -264,7 +263,7 @@ static bool is_north_american(const struct probe *probe, const struct number *nu
 	       !is_suffix(probe, number->begin);
 }
 
-/* A bare run of digits needs more than a word nearby: its field or its column has to name it. */
+/* A bare run of digits needs more than a nearby word: its field or its column must be named as a phone. */
 static bool decide_national(struct probe *probe, const struct number *number, unsigned count, size_t end)
 {
 	const struct group *last = &number->groups[count - 1];
@@ -275,7 +274,7 @@ static bool decide_national(struct probe *probe, const struct number *number, un
 		return false;
 	named = (count > 1 || last->total > PHONE_DIGITS_MIN) &&
 		(pii_read_assignment(probe, begin).name == NAME_PHONE || pii_is_in_phone_column(probe, begin));
-	if (named) { /* whatever label another cell has */
+	if (named) { /* Ignore any label in another cell. */
 		pii_accept(probe, PII_KIND_PHONE, begin, end, SCORE_CERTAIN);
 		probe->match.by_words = true;
 		return true;

@@ -1,4 +1,4 @@
-/* The deciders for passwords, which people choose: only a URL or a name tells them from other words. */
+/* The deciders for passwords. People choose them, so only a URL or a name distinguishes them from other words. */
 #include "proto/pii/internal.h"
 
 enum { PASSWORD_BYTES_MIN = 6, BARE_BYTES_MIN = 8, PASSWORD_BYTES_MAX = 128, NAME_BYTES_MAX = 32, PORT_DIGITS_MAX = 5 };
@@ -33,7 +33,7 @@ static bool is_in_bare_value(int c)
 	return c > ' ' && c < 0x7f && !is_any(c, QUOTES);
 }
 
-/* A variable, a template's slot, a path, or what a manual writes in a password's place. */
+/* Recognizes a variable, a template slot, a path, or a manual's placeholder for a password. */
 static bool stands_for_password(struct slice value)
 {
 	static const char *const signs[] = {"${", "$(", "{{", "%s", "%(", "...", "***", "xxx", "changeme", "change_me",
@@ -56,7 +56,7 @@ static bool is_in_login(int c)
 	return is_in_bare_value(c) && !is_any(c, "/<>");
 }
 
-/* People leave an @ in a password as it is, so the last one counts. */
+/* People do not escape an @ in a password, so the last @ ends it. */
 static bool decide_in_url(struct probe *probe, size_t begin, struct slice user)
 {
 	size_t port_end = skip(probe, begin, is_digit, PORT_DIGITS_MAX), end;
@@ -72,9 +72,9 @@ static bool decide_in_url(struct probe *probe, size_t begin, struct slice user)
 	       pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_LIKELY);
 }
 
-/* ---- behind a name ---- */
+/* ---- after a name ---- */
 
-/* At its closing quote. `begin`: there is none. */
+/* Returns the offset of the closing quote, or `begin` if there is none. */
 static size_t quoted_end(struct probe *probe, size_t begin, int quote, bool has_spaces)
 {
 	for (size_t at = begin; at < begin + PASSWORD_BYTES_MAX; at++) {
@@ -88,7 +88,7 @@ static size_t quoted_end(struct probe *probe, size_t begin, int quote, bool has_
 	return begin;
 }
 
-/* The next member of a query or a connection string, or a closing tag. */
+/* Recognizes the next member of a query or a connection string, or a closing tag. */
 static bool begins_next_part(struct probe *probe, size_t at)
 {
 	size_t name_end;
@@ -99,7 +99,7 @@ static bool begins_next_part(struct probe *probe, size_t at)
 	return name_end > at + 1 && is_any(peek(probe, name_end), "=:");
 }
 
-/* With the punctuation behind it. `begin`: it is too long. */
+/* Returns the end of the word, including trailing punctuation, or `begin` if the word is too long. */
 static size_t word_end(struct probe *probe, size_t begin)
 {
 	for (size_t at = begin; at < begin + PASSWORD_BYTES_MAX; at++)
@@ -158,7 +158,7 @@ static bool is_before_symbol(int c)
 	return is_in_bare_value(c) && !is_symbol(c);
 }
 
-/* Such as Django's SECRET_KEY. A key without symbols is left to secrets.c, for which a stream holds back less. */
+/* Finds keys such as Django's SECRET_KEY. secrets.c handles keys without symbols, and makes a stream hold less. */
 static bool decide_key_with_symbols(struct probe *probe, size_t begin, struct assignment assignment)
 {
 	size_t symbol, end;
@@ -191,7 +191,7 @@ bool pii_decide_password(struct probe *probe, size_t begin)
 	       decide_named(probe, begin, assignment);
 }
 
-/* ---- where a request repeats one ---- */
+/* ---- passwords that a request repeats ---- */
 
 static bool accept_known(struct probe *probe, size_t begin, size_t end)
 {
@@ -199,7 +199,7 @@ static bool accept_known(struct probe *probe, size_t begin, size_t end)
 	       pii_accept(probe, PII_KIND_API_KEY, begin, end, SCORE_LIKELY);
 }
 
-/* Punctuation at its end may be its own, or the sentence's. */
+/* Trailing punctuation may belong to the password or to the sentence, so both are tried. */
 bool pii_decide_known_password(struct probe *probe, size_t begin)
 {
 	int before = peek_back(probe, begin, 1);

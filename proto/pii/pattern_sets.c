@@ -18,17 +18,17 @@ struct set {
 	enum pattern_cost cost;
 	enum pattern_use use;
 	unsigned count;
-	const char *const *expressions; /* behind the struct, like their texts */
+	const char *const *expressions; /* stored after the struct, as are their texts */
 };
 
-/* Each has a thread while it has work. A compile cannot be interrupted, so a set queues only with its like. */
+/* A queue has a thread while it has work. A compile cannot be interrupted, so each cost class has its own queue. */
 struct queue {
 	struct list sets;
 	bool has_thread;
 };
 
 struct registry {
-	pthread_mutex_t lock; /* guards the rest, and what changes in a set; nobody holds it while compiling */
+	pthread_mutex_t lock; /* guards the rest and what changes in a set; never held while compiling */
 	pthread_cond_t compiled;
 	struct queue queues[PATTERN_COSTS];
 	void *sets; /* a tree of tsearch() */
@@ -36,7 +36,7 @@ struct registry {
 };
 
 /*
- * A process has one, because the file, the store and the admin API are read on threads that share nothing else, and
+ * The registry is global because the file, the store and the admin API are read on threads that share nothing else, and
  * because a compile may outlast each of them. tools/build/tidy/rules.py allows it.
  */
 static struct registry registry = {.lock = PTHREAD_MUTEX_INITIALIZER, .compiled = PTHREAD_COND_INITIALIZER};
@@ -136,7 +136,7 @@ static bool awaits_compiler(const struct set *set)
 	return set->patterns.state == PATTERNS_PENDING && !set->compiling;
 }
 
-/* The caller has the lock and a reference. The lock is open meanwhile. */
+/* The caller holds the lock and a reference. The lock is released while compiling. */
 static void compile(struct set *set)
 {
 	bool built;
@@ -187,7 +187,7 @@ static void *work_off(void *context)
 	return NULL;
 }
 
-/* The process does not wait for a compile, and exit() must not destroy Hyperscan's static objects under one. */
+/* The process does not wait for a compile, and exit() must not destroy Hyperscan's static objects during one. */
 static void end_abruptly_if_compiling(int status, void *context)
 {
 	bool busy = false;
@@ -232,7 +232,7 @@ static void enqueue(struct set *set)
 		list_prepend(&queue->sets, &set->link);
 	if (!queue->has_thread)
 		queue->has_thread = start_thread(queue);
-	if (!queue->has_thread) /* the system has no thread to spare */
+	if (!queue->has_thread) /* The thread could not be started. */
 		compile(set);
 }
 

@@ -1,4 +1,3 @@
-/* See pattern_text.h. */
 #include "proto/pii/pattern_text.h"
 
 #include <ctype.h>
@@ -6,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-/* Of one character. In UTF-8, a set with characters beyond ASCII is a tree of byte ranges. */
+/* The weights of one character. In UTF-8, a class with non-ASCII characters is a tree of byte ranges. */
 enum { WEIGHT_ASCII = 1, WEIGHT_LISTED = 3, WEIGHT_ANY = 10, WEIGHT_PROPERTY = 250 };
 enum { WEIGHT_TOO_MUCH = PATTERN_WEIGHT_MAX + 1, GROUP_DEPTH_MAX = 64 };
 
@@ -20,7 +19,7 @@ static bool is_among(char byte, const char *set)
 	return byte && strchr(set, byte);
 }
 
-/* The readers move *at behind what they weigh, and never beyond the text's end. */
+/* The readers move *at past what they weigh, but never beyond the end of the text. */
 static unsigned read_quoted(const char **at)
 {
 	const char *text = *at + 2, *end = strstr(text, "\\E");
@@ -86,7 +85,7 @@ static unsigned read_atom(const char **at)
 	return *(*at)++ == '.' ? WEIGHT_ANY : 0;
 }
 
-/* How often {N}, {N,} or {M,N} writes out what stands before it. 1: there is none. */
+/* Returns how many copies of the previous atom {N}, {N,} or {M,N} expands to, or 1 if there is no repeat. */
 static unsigned read_repeat(const char **at)
 {
 	unsigned long count;
@@ -131,7 +130,7 @@ unsigned pattern_weight(const char *expression)
 		weight *= read_repeat(&at);
 		sums[depth] = MIN(sums[depth] + weight, WEIGHT_TOO_MUCH);
 	}
-	for (; depth; depth--) /* groups that seem open */
+	for (; depth; depth--) /* groups that were not closed */
 		sums[0] += sums[depth];
 	return MIN(sums[0], WEIGHT_TOO_MUCH);
 }
@@ -171,7 +170,7 @@ enum pattern_cost pattern_list_cost(const char *const *expressions, unsigned cou
 	return squares > PATTERN_WEIGHT_LIGHT * PATTERN_WEIGHT_LIGHT ? PATTERN_COST_HEAVY : PATTERN_COST_LIGHT;
 }
 
-/* Whether some alternative, group or class begins or ends with such a character. */
+/* Whether some alternative, group or class begins or ends with a non-ASCII character. */
 static bool has_edge_beyond_ascii(const char *expression)
 {
 	for (const char *at = expression; *at; at++)

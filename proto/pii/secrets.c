@@ -6,16 +6,16 @@
 
 enum { KEY_BYTES_MIN = 20, SAMPLE_BYTES = 96, PEM_LINE_BYTES_MIN = 16, PEM_SHORT_WORDS_MAX = 16 };
 
-/* A key's head decides for it, so that a stream need not hold it. Only a head that leaves doubt waits for more. */
+/* A key is recognized by its head, so that a stream need not hold it back. Only a doubtful head waits for more. */
 enum { HEAD_BYTES = 56 };
 
 static const struct maker {
 	const char *prefix;
-	uint8_t least_bytes; /* behind the prefix */
+	uint8_t least_bytes; /* after the prefix */
 	enum {
 		TOKEN,    /* letters, digits, - and _ */
-		CAPITALS, /* exactly so many capitals and digits */
-		DOTTED,   /* tokens with points between them */
+		CAPITALS, /* exactly least_bytes capitals and digits */
+		DOTTED,   /* tokens separated by dots */
 		JWT       /* the same, if is_jwt() agrees */
 	} form;
 } makers[] = {
@@ -136,7 +136,7 @@ bool pii_looks_random(const struct probe *probe, size_t begin, size_t end, unsig
 	return bits >= 2.5f * (float)size;
 }
 
-/* Other JSON in base64 begins with eyJ too. A JWT has a header's member first, JSON as its second part, or a third. */
+/* Other base64 JSON begins with eyJ too. A JWT starts with a header field, or has a JSON second part, or a third. */
 static bool is_jwt(struct probe *probe, size_t begin)
 {
 	static const char *const headers[] = {"eyJhbGci", "eyJ0eXAi", "eyJraWQi"}; /* {"alg", {"typ", {"kid" */
@@ -197,7 +197,7 @@ static bool decide_prefixed(struct probe *probe, size_t begin, const struct make
 	return accept_head(probe, begin, end, SCORE_CERTAIN, maker->form == TOKEN ? PII_TAIL_TOKEN : PII_TAIL_DOTTED);
 }
 
-/* The digits tell it from a name such as getTokenFromTheCache. */
+/* Digits distinguish a secret from a name such as getTokenFromTheCache. */
 static bool looks_secret(struct probe *probe, size_t begin, size_t most_bytes)
 {
 	size_t end = without_last_points(probe, begin, skip(probe, begin, is_in_secret, most_bytes));
@@ -239,7 +239,7 @@ static bool is_named_secret(struct probe *probe, size_t begin)
 	return assignment.name >= NAME_KEY && (assignment.quote || assignment.of_shell || !is_expression(probe, begin));
 }
 
-/* Its name is looked for first, or a stream would hold back all base64. A known value is looked up whole. */
+/* Checks the name first, or a stream would hold back all base64. A known value is looked up whole. */
 static bool decide_unprefixed(struct probe *probe, size_t begin)
 {
 	enum score score = is_named_secret(probe, begin) ? SCORE_LIKELY : SCORE_POSSIBLE;
@@ -276,7 +276,7 @@ static bool is_in_title(int c)
 	return is_capital_or_digit(c) || c == ' ';
 }
 
-/* Behind a line such as -----BEGIN RSA PRIVATE KEY-----; 0: there is none. */
+/* Returns the end of a line such as -----BEGIN RSA PRIVATE KEY-----, or 0 if there is none. */
 static size_t boundary_end(struct probe *probe, size_t at, const char *lead)
 {
 	size_t end = peek_word(probe, at, lead) ? skip(probe, at + strlen(lead), is_in_title, 40) : 0;
@@ -286,7 +286,7 @@ static size_t boundary_end(struct probe *probe, size_t at, const char *lead)
 	return memmem(probe->bytes + at, end - at, "PRIVATE KEY", strlen("PRIVATE KEY")) ? end + strlen("-----") : 0;
 }
 
-/* Moves `at` into the next long run of base64. False: there is none, and `at` is where the key's last line may be. */
+/* Moves `at` into the next long run of base64. If there is none, returns false with `at` where END may be. */
 static bool enter_pem_line(struct probe *probe, size_t *at)
 {
 	size_t last = *at + PII_VALUE_BYTES_MAX;
@@ -312,7 +312,7 @@ bool pii_decide_private_key(struct probe *probe, size_t begin)
 
 /* ---- tails: each byte that they pass is part of the match, so they need no bound ---- */
 
-/* A key without its last line ends with its last long run of base64. */
+/* A key without an END line ends with its last long run of base64. */
 static size_t follow_pem(struct probe *probe, size_t at)
 {
 	size_t end, closed;
@@ -324,7 +324,7 @@ static size_t follow_pem(struct probe *probe, size_t at)
 	return closed ? closed : end;
 }
 
-/* Points belong to a key only if more of it follows. */
+/* Dots belong to a key only if more of the key follows. */
 static size_t follow_dotted(struct probe *probe, size_t end, bool (*belongs)(int c))
 {
 	for (;;) {

@@ -1,4 +1,3 @@
-/* See stream.h. */
 #include "proto/pii/stream.h"
 
 #include <errno.h>

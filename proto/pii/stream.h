@@ -1,4 +1,4 @@
-/* A search in a text that comes in pieces. However the text is cut, it finds what one search of the whole finds. */
+/* Searches a text that arrives in pieces. However the text is split, the matches equal those of one whole search. */
 #ifndef PROTO_PII_STREAM_H
 #define PROTO_PII_STREAM_H
 
@@ -13,14 +13,14 @@ struct pii_stream {         /* begins zeroed */
 	struct pii_table table;
 };
 
-/* The bytes from `from` to found.decided may go on, but for the matches. Valid until the next piece. */
+/* The bytes from `from` to found.decided may be forwarded, except for the matches. Valid until the next piece. */
 struct pii_release {
 	const char *bytes;
 	size_t from;
 	struct pii_found found;
 };
 
-/* A piece has whole characters. With `last` nothing stays held. 0; -ENOMEM. */
+/* `piece` must hold whole characters. With `last`, nothing is held back. Returns 0 or -ENOMEM. */
 int pii_stream_add(struct pii_stream *stream, struct arena *arena, struct pii_scanner *scanner,
 	const struct pii_rules *rules, struct slice piece, bool last, struct pii_release *release);
 

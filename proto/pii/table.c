@@ -1,11 +1,11 @@
-/* Follows the rows of a table in CSV, TSV or Markdown, since a column's heading lies too far back to be a cue. */
+/* Tracks the rows of a CSV, TSV or Markdown table, since a column's heading is too far back to be a cue. */
 #include "proto/pii/internal.h"
 
 #include <assert.h>
 
 enum { HEADING_BYTES_MAX = 40, COLUMNS_MAX = 64 };
 
-/* A line may have several of them, as when a tool puts a number and a tab before it. So each is counted. */
+/* A line may mix separators, as when a tool prefixes it with a number and a tab. So each kind is counted. */
 static const char separators[] = ",;\t|";
 static_assert(sizeof(separators) - 1 == PII_TABLE_SEPARATORS, "a count for each");
 
@@ -14,7 +14,7 @@ static uint8_t separator_of(int c)
 	return (uint8_t)(strchr(separators, c) - separators);
 }
 
-/* `separator` is the one behind the cell, or before a line's last. */
+/* `separator` is the one after the cell, or the one before it for a line's last cell. */
 static void end_cell(struct pii_table *table, const struct probe *probe, size_t end, uint8_t separator)
 {
 	uint8_t column = table->columns[separator];
@@ -28,7 +28,7 @@ static void end_cell(struct pii_table *table, const struct probe *probe, size_t 
 	table->cell_has_word = false;
 }
 
-/* A line with such a heading begins a table, unless it is code or a row. One without the separator ends it. */
+/* A line with a phone heading starts a table, unless it is code or a row. A line without the separator ends it. */
 static void end_line(struct pii_table *table)
 {
 	struct pii_table next = {0};

@@ -1,4 +1,4 @@
-/* Equal lists share one set, which is compiled once and only when asked for; and what a pattern's text tells. */
+/* Equal lists share one set, which is compiled once and only on demand. Also tests pattern_text.h. */
 #include "core/rand.h"
 #include "proto/pii/pattern_text.h"
 
