@@ -1,4 +1,3 @@
-/* zlib over an arena: see gzip.h. */
 #include "proto/http/gzip.h"
 
 #include <assert.h>

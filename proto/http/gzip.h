@@ -1,4 +1,4 @@
-/* Inflates gzip (RFC 1952) that comes in pieces. All its memory, some 40 KiB, is an arena's: nothing is closed. */
+/* Inflates a gzip stream (RFC 1952). All its memory, about 40 KiB, comes from an arena, so it needs no closing. */
 #ifndef PROTO_HTTP_GZIP_H
 #define PROTO_HTTP_GZIP_H
 
@@ -7,17 +7,17 @@
 
 struct gzip;
 
-/* NULL: memory is out. */
+/* Returns NULL if out of memory. */
 struct gzip *gzip_open(struct arena *arena);
-void gzip_reset(struct gzip *gzip); /* for input from its beginning */
+void gzip_reset(struct gzip *gzip); /* prepares for a new stream */
 
 /*
- * Takes from the front of *input and appends to *output, until the one is empty or the other at its capacity. In the
- * second case more may follow even of no input. 0; -EPROTO, with the output up to the damage; -ENOMEM.
+ * Consumes *input and appends to *output until the input is empty or the output is full. A full output may have more to
+ * follow, even without input. Returns 0, -ENOMEM, or -EPROTO with the output up to the corrupt data.
  */
 int gzip_inflate(struct gzip *gzip, struct slice *input, struct text *output);
 
-/* Whether the input may end here: behind a checksum that was right, or before any byte. */
+/* Whether the input may end here: after a correct checksum, or before any byte. */
 bool gzip_is_complete(const struct gzip *gzip);
 
 #endif

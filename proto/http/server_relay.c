@@ -27,14 +27,14 @@ struct lane {
 	struct iovec queued, sending;
 };
 
-/* It lives until both of its streams have closed. */
+/* A relay lives until both of its streams have closed. */
 struct http_relay {
 	struct http_server *server;
-	struct connection *client; /* NULL: closed */
+	struct connection *client; /* NULL once closed */
 	struct stream successor;
 	struct lane request, answer;
 	bool takes_request; /* connected, and no send has failed */
-	bool ended, closed; /* the successor's side */
+	bool ended, closed; /* the state of the successor's stream */
 };
 
 struct slice connection_certificate(const struct connection *c)
@@ -111,7 +111,7 @@ static bool lane_queue(struct lane *lane, struct slice data)
 	return true;
 }
 
-/* True: a send began. */
+/* Returns true if a send began. */
 static bool lane_send(struct lane *lane)
 {
 	if (lane->sending.iov_base || !lane->queued.iov_base)
@@ -153,13 +153,13 @@ static void advance(struct http_relay *relay)
 
 static void on_ended(struct stream *stream, int error)
 {
-	(void)error; /* the answer's framing tells the client whether it is whole */
+	(void)error; /* The response's framing shows the client whether it is complete. */
 	relay_of(stream)->ended = true;
 	stream_close(stream, false);
 	advance(relay_of(stream));
 }
 
-/* A successor that refuses a request early stops reading, and its answer still comes. */
+/* A successor that rejects a request early stops reading, but its response still arrives. */
 static void on_sent(struct stream *stream, int result)
 {
 	struct http_relay *relay = relay_of(stream);

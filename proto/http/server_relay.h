@@ -16,18 +16,18 @@ enum { HTTP_RELAY_PATH_BYTES = 26 }; /* with its NUL: what a stream has room for
 
 enum { HTTP_RELAY_PREFACE_BYTES = 284 };
 
-/* What a relay sends first, for a client's address of 4 or 16 bytes. False: either has a wrong size. */
+/* Writes the first bytes of a relay. False if `address` is not 4 or 16 bytes, or `certificate` is too long. */
 bool http_relay_preface(struct slice address, struct slice certificate, char bytes[static HTTP_RELAY_PREFACE_BYTES]);
 
-/* Stops accepting, and relays the requests that begin from now on. `successor` outlives the server. */
+/* Stops accepting, and relays the requests that begin from now on. `successor` must outlive the server. */
 void http_server_pause(struct http_server *server, const struct sockaddr_un *successor);
 void http_server_resume(struct http_server *server);
-void http_server_retire(struct http_server *server); /* a paused one closes its listeners */
+void http_server_retire(struct http_server *server); /* closes the listeners of a paused server */
 
-/* Answers say "Connection: close" from now on. No connection is closed unannounced. */
+/* Responses carry "Connection: close" from now on. No connection is closed unannounced. */
 void http_server_end_keep_alive(struct http_server *server);
 
-/* Whether `matches` is true of any request whose answer has not begun. */
+/* Whether `matches` is true for any request whose response has not begun. */
 bool http_server_any_unanswered(const struct http_server *server, bool (*matches)(const struct http_request *request));
 
 #endif
