@@ -1,4 +1,3 @@
-/* Documents that are copied into an arena: see arena.h. */
 #include "proto/json/arena.h"
 
 #include <errno.h>

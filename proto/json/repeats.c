@@ -24,7 +24,7 @@ static int mark(struct json_parser *p, json_ref member)
 	return 0;
 }
 
-/* Whether the first bytes show that all names differ. They do in nearly every object of a request. */
+/* Whether the first bytes prove that all names differ, as they do in nearly every object of a request. */
 static bool differ_at_a_glance(const struct json_parser *p, json_ref object)
 {
 	uint64_t seen = 0;
