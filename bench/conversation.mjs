@@ -1,5 +1,5 @@
 // What a turn of one long conversation costs the gateway, by `previous_response_id`: processor time of all its threads, and
-// the size of its databases. Each turn adds 1 kB. Beside it stands what the same turns cost when the client sends the whole history
+// the size of its databases. Each turn adds 1 kB. It also prints what the same turns cost when the client sends the whole history
 // and nothing is kept.
 //
 // usage: node conversation.mjs BUILD

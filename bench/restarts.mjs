@@ -1,4 +1,4 @@
-// Restarts and backups under load. Each scenario prints its figures, and fails if a call failed or a receipt is not there once.
+// Restarts and backups under load. Each scenario prints its figures, and fails if a call failed or a receipt is lost or doubled.
 //
 // usage: node restarts.mjs BUILD upgrades [COUNT=30] [STREAMS=1000]    `tollgate upgrade` every 10 s
 //        node restarts.mjs BUILD haproxy [ROUNDS=3] [ANNOUNCE_MS=5000] two gateways restart in turn behind HAProxy
@@ -28,7 +28,7 @@ async function report(calls, streams) {
   return [...calls.answered, ...streams.answered];
 }
 
-// It never tries again, so each failure reaches a client.
+// HAProxy never retries, so each failure reaches a client.
 const haproxyConfiguration = (port, gateways) => `global
   log stderr format raw daemon notice
 defaults

@@ -1,5 +1,5 @@
 // A long run of every kind of call, with failing providers, rude clients, changes of keys and reloads. It prints what the
-// gateway holds each minute, and fails when memory, descriptors or disk pass their bounds. As root: only root may count the
+// gateway holds each minute, and fails when memory, descriptors or disk exceed their bounds. Run as root: only root may count the
 // descriptors of a process that cannot be dumped.
 //
 // usage: node soak.mjs BUILD [MINUTES] [SEED]
@@ -55,7 +55,7 @@ async function passingKey() {
   return answer;
 }
 
-// Weight, the status that it has to get (null: any), and what a client does.
+// Each kind of call has a weight, an expected status (null: any), and the client's action.
 const KINDS = {
   unary: [2000, 200, () => call("mock", long(1500))],
   stream: [1000, 200, () => call("mock-events-100", { stream: true })],

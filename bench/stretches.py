@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How long one large body or answer holds its shard, and what a byte of it costs. All figures are processor time.
+"""How long one large request or response blocks its shard, and what a byte of it costs. All figures are processor time.
 
 usage: bench/stretches.py TOLLGATE [CASE-PART]
 
@@ -131,7 +131,7 @@ def read_answer(connection: http.client.HTTPConnection) -> int:
 
 
 def leave(connection: http.client.HTTPConnection) -> int:
-    """Returns when the gateway has left its provider too. There is no status."""
+    """Hangs up, and waits until the gateway has hung up on its provider too. Returns 0 as the status."""
     Provider.progress.acquire()
     connection.close()
     Provider.progress.acquire()

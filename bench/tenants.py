@@ -38,7 +38,7 @@ class Gateway:
         return body
 
     def ask(self, method: str, path: str, body: object = None, times: int = 1) -> dict[str, Any]:
-        """Sends the same call so many times, and returns the last answer."""
+        """Sends the same call repeatedly, and returns the last response."""
         text = "" if body is None else json.dumps(body)
         head = f"{method} /admin/{path} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {MASTER_KEY}\r\n"
         self.connection.sendall(f"{head}Content-Length: {len(text)}\r\n\r\n{text}".encode() * times)
@@ -92,7 +92,7 @@ def measure_changes(gateway: Gateway, times: int) -> None:
     ids: list[str] = []
     ask = gateway.ask
     print(f"start: {processor_ns(gateway.pid) / 1e6:.0f} ms, {rss_kib(gateway.pid) // 1024} MiB")
-    time.sleep(2)  # the first look at expiries and retention is no part of a change
+    time.sleep(2)  # keeps the first check of expiries and retention out of the figures
     ask("GET", "keys?limit=1")
     gateway.measure("make a key", times, lambda _: ids.append(ask("POST", "keys", {"name": "new"})["id"]))
     gateway.measure("change a key", times, lambda i: ask("PATCH", f"keys/{ids[i]}", {"limits": {"rpm": 10}}))

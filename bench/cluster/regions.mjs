@@ -86,7 +86,7 @@ async function withTightBudget({ nodes, traffic, budgets }, name, durationS, dur
   stop();
 }
 
-// Heads never rest under load. So all is healed once all are alive, and each holds what any held when the fault ended.
+// Heads keep moving under load. So the cluster is healed once all nodes are alive and hold what any held at the fault's end.
 async function heal({ nodes }, name) {
   const wanted = (await statuses(nodes)).flatMap(({ heads }) => heads).filter(({ have }) => have);
   const holds = ({ heads }) => wanted.every(({ origin, log, have }) => heads.some((head) => head.origin === origin && head.log === log && head.have >= have));
@@ -109,13 +109,13 @@ async function reportSending({ nodes }, load, durationS) {
   report(`sent by each node ${load}`, await measureSending(nodes, durationS, linkBytes));
 }
 
-// The plan's load is the third: each key is used once in 5 s at each node, and its usage is replicated.
+// The third load is the planned one: each key is used once in 5 s at each node, and its usage is replicated.
 async function addLoadByKind(run) {
   const { cluster, nodes, traffic } = run, plain = await makeKeys(nodes, "plain", ACTIVE_KEYS);
   const active = await makeKeys(nodes, "active", ACTIVE_KEYS, { workspace: "active", budget: AMPLE });
   const free = await makeKey(nodes[0], "free", { limits: { rpm: 100000 } });
   await cluster.converged();
-  await sleep(3000); // the news of the keys is still repeated
+  await sleep(3000); // the keys' records are still being repeated
   await reportSending(run, "without calls", PLAN.kindS / 2);
   const stopPlain = traffic.add(plain, ACTIVE_KEYS / 5);
   await reportSending(run, `with ${ACTIVE_KEYS} plain keys in use`, PLAN.kindS / 2);
@@ -129,7 +129,7 @@ async function addLoadByKind(run) {
   await reportSending(run, `with those, and ${RATE} calls a second on a rate limit`, PLAN.kindS);
 }
 
-// A key that is revoked meanwhile has to name the node that cannot know.
+// A revocation during the cut must list the cut-off node as unconfirmed.
 const cutRegion = (run) => withTightBudget(run, "the cut of region c", PLAN.cutS, async () => {
   const key = run.doomed.pop();
   ip("hub", "link set dev wan-c down");
@@ -244,7 +244,7 @@ async function checkReceipts({ nodes, traffic }) {
   report(`USD spent as each node tells, of ${usd} in receipts`, totals.join(" "), totals.every((total) => total === usd));
 }
 
-// What a budget has not paid for must still be spendable, but for what the crash left unaccounted. A part of a call's price buys none.
+// A budget's rest must still be spendable, except what the crash left unaccounted, rounded up to whole calls.
 async function checkBudgets({ nodes, traffic, provider, budgets }) {
   const unaccounted = (await rightsAt(nodes[0], "default")).unaccounted_usd;
   let missing = 0;

@@ -9,7 +9,7 @@ export const CALLS_A_USD = 1000;
 const TOKENS = 10;
 export const PRICE = `{ input: 0, output: ${1e6 / TOKENS / CALLS_A_USD} }`;
 
-// A call's only message is the name of its key. Each answer uses all the tokens that the call allows.
+// A call's only message is the name of its key. Each response uses all the tokens that the call allows.
 export async function startProvider(host) {
   const calls = new Map(), served = (name) => calls.get(name) ?? 0;
   const server = http.createServer(async (request, response) => {
@@ -26,7 +26,7 @@ export async function startProvider(host) {
   return { url: `http://${host}:${server.address().port}/v1`, served, close: () => server.close().closeAllConnections() };
 }
 
-// Calls at a steady rate, whatever the answers are. Nodes in `out` get none.
+// Sends calls at a steady rate, whatever the responses are. Nodes in `out` get none.
 export class Traffic {
   results = [];
   out = new Set();

@@ -14,7 +14,7 @@ const [build, oldBuild] = process.argv.slice(2).map((folder) => path.resolve(fol
 assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD");
 const ALLOWED = 12, CALLS_A_STEP = 40;
 
-// A token of an answer costs 0.001 USD.
+// An output token costs 0.001 USD.
 const settingsWith = (mock) => ({
   providers: [{ name: "own" }, { name: "test", base_url: `${mock.base}/v1`, credentials: [{ name: "one", api_key: "any" }] }],
   models: [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m", price: { input: 0, output: 1000 } },
@@ -43,7 +43,7 @@ async function expectAllowance(nodes, key, refusal) {
   assert.deepEqual([count(answers, 200), count(answers, refusal)], [ALLOWED, answers.length - ALLOWED]);
 }
 
-// Each makes something at `from`, under a new `name`, and returns a check of it at another node.
+// Each function makes something at `from`, under a new `name`, and returns a check of it at another node.
 const checks = {
   async "a key"(from, name) {
     const key = await makeKey(from, name);

@@ -1,4 +1,4 @@
-"""Joins TAP devices by a slow and lossy wire, for kernels without netem. TCP and UDP suffer alike."""
+"""Joins TAP devices by a slow and lossy link, for kernels without netem. It affects TCP and UDP alike."""
 
 import argparse
 import errno

@@ -35,7 +35,7 @@ def parse(text: str) -> Dump:
             if setting[1] == "fn":
                 function = (state["fl"], setting[2])
         elif cost := re.fullmatch(r"\d+ (\d+)", line):
-            # A function may begin with code inlined from a header, so any of its lines can show whose it is.
+            # A function may begin with code inlined from a header, so any of its lines can show its owner.
             if SIMULATION.search(state["fl"]):
                 dump.simulation.add(function)
             if LIBRARY.search(state["ob"]) or LIBRARY.search(state["fl"]):
