@@ -3,7 +3,7 @@
 
 struct text *json_put(struct text *json, const char *name)
 {
-	if (json->size && !strchr("{[:, \n", json->data[json->size - 1]))
+	if (json->size && !strchr("{[:,", json->data[json->size - 1]))
 		text_char(json, ',');
 	if (name) {
 		text_char(json, '"');

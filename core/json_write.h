@@ -2,8 +2,8 @@
  * Appends the members of JSON objects to a `struct text`. Each function writes the comma that is needed, the name and
  * the value. A NULL name writes an item of an array. Names are the program's own and are not escaped.
  *
- * The comma is decided by the last byte of the text, so a member that opens an empty text gets none. The hot path writes
- * literals instead, which is faster.
+ * The last byte of the text decides on the comma. An empty text gets none, and white space counts as the end of a
+ * value, since embedded JSON may end in it. The hot path writes literals instead, which is faster.
  */
 #ifndef CORE_JSON_WRITE_H
 #define CORE_JSON_WRITE_H

@@ -73,11 +73,17 @@ SPEC(large_content_is_read_elsewhere)
 		"\"request\":[1],\"request_truncated\":false,\"response\":[2]");
 }
 
+SPEC(content_that_ends_in_a_line_break_is_shown_as_json)
+{
+	check_page(admin_content_routes, SLICE("\1\3\4\0\0\0[1]\n[2]"), "\"request\":[1]\n,\"request_truncated\"");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_large_response_is_read_elsewhere),
 		TEST(large_content_is_read_elsewhere),
+		TEST(content_that_ends_in_a_line_break_is_shown_as_json),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
