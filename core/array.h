@@ -1,5 +1,4 @@
-/* Arrays on the heap that grow. An array is a pointer and a capacity, both zero at first. Its owner frees the pointer.
- */
+/* Growing arrays on the heap. An array is a pointer and a capacity, both zero at first. Its owner frees it. */
 #ifndef CORE_ARRAY_H
 #define CORE_ARRAY_H
 
