@@ -214,6 +214,12 @@ static int take_bytes(struct reading *r, struct slice bytes)
 	return rc;
 }
 
+/* Many servers end TLS without an alert. A caller that parses the body notices if it is cut, but a sink cannot. */
+static bool may_end_abruptly(const struct reading *r)
+{
+	return r->answer->status && !r->question->sink;
+}
+
 static int read_response(const struct connection *c, const struct http_question *question, struct http_answer *answer)
 {
 	static const struct http_limits limits = {PIECE_BYTES, HTTP_HEADERS_MAX, INT64_MAX};
@@ -232,7 +238,7 @@ static int read_response(const struct connection *c, const struct http_question 
 
 		if (n > 0)
 			rc = take_bytes(&r, slice_of(bytes, (size_t)n));
-		else if (n == 0 || (n == -ECONNRESET && answer->status)) /* Many servers end TLS without an alert. */
+		else if (n == 0 || (n == -ECONNRESET && may_end_abruptly(&r)))
 			rc = answer->status && http_parser_finish(r.parser) ? 0 : -EMSGSIZE;
 		else
 			rc = (int)n;

@@ -44,7 +44,7 @@ static const struct {
 	{"\r\n\r\n", -EMSGSIZE, 0, NULL},
 };
 
-enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
+enum { ROWS = sizeof(rows) / sizeof(rows[0]), BASE_BYTES = 32 };
 
 static void *serve_rows(void *listener)
 {
@@ -61,20 +61,28 @@ static void *serve_rows(void *listener)
 	return NULL;
 }
 
-static void test_responses(void **state)
+/* Returns a listener on a free port of the loopback interface, and writes its URL. */
+static int open_listener(char base[static BASE_BYTES])
 {
-	static const struct http_question question = {.method = "GET", .path = "/"};
 	struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	socklen_t address_bytes = sizeof(address);
 	int listener = socket(AF_INET, SOCK_STREAM, 0);
-	char base[32], why[HTTP_GET_WHY_BYTES];
-	pthread_t server;
 
-	(void)state;
 	assert_int_equal(bind(listener, (struct sockaddr *)&address, address_bytes), 0);
 	assert_int_equal(listen(listener, 1), 0);
 	assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &address_bytes), 0);
-	snprintf(base, sizeof(base), "http://127.0.0.1:%u", (unsigned)ntohs(address.sin_port));
+	snprintf(base, BASE_BYTES, "http://127.0.0.1:%u", (unsigned)ntohs(address.sin_port));
+	return listener;
+}
+
+static void test_responses(void **state)
+{
+	static const struct http_question question = {.method = "GET", .path = "/"};
+	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
+	int listener = open_listener(base);
+	pthread_t server;
+
+	(void)state;
 	assert_int_equal(pthread_create(&server, NULL, serve_rows, &listener), 0);
 	for (unsigned i = 0; i < ROWS; i++) {
 		struct http_answer answer;
@@ -93,10 +101,50 @@ static void test_responses(void **state)
 	close(listener);
 }
 
+struct download {
+	int listener, fd;
+	pthread_t server;
+};
+
+static void *begin_download(void *context)
+{
+	static const char response[] = "HTTP/1.1 200 OK\r\n\r\nx";
+	struct download *download = context;
+
+	download->fd = accept(download->listener, NULL, NULL);
+	send(download->fd, response, strlen(response), MSG_NOSIGNAL);
+	return NULL;
+}
+
+/* The request is unread, so closing the server's socket resets the connection. */
+static bool reset_download(void *context, const char *bytes, size_t size)
+{
+	struct download *download = context;
+
+	(void)bytes, (void)size;
+	pthread_join(download->server, NULL);
+	return close(download->fd) == 0;
+}
+
+static void test_a_download_that_is_reset_fails(void **state)
+{
+	char base[BASE_BYTES], why[HTTP_GET_WHY_BYTES];
+	struct download download = {.listener = open_listener(base)};
+	const struct http_question question = {
+		.method = "GET", .path = "/", .sink = reset_download, .sink_context = &download};
+	struct http_answer answer;
+
+	(void)state;
+	assert_int_equal(pthread_create(&download.server, NULL, begin_download, &download), 0);
+	assert_int_equal(http_ask(base, NULL, &question, &answer, why), -ECONNRESET);
+	close(download.listener);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_responses),
+		cmocka_unit_test(test_a_download_that_is_reset_fails),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
