@@ -1,6 +1,8 @@
 /* Prices, limits and budgets: all that a call asks an owner shard for. */
 #include "route/serve/model/tests/steps_test.h"
 
+#include "route/serve/model/internal.h"
+
 SPEC(price_refuses_what_a_budget_cannot_bound)
 {
 	chat("rich", CHAT("unpriced"));
@@ -120,6 +122,45 @@ SPEC(a_stream_with_only_a_budget_per_request_needs_no_owner_shard)
 	assert_int_equal(calls.worker.limits->metrics.messages, 0);
 }
 
+static void ignore_decision(struct limit_extension *extension)
+{
+	(void)extension;
+}
+
+/* The amounts are differences of prices that have a ceiling. */
+SPEC(a_negative_extension_reserves_nothing)
+{
+	struct limit_extension extension = {
+		.shard = calls.worker.limits, .nusd = -1, .balance_nusd = -1, .decided = ignore_decision};
+
+	chat("rich", CHAT("solo"));
+	owner_replies();
+	extension.subject = current_call()->base.limits.key.subject;
+	extension.day = call_day(&current_call()->base);
+	assert_int_equal(limit_extension_start(&extension), 0);
+	owner_replies();
+	assert_true(extension.granted);
+	assert_int_equal(extension.nusd, 0);
+	assert_int_equal(extension.balance_nusd, 0);
+	serve(0);
+}
+
+/* A replay takes both counts from stored facts, which may hold any number. */
+SPEC(output_and_prediction_that_overflow_cost_the_most)
+{
+	struct model_settings model;
+	struct model_call *call;
+
+	chat("rich", CHAT("solo"));
+	owner_replies();
+	call = current_call();
+	model = *call->plan.candidates[0].model;
+	model.max_output_tokens = 0;
+	call->budget.predicted_tokens = 1;
+	assert_int_equal(price_most_nusd(call, &model, 0, UINT64_MAX), BUDGET_REQUEST_MAX_NUSD);
+	serve(0);
+}
+
 int admission_tests(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -132,6 +173,8 @@ int admission_tests(void)
 		TEST(a_stream_pauses_until_more_is_reserved),
 		TEST(a_stream_ends_where_its_budget_does),
 		TEST(a_stream_with_only_a_budget_per_request_needs_no_owner_shard),
+		TEST(a_negative_extension_reserves_nothing),
+		TEST(output_and_prediction_that_overflow_cost_the_most),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
