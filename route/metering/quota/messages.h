@@ -16,7 +16,7 @@ struct quota_grant {
 	struct limit_answer answer;
 };
 
-/* A reader sets `failed` for a value out of its range. Names point into the message. */
+/* A reader sets `bad` for a value out of its range. Names point into the message. */
 void quota_put_ask(struct packer *out, const struct quota_ask *ask);
 void quota_take_ask(struct unpacker *in, struct quota_ask *ask);
 void quota_put_grant(struct packer *out, const struct quota_grant *grant, uint64_t now_ns);
