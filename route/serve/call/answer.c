@@ -44,10 +44,10 @@ enum call_step step_abandon(struct call *call)
 static void withhold(struct call *call)
 {
 	call->outcome = OUTCOME_FAILED;
-	call->error = call_error_not_stored(call->receipt.stream,
-		call->receipt.stream
-			? SLICE("The answer's receipt could not be stored, so the stream was not completed.")
-			: SLICE("The answer's receipt could not be stored, so the answer was withheld."));
+	call->error = call_error_not_stored(
+		call, call->receipt.stream
+			      ? SLICE("The answer's receipt could not be stored, so the stream was not completed.")
+			      : SLICE("The answer's receipt could not be stored, so the answer was withheld."));
 	prepare_error(call);
 }
 

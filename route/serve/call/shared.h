@@ -31,12 +31,12 @@ static inline bool call_has_guardrails(const struct call *call)
 }
 
 /* The response was paid for, so SDKs must not send the request again. */
-static inline struct api_error call_error_not_stored(bool stream, struct slice message)
+static inline struct api_error call_error_not_stored(const struct call *call, struct slice message)
 {
 	return (struct api_error){.status = 503,
 		.code = SLICE("store_not_writable"),
 		.message = message,
-		.retry_after_s = stream ? 0 : 1,
+		.retry_after_s = call->request->head_sent ? 0 : 1,
 		.final = true};
 }
 

@@ -263,7 +263,7 @@ enum call_step step_guard_answer_woken(struct call *base)
 		return guard_hook_replied(base);
 	if (call->guard->session_map->result < 0)
 		return call_fail(
-			base, call_error_not_stored(call, SLICE("The session's placeholders could not be stored.")));
+			base, call_error_not_stored(base, SLICE("The session's placeholders could not be stored.")));
 	return CALL_NEXT;
 }
 

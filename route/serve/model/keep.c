@@ -121,8 +121,7 @@ static enum call_step fail_lost_turn(struct model_call *call)
 {
 	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
 
-	return call_fail(
-		&call->base, call_error_not_stored(call->payload.stream, why_turn_is_lost(call, kept->result)));
+	return call_fail(&call->base, call_error_not_stored(&call->base, why_turn_is_lost(call, kept->result)));
 }
 
 static enum call_step write_session(struct call *base)
