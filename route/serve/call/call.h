@@ -37,7 +37,7 @@ struct call_kind {
 	bool (*offload)(struct call *call);
 	/* The tokens to reserve of a limit that counts them. */
 	uint64_t (*tokens)(const struct call *call, const struct limit_request *limit);
-	/* The budgets had no room for the first `count` prices, and reserved the next one. */
+	/* The budgets had no room for the first `count` prices, and reserved the next one. Required with several. */
 	void (*skip_prices)(struct call *call, unsigned count);
 	/* Completes `use` before the shared limits are settled, and settles the kind's own. May be repeated. */
 	void (*settle)(struct call *call, struct limit_use *use);

@@ -68,6 +68,21 @@ enum call_step step_find_limits(struct call *call)
 	return CALL_NEXT;
 }
 
+enum call_step limits_set_price(struct call *call, int64_t most_nusd)
+{
+	struct limit_request *key = &call->limits.key;
+	struct limit_price *price = arena_alloc(&call->request->arena, sizeof(*price));
+
+	if (!price || step_find_limits(call) == CALL_REFUSE)
+		return call_refuse_memory(call);
+	if (key->subject->per_request_nusd >= 0 && most_nusd > key->subject->per_request_nusd)
+		return limit_refuse_per_request(call, most_nusd);
+	*price = (struct limit_price){.nusd = most_nusd};
+	if (key->subject->has_budget)
+		key->ask = (struct limit_ask){.prices = price, .price_count = 1, .nusd = most_nusd};
+	return CALL_NEXT;
+}
+
 enum call_step limits_count_refusal(struct call *call)
 {
 	call->limits.only_counted = true;

@@ -38,6 +38,7 @@ static const char settings_yaml[] =
 	"    budget: { daily_usd: 100, reserve_output_tokens: 300 } }\n"
 	"- { name: poor, secret: poor, budget: { daily_usd: 0.001, reserve_output_tokens: 300 } }\n"
 	"- { name: capped, secret: capped, budget: { per_request_usd: 0.003, reserve_output_tokens: 300 } }\n"
+	"- { name: tiny, secret: tiny, budget: { per_request_usd: 0.0005 } }\n"
 	"projects:\n"
 	"- id: p\n"
 	"  endpoints:\n"

@@ -87,6 +87,14 @@ SPEC(a_budget_is_reserved_and_settled_until_it_refuses)
 	assert_int_equal(calls.metrics.cost_nusd, 2 * TOOL_COST_NUSD);
 }
 
+SPEC(a_price_above_the_budget_for_one_request_is_refused)
+{
+	post("tiny", "");
+	check_end(402, "may cost 0.0005 USD", 0);
+	assert_false(tool()->started);
+	serve("capped", "");
+}
+
 static void revoke_key(void)
 {
 	((struct key_settings *)(uintptr_t)client.request->key)->revoked_at_ns = clock_wall_ns();
@@ -142,6 +150,7 @@ int main(void)
 		TEST(a_rate_limit_admits_one_call_a_minute),
 		TEST_WITH(the_limit_of_an_address_holds, "http: { limits_per_ip: { rpm: 1 } }"),
 		TEST(a_budget_is_reserved_and_settled_until_it_refuses),
+		TEST(a_price_above_the_budget_for_one_request_is_refused),
 		TEST(a_revoked_key_cuts_a_running_call_and_pays_for_it),
 		TEST(a_client_that_leaves_pays_for_what_ran),
 		TEST(the_response_waits_for_its_receipt),

@@ -3,19 +3,7 @@
 
 static enum call_step price(struct call *call)
 {
-	struct tool_call *tool = tool_call_of(call);
-	int64_t per_request_nusd;
-
-	if (step_find_limits(call) == CALL_REFUSE)
-		return CALL_REFUSE;
-	per_request_nusd = call->limits.key.subject->per_request_nusd;
-	if (per_request_nusd >= 0 && TOOL_MOST_NUSD > per_request_nusd)
-		return limit_refuse_per_request(call, TOOL_MOST_NUSD);
-	tool->price = (struct limit_price){.nusd = TOOL_MOST_NUSD};
-	if (call->limits.key.subject->has_budget)
-		call->limits.key.ask =
-			(struct limit_ask){.prices = &tool->price, .price_count = 1, .nusd = TOOL_MOST_NUSD};
-	return CALL_NEXT;
+	return limits_set_price(call, TOOL_MOST_NUSD);
 }
 
 static enum call_step start_tool(struct call *call)

@@ -10,7 +10,6 @@ enum { TOOL_MOST_NUSD = 600000, TOOL_COST_NUSD = 300000 };
 
 struct tool_call {
 	struct call base;
-	struct limit_price price;
 	bool started, running;
 };
 
