@@ -53,6 +53,19 @@ bool call_wake(struct call *call, enum call_step step)
 	return true;
 }
 
+static void on_kept(struct kept *kept)
+{
+	struct call *call = ((struct request *)kept->scope.user)->handler;
+
+	call_wake(call, call->kept_step);
+}
+
+kept_done *call_kept_waker(struct call *call)
+{
+	call->kept_step = (uint8_t)call->step;
+	return on_kept;
+}
+
 void call_resume(struct call *call, call_step_function *function)
 {
 	assert(call->waiting);

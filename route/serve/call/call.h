@@ -84,7 +84,8 @@ struct call {
 	struct call_shard *shard;
 	enum call_step step;
 	bool waiting;
-	struct list link; /* in shard->revocation */
+	uint8_t kept_step; /* enum call_step: see call_kept_waker() */
+	struct list link;  /* in shard->revocation */
 	struct call_body body;
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
 	struct slice own_tag;     /* the gateway's own tag, with the value "true"; empty: none */
@@ -117,6 +118,9 @@ void call_start(struct call *call, enum call_step first);
 /* What `step` waited for has happened. False: the call does not wait there any more. */
 bool call_wake(struct call *call, enum call_step step);
 void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
+
+/* Returns the done() for an operation on a kept row. It wakes the current step, if the call still waits there. */
+kept_done *call_kept_waker(struct call *call);
 
 /* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
 void call_interrupt(struct call *call, enum call_step way_out);

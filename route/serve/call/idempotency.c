@@ -3,11 +3,6 @@
 
 #include "route/content/kept/idempotency.h"
 
-static void wake_claim(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_CLAIM);
-}
-
 static struct slice idempotency_key(const struct call *call)
 {
 	return request_header(call->request, SLICE("idempotency-key"));
@@ -21,7 +16,8 @@ static enum call_step hash_request(struct call *call)
 
 static enum call_step claim_key(struct call *call)
 {
-	return step_after_kept(idempotency_claim(call->idempotency, idempotency_key(call), wake_claim, &call->error));
+	return step_after_kept(
+		idempotency_claim(call->idempotency, idempotency_key(call), call_kept_waker(call), &call->error));
 }
 
 enum call_step step_claim(struct call *call)
@@ -55,11 +51,6 @@ enum call_step step_claimed(struct call *call)
 	return CALL_RECEIPT;
 }
 
-static void wake_keep_replay(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_KEEP_REPLAY);
-}
-
 static enum call_step write_replay(struct call *call)
 {
 	const struct iovec last = iovec_of(call->last_bytes);
@@ -73,7 +64,7 @@ static enum call_step write_replay(struct call *call)
 
 static enum call_step keep_replay(struct call *call)
 {
-	return idempotency_keep(call->idempotency, wake_keep_replay) ? CALL_WAIT : CALL_NEXT;
+	return idempotency_keep(call->idempotency, call_kept_waker(call)) ? CALL_WAIT : CALL_NEXT;
 }
 
 enum call_step step_keep_replay(struct call *call)

@@ -40,13 +40,6 @@ static inline struct api_error call_error_not_stored(const struct call *call, st
 		.final = true};
 }
 
-static inline struct call *call_of_kept(const struct kept *kept)
-{
-	const struct request *request = kept->scope.user;
-
-	return request->handler;
-}
-
 static inline enum call_step step_after_kept(enum kept_progress progress)
 {
 	static const enum call_step steps[] = {

@@ -74,6 +74,7 @@ enum cache_found cache_found(struct model_call *call);                     /* ju
 enum cache_found cache_judge(struct model_call *call, struct slice value); /* the same for `value` */
 bool cache_accepts(struct model_call *call, bool complete);                /* checks `entry`; sets model and provider */
 enum call_step cache_serve(struct model_call *call, enum cache_status status); /* serves a usable entry */
+void cache_wake(void *user); /* the current step of the call whose scope has this `user` */
 struct cache_access cache_access_of(struct request *request);
 uint64_t cache_workspace_created_ns(const struct request *request);
 

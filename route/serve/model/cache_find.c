@@ -275,7 +275,7 @@ enum cache_found cache_judge(struct model_call *call, struct slice value)
 
 /* ---- looking it up ---- */
 
-static void on_fetched(void *user)
+void cache_wake(void *user)
 {
 	struct model_call *call = call_of_scope(user);
 
@@ -296,7 +296,7 @@ static enum call_step start_read(struct model_call *call, struct cache_item *ite
 	read->access = &cache->access;
 	read->items = items;
 	read->count = count;
-	read->done = on_fetched;
+	read->done = cache_wake;
 	read->shares = shares;
 	cache->read_wall_ns = shard_wall_ns(call->request->worker->shard);
 	return cache_read_start(read) ? CALL_NEXT : CALL_WAIT;

@@ -10,13 +10,6 @@ enum {
 	FOLLOWED_BYTES_MAX = 32 << 20,
 };
 
-static struct call_shard *shard_at(const struct services *services, unsigned index)
-{
-	struct worker *worker = atomic_load(&services->workers[index]);
-
-	return worker ? call_shard_of(worker) : NULL;
-}
-
 static bool is_followed(const struct call_cache *cache)
 {
 	return cache->flight && cache->flight->follower_count;
@@ -139,13 +132,6 @@ bool cache_record(struct model_call *call, struct slice bytes)
 
 /* ---- joining ---- */
 
-static void on_changed(void *user)
-{
-	struct model_call *call = call_of_scope(user);
-
-	call_wake(&call->base, call->base.step);
-}
-
 /* A provider's total_ms may have run out while the call followed another. */
 static enum call_step call_provider(struct model_call *call)
 {
@@ -161,8 +147,8 @@ static __attribute__((noinline)) enum call_step join(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
 	const struct services *services = call->request->worker->services;
-	struct call_shard *owner =
-		shard_at(services, cache_key_word(&cache->key, KEY_WORD_SHARD) % services->shard_count);
+	struct worker *owner =
+		atomic_load(&services->workers[cache_key_word(&cache->key, KEY_WORD_SHARD) % services->shard_count]);
 
 	if (owner && cache->reads && cache->flight_count++ < FLIGHTS_MAX)
 		cache->flight = arena_alloc(&call->request->arena, sizeof(*cache->flight));
@@ -170,9 +156,9 @@ static __attribute__((noinline)) enum call_step join(struct model_call *call)
 		return call_provider(call);
 	*cache->flight = (struct flight){.scope = &cache->access.scope,
 		.key = cache->key,
-		.owner = owner->worker.shard,
-		.table = &owner->models->cache->flights,
-		.changed = on_changed,
+		.owner = owner->shard,
+		.table = &call_shard_of(owner)->models->cache->flights,
+		.changed = cache_wake,
 		.followers_changed = on_followers_changed};
 	timer_init(&cache->timer, look_at_followers);
 	flight_join(cache->flight);

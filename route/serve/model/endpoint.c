@@ -81,11 +81,6 @@ static enum call_step write_request(struct model_call *call, struct endpoint_cal
 	return CALL_NEXT;
 }
 
-static void wake_endpoint(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_ENDPOINT);
-}
-
 static bool has_session(const struct model_call *call)
 {
 	return call->base.endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
@@ -118,7 +113,7 @@ static enum call_step open_session(struct call *base)
 	if (!call->session)
 		return call_refuse_memory(base);
 	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = base->endpoint};
-	next = step_after_kept(session_open(call->session, id, wake_endpoint, &base->error));
+	next = step_after_kept(session_open(call->session, id, call_kept_waker(base), &base->error));
 	return next == CALL_NEXT ? continue_session(call) : next;
 }
 

@@ -188,11 +188,6 @@ static void restore(struct model_call *call)
 		answer->restored = whole_of_json(call, own->content);
 }
 
-static void wake_answer(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_GUARD_ANSWER);
-}
-
 /* The map is written just before the session's own row, and must last at least as long. */
 static enum call_step keep_session_map(struct model_call *call)
 {
@@ -201,7 +196,7 @@ static enum call_step keep_session_map(struct model_call *call)
 	if (!row.data)
 		return call_fail(&call->base, api_error_no_memory());
 	kept_put(call->guard->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
-		wake_answer);
+		call_kept_waker(&call->base));
 	return CALL_WAIT;
 }
 

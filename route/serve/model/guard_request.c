@@ -192,11 +192,6 @@ static enum call_step check(struct model_call *call)
 
 /* ---- a session's placeholders, which outlive the messages that it drops ---- */
 
-static void wake_guard(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_GUARD);
-}
-
 static enum call_step ask_for_session_map(struct model_call *call)
 {
 	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
@@ -210,7 +205,7 @@ static enum call_step ask_for_session_map(struct model_call *call)
 	call->guard->session_map = kept;
 	if (!call->session->history.data)
 		return check(call);
-	kept_get(kept, wake_guard);
+	kept_get(kept, call_kept_waker(&call->base));
 	return CALL_WAIT;
 }
 

@@ -26,11 +26,6 @@ enum call_step step_model_keep_replay(struct call *base)
 
 /* ---- conversations and sessions ---- */
 
-static void wake_recall(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_EXPAND_REFERENCES);
-}
-
 static enum call_step find_reference(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -46,7 +41,7 @@ static enum call_step ask_for_reference(struct call *base)
 
 	if (!call->payload.conversation->wants_row)
 		return CALL_NEXT;
-	conversation_ask(call->payload.conversation, wake_recall);
+	conversation_ask(call->payload.conversation, call_kept_waker(base));
 	return CALL_WAIT;
 }
 
@@ -80,11 +75,6 @@ enum call_step step_references_expanded(struct call *base)
 	const struct kept *kept = &call->payload.conversation->kept;
 
 	return call_offload(base, call->payload.body.size + kept->inherited.size + kept->found.size, merge_found, NULL);
-}
-
-static void wake_keep_turn(struct kept *kept)
-{
-	call_wake(call_of_kept(kept), CALL_KEEP_TURN);
 }
 
 static struct slice streamed_text(struct model_call *call)
@@ -144,7 +134,7 @@ static enum call_step keep_session(struct call *base)
 
 	if (call->session->kept.result < 0)
 		return fail_lost_turn(call);
-	return session_keep(call->session, wake_keep_turn) ? CALL_WAIT : CALL_NEXT;
+	return session_keep(call->session, call_kept_waker(base)) ? CALL_WAIT : CALL_NEXT;
 }
 
 static enum call_step write_conversation(struct call *base)
@@ -174,7 +164,7 @@ static enum call_step keep_conversation(struct call *base)
 
 	if (call->payload.conversation->kept.result < 0)
 		return fail_lost_turn(call);
-	conversation_keep(call->payload.conversation, wake_keep_turn);
+	conversation_keep(call->payload.conversation, call_kept_waker(base));
 	return CALL_WAIT;
 }
 
