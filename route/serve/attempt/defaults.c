@@ -57,8 +57,7 @@ static struct slice merge(const struct payload *payload, const struct iovec *bod
 	struct slice list;
 
 	text_char(&both, '[');
-	for (unsigned i = 0; i < count; i++)
-		text_add(&both, slice_of(body[i].iov_base, body[i].iov_len));
+	text_add_pieces(&both, body, count);
 	text_char(&both, ',');
 	text_string(&both, defaults);
 	text_char(&both, ']');

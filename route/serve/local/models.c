@@ -127,16 +127,12 @@ static void print_model(const struct request *request, struct text *text)
 
 static void page_model(struct request *request)
 {
-	struct api_error error = {.status = 404,
-		.code = SLICE("model_not_found"),
-		.param = SLICE("model"),
-		.message = SLICE("There is no model of this name. GET /v1/models lists them.")};
-
 	request->argument = request_unescape(request, request->argument);
 	if (is_shown(request, model_index_find(request->snapshot->model_index, request->argument)))
 		request_answer_printed(request, MEDIA_JSON, print_model);
 	else
-		request_refuse(request, &error);
+		page_refuse(request, 404, SLICE("model_not_found"),
+			SLICE("There is no model of this name. GET /v1/models lists them."), SLICE("model"));
 }
 
 const struct route page_models_routes[] = {

@@ -42,10 +42,6 @@ static void refuse_expired_receipt(struct request *request, uint32_t days)
 
 static void refuse_receipt(struct request *request)
 {
-	struct api_error error = {.status = 404,
-		.code = SLICE("receipt_not_found"),
-		.message = SLICE(
-			"There is no receipt of this id. An id looks like req_01J... and comes in x-request-id.")};
 	uint32_t days = receipts_days(request);
 	struct ulid id;
 
@@ -53,7 +49,9 @@ static void refuse_receipt(struct request *request)
 		ulid_wall_ns(&id) + days * NS_PER_DAY <= request->received_wall_ns)
 		refuse_expired_receipt(request, days);
 	else
-		request_refuse(request, &error);
+		page_refuse(request, 404, SLICE("receipt_not_found"),
+			SLICE("There is no receipt of this id. An id looks like req_01J... and comes in x-request-id."),
+			SLICE_NONE);
 }
 
 void page_refuse_store(struct request *request)

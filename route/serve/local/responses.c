@@ -18,11 +18,8 @@ struct page {
 
 static void refuse_not_found(struct request *request)
 {
-	struct api_error error = {.status = 404,
-		.code = SLICE("response_not_found"),
-		.message = SLICE("This API key has no response of this id, or its time is over.")};
-
-	request_refuse(request, &error);
+	page_refuse(request, 404, SLICE("response_not_found"),
+		SLICE("This API key has no response of this id, or its time is over."), SLICE_NONE);
 }
 
 static struct slice write_items(struct request *request, struct slice inherited, struct slice input)

@@ -99,7 +99,8 @@ void cache_end(struct model_call *call); /* runs before the receipt, however the
 
 /* cache_vectors.c */
 bool cache_vectors_open(struct model_call *call); /* needs the payload in the view; false: not cacheable */
-call_step_function cache_vectors_fetch, cache_vectors_found;
+enum call_step cache_vectors_fetch(struct model_call *call);
+call_step_function cache_vectors_found;
 enum call_step cache_vectors_answer(
 	struct model_call *call, call_step_function *then); /* `entry` has the new vectors */
 void cache_vectors_put(struct model_call *call);

@@ -350,7 +350,7 @@ enum call_step step_cache_find(struct call *base)
 	enum call_step next;
 
 	cache->version = cache_version(cache->access.versions, &cache->key);
-	next = cache->vectors ? cache_vectors_fetch(base) : cache_fetch(call, &cache->key);
+	next = cache->vectors ? cache_vectors_fetch(call) : cache_fetch(call, &cache->key);
 	return next == CALL_NEXT ? step_cache_found(base) : next;
 }
 

@@ -59,10 +59,8 @@ bool cache_vectors_open(struct model_call *call)
 	return true;
 }
 
-enum call_step cache_vectors_fetch(struct call *base)
+enum call_step cache_vectors_fetch(struct model_call *call)
 {
-	struct model_call *call = model_call_of(base);
-
 	return cache_fetch_items(call, call->cache->vectors->items, call->cache->vectors->count);
 }
 

@@ -66,11 +66,9 @@ static int copy_outputs(struct model_call *call, struct slice outputs[static CHA
 	if (json_parse_pieces(json, arena, call->base.response.body, call->base.response.body_count))
 		return -ENOMEM;
 	choices = json_member(json, 0, SLICE("choices"));
-	for (json_ref c = choices == JSON_NONE ? JSON_NONE : json_first(json, choices);
-		c != JSON_NONE && count < CHAT_CHOICES_MAX; c = json_next(json, c)) {
-		json_ref message = json_member(json, c, SLICE("message"));
-		struct slice content =
-			message == JSON_NONE ? SLICE_NONE : chat_member_text(json, message, SLICE("content"));
+	for (json_ref c = chat_first(json, choices); c != JSON_NONE && count < CHAT_CHOICES_MAX;
+		c = json_next(json, c)) {
+		struct slice content = chat_member_text(json, json_member(json, c, SLICE("message")), SLICE("content"));
 
 		if (!content.data)
 			continue;

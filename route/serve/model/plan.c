@@ -39,9 +39,7 @@ static unsigned place_in(const struct json_parser *json, json_ref list, const ch
 {
 	unsigned place = 0;
 
-	if (list == JSON_NONE)
-		return UINT_MAX;
-	for (json_ref m = json_first(json, list); m != JSON_NONE; m = json_next(json, m), place++)
+	for (json_ref m = chat_first(json, list); m != JSON_NONE; m = json_next(json, m), place++)
 		if (slice_equal(json_string(json, m), slice_of_string(name)))
 			return place;
 	return UINT_MAX;

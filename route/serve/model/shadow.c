@@ -27,16 +27,11 @@ static struct slice join_texts(struct model_call *call, json_ref parts)
 /* Returns the content of a chat completion's first choice, or of a message. */
 static json_ref content_of(const struct json_parser *json, enum api api)
 {
-	json_ref at = 0;
+	json_ref message = 0;
 
-	if (api == API_CHAT_COMPLETIONS) {
-		at = json_member(json, at, SLICE("choices"));
-		at = at != JSON_NONE && json_type(json, at) == JSON_ARRAY ? json_first(json, at) : JSON_NONE;
-		at = at != JSON_NONE && json_type(json, at) == JSON_OBJECT ? json_member(json, at, SLICE("message"))
-									   : JSON_NONE;
-	}
-	return at != JSON_NONE && json_type(json, at) == JSON_OBJECT ? json_member(json, at, SLICE("content"))
-								     : JSON_NONE;
+	if (api == API_CHAT_COMPLETIONS)
+		message = json_member(json, chat_first(json, json_member(json, 0, SLICE("choices"))), SLICE("message"));
+	return json_member(json, message, SLICE("content"));
 }
 
 /* The model's text before guardrails. Takes the view. NULL data: there is no text, or out of memory. */
@@ -53,7 +48,7 @@ static struct slice text_of_answer(struct model_call *call)
 		return SLICE_NONE;
 	if (json_type(json, content) == JSON_ARRAY)
 		return join_texts(call, content);
-	return json_type(json, content) == JSON_STRING ? json_string(json, content) : SLICE_NONE;
+	return json_string(json, content);
 }
 
 /* ---- a shadow's life ---- */
