@@ -54,16 +54,6 @@ static uint64_t full_dimensions(struct slice model)
 	return 0;
 }
 
-/* A list of numbers is the tokens of one text. */
-static uint64_t count_inputs(const struct json_parser *json)
-{
-	json_ref input = json_member(json, 0, SLICE("input"));
-
-	if (input == JSON_NONE || json_type(json, input) != JSON_ARRAY || !json_count(json, input))
-		return 1;
-	return json_type(json, json_first(json, input)) == JSON_NUMBER ? 1 : json_count(json, input);
-}
-
 /* A lower bound on one vector's bytes in the response, so that no servable request is refused. 0: unknown. */
 static uint64_t vector_bytes(const struct attempt *attempt)
 {
@@ -84,7 +74,7 @@ static uint64_t vector_bytes(const struct attempt *attempt)
 int vectors_check_size(struct attempt *attempt)
 {
 	enum { MESSAGE_BYTES = 256 };
-	uint64_t each_bytes = vector_bytes(attempt), inputs = count_inputs(attempt->payload->json);
+	uint64_t each_bytes = vector_bytes(attempt), inputs = attempt->payload->counts.prompts;
 	uint64_t max_bytes = attempt->request->settings->http.max_body_bytes;
 	struct text message;
 

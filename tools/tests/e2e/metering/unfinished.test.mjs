@@ -212,6 +212,7 @@ const leaving = {
     }
     for (const more of [{ encoding_format: "base64", dimensions: 3000 }, { dimensions: 256 }]) assert.equal((await batch(2048, more)).status, 200);
     assert.equal((await batch(2040, { encoding_format: "base64" })).status, 200);
+    assert.equal((await batch(1, { input: Array(8000).fill(1234) })).status, 200, "a list of token ids is one text");
   },
 
   // The suite's end stops the gateway, and expects that it exits in order.
