@@ -23,18 +23,13 @@ struct vectors {
 	bool usage_missing;
 };
 
-static struct slice model_of(const struct attempt *attempt)
-{
-	return slice_of_string(attempt->candidate->deployment->upstream_model);
-}
-
 int vectors_open(struct attempt *attempt)
 {
 	if (!attempt->vectors)
 		attempt->vectors = arena_zalloc(&attempt->request->arena, sizeof(*attempt->vectors));
 	if (!attempt->vectors)
 		return -ENOMEM;
-	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, model_of(attempt));
+	attempt->vectors->dialect = dialect_embeddings(attempt->candidate->dialect, attempt_upstream_model(attempt));
 	attempt->vectors->batch.base64 = embeddings_want_base64(attempt->payload->json);
 	return attempt->vectors->dialect != NULL;
 }
@@ -60,7 +55,7 @@ static uint64_t vector_bytes(const struct attempt *attempt)
 	enum { ENTRY_BYTES = 46, NUMBER_BYTES = 11 }; /* {"object":"embedding","index":0,"embedding":""} 0.01234567, */
 	const struct json_parser *json = attempt->payload->json;
 	json_ref asked = json_member(json, 0, SLICE("dimensions"));
-	uint64_t dimensions = full_dimensions(model_of(attempt));
+	uint64_t dimensions = full_dimensions(attempt_upstream_model(attempt));
 	int64_t fewer;
 
 	if (!dimensions)
@@ -122,7 +117,7 @@ int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct 
 	if (vectors->batch.input_type.data && !vectors->dialect->takes_input_type)
 		chat_drop(dropped, SLICE("input_type"));
 	return vectors->dialect->write_request(
-		payload->json, &vectors->batch, model_of(attempt), body, &payload->problem);
+		payload->json, &vectors->batch, attempt_upstream_model(attempt), body, &payload->problem);
 }
 
 static struct usage usage_of_batch(const struct attempt *attempt)

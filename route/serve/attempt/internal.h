@@ -9,6 +9,11 @@
 #include "route/serve/attempt/attempt.h"
 #include "route/providers/dialects/errors.h"
 
+static inline struct slice attempt_upstream_model(const struct attempt *attempt)
+{
+	return slice_of_string(attempt->candidate->deployment->upstream_model);
+}
+
 #define SUMMARY_MEMBER "\"x-llm-gateway\":"
 
 /* usage.c */

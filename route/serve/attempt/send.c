@@ -19,11 +19,6 @@ enum { DROPPED_BYTES = 256, GROWTHS_MAX = 5 };
 
 static_assert((int)FORM_PIECES_MAX <= (int)JSON_PIECES_MAX, "a form fits attempt->body");
 
-static struct slice upstream_model(const struct attempt *attempt)
-{
-	return slice_of_string(attempt->candidate->deployment->upstream_model);
-}
-
 static struct slice quoted(const struct attempt *attempt, const char *name, struct slice prepared)
 {
 	return prepared.data ? prepared : arena_quote(&attempt->request->arena, slice_of_string(name));
@@ -300,7 +295,7 @@ static int write_embeddings(struct attempt *attempt)
 static int write_form(struct attempt *attempt)
 {
 	struct upload *upload = attempt->payload->upload;
-	int count = form_write(attempt->payload->form, &attempt->request->arena, upstream_model(attempt),
+	int count = form_write(attempt->payload->form, &attempt->request->arena, attempt_upstream_model(attempt),
 		upload != NULL, attempt->body);
 
 	if (count < 0)
@@ -369,7 +364,7 @@ static int write_head(struct attempt *attempt)
 		.credential = attempt->candidate->credential,
 		.dialect = attempt->candidate->dialect,
 		.api = payload->api,
-		.model = upstream_model(attempt),
+		.model = attempt_upstream_model(attempt),
 		.stream = payload->stream,
 		.body_bytes = iovec_bytes(attempt->body, attempt->http.body_count) +
 			      (payload->upload ? payload->upload->announced_bytes : 0),
