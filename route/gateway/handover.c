@@ -105,7 +105,9 @@ static bool is_page(const struct http_request *http)
 {
 	const struct request *request = http->user;
 
-	return request && request->route && !request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request));
+	if (!request || !request->route)
+		return false;
+	return request->waits || (!request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request)));
 }
 
 static void find_pages(struct gateway_shard *gs, void *found)
@@ -115,7 +117,7 @@ static void find_pages(struct gateway_shard *gs, void *found)
 		*(bool *)found = true;
 }
 
-/* Queries and admin changes need the databases, so those under way get a moment to finish. */
+/* Queries, admin changes and lookups of unknown keys need the databases, so those under way get a moment to finish. */
 static void wait_for_pages(struct gateway *gateway)
 {
 	uint64_t deadline_ns = clock_monotonic_ns() + PAGES_WAIT_NS;
