@@ -265,7 +265,6 @@ bool limit_bind_upstream(const struct limit_binder *binder)
 	if (!subjects)
 		return false;
 	*table = (struct limit_table){.subjects = table->subjects,
-		.has_residency = table->has_residency,
 		.first_credential = (unsigned *)(void *)(subjects + count),
 		.credential_count = credentials,
 		.memory = subjects};

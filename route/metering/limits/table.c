@@ -70,7 +70,6 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 
 	if (!group)
 		return false;
-	binder->table->has_residency |= workspace->residency != NULL;
 	group->anybody.workspace = workspace->id;
 	group->balance.allowances = (struct allowance *)(void *)&group->tags[workspace->tag_budget_count];
 	b.subject = &group->subject;
