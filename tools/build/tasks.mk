@@ -34,7 +34,8 @@ setup-promtool:
 setup-embedder:
 	$(Q)$(try_embedder)
 
-test test-long: began_s := $(shell date +%s)
+# Make expands this when a recipe begins, so `make test test-long` times each goal by itself.
+began_s = $(shell date +%s)
 tested := $(addprefix $B/,tollgate mockllm sim reference backfill pairs embedder.table)
 
 test:
