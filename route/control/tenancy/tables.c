@@ -155,7 +155,7 @@ static bool fail_at(struct loading *loading, struct slice id, int result)
 	else
 		snprintf(loading->why, loading->why_bytes,
 			"the stored %s \"%.*s\" cannot be read: was it written by a newer tollgate%s?", loading->name,
-			(int)id.size, id.data, CONFIG(HYPERSCAN) ? "" : ", or has it guardrails that need CONFIG_HYPERSCAN");
+			(int)id.size, id.data, CONFIG(HYPERSCAN) ? "" : ", or do its guardrails need CONFIG_HYPERSCAN");
 	return false;
 }
 

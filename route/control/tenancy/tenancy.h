@@ -4,7 +4,7 @@
  * the other. A change is made in this order:
  *
  *   checked -> a configuration with it is made -> row and audit record are durable -> it is current on every shard
- *   -> in a cluster, the other members confirm it (objects/replicator.h) -> answered
+ *   -> in a cluster, the other members confirm it (replication/replicator.h) -> answered
  *
  * so whoever got the answer finds it everywhere and after any crash, and one that was refused has changed nothing. A
  * reload takes the same way, so the two never overtake each other.
