@@ -15,7 +15,7 @@ struct limit_table {
 	const struct limit_subject *endpoints, *addresses; /* NULL: none is limited. Endpoints are by their number. */
 	unsigned *first_credential;                        /* by the provider's index */
 	unsigned credential_count;
-	void *memory;       /* holds all but `subjects`; NULL: an earlier table owns it, and outlives this one */
+	void *memory; /* holds all but `subjects`; NULL: an earlier table owns it, and outlives this one */
 };
 
 struct limit_binder {
