@@ -78,4 +78,14 @@ static inline struct slice slice_cut(struct slice *rest, char separator)
 	return first;
 }
 
+/* Removes spaces and tabs from both ends. */
+static inline struct slice slice_trim(struct slice s)
+{
+	while (s.size && (s.data[s.size - 1] == ' ' || s.data[s.size - 1] == '\t'))
+		s.size--;
+	while (s.size && (s.data[0] == ' ' || s.data[0] == '\t'))
+		s = slice_after(s, 1);
+	return s;
+}
+
 #endif

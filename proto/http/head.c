@@ -24,15 +24,6 @@ static bool is_space(char c)
 	return c == ' ' || c == '\t';
 }
 
-static struct slice trim(struct slice s)
-{
-	while (s.size && is_space(s.data[s.size - 1]))
-		s.size--;
-	while (s.size && is_space(s.data[0]))
-		s = slice_after(s, 1);
-	return s;
-}
-
 /* Optional white space from `at`, then CR LF; where the next line begins, or NULL. */
 static const char *line_end(const char *at, const char *end)
 {
@@ -54,7 +45,7 @@ static bool fields_abut(struct http_head *head, const char *at, const char *end)
 			if (!is_space(*at))
 				return false;
 		at = line_end(header->value.data + header->value.size, end);
-		header->value = trim(header->value);
+		header->value = slice_trim(header->value);
 	}
 	return at && end - at == 2 && at[0] == '\r' && at[1] == '\n';
 }
@@ -67,7 +58,7 @@ static struct slice take_token(struct slice *list)
 
 	do {
 		comma = list->size ? memchr(list->data, ',', list->size) : NULL;
-		token = trim(slice_of(list->data, comma ? (size_t)(comma - list->data) : list->size));
+		token = slice_trim(slice_of(list->data, comma ? (size_t)(comma - list->data) : list->size));
 		*list = slice_after(*list, comma ? (size_t)(comma - list->data) + 1 : list->size);
 	} while (!token.size && list->size);
 	return token;

@@ -12,20 +12,6 @@
 #define DASHES SLICE("--")
 #define CRLF SLICE("\r\n")
 
-static bool is_blank(char c)
-{
-	return c == ' ' || c == '\t';
-}
-
-static struct slice trim(struct slice s)
-{
-	while (s.size && is_blank(s.data[0]))
-		s = slice_after(s, 1);
-	while (s.size && is_blank(s.data[s.size - 1]))
-		s.size--;
-	return s;
-}
-
 /* ---- parameters: ; name=token, ; name="quoted" ---------------------------------------------------------------- */
 
 /* Which end of a token RFC 9110, 5.6.2 names: all but separators and controls. */
@@ -60,12 +46,12 @@ static bool take_quoted(struct slice *rest, struct slice *value)
 /* 1: a parameter; 0: none is left; -EINVAL. */
 static int next_parameter(struct slice *rest, struct slice *name, struct slice *value)
 {
-	*rest = trim(*rest);
+	*rest = slice_trim(*rest);
 	if (!rest->size)
 		return 0;
 	if (rest->data[0] != ';')
 		return -EINVAL;
-	*rest = trim(slice_after(*rest, 1));
+	*rest = slice_trim(slice_after(*rest, 1));
 	*name = slice_of(rest->data, token_size(*rest));
 	*rest = slice_after(*rest, name->size);
 	if (!name->size || !rest->size || rest->data[0] != '=')
@@ -94,7 +80,7 @@ static bool is_boundary(struct slice boundary)
 
 bool multipart_boundary(struct slice content_type, struct slice *boundary)
 {
-	struct slice rest = trim(content_type), name, value;
+	struct slice rest = slice_trim(content_type), name, value;
 	int more;
 
 	*boundary = slice_of(NULL, 0);
@@ -207,7 +193,7 @@ static int read_header(struct multipart *m, struct slice line, struct multipart_
 
 	if (!end || end == line.size || line.data[end] != ':' || !is_text(line) || slice_starts_with(line, DASHES))
 		return fail(m, "a header line: a name, a colon, a value");
-	value = trim(slice_after(line, end + 1));
+	value = slice_trim(slice_after(line, end + 1));
 	if (slice_equal_nocase(name, SLICE("content-disposition")))
 		return read_disposition(m, value, part);
 	if (slice_equal_nocase(name, SLICE("content-type")))

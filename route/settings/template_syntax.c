@@ -1,20 +1,6 @@
 /* Splits a template into its parts: see template_syntax.h. */
 #include "route/settings/template_syntax.h"
 
-static bool is_space(char c)
-{
-	return c == ' ' || c == '\t';
-}
-
-static struct slice trim(struct slice s)
-{
-	while (s.size && is_space(s.data[0]))
-		s = slice_after(s, 1);
-	while (s.size && is_space(s.data[s.size - 1]))
-		s.size--;
-	return s;
-}
-
 /* True for a path such as "a.b", with no empty part. */
 static bool is_path(struct slice path)
 {
@@ -33,7 +19,7 @@ static bool read_place(struct slice inside, struct slice *path)
 {
 	struct slice name = SLICE("input");
 
-	inside = trim(inside);
+	inside = slice_trim(inside);
 	if (!slice_starts_with(inside, name))
 		return false;
 	*path = slice_after(inside, name.size);

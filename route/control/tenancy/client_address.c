@@ -7,15 +7,6 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 
-static struct slice trim(struct slice s)
-{
-	while (s.size && (s.data[0] == ' ' || s.data[0] == '\t'))
-		s = slice_after(s, 1);
-	while (s.size && (s.data[s.size - 1] == ' ' || s.data[s.size - 1] == '\t'))
-		s.size--;
-	return s;
-}
-
 static bool is_port(struct slice s)
 {
 	bool digits = s.size >= 1 && s.size <= 5;
@@ -45,7 +36,7 @@ static struct slice take_last(struct slice *list)
 	struct slice last = *list;
 
 	list->size = comma ? (size_t)(comma - list->data) : 0;
-	return trim(comma ? slice_after(last, list->size + 1) : last);
+	return slice_trim(comma ? slice_after(last, list->size + 1) : last);
 }
 
 /* False when the walk ends: who speaks is not trusted, or names nobody. */
