@@ -49,6 +49,14 @@ static inline bool slice_equal_nocase(struct slice a, struct slice b)
 	return a.size == b.size && (a.size == 0 || strncasecmp(a.data, b.data, a.size) == 0);
 }
 
+/* Orders by bytes, as memcmp() does. A prefix comes before the longer slice. */
+static inline int slice_compare(struct slice a, struct slice b)
+{
+	int order = a.size && b.size ? memcmp(a.data, b.data, a.size < b.size ? a.size : b.size) : 0;
+
+	return order ? order : (a.size > b.size) - (a.size < b.size);
+}
+
 static inline bool slice_starts_with(struct slice s, struct slice prefix)
 {
 	return s.size >= prefix.size && (prefix.size == 0 || memcmp(s.data, prefix.data, prefix.size) == 0);

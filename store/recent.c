@@ -116,18 +116,11 @@ int recents_add(struct recents *recents, struct slice key, const struct recent *
 	return 0;
 }
 
-static int order(struct slice a, struct slice b)
-{
-	int difference = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size);
-
-	return difference ? difference : (a.size > b.size) - (a.size < b.size);
-}
-
 static int compare(const void *a, const void *b)
 {
 	const struct found *x = *(struct found *const *)a, *y = *(struct found *const *)b;
 
-	return order(slice_of(x->key, x->key_bytes), slice_of(y->key, y->key_bytes));
+	return slice_compare(slice_of(x->key, x->key_bytes), slice_of(y->key, y->key_bytes));
 }
 
 void recents_sort(struct recents *recents)
@@ -143,7 +136,7 @@ const struct recent *recents_find(const struct recents *recents, struct slice ke
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
 		const struct found *found = recents->list[middle];
-		int side = order(key, slice_of(found->key, found->key_bytes));
+		int side = slice_compare(key, slice_of(found->key, found->key_bytes));
 
 		if (side == 0)
 			return &found->recent;

@@ -132,17 +132,9 @@ int retention_read_sum(struct kv *kv, struct retention_sum *sum)
 
 /* ---- who keeps receipts for how long ---- */
 
-static int compare_names(struct slice a, struct slice b)
-{
-	size_t shorter = a.size < b.size ? a.size : b.size;
-	int order = shorter ? memcmp(a.data, b.data, shorter) : 0;
-
-	return order ? order : (a.size > b.size) - (a.size < b.size);
-}
-
 static int compare_rule(const void *name, const void *rule)
 {
-	return compare_names(*(const struct slice *)name, ((const struct retention_rule *)rule)->workspace);
+	return slice_compare(*(const struct slice *)name, ((const struct retention_rule *)rule)->workspace);
 }
 
 static int compare_rules(const void *a, const void *b)

@@ -145,10 +145,7 @@ static struct slice row_name(const struct rows *rows, const struct row *row)
 
 static int compare_names(const void *a, const void *b, void *context)
 {
-	struct slice x = row_name(context, a), y = row_name(context, b);
-	int order = memcmp(x.data, y.data, x.size < y.size ? x.size : y.size);
-
-	return order ? order : (x.size > y.size) - (x.size < y.size);
+	return slice_compare(row_name(context, a), row_name(context, b));
 }
 
 static int compare_spend(const void *a, const void *b, void *context)

@@ -199,11 +199,8 @@ static const struct schema_node *property_of(const struct schema_node *node, str
 
 	while (low < high) {
 		unsigned middle = low + (high - low) / 2;
-		struct slice there = node->properties[middle].name;
-		int order = memcmp(name.data, there.data, name.size < there.size ? name.size : there.size);
+		int order = slice_compare(name, node->properties[middle].name);
 
-		if (order == 0)
-			order = (name.size > there.size) - (name.size < there.size);
 		if (order == 0)
 			return node->properties[middle].node;
 		if (order < 0)

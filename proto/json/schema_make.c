@@ -118,11 +118,9 @@ static bool read_const(struct making *m, struct schema_node *node, json_ref valu
 
 static int compare_properties(const void *left, const void *right)
 {
-	const struct slice a = ((const struct schema_property *)left)->name,
-			   b = ((const struct schema_property *)right)->name;
-	int order = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size);
+	const struct schema_property *a = left, *b = right;
 
-	return order ? order : (a.size > b.size) - (a.size < b.size);
+	return slice_compare(a->name, b->name);
 }
 
 static bool read_properties(struct making *m, struct schema_node *node, json_ref value)

@@ -170,12 +170,10 @@ static int take(struct search *search)
 static int dearest_first(const void *left, const void *right)
 {
 	const struct group *a = left, *b = right;
-	int order;
 
 	if (a->sum.spend_nusd != b->sum.spend_nusd)
 		return a->sum.spend_nusd < b->sum.spend_nusd ? 1 : -1;
-	order = memcmp(a->name.data, b->name.data, MIN(a->name.size, b->name.size));
-	return order ? order : (a->name.size > b->name.size) - (a->name.size < b->name.size);
+	return slice_compare(a->name, b->name);
 }
 
 static void print_sum(const struct counter *sum, bool csv, struct text *text)

@@ -94,18 +94,11 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 	return row->present && !texts->full;
 }
 
-static int compare(struct slice a, struct slice b)
-{
-	int order = a.size && b.size ? memcmp(a.data, b.data, MIN(a.size, b.size)) : 0;
-
-	return order ? order : (a.size > b.size) - (a.size < b.size);
-}
-
 int sum_row_compare(const struct sum_row *a, const struct sum_row *b)
 {
-	int order = compare(a->order, b->order);
+	int order = slice_compare(a->order, b->order);
 
-	return order ? order : compare(b->names, a->names); /* null before "" */
+	return order ? order : slice_compare(b->names, a->names); /* null before "" */
 }
 
 void sum_row_add(struct sum_row *sum, const struct sum_row *row)

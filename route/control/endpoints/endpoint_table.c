@@ -23,18 +23,11 @@ unsigned endpoint_count(const struct settings *settings)
 	return count;
 }
 
-static int compare_names(struct slice a, struct slice b)
-{
-	int order = memcmp(a.data, b.data, a.size < b.size ? a.size : b.size);
-
-	return order ? order : (a.size > b.size) - (a.size < b.size);
-}
-
 static int compare(const void *left, const void *right)
 {
 	const struct endpoint *a = left, *b = right;
 
-	return compare_names(a->name, b->name);
+	return slice_compare(a->name, b->name);
 }
 
 static struct slice join(struct config_memory *memory, const char *project, const char *slug)
@@ -113,7 +106,7 @@ const struct endpoint *endpoint_find(const struct endpoint_table *table, struct 
 
 	while (low < high) {
 		unsigned middle = low + (high - low) / 2;
-		int order = compare_names(name, table->endpoints[middle].name);
+		int order = slice_compare(name, table->endpoints[middle].name);
 
 		if (order == 0)
 			return &table->endpoints[middle];
