@@ -96,4 +96,18 @@ static inline struct slice slice_trim(struct slice s)
 	return s;
 }
 
+/* Reads 1 to `digits_max` decimal digits and nothing else. `digits_max` is at most 19, so the number fits. */
+static inline bool slice_decimal(struct slice digits, size_t digits_max, uint64_t *number)
+{
+	*number = 0;
+	if (!digits.size || digits.size > digits_max)
+		return false;
+	for (size_t i = 0; i < digits.size; i++) {
+		if (digits.data[i] < '0' || digits.data[i] > '9')
+			return false;
+		*number = *number * 10 + (uint64_t)(digits.data[i] - '0');
+	}
+	return true;
+}
+
 #endif

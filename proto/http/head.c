@@ -123,15 +123,7 @@ static bool note_field(
 
 static bool parse_length(struct slice digits, uint64_t *length)
 {
-	*length = 0;
-	if (!digits.size || digits.size > 18) /* below 2^63; no body is that large */
-		return false;
-	for (size_t i = 0; i < digits.size; i++) {
-		if (digits.data[i] < '0' || digits.data[i] > '9')
-			return false;
-		*length = *length * 10 + (unsigned)(digits.data[i] - '0');
-	}
-	return true;
+	return slice_decimal(digits, 18, length); /* below 2^63; no body is that large */
 }
 
 /* RFC 9112 section 6.3, without its leniences. */

@@ -72,16 +72,10 @@ bool check_label(struct slice text)
 /* Digits alone, at most `max`. */
 static bool parse_number(struct slice text, unsigned long max, unsigned long *value)
 {
-	unsigned long sum = 0;
-	size_t i;
+	uint64_t sum;
 
-	if (text.size == 0 || text.size > 9)
+	if (!slice_decimal(text, 9, &sum))
 		return false;
-	for (i = 0; i < text.size; i++) {
-		if (!isdigit((unsigned char)text.data[i]))
-			return false;
-		sum = sum * 10 + (unsigned long)(text.data[i] - '0');
-	}
 	*value = sum;
 	return sum <= max;
 }

@@ -159,16 +159,11 @@ static void print_list(const struct tenancy *tenancy, const void *context, struc
 
 bool tenancy_read_limit(struct slice value, unsigned *limit)
 {
-	unsigned number = 0;
+	uint64_t number;
 
-	if (value.size == 0 || value.size > 4)
+	if (!slice_decimal(value, 4, &number))
 		return false;
-	for (size_t i = 0; i < value.size; i++) {
-		if (value.data[i] < '0' || value.data[i] > '9')
-			return false;
-		number = number * 10 + (unsigned)(value.data[i] - '0');
-	}
-	*limit = number;
+	*limit = (unsigned)number;
 	return number >= 1 && number <= LIST_MAX;
 }
 

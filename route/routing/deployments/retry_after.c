@@ -60,15 +60,10 @@ static bool read_date(struct slice value, uint64_t *wall_ns)
 /* Ten digits are the seconds since 1970 of this century and the next two; fewer would be a duration. */
 static bool read_unix(struct slice value, uint64_t *wall_ns)
 {
-	uint64_t seconds = 0;
+	uint64_t seconds;
 
-	if (value.size != 10)
+	if (value.size != 10 || !slice_decimal(value, 10, &seconds))
 		return false;
-	for (size_t i = 0; i < value.size; i++) {
-		if (value.data[i] < '0' || value.data[i] > '9')
-			return false;
-		seconds = seconds * 10 + (uint64_t)(value.data[i] - '0');
-	}
 	*wall_ns = seconds * NS_PER_S;
 	return true;
 }
