@@ -103,4 +103,10 @@ void json_insert(struct json_edits *edits, const struct json_parser *p, json_ref
 /* Fills iov (capacity 2 * JSON_EDITS_MAX + 1) and returns its count; *size is the edited document's size. */
 unsigned json_edited(struct json_edits *edits, struct slice document, struct iovec *iov, size_t *size);
 
+/* False for JSON_NONE, which json_type() does not take. */
+static inline bool json_is(const struct json_parser *p, json_ref value, enum json_type type)
+{
+	return value != JSON_NONE && json_type(p, value) == type;
+}
+
 #endif

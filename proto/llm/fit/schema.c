@@ -416,15 +416,10 @@ struct slice fit_format_schema(struct fit *fit, json_ref schema)
 	return fit->rules->schema ? reduce(fit, schema, false) : SLICE_NONE;
 }
 
-static bool is_null(const struct json_parser *p, json_ref value)
-{
-	return value != JSON_NONE && json_type(p, value) == JSON_NULL;
-}
-
 /* Go writes an empty map or list as null, and PHP an empty map as []. */
 static bool is_miswritten_map(const struct json_parser *p, json_ref value)
 {
-	return is_null(p, value) || (value != JSON_NONE && json_type(p, value) == JSON_ARRAY && !json_count(p, value));
+	return json_is(p, value, JSON_NULL) || (json_is(p, value, JSON_ARRAY) && !json_count(p, value));
 }
 
 /* The schema with a type, with `properties` as an object, and without a `required` of null. */
@@ -443,7 +438,7 @@ static struct slice complete(struct fit *fit, json_ref schema, bool untyped, boo
 		struct slice key = json_key(p, m);
 		bool mends = slice_equal(key, SLICE("properties")) && is_miswritten_map(p, m);
 
-		if (slice_equal(key, SLICE("required")) && is_null(p, m))
+		if (slice_equal(key, SLICE("required")) && json_is(p, m, JSON_NULL))
 			continue;
 		write_key(&out, key);
 		text_add(&out, mends ? SLICE("{}") : json_raw(p, m));
@@ -466,7 +461,7 @@ struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict)
 	properties = json_member(p, schema, SLICE("properties"));
 	adds_properties = properties == JSON_NONE && (fit->rules->needs_properties || !json_count(p, schema));
 	if (untyped || adds_properties || is_miswritten_map(p, properties) ||
-		is_null(p, json_member(p, schema, SLICE("required"))))
+		json_is(p, json_member(p, schema, SLICE("required")), JSON_NULL))
 		return complete(fit, schema, untyped, adds_properties);
 	return SLICE_NONE;
 }

@@ -97,11 +97,6 @@ enum tool_runner tool_runner_of(const struct json_parser *json, json_ref tool)
 
 /* ---- the walk ---- */
 
-static bool is_array(const struct json_parser *json, json_ref value)
-{
-	return value != JSON_NONE && json_type(json, value) == JSON_ARRAY;
-}
-
 /* An entry is a tool, or a namespace of entries. The parser bounds the depth. */
 static void walk_entry(const struct tool_walk *walk, json_ref entry)
 {
@@ -109,7 +104,7 @@ static void walk_entry(const struct tool_walk *walk, json_ref entry)
 
 	if (!chat_given(json, entry))
 		return;
-	if (is_array(json, entry))
+	if (json_is(json, entry, JSON_ARRAY))
 		for (json_ref inner = json_first(json, entry); inner != JSON_NONE; inner = json_next(json, inner))
 			walk_entry(walk, inner);
 	else if (slice_equal(chat_member_text(json, entry, SLICE("type")), SLICE("namespace")))
@@ -134,7 +129,7 @@ static void walk_offer(const struct tool_walk *walk, json_ref part)
 	const struct json_parser *json = walk->json;
 	json_ref tools = json_member(json, part, SLICE("tools"));
 
-	if (is_array(json, tools))
+	if (json_is(json, tools, JSON_ARRAY))
 		walk_entry(walk, tools);
 	walk_definitions(walk, json_member(json, tools, SLICE("replace")));
 	walk_definitions(walk, json_member(json, tools, SLICE("add")));
@@ -146,7 +141,7 @@ static void walk_parts(const struct tool_walk *walk, json_ref parts)
 {
 	const struct json_parser *json = walk->json;
 
-	if (!is_array(json, parts))
+	if (!json_is(json, parts, JSON_ARRAY))
 		return;
 	for (json_ref part = json_first(json, parts); part != JSON_NONE; part = json_next(json, part)) {
 		if (part_role_of(chat_member_text(json, part, SLICE("type"))) == PART_TOOLS)

@@ -52,14 +52,9 @@ static int64_t read_pusd(struct slice number, int shift)
 	return pusd > CREDIBLE_PUSD_MAX || (negative && pusd) ? -1 : pusd;
 }
 
-static bool is_of_type(const struct json_parser *p, json_ref value, enum json_type type)
-{
-	return value != JSON_NONE && json_type(p, value) == type;
-}
-
 static bool is_number(const struct json_parser *p, json_ref value)
 {
-	return is_of_type(p, value, JSON_INTEGER) || is_of_type(p, value, JSON_NUMBER);
+	return json_is(p, value, JSON_INTEGER) || json_is(p, value, JSON_NUMBER);
 }
 
 /* OpenRouter and Vercel give a number. Perplexity gives an object of parts, which may name its currency. */
@@ -67,7 +62,7 @@ static json_ref find_usd(const struct json_parser *p, json_ref cost)
 {
 	json_ref currency;
 
-	if (!is_of_type(p, cost, JSON_OBJECT))
+	if (!json_is(p, cost, JSON_OBJECT))
 		return cost;
 	currency = json_member(p, cost, SLICE("currency"));
 	if (currency != JSON_NONE && !slice_equal_nocase(json_string(p, currency), SLICE("USD")))
@@ -83,7 +78,7 @@ void openai_read_cost(const struct json_parser *p, json_ref value, struct usage 
 	int64_t pusd;
 
 	/* With the customer's own key at the model's host, a router's cost is only its fee. */
-	if (is_of_type(p, byok, JSON_TRUE))
+	if (json_is(p, byok, JSON_TRUE))
 		return;
 	if (is_number(p, ticks))
 		pusd = read_pusd(json_raw(p, ticks), PUSD_DIGITS_OF_TICK);
@@ -92,7 +87,7 @@ void openai_read_cost(const struct json_parser *p, json_ref value, struct usage 
 	else
 		return;
 	/* A host that bills by itself may leave the member at 0, as Azure does for Grok. A router's 0 means free. */
-	if (pusd == 0 && !is_of_type(p, byok, JSON_FALSE))
+	if (pusd == 0 && !json_is(p, byok, JSON_FALSE))
 		return;
 	usage->cost = pusd < 0 ? USAGE_COST_ABSURD : USAGE_COST_REPORTED;
 	usage->reported_nusd = pusd < 0 ? 0 : (pusd + PUSD_PER_NUSD - 1) / PUSD_PER_NUSD;

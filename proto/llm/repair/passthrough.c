@@ -50,11 +50,6 @@ static void set_member(struct repair *repair, json_ref object, struct slice key,
 	add_patch(repair, (struct patch){slice_of(raw.data + raw.size - 1, 0), text_or(&member, SLICE_NONE)});
 }
 
-static bool is_object(const struct json_parser *json, json_ref value)
-{
-	return value != JSON_NONE && json_type(json, value) == JSON_OBJECT;
-}
-
 static void repair_id(struct repair *repair, json_ref call, struct slice key)
 {
 	char memory[CALL_ID_BYTES];
@@ -73,7 +68,7 @@ static void repair_arguments(struct repair *repair, json_ref function)
 	const struct slice key = SLICE("arguments");
 	json_ref arguments = json_member(repair->json, function, key);
 
-	if (is_object(repair->json, arguments))
+	if (json_is(repair->json, arguments, JSON_OBJECT))
 		set_member(repair, function, key, arena_quote(repair->arena, json_raw(repair->json, arguments)));
 	else if (judge_no_arguments(chat_member_text(repair->json, function, key)))
 		set_member(repair, function, key, SLICE("\"{}\""));
@@ -88,7 +83,7 @@ static void repair_choice(struct repair *repair, json_ref choice)
 	for (json_ref call = chat_first(json, calls); call != JSON_NONE; call = json_next(json, call)) {
 		json_ref function = json_member(json, call, SLICE("function"));
 
-		if (!is_object(json, function))
+		if (!json_is(json, function, JSON_OBJECT))
 			continue;
 		repair_id(repair, call, SLICE("id"));
 		if (!chat_member_text(json, call, SLICE("type")).size)

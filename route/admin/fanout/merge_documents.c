@@ -130,13 +130,6 @@ static void offload(struct fanout *fanout, request_work *work)
 
 /* ---- sums ---- */
 
-static bool member_is(const struct json_parser *json, struct slice name, enum json_type type)
-{
-	json_ref value = json_member(json, 0, name);
-
-	return value != JSON_NONE && json_type(json, value) == type;
-}
-
 /* An answer without rows is its own total. */
 static bool read_sums(struct merging *merging, const struct source *source, json_ref data)
 {
@@ -149,7 +142,7 @@ static bool read_sums(struct merging *merging, const struct source *source, json
 		return false;
 	sum_row_add(&row, &merging->total);
 	merging->total = row;
-	merging->has_more |= member_is(json, SLICE("has_more"), JSON_TRUE);
+	merging->has_more |= json_is(json, json_member(json, 0, SLICE("has_more")), JSON_TRUE);
 	for (json_ref at = data == JSON_NONE ? data : json_first(json, data); at != JSON_NONE; at = json_next(json, at))
 		if (!sum_row_read(&merging->rows[merging->count++], json, at, csv, &merging->texts))
 			return false;
@@ -227,7 +220,7 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 	const struct slice dimensions[] = {SLICE("by"), SLICE("then")}, empty_cell = SLICE("\"\",");
 	const struct json_parser *json = merging->json;
 
-	for (size_t i = 0; i < 2 && member_is(json, dimensions[i], JSON_STRING); i++) {
+	for (size_t i = 0; i < 2 && json_is(json, json_member(json, 0, dimensions[i]), JSON_STRING); i++) {
 		text_add(out, json_string(json, json_member(json, 0, dimensions[i])));
 		text_char(out, ',');
 	}
@@ -235,7 +228,8 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];
 
-		if (!member_is(json, SLICE("then"), JSON_STRING) && slice_ends_with(row.names, empty_cell))
+		if (!json_is(json, json_member(json, 0, SLICE("then")), JSON_STRING) &&
+			slice_ends_with(row.names, empty_cell))
 			row.names.size -= empty_cell.size;
 		sum_row_print(&row, true, out);
 		text_literal(out, "\r\n");

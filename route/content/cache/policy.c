@@ -78,13 +78,6 @@ void cache_policy_restrict(struct cache_policy *policy, struct slice directives)
 	}
 }
 
-static bool is_true(const struct json_parser *json, json_ref controls, struct slice name)
-{
-	json_ref value = json_member(json, controls, name);
-
-	return value != JSON_NONE && json_type(json, value) == JSON_TRUE;
-}
-
 static uint64_t lowered(uint64_t seconds, const struct json_parser *json, json_ref controls, struct slice name)
 {
 	json_ref value = json_member(json, controls, name);
@@ -100,9 +93,9 @@ bool cache_policy_control(struct cache_policy *policy, const struct json_parser 
 	policy->settings.ttl_s = lowered(policy->settings.ttl_s, json, controls, SLICE("ttl"));
 	policy->max_age_s = lowered(policy->max_age_s, json, controls, SLICE("s-maxage"));
 	policy->max_age_s = lowered(policy->max_age_s, json, controls, SLICE("s-max-age"));
-	if (is_true(json, controls, SLICE("no-cache")))
+	if (json_is(json, json_member(json, controls, SLICE("no-cache")), JSON_TRUE))
 		policy->max_age_s = 0;
-	return policy->settings.ttl_s && !is_true(json, controls, SLICE("no-store"));
+	return policy->settings.ttl_s && !json_is(json, json_member(json, controls, SLICE("no-store")), JSON_TRUE);
 }
 
 static bool names_model(const char *pattern, const struct model_settings *model)

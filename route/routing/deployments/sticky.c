@@ -19,11 +19,6 @@ static json_ref first_of_user(const struct json_parser *json, json_ref messages)
 	return message;
 }
 
-static bool is_string(const struct json_parser *json, json_ref value)
-{
-	return value != JSON_NONE && json_type(json, value) == JSON_STRING;
-}
-
 static struct slice tail(struct slice text, size_t bytes)
 {
 	return slice_after(text, text.size - MIN(text.size, bytes));
@@ -34,7 +29,7 @@ static uint64_t hash_text(const struct json_parser *json, json_ref value, uint64
 {
 	struct slice text;
 
-	if (!is_string(json, value))
+	if (!json_is(json, value, JSON_STRING))
 		return seed;
 	text = tail(json_raw(json, value), HASHED_BYTES_MAX);
 	return XXH64(text.data, text.size, seed);
@@ -43,7 +38,7 @@ static uint64_t hash_text(const struct json_parser *json, json_ref value, uint64
 /* Only texts count: clients move cache marks from turn to turn, and turn a string into a list of one part for them. */
 uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, const char *key_id)
 {
-	json_ref content = is_string(json, messages)
+	json_ref content = json_is(json, messages, JSON_STRING)
 				   ? messages
 				   : json_member(json, first_of_user(json, messages), SLICE("content"));
 	uint64_t hash = hash_text(json, content, XXH3_64bits(key_id, strlen(key_id)));

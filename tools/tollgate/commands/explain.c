@@ -39,13 +39,6 @@ static void print_value(const struct json_parser *p, const char *before, struct 
 	terminal_print(value_of(p, 0, name), stdout);
 }
 
-static bool is_true(const struct json_parser *p, json_ref of, struct slice name)
-{
-	json_ref value = json_member(p, of, name);
-
-	return value != JSON_NONE && json_type(p, value) == JSON_TRUE;
-}
-
 static void print_error(const struct json_parser *p)
 {
 	static const struct {
@@ -80,7 +73,7 @@ static void print_head(const struct json_parser *p)
 	if (has(p, SLICE("score"))) {
 		print_value(p, "\nbucket ", SLICE("bucket"));
 		print_value(p, ", score ", SLICE("score"));
-		if (is_true(p, 0, SLICE("unsure")))
+		if (json_is(p, json_member(p, 0, SLICE("unsure")), JSON_TRUE))
 			fputs(", in doubt the harder one", stdout);
 	}
 	if (has(p, SLICE("rule")))
@@ -88,7 +81,7 @@ static void print_head(const struct json_parser *p)
 	if (has(p, SLICE("priority"))) {
 		print_value(p, "\nranked by ", SLICE("priority"));
 		print_value(p, ": quality at least ", SLICE("quality_needed"));
-		if (is_true(p, 0, SLICE("quality_asked")))
+		if (json_is(p, json_member(p, 0, SLICE("quality_asked")), JSON_TRUE))
 			fputs(" (asked for)", stdout);
 		if (has(p, SLICE("max_latency_ms")))
 			print_value(p, ", first token within ms ", SLICE("max_latency_ms"));
@@ -125,7 +118,7 @@ static void print_replay(const struct json_parser *p)
 
 	if (replay == JSON_NONE || json_type(p, replay) != JSON_OBJECT)
 		puts("\nNothing was ranked: the model was named.");
-	else if (is_true(p, replay, SLICE("agrees")))
+	else if (json_is(p, json_member(p, replay, SLICE("agrees")), JSON_TRUE))
 		puts("\nRanked again from these figures: the same order.");
 	else
 		puts("\nRanked again from these figures: ANOTHER order. The receipt, or this version's ranking, is "
