@@ -1,15 +1,12 @@
 /* Images and sound in OpenAI's APIs: see media.h. */
 #include "proto/llm/openai/media.h"
 
+#include "proto/llm/chat/chat.h"
+
 #include <errno.h>
 
 /* Longer than any recording that one request can hold: a day. */
 #define CREDIBLE_AUDIO_S 86400
-
-static bool is_given(const struct json_parser *p, json_ref value)
-{
-	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
-}
 
 static int refuse(struct api_problem *problem, struct slice message, struct slice param)
 {
@@ -22,7 +19,7 @@ static int read_images(const struct json_parser *p, struct openai_media *media, 
 	json_ref n = json_member(p, 0, SLICE("n"));
 	int64_t count = 1;
 
-	if (is_given(p, n) && (!json_integer(p, n, &count) || count < 1 || count > OPENAI_IMAGES_MAX))
+	if (chat_given(p, n) && (!json_integer(p, n, &count) || count < 1 || count > OPENAI_IMAGES_MAX))
 		return refuse(problem, SLICE("'n' has to be a number of images from 1 to 10."), SLICE("n"));
 	media->images = (uint32_t)count;
 	return 0;
@@ -43,7 +40,7 @@ static void read_format(const struct json_parser *p, struct openai_media *media)
 	static const struct slice plain[] = {{"text", 4}, {"srt", 3}, {"vtt", 3}};
 	json_ref format = json_member(p, 0, SLICE("response_format"));
 
-	if (!is_given(p, format) || json_type(p, format) != JSON_STRING)
+	if (!chat_given(p, format) || json_type(p, format) != JSON_STRING)
 		return;
 	for (unsigned i = 0; i < sizeof(plain) / sizeof(plain[0]); i++)
 		media->plain |= slice_equal(json_string(p, format), plain[i]);

@@ -3,13 +3,9 @@
 #include "proto/llm/openai/openai.h"
 
 #include "core/text.h"
+#include "proto/llm/chat/chat.h"
 
 #include <errno.h>
-
-static bool is_given(const struct json_parser *p, json_ref value)
-{
-	return value != JSON_NONE && json_type(p, value) != JSON_NULL;
-}
 
 static int refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
 {
@@ -24,11 +20,11 @@ static int read_model(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
 	request->model_value = json_member(p, 0, SLICE("model"));
-	if (!is_given(p, request->model_value) && api == API_MODERATIONS) {
+	if (!chat_given(p, request->model_value) && api == API_MODERATIONS) {
 		request->model = SLICE("omni-moderation-latest");
 		return 0;
 	}
-	if (!is_given(p, request->model_value))
+	if (!chat_given(p, request->model_value))
 		return refuse(
 			problem, MISSING, SLICE("Name a model in 'model'; GET /v1/models lists them."), SLICE("model"));
 	if (json_type(p, request->model_value) != JSON_STRING)
@@ -47,7 +43,7 @@ static int read_stream(
 
 	request->stream_value = json_member(p, 0, SLICE("stream"));
 	request->stream_options = json_member(p, 0, SLICE("stream_options"));
-	if (is_given(p, request->stream_value)) {
+	if (chat_given(p, request->stream_value)) {
 		type = json_type(p, request->stream_value);
 		if (type != JSON_TRUE && type != JSON_FALSE)
 			return refuse(problem, MISTYPED, SLICE("'stream' has to be true or false."), SLICE("stream"));
@@ -57,7 +53,7 @@ static int read_stream(
 		api != API_TRANSCRIPTIONS)
 		return refuse(problem, SLICE("unsupported_feature"),
 			SLICE("This API does not stream. Leave 'stream' out."), SLICE("stream"));
-	if (!is_given(p, request->stream_options))
+	if (!chat_given(p, request->stream_options))
 		return 0;
 	if (json_type(p, request->stream_options) != JSON_OBJECT)
 		return refuse(
@@ -67,7 +63,7 @@ static int read_stream(
 			SLICE("'stream_options' is only allowed with \"stream\": true."), SLICE("stream_options"));
 	request->include_usage_value = json_member(p, request->stream_options, SLICE("include_usage"));
 	request->more_stream_options = json_count(p, request->stream_options) > (request->include_usage_value != JSON_NONE);
-	if (!is_given(p, request->include_usage_value))
+	if (!chat_given(p, request->include_usage_value))
 		return 0;
 	type = json_type(p, request->include_usage_value);
 	if (type != JSON_TRUE && type != JSON_FALSE)
@@ -81,7 +77,7 @@ static int read_messages(const struct json_parser *p, struct api_problem *proble
 {
 	json_ref messages = json_member(p, 0, SLICE("messages"));
 
-	if (!is_given(p, messages))
+	if (!chat_given(p, messages))
 		return refuse(problem, MISSING, SLICE("Send the conversation in 'messages'."), SLICE("messages"));
 	if (json_type(p, messages) != JSON_ARRAY)
 		return refuse(
@@ -104,7 +100,7 @@ static int read_input(const struct json_parser *p, struct slice key, struct slic
 	json_ref value = json_member(p, 0, key);
 	enum json_type type;
 
-	if (!is_given(p, value))
+	if (!chat_given(p, value))
 		return refuse(problem, MISSING, missing, key);
 	type = json_type(p, value);
 	if (type != JSON_STRING && type != JSON_ARRAY)
@@ -118,7 +114,7 @@ static int read_text(const struct json_parser *p, struct slice key, struct slice
 {
 	json_ref value = json_member(p, 0, key);
 
-	if (!is_given(p, value))
+	if (!chat_given(p, value))
 		return refuse(problem, MISSING, missing, key);
 	if (json_type(p, value) != JSON_STRING)
 		return refuse(problem, MISTYPED, mistyped, key);
@@ -132,7 +128,7 @@ static int read_speech(const struct json_parser *p, struct api_problem *problem)
 	int err = read_text(p, SLICE("input"), SLICE("Send the text to speak in 'input'."),
 		SLICE("'input' has to be a string."), problem);
 
-	if (!err && !is_given(p, json_member(p, 0, SLICE("voice"))))
+	if (!err && !chat_given(p, json_member(p, 0, SLICE("voice"))))
 		err = refuse(problem, MISSING, SLICE("Name a voice in 'voice'."), SLICE("voice"));
 	return err;
 }
@@ -149,9 +145,9 @@ static int read_subject(const struct json_parser *p, enum api api, struct api_pr
 	if (api == API_TRANSCRIPTIONS)
 		return 0; /* what is transcribed is no field */
 	/* A template of the provider's may need no input; a conversation that goes on does. */
-	if (api == API_RESPONSES && !is_given(p, json_member(p, 0, SLICE("input"))) &&
-		is_given(p, json_member(p, 0, SLICE("prompt"))) &&
-		!is_given(p, json_member(p, 0, SLICE("previous_response_id"))))
+	if (api == API_RESPONSES && !chat_given(p, json_member(p, 0, SLICE("input"))) &&
+		chat_given(p, json_member(p, 0, SLICE("prompt"))) &&
+		!chat_given(p, json_member(p, 0, SLICE("previous_response_id"))))
 		return 0;
 	if (api == API_COMPLETIONS)
 		return read_input(p, SLICE("prompt"), SLICE("Send the text to complete in 'prompt'."),
@@ -164,10 +160,10 @@ static int read_extensions(const struct json_parser *p, struct api_request *requ
 {
 	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
 	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
-	if (is_given(p, request->hints) && json_type(p, request->hints) != JSON_OBJECT)
+	if (chat_given(p, request->hints) && json_type(p, request->hints) != JSON_OBJECT)
 		return refuse(
 			problem, MISTYPED, SLICE("'x-routing-hints' has to be an object."), SLICE("x-routing-hints"));
-	if (!is_given(p, request->chain))
+	if (!chat_given(p, request->chain))
 		return 0;
 	if (json_type(p, request->chain) != JSON_ARRAY)
 		return refuse(problem, MISTYPED, SLICE("'x-fallback-chain' has to be an array of model names."),
@@ -258,17 +254,9 @@ void openai_edit_request(const struct json_parser *p, const struct api_request *
 		cap_output(p, request, added, edits);
 }
 
-static struct slice string_or_null(const struct json_parser *p, json_ref value)
-{
-	if (value == JSON_NONE || json_type(p, value) != JSON_STRING)
-		return slice_of(NULL, 0);
-	return json_string(p, value);
-}
-
 void openai_read_error(const struct json_parser *p, struct provider_error *error)
 {
 	json_ref value = json_member(p, 0, SLICE("error"));
-	json_ref code;
 
 	memset(error, 0, sizeof(*error));
 	if (json_type(p, 0) != JSON_OBJECT)
@@ -280,9 +268,8 @@ void openai_read_error(const struct json_parser *p, struct provider_error *error
 		error->message = json_string(p, value);
 		return;
 	}
-	error->message = string_or_null(p, json_member(p, value, SLICE("message")));
-	error->type = string_or_null(p, json_member(p, value, SLICE("type")));
-	error->param = string_or_null(p, json_member(p, value, SLICE("param")));
-	code = json_member(p, value, SLICE("code"));
-	error->code = string_or_null(p, code);
+	error->message = chat_member_text(p, value, SLICE("message"));
+	error->type = chat_member_text(p, value, SLICE("type"));
+	error->param = chat_member_text(p, value, SLICE("param"));
+	error->code = chat_member_text(p, value, SLICE("code"));
 }

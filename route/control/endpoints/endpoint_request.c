@@ -2,6 +2,7 @@
 #include "route/control/endpoints/endpoint_request.h"
 
 #include "core/buffer.h"
+#include "proto/llm/chat/chat.h"
 
 #include <errno.h>
 
@@ -11,11 +12,6 @@ static int refuse(struct api_problem *problem, struct slice code, struct slice m
 {
 	*problem = (struct api_problem){code, message, param};
 	return -EINVAL;
-}
-
-static bool is_given(const struct json_parser *json, json_ref value)
-{
-	return value != JSON_NONE && json_type(json, value) != JSON_NULL;
 }
 
 static int read_stream(const struct endpoint *endpoint, const struct json_parser *json, struct endpoint_call *call,
@@ -35,7 +31,7 @@ static int read_stream(const struct endpoint *endpoint, const struct json_parser
 
 static int read_content(const struct json_parser *json, struct endpoint_call *call, struct api_problem *problem)
 {
-	bool messages = is_given(json, call->messages), input = is_given(json, call->input);
+	bool messages = chat_given(json, call->messages), input = chat_given(json, call->input);
 
 	if (messages && input)
 		return refuse(problem, SLICE("invalid_value"),
@@ -67,7 +63,7 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 	if (json_member(json, 0, SLICE("model")) != JSON_NONE)
 		return refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint chooses its model. Leave 'model' out."), SLICE("model"));
-	if (endpoint->output_schema && is_given(json, json_member(json, 0, SLICE("response_format"))))
+	if (endpoint->output_schema && chat_given(json, json_member(json, 0, SLICE("response_format"))))
 		return refuse(problem, SLICE("invalid_value"),
 			SLICE("This endpoint says what its answers are like. Leave 'response_format' out."),
 			SLICE("response_format"));

@@ -1,6 +1,7 @@
 /* Upper bounds of prompts: see budget_bound.h. */
 #include "route/metering/money/budget_bound.h"
 
+#include "proto/llm/chat/chat.h"
 #include "proto/llm/chat/media_type.h"
 #include "proto/llm/known/parts.h"
 #include "proto/llm/known/tools.h"
@@ -13,19 +14,9 @@ enum {
 	RESULT_DEPTH = 2,    /* parts within a tool's result */
 };
 
-static struct slice member_text(const struct json_parser *json, json_ref object, struct slice key)
-{
-	json_ref value = json_member(json, object, key);
-
-	return value != JSON_NONE && json_type(json, value) == JSON_STRING ? json_string(json, value)
-									   : slice_of(NULL, 0);
-}
-
 static bool is_given(const struct json_parser *json, json_ref object, struct slice key)
 {
-	json_ref value = json_member(json, object, key);
-
-	return value != JSON_NONE && json_type(json, value) != JSON_NULL;
+	return chat_given(json, json_member(json, object, key));
 }
 
 static void leave_out(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
@@ -39,8 +30,8 @@ static void leave_out(const struct json_parser *json, json_ref part, struct prom
 static void read_file(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
 {
 	json_ref source = json_member(json, part, SLICE("source")), file = json_member(json, part, SLICE("file"));
-	struct slice kind = member_text(json, source, SLICE("type"));
-	struct slice document = member_text(json, part, SLICE("document_url"));
+	struct slice kind = chat_member_text(json, source, SLICE("type"));
+	struct slice document = chat_member_text(json, part, SLICE("document_url"));
 
 	if (slice_equal(kind, SLICE("text")) || slice_equal(kind, SLICE("content")))
 		return; /* its bytes are its text */
@@ -58,17 +49,17 @@ static void read_file(const struct json_parser *json, json_ref part, struct prom
 /* The URL stands in a member that is named like the part's type, in an object of that name, or in `source`. */
 static struct slice url_of(const struct json_parser *json, json_ref part, struct slice name)
 {
-	struct slice url = member_text(json, part, name);
+	struct slice url = chat_member_text(json, part, name);
 
 	if (!url.data)
-		url = member_text(json, json_member(json, part, name), SLICE("url"));
-	return url.data ? url : member_text(json, json_member(json, part, SLICE("source")), SLICE("url"));
+		url = chat_member_text(json, json_member(json, part, name), SLICE("url"));
+	return url.data ? url : chat_member_text(json, json_member(json, part, SLICE("source")), SLICE("url"));
 }
 
 static bool is_surely_image(const struct json_parser *json, json_ref part)
 {
 	struct slice url = url_of(json, part, SLICE("image_url"));
-	struct slice type = member_text(json, json_member(json, part, SLICE("source")), SLICE("media_type"));
+	struct slice type = chat_member_text(json, json_member(json, part, SLICE("source")), SLICE("media_type"));
 
 	if (url.data)
 		type = slice_starts_with(url, SLICE("data:")) ? slice_after(url, strlen("data:"))
@@ -86,9 +77,9 @@ static void read_parts(const struct json_parser *json, json_ref parts, unsigned 
 
 static void read_part(const struct json_parser *json, json_ref part, unsigned depth, struct prompt_bound *bound)
 {
-	struct slice type = member_text(json, part, SLICE("type"));
+	struct slice type = chat_member_text(json, part, SLICE("type"));
 
-	if (slice_equal(type, SLICE("input_audio")) && is_address(member_text(json, part, type)))
+	if (slice_equal(type, SLICE("input_audio")) && is_address(chat_member_text(json, part, type)))
 		bound->unbounded = SLICE("input_audio"); /* Mistral fetches it */
 	switch (part_role_of(type)) {
 	case PART_IMAGE:
@@ -134,7 +125,7 @@ static void read_items(const struct json_parser *json, json_ref items, struct pr
 	if (json_type(json, items) != JSON_ARRAY)
 		return;
 	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
-		enum part_role role = part_role_of(member_text(json, m, SLICE("type")));
+		enum part_role role = part_role_of(chat_member_text(json, m, SLICE("type")));
 
 		bound->messages++;
 		bound->files += is_given(json, m, SLICE("audio")); /* an earlier answer's sound, named by its id */
