@@ -199,6 +199,17 @@ void text_json(struct text *t, struct slice s)
 	text_char(t, '"');
 }
 
+void text_json_unquoted(struct text *t, struct slice s)
+{
+	size_t begin = t->size;
+
+	text_json(t, s);
+	if (t->full)
+		return;
+	t->size -= 2;
+	memmove(t->data + begin, t->data + begin + 1, t->size - begin);
+}
+
 void text_json_or_null(struct text *t, struct slice s)
 {
 	if (s.data)

@@ -51,6 +51,9 @@ size_t text_utf8_bytes(const void *bytes_at, size_t size);
 /* The string quoted and escaped as JSON wants it; bytes that are not UTF-8 become U+FFFD. */
 void text_json(struct text *t, struct slice s);
 
+/* Appends the escaped string without its quotes, to a JSON string that is still open. */
+void text_json_unquoted(struct text *t, struct slice s);
+
 /* null when s.data is NULL, else text_json(). */
 void text_json_or_null(struct text *t, struct slice s);
 

@@ -239,18 +239,6 @@ static const struct keyword *keyword_of(const struct reduction *r, json_ref memb
 	return NULL;
 }
 
-/* Appends the text, escaped, to a JSON string that is still open. */
-static void add_escaped(struct text *out, struct slice text)
-{
-	size_t begin = out->size;
-
-	text_json(out, text);
-	if (out->full)
-		return;
-	out->size -= 2;
-	memmove(out->data + begin, out->data + begin + 1, out->size - begin);
-}
-
 static void write_description(struct reduction *r, json_ref schema, struct places *places)
 {
 	struct slice own = chat_member_text(r->p, schema, SLICE("description"));
@@ -258,15 +246,15 @@ static void write_description(struct reduction *r, json_ref schema, struct place
 
 	write_key(&r->out, SLICE("description"));
 	text_char(&r->out, '"');
-	add_escaped(&r->out, own);
+	text_json_unquoted(&r->out, own);
 	for (json_ref m = json_first(r->p, schema); m != JSON_NONE; m = json_next(r->p, m)) {
 		if (keyword_of(r, m, places))
 			continue;
 		note(r, json_key(r->p, m));
 		text_string(&r->out, before);
-		add_escaped(&r->out, json_key(r->p, m));
+		text_json_unquoted(&r->out, json_key(r->p, m));
 		text_literal(&r->out, ": ");
-		add_escaped(&r->out, json_raw(r->p, m));
+		text_json_unquoted(&r->out, json_raw(r->p, m));
 		before = ", ";
 	}
 	text_literal(&r->out, "}\"");

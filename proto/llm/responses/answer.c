@@ -381,17 +381,6 @@ void responses_write_custom_input(struct text *t, struct slice arguments)
 		text_json(t, arguments);
 }
 
-void responses_write_unquoted(struct text *t, struct slice bytes)
-{
-	size_t begin = t->size;
-
-	text_json(t, bytes);
-	if (t->full)
-		return;
-	t->size -= 2;
-	memmove(t->data + begin, t->data + begin + 1, t->size - begin);
-}
-
 static void close_item(struct text *t, const char *status)
 {
 	text_literal(t, ",\"status\":\"");
@@ -528,7 +517,7 @@ static bool write_compaction(const struct chat_answer *answer, const struct chat
 	for (const struct chat_part *part = answer->parts.first; part; part = part->next) {
 		if (part->kind != CHAT_TEXT)
 			continue;
-		responses_write_unquoted(t, part->text);
+		text_json_unquoted(t, part->text);
 		said |= !chat_is_blank(part->text);
 	}
 	text_literal(t, "\"}");

@@ -172,8 +172,6 @@ void responses_write_annotation(struct text *t, const struct chat_citation *cita
 /* Whether an item's id is of the gateway's making, and so unknown to any provider. */
 bool responses_made_id(struct slice id);
 
-/* As the inside of a JSON string. */
-void responses_write_unquoted(struct text *t, struct slice bytes);
 
 /* The signature that carries a reasoning item's encrypted_content; empty: it has none. NULL data: memory is out. */
 struct slice responses_signature(const struct json_parser *p, json_ref item, struct arena *arena);

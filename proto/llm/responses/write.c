@@ -34,9 +34,9 @@ static void write_source(struct text *t, const struct chat_part *part)
 		return;
 	}
 	text_literal(t, "\"data:");
-	responses_write_unquoted(t, part->media_type);
+	text_json_unquoted(t, part->media_type);
 	text_literal(t, ";base64,");
-	responses_write_unquoted(t, part->data);
+	text_json_unquoted(t, part->data);
 	text_char(t, '"');
 }
 

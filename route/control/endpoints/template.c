@@ -3,18 +3,6 @@
 
 enum { ESCAPED_BYTES_MAX = 6 /* of one byte, as JSON escapes it */ };
 
-/* As the inside of a JSON string. */
-static void add_escaped(struct text *text, struct slice plain)
-{
-	size_t at = text->size;
-
-	text_json(text, plain);
-	if (text->full)
-		return;
-	text->size -= 2;
-	memmove(text->data + at, text->data + at + 1, text->size - at);
-}
-
 static struct slice escape(struct config_memory *memory, struct slice plain)
 {
 	size_t capacity = ESCAPED_BYTES_MAX * plain.size + 2;
@@ -22,7 +10,7 @@ static struct slice escape(struct config_memory *memory, struct slice plain)
 
 	if (!text.data)
 		return slice_of(NULL, 0);
-	add_escaped(&text, plain);
+	text_json_unquoted(&text, plain);
 	return text_slice(&text);
 }
 
@@ -79,7 +67,7 @@ void template_add_value(const struct json_parser *json, json_ref value, struct t
 	if (json_type(json, value) == JSON_STRING)
 		text_add(text, slice_of(raw.data + 1, raw.size - 2));
 	else
-		add_escaped(text, raw);
+		text_json_unquoted(text, raw);
 }
 
 bool template_fill(const struct template *template, const struct json_parser *json, json_ref input, struct text *text,
