@@ -34,14 +34,12 @@ static void complain_of_unknown(struct schema_walk *walk, const struct schema *s
 			"unknown field \"%.64s\" (expected one of the documented ones)", key->text.data);
 }
 
-static bool knows(const struct schema *schema, struct slice name)
+const struct schema_field *schema_find(const struct schema *schema, struct slice name)
 {
-	unsigned i;
-
-	for (i = 0; i < schema->count; i++)
+	for (unsigned i = 0; i < schema->count; i++)
 		if (slice_equal(slice_of_string(schema->fields[i].name), name))
-			return true;
-	return false;
+			return &schema->fields[i];
+	return NULL;
 }
 
 /* Container tools turn an unset variable into a blank one, which would lift a restriction without a word. */
@@ -379,7 +377,7 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 		node = NULL;
 	}
 	for (entry = node ? node->first : NULL; entry; entry = entry->next)
-		if (!knows(schema, entry->key->text))
+		if (!schema_find(schema, entry->key->text))
 			complain_of_unknown(walk, schema, entry->key);
 	for (i = 0; i < schema->count; i++) {
 		const struct schema_field *field = &schema->fields[i];

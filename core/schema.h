@@ -85,6 +85,9 @@ struct schema {
 	unsigned count;
 };
 
+/* Returns the field of that name, or NULL. */
+const struct schema_field *schema_find(const struct schema *schema, struct slice name);
+
 #define SCHEMA(table)                                                                                                  \
 	{                                                                                                              \
 		(table), sizeof(table) / sizeof((table)[0])                                                            \

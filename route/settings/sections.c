@@ -36,20 +36,12 @@ static const struct {
 	[SECTION_GUARDRAILS] = {"guardrails", {NULL}, check_guardrails},
 };
 
-static int find_field(const struct schema *schema, struct slice name)
-{
-	for (unsigned i = 0; i < schema->count; i++)
-		if (slice_equal(slice_of_string(schema->fields[i].name), name))
-			return (int)i;
-	return -1;
-}
-
 const struct schema_field *section_row(enum section section)
 {
-	int row = find_field(&settings_schema, slice_of_string(sections[section].name));
+	const struct schema_field *row = schema_find(&settings_schema, slice_of_string(sections[section].name));
 
-	assert(row >= 0 && settings_schema.fields[row].object->count <= SECTION_FIELDS_MAX);
-	return &settings_schema.fields[row];
+	assert(row && row->object->count <= SECTION_FIELDS_MAX);
+	return row;
 }
 
 int section_named(struct slice name)
@@ -62,7 +54,10 @@ int section_named(struct slice name)
 
 int section_field(enum section section, struct slice name)
 {
-	return find_field(section_row(section)->object, name);
+	const struct schema *schema = section_row(section)->object;
+	const struct schema_field *field = schema_find(schema, name);
+
+	return field ? (int)(field - schema->fields) : -1;
 }
 
 bool section_field_may_change(enum section section, unsigned field)

@@ -51,21 +51,14 @@ static void note_all(struct survey *survey, const struct config_node *node)
 		note_all(survey, entry->value);
 }
 
-static const struct schema_field *find_field(const struct schema *schema, const struct config_node *key)
-{
-	for (unsigned i = 0; key && i < schema->count; i++)
-		if (strcmp(schema->fields[i].name, key->text.data) == 0)
-			return &schema->fields[i];
-	return NULL;
-}
-
 /* What does not fit the schema may be a secret in the wrong place. */
 static void note_map(struct survey *survey, const struct schema *schema, const struct config_node *map)
 {
 	if (map->kind == CONFIG_SCALAR)
 		note_all(survey, map);
 	for (const struct config_entry *entry = map->first; entry; entry = entry->next) {
-		const struct schema_field *field = find_field(schema, entry->key);
+		const struct schema_field *field =
+			entry->key ? schema_find(schema, slice_of_string(entry->key->text.data)) : NULL;
 
 		if (!field || field->secret)
 			note_all(survey, entry->value);

@@ -131,14 +131,6 @@ static void print_name(struct text *out, struct slice name)
 	text_char(out, ':');
 }
 
-static const struct schema_field *find_field(const struct schema *schema, struct slice name)
-{
-	for (unsigned i = 0; i < schema->count; i++)
-		if (slice_equal(slice_of_string(schema->fields[i].name), name))
-			return &schema->fields[i];
-	return NULL;
-}
-
 struct copy {
 	const struct json_parser *json;
 	struct text out;
@@ -160,7 +152,7 @@ static void copy_map(struct copy *copy, const struct schema *schema, json_ref ma
 	}
 	text_char(&copy->out, '{');
 	for (json_ref at = json_first(json, map); at != JSON_NONE; at = json_next(json, at)) {
-		const struct schema_field *field = find_field(schema, json_key(json, at));
+		const struct schema_field *field = schema_find(schema, json_key(json, at));
 
 		copy->skipped_unknown |= !field;
 		if (!field || json_type(json, at) == JSON_NULL)
@@ -169,7 +161,7 @@ static void copy_map(struct copy *copy, const struct schema *schema, json_ref ma
 		copy_value(copy, field, at, member(json, old, json_key(json, at)));
 	}
 	for (json_ref at = has_old ? json_first(json, old) : JSON_NONE; at != JSON_NONE; at = json_next(json, at)) {
-		if (find_field(schema, json_key(json, at)))
+		if (schema_find(schema, json_key(json, at)))
 			continue;
 		print_name(&copy->out, json_key(json, at));
 		text_add(&copy->out, json_raw(json, at));
