@@ -1,38 +1,9 @@
 /* The Anthropic dialect, what is common to its parts: reading and editing where both sides speak it, and reasons. */
 #include "proto/llm/anthropic/anthropic.h"
 
+#include "proto/llm/chat/reading.h"
+
 /* ---- requests ----------------------------------------------------------------------------------------------- */
-
-static int read_model(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
-{
-	request->model_value = json_member(p, 0, SLICE("model"));
-	if (!chat_given(p, request->model_value))
-		return chat_refuse(problem, SLICE("missing_required_parameter"),
-			SLICE("Name a model in 'model'; GET /v1/models lists them."), SLICE("model"));
-	if (json_type(p, request->model_value) != JSON_STRING)
-		return chat_refuse(
-			problem, SLICE("invalid_type"), SLICE("'model' has to be a string."), SLICE("model"));
-	request->model = json_string(p, request->model_value);
-	if (!request->model.size)
-		return chat_refuse(problem, SLICE("missing_required_parameter"),
-			SLICE("'model' is empty; GET /v1/models lists the names."), SLICE("model"));
-	return 0;
-}
-
-static int read_stream(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
-{
-	enum json_type type;
-
-	request->stream_value = json_member(p, 0, SLICE("stream"));
-	if (!chat_given(p, request->stream_value))
-		return 0;
-	type = json_type(p, request->stream_value);
-	if (type != JSON_TRUE && type != JSON_FALSE)
-		return chat_refuse(
-			problem, SLICE("invalid_type"), SLICE("'stream' has to be true or false."), SLICE("stream"));
-	request->stream = type == JSON_TRUE;
-	return 0;
-}
 
 static int read_limit(const struct json_parser *p, struct api_problem *problem)
 {
@@ -66,48 +37,21 @@ static int read_messages(const struct json_parser *p, struct api_problem *proble
 	return 0;
 }
 
-static int read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
-{
-	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
-	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
-	if (chat_given(p, request->hints) && json_type(p, request->hints) != JSON_OBJECT)
-		return chat_refuse(problem, SLICE("invalid_type"), SLICE("'x-routing-hints' has to be an object."),
-			SLICE("x-routing-hints"));
-	if (!chat_given(p, request->chain))
-		return 0;
-	if (json_type(p, request->chain) != JSON_ARRAY)
-		return chat_refuse(problem, SLICE("invalid_type"),
-			SLICE("'x-fallback-chain' has to be an array of model names."), SLICE("x-fallback-chain"));
-	for (json_ref m = json_first(p, request->chain); m != JSON_NONE; m = json_next(p, m))
-		if (json_type(p, m) != JSON_STRING)
-			return chat_refuse(problem, SLICE("invalid_type"),
-				SLICE("Each of 'x-fallback-chain' has to be a model name."), SLICE("x-fallback-chain"));
-	return 0;
-}
-
 static int read_common(
 	const struct json_parser *p, bool counts, struct api_request *request, struct api_problem *problem)
 {
-	int err;
+	int err = api_read_begin(p, request, problem);
 
-	*request = (struct api_request){.model_value = JSON_NONE,
-		.stream_value = JSON_NONE,
-		.stream_options = JSON_NONE,
-		.include_usage_value = JSON_NONE,
-		.hints = JSON_NONE,
-		.chain = JSON_NONE};
-	if (json_type(p, 0) != JSON_OBJECT)
-		return chat_refuse(
-			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
-	err = read_model(p, request, problem);
 	if (!err)
-		err = read_stream(p, request, problem);
+		err = api_read_model(p, request, problem);
+	if (!err)
+		err = api_read_stream(p, request, problem);
 	if (!err && !counts)
 		err = read_limit(p, problem);
 	if (!err)
 		err = read_messages(p, problem);
 	if (!err)
-		err = read_extensions(p, request, problem);
+		err = api_read_extensions(p, request, problem);
 	return err;
 }
 

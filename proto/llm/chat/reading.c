@@ -216,3 +216,64 @@ bool chat_ends_in_pause(const struct json_parser *p, json_ref messages)
 	}
 	return false;
 }
+
+int api_read_begin(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
+{
+	*request = (struct api_request){.model_value = JSON_NONE,
+		.stream_value = JSON_NONE,
+		.stream_options = JSON_NONE,
+		.include_usage_value = JSON_NONE,
+		.hints = JSON_NONE,
+		.chain = JSON_NONE};
+	if (json_type(p, 0) != JSON_OBJECT)
+		return chat_refuse(problem, CHAT_MISTYPED, SLICE("The body has to be a JSON object."), SLICE_NONE);
+	return 0;
+}
+
+int api_read_model(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
+{
+	request->model_value = json_member(p, 0, SLICE("model"));
+	if (!chat_given(p, request->model_value))
+		return chat_refuse(problem, SLICE("missing_required_parameter"),
+			SLICE("Name a model in 'model'; GET /v1/models lists them."), SLICE("model"));
+	if (json_type(p, request->model_value) != JSON_STRING)
+		return chat_refuse(problem, CHAT_MISTYPED, SLICE("'model' has to be a string."), SLICE("model"));
+	request->model = json_string(p, request->model_value);
+	if (!request->model.size)
+		return chat_refuse(problem, SLICE("missing_required_parameter"),
+			SLICE("'model' is empty; GET /v1/models lists the names."), SLICE("model"));
+	return 0;
+}
+
+int api_read_stream(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
+{
+	enum json_type type;
+
+	request->stream_value = json_member(p, 0, SLICE("stream"));
+	if (!chat_given(p, request->stream_value))
+		return 0;
+	type = json_type(p, request->stream_value);
+	if (type != JSON_TRUE && type != JSON_FALSE)
+		return chat_refuse(problem, CHAT_MISTYPED, SLICE("'stream' has to be true or false."), SLICE("stream"));
+	request->stream = type == JSON_TRUE;
+	return 0;
+}
+
+int api_read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
+{
+	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
+	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
+	if (chat_given(p, request->hints) && json_type(p, request->hints) != JSON_OBJECT)
+		return chat_refuse(problem, CHAT_MISTYPED, SLICE("'x-routing-hints' has to be an object."),
+			SLICE("x-routing-hints"));
+	if (!chat_given(p, request->chain))
+		return 0;
+	if (json_type(p, request->chain) != JSON_ARRAY)
+		return chat_refuse(problem, CHAT_MISTYPED,
+			SLICE("'x-fallback-chain' has to be an array of model names."), SLICE("x-fallback-chain"));
+	for (json_ref m = json_first(p, request->chain); m != JSON_NONE; m = json_next(p, m))
+		if (json_type(p, m) != JSON_STRING)
+			return chat_refuse(problem, CHAT_MISTYPED,
+				SLICE("Each of 'x-fallback-chain' has to be a model name."), SLICE("x-fallback-chain"));
+	return 0;
+}

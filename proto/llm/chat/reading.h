@@ -62,4 +62,10 @@ struct slice chat_read_mark(struct chat_reading *r, json_ref object);
  */
 bool chat_ends_in_pause(const struct json_parser *p, json_ref messages);
 
+/* These read what the requests of all APIs share. api_read_begin() comes first. 0, or -EINVAL with *problem. */
+int api_read_begin(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+int api_read_model(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+int api_read_stream(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+int api_read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem);
+
 #endif

@@ -3,15 +3,9 @@
 #include "proto/llm/openai/openai.h"
 
 #include "core/text.h"
-#include "proto/llm/chat/chat.h"
+#include "proto/llm/chat/reading.h"
 
 #include <errno.h>
-
-static int refuse(struct api_problem *problem, struct slice code, struct slice message, struct slice param)
-{
-	*problem = (struct api_problem){code, message, param};
-	return -EINVAL;
-}
 
 #define MISSING SLICE("missing_required_parameter")
 #define MISTYPED SLICE("invalid_type")
@@ -19,47 +13,33 @@ static int refuse(struct api_problem *problem, struct slice code, struct slice m
 static int read_model(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
+	if (api != API_MODERATIONS || chat_given(p, json_member(p, 0, SLICE("model"))))
+		return api_read_model(p, request, problem);
 	request->model_value = json_member(p, 0, SLICE("model"));
-	if (!chat_given(p, request->model_value) && api == API_MODERATIONS) {
-		request->model = SLICE("omni-moderation-latest");
-		return 0;
-	}
-	if (!chat_given(p, request->model_value))
-		return refuse(
-			problem, MISSING, SLICE("Name a model in 'model'; GET /v1/models lists them."), SLICE("model"));
-	if (json_type(p, request->model_value) != JSON_STRING)
-		return refuse(problem, MISTYPED, SLICE("'model' has to be a string."), SLICE("model"));
-	request->model = json_string(p, request->model_value);
-	if (request->model.size == 0)
-		return refuse(
-			problem, MISSING, SLICE("'model' is empty; GET /v1/models lists the names."), SLICE("model"));
+	request->model = SLICE("omni-moderation-latest");
 	return 0;
 }
 
 static int read_stream(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
+	int err = api_read_stream(p, request, problem);
 	enum json_type type;
 
-	request->stream_value = json_member(p, 0, SLICE("stream"));
+	if (err)
+		return err;
 	request->stream_options = json_member(p, 0, SLICE("stream_options"));
-	if (chat_given(p, request->stream_value)) {
-		type = json_type(p, request->stream_value);
-		if (type != JSON_TRUE && type != JSON_FALSE)
-			return refuse(problem, MISTYPED, SLICE("'stream' has to be true or false."), SLICE("stream"));
-		request->stream = type == JSON_TRUE;
-	}
 	if (request->stream && api != API_CHAT_COMPLETIONS && api != API_COMPLETIONS && api != API_RESPONSES &&
 		api != API_TRANSCRIPTIONS)
-		return refuse(problem, SLICE("unsupported_feature"),
+		return chat_refuse(problem, SLICE("unsupported_feature"),
 			SLICE("This API does not stream. Leave 'stream' out."), SLICE("stream"));
 	if (!chat_given(p, request->stream_options))
 		return 0;
 	if (json_type(p, request->stream_options) != JSON_OBJECT)
-		return refuse(
+		return chat_refuse(
 			problem, MISTYPED, SLICE("'stream_options' has to be an object."), SLICE("stream_options"));
 	if (!request->stream)
-		return refuse(problem, SLICE("invalid_value"),
+		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("'stream_options' is only allowed with \"stream\": true."), SLICE("stream_options"));
 	request->include_usage_value = json_member(p, request->stream_options, SLICE("include_usage"));
 	request->more_stream_options = json_count(p, request->stream_options) > (request->include_usage_value != JSON_NONE);
@@ -67,7 +47,7 @@ static int read_stream(
 		return 0;
 	type = json_type(p, request->include_usage_value);
 	if (type != JSON_TRUE && type != JSON_FALSE)
-		return refuse(problem, MISTYPED, SLICE("'stream_options.include_usage' has to be true or false."),
+		return chat_refuse(problem, MISTYPED, SLICE("'stream_options.include_usage' has to be true or false."),
 			SLICE("stream_options.include_usage"));
 	request->include_usage = type == JSON_TRUE;
 	return 0;
@@ -78,16 +58,16 @@ static int read_messages(const struct json_parser *p, struct api_problem *proble
 	json_ref messages = json_member(p, 0, SLICE("messages"));
 
 	if (!chat_given(p, messages))
-		return refuse(problem, MISSING, SLICE("Send the conversation in 'messages'."), SLICE("messages"));
+		return chat_refuse(problem, MISSING, SLICE("Send the conversation in 'messages'."), SLICE("messages"));
 	if (json_type(p, messages) != JSON_ARRAY)
-		return refuse(
+		return chat_refuse(
 			problem, MISTYPED, SLICE("'messages' has to be an array of messages."), SLICE("messages"));
 	if (json_first(p, messages) == JSON_NONE)
-		return refuse(problem, SLICE("invalid_value"), SLICE("'messages' is empty. Send at least one message."),
-			SLICE("messages"));
+		return chat_refuse(problem, SLICE("invalid_value"),
+			SLICE("'messages' is empty. Send at least one message."), SLICE("messages"));
 	for (json_ref m = json_first(p, messages); m != JSON_NONE; m = json_next(p, m))
 		if (json_type(p, m) != JSON_OBJECT)
-			return refuse(problem, MISTYPED,
+			return chat_refuse(problem, MISTYPED,
 				SLICE("Each of 'messages' has to be an object with role and content."),
 				SLICE("messages"));
 	return 0;
@@ -101,10 +81,10 @@ static int read_input(const struct json_parser *p, struct slice key, struct slic
 	enum json_type type;
 
 	if (!chat_given(p, value))
-		return refuse(problem, MISSING, missing, key);
+		return chat_refuse(problem, MISSING, missing, key);
 	type = json_type(p, value);
 	if (type != JSON_STRING && type != JSON_ARRAY)
-		return refuse(problem, MISTYPED, mistyped, key);
+		return chat_refuse(problem, MISTYPED, mistyped, key);
 	return 0;
 }
 
@@ -115,11 +95,11 @@ static int read_text(const struct json_parser *p, struct slice key, struct slice
 	json_ref value = json_member(p, 0, key);
 
 	if (!chat_given(p, value))
-		return refuse(problem, MISSING, missing, key);
+		return chat_refuse(problem, MISSING, missing, key);
 	if (json_type(p, value) != JSON_STRING)
-		return refuse(problem, MISTYPED, mistyped, key);
+		return chat_refuse(problem, MISTYPED, mistyped, key);
 	if (json_string(p, value).size == 0)
-		return refuse(problem, MISSING, missing, key);
+		return chat_refuse(problem, MISSING, missing, key);
 	return 0;
 }
 
@@ -129,7 +109,7 @@ static int read_speech(const struct json_parser *p, struct api_problem *problem)
 		SLICE("'input' has to be a string."), problem);
 
 	if (!err && !chat_given(p, json_member(p, 0, SLICE("voice"))))
-		err = refuse(problem, MISSING, SLICE("Name a voice in 'voice'."), SLICE("voice"));
+		err = chat_refuse(problem, MISSING, SLICE("Name a voice in 'voice'."), SLICE("voice"));
 	return err;
 }
 
@@ -156,45 +136,19 @@ static int read_subject(const struct json_parser *p, enum api api, struct api_pr
 		SLICE("'input' has to be a string or an array."), problem);
 }
 
-static int read_extensions(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
-{
-	request->hints = json_member(p, 0, SLICE("x-routing-hints"));
-	request->chain = json_member(p, 0, SLICE("x-fallback-chain"));
-	if (chat_given(p, request->hints) && json_type(p, request->hints) != JSON_OBJECT)
-		return refuse(
-			problem, MISTYPED, SLICE("'x-routing-hints' has to be an object."), SLICE("x-routing-hints"));
-	if (!chat_given(p, request->chain))
-		return 0;
-	if (json_type(p, request->chain) != JSON_ARRAY)
-		return refuse(problem, MISTYPED, SLICE("'x-fallback-chain' has to be an array of model names."),
-			SLICE("x-fallback-chain"));
-	for (json_ref m = json_first(p, request->chain); m != JSON_NONE; m = json_next(p, m))
-		if (json_type(p, m) != JSON_STRING)
-			return refuse(problem, MISTYPED, SLICE("Each of 'x-fallback-chain' has to be a model name."),
-				SLICE("x-fallback-chain"));
-	return 0;
-}
-
 int openai_read_request(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
-	int err;
+	int err = api_read_begin(p, request, problem);
 
-	*request = (struct api_request){.model_value = JSON_NONE,
-		.stream_value = JSON_NONE,
-		.stream_options = JSON_NONE,
-		.include_usage_value = JSON_NONE,
-		.hints = JSON_NONE,
-		.chain = JSON_NONE};
-	if (json_type(p, 0) != JSON_OBJECT)
-		return refuse(problem, MISTYPED, SLICE("The body has to be a JSON object."), slice_of(NULL, 0));
-	err = read_model(p, api, request, problem);
+	if (!err)
+		err = read_model(p, api, request, problem);
 	if (!err)
 		err = read_stream(p, api, request, problem);
 	if (!err)
 		err = read_subject(p, api, problem);
 	if (!err)
-		err = read_extensions(p, request, problem);
+		err = api_read_extensions(p, request, problem);
 	return err;
 }
 
