@@ -8,14 +8,6 @@ static_assert(sizeof((struct chat_reader){0}.raw) == ANTHROPIC_FIGURES * sizeof(
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
-static void tell(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
-{
-	struct chat_event event = {.kind = kind, .text = text, .error = JSON_NONE};
-
-	if (text.size)
-		sink->event(sink, &event);
-}
-
 /*
  * What is known when the stream opens counts the prompt alone: the figure of output there is a beginning, not a count,
  * so a stream that breaks is estimated by what came.
@@ -60,12 +52,12 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 	reader->in_tool = slice_equal(type, SLICE("tool_use"));
 	reader->usage.itemized = slice_equal(type, SLICE("fallback"));
 	reader->arguments_seen = reader->signature_seen = false;
-	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, block, SLICE("thinking")));
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, block, SLICE("thinking")));
 	chat_tell_signature(reader, sink, chat_member_text(p, block, SLICE("signature")));
 	if (slice_equal(type, SLICE("text")))
-		tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, block, SLICE("text")));
+		chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, block, SLICE("text")));
 	if (slice_equal(type, SLICE("redacted_thinking")))
-		tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, block, SLICE("data")));
+		chat_send_text(sink, CHAT_EVENT_REDACTED, chat_member_text(p, block, SLICE("data")));
 	if (!reader->in_tool)
 		return 0;
 	if (!event.name.size || read_index(p, &reader->tool_index) < 0)
@@ -75,7 +67,7 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 	/* An empty input stands for one that will come in pieces; few servers send it whole. */
 	if (chat_first(p, input) != JSON_NONE) {
 		reader->arguments_seen = true;
-		tell(sink, CHAT_EVENT_ARGUMENTS, json_raw(p, input));
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, json_raw(p, input));
 	}
 	return 0;
 }
@@ -87,9 +79,9 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 	uint32_t index;
 
 	if (slice_equal(type, SLICE("text_delta")))
-		tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, delta, SLICE("text")));
+		chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, delta, SLICE("text")));
 	else if (slice_equal(type, SLICE("thinking_delta")))
-		tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, delta, SLICE("thinking")));
+		chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, delta, SLICE("thinking")));
 	else if (slice_equal(type, SLICE("signature_delta")))
 		chat_tell_signature(reader, sink, chat_member_text(p, delta, SLICE("signature")));
 	if (!slice_equal(type, SLICE("input_json_delta")) || !reader->in_tool)
@@ -104,7 +96,7 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 static void read_block_stop(struct chat_reader *reader, struct chat_sink *sink)
 {
 	if (reader->in_tool && !reader->arguments_seen)
-		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
 	reader->in_tool = false;
 }
 

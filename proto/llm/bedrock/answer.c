@@ -213,14 +213,6 @@ int bedrock_read_answer(const struct json_parser *p, struct chat *chat, struct c
 
 /* ---- streams ------------------------------------------------------------------------------------------------ */
 
-static void tell(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
-{
-	struct chat_event event = {.kind = kind, .text = text, .error = JSON_NONE};
-
-	if (text.size)
-		sink->event(sink, &event);
-}
-
 static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
 {
 	struct chat_event event = {.kind = CHAT_EVENT_START, .error = JSON_NONE};
@@ -308,9 +300,9 @@ static int read_block_delta(
 		return read_arguments(reader, p, body, call, sink);
 	if (text.size)
 		tell_in_text(reader, sink, (struct chat_event){.kind = CHAT_EVENT_TEXT, .text = text});
-	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, reasoning, SLICE("text")));
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, reasoning, SLICE("text")));
 	chat_tell_signature(reader, sink, chat_member_text(p, reasoning, SLICE("signature")));
-	tell(sink, CHAT_EVENT_REDACTED, chat_member_text(p, reasoning, SLICE("redactedContent")));
+	chat_send_text(sink, CHAT_EVENT_REDACTED, chat_member_text(p, reasoning, SLICE("redactedContent")));
 	return text.size ? 0 : tell_citation(reader, p, json_member(p, delta, SLICE("citation")), sink);
 }
 
@@ -321,7 +313,7 @@ static int read_block_stop(
 	(void)p;
 	(void)body;
 	if (reader->in_tool && !reader->arguments_seen)
-		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
 	reader->in_tool = reader->signature_seen = false;
 	reader->text_ended = true;
 	return 0;

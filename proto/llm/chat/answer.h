@@ -213,4 +213,13 @@ struct chat_choices {
 struct chat_choices chat_choices_of(const struct json_parser *p, json_ref list, bool several_asked);
 json_ref chat_next_choice(const struct json_parser *p, struct chat_choices *choices);
 
+/* Sends an event that carries only a text, unless the text is empty. */
+static inline void chat_send_text(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
+{
+	struct chat_event event = {.kind = kind, .text = text, .error = JSON_NONE};
+
+	if (text.size)
+		sink->event(sink, &event);
+}
+
 #endif

@@ -101,14 +101,6 @@ int cohere_read_answer(const struct json_parser *p, struct chat *chat, struct ch
 
 /* ---- streams ------------------------------------------------------------------------------------------------ */
 
-static void tell(struct chat_sink *sink, enum chat_event_kind kind, struct slice text)
-{
-	struct chat_event event = {.kind = kind, .text = text, .error = JSON_NONE};
-
-	if (text.size)
-		sink->event(sink, &event);
-}
-
 static int read_start(struct chat_reader *reader, const struct json_parser *p, json_ref delta, struct chat_sink *sink)
 {
 	struct chat_event event = {
@@ -128,15 +120,15 @@ static int read_content(
 	json_ref content = json_member(p, message, SLICE("content"));
 
 	(void)reader;
-	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, content, SLICE("thinking")));
-	tell(sink, CHAT_EVENT_TEXT, chat_member_text(p, content, SLICE("text")));
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, content, SLICE("thinking")));
+	chat_send_text(sink, CHAT_EVENT_TEXT, chat_member_text(p, content, SLICE("text")));
 	return 0;
 }
 
 static int read_plan(struct chat_reader *reader, const struct json_parser *p, json_ref message, struct chat_sink *sink)
 {
 	(void)reader;
-	tell(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
+	chat_send_text(sink, CHAT_EVENT_THINKING, chat_member_text(p, message, SLICE("tool_plan")));
 	return 0;
 }
 
@@ -182,7 +174,7 @@ static int read_call_end(
 	(void)p;
 	(void)message;
 	if (reader->in_tool && !reader->arguments_seen)
-		tell(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
+		chat_send_text(sink, CHAT_EVENT_ARGUMENTS, SLICE("{}"));
 	reader->in_tool = false;
 	return 0;
 }
