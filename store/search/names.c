@@ -1,6 +1,8 @@
 /* See names.h. */
 #include "store/search/names.h"
 
+#include "core/array.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -43,14 +45,8 @@ static bool append(struct names *names, struct slice name)
 {
 	size_t size = names->size + name.size;
 
-	if (size > names->capacity) {
-		char *bytes = realloc(names->bytes, 2 * size);
-
-		if (!bytes)
-			return false;
-		names->bytes = bytes;
-		names->capacity = 2 * size;
-	}
+	if (!ARRAY_RESERVE(names->bytes, names->capacity, size))
+		return false;
 	memcpy(names->bytes + names->size, name.data, name.size);
 	names->size = size;
 	names->ends[++names->count] = (uint32_t)size;

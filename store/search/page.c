@@ -2,35 +2,16 @@
 #include "store/search/page.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
+#include "core/array.h"
 #include "store/export/receipt_csv.h"
 
-enum { BYTES_FIRST = 4096, RECEIPT_BYTES_GUESS = 2048 };
-
-static int make_room(struct store_query *query, size_t bytes)
-{
-	size_t wanted = query->json_capacity ? query->json_capacity : BYTES_FIRST;
-	char *grown;
-
-	while (wanted - query->json_size < bytes)
-		wanted *= 2;
-	if (wanted == query->json_capacity)
-		return 0;
-	grown = realloc(query->json, wanted);
-	if (!grown)
-		return -ENOMEM;
-	query->json = grown;
-	query->json_capacity = wanted;
-	return 0;
-}
+enum { RECEIPT_BYTES_GUESS = 2048 };
 
 int page_add(struct store_query *query, struct slice bytes)
 {
-	int rc = make_room(query, bytes.size);
-
-	if (rc < 0)
-		return rc;
+	if (!ARRAY_RESERVE(query->json, query->json_capacity, query->json_size + bytes.size + 1)) /* never NULL */
+		return -ENOMEM;
 	memcpy(query->json + query->json_size, bytes.data, bytes.size);
 	query->json_size += bytes.size;
 	return 0;
@@ -62,10 +43,9 @@ int page_add_receipt(struct store_query *query, const struct receipt *receipt, u
 {
 	for (size_t guess = RECEIPT_BYTES_GUESS;; guess *= 2) {
 		struct text json;
-		int rc = make_room(query, guess);
 
-		if (rc < 0)
-			return rc;
+		if (!ARRAY_RESERVE(query->json, query->json_capacity, query->json_size + guess))
+			return -ENOMEM;
 		json = text_over(query->json + query->json_size, query->json_capacity - query->json_size);
 		print_receipt(query, receipt, place, &json);
 		if (json.full)

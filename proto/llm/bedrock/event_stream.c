@@ -1,13 +1,14 @@
 /* AWS event streams: see event_stream.h. */
 #include "proto/llm/bedrock/event_stream.h"
 
+#include "core/arena_text.h"
+
 #include <assert.h>
 
 enum {
 	PRELUDE_BYTES = 12,
 	FRAME_BYTES = 16, /* beside headers and payload */
 	CHECKSUM_BYTES = 4,
-	PENDING_FIRST_BYTES = 2048,
 	HEADERS_BYTES = 512, /* of what is written */
 	TYPE_STRING = 7
 };
@@ -128,33 +129,13 @@ static enum event_stream_result read_message(struct slice whole, struct event_st
 	return EVENT_STREAM_MESSAGE;
 }
 
-static bool make_room(struct event_stream *stream, size_t wanted)
-{
-	struct text *pending = &stream->pending;
-	size_t capacity = pending->capacity ? pending->capacity : PENDING_FIRST_BYTES;
-	char *memory;
-
-	if (wanted <= pending->capacity)
-		return true;
-	while (capacity < wanted)
-		capacity *= 2;
-	memory = arena_alloc(stream->arena, capacity);
-	if (!memory)
-		return false;
-	if (pending->size)
-		memcpy(memory, pending->data, pending->size);
-	pending->data = memory;
-	pending->capacity = capacity;
-	return true;
-}
-
 /* Moves what is missing of `wanted` bytes to `pending`. */
 static enum event_stream_result gather(struct event_stream *stream, struct slice *bytes, size_t wanted)
 {
 	size_t missing = wanted - stream->pending.size;
 	struct slice piece = slice_of(bytes->data, bytes->size < missing ? bytes->size : missing);
 
-	if (!make_room(stream, wanted))
+	if (!arena_text_reserve(stream->arena, &stream->pending, missing))
 		return EVENT_STREAM_NO_MEMORY;
 	text_add(&stream->pending, piece);
 	assert(!stream->pending.full);
