@@ -5,6 +5,7 @@
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/serve/model/call.h"
 
 enum { CALLS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 64 };
@@ -50,8 +51,7 @@ static void print_progress(const struct call *call, struct text *json)
 	add_name(json, ",\"model\":", candidate ? slice_of_string(candidate->model->id) : asked);
 	add_name(json, ",\"provider\":", slice_of_string(candidate ? candidate->provider->name : NULL));
 	add_name(json, ",\"phase\":", slice_of_string(phase_of(call, model)));
-	text_literal(json, ",\"attempts\":");
-	text_u64(json, model ? model->attempts.count : 0);
+	json_put_u64(json, "attempts", model ? model->attempts.count : 0);
 }
 
 static void print_call(const struct call *call, struct text *json)
@@ -67,8 +67,7 @@ static void print_call(const struct call *call, struct text *json)
 		text_literal(json, ",\"model\":null,\"provider\":null,\"phase\":\"parsing\",\"attempts\":null");
 	else
 		print_progress(call, json);
-	text_literal(json, ",\"age_ms\":");
-	text_u64(json, now_ns > request->received_ns ? (now_ns - request->received_ns) / NS_PER_MS : 0);
+	json_put_u64(json, "age_ms", now_ns > request->received_ns ? (now_ns - request->received_ns) / NS_PER_MS : 0);
 	text_char(json, '}');
 }
 

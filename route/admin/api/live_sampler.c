@@ -2,6 +2,7 @@
 #include "route/admin/api/live_sampler.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/serve/model/cache.h"
 #include "route/serve/model/shard.h"
 #include "route/routing/deployments/deployment_metrics.h"
@@ -21,12 +22,10 @@ enum {
 
 static void print_change(uint64_t wall_ns, struct slice action, struct slice object, struct text *json)
 {
-	text_literal(json, "{\"time\":\"");
-	text_rfc3339(json, wall_ns);
-	text_literal(json, "\",\"action\":");
-	text_json(json, action);
-	text_literal(json, ",\"object\":");
-	text_json_or_null(json, object);
+	text_char(json, '{');
+	json_put_time(json, "time", wall_ns);
+	json_put_text(json, "action", action);
+	json_put_text_or_null(json, "object", object);
 	text_char(json, '}');
 }
 
@@ -179,23 +178,21 @@ static void print_percentiles(const struct histogram *now, const struct histogra
 
 static void print_difference(const struct live_totals *now, const struct live_totals *before, struct text *json)
 {
-	static const char *const members[LIVE_COUNTERS] = {[LIVE_REQUESTS] = ",\"requests\":",
-		[LIVE_ERRORS] = ",\"errors\":",
-		[LIVE_PROMPT_TOKENS] = ",\"prompt_tokens\":",
-		[LIVE_COMPLETION_TOKENS] = ",\"completion_tokens\":",
-		[LIVE_CACHE_HITS] = ",\"cache_hits\":",
-		[LIVE_CACHE_MISSES] = ",\"cache_misses\":",
-		[LIVE_SPEND_NUSD] = ",\"spend_usd\":",
-		[LIVE_CACHE_SAVINGS_NUSD] = ",\"cache_savings_usd\":"};
+	static const char *const members[LIVE_COUNTERS] = {[LIVE_REQUESTS] = "requests",
+		[LIVE_ERRORS] = "errors",
+		[LIVE_PROMPT_TOKENS] = "prompt_tokens",
+		[LIVE_COMPLETION_TOKENS] = "completion_tokens",
+		[LIVE_CACHE_HITS] = "cache_hits",
+		[LIVE_CACHE_MISSES] = "cache_misses",
+		[LIVE_SPEND_NUSD] = "spend_usd",
+		[LIVE_CACHE_SAVINGS_NUSD] = "cache_savings_usd"};
 
 	for (enum live_counter i = 0; i < LIVE_COUNTERS; i++) {
-		text_string(json, members[i]);
+		json_put(json, members[i]);
 		(i >= LIVE_SPEND_NUSD ? text_usd : text_i64)(json, (int64_t)(now->counters[i] - before->counters[i]));
 	}
-	text_literal(json, ",\"latency_ms\":");
-	print_percentiles(&now->latency_ns, &before->latency_ns, json);
-	text_literal(json, ",\"ttft_ms\":");
-	print_percentiles(&now->first_token_ns, &before->first_token_ns, json);
+	print_percentiles(&now->latency_ns, &before->latency_ns, json_put(json, "latency_ms"));
+	print_percentiles(&now->first_token_ns, &before->first_token_ns, json_put(json, "ttft_ms"));
 }
 
 void live_sample(
@@ -217,15 +214,12 @@ void live_sample(
 		add_shard(&totals, shard);
 		in_flight += metric_get(&worker->metrics.in_flight);
 	}
-	text_literal(&json, "{\"time\":\"");
-	text_rfc3339(&json, clock_wall_ns());
-	text_literal(&json, "\",\"interval_ms\":");
-	text_u64(&json, (sampler->sampled_ns - before_ns) / NS_PER_MS);
+	text_char(&json, '{');
+	json_put_time(&json, "time", clock_wall_ns());
+	json_put_u64(&json, "interval_ms", (sampler->sampled_ns - before_ns) / NS_PER_MS);
 	print_difference(&totals, &sampler->totals, &json);
-	text_literal(&json, ",\"in_flight\":");
-	text_u64(&json, in_flight - MIN(in_flight, atomic_load(&services->telemetry->live->watchers)));
-	text_literal(&json, ",\"breakers_open\":");
-	text_u64(&json, note_breakers(sampler, services, deployments));
+	json_put_u64(&json, "in_flight", in_flight - MIN(in_flight, atomic_load(&services->telemetry->live->watchers)));
+	json_put_u64(&json, "breakers_open", note_breakers(sampler, services, deployments));
 	text_char(&json, '}');
 	live_feed_add(services->telemetry->live, "sample", text_slice(&json));
 	sampler->totals = totals;

@@ -1,6 +1,7 @@
 /* /admin/routing: what shadows have found, and where a request would go. */
 #include "route/admin/api/admin.h"
 
+#include "core/json_write.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 
@@ -8,26 +9,18 @@
 
 #define SUM(request, member) MODEL_SHARDS_SUM((request)->worker->services, metrics.member)
 
-static void add(struct text *t, struct slice name, uint64_t value)
-{
-	text_add(t, name);
-	text_u64(t, value);
-}
-
 static void print_shadows(const struct request *request, struct text *t)
 {
 	uint64_t compared = SUM(request, shadows_compared);
 
-	add(t, SLICE("{\"shadow_percent\":"), request->settings->routing.more.shadow_percent);
-	add(t, SLICE(",\"compared\":"), compared);
-	add(t, SLICE(",\"agreed\":"), SUM(request, shadows_agreed));
-	text_literal(t, ",\"agreement\":");
-	if (compared)
+	text_char(t, '{');
+	json_put_u64(t, "shadow_percent", request->settings->routing.more.shadow_percent);
+	json_put_u64(t, "compared", compared);
+	json_put_u64(t, "agreed", SUM(request, shadows_agreed));
+	if (json_put_known(t, "agreement", compared))
 		text_milli(t, SUM(request, shadow_agreement_permille) / compared);
-	else
-		text_literal(t, "null");
-	add(t, SLICE(",\"failed\":"), SUM(request, shadows_failed));
-	add(t, SLICE(",\"left_out\":"), SUM(request, shadows_left_out));
+	json_put_u64(t, "failed", SUM(request, shadows_failed));
+	json_put_u64(t, "left_out", SUM(request, shadows_left_out));
 	text_literal(t, "}\n");
 }
 

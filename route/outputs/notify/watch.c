@@ -3,6 +3,7 @@
 
 #include "core/array.h"
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "core/kconfig.h"
 #include "route/outputs/notify/alert.h"
 #include "route/metering/escrow/service.h"
@@ -197,14 +198,11 @@ static struct text begin_body(const struct watch *watch, const struct subject *s
 	ulid_print(&ulid, id);
 	text_literal(&json, "{\"id\":\"alert_");
 	text_add(&json, slice_of(id, sizeof(id)));
-	text_literal(&json, "\",\"type\":\"");
-	text_string(&json, subject->type);
-	text_literal(&json, "\",\"created_at\":\"");
-	text_rfc3339(&json, shard_wall_ns(watch->shard));
-	text_literal(&json, "\",\"node\":");
-	text_json(&json, watch->options.node);
-	text_literal(&json, ",\"workspace\":");
-	text_json(&json, slice_of_string(subject->workspace->id));
+	text_char(&json, '"');
+	json_put_string(&json, "type", subject->type);
+	json_put_time(&json, "created_at", shard_wall_ns(watch->shard));
+	json_put_text(&json, "node", watch->options.node);
+	json_put_text(&json, "workspace", slice_of_string(subject->workspace->id));
 	alert_begin_text(&json, subject->what, subject->workspace->id, "key",
 		subject->id == subject->workspace->id ? NULL : subject->id);
 	text_char(&json, '"');
@@ -286,15 +284,10 @@ static void look_at_end(
 	report = subject->workspace ? begin_notice(watch, subject, &json) : NULL;
 	if (!report)
 		return;
-	text_literal(&json, ",\"key_id\":");
-	text_json(&json, slice_of_string(key->id));
-	text_literal(&json, ",\"key_name\":");
-	text_json_or_null(&json, slice_of_string(key->name));
-	text_literal(&json, ",\"");
-	text_string(&json, member);
-	text_literal(&json, "\":\"");
-	text_rfc3339(&json, subject->until_ns);
-	text_literal(&json, "\"}");
+	json_put_text(&json, "key_id", slice_of_string(key->id));
+	json_put_string(&json, "key_name", key->name);
+	json_put_time(&json, member, subject->until_ns);
+	text_char(&json, '}');
 	end_notice(watch, report, &json);
 }
 
@@ -398,12 +391,9 @@ static void tell_hour(struct watch *watch, const struct workspace_settings *work
 
 	if (!report)
 		return;
-	text_literal(&json, ",\"hour_begins\":\"");
-	text_rfc3339(&json, anomaly->hour * HOUR_NS);
-	text_literal(&json, "\",\"spent_usd\":");
-	text_usd(&json, spent_nusd);
-	text_literal(&json, ",\"usual_usd\":");
-	text_usd(&json, anomaly->usual_nusd);
+	json_put_time(&json, "hour_begins", anomaly->hour * HOUR_NS);
+	json_put_usd(&json, "spent_usd", spent_nusd);
+	json_put_usd(&json, "usual_usd", anomaly->usual_nusd);
 	text_literal(&json, "}");
 	end_notice(watch, report, &json);
 }
