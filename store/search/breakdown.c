@@ -8,6 +8,7 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "store/export/csv.h"
+#include "store/export/spend_row.h"
 
 enum { SHORTCUTS = 4096, DAY_TEXT_BYTES = 10, HOUR_TEXT_BYTES = 13, ROW_BYTES = 16 * DIMENSION_VALUE_BYTES };
 
@@ -178,16 +179,9 @@ static int dearest_first(const void *left, const void *right)
 
 static void print_sum(const struct counter *sum, bool csv, struct text *text)
 {
-	text_string(text, csv ? "" : "\"requests\":");
-	text_u64(text, sum->receipts);
-	text_string(text, csv ? "," : ",\"prompt_tokens\":");
-	text_u64(text, sum->prompt_tokens);
-	text_string(text, csv ? "," : ",\"completion_tokens\":");
-	text_u64(text, sum->completion_tokens);
-	text_string(text, csv ? "," : ",\"spend_usd\":");
-	text_usd(text, sum->spend_nusd);
-	text_string(text, csv ? "," : ",\"cache_savings_usd\":");
-	text_usd(text, sum->cache_savings_nusd);
+	spend_print_figures(sum, csv, text);
+	if (!csv && !sum->cache_savings_nusd) /* which a row of spend leaves out */
+		json_put_usd(text, "cache_savings_usd", 0);
 	text_string(text, csv ? "\r\n" : "}");
 }
 
