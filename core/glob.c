@@ -28,3 +28,11 @@ bool glob_match(const char *pattern, struct slice text)
 		pattern++;
 	return !*pattern;
 }
+
+bool glob_match_any(const struct strings *patterns, struct slice text)
+{
+	for (unsigned i = 0; i < patterns->count; i++)
+		if (glob_match(patterns->list[i], text))
+			return true;
+	return false;
+}

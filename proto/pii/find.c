@@ -304,9 +304,8 @@ static void find_custom(struct search *search)
 static bool is_allowed(const struct pii_rules *rules, struct slice value)
 {
 	for (unsigned list = 0; list < rules->allowed_count; list++)
-		for (unsigned i = 0; i < rules->allowed[list]->count; i++)
-			if (glob_match(rules->allowed[list]->list[i], value))
-				return true;
+		if (glob_match_any(rules->allowed[list], value))
+			return true;
 	return false;
 }
 

@@ -11,10 +11,7 @@ enum { SAMPLE_BYTES = 2048 };
 
 static bool is_allowed(const struct strings *globs, struct slice name)
 {
-	for (unsigned i = 0; i < globs->count; i++)
-		if (glob_match(globs->list[i], name))
-			return true;
-	return globs->count == 0;
+	return globs->count == 0 || glob_match_any(globs, name);
 }
 
 void guard_check_size(struct guard *guard, size_t body_bytes)

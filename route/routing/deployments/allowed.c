@@ -3,14 +3,6 @@
 
 #include <stdio.h>
 
-static bool matches_any(const struct strings *patterns, struct slice text)
-{
-	for (unsigned i = 0; i < patterns->count; i++)
-		if (glob_match(patterns->list[i], text))
-			return true;
-	return false;
-}
-
 static bool matches_an_id(const struct model_index *index, const char *entry)
 {
 	const struct settings *settings = model_index_settings(index);
@@ -44,7 +36,7 @@ static bool allows_by_other_name(
 
 static bool allows(const struct model_index *index, const struct strings *list, const struct model_settings *model)
 {
-	return matches_any(list, slice_of_string(model->id)) || allows_by_other_name(index, list, model);
+	return glob_match_any(list, slice_of_string(model->id)) || allows_by_other_name(index, list, model);
 }
 
 static bool entry_blocks(const struct model_index *index, const char *entry, const struct model_settings *model)
@@ -153,7 +145,7 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 
 bool key_allows_endpoint(const struct key_settings *key, struct slice name)
 {
-	return matches_any(&key->endpoints, name);
+	return glob_match_any(&key->endpoints, name);
 }
 
 static bool is_among(const struct strings *names, const char *name)
