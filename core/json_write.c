@@ -13,6 +13,13 @@ struct text *json_put(struct text *json, const char *name)
 	return json;
 }
 
+struct text *json_put_key(struct text *json, struct slice key)
+{
+	text_json(json_put(json, NULL), key);
+	text_char(json, ':');
+	return json;
+}
+
 void json_put_object(struct text *json, const char *name)
 {
 	text_char(json_put(json, name), '{');

@@ -12,6 +12,7 @@
 
 /* Returns `json`, to which the caller then writes the value. */
 struct text *json_put(struct text *json, const char *name);
+struct text *json_put_key(struct text *json, struct slice key); /* The same, but the key is escaped. */
 
 /* The caller closes these with a brace or a bracket. */
 void json_put_object(struct text *json, const char *name);

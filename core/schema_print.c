@@ -1,4 +1,5 @@
 /* From structs back to JSON, by the tables that they were read with. */
+#include "core/json_write.h"
 #include "core/schema.h"
 #include "core/schema_value.h"
 #include "core/text.h"
@@ -37,41 +38,26 @@ static void print_integer(const struct schema_field *field, const void *place, s
 
 static void print_flags(const struct schema_field *field, uint32_t flags, struct text *json)
 {
-	bool first = true;
-
 	text_char(json, '[');
-	for (unsigned i = 0; field->names[i]; i++) {
-		if (!(flags & UINT32_C(1) << i))
-			continue;
-		if (!first)
-			text_char(json, ',');
-		first = false;
-		text_json(json, slice_of_string(field->names[i]));
-	}
+	for (unsigned i = 0; field->names[i]; i++)
+		if (flags & UINT32_C(1) << i)
+			json_put_string(json, NULL, field->names[i]);
 	text_char(json, ']');
 }
 
 static void print_strings(const struct strings *strings, struct text *json)
 {
 	text_char(json, '[');
-	for (unsigned i = 0; i < strings->count; i++) {
-		if (i)
-			text_char(json, ',');
-		text_json(json, slice_of_string(strings->list[i]));
-	}
+	for (unsigned i = 0; i < strings->count; i++)
+		json_put_text(json, NULL, slice_of_string(strings->list[i]));
 	text_char(json, ']');
 }
 
 static void print_pairs(const struct named_value *pairs, unsigned count, struct text *json)
 {
 	text_char(json, '{');
-	for (unsigned i = 0; i < count; i++) {
-		if (i)
-			text_char(json, ',');
-		text_json(json, slice_of_string(pairs[i].name));
-		text_char(json, ':');
-		text_json(json, slice_of_string(pairs[i].value));
-	}
+	for (unsigned i = 0; i < count; i++)
+		text_json(json_put_key(json, slice_of_string(pairs[i].name)), slice_of_string(pairs[i].value));
 	text_char(json, '}');
 }
 
@@ -144,13 +130,7 @@ static void print_value(const struct schema_field *field, const void *base, stru
 
 void schema_print_members(const struct schema *schema, const void *base, struct text *json)
 {
-	for (unsigned i = 0, printed = 0; i < schema->count; i++) {
-		if (schema->fields[i].file_only)
-			continue;
-		if (printed++)
-			text_char(json, ',');
-		text_json(json, slice_of_string(schema->fields[i].name));
-		text_char(json, ':');
-		print_value(&schema->fields[i], base, json);
-	}
+	for (unsigned i = 0; i < schema->count; i++)
+		if (!schema->fields[i].file_only)
+			print_value(&schema->fields[i], base, json_put(json, schema->fields[i].name));
 }

@@ -197,11 +197,8 @@ static void print_page(struct text *json, const struct store_query *query, const
 	size_t to = lines->count - from > query->limit ? from + query->limit : lines->count;
 
 	text_literal(json, "{\"data\":[");
-	for (size_t i = from; i < to; i++) {
-		if (i > from)
-			text_char(json, ',');
-		print_line(json, &lines->list[i]);
-	}
+	for (size_t i = from; i < to; i++)
+		print_line(json_put(json, NULL), &lines->list[i]);
 	text_literal(json, "],\"next_cursor\":");
 	if (to < lines->count) {
 		text_char(json, '"');

@@ -15,6 +15,7 @@
  */
 #include "route/admin/openapi/openapi.h"
 
+#include "core/json_write.h"
 #include "core/version.h"
 #include "route/admin/openapi/notation.h"
 #include "route/settings/tables.h"
@@ -170,7 +171,7 @@ static void print_body(struct notation *notation, const struct config_node *desc
 
 static void print_header(struct notation *notation, struct notation_member member)
 {
-	put_key(notation->json, member.name);
+	json_put_key(notation->json, member.name);
 	print_content(notation, "{\"schema\":", member.type);
 }
 
@@ -185,7 +186,7 @@ static void print_success(struct notation *notation, const struct config_node *d
 	const struct config_node *media = config_member(described, "media");
 	struct text *json = notation->json;
 
-	put_key(json, status);
+	json_put_key(json, status);
 	text_literal(json, "{\"description\":\"Success\",\"headers\":{");
 	notation_each_member(notation, config_member(described, "sets"), print_header);
 	text_literal(json, "},\"content\":{");
@@ -193,7 +194,7 @@ static void print_success(struct notation *notation, const struct config_node *d
 	print_items(notation, ITEMS("text/event-stream"), config_member(described, "events"));
 	print_items(notation, ITEMS("application/x-ndjson"), config_member(described, "lines"));
 	for (const struct config_entry *entry = media ? media->first : NULL; entry; entry = entry->next) {
-		put_key(json, entry->value->text);
+		json_put_key(json, entry->value->text);
 		text_literal(json, "{}");
 	}
 	text_literal(json, "}}");
@@ -231,8 +232,7 @@ static void print_operation(struct notation *notation, struct operation *operati
 		text_char(json, (char)tolower((unsigned char)operation->method.data[i]));
 	text_literal(json, "\":{\"operationId\":");
 	text_json(json, text_of(operation->described, "id", SLICE("")));
-	put(json, "\"summary\":");
-	text_json(json, text_of(operation->described, "summary", SLICE("")));
+	json_put_text(json, "summary", text_of(operation->described, "summary", SLICE("")));
 	put(json, "\"tags\":[");
 	text_json(json, operation->tag);
 	text_char(json, ']');
@@ -249,7 +249,7 @@ static void print_paths(struct notation *notation, struct operations *list)
 	for (unsigned first = 0; first < list->count; first++) {
 		if (list->at[first].printed)
 			continue;
-		put_key(notation->json, list->at[first].path);
+		json_put_key(notation->json, list->at[first].path);
 		text_char(notation->json, '{');
 		for (unsigned i = first; i < list->count; i++)
 			if (slice_equal(list->at[i].path, list->at[first].path))
@@ -265,8 +265,7 @@ static void print_tags(const struct notation *notation)
 			continue;
 		put(notation->json, "{\"name\":");
 		text_json(notation->json, section->key->text);
-		put(notation->json, "\"description\":");
-		text_json(notation->json, config_member(section->value, "about")->text);
+		json_put_text(notation->json, "description", config_member(section->value, "about")->text);
 		text_char(notation->json, '}');
 	}
 }

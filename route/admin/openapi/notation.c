@@ -2,6 +2,7 @@
 #include "route/admin/openapi/notation.h"
 
 #include "core/config_json.h"
+#include "core/json_write.h"
 
 #include <ctype.h>
 
@@ -21,13 +22,6 @@ void put(struct text *json, const char *opening)
 	if (json->size && !strchr("{[:", json->data[json->size - 1]))
 		text_char(json, ',');
 	text_string(json, opening);
-}
-
-void put_key(struct text *json, struct slice key)
-{
-	put(json, "");
-	text_json(json, key);
-	text_char(json, ':');
 }
 
 static const struct config_node *find_schema(const struct notation *notation, struct slice name)
@@ -75,8 +69,7 @@ static void print_enum(struct slice words, bool nullable, struct text *json)
 	while (words.size) {
 		struct slice word = next_word(&words);
 
-		put(json, "");
-		text_json_or_null(json, kind_of(word) == WORD_LITERAL ? slice_after(word, 1) : SLICE_NONE);
+		json_put_text_or_null(json, NULL, kind_of(word) == WORD_LITERAL ? slice_after(word, 1) : SLICE_NONE);
 	}
 	text_char(json, ']');
 }
@@ -85,8 +78,7 @@ static void print_types(struct slice words, bool several, struct text *json)
 {
 	put(json, several ? "\"type\":[" : "\"type\":");
 	while (words.size) {
-		put(json, "");
-		text_json(json, next_word(&words));
+		json_put_text(json, NULL, next_word(&words));
 	}
 	text_string(json, several ? "]" : "");
 }
@@ -131,8 +123,7 @@ static void print_scalar(struct notation *notation, struct slice text)
 	print_words(notation, dashes ? slice_of(text.data, (size_t)(dashes - text.data)) : text);
 	if (!dashes)
 		return;
-	put(notation->json, "\"description\":");
-	text_json(notation->json, slice_of_string(dashes + strlen(" -- ")));
+	json_put_text(notation->json, "description", slice_of_string(dashes + strlen(" -- ")));
 }
 
 /* ---- objects ---- */
@@ -153,7 +144,7 @@ void notation_each_member(struct notation *notation, const struct config_node *o
 
 static void print_property(struct notation *notation, struct notation_member member)
 {
-	put_key(notation->json, member.name);
+	json_put_key(notation->json, member.name);
 	notation_print(notation, member.type);
 }
 
@@ -161,8 +152,7 @@ static void print_required(struct notation *notation, struct notation_member mem
 {
 	if (!member.required)
 		return;
-	put(notation->json, "");
-	text_json(notation->json, member.name);
+	json_put_text(notation->json, NULL, member.name);
 }
 
 static void print_object(struct notation *notation, const struct config_node *object)
@@ -195,7 +185,7 @@ static void print_keywords(struct notation *notation, const struct config_node *
 	} else if (config_member(type, "$is")) {
 		print_keywords(notation, type->first->value);
 		for (const struct config_entry *entry = type->first->next; entry; entry = entry->next) {
-			put_key(json, entry->key->text);
+			json_put_key(json, entry->key->text);
 			text_add(json, slice_of_string(config_print_json(entry->value, notation->memory)));
 		}
 	} else {

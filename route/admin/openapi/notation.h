@@ -31,8 +31,7 @@ struct notation {
 	struct names used; /* the schemas that were referred to */
 };
 
-/* These begin a member or an item, with a comma where one is due. */
-void put_key(struct text *json, struct slice key);
+/* Begins a member or an item, with a comma where one is due. */
 void put(struct text *json, const char *opening);
 
 void notation_print(struct notation *notation, const struct config_node *type);

@@ -39,10 +39,7 @@ void semantic_print_json(const struct semantic *semantic, struct slice workspace
 	json_put_bool(text, "builtin_embedder", semantic->embedder);
 	for (unsigned figure = 0; figure < SEMANTIC_FIGURES; figure++) {
 		sums[figure] = sum(semantic, workspace, figure);
-		text_char(text, ',');
-		text_json(text, slice_of_string(figures[figure].member));
-		text_char(text, ':');
-		text_u64(text, sums[figure]);
+		json_put_u64(text, figures[figure].member, sums[figure]);
 	}
 	if (json_put_known(text, "false_hit_rate", sums[SEMANTIC_VERIFIED]))
 		text_milli(text, 1000 * sums[SEMANTIC_FALSE_HITS] / sums[SEMANTIC_VERIFIED]);

@@ -1,6 +1,7 @@
 /* Endpoints in the admin API: parts of a project, shown and changed one by one, stored with the whole. */
 #include "route/control/tenancy/draft.h"
 
+#include "core/json_write.h"
 #include "core/schema.h"
 #include "route/settings/tables.h"
 #include "route/control/tenancy/shown_urls.h"
@@ -45,7 +46,6 @@ static void print_endpoint(
 {
 	text_literal(json, "{\"object\":\"endpoint\",\"project\":");
 	text_json(json, slice_of_string(project->id));
-	text_char(json, ',');
 	schema_print_members(&endpoint_schema, endpoint, json);
 	text_char(json, '}');
 }
@@ -63,11 +63,8 @@ void tenancy_print_endpoint(const struct project_settings *project, struct slice
 static void print_list(const struct project_settings *project, struct text *text)
 {
 	text_literal(text, "{\"object\":\"list\",\"data\":[");
-	for (unsigned i = 0; i < project->endpoint_count; i++) {
-		if (i)
-			text_char(text, ',');
-		print_endpoint(project, &project->endpoints[i], text);
-	}
+	for (unsigned i = 0; i < project->endpoint_count; i++)
+		print_endpoint(project, &project->endpoints[i], json_put(text, NULL));
 	text_literal(text, "],\"next_cursor\":null}");
 }
 

@@ -415,7 +415,6 @@ static void print_key(const struct key_settings *key, const struct tenant *tenan
 	print_time_or_null(
 		&(uint64_t){key->revoked_at_ns ? 0 : key->previous_until_ns}, json_put(json, "previous_secret_until"));
 	print_time_or_null(&(uint64_t){key->revoked_at_ns}, json_put(json, "revoked_at"));
-	text_char(json, ',');
 }
 
 void tenant_print(
@@ -429,14 +428,10 @@ void tenant_print(
 	json_put_bool(json, "declared", !tenant);
 	print_time_or_null(&(uint64_t){tenant ? tenant->meta.created_ns : 0}, json_put(json, "created_at"));
 	print_time_or_null(&(uint64_t){tenant ? tenant->meta.updated_ns : 0}, json_put(json, "updated_at"));
-	text_char(json, ',');
 	if (kind == TENANT_KEY)
 		print_key(item, tenant, wall_ns, json);
-	if (kind == TENANT_TOKEN) {
-		text_literal(json, "\"secret_prefix\":");
-		text_json_or_null(json, slice_of_string(tenant ? tenant->meta.secret_prefix : NULL));
-		text_char(json, ',');
-	}
+	if (kind == TENANT_TOKEN)
+		json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
 	schema_print_members(shape->schema, item, json);
 }
 

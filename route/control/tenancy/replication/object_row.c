@@ -11,6 +11,7 @@
 #include "route/control/tenancy/replication/object_row.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "route/control/tenancy/tables.h"
 
 #include <errno.h>
@@ -118,19 +119,6 @@ static uint64_t member_number(const struct json_parser *json, json_ref object, s
 	return value != JSON_NONE && json_integer(json, value, &number) ? (uint64_t)number : 0;
 }
 
-static void separate(struct text *out)
-{
-	if (!slice_ends_with(text_slice(out), SLICE("{")) && !slice_ends_with(text_slice(out), SLICE("[")))
-		text_char(out, ',');
-}
-
-static void print_name(struct text *out, struct slice name)
-{
-	separate(out);
-	text_json(out, name);
-	text_char(out, ':');
-}
-
 struct copy {
 	const struct json_parser *json;
 	struct text out;
@@ -157,13 +145,13 @@ static void copy_map(struct copy *copy, const struct schema *schema, json_ref ma
 		copy->skipped_unknown |= !field;
 		if (!field || json_type(json, at) == JSON_NULL)
 			continue;
-		print_name(&copy->out, json_key(json, at));
+		json_put_key(&copy->out, json_key(json, at));
 		copy_value(copy, field, at, member(json, old, json_key(json, at)));
 	}
 	for (json_ref at = has_old ? json_first(json, old) : JSON_NONE; at != JSON_NONE; at = json_next(json, at)) {
 		if (schema_find(schema, json_key(json, at)))
 			continue;
-		print_name(&copy->out, json_key(json, at));
+		json_put_key(&copy->out, json_key(json, at));
 		text_add(&copy->out, json_raw(json, at));
 	}
 	text_char(&copy->out, '}');
@@ -190,7 +178,7 @@ static void copy_value(struct copy *copy, const struct schema_field *field, json
 	} else if (field->type == SCHEMA_LIST && json_type(json, value) == JSON_ARRAY) {
 		text_char(&copy->out, '[');
 		for (json_ref at = json_first(json, value); at != JSON_NONE; at = json_next(json, at)) {
-			separate(&copy->out);
+			json_put(&copy->out, NULL);
 			copy_map(copy, field->object, at, same_item(json, field->object, at, old));
 		}
 		text_char(&copy->out, ']');
@@ -211,7 +199,7 @@ static void print_fields(struct text *out, struct slice object, char letter)
 	while (object_next_field(&view, &field)) {
 		if (field.name.data[0] != letter || !field.value.size)
 			continue;
-		print_name(out, slice_after(field.name, 1));
+		json_put_key(out, slice_after(field.name, 1));
 		text_add(out, field.value);
 	}
 	text_char(out, '}');
@@ -354,7 +342,8 @@ static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (member(json, after, names[i]) == JSON_NONE)
 			continue;
-		print_name(out, names[i]);
+		text_char(out, ',');
+		json_put_key(out, names[i]);
 		text_add(out, member_raw(json, after, names[i]));
 	}
 	hashes->value = slice_after(text_slice(out), start);
