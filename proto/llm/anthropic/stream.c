@@ -28,17 +28,6 @@ static void read_start(struct chat_reader *reader, const struct json_parser *p, 
 	sink->event(sink, &event);
 }
 
-static int read_index(const struct json_parser *p, uint32_t *index)
-{
-	json_ref value = json_member(p, 0, SLICE("index"));
-	int64_t number = 0;
-
-	if (value != JSON_NONE && (!json_integer(p, value, &number) || number < 0 || number > UINT32_MAX))
-		return -EPROTO;
-	*index = (uint32_t)number;
-	return 0;
-}
-
 static int read_block_start(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink)
 {
 	json_ref block = json_member(p, 0, SLICE("content_block"));
@@ -60,7 +49,7 @@ static int read_block_start(struct chat_reader *reader, const struct json_parser
 		chat_send_text(sink, CHAT_EVENT_REDACTED, chat_member_text(p, block, SLICE("data")));
 	if (!reader->in_tool)
 		return 0;
-	if (!event.name.size || read_index(p, &reader->tool_index) < 0)
+	if (!event.name.size || chat_read_index(p, 0, SLICE("index"), &reader->tool_index) < 0)
 		return -EPROTO;
 	reader->tool_count++;
 	sink->event(sink, &event);
@@ -86,7 +75,7 @@ static int read_block_delta(struct chat_reader *reader, const struct json_parser
 		chat_tell_signature(reader, sink, chat_member_text(p, delta, SLICE("signature")));
 	if (!slice_equal(type, SLICE("input_json_delta")) || !reader->in_tool)
 		return 0;
-	if (read_index(p, &index) < 0 || index != reader->tool_index)
+	if (chat_read_index(p, 0, SLICE("index"), &index) < 0 || index != reader->tool_index)
 		return -EPROTO;
 	chat_tell_arguments(reader, sink, chat_member_text(p, delta, SLICE("partial_json")));
 	return 0;

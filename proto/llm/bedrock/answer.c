@@ -226,17 +226,6 @@ static int read_start(struct chat_reader *reader, const struct json_parser *p, j
 	return 0;
 }
 
-static int read_index(const struct json_parser *p, json_ref body, uint32_t *index)
-{
-	json_ref value = json_member(p, body, SLICE("contentBlockIndex"));
-	int64_t number = 0;
-
-	if (value != JSON_NONE && (!json_integer(p, value, &number) || number < 0 || number > UINT32_MAX))
-		return -EPROTO;
-	*index = (uint32_t)number;
-	return 0;
-}
-
 /* Blocks of text do not begin. */
 static int read_block_start(
 	struct chat_reader *reader, const struct json_parser *p, json_ref body, struct chat_sink *sink)
@@ -251,7 +240,7 @@ static int read_block_start(
 	reader->arguments_seen = false;
 	if (!reader->in_tool)
 		return 0;
-	if (!event.name.size || read_index(p, body, &reader->tool_index) < 0)
+	if (!event.name.size || chat_read_index(p, body, SLICE("contentBlockIndex"), &reader->tool_index) < 0)
 		return -EPROTO;
 	reader->tool_count++;
 	sink->event(sink, &event);
@@ -264,7 +253,8 @@ static int read_arguments(
 	struct slice piece = chat_member_text(p, call, SLICE("input"));
 	uint32_t index;
 
-	if (!reader->in_tool || read_index(p, body, &index) < 0 || index != reader->tool_index)
+	if (!reader->in_tool || chat_read_index(p, body, SLICE("contentBlockIndex"), &index) < 0 ||
+		index != reader->tool_index)
 		return -EPROTO;
 	chat_tell_arguments(reader, sink, piece);
 	return 0;

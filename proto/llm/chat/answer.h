@@ -222,4 +222,7 @@ static inline void chat_send_text(struct chat_sink *sink, enum chat_event_kind k
 		sink->event(sink, &event);
 }
 
+/* Reads the index of a content block, which is 0 if absent. Returns 0 or -EPROTO. */
+int chat_read_index(const struct json_parser *p, json_ref object, struct slice key, uint32_t *index);
+
 #endif

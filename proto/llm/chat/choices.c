@@ -144,3 +144,14 @@ bool chat_all_ended(const struct chat_reader *reader, unsigned at_least)
 {
 	return reader->ended == reader->begun && (unsigned)__builtin_popcount(reader->begun) >= at_least;
 }
+
+int chat_read_index(const struct json_parser *p, json_ref object, struct slice key, uint32_t *index)
+{
+	json_ref value = json_member(p, object, key);
+	int64_t number = 0;
+
+	if (value != JSON_NONE && (!json_integer(p, value, &number) || number < 0 || number > UINT32_MAX))
+		return -EPROTO;
+	*index = (uint32_t)number;
+	return 0;
+}
