@@ -67,6 +67,11 @@ static inline bool slice_ends_with(struct slice s, struct slice suffix)
 	return s.size >= suffix.size && slice_equal(slice_of(s.data + (s.size - suffix.size), suffix.size), suffix);
 }
 
+static inline bool slice_contains(struct slice s, struct slice part)
+{
+	return s.size && memmem(s.data, s.size, part.data, part.size);
+}
+
 /* What is left of `s` after its first `count` bytes; empty when there are fewer. */
 static inline struct slice slice_after(struct slice s, size_t count)
 {

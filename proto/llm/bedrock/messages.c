@@ -13,12 +13,10 @@ struct writing {
 
 void bedrock_write_cache_point(struct slice cache_control, struct text *t)
 {
-	static const struct slice hour = {"\"1h\"", 4};
-
 	if (!cache_control.data)
 		return;
 	text_literal(t, ",{\"cachePoint\":{\"type\":\"default\"");
-	if (cache_control.size && memmem(cache_control.data, cache_control.size, hour.data, hour.size))
+	if (slice_contains(cache_control, SLICE("\"1h\"")))
 		text_literal(t, ",\"ttl\":\"1h\"");
 	text_literal(t, "}}");
 }

@@ -25,7 +25,7 @@
 
 static inline bool signature_mark_is_in(struct slice json)
 {
-	return json.size && memmem(json.data, json.size, SIGNATURE_MARK.data, SIGNATURE_MARK.size);
+	return slice_contains(json, SIGNATURE_MARK);
 }
 
 static inline bool signature_is_on_output(const struct chat_part *part)

@@ -39,9 +39,7 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 static int write_bedrock_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
 	struct text *body, struct api_problem *problem)
 {
-	static const struct slice version_3 = {"-v3", 3};
-
-	if (request->dimensions && memmem(model.data, model.size, version_3.data, version_3.size))
+	if (request->dimensions && slice_contains(model, SLICE("-v3")))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
 			SLICE("This model's vectors have one size. Leave 'dimensions' out, or use another model."),
 			SLICE("dimensions"));

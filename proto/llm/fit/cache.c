@@ -34,9 +34,7 @@ static void move_mark(struct slice *from, struct slice *to)
 
 static bool has_lifetime(struct slice mark)
 {
-	const struct slice key = SLICE("\"ttl\"");
-
-	return mark.size && memmem(mark.data, mark.size, key.data, key.size);
+	return slice_contains(mark, SLICE("\"ttl\""));
 }
 
 static bool takes_marks(const struct fit *fit, bool on_tool)

@@ -11,10 +11,7 @@ enum { FIGURES_BYTES_MAX = 256, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
 /* Only the member that has the receipt says anything else, such as that its content is not kept. */
 static bool lacks_receipt(const struct source *source)
 {
-	static const struct slice code = SLICE_INIT("\"code\":\"receipt_");
-	struct slice body = source->queue.bytes;
-
-	return source->status == 404 && body.size && memmem(body.data, body.size, code.data, code.size);
+	return source->status == 404 && slice_contains(source->queue.bytes, SLICE("\"code\":\"receipt_"));
 }
 
 void merge_found(struct fanout *fanout)

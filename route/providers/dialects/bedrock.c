@@ -21,10 +21,7 @@ static void write_path(const struct upstream_request *request, struct text *head
 /* The body of such a call is its model's own: Cohere's, or Amazon's. */
 static const struct embeddings_dialect *embeddings_of(struct slice model)
 {
-	static const struct slice cohere = {"cohere.", 7};
-
-	return memmem(model.data, model.size, cohere.data, cohere.size) ? &embeddings_bedrock_cohere
-									: &embeddings_titan;
+	return slice_contains(model, SLICE("cohere.")) ? &embeddings_bedrock_cohere : &embeddings_titan;
 }
 
 static void add_header(struct text *head, const struct sigv4_header *header)
@@ -100,7 +97,6 @@ static void authorize(const struct upstream_request *request, struct text *head)
 /* {"message":...}, of some services {"Message":...}; its kind is in a header, of some in "__type" behind a "#". */
 static void read_error(const struct json_parser *p, struct provider_error *error)
 {
-	static const struct slice too_long = {"too long", 8};
 	const char *hash;
 
 	*error = (struct provider_error){0};
@@ -110,7 +106,7 @@ static void read_error(const struct json_parser *p, struct provider_error *error
 	error->message = chat_member_text(p, 0, SLICE("message"));
 	if (!error->message.data)
 		error->message = chat_member_text(p, 0, SLICE("Message"));
-	if (error->message.size && memmem(error->message.data, error->message.size, too_long.data, too_long.size))
+	if (slice_contains(error->message, SLICE("too long")))
 		error->code = SLICE("context_length_exceeded");
 	error->type = chat_member_text(p, 0, SLICE("__type"));
 	hash = error->type.size ? memchr(error->type.data, '#', error->type.size) : NULL;

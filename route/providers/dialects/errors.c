@@ -51,7 +51,7 @@ static bool is_word(const char *word, const struct provider_error *error)
 
 static bool has_part(const char *part, struct slice message)
 {
-	return !part || (message.size && memmem(message.data, message.size, part, strlen(part)));
+	return !part || slice_contains(message, slice_of_string(part));
 }
 
 /* A 400 may quote the request, so only its first words can take a credential out of use. */

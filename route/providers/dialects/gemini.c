@@ -51,9 +51,7 @@ static uint32_t read_delay(struct slice delay)
 /* The code that OpenAI has for a complaint that is told in words; NULL data: none. */
 static struct slice error_code(struct slice message)
 {
-	static const struct slice too_long = {"exceeds the maximum number of tokens", 36};
-
-	if (message.size >= too_long.size && memmem(message.data, message.size, too_long.data, too_long.size))
+	if (slice_contains(message, SLICE("exceeds the maximum number of tokens")))
 		return SLICE("context_length_exceeded");
 	return slice_of(NULL, 0);
 }
