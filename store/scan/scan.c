@@ -1,8 +1,7 @@
 /* See scan.h. */
 #include "store/scan/scan.h"
 
-#include "core/pack.h"
-#include "store/receipt_block.h"
+#include "store/search/blocks.h"
 #include "store/store_internal.h"
 
 #include <errno.h>
@@ -17,19 +16,9 @@ struct batch {
 	char bytes[BATCH_BYTES];
 };
 
-static uint64_t number_at(const struct kv_walk *walk)
-{
-	struct slice key = kv_walk_key(walk);
-
-	return unpack_be64(&(struct unpacker){key.data, key.data + key.size, false});
-}
-
 static void seek(struct kv_walk *walk, uint64_t block, bool backwards)
 {
-	char key[8];
-
-	block_key(key, block);
-	(backwards ? kv_walk_seek_back : kv_walk_seek)(walk, slice_of(key, sizeof(key)));
+	(backwards ? block_seek_back : block_seek)(walk, block);
 }
 
 /* The first block that was committed then or later. */
@@ -38,7 +27,7 @@ static int find_block(struct kv_walk *walk, uint64_t wall_ns, uint64_t *block)
 	uint64_t low = 0, high;
 
 	seek(walk, UINT64_MAX, true);
-	high = kv_walk_valid(walk) ? number_at(walk) + 1 : 0;
+	high = kv_walk_valid(walk) ? block_of_key(kv_walk_key(walk)) + 1 : 0;
 	while (low < high) {
 		uint64_t middle = low + (high - low) / 2;
 		struct block_view view;
@@ -80,7 +69,7 @@ static int copy_blocks(struct kv_walk *walk, struct scan *rest, bool backwards, 
 	seek(walk, backwards ? rest->end_block - 1 : rest->first_block, backwards);
 	while (kv_walk_valid(walk) && batch->count < BATCH_BLOCKS && size + BLOCK_BYTES_MAX <= BATCH_BYTES) {
 		struct slice value = kv_walk_value(walk);
-		uint64_t number = number_at(walk);
+		uint64_t number = block_of_key(kv_walk_key(walk));
 
 		if (number < rest->first_block || number >= rest->end_block)
 			break;
