@@ -29,11 +29,47 @@ static void test_cut_stops_at_the_end_of_the_slice(void **state)
 	assert_null(rest.data);
 }
 
+static void test_trim_removes_only_spaces_and_tabs(void **state)
+{
+	(void)state;
+	assert_true(slice_equal(slice_trim(SLICE(" \ta b\n\t ")), SLICE("a b\n")));
+	assert_int_equal(slice_trim(SLICE(" \t")).size, 0);
+	assert_null(slice_trim(SLICE_NONE).data);
+}
+
+static void test_compare_orders_unsigned_bytes_and_then_sizes(void **state)
+{
+	const struct slice sorted[] = {SLICE_NONE, SLICE("a"), SLICE("a\0"), SLICE("ab"), SLICE("b"), SLICE("\xff")};
+	const size_t count = sizeof(sorted) / sizeof(sorted[0]);
+
+	(void)state;
+	for (size_t i = 0; i < count; i++)
+		for (size_t j = 0; j < count; j++) {
+			assert_int_equal(slice_compare(sorted[i], sorted[j]) < 0, i < j);
+			assert_int_equal(slice_compare(sorted[i], sorted[j]) > 0, i > j);
+		}
+}
+
+static void test_decimal_takes_only_digits(void **state)
+{
+	const char *const refused[] = {"", "+1", "-1", " 1", "1 ", "1/", "1:", "12345"};
+	uint64_t number;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+		assert_false(slice_decimal(slice_of_string(refused[i]), 4, &number));
+	assert_true(slice_decimal(SLICE("9999999999999999999"), 19, &number));
+	assert_int_equal(number, UINT64_C(9999999999999999999));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_cut_gives_empty_fields_too),
 		cmocka_unit_test(test_cut_stops_at_the_end_of_the_slice),
+		cmocka_unit_test(test_trim_removes_only_spaces_and_tabs),
+		cmocka_unit_test(test_compare_orders_unsigned_bytes_and_then_sizes),
+		cmocka_unit_test(test_decimal_takes_only_digits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
