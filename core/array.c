@@ -9,13 +9,13 @@ enum { FIRST_CAPACITY = 16 };
 bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t item_bytes)
 {
 	size_t wanted = MAX(needed, MAX(2 * *capacity, FIRST_CAPACITY));
-	void *items;
+	void *items, *grown;
 
 	memcpy(&items, items_pointer, sizeof(items));
-	items = reallocarray(items, wanted, item_bytes);
-	if (!items)
+	grown = reallocarray(items, wanted, item_bytes);
+	if (!grown)
 		return false;
-	memcpy(items_pointer, &items, sizeof(items));
+	memcpy(items_pointer, &grown, sizeof(grown));
 	*capacity = wanted;
 	return true;
 }
