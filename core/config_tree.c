@@ -176,7 +176,7 @@ static void refuse_tag(struct reader *reader, const yaml_char_t *tag, const yaml
 {
 	if (tag)
 		config_complain(reader->errors, line_of(mark), column_of(mark),
-			"the tag \"%.64s\" is not understood (expected none)", (const char *)tag);
+			"the tag \"%.64s\" is not supported (expected none)", (const char *)tag);
 }
 
 static void on_scalar(struct reader *reader, const yaml_event_t *event)
@@ -196,7 +196,7 @@ static void on_scalar(struct reader *reader, const yaml_event_t *event)
 		return;
 	}
 	if (memchr(text.data, 0, text.size)) {
-		fail(reader, mark, "the value holds a NUL character (expected text)");
+		fail(reader, mark, "the value contains a NUL character (expected text)");
 		return;
 	}
 	copy = config_copy(reader->memory, text);
@@ -247,9 +247,9 @@ static void on_alias(struct reader *reader, const yaml_event_t *event)
 		if (reader->anchors[i - 1].name && strcmp(reader->anchors[i - 1].name, name) == 0)
 			node = reader->anchors[i - 1].node;
 	if (!node)
-		fail(reader, mark, "nothing is anchored as \"%.64s\" above", name);
+		fail(reader, mark, "there is no anchor \"%.64s\" above", name);
 	else if (node->open)
-		fail(reader, mark, "the alias \"%.64s\" holds itself", name);
+		fail(reader, mark, "the alias \"%.64s\" contains itself", name);
 	else if (++reader->alias_count > CONFIG_ALIASES_MAX)
 		fail(reader, mark, "too many aliases (expected at most %d)", CONFIG_ALIASES_MAX);
 	place(reader, node, mark);
@@ -307,7 +307,7 @@ static const char *expected_syntax(const struct reader *reader)
 	if (slice_starts_with(line, SLICE("```")))
 		return "YAML without the ``` of Markdown";
 	if (memmem(reader->source->yaml.data, reader->source->yaml.size, "\xc2\xa0", 2))
-		return "YAML; this file has a no-break space, which YAML does not take for a space";
+		return "YAML; this file has a no-break space, which YAML does not treat as a space";
 	return "YAML";
 }
 
@@ -378,7 +378,7 @@ struct config_node *config_parse(
 	}
 	line = find_excess_directive(source->yaml);
 	if (line) {
-		config_complain(errors, line, 1, "too many %%TAG directives (expected none: tags are not understood)");
+		config_complain(errors, line, 1, "too many %%TAG directives (expected none: tags are not supported)");
 		return NULL;
 	}
 	if (!yaml_parser_initialize(&reader.parser)) {

@@ -148,8 +148,8 @@ static const char *expected_decimal(const struct schema_field *field, char *buff
 static const char *expected_text(const struct schema_field *field, char *buffer, size_t bytes)
 {
 	if (!field->max)
-		return field->type == SCHEMA_STRING ? "a text" : "a list of texts";
-	snprintf(buffer, bytes, "a text of %" PRId64 "..%" PRId64 " bytes", field->min, field->max);
+		return field->type == SCHEMA_STRING ? "a string" : "a list of strings";
+	snprintf(buffer, bytes, "a string of %" PRId64 "..%" PRId64 " bytes", field->min, field->max);
 	return buffer;
 }
 
@@ -177,7 +177,7 @@ const char *schema_expected(const struct schema_field *field, char *buffer, size
 	case SCHEMA_LIST:
 		return "a list of maps";
 	case SCHEMA_ANY:
-		return "a map, a list or a text";
+		return "a map, a list or a string";
 	case SCHEMA_ENUM:
 	case SCHEMA_ROW:
 	case SCHEMA_FLAGS:
@@ -246,7 +246,7 @@ void schema_refuse(
 	const char *near = nearest_name(field, node);
 
 	show(node, field->secret || (field->variable_at && node->replaced), shown, sizeof(shown));
-	config_complain(walk->errors, node->line, node->column, "%s: %s will not do (%s%s%sexpected %s%s)", name, shown,
+	config_complain(walk->errors, node->line, node->column, "%s: %s is invalid (%s%s%sexpected %s%s)", name, shown,
 		near ? "did you mean \"" : "", near ? near : "", near ? "\"? " : "",
 		schema_expected(field, expected, sizeof(expected)),
 		is_quoted_wrongly(field, node) ? ", without quotes" : "");

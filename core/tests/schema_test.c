@@ -180,27 +180,27 @@ static void test_complaints(void **state)
 	static const struct {
 		const char *yaml, *told;
 	} rows[] = {
-		{"small: 6", "1:8: small: \"6\" will not do (expected a whole number 2..5)\n"},
-		{"small: 1", "1:8: small: \"1\" will not do (expected a whole number 2..5)\n"},
+		{"small: 6", "1:8: small: \"6\" is invalid (expected a whole number 2..5)\n"},
+		{"small: 1", "1:8: small: \"1\" is invalid (expected a whole number 2..5)\n"},
 		{"price: 2.000001",
-			"1:8: price: \"2.000001\" will not do (expected a number 0..2 with at most 6 decimals)\n"},
+			"1:8: price: \"2.000001\" is invalid (expected a number 0..2 with at most 6 decimals)\n"},
 		{"price: 0.1234567",
-			"1:8: price: \"0.1234567\" will not do (expected a number 0..2 with at most 6 decimals)\n"},
+			"1:8: price: \"0.1234567\" is invalid (expected a number 0..2 with at most 6 decimals)\n"},
 		{"colour: gren",
-			"1:9: colour: \"gren\" will not do (did you mean \"green\"? expected one of red green)\n"},
-		{"flags: [red, gold]", "1:14: flags: \"gold\" will not do (expected a list of red green)\n"},
-		{"words: [[]]", "1:9: words: a list will not do (expected a list of texts)\n"},
+			"1:9: colour: \"gren\" is invalid (did you mean \"green\"? expected one of red green)\n"},
+		{"flags: [red, gold]", "1:14: flags: \"gold\" is invalid (expected a list of red green)\n"},
+		{"words: [[]]", "1:9: words: a list is invalid (expected a list of strings)\n"},
 		{"items: [{}]", "1:9: \"name\" is missing (it is required)\n"},
 		{"items: [3]", "1:9: a text will not do here (expected a map)\n"},
 		{"part: {}", "1:7: \"inner\" is missing (it is required)\n"},
 		{"tetx: 1", "1:1: unknown field \"tetx\" (did you mean \"text\"?)\n"},
-		{"text: \"a\\nb\"\nsmall: \"\\e\"", "2:8: small: \"?\" will not do (expected a whole number 2..5)\n"},
+		{"text: \"a\\nb\"\nsmall: \"\\e\"", "2:8: small: \"?\" is invalid (expected a whole number 2..5)\n"},
 		{"lacking: 1", "1:10: lacking needs CONFIG_UNKNOWN, which is not in this build (expected its default)\n"},
 		{"lacking: 0", ""},
 		{"idle: true", "1:7: idle needs CONFIG_UNKNOWN, which is not in this build (expected its default)\n"},
 		{"idle: false", ""},
-		{"small: x\ncolour: y", "1:8: small: \"x\" will not do (expected a whole number 2..5)\n"
-					"2:9: colour: \"y\" will not do (expected one of red green)\n"},
+		{"small: x\ncolour: y", "1:8: small: \"x\" is invalid (expected a whole number 2..5)\n"
+					"2:9: colour: \"y\" is invalid (expected one of red green)\n"},
 	};
 	size_t i;
 
@@ -269,7 +269,7 @@ static void test_rows(void **state)
 
 	read_yaml(&fixture, "shape: sqare");
 	assert_string_equal(fixture.told,
-		"1:8: shape: \"sqare\" will not do (did you mean \"square\"? expected one of triangle square)\n");
+		"1:8: shape: \"sqare\" is invalid (did you mean \"square\"? expected one of triangle square)\n");
 	assert_ptr_equal(fixture.target.shape, &shapes[0]);
 	config_memory_fini(&fixture.memory);
 }

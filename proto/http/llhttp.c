@@ -20,13 +20,13 @@ struct verdict {
 
 static const struct verdict verdicts[] = {
 	{HPE_PAUSED_H2_UPGRADE, 505, TEXT("http2_unsupported"),
-		TEXT("HTTP/2 is not spoken on this port: use HTTP/1.1.")},
+		TEXT("HTTP/2 is not supported on this port: use HTTP/1.1.")},
 	{HPE_INVALID_METHOD, 400, TEXT("request_line_invalid"), TEXT("The bytes do not begin an HTTP/1.1 request.")},
 	{HPE_INVALID_URL, 400, TEXT("target_invalid"),
 		TEXT("The target must be a path that begins with a slash, without spaces or controls.")},
 	{HPE_INVALID_VERSION, 400, TEXT("request_line_invalid"),
-		TEXT("The first line must hold HTTP/1.1 and end with CR LF.")},
-	{HPE_INVALID_CONSTANT, 400, TEXT("request_line_invalid"), TEXT("The first line is not one of HTTP/1.1.")},
+		TEXT("The first line must contain HTTP/1.1 and end with CR LF.")},
+	{HPE_INVALID_CONSTANT, 400, TEXT("request_line_invalid"), TEXT("The first line is not valid HTTP/1.1.")},
 	{HPE_INVALID_STATUS, 400, TEXT("status_line_invalid"), TEXT("The status must be three digits.")},
 	{HPE_INVALID_CONTENT_LENGTH, 400, TEXT("content_length_invalid"),
 		TEXT("Content-Length must be a decimal number.")},
@@ -47,10 +47,10 @@ static struct http_problem problem_of(const llhttp_t *llhttp, enum llhttp_errno 
 			501, SLICE("method_unknown"), SLICE("The method is not one that this server knows.")};
 	if (error == HPE_INVALID_VERSION && (llhttp->http_major > 1 || llhttp->http_minor > 1))
 		return (struct http_problem){
-			505, SLICE("version_unsupported"), SLICE("Only HTTP/1.1 and HTTP/1.0 are spoken here.")};
+			505, SLICE("version_unsupported"), SLICE("Only HTTP/1.1 and HTTP/1.0 are supported.")};
 	if (error == HPE_UNEXPECTED_CONTENT_LENGTH && llhttp->flags & F_TRANSFER_ENCODING)
 		return (struct http_problem){400, SLICE("framing_ambiguous"),
-			SLICE("Content-Length and Transfer-Encoding must not come together.")};
+			SLICE("Content-Length and Transfer-Encoding must not both be sent.")};
 	while (v->error != error && v->error != HPE_OK)
 		v++;
 	return (struct http_problem){v->status, v->code, v->message};

@@ -84,7 +84,7 @@ static int on_header_field(llhttp_t *llhttp, const char *at, size_t size)
 
 	if (head->header_count == 0 || p->name_complete) {
 		if (head->header_count == p->limits.max_headers)
-			return BAD(p, 431, "headers_too_many", "There are more header lines than this server takes.");
+			return BAD(p, 431, "headers_too_many", "There are more header lines than this server accepts.");
 		head->headers[head->header_count++] = (struct http_header){0};
 		p->name_complete = false;
 	}
@@ -121,7 +121,7 @@ static int on_header_value(llhttp_t *llhttp, const char *at, size_t size)
 	else if (at == header->value.data + header->value.size)
 		header->value.size += size;
 	else
-		return BAD(p, 400, "header_folded", "A header's value must not go on in another line.");
+		return BAD(p, 400, "header_folded", "A header's value must not continue on another line.");
 	return 0;
 }
 
@@ -276,9 +276,9 @@ static enum http_parsed finish_head(struct http_parser *p)
 
 	if (p->llhttp.http_major != 1 || p->llhttp.http_minor > 1) {
 		if (p->llhttp.http_major == 0)
-			BAD(p, 400, "request_line_invalid", "The first line must hold HTTP/1.1.");
+			BAD(p, 400, "request_line_invalid", "The first line must contain HTTP/1.1.");
 		else
-			BAD(p, 505, "version_unsupported", "Only HTTP/1.1 and HTTP/1.0 are spoken here.");
+			BAD(p, 505, "version_unsupported", "Only HTTP/1.1 and HTTP/1.0 are supported.");
 		return HTTP_PARSED_BAD;
 	}
 	head->minor_version = p->llhttp.http_minor;
@@ -309,7 +309,7 @@ static enum http_parsed feed(struct http_parser *p, const char *at, size_t size,
 		*used = size;
 		if (p->head_bytes < p->limits.max_head_bytes)
 			return HTTP_PARSED_MORE;
-		BAD(p, 431, "head_too_large", "The head is larger than this server takes.");
+		BAD(p, 431, "head_too_large", "The headers are larger than this server accepts.");
 		return HTTP_PARSED_BAD;
 	}
 	if (error != HPE_PAUSED || p->stage == STAGE_BAD) {
@@ -375,7 +375,7 @@ static enum http_parsed next_of_head(struct http_parser *p, struct slice *bytes)
 
 static enum http_parsed body_too_large(struct http_parser *p)
 {
-	BAD(p, 413, "body_too_large", "The body is larger than this server takes.");
+	BAD(p, 413, "body_too_large", "The body is larger than this server accepts.");
 	return HTTP_PARSED_BAD;
 }
 
@@ -419,7 +419,7 @@ static enum http_parsed next_chunked(struct http_parser *p, struct slice *bytes,
 	case HTTP_CHUNKED_TOO_LARGE:
 		return body_too_large(p);
 	case HTTP_CHUNKED_TOO_LONG:
-		BAD(p, 431, "head_too_large", "Chunk extensions or trailers are larger than this server takes.");
+		BAD(p, 431, "head_too_large", "Chunk extensions or trailers are larger than this server accepts.");
 		return HTTP_PARSED_BAD;
 	case HTTP_CHUNKED_BAD:
 		break;

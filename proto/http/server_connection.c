@@ -262,13 +262,13 @@ static void expire(struct connection *c)
 {
 	switch ((enum phase)c->phase) {
 	case PHASE_HEAD:
-		http_exchange_fail(
-			c->exchange, 408, SLICE("head_timeout"), SLICE("The request's head did not come in time."));
+		http_exchange_fail(c->exchange, 408, SLICE("head_timeout"),
+			SLICE("The request's headers did not arrive in time."));
 		break;
 	case PHASE_BODY:
 		if (!stream_sending(&c->stream)) {
 			http_exchange_fail(c->exchange, 408, SLICE("body_timeout"),
-				SLICE("The request's body did not come in time."));
+				SLICE("The request's body did not arrive in time."));
 			break;
 		}
 		connection_lose(c, true);
@@ -355,7 +355,7 @@ static void admit(struct connection *c)
 		refuse(c, 429, SLICE("connections_per_ip"), SLICE("This address has too many connections."));
 	else if (err)
 		refuse(c, 503, SLICE("connections_exhausted"),
-			SLICE("The server has all the connections it takes; try again later."));
+			SLICE("The server has too many connections; try again later."));
 	else
 		connection_set_deadline(c, options->head_timeout_ns);
 }

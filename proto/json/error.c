@@ -105,7 +105,7 @@ static bool read_escape(struct reader *r)
 		return fail_at(r, r->at, "invalid escape in a string");
 	unit = hex4(r, 2);
 	if (unit < 0)
-		return fail_at(r, r->at, "\\u wants four hexadecimal digits");
+		return fail_at(r, r->at, "\\u needs four hexadecimal digits");
 	if (in_range(unit, 0xdc00, 0xdfff))
 		return fail_at(r, r->at, "\\u escape of a low surrogate without its high surrogate");
 	if (in_range(unit, 0xd800, 0xdbff)) {
@@ -201,7 +201,7 @@ static int64_t read_exponent(struct reader *r)
 	if (negative || peek(r, 0) == '+')
 		r->at++;
 	if (!is_digit(peek(r, 0))) {
-		fail_at(r, r->at, "exponent wants a digit");
+		fail_at(r, r->at, "exponent needs a digit");
 		return 0;
 	}
 	for (; is_digit(peek(r, 0)); r->at++)
@@ -222,14 +222,14 @@ static bool read_number(struct reader *r)
 	digits = r->at;
 	count = skip_digits(r);
 	if (count == 0)
-		return fail_at(r, r->at, "number wants a digit after its sign");
+		return fail_at(r, r->at, "number needs a digit after its sign");
 	if (count > 1 && r->data[digits] == '0')
 		return fail_at(r, digits, "number with a leading zero");
 	if (peek(r, 0) == '.') {
 		integer = false;
 		r->at++;
 		if (skip_digits(r) == 0)
-			return fail_at(r, r->at, "number wants a digit after its point");
+			return fail_at(r, r->at, "number needs a digit after its point");
 	}
 	if (peek(r, 0) == 'e' || peek(r, 0) == 'E') {
 		integer = false;

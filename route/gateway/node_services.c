@@ -83,7 +83,7 @@ static int open_semantic(struct node *node, char *why, size_t why_bytes)
 
 	if (rc < 0 && path) {
 		snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
-			rc == -EINVAL ? "it is no embedder table of this version" : strerror(-rc));
+			rc == -EINVAL ? "it is not an embedder table of this version" : strerror(-rc));
 		return rc;
 	}
 	services->semantic = semantic_open(&services->offload, embedder);

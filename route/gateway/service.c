@@ -91,10 +91,10 @@ static struct slice print_methods(unsigned allowed, struct text *header)
 	}
 	text_literal(header, "\r\n");
 	if (allowed == 1u << HTTP_POST)
-		return SLICE("This path takes POST only.");
+		return SLICE("This path accepts only POST.");
 	if (allowed == 1u << HTTP_GET)
-		return SLICE("This path takes GET and HEAD only.");
-	return SLICE("This path does not take this method. The header Allow lists those that it takes.");
+		return SLICE("This path accepts only GET and HEAD.");
+	return SLICE("This path does not accept this method. The Allow header lists those it does.");
 }
 
 static void refuse_path(struct request *request, unsigned allowed)
@@ -142,7 +142,7 @@ static void refuse_stale(struct request *request)
 {
 	choose_dialect(request);
 	request_refuse_overloaded(request, SLICE("cluster_stale"),
-		SLICE("This node has not caught up with its cluster yet. Try again; another may answer."));
+		SLICE("This node has not caught up with its cluster yet. Try again; another may respond."));
 }
 
 /* True: a node of its workspace's region serves it. */

@@ -246,7 +246,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 
 	call_shard_init(&gs->calls);
 	if (model_shard_init(&gs->models, &gs->calls) < 0)
-		return say_why(why, why_bytes, "cannot have memory for calls", -ENOMEM);
+		return say_why(why, why_bytes, "out of memory for requests", -ENOMEM);
 	gs->calls.worker.json = json_parser_open(settings->http.max_body_bytes + JSON_DOCUMENT_SLACK_BYTES);
 	if (!gs->calls.worker.json)
 		return say_why(why, why_bytes, "cannot open the JSON parser", -ENOMEM);

@@ -32,7 +32,7 @@ static void check_credential(struct settings_load *load, const struct provider_s
 		settings_error(load, node, NULL, "\"secret_access_key\" is missing (it is required for bedrock)");
 	if (has_key && credential->access_key_id)
 		settings_error(
-			load, node, "access_key_id", "access_key_id stands beside api_key (expected one of them)");
+			load, node, "access_key_id", "access_key_id is given with api_key (expected one of them)");
 	else if (!aws && credential->access_key_id)
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
 	if (credential->disabled || !aws_region_objection(provider, credential->region))
@@ -153,8 +153,7 @@ static void check_price(struct settings_load *load, const struct model_settings 
 			load, price, NULL, "price is empty (expected at least input or output; null: the catalog's)");
 	if (!model->price.known && model->id && !model->from_wildcard && !costs_by_the_hour(load->settings, model))
 		settings_warning(load, node, NULL,
-			"model %s has no price: its cost counts as 0, and keys with a budget are refused it",
-			model->id);
+			"model %s has no price: its cost counts as 0, and keys with a budget cannot use it", model->id);
 }
 
 static void check_reserved(struct settings_load *load, const char *name, const struct config_node *node)
@@ -212,8 +211,8 @@ static void check_model_count(struct settings_load *load)
 	for (unsigned i = 0; i < SETTINGS_MODELS_MAX; i++)
 		entry = next_entry(entry);
 	settings_error(load, value_of(entry), NULL,
-		"models holds %u (expected at most %u), of which this is the first too many",
-		load->settings->model_count, (unsigned)SETTINGS_MODELS_MAX);
+		"models has %u entries (expected at most %u); this is the first extra one", load->settings->model_count,
+		(unsigned)SETTINGS_MODELS_MAX);
 }
 
 static void check_models(struct settings_load *load, const struct declared *providers, struct declared *models)
@@ -235,7 +234,7 @@ static void check_models(struct settings_load *load, const struct declared *prov
 			settings_read_defaults(load, &model->defaults, config_member(node, "defaults"));
 		if (model->free_tokens_per_month && !model->hosted)
 			settings_error(load, node, "free_tokens_per_month",
-				"'free_tokens_per_month' is of hosted models alone (expected hosted: true)");
+				"'free_tokens_per_month' is only for hosted models (expected hosted: true)");
 		declared_refer_each(load, models, &model->fallback, fallback);
 		for (j = 0; j < model->fallback.count; j++)
 			if (model->id && strcmp(model->fallback.list[j], model->id) == 0)
@@ -328,8 +327,8 @@ static void check_keys(struct settings_load *load, const struct declared *worksp
 {
 	const struct settings *settings = load->settings;
 	const struct config_entry *entry = settings_entries(load, "keys");
-	struct declared ids = declared_make(load, "a key of this name and workspace", settings->key_count);
-	struct declared secrets = declared_make(load, "a key of this secret", settings->key_count);
+	struct declared ids = declared_make(load, "a key with this name and workspace", settings->key_count);
+	struct declared secrets = declared_make(load, "a key with this secret", settings->key_count);
 	unsigned i;
 
 	for (i = 0; i < settings->key_count; i++, entry = next_entry(entry)) {

@@ -12,7 +12,7 @@ static void check_admin_address(struct settings_load *load)
 		if (memcmp(&settings->admin.listener.address, &settings->listeners[i].address,
 			    sizeof(settings->admin.listener.address)) == 0)
 			settings_error(load, config_member(load->root, "admin"), "address",
-				"address is one of 'listen' as well (expected one of its own; null: every listener)");
+				"address is also in 'listen' (expected one of its own; null: every listener)");
 }
 
 static void check_without_admin_address(struct settings_load *load)
@@ -64,7 +64,7 @@ static void check_base_path(
 	else if (ends_with(path, "/v1/v1"))
 		settings_warning(load, node, "base_url", "base_url has /v1 twice");
 	else if (provider->kind->version_path && is_bare_host(config_member(node, "base_url")->text))
-		settings_warning(load, node, "base_url", "base_url has no version path: %s is taken",
+		settings_warning(load, node, "base_url", "base_url has no version path: %s is used",
 			provider->kind->version_path);
 	else if (provider->kind->version_path && ends_with(path, "/anthropic")) /* as the SDK's base URLs do */
 		settings_warning(load, node, "base_url",

@@ -247,7 +247,7 @@ static void check_project(struct settings_load *load, struct project_settings *p
 	struct endpoint_complaint complaint;
 
 	if (twice)
-		settings_error(load, list, NULL, "slug \"%.128s\" is there twice (expected another)", twice);
+		settings_error(load, list, NULL, "slug \"%.128s\" appears twice (expected another)", twice);
 	for (unsigned i = 0; i < project->endpoint_count; i++, entry = entry ? entry->next : NULL) {
 		read_schema(load, &project->endpoints[i].input_schema, entry ? entry->value : NULL, "input_schema");
 		read_schema(load, &project->endpoints[i].output_schema, entry ? entry->value : NULL, "output_schema");

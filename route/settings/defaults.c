@@ -71,7 +71,7 @@ static void add_common(struct settings_load *load, const struct common_field *fi
 	} shapes[] = {[NUMBER] = {"-0123456789", "a number"}, [WORD] = {"\"", "a word"}, [TEXTS] = {"[", "a list"}};
 
 	if (!strchr(shapes[field->shape].first_bytes, value[0]))
-		settings_error(load, node, NULL, "%s: the value will not do (expected %s)", field->paths[CHAT],
+		settings_error(load, node, NULL, "%s: the value is invalid (expected %s)", field->paths[CHAT],
 			shapes[field->shape].expected);
 	for (unsigned api = 0; api < NATIVE; api++)
 		if (field->paths[api])
@@ -117,7 +117,7 @@ void settings_read_defaults(struct settings_load *load, struct model_defaults *d
 	if (!memory)
 		return;
 	if (map->kind != CONFIG_MAP) {
-		settings_error(load, map, NULL, "defaults: the value will not do (expected a map of request fields)");
+		settings_error(load, map, NULL, "defaults: the value is invalid (expected a map of request fields)");
 		return;
 	}
 	for (unsigned i = 0; i < DOCUMENTS; i++)

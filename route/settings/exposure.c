@@ -92,7 +92,7 @@ void exposure_list(const struct settings *settings, exposure_tell *tell, void *c
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		if (settings->providers[i].tls && settings->providers[i].tls_insecure)
 			found(&survey,
-				"provider %s may be impersonated: any certificate is trusted (replace tls.insecure by "
-				"tls.ca)",
+				"provider %s may be impersonated: any certificate is trusted (replace tls.insecure "
+				"with tls.ca)",
 				settings->providers[i].name);
 }

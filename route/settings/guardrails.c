@@ -176,7 +176,7 @@ static void warn_of_patterns(struct schema_walk *walk, const struct config_node 
 		if (pattern_has_blind_boundary(source.expressions[i]))
 			config_complain(walk->warnings, item_of(items, i)->line, item_of(items, i)->column,
 				"%s: pattern %u has \\b beside a letter beyond ASCII, so it misses that word (expected "
-				"(^|\\P{L}) before the word and ($|\\P{L}) behind it)",
+				"(^|\\P{L}) before the word and ($|\\P{L}) after it)",
 				name, i + 1);
 }
 

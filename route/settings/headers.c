@@ -55,7 +55,7 @@ void settings_check_headers(struct settings_load *load, struct named_value *head
 
 		bytes += strlen(name) + strlen(": \r\n") + strlen(headers[i].value);
 		if (!check_name(slice_of_string(name)))
-			settings_error(load, map, name, "this header's name will not do (expected " EXPECTED_NAME ")");
+			settings_error(load, map, name, "this header's name is invalid (expected " EXPECTED_NAME ")");
 		else if (settings_header_is_reserved(name, has_credentials))
 			settings_error(load, map, name, "the gateway decides the header %s (expected another)", name);
 		else if (!trim_value(headers[i].value))

@@ -204,8 +204,7 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 	if (model->public_name)
 		check_public_name(load, model, node);
 	if (model->price.variant_count && !model->price.known)
-		settings_error(
-			load, node, "price_variants", "price_variants stands alone (expected a price beside it)");
+		settings_error(load, node, "price_variants", "price_variants has no base price (expected a price too)");
 	model->by_name_only = model->from_wildcard && !model->has_quality;
 	if (!model->context_window)
 		model->context_window = model->listed_context_window;

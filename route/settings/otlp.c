@@ -44,7 +44,7 @@ static void take_endpoint(struct settings_load *load, struct slice endpoint)
 	if (slice_equal_nocase(variable(load, "OTEL_EXPORTER_OTLP_PROTOCOL"), SLICE("grpc")))
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "the protocol is grpc (expected http/protobuf)");
 	else if (!check_url(endpoint) || endpoint.size > OTLP_TEXT_BYTES_MAX)
-		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "it is no http:// or https:// URL of at most 2048 bytes");
+		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT", "it is not an http(s) URL of at most 2048 bytes");
 	else if (slice_starts_with(endpoint, SLICE("https:")) && !has_issuers(&load->settings->telemetry))
 		ignore(load, "OTEL_EXPORTER_OTLP_ENDPOINT",
 			"its certificate cannot be verified (expected CONFIG_TLS in this build, and ca-certificates or "

@@ -74,7 +74,7 @@ static void check_members(struct settings_load *load, const struct config_node *
 
 	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++)
 		if (members[i].kafka != kafka && !config_is_null(config_member(node, members[i].name)))
-			settings_error(load, node, members[i].name, "%s does not go with %s", members[i].name,
+			settings_error(load, node, members[i].name, "%s cannot be used with %s", members[i].name,
 				kafka ? "brokers" : "url");
 }
 
@@ -94,9 +94,9 @@ static void check_sink(struct settings_load *load, const struct sink_settings *s
 	bool kafka = sink->brokers.count > 0;
 
 	if (!check_name(slice_of_string(sink->name)))
-		settings_error(load, entry->key, NULL, "this sink's name will not do (expected " EXPECTED_NAME ")");
+		settings_error(load, entry->key, NULL, "this sink's name is invalid (expected " EXPECTED_NAME ")");
 	else if (!kafka && !sink->url)
-		settings_error(load, entry->key, NULL, "sink %s leads nowhere (expected url or brokers)", sink->name);
+		settings_error(load, entry->key, NULL, "sink %s has no target (expected url or brokers)", sink->name);
 	else
 		check_members(load, entry->value, kafka);
 	if (kafka && !CONFIG(KAFKA))

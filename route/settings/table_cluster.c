@@ -121,7 +121,7 @@ static void check_keys(struct settings_load *load, const struct config_node *nod
 		struct slice text = slice_of_string(keys->list[i]);
 
 		if (!settings_read_ring_key(text, &key))
-			settings_error(load, node, "keys", "key %u is no ring key (expected " EXPECTED_KEY ")", i + 1);
+			settings_error(load, node, "keys", "key %u is invalid (expected " EXPECTED_KEY ")", i + 1);
 		for (unsigned j = 0; j < i; j++)
 			if (slice_equal(text, slice_of_string(keys->list[j])))
 				settings_error(load, node, "keys", "keys %u and %u are the same", j + 1, i + 1);

@@ -11,7 +11,7 @@ struct template_part {
 	struct slice text;
 };
 
-#define EXPECTED_TEMPLATE "a text whose every {{...}} is {{input}} or {{input.field}}"
+#define EXPECTED_TEMPLATE "a string whose every {{...}} is {{input}} or {{input.field}}"
 
 /* True if every {{...}} in the text is valid. */
 bool template_check(struct slice text);

@@ -242,7 +242,7 @@ int anthropic_write_request(
 	for (const struct chat_message *message = chat->messages; message; message = message->next)
 		if (!all_files_are_pdf(&message->parts))
 			return chat_refuse(problem, SLICE("unsupported_feature"),
-				SLICE("This model reads files of type application/pdf alone."), SLICE("messages"));
+				SLICE("This model reads only files of type application/pdf."), SLICE("messages"));
 	text_literal(body, "{\"model\":");
 	text_json(body, target->model);
 	text_literal(body, ",\"max_tokens\":");
@@ -251,8 +251,7 @@ int anthropic_write_request(
 	text_literal(body, ",\"messages\":");
 	if (chat_write_turns(chat, is_told, body, write_part, body) == 0)
 		return chat_refuse(problem, SLICE("invalid_value"),
-			SLICE("This model needs at least one message of the user's that is not empty."),
-			SLICE("messages"));
+			SLICE("This model needs at least one user message that is not empty."), SLICE("messages"));
 	write_tools(chat, body);
 	write_stops(chat, body);
 	write_sampling(chat, body);

@@ -173,19 +173,19 @@ static const struct {
 	{STATIC_SLICE("json_object"),
 		STATIC_SLICE("This model has no JSON mode. Ask with a schema ('json_schema'), or use another model.")},
 	{STATIC_SLICE("json_schema"),
-		STATIC_SLICE("This model does not keep to a schema. Leave it out, or use another model.")},
-	{STATIC_SLICE("logprobs"), STATIC_SLICE("This model tells no log probabilities. Use another model for them.")},
-	{STATIC_SLICE("n"), STATIC_SLICE("This model gives one answer a call. Set it to 1, or use another model.")},
+		STATIC_SLICE("This model cannot follow a schema. Leave it out, or use another model.")},
+	{STATIC_SLICE("logprobs"), STATIC_SLICE("This model gives no log probabilities. Use another model for them.")},
+	{STATIC_SLICE("n"), STATIC_SLICE("This model returns only one choice. Set it to 1, or use another model.")},
 	{STATIC_SLICE("prefill"),
-		STATIC_SLICE("This model does not continue an answer: the last message has to be the user's.")},
+		STATIC_SLICE("This model cannot continue a response: the last message has to be the user's.")},
 	{{NULL, 0},
 		STATIC_SLICE("This model's provider does not know this kind of tool, such as another's web search. "
-"Do without it, send functions with a schema, or use another model.")},
+"Leave it out, send functions with a schema, or use another model.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider does not know a part of this message. Send text and images.")},
-	{{NULL, 0}, STATIC_SLICE("This model does not answer with audio. Ask for text.")},
+	{{NULL, 0}, STATIC_SLICE("This model cannot respond with audio. Ask for text.")},
 	{{NULL, 0}, STATIC_SLICE("This model's provider lacks this option. Leave it out, or use another model.")},
-	{{NULL, 0}, STATIC_SLICE("This model does not answer with images. Ask for text, or use another model.")},
-	{{NULL, 0}, STATIC_SLICE("This model takes no file by its address. Send the file itself, or use another model.")},
+	{{NULL, 0}, STATIC_SLICE("This model cannot respond with images. Ask for text, or use another model.")},
+	{{NULL, 0}, STATIC_SLICE("This model cannot read a file by URL. Send the file itself, or use another model.")},
 };
 
 int chat_check(const struct chat *chat, uint32_t has, struct api_problem *problem)

@@ -33,7 +33,7 @@ static int read_input(const struct json_parser *p, struct embeddings *request, s
 	for (uint32_t i = 0; i < request->input_count; i++, value = json_next(p, value))
 		if (json_type(p, value) != JSON_STRING)
 			return chat_refuse(problem, SLICE("unsupported_feature"),
-				SLICE("This model's provider takes texts alone, no tokens: send strings in 'input'."),
+				SLICE("This model's provider accepts only text, not tokens: send strings in 'input'."),
 				SLICE("input"));
 	request->count = request->input_count;
 	return 0;
@@ -61,7 +61,7 @@ static int read_input_type(const struct json_parser *p, struct embeddings *reque
 	if (request->input_type.size)
 		return 0;
 	return chat_refuse(problem, SLICE("invalid_type"),
-		SLICE("'input_type' has to be a string, as search_document or search_query."), SLICE("input_type"));
+		SLICE("'input_type' has to be a string like search_document or search_query."), SLICE("input_type"));
 }
 
 static int read_dimensions(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)

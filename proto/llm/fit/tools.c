@@ -78,7 +78,7 @@ static int replace_format(struct fit *fit, struct api_problem *problem)
 
 	if (type.data && !slice_equal(type, SLICE("\"object\"")))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
-			SLICE("This model keeps only to schemas of type object. Wrap the schema in one."), param);
+			SLICE("This model supports only schemas of type object. Wrap the schema in one."), param);
 	fit_note(fit, param);
 	if (!chat_forces_tool(chat)) /* else the answer is a call, which has no format */
 		add_format_tool(fit);

@@ -278,8 +278,7 @@ int gemini_write_contents(
 			SLICE("A tool's result answers a call that no message before it made."), SLICE("messages"));
 	if (w.first_content)
 		return chat_refuse(problem, SLICE("invalid_value"),
-			SLICE("This model needs at least one message of the user's that is not empty."),
-			SLICE("messages"));
+			SLICE("This model needs at least one user message that is not empty."), SLICE("messages"));
 	write_system(&w);
 	return 0;
 }

@@ -177,7 +177,7 @@ int gemini_write_request(
 
 	if (chat->stop_count > STOPS_MAX)
 		return chat_refuse(problem, SLICE("unsupported_feature"),
-			SLICE("This model stops at no more than 5 strings. Send fewer."), SLICE("stop"));
+			SLICE("This model accepts at most 5 stop sequences. Send fewer."), SLICE("stop"));
 	if (chat_check_choices(chat, problem) < 0)
 		return -EINVAL;
 	text_char(body, '{');

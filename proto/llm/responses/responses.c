@@ -15,7 +15,7 @@ int responses_read_common(const struct json_parser *p, struct api_request *reque
 	/* Its answer comes without usage and is fetched later, past all that counts it. */
 	if (chat_is_true(p, json_member(p, 0, SLICE("background"))))
 		return chat_refuse(problem, SLICE("unsupported_feature"),
-			SLICE("This gateway runs no responses in the background. Leave it out, and stream long ones."),
+			SLICE("This gateway has no background mode. Leave it out, and stream long responses."),
 			SLICE("background"));
 	return 0;
 }

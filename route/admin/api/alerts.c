@@ -97,7 +97,7 @@ static void admin_alerts_change(struct request *request)
 	value = json_member(json, 0, SLICE("workspace"));
 	if (value == JSON_NONE || json_type(json, value) != JSON_STRING || json_string(json, value).size == 0) {
 		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("'workspace' says whose alerts these are: its id."), SLICE("workspace"));
+			SLICE("'workspace' has to be the id of a workspace."), SLICE("workspace"));
 		return;
 	}
 	workspace = arena_copy(&request->arena, json_string(json, value));

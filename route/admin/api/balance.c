@@ -29,7 +29,7 @@ static const struct workspace_settings *find_workspace(struct request *request)
 	const struct workspace_settings *workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, id);
 	struct api_error error = {.status = 404,
 		.code = SLICE("workspace_not_found"),
-		.message = SLICE("There is no workspace of this id. GET /admin/workspaces lists them.")};
+		.message = SLICE("There is no workspace with this id. GET /admin/workspaces lists them.")};
 
 	if (!workspace)
 		request_refuse(request, &error);
@@ -118,7 +118,7 @@ static bool read_text(struct request *request, struct slice name, size_t bytes_m
 	if (text->data)
 		return true;
 	request_refuse_invalid(request, SLICE("invalid_value"),
-		SLICE("'note' is a text of 1 to 200 bytes, 'reference' one of 1 to 100."), name);
+		SLICE("'note' is a string of 1 to 200 bytes, 'reference' of 1 to 100."), name);
 	return false;
 }
 
@@ -180,11 +180,11 @@ static void refuse_post(struct request *request, int result)
 		; /* nobody waits */
 	else if (result == -ERANGE)
 		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("A workspace can be credited one billion USD in all."), SLICE("amount_usd"));
+			SLICE("A workspace can be credited at most one billion USD."), SLICE("amount_usd"));
 	else if (result == -EHOSTUNREACH)
 		request_refuse_overloaded(request, SLICE("home_unreachable"),
-			SLICE("This workspace's home in the cluster has not answered; with a 'reference' it is safe to "
-			      "try again."));
+			SLICE("This workspace's owner node has not responded; with a 'reference' it is safe to try "
+			      "again."));
 	else
 		request_refuse_overloaded(request, SLICE("store_not_writable"),
 			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "

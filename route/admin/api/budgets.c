@@ -202,7 +202,7 @@ static void admin_budgets(struct request *request)
 		if (slice_equal(name, SLICE("cursor")) && (!value.size || read_cursor(value, cursor)))
 			continue;
 		request_refuse_invalid(request, SLICE("invalid_query"),
-			SLICE("The only parameter is cursor, as the last page gave it."), name);
+			SLICE("The only parameter is cursor, from the previous page."), name);
 		return;
 	}
 	request_answer_printed(request, MEDIA_JSON, print_page);

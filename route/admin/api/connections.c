@@ -132,8 +132,7 @@ static void answer(struct connection_test *test, struct slice failure)
 	if (ok)
 		text_literal(&json, "null");
 	else if (failure.size)
-		print_failure(
-			&json, failure, SLICE("The provider could not be asked, or did not answer as HTTP wants it."));
+		print_failure(&json, failure, SLICE("The provider could not be reached, or sent invalid HTTP."));
 	else
 		print_provider_error(test, &json);
 	text_literal(&json, "}\n");
@@ -237,8 +236,7 @@ static void prepare(struct request *request, const struct connection_settings *c
 		test->model = any_model(settings, provider);
 		if (!test->model) {
 			page_refuse(request, 409, SLICE("no_model"),
-				SLICE("No model of this connection's provider is configured, so there is nothing to "
-				      "ask it."),
+				SLICE("No model of this connection's provider is configured, so it cannot be tested."),
 				SLICE_NONE);
 			return;
 		}
@@ -246,7 +244,7 @@ static void prepare(struct request *request, const struct connection_settings *c
 	write_request(test);
 	if (test->head.full)
 		page_refuse(request, 400, SLICE("head_too_long"),
-			SLICE("The request's head would be too long: shorten the secrets."), SLICE_NONE);
+			SLICE("The request's headers would be too long: shorten the secrets."), SLICE_NONE);
 	else
 		start(test, shard_snapshot_origin(request->shard_snapshot, provider, &test->credential));
 }
@@ -259,7 +257,7 @@ static void admin_connection_test(struct request *request)
 
 	if (!connection) {
 		page_refuse(request, 404, SLICE("connection_not_found"),
-			SLICE("There is no connection of this id. GET /admin/connections lists them."), SLICE_NONE);
+			SLICE("There is no connection with this id. GET /admin/connections lists them."), SLICE_NONE);
 		return;
 	}
 	for (unsigned i = 0; i < settings->provider_count; i++) {
@@ -269,7 +267,7 @@ static void admin_connection_test(struct request *request)
 		}
 	}
 	page_refuse(request, 409, SLICE("no_provider"),
-		SLICE("This connection's provider is not in the configuration any more, or this build cannot speak to "
+		SLICE("This connection's provider is not in the configuration any more, or this build does not support "
 		      "it."),
 		SLICE_NONE);
 }

@@ -23,7 +23,7 @@ static void refuse_not_kept(struct request *request)
 	struct api_error error = {.status = 404,
 		.code = SLICE("content_not_kept"),
 		.message = SLICE(
-			"Nothing of this call's content is kept. A workspace keeps it with 'retention.store_prompts' "
+			"This request's content is not stored. A workspace stores it with 'retention.store_prompts' "
 			"and 'retention.store_responses'.")};
 
 	request_refuse(request, &error);
@@ -107,7 +107,7 @@ static void content_found(struct kept *kept)
 		refuse_not_kept(request);
 	else if (kept->result < 0)
 		request_refuse_overloaded(request, SLICE("store_failed"),
-			SLICE("The content could not be read. Was it sealed under another TOLLGATE_KEK?"));
+			SLICE("The content could not be read. Was it encrypted with another TOLLGATE_KEK?"));
 	else if (content_read(kept->found, &content) < 0)
 		request_refuse_overloaded(request, SLICE("store_failed"),
 			SLICE("The content could not be read: it was altered in the store."));

@@ -111,7 +111,7 @@ static bool read_name(struct request *request, struct deployment **deployment)
 	*deployment = deployment_view_find(request->snapshot->deployments, json_string(json, name));
 	if (!*deployment)
 		return refuse_deployment(request, 404, SLICE("deployment_not_found"),
-			SLICE("There is no deployment of this name. GET /admin/deployments lists them."));
+			SLICE("There is no deployment with this name. GET /admin/deployments lists them."));
 	return true;
 }
 

@@ -69,7 +69,7 @@ static void admin_leave(struct request *request)
 		admin_drain(request);
 	else
 		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("This gateway is in no cluster (cluster.enabled)."), SLICE_NONE);
+			SLICE("This gateway is not in a cluster (cluster.enabled)."), SLICE_NONE);
 }
 
 const struct route admin_drain_routes[] = {

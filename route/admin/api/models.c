@@ -101,7 +101,7 @@ static void admin_models(struct request *request)
 		}
 		if (!key) {
 			page_refuse(request, 404, SLICE("key_not_found"),
-				SLICE("There is no key of this id. GET /admin/keys lists them."), name);
+				SLICE("There is no key with this id. GET /admin/keys lists them."), name);
 			return;
 		}
 		question.viewer = viewer_of(request, key);
@@ -151,7 +151,7 @@ static void admin_model_keys(struct request *request)
 			question.cursor = value;
 		} else {
 			request_refuse_invalid(request, SLICE("invalid_query"),
-				SLICE("The parameters are model, and cursor as the last page gave it."), name);
+				SLICE("The parameters are model, and cursor from the previous page."), name);
 			return;
 		}
 	}

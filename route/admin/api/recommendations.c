@@ -28,7 +28,7 @@ static void take_found(struct job *job, const struct recommendation *found)
 			SLICE("No recommendation has this id now. GET /admin/recommendations lists them."), SLICE_NONE);
 	else if (found->status != RECOMMENDATION_OPEN)
 		job->report.refusal = api_error_of(409, SLICE("already_decided"),
-			SLICE("This recommendation was applied or dismissed before."), SLICE_NONE);
+			SLICE("This recommendation was already applied or dismissed."), SLICE_NONE);
 	else
 		job->found = *found;
 }

@@ -66,11 +66,11 @@ static void on_moved(struct escrow_move *move)
 	print_answer(rehome, &json);
 	note.after = text_or(&json, SLICE("{}"));
 	if (move->result == -EBUSY)
-		refuse_value(request, "That node is still taken to be up. Stop it, and wait until it is shown as dead.",
+		refuse_value(request, "That node is still considered up. Stop it, and wait until it is shown as dead.",
 			SLICE("lost"));
 	else if (move->result < 0)
 		refuse(request, 503, SLICE("home_unreachable"),
-			"A home has not answered, or has not taken over. If it is gone for good, name it as 'lost'.",
+			"An owner node is silent, or has not taken over. If it is gone for good, name it as 'lost'.",
 			SLICE_NONE);
 	else if (!move->rehome.dry_run)
 		admin_ask_note(rehome->audit, &note, note.after);
@@ -136,7 +136,7 @@ static bool read_nodes(struct request *request, const struct slice values[static
 
 	if (!to || !cluster_member_is_up(to) || to->draining)
 		return refuse_value(
-			request, "The new home has to be a member that is up and does not drain.", field_names[TO]);
+			request, "The new owner has to be a member that is up and not draining.", field_names[TO]);
 	rehome->to = to->id;
 	if (!values[LOST].data && (rehome->forfeit || !values[WORKSPACE].data))
 		return refuse_value(
@@ -163,7 +163,7 @@ static bool read_body(struct request *request, struct rehome *rehome)
 		workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, values[WORKSPACE]);
 		if (!workspace)
 			return refuse(request, 404, SLICE("workspace_not_found"),
-				"There is no workspace of this id. GET /admin/workspaces lists them.",
+				"There is no workspace with this id. GET /admin/workspaces lists them.",
 				field_names[WORKSPACE]);
 		rehome->workspace = slice_of_string(workspace->id);
 		rehome->move.rehome.workspace = escrow_workspace_hash(rehome->workspace);
@@ -177,7 +177,7 @@ static void admin_rehome(struct request *request)
 	struct rehome *rehome = arena_zalloc(&request->arena, sizeof(*rehome));
 
 	if (!CONFIG(CLUSTER) || !escrow) {
-		refuse_value(request, "This gateway is in no cluster.", SLICE_NONE);
+		refuse_value(request, "This gateway is not in a cluster.", SLICE_NONE);
 		return;
 	}
 	if (rehome)

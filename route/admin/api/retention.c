@@ -48,8 +48,8 @@ static bool read_confirmation(struct request *request, bool *confirms)
 		}
 		if (wall_ns / NS_PER_DAY != request->received_wall_ns / NS_PER_DAY) {
 			request_refuse_invalid(request, SLICE("invalid_value"),
-				SLICE("The gateway's clock has another date (UTC), so nothing was erased. Check that "
-				      "clock."),
+				SLICE("The gateway's clock has a different date (UTC), so nothing was erased. Check "
+				      "that clock."),
 				name);
 			return false;
 		}

@@ -129,7 +129,7 @@ static void search(struct request *request)
 	if (job->question.embedder_id ? !job->question.vector.values : !semantic_has_embedder(job->semantic)) {
 		request_refuse_overloaded(request, SLICE("embedding_failed"),
 			job->question.embedder_id
-				? SLICE("The embedding model gave no vector in time. See this key's receipts.")
+				? SLICE("The embedding model returned no vector in time. See this key's receipts.")
 				: SLICE("The built-in embedder's table is not installed."));
 		return;
 	}

@@ -144,7 +144,7 @@ bool fanout_has_all(struct fanout *fanout)
 		return whole;
 	fanout->finished = true;
 	request_refuse_overloaded(fanout->request, SLICE("range_too_large"),
-		SLICE("The members' answers are too large to merge. Ask for less at a time, or for an export."));
+		SLICE("The members' responses are too large to merge. Ask for less at a time, or for an export."));
 	return false;
 }
 
@@ -218,7 +218,7 @@ void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_ty
 void fanout_refuse_unanswered(struct fanout *fanout)
 {
 	const struct api_error error = api_error_overloaded(
-		SLICE("node_unanswered"), SLICE("A node that may have this did not answer. Try again in a moment."));
+		SLICE("node_unanswered"), SLICE("A node that may have this did not respond. Try again in a moment."));
 	struct request *request = fanout->request;
 	struct response response;
 

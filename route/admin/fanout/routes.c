@@ -234,7 +234,7 @@ static void ask_one(struct fanout *fanout)
 	fanout->sources[0].member = cluster_member_by_name(fanout->request->worker->services->cluster, fanout->node);
 	if (!fanout->sources[0].member) {
 		page_refuse(fanout->request, 404, SLICE("node_not_found"),
-			SLICE("There is no node of this name. GET /admin/cluster lists them."), SLICE("node"));
+			SLICE("There is no node with this name. GET /admin/cluster lists them."), SLICE("node"));
 		return;
 	}
 	fanout->count = 1;

@@ -48,8 +48,8 @@ static void judge_cheaper(struct review *review, struct slice subject, const str
 	draft.estimate = review_monthly(review, savings_nusd(review, simple, small), review->traffic.first_ns);
 	WRITE(draft.title, "Send simple requests for %s to %s", large->id, small->id);
 	WRITE(draft.description,
-		"The two gave much the same answers in shadow calls. Add to routing.rules: "
-		"{ when: { model: \"%s\", bucket: simple }, use: { model: \"%s\" } }",
+		"The two gave much the same responses in shadow calls. Add to routing.rules: { when: { model: \"%s\", "
+		"bucket: simple }, use: { model: \"%s\" } }",
 		large->id, small->id);
 	evidence = TEXT_OF(draft.evidence);
 	json_put_u64(&evidence, "shadows_compared", shadows->compared);

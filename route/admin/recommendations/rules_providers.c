@@ -102,7 +102,7 @@ static void judge_hours(struct review *review, struct slice name, const struct h
 		when);
 	WRITE(draft.description,
 		"%s at least twice as long then. Give the model a second deployment, or add a rule with time_of_day.",
-		stream ? "A stream's first token takes" : "A whole answer takes");
+		stream ? "A stream's first token takes" : "A whole response takes");
 	evidence = TEXT_OF(draft.evidence);
 	json_put_string(&evidence, "hours_utc", when);
 	json_put_u64(&evidence, "slow_requests", slow.requests);

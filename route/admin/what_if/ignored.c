@@ -22,7 +22,7 @@ static const struct {
 		GLOBS("http.*", "lockout.*", "*guardrails.*", "*.allow_ips", "keys.scopes", "keys.expires_at",
 			"*.users.header", "*.users.required", "*routing.default_model", "*.input_schema",
 			"*.streaming_enabled")},
-	{"Prompts and answers stay as they were.",
+	{"Prompts and responses stay as they were.",
 		GLOBS("models.defaults", "providers.unknown_fields", "*.system_prompt", "*.user_template",
 			"*.output_schema", "*.sessions.*", "*.max_tokens_per_request")},
 	{"Providers fail and are skipped where they were.",

@@ -112,7 +112,7 @@ static void confine_catalog(struct posted *posted, struct config_node *root)
 	if (config_is_null(file) || (own && slice_equal(file->text, slice_of_string(own))))
 		return;
 	config_complain(posted->errors, file->line, file->column,
-		"a replay reads no other catalog.file than the gateway's own (expected prices under `models`)");
+		"a replay reads only the gateway's own catalog.file (expected prices under `models`)");
 	take_out(root, (const char *const[]){"catalog", NULL});
 }
 

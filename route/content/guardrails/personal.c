@@ -280,7 +280,7 @@ static struct slice note_value(
 		count(guard, match);
 	if (guard->policy.action == GUARD_BLOCK)
 		guard_block(guard, name, "The request has data of the kind '", slice_of_string(name),
-			"', which may not leave. Send it without.");
+			"', which is not allowed. Remove it.");
 	return SLICE_NONE;
 }
 
@@ -438,7 +438,7 @@ static struct slice screen_value(
 		return SLICE_NONE;
 	guard->answer_altered = true;
 	if (guard->policy.action == GUARD_BLOCK)
-		guard_block(guard, name, "The answer has data of the kind '", slice_of_string(name),
+		guard_block(guard, name, "The response has data of the kind '", slice_of_string(name),
 			"', so it was withheld.");
 	return redaction(editor, match);
 }

@@ -31,8 +31,8 @@ static enum kept_progress want_previous(struct conversation *conversation, struc
 	if (!kept_allows_conversations(scope->workspace))
 		return kept_refuse(
 			refusal, api_error_of(400, SLICE("conversation_store"),
-					 SLICE("This workspace keeps no conversations ('retention.conversation_store' "
-					       "is false). Send the whole one in 'input'."),
+					 SLICE("This workspace stores no conversations ('retention.conversation_store' "
+					       "is false). Send all of it in 'input'."),
 					 SLICE("previous_response_id")));
 	conversation->previous_id = arena_copy(scope->arena, id);
 	conversation->previous_json = arena_quote(scope->arena, id);
@@ -69,8 +69,8 @@ enum kept_progress conversation_read(struct conversation *conversation, struct a
 	conversation->input = asked.input;
 	if (conversation->store && !store_keeps_content(scope->store))
 		return kept_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
-						    SLICE("The gateway cannot keep conversations at the moment. Send "
-							  "'store' as false to do without.")));
+						    SLICE("The gateway cannot store conversations at the moment. Set "
+							  "'store' to false to skip that.")));
 	if (asked.previous_id.data)
 		return want_previous(conversation, asked.previous_id, refusal);
 	return want_items(conversation, refusal);
@@ -189,11 +189,10 @@ static struct api_error error_of(const struct conversation *conversation, int er
 			SLICE("The conversation could not be read. Send the whole of it in 'input'."));
 	if (conversation->lookups)
 		return api_error_of(404, SLICE("item_not_found"),
-			SLICE("There is no item of an 'item_reference' here, or its time is over. Send the item "
-			      "itself."),
+			SLICE("The item of an 'item_reference' is unknown or has expired. Send the item itself."),
 			SLICE("input"));
 	return api_error_of(404, SLICE("previous_response_not_found"),
-		SLICE("There is no response of this id, or its time is over. Send the whole conversation in 'input'."),
+		SLICE("There is no response with this id, or it has expired. Send the whole conversation in 'input'."),
 		SLICE("previous_response_id"));
 }
 

@@ -196,8 +196,8 @@ static enum kept_progress judge_row(
 
 	if (memcmp(row.data + HASH_AT, idempotency->head + HASH_AT, WC_SHA256_DIGEST_SIZE) != 0)
 		return refuse(refusal, 409, SLICE("idempotency_conflict"),
-			SLICE("This Idempotency-Key came with another request before. Send each request with a key of "
-			      "its own."));
+			SLICE("This Idempotency-Key was already used for a different request. Use a new key for each "
+			      "request."));
 	if (is_claim(row)) {
 		refuse(refusal, 409, SLICE("idempotency_in_progress"),
 			SLICE("The first request with this Idempotency-Key is still under way. Try again in a "
@@ -223,7 +223,7 @@ enum kept_progress idempotency_judge(
 		return kept_refuse(refusal, api_error_no_memory());
 	return kept_refuse(refusal,
 		api_error_overloaded(SLICE("store_not_writable"),
-			SLICE("The gateway cannot keep an Idempotency-Key at the moment. Try again in a moment.")));
+			SLICE("The gateway cannot store an Idempotency-Key at the moment. Try again in a moment.")));
 }
 
 void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed)

@@ -59,15 +59,15 @@ enum kept_progress session_open(struct session *session, struct slice id, kept_d
 {
 	if (!kept_allows_conversations(session->kept.scope.workspace))
 		return refuse(refusal, 400, SLICE("conversation_store"),
-			SLICE("This workspace keeps no conversations ('retention.conversation_store' is false). Leave "
+			SLICE("This workspace stores no conversations ('retention.conversation_store' is false). Leave "
 			      "X-Session-ID out."));
 	if (id.data && !is_id(id))
 		return refuse(refusal, 400, SLICE("invalid_value"),
-			SLICE("X-Session-ID has to be one that an answer of this endpoint had."));
+			SLICE("X-Session-ID has to be one that this endpoint returned."));
 	if (!store_keeps_content(session->kept.scope.store))
 		return kept_refuse(
 			refusal, api_error_overloaded(SLICE("store_not_writable"),
-					 SLICE("The gateway cannot keep sessions at the moment. Try again later.")));
+					 SLICE("The gateway cannot store sessions at the moment. Try again later.")));
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else
@@ -86,8 +86,7 @@ enum kept_progress session_take_history(struct session *session, struct api_erro
 
 	if (kept->result == -ENOENT)
 		return refuse(refusal, 404, SLICE("session_not_found"),
-			SLICE("There is no session of this id, or its time is over. Leave X-Session-ID out to open "
-			      "one."));
+			SLICE("This session is unknown or has expired. Leave X-Session-ID out to open one."));
 	if (kept->result == -ENOMEM)
 		return kept_refuse(refusal, api_error_no_memory());
 	if (kept->result < 0 || kept->found.size < strlen("[]"))

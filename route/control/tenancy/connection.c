@@ -96,16 +96,16 @@ static struct connection_problem missing(const char *param, const char *message)
 static struct connection_problem check_aws(const struct connection_settings *c)
 {
 	if (c->api_key && c->access_key_id)
-		return wrong("access_key_id", "access_key_id stands beside api_key (expected one of them)");
+		return wrong("access_key_id", "access_key_id is given with api_key (expected one of them)");
 	if (c->api_key && (c->secret_access_key || c->session_token))
 		return wrong(c->secret_access_key ? "secret_access_key" : "session_token",
-			"it stands beside api_key, which needs neither (expected one or the other)");
+			"it is given with api_key, which needs neither (expected one or the other)");
 	if (!c->api_key && !c->access_key_id)
 		return missing(
 			"access_key_id", "\"access_key_id\" is missing (it, or an api_key, is required for bedrock)");
 	if (!c->api_key && !c->secret_access_key)
 		return missing(
-			"secret_access_key", "\"secret_access_key\" is missing (it is required beside access_key_id)");
+			"secret_access_key", "\"secret_access_key\" is missing (it is required with access_key_id)");
 	return wrong(NULL, NULL);
 }
 

@@ -215,7 +215,7 @@ static bool check_expiry(struct draft *d, uint64_t expires_ns, uint64_t before_n
 	if (!expires_ns || expires_ns == before_ns || expires_ns > tenancy_wall_ns(d->tenancy))
 		return true;
 	return draft_refuse(d, 400, SLICE("invalid_value"), "expires_at",
-		"expires_at lies in the past (expected a time to come, or null)");
+		"expires_at is in the past (expected a future time, or null)");
 }
 
 static bool check_preferences(struct draft *d, const struct routing_preferences *preferences)
@@ -357,7 +357,7 @@ static bool check_project(struct draft *d, const struct tenant *tenant, const st
 		return false;
 	if (twice)
 		return draft_refuse(d, 400, SLICE("invalid_value"), "endpoints",
-			"endpoints: slug \"%s\" is there twice (expected another)", twice);
+			"endpoints: slug \"%s\" appears twice (expected another)", twice);
 	if (project->endpoint_count > PROJECT_ENDPOINTS_MAX)
 		return draft_refuse(d, 409, SLICE("too_many"), one ? NULL : "endpoints",
 			"A project has at most %d endpoints: use another project.", PROJECT_ENDPOINTS_MAX);

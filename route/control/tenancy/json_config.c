@@ -42,7 +42,7 @@ static struct config_node *make_scalar(struct json_config *config, unsigned line
 	if (!node || !copy)
 		return NULL;
 	if (memchr(copy, 0, text.size)) {
-		config_complain(config->report, line, 0, "the value holds a NUL character (expected text)");
+		config_complain(config->report, line, 0, "the value contains a NUL character (expected text)");
 		return NULL;
 	}
 	*node = (struct config_node){

@@ -77,6 +77,6 @@ bool draft_may_delete_workspace(struct draft *d, const char *id)
 		return true;
 	text_usd(&usd, left_nusd);
 	return draft_refuse(d, 409, SLICE("balance_left"), NULL,
-		"This workspace has a balance of %s%s USD. Add ?force=true to delete it all the same.",
+		"This workspace has a balance of %s%s USD. Add ?force=true to delete it anyway.",
 		d->tenancy->replicator ? "up to " : "", memory);
 }

@@ -19,11 +19,11 @@ static bool check_names(struct draft *d, const struct config_node *patch, uint32
 			continue; /* an unknown name is reported later, with a suggestion */
 		if (declared >> row & 1)
 			return draft_refuse(d, 409, SLICE("declared_in_config"), name,
-				"The configuration file says %s.%s: change it there and reload.",
+				"The configuration file sets %s.%s: change it there and reload.",
 				section_row(d->ask->section)->name, name);
 		if (!section_field_may_change(d->ask->section, row))
 			return draft_refuse(d, 400, SLICE("invalid_value"), name,
-				"%s: the configuration file alone says this: change it there and reload.", name);
+				"%s: only the configuration file can set this: change it there and reload.", name);
 		*rows |= UINT32_C(1) << row;
 	}
 	return true;

@@ -276,7 +276,7 @@ int tenancy_open(struct tenancy **tenancy, const struct tenancy_options *options
 	if (rc == 0)
 		rc = stored_objects_open(made, options->cluster != NULL);
 	snprintf(why, why_bytes, "%s",
-		rc == -EIO ? "the stored keys cannot be read: is the disk sound?" : "out of memory");
+		rc == -EIO ? "the stored keys cannot be read: is the disk healthy?" : "out of memory");
 	if (rc < 0)
 		return rc;
 	made->config = tenancy_make_config(made);

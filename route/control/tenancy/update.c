@@ -67,7 +67,7 @@ static bool take_id(struct draft *d, struct tenant *tenant)
 
 	if (tenancy_item(d->tenancy, tenant->kind, slice_of_string(id)))
 		return draft_refuse(
-			d, 409, SLICE("already_exists"), "id", "There is a %s \"%s\" already.", d->shape->name, id);
+			d, 409, SLICE("already_exists"), "id", "The %s \"%s\" already exists.", d->shape->name, id);
 	if (tenant->kind == TENANT_WORKSPACE && !draft_may_take_workspace_id(d, id))
 		return false;
 	assert(strlen(id) <= TENANT_ID_BYTES_MAX); /* check_name */
@@ -90,7 +90,7 @@ static bool prepare_new(struct draft *d, struct tenant *tenant)
 		return false;
 	if (d->tenancy->tables.of[tenant->kind].count >= most)
 		return draft_refuse(d, 409, SLICE("too_many"), NULL,
-			"There are %u %ss already (expected at most as many).", most, d->shape->name);
+			"There are already %u %ss, which is the limit.", most, d->shape->name);
 	touch(d, tenant, NULL);
 	if (!draft_guard_webhooks(d, tenant, NULL))
 		return false;
@@ -127,7 +127,7 @@ static bool refuse_if_revoked(struct draft *d, const void *item)
 {
 	if (d->ask->kind != TENANT_KEY || !((const struct key_settings *)item)->revoked_at_ns)
 		return false;
-	draft_refuse(d, 409, SLICE("key_revoked"), NULL, "This key was revoked, which is for good. Make another.");
+	draft_refuse(d, 409, SLICE("key_revoked"), NULL, "This key was revoked, which is permanent. Create another.");
 	return true;
 }
 
@@ -139,7 +139,7 @@ static bool read_disabled(struct draft *d, const struct config_node *value, bool
 			return true;
 	}
 	return draft_refuse(
-		d, 400, SLICE("invalid_value"), "disabled", "disabled: the value will not do (expected true or false)");
+		d, 400, SLICE("invalid_value"), "disabled", "disabled: the value is invalid (expected true or false)");
 }
 
 static bool update_declared(struct draft *d, const void *item, const struct config_node *patch)
@@ -205,7 +205,7 @@ static bool change_endpoint(struct draft *d, const void *item, struct tenant *be
 
 	if (!d->ask->part.size)
 		return draft_refuse(d, 405, SLICE("method_not_allowed"), NULL,
-			"The list of endpoints is only read: change one, at /admin/projects/PROJECT/endpoints/SLUG.");
+			"The list of endpoints is read-only: change one at /admin/projects/PROJECT/endpoints/SLUG.");
 	if (!before)
 		return refuse_declared(d);
 	tree = tenant_tree(d->ask->kind, item, d->tenancy->json, &d->document);

@@ -26,7 +26,7 @@ static void print_stream_error(const struct api_error *error, struct slice reque
 		object.size = 0;
 		object.full = false;
 		own.upstream = own.members = SLICE_NONE;
-		own.message = SLICE("The provider failed in the midst of its answer.");
+		own.message = SLICE("The provider failed partway through its response.");
 		api_error_print_member(&own, request_id, &object);
 	}
 	responses_write_failure(writer, frame, slice_after(text_slice(&object), sizeof("\"error\":") - 1), out);

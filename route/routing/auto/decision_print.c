@@ -11,7 +11,7 @@ static const char *const reasons[] = {
 	[VERDICT_SLOWER] = "its first token takes longer",
 	[VERDICT_BELOW_QUALITY] = "its quality is lower",
 	[VERDICT_BREAKER_OPEN] = "it failed too often just before: its breaker is open",
-	[VERDICT_COOLING] = "its provider told this credential to wait",
+	[VERDICT_COOLING] = "its provider has rate-limited this credential",
 	[VERDICT_LIMITED] = "its provider's or its credential's limit has no room",
 	[VERDICT_OVER_BUDGET] = "a budget has no room for what it may cost",
 	[VERDICT_PRICE_UNKNOWN] = "it has no price, and the request is held to a budget",
@@ -19,7 +19,7 @@ static const char *const reasons[] = {
 	[VERDICT_EXCLUDED] = "the request's hints or the routing exclude its provider",
 	[VERDICT_NOT_ALLOWED] = "the key or the routing does not allow it",
 	[VERDICT_NO_CAPABILITY] = "it cannot do what the request asks for",
-	[VERDICT_TOO_SMALL_CONTEXT] = "its context does not hold the prompt and the answer",
+	[VERDICT_TOO_SMALL_CONTEXT] = "its context is too small for the prompt and response",
 	[VERDICT_NO_CREDENTIAL] = "its provider did not accept the credential",
 	[VERDICT_RESIDENCY] = "its provider is not in the workspace's region",
 };

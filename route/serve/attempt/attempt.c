@@ -282,7 +282,7 @@ static void choose_reader(struct attempt *attempt)
 		timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
 	} else {
 		attempt_fail(attempt, FAILURE_BAD_ANSWER,
-			SLICE("The provider answered a streaming call with something else than a stream."));
+			SLICE("The provider did not respond to a streaming request with a stream."));
 	}
 }
 
@@ -374,7 +374,7 @@ static void take_end(struct attempt *attempt)
 	assert(!attempt->request->offloaded); /* a paused call does not end */
 	if (attempt->state == ATTEMPT_SENDING)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER,
-			SLICE("The provider ended its answer before it had the whole request."));
+			SLICE("The provider ended its response before it had the whole request."));
 	else
 		body_ended(attempt);
 	if (attempt_is_running(attempt))

@@ -21,9 +21,9 @@ void binary_begin(struct attempt *attempt)
 	attempt->stream.held = arena_text(&attempt->request->arena, HELD_BYTES);
 	if (begins_with(type, SLICE("application/json")) || begins_with(type, SLICE("text/html")))
 		attempt_fail(
-			attempt, FAILURE_BAD_ANSWER, SLICE("The provider answered with a document instead of sound."));
+			attempt, FAILURE_BAD_ANSWER, SLICE("The provider responded with a document instead of audio."));
 	else if (!head->chunked && !head->has_length) /* a truncated body would go unnoticed */
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer does not say where it ends."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response does not say where it ends."));
 	else if (attempt->stream.held.full)
 		attempt_fail_memory(attempt);
 }
@@ -48,7 +48,7 @@ void binary_data(struct attempt *attempt, struct slice data)
 void binary_ended(struct attempt *attempt)
 {
 	if (!attempt->committed) {
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is empty."));
 		return;
 	}
 	attempt->answer.last = text_slice(&attempt->stream.held);

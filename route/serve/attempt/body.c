@@ -22,9 +22,9 @@ static void fail_gzip(struct attempt *attempt, int err)
 	if (err == -ENOMEM)
 		attempt_fail_memory(attempt);
 	else if (err == -E2BIG)
-		attempt_fail_size(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is too large."));
+		attempt_fail_size(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's gzip response is too large."));
 	else
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed response is damaged."));
 }
 
 /* Returns false if input is left for a later turn. */
@@ -128,7 +128,7 @@ bool body_begin(struct attempt *attempt)
 		attempt_fail_memory(attempt);
 	} else {
 		attempt_fail(attempt, FAILURE_BAD_ANSWER,
-			SLICE("The provider sent a compressed answer, which was not asked for and is not gzip."));
+			SLICE("The provider sent a compressed response, which was not asked for and is not gzip."));
 	}
 	return false;
 }

@@ -73,7 +73,7 @@ static bool make_room(struct attempt *attempt, size_t more_bytes)
 static void fail_size(struct attempt *attempt)
 {
 	attempt_fail_size(
-		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is too large: see http.max_body_bytes."));
+		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is too large: see http.max_body_bytes."));
 }
 
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
@@ -364,11 +364,11 @@ void collect_write(struct attempt *attempt, struct reading *reading)
 static void fail(struct attempt *attempt, int err)
 {
 	if (err == -ENODATA)
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is empty."));
 	else if (err == -EFBIG)
 		fail_size(attempt);
 	else if (err == -EILSEQ)
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed answer is damaged."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed response is damaged."));
 	else
 		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
 }

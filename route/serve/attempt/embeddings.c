@@ -96,9 +96,9 @@ static int choose_batch(struct vectors *vectors, struct api_problem *problem)
 	if (!most || batch->input_count <= most * BATCHES_MAX)
 		return 0;
 	return chat_refuse(problem, SLICE("unsupported_feature"),
-		most == 1 ? SLICE("This model takes one text a call, and 256 at most of one request. Send fewer in "
+		most == 1 ? SLICE("This model embeds one text per call, and at most 256 per request. Send fewer in "
 				  "'input'.")
-			  : SLICE("This model takes so many texts in more than 256 calls. Send fewer in 'input'."),
+			  : SLICE("This model would need more than 256 calls for these texts. Send fewer in 'input'."),
 		SLICE("input"));
 }
 

@@ -208,7 +208,7 @@ static void fail_framing(struct attempt *attempt, enum sse_result result)
 	if (result == SSE_NO_MEMORY)
 		attempt_fail_memory(attempt);
 	else if (result == SSE_BROKEN)
-		fail(attempt, SLICE("The provider's stream holds a message whose checksum is wrong."));
+		fail(attempt, SLICE("The provider's stream has a message whose checksum is wrong."));
 	else
 		events_fail_size(
 			attempt, SLICE("The provider sent an event that is too large: see http.max_body_bytes."));

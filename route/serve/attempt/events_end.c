@@ -15,10 +15,10 @@ void events_fail(struct attempt *attempt, int err)
 		attempt_fail_memory(attempt);
 	else if (err == -E2BIG)
 		events_fail_size(attempt,
-			SLICE("The provider's stream says more than its end can repeat, or than one event can hold."));
+			SLICE("The provider's stream is too long to repeat at its end, or to fit in one event."));
 	else
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
-			SLICE("The provider's stream holds an event that is not its own."));
+			SLICE("The provider's stream has an event of an unexpected kind."));
 }
 
 void events_pass(struct attempt *attempt, const struct translated *event)
@@ -50,7 +50,7 @@ bool events_check_content(struct attempt *attempt)
 	if (err)
 		events_fail(attempt, err);
 	else if (is_empty(attempt))
-		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's answer is empty."));
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is empty."));
 	else
 		events_pass(attempt, &rest);
 	return attempt_is_running(attempt);

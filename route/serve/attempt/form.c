@@ -35,14 +35,14 @@ bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const
 
 bool form_refuse_second_recording(struct api_error *refusal)
 {
-	return form_refuse(refusal, SLICE("duplicate_field"), SLICE("The field 'file' is there twice. Send it once."),
+	return form_refuse(refusal, SLICE("duplicate_field"), SLICE("The field 'file' appears twice. Send it once."),
 		SLICE("file"));
 }
 
 bool form_refuse_too_large(struct api_error *refusal)
 {
 	return form_refuse(refusal, SLICE("body_too_large"),
-		SLICE("The form's fields have more than 65536 bytes beside 'file'."), SLICE_NONE);
+		SLICE("The form's fields have more than 65536 bytes besides 'file'."), SLICE_NONE);
 }
 
 bool form_part_is_recording(const struct multipart_part *part)

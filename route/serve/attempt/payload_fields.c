@@ -101,7 +101,7 @@ bool payload_check_repeats(const struct payload *payload, struct api_error *refu
 	if (!find_guarded(payload->json, 0, &path))
 		return true;
 	return refuse(payload, code_of_repeat(payload->request, text_slice(&path)), text_slice(&path),
-		"is there twice. Send it once.", refusal);
+		"appears twice. Send it once.", refusal);
 }
 
 /* ---- counts ---- */

@@ -45,7 +45,7 @@ static int refuse(struct attempt *attempt, struct slice name)
 	if (!param.data)
 		return -ENOMEM;
 	return chat_refuse(&attempt->payload->problem, SLICE("unknown_field"),
-		SLICE("The gateway does not know the field that 'param' names, and sends none such to this provider. "
+		SLICE("The gateway does not know the field that 'param' names, and this provider gets only known ones. "
 		      "Leave it out."),
 		param);
 }

@@ -28,7 +28,7 @@ enum call_step step_received(struct call *call)
 	if (atomic_load_explicit(&services->draining, memory_order_relaxed))
 		return call_refuse(
 			call, api_error_overloaded(SLICE("draining"),
-				      SLICE("This gateway is shutting down. Try again; another will answer.")));
+				      SLICE("This gateway is shutting down. Try again; another will respond.")));
 	if (!store_writable(services->store))
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),

@@ -120,7 +120,7 @@ static bool fits_later(const struct limit_request *limit)
 static const char *advice(const struct call *call, const struct limit_request *limit)
 {
 	if (fits_later(limit))
-		return "Try again when those calls have ended";
+		return "Try again when those requests have ended";
 	return call->limits.advice ? call->limits.advice : "Send less";
 }
 
@@ -136,13 +136,13 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 	if (refusal->lost_nusd)
 		print_usd(&message, " are used, ", refusal->lost_nusd);
 	print_usd(&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
-	text_literal(&message, " are reserved for calls under way. ");
+	text_literal(&message, " are reserved for requests in flight. ");
 	text_string(&message, advice(call, limit));
 	text_literal(&message, ", or make a deposit.");
 	call->error = (struct api_error){.status = 402,
 		.type = SLICE("insufficient_balance"),
 		.code = SLICE("insufficient_balance"),
-		.message = text_or(&message, SLICE("This workspace's balance does not pay for this request.")),
+		.message = text_or(&message, SLICE("This workspace's balance does not cover this request.")),
 		.scope = budget_scopes[BUDGET_BALANCE],
 		.final = true};
 	return CALL_REFUSE;
@@ -178,10 +178,10 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	print_usd(&message, ": of ", refusal->limit_nusd);
 	print_usd(&message, ", ", refusal->used_nusd);
 	print_usd(&message, " are spent and ", refusal->reserved_nusd);
-	text_literal(&message, " are reserved for calls under way");
+	text_literal(&message, " are reserved for requests in flight");
 	if (refusal->lost_nusd) {
 		print_usd(&message, ", and ", refusal->lost_nusd);
-		text_literal(&message, " are unaccounted, of calls that the gateway's end cut off");
+		text_literal(&message, " are unaccounted, for requests cut off by a crash");
 	}
 	text_literal(&message, ". ");
 	text_string(&message, advice(call, limit));
@@ -201,8 +201,8 @@ static void explain_cluster(struct call *call, enum budget_cause cause)
 {
 	call->error.message =
 		cause == BUDGET_HOMELESS
-			? SLICE("This workspace has no home in the cluster yet, so none of its money can be spent. A "
-				"first home needs every node of cluster.join, and that of cluster.home, to be up.")
+			? SLICE("This workspace has no owner node yet, so none of its money can be spent. Choosing one "
+				"needs every node of cluster.join, and that of cluster.home, to be up.")
 			: SLICE("This node has spent its part of the money, and cannot reach the nodes that hold the "
 				"rest. Try again.");
 	invite_retry(&call->error);

@@ -118,9 +118,9 @@ enum call_step step_user(struct call *call)
 enum call_step step_user_found(struct call *call)
 {
 	if (call->user->result == -EDQUOT)
-		return call_refuse(call,
-			api_error_of(403, SLICE("too_many_users"),
-				SLICE("This workspace admits no further users. Raise its users.max."), SLICE_NONE));
+		return call_refuse(
+			call, api_error_of(403, SLICE("too_many_users"),
+				      SLICE("This workspace accepts no more users. Raise its users.max."), SLICE_NONE));
 	if (call->user->result < 0)
 		return call_refuse_memory(call);
 	call->receipt.user = slice_of_string(call->user->name);

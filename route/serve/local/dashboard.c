@@ -93,7 +93,7 @@ static void page_dashboard(struct request *request)
 	if (!dashboard_files)
 		refuse(request, SLICE("This program was built without the dashboard (CONFIG_DASHBOARD)."));
 	else if (request->settings->admin.has_address && !request->on_admin_listener)
-		refuse(request, SLICE("The dashboard is served on admin.address alone."));
+		refuse(request, SLICE("The dashboard is served only on admin.address."));
 	else if (!file)
 		refuse(request, SLICE("The dashboard has no such file. Reload the page."));
 	else

@@ -132,7 +132,7 @@ static void page_model(struct request *request)
 		request_answer_printed(request, MEDIA_JSON, print_model);
 	else
 		page_refuse(request, 404, SLICE("model_not_found"),
-			SLICE("There is no model of this name. GET /v1/models lists them."), SLICE("model"));
+			SLICE("No model has this name. GET /v1/models lists them."), SLICE("model"));
 }
 
 const struct route page_models_routes[] = {

@@ -33,7 +33,7 @@ static void refuse_expired_receipt(struct request *request, uint32_t days)
 {
 	struct text message = arena_text(&request->arena, ERROR_BYTES);
 
-	text_literal(&message, "There is no receipt of this id any more: they are kept for ");
+	text_literal(&message, "There is no receipt with this id any more: they are kept for ");
 	text_u64(&message, days);
 	text_string(&message, request->workspace ? " days here" : " days in one of the workspaces");
 	text_literal(&message, " ('retention.receipts_days'), and its request is older.");
@@ -50,7 +50,7 @@ static void refuse_receipt(struct request *request)
 		refuse_expired_receipt(request, days);
 	else
 		page_refuse(request, 404, SLICE("receipt_not_found"),
-			SLICE("There is no receipt of this id. An id looks like req_01J... and comes in x-request-id."),
+			SLICE("There is no receipt with this id. An id looks like req_01J... and comes in x-request-id."),
 			SLICE_NONE);
 }
 

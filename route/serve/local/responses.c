@@ -19,7 +19,7 @@ struct page {
 static void refuse_not_found(struct request *request)
 {
 	page_refuse(request, 404, SLICE("response_not_found"),
-		SLICE("This API key has no response of this id, or its time is over."), SLICE_NONE);
+		SLICE("This API key has no response with this id, or it has expired."), SLICE_NONE);
 }
 
 static struct slice write_items(struct request *request, struct slice inherited, struct slice input)
@@ -138,7 +138,7 @@ static void show(struct request *request)
 
 	if (query.size && memmem(query.data, query.size, stream.data, stream.size))
 		request_refuse_invalid(request, SLICE("unsupported_feature"),
-			SLICE("A response that was kept is not streamed again. Fetch it without 'stream'."),
+			SLICE("A stored response cannot be streamed again. Fetch it without 'stream'."),
 			SLICE("stream"));
 	else
 		ask(request);

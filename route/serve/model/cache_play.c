@@ -178,7 +178,7 @@ enum call_step step_play_on(struct call *base)
 		return call_fail(base,
 			failure_error(&(struct failure){.kind = FAILURE_BROKEN_STREAM,
 				.message = SLICE(
-					"The equal call whose stream this one shared has ended early. Try again.")}));
+					"The request whose stream this one shared has ended early. Try again.")}));
 	if (!call->cache->entry.streamed)
 		return end(call);
 	return play_events(call, !flight || flight->news.state == FLIGHT_DONE);

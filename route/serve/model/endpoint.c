@@ -48,8 +48,7 @@ static enum call_step refuse_input(struct model_call *call, int err, const struc
 	if (err == -E2BIG)
 		return call_refuse(&call->base,
 			api_error_of(413, SLICE("body_too_large"),
-				SLICE("The input makes this endpoint's request larger than one may be. Send less."),
-				SLICE_NONE));
+				SLICE("The input makes this endpoint's request too large. Send less."), SLICE_NONE));
 	return call_refuse_memory(&call->base);
 }
 
@@ -161,13 +160,13 @@ static enum call_step refuse_tokens(struct model_call *call, uint64_t prompt_tok
 	if (output_tokens) {
 		text_literal(&message, " and ");
 		text_u64(&message, output_tokens);
-		text_literal(&message, " for its answer");
+		text_literal(&message, " for its response");
 	}
 	text_literal(&message, ". Send less, or allow fewer output tokens.");
 	call->base.error = (struct api_error){.status = 422,
 		.type = SLICE("budget_exceeded"),
 		.code = SLICE("budget_exceeded"),
-		.message = text_or(&message, SLICE("This request needs more tokens than one of this endpoint may.")),
+		.message = text_or(&message, SLICE("This request needs more tokens than this endpoint allows.")),
 		.kind = SLICE("max_tokens_per_request"),
 		.scope = "endpoint",
 		.final = true};

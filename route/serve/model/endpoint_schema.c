@@ -50,7 +50,7 @@ enum call_step endpoint_check_input(struct model_call *call, json_ref input)
 	text_literal(&param, "input");
 	text_add(&param, text_slice(&violation.where));
 	call->base.error =
-		error_of(call, &violation, SLICE("input"), SLICE("The input is not as this endpoint's schema says"));
+		error_of(call, &violation, SLICE("input"), SLICE("The input does not match this endpoint's schema"));
 	call->base.error.param = text_or(&param, SLICE_NONE);
 	return CALL_REFUSE;
 }
@@ -104,7 +104,7 @@ static enum call_step check_outputs(struct call *base)
 		if (!is_valid(call, outputs[i], &violation))
 			return call_fail(
 				base, error_of(call, &violation, SLICE("output"),
-					      SLICE("The model's answer is not as this endpoint's schema says")));
+					      SLICE("The model's response does not match this endpoint's schema")));
 	return CALL_NEXT;
 }
 

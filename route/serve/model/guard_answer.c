@@ -72,7 +72,7 @@ struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 	if (!has_hook(guard, HOOK_RESPONSE) && !(has_hook(guard, HOOK_TOOL_CALL) && guard->answer_calls_tools))
 		return restore_events(own, bytes);
 	if (own->answer->held.size + bytes.size > HELD_BYTES_MAX)
-		guard_block(guard, "size", "The answer is too long to be checked. Allow fewer output tokens.",
+		guard_block(guard, "size", "The response is too long to be checked. Allow fewer output tokens.",
 			SLICE_NONE, "");
 	else
 		guard_add(guard, &own->answer->held, bytes);

@@ -89,21 +89,21 @@ static struct slice why_turn_is_lost(const struct model_call *call, int result)
 		REQUEST_ARENA_BYTES_MAX == 160 << 20 && SEALED_VALUE_BYTES_MAX == 64 << 20, "as the messages say");
 	if (result == -EDQUOT)
 		return SLICE(
-			"The conversation is larger than 'retention.kept_bytes' allows, so its answer was withheld. "
+			"The conversation is larger than 'retention.kept_bytes' allows, so its response was withheld. "
 			"Begin a new one, or raise that quota.");
 	if (call->session)
-		return SLICE("The session could not be stored, so the answer was withheld.");
+		return SLICE("The session could not be stored, so the response was withheld.");
 	if (result == -ENOMEM)
 		return SLICE(
 			"The conversation is too large to store: its copies do not fit the memory of one call, which "
-			"is at most 160 MiB. Send 'store' as false to do without.");
+			"is at most 160 MiB. Set 'store' to false to skip that.");
 	if (result == -E2BIG)
-		return SLICE("The conversation is too large to store: one may have 64 MiB, and its answer as much as "
-			     "'http.max_body_bytes'. Send 'store' as false to do without.");
+		return SLICE("The conversation is too large to store: one may have 64 MiB, and its response as much as "
+			     "'http.max_body_bytes'. Set 'store' to false to skip that.");
 	if (call->payload.stream)
 		return SLICE("The conversation could not be stored, so the stream was not completed.");
-	return SLICE("The conversation could not be stored, so the answer was withheld. Send 'store' as false to do "
-		     "without.");
+	return SLICE("The conversation could not be stored, so the response was withheld. Set 'store' to false to skip "
+		     "that.");
 }
 
 /* Fail the call: a client that got the response would continue from a turn that was not stored. */

@@ -197,8 +197,8 @@ static void choose_dialect(struct model_call *call, struct candidate *candidate)
 static bool refuse_images(struct payload *payload)
 {
 	payload->problem = (struct api_problem){SLICE("unsupported_feature"),
-		SLICE("This model answers with images, which an answer of the Messages API cannot hold. "
-		      "Call it through /v1/chat/completions or /v1/responses."),
+		SLICE("This model responds with images, which the Messages API cannot return. Call it through "
+		      "/v1/chat/completions or /v1/responses."),
 		SLICE("model")};
 	return false;
 }

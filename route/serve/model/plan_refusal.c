@@ -20,8 +20,8 @@ static const struct api_error lasting[VERDICT_COUNT] = {
 		.param = SLICE_INIT("model")},
 	[VERDICT_TOO_SMALL_CONTEXT] = {.status = 400,
 		.code = SLICE_INIT("context_length_exceeded"),
-		.message = SLICE_INIT(
-			"The prompt and the answer asked for are longer than any model here takes. Send less."),
+		.message =
+			SLICE_INIT("The prompt and the requested output are too long for any model here. Send less."),
 		.param = SLICE_INIT("messages")},
 	[VERDICT_BELOW_QUALITY] = {.status = 400,
 		.code = SLICE_INIT("no_model_fits"),
@@ -55,13 +55,13 @@ enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, s
 	if (model_index_suggest(call->request->snapshot->model_index, shown, &near) && !near.full) {
 		text_literal(&message, "\". Near names: ");
 		text_add(&message, text_slice(&near));
-		text_literal(&message, ". GET /v1/models lists all.");
+		text_literal(&message, ". GET /v1/models lists them all.");
 	} else {
-		text_literal(&message, "\". GET /v1/models lists what there is.");
+		text_literal(&message, "\". GET /v1/models lists the models.");
 	}
 	return call_refuse(&call->base,
 		api_error_of(404, SLICE("model_not_found"),
-			text_or(&message, SLICE("There is no model of this name. GET /v1/models lists them.")), param));
+			text_or(&message, SLICE("No model has this name. GET /v1/models lists them.")), param));
 }
 
 static uint32_t retry_after_s(const struct model_call *call)

@@ -185,8 +185,8 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 	if (pricing->unbounded)
 		return call_refuse(&call->base,
 			api_error_of(400, SLICE("unbounded_input"),
-				SLICE("This API key has a budget, and nothing tells how much input this field "
-				      "brings. Send the content itself, or use a key without a budget."),
+				SLICE("This API key has a budget, and the size of this field's input is not known. "
+				      "Send the content itself, or use a key without a budget."),
 				call->body.prompt.unbounded.data ? call->body.prompt.unbounded : SLICE("messages")));
 	return call_refuse(
 		&call->base, api_error_of(400, SLICE("price_unknown"),

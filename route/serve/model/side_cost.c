@@ -33,8 +33,8 @@ const struct api_error side_provider_tool = REFUSAL("unbounded_input",
 	"nothing bounds the input from a tool that the provider runs, such as web search. Leave the tool out");
 
 static const struct api_error unbounded[] = {
-	[SIDE_FALLBACK] = REFUSAL("unbounded_input",
-		"nothing bounds the cost of these fallbacks. Name a few models and a limit of tokens"),
+	[SIDE_FALLBACK] = REFUSAL(
+		"unbounded_input", "nothing bounds the cost of these fallbacks. Name a few models and a token limit"),
 	[SIDE_ADVISOR] = REFUSAL(
 		"unbounded_input", "nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
 	[SIDE_AUTHOR] =

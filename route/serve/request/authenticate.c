@@ -20,7 +20,7 @@ static bool refuse_locked_out(const struct request *request, uint64_t left_ns, s
 {
 	metric_add(&request->worker->tenancy->metrics.lockout_refusals, 1);
 	refuse(refusal, 429, SLICE("locked_out"),
-		SLICE("Too many API keys that do not exist came from here. Correct the key, and try again later."));
+		SLICE("Too many unknown API keys came from this address. Correct the key, and try again later."));
 	refusal->retry_after_s = (uint32_t)((left_ns + NS_PER_S - 1) / NS_PER_S);
 	return false;
 }
@@ -165,8 +165,7 @@ static bool check_key(const struct request *request, const struct key_settings *
 			SLICE("This API key may not be used from this address."));
 	if (workspace.data && !slice_equal(workspace, slice_of_string(key->workspace)))
 		return refuse(refusal, 403, SLICE("workspace_mismatch"),
-			SLICE("X-Workspace-ID names another workspace than the API key's. Leave it out or correct "
-			      "it."));
+			SLICE("X-Workspace-ID does not match the API key's workspace. Leave it out or correct it."));
 	return true;
 }
 
@@ -175,8 +174,8 @@ static bool check_fresh(const struct request *request, struct api_error *refusal
 	if (!replicator_is_stale(request->worker->services->tenancy, request->settings, request_now_ns(request)))
 		return true;
 	*refusal = api_error_overloaded(
-		SLICE("cluster_stale"), SLICE("This node has not heard its cluster for too long to vouch for a key. "
-					      "Try again; another may answer."));
+		SLICE("cluster_stale"), SLICE("This node has been cut off from its cluster too long to verify a key. "
+					      "Try again; another may respond."));
 	return false;
 }
 
@@ -187,8 +186,7 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"),
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
-	return refuse_unknown(
-		request, secret, SLICE("This API key is not known here. Check it for a typing error."), refusal);
+	return refuse_unknown(request, secret, SLICE("This API key is not known here. Check it for typos."), refusal);
 }
 
 static bool authenticate_key(struct request *request, struct api_error *refusal)

@@ -60,7 +60,7 @@ const char *residency_elsewhere(const struct request *request)
 static void refuse(struct request *request)
 {
 	request_refuse_overloaded(request, SLICE("region_unavailable"),
-		SLICE("This workspace is served only by nodes of its region, and none of them answers. Try again in a "
+		SLICE("This workspace is served only by nodes of its region, and none of them responds. Try again in a "
 		      "moment."));
 }
 

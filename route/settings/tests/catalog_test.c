@@ -243,7 +243,7 @@ static void mistakes_are_named_on_their_line(void **state)
 		{"{ id: 'p/*', provider: p, aliases: [a] }", "3: a wildcard has aliases"},
 		{"{ id: 'p/o3*', provider: p },\n { id: m, provider: q }", "4: there is no provider"},
 		{"{ id: m, provider: p, catalog_provider: nobody }", "3: the catalog has no provider"},
-		{"{ id: m, provider: p, price_variants: [{ price: { input: 1 } }] }", "3: price_variants stands alone"},
+		{"{ id: m, provider: p, price_variants: [{ price: { input: 1 } }] }", "3: price_variants has no base"},
 	};
 
 	(void)state;

@@ -379,7 +379,7 @@ static void test_too_many_models(void **state)
 		assert_false(text.full);
 		settings = settings_parse(text_slice(&text), tell, tell, &told);
 		if (more && (settings || told.count != 1 ||
-				    !strstr(told.text, "models holds 4097 (expected at most 4096)")))
+				    !strstr(told.text, "models has 4097 entries (expected at most 4096)")))
 			fail_msg("told: %s", told.text);
 		if (!more && !settings)
 			fail_msg("told: %s", told.text);

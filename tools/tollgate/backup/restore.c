@@ -39,7 +39,7 @@ static int open_backup(struct restore *restore)
 	if (rc < 0)
 		return command_error(restore->arguments, "cannot read %s: %s", path, strerror(-rc));
 	if (faccessat(restore->backup, BACKUP_SUMS, F_OK, 0) < 0)
-		return command_error(restore->arguments, "%s holds no backup", path);
+		return command_error(restore->arguments, "%s contains no backup", path);
 	return CLI_DONE;
 }
 

@@ -49,13 +49,13 @@ static int verify_line(const struct arguments *arguments, const char *line, int 
 
 	if (sscanf(line, "%64[0-9a-f] %255s", listed.sha256, path) != 2)
 		return command_error(
-			arguments, "the backup is damaged: " BACKUP_SUMS " has a line that is no sum and name");
+			arguments, "the backup is damaged: " BACKUP_SUMS " has a line that is not a checksum and name");
 	rc = copy_to >= 0 ? files_copy(backup, copy_to, path, &found) : files_sum(backup, path, &found);
 	if (rc < 0)
 		return command_error(arguments, "cannot %s the backup's %s: %s", copy_to >= 0 ? "copy" : "read", path,
 			strerror(-rc));
 	if (strcmp(listed.sha256, found.sha256) != 0)
-		return command_error(arguments, "the backup is damaged: %s differs from its sum", path);
+		return command_error(arguments, "the backup is damaged: %s differs from its checksum", path);
 	return CLI_DONE;
 }
 

@@ -31,7 +31,7 @@ static bool take_key(struct client *client, const char *key)
 	size_t size = strcspn(key, "\r\n");
 
 	if (size >= sizeof(client->bearer) || key[size + strspn(key + size, "\r\n")]) {
-		fprintf(stderr, "tollgate: the key will not do (expected one line of at most %zu bytes)\n",
+		fprintf(stderr, "tollgate: the key is invalid (expected one line of at most %zu bytes)\n",
 			sizeof(client->bearer) - 1);
 		return false;
 	}
@@ -123,8 +123,8 @@ bool client_ask(struct client *client, const char *method, const char *path, con
 	if (client->answer.status != 200 && client->answer.status != 201)
 		return fail_with_refusal(client, parsed);
 	if (!parsed)
-		return client_fail(client, "%.100s did not answer with JSON; is it a tollgate?", client->url);
-	warn_of_list(client, "unanswered", "this lacks the nodes that did not answer");
+		return client_fail(client, "%.100s did not respond with JSON; is it a tollgate?", client->url);
+	warn_of_list(client, "unanswered", "this lacks the nodes that did not respond");
 	warn_of_list(client, "unconfirmed", "the change is stored, but not confirmed by");
 	warn_of_list(client, "unmatched_models", "no model matches");
 	return true;
@@ -168,7 +168,7 @@ bool client_stream(
 	if (rc < 0 && rc != -ECANCELED)
 		return client_fail(client, "%s", why);
 	if (client->answer.incomplete)
-		warn_once(client, "this lacks the nodes that did not answer", SLICE("see `tollgate cluster`"));
+		warn_once(client, "this lacks the nodes that did not respond", SLICE("see `tollgate cluster`"));
 	return client->answer.status == 200 ? true : fail_with_refusal(client, parse_answer(client));
 }
 
@@ -195,7 +195,7 @@ bool client_get_page(struct client *client, const char *path, const struct clien
 		return false;
 	data = client_find(client, 0, "data");
 	if (data == JSON_NONE || json_type(client->parser, data) != JSON_ARRAY)
-		return client_fail(client, "%.100s did not answer with a list; is it a tollgate?", client->url);
+		return client_fail(client, "%.100s did not respond with a list; is it a tollgate?", client->url);
 	next = client_find(client, 0, "next_cursor") == JSON_NONE ? SLICE("") : client_text(client, 0, "next_cursor");
 	snprintf(cursor, CLIENT_CURSOR_BYTES, "%.*s", (int)next.size, next.data);
 	return true;

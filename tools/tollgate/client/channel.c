@@ -124,9 +124,9 @@ int channel_expect(int channel, enum message_type type, struct message *message,
 	if (rc == 0 && message->type != type)
 		rc = -EPROTO;
 	if (rc == -ECONNRESET)
-		snprintf(why, why_bytes, "the other process ended without an answer");
+		snprintf(why, why_bytes, "the other process ended without a response");
 	else if (rc < 0)
-		snprintf(why, why_bytes, "the other process did not answer: %s", strerror(-rc));
+		snprintf(why, why_bytes, "the other process did not respond: %s", strerror(-rc));
 	return rc;
 }
 

@@ -310,7 +310,7 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 	if (rc < 0)
 		return rc;
 	if (!is_header_value(question->bearer) || !is_header_value(target.prefix)) {
-		snprintf(why, HTTP_GET_WHY_BYTES, "the key and the URL may not hold control characters");
+		snprintf(why, HTTP_GET_WHY_BYTES, "the key and the URL may not contain control characters");
 		return -EINVAL;
 	}
 	target.server_name = question->server_name ? question->server_name : target.host;

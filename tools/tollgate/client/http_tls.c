@@ -92,7 +92,7 @@ static int shake_hands(struct http_tls *t, char *why, size_t why_bytes)
 			bool stranger = t->session.cause == TLS_CAUSE_UNKNOWN_ISSUER;
 
 			snprintf(why, why_bytes, "%s%s", tls_cause_text(t->session.cause),
-				stranger ? "; name its issuer with --ca" : "");
+				stranger ? "; give its CA with --ca" : "");
 			return -EPROTO;
 		}
 		if (rc == 0 && step == TLS_STEP_DONE)

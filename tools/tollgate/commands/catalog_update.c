@@ -158,7 +158,7 @@ static void print_summary(const struct genai_conversion *conversion, FILE *to)
 	print_unused(&conversion->unused, to);
 	if (missing > count / 10) /* the data has no date, and it keeps retired models */
 		fputs("warning: this data lacks many built-in models, so it may be older than the built-in prices. "
-		      "If it is, take newer data; `tollgate catalog reset` undoes an update.\n",
+		      "If it is, use newer data; `tollgate catalog reset` undoes an update.\n",
 			stderr);
 }
 
@@ -199,7 +199,7 @@ static int send_update(struct update *update)
 	text_json(&body, text_slice(&update->conversion.yaml));
 	text_char(&body, '}');
 	if (status == CLI_DONE)
-		status = body.full ? refuse_data("the data makes too large a catalog") : tell_gateway(&client, update);
+		status = body.full ? refuse_data("the data is too big for the catalog") : tell_gateway(&client, update);
 	client_close(&client);
 	return status;
 }
@@ -210,10 +210,10 @@ static int print_update(struct update *update)
 	int status;
 
 	if (day && fnmatch("[0-9][0-9][0-9][0-9]-[01][0-9]-[0-3][0-9]", day, 0) != 0)
-		return usage_error(update->arguments, "--day will not do (expected a day such as 2026-01-31)");
+		return usage_error(update->arguments, "--day is invalid (expected a day such as 2026-01-31)");
 	if (source && (!*source || strlen(source) > 200 || strpbrk(source, "\"\\$\n")))
 		return usage_error(
-			update->arguments, "--source will not do (expected up to 200 bytes without \", \\ or $)");
+			update->arguments, "--source is invalid (expected up to 200 bytes without \", \\ or $)");
 	status = read_data(update, source ? source : PRICE_SOURCE);
 	if (status != CLI_DONE)
 		return status;

@@ -112,9 +112,9 @@ static bool print_status(const struct client *client)
 	if (!print_table(client, member_columns, "members"))
 		return false;
 	if (!is_true(client, 0, "enabled"))
-		puts("\nThis gateway is in no cluster (cluster.enabled).");
+		puts("\nThis gateway is not in a cluster (cluster.enabled).");
 	if (keys_differ(client))
-		puts("\nThe members' ring keys differ. Finish this step of the rotation before the next.");
+		puts("\nThe members' cluster keys differ. Finish this step of the rotation before the next.");
 	if (alarm != JSON_NONE)
 		printf("\nAlarms since this node started: %.*s\n", (int)alarms.size, alarms.data);
 	if (first_of(client, 0, "rights.workspaces") == JSON_NONE)

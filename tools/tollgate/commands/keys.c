@@ -168,7 +168,7 @@ static bool print_body(const struct arguments *arguments, struct text *json)
 	text_string(json, part ? "}}" : "}");
 	text_char(json, '\0');
 	if (json->full)
-		fputs("tollgate: that is too much for one key\n", stderr);
+		fputs("tollgate: the options are too long for one key\n", stderr);
 	return !json->full;
 }
 

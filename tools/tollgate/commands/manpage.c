@@ -25,10 +25,10 @@ static const struct variable {
 } variables[] = {
 	{"TOLLGATE_URL", "The gateway that commands ask. Where admin.address is set, the admin API is only there."},
 	{"TOLLGATE_MASTER_KEY", "The master key or admin token that commands send."},
-	{"TOLLGATE_KEK", "The key that encrypts kept content: at least 32 characters, better 32 random bytes as "
+	{"TOLLGATE_KEK", "The key that encrypts stored content: at least 32 characters, better 32 random bytes as "
 			 "Base64. Without it a key is made in data_dir."},
 	{"TOLLGATE_KEK_PREVIOUS", "The key before it, which decrypts older content."},
-	{"SSL_CERT_FILE", "A PEM file of trusted issuers, in place of the system's store."},
+	{"SSL_CERT_FILE", "A PEM file of trusted CAs, in place of the system's store."},
 	{"NO_COLOR", "Switches colours off."},
 };
 

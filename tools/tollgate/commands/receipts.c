@@ -206,7 +206,7 @@ static bool take_piece(void *context, const char *bytes, size_t size)
 		text_add(&f->line, slice_cut(&rest, '\n'));
 		if (f->line.full) {
 			f->failed = true;
-			return client_fail(&f->receipts->client, "the stream has too long a line");
+			return client_fail(&f->receipts->client, "a line of the stream is too long");
 		}
 		if (rest.data && !take_line(f))
 			return false;

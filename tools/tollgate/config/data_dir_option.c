@@ -23,5 +23,5 @@ int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX
 	bytes = snprintf(data_dir, PATH_MAX, "%s", settings ? settings->data_dir : given);
 	if (settings)
 		settings_free(settings);
-	return bytes < PATH_MAX ? CLI_DONE : usage_error(arguments, "the data directory has too long a name");
+	return bytes < PATH_MAX ? CLI_DONE : usage_error(arguments, "the data directory has a name that is too long");
 }

@@ -113,13 +113,13 @@ static int read_page(struct list_fetch *fetch, const struct http_answer *answer)
 
 	if (answer->status != 200) {
 		fetch->result.for_good = answer->status < 500 && answer->status != 408 && answer->status != 429;
-		snprintf(fetch->result.why, sizeof(fetch->result.why), "it answered with status %u", answer->status);
+		snprintf(fetch->result.why, sizeof(fetch->result.why), "it responded with status %u", answer->status);
 		return -EPROTO;
 	}
 	if (json_parse(fetch->json, slice_of(answer->body, answer->body_bytes), &error) == 0)
 		models = find_models(fetch->json);
 	if (models == JSON_NONE)
-		return fail(fetch, -EPROTO, "its answer is no list of models");
+		return fail(fetch, -EPROTO, "its response is not a list of models");
 	for (json_ref model = json_first(fetch->json, models); model != JSON_NONE;
 		model = json_next(fetch->json, model))
 		add_model(fetch, model);

@@ -214,7 +214,7 @@ static void dispatch(struct control *control, struct control_request *request)
 		}
 	}
 	channel_refuse(request->channel,
-		"the running gateway (" TOLLGATE_VERSION ") speaks another protocol: this change needs a restart");
+		"the running gateway (" TOLLGATE_VERSION ") uses a different protocol: this change needs a restart");
 }
 
 static bool is_trusted(struct control_request *request)

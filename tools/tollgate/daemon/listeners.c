@@ -102,7 +102,7 @@ int listeners_adopt(
 	char text[ADDRESS_TEXT_BYTES], configured[ADDRESS_TEXT_BYTES];
 
 	if (!prepare_inherited(fd, &address)) {
-		snprintf(why, why_bytes, "the inherited descriptor %d is no listening TCP socket", fd);
+		snprintf(why, why_bytes, "the inherited descriptor %d is not a listening TCP socket", fd);
 		return -ENOTSOCK;
 	}
 	format_address(&address, text);

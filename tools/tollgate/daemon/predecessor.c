@@ -35,7 +35,7 @@ static const char *obstacle(const struct control *control)
 	if (!control->accounts)
 		return "the gateway could not get shared memory when it started";
 	if (getpid() == 1)
-		return "the gateway is its container's first process, and its end would end the container";
+		return "the gateway is its container's first process, and its exit would stop the container";
 	if (systemd_started_us() && !control->systemd.address_bytes)
 		return "the gateway's systemd unit needs Type=notify, or it would stop with the old process";
 	return NULL;
@@ -46,7 +46,7 @@ void predecessor_launch(struct control *control, struct control_request *request
 	const char *why = obstacle(control);
 
 	if (!why && launcher_launch(&control->launcher, request->channel) < 0)
-		why = "the gateway's launcher does not run: start `tollgate run --take-over` yourself";
+		why = "the gateway's launcher is not running: start `tollgate run --take-over` yourself";
 	if (why)
 		channel_refuse(request->channel, why);
 }
@@ -60,7 +60,7 @@ static const char *mismatch(const struct control_request *request)
 		memcpy(&theirs, request->message.body.data, sizeof(theirs));
 	if (theirs.schema != SCHEMA_VERSION || theirs.receipt < RECEIPT_VERSION)
 		return "the running gateway (" TOLLGATE_VERSION
-		       ") has another store format: this change needs a restart";
+		       ") has a different store format: this change needs a restart";
 	return request->peer.uid == geteuid() ? NULL : "the new process has to run as the gateway's user";
 }
 

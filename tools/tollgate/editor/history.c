@@ -102,7 +102,7 @@ struct slice history_find(struct edit *edit)
 	if (parameter_u64(reload_job_order(edit->job)->argument, &id) && read_version(edit, id, &version))
 		return version.text;
 	reload_job_refuse(edit->job, 404, SLICE("version_not_found"),
-		"There is no version of this id. GET /admin/config/history lists them.", SLICE_NONE);
+		"There is no version with this id. GET /admin/config/history lists them.", SLICE_NONE);
 	return SLICE_NONE;
 }
 

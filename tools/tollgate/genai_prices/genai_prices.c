@@ -279,7 +279,7 @@ bool genai_convert(const struct json_parser *data, struct genai_conversion *conv
 	write_file(&reader, list, text_over(earlier, SECTION_NAMES_BYTES_MAX));
 	free(earlier);
 	if (conversion->yaml.full)
-		return fail(conversion, "the data makes too large a catalog");
+		return fail(conversion, "the data is too big for the catalog");
 	if (conversion->model_count == 0)
 		return fail(conversion,
 			"the data has no price at a provider of the catalog (expected genai-prices' data.json)");

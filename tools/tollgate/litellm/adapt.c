@@ -84,7 +84,7 @@ bool adapt(struct slice yaml, const struct adapt_options *options, struct adapta
 	config_memory_init(a.memory, MEMORY_BYTES_MAX);
 	a.in = input_read(&a, options->path, yaml);
 	if (a.in && !adapt_recognizes(yaml))
-		adapt_error(&a, file, "this is no LiteLLM configuration (expected model_list)");
+		adapt_error(&a, file, "this is not a LiteLLM configuration (expected model_list)");
 	if (a.in)
 		translate(&a);
 	if (a.out && !a.error_count)

@@ -235,7 +235,7 @@ static void add_rule(struct adapter *a, const char *name, const struct item *mod
 
 	if (variable) {
 		adapt_note(origin, ADAPT_LEFT_OUT,
-			adapt_format(a, "it cannot be an id, and no rule can lead it to %.200s until %.*s is set", id,
+			adapt_format(a, "it cannot be an id, and no rule can route it to %.200s until %.*s is set", id,
 				(int)strcspn(variable + 2, "}"), variable + 2));
 		return;
 	}
@@ -243,7 +243,7 @@ static void add_rule(struct adapter *a, const char *name, const struct item *mod
 	item_set(a, rule, "use.model", item_string(a, id, NULL));
 	item_push(a, a->out, "routing.rules", rule);
 	adapt_note(
-		origin, ADAPT_CHANGED, adapt_format(a, "it cannot be an id, so a rule leads its chats to %.200s", id));
+		origin, ADAPT_CHANGED, adapt_format(a, "it cannot be an id, so a rule routes its chats to %.200s", id));
 }
 
 static void add_model(struct adapter *a, struct item *providers, struct item *group)

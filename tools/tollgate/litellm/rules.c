@@ -80,7 +80,7 @@ static struct item *convert_value(struct adapter *a, struct item *setting, enum 
 	if (conversion != AS_BOOLEAN && read_number(value, &number))
 		return rules_number(a, scale(number, conversion), setting);
 	adapt_error(a, setting->place,
-		adapt_format(a, "%.64s: the value will not do (expected %s)", setting->name,
+		adapt_format(a, "%.64s: the value is invalid (expected %s)", setting->name,
 			conversion == AS_BOOLEAN ? "true or false" : "a number such as 1000, 0.5 or 3e-05"));
 	return NULL;
 }

@@ -16,7 +16,7 @@ static const struct mapping settings[] = {
 	{"user_header_name", AS_TEXT, .to = "workspaces.users.header"},
 	{"max_end_user_budget", AS_NUMBER, "workspaces.users.budget.monthly_usd", "it starts again each month"},
 	{"store_prompts_in_spend_logs", AS_BOOLEAN, .to = "workspaces.retention.store_prompts"},
-	{"modify_params enable_pre_call_checks", NOT_NEEDED, .to = "requests are always checked and fitted"},
+	{"modify_params enable_pre_call_checks", NOT_NEEDED, .to = "requests are always checked and adapted"},
 	{"telemetry", NOT_NEEDED, .to = "nothing is reported to anybody"},
 	{"turn_off_message_logging", NOT_NEEDED, .to = "messages are never logged"},
 	{"set_verbose json_logs", NO_EQUIVALENT, .to = "see log.level and log.format"},

@@ -195,7 +195,7 @@ SPEC(no_kind_of_json_passes_as_sound)
 {
 	post("/v1/audio/speech", "free", "", SPEECH);
 	provider_head(0, 200, "application/json-seq");
-	assert_answer(502, "instead of sound");
+	assert_answer(502, "instead of audio");
 }
 
 int attempts_tests(void)

@@ -271,7 +271,7 @@ const tests = {
     assert.equal(receipts.code, 0, receipts.stderr);
     assert.ok(receipts.stdout.includes('"request_id"'));
     for (const [url, args, expected] of [
-      [own, [], /localhost:\d+: the peer's certificate was issued by nobody who is trusted; name its issuer with --ca/],
+      [own, [], /localhost:\d+: the peer's certificate was issued by nobody who is trusted; give its CA with --ca/],
       [`https://localhost:${world.strictPort}`, ca, /the peer's certificate is for another host/],
       [`https://localhost:${world.port}`, ca, /localhost:\d+: the peer broke the TLS protocol/],
       [own, ["--ca", world.at("none.pem")], /none\.pem cannot be read: No such file/],

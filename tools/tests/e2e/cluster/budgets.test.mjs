@@ -132,7 +132,7 @@ workspaces:
       for (const node of nodes) node.options.cluster.join = nodes.filter((other) => other !== node).map(({ address }) => address);
       for (const node of nodes.slice(0, 2)) await node.start();
       await cluster.joined();
-      for (const node of cluster.running()) assert.match((await call(node, APP, 100)).text, /no home in the cluster yet/);
+      for (const node of cluster.running()) assert.match((await call(node, APP, 100)).text, /no owner node yet/);
       await nodes[2].start();
       for (const node of nodes) await node.reload({ lease_wait_ms: 30000 });
       await cluster.joined();
@@ -212,7 +212,7 @@ workspaces:
       await until("the spend is known", async () => /0\.04 USD are spent/.test((await call(other, APP, 20000)).text));
       other.options.extra += `${key("new", `workspace: new, ${budget(1000)}`)}workspaces: [{ id: default }, { id: new }]\n`;
       await other.reload({ keys: [ringKey()], lease_wait_ms: 100 });
-      assert.match((await call(other, "new-key", 100)).text, /no home in the cluster yet/);
+      assert.match((await call(other, "new-key", 100)).text, /no owner node yet/);
       assert.equal(await useUp([other], APP, 100), 0);
       for (const [mode, tokens] of [["bounded", 500], ["observe", 5500]]) {
         await other.reload({ budget_mode: mode });

@@ -52,8 +52,8 @@ const tests = {
     };
     for (const [fields, complaint] of [
       [{ keys: [] }, /keys has 0 entries/],
-      [{ keys: [key, key.slice(4)] }, /key 2 is no ring key/],
-      [{ keys: [key.replace("=", "A")] }, /key 1 is no ring key/],
+      [{ keys: [key, key.slice(4)] }, /key 2 is invalid/],
+      [{ keys: [key.replace("=", "A")] }, /key 1 is invalid/],
       [{ keys: [key, key] }, /keys 1 and 2 are the same/],
       [{ max_nodes: 1024 }, /1024 nodes are too many/],
       [{ datagram_bytes: 9000 }, /at most 1472/],
@@ -69,7 +69,7 @@ const tests = {
 
   async "three reloads rotate the ring key"(cluster) {
     const [n1, n2] = cluster.nodes, old = cluster.key, next = ringKey(), before = (await memberAt(n1, "n2")).keys;
-    const differ = async (node) => /ring keys differ/.test(await succeeds(node, "cluster"));
+    const differ = async (node) => /cluster keys differ/.test(await succeeds(node, "cluster"));
     for (const keys of [[old, next], [next, old], [next]]) {
       await n1.reload({ keys });
       assert.ok(await differ(n1));
@@ -146,7 +146,7 @@ const tests = {
 
   async "a gateway without a cluster is its only member"(cluster) {
     const alone = await (await cluster.add({ cluster: { enabled: false } })).start();
-    assert.match(await succeeds(alone, "cluster"), /^NODE.*\n\S+ .* alive .*\n\nThis gateway is in no cluster/);
+    assert.match(await succeeds(alone, "cluster"), /^NODE.*\n\S+ .* alive .*\n\nThis gateway is not in a cluster/);
     assert.equal((await alone.admin("POST", "/admin/cluster/leave", {})).status, 400);
     await assert.rejects(once(net.connect(alone.gossipPort, "127.0.0.1"), "connect"), /ECONNREFUSED/);
   },

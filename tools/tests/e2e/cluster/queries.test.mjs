@@ -161,8 +161,8 @@ export const suites = [{
       assert.equal((await get(a, "/admin/usage")).headers.get("x-gateway-unanswered"), "n3");
       assert.equal((await json(a, `/v1/receipts/${kept}`, KEY)).node, "n2");
       for (const target of [`receipts/${lost}`, "spend?node=n3"]) assert.equal(await refusal(a, `/admin/${target}`), "503 node_unanswered");
-      assert.match((await command(a, "spend")).stderr, /did not answer: "n3"/);
-      assert.match((await command(a, "receipts", "--format", "csv")).stderr, /did not answer/);
+      assert.match((await command(a, "spend")).stderr, /did not respond: "n3"/);
+      assert.match((await command(a, "receipts", "--format", "csv")).stderr, /did not respond/);
       assert.match((await command(a, "keys", "revoke", key.id)).stderr, /not confirmed by: .*"n3"/);
     },
 

@@ -225,7 +225,7 @@ const small = {
       .replace(`:${world.port}`, `:${await freePort()}`), { mode: 0o600 });
     const { code, stderr } = await run(`${world.build}/tollgate`, ["run", "-c", file]);
     assert.equal(code, 1);
-    assert.match(stderr, /table_file.*no embedder table/);
+    assert.match(stderr, /table_file.*not an embedder table/);
   },
 };
 

@@ -148,7 +148,7 @@ workspaces: [{ id: tenant, platform_fee_percent: 10, budget: { reserve_output_to
       fs.writeFileSync(file, world.config.replace("hosted: true, free", "hosted: false, free"));
       const wrong = await run(`${world.build}/tollgate`, ["check", "-c", file]);
       assert.notEqual(wrong.code, 0);
-      assert.match(wrong.stdout + wrong.stderr, /'free_tokens_per_month' is of hosted models alone \(expected hosted: true\)/);
+      assert.match(wrong.stdout + wrong.stderr, /'free_tokens_per_month' is only for hosted models \(expected hosted: true\)/);
       world.gateway = await world.start();
       assert.equal((await allowance(world, "own/slow")).used_tokens, FREE);
     },

@@ -64,7 +64,7 @@ function expectOver(answer, window, who, { racing = false } = {}) {
   assert.equal(answer.error.code, "budget_exceeded");
   assert.equal(answer.error.kind, window);
   assert.match(answer.error.message, who);
-  const waits = /Try again when those calls have ended/.test(answer.error.message);
+  const waits = /Try again when those requests have ended/.test(answer.error.message);
   assert.ok(!waits || racing, "no other call is under way");
   assert.deepEqual([answer.header("x-should-retry"), answer.header("retry-after")], waits ? ["true", "1"] : ["false", null]);
 }

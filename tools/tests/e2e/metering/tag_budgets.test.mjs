@@ -161,7 +161,7 @@ workspaces:
 `);
       const { code, stdout, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
       assert.equal(code, 1);
-      assert.match(stdout + stderr, /wrong\.yaml:4:26: tag: "?nothing"? will not do \(expected name=value, as in X-Gateway-Tags/);
+      assert.match(stdout + stderr, /wrong\.yaml:4:26: tag: "?nothing"? is invalid \(expected name=value, as in X-Gateway-Tags/);
     },
   },
 };

@@ -143,7 +143,7 @@ const another = {
   async "a posted configuration gets at no variable and no file"(world) {
     const file = path.join(world.dataDir, "private.txt");
     fs.writeFileSync(file, "private-value: {");
-    for (const [more, expected] of [["region: ${PRIVATE}", /\d+:\d+: a replay looks up no variable/], [`catalog: { file: ${file} }`, /no other catalog.file/],
+    for (const [more, expected] of [["region: ${PRIVATE}", /\d+:\d+: a replay looks up no variable/], [`catalog: { file: ${file} }`, /only the gateway's own catalog.file/],
       [`catalog: {}\ncatalog: { file: ${file} }`, /catalog/], ["modles: []", /models/]]) {
       const { http, error } = await admin(world, "POST", "/what-if", { config: world.config + more });
       assert.deepEqual([http, error.code], [400, "invalid_configuration"]);

@@ -70,8 +70,8 @@ const tests = {
   async "check names what is wrong with them, and quotes no secret"(world) {
     const file = path.join(world.dataDir, "wrong.yaml");
     for (const [more, message] of [[{ headers: { Host: "hidden-" } }, /decides the header Host/], [{ headers: { a: "hidden-\nb: c" } }, /control character/],
-      [{ secret: "hidden-" }, /secret: the value will not do/], [{ ca: `${file}.pem` }, /ca of a guardrail's hook: .*wrong\.yaml\.pem/],
-      [{ url: "http://hooks.example/", ca: file }, /ca has no effect/], [{ url: "${HOOK}" }, /url: the value will not do/]]) {
+      [{ secret: "hidden-" }, /secret: the value is invalid/], [{ ca: `${file}.pem` }, /ca of a guardrail's hook: .*wrong\.yaml\.pem/],
+      [{ url: "http://hooks.example/", ca: file }, /ca has no effect/], [{ url: "${HOOK}" }, /url: the value is invalid/]]) {
       fs.writeFileSync(file, `${world.config}guardrails: ${JSON.stringify(hooks("x", more))}\n`, { mode: 0o600 });
       const { code, stdout, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file], { HOOK: `${VARIABLE} x` });
       assert.notEqual(code, 0);

@@ -120,9 +120,9 @@ const overHttp = {
 
   async "wrong settings are named, without their secrets"(world) {
     const cases = {
-      "topic: t": /sink far leads nowhere/,
-      'url: "http://a.example/", brokers: ["a.example:1"]': /url does not go with brokers/,
-      'url: "http://a.example/", topic: t': /topic does not go with url/,
+      "topic: t": /sink far has no target/,
+      'url: "http://a.example/", brokers: ["a.example:1"]': /url cannot be used with brokers/,
+      'url: "http://a.example/", topic: t': /topic cannot be used with url/,
       'url: "http://a.example/?password=hidden&query=INSERT INTO"': /%20 for a space/,
       'url: "http://a.example/", authorization: "hidden\\r\\nHost: b"': /authorization/,
       'brokers: ["a.example:1"], options: { plugin.library.paths: hidden }': /plugin.library.paths cannot be set/,

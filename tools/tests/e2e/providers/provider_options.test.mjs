@@ -123,13 +123,13 @@ const tests = {
       ["headers: { Content-Length: 1 }", "", /the gateway decides the header Content-Length/],
       ["headers: { authorization: hidden }", "", /the gateway decides the header authorization/],
       ['headers: { X-A: "hidden\\r\\nB: c" }', "", /X-A has a control character/],
-      ['headers: { "X A": hidden }', "", /name will not do/],
+      ['headers: { "X A": hidden }', "", /name is invalid/],
       [`headers: { X-A: ${"hidden".repeat(400)} }`, "", /expected at most 2048/],
       ["", "defaults: { n: 5 }", /n cannot have a default/],
       ["", "defaults: { temperature: hot }", /expected a number/],
-      ["", "defaults: { max_tokens: -1 }", /max_tokens: .*will not do/],
+      ["", "defaults: { max_tokens: -1 }", /max_tokens: .*is invalid/],
       ["", "defaults: [1]", /expected a map/],
-      ["", "price: { input: 1e-30 }", /input: .*will not do/],
+      ["", "price: { input: 1e-30 }", /input: .*is invalid/],
     ]) {
       const { code, said } = await check(world, `providers: [{ name: p, credentials: [{ api_key: k }], ${provider} }]\nmodels: [{ id: m, provider: p, ${model} }]`);
       assert.equal(code, 1, `${cause}`);

@@ -160,7 +160,7 @@ const tests = {
     delete world.provider.lists["/openai/models"];
     world.provider.lists["/local/models"] = named(...Array.from({ length: 5000 }, (_, i) => `m${i}`));
     const said = await reload(world);
-    assert.match(said, /provider openai did not list its models \(it answered with status 503\)/);
+    assert.match(said, /provider openai did not list its models \(it responded with status 503\)/);
     assert.match(said, /local\/\* lacks some models/);
     await eventually(async () => (await listed(world)).length === 4096, "the new list");
     assert.equal((await ask(world, "gpt-next")).model, "openai/gpt-next");

@@ -91,7 +91,7 @@ const tests = {
   async "what there is not, and a wrong command line"(world) {
     const unknown = await tollgate(world, "--receipt", "req_01J00000000000000000000000");
     assert.equal(unknown.code, 1);
-    assert.match(unknown.stderr, /no receipt of this id/);
+    assert.match(unknown.stderr, /no receipt with this id/);
     for (const args of [[], ["--receipt", "../keys"], ["--receipt", ""]]) assert.equal((await tollgate(world, ...args)).code, 2);
     const answer = await fetch(`${world.base}/admin/receipts/req_01J00000000000000000000000/explain`);
     assert.equal(answer.status, 401);

@@ -329,7 +329,7 @@ const budgets = {
     assert.ok((await sent(world)).max_tokens > 10);
     assert.ok(capped.body.usage.completion_tokens < 50);
     assert.equal((await inProject(world, "brief", { max_tokens: 5 })).status, 200);
-    expectOver(await inProject(world, "brief", { max_tokens: 50 }), "max_tokens_per_request", /may use 50 tokens, and this one needs about \d+ for its prompt and 50 for its answer/);
+    expectOver(await inProject(world, "brief", { max_tokens: 50 }), "max_tokens_per_request", /may use 50 tokens, and this one needs about \d+ for its prompt and 50 for its response/);
     expectOver(await inProject(world, "brief", { input: "long ".repeat(100) }), "max_tokens_per_request", /for its prompt\. Send less/);
     assert.equal((await inProject(world, "short")).status, 200);
     assert.equal((await sent(world)).max_tokens, 9);

@@ -37,17 +37,17 @@ export const suites = [generationsSuite("backups", {
     await world.start({ shards: 1 });
     const { id } = await world.call(CHAT, chat("m")), { folder } = await backUp(world), fresh = `${world.folder}/fresh`;
     await expectFailure(world, ["restore", folder, "-d", world.data], /is not empty/);
-    await expectFailure(world, ["restore", world.folder, "-d", fresh], /holds no backup/);
+    await expectFailure(world, ["restore", world.folder, "-d", fresh], /contains no backup/);
     await expectReceiptsOnce(world.base, [id]);
 
     const sums = fs.readFileSync(`${folder}/SHA256SUMS`, "utf8");
-    for (const [text, why] of [[sums.replace(/.*\n$/, ""), /cut short/], [sums.replace("  kek", "  ../kek"), /Invalid argument/], ["nonsense\n", /no sum/]]) {
+    for (const [text, why] of [[sums.replace(/.*\n$/, ""), /cut short/], [sums.replace("  kek", "  ../kek"), /Invalid argument/], ["nonsense\n", /not a checksum/]]) {
       fs.writeFileSync(`${folder}/SHA256SUMS`, text);
       await expectFailure(world, ["restore", folder, "-d", fresh], why);
     }
     fs.writeFileSync(`${folder}/SHA256SUMS`, sums);
     tables(folder).forEach(damage);
-    await expectFailure(world, ["restore", folder, "-d", fresh], /\.sst differs from its sum/);
+    await expectFailure(world, ["restore", folder, "-d", fresh], /\.sst differs from its checksum/);
     assert.deepEqual(fs.readdirSync(fresh, { recursive: true }), ["lock", "unfinished-restore"]);
     const next = await backUp(world);
     assert.equal(next.newBytes, next.bytes);
@@ -55,7 +55,7 @@ export const suites = [generationsSuite("backups", {
 
     tables(fresh).forEach(damage);
     await expectFailure(world, ["backup", `${world.folder}/other`, "-d", fresh], /does not pass the checks/);
-    await expectFailure(world, ["restore", `${world.folder}/other`, "-d", `${fresh}-2`], /holds no backup/);
+    await expectFailure(world, ["restore", `${world.folder}/other`, "-d", `${fresh}-2`], /contains no backup/);
   },
 
   async "of a killed gateway it has the journals, and it says when the key is elsewhere"(world) {

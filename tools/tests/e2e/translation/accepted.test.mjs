@@ -48,7 +48,7 @@ const tests = {
     const messages = [user({ type: "document_url", document_url: "https://a.example/b.pdf" })];
     await succeeds(world, { model: "mistral/mistral-small-latest", messages });
     assert.deepEqual((await sentTo(world, MISTRAL)).messages, messages);
-    assert.match((await (await post(world, CHAT, { model: "claude/claude-sonnet-4-5", messages })).json()).error.message, /no file by its address/);
+    assert.match((await (await post(world, CHAT, { model: "claude/claude-sonnet-4-5", messages })).json()).error.message, /cannot read a file by URL/);
   },
 
   async "a budget takes an inline document, and no document or recording by its address"(world) {

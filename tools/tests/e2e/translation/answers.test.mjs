@@ -127,7 +127,7 @@ const ends = {
   "an empty answer costs what the provider counted": async (world) => {
     for (const script of [completion({ content: null }), events(ROLE, { choices: [], usage: USAGE }, DONE)]) {
       const { status, error } = await ask(world, "chat", `${LIKE}/m`, script, script.stream && { stream_options: { include_usage: true } });
-      assert.deepEqual([status, error.message], [502, "The provider's answer is empty."]);
+      assert.deepEqual([status, error.message], [502, "The provider's response is empty."]);
       const receipt = await fetch(`${world.base}/v1/receipts/${error.request_id}`, { headers: { authorization: `Bearer ${KEY}` } });
       assert.equal((await receipt.json()).cost.provider_cost_usd, 0.000013);
     }

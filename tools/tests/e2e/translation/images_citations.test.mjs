@@ -53,7 +53,7 @@ const tests = {
     const before = (await world.mock.stats()).requests;
     const response = await post(world, "/v1/messages", messages.body(question(messages, "inline-image"), { model }));
     assert.deepEqual([response.status, (await world.mock.stats()).requests], [400, before]);
-    assert.match(await response.text(), /answers with images/);
+    assert.match(await response.text(), /responds with images/);
   }),
 
   async "`modalities` asks a model that makes images, and no other"(world) {

@@ -93,7 +93,7 @@ const features = {
     const data = "iVBORw0K".repeat(28 << 17);
     await world.answer(streaming([gemini([{ text: "Here." }]), gemini([{ inlineData: { mimeType: "image/png", data } }], "STOP")]));
     const { text } = await world.ask("/v1/responses", { model: "drawing", input: "Draw.", stream: true });
-    assert.match(text.slice(-1000), /too large to store.*160 MiB.*'store' as false/);
+    assert.match(text.slice(-1000), /too large to store.*160 MiB.*'store' to false/);
     assert.ok((await completed(world, { model: "drawing", store: false })).output[1].result === data);
   },
 
@@ -129,7 +129,7 @@ const bounds = {
       await world.answer(streaming(script));
       for (let call = 0; call < 7; call++) {
         const { text } = await world.ask("/v1/responses", { model: "drawing", input: "Draw.", stream: true });
-        assert.match(text, /too large|more than its end can repeat/);
+        assert.match(text, /too large|too long to repeat at its end/);
       }
       assert.deepEqual(new Set((await world.admin("GET", "/deployments")).json.data.map(({ state }) => state)), new Set(["in_use"]));
     }

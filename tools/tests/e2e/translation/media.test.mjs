@@ -131,7 +131,7 @@ const speech = {
       assert.equal(response.headers.get("x-gateway-decision"), "speech/piece");
       assert.equal(response.headers.get("x-gateway-retries"), "1");
     }
-    for (const [model, message] of [["speech/refused", /a document instead of sound/], ["speech/endless", /does not say where it ends/]]) {
+    for (const [model, message] of [["speech/refused", /a document instead of audio/], ["speech/endless", /does not say where it ends/]]) {
       const error = await refusal(client(world).audio.speech.create({ model, voice: "alloy", input: "a" }));
       assert.equal(error.status, 502);
       assert.match(error.message, message);

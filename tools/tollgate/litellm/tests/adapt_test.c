@@ -125,7 +125,7 @@ static const struct example {
 	{CACHES("acompletion"), "*'exclude_models':['e']*", "*"},
 	{ONE("o3, api_key: '${b}', stop: ['a$${c} ${']"), "*'api_key':'$${b}'}]}]*'stop':['a$$${c} $${']*", "*"},
 	{ONE("os.environ/DOLLAR"), "*'upstream_model':'gpt-$${b}'*", "*"},
-	{"models: []", NULL, "0 error: this is no LiteLLM*"},
+	{"models: []", NULL, "0 error: this is not a LiteLLM*"},
 };
 
 static char *variable(const char *name)
