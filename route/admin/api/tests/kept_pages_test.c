@@ -4,6 +4,14 @@
 
 enum { ROW_BYTES = 2 * OFFLOAD_BYTES };
 
+/* The real one would link the routes of all pages, and the store with them. */
+void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
+{
+	const struct api_error error = api_error_of(status, code, message, param);
+
+	request_refuse(request, &error);
+}
+
 /* Twins of the receipts and the audit log. */
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found)
 {
