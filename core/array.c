@@ -17,5 +17,6 @@ bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t ite
 		return false;
 	memcpy(items_pointer, &grown, sizeof(grown));
 	*capacity = wanted;
+	/* cppcheck-suppress memleak ; memcpy() stored the pointer. */
 	return true;
 }
