@@ -1,4 +1,3 @@
-/* See glob.h. */
 #include "core/glob.h"
 
 /*

@@ -1,4 +1,4 @@
-/* Patterns of names, with * and ?. */
+/* Matches names against patterns with * and ?. */
 #ifndef CORE_GLOB_H
 #define CORE_GLOB_H
 

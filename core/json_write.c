@@ -1,4 +1,3 @@
-/* See json_write.h. */
 #include "core/json_write.h"
 
 struct text *json_put(struct text *json, const char *name)

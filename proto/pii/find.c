@@ -1,4 +1,4 @@
-/* The search: which places the deciders are asked about, and how custom matches join theirs. See pii.h. */
+/* The search: chooses the offsets at which the deciders run, and merges custom matches with theirs. See pii.h. */
 #include "core/array.h"
 #include "core/glob.h"
 #include "proto/pii/internal.h"
@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 enum {
-	SHORT_TEXT_BYTES = 24, /* asking at each word costs less than starting Hyperscan */
+	SHORT_TEXT_BYTES = 24, /* Below this, running the deciders costs less than starting Hyperscan. */
 	/* A value begins in the last LEAD_BYTES of a proposal, or in the word that reaches into them. */
 	LEAD_BYTES = 12,
 	WORD_BYTES_MAX = 68,
@@ -25,7 +25,7 @@ enum { RARE_KINDS = 1 << PII_KIND_IBAN | 1 << PII_KIND_IP | 1 << PII_KIND_MAC, R
 
 static const struct patterns *usual_proposals, *all_proposals;
 
-/* All that names.c may read between a name and its value. */
+/* Matches everything that names.c may read between a name and its value. */
 #define ASSIGNED "( ?is|: str(ing)?|[\\s\"',]+value)?[] \\t\"'`:=>,]+"
 
 static void compile_proposals(void)
@@ -71,10 +71,10 @@ struct search {
 	struct pii_scanner *scanner;
 	struct pii_text text; /* without escapes */
 	struct probe probe;
-	size_t next;        /* every place before it is decided */
-	enum pii_tail tail; /* of a key that may go on at `next` */
-	uint8_t set;        /* of custom patterns that is being matched */
-	bool failed;        /* memory is out */
+	size_t next;        /* every offset before this one is decided */
+	enum pii_tail tail; /* the tail of a key that may continue at `next` */
+	uint8_t set;        /* index of the custom pattern set being matched */
+	bool failed;        /* out of memory */
 };
 
 static void add_match(struct search *search, struct pii_match match)
@@ -152,7 +152,7 @@ static void continue_key(struct search *search)
 	take_match(search, match, search->text.tail);
 }
 
-/* In an open text it stops at the first place whose decision needs more bytes. */
+/* In an open text, stops at the first offset whose decision needs more bytes. */
 static void decide_up_to(struct search *search, size_t end)
 {
 	struct probe *probe = &search->probe;
@@ -186,7 +186,7 @@ static int on_proposal(unsigned index, unsigned long long begin, unsigned long l
 	return pii_scanner_is_exhausted(search->scanner);
 }
 
-/* Hyperscan cannot tell that a match has begun, so an open text is decided at every place. */
+/* Hyperscan cannot report a partial match, so in an open text the deciders run at every offset. */
 static void find_built_in(struct search *search)
 {
 	const struct pii_rules *rules = search->probe.rules;
@@ -205,7 +205,7 @@ static void find_built_in(struct search *search)
 
 /* ---- custom patterns ---- */
 
-/* Hyperscan tells every end of a match, so most calls only lengthen the last one. */
+/* Hyperscan reports every end of a match, so most calls only extend the previous match. */
 static int on_custom(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
 {
 	struct search *search = context;
@@ -257,7 +257,7 @@ static void merge_matches(struct pii_scanner *scanner)
 	scanner->match_count = (size_t)(last - matches) + 1;
 }
 
-/* The beginning of the character that lies `distance` bytes before `at`. */
+/* Returns the start of the UTF-8 character that is `distance` bytes before `at`. */
 static size_t step_back(struct slice text, size_t at, size_t distance)
 {
 	at = at > distance ? at - distance : 0;
@@ -331,7 +331,7 @@ static bool has_escapes(struct slice text)
 	return text.size && memchr(text.data, '\\', text.size);
 }
 
-/* `from` lies between two escapes. False: memory is out. */
+/* text->from must not be inside an escape. Returns false if out of memory. */
 static bool unescape(struct pii_scanner *scanner, struct pii_text *text)
 {
 	struct slice rest = slice_after(text->bytes, text->from);

@@ -1,4 +1,3 @@
-/* See scan.h. */
 #include "store/scan/scan.h"
 
 #include "store/search/blocks.h"
@@ -21,7 +20,7 @@ static void seek(struct kv_walk *walk, uint64_t block, bool backwards)
 	(backwards ? block_seek_back : block_seek)(walk, block);
 }
 
-/* The first block that was committed then or later. */
+/* Finds the first block that was committed at `wall_ns` or later. */
 static int find_block(struct kv_walk *walk, uint64_t wall_ns, uint64_t *block)
 {
 	uint64_t low = 0, high;
@@ -61,7 +60,7 @@ int scan_open(struct scan *scan, const struct store *store, uint64_t since_ns, u
 	return err;
 }
 
-/* Takes them off one end of `rest`. */
+/* Copies blocks into `batch`, and removes them from one end of `rest`. */
 static int copy_blocks(struct kv_walk *walk, struct scan *rest, bool backwards, struct batch *batch)
 {
 	size_t size = 0;

@@ -19,10 +19,10 @@ struct group {
 
 struct breakdown {
 	struct names names;
-	struct group *groups; /* by their name's number, less one */
+	struct group *groups; /* indexed by the name's number minus one */
 	struct counter total;
 	const struct column *prompt, *completion, *cost, *savings;
-	/* From a pair of values in the current columns to its group, without comparing texts. */
+	/* Caches the group of a pair of values in the current columns, to avoid comparing texts. */
 	struct shortcut {
 		uint32_t first, second, number;
 	} shortcuts[SHORTCUTS];
@@ -30,10 +30,10 @@ struct breakdown {
 
 /* One side of a pair, in the current segment. */
 struct axis {
-	const struct column *column; /* NULL: every row has `value` */
+	const struct column *column; /* NULL if every row has `value` */
 	uint32_t value;
-	uint64_t unit_ns; /* 0: it is no time */
-	bool skips_empty; /* a further tag */
+	uint64_t unit_ns; /* 0 unless the axis is a time */
+	bool skips_empty; /* set for every tag column but the first */
 };
 
 static int begin(struct search *search)
@@ -52,7 +52,7 @@ static void end(struct search *search)
 	free(breakdown->groups);
 }
 
-/* Returns how many there are. */
+/* Returns the number of axes. */
 static unsigned open_axes(struct search *search, enum dimension dimension, struct axis axes[static RECEIPT_TAGS_MAX])
 {
 	unsigned count = dimension == DIMENSION_TAG ? search->segment.tag_columns : 1;
@@ -126,7 +126,7 @@ static int add_pairs(struct search *search, struct axis first, struct axis secon
 	memset(breakdown->shortcuts, 0, sizeof(breakdown->shortcuts));
 	for (size_t row = 0; row < search->segment.rows; row++) {
 		uint32_t a = value_at(first, row), b = value_at(second, row);
-		struct shortcut *pair = &breakdown->shortcuts[(a + 2531 * b) % SHORTCUTS]; /* the golden section */
+		struct shortcut *pair = &breakdown->shortcuts[(a + 2531 * b) % SHORTCUTS]; /* the golden ratio */
 
 		if (!search->matches[row] || (first.skips_empty && !a) || (second.skips_empty && !b))
 			continue;
@@ -166,7 +166,7 @@ static int take(struct search *search)
 	return rc;
 }
 
-/* ---- the answer ---- */
+/* ---- the response ---- */
 
 static int dearest_first(const void *left, const void *right)
 {

@@ -1,4 +1,3 @@
-/* See names.h. */
 #include "store/search/names.h"
 
 #include "core/array.h"

@@ -1,4 +1,3 @@
-/* See page.h. */
 #include "store/search/page.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /*
- * GET /admin/calls: the calls in flight, oldest first. One message visits every shard, which copies what it knows of
- * its oldest calls into it. So calls pay nothing for being visible.
+ * GET /admin/calls: the calls in flight, oldest first. One message visits every shard, and each shard copies its oldest
+ * calls into it. So the listing adds no cost to a call.
  */
 #include "route/admin/api/admin.h"
 
@@ -71,7 +71,7 @@ static void print_call(const struct call *call, struct text *json)
 	text_char(json, '}');
 }
 
-/* False: the census is full of older ones. */
+/* Returns false if the census is full of older calls. */
 static bool insert(struct census *census, const struct call *call)
 {
 	struct row row = {.received_ns = call->request->received_ns};
@@ -114,7 +114,7 @@ static void on_reply(struct letter *message)
 	request_release(census->request);
 }
 
-/* Shards stop only when all have drained, and the held request keeps its own from that. */
+/* Shards stop only when all have drained, and the held request keeps its own shard from draining. */
 static void send_on(struct census *census, struct shard *from)
 {
 	for (; census->shard_index < census->services->shard_count; census->shard_index++) {

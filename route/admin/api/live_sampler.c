@@ -1,4 +1,3 @@
-/* See live_sampler.h. */
 #include "route/admin/api/live_sampler.h"
 
 #include "core/clock.h"
@@ -15,7 +14,7 @@
 
 enum {
 	CHANGES_A_SAMPLE = 16,  /* a bulk change must not push the samples out of the feed */
-	RECORDS_A_SAMPLE = 256, /* of the audit log, public or not */
+	RECORDS_A_SAMPLE = 256, /* audit records read, public or not */
 };
 
 /* ---- changes ---- */
@@ -39,7 +38,7 @@ static void add_change(const struct services *services, uint64_t wall_ns, struct
 		live_feed_add(services->telemetry->live, "change", text_slice(&json));
 }
 
-/* Every role may watch, so this leaves out what only some may list: tokens, money, failed sign-ins. */
+/* Every role may watch, so this omits what only some roles may list: tokens, money, failed sign-ins. */
 static bool is_public(struct slice action)
 {
 	static const char *const kinds[] = {"key", "team", "workspace", "project", "endpoint", "connection",
@@ -52,7 +51,7 @@ static bool is_public(struct slice action)
 	return false;
 }
 
-/* A record may have megabytes. These members come before its nested objects, and ids need no escapes. */
+/* A record may be megabytes long, so it is not parsed. These members precede nested objects, and need no escapes. */
 static struct slice text_after(struct slice record, struct slice opening)
 {
 	const char *at = memmem(record.data, record.size, opening.data, opening.size);
@@ -90,7 +89,7 @@ static bool on_audit_record(void *context, struct slice id, struct slice record)
 	return reading->count < CHANGES_A_SAMPLE && reading->records < RECORDS_A_SAMPLE;
 }
 
-/* A reload by signal is in no audit record, so reloads are counted. */
+/* A reload by signal leaves no audit record, so reloads are detected by their counter. */
 static void note_changes(struct live_sampler *sampler, const struct services *services)
 {
 	struct audit_reading reading = {.services = services, .after = sampler->audited, .newest = sampler->audited};
@@ -106,7 +105,7 @@ static void note_changes(struct live_sampler *sampler, const struct services *se
 	sampler->reloads = metric_get(&telemetry->reloads);
 }
 
-/* Returns how many are not closed. */
+/* Returns how many breakers are not closed. */
 static unsigned note_breakers(
 	struct live_sampler *sampler, const struct services *services, const struct deployment_view *deployments)
 {

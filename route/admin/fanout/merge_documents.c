@@ -1,4 +1,4 @@
-/* Merges of whole answers: the one that was found, sums, and a page of the audit log. The last two are offloaded. */
+/* Merges of complete responses: a single receipt, sums, and a page of the audit log. The last two are offloaded. */
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
@@ -8,7 +8,7 @@ enum { FIGURES_BYTES_MAX = 256, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
 
 /* ---- one receipt ---- */
 
-/* Only the member that has the receipt says anything else, such as that its content is not kept. */
+/* Only the member that has the receipt returns another error, such as that its content is not kept. */
 static bool lacks_receipt(const struct source *source)
 {
 	return source->status == 404 && slice_contains(source->queue.bytes, SLICE("\"code\":\"receipt_"));
@@ -48,7 +48,7 @@ struct merging {
 	struct text texts;
 	struct sum_row total;
 	bool has_more;
-	struct slice horizon; /* of the audit log: some member has not looked behind this id */
+	struct slice horizon; /* audit log: some member has not searched past this id */
 };
 
 typedef bool document_reader(struct merging *merging, const struct source *source, json_ref data);
@@ -72,7 +72,7 @@ static bool read_document(struct merging *merging, const struct source *source, 
 	return rows && read(merging, source, data);
 }
 
-/* The first member that answered is read last, so its document stays in the view. */
+/* The first member that responded is read last, so its document stays in the parser. */
 static void merge_documents(struct fanout *fanout, document_reader *read, void (*print)(struct merging *merging))
 {
 	struct merging merging = {.fanout = fanout};
@@ -127,7 +127,7 @@ static void offload(struct fanout *fanout, request_work *work)
 
 /* ---- sums ---- */
 
-/* An answer without rows is its own total. */
+/* A response without rows is its own total. */
 static bool read_sums(struct merging *merging, const struct source *source, json_ref data)
 {
 	const struct json_parser *json = merging->json;
@@ -271,7 +271,7 @@ void merge_sums(struct fanout *fanout)
 
 /* ---- the audit log: a row's order is its ULID, its names are the record, and its first figure is its source ---- */
 
-/* The ULID at the end of a string. NULL data: there is none. */
+/* Returns the ULID at the end of a string member, or NULL data if there is none. */
 static struct slice ulid_of(const struct json_parser *json, json_ref object, struct slice name)
 {
 	json_ref value = json_member(json, object, name);

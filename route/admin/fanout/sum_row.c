@@ -1,4 +1,3 @@
-/* See sum_row.h. */
 #include "route/admin/fanout/sum_row.h"
 
 #include "store/export/csv.h"
@@ -15,7 +14,7 @@ static bool is_usd(unsigned figure)
 	return figure == FIGURE_SPEND || figure == FIGURE_CACHE_SAVINGS;
 }
 
-/* From the digits, since a double loses nano-USD above 9 million USD. */
+/* Parses the digits directly, since a double loses nano-USD above 9 million USD. */
 static bool read_scaled(struct slice text, size_t scale, int64_t *value)
 {
 	bool negative = slice_starts_with(text, SLICE("-"));

@@ -55,7 +55,7 @@ static void add_route(const struct notation *notation, const struct route *route
 	struct text name = text_over(config_alloc(notation->memory, ROUTE_BYTES, 1), ROUTE_BYTES);
 	unsigned count = list->count;
 
-	if (!name.data || slice_ends_with(route->path, SLICE("/"))) /* only another spelling */
+	if (!name.data || slice_ends_with(route->path, SLICE("/"))) /* another spelling of a listed route */
 		return;
 	route_print(route, &name);
 	for (const struct config_entry *section = notation->sections->first; section; section = section->next) {
@@ -70,7 +70,7 @@ static void add_route(const struct notation *notation, const struct route *route
 		add_operation(list, (struct operation){route, .path = text_slice(&name)});
 }
 
-/* ---- who may ---- */
+/* ---- access ---- */
 
 static const char *scope_name(uint32_t scope)
 {
@@ -167,7 +167,7 @@ static void print_body(struct notation *notation, const struct config_node *desc
 	text_literal(notation->json, "}}");
 }
 
-/* ---- the answers ---- */
+/* ---- the responses ---- */
 
 static void print_header(struct notation *notation, struct notation_member member)
 {
@@ -210,7 +210,7 @@ static void print_failure(struct notation *notation, const char *opening, const 
 	text_literal(notation->json, "}}");
 }
 
-/* Some generators take no ranges such as 4XX. */
+/* Some client generators do not accept ranges such as 4XX. */
 static void print_responses(struct notation *notation, const struct config_node *described)
 {
 	put(notation->json, "\"responses\":{");

@@ -28,7 +28,7 @@ struct notation {
 	const struct config_node *sections; /* each may have `about`, `operations` and `schemas` */
 	struct config_memory *memory;
 	struct text *json;
-	struct names used; /* the schemas that were referred to */
+	struct names used; /* the schemas that were referenced */
 };
 
 /* Begins a member or an item, with a comma where one is due. */
