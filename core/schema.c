@@ -156,7 +156,7 @@ static void read_pairs(
 			continue;
 		if (entry->value->kind != CONFIG_SCALAR || (walk->typed && entry->value->plain)) {
 			config_complain(walk->errors, entry->value->line, entry->value->column,
-				"%s.%.64s: %s will not do (expected a text)", field->name, entry->key->text.data,
+				"%s.%.64s: %s is invalid (expected a string)", field->name, entry->key->text.data,
 				entry->value->kind == CONFIG_MAP    ? "a map"
 				: entry->value->kind == CONFIG_LIST ? "a list"
 								    : "the value");
@@ -371,8 +371,8 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 
 	if (node && node->kind != CONFIG_MAP) {
 		if (!config_is_null(node))
-			config_complain(walk->errors, node->line, node->column, "%s will not do here (expected a map)",
-				node->kind == CONFIG_LIST ? "a list" : "a text");
+			config_complain(walk->errors, node->line, node->column, "%s is invalid here (expected a map)",
+				node->kind == CONFIG_LIST ? "a list" : "a string");
 		walk->quiet = walk->quiet || !config_is_null(node);
 		node = NULL;
 	}
@@ -390,7 +390,7 @@ void schema_read(struct schema_walk *walk, const struct schema *schema, const st
 			read_default(walk, field, owner, target);
 		} else if (field->file_only && walk->typed) {
 			config_complain(walk->errors, value->line, value->column,
-				"%s: the configuration file alone says this (expected it there, or null)", field->name);
+				"%s: only the configuration file sets this (expected it there, or null)", field->name);
 		} else {
 			read_field(walk, field, value, owner, target);
 			check_built(walk, field, value, target);

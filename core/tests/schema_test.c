@@ -191,7 +191,7 @@ static void test_complaints(void **state)
 		{"flags: [red, gold]", "1:14: flags: \"gold\" is invalid (expected a list of red green)\n"},
 		{"words: [[]]", "1:9: words: a list is invalid (expected a list of strings)\n"},
 		{"items: [{}]", "1:9: \"name\" is missing (it is required)\n"},
-		{"items: [3]", "1:9: a text will not do here (expected a map)\n"},
+		{"items: [3]", "1:9: a string is invalid here (expected a map)\n"},
 		{"part: {}", "1:7: \"inner\" is missing (it is required)\n"},
 		{"tetx: 1", "1:1: unknown field \"tetx\" (did you mean \"text\"?)\n"},
 		{"text: \"a\\nb\"\nsmall: \"\\e\"", "2:8: small: \"?\" is invalid (expected a whole number 2..5)\n"},

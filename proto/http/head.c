@@ -79,7 +79,7 @@ static void note_connection(struct fields *fields, struct slice value)
 static bool note_expect(struct http_head *head, struct slice value, struct http_problem *problem)
 {
 	if (!slice_equal_nocase(value, SLICE("100-continue")))
-		return REFUSE(417, "expectation_unknown", "Expect: only 100-continue is understood.");
+		return REFUSE(417, "expectation_unknown", "Expect: only 100-continue is supported.");
 	head->expect_continue = head->minor_version > 0; /* RFC 9110 section 10.1.1: ignored in HTTP/1.0 */
 	return true;
 }
@@ -130,7 +130,7 @@ static bool parse_length(struct slice digits, uint64_t *length)
 static bool judge_framing(struct http_head *head, const struct fields *fields, struct http_problem *problem)
 {
 	if (fields->encodings && fields->lengths)
-		return REFUSE(400, "framing_ambiguous", "Content-Length and Transfer-Encoding must not come together.");
+		return REFUSE(400, "framing_ambiguous", "Content-Length and Transfer-Encoding must not both be sent.");
 	if (fields->lengths > 1)
 		return REFUSE(400, "content_length_repeated", "Content-Length must come once.");
 	if (fields->lengths && !parse_length(fields->length, &head->content_length))
@@ -143,7 +143,7 @@ static bool judge_framing(struct http_head *head, const struct fields *fields, s
 	if (fields->encodings > 1)
 		return REFUSE(400, "transfer_encoding_repeated", "Transfer-Encoding must come once.");
 	if (!slice_equal_nocase(fields->encoding, SLICE("chunked")))
-		return REFUSE(501, "transfer_encoding_unsupported", "Transfer-Encoding: only chunked is understood.");
+		return REFUSE(501, "transfer_encoding_unsupported", "Transfer-Encoding: only chunked is supported.");
 	head->chunked = true;
 	return true;
 }
@@ -204,7 +204,7 @@ static bool judge_host(const struct http_head *head, const struct fields *fields
 	if (fields->hosts > 1)
 		return REFUSE(400, "host_repeated", "Host must come once.");
 	if (!fields->hosts && head->minor_version > 0)
-		return REFUSE(400, "host_missing", "HTTP/1.1 wants a Host field.");
+		return REFUSE(400, "host_missing", "HTTP/1.1 needs a Host header.");
 	if (!host_valid(fields->host))
 		return REFUSE(400, "host_invalid", "Host must be a name or an address, with an optional port.");
 	return true;

@@ -128,7 +128,7 @@ static bool check_values(
 	for (unsigned i = 0; i < node->value_count; i++)
 		if (is_scalar(c, &node->values[i], value, types))
 			return true;
-	return wrong(c, place, "it is none of the values that may be here");
+	return wrong(c, place, "it is not one of the allowed values");
 }
 
 /* As near as doubles tell them: 0.3 is three times 0.1. */
@@ -154,7 +154,7 @@ static bool check_number(struct checking *c, const struct schema_node *node, jso
 	if (!isnan(node->below) && number >= node->below)
 		return wrong_for(c, place, "it is not below", node->below);
 	return isnan(node->multiple) || is_multiple(number, node->multiple) ||
-	       wrong_for(c, place, "it is no multiple of", node->multiple);
+	       wrong_for(c, place, "it is not a multiple of", node->multiple);
 }
 
 /* In characters, which are what UTF-8's leading bytes count. */
@@ -320,6 +320,6 @@ bool json_schema_check(const struct json_schema *schema, const struct json_parse
 	if (!c.exhausted)
 		return good;
 	where->size = what->size = 0;
-	text_literal(what, "it is too much to be checked");
+	text_literal(what, "it is too complex to check");
 	return false;
 }

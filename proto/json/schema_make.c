@@ -25,7 +25,7 @@ static bool fail(struct making *m, struct slice keyword, const char *expected)
 	if (!m->failed) {
 		text_char(m->why, '"');
 		text_add(m->why, keyword);
-		text_literal(m->why, "\" will not do (expected ");
+		text_literal(m->why, "\" is invalid (expected ");
 		text_string(m->why, expected);
 		text_char(m->why, ')');
 	}
@@ -104,7 +104,7 @@ static bool read_enum(struct making *m, struct schema_node *node, json_ref value
 		v = json_next(m->json, v))
 		if (!read_scalar(m, &node->values[node->value_count++], v))
 			list = false;
-	return list || fail(m, SLICE("enum"), "a list of texts, numbers, booleans and nulls");
+	return list || fail(m, SLICE("enum"), "a list of strings, numbers, booleans and nulls");
 }
 
 static bool read_const(struct making *m, struct schema_node *node, json_ref value)
@@ -113,7 +113,7 @@ static bool read_const(struct making *m, struct schema_node *node, json_ref valu
 	node->value_count = 1;
 	node->values = allocate(m, 1, sizeof(*node->values));
 	return !node->values || read_scalar(m, node->values, value) ||
-	       fail(m, SLICE("const"), "a text, a number, a boolean or null");
+	       fail(m, SLICE("const"), "a string, a number, a boolean or null");
 }
 
 static int compare_properties(const void *left, const void *right)
@@ -395,7 +395,7 @@ struct json_schema *json_schema_make(struct slice document, struct text *why)
 	struct making m = {.why = why};
 
 	if (!schema || document.size == 0) {
-		text_string(why, schema ? "an empty text is no schema" : "out of memory");
+		text_string(why, schema ? "an empty string is not a schema" : "out of memory");
 		free(schema);
 		return NULL;
 	}

@@ -31,9 +31,9 @@ static const struct sample samples[] = {
 	{"{\"enum\":[\"a\",1,null,true]}", "1.0", NULL, NULL},
 	{"{\"enum\":[\"a\",1,null,true]}", "\"a\"", NULL, NULL},
 	{"{\"enum\":[\"a\",1,null,true]}", "null", NULL, NULL},
-	{"{\"enum\":[\"a\",1,null,true]}", "false", "", "it is none of the values that may be here"},
-	{"{\"enum\":[\"a\"]}", "[]", "", "it is none of the values that may be here"},
-	{"{\"const\":\"x\"}", "\"y\"", "", "it is none of the values that may be here"},
+	{"{\"enum\":[\"a\",1,null,true]}", "false", "", "it is not one of the allowed values"},
+	{"{\"enum\":[\"a\"]}", "[]", "", "it is not one of the allowed values"},
+	{"{\"const\":\"x\"}", "\"y\"", "", "it is not one of the allowed values"},
 	{"{\"properties\":{\"b\":{\"type\":\"string\"},\"a\":{\"properties\":{\"c\":{\"type\":\"null\"}}}}}",
 		"{\"a\":{\"c\":1}}", ".a.c", "it has to be of type null"},
 	{"{\"properties\":{\"a\":false}}", "{\"a\":1}", ".a", "it may not be there"},
@@ -54,7 +54,7 @@ static const struct sample samples[] = {
 	{"{\"exclusiveMinimum\":0}", "0", "", "it is not above 0"},
 	{"{\"exclusiveMaximum\":1.5}", "1.5", "", "it is not below what the schema says"},
 	{"{\"multipleOf\":0.1}", "0.3", NULL, NULL},
-	{"{\"multipleOf\":2}", "3", "", "it is no multiple of 2"},
+	{"{\"multipleOf\":2}", "3", "", "it is not a multiple of 2"},
 	{"{\"minLength\":2}", "\"\xc3\xa9\"", "", "its characters are fewer than 2"},
 	{"{\"maxLength\":2}", "\"\xc3\xa9\\u00e9\"", NULL, NULL},
 	{"{\"maxLength\":2}", "\"abc\"", "", "its characters are more than 2"},
@@ -130,33 +130,33 @@ static void checks(void **state)
 static const struct {
 	const char *schema, *why;
 } refused[] = {
-	{"", "an empty text is no schema"},
-	{"{", "\"schema\" will not do (expected JSON)"},
-	{"[]", "\"[]\" will not do (expected a schema)"},
-	{"{\"type\":\"text\"}", "\"type\" will not do (expected null, boolean, integer, number, string, array or "
+	{"", "an empty string is not a schema"},
+	{"{", "\"schema\" is invalid (expected JSON)"},
+	{"[]", "\"[]\" is invalid (expected a schema)"},
+	{"{\"type\":\"text\"}", "\"type\" is invalid (expected null, boolean, integer, number, string, array or "
 				"object, or a list of them)"},
-	{"{\"type\":5}", "\"type\" will not do (expected null, boolean, integer, number, string, array or object, or a "
+	{"{\"type\":5}", "\"type\" is invalid (expected null, boolean, integer, number, string, array or object, or a "
 			 "list of them)"},
-	{"{\"pattern\":\"^a\"}", "\"pattern\" will not do (expected a keyword that is checked here)"},
-	{"{\"items\":[{}]}", "\"[{}]\" will not do (expected a schema)"},
-	{"{\"required\":\"a\"}", "\"required\" will not do (expected a list of names)"},
-	{"{\"required\":[1]}", "\"required\" will not do (expected a list of names)"},
-	{"{\"enum\":[[1]]}", "\"enum\" will not do (expected a list of texts, numbers, booleans and nulls)"},
-	{"{\"enum\":1}", "\"enum\" will not do (expected a list of texts, numbers, booleans and nulls)"},
-	{"{\"const\":{}}", "\"const\" will not do (expected a text, a number, a boolean or null)"},
-	{"{\"properties\":[]}", "\"properties\" will not do (expected an object of schemas)"},
-	{"{\"minLength\":-1}", "\"minLength\" will not do (expected a count)"},
-	{"{\"maxItems\":1.5}", "\"maxItems\" will not do (expected a count)"},
-	{"{\"minimum\":\"1\"}", "\"minimum\" will not do (expected a number; of multipleOf above 0)"},
-	{"{\"multipleOf\":0}", "\"multipleOf\" will not do (expected a number; of multipleOf above 0)"},
-	{"{\"anyOf\":[]}", "\"anyOf\" will not do (expected a list of schemas)"},
-	{"{\"allOf\":{}}", "\"allOf\" will not do (expected a list of schemas)"},
-	{"{\"$ref\":\"http://x/y\"}", "\"$ref\" will not do (expected a place in this schema, as #/$defs/NAME)"},
-	{"{\"$ref\":\"#/$defs/x\"}", "\"$ref\" will not do (expected a place in this schema, as #/$defs/NAME)"},
-	{"{\"$ref\":\"#\"}", "\"$ref\" will not do (expected one that does not lead back to itself)"},
+	{"{\"pattern\":\"^a\"}", "\"pattern\" is invalid (expected a keyword that is checked here)"},
+	{"{\"items\":[{}]}", "\"[{}]\" is invalid (expected a schema)"},
+	{"{\"required\":\"a\"}", "\"required\" is invalid (expected a list of names)"},
+	{"{\"required\":[1]}", "\"required\" is invalid (expected a list of names)"},
+	{"{\"enum\":[[1]]}", "\"enum\" is invalid (expected a list of strings, numbers, booleans and nulls)"},
+	{"{\"enum\":1}", "\"enum\" is invalid (expected a list of strings, numbers, booleans and nulls)"},
+	{"{\"const\":{}}", "\"const\" is invalid (expected a string, a number, a boolean or null)"},
+	{"{\"properties\":[]}", "\"properties\" is invalid (expected an object of schemas)"},
+	{"{\"minLength\":-1}", "\"minLength\" is invalid (expected a count)"},
+	{"{\"maxItems\":1.5}", "\"maxItems\" is invalid (expected a count)"},
+	{"{\"minimum\":\"1\"}", "\"minimum\" is invalid (expected a number; of multipleOf above 0)"},
+	{"{\"multipleOf\":0}", "\"multipleOf\" is invalid (expected a number; of multipleOf above 0)"},
+	{"{\"anyOf\":[]}", "\"anyOf\" is invalid (expected a list of schemas)"},
+	{"{\"allOf\":{}}", "\"allOf\" is invalid (expected a list of schemas)"},
+	{"{\"$ref\":\"http://x/y\"}", "\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME)"},
+	{"{\"$ref\":\"#/$defs/x\"}", "\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME)"},
+	{"{\"$ref\":\"#\"}", "\"$ref\" is invalid (expected one that does not lead back to itself)"},
 	{"{\"properties\":{\"a\":{\"anyOf\":[{\"$ref\":\"#/$defs/x\"}]}},\"$defs\":{\"x\":{\"not\":{\"$ref\":\"#/"
 	 "properties/a\"}}}}",
-		"\"$ref\" will not do (expected one that does not lead back to itself)"},
+		"\"$ref\" is invalid (expected one that does not lead back to itself)"},
 };
 
 static void refuses(void **state)
@@ -193,7 +193,7 @@ static void ends(void **state)
 	memset(value + 21, ']', 20);
 	value[41] = '\0';
 	assert_false(passes(schema, value, &where, &what));
-	assert_true(slice_equal(text_slice(&what), SLICE("it is too much to be checked")));
+	assert_true(slice_equal(text_slice(&what), SLICE("it is too complex to check")));
 }
 
 int main(void)

@@ -12,7 +12,7 @@ static int read_limit(const struct json_parser *p, struct api_problem *problem)
 
 	if (!chat_given(p, limit))
 		return chat_refuse(problem, SLICE("missing_required_parameter"),
-			SLICE("Say in 'max_tokens' how long the answer may be."), SLICE("max_tokens"));
+			SLICE("Set 'max_tokens' to limit the response's length."), SLICE("max_tokens"));
 	if (!json_integer(p, limit, &tokens) || tokens < 0)
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("'max_tokens' has to be an integer that is not negative."), SLICE("max_tokens"));

@@ -70,12 +70,11 @@ static int write_media(struct writing *w, const struct chat_part *part)
 	const char *format = format_of(part);
 
 	if (!part->data.data)
-		return refuse(
-			w, SLICE("This model reads images and files that are sent as data alone, not by address."));
+		return refuse(w, SLICE("This model accepts images and files only as inline data, not by URL."));
 	if (!format)
 		return refuse(
-			w, SLICE("This model reads images of type png, jpeg, gif and webp alone, and files of type "
-				 "pdf, txt, md, html, csv, doc, docx, xls and xlsx."));
+			w, SLICE("This model reads only images of type png, jpeg, gif and webp, and files of type pdf, "
+				 "txt, md, html, csv, doc, docx, xls and xlsx."));
 	text_string(w->t, part->kind == CHAT_IMAGE ? "{\"image\":{\"format\":\"" : "{\"document\":{\"format\":\"");
 	text_string(w->t, format);
 	text_char(w->t, '"');
@@ -228,8 +227,7 @@ int bedrock_write_messages(struct chat *chat, struct text *t, struct api_problem
 		return count;
 	if (!count)
 		return chat_refuse(problem, SLICE("invalid_value"),
-			SLICE("This model needs at least one message of the user's that is not empty."),
-			SLICE("messages"));
+			SLICE("This model needs at least one user message that is not empty."), SLICE("messages"));
 	write_system(chat, t);
 	return 0;
 }

@@ -78,7 +78,7 @@ int chat_check_choices(const struct chat *chat, struct api_problem *problem)
 	if (chat->n <= CHAT_CHOICES_MAX)
 		return 0;
 	return chat_refuse(problem, SLICE("unsupported_feature"),
-		SLICE("This model gives no more than 16 answers a call. Ask for fewer, in several calls."), SLICE("n"));
+		SLICE("This model returns at most 16 choices. Ask for fewer, in several requests."), SLICE("n"));
 }
 
 void chat_tell(const struct chat_telling *t, struct chat_event event)

@@ -125,7 +125,7 @@ int chat_read_limit(struct chat_reading *r, json_ref value)
 
 	if (!json_integer(r->p, value, &limit) || limit < 1)
 		return chat_read_refuse(
-			r, CHAT_INVALID, SLICE("The limit of tokens has to be a positive integer."), r->field);
+			r, CHAT_INVALID, SLICE("The token limit has to be a positive integer."), r->field);
 	if (!r->chat->max_tokens || !slice_equal(r->field, SLICE("max_tokens"))) {
 		r->chat->max_tokens = limit;
 		r->chat->max_tokens_param = r->field;

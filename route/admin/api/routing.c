@@ -54,13 +54,13 @@ static bool read_query(struct request *request, enum api *api)
 			if (request->key)
 				continue;
 			page_refuse(request, 404, SLICE("key_not_found"),
-				SLICE("There is no key of this id. GET /admin/keys lists them."), SLICE("key"));
+				SLICE("There is no key with this id. GET /admin/keys lists them."), SLICE("key"));
 			return false;
 		}
 		if (slice_equal(name, SLICE("api")) && find_api(value, api))
 			continue;
 		page_refuse(request, 400, SLICE("invalid_value"),
-			SLICE("Ask with key=ID and, for another API than chat.completions, api=NAME as receipts call "
+			SLICE("Ask with key=ID and, for an API other than chat.completions, api=NAME as receipts call "
 			      "it."),
 			name);
 		return false;

@@ -24,7 +24,7 @@ void guard_check_size(struct guard *guard, size_t body_bytes)
 		if (!most || body_bytes <= most)
 			continue;
 		text_u64(&number, most);
-		guard_block(guard, "size", "The body may have ", text_slice(&number), " bytes here. Send less.");
+		guard_block(guard, "size", "The body may have ", text_slice(&number), " bytes at most. Send less.");
 	}
 }
 

@@ -22,7 +22,7 @@ static int read_stream(const struct endpoint *endpoint, const struct json_parser
 	call->stream = stream != JSON_NONE && json_type(json, stream) == JSON_TRUE;
 	if (call->stream && endpoint->output_schema)
 		return refuse(problem, SLICE("streaming_disabled"),
-			SLICE("This endpoint's answers are checked as a whole. Leave 'stream' out."), SLICE("stream"));
+			SLICE("This endpoint checks whole responses. Leave 'stream' out."), SLICE("stream"));
 	if (call->stream && !endpoint->settings->streaming)
 		return refuse(problem, SLICE("streaming_disabled"),
 			SLICE("This endpoint does not stream. Leave 'stream' out."), SLICE("stream"));
@@ -34,8 +34,8 @@ static int read_content(const struct json_parser *json, struct endpoint_call *ca
 	bool messages = chat_given(json, call->messages), input = chat_given(json, call->input);
 
 	if (messages && input)
-		return refuse(problem, SLICE("invalid_value"),
-			SLICE("There are 'messages' and 'input'. Send one of the two."), SLICE("input"));
+		return refuse(problem, SLICE("invalid_value"), SLICE("Send either 'messages' or 'input', not both."),
+			SLICE("input"));
 	if (!messages && !input)
 		return refuse(problem, SLICE("missing_required_parameter"),
 			SLICE("Send 'input', a string or an object, or 'messages', an array."), SLICE("input"));
@@ -65,7 +65,7 @@ int endpoint_read_call(const struct endpoint *endpoint, const struct json_parser
 			SLICE("This endpoint chooses its model. Leave 'model' out."), SLICE("model"));
 	if (endpoint->output_schema && chat_given(json, json_member(json, 0, SLICE("response_format"))))
 		return refuse(problem, SLICE("invalid_value"),
-			SLICE("This endpoint says what its answers are like. Leave 'response_format' out."),
+			SLICE("This endpoint sets its own response format. Leave 'response_format' out."),
 			SLICE("response_format"));
 	*call = (struct endpoint_call){
 		.messages = json_member(json, 0, SLICE("messages")), .input = json_member(json, 0, SLICE("input"))};
@@ -93,7 +93,7 @@ static int refuse_missing(struct slice path, struct arena *arena, struct api_pro
 	text_add(&param, path);
 	text_literal(&message, "This endpoint's template needs '");
 	text_add(&message, text_slice(&param));
-	text_literal(&message, "', which is not there. Send it.");
+	text_literal(&message, "', which is missing. Send it.");
 	return refuse(problem, SLICE("missing_required_parameter"), text_slice(&message), text_slice(&param));
 }
 

@@ -35,8 +35,7 @@ void tenancy_refuse_memory(struct tenancy_ask *ask)
 void tenancy_refuse_not_everywhere(struct tenancy_ask *ask)
 {
 	tenancy_refuse(ask, 503, SLICE("not_everywhere"), NULL,
-		"The change is stored, but the gateway ran out of memory while it was put in force. Try it "
-		"again.");
+		"The change is stored, but the gateway ran out of memory while applying it. Try again.");
 }
 
 void tenancy_refuse_unknown(struct tenancy_ask *ask)
@@ -50,7 +49,7 @@ void tenancy_refuse_unknown(struct tenancy_ask *ask)
 	const char *name = tenant_shapes[ask->kind].name;
 
 	tenancy_refuse(
-		ask, 404, codes[ask->kind], "id", "There is no %s of this id. GET /admin/%ss lists them.", name, name);
+		ask, 404, codes[ask->kind], "id", "No %s has this id. GET /admin/%ss lists them.", name, name);
 }
 
 bool tenancy_print_answer(const struct tenancy *tenancy, struct tenancy_ask *ask, unsigned status, tenancy_print *print,
@@ -71,7 +70,7 @@ bool tenancy_print_answer(const struct tenancy *tenancy, struct tenancy_ask *ask
 		free(text.data);
 	}
 	tenancy_refuse(ask, 503, SLICE("out_of_memory"), NULL,
-		"The gateway is out of memory for this answer. Ask for fewer with limit.");
+		"The gateway is out of memory for this response. Ask for fewer with limit.");
 	return false;
 }
 

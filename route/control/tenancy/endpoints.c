@@ -35,7 +35,7 @@ static const struct endpoint_settings *find(const struct project_settings *proje
 static bool refuse_unknown(struct tenancy_ask *ask)
 {
 	tenancy_refuse(ask, 404, SLICE("endpoint_not_found"), NULL,
-		"There is no endpoint of this slug. GET /admin/projects/PROJECT/endpoints lists them.");
+		"There is no endpoint with this slug. GET /admin/projects/PROJECT/endpoints lists them.");
 	return false;
 }
 

@@ -250,7 +250,7 @@ int tenant_tables_load(
 	if (rc == 0 && loading.result == 0)
 		rc = records_read(store, RECORDS_SECTIONS, slice_of(NULL, 0), false, load_section, &loading);
 	if (rc < 0)
-		snprintf(why, why_bytes, "the stored keys cannot be read: is the disk sound?");
+		snprintf(why, why_bytes, "the stored keys cannot be read: is the disk healthy?");
 	if (rc < 0 || loading.result < 0)
 		return rc < 0 ? rc : loading.result;
 	return load_connection_keys(&loading, store);

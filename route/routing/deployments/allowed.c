@@ -124,7 +124,7 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 	struct review review = {.index = index, .say = say, .context = context};
 
 	if (!index) {
-		say(context, "memory is out, so the lists of models were not checked");
+		say(context, "out of memory, so the lists of models were not checked");
 		return;
 	}
 	review_routing(&review, "routing", "", &routing->allowed_models, &routing->blocked_models);

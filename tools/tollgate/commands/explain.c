@@ -88,7 +88,7 @@ static void print_head(const struct json_parser *p)
 		print_value(p, ", tokens ", SLICE("tokens"));
 	}
 	if (has(p, SLICE("output_cap"))) {
-		print_value(p, "\nthe gateway capped the answer at ", SLICE("output_cap"));
+		print_value(p, "\nthe gateway capped the response at ", SLICE("output_cap"));
 		fputs(" tokens", stdout);
 	}
 	fputs("\n\n", stdout);
@@ -121,8 +121,8 @@ static void print_replay(const struct json_parser *p)
 	else if (json_is(p, json_member(p, replay, SLICE("agrees")), JSON_TRUE))
 		puts("\nRanked again from these figures: the same order.");
 	else
-		puts("\nRanked again from these figures: ANOTHER order. The receipt, or this version's ranking, is "
-		     "another one.");
+		puts("\nRanked again from these figures: a DIFFERENT order. The receipt or this version's ranking has "
+		     "changed.");
 }
 
 static int explain(struct client *client, const char *id)

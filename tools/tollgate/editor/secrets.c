@@ -237,7 +237,7 @@ static bool find_secrets(struct survey *survey, struct config_report *errors)
 
 	if (!root || !text_utf8_bytes(survey->yaml.data, survey->yaml.size)) { /* libyaml reads UTF-16 too */
 		if (!errors->count)
-			config_complain(errors, 0, 0, "this is no configuration (expected a YAML map in UTF-8)");
+			config_complain(errors, 0, 0, "this is not a configuration (expected a YAML map in UTF-8)");
 		return false;
 	}
 	survey->places = config_alloc(memory, root->weight, sizeof(*survey->places));
@@ -393,7 +393,7 @@ static void verify(const struct survey *edited, const struct survey *original, s
 		complain_at(edited, secret,
 			secret->in_comment
 				? "this secret would not stay hidden in a comment (expected no placeholder)"
-				: "YAML would read another secret here (expected it in its old form, or typed anew)");
+				: "YAML would read another secret here (expected it in its old form, or typed again)");
 		return;
 	}
 }

@@ -134,7 +134,7 @@ const kinds = {
     assert.ok(answer.short && answer.cap > 2400 && answer.cap <= 2500, `${answer.cap}`);
     assert.deepEqual([answer.header, answer.tokens, (await world.last("/v1/chat/completions")).max_completion_tokens], Array(3).fill(answer.cap));
     const { stdout } = await run(`${world.build}/tollgate`, ["explain", "--receipt", answer.id, "--url", world.base, "--admin-key", MASTER_KEY]);
-    assert.match(stdout, new RegExp(`capped the answer at ${answer.cap} tokens`));
+    assert.match(stdout, new RegExp(`capped the response at ${answer.cap} tokens`));
   },
 
   async "an estimate of the output stays within the limit that the provider got"(world) {

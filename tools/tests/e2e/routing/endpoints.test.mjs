@@ -153,7 +153,7 @@ const calls = {
     await refused("summarize", { input: "text" }, "missing_required_parameter", "input.words", /input\.words/);
     await refused("plain", {}, "missing_required_parameter", "input", /Send 'input'/);
     await refused("plain", { input: 3 }, "invalid_type", "input", /a string or an object/);
-    await refused("plain", { input: "x", messages: [{ role: "user", content: "x" }] }, "invalid_value", "input", /one of the two/);
+    await refused("plain", { input: "x", messages: [{ role: "user", content: "x" }] }, "invalid_value", "input", /not both/);
     await refused("plain", { messages: [] }, "invalid_type", "messages", /at least one/);
     await refused("plain", { messages: [3] }, "invalid_type", "messages", /object/);
     await refused("plain", { input: "x", model: "test/mock" }, "invalid_value", "model", /chooses its model/);
@@ -581,7 +581,7 @@ const schemaTests = {
       assert.ok(receipt.cost.total_usd > 0);
     }
     assert.equal((await inProject(world, "tools", { tools })).body.choices[0].finish_reason, "tool_calls");
-    expectRefused(await inProject(world, "says", { stream: true }), 400, "streaming_disabled", "stream", /checked as a whole/);
+    expectRefused(await inProject(world, "says", { stream: true }), 400, "streaming_disabled", "stream", /checks whole responses/);
     expectRefused(await inProject(world, "says", { response_format: { type: "text" } }), 400, "invalid_value", "response_format", /Leave/);
   },
 
