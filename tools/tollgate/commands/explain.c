@@ -1,5 +1,4 @@
-/* `tollgate explain`: why a request went where it went, from its receipt: the figures, the verdicts, the same order
- * again. */
+/* `tollgate explain`: shows from a receipt why a request was routed as it was, and repeats the ranking. */
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/table.h"
@@ -16,7 +15,7 @@ static const struct column columns[] = {
 	{0},
 };
 
-/* As it is written; "-" for what is null or missing. */
+/* Returns a member's text as written, or "-" if it is null or missing. */
 static struct slice value_of(const struct json_parser *p, json_ref of, struct slice name)
 {
 	json_ref value = json_member(p, of, name);
@@ -111,7 +110,7 @@ static bool print_candidates(const struct client *client)
 	return good;
 }
 
-/* What the ranking was, done again. */
+/* Prints whether repeating the ranking gave the same order. */
 static void print_replay(const struct json_parser *p)
 {
 	json_ref replay = json_member(p, 0, SLICE("replay"));

@@ -1,4 +1,4 @@
-/* See secrets.h. The tree and the schema tell which values are secret, and libyaml's tokens where their bytes are. */
+/* The tree and the schema show which values are secret, and libyaml's tokens show where their bytes are. */
 #include "tools/tollgate/editor/secrets.h"
 
 #include "route/settings/tables.h"
@@ -20,9 +20,9 @@ enum {
 struct secret {
 	char placeholder[PLACEHOLDER_BYTES]; /* first: for sorting and searching */
 	struct slice bytes;                  /* in the text, between the quotes */
-	char quote;                          /* of a scalar; 0: none */
+	char quote;                          /* the scalar's quote; 0: none */
 	bool in_comment;
-	struct hash value; /* of what YAML reads */
+	struct hash value; /* the hash of the parsed value */
 };
 
 struct survey {
@@ -116,7 +116,7 @@ static bool looks_random(struct slice word)
 	return run == RANDOM_BYTES_LEAST;
 }
 
-/* What follows "LABEL:" or "LABEL=" in a word. The label may be the word before. NULL data: there is none. */
+/* Returns what follows "LABEL:" or "LABEL=" in a word. The label may be the word before. NULL data: no label. */
 static struct slice after_label(struct slice previous, struct slice word)
 {
 	for (size_t i = 0; i < word.size; i++)
@@ -125,7 +125,7 @@ static struct slice after_label(struct slice previous, struct slice word)
 	return SLICE_NONE;
 }
 
-/* A variable's default may be a secret, and its name is none. */
+/* A variable's default may be a secret, but its name is not. */
 static bool may_be_secret(struct slice value)
 {
 	return value.size >= LABELLED_BYTES_LEAST &&
@@ -177,7 +177,7 @@ static int compare_places(const void *left, const void *right)
 	return (a > b) - (a < b);
 }
 
-/* A block scalar ends with line ends. */
+/* A block scalar ends with newlines. */
 static struct slice trim_end(struct slice text)
 {
 	while (text.size && isspace((unsigned char)text.data[text.size - 1]))
@@ -257,7 +257,7 @@ static int compare_placeholders(const void *a, const void *b)
 	return memcmp(a, b, PLACEHOLDER_BYTES);
 }
 
-/* NULL: `secret` is no placeholder of the original. */
+/* Returns NULL if `secret` is not a placeholder of the original. */
 static const struct secret *find_known(const struct secret *secret, const struct survey *original)
 {
 	if (!original->count || !is_placeholder(secret->bytes))
@@ -269,7 +269,7 @@ struct replacement {
 	struct slice from, to;
 };
 
-/* A secret brings its own quotes back, because its escapes depend on them. */
+/* A secret is restored with its own quotes, because its escapes depend on them. */
 static struct replacement replacement(const struct secret *secret, const struct survey *original)
 {
 	const struct secret *known = original ? find_known(secret, original) : NULL;
@@ -308,7 +308,7 @@ static struct text_place advance(struct text_place place, struct slice text)
 	for (size_t i = 0; i < text.size; i++)
 		if (text.data[i] == '\n')
 			place = (struct text_place){place.line + 1, 1};
-		else if ((text.data[i] & 0xc0) != 0x80) /* it begins a character of UTF-8 */
+		else if ((text.data[i] & 0xc0) != 0x80) /* the first byte of a UTF-8 character */
 			place.column++;
 	return place;
 }
@@ -346,7 +346,7 @@ struct slice secrets_hide(const struct secrets *secrets, struct slice yaml)
 	return find_quietly(&survey) ? rewrite(&survey, NULL) : SLICE_NONE;
 }
 
-/* A placeholder that stayed, even a damaged one, would become a provider's key, or the master key. */
+/* A placeholder that is left in the text, even a damaged one, would become a provider's key, or the master key. */
 static void complain_of_placeholders(struct slice rest, const struct secrets *secrets)
 {
 	for (unsigned number = 1; rest.size; number++) {
