@@ -180,7 +180,7 @@ static void refuse_post(struct request *request, int result)
 		; /* nobody waits */
 	else if (result == -ERANGE)
 		request_refuse_invalid(request, SLICE("invalid_value"),
-			SLICE("A workspace can be credited at most one billion USD."), SLICE("amount_usd"));
+			SLICE("A workspace can be credited at most one billion USD in total."), SLICE("amount_usd"));
 	else if (result == -EHOSTUNREACH)
 		request_refuse_overloaded(request, SLICE("home_unreachable"),
 			SLICE("This workspace's owner node has not responded; with a 'reference' it is safe to try "

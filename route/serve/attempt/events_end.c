@@ -18,7 +18,7 @@ void events_fail(struct attempt *attempt, int err)
 			SLICE("The provider's stream is too long to repeat at its end, or to fit in one event."));
 	else
 		attempt_fail(attempt, FAILURE_BROKEN_STREAM,
-			SLICE("The provider's stream has an event of an unexpected kind."));
+			SLICE("The provider's stream has an event that is malformed or out of place."));
 }
 
 void events_pass(struct attempt *attempt, const struct translated *event)
