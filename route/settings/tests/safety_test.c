@@ -135,7 +135,7 @@ static void test_base_urls(void **state)
 		{PROVIDER("base_url: 'http://10.0.0.257.example/v1/'"), NULL},
 		{PROVIDER("base_url: 'http://h', kind: azure"), NULL},
 		{PROVIDER("base_url: 'http://h', kind: bedrock"), NULL},
-		{PROVIDER("base_url: 'http://h/', kind: gemini"), "/v1beta is taken"},
+		{PROVIDER("base_url: 'http://h/', kind: gemini"), "/v1beta is used"},
 		{PROVIDER("base_url: 'http://h', kind: groq"), "usually has /openai/v1"},
 		{PROVIDER("base_url: 'http://h', kind: openai_compatible"), "usually has /v1"},
 		{PROVIDER("base_url: 'http://h/v1/chat/completions'"), "ends with /chat/completions"},
