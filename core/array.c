@@ -1,5 +1,6 @@
 #include "core/array.h"
 
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -12,7 +13,7 @@ bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t ite
 	void *items, *grown;
 
 	memcpy(&items, items_pointer, sizeof(items));
-	grown = reallocarray(items, wanted, item_bytes);
+	grown = wanted <= SIZE_MAX / item_bytes ? realloc(items, wanted * item_bytes) : NULL;
 	if (!grown)
 		return false;
 	memcpy(items_pointer, &grown, sizeof(grown));
