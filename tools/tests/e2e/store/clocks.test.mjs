@@ -123,6 +123,7 @@ const cases = {
     for (const day of [30, 31, 56, 61]) { // both accounts of each window
       world.setDay(day);
       await eventually(async () => Math.round((await world.admin("GET", "/retention")).clock_ahead_s / DAY_S) === day, `day ${day} is seen`);
+      await eventually(async () => Math.round((await world.admin("GET", "/status")).uptime_s / DAY_S) === day, `the shard is on day ${day}`);
       await eventually(async () => await world.call() === 200, `a call on day ${day}`);
     }
     world.setDay(0);
