@@ -8,7 +8,7 @@ from pathlib import PurePath
 Function = tuple[str, str]  # source file, name
 Profile = dict[str, float]
 
-SIMULATION = re.compile(r"\b(core/sim/\w+|store/(sim_\w+|\w+_sim)|bench/instructions/\w+)\.c$")
+SIMULATION = re.compile(r"\b(core/sim/\w+|store/(sim_\w+|\w+_sim)|bench/\w+/\w+)\.c$")
 # Both the gateway and the simulation call these, so their instructions belong to the caller.
 LIBRARY = re.compile(r"\.so[.\d]*$|\bcore/rand\.c$")
 

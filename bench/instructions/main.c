@@ -16,15 +16,24 @@
 
 enum { SEED = 1, SIZE_SMALL = 10, SIZE_LARGE = 70, WINDOW_BYTES = 1 << 18, DELAY_NS = 100000, TURN_NS = 10000 };
 
+/* An agent's turn is dear under callgrind. Its results have four sizes, so the two runs differ by four turns. */
+enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL };
+
 #define PLAIN_KEY "plain-key-0123456789"
 #define LIMITED_KEY "limited-key-0123456789"
 #define CACHED_KEY "cached-key-0123456789"
 #define GUARDED_KEY "guarded-key-0123456789"
+#define EVERYTHING_KEY "everything-key-0123456789"
 #define CHAT "/v1/chat/completions"
 #define FIELDS "\"model\":\"test/small\",\"max_tokens\":200,\"messages\":[{\"role\":\"user\",\"content\":\"Hello.\"}]"
 #define UNARY "{" FIELDS "}"
 #define PERSONAL FIELDS ",\"user\":\"ann@example.org\""
 #define STREAM "{" FIELDS ",\"stream\":true}"
+
+#define AGENT(in_messages, size) .agent = {in_messages, "test/small", size, .first_results = 22, .turns = TURNS}
+#define LIMITS                                                                                                         \
+	"    limits: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }\n"                                           \
+	"    budget: { monthly_usd: 100000 }\n"
 
 #define CLUSTER                                                                                                        \
 	"cluster: { enabled: true, home: home, join: [\"10.0.0.9:7946\"], "                                            \
@@ -47,11 +56,13 @@ static const char configuration[] =
 	"  - name: guarded\n"
 	"    secret: " GUARDED_KEY "\n"
 	"    guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
+	"  - name: everything\n"
+	"    secret: " EVERYTHING_KEY "\n"
+	"    guardrails: { pii_detection_enabled: true, pii_action: mask }\n"
+	"    cache: { cache_enabled: true }\n" LIMITS
 #endif
 	"  - name: limited\n"
-	"    secret: " LIMITED_KEY "\n"
-	"    limits: { rpm: 1000000, tpm: 1000000000, concurrency: 1000 }\n"
-	"    budget: { monthly_usd: 100000 }\n";
+	"    secret: " LIMITED_KEY "\n" LIMITS;
 
 struct machine {
 	struct sim_disk *disk;
@@ -88,6 +99,15 @@ static unsigned run_events(struct peers *peers, const struct client_request *req
 	return size * CLIENT_COUNT;
 }
 
+static unsigned run_turns(struct peers *peers, const struct client_request *request, unsigned size)
+{
+	unsigned turns = size == SIZE_LARGE ? TURNS_LARGE : TURNS_SMALL;
+
+	for (unsigned i = 0; i < turns; i++)
+		peers_take_turn(peers, request);
+	return turns * AGENT_COUNT;
+}
+
 /* A shard ticks once a second. The two sizes differ by a minute, so slower timers add their share. */
 static unsigned run_ticks(struct peers *peers, const struct client_request *request, unsigned size)
 {
@@ -108,6 +128,14 @@ static const struct scenario scenarios[] = {
 #endif
 	{"stream-event", run_events, .request = {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
 	{"translated-event", run_events, .request = {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},
+	{"agent-passing", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
+	{"agent-paced", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 120000), .paced = true}},
+	{"agent-translated", run_turns,
+		.request = {"/v1/messages", PLAIN_KEY, NULL, "message_stop", AGENT(true, 120000)}},
+#ifdef CONFIG_HYPERSCAN
+	{"agent-everything", run_turns, .request = {CHAT, EVERYTHING_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
+#endif
+	{"agent-500k", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 500000)}},
 	{"idle-tick", run_ticks, .request = {0}},
 #ifdef CONFIG_CLUSTER
 	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}, .clustered = true},
@@ -212,6 +240,7 @@ static void world_close(struct world *world)
 	if (world->home.node)
 		machine_close(world->sim, &world->home);
 	sim_close(world->sim);
+	peers_free(&world->peers);
 	free(world);
 }
 
@@ -224,12 +253,16 @@ static void count(struct peers *peers, const struct scenario *scenario, unsigned
 	CALLGRIND_DUMP_STATS_AT(label);
 }
 
-int main(void)
+/* With a scenario's name as its argument, the program runs only that one. */
+int main(int argc, char **argv)
 {
 	for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
 		const struct scenario *scenario = &scenarios[i];
-		struct world *world = world_open(scenario->clustered);
+		struct world *world;
 
+		if (argc > 1 && strcmp(argv[1], scenario->name) != 0)
+			continue;
+		world = world_open(scenario->clustered);
 		peers_connect(&world->peers, world->sim, sim_process_host(world->gateway.process));
 		scenario->run(&world->peers, &scenario->request, SIZE_LARGE);
 		count(&world->peers, scenario, SIZE_SMALL);

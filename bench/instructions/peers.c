@@ -11,6 +11,7 @@
 #define EVENT_GAP_NS NS_PER_MS
 #define CALL_NS (10 * NS_PER_MS)
 
+#define REQUEST_HEAD "POST %s HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer %s\r\n"
 #define WORD "turnpike"
 #define IDENTITY "\"id\":\"chatcmpl-327d6925a45e32e0\",\"created\":1790000000,\"model\":\"small\""
 #define USAGE "\"usage\":{\"prompt_tokens\":11,\"completion_tokens\":120,\"total_tokens\":131}"
@@ -21,24 +22,30 @@ static const char unary_answer[] =
 	"{" IDENTITY ",\"object\":\"chat.completion\",\"choices\":[{\"index\":0,\"message\":{\"role\":\"assistant\","
 	"\"content\":\"Hello from the " WORD ".\"},\"finish_reason\":\"stop\"}]," USAGE "}";
 
-static void send_text(struct peer *peer, const char *text)
+static void send_bytes(struct peer *peer, struct slice bytes)
 {
-	if (sim_peer_send(&peer->socket, text, strlen(text)) < 0)
+	if (sim_peer_send(&peer->socket, bytes.data, bytes.size) < 0)
 		errx(1, "a simulated peer cannot send");
 }
 
-static void send_json(struct peer *peer, const char *head, const char *body)
+static void send_text(struct peer *peer, const char *text)
 {
-	char message[1024];
+	send_bytes(peer, slice_of_string(text));
+}
 
-	snprintf(message, sizeof(message), "%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s", head,
-		strlen(body), body);
-	send_text(peer, message);
+static void send_json(struct peer *peer, const char *head, struct slice body)
+{
+	char whole_head[512];
+
+	snprintf(whole_head, sizeof(whole_head), "%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
+		head, body.size);
+	send_text(peer, whole_head);
+	send_bytes(peer, body);
 }
 
 static void send_chunk(struct peer *peer, const char *text)
 {
-	char chunk[1024];
+	char chunk[AGENT_EVENT_MAX_BYTES + 16];
 
 	snprintf(chunk, sizeof(chunk), "%zx\r\n%s\r\n", strlen(text), text);
 	send_text(peer, chunk);
@@ -81,11 +88,38 @@ static void on_next_event(struct sim_event *event)
 	sim_after(peer->peers->sim, event, EVENT_GAP_NS);
 }
 
-static bool request_complete(const char *request)
+/* The events are rendered once: the formatter is the gateway's own, and would be counted with it. */
+static const char *agent_chunk(unsigned index)
 {
-	const char *length = strcasestr(request, "Content-Length:"), *head_end = strstr(request, "\r\n\r\n");
+	static char chunks[AGENT_EVENTS][AGENT_EVENT_MAX_BYTES];
 
-	return length && head_end && strlen(head_end + 4) == strtoul(length + strlen("Content-Length:"), NULL, 10);
+	if (!chunks[index][0]) {
+		struct text text = text_over(chunks[index], AGENT_EVENT_MAX_BYTES - 1);
+
+		agent_event(&text, index);
+	}
+	return chunks[index];
+}
+
+static void on_next_agent_event(struct sim_event *event)
+{
+	struct peer *peer = container_of(event, struct peer, next_event);
+
+	do
+		send_chunk(peer, agent_chunk(AGENT_EVENTS - peer->events_left--));
+	while (peer->events_left && !peer->peers->request->paced);
+	if (peer->events_left)
+		sim_after(peer->peers->sim, event, EVENT_GAP_NS);
+	else
+		send_chunk(peer, "");
+}
+
+static bool request_complete(const struct peer *peer)
+{
+	const char *length = strcasestr(peer->inbox, "Content-Length:"), *head_end = strstr(peer->inbox, "\r\n\r\n");
+
+	return length && head_end &&
+	       head_end + 4 + strtoul(length + strlen("Content-Length:"), NULL, 10) == peer->inbox + peer->inbox_bytes;
 }
 
 static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t size)
@@ -93,16 +127,18 @@ static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t 
 	struct peer *peer = socket->user;
 
 	collect(socket, bytes, size);
-	if (!request_complete(peer->inbox))
+	if (!request_complete(peer))
 		return;
 	clear_inbox(peer);
 	peer->events_left = peer->peers->event_count;
 	if (peer->events_left == 0) {
-		send_json(peer, "HTTP/1.1 200 OK\r\n", unary_answer);
+		send_json(peer, "HTTP/1.1 200 OK\r\n", slice_of_string(unary_answer));
 		return;
 	}
 	send_text(peer, "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n");
-	send_chunk(peer, DELTA("\"role\":\"assistant\",\"content\":\"\"", "null"));
+	if (!peer->peers->script)
+		send_chunk(peer, DELTA("\"role\":\"assistant\",\"content\":\"\"", "null"));
+	peer->next_event.run = peer->peers->script ? on_next_agent_event : on_next_event;
 	sim_after(peer->peers->sim, &peer->next_event, EVENT_GAP_NS);
 }
 
@@ -117,7 +153,6 @@ static struct sim_peer *on_accept(struct sim_listener *listener, const struct so
 	peer = &peers->upstreams[peers->upstream_count++];
 	peer->socket = (struct sim_peer){.received = on_request_bytes, .closed = on_closed, .user = peer};
 	peer->peers = peers;
-	peer->next_event.run = on_next_event;
 	return &peer->socket;
 }
 
@@ -159,15 +194,14 @@ static void send_numbered(struct peer *client, const char *head, const char *bod
 
 	if (mark)
 		snprintf(numbered, sizeof(numbered), "%.*s%u%s", (int)(mark - body), body, number++, mark + 1);
-	send_json(client, head, mark ? numbered : body);
+	send_json(client, head, slice_of_string(mark ? numbered : body));
 }
 
 void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count)
 {
 	char head[256];
 
-	snprintf(head, sizeof(head), "POST %s HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer %s\r\n", request->path,
-		request->key);
+	snprintf(head, sizeof(head), REQUEST_HEAD, request->path, request->key);
 	peers->event_count = event_count;
 	for (unsigned i = 0; i < CLIENT_COUNT; i++) {
 		clear_inbox(&peers->clients[i]);
@@ -176,4 +210,38 @@ void peers_call(struct peers *peers, const struct client_request *request, unsig
 	sim_run_until(peers->sim, sim_now_ns(peers->sim) + CALL_NS + event_count * EVENT_GAP_NS);
 	for (unsigned i = 0; i < CLIENT_COUNT; i++)
 		check_answer(peers->clients[i].inbox, request->answer_end, event_count ? event_count : 1);
+}
+
+static void check_agent_answer(const struct peer *client, const char *end)
+{
+	const char *answer = client->inbox;
+	unsigned found = agent_count_deltas(slice_of(answer, client->inbox_bytes));
+
+	if (strstr(answer, "HTTP/1.1 200 ") != answer || found != AGENT_DELTAS || !strstr(answer, end))
+		errx(1, "expected status 200, %d deltas and '%s', but got %u in:\n%.1500s", AGENT_DELTAS, end, found,
+			answer);
+}
+
+void peers_take_turn(struct peers *peers, const struct client_request *request)
+{
+	char head[256];
+
+	snprintf(head, sizeof(head), REQUEST_HEAD, request->path, request->key);
+	if (!peers->script)
+		peers->script = agent_script_open(&request->agent);
+	peers->request = request;
+	peers->event_count = AGENT_EVENTS;
+	for (unsigned i = 0; i < AGENT_COUNT; i++) {
+		clear_inbox(&peers->clients[i]);
+		send_json(&peers->clients[i], head, agent_request(peers->script, i, peers->turn));
+	}
+	peers->turn++;
+	sim_run_until(peers->sim, sim_now_ns(peers->sim) + 5 * CALL_NS + request->paced * AGENT_EVENTS * EVENT_GAP_NS);
+	for (unsigned i = 0; i < AGENT_COUNT; i++)
+		check_agent_answer(&peers->clients[i], request->answer_end);
+}
+
+void peers_free(struct peers *peers)
+{
+	agent_script_close(peers->script);
 }

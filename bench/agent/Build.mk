@@ -1,0 +1,2 @@
+agent := request.o answer.o words.o
+instructions-y += $(agent)
