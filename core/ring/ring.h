@@ -44,6 +44,7 @@ struct op {
 	bool cancelled, parked; /* parked: not with the kernel; linked into one of the ring's lists */
 	bool gentle;            /* a receive of one buffer at a time */
 	uint32_t magic;
+	int result; /* while it waits for its last callback */
 	struct list link;
 	struct ring *ring;
 	union {

@@ -12,23 +12,18 @@
 #include "core/ring/uring.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #include "core/clock.h"
-#include "core/ring/datagram.h"
 #include "core/tcp_options.h"
 
 enum connect_stage { CONNECT_SOCKET, CONNECT_OPTION, CONNECT_CONNECT };
 
-void ring_connect(struct ring *ring, struct op *op, const struct sockaddr *address, socklen_t address_bytes)
+static void start_connect(struct ring *ring, struct op *op)
 {
 	struct io_uring_sqe *entry = next_entry(ring);
 
-	op_start(ring, op, OP_CONNECT, -1);
-	op->connect.address = address;
-	op->connect.address_bytes = address_bytes;
 	op->stage = CONNECT_SOCKET;
-	io_uring_prep_socket(entry, address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0, 0);
+	io_uring_prep_socket(entry, op->connect.address->sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0, 0);
 	io_uring_sqe_set_data(entry, op);
 }
 
@@ -78,7 +73,7 @@ static void on_connect_completed(struct ring *ring, struct op *op, int result)
 		return;
 	}
 	if (result < 0 && op->socket >= 0) {
-		ring_close_socket(ring, op->socket, false);
+		uring_close_socket(ring, op->socket, false);
 		op->socket = -1;
 	}
 	op_end(ring, op, result < 0 ? result : 0, NULL);
@@ -100,78 +95,42 @@ static void submit_receive(struct ring *ring, struct op *op)
 	io_uring_sqe_set_data(entry, op);
 }
 
-void ring_receive(struct ring *ring, struct op *op, int socket)
-{
-	op_start(ring, op, OP_RECEIVE, socket);
-	submit_receive(ring, op);
-}
-
-void ring_receive_gently(struct ring *ring, struct op *op, int socket)
-{
-	op_start(ring, op, OP_RECEIVE, socket);
-	op->gentle = true;
-	submit_receive(ring, op);
-}
-
-void ring_send(struct ring *ring, struct op *op, int socket, const struct iovec *iov, unsigned count)
+static void submit_send(struct ring *ring, struct op *op, const struct iovec *iov, unsigned count)
 {
 	struct io_uring_sqe *entry = next_entry(ring);
 
-	assert(count > 0);
-	assert(count <= 1024);
-	op_start(ring, op, OP_SEND, socket);
-	ring->counts.sends++;
 	/* MSG_WAITALL: the kernel itself continues a short send (Linux 5.19). */
 	if (count == 1) {
-		io_uring_prep_send(entry, socket, iov->iov_base, iov->iov_len, MSG_NOSIGNAL | MSG_WAITALL);
+		io_uring_prep_send(entry, op->socket, iov->iov_base, iov->iov_len, MSG_NOSIGNAL | MSG_WAITALL);
 	} else {
 		op->message = (struct msghdr){.msg_iov = (struct iovec *)(uintptr_t)iov, .msg_iovlen = count};
-		io_uring_prep_sendmsg(entry, socket, &op->message, MSG_NOSIGNAL | MSG_WAITALL);
+		io_uring_prep_sendmsg(entry, op->socket, &op->message, MSG_NOSIGNAL | MSG_WAITALL);
 	}
 	io_uring_sqe_set_data(entry, op);
 }
 
-static struct msghdr *start_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
-{
-	op_start(ring, &datagram->op, OP_DATAGRAM, socket);
-	datagram->op.message = (struct msghdr){.msg_name = &datagram->peer,
-		.msg_namelen = sizeof(datagram->peer),
-		.msg_iov = &datagram->bytes,
-		.msg_iovlen = 1};
-	return &datagram->op.message;
-}
-
-void ring_receive_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+static void submit_datagram(struct ring *ring, struct op *op)
 {
 	struct io_uring_sqe *entry = next_entry(ring);
 
-	io_uring_prep_recvmsg(entry, socket, start_datagram(ring, datagram, socket), 0);
-	io_uring_sqe_set_data(entry, &datagram->op);
+	if (op->kind == OP_RECEIVE_DATAGRAM)
+		io_uring_prep_recvmsg(entry, op->socket, &op->message, 0);
+	else
+		io_uring_prep_sendmsg(entry, op->socket, &op->message, MSG_DONTWAIT);
+	io_uring_sqe_set_data(entry, op);
 }
 
-void ring_send_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
-{
-	struct io_uring_sqe *entry = next_entry(ring);
-
-	io_uring_prep_sendmsg(entry, socket, start_datagram(ring, datagram, socket), MSG_DONTWAIT);
-	io_uring_sqe_set_data(entry, &datagram->op);
-}
-
-void ring_cancel(struct ring *ring, struct op *op)
+static void cancel(struct ring *ring, struct op *op)
 {
 	struct io_uring_sqe *entry;
 
-	assert(op->in_flight);
-	if (op->cancelled)
-		return;
-	op->cancelled = true;
 	if (op->kind == OP_ACCEPT) {
-		ring_cancel_accept(ring, op);
+		uring_cancel_accept(ring, op);
 		return;
 	}
 	if (op->parked) {
 		list_remove(&op->link);
-		list_append(&ring->local, &op->link);
+		op_finish(ring, op, -ECANCELED);
 		return;
 	}
 	entry = next_entry(ring);
@@ -179,21 +138,12 @@ void ring_cancel(struct ring *ring, struct op *op)
 	finish_ignored(entry);
 }
 
-void ring_wake(struct ring *ring, struct ring *from)
+static void wake(struct ring *ring, struct ring *from)
 {
-	struct io_uring_sqe *entry;
-	uint64_t one = 1;
-	ssize_t written;
+	struct io_uring_sqe *entry = next_entry(from);
 
-	if (from && from != ring) {
-		entry = next_entry(from);
-		io_uring_prep_msg_ring(entry, ring->uring.ring_fd, 0, USER_DATA_WOKEN, 0);
-		finish_ignored(entry);
-		return;
-	}
-	do
-		written = write(ring->event, &one, sizeof(one));
-	while (written < 0 && errno == EINTR);
+	io_uring_prep_msg_ring(entry, uring_of(ring)->queue.ring_fd, 0, USER_DATA_WOKEN, 0);
+	finish_ignored(entry);
 }
 
 /* ---- The turn ---- */
@@ -202,18 +152,19 @@ static void await_event(struct ring *ring)
 {
 	struct io_uring_sqe *entry = next_entry(ring);
 
-	io_uring_prep_read(entry, ring->event, &ring->event_count, sizeof(ring->event_count), 0);
+	io_uring_prep_read(entry, ring->event, &uring_of(ring)->event_count, sizeof(uint64_t), 0);
 	io_uring_sqe_set_data64(entry, USER_DATA_EVENT);
 }
 
-int ring_enable(struct ring *ring)
+static int enable(struct ring *ring)
 {
-	int rc = io_uring_enable_rings(&ring->uring);
+	struct uring *uring = uring_of(ring);
+	int rc = io_uring_enable_rings(&uring->queue);
 
 	if (rc < 0)
 		return rc;
-	if (io_uring_register_ring_fd(&ring->uring) == 1) /* saves a table look-up an enter; not essential */
-		ring->enter_flags |= IORING_ENTER_REGISTERED_RING;
+	if (io_uring_register_ring_fd(&uring->queue) == 1) /* saves a table look-up an enter; not essential */
+		uring->enter_flags |= IORING_ENTER_REGISTERED_RING;
 	await_event(ring);
 	return 0;
 }
@@ -224,13 +175,13 @@ static void on_received(struct ring *ring, struct op *op, int result, uint32_t f
 	struct buffer *buffer = NULL;
 
 	if (flags & IORING_CQE_F_BUFFER) {
-		buffer = ring_take_buffer(ring, flags, result > 0 ? result : 0);
+		buffer = uring_take_buffer(uring_of(ring), flags, result > 0 ? result : 0);
 		if (result <= 0)
 			buffer_give(&buffer);
 	}
 	if (result == -ENOBUFS && !op->cancelled) {
 		assert(!more);
-		ring->stock_ran_dry = true;
+		uring_of(ring)->stock_ran_dry = true;
 		op->parked = true;
 		list_append(&ring->starved, &op->link);
 		return;
@@ -280,7 +231,8 @@ static void on_completed(struct ring *ring, uint64_t user_data, int result, uint
 	case OP_ACCEPT_SLOT:
 	case OP_SEND:
 	case OP_SHUTDOWN:
-	case OP_DATAGRAM:
+	case OP_RECEIVE_DATAGRAM:
+	case OP_SEND_DATAGRAM:
 		op_end(ring, op, result, NULL);
 		break;
 	case OP_ACCEPT: /* its slots complete, never itself */
@@ -291,7 +243,7 @@ static void on_completed(struct ring *ring, uint64_t user_data, int result, uint
 /* At most what was there at the start: an op that parks again waits for the next turn. */
 static void restart_starved(struct ring *ring)
 {
-	uint32_t free_count = ring->stock;
+	uint32_t free_count = uring_of(ring)->stock;
 
 	for (struct list *link; free_count > 0 && (link = list_take_first(&ring->starved)); free_count--) {
 		struct op *op = container_of(link, struct op, link);
@@ -302,21 +254,9 @@ static void restart_starved(struct ring *ring)
 	ring->counts.starved += !list_empty(&ring->starved) && ring->buffers_held == ring->buffer_count;
 }
 
-static unsigned run_local(struct ring *ring)
+static int turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 {
-	unsigned count = 0;
-
-	for (struct list *link; (link = list_take_first(&ring->local)); count++) {
-		struct op *op = container_of(link, struct op, link);
-
-		op->parked = false;
-		op_end(ring, op, -ECANCELED, NULL);
-	}
-	return count;
-}
-
-int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
-{
+	struct uring *uring = uring_of(ring);
 	struct {
 		uint64_t user_data;
 		int result;
@@ -326,27 +266,46 @@ int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 	unsigned count, total = 0;
 	int rc;
 
-	ring_publish_buffers(ring);
+	uring_publish_buffers(uring);
 	restart_starved(ring);
-	rc = ring_submit_and_wait(ring, until_ns);
+	rc = uring_submit_and_wait(uring, until_ns);
 	*now_ns = clock_monotonic_ns();
 	if (rc < 0)
 		return rc;
-	total += run_local(ring);
+	total += ring_end_finished(ring);
 	do {
-		count = io_uring_peek_batch_cqe(&ring->uring, cqes, COMPLETION_BATCH);
+		count = io_uring_peek_batch_cqe(&uring->queue, cqes, COMPLETION_BATCH);
 		for (unsigned i = 0; i < count; i++) {
 			batch[i].user_data = cqes[i]->user_data;
 			batch[i].result = cqes[i]->res;
 			batch[i].flags = cqes[i]->flags;
 		}
-		io_uring_cq_advance(&ring->uring, count);
+		io_uring_cq_advance(&uring->queue, count);
 		for (unsigned i = 0; i < count; i++)
 			on_completed(ring, batch[i].user_data, batch[i].result, batch[i].flags);
 		total += count;
 		/* What a full batch left behind is taken in this turn; what comes meanwhile waits for the next. */
 	} while (count == COMPLETION_BATCH && total < 16 * COMPLETION_BATCH);
 	if (total)
-		ring->last_completion_ns = *now_ns;
+		uring->last_completion_ns = *now_ns;
 	return (int)total;
 }
+
+const struct ring_backend uring_backend = {
+	.name = "io_uring",
+	.bytes = sizeof(struct uring),
+	.open = uring_open,
+	.explain = uring_explain,
+	.enable = enable,
+	.close = uring_close,
+	.turn = turn,
+	.wake = wake,
+	.accept = uring_accept,
+	.connect = start_connect,
+	.receive = submit_receive,
+	.send = submit_send,
+	.datagram = submit_datagram,
+	.cancel = cancel,
+	.shutdown = uring_shutdown,
+	.close_socket = uring_close_socket,
+};

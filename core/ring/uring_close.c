@@ -7,8 +7,6 @@
 
 #include <unistd.h>
 
-static const struct linger option_linger_reset = {.l_onoff = 1, .l_linger = 0};
-
 static void close_now(struct ring *ring, int socket, bool reset)
 {
 	struct io_uring_sqe *entry;
@@ -16,10 +14,10 @@ static void close_now(struct ring *ring, int socket, bool reset)
 	if (reset && (ring->features & RING_SOCKET_OPTIONS)) {
 		entry = next_entry(ring);
 		io_uring_prep_cmd_sock(entry, SOCKET_URING_OP_SETSOCKOPT, socket, SOL_SOCKET, SO_LINGER,
-			(void *)(uintptr_t)&option_linger_reset, sizeof(option_linger_reset));
+			(void *)(uintptr_t)&ring_linger_reset, sizeof(ring_linger_reset));
 		finish_ignored(entry);
 	} else if (reset) {
-		setsockopt(socket, SOL_SOCKET, SO_LINGER, &option_linger_reset, sizeof(option_linger_reset));
+		setsockopt(socket, SOL_SOCKET, SO_LINGER, &ring_linger_reset, sizeof(ring_linger_reset));
 	}
 	entry = next_entry(ring);
 	io_uring_prep_close(entry, socket);
@@ -29,7 +27,9 @@ static void close_now(struct ring *ring, int socket, bool reset)
 /* Few are under way at a time: a worker takes microseconds for one. */
 static struct ring_shutdown *find(struct ring *ring, int socket)
 {
-	for (struct list *link = ring->shutdowns.next; link != &ring->shutdowns; link = link->next) {
+	struct list *shutdowns = &uring_of(ring)->shutdowns;
+
+	for (struct list *link = shutdowns->next; link != shutdowns; link = link->next) {
 		struct ring_shutdown *shutdown = container_of(link, struct ring_shutdown, link);
 
 		if (shutdown->op.socket == socket)
@@ -49,32 +49,31 @@ static void on_shut(struct op *op, int result, uint32_t flags, struct buffer *bu
 	list_remove(&shutdown->link);
 	if (shutdown->close)
 		close_now(ring, op->socket, shutdown->reset);
-	pool_give(&ring->shutdown_pool, shutdown);
+	pool_give(&uring_of(ring)->shutdown_pool, shutdown);
 }
 
-void ring_shutdown(struct ring *ring, int socket, int how)
+void uring_shutdown(struct ring *ring, int socket, int how)
 {
 	struct io_uring_sqe *entry;
 	struct ring_shutdown *shutdown;
 
 	if (find(ring, socket))
 		return;
-	shutdown = pool_take(&ring->shutdown_pool);
+	shutdown = pool_take(&uring_of(ring)->shutdown_pool);
 	if (!shutdown)
 		return; /* without memory the close is what ends the stream */
 	*shutdown = (struct ring_shutdown){.op.done = on_shut};
 	op_start(ring, &shutdown->op, OP_SHUTDOWN, socket);
-	list_append(&ring->shutdowns, &shutdown->link);
+	list_append(&uring_of(ring)->shutdowns, &shutdown->link);
 	entry = next_entry(ring);
 	io_uring_prep_shutdown(entry, socket, how);
 	io_uring_sqe_set_data(entry, &shutdown->op);
 }
 
-void ring_close_socket(struct ring *ring, int socket, bool reset)
+void uring_close_socket(struct ring *ring, int socket, bool reset)
 {
 	struct ring_shutdown *shutdown = find(ring, socket);
 
-	assert(socket >= 0);
 	if (!shutdown) {
 		close_now(ring, socket, reset);
 		return;
@@ -84,16 +83,16 @@ void ring_close_socket(struct ring *ring, int socket, bool reset)
 	shutdown->reset = reset;
 }
 
-void ring_end_shutdowns(struct ring *ring)
+void uring_end_shutdowns(struct uring *uring)
 {
 	struct list *link;
 
-	while ((link = list_take_first(&ring->shutdowns))) {
+	while ((link = list_take_first(&uring->shutdowns))) {
 		struct ring_shutdown *shutdown = container_of(link, struct ring_shutdown, link);
 
 		if (shutdown->close)
 			close(shutdown->op.socket);
-		pool_give(&ring->shutdown_pool, shutdown);
+		pool_give(&uring->shutdown_pool, shutdown);
 	}
-	pool_close(&ring->shutdown_pool);
+	pool_close(&uring->shutdown_pool);
 }

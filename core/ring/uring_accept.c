@@ -55,10 +55,10 @@ static void on_slot_done(struct op *op, int result, uint32_t flags, struct buffe
 		op_end(ring, &a->op, a->result, NULL);
 }
 
-void ring_accept(struct ring *ring, struct accepting *a, int listener)
+void uring_accept(struct ring *ring, struct op *op)
 {
-	op_start(ring, &a->op, OP_ACCEPT, listener);
-	a->peer = NULL;
+	struct accepting *a = container_of(op, struct accepting, op);
+
 	a->stopping = false;
 	for (unsigned i = 0; i < RING_ACCEPTS; i++) {
 		a->slots[i].accepting = a;
@@ -67,7 +67,7 @@ void ring_accept(struct ring *ring, struct accepting *a, int listener)
 	}
 }
 
-void ring_cancel_accept(struct ring *ring, struct op *op)
+void uring_cancel_accept(struct ring *ring, struct op *op)
 {
 	stop_accepting(ring, container_of(op, struct accepting, op), -ECANCELED);
 }

@@ -1,0 +1,184 @@
+/* The functions of ring.h and datagram.h. Each does what all backends have in common, and then calls the ring's own. */
+#include "core/ring/backend.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "core/ring/datagram.h"
+
+const struct linger ring_linger_reset = {.l_onoff = 1, .l_linger = 0};
+
+static int open_parts(struct ring *ring, const struct ring_options *options)
+{
+	ring->buffer_count = options->buffer_count;
+	ring->buffer_bytes = options->buffer_bytes;
+	list_init(&ring->starved);
+	list_init(&ring->finished);
+	ring->event = eventfd(0, EFD_CLOEXEC);
+	return ring->event < 0 ? -errno : ring_make_buffers(ring);
+}
+
+static void free_ring(struct ring *ring)
+{
+	ring_free_buffers(ring);
+	if (ring->event >= 0)
+		close(ring->event);
+	free(ring);
+}
+
+static int open_backend(struct ring **out, const struct ring_backend *backend, const struct ring_options *options,
+	char *why, size_t why_bytes)
+{
+	struct ring *ring = calloc(1, backend->bytes);
+	const char *cure = NULL;
+	int rc = ring ? open_parts(ring, options) : -ENOMEM;
+
+	if (rc == 0) {
+		ring->backend = backend;
+		rc = backend->open(ring, options);
+		if (rc == 0) {
+			*out = ring;
+			return 0;
+		}
+		cure = backend->explain ? backend->explain(rc) : NULL;
+		backend->close(ring);
+	}
+	if (rc == -EMFILE)
+		cure = "too many open files: raise RLIMIT_NOFILE";
+	snprintf(why, why_bytes, "%s: %s", backend->name, cure ? cure : strerror(-rc));
+	if (ring)
+		free_ring(ring);
+	return rc;
+}
+
+int ring_open(struct ring **ring, const struct ring_options *options, char *why, size_t why_bytes)
+{
+	assert((options->buffer_count & (options->buffer_count - 1)) == 0);
+	assert(options->buffer_count > 0);
+	assert(options->buffer_count <= 32768);
+	return open_backend(ring, &uring_backend, options, why, why_bytes);
+}
+
+int ring_enable(struct ring *ring)
+{
+	return ring->backend->enable(ring);
+}
+
+void ring_close(struct ring *ring)
+{
+	if (!ring)
+		return;
+	ring->backend->close(ring);
+	free_ring(ring);
+}
+
+int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
+{
+	return ring->backend->turn(ring, until_ns, now_ns);
+}
+
+void ring_wake(struct ring *ring, struct ring *from)
+{
+	if (from && from != ring && from->backend == ring->backend && ring->backend->wake) {
+		ring->backend->wake(ring, from);
+		return;
+	}
+	while (eventfd_write(ring->event, 1) < 0 && errno == EINTR)
+		continue;
+}
+
+void ring_accept(struct ring *ring, struct accepting *accepting, int listener)
+{
+	op_start(ring, &accepting->op, OP_ACCEPT, listener);
+	accepting->peer = NULL;
+	ring->backend->accept(ring, &accepting->op);
+}
+
+void ring_connect(struct ring *ring, struct op *op, const struct sockaddr *address, socklen_t address_bytes)
+{
+	op_start(ring, op, OP_CONNECT, -1);
+	op->connect.address = address;
+	op->connect.address_bytes = address_bytes;
+	ring->backend->connect(ring, op);
+}
+
+void ring_receive(struct ring *ring, struct op *op, int socket)
+{
+	op_start(ring, op, OP_RECEIVE, socket);
+	ring->backend->receive(ring, op);
+}
+
+void ring_receive_gently(struct ring *ring, struct op *op, int socket)
+{
+	op_start(ring, op, OP_RECEIVE, socket);
+	op->gentle = true;
+	ring->backend->receive(ring, op);
+}
+
+void ring_send(struct ring *ring, struct op *op, int socket, const struct iovec *iov, unsigned count)
+{
+	assert(count > 0);
+	assert(count <= 1024);
+	op_start(ring, op, OP_SEND, socket);
+	ring->counts.sends++;
+	ring->backend->send(ring, op, iov, count);
+}
+
+static void start_datagram(struct ring *ring, struct datagram_op *datagram, enum op_kind kind, int socket)
+{
+	op_start(ring, &datagram->op, kind, socket);
+	datagram->op.message = (struct msghdr){.msg_name = &datagram->peer,
+		.msg_namelen = sizeof(datagram->peer),
+		.msg_iov = &datagram->bytes,
+		.msg_iovlen = 1};
+	ring->backend->datagram(ring, &datagram->op);
+}
+
+void ring_receive_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	start_datagram(ring, datagram, OP_RECEIVE_DATAGRAM, socket);
+}
+
+void ring_send_datagram(struct ring *ring, struct datagram_op *datagram, int socket)
+{
+	start_datagram(ring, datagram, OP_SEND_DATAGRAM, socket);
+}
+
+void ring_cancel(struct ring *ring, struct op *op)
+{
+	assert(op->in_flight);
+	if (op->cancelled)
+		return;
+	op->cancelled = true;
+	ring->backend->cancel(ring, op);
+}
+
+void ring_shutdown(struct ring *ring, int socket, int how)
+{
+	ring->backend->shutdown(ring, socket, how);
+}
+
+void ring_close_socket(struct ring *ring, int socket, bool reset)
+{
+	assert(socket >= 0);
+	ring->backend->close_socket(ring, socket, reset);
+}
+
+uint32_t ring_features(const struct ring *ring)
+{
+	return ring->features;
+}
+
+struct ring_counts ring_counts(const struct ring *ring)
+{
+	return ring->counts;
+}
+
+uint32_t ring_buffers_held(const struct ring *ring)
+{
+	return ring->buffers_held;
+}
