@@ -51,7 +51,7 @@ static void add_text(struct text *out, unsigned field, const char *key, struct s
 static void add_operation(struct text *out, unsigned field, const char *operation, const char *provider_kind)
 {
 	static const char *const names[][2] = {{"azure", "azure.ai.openai"}, {"bedrock", "aws.bedrock"},
-		{"gemini", "gcp.gemini"}, {"mistral", "mistral_ai"}};
+		{"gemini", "gcp.gemini"}, {"mistral", "mistral_ai"}, {"vertex", "gcp.vertex_ai"}, {"xai", "x_ai"}};
 	const char *name = provider_kind;
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)

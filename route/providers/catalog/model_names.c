@@ -129,19 +129,22 @@ const char *catalog_provider_of(const struct provider_settings *provider)
 {
 	static const struct {
 		const char *hosts, *name;
+		const char *kind; /* NULL: any */
 	} services[] = {
-		{"api.cerebras.ai", "cerebras"},
-		{"api.cloudflare.com", "cloudflare"},
-		{"api.deepseek.com", "deepseek"},
-		{"api.fireworks.ai", "fireworks"},
-		{"api.moonshot.ai", "moonshot"},
-		{"openrouter.ai *.openrouter.ai", "openrouter"},
-		{"api.perplexity.ai", "perplexity"},
-		{"api.x.ai", "xai"},
+		{"api.cerebras.ai", .name = "cerebras"},
+		{"api.cloudflare.com", .name = "cloudflare"},
+		{"api.deepseek.com", .name = "deepseek"},
+		{"dashscope.aliyuncs.com", "dashscope-cn", .kind = "dashscope"},
+		{"api.fireworks.ai", .name = "fireworks"},
+		{"api.moonshot.ai", .name = "moonshot"},
+		{"openrouter.ai *.openrouter.ai", .name = "openrouter"},
+		{"api.perplexity.ai", .name = "perplexity"},
+		{"api.x.ai", .name = "xai"},
 	};
 
 	for (size_t i = 0; provider->host && i < sizeof(services) / sizeof(services[0]); i++)
-		if (model_patterns_match(services[i].hosts, provider->host))
+		if (model_patterns_match(services[i].hosts, provider->host) &&
+			(!services[i].kind || strcmp(services[i].kind, provider->kind->name) == 0))
 			return services[i].name;
 	return provider->kind->name;
 }

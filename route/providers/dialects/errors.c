@@ -85,6 +85,7 @@ static const struct wording {
 
 	{CAUSE_TOO_LONG, .word = "context_length_exceeded"},
 	{CAUSE_TOO_LONG, .word = "too_many_prompt_tokens"}, /* Perplexity */
+	{CAUSE_TOO_LONG, .word = "1261"}, /* Z.ai */
 	{CAUSE_TOO_LONG, .part = "is too large to process"}, /* llama.cpp's embeddings */
 	{CAUSE_TOO_LONG, .part = "context length"},                       /* OpenAI, Mistral, Together, vLLM */
 	{CAUSE_TOO_LONG, .part = "exceeds the context window"},           /* OpenAI's Responses */
@@ -109,6 +110,7 @@ static const struct wording {
 	{CAUSE_MODEL_GONE, 404, .word = "DeploymentNotFound"},      /* Azure */
 	{CAUSE_MODEL_GONE, 404, .start = "model"},                  /* Anthropic, Gemini, Cohere, Ollama */
 	{CAUSE_MODEL_GONE, 404, .part = " model "},                 /* vLLM, Together, Bedrock */
+	{CAUSE_MODEL_GONE, 404, .start = "Publisher Model `"}, /* Vertex */
 	{CAUSE_MODEL_GONE, 404, .start = "No endpoints found for"}, /* OpenRouter */
 	{CAUSE_MODEL_GONE, 400, .word = "model_not_found"},         /* OpenAI's Responses */
 	{CAUSE_MODEL_GONE, 400, .word = "model_decommissioned"},    /* Groq */

@@ -5,6 +5,7 @@
  */
 #include "proto/llm/fit/rules.h"
 #include "route/providers/dialects/errors.h"
+#include "route/providers/dialects/upstream.h"
 #include "route/providers/kinds/provider_kind.h"
 
 #define CHAT (1u << API_CHAT_COMPLETIONS)
@@ -57,6 +58,38 @@ static const struct dialect together = {
 	.errors = dialect_errors_openai,
 };
 
+/* Perplexity serves chats without a version path, and embeddings under /v1. */
+static void write_perplexity_path(const struct upstream_request *request, struct text *head)
+{
+	if (request->api == API_EMBEDDINGS &&
+		!slice_ends_with(slice_of_string(request->provider->path_prefix), SLICE("/v1")))
+		text_literal(head, "/v1");
+	text_string(head, dialect_path(request->dialect, request->api));
+}
+
+static const struct dialect perplexity = {
+	.name = "perplexity",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations"},
+	.write_path = write_perplexity_path,
+	.authorize = dialect_authorize_bearer,
+	.errors = dialect_errors_openai,
+};
+
+static const struct dialect_finish zai_finishes[] = {
+	{SLICE_INIT("sensitive"), SLICE_INIT("content_filter")},
+	{{0}, {0}},
+};
+
+static const struct dialect zai = {
+	.name = "zai",
+	DIALECT_SPEAKS_OPENAI,
+	.paths = {DIALECT_COMMON_PATHS},
+	.finishes = zai_finishes,
+	.authorize = dialect_authorize_bearer,
+	.errors = dialect_errors_openai,
+};
+
 /* Cohere serves chats under /v2 and lists models under /v1. */
 static void write_cohere_list_prefix(const struct provider_settings *provider, struct text *path)
 {
@@ -79,6 +112,10 @@ static void write_azure_list_prefix(const struct provider_settings *provider, st
 	if (!slice_ends_with(prefix, SLICE("/v1")) && !slice_ends_with(prefix, SLICE("/openai")))
 		text_literal(path, "/openai");
 }
+
+/* The members of a kind that takes the same requests as any other server with OpenAI's API. */
+#define COMPATIBLE .rules = &fit_compatible, .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
+#define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
 
 const struct provider_kind provider_kinds[] = {
 	{
@@ -173,13 +210,18 @@ const struct provider_kind provider_kinds[] = {
 		.list_path = "/models",
 		.write_list_prefix = write_azure_list_prefix,
 	},
-	{
-		.name = "openai_compatible",
-		.rules = &fit_compatible,
-		.dialect = &dialect_openai,
-		.credentials_optional = true,
-		.image_tokens = IMAGE_TOKENS_OPENAI,
-		.list_path = "/models",
-	},
+	{"openrouter", "https://openrouter.ai/api/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"xai", "https://api.x.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"perplexity", "https://api.perplexity.ai", COMPATIBLE, .dialect = &perplexity},
+	{"fireworks", "https://api.fireworks.ai/inference/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"cerebras", "https://api.cerebras.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"moonshot", "https://api.moonshot.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .dialect = &zai},
+	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"ollama", "http://127.0.0.1:11434/v1", ENGINE},
+	{"vllm", "http://127.0.0.1:8000/v1", ENGINE},
+	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE},
+	{"openai_compatible", ENGINE},
 	{.name = NULL},
 };

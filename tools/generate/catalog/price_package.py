@@ -21,7 +21,7 @@ PROVIDERS: list[Any] = importlib.import_module("genai_prices.data").providers
 
 COUNT, SEED = 1000, 1
 # The package's name of a provider, where the catalog has another.
-RENAMED = {"gemini": "google", "bedrock": "aws", "moonshot": "moonshotai", "xai": "x-ai"}
+RENAMED = {"gemini": "google", "bedrock": "aws", "moonshot": "moonshotai", "xai": "x-ai", "vertex": "google"}
 # In the order of enum usage_tier.
 TIERS = [{}, {"service_tier": "priority"}, {"service_tier": "flex"}, {"processing": "batch"}]
 # by_hand.yaml has another price for these.

@@ -68,14 +68,20 @@ static const char *first_set(const char *const *variables, const char *listen)
 	return NULL;
 }
 
+static const char *key_variable(const struct service *service, const char *listen)
+{
+	const char *variable = first_set(service->keys, listen);
+
+	return variable ? variable : first_set(service->other_keys, listen);
+}
+
 static bool is_offered(const struct service *service, const char *listen)
 {
-	const struct provider_kind *kind = provider_kind_find(service->kind);
-	bool has_base = first_set(service->bases, listen) != NULL;
+	const char *url = service->url ? service->url : provider_kind_find(service->kind)->url;
 
-	if (service->keyless)
-		return has_base;
-	return first_set(service->keys, listen) && (has_base || service->url || kind->url);
+	if (first_set(service->bases, listen))
+		return service->keyless || key_variable(service, listen);
+	return key_variable(service, listen) && url && !service_is_gateway(url, listen);
 }
 
 static void add_provider(
@@ -135,7 +141,7 @@ static int add_providers(const struct starter *starter, const char *listen, stru
 		if (!is_offered(service, listen))
 			continue;
 		add(yaml, count++ ? "" : "providers:\n");
-		add_provider(service, base ? getenv(base) : NULL, first_set(service->keys, listen), NULL, yaml);
+		add_provider(service, base ? getenv(base) : NULL, key_variable(service, listen), NULL, yaml);
 	}
 	if (!count)
 		return add_setup_or_demo(starter, yaml);

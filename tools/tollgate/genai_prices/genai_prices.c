@@ -11,7 +11,7 @@ enum { NAMES_BYTES_MAX = 7680 /* with the id, below a row's limit */, SECTION_NA
 /* Names that are not a provider kind are listed in route/providers/catalog/model_names.c. */
 static const struct provider {
 	const char *name, *id; /* in the catalog and in the data */
-	const char *models;    /* patterns of the ids that are taken; NULL: all, and those of its fallback providers */
+	const char *models;    /* patterns of the ids that are taken, also from its fallback providers; NULL: all */
 	unsigned min_audio_s;  /* genai-prices has this in its code, not in its data */
 } providers[] = {
 	{"openai", .id = "openai"},
@@ -32,6 +32,8 @@ static const struct provider {
 	{"openrouter", .id = "openrouter"},
 	{"perplexity", .id = "perplexity"},
 	{"xai", .id = "x-ai"},
+	{"zai", .id = "zai"},
+	{"vertex", "google", .models = "claude* gemini*"},
 };
 
 enum { PROVIDER_COUNT = sizeof(providers) / sizeof(providers[0]) };
@@ -188,8 +190,7 @@ static void write_section(struct genai_reader *reader, json_ref list, const stru
 	text_string(section.yaml, known->name);
 	text_literal(section.yaml, "\"\n  models:\n");
 	write_models(&section, provider, true);
-	if (!known->models)
-		write_fallbacks(&section, list, provider);
+	write_fallbacks(&section, list, provider);
 	if (section.row_count == 0)
 		conversion->yaml.size = start;
 	conversion->model_count += section.row_count;

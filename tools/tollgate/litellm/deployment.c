@@ -257,8 +257,8 @@ static void complete_address(struct adapter *a, const struct service *service, s
 
 	if (value && !service_is_gateway(value, a->options->listen))
 		set_default(a, draft, "providers.base_url", variable);
-	set_default(a, draft, "providers.base_url", service->url);
-	if (is_kind(service, "azure openai_compatible"))
+	set_default(a, draft, "providers.base_url", service->litellm_url ? service->litellm_url : service->url);
+	if (is_kind(service, "azure openai_compatible vllm"))
 		set_default(a, draft, "providers.base_url", adapt_format(a, "${%s}", service->bases[0]));
 	base = item_find(draft, "providers.base_url");
 	if (!base)

@@ -45,7 +45,8 @@ static const char *rows_of(struct adapter *a, const struct item *draft)
 void prices_complete_draft(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *rows = rows_of(a, draft), *name = service->names[0];
-	bool is_any_server = strcmp(rows, "openai_compatible") == 0;
+	const struct provider_kind *kind = provider_kind_find(rows);
+	bool is_any_server = kind && kind->credentials_optional;
 
 	if (is_any_server && is_priced_at(a, name, draft)) {
 		item_set(a, draft, "deployments.catalog_provider", item_string(a, name, NULL));

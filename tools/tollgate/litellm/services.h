@@ -13,9 +13,11 @@ struct service {
 	const char *names[SERVICE_NAMES_MAX]; /* ours, then LiteLLM's other prefixes */
 	const char *kind;
 	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* names of variables */
-	const char *url;                                                /* NULL: the kind's */
-	const char *path;                                               /* often left off the address; NULL: none */
-	const char *example; /* a cheap model for a first call; may be NULL */
+	const char *other_keys[2]; /* variables that LiteLLM does not read, so a translation does not either */
+	const char *litellm_url;   /* LiteLLM's default, where that is not ours */
+	const char *url;           /* NULL: the kind's */
+	const char *path;          /* often left off the address; NULL: none */
+	const char *example;       /* a cheap model for a first call; may be NULL */
 	bool keyless;
 };
 

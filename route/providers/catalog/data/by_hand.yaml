@@ -4,7 +4,7 @@
 # The sources are the vendors' documentation and SDKs; "reported" marks what only their users' bug reports tell.
 source: "tollgate"
 providers:
-- name: "anthropic bedrock"
+- name: "anthropic bedrock vertex"
   models:
   - { names: "claude-opus-5-5* claude-sonnet-5-5* claude-fable-5-1*", always_thinks: true, refuses_forced_tools: true }
   - { names: "claude-fable-*", always_thinks: true }
@@ -50,7 +50,7 @@ providers:
   - { names: "gpt-4", refuses_json_mode: true, max_output_tokens: 4096 }
   - { names: "gpt-3.5-turbo", refuses_tools: false }
 
-- name: "gemini"
+- name: "gemini vertex"
   models:
   - { names: "gemini-3.8-flash* gemini-flash-latest", use: chat, efforts: [low, medium, high], max_output_tokens: 65536 }
   # The three refusals are reported.
@@ -63,6 +63,16 @@ providers:
 - name: "deepseek"
   models:
   - { names: "deepseek-chat deepseek-reasoner", context_window: 1000000 }
+
+# What LiteLLM leaves out for these two, because they refuse it.
+- name: "xai"
+  models:
+  - { names: "!*-non-reasoning* grok-3-mini* grok-4* grok-code-fast*", refuses_stop: true }
+  - { names: "!*-non-reasoning* grok-4* grok-code-fast*", refuses_penalties: true }
+
+- name: "moonshot"
+  models:
+  - { names: "kimi-k2.[5-9]* kimi-k[3-9]*", sampling: never }
 
 - name: "mistral"
   models:

@@ -1,5 +1,5 @@
 /* The table of kinds: every row is complete, and says what its provider documents. */
-#include "route/providers/dialects/dialect.h"
+#include "route/providers/dialects/upstream.h"
 #include "route/providers/kinds/provider_kind.h"
 
 #include <setjmp.h>
@@ -22,6 +22,18 @@ static const struct {
 	{"together", "https://api.together.ai/v1", "max_tokens", "stop logprobs top_logprobs"},
 	{"bedrock", "https://bedrock-runtime.us-east-1.amazonaws.com", "max_tokens", ""},
 	{"azure", "", "max_tokens", ""},
+	{"openrouter", "https://openrouter.ai/api/v1", "max_tokens", ""},
+	{"deepseek", "https://api.deepseek.com/v1", "max_tokens", ""},
+	{"xai", "https://api.x.ai/v1", "max_tokens", ""},
+	{"perplexity", "https://api.perplexity.ai", "max_tokens", ""},
+	{"fireworks", "https://api.fireworks.ai/inference/v1", "max_tokens", ""},
+	{"cerebras", "https://api.cerebras.ai/v1", "max_tokens", ""},
+	{"moonshot", "https://api.moonshot.ai/v1", "max_tokens", ""},
+	{"zai", "https://api.z.ai/api/paas/v4", "max_tokens", ""},
+	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", "max_tokens", ""},
+	{"ollama", "http://127.0.0.1:11434/v1", "max_tokens", ""},
+	{"vllm", "http://127.0.0.1:8000/v1", "max_tokens", ""},
+	{"llamacpp", "http://127.0.0.1:8080/v1", "max_tokens", ""},
 	{"openai_compatible", "", "max_tokens", ""},
 };
 
@@ -126,10 +138,39 @@ static void list_paths(void **state)
 	}
 }
 
+static void perplexity_has_embeddings_under_v1(void **state)
+{
+	static const struct {
+		char *prefix;
+		enum api api;
+		const char *line;
+	} table[] = {
+		{"", API_CHAT_COMPLETIONS, "POST /chat/completions HTTP/1.1"},
+		{"", API_EMBEDDINGS, "POST /v1/embeddings HTTP/1.1"},
+		{"/proxy/v1", API_EMBEDDINGS, "POST /proxy/v1/embeddings HTTP/1.1"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		const struct provider_settings provider = {
+			.kind = provider_kind_find("perplexity"), .host = "h", .path_prefix = table[i].prefix};
+		const struct upstream_request request = {
+			.provider = &provider, .dialect = provider.kind->dialect, .api = table[i].api};
+		char memory[UPSTREAM_HEAD_BYTES];
+		struct text head = text_over(memory, sizeof(memory));
+		struct slice written;
+
+		upstream_head(&request, &head);
+		written = text_slice(&head);
+		expect(slice_cut(&written, '\r'), table[i].line);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_kind), cmocka_unit_test(rows_are_complete),
-		cmocka_unit_test(url_has_the_first_credentials_region), cmocka_unit_test(list_paths)};
+		cmocka_unit_test(url_has_the_first_credentials_region), cmocka_unit_test(list_paths),
+		cmocka_unit_test(perplexity_has_embeddings_under_v1)};
 
 	return cmocka_run_group_tests_name("kinds", tests, NULL, NULL);
 }

@@ -81,6 +81,34 @@ const tests = {
     await gateway.stop();
   },
 
+  async "init finds each service by its key, and run calls it with the catalog's prices"(user, { mock }) {
+    const priced = { openrouter: "openai/gpt-4o-mini", deepseek: "deepseek-chat", xai: "grok-3", perplexity: "sonar", fireworks: "accounts/fireworks/models/gpt-oss-120b",
+      cerebras: "gpt-oss-120b", moonshot: "kimi-k2.6", zai: "glm-4.6", dashscope: "qwen-plus" };
+    const kinds = [...Object.keys(priced), "ollama", "vllm", "llamacpp"];
+    const keys = Object.fromEntries(kinds.map((kind) => [`${kind.toUpperCase()}_API_KEY`, "hidden"]));
+    await user.shell(`tollgate init --listen ${user.address} && tollgate check --strict`, keys);
+    for (const kind of kinds) assert.ok(user.read("tollgate.yaml").includes(`- name: ${kind}\n    kind: ${kind}\n    credentials:`), kind);
+    await user.shell("tollgate init --force", keys);
+    assert.doesNotMatch(user.read("tollgate.yaml"), /llamacpp/, "its usual address is the gateway's own");
+
+    const bases = Object.fromEntries(kinds.map((kind) => [`${kind.toUpperCase().replace("VLLM", "HOSTED_VLLM")}_API_BASE`, `${mock.base}/v1`]));
+    const gateway = await start(user, { ...keys, ...bases, TOLLGATE_APP_KEY: KEY }, ["--no-config"]);
+    const call = async (model, more) => {
+      const answer = await post(user, "/v1/chat/completions", chat(model, more));
+      assert.equal(answer.status, 200, `${model}: ${await answer.text()}`);
+      return answer.headers;
+    };
+    for (const kind of kinds) {
+      const id = `${kind}/${priced[kind] ?? "mock"}`;
+      await call(id);
+      const { price } = await (await fetch(`${user.base}/v1/models/${id}`, { headers: { authorization: `Bearer ${KEY}` } })).json();
+      assert.equal(price?.output > 0, kind in priced, id);
+    }
+    assert.equal((await call("xai/grok-4-0709", { stop: "END", frequency_penalty: 1 })).get("x-gateway-dropped").split(",").sort().join(), "frequency_penalty,stop");
+    assert.equal((await call("moonshot/kimi-k2.6", { temperature: 0.2 })).get("x-gateway-dropped"), "temperature");
+    await gateway.stop();
+  },
+
   async "init writes a closed file with new keys, and no provider's key"(user) {
     const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
       OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
