@@ -5,6 +5,7 @@
 #include "route/providers/dialects/aws_region.h"
 #include "route/settings/rule_conditions.h"
 #include "route/settings/declared.h"
+#include "route/settings/identity.h"
 #include "route/settings/sinks.h"
 
 static const struct config_entry *next_entry(const struct config_entry *entry)
@@ -17,7 +18,7 @@ static const struct config_node *value_of(const struct config_entry *entry)
 	return entry ? entry->value : NULL;
 }
 
-static void check_credential(struct settings_load *load, const struct provider_settings *provider,
+static void check_fixed_key(struct settings_load *load, const struct provider_settings *provider,
 	const struct credential_settings *credential, const struct config_node *node)
 {
 	bool has_key = !config_is_null(config_member(node, "api_key"));
@@ -35,9 +36,18 @@ static void check_credential(struct settings_load *load, const struct provider_s
 			load, node, "access_key_id", "access_key_id is given with api_key (expected one of them)");
 	else if (!aws && credential->access_key_id)
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
+}
+
+static void check_credential(struct settings_load *load, const struct provider_settings *provider,
+	const struct credential_settings *credential, const struct config_node *node)
+{
+	if (credential_renews(credential))
+		settings_check_renewing(load, provider, credential, node);
+	else
+		check_fixed_key(load, provider, credential, node);
 	if (credential->disabled || !aws_region_objection(provider, credential->region))
 		return;
-	if (credential->access_key_id)
+	if (credential_signs(credential))
 		settings_error(load, node, "region",
 			"region is %s, but base_url serves one region (expected %s, or a provider for each region)",
 			credential->region, provider->aws_region);

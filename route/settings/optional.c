@@ -37,7 +37,9 @@ static bool is_set(const struct config_node *node, const char *flag)
 
 static bool is_disabled_credential(const struct config_node *node)
 {
-	return is_set(node, "disabled") && (config_member(node, "api_key") || config_member(node, "access_key_id"));
+	return is_set(node, "disabled") &&
+	       (config_member(node, "api_key") || config_member(node, "access_key_id") ||
+		       config_member(node, "api_key_file") || config_member(node, "identity"));
 }
 
 static void note(struct settings_load *load, const char *what, const char *name, const char *variable)

@@ -5,6 +5,7 @@
 #include "core/config_tree.h"
 #include "route/settings/changes.h"
 #include "route/settings/fields.h"
+#include "route/settings/identity.h"
 #include "route/settings/load.h"
 #include "route/settings/tables.h"
 
@@ -86,6 +87,7 @@ static void fill(struct settings_load *load)
 	schema_read(&load->walk, &settings_schema, load->root, load->root ? load->root : &nothing, load->settings);
 	if (load->walk.memory->failed)
 		return;
+	settings_complete_identities(load);
 	settings_derive(load);
 	settings_complete_otlp(load);
 	if (!load->walk.memory->failed)

@@ -1,6 +1,7 @@
 /* Tables: providers with their credentials, and models with their prices. */
 #include "core/kconfig.h"
 #include "route/settings/catalog.h"
+#include "route/settings/identity.h"
 #include "route/settings/tables.h"
 
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
@@ -37,7 +38,16 @@ static const struct schema_field credential_fields[] = {
 		.expected = EXPECTED_NAME,
 		.fallback = "default",
 		.meaning = "The credential's name, unique within the provider."},
-	ROW_SECRET("api_key", api_key, "The provider's API key. It is required unless AWS keys are given."),
+	ROW_SECRET("api_key", api_key, 
+		"The provider's API key. It is required unless `api_key_file`, `identity` or AWS keys are given."),
+	ROW_TEXT("api_key_file", struct credential_settings, api_key_file,
+		"A file that holds the API key. The gateway reads it again every second."),
+	{.name = "identity",
+		.type = SCHEMA_OBJECT,
+		.offset = offsetof(struct credential_settings, identity),
+		PRESENT(struct credential_settings, identity.given),
+		.object = &identity_schema,
+		.meaning = "Gets short-lived tokens in place of a key, and renews them."},
 	ROW_SECRET("access_key_id", access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
 	ROW_SECRET("secret_access_key", secret_access_key,
 		"Bedrock only: the AWS secret key, required with `access_key_id`."),

@@ -2,9 +2,11 @@
 #ifndef ROUTE_TYPES_PROVIDER_H
 #define ROUTE_TYPES_PROVIDER_H
 
+#include "route/types/identity.h"
 #include "route/types/tenant.h"
 
 struct provider_kind;
+struct token_slot;
 
 struct credential_settings {
 	char *name, *api_key;
@@ -16,7 +18,28 @@ struct credential_settings {
 	unsigned weight;
 	struct limit_settings limits; /* only rpm and tpm */
 	const char *workspace;        /* the owner, which tries this credential first; NULL: shared by all */
+	/* A call gets a copy of a credential that renews itself, with the current token in the key's fields. */
+	char *api_key_file;
+	struct identity_settings identity;
+	struct token_slot *slot; /* where the token is; NULL: the key is fixed, or no gateway runs these settings */
+	char *quota_project;     /* Google's, in such a copy */
 };
+
+static inline bool credential_renews(const struct credential_settings *credential)
+{
+	return credential->api_key_file || credential->identity.given;
+}
+
+static inline bool credential_has_aws_identity(const struct credential_settings *credential)
+{
+	return credential->identity.given && credential->identity.source == SOURCE_AWS;
+}
+
+/* Whether its requests are signed for a region of AWS. */
+static inline bool credential_signs(const struct credential_settings *credential)
+{
+	return credential->access_key_id || credential_has_aws_identity(credential);
+}
 
 enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_REFUSE };
 

@@ -24,7 +24,7 @@ static const char *const unread_sections[] = {"listen", "data_dir", "disk_reserv
 static const char *const unread_fields[] = {"tls", "address", "headers", "allow_ips", "input_schema", "output_schema",
 	"table_file", "guardrails", "alerts", "auto_reload", NULL};
 static const char *const secrets[] = {"master_key", "secret", "secret_sha256", "api_key", "access_key_id",
-	"secret_access_key", "session_token", "organization", NULL};
+	"secret_access_key", "session_token", "organization", "api_key_file", NULL};
 static const char *const tag_maps[] = {"tags", "key_tag", NULL}; /* maps whose keys the operator chooses */
 
 static bool is_among(const struct config_entry *entry, const char *const *names)
@@ -92,11 +92,22 @@ static void fill_in(struct posted *posted, struct config_entry *entry)
 	}
 }
 
+/* A replay signs in nowhere, so any text will do for an identity's variable. `token_url` has to be a URL. */
+static void fill_in_identity(struct posted *posted, struct config_node *identity)
+{
+	take_out(identity, (const char *const[]){"metadata", "basic_auth", "ca", "credentials_json", NULL});
+	for (struct config_entry *entry = identity->first; entry; entry = entry->next)
+		if (entry->value->unset && !is_among(entry, (const char *const[]){"source", NULL}))
+			stand_in(posted, entry, "https://identity.invalid");
+}
+
 static void confine(struct posted *posted, struct config_node *node, bool off)
 {
 	off |= stays_off(posted, node);
 	take_out(node, unread_fields);
 	for (struct config_entry *entry = node->first; entry; entry = entry->next) {
+		if (!off && is_among(entry, (const char *const[]){"identity", NULL}))
+			fill_in_identity(posted, entry->value);
 		if (entry->value->kind != CONFIG_SCALAR && !is_among(entry, tag_maps))
 			confine(posted, entry->value, off);
 		else if (!off)

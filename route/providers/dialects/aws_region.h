@@ -23,7 +23,7 @@ const char *aws_region_objection(const struct provider_settings *provider, const
 static inline const char *aws_region_signing_objection(
 	const struct provider_settings *provider, const struct credential_settings *credential)
 {
-	return credential->access_key_id ? aws_region_objection(provider, credential->region) : NULL;
+	return credential_signs(credential) ? aws_region_objection(provider, credential->region) : NULL;
 }
 
 bool aws_region_has_own_host(const struct provider_settings *provider, const char *region);

@@ -22,7 +22,8 @@ const char *provider_aws_region(const struct provider_settings *provider)
 	for (unsigned i = 0; usual && i < provider->credential_count; i++) {
 		const struct credential_settings *credential = &provider->credentials[i];
 
-		if (!provider->base_url || (!credential->disabled && (credential->region || credential->access_key_id)))
+		if (!provider->base_url ||
+			(!credential->disabled && (credential->region || credential_signs(credential))))
 			return credential->region ? credential->region : usual;
 	}
 	return provider->base_url ? NULL : usual;

@@ -1,0 +1,191 @@
+/* A credential's `identity`: its table, and which fields go with which source. Nothing here reads a file. */
+#include "route/settings/identity.h"
+
+#include "route/providers/kinds/provider_kind.h"
+#include "route/settings/tables.h"
+
+const char *const identity_source_names[] = {"oauth2", "aws", "azure", "google", NULL};
+
+#define ROW(m, says) ROW_TEXT(#m, struct identity_settings, m, says)
+
+static const struct schema_field identity_fields[] = {
+	{.name = "source",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct identity_settings, source),
+		.names = identity_source_names,
+		.required = true,
+		.meaning = "Who issues the tokens."},
+	ROW_BOOL("metadata", struct identity_settings, metadata, "false",
+		"`aws`, `azure`, `google`: whether the instance's metadata service may be asked."),
+	ROW(scope, "`oauth2`, `azure`, `google`: the token's scope. Unset: none, or that of the cloud's models."),
+	{.name = "token_url",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, token_url),
+		.max = 2048,
+		.check = check_url,
+		.expected = EXPECTED_URL,
+		.meaning = "`oauth2`: the token endpoint. It is required."},
+	ROW(client_id, "`oauth2`: required. `azure`: replaces `AZURE_CLIENT_ID`."),
+	{.name = "client_secret",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, client_secret),
+		.min = 1,
+		.max = 4096,
+		.secret = true,
+		.meaning = "`oauth2`: required. `azure`: replaces `AZURE_CLIENT_SECRET`."},
+	ROW_BOOL("basic_auth", struct identity_settings, basic_auth, "false",
+		"`oauth2`: whether the client's id and secret go in an `Authorization` header, and not in the form."),
+	ROW(audience, "`oauth2`: sent as `audience`, which some issuers require."),
+	ROW(tenant_id, "`azure`: replaces `AZURE_TENANT_ID`."),
+	ROW(token_file, "`aws`, `azure`: replaces `AWS_WEB_IDENTITY_TOKEN_FILE` or `AZURE_FEDERATED_TOKEN_FILE`."),
+	ROW(profile, "`aws`: replaces `AWS_PROFILE`. Keys and roles in the environment are then ignored."),
+	ROW(role_arn, "`aws`: a role to assume, with `token_file` or with the credentials that are found."),
+	ROW(external_id, "`aws`: the external id that `role_arn` requires."),
+	ROW(session_name, "`aws`: the session name for `role_arn`. Unset: `tollgate`."),
+	ROW(credentials_file, "`google`: replaces `GOOGLE_APPLICATION_CREDENTIALS`."),
+	{.name = "credentials_json",
+		.type = SCHEMA_ANY,
+		MEMBER(struct identity_settings, credentials_json),
+		.secret = true,
+		.meaning = "`google`: the content of such a file, as a map or as JSON in a string."},
+	{.name = "ca",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, ca),
+		.restricts = true,
+		.min = 1,
+		.max = 4096,
+		SCHEMA_NEEDS(TLS),
+		.meaning = "PEM file of the CA certificates that token endpoints need. Unset: the system's store."},
+};
+const struct schema identity_schema = SCHEMA(identity_fields);
+
+enum {
+	OAUTH2 = 1 << SOURCE_OAUTH2,
+	AWS = 1 << SOURCE_AWS,
+	AZURE = 1 << SOURCE_AZURE,
+	GOOGLE = 1 << SOURCE_GOOGLE,
+};
+
+static const struct field_rule {
+	const char *name;
+	unsigned allowed, required; /* sets of sources */
+	const char *needs, *excludes;
+} rules[] = {
+	{"metadata", .allowed = AWS | AZURE | GOOGLE},
+	{"scope", .allowed = OAUTH2 | AZURE | GOOGLE},
+	{"token_url", .allowed = OAUTH2, .required = OAUTH2},
+	{"client_id", .allowed = OAUTH2 | AZURE, .required = OAUTH2},
+	{"client_secret", .allowed = OAUTH2 | AZURE, .required = OAUTH2},
+	{"basic_auth", .allowed = OAUTH2},
+	{"audience", .allowed = OAUTH2},
+	{"tenant_id", .allowed = AZURE},
+	{"token_file", .allowed = AWS | AZURE, .excludes = "client_secret"},
+	{"profile", .allowed = AWS, .excludes = "token_file"},
+	{"role_arn", .allowed = AWS},
+	{"external_id", .allowed = AWS, .needs = "role_arn", .excludes = "token_file"},
+	{"session_name", .allowed = AWS, .needs = "role_arn"},
+	{"credentials_file", .allowed = GOOGLE},
+	{"credentials_json", .allowed = GOOGLE, .excludes = "credentials_file"},
+};
+
+static bool has(const struct config_node *node, const char *name)
+{
+	return name && !config_is_null(config_member(node, name));
+}
+
+static void check_field(struct settings_load *load, const struct field_rule *rule, enum identity_source source,
+	const struct config_node *node)
+{
+	const char *name = rule->name, *source_name = identity_source_names[source];
+
+	if (!has(node, name)) {
+		if (rule->required >> source & 1)
+			settings_error(load, node, NULL, "\"%s\" is missing (source %s needs it)", name, source_name);
+	} else if (!(rule->allowed >> source & 1)) {
+		settings_error(load, node, name, "source %s has no %s (expected no such field)", source_name, name);
+	} else if (has(node, rule->excludes)) {
+		settings_error(load, node, name, "%s is given with %s (expected one of them)", name, rule->excludes);
+	} else if (rule->needs && !has(node, rule->needs)) {
+		settings_error(load, node, name, "%s has no effect (expected %s beside it)", name, rule->needs);
+	}
+}
+
+/* An unknown source has had its complaint, and reads as the first. */
+static bool has_known_source(const struct identity_settings *identity, const struct config_node *node)
+{
+	const struct config_node *source = config_member(node, "source");
+
+	return source && slice_equal(source->text, slice_of_string(identity_source_names[identity->source]));
+}
+
+static void check_identity(struct settings_load *load, const struct provider_settings *provider,
+	const struct identity_settings *identity, const struct config_node *node)
+{
+	if (!has_known_source(identity, node))
+		return;
+	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+		check_field(load, &rules[i], identity->source, node);
+	if (identity->source == SOURCE_AWS && !(provider->kind->credential_fields & CREDENTIAL_AWS))
+		settings_error(load, node, "source", "source aws belongs to bedrock (expected another for kind %s)",
+			provider->kind->name);
+}
+
+/* AWS keys may stand beside an identity only to assume its role. */
+static void check_aws_keys(
+	struct settings_load *load, const struct identity_settings *identity, const struct config_node *node)
+{
+	static const char *const names[] = {"access_key_id", "secret_access_key", "session_token"};
+	bool assumes = identity->role_arn && !identity->token_file && !identity->profile;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (!has(node, names[i]))
+			continue;
+		if (!assumes)
+			settings_error(load, node, names[i],
+				"%s is not used (expected no AWS keys, or an identity that assumes role_arn with them)",
+				names[i]);
+		else if (!has(node, names[0]) || !has(node, names[1]))
+			settings_error(load, node, NULL, "\"%s\" is missing (AWS keys come in pairs)",
+				names[has(node, names[0])]);
+		return;
+	}
+}
+
+void settings_check_renewing(struct settings_load *load, const struct provider_settings *provider,
+	const struct credential_settings *credential, const struct config_node *node)
+{
+	const char *own = credential->identity.given ? "identity" : "api_key_file";
+
+	if (has(node, "api_key"))
+		settings_error(load, node, own, "%s is given with api_key (expected one of them)", own);
+	else if (credential->identity.given && credential->api_key_file)
+		settings_error(load, node, own, "identity is given with api_key_file (expected one of them)");
+	check_aws_keys(load, &credential->identity, node);
+	if (credential->identity.given)
+		check_identity(load, provider, &credential->identity, config_member(node, "identity"));
+}
+
+static void take_aws_region(struct settings_load *load, struct credential_settings *credential, const char *variable)
+{
+	const struct config_source *source = load->source;
+	struct slice region = slice_of_string(source->lookup ? source->lookup(source->lookup_context, variable) : NULL);
+
+	if (credential->region || !region.size)
+		return;
+	if (check_name(region))
+		credential->region = config_copy(load->walk.memory, region);
+	else
+		settings_warning(load, NULL, NULL, "%s is ignored: it is not the name of a region", variable);
+}
+
+void settings_complete_identities(struct settings_load *load)
+{
+	for (unsigned i = 0; i < load->settings->provider_count; i++) {
+		struct provider_settings *provider = &load->settings->providers[i];
+
+		if (!provider->credential_count || !credential_has_aws_identity(provider->credentials))
+			continue;
+		take_aws_region(load, provider->credentials, "AWS_REGION");
+		take_aws_region(load, provider->credentials, "AWS_DEFAULT_REGION");
+	}
+}

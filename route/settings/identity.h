@@ -1,0 +1,17 @@
+/* The settings of credentials that renew themselves: `identity` and `api_key_file`. */
+#ifndef ROUTE_SETTINGS_IDENTITY_H
+#define ROUTE_SETTINGS_IDENTITY_H
+
+#include "route/settings/load.h"
+
+extern const struct schema identity_schema;
+extern const char *const identity_source_names[];
+
+/* Gives a provider's first credential the region of AWS's variables, if it has an AWS identity and no region. */
+void settings_complete_identities(struct settings_load *load);
+
+/* Checks a credential for which credential_renews() holds. */
+void settings_check_renewing(struct settings_load *load, const struct provider_settings *provider,
+	const struct credential_settings *credential, const struct config_node *node);
+
+#endif

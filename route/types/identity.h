@@ -1,0 +1,22 @@
+/* How a credential gets tokens that expire, in place of a fixed key. */
+#ifndef ROUTE_TYPES_IDENTITY_H
+#define ROUTE_TYPES_IDENTITY_H
+
+#include <stdbool.h>
+
+enum identity_source { SOURCE_OAUTH2, SOURCE_AWS, SOURCE_AZURE, SOURCE_GOOGLE, SOURCE_COUNT };
+
+/* A text that is NULL comes from the source's environment variables and files, or is not needed. */
+struct identity_settings {
+	bool given;
+	bool metadata; /* the instance's metadata service may be asked */
+	bool basic_auth;
+	enum identity_source source;
+	char *scope, *ca;
+	char *token_url, *audience;
+	char *tenant_id, *client_id, *client_secret, *token_file;
+	char *profile, *role_arn, *external_id, *session_name;
+	char *credentials_file, *credentials_json;
+};
+
+#endif
