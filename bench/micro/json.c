@@ -1,9 +1,8 @@
-/* JSON: a request's view with what the gateway reads of it, the edits on its way to the provider, and an event's scan.
- */
+/* JSON: a request's view with what the gateway reads of it, the edits on its way to the provider, and an event's shape. */
 #include "bench/micro/micro.h"
 
+#include "proto/json/shape.h"
 #include "proto/llm/openai/openai.h"
-#include "proto/llm/openai/scan.h"
 
 enum { SMALL_BYTES = 1500, LARGE_BYTES = 200 * 1000, DOCUMENT_MAX_BYTES = 1 << 20 };
 
@@ -94,16 +93,23 @@ static void *open_event(void)
 	return open_document(micro_event());
 }
 
-static void run_scan(void *state, uint64_t times)
+static void run_shape(void *state, uint64_t times)
 {
-	struct iovec iov[OPENAI_SCAN_PIECES];
 	struct document *d = state;
-	struct openai_scan scan;
-	size_t size;
+	char memory[JSON_SHAPE_BYTES_MAX];
+	struct json_shape shape = {.bytes = memory, .capacity = sizeof(memory)};
+	json_ref values[] = {JSON_NONE, JSON_NONE, JSON_NONE}, choice;
+	struct json_filling filling;
+	struct json_error error;
 
+	micro_expect(json_parse(d->json, d->bytes, &error) == 0, "parsing an event");
+	choice = json_first(d->json, json_member(d->json, 0, SLICE("choices")));
+	values[0] = json_member(d->json, json_member(d->json, choice, SLICE("delta")), SLICE("content"));
+	values[1] = json_member(d->json, 0, SLICE("obfuscation"));
+	micro_expect(json_shape_take(&shape, d->json, values, NULL), "taking an event's shape");
 	while (times--) {
-		micro_expect(openai_scan_chunk(d->bytes, &scan), "scanning an event");
-		micro_use(iov + openai_scan_edit(&scan, d->bytes, upstream_model, true, iov, &size));
+		micro_expect(json_shape_match(&shape, d->bytes, &filling), "matching an event");
+		micro_use(&filling);
 	}
 }
 
@@ -111,6 +117,6 @@ const struct micro micro_json[] = {
 	{"json-1.5k", "view of a request of 1.5 kB", open_small, run_view, close_document, 1, NULL},
 	{"json-200k", "view of a request of 200 kB", open_large, run_view, close_document, 1, NULL},
 	{"edits", "edits of a request with a view", open_small, run_edits, close_document, 1, NULL},
-	{"event", "scan and edit of an event", open_event, run_scan, close_document, 1, NULL},
+	{"event", "match of an event with the one before", open_event, run_shape, close_document, 1, NULL},
 	{.name = NULL},
 };

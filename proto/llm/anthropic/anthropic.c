@@ -160,5 +160,6 @@ const struct chat_dialect chat_anthropic = {
 	.read_answer = anthropic_read_answer,
 	.write_answer = anthropic_write_answer,
 	.read_event = anthropic_read_event,
+	.find_delta = anthropic_find_delta,
 	.write_event = anthropic_write_event,
 };

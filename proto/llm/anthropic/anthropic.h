@@ -52,6 +52,7 @@ int anthropic_write_request(
 int anthropic_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int anthropic_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
+bool anthropic_find_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta);
 void anthropic_write_event(
 	struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame, struct text *out);
 

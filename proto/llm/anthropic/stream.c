@@ -130,6 +130,29 @@ int anthropic_read_event(struct chat_reader *reader, const struct json_parser *p
 	return 0;
 }
 
+bool anthropic_find_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta)
+{
+	json_ref object = json_member(p, 0, SLICE("delta"));
+	struct slice type = chat_member_text(p, object, SLICE("type")), key;
+
+	if (!slice_equal(chat_member_text(p, 0, SLICE("type")), SLICE("content_block_delta")))
+		return false;
+	if (slice_equal(type, SLICE("text_delta"))) {
+		delta->kind = CHAT_EVENT_TEXT;
+		key = SLICE("text");
+	} else if (slice_equal(type, SLICE("thinking_delta"))) {
+		delta->kind = CHAT_EVENT_THINKING;
+		key = SLICE("thinking");
+	} else if (slice_equal(type, SLICE("input_json_delta")) && reader->in_tool && reader->arguments_seen) {
+		delta->kind = CHAT_EVENT_ARGUMENTS;
+		key = SLICE("partial_json");
+	} else {
+		return false;
+	}
+	delta->text = json_member(p, object, key);
+	return json_is(p, delta->text, JSON_STRING);
+}
+
 /* ---- writing ------------------------------------------------------------------------------------------------ */
 
 static void open_event(struct text *out, const char *name)

@@ -137,6 +137,18 @@ struct chat_reader {
 	struct chat_reader_choice choices[CHAT_CHOICES_MAX]; /* where the dialect has several */
 };
 
+/*
+ * An event that says nothing but one piece of text. If the next event differs only in that text, which is not empty,
+ * and in its number, then reading it emits one event of this kind and changes nothing else.
+ */
+struct chat_delta {
+	enum chat_event_kind kind;
+	uint32_t choice;
+	json_ref text;           /* a string */
+	json_ref sequence;       /* the event's number, for reader->sequence; JSON_NONE: it has none */
+	struct nesting *nesting; /* must be given each byte of the text; NULL: none */
+};
+
 /* What a reader needs to emit the events of one choice. */
 struct chat_telling {
 	const struct json_parser *p;

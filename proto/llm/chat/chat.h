@@ -180,6 +180,8 @@ struct chat_dialect {
 	int (*write_answer)(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 	/* 0; -EPROTO: no event of this dialect. What is unknown is passed over. */
 	int (*read_event)(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
+	/* Whether the event that was just read is a plain delta. It sets only the members that apply. NULL: none is. */
+	bool (*find_delta)(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta);
 	void (*write_event)(struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame,
 		struct text *out);
 	/* Bytes that writing the event may take beside its own; NULL: none worth counting. */

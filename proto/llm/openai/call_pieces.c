@@ -278,6 +278,23 @@ int call_pieces_take(const struct chat_telling *telling, json_ref delta)
 	return err;
 }
 
+bool call_pieces_find_delta(const struct chat_telling *telling, json_ref element, struct chat_delta *delta)
+{
+	const struct chat_reader_choice *choice = &telling->reader->choices[telling->choice];
+	const struct json_parser *json = telling->p;
+	struct pieced_call *call = choice->last_call;
+	struct piece piece;
+
+	if (!call || call != choice->current_call || !call->told || !call->has_arguments ||
+		json_next(json, element) != JSON_NONE || read_piece(json, element, &piece) < 0 || piece.id.size ||
+		piece.name.size || find_call(choice, &piece) != call)
+		return false;
+	delta->kind = CHAT_EVENT_ARGUMENTS;
+	delta->text = json_member(json, json_member(json, element, SLICE("function")), SLICE("arguments"));
+	delta->nesting = &call->nesting;
+	return json_is(json, delta->text, JSON_STRING);
+}
+
 int call_pieces_complete(const struct chat_telling *telling)
 {
 	struct chat_reader_choice *choice = &telling->reader->choices[telling->choice];

@@ -14,6 +14,10 @@
 /* Reads the `tool_calls` of a delta, if any. Also returns -ENOTSUP for a custom tool, which has no function. */
 int call_pieces_take(const struct chat_telling *telling, json_ref delta);
 
+/* Whether `element`, the first of the `tool_calls` just read, did nothing but continue the arguments of the last call.
+ */
+bool call_pieces_find_delta(const struct chat_telling *telling, json_ref element, struct chat_delta *delta);
+
 /* Call when the choice has ended: emits all that waits, and then the finish. */
 int call_pieces_finish(const struct chat_telling *telling, enum chat_finish finish);
 int call_pieces_complete(const struct chat_telling *telling); /* the same, without the finish */

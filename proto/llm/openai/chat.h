@@ -53,6 +53,7 @@ int chat_openai_write_request(
 int chat_openai_read_answer(const struct json_parser *p, struct chat *chat, struct chat_answer *answer);
 int chat_openai_write_answer(const struct chat_answer *answer, const struct chat_frame *frame, struct text *body);
 int chat_openai_read_event(struct chat_reader *reader, const struct json_parser *p, struct chat_sink *sink);
+bool chat_openai_find_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta);
 void chat_openai_write_event(
 	struct chat_writer *writer, const struct chat_event *event, const struct chat_frame *frame, struct text *out);
 

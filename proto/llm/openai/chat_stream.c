@@ -216,6 +216,68 @@ int chat_openai_read_event(struct chat_reader *reader, const struct json_parser 
 	return err;
 }
 
+/* ---- plain deltas ------------------------------------------------------------------------------------------- */
+
+static bool says_nothing(const struct json_parser *p, json_ref value)
+{
+	return value == JSON_NONE || slice_equal(json_raw(p, value), SLICE("\"\""));
+}
+
+/* The one text of a delta, if all others are absent or empty. */
+static bool find_text(const struct json_parser *p, const struct delta *members, struct chat_delta *delta)
+{
+	const struct {
+		json_ref value;
+		enum chat_event_kind kind;
+	} texts[] = {{members->content, CHAT_EVENT_TEXT}, {members->refusal, CHAT_EVENT_REFUSAL},
+		{members->reasoning_content != JSON_NONE ? members->reasoning_content : members->reasoning,
+			CHAT_EVENT_THINKING}};
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		if (says_nothing(p, texts[i].value))
+			continue;
+		if (delta->text != JSON_NONE)
+			return false;
+		delta->text = texts[i].value;
+		delta->kind = texts[i].kind;
+	}
+	return true;
+}
+
+static bool find_in_choice(const struct chat_telling *t, json_ref choice, bool calls, struct chat_delta *delta)
+{
+	json_ref object = json_member(t->p, choice, SLICE("delta"));
+	const struct delta members = find_members(t->p, object);
+
+	if (members.details != JSON_NONE || members.annotations != JSON_NONE || members.images != JSON_NONE ||
+		t->reader->marks || !find_text(t->p, &members, delta))
+		return false;
+	if (calls || members.calls != JSON_NONE)
+		return delta->text == JSON_NONE && members.calls != JSON_NONE &&
+		       call_pieces_find_delta(t, members.calls, delta);
+	if (object == JSON_NONE && t->reader->passing) { /* the Completions API */
+		delta->text = json_member(t->p, choice, SLICE("text"));
+		delta->kind = CHAT_EVENT_TEXT;
+	}
+	return json_is(t->p, delta->text, JSON_STRING);
+}
+
+bool chat_openai_find_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta)
+{
+	struct chat_choices choices;
+	struct api_chunk chunk;
+	json_ref choice;
+
+	if (openai_read_chunk(p, &chunk) < 0 || chunk.usage.present || chunk.finish_reason.size)
+		return false;
+	choices = chat_choices_of(p, chunk.choices, reader->passing || reader->asked > 1);
+	choice = chat_next_choice(p, &choices);
+	if (choice == JSON_NONE || json_count(p, chunk.choices) != 1)
+		return false;
+	delta->choice = choices.number;
+	return find_in_choice(&(struct chat_telling){p, NULL, reader, choices.number}, choice, chunk.calls, delta);
+}
+
 /* ---- writing ------------------------------------------------------------------------------------------------ */
 
 static void open_chunk(const struct chat_writer *w, const struct chat_frame *frame, struct text *out)
@@ -400,5 +462,6 @@ const struct chat_dialect chat_openai = {
 	.read_answer = chat_openai_read_answer,
 	.write_answer = chat_openai_write_answer,
 	.read_event = chat_openai_read_event,
+	.find_delta = chat_openai_find_delta,
 	.write_event = chat_openai_write_event,
 };

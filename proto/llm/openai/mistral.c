@@ -122,5 +122,6 @@ const struct chat_dialect chat_mistral = {
 	.read_answer = chat_openai_read_answer,
 	.write_answer = chat_openai_write_answer,
 	.read_event = chat_openai_read_event,
+	.find_delta = chat_openai_find_delta,
 	.write_event = chat_openai_write_event,
 };

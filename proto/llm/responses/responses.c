@@ -303,6 +303,22 @@ int responses_read_event(struct chat_reader *reader, const struct json_parser *p
 	return 0;
 }
 
+static bool find_delta(struct chat_reader *reader, const struct json_parser *p, struct chat_delta *delta)
+{
+	struct slice type = chat_member_text(p, 0, SLICE("type"));
+
+	for (size_t i = 0; i < sizeof(deltas) / sizeof(deltas[0]); i++) {
+		if (!slice_equal(type, slice_of_string(deltas[i].type)))
+			continue;
+		delta->kind = deltas[i].kind;
+		delta->text = json_member(p, 0, SLICE("delta"));
+		delta->sequence = json_member(p, 0, SLICE("sequence_number"));
+		return json_is(p, delta->text, JSON_STRING) && !json_is(p, delta->sequence, JSON_STRING) &&
+		       (delta->kind != CHAT_EVENT_ARGUMENTS || reader->arguments_seen);
+	}
+	return false;
+}
+
 const struct chat_dialect chat_responses = {
 	.name = "responses",
 	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_FILES | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA,
@@ -311,6 +327,7 @@ const struct chat_dialect chat_responses = {
 	.read_answer = responses_read_answer,
 	.write_answer = responses_write_answer,
 	.read_event = responses_read_event,
+	.find_delta = find_delta,
 	.write_event = responses_write_event,
 	.event_room = responses_event_room,
 };

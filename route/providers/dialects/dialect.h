@@ -10,7 +10,6 @@
 #include "proto/llm/chat/embeddings.h"
 #include "proto/llm/chat/usage_items.h"
 #include "proto/llm/openai/openai.h"
-#include "proto/llm/openai/scan.h"
 #include "route/providers/dialects/api_error.h"
 #include "route/providers/dialects/apis.h"
 #include "route/types/model.h"
@@ -70,8 +69,6 @@ struct dialect {
 	int (*read_items)(const struct json_parser *p, struct arena *arena, struct usage_items *items);
 	/* NULL: streams are read by chat->read_event, also where they stay as they are, and edited by edit_event. */
 	int (*read_chunk)(const struct json_parser *p, struct api_chunk *chunk);
-	/* Reads the usual event without a view; what it does not take goes to read_chunk. */
-	bool (*scan_chunk)(struct slice document, struct openai_scan *scan);
 	void (*edit_event)(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
 	struct slice (*event_name)(const struct json_parser *p);
 	void (*read_error)(const struct json_parser *p, struct provider_error *error);
@@ -97,8 +94,7 @@ extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic
 /* The members that all dialects share whose providers answer as OpenAI does. */
 #define DIALECT_SPEAKS_OPENAI                                                                                          \
 	.chat = &chat_openai, .edit_request = openai_edit_request, .read_answer = openai_read_answer,                  \
-	.read_chunk = openai_read_chunk, .scan_chunk = openai_scan_chunk, .read_error = openai_read_error,             \
-	.end_marker = {"[DONE]", 6}
+	.read_chunk = openai_read_chunk, .read_error = openai_read_error, .end_marker = {"[DONE]", 6}
 
 /* OpenAI's paths, in groups, for `paths`. */
 #define DIALECT_CHAT_PATHS [API_CHAT_COMPLETIONS] = "/chat/completions"

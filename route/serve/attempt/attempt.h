@@ -13,6 +13,7 @@
 #include "proto/http/client.h"
 #include "proto/http/sse.h"
 #include "proto/json/arena.h"
+#include "proto/json/shape.h"
 #include "route/serve/attempt/shard.h"
 #include "route/serve/attempt/payload.h"
 #include "route/serve/attempt/usage.h"
@@ -75,11 +76,29 @@ struct collected {
 	size_t before_bytes;
 };
 
+enum { DELTA_PIECES_MAX = 4 };
+
+/* The delta that the next event is expected to repeat: see deltas.c. */
+struct repeated_delta {
+	bool open;             /* false: the rest says nothing, but for the shape's memory and the count */
+	uint32_t unused_count; /* deltas since the last one that was repeated */
+	struct chat_delta delta;
+	struct json_shape shape;
+	/* Where it passes untranslated: */
+	uint64_t frame_bytes; /* what counts as output beside the text of a chunk */
+	struct delta_piece {
+		uint16_t begin, end; /* in the shape; both 0: the model's name */
+	} pieces[DELTA_PIECES_MAX];
+	uint8_t piece_count, lead_size;
+	char lead[62];
+};
+
 struct attempt_stream {
 	struct sse_parser sse;
 	struct event_stream messages; /* replaces `sse` for binary event streams */
 	struct chat_reader reader;
 	struct chat_writer writer;
+	struct repeated_delta run;
 	struct text written;        /* memory for translated events: the shard's scratch, until one needs more */
 	struct held_member *report; /* members that wait for the next chunk: see reports.c */
 	struct text held;           /* opening events held until the first content, or the end of audio */

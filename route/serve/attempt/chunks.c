@@ -1,6 +1,6 @@
 /*
- * Chunks of OpenAI's dialect that pass to a client of the same. The usual one is scanned without a view; the others are
- * parsed and edited. Tool calls that clients would misread are taken out, and follow in chunks of the gateway's own.
+ * Chunks of OpenAI's dialect that pass to a client of the same. They are parsed and edited. Tool calls that clients
+ * would misread are taken out, and follow in chunks of the gateway's own.
  */
 #include "route/serve/attempt/internal.h"
 
@@ -30,25 +30,6 @@ int events_parse(struct attempt *attempt, struct slice *data)
 	return parse(attempt, *data);
 }
 
-static void forward_scanned(struct attempt *attempt, struct slice data, const struct openai_scan *scan)
-{
-	struct iovec pieces[OPENAI_SCAN_PIECES];
-	struct event_out event = {.lead = SLICE("data: "), .pieces = pieces, .content = scan->output_bytes > 0};
-	size_t size;
-
-	attempt->output_bytes += scan->output_bytes;
-	attempt->stream.reader.text_seen |= scan->has_text;
-	event.count =
-		openai_scan_edit(scan, data, attempt->model_json, attempt->payload->asked.include_usage, pieces, &size);
-	sink_event(attempt, &event);
-}
-
-/* A metered stream may be ended by a chunk of the gateway's own, which has to have the others' id. */
-static bool needs_id(const struct attempt *attempt)
-{
-	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
-}
-
 static int take_usage(struct attempt *attempt, const struct api_chunk *chunk)
 {
 	chat_openai_take_usage(&attempt->stream.reader, attempt->payload->json, chunk);
@@ -68,7 +49,7 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 	stream->reader.text_seen |= chunk->has_text;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
 	if (!stream->writer.id_size &&
-		(needs_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report))
+		(chunks_need_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report))
 		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
 	if (!chunk->empty && chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
 		stream->usage_sent = true;
@@ -112,6 +93,7 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 {
 	const struct payload *payload = attempt->payload;
 	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->pieces, .content = chunk->content};
+	bool repeatable = chunk->content && !without_calls && !attempt->stream.report;
 	struct json_edits edits;
 	struct slice members;
 	size_t size;
@@ -133,6 +115,8 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 	}
 	event.count = json_edited(&edits, json_document(payload->json), attempt->pieces, &size);
 	sink_event(attempt, &event);
+	if (repeatable && !(chunk->calls && attempt->stream.calls_verbatim))
+		deltas_remember(attempt, &event, chunk->output_bytes);
 }
 
 /* Forwards a chunk that has pieces of tool calls, or a finish reason. */
@@ -153,7 +137,7 @@ static void forward_followed(struct attempt *attempt, const struct api_chunk *ch
 	}
 }
 
-static void forward_parsed(struct attempt *attempt, struct slice data)
+void chunks_forward(struct attempt *attempt, struct slice data)
 {
 	const struct payload *payload = attempt->payload;
 	struct api_chunk chunk;
@@ -180,14 +164,4 @@ static void forward_parsed(struct attempt *attempt, struct slice data)
 		forward_edited(attempt, &chunk, false);
 	else if (!chunk.usage_only)
 		reports_forward(attempt, chunk.choices);
-}
-
-void chunks_forward(struct attempt *attempt, struct slice data)
-{
-	struct openai_scan scan;
-
-	if (!needs_id(attempt) && !attempt->stream.report && attempt->candidate->dialect->scan_chunk(data, &scan))
-		forward_scanned(attempt, data, &scan);
-	else
-		forward_parsed(attempt, data);
 }

@@ -1,6 +1,6 @@
 /*
  * A provider's stream, event by event. OpenAI's chunks pass with edits (chunks.c); events of named or foreign dialects
- * are taken apart (translate.c).
+ * are taken apart (translate.c). Neither parses an event that repeats the one before (deltas.c).
  */
 #include "route/serve/attempt/internal.h"
 
@@ -39,6 +39,7 @@ void events_begin(struct attempt *attempt)
 	stream->writer.kept.bytes_max = stream->sse.event_max;
 	stream->held = text_over(NULL, 0);
 	stream->report = NULL;
+	stream->run = (struct repeated_delta){.open = false};
 	stream->called = stream->finished = 0;
 	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
 }
@@ -105,10 +106,14 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 	if (!name.size || lead.full)
 		return;
 	event = (struct event_out){text_slice(&lead), attempt->pieces, edit_named(attempt, data, read), read->content};
-	if (!read->ended)
-		sink_event(attempt, &event);
-	else if (events_check_content(attempt))
-		events_end_with(attempt, sink_copy_event(attempt, &event));
+	if (read->ended) {
+		if (events_check_content(attempt))
+			events_end_with(attempt, sink_copy_event(attempt, &event));
+		return;
+	}
+	sink_event(attempt, &event);
+	if (read->content)
+		deltas_remember(attempt, &event, 0);
 }
 
 /*
@@ -134,6 +139,8 @@ static void forward_read(struct attempt *attempt, struct slice data)
 		events_end(attempt);
 	else if (!attempt->translates)
 		forward_named(attempt, data, &read);
+	else if (read.content)
+		deltas_remember(attempt, NULL, 0);
 }
 
 /* ---- framing ---- */
@@ -153,7 +160,7 @@ static void forward(struct attempt *attempt, struct slice data)
 		join_lines(attempt->stream.sse.joined.data, data.size);
 	while (data.size && (data.data[data.size - 1] == ' ' || data.data[data.size - 1] == '\t'))
 		data.size--;
-	if (!data.size)
+	if (!data.size || deltas_repeat(attempt, data))
 		return;
 	if (attempt->payload->form)
 		transcript_event(attempt, data);

@@ -130,6 +130,8 @@ struct translated {
 	json_ref error;       /* the provider's own; the caller begins it as JSON_NONE, and the rest as zeros */
 };
 int translate_event(struct attempt *attempt, struct translated *event); /* the view holds its data */
+int translate_delta(
+	struct attempt *attempt, const struct chat_event *delta, struct translated *event); /* without one */
 /* Reads a passthrough chunk's tool calls and finish. They replace the chunk's own if reader.calls_repaired. */
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
 int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
@@ -150,6 +152,18 @@ struct chat_writer events_writer_behind(const struct attempt *attempt, struct ar
 /* reports.c: a chunk that says nothing of the answer. The view holds it. */
 void reports_forward(struct attempt *attempt, json_ref choices);
 void reports_add_held(struct attempt *attempt, struct json_edits *edits); /* to the answer's first chunk, in the view */
+
+/* deltas.c: events that repeat the one before. */
+/* For the event in the view, once it is forwarded. `sent` is NULL for a translated one; `output_bytes` are a chunk's.
+ */
+void deltas_remember(struct attempt *attempt, const struct event_out *sent, uint64_t output_bytes);
+bool deltas_repeat(struct attempt *attempt, struct slice data); /* false: it must be parsed */
+
+/* A metered stream may be ended by a chunk of the gateway's own, which has to have the others' id. */
+static inline bool chunks_need_id(const struct attempt *attempt)
+{
+	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
+}
 
 /* chunks.c: OpenAI's chunks that pass. */
 int events_parse(struct attempt *attempt, struct slice *data); /* for any event; a repair moves *data */

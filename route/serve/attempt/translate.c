@@ -269,6 +269,18 @@ int translate_event(struct attempt *attempt, struct translated *event)
 	return end_reading(&translation, err);
 }
 
+int translate_delta(struct attempt *attempt, const struct chat_event *delta, struct translated *event)
+{
+	struct attempt_stream *stream = &attempt->stream;
+	struct translation translation;
+
+	begin_reading(&translation, attempt, event);
+	on_event(&translation.sink, delta);
+	if (!attempt->translates)
+		stream->writer.kept.sequence = stream->reader.sequence;
+	return end_reading(&translation, 0);
+}
+
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event)
 {
 	const struct json_parser *json = attempt->payload->json;

@@ -1,0 +1,302 @@
+/* A delta that repeats the one before is not parsed, and nobody can tell: drawn streams go both ways. */
+#include "route/serve/attempt/tests/models.h"
+
+enum { STREAMS = 150, EVENTS_MAX = 80, EVENT_BYTES = 2048, HEARD_BYTES = 1 << 18 };
+
+/* In a template, $ stands for a text, # for the event's number, ~ for padding and ^ for spaces. */
+#define OPENAI(choice)                                                                                                 \
+	"{\"id\":\"c1\",\"created\":1,\"model\":\"up\",\"choices\":[{" choice "}],\"usage\":null,\"obfuscation\":\"~\"}"
+#define SAYS(delta) OPENAI("\"index\":0,\"delta\":{" delta "},\"finish_reason\":null")
+#define CALLS(index, members) SAYS("\"tool_calls\":[{\"index\":" index "," members "}]")
+#define OPENS(index, name)                                                                                             \
+	CALLS(index,                                                                                                   \
+		"\"id\":\"k" index "\",\"type\":\"function\",\"function\":{\"name\":\"" name "\",\"arguments\":\"\"}")
+#define ARGUMENTS "\"function\":{\"arguments\":\"$\"}"
+#define CLAUDE(type, members) "{\"type\":\"" type "\"," members "^}"
+#define BLOCK(index, block) CLAUDE("content_block_start", "\"index\":" index ",\"content_block\":{" block "}")
+#define PIECE(index, type, key)                                                                                        \
+	CLAUDE("content_block_delta", "\"index\":" index ",\"delta\":{\"type\":\"" type "\",\"" key "\":\"$\"}")
+#define RESPONSE(type, members) "{\"type\":\"response." type "\",\"sequence_number\":#," members "}"
+
+struct provider {
+	const struct dialect *dialect;
+	const char *opening, *closing[3];
+	const char *events[24];
+};
+
+static const struct provider openai = {&dialect_openai, SAYS("\"role\":\"assistant\",\"content\":\"\""),
+	{OPENAI("\"index\":0,\"delta\":{},\"finish_reason\":\"stop\""), "{\"choices\":[]," USAGE "}", "[DONE]"},
+	{SAYS("\"content\":\"$\""), SAYS("\"content\":\"$\",\"refusal\":null,\"reasoning_content\":\"\""),
+		SAYS("\"content\":\"\",\"reasoning\":\"$\""), SAYS("\"reasoning_content\":\"\",\"reasoning\":\"$\""),
+		SAYS("\"content\":\"$\",\"reasoning_content\":\"so\""), SAYS("\"refusal\":\"$\",\"other\":\"x\""),
+		SAYS("\"content\":\"$\",\"content\":\"\""), OPENAI("\"index\":1,\"delta\":{\"content\":\"$\"}"),
+		OPENAI("\"index\":0,\"text\":\"$\""),
+		OPENAI("\"delta\":{\"content\":\"$\"}},{\"delta\":{\"content\":\"b\"}"),
+		"{\"usage\":null, \"choices\":[{\"delta\":{\"content\":\"$\"}}],\"model\":\"up\" ^}",
+		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}],\"p\":\"~\",\"usage\":null^}",
+		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}],\"citations\":[\"https://a.example/\"]}",
+		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}]," USAGE "}",
+		"{\"choices\":[],\"prompt_filter_results\":[{\"a\":1}]}", OPENS("0", "read"), OPENS("0", "read"),
+		OPENS("1", "write"), CALLS("0", ARGUMENTS), CALLS("0", ARGUMENTS), CALLS("1", ARGUMENTS),
+		CALLS("0", "\"id\":\"k0\"," ARGUMENTS)}};
+
+static const struct provider anthropic = {&dialect_anthropic,
+	CLAUDE("message_start", "\"message\":{\"id\":\"m1\",\"model\":\"up\",\"usage\":{\"input_tokens\":10}}"),
+	{CLAUDE("message_delta", "\"delta\":{\"stop_reason\":\"end_turn\"},\"usage\":{\"output_tokens\":5}"),
+		"{\"type\":\"message_stop\"}"},
+	{PIECE("0", "text_delta", "text"), PIECE("0", "thinking_delta", "thinking"),
+		PIECE("0", "signature_delta", "signature"), PIECE("1", "input_json_delta", "partial_json"),
+		PIECE("1", "input_json_delta", "partial_json"), BLOCK("0", "\"type\":\"text\",\"text\":\"$\""),
+		BLOCK("1", "\"type\":\"tool_use\",\"id\":\"k\",\"name\":\"read\",\"input\":{}"),
+		CLAUDE("content_block_stop", "\"index\":1"), "{\"type\":\"ping\"}"}};
+
+static const struct provider responses = {&dialect_responses,
+	RESPONSE("created", "\"response\":{\"id\":\"r1\",\"model\":\"up\"}"),
+	{RESPONSE("completed",
+		"\"response\":{\"status\":\"completed\",\"usage\":{\"input_tokens\":10,\"output_tokens\":5}}")},
+	{RESPONSE("output_text.delta", "\"output_index\":0,\"delta\":\"$\",\"logprobs\":[],\"obfuscation\":\"~\""),
+		"{\"type\":\"response.reasoning_summary_text.delta\",\"delta\":\"$\",\"sequence_number\":#^}",
+		"{\"type\":\"response.refusal.delta\",\"delta\":\"$\",\"sequence_number\":\"#\"}",
+		RESPONSE("function_call_arguments.delta", "\"delta\":\"$\""),
+		RESPONSE("output_item.added",
+			"\"item\":{\"type\":\"function_call\",\"call_id\":\"k\",\"name\":\"read\"}"),
+		RESPONSE("output_item.done", "\"item\":{\"type\":\"function_call\",\"arguments\":\"{}\"}")}};
+
+static struct rand dice;
+static struct payload payload;
+static char events[EVENTS_MAX][EVENT_BYTES];
+static unsigned event_count;
+static struct text heard;
+
+/* ---- drawing a stream ---- */
+
+static void draw_text(struct text *event)
+{
+	static const char *const usual[] = {"word", " and", "Grüße", "\\n", "\\\"", "\\\\", "\\u00e9", "{", "}", "[1]",
+		"{\\\"a\\\":1}", " ", "null", "", "\\ud83d\\ude00", "\\ud83d"};
+	static const char *const wrong[] = {"\\x", "\xff", "\t", "\",\"error\":\"it broke", "\""};
+
+	for (uint64_t left = 1 + rand_below(&dice, 2); left; left--)
+		text_string(event, usual[rand_below(&dice, COUNT(usual))]);
+	if (rand_below(&dice, 300) == 0)
+		text_string(event, wrong[rand_below(&dice, COUNT(wrong))]);
+}
+
+static void add_event(const char *template)
+{
+	struct text event = text_over(events[event_count], EVENT_BYTES);
+
+	text_literal(&event, "data: ");
+	for (const char *at = template; *at; at++) {
+		if (*at == '$')
+			draw_text(&event);
+		else if (*at == '#')
+			text_u64(&event, event_count);
+		else if (*at == '~' || *at == '^')
+			text_add(&event, slice_of(*at == '~' ? "abcdefgh" : "        ", rand_below(&dice, 9)));
+		else
+			text_char(&event, *at);
+	}
+	text_add(&event, slice_of("\n\n", sizeof("\n\n")));
+	event_count++;
+}
+
+/* The second call is told at once only if the first one's arguments are known to have ended. */
+static void add_two_calls(void)
+{
+	add_event(OPENS("0", "read"));
+	add_event(CALLS("0", "\"function\":{\"arguments\":\"{\"}"));
+	add_event(CALLS("0", ARGUMENTS));
+	add_event(CALLS("0", "\"function\":{\"arguments\":\"}\"}"));
+	add_event(OPENS("1", "write"));
+	add_event(CALLS("1", ARGUMENTS));
+}
+
+static void draw_stream(const struct provider *provider)
+{
+	size_t kinds = 0;
+
+	while (provider->events[kinds])
+		kinds++;
+	event_count = 0;
+	add_event(provider->opening);
+	if (provider == &openai && rand_below(&dice, 3) == 0)
+		add_two_calls();
+	for (unsigned run = 0; run < 9; run++) {
+		const char *template = provider->events[rand_below(&dice, kinds)];
+
+		for (uint64_t left = strchr(template, '$') ? 1 + rand_below(&dice, 6) : 1; left; left--)
+			add_event(template);
+	}
+	if (rand_below(&dice, 4) == 0) /* it breaks off */
+		return;
+	for (size_t i = 0; i < COUNT(provider->closing) && provider->closing[i]; i++)
+		add_event(provider->closing[i]);
+}
+
+/* ---- hearing it ---- */
+
+static bool on_commit(struct attempt *attempt)
+{
+	(void)attempt;
+	text_literal(&heard, "<commit>");
+	return true;
+}
+
+static void on_bytes(struct attempt *attempt, struct slice bytes)
+{
+	(void)attempt;
+	text_add(&heard, bytes);
+}
+
+static void on_summarize(struct attempt *attempt, struct text *json)
+{
+	text_u64(json, attempt->output_bytes);
+}
+
+static bool on_may_go_on(struct attempt *attempt)
+{
+	return attempt->output_bytes < 2 * attempt->options.meter_from_bytes;
+}
+
+static void on_served(struct attempt *attempt)
+{
+	text_add(&heard, attempt->answer.last);
+}
+
+static void on_failed(struct attempt *attempt)
+{
+	text_add(&heard, events_error(&payload, attempt, failure_error(&attempt->failure)));
+}
+
+static struct candidate candidate_for(const struct provider *provider)
+{
+	const struct snapshot *snapshot = payload.request->snapshot;
+	const struct model_settings *model = model_index_find(snapshot->model_index, SLICE("solo"));
+	const struct deployment_view *deployments = snapshot->deployments;
+	const struct deployment_option *option =
+		&deployments->options[deployments->first_option[deployment_view_slot(deployments, model)]];
+
+	return (struct candidate){.model = model,
+		.option = option,
+		.deployment = option->deployment,
+		.provider = option->provider,
+		.credential = option->credential,
+		.dialect = provider->dialect,
+		.last_resort = true};
+}
+
+/* Returns how many events were not parsed. */
+static unsigned hear_stream(const struct provider *provider, struct attempt_options options, bool may_repeat)
+{
+	static const struct attempt_sink sink = {.commit = on_commit,
+		.bytes = on_bytes,
+		.summarize = on_summarize,
+		.may_go_on = on_may_go_on,
+		.served = on_served,
+		.failed = on_failed};
+	const struct candidate candidate = candidate_for(provider);
+	static struct attempt attempt;
+	unsigned repeated = 0;
+
+	options.sink = &sink;
+	upstream_count = 0;
+	payload.attempts = NULL;
+	attempt_init(&attempt, &models.attempts, &payload, &candidate, &options);
+	assert_int_equal(attempt_admit(&attempt), VERDICT_CHOSEN);
+	assert_true(attempt_start(&attempt));
+	provider_head(0, 200, "text/event-stream");
+	for (unsigned i = 0; i < event_count && attempt_is_running(&attempt); i++) {
+		uint64_t generation = json_generation(payload.json);
+
+		attempt.stream.run.open &= may_repeat;
+		provider_sends(0, events[i]);
+		repeated += json_generation(payload.json) == generation && !strstr(events[i], "[DONE]");
+		text_char(&heard, '<');
+		text_u64(&heard, attempt.output_bytes);
+		text_char(&heard, ' ');
+		text_u64(&heard, attempt.usage.completion_tokens);
+		text_add(&heard, slice_of(attempt.finish_reason, attempt.finish_reason_size));
+		text_char(&heard, '>');
+	}
+	if (upstreams[0].http)
+		provider_ends(0);
+	text_add(&heard, text_slice(&attempt.recovery.said));
+	text_char(&heard, '\0');
+	assert_false(heard.full);
+	return repeated;
+}
+
+static void read_payload(const char *path, const char *body)
+{
+	struct request *request = client_connect(path, "free", "", body);
+	struct api_error refusal;
+
+	payload = (struct payload){.request = request,
+		.json = calls.worker.json,
+		.api = request->route->subject,
+		.body = request->http->body,
+		.complete_ns = request_now_ns(request)};
+	request->dialect = dialect_of_api(payload.api);
+	assert_true(payload_read(&payload, &refusal));
+}
+
+static void compare(const struct provider *provider, const char *path, const char *body)
+{
+	static char parsed[HEARD_BYTES], repeated[HEARD_BYTES];
+	unsigned repeated_count = 0;
+
+	for (uint64_t seed = 1; seed <= STREAMS; seed++) {
+		const struct attempt_options options = {.meter_from_bytes = seed % 5 ? 0 : seed,
+			.answer_count = 1,
+			.recoverable = seed % 7 == 0 && strstr(body, "messages")};
+
+		rand_seed(&dice, seed);
+		draw_stream(provider);
+		read_payload(path, body);
+		heard = text_over(parsed, HEARD_BYTES);
+		assert_int_equal(hear_stream(provider, options, false), 0);
+		heard = text_over(repeated, HEARD_BYTES);
+		repeated_count += hear_stream(provider, options, true);
+		if (strcmp(parsed, repeated) != 0)
+			print_error("seed %llu, %s from %s\n", (unsigned long long)seed, path, provider->dialect->name);
+		assert_string_equal(repeated, parsed);
+	}
+	assert_true(repeated_count > STREAMS);
+}
+
+static void compare_for_all_clients(const struct provider *provider)
+{
+	compare(provider, "/v1/chat/completions", STREAM("any"));
+	compare(provider, "/v1/chat/completions",
+		CHAT_WITH("any", ",\"stream\":true,\"stream_options\":{\"include_usage\":true}"));
+	compare(provider, "/v1/messages", CHAT_WITH("any", ",\"stream\":true,\"max_tokens\":50"));
+	compare(provider, "/v1/responses", "{\"model\":\"any\",\"input\":\"Hi\",\"stream\":true}");
+}
+
+SPEC(chunks_are_the_same_parsed_or_repeated)
+{
+	compare_for_all_clients(&openai);
+	compare(&openai, "/v1/completions", "{\"model\":\"any\",\"prompt\":\"Hi\",\"stream\":true}");
+}
+
+SPEC(events_of_messages_are_the_same_parsed_or_repeated)
+{
+	compare_for_all_clients(&anthropic);
+}
+
+SPEC(events_of_responses_are_the_same_parsed_or_repeated)
+{
+	compare_for_all_clients(&responses);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(chunks_are_the_same_parsed_or_repeated),
+		TEST(events_of_messages_are_the_same_parsed_or_repeated),
+		TEST(events_of_responses_are_the_same_parsed_or_repeated),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
