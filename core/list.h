@@ -44,6 +44,18 @@ static inline void list_remove(struct list *member)
 	list_init(member);
 }
 
+/* Moves all members of `from` to the end of `head`. */
+static inline void list_append_all(struct list *head, struct list *from)
+{
+	if (list_empty(from))
+		return;
+	from->next->prev = head->prev;
+	head->prev->next = from->next;
+	from->prev->next = head;
+	head->prev = from->prev;
+	list_init(from);
+}
+
 /* Unlinks and returns the first member, or NULL. */
 static inline struct list *list_take_first(struct list *head)
 {

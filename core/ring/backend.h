@@ -43,7 +43,7 @@ struct ring_backend {
 	void (*close_socket)(struct ring *ring, int socket, bool reset);
 };
 
-extern const struct ring_backend uring_backend;
+extern const struct ring_backend uring_backend, epoll_backend;
 
 struct ring {
 	const struct ring_backend *backend;
@@ -106,6 +106,11 @@ static inline unsigned ring_end_finished(struct ring *ring)
 
 /* The SO_LINGER value with which a close resets the connection. */
 extern const struct linger ring_linger_reset;
+
+/* ring.c. As ring_open(), without a second choice. */
+int ring_open_backend(struct ring **ring, const struct ring_backend *backend, const struct ring_options *options,
+	char *why, size_t why_bytes);
+void ring_explain(const struct ring_backend *backend, int error, char *why, size_t why_bytes);
 
 /* buffers.c */
 int ring_make_buffers(struct ring *ring);

@@ -21,7 +21,7 @@ enum { FEATURE_COUNT = sizeof(feature_names) / sizeof(feature_names[0]) };
 static uint32_t feature_bit(struct slice name)
 {
 	if (slice_equal(name, SLICE("all")))
-		return UINT32_MAX;
+		return ~(uint32_t)RING_IO_URING;
 	for (unsigned i = 0; i < FEATURE_COUNT; i++)
 		if (slice_equal(name, slice_of_string(feature_names[i].name)))
 			return feature_names[i].bit;

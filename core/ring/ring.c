@@ -30,11 +30,19 @@ static void free_ring(struct ring *ring)
 	free(ring);
 }
 
-static int open_backend(struct ring **out, const struct ring_backend *backend, const struct ring_options *options,
+void ring_explain(const struct ring_backend *backend, int error, char *why, size_t why_bytes)
+{
+	const char *cure = backend->explain ? backend->explain(error) : NULL;
+
+	if (error == -EMFILE)
+		cure = "too many open files: raise RLIMIT_NOFILE";
+	snprintf(why, why_bytes, "%s: %s", backend->name, cure ? cure : strerror(-error));
+}
+
+int ring_open_backend(struct ring **out, const struct ring_backend *backend, const struct ring_options *options,
 	char *why, size_t why_bytes)
 {
 	struct ring *ring = calloc(1, backend->bytes);
-	const char *cure = NULL;
 	int rc = ring ? open_parts(ring, options) : -ENOMEM;
 
 	if (rc == 0) {
@@ -44,12 +52,9 @@ static int open_backend(struct ring **out, const struct ring_backend *backend, c
 			*out = ring;
 			return 0;
 		}
-		cure = backend->explain ? backend->explain(rc) : NULL;
 		backend->close(ring);
 	}
-	if (rc == -EMFILE)
-		cure = "too many open files: raise RLIMIT_NOFILE";
-	snprintf(why, why_bytes, "%s: %s", backend->name, cure ? cure : strerror(-rc));
+	ring_explain(backend, rc, why, why_bytes);
 	if (ring)
 		free_ring(ring);
 	return rc;
@@ -60,7 +65,14 @@ int ring_open(struct ring **ring, const struct ring_options *options, char *why,
 	assert((options->buffer_count & (options->buffer_count - 1)) == 0);
 	assert(options->buffer_count > 0);
 	assert(options->buffer_count <= 32768);
-	return open_backend(ring, &uring_backend, options, why, why_bytes);
+	if (!(options->without & RING_IO_URING)) {
+		int rc = ring_open_backend(ring, &uring_backend, options, why, why_bytes);
+
+		/* Other errors are a lack of memory or descriptors, which should not change the backend of one ring. */
+		if (rc != -ENOSYS && rc != -EPERM && rc != -EACCES && rc != -EINVAL)
+			return rc;
+	}
+	return ring_open_backend(ring, &epoll_backend, options, why, why_bytes);
 }
 
 int ring_enable(struct ring *ring)

@@ -1,7 +1,7 @@
 /*
- * One thread's completion queue: sockets and wake-ups. Two implementations are chosen at link time: uring.c (Linux
- * io_uring) and the simulation's. A ring belongs to the thread that runs ring_turn(); only ring_wake() is called from
- * others.
+ * One thread's completion queue: sockets and wake-ups. ring_open() chooses between two backends, io_uring and epoll.
+ * The simulation has a third implementation, which is chosen at link time. A ring belongs to the thread that runs
+ * ring_turn(); only ring_wake() is called from others.
  *
  * An operation is a `struct op` embedded in its owner. From the call that starts it until its last callback the kernel
  * owns the op and the memory it names; the owner outlives that. Callbacks run from ring_turn(), never from inside a
@@ -53,24 +53,32 @@ struct op {
 			const struct sockaddr *address;
 			socklen_t address_bytes;
 		} connect;
+		struct op_send {
+			const struct iovec *iov; /* the parts that are left */
+			unsigned count;
+			size_t offset_bytes, sent_bytes; /* of the first of them, and of all */
+		} send;
 	};
 };
 
-enum ring_feature {                   /* newer than Linux 6.1; each can be masked, and has a path without it */
+/* Each can be masked, and has a path without it. */
+enum ring_feature {
 	RING_NO_SQARRAY = 1 << 0,     /* 6.6: submissions need no index array */
 	RING_SOCKET_OPTIONS = 1 << 1, /* 6.7: socket options are set through the ring */
 	RING_RECEIVE_LIMIT = 1 << 2,  /* 6.17: a multishot receive ends after RING_RECEIVE_BYTES */
 	RING_NO_IOWAIT = 1 << 3,      /* 6.15: a thread that waits in its ring counts as idle */
+	RING_IO_URING = 1 << 4,       /* 6.1: without it the ring runs on epoll, and has none of the others */
 };
 
 struct ring_options {
 	uint32_t entry_count;  /* submission queue; a power of two */
 	uint32_t buffer_count; /* receive buffers; a power of two, <= 32768 */
 	uint32_t buffer_bytes; /* capacity of each */
+	uint32_t stock_max;    /* buffers that the kernel may fill in one turn; 0: all */
 	uint32_t without;      /* mask of enum ring_feature */
 };
 
-/* Translates a list such as "no_sqarray,socket_options" (or "all") to a mask; -EINVAL for an unknown name. */
+/* Translates a list such as "no_sqarray,socket_options" (or "all" but RING_IO_URING) to a mask, or -EINVAL. */
 int ring_features_parse(const char *list, uint32_t *mask);
 
 /* Their names as "a,b", as many as fit, with a NUL. */
@@ -79,9 +87,17 @@ void ring_features_name(uint32_t features, char *text, size_t text_bytes);
 /* What the running kernel offers less what was masked. */
 uint32_t ring_features(const struct ring *ring);
 
+static inline const char *ring_backend_name(uint32_t features)
+{
+	return features & RING_IO_URING ? "io_uring" : "epoll";
+}
+
+/* 0 if this process can use io_uring. Otherwise -errno, and `why` tells a person the reason and the cure. */
+int ring_try_io_uring(char *why, size_t why_bytes);
+
 /*
  * Opens a ring, disabled: the thread that will run it calls ring_enable() first. On failure `why` tells a person what
- * is wrong and what cures it.
+ * is wrong and what cures it. The ring runs on epoll if RING_IO_URING is masked, or if the host lacks or forbids it.
  */
 int ring_open(struct ring **ring, const struct ring_options *options, char *why, size_t why_bytes);
 int ring_enable(struct ring *ring);
@@ -155,7 +171,10 @@ void ring_shutdown(struct ring *ring, int socket, int how);
 /* Ends an operation early: its callback comes with -ECANCELED, or with what it had become by then. */
 void ring_cancel(struct ring *ring, struct op *op);
 
-/* Closes a socket that has no operation in flight; with `reset` the peer sees a RST and what was unsent is dropped. */
+/*
+ * Closes a socket that has no operation in flight; with `reset` the peer sees a RST and what was unsent is dropped.
+ * While the ring is open, a socket that it has received from or sent to must be closed this way.
+ */
 void ring_close_socket(struct ring *ring, int socket, bool reset);
 
 /* Counters since start, for metrics and benchmarks. */

@@ -32,7 +32,7 @@ struct uring {
 	struct ring ring;
 	struct io_uring queue;
 	struct io_uring_buf_ring *buffer_ring;
-	uint32_t stock, stock_wanted; /* with the kernel: see uring_buffers.c */
+	uint32_t stock, stock_wanted, stock_max; /* with the kernel: see uring_buffers.c */
 	uint32_t calm_turns;
 	bool stock_ran_dry;
 	uint32_t enter_flags;

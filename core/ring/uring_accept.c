@@ -46,7 +46,8 @@ static void on_slot_done(struct op *op, int result, uint32_t flags, struct buffe
 		a->peer = &slot->address;
 		a->op.done(&a->op, result, OP_MORE, NULL);
 		a->peer = NULL;
-	} else if (result != -ECONNABORTED) { /* that was the client's doing, and is over */
+	} else if (result != -ECONNABORTED && result != -EAGAIN) {
+		/* Not for a client that gave up, nor because a process on epoll made the listener non-blocking. */
 		stop_accepting(ring, a, result);
 	}
 	if (!a->stopping)

@@ -11,11 +11,11 @@ enum { STOCK_LEAST = 64, STOCK_CALM_TURNS = 1024 };
 
 static void adapt_stock(struct uring *uring)
 {
-	uint32_t least = uring->ring.buffer_count < STOCK_LEAST ? uring->ring.buffer_count : STOCK_LEAST;
+	uint32_t least = uring->stock_max < STOCK_LEAST ? uring->stock_max : STOCK_LEAST;
 
 	if (uring->stock_ran_dry) {
-		uring->stock_wanted = uring->stock_wanted < uring->ring.buffer_count / 2 ? 2 * uring->stock_wanted
-											 : uring->ring.buffer_count;
+		uring->stock_wanted =
+			uring->stock_wanted < uring->stock_max / 2 ? 2 * uring->stock_wanted : uring->stock_max;
 		uring->calm_turns = 0;
 		uring->stock_ran_dry = false;
 	} else if (++uring->calm_turns >= STOCK_CALM_TURNS) {

@@ -18,8 +18,8 @@ static int probe_features(struct uring *uring, uint32_t without, unsigned setup_
 	enum { FEAT_NO_IOWAIT = 1 << 17 };
 
 	if (!probe)
-		return -ENOSYS;
-	uring->ring.features = 0;
+		return -EPERM; /* the kernel has made the ring, so a filter denies io_uring_register */
+	uring->ring.features = RING_IO_URING;
 	if (setup_flags & IORING_SETUP_NO_SQARRAY)
 		uring->ring.features |= RING_NO_SQARRAY;
 	if (io_uring_opcode_supported(probe, OPCODE_AFTER_SOCKET_OPTIONS))
@@ -56,10 +56,12 @@ const char *uring_explain(int error)
 		int error;
 		const char *text;
 	} causes[] = {
-		{-ENOSYS, "this kernel has no io_uring; Linux 6.1 or newer is needed"},
-		{-EPERM, "io_uring is forbidden here: check the sysctl kernel.io_uring_disabled, or the container's "
-			 "seccomp profile"},
-		{-EINVAL, "this kernel's io_uring is too old; Linux 6.1 or newer is needed"},
+		{-ENOSYS,
+			"io_uring is missing here: use Linux 6.1 or newer, with no emulator or seccomp profile that hides it"},
+		{-EPERM, "io_uring is forbidden here: set the sysctl kernel.io_uring_disabled to 0, or use a seccomp "
+			 "profile that allows io_uring_setup, io_uring_enter and io_uring_register"},
+		{-EACCES, "io_uring is forbidden here: allow it in the SELinux or AppArmor policy"},
+		{-EINVAL, "this kernel's io_uring is too old: use Linux 6.1 or newer"},
 		{-ENOMEM, "no memory may be locked for io_uring: raise RLIMIT_MEMLOCK (LimitMEMLOCK=infinity, or the "
 			  "container's memlock=-1)"},
 	};
@@ -77,6 +79,7 @@ int uring_open(struct ring *ring, const struct ring_options *options)
 	int rc = open_queue(uring, options, &params);
 
 	uring->completion_event = -1;
+	uring->stock_max = options->stock_max ? options->stock_max : ring->buffer_count;
 	list_init(&uring->shutdowns);
 	if (rc < 0) {
 		uring->queue.ring_fd = -1;

@@ -41,7 +41,7 @@ int ring_open(struct ring **out, const struct ring_options *options, char *why, 
 	ring->entry_count = options->entry_count;
 	ring->buffer_count = options->buffer_count;
 	ring->buffer_bytes = options->buffer_bytes;
-	ring->features = (RING_NO_SQARRAY | RING_SOCKET_OPTIONS) & ~options->without;
+	ring->features = (RING_IO_URING | RING_NO_SQARRAY | RING_SOCKET_OPTIONS) & ~options->without;
 	list_init(&ring->link);
 	list_init(&ring->ready);
 	list_init(&ring->starved);

@@ -392,7 +392,7 @@ static void feature_names_are_read(void **state)
 
 	(void)state;
 	assert_int_equal(ring_features_parse("all", &mask), 0);
-	assert_int_equal(mask, UINT32_MAX);
+	assert_int_equal(mask, ~(uint32_t)RING_IO_URING);
 	assert_int_equal(ring_features_parse("socket_options,no_sqarray", &mask), 0);
 	assert_int_equal(mask, RING_SOCKET_OPTIONS | RING_NO_SQARRAY);
 	assert_int_equal(ring_features_parse("no_such", &mask), -EINVAL);

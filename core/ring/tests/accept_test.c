@@ -2,7 +2,7 @@
  * again. */
 #include "core/kconfig.h"
 #include "core/tests/turns.h"
-#include "core/ring/ring.h"
+#include "core/ring/tests/backends.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -57,7 +57,7 @@ static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer
 static int set_up(void **state)
 {
 	static struct world w;
-	struct ring_options options = {.entry_count = 8, .buffer_count = 64, .buffer_bytes = 2048};
+	struct ring_options options = {.entry_count = 8, .buffer_count = 64, .buffer_bytes = 2048, .without = masked};
 	struct sockaddr_in any = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	socklen_t bytes = sizeof(w.address);
 	char why[256] = "";
@@ -199,7 +199,7 @@ static void test_address_in_use(void **state)
 	assert_true(w->listener >= 0);
 }
 
-int main(void)
+static int run(const char *name)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_each_peer_is_told_once, set_up, tear_down),
@@ -209,5 +209,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_address_in_use, set_up, tear_down),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests_name(name, tests, NULL, NULL);
+}
+
+int main(void)
+{
+	return on_each_backend(run);
 }

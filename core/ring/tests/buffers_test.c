@@ -3,7 +3,7 @@
  * few; and how many of them one socket takes in a turn.
  */
 #include "core/tests/turns.h"
-#include "core/ring/ring.h"
+#include "core/ring/tests/backends.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -91,7 +91,8 @@ static void turn_until_heard(struct world *w, const unsigned *count, unsigned wa
 static int set_up(void **state)
 {
 	static struct world w;
-	struct ring_options options = {.entry_count = 512, .buffer_count = BUFFERS, .buffer_bytes = BUFFER_BYTES};
+	struct ring_options options = {
+		.entry_count = 512, .buffer_count = BUFFERS, .buffer_bytes = BUFFER_BYTES, .without = masked};
 	struct rlimit files = {4096, 4096};
 	char why[256] = "";
 
@@ -180,7 +181,7 @@ static void test_a_turn_takes_so_much_of_a_socket(void **state)
 	struct world *w = *state;
 	uint64_t now_ns;
 
-	if (!(ring_features(w->ring) & RING_RECEIVE_LIMIT))
+	if (!masked && !(ring_features(w->ring) & RING_RECEIVE_LIMIT))
 		skip();
 	open_receivers(w, 1, ring_receive);
 	flood(w);
@@ -207,7 +208,7 @@ static void test_gently_one_buffer_a_turn(void **state)
 	assert_false(w->receivers[0].op.gentle);
 }
 
-int main(void)
+static int run(const char *name)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_burst_takes_every_buffer, set_up, tear_down),
@@ -216,5 +217,10 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_gently_one_buffer_a_turn, set_up, tear_down),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests_name(name, tests, NULL, NULL);
+}
+
+int main(void)
+{
+	return on_each_backend(run);
 }

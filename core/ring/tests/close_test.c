@@ -2,7 +2,7 @@
  * Shutting and closing on a real ring: a descriptor's number is the next socket's as soon as it is closed, and whatever
  * was asked of the old one must not meet the new one.
  */
-#include "core/ring/ring.h"
+#include "core/ring/tests/backends.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -17,7 +17,7 @@ enum { ROUNDS = 4000, TURNS_MAX = 1000000 };
 
 static int set_up(void **state)
 {
-	struct ring_options options = {.entry_count = 64, .buffer_count = 8, .buffer_bytes = 2048};
+	struct ring_options options = {.entry_count = 64, .buffer_count = 8, .buffer_bytes = 2048, .without = masked};
 	struct ring *ring;
 	char why[256] = "";
 
@@ -109,12 +109,17 @@ static void test_a_shut_socket_still_receives(void **state)
 	close(ends[1]);
 }
 
-int main(void)
+static int run(const char *name)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_new_socket_is_not_shut_by_an_old_shutdown, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_a_shut_socket_still_receives, set_up, tear_down),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests_name(name, tests, NULL, NULL);
+}
+
+int main(void)
+{
+	return on_each_backend(run);
 }

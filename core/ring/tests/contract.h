@@ -1,7 +1,7 @@
 /*
  * What ring.h promises, as checks over a pair of connected sockets of one ring. The same table runs on io_uring
- * (uring_test.c) and in the simulated world (ring_sim_test.c); each brings what opens a ring and an address to
- * listen on.
+ * and epoll (contract_test.c) and in the simulated world (ring_sim_test.c); each brings what opens a ring and an
+ * address to listen on.
  */
 #ifndef CORE_RING_TESTS_CONTRACT_H
 #define CORE_RING_TESTS_CONTRACT_H
@@ -368,6 +368,27 @@ static void half_closed_still_receives(void **state)
 	free(bytes);
 }
 
+/* The last bytes and the end arrive before the receiver looks, so nothing wakes it a second time. */
+static void end_follows_the_last_bytes(void **state)
+{
+	struct pair p;
+	char byte = pattern(0);
+	struct iovec iov = {.iov_base = &byte, .iov_len = 1};
+
+	(void)state;
+	open_pair(&p);
+	ring_send(p.ring, &p.send.op, p.connected, &iov, 1);
+	turn_until(&p, p.send.ends);
+	ring_close_socket(p.ring, p.connected, false);
+	p.connected = -1;
+	turn(&p, 0);
+	ring_receive(p.ring, &p.receive.op, p.accepted);
+	turn_until(&p, p.receive.ends);
+	assert_int_equal(p.receive.bytes, 1);
+	assert_int_equal(p.receive.result, 0);
+	close_pair(&p);
+}
+
 static void connect_is_cancelled_or_made(void **state)
 {
 	struct pair p = {.accepted = -1, .connected = -1};
@@ -439,6 +460,7 @@ static inline int run_contract(const char *name)
 		CONTRACT(reset_ends_receive_and_send),
 		CONTRACT(close_with_unread_bytes_resets),
 		CONTRACT(half_closed_still_receives),
+		CONTRACT(end_follows_the_last_bytes),
 		CONTRACT(connect_is_cancelled_or_made),
 		CONTRACT(turn_ends_at_its_time_or_when_woken),
 	};

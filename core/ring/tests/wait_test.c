@@ -1,4 +1,5 @@
-/* An idle ring is not in iowait, and still wakes for everything: with the kernel's flag for that, and without it. */
+/* An idle ring is not in iowait, and still wakes for everything: with the kernel's flag for that, without it, and on
+ * epoll. */
 #include "core/clock.h"
 #include "core/shard.h"
 
@@ -19,7 +20,7 @@ enum {
 	TIMEOUT_S = 60,
 };
 
-static uint32_t with_all_features = 0, with_no_feature = UINT32_MAX;
+static uint32_t with_all_features = 0, with_no_feature = ~(uint32_t)RING_IO_URING, on_epoll = RING_IO_URING;
 static uint64_t seed;
 static sem_t woken;
 
@@ -156,6 +157,7 @@ int main(void)
 		cmocka_unit_test_prestate(test_idle_rings_are_not_in_iowait, &with_no_feature),
 		cmocka_unit_test_prestate(test_threads_timers_rings_and_sockets_wake_a_ring, &with_all_features),
 		cmocka_unit_test_prestate(test_threads_timers_rings_and_sockets_wake_a_ring, &with_no_feature),
+		cmocka_unit_test_prestate(test_threads_timers_rings_and_sockets_wake_a_ring, &on_epoll),
 	};
 
 	seed = getenv("SEED") ? strtoull(getenv("SEED"), NULL, 10) : 1;

@@ -1,4 +1,5 @@
-/* The ring's contract on io_uring and loopback sockets. */
+/* The ring's contract on io_uring and on epoll, over loopback sockets. */
+#include "core/ring/tests/backends.h"
 #include "core/ring/tests/contract.h"
 
 #include <sys/socket.h>
@@ -15,12 +16,15 @@ void contract_begin(unsigned round)
 
 void contract_open(struct pair *pair)
 {
-	const struct ring_options options = {
-		.entry_count = 8, .buffer_count = CONTRACT_BUFFERS, .buffer_bytes = CONTRACT_BUFFER_BYTES};
+	const struct ring_options options = {.entry_count = 8,
+		.buffer_count = CONTRACT_BUFFERS,
+		.buffer_bytes = CONTRACT_BUFFER_BYTES,
+		.without = masked};
 	char why[256] = "";
 
 	if (ring_open(&pair->ring, &options, why, sizeof(why)) < 0)
 		fail_msg("%s", why);
+	assert_int_equal(ring_features(pair->ring) & RING_IO_URING, masked ^ RING_IO_URING);
 	assert_int_equal(ring_enable(pair->ring), 0);
 	*(struct sockaddr_in *)&pair->address =
 		(struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -43,5 +47,5 @@ int contract_listen(struct pair *pair)
 
 int main(void)
 {
-	return run_contract("ring_uring");
+	return on_each_backend(run_contract);
 }
