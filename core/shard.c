@@ -21,6 +21,7 @@ static void on_stop_letter(struct letter *letter)
 
 int shard_open(struct shard *shard, const struct shard_options *options, char *why, size_t why_bytes)
 {
+	struct ring_options ring = options->ring;
 	int rc;
 
 	memset(shard, 0, sizeof(*shard));
@@ -30,13 +31,16 @@ int shard_open(struct shard *shard, const struct shard_options *options, char *w
 	shard->on_start = options->on_start;
 	shard->user = options->user;
 	shard->stop_letter.open = on_stop_letter;
-	rc = ring_open(&shard->ring, &options->ring, why, why_bytes);
+	shard->memory_shift = options->memory_shift;
+	ring.stock_max = ring.buffer_count >> shard->memory_shift;
+	rc = ring_open(&shard->ring, &ring, why, why_bytes);
 	if (rc < 0)
 		return rc;
 	shard->now_ns = clock_monotonic_ns();
 	read_wall(shard);
 	timers_init(&shard->timers, shard->now_ns);
-	arena_pool_init(&shard->arenas, options->arena_blocks_kept);
+	arena_pool_init(&shard->arenas, options->arena_blocks_kept >> shard->memory_shift);
+	shard->arenas.large.kept_max_bytes >>= shard->memory_shift;
 	rand_seed(&shard->rand, options->seed);
 	mailbox_init(&shard->mailbox);
 	list_init(&shard->turn_end);
@@ -51,11 +55,7 @@ static void run_turn_end(struct shard *shard)
 	if (list_empty(&shard->turn_end))
 		return;
 	list_init(&hooks);
-	hooks.next = shard->turn_end.next;
-	hooks.prev = shard->turn_end.prev;
-	hooks.next->prev = &hooks;
-	hooks.prev->next = &hooks;
-	list_init(&shard->turn_end);
+	list_append_all(&hooks, &shard->turn_end);
 	for (struct list *link; (link = list_take_first(&hooks));) {
 		struct turn_hook *hook = container_of(link, struct turn_hook, link);
 
@@ -76,7 +76,7 @@ void shard_turn(struct shard *shard, uint64_t until_ns)
 
 	mailbox_awake(&shard->mailbox);
 	if (rc < 0) {
-		fprintf(stderr, "tollgate: %s: io_uring_enter: %s\n", shard->name, strerror(-rc));
+		fprintf(stderr, "tollgate: %s: waiting for I/O: %s\n", shard->name, strerror(-rc));
 		abort(); /* nothing on this shard can go on without its ring */
 	}
 	if (shard->now_ns - shard->wall_read_ns >= NS_PER_S)

@@ -50,7 +50,8 @@ struct shard {
 	uint64_t wall_offset_ns; /* wall = monotonic + offset; read once a second */
 	uint64_t wall_read_ns;
 	unsigned index;
-	int cpu; /* pinned there; -1: not pinned */
+	unsigned memory_shift; /* as in the options */
+	int cpu;               /* pinned there; -1: not pinned */
 	bool stopping;
 	const char *name;                      /* thread name, static */
 	void (*on_start)(struct shard *shard); /* in the shard's thread, before its first turn */
@@ -67,6 +68,7 @@ struct shard_options {
 	uint64_t seed;
 	struct ring_options ring;
 	uint32_t arena_blocks_kept;
+	unsigned memory_shift; /* how often the shard's pools, caches and default bounds are halved: see cgroup.h */
 	void (*on_start)(struct shard *shard);
 	void *user;
 };

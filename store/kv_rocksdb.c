@@ -17,6 +17,7 @@
 #include "store/disk.h"
 #include "store/kv_flushes.h"
 #include "store/kv_log.h"
+#include "core/cgroup.h"
 #include "store/kv_mark.h"
 #include "store/schema.h"
 
@@ -34,6 +35,9 @@ enum kv_sizes {
 	OPEN_FILES_MAX = 256,
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
 };
+
+/* Under a lower memory limit, the cache and the write buffers shrink with it. */
+#define AMPLE_MEMORY_BYTES (UINT64_C(2) << 30)
 
 struct kv {
 	rocksdb_t *db; /* NULL: opening it again failed */
@@ -60,12 +64,12 @@ struct kv_walk {
 };
 
 /* A table's index has megabytes. If it does not fit one shard of the cache, each read loads it again. */
-static rocksdb_cache_t *make_cache(void)
+static rocksdb_cache_t *make_cache(size_t bytes)
 {
 	rocksdb_lru_cache_options_t *options = rocksdb_lru_cache_options_create();
 	rocksdb_cache_t *cache;
 
-	rocksdb_lru_cache_options_set_capacity(options, CACHE_BYTES);
+	rocksdb_lru_cache_options_set_capacity(options, bytes);
 	rocksdb_lru_cache_options_set_num_shard_bits(options, CACHE_SHARD_BITS);
 	cache = rocksdb_cache_create_lru_opts(options);
 	rocksdb_lru_cache_options_destroy(options);
@@ -76,12 +80,13 @@ static rocksdb_options_t *make_options(void)
 {
 	rocksdb_options_t *options = rocksdb_options_create();
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-	rocksdb_cache_t *cache = make_cache();
+	unsigned shift = cgroup_memory_shift(cgroup_read(""), AMPLE_MEMORY_BYTES);
+	rocksdb_cache_t *cache = make_cache(CACHE_BYTES >> shift);
 	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, 100000, 10);
 
 	rocksdb_options_set_create_if_missing(options, 1);
 	rocksdb_options_set_create_missing_column_families(options, 1);
-	rocksdb_options_set_write_buffer_size(options, WRITE_BUFFER_BYTES);
+	rocksdb_options_set_write_buffer_size(options, WRITE_BUFFER_BYTES >> shift);
 	rocksdb_options_set_max_total_wal_size(options, WAL_BYTES_MAX);
 	/* All families flush together, so only the newest log is needed. The mark would not show a gap in an older one. */
 	rocksdb_options_set_atomic_flush(options, 1);

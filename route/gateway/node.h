@@ -28,6 +28,7 @@ struct node_options {
 	size_t journal_bytes; /* of each shard */
 	struct ring_options ring;
 	uint32_t arena_blocks_kept;
+	unsigned memory_shift; /* of each shard: see struct shard_options */
 	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
 	int log_fd;                   /* -1: no log */
 	/* In the shard's thread, once for each shard that was started. */

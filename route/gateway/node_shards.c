@@ -92,6 +92,7 @@ int node_start_shard(struct node *node, unsigned index, int cpu, char *why, size
 		.cpu = cpu,
 		.ring = node->options.ring,
 		.arena_blocks_kept = node->options.arena_blocks_kept,
+		.memory_shift = node->options.memory_shift,
 		.on_start = on_start};
 	int rc;
 

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "proto/http/server_relay.h"
+#include "route/content/cache/shard.h"
 #include "route/control/snapshot/tls.h"
 #include "route/gateway/service.h"
 #include "route/metering/quota/quota.h"
@@ -247,6 +248,7 @@ static int open_parts(struct gateway_shard *gs, const struct settings *settings,
 	call_shard_init(&gs->calls);
 	if (model_shard_init(&gs->models, &gs->calls) < 0)
 		return say_why(why, why_bytes, "out of memory for requests", -ENOMEM);
+	cache_memory_shrink(&gs->models.cache->storage.memory, gs->shard->memory_shift);
 	gs->calls.worker.json = json_parser_open(settings->http.max_body_bytes + JSON_DOCUMENT_SLACK_BYTES);
 	if (!gs->calls.worker.json)
 		return say_why(why, why_bytes, "cannot open the JSON parser", -ENOMEM);

@@ -36,7 +36,8 @@ struct http_settings {
 	uint32_t max_head_bytes, max_headers;
 	uint64_t max_body_bytes;
 	uint32_t max_json_values;
-	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip; /* of a shard */
+	/* Of a shard. 0: not set. */
+	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip;
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns, keepalive_ns;
 	uint32_t max_connections, max_connections_per_ip;
 	uint32_t max_tls_handshakes_per_s, max_tls_handshakes_per_s_per_ip; /* of a shard */
@@ -72,6 +73,10 @@ struct telemetry_settings {
 
 enum section { SECTION_ROUTING, SECTION_CACHE, SECTION_GUARDRAILS, SECTION_COUNT }; /* see sections.h */
 
+enum io_choice { IO_AUTO, IO_IO_URING, IO_EPOLL };
+
+extern const char *const io_choice_names[]; /* ends with NULL */
+
 struct settings {
 	unsigned listener_count;
 	struct listener_settings *listeners;
@@ -84,7 +89,10 @@ struct settings {
 	char *data_dir;
 	uint64_t disk_reserve_bytes;
 	enum durability durability;
-	unsigned shards;
+	struct {
+		unsigned count;
+		enum io_choice io;
+	} shards;
 	char *region;
 	struct {
 		enum log_level level;

@@ -10,6 +10,8 @@ static const char *const durabilities[] = {"process", "power", "relaxed", NULL};
 static const char *const log_levels[] = {"debug", "info", "warn", "error", NULL}; /* enum log_level */
 static const char *const log_formats[] = {"json", "human", NULL};                 /* enum log_format */
 
+const char *const io_choice_names[] = {"auto", "io_uring", "epoll", NULL};
+
 static const struct schema_field key_pair_fields[] = {
 	{.name = "cert",
 		.type = SCHEMA_STRING,
@@ -140,13 +142,13 @@ static const struct schema_field http_fields[] = {
 		"The largest request body."),
 	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
 		"The maximum number of JSON values in a request body."),
-	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, "268435456",
+	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, NULL,
 		"The maximum total size of the request bodies that each worker thread is receiving. A single body is "
-		"always accepted."),
+		"always accepted. The default is 256 MiB, or less under a memory limit."),
 	ROW_INT("max_receiving_bytes_per_workspace", struct settings, http.max_receiving_bytes_per_workspace, 1024,
-		1ll << 40, "134217728", "The part of `max_receiving_bytes` that one workspace may hold."),
+		1ll << 40, NULL, "The part of `max_receiving_bytes` that one workspace may hold. The default is half of that field's default."),
 	ROW_INT("max_receiving_bytes_per_ip", struct settings, http.max_receiving_bytes_per_ip, 1024, 1ll << 40,
-		"134217728", "The part of `max_receiving_bytes` that one client address may hold."),
+		NULL, "The part of `max_receiving_bytes` that one client address may hold. The default is half of that field's default."),
 	ROW_MS("head_timeout_ms", struct settings, http.head_timeout_ns, 1, "10000",
 		"How long a client may take to send the request line and the headers."),
 	ROW_MS("body_timeout_ms", struct settings, http.body_timeout_ns, 1, "30000",
@@ -215,8 +217,15 @@ static const struct schema_field root_fields[] = {
 		.meaning =
 			"What a receipt survives once its response has ended: a crash of the `process`, or a `power` "
 			"failure. With `relaxed`, responses do not wait for receipts. A change needs a restart."},
-	ROW_INT("shards", struct settings, shards, 0, SETTINGS_SHARDS_MAX, "0",
-		"The number of worker threads. 0: one for each usable core. A change needs a restart."),
+	ROW_INT("shards", struct settings, shards.count, 0, SETTINGS_SHARDS_MAX, "0",
+		"The number of worker threads. 0: one for each usable core, within the cgroup's limits. A change needs a restart."),
+	{.name = "io",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct settings, shards.io),
+		.names = io_choice_names,
+		.fallback = "auto",
+		.meaning = "The kernel interface for sockets. `auto` uses io_uring where the host allows it, and otherwise "
+			   "epoll with a warning. A change needs a restart."},
 	{.name = "region",
 		.type = SCHEMA_STRING,
 		MEMBER(struct settings, region),

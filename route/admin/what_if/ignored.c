@@ -14,7 +14,7 @@ static const struct {
 	const char *reason;
 	const char *const *paths;
 } gaps[] = {
-	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "log.*",
+	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "io", "log.*",
 			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
 			 "providers.api_version", "providers.tls.*", "providers.credentials.organization", "*.alerts.*",
 			 "*.retention.*", "*.auto_reload.*")},

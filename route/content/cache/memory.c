@@ -1,5 +1,6 @@
 #include "route/content/cache/memory.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -10,8 +11,9 @@ struct record {
 
 int cache_memory_init(struct cache_memory *memory)
 {
-	*memory = (struct cache_memory){
-		.ring = malloc(CACHE_MEMORY_BYTES), .slots = calloc(CACHE_MEMORY_SLOTS, sizeof(*memory->slots))};
+	*memory = (struct cache_memory){.ring = malloc(CACHE_MEMORY_BYTES),
+		.bytes = CACHE_MEMORY_BYTES,
+		.slots = calloc(CACHE_MEMORY_SLOTS, sizeof(*memory->slots))};
 	return memory->ring && memory->slots ? 0 : -ENOMEM;
 }
 
@@ -19,6 +21,18 @@ void cache_memory_fini(struct cache_memory *memory)
 {
 	free(memory->ring);
 	free(memory->slots);
+}
+
+void cache_memory_shrink(struct cache_memory *memory, unsigned shift)
+{
+	memory->bytes >>= shift;
+	assert(memory->head == 0);
+	assert(memory->bytes >= sizeof(struct record) + CACHE_MEMORY_ENTRY_BYTES_MAX);
+}
+
+static size_t offset_of(const struct cache_memory *memory, uint64_t position)
+{
+	return position & (memory->bytes - 1);
 }
 
 static uint64_t *slot_of(const struct cache_memory *memory, const struct cache_key *key)
@@ -29,14 +43,14 @@ static uint64_t *slot_of(const struct cache_memory *memory, const struct cache_k
 void cache_memory_put(struct cache_memory *memory, const struct cache_key *key, uint32_t version, struct slice value)
 {
 	const struct record record = {*key, version, (uint32_t)value.size};
-	size_t room = CACHE_MEMORY_BYTES - memory->head % CACHE_MEMORY_BYTES;
+	size_t room = memory->bytes - offset_of(memory, memory->head);
 	char *at;
 
 	if (value.size > CACHE_MEMORY_ENTRY_BYTES_MAX)
 		return;
 	if (room < sizeof(record) + value.size)
 		memory->head += room;
-	at = memory->ring + memory->head % CACHE_MEMORY_BYTES;
+	at = memory->ring + offset_of(memory, memory->head);
 	memcpy(at, &record, sizeof(record));
 	memcpy(at + sizeof(record), value.data, value.size);
 	*slot_of(memory, key) = 1 + memory->head;
@@ -50,9 +64,9 @@ struct slice cache_memory_get(
 	struct record record;
 	const char *at;
 
-	if (!slot || since_bytes > CACHE_MEMORY_BYTES || since_bytes > window_bytes)
+	if (!slot || since_bytes > memory->bytes || since_bytes > window_bytes)
 		return SLICE_NONE;
-	at = memory->ring + (slot - 1) % CACHE_MEMORY_BYTES;
+	at = memory->ring + offset_of(memory, slot - 1);
 	memcpy(&record, at, sizeof(record));
 	if (!cache_key_equal(&record.key, key) || record.version != version)
 		return SLICE_NONE;

@@ -6,6 +6,8 @@
 
 #include "route/control/tenancy/lockout.h"
 
+enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
+
 static struct slice workspace_name(const struct call *call)
 {
 	return slice_of_string(call->request->key->workspace);
@@ -22,6 +24,12 @@ static bool fits(const struct call *call, uint64_t held_bytes, uint64_t more_byt
 	return held_bytes == call->body.counted_bytes || held_bytes + more_bytes <= max_bytes;
 }
 
+/* A bound that is not set follows the memory limit. */
+static uint64_t bound_of(const struct call *call, uint64_t set_bytes, uint64_t default_bytes)
+{
+	return set_bytes ? set_bytes : default_bytes >> call->shard->worker.shard->memory_shift;
+}
+
 static enum call_step refuse_share(struct call *call, struct slice code, struct slice message)
 {
 	struct api_error error = api_error_of(429, code, message, SLICE_NONE);
@@ -36,14 +44,14 @@ static enum call_step check_room(struct call *call, uint64_t more_bytes)
 	struct body_shard *all = &call->shard->bodies;
 
 	if (!fits(call, tally_get(&all->by_workspace, workspace_name(call)), more_bytes,
-		    settings->http.max_receiving_bytes_per_workspace))
+		    bound_of(call, settings->http.max_receiving_bytes_per_workspace, RECEIVING_SHARE_BYTES)))
 		return refuse_share(call, SLICE("receiving_per_workspace"),
 			SLICE("This workspace is sending too many large bodies at once. Try again in a moment."));
 	if (!fits(call, tally_get(&all->by_address, address_name(call)), more_bytes,
-		    settings->http.max_receiving_bytes_per_ip))
+		    bound_of(call, settings->http.max_receiving_bytes_per_ip, RECEIVING_SHARE_BYTES)))
 		return refuse_share(call, SLICE("receiving_per_ip"),
 			SLICE("This address is sending too many large bodies at once. Try again in a moment."));
-	if (!fits(call, all->bytes, more_bytes, settings->http.max_receiving_bytes))
+	if (!fits(call, all->bytes, more_bytes, bound_of(call, settings->http.max_receiving_bytes, RECEIVING_BYTES)))
 		return call_refuse(
 			call, api_error_overloaded(SLICE("receiving_exhausted"),
 				      SLICE("The gateway is receiving too many large bodies. Try again in a moment.")));

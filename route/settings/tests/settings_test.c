@@ -33,7 +33,7 @@ static void test_defaults(void **state)
 	assert_false(settings->admin.has_address);
 	assert_string_equal(settings->data_dir, "./data");
 	assert_int_equal(settings->durability, DURABILITY_PROCESS);
-	assert_int_equal(settings->shards, 0);
+	assert_int_equal(settings->shards.count, 0);
 	assert_string_equal(settings->region, "eu-west");
 	assert_int_equal(settings->log.level, LOG_INFO);
 	assert_int_equal(settings->log.format, LOG_JSON);
@@ -303,7 +303,7 @@ static void test_values(void **state)
 	assert_true(settings->admin.has_address);
 	assert_int_equal(settings->admin.listener.address.ss_family, AF_INET6);
 	assert_int_equal(settings->admin.allow_ips.count, 3);
-	assert_int_equal(settings->shards, 3);
+	assert_int_equal(settings->shards.count, 3);
 	assert_string_equal(settings->data_dir, "${literal}");
 	assert_string_equal(settings->region, "eu-west");
 	assert_string_equal(settings->providers[0].host, "::1");

@@ -12,6 +12,7 @@
 #include "tools/tollgate/cli/terminal.h"
 #include "tools/tollgate/config/data_dir.h"
 #include "tools/tollgate/config/configuration.h"
+#include "tools/tollgate/config/host.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -62,11 +63,23 @@ static void warn_of_exposure(void *context, const char *line)
 	fprintf(stderr, "%s: warning: %s\n", reader->path, line);
 }
 
+/* The file may be meant for another host, so what this one lacks is no error. */
+static const char *review_io(struct reader *reader, enum io_choice choice)
+{
+	struct host_io io;
+	int rc = host_choose_io(&io, choice);
+
+	if (io.why[0])
+		warn(reader, io.why);
+	return rc < 0 ? "could not start" : io.on_epoll ? "would use epoll" : "would use io_uring";
+}
+
 static int check_config(const char *path, bool strict)
 {
 	struct reader reader = {.path = path};
 	struct configuration configuration = {.path = path};
 	struct settings *settings = configuration_load(&configuration, print_finding, &reader);
+	const char *io;
 	bool good;
 
 	configuration_fini(&configuration);
@@ -79,6 +92,7 @@ static int check_config(const char *path, bool strict)
 	lists_review(settings, warn, &reader);
 	exposure_list(settings, warn_of_exposure, &reader);
 	data_dir_review(settings->data_dir, warn_of_exposure, &reader);
+	io = review_io(&reader, settings->shards.io);
 	good = !strict || reader.exposures == 0;
 	printf("%s: %s: %u providers, %u models, %u keys", path, good ? "good" : "not safe", settings->provider_count,
 		settings->model_count, settings->key_count);
@@ -86,7 +100,7 @@ static int check_config(const char *path, bool strict)
 		printf("; %u warning%s, see above", reader.warnings, reader.warnings == 1 ? "" : "s");
 	if (reader.exposures)
 		printf("; %u open, see above", reader.exposures);
-	putchar('\n');
+	printf("; this host %s\n", io);
 	settings_free(settings);
 	return good ? CLI_DONE : CLI_FAILED;
 }
@@ -161,10 +175,11 @@ static const struct command_option options[] = {
 const struct command command_check = {
 	.name = "check",
 	.summary = "validate a configuration, or the receipts of a data directory",
-	.description = "Prints everything that is wrong with a configuration, each as FILE:LINE:COLUMN: message. It "
-		       "warns of insecure settings, and of certificates that expire within 30 days.\n"
-		       "With --receipts or --ledger it verifies a data directory instead. The exit status is 1 if "
-		       "anything is wrong.",
+	.description =
+		"Prints everything that is wrong with a configuration, each as FILE:LINE:COLUMN: message. It "
+		"warns of insecure settings, and of certificates that expire within 30 days. It also says whether this host would use io_uring or epoll.\n"
+		"With --receipts or --ledger it verifies a data directory instead. The exit status is 1 if "
+		"anything is wrong.",
 	.examples = "tollgate check --strict -c tollgate.yaml\ntollgate check --receipts -d /var/lib/tollgate/data",
 	.options = options,
 	.run = check,

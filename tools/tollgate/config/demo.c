@@ -221,7 +221,10 @@ struct demo *demo_open(char *why, size_t why_bytes)
 	struct demo *demo = calloc(1, sizeof(*demo));
 	const struct shard_options options = {.name = "demo",
 		.cpu = -1,
-		.ring = {.entry_count = 256, .buffer_count = 64, .buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES},
+		.ring = {.entry_count = 256,
+			.buffer_count = 64,
+			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES,
+			.without = RING_IO_URING}, /* it starts before the setting `io` is known */
 		.on_start = on_start,
 		.user = demo};
 	int rc;

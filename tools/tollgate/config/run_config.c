@@ -161,8 +161,10 @@ void run_list_restarts(const struct settings *before, const struct settings *aft
 		tell(context, "disk_reserve_bytes changed, which needs a restart");
 	if (before->durability != after->durability)
 		tell(context, "durability changed, which needs a restart");
-	if (before->shards != after->shards)
+	if (before->shards.count != after->shards.count)
 		tell(context, "shards changed, which needs a restart");
+	if (before->shards.io != after->shards.io)
+		tell(context, "io changed, which needs a restart");
 }
 
 static void on_change(void *job, const char *path, const char *change)

@@ -10,7 +10,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <sched.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -34,6 +33,7 @@
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/daemon/control.h"
 #include "tools/tollgate/config/data_dir.h"
+#include "tools/tollgate/config/host.h"
 #include "tools/tollgate/editor/editor.h"
 #include "tools/tollgate/config/run_config.h"
 #include "tools/tollgate/daemon/run_seccomp.h"
@@ -54,8 +54,9 @@ struct run {
 	struct reload_queue reloads;
 	bool accept_loss, no_seccomp;
 	uint32_t ring_without;
+	int io; /* an enum io_choice from the command line; -1: the configuration decides */
 	struct node *node;
-	unsigned shard_count;
+	struct host_plan plan;
 	sem_t started; /* posted once by each shard */
 	char name[NODE_NAME_MAX + 1];
 	int signals;           /* a signalfd */
@@ -63,15 +64,26 @@ struct run {
 	struct control control;
 };
 
+static int find_io_choice(const char *name)
+{
+	for (int choice = 0; io_choice_names[choice]; choice++)
+		if (strcmp(name, io_choice_names[choice]) == 0)
+			return choice;
+	return -1;
+}
+
 static int read_options(struct run *run, const struct arguments *arguments)
 {
-	const char *without = argument(arguments, "ring-without");
+	const char *without = argument(arguments, "ring-without"), *io = argument(arguments, "io");
 
 	run_config_read_options(&run->config, arguments);
 	run->accept_loss = argument(arguments, "accept-data-loss") != NULL;
 	run->no_seccomp = argument(arguments, "no-seccomp") != NULL;
 	if (without && ring_features_parse(without, &run->ring_without) < 0)
 		return usage_error(arguments, "--ring-without: unknown feature in \"%s\"", without);
+	run->io = io ? find_io_choice(io) : -1;
+	if (io && run->io < 0)
+		return usage_error(arguments, "--io: expected auto, io_uring or epoll, not \"%s\"", io);
 	return CLI_DONE;
 }
 
@@ -91,18 +103,20 @@ static void set_limits(void)
 		prctl(PR_SET_DUMPABLE, 0);
 }
 
-static unsigned usable_cpus(int *list, unsigned capacity)
+/* Comes before the sockets are taken over, so that a refusal leaves a running gateway alone. */
+static int choose_io(struct run *run, const struct settings *settings, char *why, size_t why_bytes)
 {
-	cpu_set_t set;
-	unsigned count = 0;
+	struct host_io io;
+	int rc = host_choose_io(&io, run->io < 0 ? settings->shards.io : (enum io_choice)run->io);
 
-	CPU_ZERO(&set);
-	if (sched_getaffinity(0, sizeof(set), &set) < 0)
-		return 0;
-	for (int cpu = 0; cpu < CPU_SETSIZE && count < capacity; cpu++)
-		if (CPU_ISSET((size_t)cpu, &set))
-			list[count++] = cpu;
-	return count;
+	if (rc < 0)
+		snprintf(why, why_bytes, "%s; or set `io: auto`", io.why);
+	else if (io.why[0])
+		run_say(&run->config, LOG_WARN,
+			"tollgate: warning: using epoll instead of %s (`io: epoll` ends this warning)", io.why);
+	if (io.on_epoll)
+		run->ring_without |= RING_IO_URING;
+	return rc;
 }
 
 static void find_name(struct run *run, const struct cluster_settings *cluster)
@@ -136,25 +150,26 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.settings = settings,
 		.sockets = &run->control.sockets,
 		.cluster_sockets = &run->control.cluster_sockets,
-		.shard_count = run->shard_count,
+		.shard_count = run->plan.shard_count,
 		.journal_bytes = CONFIG_JOURNAL_BYTES,
 		.ring = {.entry_count = RING_ENTRIES,
 			.buffer_count = CONFIG_RECEIVE_BUFFERS,
-			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES,
-			.without = run->ring_without},
+			.buffer_bytes = CONFIG_RECEIVE_BUFFER_BYTES},
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
+		.memory_shift = run->plan.memory_shift,
 		.reloads = &run->reloads,
 		.log_fd = STDERR_FILENO,
 		.shard_started = on_shard_started,
 		.context = run};
-	int cpus[SETTINGS_SHARDS_MAX];
-	unsigned cpu_count = usable_cpus(cpus, SETTINGS_SHARDS_MAX);
-	int rc = control_inherit(&run->control, settings, run->shard_count, why, why_bytes);
+	int rc = choose_io(run, settings, why, why_bytes);
 
+	if (rc == 0)
+		rc = control_inherit(&run->control, settings, run->plan.shard_count, why, why_bytes);
 	if (rc < 0) {
 		settings_free(settings);
 		return rc;
 	}
+	options.ring.without = run->ring_without;
 	options.accounts = run->control.accounts;
 	options.inherits_accounts = run->control.inherits_accounts;
 	rc = node_open(&run->node, &options, why, why_bytes);
@@ -163,8 +178,8 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 	if (rc == 0) /* the tenancy's configuration cannot change before the shards start */
 		webhook_list_legacy(tenancy_config(node_gateway(run->node)->services.tenancy)->tenants, warn_of_webhook,
 			&run->config);
-	for (unsigned i = 0; rc == 0 && i < run->shard_count; i++) {
-		rc = node_start_shard(run->node, i, run->shard_count <= cpu_count ? cpus[i] : -1, why, why_bytes);
+	for (unsigned i = 0; rc == 0 && i < run->plan.shard_count; i++) {
+		rc = node_start_shard(run->node, i, run->plan.cpus[i], why, why_bytes);
 		if (rc < 0)
 			return rc;
 		while (sem_wait(&run->started) < 0)
@@ -327,12 +342,17 @@ static void say_ready(const struct run *run)
 {
 	const struct settings *settings = node_settings(run->node);
 	unsigned listeners = settings_listener_total(settings);
-	char features[128];
+	unsigned shards = run->plan.shard_count;
+	uint32_t features = ring_features(node_shard(run->node, 0)->ring);
+	char names[128], memory[64] = "";
 
-	ring_features_name(ring_features(node_shard(run->node, 0)->ring), features, sizeof(features));
-	run_say(&run->config, LOG_INFO, "tollgate %s: %u shard%s, %u listener%s, io_uring with %s; ready",
-		tollgate_version, run->shard_count, run->shard_count == 1 ? "" : "s", listeners,
-		listeners == 1 ? "" : "s", features[0] ? features : "nothing newer than Linux 6.1");
+	ring_features_name(features, names, sizeof(names));
+	if (run->plan.memory_shift)
+		snprintf(memory, sizeof(memory), " sized for %" PRIu64 " MiB", run->plan.memory_bytes >> 20);
+	run_say(&run->config, LOG_INFO, "tollgate %s: %u shard%s%s, %u listener%s, %s%s; ready", tollgate_version,
+		shards, shards == 1 ? "" : "s", memory, listeners, listeners == 1 ? "" : "s",
+		features & RING_IO_URING ? "io_uring with " : "epoll",
+		features == RING_IO_URING ? "nothing newer than Linux 6.1" : names);
 }
 
 /* A half-opened gateway is drained like a whole one, so that every shard lets go of what it holds. */
@@ -364,7 +384,6 @@ static int run_gateway(const struct arguments *arguments)
 {
 	struct run run = {.config.format = LOG_HUMAN};
 	struct settings *settings;
-	int cpus[SETTINGS_SHARDS_MAX];
 	char why[1024] = "out of memory";
 	int rc = read_options(&run, arguments);
 
@@ -387,9 +406,8 @@ static int run_gateway(const struct arguments *arguments)
 	}
 	run_say_data_dir(&run.config, settings->data_dir);
 	data_dir_close(settings->data_dir, run_warn, &run.config);
-	run.shard_count = settings->shards ? settings->shards : usable_cpus(cpus, SETTINGS_SHARDS_MAX);
-	run.shard_count = run.shard_count ? run.shard_count : 1;
-	heap_set_up(run.shard_count + SERVICE_THREADS_MAX);
+	host_plan(&run.plan, settings->shards.count);
+	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX);
 	find_name(&run, &settings->cluster);
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
@@ -427,6 +445,7 @@ static const struct command_option run_options[] = {
 	{"listen", "ADDRESS",
 		.help = "without a file of ours: where to listen (default: 127.0.0.1:8080; LiteLLM: port 4000)"},
 	{"data-dir", "DIR", .help = "without a file of ours: where the store is (default: ./tollgate-data)"},
+	{"io", "KIND", .help = "auto, io_uring or epoll, instead of the configuration's `io`"},
 	{"ring-without", "LIST",
 		.help = "act as if the kernel lacked these, separated by commas: no_sqarray, socket_options, "
 			"receive_limit, no_iowait, or all"},

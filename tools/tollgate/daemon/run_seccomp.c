@@ -94,12 +94,13 @@ static const int allowed[] = {
 	SCMP_SYS(linkat),
 	SCMP_SYS(unlink),
 	SCMP_SYS(unlinkat),
-	/* The resolver, and what older rings cannot do with a socket. */
+	/* The resolver, rings on epoll, and what an older io_uring cannot do with a socket. */
 	SCMP_SYS(poll),
 	SCMP_SYS(ppoll),
 	SCMP_SYS(epoll_ctl),
 	SCMP_SYS(epoll_wait),
 	SCMP_SYS(epoll_pwait),
+	SCMP_SYS(epoll_pwait2),
 	SCMP_SYS(connect),
 	SCMP_SYS(shutdown),
 	SCMP_SYS(sendto),

@@ -29,6 +29,7 @@ Operations:
         started_at: time
         uptime_s: integer
         shards: integer
+        io: =io_uring | =epoll
         models: integer
         providers: integer
         requests: integer

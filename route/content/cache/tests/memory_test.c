@@ -1,6 +1,7 @@
 /* The ring of copies gives the last value of a key or nothing, however often it wraps. */
 #include "route/content/cache/memory.h"
 
+#include "core/cgroup.h"
 #include "core/rand.h"
 
 #include <setjmp.h>
@@ -15,7 +16,8 @@ static struct cache_key key_of(unsigned number)
 	return (struct cache_key){.bytes = {[0] = (uint8_t)(number % 200), [31] = (uint8_t)number}};
 }
 
-static void a_copy_is_whole_or_gone(void **state)
+/* Returns how many copies were found. */
+static unsigned use_ring(unsigned shift)
 {
 	static uint64_t noise[VALUE_BYTES_MAX / sizeof(uint64_t) + STEPS];
 	struct slice values[KEYS] = {0};
@@ -23,12 +25,12 @@ static void a_copy_is_whole_or_gone(void **state)
 	unsigned found = 0;
 	struct rand rand;
 
-	(void)state;
 	print_message("seed %d\n", SEED);
 	rand_seed(&rand, SEED);
 	for (size_t i = 0; i < sizeof(noise) / sizeof(noise[0]); i++)
 		noise[i] = rand_u64(&rand);
 	assert_int_equal(cache_memory_init(&memory), 0);
+	cache_memory_shrink(&memory, shift);
 	for (unsigned step = 0; step < STEPS; step++) {
 		unsigned number = (unsigned)rand_below(&rand, KEYS);
 		struct cache_key key = key_of(number);
@@ -41,8 +43,15 @@ static void a_copy_is_whole_or_gone(void **state)
 		assert_null(cache_memory_get(&memory, &key, 2, UINT64_MAX).data);
 		assert_null(cache_memory_get(&memory, &key, 1, values[number].size).data);
 	}
-	assert_in_range(found, STEPS / 4, STEPS * 3 / 4);
 	cache_memory_fini(&memory);
+	return found;
+}
+
+static void a_copy_is_whole_or_gone(void **state)
+{
+	(void)state;
+	assert_in_range(use_ring(0), STEPS / 4, STEPS * 3 / 4);
+	assert_in_range(use_ring(CGROUP_SHIFT_MAX), 1, STEPS / 16);
 }
 
 int main(void)

@@ -1,0 +1,84 @@
+// The choice between io_uring and epoll, and a gateway on a host that denies io_uring. `make test-epoll` runs every suite there.
+import assert from "node:assert/strict";
+import path from "node:path";
+import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning, until } from "../support/generations.mjs";
+import { chat, run } from "../support/harness.mjs";
+
+const denying = (...options) => [path.join(import.meta.dirname, "../../without_io_uring"), ...options];
+const warnings = (text) => text.match(/using epoll instead of.*/g) ?? [];
+const ioOf = async (world) => (await world.admin("/admin/status")).json.io;
+const check = (world, [program, ...words] = ["env"]) => run(program, [...words, world.program, "check", "-c", world.file]);
+
+async function expectServedOnEpoll(world) {
+  assert.equal(await ioOf(world), "epoll");
+  const content = "x".repeat(1 << 20), { status, json } = await world.call(CHAT, chat("m", { messages: [{ role: "user", content }] }));
+  assert.equal(status, 200);
+  assert.ok(json.choices[0].message.content === content);
+  assert.match(await (await world.hold()).end(), DONE);
+}
+
+const REFUSALS = [
+  [denying(), /forbidden here: .*io_uring_disabled.*seccomp profile/],
+  [denying("--calls", "io_uring_enter"), /forbidden here/],
+  [denying("--action", "ENOSYS"), /missing here: .*Linux 6\.1.*emulator/],
+  [denying("--action", "EINVAL", "--calls", "io_uring_setup"), /too old: .*Linux 6\.1/],
+];
+
+const tests = {
+  async "where io_uring is denied, check and run say why once, and the gateway serves on epoll"(world) {
+    const [[wrapper, reason]] = REFUSALS, { said } = await world.start({ wrapper });
+    assert.equal(warnings(said).length, 1);
+    assert.match(warnings(said)[0], reason);
+    assert.match(said, /, epoll; ready/);
+    await expectServedOnEpoll(world);
+    await Promise.all(REFUSALS.map(async ([filter, expected]) => {
+      const { code, stdout, stderr } = await check(world, filter);
+      assert.equal(code, 0);
+      assert.match(stdout, /: good: .*; this host would use epoll\n$/);
+      assert.match(stderr, expected);
+    }));
+  },
+
+  async "io: epoll never calls io_uring, and does not warn"(world) {
+    const wrapper = denying("--action", "kill"), { said } = await world.start({ wrapper, more: "io: epoll" });
+    assert.deepEqual(warnings(said), []);
+    await expectServedOnEpoll(world);
+    assert.match((await check(world, wrapper)).stdout, /1 keys; this host would use epoll\n$/);
+    world.configure({ more: "io: auto" });
+    assert.deepEqual((await world.admin("/admin/reload", {})).json.warnings, ["io changed, which needs a restart"]);
+  },
+
+  async "io: io_uring refuses to start without it, unless --io says otherwise"(world) {
+    world.configure({ more: "io: io_uring" });
+    const refused = world.spawn({ wrapper: denying() });
+    assert.equal(await refused.ready(), false);
+    assert.equal(await refused.ended, 1);
+    assert.match(refused.said, /cannot start: .*io_uring is forbidden here.*io: auto/);
+    assert.match((await check(world, denying())).stdout, /this host could not start/);
+    const wrong = await world.command("run", "--io", "select");
+    assert.deepEqual([wrong.code, /expected auto, io_uring or epoll/.test(wrong.stderr)], [2, true]);
+    await world.start({ wrapper: denying(), more: "io: io_uring", args: ["--io", "epoll"] });
+    assert.equal(await ioOf(world), "epoll");
+  },
+
+  // Where the tests themselves may not use io_uring, `auto` is epoll too.
+  async "an upgrade changes between them under load, and loses no call"(world) {
+    await world.start();
+    const auto = await ioOf(world), load = world.load(), streams = [];
+    assert.match((await check(world)).stdout, new RegExp(`would use ${auto}\n`));
+    for (const [io, shards] of [["epoll", 3], ["auto", 1], ["epoll", 2]]) {
+      streams.push(await world.hold());
+      world.configure({ more: `io: ${io}`, shards });
+      await world.upgrade();
+      await load.more();
+      assert.equal(await ioOf(world), io === "auto" ? auto : io);
+    }
+    for (const stream of streams) assert.match(await stream.end(), DONE);
+    await load.stop();
+    await until(() => !streams.some(({ pid }) => isRunning(pid)), "the end of the old processes");
+    assert.deepEqual(load.failed, []);
+    await expectReceiptsOnce(world.base, [...load.answered, ...streams.map(({ id }) => id)]);
+  },
+};
+
+export const suites = [generationsSuite("io", tests)];

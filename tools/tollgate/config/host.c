@@ -1,0 +1,49 @@
+#include "tools/tollgate/config/host.h"
+
+#include <sched.h>
+#include <sys/param.h>
+
+#include "core/ring/ring.h"
+
+/* With this much memory for each shard, and once more for the rest, nothing shrinks. */
+#define SHARD_AMPLE_BYTES (UINT64_C(1) << 30)
+#define SHARD_LEAST_BYTES (SHARD_AMPLE_BYTES >> CGROUP_SHIFT_MAX)
+
+int host_choose_io(struct host_io *io, enum io_choice choice)
+{
+	int rc = choice == IO_EPOLL ? 0 : ring_try_io_uring(io->why, sizeof(io->why));
+
+	io->on_epoll = choice == IO_EPOLL || rc < 0;
+	if (rc == 0)
+		io->why[0] = '\0';
+	return choice == IO_IO_URING ? rc : 0;
+}
+
+void host_plan_for(
+	struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count, struct cgroup_limits limits)
+{
+	uint64_t affordable_count = MIN(limits.cpus, limits.memory_bytes / SHARD_LEAST_BYTES);
+	bool pinned;
+
+	plan->shard_count = shards ? shards : (unsigned)MAX(MIN(cpu_count, affordable_count), 1);
+	/* Containers with limits share the host's processors. If they pinned their shards, all would use the first. */
+	pinned = plan->shard_count <= cpu_count && affordable_count >= cpu_count;
+	for (unsigned i = 0; i < plan->shard_count; i++)
+		plan->cpus[i] = pinned ? cpus[i] : -1;
+	plan->memory_bytes = limits.memory_bytes;
+	plan->memory_shift = cgroup_memory_shift(limits, (plan->shard_count + 1) * SHARD_AMPLE_BYTES);
+}
+
+void host_plan(struct host_plan *plan, unsigned shards)
+{
+	int cpus[SETTINGS_SHARDS_MAX];
+	unsigned count = 0;
+	cpu_set_t set;
+
+	if (sched_getaffinity(0, sizeof(set), &set) < 0)
+		CPU_ZERO(&set);
+	for (int cpu = 0; cpu < CPU_SETSIZE && count < SETTINGS_SHARDS_MAX; cpu++)
+		if (CPU_ISSET((size_t)cpu, &set))
+			cpus[count++] = cpu;
+	host_plan_for(plan, shards, cpus, count, cgroup_read(""));
+}

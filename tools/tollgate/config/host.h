@@ -1,0 +1,33 @@
+/* How a gateway fits itself to its host: the kind of I/O, the number of shards, and the size of its caches and pools.
+ */
+#ifndef TOOLS_TOLLGATE_CONFIG_HOST_H
+#define TOOLS_TOLLGATE_CONFIG_HOST_H
+
+#include "core/cgroup.h"
+#include "route/settings/settings.h"
+
+enum { HOST_WHY_BYTES = 256 };
+
+struct host_io {
+	bool on_epoll;
+	char why[HOST_WHY_BYTES]; /* why io_uring was wanted in vain, and how to allow it; else empty */
+};
+
+/* Returns -errno if `choice` insists on io_uring and the host lacks it. With IO_EPOLL it makes no call of io_uring. */
+int host_choose_io(struct host_io *io, enum io_choice choice);
+
+struct host_plan {
+	unsigned shard_count;
+	int cpus[SETTINGS_SHARDS_MAX]; /* where each shard is pinned; -1: it is not */
+	unsigned memory_shift;         /* for struct shard_options */
+	uint64_t memory_bytes;         /* the limit; UINT64_MAX: none */
+};
+
+/* `shards` is the setting. `cpus` lists the processors that the process may run on. */
+void host_plan_for(
+	struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count, struct cgroup_limits limits);
+
+/* The same for this process. */
+void host_plan(struct host_plan *plan, unsigned shards);
+
+#endif

@@ -1,0 +1,51 @@
+/* How many shards a host gets, whether they are pinned, and how far their memory shrinks. */
+#include "tools/tollgate/config/host.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+#define NONE UINT64_MAX
+#define MIB (UINT64_C(1) << 20)
+
+static void test_plans(void **state)
+{
+	static const int cpus[] = {2, 3, 4, 5, 8, 9, 10, 11};
+	static const struct {
+		unsigned shards, cpu_count;
+		struct cgroup_limits limits;
+		unsigned shard_count, memory_shift;
+		bool pinned;
+	} cases[] = {
+		{0, 8, {NONE, NONE}, 8, 0, true},
+		{0, 8, {2, NONE}, 2, 0, false},
+		{0, 2, {4, NONE}, 2, 0, true},
+		{0, 0, {NONE, NONE}, 1, 0, false},
+		{3, 8, {NONE, NONE}, 3, 0, true},
+		{3, 8, {1, 256 * MIB}, 3, 4, false},
+		{9, 8, {NONE, NONE}, 9, 0, false},
+		{0, 8, {1, 256 * MIB}, 1, 3, false},
+		{0, 8, {NONE, 256 * MIB}, 4, 4, false},
+		{0, 8, {NONE, 32 * MIB}, 1, 4, false},
+		{0, 2, {NONE, 3072 * MIB}, 2, 0, true},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct host_plan plan;
+
+		host_plan_for(&plan, cases[i].shards, cpus, cases[i].cpu_count, cases[i].limits);
+		assert_int_equal(plan.shard_count, cases[i].shard_count);
+		assert_int_equal(plan.memory_shift, cases[i].memory_shift);
+		for (unsigned shard = 0; shard < plan.shard_count; shard++)
+			assert_int_equal(plan.cpus[shard], cases[i].pinned ? cpus[shard] : -1);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_plans)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
