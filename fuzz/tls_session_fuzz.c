@@ -110,7 +110,7 @@ static size_t take_output(struct tls_session *from)
 			memcpy(pair.traffic + size, v->iov_base, v->iov_len);
 			size += v->iov_len;
 		}
-		tls_output_landed(&pair.worker->outputs, &from->output);
+		tls_output_landed(&from->output);
 	}
 	return size;
 }
@@ -130,8 +130,8 @@ static void flip(char *bytes, size_t size)
 static bool read_session(struct tls_session *to, struct text *record)
 {
 	for (;;) {
-		struct buffer *buffer = tls_worker_buffer(pair.worker);
-		int rc = tls_session_read(to, buffer);
+		struct buffer *buffer;
+		int rc = tls_session_read(to, &buffer);
 
 		if (rc > 0 && record)
 			text_add(record, slice_of(buffer->data, (size_t)rc));
@@ -146,7 +146,7 @@ static bool give(struct tls_session *to, struct slice bytes, struct text *record
 {
 	while (bytes.size) {
 		size_t n = cuts_next(&pair.cuts, bytes.size < TLS_RECORD_MAX_BYTES ? bytes.size : TLS_RECORD_MAX_BYTES);
-		struct buffer *buffer = tls_worker_buffer(pair.worker);
+		struct buffer *buffer = tls_records_take(&pair.worker->records, TLS_RECORD_MAX_BYTES);
 		bool taken;
 
 		memcpy(buffer->data, bytes.data, n);

@@ -1,127 +1,63 @@
-/* See output.h. Two lists: a chunk that a send refers to is never written to again. */
+/* See output.h. Two lists: a buffer that a send refers to is never written to again. */
 #include "tls/output.h"
 
-#include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
+#include "tls/records.h"
 
-struct tls_chunk {
-	struct tls_chunk *next;
-	size_t size;
-	char bytes[TLS_CHUNK_BYTES];
-};
-
-enum { CHUNKS_KEPT = 64 }; /* 1 MB a shard */
-
-static void give(struct tls_output_pool *pool, struct tls_chunk *chunks)
+static void give_all(struct buffer **list)
 {
-	while (chunks) {
-		struct tls_chunk *next = chunks->next;
+	while (*list) {
+		struct buffer *buffer = *list;
 
-		if (pool->free_count < CHUNKS_KEPT) {
-			chunks->next = pool->free;
-			pool->free = chunks;
-			pool->free_count++;
-		} else {
-			free(chunks);
-		}
-		chunks = next;
+		*list = buffer->next;
+		buffer_give(&buffer);
 	}
 }
 
-static struct tls_chunk *take(struct tls_output_pool *pool)
+void tls_output_add(struct tls_output *output, struct buffer *buffer)
 {
-	struct tls_chunk *chunk = pool->free;
-
-	if (chunk) {
-		pool->free = chunk->next;
-		pool->free_count--;
-	} else {
-		chunk = malloc(sizeof(*chunk));
-		if (!chunk)
-			return NULL;
+	/* The small records of a handshake share a buffer, so that they leave in one send. */
+	if (output->last && tls_record_append(output->last, slice_of(buffer->data, buffer->used_bytes))) {
+		buffer_give(&buffer);
+		return;
 	}
-	chunk->next = NULL;
-	chunk->size = 0;
-	return chunk;
-}
-
-void tls_output_pool_fini(struct tls_output_pool *pool)
-{
-	for (struct tls_chunk *chunk = pool->free, *next; chunk; chunk = next) {
-		next = chunk->next;
-		free(chunk);
-	}
-	*pool = (struct tls_output_pool){0};
-}
-
-static int add_chunk(struct tls_output_pool *pool, struct tls_output *output)
-{
-	struct tls_chunk *chunk = take(pool);
-
-	if (!chunk)
-		return -ENOMEM;
+	buffer->next = NULL;
 	if (output->last)
-		output->last->next = chunk;
+		output->last->next = buffer;
 	else
-		output->first = chunk;
-	output->last = chunk;
-	return 0;
-}
-
-/* wolfSSL gives at most a record, so at most one chunk is added and a failure leaves nothing half done. */
-int tls_output_add(struct tls_output_pool *pool, struct tls_output *output, struct slice bytes)
-{
-	while (bytes.size) {
-		size_t room = output->last ? TLS_CHUNK_BYTES - output->last->size : 0;
-		size_t fits = bytes.size < room ? bytes.size : room;
-		bool whole = bytes.size <= TLS_CHUNK_BYTES && fits < bytes.size;
-
-		if (!fits || whole) {
-			if (add_chunk(pool, output) < 0)
-				return -ENOMEM;
-			continue;
-		}
-		memcpy(output->last->bytes + output->last->size, bytes.data, fits);
-		output->last->size += fits;
-		output->waiting_bytes += fits;
-		bytes = slice_after(bytes, fits);
-	}
-	return 0;
+		output->first = buffer;
+	output->last = buffer;
+	output->waiting_count++;
 }
 
 unsigned tls_output_take(struct tls_output *output)
 {
 	unsigned count = 0;
-	struct tls_chunk *last = NULL;
+	struct buffer *last = NULL;
 
 	assert(!output->flying);
 	output->flying = output->first;
-	while (output->first && count < TLS_FLIGHT_CHUNKS) {
+	while (output->first && count < TLS_FLIGHT_BUFFERS) {
 		last = output->first;
-		output->vectors[count++] = (struct iovec){last->bytes, last->size};
-		output->flying_bytes += last->size;
+		output->vectors[count++] = (struct iovec){last->data, last->used_bytes};
 		output->first = last->next;
 	}
 	if (last)
 		last->next = NULL;
 	if (!output->first)
 		output->last = NULL;
-	output->waiting_bytes -= output->flying_bytes;
+	output->waiting_count -= count;
 	return count;
 }
 
-void tls_output_landed(struct tls_output_pool *pool, struct tls_output *output)
+void tls_output_landed(struct tls_output *output)
 {
-	give(pool, output->flying);
-	output->flying = NULL;
-	output->flying_bytes = 0;
+	give_all(&output->flying);
 }
 
-void tls_output_drop(struct tls_output_pool *pool, struct tls_output *output)
+void tls_output_drop(struct tls_output *output)
 {
-	tls_output_landed(pool, output);
-	give(pool, output->first);
-	output->first = output->last = NULL;
-	output->waiting_bytes = 0;
+	give_all(&output->flying);
+	give_all(&output->first);
+	output->last = NULL;
+	output->waiting_count = 0;
 }

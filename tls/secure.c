@@ -79,8 +79,7 @@ static void fill_output(struct secure *x)
 {
 	struct tls_output *output = &x->session.output;
 
-	while (x->phase == PHASE_OPEN && x->cursor.count &&
-		output->waiting_bytes < (TLS_FLIGHT_CHUNKS - 1) * (size_t)TLS_CHUNK_BYTES)
+	while (x->phase == PHASE_OPEN && x->cursor.count && output->waiting_count < TLS_FLIGHT_BUFFERS)
 		if (tls_session_seal(&x->session, &x->cursor) < 0)
 			x->phase = PHASE_FAILED;
 }
@@ -113,20 +112,12 @@ static void read_all(struct secure *x)
 	int rc = 1;
 
 	while (rc > 0 && !s->closing && !x->peer_ended) {
-		struct buffer *buffer = tls_worker_buffer(x->session.worker);
+		struct buffer *buffer;
 
-		if (!buffer) {
-			x->phase = PHASE_DROPPING;
-			stream_end(s, -ENOMEM);
-			return;
-		}
-		rc = tls_session_read(&x->session, buffer);
+		rc = tls_session_read(&x->session, &buffer);
 		if (rc > 0) {
 			stream_deliver(s, buffer);
-			continue;
-		}
-		buffer_give(&buffer);
-		if (rc == 0) {
+		} else if (rc == 0) {
 			x->peer_ended = true;
 			stream_end(s, STREAM_ENDED_BY_PEER);
 		} else if (rc != -EAGAIN) {
@@ -254,7 +245,7 @@ static void on_sent(struct stream *s, int result)
 {
 	struct secure *x = secure_of(s);
 
-	tls_output_landed(&x->session.worker->outputs, &x->session.output);
+	tls_output_landed(&x->session.output);
 	if (result == 0) {
 		flush(x);
 		return;

@@ -1,8 +1,6 @@
 /*
- * See session.h. Bytes are copied twice on their way in (into wolfSSL's record, and opened into the reader's buffer)
- * and three times out at most (gathered when a record's plaintext lies in pieces, sealed, and into the chunk that the
- * ring sends): the last, which wolfSSL could do without when each record were its own send, buys one completion for
- * four records, and small ones that leave together.
+ * See session.h. Bytes are copied once on their way in, into the record that is then decrypted in place, and once on their
+ * way out, into the record that is then encrypted in place. Only small pieces are copied again, to gather them.
  */
 #include "tls/session.h"
 
@@ -21,6 +19,8 @@
 
 enum {
 	IN_MAX_BYTES = 256 * 1024, /* unused: some receive buffers of a connection whose handshake waits for its turn */
+	OUT_MAX_BUFFERS = 4 * TLS_FLIGHT_BUFFERS, /* Only a peer that asks for new keys and never reads gets here. */
+	SMALL_RECORD_BYTES = 4096, /* Below this, a copy costs less than a delivery of its own. */
 	ALERT_RECORD = 21,
 	ALERT_FATAL = 2,
 	ALERT_UNEXPECTED_MESSAGE = 10,
@@ -75,12 +75,30 @@ static int on_receive(WOLFSSL *ssl, char *to, int size, void *context)
 static int on_send(WOLFSSL *ssl, char *bytes, int size, void *context)
 {
 	struct tls_session *s = context;
+	void *memory = s->output.waiting_count < OUT_MAX_BUFFERS ? wolfSSL_TakeOutput(ssl) : NULL;
 
-	(void)ssl;
-	if (tls_output_add(&s->worker->outputs, &s->output, slice_of(bytes, (size_t)size)) < 0)
+	if (!memory)
 		return WOLFSSL_CBIO_ERR_GENERAL;
+	tls_output_add(&s->output, tls_record_narrow(memory, slice_of(bytes, (size_t)size)));
 	return size;
 }
+
+static void *allocate_record(void *context, size_t bytes)
+{
+	struct tls_session *s = context;
+	struct buffer *buffer = tls_records_take(&s->worker->records, bytes);
+
+	return buffer ? buffer->data : NULL;
+}
+
+static void release_record(void *memory)
+{
+	struct buffer *buffer = tls_record_buffer(memory);
+
+	buffer_give(&buffer);
+}
+
+static const WOLFSSL_RECORD_MEMORY record_memory = {allocate_record, release_record};
 
 static void set_up(WOLFSSL_CTX *ctx)
 {
@@ -108,6 +126,7 @@ static int adopt(struct tls_session *s, WOLFSSL *ssl)
 	s->ssl = ssl;
 	wolfSSL_SetIOReadCtx(ssl, s);
 	wolfSSL_SetIOWriteCtx(ssl, s);
+	wolfSSL_SetRecordMemory(ssl, &record_memory);
 	if (wolfSSL_UseALPN(ssl, http, sizeof(http) - 1,
 		    s->listener ? WOLFSSL_ALPN_FAILED_ON_MISMATCH : WOLFSSL_ALPN_CONTINUE_ON_MISMATCH) !=
 		WOLFSSL_SUCCESS)
@@ -138,6 +157,7 @@ void tls_session_forget(struct tls_session *s)
 	while (s->in_first)
 		drop_first(s);
 	s->in_bytes = 0;
+	buffer_give(&s->opened);
 }
 
 void tls_session_fini(struct tls_session *s)
@@ -147,7 +167,7 @@ void tls_session_fini(struct tls_session *s)
 	free((void *)s->identity.data);
 	s->identity = slice_of(NULL, 0);
 	tls_session_forget(s);
-	tls_output_drop(&s->worker->outputs, &s->output);
+	tls_output_drop(&s->output);
 }
 
 bool tls_session_feed(struct tls_session *s, struct buffer *buffer)
@@ -203,7 +223,11 @@ static enum tls_step fail_wolfssl(struct tls_session *s, int error)
 
 static void say(struct tls_session *s, struct slice bytes)
 {
-	tls_output_add(&s->worker->outputs, &s->output, bytes); /* without memory it fails unsaid */
+	struct buffer *buffer = tls_records_take(&s->worker->records, bytes.size);
+
+	/* Without memory the session fails without a word. */
+	if (buffer && tls_record_append(buffer, bytes))
+		tls_output_add(&s->output, buffer);
 }
 
 static void say_alert(struct tls_session *s, char alert)
@@ -316,37 +340,68 @@ enum tls_step tls_session_handshake(struct tls_session *s)
 
 /* ---- plain bytes ---- */
 
-static int read_failed(struct tls_session *s, int rc)
+/* Whether `opened` holds the next record's plaintext. */
+static bool open_record(struct tls_session *s)
 {
-	int error = wolfSSL_get_error(s->ssl, rc);
+	unsigned char none, *plain;
+	int rc, size, error;
+	void *memory;
 
-	if (error == WOLFSSL_ERROR_WANT_READ)
-		return -EAGAIN;
-	if (error == WOLFSSL_ERROR_ZERO_RETURN)
-		return 0;
-	fail_wolfssl(s, error);
-	return -EPROTO;
+	if (s->opened || !s->in_bytes || s->read_ended)
+		return s->opened;
+	rc = wolfSSL_read(s->ssl, &none, 0); /* It decrypts a record and leaves it pending. */
+	size = wolfSSL_pending(s->ssl);
+	memory = rc == 0 ? wolfSSL_TakeInput(s->ssl, &plain) : NULL;
+	if (memory) {
+		s->opened = tls_record_narrow(memory, slice_of((char *)plain, (size_t)size));
+		return true;
+	}
+	error = wolfSSL_get_error(s->ssl, rc);
+	s->read_ended = error != WOLFSSL_ERROR_WANT_READ;
+	if (s->read_ended && error != WOLFSSL_ERROR_ZERO_RETURN)
+		fail_wolfssl(s, error);
+	return false;
 }
 
-int tls_session_read(struct tls_session *s, struct buffer *buffer)
+static bool opens_small_record(struct tls_session *s)
 {
-	assert(s->established && buffer->used_bytes == 0);
-	while (buffer->used_bytes < buffer->capacity_bytes) {
-		int room = (int)(buffer->capacity_bytes - buffer->used_bytes);
-		int rc = wolfSSL_read(s->ssl, buffer->data + buffer->used_bytes, room);
+	return open_record(s) && s->opened->used_bytes < SMALL_RECORD_BYTES;
+}
 
-		if (rc <= 0 && buffer->used_bytes)
-			break; /* told when it is asked again */
-		if (rc <= 0)
-			return read_failed(s, rc);
-		buffer->used_bytes += (uint32_t)rc;
-	}
+/* Joins `first` and the small records that came with it, so that the reader handles them at once. Takes the reference. */
+static struct buffer *join_small_records(struct tls_session *s, struct buffer *first)
+{
+	struct buffer *all;
+
+	if (first->used_bytes >= SMALL_RECORD_BYTES || !opens_small_record(s))
+		return first;
+	all = tls_records_take(&s->worker->records, TLS_RECORD_MAX_BYTES);
+	if (!all)
+		return first;
+	tls_record_append(all, slice_of(first->data, first->used_bytes));
+	buffer_give(&first);
+	while (opens_small_record(s) && tls_record_append(all, slice_of(s->opened->data, s->opened->used_bytes)))
+		buffer_give(&s->opened);
+	return all;
+}
+
+int tls_session_read(struct tls_session *s, struct buffer **plain)
+{
+	struct buffer *first;
+
+	assert(s->established);
+	*plain = NULL;
+	if (!open_record(s))
+		return !s->read_ended ? -EAGAIN : s->cause == TLS_CAUSE_NONE ? 0 : -EPROTO;
+	first = s->opened;
+	s->opened = NULL;
+	*plain = join_small_records(s, first);
 	if (s->target && !s->learnt) {
 		/* A server sends its tickets before its first answer. */
 		s->learnt = true;
 		tls_target_learn(s->target, s->ssl);
 	}
-	return (int)buffer->used_bytes;
+	return (int)(*plain)->used_bytes;
 }
 
 static void skip_empty(struct tls_cursor *c)

@@ -1,6 +1,6 @@
 /*
  * One TLS connection as an engine without I/O: sealed bytes are fed in and taken out, plain bytes are read and written.
- * Server or client; wolfSSL does the work, through callbacks that move bytes between its memory and ours.
+ * Server or client; wolfSSL does the work, through callbacks, in buffers of records.h.
  *
  *   feed what came, then handshake until TLS_STEP_DONE, then feed and read; after each, `output` holds what is to be
  *   sent
@@ -28,6 +28,8 @@ struct tls_session {
 	struct buffer *in_first, *in_last;
 	size_t in_offset; /* of in_first, used already */
 	size_t in_bytes;  /* of all, unused */
+	struct buffer *opened; /* a record's plaintext that was not read yet */
+	bool read_ended;       /* by close_notify or by a failure */
 };
 
 /* What is left to send of a vector. */
@@ -60,10 +62,10 @@ void tls_session_forget(struct tls_session *session);
 enum tls_step tls_session_handshake(struct tls_session *session);
 
 /*
- * Plain bytes into `buffer`, as many as there are and fit: > 0. 0: the peer has said that it ends. -EAGAIN: more has to
- * be fed. Other -errno: the session has failed, see cause.
+ * Gives the caller a buffer of plain bytes and returns their count. Otherwise `*plain` is NULL. 0: the peer has said that
+ * it ends. -EAGAIN: more has to be fed. -EPROTO: the session has failed, see cause.
  */
-int tls_session_read(struct tls_session *session, struct buffer *buffer);
+int tls_session_read(struct tls_session *session, struct buffer **plain);
 
 /* Seals one record of what the cursor has left, gathered, and moves it on. -errno: the session has failed. */
 int tls_session_seal(struct tls_session *session, struct tls_cursor *cursor);

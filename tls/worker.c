@@ -9,8 +9,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { BUFFERS_KEPT = 64 };
-
 static void run(struct tls_worker *w, struct tls_turn *turn)
 {
 	tls_worker_withdraw(w, turn);
@@ -80,15 +78,11 @@ void tls_worker_close(struct tls_worker *w)
 {
 	if (!w)
 		return;
-	assert(!w->buffers_out && list_empty(&w->queue) && list_empty(&w->to_begin));
+	assert(list_empty(&w->queue) && list_empty(&w->to_begin));
 	if (timer_armed(&w->timer))
 		timer_disarm(&w->shard->timers, &w->timer);
 	turn_hook_withdraw(&w->hook);
-	for (struct buffer *buffer = w->free_buffers, *next; buffer; buffer = next) {
-		next = buffer->next;
-		free(buffer);
-	}
-	tls_output_pool_fini(&w->outputs);
+	tls_records_fini(&w->records);
 	tls_entropy_close(w->entropy);
 	free(w);
 }
@@ -150,39 +144,4 @@ void tls_worker_withdraw(struct tls_worker *w, struct tls_turn *turn)
 	list_remove(&turn->link);
 	w->to_begin_count -= turn->counted;
 	turn->counted = false;
-}
-
-static void release(struct buffer *buffer)
-{
-	struct tls_worker *w = buffer->pool;
-
-	w->buffers_out--;
-	if (w->free_buffer_count >= BUFFERS_KEPT) {
-		free(buffer);
-		return;
-	}
-	buffer->next = w->free_buffers;
-	w->free_buffers = buffer;
-	w->free_buffer_count++;
-}
-
-struct buffer *tls_worker_buffer(struct tls_worker *w)
-{
-	struct buffer *buffer = w->free_buffers;
-
-	if (buffer) {
-		w->free_buffers = buffer->next;
-		w->free_buffer_count--;
-	} else {
-		buffer = calloc(1, sizeof(*buffer) + TLS_RECORD_MAX_BYTES + BUFFER_PADDING_BYTES);
-		if (!buffer)
-			return NULL;
-	}
-	*buffer = (struct buffer){.data = (char *)(buffer + 1),
-		.capacity_bytes = TLS_RECORD_MAX_BYTES,
-		.references = 1,
-		.release = release,
-		.pool = w};
-	w->buffers_out++;
-	return buffer;
 }

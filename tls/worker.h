@@ -12,8 +12,8 @@
 #include "core/shard.h"
 #include "tls/cause.h"
 #include "tls/hello.h"
-#include "tls/output.h"
 #include "tls/ration.h"
+#include "tls/records.h"
 
 struct tls_entropy;
 struct tls_server;
@@ -39,10 +39,8 @@ struct tls_worker {
 	struct shard *shard;
 	struct tls_entropy *entropy;
 	struct tls_counts counts;
-	struct tls_output_pool outputs;
+	struct tls_records records;
 	/* The worker's own. */
-	struct buffer *free_buffers; /* of TLS_RECORD_MAX_BYTES, for what was opened */
-	unsigned free_buffer_count, buffers_out;
 	struct list queue;    /* of tls_turn: handshakes that have begun, and wait for a turn */
 	struct list to_begin; /* of tls_turn */
 	unsigned to_begin_count, steps_left;
@@ -86,8 +84,5 @@ enum tls_admission tls_worker_admit(struct tls_worker *worker, struct tls_turn *
 
 /* It waits no more. */
 void tls_worker_withdraw(struct tls_worker *worker, struct tls_turn *turn);
-
-/* Room for one record's plaintext; NULL when memory is out. */
-struct buffer *tls_worker_buffer(struct tls_worker *worker);
 
 #endif

@@ -140,7 +140,7 @@ static void take_output(struct seal *seal, struct bytes *out)
 		for (unsigned i = 0; i < count; i++)
 			bytes_add(
 				out, slice_of(session->output.vectors[i].iov_base, session->output.vectors[i].iov_len));
-		tls_output_landed(&session->worker->outputs, &session->output);
+		tls_output_landed(&session->output);
 	}
 }
 
@@ -149,10 +149,9 @@ static void read_all(struct seal *seal, struct bytes *plain)
 	int rc = 1;
 
 	while (rc > 0) {
-		struct buffer *buffer = tls_worker_buffer(seal->session.worker);
+		struct buffer *buffer;
 
-		assert(buffer);
-		rc = tls_session_read(&seal->session, buffer);
+		rc = tls_session_read(&seal->session, &buffer);
 		if (rc > 0)
 			bytes_add(plain, slice_of(buffer->data, (size_t)rc));
 		buffer_give(&buffer);
@@ -186,7 +185,7 @@ static void step(struct seal *seal, struct bytes *plain)
 static bool feed_piece(struct seal *seal, struct slice *sealed)
 {
 	size_t size = sealed->size < TLS_RECORD_MAX_BYTES ? sealed->size : TLS_RECORD_MAX_BYTES;
-	struct buffer *buffer = tls_worker_buffer(seal->session.worker);
+	struct buffer *buffer = tls_records_take(&seal->session.worker->records, TLS_RECORD_MAX_BYTES);
 	bool taken;
 
 	assert(buffer);

@@ -5,6 +5,7 @@
 #include "tls/session.h"
 
 #include "core/clock.h"
+#include "core/rand.h"
 #include "tls/server.h"
 #include "tls/tests/authority.h"
 #include "tls/ticket.h"
@@ -108,14 +109,14 @@ static size_t take_output(struct world *w, struct tls_session *from)
 			memcpy(w->bytes + size, from->output.vectors[i].iov_base, from->output.vectors[i].iov_len);
 			size += from->output.vectors[i].iov_len;
 		}
-		tls_output_landed(&w->worker->outputs, &from->output);
+		tls_output_landed(&from->output);
 	}
 	return size;
 }
 
 static void feed(struct world *w, struct tls_session *to, const char *bytes, size_t size)
 {
-	struct buffer *buffer = tls_worker_buffer(w->worker);
+	struct buffer *buffer = tls_records_take(&w->worker->records, TLS_RECORD_MAX_BYTES);
 
 	assert_true(size <= buffer->capacity_bytes);
 	memcpy(buffer->data, bytes, size);
@@ -172,13 +173,13 @@ static enum tls_step shake_hands(struct world *w, size_t piece)
 }
 
 /* What `to` reads of what `from` sent so far. */
-static size_t read_all(struct world *w, struct tls_session *to, char *plain, size_t capacity, int *end)
+static size_t read_all(struct tls_session *to, char *plain, size_t capacity, int *end)
 {
 	size_t size = 0;
 
 	for (;;) {
-		struct buffer *buffer = tls_worker_buffer(w->worker);
-		int rc = tls_session_read(to, buffer);
+		struct buffer *buffer;
+		int rc = tls_session_read(to, &buffer);
 
 		if (rc > 0) {
 			assert_true(size + (size_t)rc <= capacity);
@@ -220,13 +221,87 @@ static void test_any_splitting(void **state)
 		size = 0;
 		for (size_t at = 0, all = take_output(w, &w->here); at < all; at += pieces[i]) {
 			feed(w, &w->there, w->bytes + at, all - at < pieces[i] ? all - at : pieces[i]);
-			size += read_all(w, &w->there, got + size, sizeof(got) - size, &end);
+			size += read_all(&w->there, got + size, sizeof(got) - size, &end);
 		}
 		assert_int_equal(size, sizeof(plain));
 		assert_int_equal(end, 0);
 		assert_memory_equal(got, plain, sizeof(plain));
 		end_sessions(w);
 	}
+	world_close(w);
+}
+
+/* A reader may keep what it was given while later records come and go through the same memory. */
+static void test_kept_records_of_any_size_stay_whole(void **state)
+{
+	enum { SEED = 30, RECORDS = 400 };
+	static char plain[RECORDS * TLS_RECORD_MAX_BYTES];
+	struct buffer *kept[RECORDS], *buffer;
+	struct world *w = world_open();
+	size_t sent = 0, checked = 0;
+	unsigned count = 0;
+	struct rand rand;
+
+	(void)state;
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (size_t i = 0; i < sizeof(plain); i++)
+		plain[i] = (char)rand_u64(&rand);
+	assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
+	for (unsigned i = 0; i < RECORDS; i++) {
+		struct iovec iov = {plain + sent, 1 + rand_below(&rand, TLS_RECORD_MAX_BYTES >> rand_below(&rand, 8))};
+		struct tls_cursor cursor = {&iov, 1, 0};
+
+		assert_int_equal(tls_session_seal(&w->here, &cursor), 0);
+		sent += iov.iov_len;
+		if (i % 10 != 9)
+			continue;
+		for (size_t at = 0, size = take_output(w, &w->here), piece; at < size; at += piece) {
+			piece = 1 + rand_below(&rand, size - at < TLS_RECORD_MAX_BYTES ? size - at : TLS_RECORD_MAX_BYTES);
+			feed(w, &w->there, w->bytes + at, piece);
+			while (tls_session_read(&w->there, &buffer) > 0)
+				kept[count++] = buffer;
+		}
+	}
+	assert_in_range(count, RECORDS / 10, RECORDS - 1); /* Some were joined. */
+	for (unsigned i = 0; i < count; i++) {
+		assert_memory_equal(kept[i]->data, plain + checked, kept[i]->used_bytes);
+		checked += kept[i]->used_bytes;
+		buffer_give(&kept[i]);
+	}
+	assert_int_equal(checked, sent);
+	assert_int_equal(w->worker->records.taken_count, 0); /* An idle connection holds none. */
+	end_sessions(w);
+	world_close(w);
+}
+
+static void test_who_asks_for_keys_and_never_reads_is_dropped(void **state)
+{
+	struct world *w = world_open();
+	int end = -EAGAIN;
+	char byte;
+
+	(void)state;
+	assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
+	for (unsigned i = 0; i < 2000 && end == -EAGAIN; i++) {
+		/* wolfSSL asks only once until it is answered, so the answers are copied to it and stay queued too. */
+		struct buffer *last = w->there.output.last;
+		size_t old_bytes = last ? last->used_bytes : 0;
+
+		assert_int_equal(wolfSSL_update_keys(w->here.ssl), WOLFSSL_SUCCESS);
+		carry(w, &w->here, &w->there, 1400);
+		read_all(&w->there, &byte, 1, &end);
+		if (end != -EAGAIN)
+			break;
+		if (last != w->there.output.last)
+			old_bytes = 0;
+		last = w->there.output.last;
+		feed(w, &w->here, last->data + old_bytes, last->used_bytes - old_bytes);
+		read_all(&w->here, &byte, 1, &end);
+	}
+	assert_int_equal(end, -EPROTO);
+	assert_int_not_equal(w->there.cause, TLS_CAUSE_NONE);
+	end_sessions(w);
 	world_close(w);
 }
 
@@ -248,7 +323,7 @@ static void test_resumes_on_any_worker_until_keys_are_gone(void **state)
 		assert_int_equal(tls_session_is_resumed(&w->here), i == 1 || i == 2);
 		assert_int_equal(tls_session_seal(&w->there, &cursor), 0);
 		carry(w, &w->there, &w->here, 1400);
-		assert_int_equal(read_all(w, &w->here, &byte, 1, &end), 1);
+		assert_int_equal(read_all(&w->here, &byte, 1, &end), 1);
 		end_sessions(w);
 	}
 	assert_int_equal(w->worker->counts.full[TLS_SERVER_SIDE], 2);
@@ -362,7 +437,7 @@ static void test_certificates_change_under_a_connection(void **state)
 		w->listener.server = make_server(w, "a.example", NULL, false);
 		assert_int_equal(tls_session_seal(&w->there, &cursor), 0);
 		carry(w, &w->there, &w->here, 1400);
-		assert_int_equal(read_all(w, &w->here, &byte, 1, &end), 1);
+		assert_int_equal(read_all(&w->here, &byte, 1, &end), 1);
 		end_sessions(w);
 	}
 	world_close(w);
@@ -426,7 +501,7 @@ static void test_broken_records(void **state)
 		assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
 		take_output(w, &w->there);
 		feed(w, &w->there, table[i].bytes, table[i].size);
-		assert_int_equal(read_all(w, &w->there, &byte, 1, &end), 0);
+		assert_int_equal(read_all(&w->there, &byte, 1, &end), 0);
 		assert_int_equal(end, -EPROTO);
 		assert_int_equal(w->there.cause, TLS_CAUSE_PROTOCOL);
 		assert_int_equal(take_output(w, &w->there) > 0, table[i].alert);
@@ -613,7 +688,7 @@ static void learn_session(struct world *w)
 	assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
 	assert_int_equal(tls_session_seal(&w->there, &(struct tls_cursor){&iov, 1, 0}), 0);
 	carry(w, &w->there, &w->here, 1400);
-	assert_int_equal(read_all(w, &w->here, &byte, 1, &end), 1);
+	assert_int_equal(read_all(&w->here, &byte, 1, &end), 1);
 	end_sessions(w);
 }
 
@@ -731,6 +806,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_any_splitting),
+		cmocka_unit_test(test_kept_records_of_any_size_stay_whole),
+		cmocka_unit_test(test_who_asks_for_keys_and_never_reads_is_dropped),
 		cmocka_unit_test(test_resumes_on_any_worker_until_keys_are_gone),
 		cmocka_unit_test(test_who_is_not_trusted),
 		cmocka_unit_test(test_insecure_trusts_anybody),

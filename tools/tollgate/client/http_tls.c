@@ -53,7 +53,7 @@ static int flush(struct http_tls *t)
 	while (rc == 0 && (count = tls_output_take(output))) {
 		for (unsigned i = 0; rc == 0 && i < count; i++)
 			rc = send_all(t->fd, output->vectors[i].iov_base, output->vectors[i].iov_len);
-		tls_output_landed(&t->peer->worker->outputs, output);
+		tls_output_landed(output);
 	}
 	return rc;
 }
@@ -61,7 +61,7 @@ static int flush(struct http_tls *t)
 /* Some bytes from the socket to the session; -ECONNRESET at its end, for TLS says when it ends. */
 static int feed(struct http_tls *t)
 {
-	struct buffer *buffer = tls_worker_buffer(t->peer->worker);
+	struct buffer *buffer = tls_records_take(&t->peer->worker->records, TLS_RECORD_MAX_BYTES);
 	ssize_t n = -1;
 	int rc = 0;
 
@@ -187,11 +187,8 @@ static int open_some(struct http_tls *t)
 {
 	for (int rc;;) {
 		buffer_give(&t->plain);
-		t->plain = tls_worker_buffer(t->peer->worker);
 		t->plain_taken = 0;
-		if (!t->plain)
-			return -ENOMEM;
-		rc = tls_session_read(&t->session, t->plain);
+		rc = tls_session_read(&t->session, &t->plain);
 		if (rc != -EAGAIN)
 			return rc;
 		rc = flush(t); /* such as the answer to a new key */
