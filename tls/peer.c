@@ -1,5 +1,4 @@
-/* See peer.h. wolfSSL keeps the certificate of a connection that it has verified; here it is decoded again for its
- * parts. */
+/* See peer.h. wolfSSL keeps the bytes of the certificate (peer-certificate.patch), and they are decoded here. */
 #include "tls/peer.h"
 
 #include "tls/alt_name.h"
@@ -13,36 +12,24 @@
 _Static_assert((int)TLS_FINGERPRINT_BYTES == (int)WC_SHA256_DIGEST_SIZE, "a fingerprint is a SHA-256");
 
 struct peer {
-	WOLFSSL_X509 *x509;
 	struct slice der;
 	DecodedCert cert;
 };
 
-/* False: there is none, and nothing to close. */
+/* False: there is none, and nothing to free. */
 static bool open_peer(struct peer *peer, WOLFSSL *ssl)
 {
-	const unsigned char *der;
-	int bytes = 0;
+	word32 bytes;
+	const byte *der = wolfSSL_GetPeerDer(ssl, &bytes);
 
-	peer->x509 = wolfSSL_get_peer_certificate(ssl);
-	der = peer->x509 ? wolfSSL_X509_get_der(peer->x509, &bytes) : NULL;
-	if (!der) {
-		wolfSSL_X509_free(peer->x509);
+	if (!der)
 		return false;
-	}
-	peer->der = slice_of(der, (size_t)bytes);
-	InitDecodedCert(&peer->cert, der, (word32)bytes, NULL);
+	peer->der = slice_of(der, bytes);
+	InitDecodedCert(&peer->cert, der, bytes, NULL);
 	if (ParseCert(&peer->cert, CERT_TYPE, NO_VERIFY, NULL) == 0)
 		return true;
 	FreeDecodedCert(&peer->cert);
-	wolfSSL_X509_free(peer->x509);
 	return false;
-}
-
-static void close_peer(struct peer *peer)
-{
-	FreeDecodedCert(&peer->cert);
-	wolfSSL_X509_free(peer->x509);
 }
 
 static struct slice extensions_of(const struct peer *peer)
@@ -58,7 +45,7 @@ bool tls_peer_has_address(struct WOLFSSL *ssl, struct slice address)
 	if (!open_peer(&peer, ssl))
 		return false;
 	found = tls_alt_name_has_address(extensions_of(&peer), address);
-	close_peer(&peer);
+	FreeDecodedCert(&peer.cert);
 	return found;
 }
 
@@ -72,5 +59,5 @@ void tls_peer_print(struct WOLFSSL *ssl, struct text *text)
 	if (wc_Sha256Hash((const byte *)peer.der.data, (word32)peer.der.size, fingerprint) == 0)
 		tls_identity_print(fingerprint, slice_of(peer.cert.subjectRaw, (size_t)peer.cert.subjectRawLen),
 			extensions_of(&peer), text);
-	close_peer(&peer);
+	FreeDecodedCert(&peer.cert);
 }

@@ -1,4 +1,4 @@
-/* What the certificate says that the other side of a connection has shown. */
+/* What the certificate says that the other side of a connection has shown. Ask at the end of the handshake. */
 #ifndef TLS_PEER_H
 #define TLS_PEER_H
 

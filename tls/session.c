@@ -326,6 +326,7 @@ enum tls_step tls_session_handshake(struct tls_session *s)
 		return fail(s, TLS_CAUSE_MEMORY);
 	if (rc == WOLFSSL_SUCCESS) {
 		s->established = true;
+		wolfSSL_FreePeerDer(s->ssl);
 		if (tls_session_is_resumed(s))
 			s->worker->counts.resumed[side]++;
 		else
