@@ -19,11 +19,13 @@ struct walk {
 	const char *document;
 	const uint32_t *tokens;
 	uint32_t token_count, depth;
-	const char *escape; /* the first backslash from the last string looked at on; the document's end: none */
+	const char *escape; /* the first backslash behind the last string; the document's end: none */
 	struct {
 		struct json_node *node;
 		char closing;
 	} open[JSON_DEPTH_MAX];
+	struct json_node *value; /* the one that ended last */
+	uint16_t key_size;       /* for the next node */
 	bool memory_out;
 };
 
@@ -33,24 +35,15 @@ static inline char peek(const struct walk *w, uint32_t token)
 	return token < w->token_count ? w->document[w->tokens[token]] : '\0';
 }
 
-uint32_t json_token_end(const struct json_parser *p, uint32_t token)
+static inline struct json_node *add_node(struct walk *w, uint32_t token, enum json_type type)
 {
-	uint32_t end = token + 1 < p->token_count ? p->tokens[token + 1] : (uint32_t)p->document.size;
-
-	for (;; end--) {
-		char c = p->document.data[end - 1];
-
-		if (c != ' ' && c != '\t' && c != '\n' && c != '\r')
-			return end;
-	}
-}
-
-static inline struct json_node *add_node(struct json_parser *p, uint32_t token)
-{
+	struct json_parser *p = w->p;
 	struct json_node *node = &p->nodes[p->node_count++];
 
 	assert(p->node_count <= p->node_capacity);
-	*node = (struct json_node){token, token, p->node_count, 0};
+	*node = (struct json_node){.token = token, .after = p->node_count, .key_size = w->key_size, .type = type};
+	w->key_size = JSON_KEY_NONE;
+	w->value = node;
 	return node;
 }
 
@@ -60,36 +53,25 @@ static bool reserve_texts(struct json_parser *p)
 {
 	if (p->text_bytes_capacity < p->document.size) {
 		free(p->text_bytes);
-		p->text_bytes = malloc(p->document.size);
-		p->text_bytes_capacity = p->text_bytes ? p->document.size : 0;
+		p->text_bytes = malloc(p->capacity_bytes);
+		p->text_bytes_capacity = p->text_bytes ? p->capacity_bytes : 0;
 	}
 	return p->text_bytes && ARRAY_RESERVE(p->texts, p->text_capacity, p->text_count + 1);
 }
 
-/* A string that has escapes, or may have: the search for the next one has to go on. */
-static bool read_escaped(struct walk *w, uint32_t token)
+/* A string that ends at `end` and has the next backslash. Outside of strings a backslash has failed the walk before. */
+static bool read_escaped(struct walk *w, uint32_t token, uint32_t end)
 {
 	struct json_parser *p = w->p;
-	const char *begin = w->document + w->tokens[token], *end = w->document + p->document.size;
-	const char *behind = token + 1 < w->token_count ? w->document + w->tokens[token + 1] : end;
 
-	if (w->escape < begin)
-		w->escape = json_find_escape(begin, end);
-	if (w->escape >= behind)
-		return true;
+	if (!json_check_escapes(w->escape, w->document + end))
+		return false;
 	w->memory_out = !reserve_texts(p);
 	if (w->memory_out)
 		return false;
 	p->texts[p->text_count++] = (struct json_text){token, JSON_TEXT_UNWRITTEN};
-	w->escape = json_check_escapes(w->escape, behind, end);
-	return w->escape != NULL;
-}
-
-static inline bool read_string(struct walk *w, uint32_t token)
-{
-	if (token + 1 < w->token_count && w->escape >= w->document + w->tokens[token + 1])
-		return true;
-	return read_escaped(w, token);
+	w->escape = json_find_escape(w->document + end, w->document + p->document.size);
+	return true;
 }
 
 /* ---- other scalars ---- */
@@ -125,19 +107,23 @@ static bool is_number(struct slice number)
 	return c == end || json_is_number(number);
 }
 
-static bool is_scalar(const struct walk *w, uint32_t token)
+static bool read_scalar(const struct walk *w, struct json_node *node)
 {
-	uint32_t begin = w->tokens[token];
-	struct slice text = slice_of(w->document + begin, json_token_end(w->p, token) - begin);
+	uint32_t begin = w->tokens[node->token];
+	struct slice text = slice_of(w->document + begin, node->end - begin);
 
 	switch (text.data[0]) {
 	case 't':
+		node->type = JSON_TRUE;
 		return slice_equal(text, SLICE("true"));
 	case 'f':
+		node->type = JSON_FALSE;
 		return slice_equal(text, SLICE("false"));
 	case 'n':
+		node->type = JSON_NULL;
 		return slice_equal(text, SLICE("null"));
 	default:
+		node->type = JSON_NUMBER;
 		return is_number(text);
 	}
 }
@@ -147,17 +133,26 @@ static bool is_scalar(const struct walk *w, uint32_t token)
 /* A key and its colon. */
 static inline uint32_t read_key(struct walk *w, uint32_t token)
 {
-	bool right = peek(w, token) == '"' && read_string(w, token) && peek(w, token + 1) == ':';
+	uint32_t end, size;
 
-	return right ? token + 2 : 0;
+	if (peek(w, token) != '"' || peek(w, token + 1) != ':')
+		return 0;
+	end = json_token_end(w->p, token);
+	size = end - w->tokens[token] - 2;
+	w->key_size = size < JSON_KEY_UNUSUAL ? (uint16_t)size : JSON_KEY_UNUSUAL;
+	if (w->escape >= w->document + end)
+		return token + 2;
+	w->key_size = JSON_KEY_UNUSUAL;
+	return read_escaped(w, token, end) ? token + 2 : 0;
 }
 
 static inline uint32_t close_container(struct walk *w, uint32_t token)
 {
 	struct json_node *node = w->open[--w->depth].node;
 
-	node->close = token;
+	node->end = w->tokens[token] + 1;
 	node->after = w->p->node_count;
+	w->value = node;
 	return token + 1;
 }
 
@@ -168,8 +163,10 @@ static inline uint32_t read_between(struct walk *w, uint32_t token, bool *more)
 		char c = peek(w, token), closing = w->open[w->depth - 1].closing;
 
 		w->open[w->depth - 1].node->count++;
-		if (c == ',')
+		if (c == ',') {
+			w->value->followed = true;
 			return closing == ']' ? token + 1 : read_key(w, token + 1);
+		}
 		if (c != closing)
 			return 0;
 		token = close_container(w, token);
@@ -185,7 +182,7 @@ static uint32_t open_container(struct walk *w, uint32_t token, char bracket, boo
 
 	if (w->depth == JSON_DEPTH_MAX)
 		return 0;
-	w->open[w->depth].node = add_node(w->p, token);
+	w->open[w->depth].node = add_node(w, token, bracket == '{' ? JSON_OBJECT : JSON_ARRAY);
 	w->open[w->depth++].closing = closing;
 	*inside = peek(w, token + 1) != closing;
 	if (!*inside)
@@ -196,14 +193,21 @@ static uint32_t open_container(struct walk *w, uint32_t token, char bracket, boo
 static inline uint32_t read_value(struct walk *w, uint32_t token, bool *inside)
 {
 	char c = peek(w, token);
+	struct json_node *node;
 
 	*inside = false;
 	if (c == '{' || c == '[')
 		return open_container(w, token, c, inside);
 	if (c == '\0')
 		return 0;
-	add_node(w->p, token);
-	return (c == '"' ? read_string(w, token) : is_scalar(w, token)) ? token + 1 : 0;
+	node = add_node(w, token, JSON_STRING);
+	node->end = json_token_end(w->p, token);
+	if (c != '"')
+		return read_scalar(w, node) ? token + 1 : 0;
+	if (w->escape >= w->document + node->end)
+		return token + 1;
+	node->escaped = true;
+	return read_escaped(w, token, node->end) ? token + 1 : 0;
 }
 
 /* A valid document has a comma between any two values and two brackets around any container; one that is not, may lack
@@ -256,6 +260,7 @@ int json_build(struct json_parser *p)
 	w.token_count = p->token_count;
 	w.depth = 0;
 	w.escape = json_find_escape(w.document, w.document + p->document.size);
+	w.key_size = JSON_KEY_NONE;
 	w.memory_out = false;
 	return walk(&w);
 }

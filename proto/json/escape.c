@@ -2,6 +2,7 @@
 #include "proto/json/view.h"
 
 #include "core/hex.h"
+#include "core/simd.h"
 
 /* What the byte behind a backslash stands for; 0: none. `u` has its own way. */
 static const char simple[256] = {
@@ -16,18 +17,6 @@ static const char simple[256] = {
 };
 
 enum { UNIT_BYTES = 6, PAIR_BYTES = 12 };
-
-static inline const char *find_escape(const char *from, const char *end)
-{
-	const char *found = memchr(from, '\\', (size_t)(end - from));
-
-	return found ? found : end;
-}
-
-const char *json_find_escape(const char *from, const char *end)
-{
-	return find_escape(from, end);
-}
 
 /* The four digits behind \u; -1 when they are not. */
 static int32_t read_unit(const char *escape)
@@ -62,16 +51,44 @@ static inline size_t escape_bytes(const char *escape, const char *end)
 	return simple[(unsigned char)escape[1]] ? 2 : unit_bytes(escape, end);
 }
 
-const char *json_check_escapes(const char *escape, const char *behind, const char *end)
+bool json_check_escapes_plain(const char *from, const char *end)
 {
-	while (escape < behind) {
-		size_t size = escape_bytes(escape, end);
-
+	for (size_t size; (from = json_find_escape(from, end)) < end; from += size) {
+		size = escape_bytes(from, end);
 		if (!size)
-			return NULL;
-		escape = find_escape(escape + size, end);
+			return false;
 	}
-	return escape;
+	return true;
+}
+
+#if SIMD_BUILT
+/* The usual escapes are checked by masks, and the others one by one. */
+SIMD static bool check_blocks(const char *from, const char *end)
+{
+	size_t taken = 0; /* bytes of this block that belong to escapes which are checked */
+
+	for (; end - from > SIMD_BYTES; from += SIMD_BYTES) {
+		struct simd_block behind = simd_load(from + 1);
+		uint64_t escapes = simd_escapes(simd_equal(simd_load(from), '\\') & ~simd_first(taken));
+		uint64_t usual = simd_equal(behind, 'n') | simd_equal(behind, 't') | simd_equal(behind, 'r') |
+				 simd_equal(behind, '"') | simd_equal(behind, '\\');
+
+		for (uint64_t others = escapes & ~usual; others; others &= ~simd_first(taken)) {
+			size_t at = _tzcnt_u64(others), size = escape_bytes(from + at, end);
+
+			if (!size)
+				return false;
+			taken = at + size;
+		}
+		taken = taken > SIMD_BYTES ? taken - SIMD_BYTES : escapes >> (SIMD_BYTES - 1);
+	}
+	return json_check_escapes_plain(from + taken, end);
+}
+#endif
+
+bool json_check_escapes(const char *from, const char *end)
+{
+	return SIMD_OR(check_blocks(from, end), json_check_escapes_plain(from, end));
 }
 
 /* RFC 3629 section 3. */
@@ -95,23 +112,61 @@ static uint32_t read_character(const char *escape)
 	return 0x10000 + ((unit - 0xd800) << 10) + ((uint32_t)read_unit(escape + UNIT_BYTES) - 0xdc00);
 }
 
-size_t json_unescape(struct slice string, char *text)
+/* Writes what the escape at *at stands for, and moves behind it. Returns the bytes written. */
+static inline size_t take_escape(const char **at, char *text)
+{
+	const char *escape = *at;
+	uint32_t c;
+
+	if (escape[1] != 'u') {
+		*text = simple[(unsigned char)escape[1]];
+		*at += 2;
+		return 1;
+	}
+	c = read_character(escape);
+	*at += c > 0xffff ? PAIR_BYTES : UNIT_BYTES;
+	return write_utf8(c, text);
+}
+
+size_t json_unescape_plain(struct slice string, char *text)
 {
 	const char *at = string.data, *end = string.data + string.size;
 	size_t size = 0;
 
 	while (at < end) {
-		const char *escape = find_escape(at, end);
+		const char *escape = json_find_escape(at, end);
 
 		memcpy(text + size, at, (size_t)(escape - at));
 		size += (size_t)(escape - at);
-		if (escape == end)
-			break;
-		if (escape[1] == 'u')
-			size += write_utf8(read_character(escape), text + size);
-		else
-			text[size++] = simple[(unsigned char)escape[1]];
-		at = escape + escape_bytes(escape, end);
+		at = escape;
+		if (at < end)
+			size += take_escape(&at, text + size);
 	}
 	return size;
+}
+
+#if SIMD_BUILT
+/* The text never gets ahead of the string, so a whole block fits wherever a whole block is left. */
+SIMD static size_t unescape_blocks(struct slice string, char *text)
+{
+	const char *at = string.data, *end = string.data + string.size;
+	size_t size = 0;
+
+	while (end - at >= SIMD_BYTES) {
+		struct simd_block block = simd_load(at);
+		size_t plain = _tzcnt_u64(simd_equal(block, '\\'));
+
+		simd_store(text + size, block);
+		at += plain;
+		size += plain;
+		if (plain < SIMD_BYTES)
+			size += take_escape(&at, text + size);
+	}
+	return size + json_unescape_plain(slice_of(at, (size_t)(end - at)), text + size);
+}
+#endif
+
+size_t json_unescape(struct slice string, char *text)
+{
+	return SIMD_OR(unescape_blocks(string, text), json_unescape_plain(string, text));
 }

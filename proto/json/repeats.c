@@ -24,17 +24,15 @@ static int mark(struct json_parser *p, json_ref member)
 	return 0;
 }
 
-/* Whether the first bytes prove that all names differ, as they do in nearly every object of a request. */
+/* Whether their sizes prove that all names differ, as they do in most objects of a request. */
 static bool differ_at_a_glance(const struct json_parser *p, json_ref object)
 {
 	uint64_t seen = 0;
 
 	for (json_ref m = object + 1; m < p->nodes[object].after; m = p->nodes[m].after) {
-		const unsigned char *name =
-			(const unsigned char *)p->document.data + p->tokens[p->nodes[m].token - 2] + 1;
-		uint64_t bit = 1ull << (name[0] * 7u + name[1]) % 64;
+		uint64_t bit = 1ull << p->nodes[m].key_size % 64;
 
-		if (seen & bit || name[0] == '"' || name[0] == '\\' || name[1] == '\\')
+		if (seen & bit || p->nodes[m].key_size == JSON_KEY_UNUSUAL)
 			return false;
 		seen |= bit;
 	}
@@ -93,7 +91,7 @@ int json_find_repeats(struct json_parser *p)
 	for (json_ref value = 0; value < p->node_count; value++) {
 		const struct json_node *node = &p->nodes[value];
 
-		if (node->count < 2 || p->document.data[p->tokens[node->token]] != '{' || differ_at_a_glance(p, value))
+		if (node->count < 2 || node->type != JSON_OBJECT || differ_at_a_glance(p, value))
 			continue;
 		if ((node->count <= FEW_MEMBERS ? search_few(p, value) : search_many(p, value)) < 0)
 			return -ENOMEM;
@@ -121,7 +119,7 @@ size_t json_copy_without_repeats(const struct json_parser *p, char *copy)
 		kept = p->tokens[node->token - 3] - from;
 		memcpy(copy + size, p->document.data + from, kept);
 		size += kept;
-		from = json_token_end(p, node->close);
+		from = node->end;
 		value = node->after;
 	}
 	memcpy(copy + size, p->document.data + from, p->document.size - from);

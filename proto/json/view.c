@@ -135,6 +135,11 @@ uint64_t json_generation(const struct json_parser *p)
 	return p->generation;
 }
 
+uint32_t json_value_count(const struct json_parser *p)
+{
+	return p->node_count;
+}
+
 struct slice json_document(const struct json_parser *p)
 {
 	return p->document;
@@ -153,9 +158,14 @@ static const char *token_at(const struct json_parser *p, uint32_t token)
 	return p->document.data + p->tokens[token];
 }
 
-static struct slice raw_at(const struct json_parser *p, uint32_t first, uint32_t last)
+static struct slice raw_at(const struct json_parser *p, uint32_t token, uint32_t end)
 {
-	return slice_of(token_at(p, first), json_token_end(p, last) - p->tokens[first]);
+	return slice_of(token_at(p, token), end - p->tokens[token]);
+}
+
+static struct slice unquoted(struct slice string)
+{
+	return slice_of(string.data + 1, string.size - 2);
 }
 
 static enum json_type number_type(struct slice number)
@@ -168,29 +178,16 @@ static enum json_type number_type(struct slice number)
 
 enum json_type json_type(const struct json_parser *p, json_ref value)
 {
-	switch (*token_at(p, node_of(p, value)->token)) {
-	case '{':
-		return JSON_OBJECT;
-	case '[':
-		return JSON_ARRAY;
-	case '"':
-		return JSON_STRING;
-	case 't':
-		return JSON_TRUE;
-	case 'f':
-		return JSON_FALSE;
-	case 'n':
-		return JSON_NULL;
-	default:
-		return number_type(json_raw(p, value));
-	}
+	const struct json_node *n = node_of(p, value);
+
+	return n->type == JSON_NUMBER ? number_type(raw_at(p, n->token, n->end)) : (enum json_type)n->type;
 }
 
 struct slice json_raw(const struct json_parser *p, json_ref value)
 {
 	const struct json_node *n = node_of(p, value);
 
-	return raw_at(p, n->token, n->close);
+	return raw_at(p, n->token, n->end);
 }
 
 /* Of one that has escapes; NULL: it has none. */
@@ -209,10 +206,10 @@ static struct json_text *find_text(const struct json_parser *p, uint32_t token)
 	return low < p->text_count && p->texts[low].token == token ? &p->texts[low] : NULL;
 }
 
-static struct slice string_at(const struct json_parser *p, uint32_t token)
+static __attribute__((noinline)) struct slice string_at(const struct json_parser *p, uint32_t token)
 {
 	struct json_text *text = find_text(p, token);
-	struct slice raw = raw_at(p, token, token), string = slice_of(raw.data + 1, raw.size - 2);
+	struct slice string = unquoted(raw_at(p, token, json_token_end(p, token)));
 	char *written;
 
 	if (!text)
@@ -227,7 +224,9 @@ struct slice json_string(const struct json_parser *p, json_ref value)
 {
 	const struct json_node *n = node_of(p, value);
 
-	return *token_at(p, n->token) == '"' ? string_at(p, n->token) : slice_of(NULL, 0);
+	if (n->type != JSON_STRING)
+		return SLICE_NONE;
+	return n->escaped ? string_at(p, n->token) : unquoted(raw_at(p, n->token, n->end));
 }
 
 /* Its digits' value, which 64 bits hold. */
@@ -303,47 +302,37 @@ json_ref json_next(const struct json_parser *p, json_ref value)
 {
 	const struct json_node *n = node_of(p, value);
 
-	if (value == 0 || *token_at(p, n->close + 1) != ',')
-		return JSON_NONE;
-	return n->after;
+	return n->followed ? n->after : JSON_NONE;
 }
 
-static bool has_key(const struct json_parser *p, const struct json_node *n)
+static inline struct slice key_of(const struct json_parser *p, const struct json_node *n)
 {
-	return n->token >= 2 && *token_at(p, n->token - 1) == ':';
+	if (n->key_size < JSON_KEY_UNUSUAL)
+		return slice_of(token_at(p, n->token - 2) + 1, n->key_size);
+	return n->key_size == JSON_KEY_NONE ? SLICE_NONE : string_at(p, n->token - 2);
 }
 
 struct slice json_key(const struct json_parser *p, json_ref member_value)
 {
-	const struct json_node *n = node_of(p, member_value);
-
-	return has_key(p, n) ? string_at(p, n->token - 2) : slice_of(NULL, 0);
+	return key_of(p, node_of(p, member_value));
 }
 
 struct slice json_key_raw(const struct json_parser *p, json_ref member_value)
 {
 	const struct json_node *n = node_of(p, member_value);
 
-	return has_key(p, n) ? raw_at(p, n->token - 2, n->token - 2) : slice_of(NULL, 0);
+	return n->key_size == JSON_KEY_NONE ? SLICE_NONE : raw_at(p, n->token - 2, json_token_end(p, n->token - 2));
 }
 
-static bool is_object(const struct json_parser *p, json_ref value)
-{
-	return value != JSON_NONE && *token_at(p, node_of(p, value)->token) == '{';
-}
-
-/* Most keys are ruled out by their first byte. */
+/* Most keys are ruled out by their size, without a look at the document. */
 json_ref json_member(const struct json_parser *p, json_ref object, struct slice key)
 {
-	const char *wanted = key.size ? key.data : "\"";
-
-	if (!is_object(p, object))
+	if (object == JSON_NONE || node_of(p, object)->type != JSON_OBJECT)
 		return JSON_NONE;
-	for (json_ref v = object + 1; v < p->nodes[object].after; v = p->nodes[v].after) {
-		uint32_t token = p->nodes[v].token - 2;
-		char first = token_at(p, token)[1];
+	for (json_ref v = object + 1, after = p->nodes[object].after; v < after; v = p->nodes[v].after) {
+		const struct json_node *n = &p->nodes[v];
 
-		if ((first == *wanted || first == '\\') && slice_equal(string_at(p, token), key))
+		if ((n->key_size == key.size || n->key_size == JSON_KEY_UNUSUAL) && slice_equal(key_of(p, n), key))
 			return v;
 	}
 	return JSON_NONE;

@@ -10,11 +10,16 @@
 
 /* A value. A member's key needs none: it is two tokens before the value's first. */
 struct json_node {
-	uint32_t token; /* index of its first token */
-	uint32_t close; /* index of its last: the closing bracket, or the same */
-	uint32_t after; /* the value behind its last descendant */
-	uint32_t count; /* its members or elements */
+	uint32_t token;    /* index of its first token */
+	uint32_t end;      /* offset behind its last byte */
+	uint32_t after;    /* the value behind its last descendant */
+	uint32_t count;    /* its members or elements */
+	uint16_t key_size; /* in bytes, or one of the two below */
+	uint8_t type;      /* enum json_type; integers are JSON_NUMBER here */
+	bool escaped : 1;  /* a string with escapes */
+	bool followed : 1; /* by a sibling */
 };
+enum { JSON_KEY_UNUSUAL = UINT16_MAX - 1 /* it has escapes, or is this long */, JSON_KEY_NONE = UINT16_MAX };
 
 /* A string, value or key, that has escapes. Its text is written when it is asked for. */
 struct json_text {
@@ -46,19 +51,35 @@ struct json_parser {
  */
 int json_build(struct json_parser *p);
 
-/* The first backslash in [from, end), or `end`. */
-const char *json_find_escape(const char *from, const char *end);
-
-/*
- * Checks the escapes from the backslash at `escape` on that begin before `behind`. The next one after these, or `end`,
- * where the document ends; NULL: one is wrong.
- */
-const char *json_check_escapes(const char *escape, const char *behind, const char *end);
+/* Whether all escapes in [from, end) are right. No escape is under way at `from`. */
+bool json_check_escapes(const char *from, const char *end);
 
 /* Writes the text of `string`, whose escapes are right, to `text`, which has as much room. Its size. */
 size_t json_unescape(struct slice string, char *text);
 
+/* The same two without vector code. */
+bool json_check_escapes_plain(const char *from, const char *end);
+size_t json_unescape_plain(struct slice string, char *text);
+
+/* The first backslash in [from, end), or `end`. */
+static inline const char *json_find_escape(const char *from, const char *end)
+{
+	const char *found = memchr(from, '\\', (size_t)(end - from));
+
+	return found ? found : end;
+}
+
 /* The end of the scalar or bracket that begins at `token`: what lies before the next token, without white space. */
-uint32_t json_token_end(const struct json_parser *p, uint32_t token);
+static inline uint32_t json_token_end(const struct json_parser *p, uint32_t token)
+{
+	uint32_t end = token + 1 < p->token_count ? p->tokens[token + 1] : (uint32_t)p->document.size;
+
+	for (;; end--) {
+		char c = p->document.data[end - 1];
+
+		if (c > ' ' || (c != ' ' && c != '\t' && c != '\n' && c != '\r'))
+			return end;
+	}
+}
 
 #endif

@@ -5,6 +5,7 @@
 #include "core/buffer.h"
 #include "proto/json/json.h"
 #include "proto/json/error.h"
+#include "proto/json/view.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -347,6 +348,15 @@ static unsigned below(unsigned bound)
 	return (unsigned)random() % bound;
 }
 
+static void seed_random(void)
+{
+	const char *given = getenv("SEED");
+	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+
+	print_message("SEED=%u\n", seed);
+	srandom(seed);
+}
+
 struct writer {
 	char text[4096];
 	size_t size;
@@ -405,14 +415,11 @@ static void put_random(struct writer *w, unsigned depth)
 /* Random documents re-parse value by value; mutated ones are refused by the parser and by the locator alike. */
 static void random_documents(void **state)
 {
-	const char *given = getenv("SEED");
-	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
 	struct json_parser *p = open_parser(), *other = open_parser();
 	unsigned refused = 0;
 
 	(void)state;
-	print_message("SEED=%u\n", seed);
-	srandom(seed);
+	seed_random();
 	for (unsigned round = 0; round < 2000; round++) {
 		struct writer w = {.size = 0};
 		struct json_error error = {.offset = SIZE_MAX}, again = error;
@@ -442,6 +449,62 @@ static void random_documents(void **state)
 	json_parser_close(other);
 }
 
+/* Each string lies in memory of exactly its size, so that the sanitizer sees a byte too many. */
+static void vector_code_reads_escapes_as_plain_code_does(void **state)
+{
+	static const char *const right[] = {"a", "n", "u", "some words", "\\n", "\\t", "\\r", "\\\"", "\\\\", "\\\\\\\\",
+		"\\/", "\\b", "\\f", "\\u00e9", "\\u005c", "\\ud83d\\ude00", "\xc3\xa9",
+		"a row of bytes without any escape that is longer than a whole block of them"};
+	static const char *const wrong[] = {"\\", "\\x", "\\u12", "\\ud83d", "\\ude00", "\\ud83d\\n", "\\\xc3\xa9"};
+	unsigned refused = 0;
+
+	(void)state;
+	seed_random();
+	for (unsigned round = 0; round < 20000; round++) {
+		struct writer w = {.size = 0};
+		char expected[sizeof(w.text)], *string, *text;
+		bool is_right;
+
+		for (unsigned pieces = 1 + below(50); pieces; pieces--)
+			put(&w, below(40) ? right[below(COUNT(right))] : wrong[below(COUNT(wrong))]);
+		string = memcpy(malloc(w.size), w.text, w.size);
+		text = malloc(w.size);
+		is_right = json_check_escapes_plain(string, string + w.size);
+		assert_int_equal(json_check_escapes(string, string + w.size), is_right);
+		refused += !is_right;
+		if (is_right) {
+			size_t size = json_unescape_plain(slice_of(string, w.size), expected);
+
+			assert_int_equal(json_unescape(slice_of(string, w.size), text), size);
+			assert_memory_equal(text, expected, size);
+		}
+		free(string);
+		free(text);
+	}
+	assert_in_range(refused, 5000, 15000);
+}
+
+/* A node holds the size of its key in 16 bits. */
+static void long_keys_are_found(void **state)
+{
+	static char key[UINT16_MAX + 3], document[2 * sizeof(key) + 16 + BUFFER_PADDING_BYTES];
+	struct json_parser *p = open_parser();
+	struct json_error error;
+
+	(void)state;
+	memset(key, 'k', sizeof(key));
+	for (int size = UINT16_MAX - 3; size < (int)sizeof(key); size++) {
+		snprintf(document, sizeof(document), "{\"%.*s\":1,\"%.*s\" :2}", size + 1, key, size, key);
+		assert_int_equal(json_parse(p, slice_of_string(document), &error), 0);
+		assert_int_equal(json_member(p, 0, slice_of(key, size)), 2);
+		assert_int_equal(json_member(p, 0, slice_of(key, size - 1)), JSON_NONE);
+		assert_int_equal(json_key(p, 2).size, size);
+		assert_int_equal(json_key_raw(p, 2).size, size + 2);
+		assert_int_equal(json_find_repeats(p), 0);
+	}
+	json_parser_close(p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -453,6 +516,8 @@ int main(void)
 		cmocka_unit_test(depth_and_size_are_bounded),
 		cmocka_unit_test(large_and_small_alternate),
 		cmocka_unit_test(random_documents),
+		cmocka_unit_test(vector_code_reads_escapes_as_plain_code_does),
+		cmocka_unit_test(long_keys_are_found),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
