@@ -7,6 +7,7 @@
 #include "core/civil.h"
 #include "core/clock.h"
 #include "core/hex.h"
+#include "core/simd.h"
 
 enum { DECIMAL_BYTES_MAX = 20, NUSD_PER_USD = 1000000000, NUSD_PER_USD_DIGITS = 9 };
 
@@ -175,6 +176,30 @@ static size_t plain_bytes(const uint8_t *p, size_t size)
 	return plain;
 }
 
+#if SIMD_BUILT
+/* Writes whole blocks while they fit and hold ASCII alone. Returns how many bytes of `s` are written. */
+SIMD static size_t add_blocks(struct text *t, struct slice s)
+{
+	size_t at = 0;
+
+	while (s.size - at >= SIMD_BYTES && t->capacity - t->size >= SIMD_BYTES && !t->full) {
+		struct simd_block block = simd_load(s.data + at);
+		size_t plain =
+			_tzcnt_u64(~simd_above(block, ' ' - 1) | simd_equal(block, '"') | simd_equal(block, '\\'));
+
+		simd_store(t->data + t->size, block);
+		t->size += plain;
+		at += plain;
+		if (plain == SIMD_BYTES)
+			continue;
+		if ((uint8_t)s.data[at] >= 0x80)
+			break;
+		escape(t, (uint8_t)s.data[at++]);
+	}
+	return at;
+}
+#endif
+
 void text_json(struct text *t, struct slice s)
 {
 	const uint8_t *p = (const uint8_t *)s.data;
@@ -182,8 +207,11 @@ void text_json(struct text *t, struct slice s)
 
 	text_char(t, '"');
 	while (left > 0 && !t->full) {
-		size_t plain = plain_bytes(p, left);
+		size_t plain = left < SIMD_BYTES ? 0 : SIMD_OR(add_blocks(t, slice_of(p, left)), 0);
 
+		p += plain;
+		left -= plain;
+		plain = plain_bytes(p, left);
 		text_add(t, slice_of(p, plain));
 		p += plain;
 		left -= plain;

@@ -4,6 +4,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -185,6 +186,37 @@ static void test_full(void **state)
 	}
 }
 
+/* Vector code writes a long string as plain code writes its short pieces, and keeps within the capacity. */
+static void test_json_blocks(void **state)
+{
+	static const char *const pieces[] = {"a", " ", "\x7f", "\"", "\\", "\n", "\t", "\x01", "\x1f", "\xc3\xa9", "\xff",
+		"\xf0\x9f\x98\x80", "half a block of ordinary letters", "half a block of ordinary letters"};
+	const char *given = getenv("SEED");
+	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+
+	(void)state;
+	print_message("SEED=%u\n", seed);
+	srandom(seed);
+	for (unsigned round = 0; round < 10000; round++) {
+		char in_memory[2048], expected_memory[2048], memory[2048];
+		struct text in = text_over(in_memory, sizeof(in_memory)), t;
+		struct text expected = text_over(expected_memory, sizeof(expected_memory));
+
+		for (long count = random() % 60; count; count--) {
+			struct slice piece = slice_of_string(pieces[random() % (sizeof(pieces) / sizeof(pieces[0]))]);
+
+			text_add(&in, piece);
+			text_json_unquoted(&expected, piece);
+		}
+		t = text_over(memory, random() % 2 ? expected.size + 2 : random() % (expected.size + 80));
+		memory[t.capacity] = '#';
+		text_json(&t, text_slice(&in));
+		assert_int_equal(memory[t.capacity], '#');
+		assert_int_equal(t.full, t.capacity < expected.size + 2);
+		assert_true(t.full || slice_equal(slice_of(memory + 1, t.size - 2), text_slice(&expected)));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -194,6 +226,7 @@ int main(void)
 		cmocka_unit_test(test_dates),
 		cmocka_unit_test(test_json),
 		cmocka_unit_test(test_json_places),
+		cmocka_unit_test(test_json_blocks),
 		cmocka_unit_test(test_full),
 	};
 
