@@ -2,6 +2,7 @@
 #include "proto/llm/chat/estimate.h"
 
 #include "core/hex.h"
+#include "core/simd.h"
 #include "proto/llm/chat/signature.h"
 
 #include <sys/param.h>
@@ -15,7 +16,7 @@ enum {
 	BYTES_PER_TOKEN = 4
 };
 
-/* Every large request is estimated in advance, so after its first texts only a sample is read. */
+/* Of a large request, only a sample is read after its first texts. */
 enum { SAMPLED_REQUEST_BYTES = 256 * 1024, UNSAMPLED_BYTES = 32 * 1024, SAMPLE_BYTES = 512, SAMPLE_EVERY = 16 };
 
 /* ---- runs of characters ------------------------------------------------------------------------------------- */
@@ -88,16 +89,23 @@ static void end_run(struct runs *runs)
 	runs->upper = false;
 }
 
-static void add(struct runs *runs, uint32_t c)
+static bool is_upper(uint32_t c)
 {
-	enum letters kind = kind_of(c);
-	bool upper = c >= 'A' && c <= 'Z';
+	return c >= 'A' && c <= 'Z';
+}
 
-	if (kind != runs->kind || (kind == LETTERS && upper && !runs->upper)) /* "oneTwo" is two words */
+static inline bool begins_run(const struct runs *runs, uint32_t c)
+{
+	return kind_of(c) != runs->kind || (is_upper(c) && !runs->upper); /* "oneTwo" is two words */
+}
+
+static inline void add(struct runs *runs, uint32_t c)
+{
+	if (begins_run(runs, c))
 		end_run(runs);
-	runs->kind = kind;
+	runs->kind = kind_of(c);
 	runs->length++;
-	runs->upper = upper;
+	runs->upper = is_upper(c);
 }
 
 /* Takes a character off; a byte that begins none is taken as it is. */
@@ -129,6 +137,116 @@ uint64_t estimate_text(struct slice text)
 	return (runs.milli + MILLI - 1) / MILLI;
 }
 
+/* ---- runs of ASCII, a block at a time ------------------------------------------------------------------------ */
+
+#if SIMD_BUILT
+/* In these masks a bit is a character, and a row of bits a run. */
+static inline uint64_t firsts(uint64_t runs)
+{
+	return runs & ~(runs << 1);
+}
+
+static inline uint64_t without_first(uint64_t runs, unsigned count)
+{
+#pragma GCC unroll 5
+	for (unsigned step = 1; count; count -= MIN(step, count), step *= 2)
+		runs &= runs << MIN(step, count);
+	return runs;
+}
+
+/* The sum of each run's length divided by `size`, rounded up. */
+SIMD static inline uint64_t groups(uint64_t runs, unsigned size)
+{
+	uint64_t count = _mm_popcnt_u64(firsts(runs));
+
+	while ((runs = without_first(runs, size)))
+		count += _mm_popcnt_u64(firsts(runs));
+	return count;
+}
+
+struct block_runs {
+	uint64_t letters, digits, spaces, lines, punctuation, starts;
+};
+
+/*
+ * The sum of cost_of() over the runs within `all`. Its roundings are kept: N sixths of 1000 are 167 N less a third of
+ * N, and five ninths of 1000 N are 556 N less four ninths of N.
+ */
+SIMD static uint64_t cost_of_block(const struct block_runs *b, uint64_t all)
+{
+	uint64_t past_sixth = without_first(b->letters & ~b->starts & all, 5), punctuation = b->punctuation & all;
+	uint64_t tokens = _mm_popcnt_u64(b->letters & b->starts & all) + groups(b->digits & all, 3) +
+			  groups(b->spaces & ~b->starts & all, 16) + groups(b->lines & all, 4);
+	uint64_t milli = tokens * MILLI + 167 * _mm_popcnt_u64(past_sixth) - groups(past_sixth, 3) +
+			 556 * _mm_popcnt_u64(punctuation);
+
+#pragma GCC unroll 4
+	for (unsigned ninth = 0; ninth < 4; ninth++)
+		milli -= groups(without_first(punctuation, 2 * ninth), 9);
+	return milli;
+}
+
+/* `kept` has one byte of each character: of an escape, the byte behind the backslash. */
+SIMD static struct block_runs find_runs(struct simd_block block, uint64_t escaped, uint64_t kept)
+{
+	uint64_t lines = escaped & (simd_equal(block, 'n') | simd_equal(block, 't') | simd_equal(block, 'r'));
+	uint64_t upper = _pext_u64(simd_between(block, 'A', 'Z'), kept);
+	struct block_runs b = {.letters = _pext_u64(simd_between(block, 'a', 'z') & ~lines, kept) | upper,
+		.digits = _pext_u64(simd_between(block, '0', '9'), kept),
+		.spaces = _pext_u64(simd_equal(block, ' '), kept),
+		.lines = _pext_u64(lines, kept)};
+
+	b.punctuation = _pext_u64(kept, kept) & ~(b.letters | b.digits | b.spaces | b.lines);
+	b.starts = firsts(upper) | firsts(b.letters) | firsts(b.digits) | firsts(b.spaces) | firsts(b.lines) |
+		   firsts(b.punctuation);
+	return b;
+}
+
+/*
+ * Adds the runs at the beginning of an escaped string that end within one block, and before any character that is not
+ * printable ASCII or is written with \u. A whole block can be read there. Returns their bytes.
+ */
+SIMD static size_t add_block(struct runs *runs, struct slice string)
+{
+	enum { WORTHWHILE_BYTES = 4 };
+	struct simd_block block = simd_load(string.data);
+	uint64_t backslashes = simd_escapes(simd_equal(block, '\\')), escaped = backslashes << 1, kept;
+	uint64_t stops = ~simd_above(block, ' ' - 1) | (escaped & simd_equal(block, 'u')) | ~simd_first(string.size);
+	size_t size = _tzcnt_u64(stops | (stops & escaped) >> 1 | (backslashes & ~simd_first(SIMD_BYTES - 1)));
+	struct block_runs found;
+	unsigned ended; /* characters before the last run, which may go on */
+
+	if (size < MIN(string.size, WORTHWHILE_BYTES))
+		return 0;
+	kept = simd_first(size) & ~backslashes;
+	found = find_runs(block, escaped, kept);
+	if (size == string.size) {
+		runs->milli += cost_of_block(&found, UINT64_MAX);
+		return size;
+	}
+	ended = SIMD_BYTES - 1 - (unsigned)__builtin_clzll(found.starts);
+	if (!ended)
+		return 0;
+	runs->milli += cost_of_block(&found, simd_first(ended));
+	return _tzcnt_u64(_pdep_u64(UINT64_C(1) << (ended - 1), kept)) + 1;
+}
+
+/* Moves over the blocks of a string that have no closing quote. Returns that quote, or else where the blocks end. */
+SIMD static const char *skip_blocks(const char *at, const char *end)
+{
+	for (uint64_t carry = 0; end - at >= SIMD_BYTES; at += SIMD_BYTES) {
+		struct simd_block block = simd_load(at);
+		uint64_t backslashes = simd_escapes(simd_equal(block, '\\') & ~carry);
+		uint64_t quotes = simd_equal(block, '"') & ~(backslashes << 1 | carry);
+
+		if (quotes)
+			return at + _tzcnt_u64(quotes);
+		carry = backslashes >> (SIMD_BYTES - 1);
+	}
+	return at;
+}
+#endif
+
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
 struct walk {
@@ -137,6 +255,7 @@ struct walk {
 	bool counts;  /* what stands here is said to the model */
 	bool schemas; /* and its names as well */
 	bool samples;
+	bool plain; /* without vector code */
 	struct runs runs;
 	uint64_t tokens, bytes; /* of texts */
 };
@@ -210,12 +329,31 @@ static uint32_t take_escape(struct slice *string)
 	}
 }
 
-static void add_string(struct runs *runs, struct slice string)
+/* Adds characters to the run that is under way, or to a new one, and ends it. Returns the rest of the string. */
+static struct slice add_run(struct runs *runs, struct slice string)
 {
 	while (string.size) {
-		uint32_t c = take_character(&string);
+		struct slice rest = string;
+		uint32_t c = take_character(&rest);
 
-		add(runs, c == '\\' && string.size ? take_escape(&string) : c);
+		if (c == '\\' && rest.size)
+			c = take_escape(&rest);
+		if (runs->length && begins_run(runs, c))
+			break;
+		add(runs, c);
+		string = rest;
+	}
+	end_run(runs);
+	return string;
+}
+
+static void add_string(const struct walk *w, struct runs *runs, struct slice string)
+{
+	while (string.size) {
+		bool by_block = !w->plain && !runs->length && w->end - string.data >= SIMD_BYTES;
+		size_t added = by_block ? SIMD_OR(add_block(runs, string), 0) : 0;
+
+		string = added ? slice_after(string, added) : add_run(runs, string);
 	}
 	end_run(runs);
 }
@@ -229,7 +367,7 @@ static void add_samples(struct walk *w, struct slice string)
 		size_t at = w->bytes - string.size, size = MIN(string.size, SAMPLE_BYTES - at % SAMPLE_BYTES);
 
 		if (at / SAMPLE_BYTES % SAMPLE_EVERY == 0)
-			add_string(&sampled, slice_of(string.data, size));
+			add_string(w, &sampled, slice_of(string.data, size));
 		string = slice_after(string, size);
 	}
 	w->runs.milli += sampled.milli * SAMPLE_EVERY;
@@ -246,7 +384,7 @@ static void count_string(struct walk *w, struct slice string)
 	if (w->samples && w->bytes > UNSAMPLED_BYTES)
 		add_samples(w, string);
 	else
-		add_string(&w->runs, string);
+		add_string(w, &w->runs, string);
 }
 
 /* The string's opening quote ends the search. */
@@ -263,6 +401,8 @@ static struct slice take_string(struct walk *w)
 {
 	const char *begin = ++w->at, *quote;
 
+	if (!w->plain)
+		w->at = SIMD_OR(skip_blocks(begin, w->end), begin);
 	do {
 		quote = memchr(w->at, '"', (size_t)(w->end - w->at));
 		w->at = quote ? quote + 1 : w->end;
@@ -312,9 +452,12 @@ static bool begins_listed_number(const struct walk *w)
 	return at[-1] == '[' || at[-1] == ',';
 }
 
-uint64_t estimate_request(struct slice json)
+static uint64_t estimate(struct slice json, bool plain)
 {
-	struct walk w = {.at = json.data, .end = json.data + json.size, .samples = json.size >= SAMPLED_REQUEST_BYTES};
+	struct walk w = {.at = json.data,
+		.end = json.data + json.size,
+		.samples = json.size >= SAMPLED_REQUEST_BYTES,
+		.plain = plain};
 	bool frame = false;
 
 	while (w.at < w.end) {
@@ -341,4 +484,14 @@ uint64_t estimate_request(struct slice json)
 	}
 	end_run(&w.runs);
 	return MESSAGE_TOKENS + w.tokens + (w.runs.milli + MILLI - 1) / MILLI;
+}
+
+uint64_t estimate_request(struct slice json)
+{
+	return estimate(json, false);
+}
+
+uint64_t estimate_request_plain(struct slice json)
+{
+	return estimate(json, true);
 }

@@ -16,5 +16,6 @@ uint64_t estimate_text(struct slice text);
  * message's frame, and a flat figure for each image, file or sound, whose bytes are no text.
  */
 uint64_t estimate_request(struct slice json);
+uint64_t estimate_request_plain(struct slice json); /* the same without vector code */
 
 #endif

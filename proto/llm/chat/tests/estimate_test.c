@@ -148,11 +148,51 @@ static void large_media(void **state)
 	free(json);
 }
 
+/* Writes runs of all kinds and lengths, and now and then ends the string. */
+static char *write_runs(char *end, const char *most)
+{
+	static const char *const characters[] = {"a", "n", "u", "z", "A", "Z", "0", "9", " ", " ", ".", "@", "[", "`", "{",
+		"/", ":", "\x7f", "\\n", "\\t", "\\r", "\\b", "\\\\", "\\\"", "\\u0061", "\\u0020", "é", "今", "\n",
+		"\\é"};
+	static const char *const between[] = {"\",\"", "\",false,\"", "\",10,\"", "\":\""};
+
+	while (end < most) {
+		const char *character = characters[random() % (random() % 8 ? 24 : COUNT(characters))];
+
+		for (long length = 1 + random() % (random() % 16 ? 3 : random() % 2 ? 20 : 150); length; length--)
+			end = stpcpy(end, character);
+		if (random() % 40 == 0)
+			end = stpcpy(end, between[random() % COUNT(between)]);
+	}
+	return end;
+}
+
+/* The estimate is rounded to tokens, so requests are long enough for a wrong thousandth to add up. */
+static void vector_code_counts_as_plain_code_does(void **state)
+{
+	static char json[320 * 1024];
+	const char *given = getenv("SEED");
+	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+
+	(void)state;
+	print_message("SEED=%u\n", seed);
+	srandom(seed);
+	for (unsigned round = 0; round < 600; round++) {
+		char *end = stpcpy(json, round % 2 ? "{\"messages\":[\"" : "{\"tools\":[\"");
+		struct slice request;
+
+		end = stpcpy(write_runs(end, json + (round < 10 ? 300 * 1024 : random() % 20000)), "\"]}");
+		request = slice_of(json, (size_t)(end - json));
+		assert_int_equal(estimate_request(request), estimate_request_plain(request));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(texts), cmocka_unit_test(requests),
 		cmocka_unit_test(large_media), cmocka_unit_test(large_texts),
-		cmocka_unit_test(a_sample_comes_within_five_percent)};
+		cmocka_unit_test(a_sample_comes_within_five_percent),
+		cmocka_unit_test(vector_code_counts_as_plain_code_does)};
 
 	return cmocka_run_group_tests_name("estimate", tests, NULL, NULL);
 }
