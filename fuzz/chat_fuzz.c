@@ -92,7 +92,7 @@ static bool rewrite(struct room *room, const struct chat_dialect *from, const st
 static void print_said(struct text *t, enum chat_role role, const struct chat_parts *parts, bool results)
 {
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		const struct slice fields[] = {part->text, part->url, part->media_type, part->data, part->name,
+		const struct slice fields[] = {chat_unescaped(part->text, part->escaped), part->url, part->media_type, part->data, part->name,
 			part->id, part->arguments, part->signature,
 			part->cache_control.data ? SLICE("marked") : SLICE_NONE};
 
@@ -134,7 +134,7 @@ static void print_schema(struct text *t, const struct chat_tool *tool)
 
 static void print_tool(struct text *t, const struct chat_tool *tool)
 {
-	const struct slice fields[] = {tool->name, tool->description, tool->strict, tool->cache_control};
+	const struct slice fields[] = {tool->name, chat_unescaped(tool->description, tool->escaped), tool->strict, tool->cache_control};
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
 		text_json(t, fields[i]);

@@ -15,7 +15,7 @@ static int refuse_message(struct chat_reading *r, struct slice message)
 
 static int read_text(struct chat_reading *r, struct chat_part *part, json_ref block)
 {
-	part->text = chat_member_text(r->p, block, SLICE("text"));
+	part->text = chat_keep_escaped(&part->escaped, r->p, json_member(r->p, block, SLICE("text")));
 	if (!part->text.data)
 		return refuse_message(r, SLICE("A block of type text needs its text as a string."));
 	if (chat_first(r->p, json_member(r->p, block, SLICE("citations"))) != JSON_NONE)
@@ -58,7 +58,7 @@ static int read_document(struct chat_reading *r, struct chat_part *part, json_re
 		chat_is_true(r->p, json_member(r->p, json_member(r->p, block, SLICE("citations")), SLICE("enabled")));
 	if (slice_equal(chat_member_text(r->p, source, SLICE("type")), SLICE("text"))) {
 		part->kind = CHAT_TEXT;
-		part->text = chat_member_text(r->p, source, SLICE("data"));
+		part->text = chat_keep_escaped(&part->escaped, r->p, json_member(r->p, source, SLICE("data")));
 		return part->text.data ? 0 : refuse_message(r, SLICE("A source of type text needs 'data'."));
 	}
 	chat_need(r->chat, CHAT_FILES, SLICE("messages"));
@@ -196,7 +196,7 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 		part = chat_add_part(r->chat, parts, CHAT_TEXT);
 		if (!part)
 			return r->chat->err;
-		part->text = json_string(r->p, content);
+		part->text = chat_keep_escaped(&part->escaped, r->p, content);
 		return 0;
 	}
 	if (json_type(r->p, content) != JSON_ARRAY)

@@ -43,7 +43,7 @@ static void write_block(struct text *t, const struct chat_part *part)
 	case CHAT_TEXT:
 	case CHAT_REFUSAL:
 		text_literal(t, "{\"type\":\"text\",\"text\":");
-		text_json(t, part->text);
+		chat_write_string(t, part->text, part->escaped);
 		break;
 	case CHAT_IMAGE:
 		text_literal(t, "{\"type\":\"image\",\"source\":");
@@ -159,7 +159,7 @@ static void write_tools(const struct chat *chat, struct text *t)
 		separate(t, &first);
 		text_literal(t, "{\"name\":");
 		text_json(t, tool->name);
-		chat_write_text(t, SLICE("description"), tool->description);
+		chat_write_description(t, tool->description, tool->escaped);
 		text_literal(t, ",\"input_schema\":");
 		chat_write_object_schema(tool, t);
 		chat_write_json(t, SLICE("strict"), tool->strict);

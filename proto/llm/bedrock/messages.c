@@ -88,10 +88,10 @@ static int write_media(struct writing *w, const struct chat_part *part)
 
 /* ---- blocks ------------------------------------------------------------------------------------------------- */
 
-static void write_text(struct writing *w, struct slice text)
+static void write_text(struct writing *w, const struct chat_part *part)
 {
 	text_literal(w->t, "{\"text\":");
-	text_json(w->t, text);
+	chat_write_string(w->t, part->text, part->escaped);
 	text_char(w->t, '}');
 }
 
@@ -99,13 +99,13 @@ static void write_text(struct writing *w, struct slice text)
 static void write_said(struct writing *w, const struct chat_part *part)
 {
 	if (!part->citable) {
-		write_text(w, part->text);
+		write_text(w, part);
 		return;
 	}
 	text_literal(w->t, "{\"document\":{\"format\":\"txt\"");
 	write_document_options(w, part);
 	text_literal(w->t, ",\"source\":");
-	write_text(w, part->text);
+	write_text(w, part);
 	text_literal(w->t, "}}");
 }
 
@@ -131,7 +131,7 @@ static int write_result(struct writing *w, const struct chat_part *result)
 	for (const struct chat_part *part = result->content.first; part && !err; part = part->next) {
 		bool is_text = part->kind == CHAT_TEXT;
 
-		if (is_text && chat_is_blank(part->text))
+		if (is_text && chat_says_nothing(part->text, part->escaped))
 			continue;
 		text_string(w->t, first ? "" : ",");
 		first = false;
@@ -141,7 +141,7 @@ static int write_result(struct writing *w, const struct chat_part *result)
 			err = write_media(w, part);
 	}
 	if (first)
-		write_text(w, SLICE("(empty)"));
+		text_literal(w->t, "{\"text\":\"(empty)\"}");
 	text_string(w->t, result->is_error ? "],\"status\":\"error\"}}" : "]}}");
 	return err;
 }
@@ -163,7 +163,7 @@ static void write_thinking(struct writing *w, const struct chat_part *part)
 static bool is_told(struct chat *chat, const struct chat_part *part)
 {
 	(void)chat;
-	return (part->kind != CHAT_TEXT && part->kind != CHAT_REFUSAL) || !chat_is_blank(part->text);
+	return (part->kind != CHAT_TEXT && part->kind != CHAT_REFUSAL) || !chat_says_nothing(part->text, part->escaped);
 }
 
 static int write_block(void *context, const struct chat_part *part)
@@ -209,7 +209,7 @@ static void write_system(struct chat *chat, struct text *t)
 			continue;
 		text_string(t, first ? ",\"system\":[{\"text\":" : ",{\"text\":");
 		first = false;
-		text_json(t, part->text);
+		chat_write_string(t, part->text, part->escaped);
 		text_char(t, '}');
 		bedrock_write_cache_point(part->cache_control, t);
 	}

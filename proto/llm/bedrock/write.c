@@ -13,8 +13,8 @@ static void write_tool(struct text *t, const struct chat_tool *tool)
 {
 	text_literal(t, "{\"toolSpec\":{\"name\":");
 	text_json(t, tool->name);
-	if (!chat_is_blank(tool->description))
-		chat_write_text(t, SLICE("description"), tool->description);
+	if (!chat_says_nothing(tool->description, tool->escaped))
+		chat_write_description(t, tool->description, tool->escaped);
 	text_literal(t, ",\"inputSchema\":{\"json\":");
 	chat_write_object_schema(tool, t);
 	text_char(t, '}');

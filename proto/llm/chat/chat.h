@@ -4,7 +4,8 @@
  * (struct chat_dialect); where both sides speak the same one, none of this runs: the body is edited, not rebuilt.
  *
  * Everything lives in the request's arena, and texts are slices of the JSON view: a form is good until the view's next
- * parse. Texts are unescaped; what is marked "JSON" is JSON text as it stands in the document. Pure.
+ * parse. Texts are unescaped unless a struct chat_escaped says otherwise; what is marked "JSON" is JSON text as it
+ * stands in the document. Pure.
  *
  * Nothing is lost in silence: what changes an answer's meaning is a need, which a provider has or the call is refused;
  * what is a mere knob and finds no place is a name in `dropped`.
@@ -65,6 +66,7 @@ enum chat_tool_offer { CHAT_TOOL_OFFERED, CHAT_TOOL_DEFERRED, CHAT_TOOL_REFERENC
 struct chat_tool {
 	struct chat_tool *next;
 	struct slice name, description;
+	struct chat_escaped escaped;           /* of the description */
 	struct slice parameters;               /* JSON of an object; NULL data: none */
 	json_ref parameters_value;             /* in the view; 0: they are not there */
 	const struct chat_tool_origin *origin; /* NULL: a plain function */

@@ -3,6 +3,7 @@
 #define PROTO_LLM_CHAT_PART_H
 
 #include "core/text.h"
+#include "proto/llm/chat/escaped.h"
 
 enum chat_part_kind {
 	CHAT_TEXT,
@@ -67,6 +68,7 @@ struct chat_part {
 	bool citable;                  /* a document that the answer is to cite; plain text if CHAT_TEXT */
 	bool bare;                     /* an image or audio sent as a string, as Mistral's clients may */
 	struct slice text;             /* text, refusal, thinking, redacted thinking's data */
+	struct chat_escaped escaped;   /* of a request's text or refusal */
 	struct slice url;              /* image, file: where it is; NULL data: it is `data` */
 	struct slice media_type, data; /* base64 */
 	struct slice name;             /* a tool's, a file's; of thinking the client's field, if not `thinking` */

@@ -70,7 +70,7 @@ int chat_read_named_tool(struct chat_reading *r, json_ref value, struct slice na
 	if (!tool)
 		return r->chat->err;
 	tool->name = name;
-	tool->description = chat_member_text(r->p, value, SLICE("description"));
+	tool->description = chat_keep_escaped(&tool->escaped, r->p, json_member(r->p, value, SLICE("description")));
 	tool->parameters = chat_member_json(r->p, value, schema);
 	tool->strict = chat_member_json(r->p, value, SLICE("strict"));
 	if (!tool->name.size)

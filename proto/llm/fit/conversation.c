@@ -18,6 +18,12 @@ static bool has_kind(const struct chat_message *message, enum chat_part_kind kin
 
 /* ---- parts ---- */
 
+static void set_text(struct chat_part *part, struct slice plain)
+{
+	part->text = plain;
+	part->escaped.view = NULL;
+}
+
 static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 {
 	if (part->kind == CHAT_THINKING && fit_wants_reasoning(fit))
@@ -31,11 +37,11 @@ static bool keeps_thought(struct fit *fit, const struct chat_part *part)
 	return false;
 }
 
-static bool keeps_text(struct fit *fit, struct slice text)
+static bool keeps_text(struct fit *fit, const struct chat_part *part)
 {
-	if (!text.size)
+	if (!part->text.size)
 		return false;
-	if (!fit->rules->refuses_blank_text || !chat_is_blank(text))
+	if (!fit->rules->refuses_blank_text || !chat_says_nothing(part->text, part->escaped))
 		return true;
 	fit_note(fit, SLICE("whitespace"));
 	return false;
@@ -79,7 +85,7 @@ static bool fit_part(struct fit *fit, struct chat_part *part)
 	case CHAT_TEXT:
 	case CHAT_REFUSAL:
 		fit_citable(fit, part);
-		return keeps_text(fit, part->text);
+		return keeps_text(fit, part);
 	case CHAT_THINKING:
 	case CHAT_REDACTED_THINKING:
 		return keeps_thought(fit, part);
@@ -263,12 +269,12 @@ static void join_texts(struct fit *fit, struct chat_parts *parts)
 	joined = arena_text(fit->arena, bytes);
 	for (const struct chat_part *part = first; part; part = part->next) {
 		text_string(&joined, part == first ? "" : "\n\n");
-		text_add(&joined, part->text);
+		text_add(&joined, chat_unescaped(part->text, part->escaped));
 		if (part->cache_control.data)
 			first->cache_control = part->cache_control;
 	}
 	fit->out_of_memory |= joined.full;
-	first->text = text_slice(&joined);
+	set_text(first, text_slice(&joined));
 	first->next = NULL;
 	parts->last = first;
 }
@@ -288,6 +294,7 @@ static void join_leading_system(struct fit *fit, struct chat_message *first)
 static void fit_roles(struct fit *fit, bool prefill)
 {
 	struct chat_message **first = &fit->chat->messages, *last = NULL;
+	struct chat_part *end;
 
 	while (*first && (*first)->role == CHAT_SYSTEM)
 		first = &(*first)->next;
@@ -301,10 +308,11 @@ static void fit_roles(struct fit *fit, bool prefill)
 	}
 	if (!last || last->role != CHAT_ASSISTANT)
 		return;
+	end = last->parts.last;
 	if (!prefill) /* what followed is gone, and the model would continue its last answer */
 		insert_empty_turn(fit, &last->next, CHAT_USER);
-	else if (fit->rules->refuses_blank_text && last->parts.last->kind == CHAT_TEXT)
-		last->parts.last->text = fit_prefill(fit, last->parts.last->text);
+	else if (fit->rules->refuses_blank_text && end->kind == CHAT_TEXT)
+		set_text(end, fit_prefill(fit, chat_unescaped(end->text, end->escaped)));
 }
 
 void fit_conversation(struct fit *fit)

@@ -183,13 +183,12 @@ static struct slice map_item(struct passthrough *passthrough, json_ref item)
 
 /* ---- Messages ---- */
 
-/* Looks at the JSON first, so that the usual text is not unescaped. */
-static bool is_blank(const struct passthrough *passthrough, json_ref text)
+static bool is_blank(const struct passthrough *passthrough, json_ref value)
 {
-	if (text == JSON_NONE || json_type(passthrough->p, text) != JSON_STRING)
-		return false;
-	return strchr("\" \\", json_raw(passthrough->p, text).data[1]) &&
-	       chat_is_blank(json_string(passthrough->p, text));
+	struct chat_escaped escaped;
+	struct slice text = chat_keep_escaped(&escaped, passthrough->p, value);
+
+	return text.data && chat_says_nothing(text, escaped);
 }
 
 static struct slice map_prefill(struct passthrough *passthrough, json_ref text)

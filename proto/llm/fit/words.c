@@ -10,7 +10,9 @@ static bool is_letter(char c)
 
 static bool is_allowed(const char *symbols, char c)
 {
-	return is_letter(c) || (c >= '0' && c <= '9') || (c && strchr(symbols, c));
+	bool usual = ((unsigned)((c | 0x20) - 'a') < 26) | ((unsigned)(c - '0') < 10); /* one branch: ids are random */
+
+	return usual || c == '_' || (c && strchr(symbols, c));
 }
 
 static bool is_taken(const struct fit_word_rule *rule, struct slice word)

@@ -90,13 +90,13 @@ static void write_media(struct writing *w, const struct chat_part *part)
 	text_literal(w->t, "}}");
 }
 
-static void write_text(struct writing *w, struct slice text)
+static void write_text(struct writing *w, const struct chat_part *part)
 {
-	if (!text.size)
+	if (!part->text.size)
 		return;
 	open_part(w);
 	text_literal(w->t, "{\"text\":");
-	text_json(w->t, text);
+	chat_write_string(w->t, part->text, part->escaped);
 	write_signature(w, SLICE_NONE, w->text_unsigned);
 	w->text_unsigned = false;
 	text_char(w->t, '}');
@@ -128,7 +128,7 @@ static void write_joined(struct text *t, const struct chat_parts *parts)
 			continue;
 		t->size--; /* the closing quote; the opening one of what follows goes as well */
 		end = t->size;
-		text_json(t, part->text);
+		chat_write_string(t, part->text, part->escaped);
 		if (t->full)
 			return;
 		memmove(t->data + end, t->data + end + 1, t->size - end - 1);
@@ -136,13 +136,23 @@ static void write_joined(struct text *t, const struct chat_parts *parts)
 	}
 }
 
+/* A text is unescaped only if it can begin with a brace. */
+static bool says_object(const struct chat_part *part)
+{
+	struct slice rest = slice_trim(part->text);
+
+	if (part->escaped.view && rest.size && rest.data[0] != '{' && rest.data[0] != '\\')
+		return false;
+	return chat_is_object(chat_unescaped(part->text, part->escaped));
+}
+
 /* The response is an object: the result itself where it is one. */
 static void write_response(struct text *t, const struct chat_part *part)
 {
 	const struct chat_part *only = part->content.first;
 
-	if (only && !only->next && only->kind == CHAT_TEXT && !part->is_error && chat_is_object(only->text)) {
-		text_add(t, only->text);
+	if (only && !only->next && only->kind == CHAT_TEXT && !part->is_error && says_object(only)) {
+		text_add(t, chat_unescaped(only->text, only->escaped));
 		return;
 	}
 	text_string(t, part->is_error ? "{\"error\":" : "{\"result\":");
@@ -191,7 +201,7 @@ static int write_part(struct writing *w, const struct chat_part *part)
 		write_media(w, part);
 		return 0;
 	default:
-		write_text(w, part->text);
+		write_text(w, part);
 		return 0;
 	}
 }

@@ -14,7 +14,7 @@ static void write_tools(struct chat *chat, struct text *t)
 		text_string(t, first ? "{\"name\":" : ",{\"name\":");
 		first = false;
 		text_json(t, tool->name);
-		chat_write_text(t, SLICE("description"), tool->description);
+		chat_write_description(t, tool->description, tool->escaped);
 		chat_write_json(t, SLICE("parametersJsonSchema"), tool->parameters);
 		text_char(t, '}');
 	}

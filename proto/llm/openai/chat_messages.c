@@ -11,15 +11,15 @@ static int refuse_message(struct chat_reading *r, struct slice message)
 static int read_text_part(
 	struct chat_reading *r, struct chat_parts *parts, json_ref value, enum chat_part_kind kind, struct slice key)
 {
-	struct slice text = chat_member_text(r->p, value, key);
+	json_ref text = json_member(r->p, value, key);
 	struct chat_part *part;
 
-	if (!text.data)
+	if (!json_is(r->p, text, JSON_STRING))
 		return refuse_message(r, SLICE("A part of type text or refusal needs its text as a string."));
 	part = chat_add_part(r->chat, parts, kind);
 	if (!part)
 		return r->chat->err;
-	part->text = text;
+	part->text = chat_keep_escaped(&part->escaped, r->p, text);
 	part->cache_control = chat_read_mark(r, value);
 	return 0;
 }
@@ -208,7 +208,7 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 		part = chat_add_part(r->chat, parts, CHAT_TEXT);
 		if (!part)
 			return r->chat->err;
-		part->text = json_string(r->p, content);
+		part->text = chat_keep_escaped(&part->escaped, r->p, content);
 		part->cache_control = mark;
 		return 0;
 	}

@@ -8,7 +8,7 @@ static void write_tool(const struct chat_openai_flavour *flavour, const struct c
 {
 	text_literal(t, "{\"type\":\"function\",\"function\":{\"name\":");
 	text_json(t, tool->name);
-	chat_write_text(t, SLICE("description"), tool->description);
+	chat_write_description(t, tool->description, tool->escaped);
 	if (!tool->parameters.data && flavour->needs_parameters)
 		text_literal(t, ",\"parameters\":{\"type\":\"object\",\"properties\":{}}");
 	chat_write_json(t, SLICE("parameters"), tool->parameters);

@@ -54,7 +54,7 @@ static void write_part(struct text *t, const struct chat_part *part)
 		break;
 	default:
 		text_literal(t, "{\"type\":\"text\",\"text\":");
-		text_json(t, part->text);
+		chat_write_string(t, part->text, part->escaped);
 		break;
 	}
 	text_string(t, part->cache_control.data ? ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}}" : "}");
@@ -96,7 +96,7 @@ static unsigned write_content(const struct chat_openai_flavour *flavour, struct 
 		return 0;
 	}
 	if (count == 1 && only->kind == CHAT_TEXT && !only->cache_control.data) {
-		text_json(t, only->text);
+		chat_write_string(t, only->text, only->escaped);
 		return 1;
 	}
 	text_char(t, '[');

@@ -20,17 +20,27 @@ static struct chat_message *assistant_message(struct chat *chat)
 
 /* ---- parts -------------------------------------------------------------------------------------------------- */
 
-static int add_text(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, struct slice text)
+static int add_text(struct chat_reading *r, struct chat_parts *parts, struct slice text)
+{
+	struct chat_part *part = chat_add_part(r->chat, parts, CHAT_TEXT);
+
+	if (!part)
+		return r->chat->err;
+	part->text = text;
+	return 0;
+}
+
+static int add_string(struct chat_reading *r, struct chat_parts *parts, enum chat_part_kind kind, json_ref string)
 {
 	struct chat_part *part;
 
-	if (!text.data)
+	if (!json_is(r->p, string, JSON_STRING))
 		return refuse(
 			r, SLICE("A part of type input_text, output_text or refusal needs its text as a string."));
 	part = chat_add_part(r->chat, parts, kind);
 	if (!part)
 		return r->chat->err;
-	part->text = text;
+	part->text = chat_keep_escaped(&part->escaped, r->p, string);
 	return 0;
 }
 
@@ -84,15 +94,15 @@ static int read_part(struct chat_reading *r, struct chat_parts *parts, json_ref 
 
 	if (slice_equal(type, SLICE("input_text")) || slice_equal(type, SLICE("output_text")) ||
 		slice_equal(type, SLICE("text")))
-		return add_text(r, parts, CHAT_TEXT, chat_member_text(r->p, value, SLICE("text")));
+		return add_string(r, parts, CHAT_TEXT, json_member(r->p, value, SLICE("text")));
 	if (slice_equal(type, SLICE("refusal")))
-		return add_text(r, parts, CHAT_REFUSAL, chat_member_text(r->p, value, SLICE("refusal")));
+		return add_string(r, parts, CHAT_REFUSAL, json_member(r->p, value, SLICE("refusal")));
 	if (slice_equal(type, SLICE("input_image")))
 		return read_image(r, parts, value);
 	if (slice_equal(type, SLICE("input_file")))
 		return read_file(r, parts, value);
 	if (responses_is_plain(type, chat_member_text(r->p, value, SLICE("encrypted_content"))))
-		return add_text(r, parts, CHAT_TEXT, chat_member_text(r->p, value, SLICE("encrypted_content")));
+		return add_string(r, parts, CHAT_TEXT, json_member(r->p, value, SLICE("encrypted_content")));
 	if (slice_equal(type, SLICE("input_audio")))
 		chat_need(r->chat, CHAT_AUDIO_INPUT, INPUT);
 	else if (!type.data)
@@ -110,7 +120,7 @@ static int read_content(struct chat_reading *r, struct chat_parts *parts, json_r
 	if (!chat_given(r->p, content))
 		return 0;
 	if (json_type(r->p, content) == JSON_STRING)
-		return add_text(r, parts, CHAT_TEXT, json_string(r->p, content));
+		return add_string(r, parts, CHAT_TEXT, content);
 	if (json_type(r->p, content) != JSON_ARRAY)
 		return chat_refuse(r->problem, CHAT_MISTYPED,
 			SLICE("An item's content has to be a string or an array of parts."), INPUT);
@@ -358,7 +368,7 @@ static int read_search_output(struct chat_reading *r, json_ref item)
 		return drop_hosted_call(r, item);
 	list = list_found(r, found);
 	err = list.data ? add_result(r, item, &result) : -ENOMEM;
-	return err ? err : add_text(r, &result->content, CHAT_TEXT, list);
+	return err ? err : add_text(r, &result->content, list);
 }
 
 /* ---- compaction --------------------------------------------------------------------------------------------- */
@@ -367,7 +377,7 @@ static int add_user_text(struct chat_reading *r, struct slice text)
 {
 	struct chat_message *message = chat_add_message(r->chat, CHAT_USER);
 
-	return message ? add_text(r, &message->parts, CHAT_TEXT, text) : r->chat->err;
+	return message ? add_text(r, &message->parts, text) : r->chat->err;
 }
 
 static int read_compaction_trigger(struct chat_reading *r, json_ref item)
@@ -404,7 +414,7 @@ static int read_compaction(struct chat_reading *r, json_ref item)
 		return 0;
 	}
 	err = add_user_text(r, RESPONSES_SUMMARY_LEAD);
-	return err ? err : add_text(r, &r->chat->last_message->parts, CHAT_TEXT, summary);
+	return err ? err : add_text(r, &r->chat->last_message->parts, summary);
 }
 
 /* ---- all items ---------------------------------------------------------------------------------------------- */

@@ -83,7 +83,7 @@ static int read_instructions(struct chat_reading *r)
 	part = message ? chat_add_part(r->chat, &message->parts, CHAT_TEXT) : NULL;
 	if (!part)
 		return r->chat->err;
-	part->text = json_string(r->p, instructions);
+	part->text = chat_keep_escaped(&part->escaped, r->p, instructions);
 	return 0;
 }
 

@@ -15,6 +15,8 @@ static int add_description(struct chat_reading *r, struct chat_tool *tool, struc
 
 	if (!more.size)
 		return 0;
+	tool->description = chat_unescaped(tool->description, tool->escaped);
+	tool->escaped.view = NULL;
 	description = arena_text(r->chat->arena, tool->description.size + 2 + heading.size + more.size);
 	text_add(&description, tool->description);
 	text_string(&description, description.size ? "\n\n" : "");

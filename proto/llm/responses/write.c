@@ -54,7 +54,7 @@ static void write_part(struct text *t, const struct chat_part *part)
 		write_source(t, part);
 	} else {
 		text_literal(t, "{\"type\":\"input_text\",\"text\":");
-		text_json(t, part->text);
+		chat_write_string(t, part->text, part->escaped);
 	}
 	if (part->cache_control.data)
 		text_literal(t, ",\"prompt_cache_breakpoint\":{\"mode\":\"explicit\"}");
@@ -66,8 +66,12 @@ static void write_content(struct text *t, const struct chat_parts *parts)
 {
 	const struct chat_part *part = next_content(parts->first);
 
-	if (!part || (part->kind == CHAT_TEXT && !part->cache_control.data && !next_content(part->next))) {
-		text_json(t, part ? part->text : SLICE(""));
+	if (!part) {
+		text_literal(t, "\"\"");
+		return;
+	}
+	if (part->kind == CHAT_TEXT && !part->cache_control.data && !next_content(part->next)) {
+		chat_write_string(t, part->text, part->escaped);
 		return;
 	}
 	text_char(t, '[');
@@ -142,8 +146,8 @@ static void write_output(struct text *t, const struct chat_part *part)
 		chat_write_text(t, SLICE("name"), part->name);
 		chat_write_text(t, SLICE("arguments"), part->arguments);
 	} else {
-		text_literal(t, "{\"role\":\"assistant\"");
-		chat_write_text(t, SLICE("content"), part->text);
+		text_literal(t, "{\"role\":\"assistant\",\"content\":");
+		chat_write_string(t, part->text, part->escaped);
 		if (part->next && part->next->kind == CHAT_TOOL_CALL)
 			text_add(t, RESPONSES_COMMENTARY);
 	}
@@ -199,7 +203,7 @@ static void write_tool(struct chat *chat, struct text *t, const struct chat_tool
 	separate(t);
 	text_literal(t, "{\"type\":\"function\"");
 	chat_write_text(t, SLICE("name"), tool->name);
-	chat_write_text(t, SLICE("description"), tool->description);
+	chat_write_description(t, tool->description, tool->escaped);
 	text_literal(t, ",\"parameters\":");
 	chat_write_object_schema(tool, t);
 	write_strict(t, tool->strict);

@@ -46,8 +46,8 @@ static struct slice text_of(struct model_call *call, const struct chat_message *
 
 	for (const struct chat_part *part = message ? message->parts.first : NULL; part; part = part->next)
 		if (part->kind == CHAT_TEXT && part->text.size) {
-			only = part->text;
-			size += part->text.size + 1;
+			only = chat_unescaped(part->text, part->escaped);
+			size += only.size + 1;
 			count++;
 		}
 	if (count > 1)
@@ -56,7 +56,7 @@ static struct slice text_of(struct model_call *call, const struct chat_message *
 		return only;
 	for (const struct chat_part *part = message->parts.first; part; part = part->next)
 		if (part->kind == CHAT_TEXT && part->text.size) {
-			text_add(&joined, part->text);
+			text_add(&joined, chat_unescaped(part->text, part->escaped));
 			text_char(&joined, '\n');
 		}
 	return text_slice(&joined);

@@ -57,7 +57,7 @@ static void from_openai_to_anthropic(void **state)
 			"\"type\":\"text\","
 			"\"text\":\"c\",\"cache_control\":{\"type\":\"ephemeral\"}}],\"messages\":[{\"role\":\"user\","
 			"\"content\":"
-			"[{\"type\":\"text\",\"text\":\"b\"},{\"type\":\"text\",\"text\":\"d\\n\xc3\xa9\"}]}]}",
+			"[{\"type\":\"text\",\"text\":\"b\"},{\"type\":\"text\",\"text\":\"d\\n\\u00e9\"}]}]}",
 			"messages.system"},
 		/* Calls and their results: one turn each, results first, images after; arguments that are empty are {}.
 		 */

@@ -250,6 +250,73 @@ static void only_the_first_format_call_is_the_text(void **state)
 	}
 }
 
+#define SPELLED "'\\u00e9\\/\\'\\\\\\n'"
+
+/* In every direction, and in every place that can hold a long text. */
+static void texts_pass_as_they_are_spelled(void **state)
+{
+	static const struct chat_dialect *const targets[] = {&chat_openai, &chat_mistral, &chat_cohere, &chat_anthropic,
+		&chat_gemini, &chat_responses, &chat_bedrock};
+	static const struct row sources[] = {
+		{.from = &chat_openai, .request = "{'messages':[{'role':'system','content':" SPELLED "}," HI "]}"},
+		{.from = &chat_openai, .request = AFTER_HI("{'role':'assistant','content':" SPELLED "}," HI)},
+		{.from = &chat_openai,
+			.request = AFTER_HI(
+				"{'role':'assistant','content':[{'type':'refusal','refusal':" SPELLED "}]}," HI)},
+		{.from = &chat_openai,
+			.request = AFTER_HI(CALL ",{'role':'tool','tool_call_id':'c','content':" SPELLED "}")},
+		{.from = &chat_anthropic, .request = ASK("'system':" SPELLED)},
+		{.from = &chat_anthropic,
+			.request = ASK("'tools':[{'name':'f','input_schema':{},'description':" SPELLED "}]")},
+		{.from = &chat_anthropic,
+			.request = "{'messages':[{'role':'user','content':[" MARKED ",{'type':'text','text':" SPELLED
+				   "}]}]}"},
+		{.from = &chat_responses, .request = "{'instructions':" SPELLED ",'input':'hi'}"},
+		{.from = &chat_responses,
+			.request = "{'input':[{'role':'user','content':[{'type':'input_text','text':" SPELLED "}]}]}"},
+	};
+	const struct chat_target target = {.model = SLICE("up"), .max_tokens_default = 1};
+	struct fixture *f = *state;
+
+	for (size_t i = 0; i < COUNT(sources) * COUNT(targets); i++) {
+		const struct row *source = &sources[i / COUNT(targets)];
+		struct slice spelled = requoted(f, SPELLED);
+		struct api_problem problem;
+		struct chat chat;
+
+		parse(f, requoted(f, source->request));
+		clear_out(f);
+		chat_init(&chat, &f->arena);
+		assert_int_equal(source->from->read_request(f->parser, &chat, &problem), 0);
+		assert_int_equal(
+			write_fitted(f->parser, targets[i % COUNT(targets)], &chat, &target, &f->out, &problem), 0);
+		if (!slice_contains(text_slice(&f->out), spelled))
+			expect_text(i, text_slice(&f->out), spelled.data);
+	}
+}
+
+static void escaped_texts_are_read_where_their_meaning_counts(void **state)
+{
+	static const struct row rows[] = {
+		{&chat_openai, &chat_anthropic, &unknown, AFTER_HI("{'role':'user','content':' \\n\\t\\r\\u0020'}"),
+			"'hi'}]}]}", "whitespace"},
+		{&chat_openai, &chat_anthropic, &unknown, AFTER_HI("{'role':'user','content':'\\n\\u0041'}"),
+			"'\\n\\u0041'}]}]}", ""},
+		{&chat_openai, &chat_anthropic, &unknown, AFTER_HI("{'role':'user','content':' \\\\n'}"),
+			"' \\\\n'}]}]}", ""},
+		{&chat_openai, &chat_anthropic, &unknown, AFTER_HI("{'role':'assistant','content':'\\'a\\n\\u0020'}"),
+			"'text':'\\'a'}]}]}", "whitespace"},
+		{&chat_openai, &chat_gemini, &unknown,
+			AFTER_HI(CALL ",{'role':'tool','tool_call_id':'c','content':' {\\'a\\':1}'}"),
+			"'response': {'a':1}}", ""},
+		{&chat_openai, &chat_gemini, &unknown,
+			AFTER_HI(CALL ",{'role':'tool','tool_call_id':'c','content':'\\u007b}'}"), "'response':{}}",
+			""},
+	};
+
+	check(*state, rows, COUNT(rows));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -258,6 +325,8 @@ int main(void)
 		cmocka_unit_test(references_repeat_a_bounded_amount_in_all_schemas),
 		cmocka_unit_test(conversations),
 		cmocka_unit_test(cache_marks),
+		cmocka_unit_test(texts_pass_as_they_are_spelled),
+		cmocka_unit_test(escaped_texts_are_read_where_their_meaning_counts),
 		cmocka_unit_test(only_the_first_format_call_is_the_text),
 	};
 
