@@ -170,13 +170,17 @@ static bool send_written(struct attempt *attempt, int err)
 }
 
 /*
- * Also estimates the prompt now: an attempt that breaks off, is outrun or loses its client is charged by that estimate
- * at once, and cannot wait for the offload thread.
+ * An attempt that breaks off, is outrun or loses its client is charged by an estimate of its prompt at once, and cannot
+ * wait for the offload thread. So an estimate that would hold the shard too long is made now, in case it is needed.
  */
 static void write_large_request(struct attempt *attempt, struct reading *reading)
 {
+	enum { LATE_ESTIMATE_BYTES_MAX = 3 * OFFLOAD_BYTES, LATE_ESTIMATE_VALUES_MAX = 16384 };
+	const struct payload *payload = attempt->payload;
+
+	if (payload->body.size > LATE_ESTIMATE_BYTES_MAX || payload->value_count > LATE_ESTIMATE_VALUES_MAX)
+		attempt_estimate_prompt(attempt);
 	reading->result = send_write_request(attempt);
-	attempt_estimate_prompt(attempt);
 }
 
 static void send_large_request(struct job *job)

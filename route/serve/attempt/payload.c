@@ -136,6 +136,7 @@ static bool name_default_model(struct payload *payload, struct api_error *refusa
 static int read_view(struct payload *payload, struct api_problem *problem)
 {
 	payload->generation = json_generation(payload->json);
+	payload->value_count = json_value_count(payload->json);
 	payload->chat_current = false;
 	return payload->request->dialect->read_request(payload->json, payload->api, &payload->asked, problem);
 }

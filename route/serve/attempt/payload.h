@@ -26,6 +26,7 @@ struct payload {
 	struct slice body;    /* padded; an endpoint's template or a conversation may have replaced the client's */
 	uint64_t complete_ns; /* when enough had arrived to begin; a provider's total_ms counts from here */
 	uint64_t generation;  /* of the JSON view when it last held the payload */
+	uint32_t value_count; /* of JSON, in the document */
 	struct api_request asked;
 	struct payload_counts counts;
 	struct slice tools, tool_names; /* as struct chat_reader has them */

@@ -1,6 +1,7 @@
 /* Large bodies, which wait for another thread, and calls whose key ends under them. */
 #include "route/serve/model/tests/steps_test.h"
 
+#include "proto/llm/chat/estimate.h"
 #include "route/serve/call/revocation.h"
 
 #include <zlib.h>
@@ -182,19 +183,41 @@ SPEC(a_client_leaves_while_its_answer_is_elsewhere)
 	assert_contains(storage.receipt_json, "\"completion\":5");
 }
 
-SPEC(a_large_prompt_is_estimated_before_its_client_can_leave)
+static void leave_and_expect_estimate(const char *body, bool in_advance)
 {
-	uint64_t tokens;
+	uint64_t tokens = estimate_request(slice_of_string(body));
 	char charged[32];
 
-	chat("free", large_chat("solo", ""));
+	chat("free", body);
 	finish_offloads();
-	tokens = current_call()->first_attempt.notes.prompt_estimate;
-	assert_true(tokens > 0);
+	assert_int_equal(current_call()->first_attempt.notes.prompt_estimate, in_advance ? tokens : 0);
 	provider_head(0, 200, "application/json");
 	client_close();
 	snprintf(charged, sizeof(charged), "\"prompt\":%u,", (unsigned)tokens);
 	assert_contains(storage.receipt_json, charged);
+}
+
+SPEC(a_large_prompt_is_estimated_only_when_its_client_leaves)
+{
+	leave_and_expect_estimate(large_chat("solo", ""), false);
+}
+
+SPEC(a_huge_prompt_is_estimated_before_its_client_can_leave)
+{
+	static char body[3 * OFFLOAD_BYTES + 256];
+
+	snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"x-routing-hints\":{%*s}"), 3 * OFFLOAD_BYTES, "");
+	leave_and_expect_estimate(body, true);
+}
+
+SPEC(so_is_a_large_prompt_of_many_values)
+{
+	static char values[OFFLOAD_BYTES], body[2 * OFFLOAD_BYTES];
+
+	for (char *end = values; end < values + sizeof(values) - 2;)
+		end = stpcpy(end, "0,");
+	snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"x-routing-hints\":{\"padding\":[%s0]}"), values);
+	leave_and_expect_estimate(body, true);
 }
 
 static void get_gzip_answer(int padding, int level)
@@ -371,7 +394,9 @@ int bodies_tests(void)
 		TEST_WITH(a_failure_waits_while_a_hedge_is_written, "routing: { hedge: { enabled: true } }"),
 		TEST(a_large_answer_is_parsed_and_translated_elsewhere),
 		TEST(a_client_leaves_while_its_answer_is_elsewhere),
-		TEST(a_large_prompt_is_estimated_before_its_client_can_leave),
+		TEST(a_large_prompt_is_estimated_only_when_its_client_leaves),
+		TEST(a_huge_prompt_is_estimated_before_its_client_can_leave),
+		TEST(so_is_a_large_prompt_of_many_values),
 		TEST(only_a_small_answer_is_inflated_on_the_shard),
 		TEST(a_gzip_stream_is_inflated_over_several_turns),
 		TEST(a_large_event_passes_without_an_offload),
