@@ -32,7 +32,7 @@ include tools/build/setup/versions.mk
 
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
-	test test-long faults sim sim-check sim-compilers run bench bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
+	test test-long faults sim sim-check sim-compilers run bench bench-quick bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
 	deb tarball npm npm-files test-packages test-engines test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
@@ -158,12 +158,13 @@ endif
 # Whatever folder has a Build.mk, down to the third level.
 rooms := $(patsubst %/Build.mk,%,$(wildcard */Build.mk */*/Build.mk */*/*/Build.mk))
 
-programs := tollgate mockllm loadgen lookup micro train reference pairs pii backfill
+programs := tollgate mockllm loadgen relay lookup micro train reference pairs pii backfill
 objs :=
 tests :=
 tollgate_objs :=
 mockllm_objs :=
 loadgen_objs :=
+relay_objs :=
 lookup_objs :=
 micro_objs :=
 train_objs :=

@@ -1,2 +1,3 @@
-agent := request.o answer.o words.o
-instructions-y += $(agent)
+instructions-y += request.o answer.o words.o
+loadgen-y += request.o answer.o words.o
+mockllm-y += answer.o words.o

@@ -1,4 +1,6 @@
 /* The answer to an agent's request, with the members that OpenAI sends in each chunk; see traffic.h. */
+#include <pthread.h>
+
 #include "bench/agent/traffic.h"
 #include "bench/agent/words.h"
 
@@ -33,12 +35,39 @@ static const char *event_pattern(unsigned index)
 	return DELTA("", "\"tool_calls\"") USAGE "data: [DONE]\n\n";
 }
 
-void agent_event(struct text *out, unsigned index)
+struct answer {
+	char bytes[AGENT_EVENTS * AGENT_EVENT_MAX_BYTES];
+	struct slice events[AGENT_EVENTS];
+};
+
+static struct answer *shared_answer(void)
 {
+	static struct answer answer;
+
+	return &answer;
+}
+
+static void render(void)
+{
+	struct answer *answer = shared_answer();
+	struct text out = text_over(answer->bytes, sizeof(answer->bytes));
 	struct rand rand;
 
-	rand_seed(&rand, index);
-	words_fill(out, &rand, event_pattern(index));
+	rand_seed(&rand, 1);
+	for (unsigned i = 0; i < AGENT_EVENTS; i++) {
+		size_t start = out.size;
+
+		words_fill(&out, &rand, event_pattern(i));
+		answer->events[i] = slice_after(text_slice(&out), start);
+	}
+}
+
+struct slice agent_event(unsigned index)
+{
+	static pthread_once_t rendered = PTHREAD_ONCE_INIT;
+
+	pthread_once(&rendered, render);
+	return shared_answer()->events[index];
 }
 
 unsigned agent_count_deltas(struct slice body)

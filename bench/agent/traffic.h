@@ -35,8 +35,8 @@ void agent_script_close(struct agent_script *script);
 /* The body of a turn, counted from 0. It is valid until the next call with this script. */
 struct slice agent_request(struct agent_script *script, uint32_t conversation, unsigned turn);
 
-/* Appends one of the answer's AGENT_EVENTS in OpenAI's form. The last one has the finish, the usage and [DONE]. */
-void agent_event(struct text *out, unsigned index);
+/* One of the answer's AGENT_EVENTS in OpenAI's form. The last one has the finish, the usage and [DONE]. */
+struct slice agent_event(unsigned index);
 
 unsigned agent_count_deltas(struct slice body);
 

@@ -43,12 +43,17 @@ static void send_json(struct peer *peer, const char *head, struct slice body)
 	send_bytes(peer, body);
 }
 
-static void send_chunk(struct peer *peer, const char *text)
+static void send_chunk_bytes(struct peer *peer, struct slice bytes)
 {
 	char chunk[AGENT_EVENT_MAX_BYTES + 16];
 
-	snprintf(chunk, sizeof(chunk), "%zx\r\n%s\r\n", strlen(text), text);
+	snprintf(chunk, sizeof(chunk), "%zx\r\n%.*s\r\n", bytes.size, (int)bytes.size, bytes.data);
 	send_text(peer, chunk);
+}
+
+static void send_chunk(struct peer *peer, const char *text)
+{
+	send_chunk_bytes(peer, slice_of_string(text));
 }
 
 static void collect(struct sim_peer *socket, const char *bytes, size_t size)
@@ -88,25 +93,12 @@ static void on_next_event(struct sim_event *event)
 	sim_after(peer->peers->sim, event, EVENT_GAP_NS);
 }
 
-/* The events are rendered once: the formatter is the gateway's own, and would be counted with it. */
-static const char *agent_chunk(unsigned index)
-{
-	static char chunks[AGENT_EVENTS][AGENT_EVENT_MAX_BYTES];
-
-	if (!chunks[index][0]) {
-		struct text text = text_over(chunks[index], AGENT_EVENT_MAX_BYTES - 1);
-
-		agent_event(&text, index);
-	}
-	return chunks[index];
-}
-
 static void on_next_agent_event(struct sim_event *event)
 {
 	struct peer *peer = container_of(event, struct peer, next_event);
 
 	do
-		send_chunk(peer, agent_chunk(AGENT_EVENTS - peer->events_left--));
+		send_chunk_bytes(peer, agent_event(AGENT_EVENTS - peer->events_left--));
 	while (peer->events_left && !peer->peers->request->paced);
 	if (peer->events_left)
 		sim_after(peer->peers->sim, event, EVENT_GAP_NS);

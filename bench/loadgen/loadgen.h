@@ -6,11 +6,13 @@
  *
  *   options.c   command line -> the bytes of one request
  *   run.c       the loop: connections, schedule
+ *   agents.c    the requests of --agent, and the check of their answers
  *   response.c  answers;  latency.c  histograms;  report.c  what is printed
  */
 #ifndef BENCH_LOADGEN_LOADGEN_H
 #define BENCH_LOADGEN_LOADGEN_H
 
+#include "bench/loadgen/agents.h"
 #include "bench/loadgen/latency.h"
 #include "core/slice.h"
 
@@ -20,18 +22,19 @@ enum { STATUS_MAX = 600, CONNECTIONS_MAX = 20000 };
 
 struct options {
 	struct sockaddr_in address;
-	char *request; /* head and body, sent as it is */
+	char *request; /* head and body, sent as it is; for agents only the head, without its length and end */
 	size_t request_bytes;
 	char *serial; /* digits within the request, rewritten before each send */
 	size_t serial_bytes;
 	uint64_t first_serial;
+	struct agents agents; /* no script: every request is `request` */
 	unsigned connections;
 	double rate;          /* a second; 0: closed loop */
 	uint64_t duration_ns; /* 0: by count */
 	uint64_t requests;    /* 0: by time */
 	uint64_t timeout_ns;  /* for what is under way when the time is up, and for a run by count that stands still */
 	unsigned abort_after; /* events, then the connection is closed; 0: never */
-	bool sse, json;
+	bool sse, json, warm_up;
 	bool https, full_handshakes; /* connections do not resume the last one's session */
 	const char *ca;              /* whom to trust, a PEM file; NULL: the system's store */
 	char host[64];
@@ -43,9 +46,10 @@ struct results {
 	uint64_t full_handshakes, resumed_handshakes;
 	uint64_t failed_connects, failed_reads,
 		failed_answers; /* refused; ended or reset before the answer did; not HTTP */
+	uint64_t incomplete; /* status 200, but not the whole answer to an agent */
 	uint64_t statuses[STATUS_MAX];
 	uint64_t body_bytes, sent_bytes, events;
-	struct latency whole, first_event, gap;
+	struct latency whole, first_event, gap, refusal;
 };
 
 /* False: said why on stderr. */

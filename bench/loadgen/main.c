@@ -20,9 +20,10 @@ int main(int argc, char **argv)
 		} else {
 			report_print(&options, results);
 			result = results->failed_connects || results->failed_reads || results->failed_answers ||
-				 results->unfinished;
+				 results->unfinished || results->incomplete;
 		}
 		free(options.request);
+		agent_script_close(options.agents.script);
 	}
 	free(results);
 	return result;

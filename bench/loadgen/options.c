@@ -8,7 +8,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { HEADERS_MAX = 16, BODY_MAX_BYTES = 64 << 20 };
+enum { HEADERS_MAX = 16, BODY_MAX_BYTES = 64 << 20, TURNS_MAX = 10000 };
+
+/* Turns of 23 to 38 tool results: about 95 % of what is sent was in the turn before, or in every conversation. */
+static const struct agent_shape usual_agent = {.bytes = 120000, .first_results = 23, .turns = 16};
 
 struct wanted {
 	const char *method, *url, *body_path, *body_text;
@@ -22,6 +25,12 @@ static const char usage[] = "loadgen [options] http[s]://ADDRESS:PORT/PATH\n"
 			    "  --header 'K: V'       up to 16\n"
 			    "  --body FILE, --data TEXT\n"
 			    "  --serial DIGITS       a number in the body that rises with each request\n"
+			    "  --agent MODEL         a coding agent's turns, in Messages if PATH ends in /messages\n"
+			    "    --agent-bytes N     of a middle turn (120000)\n"
+			    "    --turns N           conversations that start empty and have N turns (16 middle turns)\n"
+			    "    --conversations N   at a time (one a connection)\n"
+			    "    --first-conversation N  where their names start (0)\n"
+			    "  --warm-up             one uncounted request a connection; then print 'warm' and wait for a line\n"
 			    "  --connections N       kept alive (1)\n"
 			    "  --duration S          seconds (5), or\n"
 			    "  --requests N          how many\n"
@@ -94,7 +103,7 @@ static bool read_body(const char *path, char **body, size_t *size)
 
 static bool render(struct options *options, const struct wanted *wanted, const char *path, struct slice body)
 {
-	const char *method = wanted->method ? wanted->method : body.size ? "POST" : "GET";
+	const char *method = wanted->method ? wanted->method : body.size || options->agents.shape.model ? "POST" : "GET";
 	FILE *out = open_memstream(&options->request, &options->request_bytes);
 	char host[INET_ADDRSTRLEN];
 
@@ -106,7 +115,8 @@ static bool render(struct options *options, const struct wanted *wanted, const c
 		fprintf(out, "%s\r\n", wanted->headers[i]);
 	if (body.size)
 		fprintf(out, "Content-Length: %zu\r\n", body.size);
-	fprintf(out, "\r\n");
+	if (!options->agents.shape.model)
+		fprintf(out, "\r\n");
 	if (body.size)
 		fwrite(body.data, 1, body.size, out);
 	return fclose(out) == 0;
@@ -139,8 +149,47 @@ enum {
 	OPTION_ABORT,
 	OPTION_CA,
 	OPTION_FULL,
+	OPTION_AGENT,
+	OPTION_AGENT_BYTES,
+	OPTION_TURNS,
+	OPTION_CONVERSATIONS,
+	OPTION_FIRST_CONVERSATION,
+	OPTION_WARM_UP,
 	OPTION_JSON
 };
+
+static bool take_agent_number(struct agents *agents, int option, const char *text)
+{
+	double most = option == OPTION_AGENT_BYTES ? BODY_MAX_BYTES : option == OPTION_TURNS ? TURNS_MAX : UINT32_MAX;
+	double number;
+
+	if (!read_number(text, most, &number) || (number < 1 && option != OPTION_FIRST_CONVERSATION))
+		return complain("not a number in its range", text);
+	if (option == OPTION_AGENT_BYTES)
+		agents->shape.bytes = (size_t)number;
+	else if (option == OPTION_CONVERSATIONS)
+		agents->conversations = (unsigned)number;
+	else if (option == OPTION_FIRST_CONVERSATION)
+		agents->first_conversation = (uint32_t)number;
+	else
+		agents->shape = (struct agent_shape){.model = agents->shape.model, .bytes = agents->shape.bytes, .first_results = 1, .turns = (unsigned)number};
+	return true;
+}
+
+static bool open_agents(struct options *options, const struct wanted *wanted, const char *path)
+{
+	struct agents *agents = &options->agents;
+
+	if (wanted->body_path || wanted->body_text || wanted->serial || options->sse)
+		return complain("--agent makes and reads its own bodies", "leave out the other options for that");
+	agents->shape.messages = strcmp(strrchr(path, '/'), "/messages") == 0;
+	if (!agents->conversations)
+		agents->conversations = options->connections;
+	if (!render(options, wanted, path, SLICE_NONE))
+		return complain("cannot render", path);
+	agents->script = agent_script_open(&agents->shape);
+	return true;
+}
 
 static bool take_number(struct options *options, int option, const char *text)
 {
@@ -194,6 +243,17 @@ static bool take_option(struct options *options, struct wanted *wanted, int opti
 	case OPTION_SERIAL:
 		wanted->serial = text;
 		return true;
+	case OPTION_AGENT:
+		options->agents.shape.model = text;
+		return true;
+	case OPTION_AGENT_BYTES:
+	case OPTION_TURNS:
+	case OPTION_CONVERSATIONS:
+	case OPTION_FIRST_CONVERSATION:
+		return take_agent_number(&options->agents, option, text);
+	case OPTION_WARM_UP:
+		options->warm_up = true;
+		return true;
 	case OPTION_SSE:
 		options->sse = true;
 		return true;
@@ -232,6 +292,12 @@ bool options_read(struct options *options, int argc, char **argv)
 		{"json", 0, NULL, OPTION_JSON},
 		{"ca", 1, NULL, OPTION_CA},
 		{"full-handshakes", 0, NULL, OPTION_FULL},
+		{"agent", 1, NULL, OPTION_AGENT},
+		{"agent-bytes", 1, NULL, OPTION_AGENT_BYTES},
+		{"turns", 1, NULL, OPTION_TURNS},
+		{"conversations", 1, NULL, OPTION_CONVERSATIONS},
+		{"first-conversation", 1, NULL, OPTION_FIRST_CONVERSATION},
+		{"warm-up", 0, NULL, OPTION_WARM_UP},
 		{NULL, 0, NULL, 0},
 	};
 	struct wanted wanted = {.method = NULL};
@@ -241,7 +307,7 @@ bool options_read(struct options *options, int argc, char **argv)
 	bool good;
 	int option;
 
-	*options = (struct options){.connections = 1, .timeout_ns = 5000000000};
+	*options = (struct options){.connections = 1, .timeout_ns = 5000000000, .agents.shape = usual_agent};
 	while ((option = getopt_long(argc, argv, "", known, NULL)) != -1)
 		if (!take_option(options, &wanted, option, optarg))
 			return false;
@@ -251,6 +317,8 @@ bool options_read(struct options *options, int argc, char **argv)
 	}
 	if (options->requests == 0 && options->duration_ns == 0)
 		options->duration_ns = 5000000000;
+	if (options->agents.shape.model)
+		return open_agents(options, &wanted, path);
 	if (wanted.body_path && !read_body(wanted.body_path, &body, &size)) {
 		free(body);
 		return complain("cannot read", wanted.body_path);

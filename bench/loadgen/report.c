@@ -30,6 +30,9 @@ static void print_text(const struct options *o, const struct results *r)
 	print_latency("latency", &r->whole);
 	print_latency("first event", &r->first_event);
 	print_latency("event gap", &r->gap);
+	print_latency("refusal", &r->refusal);
+	if (r->incomplete)
+		printf("incomplete   %llu\n", (unsigned long long)r->incomplete);
 	if (o->sse)
 		printf("events       %llu, %.0f a second\n", (unsigned long long)r->events,
 			(double)r->events / seconds(r));
@@ -67,6 +70,7 @@ static void print_json(const struct options *o, const struct results *r)
 	json_latency("latency", &r->whole);
 	json_latency("first_event", &r->first_event);
 	json_latency("event_gap", &r->gap);
+	json_latency("refusal", &r->refusal);
 	printf(",\"body_bytes\":%llu,\"sent_bytes\":%llu,\"statuses\":{", (unsigned long long)r->body_bytes,
 		(unsigned long long)r->sent_bytes);
 	for (unsigned s = 0; s < STATUS_MAX; s++) {
@@ -78,10 +82,10 @@ static void print_json(const struct options *o, const struct results *r)
 	printf("},\"handshakes\":{\"full\":%llu,\"resumed\":%llu}", (unsigned long long)r->full_handshakes,
 		(unsigned long long)r->resumed_handshakes);
 	printf(",\"aborted\":%llu,\"errors\":{\"connect\":%llu,\"closed_early\":%llu,\"not_http\":%llu,\"unfinished\":%"
-	       "llu}}\n",
+	       "llu,\"incomplete\":%llu}}\n",
 		(unsigned long long)r->aborted, (unsigned long long)r->failed_connects,
 		(unsigned long long)r->failed_reads, (unsigned long long)r->failed_answers,
-		(unsigned long long)r->unfinished);
+		(unsigned long long)r->unfinished, (unsigned long long)r->incomplete);
 }
 
 void report_print(const struct options *options, const struct results *results)

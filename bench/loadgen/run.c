@@ -10,6 +10,7 @@
 #include "proto/http/sse.h"
 #include "tools/tollgate/client/http_tls.h"
 
+#include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
@@ -20,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { SSE_CAPACITY = 16384, READ_BYTES = 1 << 16, EVENTS_PER_WAIT = 64, FAILED_CONNECTS_MAX = 1000 };
+enum { SSE_CAPACITY = 16384, READ_BYTES = 1 << 16, EVENTS_PER_WAIT = 64, FAILED_CONNECTS_MAX = 1000, WARM_UP_RATE = 500 };
 
 struct connection {
 	struct list link;     /* among the idle */
@@ -33,6 +34,7 @@ struct connection {
 	uint64_t started_ns; /* open loop: when it should have started */
 	uint64_t last_event_ns;
 	unsigned events;
+	struct agent_answer answer;
 	struct response response;
 	struct sse_parser sse;
 	char *sse_memory;
@@ -47,7 +49,10 @@ struct load {
 	int epoll;
 	uint64_t now_ns, end_ns;
 	uint64_t started, under_way;
+	uint64_t warmed; /* requests of the warm-up */
 	char *buffer;
+	char *turn; /* head and body of an agent's request */
+	size_t turn_capacity;
 };
 
 static uint64_t now_ns(void)
@@ -134,34 +139,63 @@ static void fail(struct load *l, struct connection *c, uint64_t *counter)
 	make_idle(l, c);
 }
 
-/* That it failed, the read finds out. */
-static void send_sealed(struct load *l, struct connection *c)
-{
-	const struct options *o = l->options;
-
-	if (http_tls_send(c->tls, o->request, o->request_bytes) == 0)
-		l->results->sent_bytes += o->request_bytes;
-	c->sent_bytes = o->request_bytes;
-}
-
 static void write_serial(const struct options *options, uint64_t serial)
 {
 	for (size_t i = options->serial_bytes; i > 0; i--, serial /= 10)
 		options->serial[i - 1] = (char)('0' + serial % 10);
 }
 
-static void send_more(struct load *l, struct connection *c)
+static struct slice render_turn(struct load *l, uint64_t number)
 {
 	const struct options *o = l->options;
+	struct slice body = agents_request(&o->agents, number);
+	size_t bytes = o->request_bytes + body.size + 64;
+	struct text out;
+
+	if (bytes > l->turn_capacity) {
+		free(l->turn);
+		l->turn_capacity = 2 * bytes;
+		l->turn = malloc(l->turn_capacity);
+		if (!l->turn)
+			errx(2, "out of memory");
+	}
+	out = text_over(l->turn, l->turn_capacity);
+	text_add(&out, slice_of(o->request, o->request_bytes));
+	text_literal(&out, "Content-Length: ");
+	text_u64(&out, body.size);
+	text_literal(&out, "\r\n\r\n");
+	text_add(&out, body);
+	return text_slice(&out);
+}
+
+/* All connections share its memory, so it is made again for each send. */
+static struct slice request_of(struct load *l, const struct connection *c)
+{
+	if (l->options->agents.script)
+		return render_turn(l, c->serial);
+	write_serial(l->options, c->serial);
+	return slice_of(l->options->request, l->options->request_bytes);
+}
+
+/* That it failed, the read finds out. */
+static void send_sealed(struct load *l, struct connection *c, struct slice request)
+{
+	if (http_tls_send(c->tls, request.data, request.size) == 0)
+		l->results->sent_bytes += request.size;
+	c->sent_bytes = request.size;
+}
+
+static void send_more(struct load *l, struct connection *c)
+{
+	struct slice request = request_of(l, c);
 	bool waited = c->writing;
 
-	write_serial(o, c->serial);
 	if (CONFIG(TLS) && c->tls) {
-		send_sealed(l, c);
+		send_sealed(l, c, request);
 		return;
 	}
-	while (c->sent_bytes < o->request_bytes) {
-		ssize_t n = send(c->socket, o->request + c->sent_bytes, o->request_bytes - c->sent_bytes, MSG_NOSIGNAL);
+	while (c->sent_bytes < request.size) {
+		ssize_t n = send(c->socket, request.data + c->sent_bytes, request.size - c->sent_bytes, MSG_NOSIGNAL);
 
 		if (n < 0 && errno == EINTR)
 			continue;
@@ -174,7 +208,7 @@ static void send_more(struct load *l, struct connection *c)
 		c->sent_bytes += (size_t)n;
 		l->results->sent_bytes += (uint64_t)n;
 	}
-	if (c->sent_bytes == o->request_bytes)
+	if (c->sent_bytes == request.size)
 		c->writing = false;
 	if (c->writing != waited)
 		watch(l, c, EPOLL_CTL_MOD);
@@ -187,7 +221,8 @@ static void start_request(struct load *l, struct connection *c, uint64_t due_ns)
 	c->started_ns = due_ns;
 	c->under_way = true;
 	l->under_way++;
-	c->serial = l->options->first_serial + l->started++;
+	c->serial = l->options->first_serial + l->warmed + l->started++;
+	c->answer = (struct agent_answer){0};
 	response_init(&c->response);
 	if (l->options->sse)
 		sse_init(&c->sse, c->sse_memory, SSE_CAPACITY);
@@ -199,6 +234,10 @@ static void finish(struct load *l, struct connection *c)
 	struct results *r = l->results;
 
 	r->completed++;
+	if (c->response.status == 429 || c->response.status == 503)
+		latency_record(&r->refusal, l->now_ns - c->started_ns);
+	if (c->response.status == 200 && l->options->agents.script)
+		r->incomplete += !agent_answer_whole(&c->answer, &l->options->agents.shape);
 	r->statuses[c->response.status < STATUS_MAX ? c->response.status : 0]++;
 	latency_record(&r->whole, l->now_ns - c->started_ns);
 	if (c->response.close)
@@ -241,6 +280,17 @@ static bool read_events(struct load *l, struct connection *c, struct slice bytes
 	return true;
 }
 
+/* An agent's first event is its first token. */
+static void read_deltas(struct load *l, struct connection *c, struct slice bytes)
+{
+	unsigned before = c->answer.deltas;
+
+	agent_answer_add(&c->answer, bytes);
+	if (before == 0 && c->answer.deltas > 0)
+		latency_record(&l->results->first_event, l->now_ns - c->started_ns);
+	l->results->events += c->answer.deltas - before;
+}
+
 /* False when the connection needs no more reading: it is idle or closed. */
 static bool read_answer(struct load *l, struct connection *c, struct slice bytes)
 {
@@ -252,6 +302,8 @@ static bool read_answer(struct load *l, struct connection *c, struct slice bytes
 			return true;
 		case RESPONSE_BODY:
 			l->results->body_bytes += body.size;
+			if (l->options->agents.script && c->response.status == 200)
+				read_deltas(l, c, body);
 			if (l->options->sse && c->response.status == 200 && !read_events(l, c, body))
 				return false;
 			break;
@@ -425,8 +477,33 @@ static void close_all(struct load *l)
 		http_tls_peer_close(l->peer);
 	free(l->connections);
 	free(l->buffer);
+	free(l->turn);
 	if (l->epoll >= 0)
 		close(l->epoll);
+}
+
+/* Leaves the handshakes, the upstream connections and the first use of memory out of what is measured. */
+static int warm_up(struct load *l)
+{
+	const struct options *options = l->options;
+	struct options once = *options;
+	struct results *r = l->results;
+
+	once.requests = options->connections;
+	once.duration_ns = 0;
+	once.rate = WARM_UP_RATE;
+	l->options = &once;
+	l->now_ns = r->started_ns = now_ns();
+	loop(l);
+	l->options = options;
+	if (r->completed != once.requests || r->incomplete)
+		return -EPROTO;
+	memset(r, 0, sizeof(*r));
+	l->warmed = l->started;
+	l->started = 0;
+	puts("warm");
+	fflush(stdout);
+	return getchar() == EOF ? -ECANCELED : 0;
 }
 
 int run(const struct options *options, struct results *results)
@@ -445,6 +522,8 @@ int run(const struct options *options, struct results *results)
 	result = open_peer(&l);
 	if (result == 0)
 		result = open_all(&l);
+	if (result == 0 && options->warm_up)
+		result = warm_up(&l);
 	if (result < 0)
 		goto out;
 	l.now_ns = results->started_ns = now_ns();

@@ -35,7 +35,7 @@ static const char usage[] =
 	"-no-finish -wrong-finish -gzip -crlf -multiline -frames\n"
 	"  chat completions: -no-index -no-ids -same-index -name-pieces -name-late -name-last -null-arguments\n"
 	"    -partial-arguments -no-choices -no-message -null-content -done-only -choice-error -bare-chunks\n"
-	"    -half-emoji -reasoning-apart\n"
+	"    -half-emoji -reasoning-apart -agent\n"
 	"  Anthropic: -hidden-thinking -interleaved; Gemini: -malformed-call -missing-signature -unknown-finish\n"
 	"  beside the text: -signed-detail -late-detail -last-detail -annotations -file-annotation -sources -images;\n"
 	"    Gemini: -inline-image\n"

@@ -13,6 +13,7 @@
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c   likewise
  *   media.c       OpenAI's images and sound
  *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
+ *   agent.c       the answer of the benchmarks
  *   record.c      what tests ask for: counters, the last bodies
  */
 #ifndef TOOLS_MOCKLLM_MOCK_H
@@ -97,7 +98,7 @@ struct mock_plan {
 	uint64_t head_delay_ns;
 	uint64_t interval_ns; /* between tokens; 0: as fast as it goes */
 	bool no_usage, tool, parallel, empty_input, thinking, cached, error_first, json, safety, blocked;
-	bool wrong_finish, hidden_thinking, interleaved, too_long;
+	bool wrong_finish, hidden_thinking, interleaved, too_long, agent;
 	bool gzip, crlf, multiline, frames;
 	const struct mock_quirk *quirk;
 };
@@ -299,6 +300,10 @@ void mock_stream_open(struct mock_connection *c, uint32_t total); /* of so many 
 void mock_stream_head(struct mock_connection *c);
 uint32_t mock_stream_events_due(const struct mock_connection *c);
 uint64_t mock_stream_due_ns(const struct mock_connection *c); /* of the next event; 0: now */
+
+/* agent.c */
+void mock_agent_begin(struct mock_connection *c);
+void mock_agent_fill(struct mock_connection *c); /* appends events that are due */
 
 /* encoding.c */
 void mock_stream_chunk(struct mock_connection *c, struct slice payload);

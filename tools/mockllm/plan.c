@@ -71,6 +71,7 @@ static const struct {
 	{SLICE("hidden-thinking"), offsetof(struct mock_plan, hidden_thinking)},
 	{SLICE("interleaved"), offsetof(struct mock_plan, interleaved)},
 	{SLICE("too-long"), offsetof(struct mock_plan, too_long)},
+	{SLICE("agent"), offsetof(struct mock_plan, agent)},
 	{SLICE("gzip"), offsetof(struct mock_plan, gzip)},
 	{SLICE("crlf"), offsetof(struct mock_plan, crlf)},
 	{SLICE("multiline"), offsetof(struct mock_plan, multiline)},

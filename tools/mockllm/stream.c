@@ -187,6 +187,11 @@ static void add_quirk(struct mock_connection *c)
 	mock_stream_close(c);
 }
 
+static bool is_agent(const struct mock_request *r)
+{
+	return r->plan.agent && r->path == MOCK_CHAT;
+}
+
 void mock_stream_begin(struct mock_connection *c)
 {
 	const struct mock_request *r = &c->request;
@@ -195,6 +200,10 @@ void mock_stream_begin(struct mock_connection *c)
 
 	if (r->plan.quirk) {
 		add_quirk(c);
+		return;
+	}
+	if (is_agent(r)) {
+		mock_agent_begin(c);
 		return;
 	}
 	if (format) {
@@ -319,6 +328,10 @@ void mock_stream_fill(struct mock_connection *c)
 	struct mock_stream *s = &c->events;
 	uint32_t due = mock_stream_events_due(c);
 
+	if (is_agent(&c->request)) {
+		mock_agent_fill(c);
+		return;
+	}
 	while (s->next < due && c->out_size < FILL_BYTES) {
 		steps->token(c);
 		if (s->next == FAULT_EVENTS && add_fault(c, steps))
