@@ -1,3 +1,3 @@
 obj-y += cluster_calls.o gateway.o metrics.o shard.o handover.o meters.o service.o
-obj-y += node.o node_services.o node_shards.o
+obj-y += node.o node_services.o node_shards.o renewals.o
 test-y += service_test

@@ -33,6 +33,7 @@ struct gateway {
 	struct tls_tickets *tickets;     /* NULL: no tickets for TLS clients */
 	_Atomic int64_t tls_not_after_s; /* when the first current certificate ends; INT64_MAX: there is none */
 	struct deployments *deployments;
+	struct renewals *renewals;
 	struct exporter *exporter;
 	struct watch *watch; /* NULL: no reminders are sent */
 };

@@ -2,6 +2,7 @@
 #include "route/gateway/metrics.h"
 
 #include "core/kconfig.h"
+#include "route/identity/report.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/cluster/status.h"
 #include "route/gateway/shard.h"
@@ -167,6 +168,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_print_metrics(gateway->services.semantic, text);
 	deployment_metrics_print(request->snapshot->deployments, text);
+	token_metrics_print(request->settings, request_now_ns(request), text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
 	limit_gauges_print(request->snapshot->limits, (uint32_t)(request->received_wall_ns / NS_PER_DAY), text);

@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "route/cluster/lifecycle.h"
 #include "route/content/semantic/semantic.h"
+#include "route/gateway/renewals.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/control/snapshot/tls.h"
 #include "route/outputs/telemetry/exporter.h"
@@ -122,6 +123,11 @@ int node_use_config(struct node *node, struct snapshot *config, char *why, size_
 		return -EINVAL;
 	}
 	if (CONFIG(CLUSTER) && node->gateway.services.cluster && cluster_reload(node->gateway.services.cluster, &settings->cluster) < 0) {
+		snprintf(why, why_bytes, "out of memory");
+		snapshot_give(&config);
+		return -ENOMEM;
+	}
+	if (!renewals_bind(node->gateway.renewals, config->settings)) {
 		snprintf(why, why_bytes, "out of memory");
 		snapshot_give(&config);
 		return -ENOMEM;

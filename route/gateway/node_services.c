@@ -7,6 +7,7 @@
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/meters.h"
+#include "route/gateway/renewals.h"
 #include "route/gateway/service.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/metering/limits/accounts.h"
@@ -35,7 +36,8 @@ static bool senders_drained(void *context)
 {
 	struct gateway *gateway = context;
 
-	return gateway_shards_drained(gateway) && (!gateway->exporter || exporter_flush(gateway->exporter));
+	return gateway_shards_drained(gateway) && (!gateway->renewals || renewals_stop(gateway->renewals)) &&
+	       (!gateway->exporter || exporter_flush(gateway->exporter));
 }
 
 static bool shards_drained(void *gateway)
@@ -93,6 +95,18 @@ static int open_semantic(struct node *node, char *why, size_t why_bytes)
 	return -ENOMEM;
 }
 
+/* After the outputs, which give the courier its proxy. */
+static int open_renewals(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+
+	gateway->renewals = renewals_open(gateway->services.courier, gateway->deployments);
+	if (gateway->renewals && renewals_bind(gateway->renewals, node->config->settings))
+		return 0;
+	snprintf(why, why_bytes, "out of memory");
+	return -ENOMEM;
+}
+
 static int open_threads(struct node *node, char *why, size_t why_bytes)
 {
 	struct gateway *gateway = &node->gateway;
@@ -140,7 +154,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	courier.name = "sinks";
 	courier.senders_drained = shards_drained;
 	rc = sinks_open(&gateway->services.sinks, gateway->services.store, &courier, why, why_bytes);
-	return rc < 0 ? rc : open_telemetry(node, why, why_bytes);
+	if (rc == 0)
+		rc = open_telemetry(node, why, why_bytes);
+	return rc < 0 ? rc : open_renewals(node, why, why_bytes);
 }
 
 static bool disable(void *context, struct slice id, struct slice name)
@@ -281,6 +297,7 @@ void node_close(struct node *node)
 	watch_close(node->gateway.watch);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);
+	renewals_close(node->gateway.renewals);
 	deployments_close(node->gateway.deployments);
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);

@@ -6,6 +6,8 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "route/identity/report.h"
+#include "route/identity/slot.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/parts.h"
@@ -35,11 +37,11 @@ static void add_models(const struct deployment_option *first, struct text *text)
 	text_char(text, ']');
 }
 
-static const char *state_name(const struct deployment_figures *f, uint64_t now_ns)
+static const char *state_name(const struct deployment_figures *f, const struct token_slot *slot, uint64_t now_ns)
 {
 	if (f->disabled)
 		return "disabled";
-	if (f->rejected_until_ns > now_ns)
+	if (f->rejected_until_ns > now_ns || (slot && token_slot_is_down(slot, now_ns)))
 		return "no_credential";
 	if (f->cooling_until_ns > now_ns)
 		return "cooling";
@@ -50,6 +52,7 @@ static void print_deployment(
 	const struct request *request, const struct deployment_option *first_use, struct text *text)
 {
 	const struct deployment *d = first_use->of;
+	const struct token_slot *slot = first_use->credential ? first_use->credential->slot : NULL;
 	uint64_t now_ns = request_now_ns(request);
 	struct deployment_figures f;
 
@@ -57,7 +60,7 @@ static void print_deployment(
 	text_char(text, '{');
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
-	json_put_string(text, "state", state_name(&f, now_ns));
+	json_put_string(text, "state", state_name(&f, slot, now_ns));
 	json_put_string(text, "breaker", breaker_names[f.breaker]);
 	json_put_bool(text, "disabled", f.disabled);
 	add_milliseconds(text, "cooling_ms", f.cooling_until_ns > now_ns ? f.cooling_until_ns - now_ns : 0);
@@ -70,6 +73,8 @@ static void print_deployment(
 	json_put_u64(text, "attempts", f.attempts);
 	json_put_u64(text, "failures", f.failures);
 	json_put_u64(text, "breaker_openings", f.openings);
+	if (json_put_known(text, "token", slot))
+		token_print(first_use->credential, now_ns, text);
 	text_char(text, '}');
 }
 

@@ -2,6 +2,7 @@
 
 #include "core/kconfig.h"
 #include "route/control/endpoints/endpoint_table.h"
+#include "route/identity/slot.h"
 #include "route/metering/limits/limits.h"
 #include "route/control/snapshot/deployments.h"
 #include "route/control/snapshot/tls.h"
@@ -12,6 +13,7 @@
 
 static void free_own(struct snapshot *snapshot)
 {
+	token_slots_give(snapshot->settings);
 	deployment_view_free(snapshot->deployments);
 	if (snapshot->model_index)
 		model_index_free(snapshot->model_index);

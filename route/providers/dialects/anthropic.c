@@ -21,8 +21,7 @@ static void authorize(const struct upstream_request *request, struct text *head)
 {
 	struct slice version = slice_of_string(request->provider->api_version);
 
-	if (request->credential)
-		add_line(head, SLICE("x-api-key: "), slice_of_string(request->credential->api_key));
+	upstream_authorize_key(request, SLICE("x-api-key"), head);
 	if (request->anthropic_version.size)
 		version = request->anthropic_version;
 	add_line(head, SLICE("anthropic-version: "), version.size ? version : VERSION_DEFAULT);

@@ -5,11 +5,7 @@
 
 static void authorize_azure(const struct upstream_request *request, struct text *head)
 {
-	if (!request->credential || !request->credential->api_key)
-		return;
-	text_literal(head, "api-key: ");
-	text_string(head, request->credential->api_key);
-	text_literal(head, "\r\n");
+	upstream_authorize_key(request, SLICE("api-key"), head);
 }
 
 /*

@@ -120,6 +120,8 @@ static const struct dialect_error errors[] = {
 	{429, "ModelNotReadyException", NULL, 503, 0},
 	{400, "ExpiredTokenException", NULL, 401, 0},
 	{400, "UnrecognizedClientException", NULL, 401, 0},
+	{403, "ExpiredTokenException", NULL, 401, 0},
+	{403, "UnrecognizedClientException", NULL, 401, 0},
 	{0},
 };
 

@@ -7,11 +7,7 @@
 
 static void authorize(const struct upstream_request *request, struct text *head)
 {
-	if (!request->credential || !request->credential->api_key || !request->credential->api_key[0])
-		return;
-	text_literal(head, "x-goog-api-key: ");
-	text_string(head, request->credential->api_key);
-	text_literal(head, "\r\n");
+	upstream_authorize_key(request, SLICE("x-goog-api-key"), head);
 }
 
 /* "gemini-x" and "models/gemini-x" are one; "tunedModels/x" is a collection and a name. */

@@ -48,6 +48,16 @@ void upstream_add_segment(struct text *head, struct slice name)
 	}
 }
 
+void upstream_authorize_key(const struct upstream_request *request, struct slice name, struct text *head)
+{
+	const struct credential_settings *credential = request->credential;
+
+	if (credential && credential->identity.given)
+		dialect_authorize_bearer(request, head);
+	else if (credential)
+		add_line(head, name, slice_of_string(credential->api_key));
+}
+
 struct slice upstream_stream_type(const struct dialect *dialect)
 {
 	return dialect->event_stream ? SLICE("application/vnd.amazon.eventstream") : SLICE("text/event-stream");
@@ -80,10 +90,22 @@ static struct slice organization_of(const struct upstream_request *request)
 	return request->credential ? slice_of_string(request->credential->organization) : SLICE_NONE;
 }
 
+/* Google bills a user's token to this project. One in the provider's `headers` wins. */
+static struct slice quota_project_of(const struct upstream_request *request)
+{
+	if (!request->credential || !request->credential->quota_project)
+		return SLICE_NONE;
+	for (unsigned i = 0; i < request->provider->header_count; i++)
+		if (strcasecmp(request->provider->headers[i].name, "x-goog-user-project") == 0)
+			return SLICE_NONE;
+	return slice_of_string(request->credential->quota_project);
+}
+
 size_t upstream_configured_bytes(const struct upstream_request *request)
 {
 	const struct named_value *headers = request->provider->headers;
-	size_t bytes = strlen("OpenAI-Organization: \r\n") + organization_of(request).size;
+	size_t bytes = strlen("OpenAI-Organization: \r\n") + organization_of(request).size +
+		       strlen("x-goog-user-project: \r\n") + quota_project_of(request).size;
 
 	for (unsigned i = 0; i < request->provider->header_count; i++)
 		bytes += strlen(headers[i].name) + strlen(": \r\n") + strlen(headers[i].value);
@@ -95,6 +117,7 @@ static void add_configured(const struct upstream_request *request, struct text *
 	const struct named_value *headers = request->provider->headers;
 
 	add_line(head, SLICE("OpenAI-Organization"), organization_of(request));
+	add_line(head, SLICE("x-goog-user-project"), quota_project_of(request));
 	for (unsigned i = 0; i < request->provider->header_count; i++) {
 		struct slice name = slice_of_string(headers[i].name);
 

@@ -14,7 +14,7 @@
 #define CREDENTIAL_PROBE_FIRST_NS NS_PER_S
 #define CREDENTIAL_PROBE_MAX_NS (30 * NS_PER_S)
 
-enum update_kind { UPDATE_COOLING, UPDATE_ALL_COOLING, UPDATE_REJECTED, UPDATE_FORBIDDEN, UPDATE_RESET };
+enum update_kind { UPDATE_COOLING, UPDATE_ALL_COOLING, UPDATE_REJECTED, UPDATE_FORBIDDEN, UPDATE_RENEWED, UPDATE_RESET };
 
 struct deployment_update {
 	struct health_update head;
@@ -99,6 +99,9 @@ static void apply(const struct health_update *head)
 		s->forbidden_probe_ns = update->probe_ns;
 		s->forbidden = head->count;
 		break;
+	case UPDATE_RENEWED: /* the count stays, so that a provider that rejects every token is tried ever more seldom */
+		c->rejected_until_ns = 0;
+		break;
 	case UPDATE_RESET:
 		reset(d, head->to);
 		break;
@@ -122,6 +125,19 @@ void deployments_hear_cooling(struct deployments *deployments, struct deployment
 		.cooling.overloaded = fact == HEALTH_FACT_OVERLOADED};
 
 	broadcast(deployment, update, &deployments->health, from);
+}
+
+void deployments_hear_renewal(struct deployments *deployments, const struct token_slot *slot, struct shard *from)
+{
+	pthread_mutex_lock(&deployments->making);
+	for (size_t i = 0; i < deployments->by_name.capacity; i++) {
+		struct deployment *d = deployments->by_name.slots[i];
+		const struct token_slot *expected = slot;
+
+		if (d && atomic_compare_exchange_strong(&d->credential->rejected_token, &expected, NULL))
+			broadcast(d, (struct deployment_update){.kind = UPDATE_RENEWED}, &deployments->health, from);
+	}
+	pthread_mutex_unlock(&deployments->making);
 }
 
 static uint64_t doubled_ns(uint64_t first_ns, uint32_t times, uint64_t most_ns)

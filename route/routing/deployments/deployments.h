@@ -56,9 +56,10 @@ struct credential_state {
 };
 
 struct deployment_credential {
-	struct credential_state *states; /* by the shard's index */
-	uint32_t number;                 /* from 1 */
-	char name[];                     /* provider/credential */
+	struct credential_state *states;                   /* by the shard's index */
+	uint32_t number;                                   /* from 1 */
+	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
+	char name[];                                       /* provider/credential */
 };
 
 struct deployment_state {

@@ -52,6 +52,7 @@ struct plan { /* plan_begin() empties it */
 	struct slice refused_reference; /* the field for which a shared credential was skipped */
 	bool lacks_streaming;           /* a model was skipped for that */
 	bool overloaded;                /* a deployment was skipped that cools down after a 503 */
+	bool lacks_token;               /* one was skipped because its credential could not be renewed */
 	bool has_last_resort;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];

@@ -1,6 +1,7 @@
 /* The life of an attempt: its HTTP call, which part reads the answer, and its one report to the sink. */
 #include "route/serve/attempt/internal.h"
 
+#include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/attempt/upload.h"
 #include "route/providers/dialects/upstream.h"
@@ -12,6 +13,7 @@ enum { ANSWER_HEAD_BYTES_MAX = 65536 };
 
 static const struct http_call_handler http_handler;
 static void catch_up(struct attempt *attempt);
+static timer_expired look_for_token;
 
 /* ---- the end ---- */
 
@@ -28,6 +30,8 @@ static void stop(struct attempt *attempt, enum deployment_outcome outcome)
 {
 	disconnect(attempt);
 	timer_disarm(request_timers(attempt->request), &attempt->first_token_timer);
+	if (attempt->token)
+		timer_disarm(request_timers(attempt->request), &attempt->token->wait);
 	if (attempt->inflation)
 		body_stop_inflation(attempt);
 	deployment_leave(attempt, outcome);
@@ -188,8 +192,16 @@ static void send_large_request(struct job *job)
 	send_written(job->attempt, job->reading.result);
 }
 
+/* False: the attempt has failed. Otherwise it waits. */
+static bool go_without_token(struct attempt *attempt)
+{
+	attempt->unwritten = !attempt_is_running(attempt) && !vectors_kept_bytes(attempt);
+	return attempt_is_running(attempt);
+}
+
 static bool send_request(struct attempt *attempt)
 {
+	const struct credential_settings *credential = attempt->candidate->credential;
 	struct request *request = attempt->request;
 
 	attempt->started_ns = request_now_ns(request);
@@ -203,11 +215,23 @@ static bool send_request(struct attempt *attempt)
 		.user = attempt};
 	if (!attempt->http.origin)
 		return send_written(attempt, -ENOMEM);
+	if (credential && credential->slot && !token_take(attempt, look_for_token))
+		return go_without_token(attempt);
 	attempt->left_out = deployment_refused_options(attempt);
 	if (attempt->payload->body.size >= OFFLOAD_BYTES &&
 		offload(new_job(attempt), write_large_request, send_large_request))
 		return true;
 	return send_written(attempt, send_write_request(attempt));
+}
+
+static void look_for_token(struct timer *timer)
+{
+	struct attempt *attempt = container_of(timer, struct attempt_token, wait)->attempt;
+
+	if (request_postpones(attempt->request, timer))
+		return;
+	send_request(attempt);
+	report(attempt);
 }
 
 bool attempt_start(struct attempt *attempt)
@@ -304,7 +328,8 @@ void attempt_upload_grew(struct attempt *attempt)
 {
 	if (!attempt_is_running(attempt))
 		return;
-	http_call_push(&attempt->http);
+	if (attempt->connected) /* else it waits for a token */
+		http_call_push(&attempt->http);
 	if (upload_is_open(attempt->payload->upload))
 		return;
 	timeouts_await_first_token(attempt); /* a field after the recording may ask for a stream */

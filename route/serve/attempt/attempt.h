@@ -21,6 +21,7 @@
 #include "route/routing/deployments/plan.h"
 
 struct attempt;
+struct attempt_token;
 
 /* How an attempt reports. served() or failed() is called once and last, when the attempt has nothing left to do. */
 struct attempt_sink {
@@ -39,6 +40,7 @@ struct attempt_sink {
 struct attempt_options {
 	const struct attempt_sink *sink;
 	void *user;
+	bool may_repeat;                  /* another attempt at this candidate would not take the next one's place */
 	bool first;                       /* this is the request's first attempt */
 	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
 	uint64_t meter_from_bytes;        /* 0: never; its owner may raise it while the attempt runs */
@@ -127,6 +129,7 @@ struct attempt {
 	struct request *request;
 	struct payload *payload;
 	const struct candidate *candidate;
+	struct attempt_token *token; /* token.h; NULL: the credential is fixed */
 	struct attempt_options options;
 	enum attempt_state state;
 	unsigned pauses;  /* enum attempt_pause */

@@ -2,6 +2,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "core/clock.h"
+#include "route/serve/attempt/token.h"
 
 #include <sys/param.h>
 
@@ -73,6 +74,10 @@ enum deployment_outcome deployment_outcome_of(const struct attempt *attempt)
 	case FAILURE_MODEL_GONE:
 		return DEPLOYMENT_ANSWERED;
 	case FAILURE_CREDENTIAL:
+		if (attempt->token && attempt->token->excused)
+			return DEPLOYMENT_ABANDONED;
+		if (attempt->token && attempt->token->rejected) /* AWS says so with 403 */
+			return DEPLOYMENT_REJECTED;
 		return failure->status == 403 ? DEPLOYMENT_FORBIDDEN : DEPLOYMENT_REJECTED;
 	case FAILURE_RATE_LIMITED:
 		return failure->all_models ? DEPLOYMENT_ALL_THROTTLED : DEPLOYMENT_THROTTLED;

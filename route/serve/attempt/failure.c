@@ -55,6 +55,11 @@ static const struct {
 		"The gateway has no socket left to call the provider with. Try again in a moment."},
 };
 
+const struct failure failure_no_token = {.kind = FAILURE_CREDENTIAL,
+	.name = SLICE_INIT("no_token"),
+	.message = SLICE_INIT("The gateway has no valid token for the provider, because it could not renew its "
+			      "credential. Tell the gateway's operator.")};
+
 const char *failure_kind_name(enum failure_kind kind)
 {
 	assert(kind < FAILURE_KINDS && kinds[kind].name);

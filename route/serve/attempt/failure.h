@@ -53,6 +53,8 @@ struct failure {
 	enum receipt_verdict skipped; /* why the candidate took no further batch; else VERDICT_CHOSEN */
 };
 
+extern const struct failure failure_no_token; /* of a credential that could not be renewed */
+
 const char *failure_kind_name(enum failure_kind kind);
 enum failure_kind failure_kind_of_status(unsigned status);
 

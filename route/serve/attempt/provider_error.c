@@ -6,6 +6,7 @@
 #include "route/providers/dialects/errors.h"
 #include "route/routing/deployments/retry_after.h"
 #include "route/routing/deployments/secrets.h"
+#include "route/serve/attempt/token.h"
 
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
 
@@ -15,14 +16,14 @@ enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 
  */
 static struct slice quote(struct attempt *attempt, struct slice words)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
 
 	return words.size <= QUOTED_BYTES_MAX ? secrets_remove(&secrets, words, &attempt->request->arena) : SLICE_NONE;
 }
 
 static struct slice quote_json(struct attempt *attempt, struct slice json)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
 
 	return json.size <= QUOTED_BYTES_MAX ? secrets_remove_from_json(&secrets, json, &attempt->request->arena)
 					     : SLICE_NONE;
@@ -31,7 +32,7 @@ static struct slice quote_json(struct attempt *attempt, struct slice json)
 /* Returns the object's members without the braces around them. */
 static struct slice quote_members(struct attempt *attempt, struct slice object)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt->candidate->credential};
+	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
 	struct slice clean =
 		object.size ? secrets_remove_from_json(&secrets, object, &attempt->request->arena) : SLICE_NONE;
 
@@ -234,6 +235,8 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 		take_refusal(attempt, reading);
 	else if (failure->kind == FAILURE_MODEL_GONE)
 		name_model(attempt);
+	else if (failure->kind == FAILURE_CREDENTIAL && means == 401 && attempt->token)
+		token_rejected(attempt);
 	else if (means == 404 || means == 405 || means / 100 == 3)
 		name_address(attempt);
 }

@@ -7,6 +7,7 @@
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/fit/fit.h"
 #include "route/serve/attempt/defaults.h"
+#include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/attempt/unknown_fields.h"
 #include "route/serve/attempt/upload.h"
@@ -361,7 +362,7 @@ static int write_head(struct attempt *attempt)
 	struct request *request = attempt->request;
 	struct upstream_request upstream = {
 		.provider = attempt->candidate->provider,
-		.credential = attempt->candidate->credential,
+		.credential = attempt_credential(attempt),
 		.dialect = attempt->candidate->dialect,
 		.api = payload->api,
 		.model = attempt_upstream_model(attempt),

@@ -179,6 +179,8 @@ static struct attempt_options options_of(struct model_call *call)
 {
 	return (struct attempt_options){.sink = &sink,
 		.user = call,
+		.may_repeat = call->attempts.next_candidate >= call->plan.candidate_count ||
+			      call->attempts.count + 3 <= call->request->settings->routing.max_attempts,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.meter_from_bytes = call->budget.extend_at_bytes,

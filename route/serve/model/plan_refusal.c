@@ -78,6 +78,8 @@ enum call_step plan_refuse_for_now(struct model_call *call)
 	uint32_t given = call->plan.verdicts_given & TEMPORARY;
 	struct api_error error = no_deployment;
 
+	if (given == 1u << VERDICT_NO_CREDENTIAL && call->plan.lacks_token)
+		return call_refuse(&call->base, failure_error(&failure_no_token));
 	if (given == 1u << VERDICT_NO_CREDENTIAL)
 		return call_refuse(&call->base, failure_error(&(struct failure){.kind = FAILURE_CREDENTIAL}));
 	if (call->plan.again_ns && !(given & ~RATE_LIMITED))

@@ -3,6 +3,7 @@
  */
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "route/identity/report.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/control/snapshot/tls.h"
 #include "route/settings/settings.h"
@@ -89,6 +90,7 @@ static int check_config(const char *path, bool strict)
 		settings_free(settings);
 		return CLI_FAILED;
 	}
+	identities_review(settings, warn, &reader);
 	lists_review(settings, warn, &reader);
 	exposure_list(settings, warn_of_exposure, &reader);
 	data_dir_review(settings->data_dir, warn_of_exposure, &reader);

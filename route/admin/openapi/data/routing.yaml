@@ -74,6 +74,12 @@ Routing:
       attempts: integer
       failures: integer
       breaker_openings: integer
+      token: DeploymentToken | null -- Null for a credential with a fixed key.
+    DeploymentToken:
+      source: =file | =oauth2 | =aws | =azure | =google
+      valid: boolean
+      expires_in_s: integer | null -- Null if there is no valid token, or if it names no end.
+      error: string | null -- Why the latest renewal failed.
 
 Cache and guardrails:
   about: What happens around a call.

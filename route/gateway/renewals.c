@@ -1,0 +1,375 @@
+/* See renewals.h. Only the list is shared with the control thread; all else of a renewal is the courier's. */
+#include "route/gateway/renewals.h"
+
+#include "core/clock.h"
+#include "core/kconfig.h"
+#include "core/log.h"
+#include "route/identity/slot.h"
+#include "route/outputs/notify/post.h"
+#include "route/routing/deployments/peers.h"
+#include "tls/client.h"
+#include "tls/secret.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { TRIES_WHILE_CALLS_WAIT = 3, SETTINGS_BYTES_MAX = 1 << 20, HEAD_FRAME_BYTES = 512 };
+
+#define REQUEST_TIMEOUT_NS (10 * NS_PER_S)
+#define RETRY_FIRST_NS (250 * NS_PER_MS)
+#define RETRY_MAX_NS (30 * NS_PER_S)
+#define RETRY_AFTER_MAX_NS (300 * NS_PER_S)
+#define READ_AGAIN_NS NS_PER_S            /* files and variables */
+#define ENDLESS_TOKEN_NS (300 * NS_PER_S) /* a token whose issuer names no end is renewed this often */
+
+struct renewals {
+	struct courier *courier;
+	struct deployments *deployments;
+	pthread_mutex_t lock; /* of the list, and of a slot's first user */
+	struct list all;
+	bool stopped;
+};
+
+struct renewal {
+	struct token_slot slot;
+	struct renewals *owner;
+	struct list link;
+	struct config_memory memory; /* of the next two */
+	struct credential_settings settings;
+	const char *name; /* PROVIDER/CREDENTIAL of its first user, for the log */
+	struct timer due;
+	struct signin signin;
+	struct post post;
+	struct tls_client *issuers; /* NULL until a request needs them */
+	uint64_t asked_ns;          /* when the latest request began */
+	unsigned failures;          /* in a row */
+	bool running, opened_ask;
+};
+
+static struct shard *keeper_of(const struct renewal *renewal)
+{
+	return &renewal->owner->courier->shard;
+}
+
+static void free_renewal(struct renewal *renewal)
+{
+	if (CONFIG(TLS))
+		tls_client_give(&renewal->issuers);
+	config_memory_fini(&renewal->memory);
+	pthread_mutex_destroy(&renewal->slot.why_lock);
+	secret_give(renewal, sizeof(*renewal));
+}
+
+/* ---- the end of a renewal ---- */
+
+static void log_outcome(const struct renewal *renewal, enum log_level level, const char *message, const char *why)
+{
+	const struct log_field fields[] = {LOG_TEXT("credential", slice_of_string(renewal->name)),
+		LOG_TEXT("source", slice_of_string(signin_source_name(&renewal->settings))),
+		LOG_TEXT("why", slice_of_string(why))};
+
+	if (renewal->owner->courier->log)
+		log_say(renewal->owner->courier->log, level, message, fields, why ? 3 : 2);
+}
+
+/* These two return the wait until the next renewal. A token's life counts from its request, to be safe. */
+static uint64_t take_token(struct renewal *renewal)
+{
+	const struct signin *signin = &renewal->signin;
+	uint64_t life_ns = signin->token.life_ns, spent_ns = shard_now_ns(keeper_of(renewal)) - renewal->asked_ns;
+	uint64_t after_ns = token_renew_after_ns(life_ns);
+
+	if (token_slot_write(&renewal->slot, &signin->token, life_ns ? renewal->asked_ns + life_ns : UINT64_MAX))
+		deployments_hear_renewal(renewal->owner->deployments, &renewal->slot, keeper_of(renewal));
+	if (renewal->failures)
+		log_outcome(renewal, LOG_INFO, "a credential was renewed again", NULL);
+	renewal->failures = 0;
+	if (!life_ns)
+		return signin->asked ? ENDLESS_TOKEN_NS : READ_AGAIN_NS;
+	return MAX(after_ns - MIN(spent_ns, after_ns), RETRY_FIRST_NS);
+}
+
+static uint64_t backoff_ns(const struct renewal *renewal)
+{
+	struct shard *keeper = keeper_of(renewal);
+	uint64_t wait_ns = MIN(RETRY_FIRST_NS << MIN(renewal->failures - 1, 8), RETRY_MAX_NS);
+	uint64_t expires_ns = atomic_load(&renewal->slot.expires_ns), now_ns = shard_now_ns(keeper);
+
+	wait_ns -= rand_below(&keeper->rand, wait_ns / 4);
+	if (expires_ns > now_ns) /* tries again before the old token ends */
+		wait_ns = MIN(wait_ns, MAX((expires_ns - now_ns) / 2, RETRY_FIRST_NS));
+	return MAX(wait_ns, MIN(renewal->post.retry_after_s * NS_PER_S, RETRY_AFTER_MAX_NS));
+}
+
+/* Calls that have no token wait through a few quick failures. */
+static uint64_t take_failure(struct renewal *renewal, bool sent)
+{
+	const struct signin *signin = &renewal->signin;
+	bool quick =
+		shard_now_ns(keeper_of(renewal)) - renewal->asked_ns < NS_PER_S && renewal->post.retry_after_s <= 1;
+	bool calls_wait = ++renewal->failures < TRIES_WHILE_CALLS_WAIT && signin->may_pass && quick;
+
+	if (token_slot_fail(&renewal->slot, signin->why, !calls_wait))
+		log_outcome(renewal, LOG_WARN, "a credential could not be renewed", signin->why);
+	return sent ? backoff_ns(renewal) : READ_AGAIN_NS;
+}
+
+static void finish(struct renewal *renewal, bool sent)
+{
+	struct shard *keeper = keeper_of(renewal);
+
+	if (!renewal->owner->stopped) {
+		uint64_t wait_ns =
+			renewal->signin.state == SIGNIN_DONE ? take_token(renewal) : take_failure(renewal, sent);
+
+		timer_arm(&keeper->timers, &renewal->due, shard_now_ns(keeper) + wait_ns);
+	}
+	signin_end(&renewal->signin);
+	renewal->running = false;
+	if (renewal->opened_ask) /* else its message is still on the way */
+		atomic_store(&renewal->slot.asked, false);
+	renewal->opened_ask = false;
+}
+
+/* ---- its requests ---- */
+
+static void go_on(struct renewal *renewal);
+
+static void on_response(struct post *post)
+{
+	struct renewal *renewal = container_of(post, struct renewal, post);
+
+	if (renewal->owner->stopped || !post->status)
+		signin_unanswered(&renewal->signin, post->status ? "cancelled" : post->failure);
+	else
+		signin_read(
+			&renewal->signin, post->status, text_slice(&post->answer), shard_wall_ns(keeper_of(renewal)));
+	if (post->answer.data)
+		explicit_bzero(post->answer.data, post->answer.size);
+	free(post->answer.data);
+	post->answer = (struct text){0};
+	go_on(renewal);
+}
+
+static struct slice write_head(struct renewal *renewal)
+{
+	const struct signin_request *request = &renewal->signin.request;
+	struct text head = signin_text(&renewal->signin,
+		HEAD_FRAME_BYTES + request->url.path.size + request->url.host.size + request->headers.size);
+
+	text_string(&head, request->method);
+	text_char(&head, ' ');
+	text_add(&head, request->url.path);
+	text_literal(&head, " HTTP/1.1\r\n");
+	text_add(&head, text_slice(&request->headers));
+	post_end_head(&renewal->post, &head);
+	return text_slice(&head);
+}
+
+/* False: the sign-in has failed. */
+static bool send_request(struct renewal *renewal)
+{
+	const struct signin_request *request = &renewal->signin.request;
+	const char *ca = renewal->settings.identity.ca;
+
+	if (!signin_load_issuers(&renewal->signin, &renewal->issuers))
+		return false;
+	renewal->post = (struct post){.courier = renewal->owner->courier,
+		.url = request->url,
+		.issuers = renewal->issuers,
+		.trust = slice_of_string(signin_print(&renewal->signin, "identity %s", ca ? ca : "")),
+		.body = text_slice(&request->body),
+		.timeout_ns = REQUEST_TIMEOUT_NS,
+		.keeps_answer = true,
+		.done = on_response};
+	renewal->post.head = write_head(renewal);
+	renewal->asked_ns = shard_now_ns(keeper_of(renewal));
+	if (renewal->signin.state == SIGNIN_ASKS && post_start(&renewal->post))
+		return true;
+	signin_unanswered(&renewal->signin, renewal->post.failure);
+	return false;
+}
+
+static void go_on(struct renewal *renewal)
+{
+	if (renewal->signin.state != SIGNIN_ASKS || !send_request(renewal))
+		finish(renewal, true);
+}
+
+static void begin(struct renewal *renewal)
+{
+	struct shard *keeper = keeper_of(renewal);
+
+	if (renewal->running || renewal->owner->stopped)
+		return;
+	timer_disarm(&keeper->timers, &renewal->due);
+	renewal->running = true;
+	renewal->asked_ns = shard_now_ns(keeper);
+	renewal->post.retry_after_s = 0;
+	signin_begin(&renewal->signin, &renewal->settings, &signin_this_host, shard_wall_ns(keeper));
+	if (renewal->signin.state == SIGNIN_ASKS)
+		go_on(renewal);
+	else
+		finish(renewal, false);
+}
+
+static void on_ask(struct letter *message)
+{
+	struct renewal *renewal = container_of(message, struct renewal, slot.ask);
+
+	renewal->opened_ask = true;
+	begin(renewal);
+}
+
+/* Only a user can ask, so a slot without users has no message on the way unless `asked` says so. */
+static bool remove_if_unused(struct renewal *renewal)
+{
+	bool unused;
+
+	pthread_mutex_lock(&renewal->owner->lock);
+	unused = atomic_load(&renewal->slot.users) == 0 && !atomic_load(&renewal->slot.asked);
+	if (unused)
+		list_remove(&renewal->link);
+	pthread_mutex_unlock(&renewal->owner->lock);
+	return unused;
+}
+
+static void on_due(struct timer *timer)
+{
+	struct renewal *renewal = container_of(timer, struct renewal, due);
+
+	if (remove_if_unused(renewal))
+		free_renewal(renewal);
+	else
+		begin(renewal);
+}
+
+/* ---- the control thread ---- */
+
+static struct renewal *find(struct renewals *renewals, const struct credential_settings *settings)
+{
+	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
+		struct renewal *renewal = container_of(at, struct renewal, link);
+
+		if (signin_settings_equal(&renewal->settings, settings))
+			return renewal;
+	}
+	return NULL;
+}
+
+static const char *name_of(struct config_memory *memory, const char *provider, const char *credential)
+{
+	size_t bytes = strlen(provider) + strlen(credential) + 2;
+	char *name = config_alloc(memory, bytes, 1);
+	struct text text = text_over(name, name ? bytes : 0);
+
+	text_string(&text, provider);
+	text_char(&text, '/');
+	text_string(&text, credential);
+	return name;
+}
+
+/* NULL: out of memory. */
+static struct renewal *add(struct renewals *renewals, const struct credential_settings *settings, const char *provider,
+	const char *credential)
+{
+	struct renewal *renewal = secret_take(sizeof(*renewal));
+
+	if (!renewal)
+		return NULL;
+	renewal->owner = renewals;
+	renewal->slot.keeper = &renewals->courier->shard;
+	renewal->slot.ask.open = on_ask;
+	pthread_mutex_init(&renewal->slot.why_lock, NULL);
+	timer_init(&renewal->due, on_due);
+	config_memory_init(&renewal->memory, SETTINGS_BYTES_MAX);
+	renewal->settings = signin_settings_copy(settings, &renewal->memory);
+	renewal->name = name_of(&renewal->memory, provider, credential);
+	if (renewal->memory.failed) {
+		free_renewal(renewal);
+		return NULL;
+	}
+	list_append(&renewals->all, &renewal->link);
+	return renewal;
+}
+
+static bool bind_credential(
+	struct renewals *renewals, const struct provider_settings *provider, struct credential_settings *credential)
+{
+	const struct credential_settings settings = signin_settings(provider, credential);
+	struct renewal *renewal;
+
+	pthread_mutex_lock(&renewals->lock);
+	renewal = find(renewals, &settings);
+	if (!renewal)
+		renewal = add(renewals, &settings, provider->name, credential->name);
+	if (renewal)
+		atomic_fetch_add(&renewal->slot.users, 1);
+	pthread_mutex_unlock(&renewals->lock);
+	if (!renewal)
+		return false;
+	credential->slot = &renewal->slot;
+	if (!atomic_load(&renewal->slot.expires_ns) || atomic_load(&renewal->slot.failing))
+		token_slot_ask(&renewal->slot, NULL);
+	return true;
+}
+
+bool renewals_bind(struct renewals *renewals, struct settings *settings)
+{
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		struct provider_settings *provider = &settings->providers[i];
+
+		for (unsigned k = 0; k < provider->credential_count; k++) {
+			struct credential_settings *credential = &provider->credentials[k];
+
+			if (credential_renews(credential) && !credential->disabled && !credential->slot &&
+				!bind_credential(renewals, provider, credential))
+				return false;
+		}
+	}
+	return true;
+}
+
+struct renewals *renewals_open(struct courier *courier, struct deployments *deployments)
+{
+	struct renewals *renewals = malloc(sizeof(*renewals));
+
+	if (!renewals)
+		return NULL;
+	*renewals = (struct renewals){.courier = courier, .deployments = deployments};
+	pthread_mutex_init(&renewals->lock, NULL);
+	list_init(&renewals->all);
+	return renewals;
+}
+
+bool renewals_stop(struct renewals *renewals)
+{
+	bool idle = true;
+
+	renewals->stopped = true;
+	pthread_mutex_lock(&renewals->lock);
+	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
+		struct renewal *renewal = container_of(at, struct renewal, link);
+
+		timer_disarm(&keeper_of(renewal)->timers, &renewal->due);
+		if (renewal->running)
+			post_cancel(&renewal->post);
+		idle &= !renewal->running;
+	}
+	pthread_mutex_unlock(&renewals->lock);
+	return idle;
+}
+
+void renewals_close(struct renewals *renewals)
+{
+	if (!renewals)
+		return;
+	while (!list_empty(&renewals->all)) {
+		struct renewal *renewal = container_of(renewals->all.next, struct renewal, link);
+
+		list_remove(&renewal->link);
+		free_renewal(renewal);
+	}
+	pthread_mutex_destroy(&renewals->lock);
+	free(renewals);
+}

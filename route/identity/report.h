@@ -1,0 +1,16 @@
+/* What an operator is told of credentials that renew themselves. None of it holds a token. */
+#ifndef ROUTE_IDENTITY_REPORT_H
+#define ROUTE_IDENTITY_REPORT_H
+
+#include "core/text.h"
+#include "route/settings/settings.h"
+
+/* Appends the state of a credential's slot as a JSON object. */
+void token_print(const struct credential_settings *credential, uint64_t now_ns, struct text *json);
+
+void token_metrics_print(const struct settings *settings, uint64_t now_ns, struct text *text);
+
+/* Warns of each credential whose sign-in would fail here before its first request. It sends no request. */
+void identities_review(const struct settings *settings, void (*warn)(void *context, const char *line), void *context);
+
+#endif
