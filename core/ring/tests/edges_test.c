@@ -220,6 +220,8 @@ static void test_a_connect_waits_for_room_in_a_unix_listener(void **state)
 	ring_connect(side.ring, &side.op, (struct sockaddr *)&address, bytes);
 	for (unsigned i = 0; i < 3; i++)
 		turn(&side, 0);
+	if (masked) /* no event announces the room, so the ring must not sleep for long */
+		assert_int_equal(ring_turn(side.ring, UINT64_MAX, &now_ns), 0);
 	assert_true(side.op.in_flight);
 	close(accept(listener, NULL, NULL));
 	while (side.op.in_flight)

@@ -1,8 +1,10 @@
-// The choice between io_uring and epoll, and a gateway on a host that denies io_uring. `make test-epoll` runs every suite there.
+// A gateway in a container: the choice between io_uring and epoll, and the cgroup's limits. `make test-epoll` runs every suite on epoll.
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import net from "node:net";
 import path from "node:path";
 import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning, until } from "../support/generations.mjs";
-import { chat, run } from "../support/harness.mjs";
+import { KEY, chat, run } from "../support/harness.mjs";
 
 const denying = (...options) => [path.join(import.meta.dirname, "../../without_io_uring"), ...options];
 const warnings = (text) => text.match(/using epoll instead of.*/g) ?? [];
@@ -15,6 +17,27 @@ async function expectServedOnEpoll(world) {
   assert.equal(status, 200);
   assert.ok(json.choices[0].message.content === content);
   assert.match(await (await world.hold()).end(), DONE);
+}
+
+// Shows the gateway a cgroup of files, in a mount namespace of its own.
+function inCgroup(world, limits) {
+  const files = { cgroup: "0::/\n", mountinfo: `1 1 0:1 / ${world.folder} rw - cgroup2 cgroup2 rw\n`, ...limits };
+  for (const [name, text] of Object.entries(files)) fs.writeFileSync(path.join(world.folder, name), text);
+  const script = 'for name in cgroup mountinfo; do mount -n --bind "$0/$name" /proc/$$/$name || exit; done; exec "$@"';
+  return ["unshare", "--map-root-user", "--mount", "sh", "-c", script, world.folder];
+}
+
+// Resolves with the first response to two requests of 10 MiB that each lack their last byte.
+async function firstRefusal(world) {
+  const bytes = 10 << 20, head = `POST ${CHAT} HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${KEY}\r\nContent-Length: ${bytes + 1}\r\n\r\n`;
+  let text = "";
+  const sockets = [1, 2].map(() => net.connect(world.port, "127.0.0.1").on("error", () => {}).on("data", (piece) => (text += piece)));
+  for (const socket of sockets) socket.write(head + " ".repeat(bytes));
+  try {
+    return await until(() => text.includes("}") && text, "a refusal");
+  } finally {
+    for (const socket of sockets) socket.destroy();
+  }
 }
 
 const REFUSALS = [
@@ -78,6 +101,15 @@ const tests = {
     await until(() => !streams.some(({ pid }) => isRunning(pid)), "the end of the old processes");
     assert.deepEqual(load.failed, []);
     await expectReceiptsOnce(world.base, [...load.answered, ...streams.map(({ id }) => id)]);
+  },
+
+  async "shards and the default bounds on bodies follow the cgroup, and a bound that is set stays"(world) {
+    const wrapper = inCgroup(world, { "cpu.max": "50000 100000\n", "memory.max": `${256 << 20}\n` });
+    assert.match((await world.start({ wrapper, shards: 0 })).said, / 1 shard sized for 256 MiB, /);
+    assert.match(await firstRefusal(world), /^HTTP\/1.1 429.*receiving_per_workspace/s);
+    world.configure({ shards: 0, more: `http: { max_receiving_bytes_per_workspace: ${128 << 20} }` });
+    assert.equal((await world.admin("/admin/reload", {})).status, 200);
+    assert.match(await firstRefusal(world), /^HTTP\/1.1 429.*receiving_per_ip/s);
   },
 };
 
