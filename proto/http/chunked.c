@@ -135,8 +135,32 @@ static void take_data(struct http_chunked *d, struct slice *bytes, struct slice 
 		d->state = HTTP_CHUNK_DATA_CR;
 }
 
+/* Takes the end of one chunk and the size line of the next in one step, if both are whole and plain. */
+static void skip_usual_frame(struct http_chunked *d, struct slice *bytes)
+{
+	enum { DIGITS_MAX = 4, FRAME_BYTES = DIGITS_MAX + 4 };
+	const char *at = bytes->data;
+	uint64_t size = 0;
+	int value;
+
+	if (bytes->size < FRAME_BYTES)
+		return;
+	if (d->state == HTTP_CHUNK_DATA_CR && memcmp(at, "\r\n", 2) == 0)
+		at += 2;
+	else if (d->state != HTTP_CHUNK_SIZE || d->digits)
+		return;
+	for (const char *end = at + DIGITS_MAX; at < end && (value = hex_digit(*at)) >= 0; at++)
+		size = size << 4 | (unsigned)value;
+	if (!size || size > d->body_left || memcmp(at, "\r\n", 2) != 0)
+		return;
+	d->state = HTTP_CHUNK_DATA;
+	d->chunk_left = size;
+	*bytes = slice_after(*bytes, (size_t)(at + 2 - bytes->data));
+}
+
 enum http_chunked_result http_chunked_next(struct http_chunked *d, struct slice *bytes, struct slice *piece)
 {
+	skip_usual_frame(d, bytes);
 	while (bytes->size) {
 		enum http_chunked_result result;
 

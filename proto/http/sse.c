@@ -194,6 +194,35 @@ static enum sse_result read_in_place(struct sse_parser *parser, struct slice *by
 	return keep(parser, slice_after(given, fields ? block : at));
 }
 
+/* The rest of a line that begins with `field` and ends with a lone LF. False: *bytes begin otherwise. */
+static inline bool take_line(struct slice *bytes, struct slice field, struct slice *value)
+{
+	const char *end = slice_starts_with(*bytes, field) ? memchr(bytes->data, '\n', bytes->size) : NULL;
+
+	if (!end)
+		return false;
+	*value = slice_of(bytes->data + field.size, (size_t)(end - bytes->data) - field.size);
+	*bytes = slice_after(*bytes, field.size + value->size + 1);
+	return true;
+}
+
+/* Reads what nearly all events are: perhaps a name, one line of data, and an empty line, without any CR. */
+static bool read_usual(const struct sse_parser *parser, struct slice *bytes, struct sse_event *event)
+{
+	struct slice rest = *bytes, name = {0}, data;
+	size_t size;
+
+	take_line(&rest, SLICE("event: "), &name);
+	if (!take_line(&rest, SLICE("data: "), &data) || !slice_starts_with(rest, SLICE("\n")))
+		return false;
+	size = bytes->size - rest.size;
+	if (size > parser->event_max || memchr(bytes->data, '\r', size))
+		return false;
+	*event = (struct sse_event){.name = name, .data = data};
+	*bytes = slice_after(rest, 1);
+	return true;
+}
+
 /* Yields what is pending: whole lines. It stays in memory until the next call. */
 static enum sse_result yield_pending(struct sse_parser *parser, struct sse_event *event)
 {
@@ -288,6 +317,8 @@ enum sse_result sse_next(struct sse_parser *parser, struct slice *bytes, struct 
 	parser->skip_lf = false;
 	if (parser->pending.size > 0)
 		return read_pending(parser, bytes, event);
+	if (parser->begun && read_usual(parser, bytes, event))
+		return SSE_EVENT;
 	return read_in_place(parser, bytes, event);
 }
 
