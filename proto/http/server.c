@@ -38,6 +38,8 @@ int http_server_open(struct http_server **out, struct shard *shard, const struct
 	server->context = context;
 	list_init(&server->connections);
 	list_init(&server->free_connections);
+	list_init(&server->batch.hooks);
+	timer_init(&server->batch.timer, http_send_batch);
 	http_server_configure(server, options);
 	*out = server;
 	return 0;
@@ -209,6 +211,7 @@ void http_server_close(struct http_server *server)
 		timer_disarm(&server->shard->timers, &a->retry);
 		free(a);
 	}
+	timer_disarm(&server->shard->timers, &server->batch.timer);
 	output_pool_fini(&server->output_pool);
 	free(server);
 }

@@ -65,6 +65,7 @@ struct http_service {
 struct http_server_options {
 	struct http_limits limits;
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns;
+	uint64_t stream_hold_ns;         /* the longest wait of http_write_unhurried(); whole milliseconds */
 	uint32_t max_connections;        /* of this shard */
 	uint32_t max_connections_per_ip; /* of all servers that share `peers` */
 	struct peers *peers;             /* stays the same, and outlives the server; NULL: addresses have no bound */
@@ -125,6 +126,12 @@ void http_begin(struct http_request *request, unsigned status, struct slice head
  * either way.
  */
 bool http_write(struct http_request *request, struct slice bytes);
+
+/*
+ * The same for bytes that may wait. A shard that is busy with such writes sends them all together, within
+ * stream_hold_ns. Any other write, and the end, takes along what waits.
+ */
+bool http_write_unhurried(struct http_request *request, struct slice bytes);
 void http_end(struct http_request *request);
 
 /* Breaks the answer off: closes without the end of the body, so that no client takes it for whole. */

@@ -2,12 +2,23 @@
  * Answers: heads, framing, and when bytes leave. What a turn writes is gathered and leaves in one send at its end;
  * what is written while a send is in flight leaves when that has ended. A finished answer is done with when its last
  * send has.
+ *
+ * A send costs the kernel more than an event costs us. So a busy shard holds unhurried writes in one batch, and sends
+ * when its timer expires. A stream that gets several events in that time sends them as one.
  */
 #include "proto/http/server_internal.h"
+
+#include "core/clock.h"
 
 #include <assert.h>
 
 enum { COPIED_BYTES = 2048 }; /* a borrowed body up to this long is copied behind its head: below a chunk's room */
+
+/* A shard is busy from 2,000 unhurried writes a second on. */
+#define BUSY_PERIOD_NS (10 * NS_PER_MS)
+enum { BUSY_WRITES = 20 };
+
+enum { CHUNK_FRAME_BYTES = 16 + 2 + 2 }; /* the size in hexadecimal, and two line ends */
 
 static bool can_send(const struct http_exchange *x)
 {
@@ -16,7 +27,51 @@ static bool can_send(const struct http_exchange *x)
 
 static void ask_turn_end(struct http_exchange *x)
 {
+	if (x->unhurried)
+		turn_hook_withdraw(&x->hook);
+	x->unhurried = false;
 	shard_at_turn_end(x->server->shard, &x->hook);
+}
+
+void http_send_batch(struct timer *timer)
+{
+	struct send_batch *batch = container_of(timer, struct send_batch, timer);
+
+	while (!list_empty(&batch->hooks))
+		ask_turn_end(container_of(batch->hooks.next, struct http_exchange, hook.link));
+}
+
+/* Counts a write, and tells whether the period before had many. */
+static bool count_write(struct send_batch *batch, uint64_t now_ns)
+{
+	uint64_t period = now_ns / BUSY_PERIOD_NS;
+
+	if (period != batch->period) {
+		batch->previous_count = period == batch->period + 1 ? batch->write_count : 0;
+		batch->period = period;
+		batch->write_count = 0;
+	}
+	batch->write_count++;
+	return batch->previous_count >= BUSY_WRITES;
+}
+
+static void ask_batch(struct http_exchange *x)
+{
+	struct http_server *server = x->server;
+	uint64_t now_ns = shard_now_ns(server->shard), hold_ns = server->options.stream_hold_ns;
+
+	if (!x->unhurried && !list_empty(&x->hook.link)) /* it leaves in this turn anyway */
+		return;
+	if (!hold_ns || !count_write(&server->batch, now_ns) || x->output.waiting_bytes >= OUTPUT_LOW_BYTES) {
+		ask_turn_end(x);
+		return;
+	}
+	if (x->unhurried)
+		return;
+	x->unhurried = true;
+	list_append(&server->batch.hooks, &x->hook.link);
+	if (!timer_armed(&server->batch.timer)) /* it may expire a tick late */
+		timer_arm(&server->shard->timers, &server->batch.timer, now_ns + hold_ns - NS_PER_MS);
 }
 
 /* The answer has left, or nothing will be: what now. */
@@ -207,39 +262,56 @@ void http_begin(struct http_request *request, unsigned status, struct slice head
 		write_head(x, status, headers, 0);
 }
 
-/* The size line of a chunk (RFC 9112 section 7.1). */
-static void write_chunk_size(struct http_exchange *x, size_t size)
+/* The size line of a chunk (RFC 9112 section 7.1). Returns its end. */
+static char *write_chunk_size(char *at, size_t size)
 {
-	char line[18];
-	size_t at = sizeof(line);
-
-	line[--at] = '\n';
-	line[--at] = '\r';
-	do {
-		line[--at] = "0123456789abcdef"[size & 15];
-		size >>= 4;
-	} while (size);
-	output_copy(&x->server->output_pool, &x->output, slice_of(line + at, sizeof(line) - at));
+	for (int shift = (63 - __builtin_clzll(size)) & ~3; shift >= 0; shift -= 4)
+		*at++ = "0123456789abcdef"[size >> shift & 15];
+	return mempcpy(at, "\r\n", 2);
 }
 
-bool http_write(struct http_request *request, struct slice bytes)
+static void write_chunk(struct output_pool *pool, struct output *output, struct slice bytes)
 {
-	struct http_exchange *x = exchange_of(request);
-	struct output_pool *pool = &x->server->output_pool;
+	char line[CHUNK_FRAME_BYTES], *begin, *at;
 
+	if (bytes.size > COPIED_BYTES) {
+		output_copy(pool, output, slice_of(line, (size_t)(write_chunk_size(line, bytes.size) - line)));
+		output_copy(pool, output, bytes);
+		output_copy(pool, output, SLICE("\r\n"));
+		return;
+	}
+	begin = output_reserve(pool, output, bytes.size + CHUNK_FRAME_BYTES);
+	if (!begin)
+		return;
+	at = mempcpy(write_chunk_size(begin, bytes.size), bytes.data, bytes.size);
+	at = mempcpy(at, "\r\n", 2);
+	output_commit(output, (size_t)(at - begin));
+}
+
+static inline bool write_body(struct http_exchange *x, struct slice bytes, void (*ask_send)(struct http_exchange *x))
+{
 	assert(x->answered && !x->ended);
-	if (!can_send(x) || request->gone || !body_wanted(x) || !bytes.size)
+	if (!can_send(x) || x->request.gone || !body_wanted(x) || !bytes.size)
 		return true;
 	if (x->framing == FRAMING_CHUNKED)
-		write_chunk_size(x, bytes.size);
-	output_copy(pool, &x->output, bytes);
-	if (x->framing == FRAMING_CHUNKED)
-		output_copy(pool, &x->output, SLICE("\r\n"));
-	ask_turn_end(x);
+		write_chunk(&x->server->output_pool, &x->output, bytes);
+	else
+		output_copy(&x->server->output_pool, &x->output, bytes);
+	ask_send(x);
 	if (x->output.waiting_bytes + x->output.flying_bytes <= OUTPUT_HIGH_BYTES)
 		return true;
 	x->held_back = true;
 	return false;
+}
+
+bool http_write(struct http_request *request, struct slice bytes)
+{
+	return write_body(exchange_of(request), bytes, ask_turn_end);
+}
+
+bool http_write_unhurried(struct http_request *request, struct slice bytes)
+{
+	return write_body(exchange_of(request), bytes, ask_batch);
 }
 
 void http_end(struct http_request *request)

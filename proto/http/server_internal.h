@@ -68,6 +68,7 @@ struct http_exchange {
 	bool keep_alive;
 	bool continued; /* 100 Continue was sent, or is not wanted any more */
 	bool held_back; /* http_write() said false: on_drained is due */
+	bool unhurried; /* `hook` waits in server->batch */
 	struct output output;
 	struct turn_hook hook; /* sends what the turn wrote; finishes what is gone */
 };
@@ -98,6 +99,14 @@ struct acceptor {
 	struct tls_listener *tls; /* NULL: plain */
 };
 
+/* Unhurried writes, which leave together: see server_answer.c. */
+struct send_batch {
+	struct list hooks; /* of the exchanges that wait */
+	struct timer timer;
+	uint64_t period;                      /* the number of the current one */
+	uint32_t write_count, previous_count; /* in that period, and in the one before */
+};
+
 struct http_server {
 	struct shard *shard;
 	struct http_server_options options;
@@ -110,6 +119,7 @@ struct http_server {
 	struct http_exchange *free_exchanges;
 	unsigned free_connection_count, free_exchange_count, exchange_count, borrowed_count, accepting_count;
 	struct output_pool output_pool;
+	struct send_batch batch;
 	uint64_t date_s; /* which second `date` tells */
 	char date[HTTP_DATE_BYTES];
 	const struct sockaddr_un *successor; /* new requests go there, and nothing is accepted; NULL: they are served */
@@ -149,6 +159,7 @@ void http_exchange_parse(struct connection *c, struct slice *data, struct buffer
 
 /* server_answer.c */
 void http_exchange_turn_end(struct turn_hook *hook);
+void http_send_batch(struct timer *timer);
 void http_exchange_fail(struct http_exchange *x, unsigned status, struct slice code, struct slice message);
 void http_exchange_continue(struct http_exchange *x); /* sends 100 Continue */
 void http_exchange_sent(struct http_exchange *x);

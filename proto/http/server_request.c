@@ -48,7 +48,7 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	x->held_count = 0;
 	x->framing = FRAMING_NONE;
 	x->in_hand = x->introduced = x->answered = x->ended = x->broken = x->continued = x->held_back = false;
-	x->keep_alive = false;
+	x->keep_alive = x->unhurried = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = false;

@@ -180,6 +180,14 @@ static const struct schema_field http_fields[] = {
 		.meaning = "Limits of each client address (IPv6: each /64), whatever keys it uses."},
 	ROW_MS("keepalive_ms", struct settings, http.keepalive_ns, 1, "15000",
 		"How long a stream may be silent before the client is sent a keep-alive."),
+	{.name = "stream_hold_ms",
+		.type = SCHEMA_INTEGER,
+		MEMBER(struct settings, http.stream_hold_ns),
+		.max = 1000,
+		.unit = 1000000,
+		.fallback = "2",
+		.meaning = "How long a busy worker thread may hold a stream's events, to send them together. The first "
+			   "token and the end never wait. More saves processor time, and 0 holds nothing."},
 };
 static const struct schema http_schema = SCHEMA(http_fields);
 

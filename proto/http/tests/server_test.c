@@ -327,6 +327,129 @@ static void test_break(void **state)
 	assert_int_equal(w.gones, 0);
 }
 
+/* ---- unhurried writes ---- */
+
+#define STEP_NS (100 * NS_PER_US)
+
+static struct wire *begin_stream(uint64_t hold_ms)
+{
+	struct http_server_options options = options_of_test();
+	struct wire *wire = dial();
+
+	options.stream_hold_ns = hold_ms * NS_PER_MS;
+	http_server_configure(w.server, &options);
+	say(wire, "GET /later HTTP/1.1\r\nHost: h\r\n\r\n");
+	http_begin(w.held, 200, SLICE(""));
+	settle();
+	wire->sends = 0;
+	return wire;
+}
+
+/* Writes once in each `gap_ns`, for 100 ms. Returns the longest time that a write waited. */
+static uint64_t write_steadily(struct wire *wire, uint64_t gap_ns)
+{
+	uint64_t oldest_ns = 0, longest_ns = 0;
+
+	for (uint64_t passed_ns = 0; passed_ns < 100 * NS_PER_MS; passed_ns += STEP_NS) {
+		size_t sent_bytes = wire->sent_bytes;
+
+		w.shard.now_ns += STEP_NS;
+		if (passed_ns % gap_ns == 0) {
+			assert_true(http_write_unhurried(w.held, SLICE("x")));
+			oldest_ns = oldest_ns ? oldest_ns : w.shard.now_ns;
+		}
+		settle();
+		if (oldest_ns && w.shard.now_ns - oldest_ns > longest_ns)
+			longest_ns = w.shard.now_ns - oldest_ns;
+		if (wire->sent_bytes > sent_bytes)
+			oldest_ns = 0;
+	}
+	return longest_ns;
+}
+
+static void end_stream(void)
+{
+	http_end(w.held);
+	settle();
+}
+
+static void test_a_quiet_shard_holds_nothing(void **state)
+{
+	struct wire *wire = begin_stream(20);
+
+	(void)state;
+	assert_int_equal(write_steadily(wire, NS_PER_MS), 0);
+	assert_true(write_steadily(wire, STEP_NS) > 0);
+	pass(1);
+	assert_int_equal(write_steadily(wire, NS_PER_MS), 0);
+	end_stream();
+}
+
+static void test_a_busy_shard_holds_no_longer_than_it_may(void **state)
+{
+	static const uint64_t holds_ms[] = {0, 1, 2, 20};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(holds_ms) / sizeof(holds_ms[0]); i++) {
+		uint64_t hold_ms = holds_ms[i];
+		struct wire *wire = begin_stream(hold_ms);
+
+		assert_in_range(write_steadily(wire, STEP_NS), hold_ms * NS_PER_MS / 2, hold_ms * NS_PER_MS);
+		assert_true(hold_ms ? wire->sends <= 300 : wire->sends == 1000);
+		end_stream();
+	}
+}
+
+static void assert_sent_last(const struct wire *wire, struct slice bytes)
+{
+	assert_true(slice_ends_with(slice_of(wire->sent, wire->sent_bytes), bytes));
+}
+
+static void hold(struct wire *wire)
+{
+	unsigned sends = wire->sends;
+
+	http_write_unhurried(w.held, SLICE("held"));
+	settle();
+	assert_int_equal(wire->sends, sends);
+}
+
+static void test_what_may_not_wait_takes_along_what_does(void **state)
+{
+	struct wire *wire = begin_stream(20);
+
+	(void)state;
+	write_steadily(wire, STEP_NS);
+	hold(wire);
+	http_write(w.held, SLICE("now"));
+	http_write_unhurried(w.held, SLICE("too"));
+	settle();
+	assert_sent_last(wire, SLICE("4\r\nheld\r\n3\r\nnow\r\n3\r\ntoo\r\n"));
+	hold(wire);
+	wire->sent_bytes = 0;
+	http_write_unhurried(w.held, slice_of(w.big, 20000));
+	settle();
+	assert_true(wire->sent_bytes > 20000);
+	hold(wire);
+	end_stream();
+	assert_sent_last(wire, SLICE("4\r\nheld\r\n0\r\n\r\n"));
+	assert_int_equal(w.dones, 1);
+}
+
+static void test_a_client_leaves_while_bytes_are_held(void **state)
+{
+	struct wire *wire = begin_stream(20);
+
+	(void)state;
+	write_steadily(wire, STEP_NS);
+	hold(wire);
+	hang_up(wire);
+	assert_int_equal(w.gones, 1);
+	end_stream();
+	assert_int_equal(w.dones, 1);
+	pass(1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -343,6 +466,10 @@ int main(void)
 		TEST(test_watched_body),
 		TEST(test_watched_body_is_refused),
 		TEST(test_passing_body_waits),
+		TEST(test_a_quiet_shard_holds_nothing),
+		TEST(test_a_busy_shard_holds_no_longer_than_it_may),
+		TEST(test_what_may_not_wait_takes_along_what_does),
+		TEST(test_a_client_leaves_while_bytes_are_held),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

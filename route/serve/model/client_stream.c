@@ -9,6 +9,15 @@
 #include "route/serve/attempt/upload.h"
 #include "route/content/kept/idempotency.h"
 
+/* Only events between an attempt's first content and its first finish may wait. */
+static bool may_wait(const struct model_call *call)
+{
+	const struct attempt *attempt = call->attempts.latest;
+
+	return call->payload.stream && attempt && attempt->state == ATTEMPT_STREAMING && attempt->committed &&
+	       attempt->committed_ns < request_now_ns(call->request) && !attempt->stream.finished;
+}
+
 bool client_stream_send(struct model_call *call, struct slice bytes)
 {
 	struct request *request = call->request;
@@ -18,7 +27,7 @@ bool client_stream_send(struct model_call *call, struct slice bytes)
 	if (call->stream.recording.bytes_max)
 		recording_add(&call->stream.recording, &request->arena, bytes);
 	call->stream.last_write_ns = request_now_ns(request);
-	return request_write(request, bytes);
+	return may_wait(call) ? request_write_unhurried(request, bytes) : request_write(request, bytes);
 }
 
 bool client_stream_write(struct model_call *call, struct slice bytes)

@@ -50,6 +50,12 @@ static inline bool request_write(struct request *request, struct slice bytes)
 	return request->gone || !bytes.size || http_write(request->http, bytes);
 }
 
+/* The same for bytes that may wait for http.stream_hold_ms. */
+static inline bool request_write_unhurried(struct request *request, struct slice bytes)
+{
+	return request->gone || !bytes.size || http_write_unhurried(request->http, bytes);
+}
+
 /* `name` ends with ": ". */
 static inline void header_add(struct text *headers, struct slice name, struct slice value)
 {

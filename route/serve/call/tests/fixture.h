@@ -40,6 +40,7 @@ struct client_twin {
 	unsigned pins;
 	bool slow; /* set by the test: its queue is full */
 	char headers[CAPTURE_BYTES], body[CAPTURE_BYTES];
+	char unhurried[CAPTURE_BYTES]; /* the part of the body that may wait */
 };
 
 struct upstream_twin {

@@ -51,6 +51,12 @@ bool http_write(struct http_request *request, struct slice bytes)
 	return !client.slow;
 }
 
+bool http_write_unhurried(struct http_request *request, struct slice bytes)
+{
+	capture(client.unhurried, bytes);
+	return http_write(request, bytes);
+}
+
 void http_end(struct http_request *request)
 {
 	check_listening(request);

@@ -10,6 +10,23 @@ SPEC(settle_tells_the_cost)
 	assert_int_equal(storage.receipt.provider_cost_nusd, 20000);
 }
 
+SPEC(only_the_middle_of_a_stream_may_wait)
+{
+	static const char *const reads[] = {
+		OPENING, WORDS("first"), WORDS("middle"), DELTA("", "\"stop\""), CHUNK("\"choices\":[]," USAGE), DONE};
+
+	chat("free", STREAM("solo"));
+	provider_head(0, 200, "text/event-stream");
+	for (size_t i = 0; i < COUNT(reads); i++) {
+		advance_ms(1);
+		provider_sends(0, reads[i]);
+	}
+	provider_ends(0);
+	assert_answer(200, "first");
+	assert_contains(client.unhurried, "middle");
+	assert_int_equal(occurrences(client.unhurried, "data: "), 1);
+}
+
 SPEC(settle_breaks_a_stream_off_when_memory_is_out)
 {
 	chat("free", STREAM("solo"));
@@ -169,6 +186,7 @@ int ending_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(settle_tells_the_cost),
+		TEST(only_the_middle_of_a_stream_may_wait),
 		TEST(settle_breaks_a_stream_off_when_memory_is_out),
 		TEST(check_output_withholds_an_answer_against_the_schema_and_bills_it),
 		TEST(keep_turn_withholds_an_answer_that_was_not_kept),
