@@ -138,7 +138,9 @@ static void write_schema(struct text *out, struct rand *rand)
 	words_fill(out, rand,
 		"{\"type\":\"object\",\"properties\":{\"path\":{\"type\":\"string\",\"description\":\"%s\"}");
 	for (uint64_t left = 1 + rand_below(rand, 6); left > 0; left--) {
-		words_fill(out, rand, ",\"%n\":{\"type\":");
+		words_fill(out, rand, ",\"%n");
+		text_u64(out, left); /* a name that came twice would cost the gateway a second parse */
+		text_literal(out, "\":{\"type\":");
 		words_fill(out, rand, types[rand_below(rand, sizeof(types) / sizeof(types[0]))]);
 		words_fill(out, rand, ",\"description\":\"%s %s\"}");
 	}
