@@ -44,6 +44,10 @@ def once(field, request):
     raise SystemExit("bench: the simulator saw no abort within two seconds")
 
 
-def print_line(delays):
+def failed(_delays):
+    return False  # what goes wrong ends the run
+
+
+def print_table(delays):
     print(f"client's abort in mid-stream seen by the simulator after {statistics.median(delays):.2f} ms"
           f" (at most {max(delays):.2f}, {len(delays)} times)")

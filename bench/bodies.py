@@ -1,12 +1,13 @@
 """The requests that are sent, by name: path, model and JSON."""
 import json
+from dataclasses import dataclass
 
 EVENTS = 100
 PROMPT_BYTES = 200_000
 
-CHAT = "/v1/chat/completions"
+CHAT, MESSAGES = "/v1/chat/completions", "/v1/messages"
 SMALL, PROMPT, EMBEDDINGS = "small", "prompt-200k", "embeddings"
-EVENTS_UNPACED, EVENTS_20MS, EVENTS_50MS = "events", "events-20ms", "events-50ms"
+EVENTS_20MS, EVENTS_50MS = "events-20ms", "events-50ms"
 EVENTS_LONG = "events-long"
 
 # The simulator does what a model's name says.
@@ -14,7 +15,6 @@ MODELS = {
     SMALL: "mock",
     PROMPT: "mock",
     EMBEDDINGS: "mock",
-    EVENTS_UNPACED: f"mock-events-{EVENTS}",
     EVENTS_20MS: f"mock-events-{EVENTS}-paced-20",
     EVENTS_50MS: f"mock-events-{EVENTS}-paced-50",
     EVENTS_LONG: "mock-events-100000",
@@ -22,7 +22,20 @@ MODELS = {
 TEXT = "The quick brown fox jumps over the lazy dog, and the dog, being lazy, lets it pass without a word. "
 
 
-def path(name):
+@dataclass(frozen=True)
+class Agent:
+    """A coding agent's conversations, which loadgen makes itself."""
+
+    model: str
+    path: str = CHAT
+    size: int = 120_000
+
+
+AT_ONCE, PACED, SLOW = Agent("mock-agent"), Agent("mock-agent-paced-4"), Agent("mock-agent-paced-1000")
+AGENT_MODELS = [AT_ONCE.model, PACED.model, SLOW.model]
+
+
+def path(name: str) -> str:
     return "/v1/embeddings" if name == EMBEDDINGS else CHAT
 
 
@@ -40,7 +53,7 @@ def conversation(model, size, stream):
     return json.dumps(body)
 
 
-def body(name):
+def body(name: str) -> str:
     if name == EMBEDDINGS:
         # As the official SDKs ask: base64. 1,536 dimensions come back in 8 kB.
         return json.dumps({"model": MODELS[name], "input": [TEXT * 4], "encoding_format": "base64", "dimensions": 1536})

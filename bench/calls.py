@@ -6,47 +6,60 @@ streams. Passes interleave the targets, in alternating order, and a row is the m
 two medians. Instructions are counted after the passes, because counting costs time.
 """
 import statistics
+from dataclasses import replace
 
-import aborts
 import counts
-from bodies import SMALL
-from field import Field
-from programs import processor_all_ns, rss_all_kib, say
+import markdown
+import peers
+from bodies import CHAT
+from field import BEFORE, EPOLL, EVERYTHING_KEY, OURS, errors_of
+from programs import rss_all_kib, say
 from scenarios import REQUEST
 
-OURS = "tollgate"
+FORWARDERS = ["relay", *peers.NAMES]
+# LiteLLM needs a large part of a second for a call, so it gets few of them.
+LITELLM_CONNECTIONS, LITELLM_CALLS = 2, 4
 
 
-class Bench(Field):
-    def load(self, port, scenario, seconds=None):
-        options = scenario.options
-        if seconds is not None:
-            options = ["--duration", str(seconds)] + [o for o in options if o == "--sse"]
-        return self.loadgen(port, scenario.body, scenario.connections, options)
+def takes_part(target, scenario):
+    """LiteLLM has only a TLS listener here, and its limits and budgets need a database."""
+    return target != "litellm" or (scenario.agent and scenario.key != EVERYTHING_KEY)
 
-    def measure(self, target, scenario):
-        pids = self.pids[target]
-        before = processor_all_ns(pids)
-        result = self.load(self.ports[target][scenario.unit], scenario)
-        used = processor_all_ns(pids) - before
-        units = units_of(result, scenario)
-        return {
-            "processor_us": used / 1e3 / max(units, 1),
-            "per_s": units / result["seconds"],
-            "p50_us": result["latency"]["p50_us"],
-            "p99_us": result["latency"]["p99_us"],
-            "p999_us": result["latency"]["p999_us"],
-            "first_event_p50_us": result["first_event"]["p50_us"],
-            "rss_kib": rss_all_kib(pids),
-            "errors": result["requests"] - result["statuses"].get("200", 0) + sum(result["errors"].values()),
-            "statuses": result["statuses"],
-        }
 
-    def instructions(self, target, scenario):
-        """Of one request or event; None when the counter was taken away meanwhile."""
-        counted, result = counts.count(self.pids[target],
-                                       lambda: self.load(self.ports[target][scenario.unit], scenario))
-        return None if counted is None else counted / max(units_of(result, scenario), 1)
+def warmed_up(field, target, scenario):
+    """The scenario's load, ready to go."""
+    connections, length = scenario.connections, scenario.length
+    if target == "litellm":
+        connections, length = LITELLM_CONNECTIONS, ["--requests", str(LITELLM_CALLS)]
+    if scenario.agent:
+        # A proxy that cannot translate gets the request in the provider's dialect.
+        agent = replace(scenario.agent, path=CHAT) if target in FORWARDERS else scenario.agent
+        return field.start_agents(target, agent, connections, [*length, "--warm-up"], scenario.key)
+    port = field.ports[target][scenario.unit]
+    return field.start_bodies(port, scenario.body, connections, [*length, "--warm-up", "--timeout", "30"], scenario.key)
+
+
+def one_pass(field, target, scenario):
+    result, used_ns = field.timed(target, warmed_up(field, target, scenario))
+    units = units_of(result, scenario)
+    return {
+        "processor_us": used_ns / 1e3 / max(units, 1),
+        "per_s": units / result["seconds"],
+        "p50_us": result["latency"]["p50_us"],
+        "p99_us": result["latency"]["p99_us"],
+        "p999_us": result["latency"]["p999_us"],
+        "first_event_p50_us": result["first_event"]["p50_us"],
+        "rss_kib": rss_all_kib(field.pids[target]),
+        "errors": errors_of(result),
+        "statuses": result["statuses"],
+    }
+
+
+def instructions(field, target, scenario):
+    """Of one request or event; None when the counter was taken away meanwhile."""
+    load = warmed_up(field, target, scenario)
+    counted, (result, _) = counts.count(field.pids[target], lambda: field.timed(target, load))
+    return None if counted is None else counted / max(units_of(result, scenario), 1)
 
 
 def units_of(result, scenario):
@@ -71,42 +84,36 @@ def ratios(by_target):
         return {}
     ours = [p["processor_us"] for p in by_target[OURS]]
     found = {}
-    for peer, passes in by_target.items():
-        if peer != OURS:
-            theirs = [p["processor_us"] for p in passes]
+    for peer in peers.NAMES:
+        if peer in by_target:
+            theirs = [p["processor_us"] for p in by_target[peer]]
             found[peer] = {"median": statistics.median(ours) / statistics.median(theirs),
                            "passes": [a / b for a, b in zip(ours, theirs)]}
     return found
 
 
-def run_passes(bench, wanted, targets, passes):
-    samples = {name: {target: [] for target in targets} for name in wanted}
-    for target in targets:
-        for scenario in wanted.values():
-            if scenario.warm_up:
-                bench.load(bench.ports[target][scenario.unit], scenario, seconds=0.5)
+def run_passes(field, wanted, targets, passes):
+    samples = {name: {target: [] for target in targets if takes_part(target, wanted[name])} for name in wanted}
     for number in range(passes):
         say(f"pass {number + 1} of {passes}")
-        order = targets if number % 2 == 0 else targets[::-1]
+        done = {}
         for name, scenario in wanted.items():
-            for target in order:
-                samples[name][target].append(bench.measure(target, scenario))
+            for target in list(samples[name])[::-1 if number % 2 else 1]:
+                shared = done.get((scenario.forwarded_as, target)) if target in FORWARDERS else None
+                done[name, target] = shared or one_pass(field, target, scenario)
+                samples[name][target].append(done[name, target])
     return samples
 
 
-def measure(bench, targets, wanted, passes):
-    idle = {target: rss_all_kib(bench.pids[target]) for target in targets}
-    direct = bench.loadgen(bench.mock_port, SMALL, 64, ["--duration", "1"])
-    report = {"passes": passes, "direct_per_s": direct["requests_per_s"], "idle_rss_kib": idle, "rows": {},
-              "instructions_counted": counts.available()}
-    for name, by_target in run_passes(bench, wanted, targets, passes).items():
-        row = {"unit": wanted[name].unit, "ratios": ratios(by_target)}
+def measure(field, targets, wanted, passes, count_instructions):
+    report = {"passes": passes, "rows": {}, "instructions_counted": count_instructions and counts.available(),
+              "peers": [peers.described(name, field.build) for name in [*peers.NAMES, "litellm"] if name in targets]}
+    for name, by_target in run_passes(field, wanted, targets, passes).items():
+        row = {"title": wanted[name].title, "unit": wanted[name].unit, "ratios": ratios(by_target)}
         row["targets"] = {target: summary(done) for target, done in by_target.items()}
-        if report["instructions_counted"]:
-            for target in targets:
-                row["targets"][target]["instructions"] = bench.instructions(target, wanted[name])
+        for target in by_target if report["instructions_counted"] else []:
+            row["targets"][target]["instructions"] = instructions(field, target, wanted[name])
         report["rows"][name] = row
-    report["abort_delay_ms"] = aborts.measure(bench) if OURS in targets else []
     return report
 
 
@@ -114,40 +121,36 @@ def failed(report):
     return any(figures["errors"] for row in report["rows"].values() for figures in row["targets"].values())
 
 
-def print_ratios(report):
-    named = [peer for row in report["rows"].values() for peer in row["ratios"]]
-    peers = list(dict.fromkeys(named))
-    if not peers:
-        return
-    print("Processor time, the gateway's by the peer's: below 1 the gateway needs less; (least..most of the passes)")
-    print(f"{'':20}" + "".join(f"{'by ' + peer:>24}" for peer in peers))
-    for name, row in report["rows"].items():
-        cells = (f"{r['median']:.2f} ({min(r['passes']):.2f}..{max(r['passes']):.2f})" for r in row["ratios"].values())
-        print(f"{name:20}" + "".join(f"{cell:>24}" for cell in cells))
-    print()
+def ratio_cell(row, target):
+    """By the cheaper of nginx and HAProxy; for the gateway, with the least and the most of the passes."""
+    if target not in row["targets"]:
+        return ""
+    cheaper = min(row["ratios"], key=lambda peer: row["targets"][peer]["processor_us"])
+    cell = markdown.figure(row["targets"][target]["processor_us"] / row["targets"][cheaper]["processor_us"])
+    passes = row["ratios"][cheaper]["passes"]
+    return f"{cell} ({min(passes):.2f} to {max(passes):.2f})" if target == OURS else cell
+
+
+def print_figures(report, title, name):
+    rows = report["rows"]
+    targets = list(dict.fromkeys(target for row in rows.values() for target in row["targets"]))
+    values = {scenario: [row["targets"].get(t, {}).get(name) for t in targets] for scenario, row in rows.items()}
+    markdown.print_table([title, *targets], ([f"`{scenario}`", *(markdown.figure(v) if v else "" for v in row)]
+                                             for scenario, row in values.items()))
 
 
 def print_table(report):
-    print_ratios(report)
-    columns = ["processor_us", "per_s", "p50_us", "p99_us", "p999_us", "rss_kib", "errors"]
-    titles = ["us cpu", "per s", "p50 us", "p99 us", "p99.9 us", "RSS KiB", "errors"]
-    counted = report["instructions_counted"]
-    last = f"{'instructions':>14}" if counted else ""
-    print(f"{'':20}{'':10}" + "".join(f"{title:>11}" for title in titles) + last)
-    for name, row in report["rows"].items():
-        for target, figures in row["targets"].items():
-            cells = "".join(f"{figures[c]:>11.{2 if c == 'processor_us' else 0}f}" for c in columns)
-            instructions = figures.get("instructions")
-            print(f"{name:20}{target:10}{cells}" + (f"{instructions:>14.0f}" if instructions is not None else ""))
+    rows = report["rows"].values()
+    if all(row["ratios"] for row in rows):
+        columns = [target for target in (BEFORE, OURS, EPOLL, "relay", "litellm")
+                   if any(target in row["targets"] for row in rows)]
+        markdown.print_table(["CPU time, as a ratio to the cheaper of nginx and HAProxy", *columns],
+                             ([row["title"], *(ratio_cell(row, target) for target in columns)] for row in rows))
+    print_figures(report, "CPU time, µs", "processor_us")
+    if report["instructions_counted"]:
+        print_figures(report, "Instructions, user and kernel", "instructions")
+    print(f"Medians of {report['passes']} passes." + "".join(f" With {peer}." for peer in report["peers"]))
     for name, row in report["rows"].items():
         for target, figures in row["targets"].items():
             if figures["errors"]:
-                print(f"{name}, {target}: not all went well; answers by status: {figures['statuses']}")
-    print("\nProcessor time and rate are of requests, in the rows of events of events;"
-          f" medians of {report['passes']} passes.")
-    print("instructions: " + ("of a request or event, user and kernel" if counted else "not counted here"))
-    print(f"simulator without a proxy, 64 connections: {report['direct_per_s']:.0f} requests/s")
-    for target, kib in report["idle_rss_kib"].items():
-        print(f"{target}: {kib} KiB resident when idle, before the first request")
-    if report["abort_delay_ms"]:
-        aborts.print_line(report["abort_delay_ms"])
+                print(f"{name}, {target}: {figures['errors']} answers were not whole; by status: {figures['statuses']}")

@@ -1,113 +1,266 @@
-"""What the measurements share: a simulator, and in front of it the gateway and its peers, set up alike."""
+"""What the measurements share: a simulated provider, and in front of it the gateway and its peers, set up alike."""
+
 import json
 import os
+import ssl
 import subprocess
+import time
 import urllib.request
+from collections.abc import Sequence
+from typing import Any
 
 import bodies
 import peers
-from programs import children, die_with_parent, free_port, wait_ready
+from programs import Programs, children, die_with_parent, free_port, processor_all_ns, wait_ready
 
-KEY = "gw_virt_bench"
-TARGETS = [*peers.NAMES, "tollgate"]
+KEY, LIMITED_KEY, EVERYTHING_KEY = "gw_virt_bench", "gw_virt_limited", "gw_virt_everything"
+KEEPING_KEY = "gw_virt_keeping"  # its prompts are stored
+MASTER_KEY = "bench-master-key-0123456789abcdef"
+OURS, EPOLL, BEFORE, DIRECT = "tollgate", "tollgate-epoll", "before", "direct"
+TARGETS = ["relay", *peers.NAMES, OURS, EPOLL, "litellm"]
+
+# Each load has its own range of conversations, so that no request comes twice.
+CONVERSATIONS_A_LOAD = 1 << 20
+
+Result = dict[str, Any]  # what loadgen reports
 
 GATEWAY = """
 listen:
-  - address: 127.0.0.1:{port}
-admin:
-  master_key: bench-master-key-0123456789abcdef
-data_dir: {dir}/data
+  - address: 127.0.0.1:{plain}
+  - address: 127.0.0.1:{secure}
+    tls: {{ cert: {certificate}.pem, key: {certificate}.key }}
+admin: {{ master_key: {master_key} }}
+data_dir: {data}
 durability: process
 shards: 1
 log: {{ access: {access} }}
+http:
+  max_connections_per_ip: 100000
+  head_timeout_ms: 600000
+  max_tls_handshakes_per_second: 1000000
+  max_tls_handshakes_per_second_per_ip: 1000000
 providers:
-  - name: simulator
+  - name: plain
     kind: openai
     base_url: http://127.0.0.1:{mock}/v1
-    credentials:
-      - name: primary
-        api_key: sk-simulated
+    credentials: [{{ name: primary, api_key: sk-simulated }}]
+  - name: secure
+    kind: openai
+    base_url: https://127.0.0.1:{secure_mock}/v1
+    tls: {{ ca: {certificate}.pem }}
+    timeouts: {{ connect_ms: 60000 }}
+    credentials: [{{ name: primary, api_key: sk-simulated }}]
 models:
-{models}keys:
-  - name: bench
-    secret: {key}
-    workspace: default
-"""
+{models}workspaces:
+  - {{ id: default }}
+  - {{ id: keeping, retention: {{ store_prompts: true }} }}
+keys:
+  - {{ name: bench, secret: {key}, workspace: default }}
+{keys}"""
 
 MODEL = """  - id: openai/{name}
-    provider: simulator
+    provider: {provider}
     upstream_model: {name}
     aliases: [{name}]
     price: {{ input: 0.15, output: 0.60 }}
 """
 
+LIMITS = "limits: { rpm: 100000000, tpm: 1000000000000, concurrency: 100000 }, budget: { monthly_usd: 1000000 }"
+EVERYTHING = LIMITS + ", guardrails: { pii_detection_enabled: true, pii_action: mask }, cache: { cache_enabled: true }"
+
+
+def declared_key(secret: str, settings: str) -> str:
+    return f"  - {{ name: {secret.removeprefix('gw_virt_')}, secret: {secret}, {settings} }}\n"
+
+
+FEATURES = {LIMITED_KEY: LIMITS, EVERYTHING_KEY: EVERYTHING, KEEPING_KEY: "workspace: keeping"}
+FEATURE_KEYS = "".join(declared_key(key, settings) for key, settings in FEATURES.items())
+
+
+def errors_of(result: Result) -> int:
+    """Counts the calls without a whole answer of status 200."""
+    return int(result["requests"] - result["statuses"].get("200", 0) + sum(result["errors"].values()))
+
+
+class Load:
+    """A running loadgen. One that warms up waits for go()."""
+
+    def __init__(self, command: list[str], cpus: set[int]) -> None:
+        def prepare() -> None:
+            die_with_parent()
+            os.sched_setaffinity(0, cpus)
+
+        pipe = subprocess.PIPE
+        self.process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True, preexec_fn=prepare)
+        assert self.process.stdout
+        if "--warm-up" in command and self.process.stdout.readline() != "warm\n":
+            raise SystemExit(f"bench: the warm-up of {command[-1]} failed: {self.process.communicate()[1]}")
+
+    def go(self) -> None:
+        assert self.process.stdin
+        self.process.stdin.write("\n")
+        self.process.stdin.flush()
+
+    def result(self) -> Result:
+        report, complaints = self.process.communicate(timeout=600)
+        if self.process.returncode not in (0, 1):
+            raise SystemExit(f"bench: loadgen: {complaints}")
+        return dict(json.loads(report))
+
+    def stop(self) -> None:
+        self.process.kill()
+        self.process.communicate()
+
 
 class Field:
-    """All in `directory`; `connections`: how many the peers are set up for. Gateway and peers share the first
-    processor, and only one of them has work at a time; simulator and loadgen share the others."""
+    """The gateways and peers share the first processor, and only one of them has work at a time. The provider and the
+    load share the others. Each target has three ports: "request" and "event" are plain, "secure" has TLS on both sides.
+    """
 
-    def __init__(self, build, programs, directory, connections=4096):
+    def __init__(self, build: str, programs: Programs, directory: str, connections: int = 4096) -> None:
         self.build = os.path.abspath(build)
         self.programs = programs
         self.directory = directory
-        self.connections = connections
+        self.connections = connections  # how many the peers are set up for
+        self.gateways = dict.fromkeys([OURS, EPOLL], f"{self.build}/tollgate")
         cpus = sorted(os.sched_getaffinity(0))
         self.target_cpus = {cpus[0]}
         self.load_cpus = set(cpus[1:]) or {cpus[0]}
-        self.pids = {}
-        self.ports = {}
-        self.mock_port = free_port()
+        self.mock_port, self.secure_mock_port = free_port(), free_port()
+        self.pids: dict[str, list[int]] = {}
+        self.ports = {DIRECT: {"request": self.mock_port, "event": self.mock_port, "secure": self.secure_mock_port}}
+        self.certificate = f"{directory}/server"
+        self.loads = 0
+        os.makedirs(directory, exist_ok=True)
         for name in bodies.MODELS:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
                 file.write(bodies.body(name))
 
-    def start(self, targets, access_log=False):
-        mock = self.programs.start("mockllm", [f"{self.build}/mockllm", "--listen", f"127.0.0.1:{self.mock_port}",
-                                               "--shards", "1"], self.load_cpus, self.directory)
-        wait_ready("mockllm", mock, self.mock_port, "/mock/stats", self.directory)
+    def start(self, targets: Sequence[str], access_log: bool = False, keys: str = "", before: str = "") -> None:
+        """`keys` are declared beside KEY. `before` is the program of the target of that name."""
+        self.gateways[BEFORE] = os.path.abspath(before)
+        self.start_providers()
         for target in targets:
-            if target == "tollgate":
-                self.start_gateway(access_log)
+            if target in self.gateways:
+                self.start_gateway(target, access_log, keys)
+            elif target == "relay":
+                self.start_relays()
+            elif target == "litellm":
+                self.start_litellm()
             else:
                 self.start_peer(target)
 
-    def start_peer(self, name):
-        unary, stream = free_port(), free_port()
-        command = peers.command(name, self.directory, mock=self.mock_port, unary=unary, stream=stream,
-                                connections=self.connections)
+    def start_providers(self) -> None:
+        pem, key = f"{self.certificate}.pem", f"{self.certificate}.key"
+        request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2 -subj /CN=localhost"
+        names = ["-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost"]
+        subprocess.run([*request.split(), *names, "-keyout", key, "-out", pem], check=True, capture_output=True)
+        self.trust = ssl.create_default_context(cafile=pem)
+        for name, port, tls in ("mock", self.mock_port, False), ("secure-mock", self.secure_mock_port, True):
+            command = [f"{self.build}/mockllm", "--listen", f"127.0.0.1:{port}", *["--cert", pem, "--key", key] * tls]
+            mock = self.programs.start(name, command, self.load_cpus, self.directory)
+            wait_ready(name, mock, port, "/mock/stats", self.directory, self.trust if tls else None)
+
+    def start_peer(self, name: str) -> None:
+        unary, stream, secure = free_port(), free_port(), free_port()
+        tls = {"secure": secure, "secure_mock": self.secure_mock_port, "certificate": self.certificate}
+        plain = {"mock": self.mock_port, "unary": unary, "stream": stream, "connections": self.connections}
+        command = peers.command(name, self.directory, self.build, **plain, **tls)
         peer = self.programs.start(name, command, self.target_cpus, self.directory)
         wait_ready(name, peer, unary, "/mock/stats", self.directory)
         self.pids[name] = children(peer.pid) or [peer.pid]  # nginx: its worker
-        self.ports[name] = {"request": unary, "event": stream}
+        self.ports[name] = {"request": unary, "event": stream, "secure": secure}
 
-    def start_gateway(self, access_log):
+    def start_relays(self) -> None:
+        plain, secure = free_port(), free_port()
+        self.pids["relay"] = []
+        for port, upstream, trust in (plain, self.mock_port, None), (secure, self.secure_mock_port, self.trust):
+            command = [f"{self.build}/relay", str(port), str(upstream)]
+            relay = self.programs.start("relay", command, self.target_cpus, self.directory)
+            wait_ready("relay", relay, port, "/mock/stats", self.directory, trust)
+            self.pids["relay"].append(relay.pid)
+        self.ports["relay"] = {"request": plain, "event": plain, "secure": secure}
+
+    def start_litellm(self) -> None:
+        """It has one listener, so only its side of TLS is there."""
         port = free_port()
-        models = "".join(MODEL.format(name=name) for name in sorted(set(bodies.MODELS.values())))
-        with open(f"{self.directory}/tollgate.yaml", "w", encoding="ascii") as file:
-            file.write(GATEWAY.format(dir=self.directory, port=port, mock=self.mock_port, models=models, key=KEY,
-                                      access="true" if access_log else "false"))
-        gateway = self.programs.start("tollgate", [f"{self.build}/tollgate", "run", "-c",
-                                                   f"{self.directory}/tollgate.yaml"],
-                                      self.target_cpus, self.directory)
-        wait_ready("tollgate", gateway, port, "/readyz", self.directory)
-        self.pids["tollgate"] = [gateway.pid]
-        self.ports["tollgate"] = {"request": port, "event": port}
+        command = peers.litellm_command(self.directory, self.build, port, self.secure_mock_port, self.certificate, KEY)
+        proxy = self.programs.start("litellm", command, self.target_cpus, self.directory)
+        wait_ready("litellm", proxy, port, "/health/liveliness", self.directory, self.trust, seconds=180)
+        self.pids["litellm"] = [proxy.pid, *children(proxy.pid)]
+        self.ports["litellm"] = {"secure": port}
 
-    def loadgen(self, port, body, connections, options):
-        command = [f"{self.build}/loadgen", "--json", "--connections", str(connections), "--header",
-                   f"Authorization: Bearer {KEY}", "--header", "Content-Type: application/json",
-                   "--body", f"{self.directory}/{body}.json"] + options
-        command.append(f"http://127.0.0.1:{port}{bodies.path(body)}")
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=600,
-                              check=False,
-                              preexec_fn=lambda: (die_with_parent(), os.sched_setaffinity(0, self.load_cpus)))
-        if done.returncode > 1:
-            raise SystemExit(f"bench: loadgen: {done.stderr}")
-        return json.loads(done.stdout)
+    def start_gateway(self, name: str, access_log: bool, keys: str) -> None:
+        plain, secure = free_port(), free_port()
+        providers = dict.fromkeys(bodies.MODELS.values(), "plain") | dict.fromkeys(bodies.AGENT_MODELS, "secure")
+        path = f"{self.directory}/{name}.yaml"
+        with open(path, "w", encoding="ascii") as file:
+            file.write(
+                GATEWAY.format(
+                    plain=plain,
+                    secure=secure,
+                    certificate=self.certificate,
+                    master_key=MASTER_KEY,
+                    data=f"{self.directory}/{name}-data",
+                    access="true" if access_log else "false",
+                    mock=self.mock_port,
+                    secure_mock=self.secure_mock_port,
+                    models="".join(MODEL.format(name=model, provider=at) for model, at in providers.items()),
+                    key=KEY,
+                    keys=keys,
+                )
+            )
+        command = [self.gateways[name], "run", *["--io", "epoll"] * (name == EPOLL), "-c", path]
+        gateway = self.programs.start(name, command, self.target_cpus, self.directory)
+        wait_ready(name, gateway, plain, "/readyz", self.directory)
+        self.pids[name] = [gateway.pid]
+        self.ports[name] = {"request": plain, "event": plain, "secure": secure}
 
-    def metric(self, name):
+    def start_load(self, url: str, connections: int, options: Sequence[str], key: str = KEY) -> Load:
+        command = [f"{self.build}/loadgen", "--json", "--connections", str(connections), "--ca"]
+        command += [f"{self.certificate}.pem", "--header", f"Authorization: Bearer {key}"]
+        return Load([*command, "--header", "Content-Type: application/json", *options, url], self.load_cpus)
+
+    def start_bodies(self, port: int, body: str, connections: int, options: Sequence[str], key: str = KEY) -> Load:
+        url = f"http://127.0.0.1:{port}{bodies.path(body)}"
+        return self.start_load(url, connections, ["--body", f"{self.directory}/{body}.json", *options], key)
+
+    def start_agents(
+        self, target: str, agent: bodies.Agent, connections: int, options: Sequence[str], key: str = KEY
+    ) -> Load:
+        self.loads += 1
+        own = ["--agent", agent.model, "--agent-bytes", str(agent.size), "--timeout", "30"]
+        own += ["--first-conversation", str(self.loads * CONVERSATIONS_A_LOAD % (1 << 32))]
+        url = f"https://127.0.0.1:{self.ports[target]['secure']}{agent.path}"
+        return self.start_load(url, connections, [*own, *options], key)
+
+    def loadgen(self, port: int, body: str, connections: int, options: Sequence[str]) -> Result:
+        return self.start_bodies(port, body, connections, options).result()
+
+    def settled_processor_ns(self, target: str) -> int:
+        """Waits until the target rests, a second at most, so that what the store does after a load counts too."""
+        used_ns = processor_all_ns(self.pids[target])
+        for _ in range(50):
+            time.sleep(0.02)
+            before_ns, used_ns = used_ns, processor_all_ns(self.pids[target])
+            if used_ns - before_ns < 500_000:
+                break
+        return used_ns
+
+    def timed(self, target: str, load: Load) -> tuple[Result, int]:
+        """Runs a load that has warmed up. Returns its result and the target's processor time in nanoseconds."""
+        before_ns = self.settled_processor_ns(target)
+        load.go()
+        return load.result(), self.settled_processor_ns(target) - before_ns
+
+    def secure_mock_stats(self) -> dict[str, int]:
+        url = f"https://127.0.0.1:{self.secure_mock_port}/mock/stats"
+        with urllib.request.urlopen(url, timeout=30, context=self.trust) as answer:
+            return dict(json.load(answer))
+
+    def metric(self, name: str) -> int:
         """A plain sample of the gateway's /metrics."""
-        port = self.ports["tollgate"]["request"]
+        port = self.ports[OURS]["request"]
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=5) as answer:
             for line in answer.read().decode().splitlines():
                 if line.startswith(name + " "):

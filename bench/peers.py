@@ -1,11 +1,13 @@
-"""The peers: plain reverse proxies to the same simulator, each with one worker or thread, keep-alive upstream, no
-access log.
+"""The peers: nginx and HAProxy as plain reverse proxies with one worker, keep-alive and no access log, and LiteLLM.
 
-Each has two listeners: one for whole answers, as such a proxy comes, and one that hands events on as they arrive. nginx
-keeps a body of up to 1 MB in memory, so that a long prompt does not go by way of its disk.
+A proxy has a listener for whole answers, one that hands events on as they arrive, and one that does so with TLS on
+both sides. All use the cipher that the gateway prefers. nginx keeps a body in memory, so that none goes to its disk.
 """
+
 import os
+import re
 import shutil
+import subprocess
 
 NAMES = ["nginx", "haproxy"]
 
@@ -14,14 +16,29 @@ NGINX = """
 events {{ worker_connections {connections}; }}
 http {{
     access_log off; keepalive_requests 1000000000; keepalive_timeout 75s;
-    client_max_body_size 64m; client_body_buffer_size 1m;
+    client_header_timeout 600s; client_max_body_size 64m; client_body_buffer_size 8m;
     client_body_temp_path {dir}/body; proxy_temp_path {dir}/proxy; fastcgi_temp_path {dir}/fastcgi;
     uwsgi_temp_path {dir}/uwsgi; scgi_temp_path {dir}/scgi;
-    upstream simulator {{ server 127.0.0.1:{mock}; keepalive 64; keepalive_requests 1000000000; }}
+    upstream simulator {{ server 127.0.0.1:{mock}; keepalive 1024; keepalive_requests 1000000000; }}
     proxy_http_version 1.1; proxy_set_header Connection "";
     server {{ listen 127.0.0.1:{unary} backlog=4096; location / {{ proxy_pass http://simulator; }} }}
-    server {{ listen 127.0.0.1:{stream} backlog=4096; location / {{ proxy_pass http://simulator; proxy_buffering off; }} }}
-}}
+    server {{
+        listen 127.0.0.1:{stream} backlog=4096;
+        location / {{ proxy_pass http://simulator; proxy_buffering off; }}
+    }}
+{tls}}}
+"""
+
+NGINX_TLS = """
+    upstream secure {{ server 127.0.0.1:{secure_mock}; keepalive 1024; keepalive_requests 1000000000; }}
+    server {{
+        listen 127.0.0.1:{secure} ssl backlog=4096;
+        ssl_certificate {certificate}.pem; ssl_certificate_key {certificate}.key;
+        ssl_protocols TLSv1.3; ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
+        proxy_ssl_protocols TLSv1.3; proxy_ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
+        location /healthz {{ return 200 "ok"; }}
+        location / {{ proxy_pass https://secure; proxy_buffering off; proxy_buffer_size 16k; proxy_buffers 4 16k; }}
+    }}
 """
 
 HAPROXY = """
@@ -32,8 +49,8 @@ global
 defaults
     mode http
     http-reuse always
-    timeout connect 5s
-    timeout client 75s
+    timeout connect 60s
+    timeout client 600s
     timeout server 75s
 frontend unary
     bind 127.0.0.1:{unary} backlog 4096
@@ -47,20 +64,71 @@ backend unary
 backend stream
     option http-no-delay
     server simulator 127.0.0.1:{mock}
+{tls}"""
+
+HAPROXY_TLS = """
+listen secure
+    bind 127.0.0.1:{secure} backlog 4096 ssl crt {certificate}.pem ciphersuites TLS_AES_128_GCM_SHA256
+    option http-no-delay
+    server simulator 127.0.0.1:{secure_mock} ssl verify none ciphersuites TLS_AES_128_GCM_SHA256
 """
 
-CONFIGURATIONS = {"nginx": NGINX, "haproxy": HAPROXY}
+LITELLM = """
+model_list:
+  - model_name: "*"
+    litellm_params: {{ model: "openai/*", api_base: "https://127.0.0.1:{secure_mock}/v1", api_key: sk-simulated }}
+litellm_settings: {{ telemetry: false, use_chat_completions_url_for_anthropic_messages: true }}
+general_settings: {{ master_key: {key} }}
+"""
+
+# LiteLLM fetches these tables from the internet when it starts, unless it is told to use its own copies.
+LITELLM_OFFLINE = ["MODEL_COST_MAP", "AUTOROUTER_PRESETS", "ANTHROPIC_BETA_HEADERS", "BLOG_POSTS", "POLICY_TEMPLATES"]
+
+CONFIGURATIONS = {"nginx": (NGINX, NGINX_TLS), "haproxy": (HAPROXY, HAPROXY_TLS)}
 
 
-def program(name):
-    """Where it is, or None. Debian puts both where a user's PATH does not look."""
+def program(name: str, build: str = "build") -> str | None:
+    """Prefers what tools/build/setup/bench_peers installed. Debian's are where a user's PATH does not look."""
+    own = os.path.abspath(os.path.join(os.environ.get("DEPS", f"{build}/deps"), f"peer-{name}"))
+    found = shutil.which(name, path=f"{own}/sbin:{own}/bin")
+    if found or name == "litellm":
+        return found
     return shutil.which(name) or shutil.which(name, path="/usr/sbin:/usr/local/sbin")
 
 
-def command(name, directory, **values):
-    """Writes its configuration and says how it is started."""
-    path = f"{directory}/{name}.conf"
+def described(name: str, build: str) -> str:
+    """The peer's version and its TLS library's, for the line below a table."""
+    path = program(name, build) or name
+    if name == "litellm":
+        with open(f"{os.path.dirname(path)}/../installed", encoding="ascii") as file:
+            return f"LiteLLM {file.read().split('==')[1].strip()}"
+    said = subprocess.run([path, "-V" if name == "nginx" else "-vv"], capture_output=True, text=True, check=True)
+    version = re.findall(r"(?:nginx/|HAProxy version )([\d.]+)", said.stdout + said.stderr)[0]
+    openssl = re.findall(r"OpenSSL (\d[\d.]+)", said.stdout + said.stderr)[-1]
+    source = "conda-forge's" if "/peer-" in path else "the system's"
+    return f"{source} {'nginx' if name == 'nginx' else 'HAProxy'} {version} with OpenSSL {openssl}"
+
+
+def command(name: str, directory: str, build: str = "build", **values: object) -> list[str]:
+    """Writes the peer's configuration, with TLS if `values` has a certificate, and says how it is started."""
+    path, (plain, secure) = f"{directory}/{name}.conf", CONFIGURATIONS[name]
+    tls = secure.format(**values) if "certificate" in values else ""
+    if tls and name == "haproxy":
+        shutil.copy(f"{values['certificate']}.key", f"{values['certificate']}.pem.key")
     with open(path, "w", encoding="ascii") as file:
-        user = "user root; " if os.geteuid() == 0 else ""
-        file.write(CONFIGURATIONS[name].format(dir=directory, user=user, **values))
-    return [program(name), "-c", path] if name == "nginx" else [program(name), "-db", "-f", path]
+        file.write(plain.format(dir=directory, user="user root; " if os.geteuid() == 0 else "", tls=tls, **values))
+    arguments = ["-e", f"{directory}/nginx.log", "-c"] if name == "nginx" else ["-db", "-f"]
+    return [program(name, build) or name, *arguments, path]
+
+
+def litellm_command(directory: str, build: str, port: int, secure_mock: int, certificate: str, key: str) -> list[str]:
+    """It gets an empty environment, so it finds no real provider's key."""
+    path = f"{directory}/litellm.yaml"
+    with open(path, "w", encoding="ascii") as file:
+        file.write(LITELLM.format(secure_mock=secure_mock, key=key))
+    environment = [f"LITELLM_LOCAL_{table}=True" for table in LITELLM_OFFLINE]
+    environment += [f"HOME={directory}", f"SSL_CERT_FILE={certificate}.pem", "LITELLM_MODE=PRODUCTION"]
+    environment += ["LITELLM_LOG=ERROR", "HF_HUB_OFFLINE=1"]
+    options = ["--config", path, "--host", "127.0.0.1", "--port", str(port), "--telemetry", "False"]
+    options += ["--ssl_certfile_path", f"{certificate}.pem", "--ssl_keyfile_path", f"{certificate}.key"]
+    return ["env", "-i", *environment, program("litellm", build) or "litellm", *options]

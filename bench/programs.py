@@ -6,6 +6,7 @@ import os
 import resource
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -14,7 +15,7 @@ import urllib.request
 SPARE_FILES = 200
 
 
-def say(text):
+def say(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 
 
@@ -24,7 +25,7 @@ def free_port() -> int:
         return s.getsockname()[1]
 
 
-def allow_files(connections):
+def allow_files(connections: int) -> None:
     """So many sockets, and what else a program has open; for this process and those it starts."""
     count = connections + SPARE_FILES
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -37,7 +38,7 @@ def allow_files(connections):
     resource.setrlimit(resource.RLIMIT_NOFILE, (count, hard))
 
 
-def die_with_parent():
+def die_with_parent() -> None:
     PR_SET_PDEATHSIG = 1
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
@@ -67,12 +68,14 @@ class Programs:
         self.running.clear()
 
 
-def wait_ready(name: str, program: subprocess.Popen[bytes], port: int, path: str, directory: str) -> None:
-    end = time.monotonic() + 15
+def wait_ready(name: str, program: subprocess.Popen[bytes], port: int, path: str, directory: str,
+               trust: ssl.SSLContext | None = None, seconds: float = 15) -> None:
+    url = f"{'https' if trust else 'http'}://127.0.0.1:{port}{path}"
+    end = time.monotonic() + seconds
     why = "no answer"
     while time.monotonic() < end and program.poll() is None:
         try:
-            with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=1) as answer:
+            with urllib.request.urlopen(url, timeout=1, context=trust) as answer:
                 if answer.status == 200:
                     return
         except OSError as error:
@@ -82,7 +85,7 @@ def wait_ready(name: str, program: subprocess.Popen[bytes], port: int, path: str
         raise SystemExit(f"bench: {name} is not ready: {why}\n{out.read()[-2000:]}")
 
 
-def children(pid):
+def children(pid: int) -> list[int]:
     with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as file:
         return [int(child) for child in file.read().split()]
 
@@ -96,7 +99,7 @@ def processor_ns(pid: int) -> int:
     return total
 
 
-def processor_all_ns(pids):
+def processor_all_ns(pids: list[int]) -> int:
     return sum(map(processor_ns, pids))
 
 
@@ -108,5 +111,5 @@ def rss_kib(pid: int) -> int:
     return 0
 
 
-def rss_all_kib(pids):
+def rss_all_kib(pids: list[int]) -> int:
     return sum(map(rss_kib, pids))

@@ -1,30 +1,66 @@
-"""What is measured: which request, on how many connections, for how long, and what is counted."""
-from dataclasses import dataclass
+"""What is measured: which request, with which key, on how many connections, for how long, and what is counted."""
+
+from dataclasses import dataclass, replace
 
 import bodies
+from field import EVERYTHING_KEY, KEY, LIMITED_KEY
 
 REQUEST, EVENT = "request", "event"
 
 
-@dataclass
+@dataclass(frozen=True)
 class Scenario:
-    body: str
+    title: str
     connections: int
-    options: list  # loadgen's own
+    length: list[str]  # loadgen's options for how long it runs
+    body: str = ""  # a name of bodies.py, sent without TLS
+    agent: bodies.Agent | None = None  # in place of a body, with TLS on both sides
+    key: str = KEY
     unit: str = REQUEST
-    warm_up: bool = True  # streams at a pace of their own have nothing to warm up
+    # The scenario whose passes stand for this one at a proxy that only forwards bytes.
+    forwarded_as: str = ""
 
 
-def scenarios(seconds):
-    timed = ["--duration", str(seconds)]
+def agent_scenarios(prefix: str, passing: Scenario) -> dict[str, Scenario]:
+    assert passing.agent
+    name = f"{prefix}-passing"
+    translated = replace(passing.agent, path=bodies.MESSAGES)
     return {
-        "unary-1": Scenario(bodies.SMALL, 1, timed),
-        "unary-64": Scenario(bodies.SMALL, 64, timed),
-        "unary-256": Scenario(bodies.SMALL, 256, timed),
-        "prompt-200k-16": Scenario(bodies.PROMPT, 16, timed),
-        "embeddings-64": Scenario(bodies.EMBEDDINGS, 64, timed),
-        "events-unpaced-64": Scenario(bodies.EVENTS_UNPACED, 64, timed + ["--sse"], EVENT),
-        # A stream of 100 events lasts two seconds, and these are two rounds of them; five seconds, and one round.
-        "events-paced-64": Scenario(bodies.EVENTS_20MS, 64, ["--requests", "128", "--sse"], EVENT, warm_up=False),
-        "events-paced-1000": Scenario(bodies.EVENTS_50MS, 1000, ["--requests", "1000", "--sse"], EVENT, warm_up=False),
+        name: replace(passing, title=f"{passing.title}: passing"),
+        f"{prefix}-translated": replace(
+            passing, title=f"{passing.title}: translated", agent=translated, forwarded_as=name
+        ),
+        f"{prefix}-everything": replace(
+            passing, title=f"{passing.title}: everything on", key=EVERYTHING_KEY, forwarded_as=name
+        ),
+    }
+
+
+def quick_scenarios(seconds: float) -> dict[str, Scenario]:
+    timed = ["--duration", str(seconds)]
+    # A paced answer lasts 0.8 s, and the rounds are whole.
+    rounds = ["--requests", str(64 * max(2, round(seconds / 0.8)))]
+    small = Scenario("Small call, 64 connections", 64, timed, bodies.SMALL)
+    return {
+        **agent_scenarios("paced", Scenario("Agent, an event every 4 ms", 64, rounds, agent=bodies.PACED)),
+        **agent_scenarios("agent", Scenario("Agent, the answer at once", 16, timed, agent=bodies.AT_ONCE)),
+        "agent-500k": Scenario("The same, passing, at 500 kB", 16, timed, agent=replace(bodies.AT_ONCE, size=500_000)),
+        "unary-64": small,
+        "limited-64": replace(
+            small, title="The same with limits and a budget", key=LIMITED_KEY, forwarded_as="unary-64"
+        ),
+        "unary-1": replace(small, title="Small call, one connection", connections=1),
+    }
+
+
+def scenarios(seconds: float) -> dict[str, Scenario]:
+    timed = ["--duration", str(seconds)]
+    once = ["--requests", "1000", "--sse"]
+    return {
+        **quick_scenarios(seconds),
+        "unary-256": Scenario("Small call, 256 connections", 256, timed, bodies.SMALL),
+        "embeddings-64": Scenario("An embedding of 1,536 dimensions", 64, timed, bodies.EMBEDDINGS),
+        "events-paced-1000": Scenario(
+            "An event of 1,000 streams, one every 50 ms", 1000, once, bodies.EVENTS_50MS, unit=EVENT
+        ),
     }

@@ -31,6 +31,7 @@ struct options {
 	unsigned connections;
 	double rate;          /* a second; 0: closed loop */
 	uint64_t duration_ns; /* 0: by count */
+	uint64_t skip_ns;     /* of the duration: the answers that end within it are not counted */
 	uint64_t requests;    /* 0: by time */
 	uint64_t timeout_ns;  /* for what is under way when the time is up, and for a run by count that stands still */
 	unsigned abort_after; /* events, then the connection is closed; 0: never */

@@ -34,6 +34,7 @@ static const char usage[] = "loadgen [options] http[s]://ADDRESS:PORT/PATH\n"
 			    "  --connections N       kept alive (1)\n"
 			    "  --duration S          seconds (5), or\n"
 			    "  --requests N          how many\n"
+			    "  --skip S              count nothing of the first S seconds (0)\n"
 			    "  --rate R              open loop: R requests a second (closed loop)\n"
 			    "  --timeout S           for the last answers (5)\n"
 			    "  --sse                 count events, time the first and the gaps\n"
@@ -142,6 +143,7 @@ enum {
 	OPTION_SERIAL,
 	OPTION_CONNECTIONS,
 	OPTION_DURATION,
+	OPTION_SKIP,
 	OPTION_REQUESTS,
 	OPTION_RATE,
 	OPTION_TIMEOUT,
@@ -205,6 +207,9 @@ static bool take_number(struct options *options, int option, const char *text)
 		break;
 	case OPTION_DURATION:
 		options->duration_ns = (uint64_t)(number * 1e6) * 1000;
+		break;
+	case OPTION_SKIP:
+		options->skip_ns = (uint64_t)(number * 1e6) * 1000;
 		break;
 	case OPTION_REQUESTS:
 		options->requests = (uint64_t)number;
@@ -284,6 +289,7 @@ bool options_read(struct options *options, int argc, char **argv)
 		{"serial", 1, NULL, OPTION_SERIAL},
 		{"connections", 1, NULL, OPTION_CONNECTIONS},
 		{"duration", 1, NULL, OPTION_DURATION},
+		{"skip", 1, NULL, OPTION_SKIP},
 		{"requests", 1, NULL, OPTION_REQUESTS},
 		{"rate", 1, NULL, OPTION_RATE},
 		{"timeout", 1, NULL, OPTION_TIMEOUT},

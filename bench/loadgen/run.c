@@ -47,7 +47,7 @@ struct load {
 	struct http_tls_peer *peer;
 	struct list idle;
 	int epoll;
-	uint64_t now_ns, end_ns;
+	uint64_t now_ns, begun_ns, end_ns; /* results->started_ns moves on from `begun_ns` after --skip */
 	uint64_t started, under_way;
 	uint64_t warmed; /* requests of the warm-up */
 	char *buffer;
@@ -362,14 +362,14 @@ static uint64_t due_ns(const struct load *l)
 {
 	if (l->options->rate <= 0)
 		return l->now_ns;
-	return l->results->started_ns + (uint64_t)((double)l->started * 1e9 / l->options->rate);
+	return l->begun_ns + (uint64_t)((double)l->started * 1e9 / l->options->rate);
 }
 
 static bool more_wanted(const struct load *l)
 {
 	if (l->options->requests && l->started >= l->options->requests)
 		return false;
-	if (l->options->duration_ns && due_ns(l) >= l->results->started_ns + l->options->duration_ns)
+	if (l->options->duration_ns && due_ns(l) >= l->begun_ns + l->options->duration_ns)
 		return false;
 	return l->results->failed_connects < FAILED_CONNECTS_MAX;
 }
@@ -407,6 +407,16 @@ static int wait_events(struct load *l, struct epoll_event *events)
 	return epoll_pwait2(l->epoll, events, EVENTS_PER_WAIT, &left, NULL);
 }
 
+static void skip_start(struct load *l)
+{
+	struct results *r = l->results;
+
+	if (!l->options->skip_ns || r->started_ns > l->begun_ns || l->now_ns < l->begun_ns + l->options->skip_ns)
+		return;
+	memset(r, 0, sizeof(*r));
+	r->started_ns = l->now_ns;
+}
+
 /* What is under way may end within the timeout, counted from the last sign of life. */
 static void loop(struct load *l)
 {
@@ -419,6 +429,7 @@ static void loop(struct load *l)
 		start_due(l);
 		count = wait_events(l, events);
 		l->now_ns = now_ns();
+		skip_start(l);
 		if (count > 0 && (!l->end_ns || l->now_ns < l->end_ns))
 			alive_ns = l->now_ns;
 		if (l->now_ns - alive_ns > l->options->timeout_ns)
@@ -490,10 +501,10 @@ static int warm_up(struct load *l)
 	struct results *r = l->results;
 
 	once.requests = options->connections;
-	once.duration_ns = 0;
+	once.duration_ns = once.skip_ns = 0;
 	once.rate = WARM_UP_RATE;
 	l->options = &once;
-	l->now_ns = r->started_ns = now_ns();
+	l->now_ns = l->begun_ns = now_ns();
 	loop(l);
 	l->options = options;
 	if (r->completed != once.requests || r->incomplete)
@@ -526,7 +537,7 @@ int run(const struct options *options, struct results *results)
 		result = warm_up(&l);
 	if (result < 0)
 		goto out;
-	l.now_ns = results->started_ns = now_ns();
+	l.now_ns = l.begun_ns = results->started_ns = now_ns();
 	if (options->duration_ns)
 		l.end_ns = l.now_ns + options->duration_ns;
 	loop(&l);

@@ -122,8 +122,18 @@ run:
 bench:
 	$(Q)tools/build/setup/packages install bench
 	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)tools/build/setup/bench_peers $(DEPS) nginx
+	$(Q)tools/build/setup/bench_peers $(DEPS) litellm
 	$(Q)$(remake) all
-	$(Q)bench/run $B $(BENCH)
+	$(Q)DEPS=$(DEPS) bench/run $B $(BENCH)
+
+# The main table: BENCH='--before PROGRAM' adds a column for another build.
+bench-quick:
+	$(Q)tools/build/setup/packages install bench
+	$(Q)tools/build/setup/dependencies $(DEPS)
+	$(Q)tools/build/setup/bench_peers $(DEPS) nginx
+	$(Q)$(remake) $B/tollgate $B/mockllm $B/loadgen $B/relay
+	$(Q)DEPS=$(DEPS) bench/run $B --quick $(BENCH)
 
 # The store alone, filled and asked.
 bench-lookup:
@@ -151,7 +161,7 @@ train:
 	$(Q)$(remake) $B/train
 	$(Q)tools/generate/score/run $B '$(DATA)'
 
-# The functions of the gateway that use most, and a flame graph: BENCH='--scenario events-unpaced-64'.
+# The functions of the gateway that use most, and a flame graph: BENCH='--scenario agent-passing'.
 bench-profile:
 	$(Q)tools/build/setup/packages install profile
 	$(Q)tools/build/setup/dependencies $(DEPS)
@@ -231,5 +241,5 @@ lint:
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
-	run bench bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
+	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs screenshots lint
