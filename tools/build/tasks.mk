@@ -55,6 +55,13 @@ test-long:
 	-$(Q)$(remake) -k plants
 	$(Q)tools/tests/all $B long $(began_s)
 
+# Every end-to-end test, on a host that denies io_uring.
+test-epoll:
+	$(Q)tools/build/setup/packages install test-long
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all
+	$(Q)tools/tests/without_io_uring tools/tests/run $B '$(PART)'
+
 # The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
 minimal: $(libraries)
 	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
@@ -200,6 +207,7 @@ strace-check:
 	$(Q)tools/build/setup/packages install trace
 	$(Q)$(remake) all
 	$(Q)tools/tests/strace_check $B
+	$(Q)tools/tests/strace_check $B epoll
 
 # A build of its own: see VALGRIND in Kconfig.
 valgrind:
@@ -242,4 +250,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check test-engines test-real test-sanitizers valgrind tidy docs screenshots lint
+	fuzz-programs fuzz-smoke strace-check test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint
