@@ -386,6 +386,25 @@ int stream_connect_secure(struct stream *s, struct shard *shard, const struct so
 	return 0;
 }
 
+int stream_start_secure(struct stream *s, struct tls_worker *worker, struct tls_target *target)
+{
+	struct secure *x = make(s);
+	int rc;
+
+	assert(!s->layer && !stream_sending(s));
+	if (!x)
+		return -ENOMEM;
+	rc = tls_session_connect(&x->session, worker, target);
+	if (rc) {
+		tls_session_fini(&x->session);
+		free(x);
+		return rc;
+	}
+	put(s, x);
+	on_connected(s);
+	return 0;
+}
+
 enum tls_cause stream_tls_cause(const struct stream *s)
 {
 	return s->layer ? secure_of(s)->session.cause : TLS_CAUSE_NONE;

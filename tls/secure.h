@@ -26,6 +26,12 @@ int stream_connect_secure(struct stream *stream, struct shard *shard, const stru
 	socklen_t address_bytes, const struct stream_handler *handler, struct tls_worker *worker,
 	struct tls_target *target);
 
+/*
+ * Starts TLS as a client on a plain stream that is connected and not sending, such as a proxy's tunnel. on_connected
+ * follows once more, possibly before this returns. -ENOMEM: nothing was started.
+ */
+int stream_start_secure(struct stream *stream, struct tls_worker *worker, struct tls_target *target);
+
 /* Why TLS failed, until on_closed has returned; TLS_CAUSE_NONE also for a plain stream. */
 enum tls_cause stream_tls_cause(const struct stream *stream);
 

@@ -173,6 +173,8 @@ void http_call_start(struct http_client *client, struct http_call *call)
 	call->bytes_in = 0;
 	call->start_error = 0;
 	call->tls_cause = TLS_CAUSE_NONE;
+	call->failed_proxy = NULL;
+	call->proxy_status = 0;
 	call->connection = NULL;
 	call->retried = call->paused = call->reused_connection = call->handed_over = false;
 	call->active = true;
@@ -212,6 +214,8 @@ void http_call_fail(struct http_call *call, enum http_failure failure, int error
 	struct buffer *head_buffer;
 	struct http_connection *c = end(call, &head_buffer);
 
+	if (!c || c->stream.handler == &http_tunnel_handler)
+		call->failed_proxy = call->origin->proxy;
 	if (c)
 		http_connection_close(c, c->state == CONNECTION_BUSY);
 	call->handler->on_failed(call, failure, error, detail);

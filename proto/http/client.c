@@ -70,6 +70,9 @@ static void free_origin(struct http_origin *origin)
 {
 	if (CONFIG(TLS) && origin->tls.client)
 		tls_target_fini(&origin->tls);
+	if (origin->proxy)
+		explicit_bzero(origin->proxy, sizeof(*origin->proxy));
+	free(origin->proxy);
 	free(origin);
 }
 
@@ -85,12 +88,16 @@ void http_client_free(struct http_client *client)
 	free(client);
 }
 
-static struct http_origin *make_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust)
+static struct http_origin *make_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
 {
 	struct http_origin *origin = calloc(1, sizeof(*origin) + host.size + trust.size);
 
-	if (!origin)
+	if (!origin || (proxy && !(origin->proxy = malloc(sizeof(*proxy))))) {
+		free(origin);
 		return NULL;
+	}
+	if (proxy)
+		*origin->proxy = *proxy;
 	origin->client = client;
 	if (host.size)
 		memcpy(origin->host_bytes, host.data, host.size);
@@ -105,15 +112,20 @@ static struct http_origin *make_origin(struct http_client *client, struct slice 
 	return origin;
 }
 
-struct http_origin *http_client_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust)
+struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port, struct slice trust, const struct http_proxy *proxy)
 {
 	for (struct list *l = client->origins.next; l != &client->origins; l = l->next) {
 		struct http_origin *origin = container_of(l, struct http_origin, link);
 
-		if (origin->port == port && slice_equal(origin->trust, trust) && slice_equal_nocase(origin->host, host))
+		if (origin->port == port && slice_equal(origin->trust, trust) && slice_equal_nocase(origin->host, host) && http_proxy_equal(origin->proxy, proxy))
 			return origin;
 	}
-	return make_origin(client, host, port, trust);
+	return make_origin(client, host, port, trust, proxy);
+}
+
+struct http_origin *http_client_origin(struct http_client *client, struct slice host, uint16_t port, struct slice trust)
+{
+	return http_client_origin_via(client, host, port, trust, NULL);
 }
 
 int http_origin_set_tls(
@@ -146,7 +158,7 @@ void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr
 		if (origin->address_count)
 			http_call_place(call, true);
 		else
-			http_call_fail(call, HTTP_FAILURE_RESOLVE, 0, SLICE("the name has no address"));
+			http_call_fail(call, HTTP_FAILURE_RESOLVE, -ENOENT, SLICE("the name has no address"));
 	}
 }
 

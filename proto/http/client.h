@@ -20,6 +20,7 @@ struct http_client;
 struct http_origin; /* host, port, its addresses, its idle connections on this shard */
 struct http_call;
 struct http_connection;
+struct http_proxy;
 
 enum http_failure {           /* in the order of a call's life */
 	HTTP_FAILURE_RESOLVE, /* the name has no address */
@@ -71,6 +72,7 @@ struct http_call {
 	unsigned body_count;
 	struct http_upload *upload; /* NULL: that is all */
 	bool head_request;          /* the answer has no body */
+	struct slice tunnel_to;     /* the address that a proxy is to connect to; empty: the origin's host */
 	struct http_timeouts timeouts;
 	struct http_limits limits; /* of the answer */
 	struct http_head *head;    /* of the answer; the caller's memory */
@@ -80,7 +82,9 @@ struct http_call {
 	uint32_t bytes_in;
 	bool reused_connection;
 	bool handed_over; /* to a connection, which may have sent it all before sent_ns says so */
+	uint16_t proxy_status; /* with which the proxy refused the tunnel; else 0 */
 	enum tls_cause tls_cause;
+	const struct http_proxy *failed_proxy; /* set if the call failed before this proxy had opened a tunnel */
 	/* The client's own. */
 	struct http_connection *connection;
 	struct list link;
@@ -109,6 +113,13 @@ void http_client_free(struct http_client *client);       /* closed and idle only
  */
 struct http_origin *http_client_origin(
 	struct http_client *client, struct slice host, uint16_t port, struct slice trust);
+
+/*
+ * The same through a proxy, which is copied; NULL: none. The origin's addresses are then the proxy's, each connection is
+ * a tunnel, and connections are shared only with those who name an equal proxy.
+ */
+struct http_origin *http_client_origin_via(struct http_client *client, struct slice host, uint16_t port,
+	struct slice trust, const struct http_proxy *proxy);
 
 /* How new connections speak TLS: `client` is borrowed; `server_name` is whose certificate it has to be. -EINVAL: no
  * such name. */

@@ -1,6 +1,6 @@
 /*
- * What the client's three files share: client.c keeps origins and pools, connection.c drives a connection's
- * stream and parser, call.c keeps a call's phases, timers and its one end.
+ * What the client's files share: client.c keeps origins and pools, connection.c drives a connection's stream and
+ * parser, tunnel.c leads it through a proxy first, and call.c keeps a call's phases, timers and its one end.
  *
  * A connection is CONNECTING and BUSY with exactly one call, IDLE in its origin's pool, or CLOSING until its stream
  * has closed; then its memory is kept for the next connection. A call is in one of three places: linked into
@@ -13,6 +13,7 @@
 #include "core/resolve.h"
 #include "proto/http/client.h"
 #include "proto/http/parser.h"
+#include "proto/http/proxy.h"
 #include "tls/secure.h"
 
 enum {
@@ -41,6 +42,7 @@ struct http_origin {
 	struct slice host;  /* behind the struct */
 	struct slice trust; /* behind the host; empty: plain */
 	uint16_t port;
+	struct http_proxy *proxy; /* owned; NULL: connections are direct */
 	struct tls_worker *tls_worker;
 	struct tls_target tls;
 	unsigned address_count, address_first; /* first: to begin with */
@@ -64,6 +66,7 @@ struct http_connection {
 	unsigned address_tries; /* how many were begun */
 	unsigned address_index; /* of the one under way */
 	bool try_next_address;  /* CLOSING only to connect again */
+	struct http_tunnel *tunnel; /* while the proxy is being asked */
 	/*
 	 * The request under way. At least two elements, so that the ring reads them when it submits: see
 	 * neutralize().
@@ -92,7 +95,11 @@ void http_client_pool(struct http_connection *connection);                  /* k
 void http_client_leave_pool(struct http_connection *connection);
 void http_client_release(struct http_connection *connection); /* its stream has closed */
 
+/* tunnel.c */
+extern const struct stream_handler http_tunnel_handler;
+
 /* connection.c */
+extern const struct stream_handler http_connection_handler;
 int http_connection_connect(struct http_connection *connection);    /* its attached call waits for it */
 int http_connection_send(struct http_connection *connection);       /* the attached call's request */
 void http_connection_send_more(struct http_connection *connection); /* of its call's upload, if there is and it can */

@@ -17,7 +17,7 @@ static void on_sent(struct stream *stream, int result);
 static void on_failed(struct stream *stream, int error);
 static void on_closed(struct stream *stream);
 
-static const struct stream_handler stream_handler = {
+const struct stream_handler http_connection_handler = {
 	.on_connected = on_connected,
 	.on_received = on_received,
 	.on_sent = on_sent,
@@ -34,10 +34,12 @@ static int connect_to_index(struct http_connection *c)
 
 	c->state = CONNECTION_CONNECTING;
 	c->client->counts.connects++;
+	if (c->origin->proxy)
+		return stream_connect(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes, &http_tunnel_handler);
 	if (CONFIG(TLS) && c->origin->trust.size)
 		return stream_connect_secure(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes,
-			&stream_handler, c->origin->tls_worker, &c->origin->tls);
-	return stream_connect(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes, &stream_handler);
+			&http_connection_handler, c->origin->tls_worker, &c->origin->tls);
+	return stream_connect(&c->stream, c->client->shard, (const struct sockaddr *)address, bytes, &http_connection_handler);
 }
 
 int http_connection_connect(struct http_connection *c)

@@ -175,6 +175,7 @@ static bool send_request(struct renewal *renewal)
 	if (!signin_load_issuers(&renewal->signin, &renewal->issuers))
 		return false;
 	renewal->post = (struct post){.courier = renewal->owner->courier,
+		.direct = request->direct,
 		.url = request->url,
 		.issuers = renewal->issuers,
 		.trust = slice_of_string(signin_print(&renewal->signin, "identity %s", ca ? ca : "")),

@@ -163,6 +163,7 @@ void settings_derive(struct settings_load *load)
 		derive_declared(load, i);
 	for (i = 0; i < settings->provider_count; i++)
 		derive_provider(load, &settings->providers[i]);
+	settings_derive_proxies(load); /* before the models, whose wildcards ask the providers */
 	settings_derive_models(load);
 	for (i = 0; i < settings->key_count; i++)
 		derive_key(load, &settings->keys[i]);

@@ -38,6 +38,9 @@ const char *settings_switched_off(const struct settings_load *load, const char *
  * ids. */
 void settings_derive(struct settings_load *load);
 
+/* Makes the proxy rules of the settings and of each provider. */
+void settings_derive_proxies(struct settings_load *load);
+
 /* Checks the settings of the OTLP export, and takes what they leave open from OpenTelemetry's variables. */
 void settings_complete_otlp(struct settings_load *load);
 

@@ -2,6 +2,7 @@
 #include "core/kconfig.h"
 #include "route/settings/catalog.h"
 #include "route/settings/identity.h"
+#include "route/settings/proxy.h"
 #include "route/settings/tables.h"
 
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
@@ -223,6 +224,14 @@ static const struct schema_field provider_fields[] = {
 		.fallback = "0",
 		.meaning = "The maximum number of concurrent requests, across all worker threads. 0: no limit."},
 	ROW_PART("tls", provider_tls_schema, "How the certificate of an `https` provider is verified."),
+	{.name = "proxy",
+		.type = SCHEMA_STRING,
+		MEMBER(struct provider_settings, proxy_url),
+		.secret = true,
+		.check = check_proxy_url,
+		.expected = EXPECTED_PROXY_URL " or none",
+		.meaning = "The proxy of all requests to this provider, even on loopback. Unset: the top-level `proxy` "
+			   "decides."},
 	{.name = "gpu",
 		.type = SCHEMA_OBJECT,
 		.object = &gpu_schema,

@@ -6,6 +6,7 @@
 #include "route/types/tenant.h"
 
 struct provider_kind;
+struct proxy_rules;
 struct token_slot;
 
 struct credential_settings {
@@ -57,6 +58,8 @@ struct provider_settings {
 	uint32_t max_concurrency;
 	char *tls_ca, *tls_server_name;
 	bool tls_insecure;
+	char *proxy_url;
+	const struct proxy_rules *proxy_rules; /* its own, or those of all calls: see route/settings/proxy.h */
 	bool has_gpu;
 	int64_t gpu_price_per_hour_nusd;
 	uint32_t gpu_max_concurrency;

@@ -183,6 +183,14 @@ int stream_connect_secure(struct stream *stream, struct shard *shard, const stru
 	return stream_connect(stream, shard, address, address_bytes, handler);
 }
 
+int stream_start_secure(struct stream *stream, struct tls_worker *worker, struct tls_target *target)
+{
+	(void)worker;
+	(void)target;
+	stream->handler->on_connected(stream, 0);
+	return 0;
+}
+
 enum tls_cause stream_tls_cause(const struct stream *stream)
 {
 	(void)stream;

@@ -6,6 +6,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "proto/http/proxy.h"
 #include "route/serve/attempt/failure.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/errors.h"
@@ -32,6 +33,7 @@ struct connection_test {
 	unsigned status; /* 0: there was no answer */
 	uint64_t started_ns, latency_ns;
 	struct http_call call;
+	int error; /* of a call that failed */
 	struct http_head answer_head;
 };
 
@@ -110,6 +112,21 @@ static void print_failure(struct text *json, struct slice kind, struct slice mes
 	text_char(json, '}');
 }
 
+static void print_transport_failure(const struct connection_test *test, struct text *json, struct slice kind)
+{
+	char memory[HTTP_PROXY_FAILURE_BYTES + 64];
+	struct text message = text_over(memory, sizeof(memory));
+
+	if (test->call.failed_proxy) {
+		text_literal(&message, "The provider could not be reached: ");
+		http_proxy_describe_failure(&message, test->call.failed_proxy, test->error, test->call.proxy_status);
+		text_char(&message, '.');
+	} else {
+		text_literal(&message, "The provider could not be reached, or sent invalid HTTP.");
+	}
+	print_failure(json, kind, text_slice(&message));
+}
+
 /* `failure` is empty when there was an answer. */
 static void answer(struct connection_test *test, struct slice failure)
 {
@@ -132,7 +149,7 @@ static void answer(struct connection_test *test, struct slice failure)
 	if (ok)
 		text_literal(&json, "null");
 	else if (failure.size)
-		print_failure(&json, failure, SLICE("The provider could not be reached, or sent invalid HTTP."));
+		print_transport_failure(test, &json, failure);
 	else
 		print_provider_error(test, &json);
 	text_literal(&json, "}\n");
@@ -171,8 +188,8 @@ static void on_failed(struct http_call *call, enum http_failure failure, int err
 {
 	struct connection_test *test = call->user;
 
-	(void)error;
 	(void)detail;
+	test->error = error;
 	test->status = 0;
 	end(test, slice_of_string(failure_kind_name((enum failure_kind)failure)));
 }

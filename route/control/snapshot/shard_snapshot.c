@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/control/snapshot/tls.h"
+#include "route/settings/proxy.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -99,10 +100,20 @@ static void resolved(struct resolve_query *query)
 	timer_arm(&owner->shard->timers, &origin->again, shard_now_ns(owner->shard) + again_s * NS_PER_S);
 }
 
+static const char *next_hop_host(const struct shard_origin *origin)
+{
+	return origin->proxy ? origin->proxy->host : origin->host;
+}
+
+static uint16_t next_hop_port(const struct shard_origin *origin)
+{
+	return origin->proxy ? origin->proxy->port : origin->provider->port;
+}
+
 static void ask_resolver(struct shard_origin *origin)
 {
 	struct resolve_query *query = &origin->query;
-	size_t size = strlen(origin->host);
+	size_t size = strlen(next_hop_host(origin));
 
 	if (size > RESOLVE_NAME_MAX || !origin->snapshot->owner->resolver) {
 		http_origin_set_addresses(origin->origin, NULL, 0); /* calls to it fail as unresolved */
@@ -111,8 +122,8 @@ static void ask_resolver(struct shard_origin *origin)
 	memset(query, 0, sizeof(*query));
 	query->shard = origin->snapshot->owner->shard;
 	query->done = resolved;
-	query->port = origin->provider->port;
-	memcpy(query->name, origin->host, size + 1);
+	query->port = next_hop_port(origin);
+	memcpy(query->name, next_hop_host(origin), size + 1);
 	origin->resolving = true;
 	resolve_start(origin->snapshot->owner->resolver, query);
 }
@@ -132,7 +143,7 @@ static int find_origin(
 
 	if (CONFIG(TLS) && provider->tls)
 		snapshot_tls_trust(provider, &trust);
-	origin->origin = http_client_origin(owner->client, host, provider->port, text_slice(&trust));
+	origin->origin = http_client_origin_via(owner->client, host, provider->port, text_slice(&trust), origin->proxy);
 	if (!origin->origin)
 		return -ENOMEM;
 	if (CONFIG(TLS) && provider->tls)
@@ -150,11 +161,12 @@ static int origin_open(struct shard_snapshots *owner, struct shard_origin *origi
 
 	origin->provider = provider;
 	origin->host = name;
+	origin->proxy = proxy_choose(provider->proxy_rules, provider->tls, host, provider->port);
 	timer_init(&origin->again, again_expired);
 	err = find_origin(owner, origin, snapshot, host);
 	if (err)
 		return err;
-	if (resolve_literal(host, provider->port, &address))
+	if (resolve_literal(slice_of_string(next_hop_host(origin)), next_hop_port(origin), &address))
 		http_origin_set_addresses(origin->origin, &address, 1);
 	else
 		ask_resolver(origin);

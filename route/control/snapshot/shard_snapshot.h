@@ -25,7 +25,8 @@ struct shard_origin {
 	struct http_origin *origin;
 	const struct provider_settings *provider;
 	const char *host;
-	struct shard_origin *next; /* the provider's hosts in other regions, each opened by its first call */
+	const struct http_proxy *proxy; /* NULL: none; else its name is resolved, and `host` is not */
+	struct shard_origin *next;      /* the provider's hosts in other regions, each opened by its first call */
 	struct resolve_query query;
 	struct timer again; /* resolves the host again when its TTL expires */
 	struct shard_snapshot *snapshot;

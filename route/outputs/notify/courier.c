@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log.h"
+#include "route/settings/proxy.h"
 #include "tls/client.h"
 #include "tls/worker.h"
 
@@ -54,6 +55,46 @@ void courier_drain(struct courier *courier)
 		return;
 	courier->drain_message.open = on_drain;
 	shard_post(&courier->shard, &courier->drain_message, NULL);
+}
+
+struct courier_change {
+	struct letter message;
+	struct courier *courier;
+	struct proxy_rules *proxy;
+};
+
+static void on_change(struct letter *message)
+{
+	struct courier_change *change = container_of(message, struct courier_change, message);
+
+	proxy_rules_free(change->courier->proxy);
+	change->courier->proxy = change->proxy;
+	free(change);
+}
+
+struct courier_change *courier_change_make(struct courier *courier, const struct proxy_rules *proxy)
+{
+	struct courier_change *change = calloc(1, sizeof(*change));
+
+	if (!change || !proxy_rules_copy(&change->proxy, proxy)) {
+		free(change);
+		return NULL;
+	}
+	change->message.open = on_change;
+	change->courier = courier;
+	return change;
+}
+
+void courier_change_send(struct courier_change *change)
+{
+	shard_post(&change->courier->shard, &change->message, NULL);
+}
+
+void courier_change_free(struct courier_change *change)
+{
+	if (change)
+		proxy_rules_free(change->proxy);
+	free(change);
 }
 
 static int open_parts(struct courier *courier)
@@ -122,6 +163,7 @@ void courier_close(struct courier *courier)
 		tls_worker_close(courier->tls);
 	if (CONFIG(TLS))
 		tls_client_give(&courier->issuers);
+	proxy_rules_free(courier->proxy);
 	shard_close(&courier->shard);
 	free(courier);
 }

@@ -16,6 +16,7 @@
 
 struct log;
 struct log_writer;
+struct proxy_rules;
 struct resolver;
 
 struct courier_options {
@@ -34,6 +35,7 @@ struct courier {
 	struct tls_worker *tls;     /* NULL without CONFIG_TLS */
 	struct tls_client *issuers; /* the system's; NULL until a webhook needs them */
 	struct log_writer *log;     /* NULL: no log */
+	struct proxy_rules *proxy;  /* of the current configuration; NULL: none */
 	struct list webhooks;       /* under way: route/outputs/notify/webhook.h */
 	struct timer drain_timer;
 	struct letter drain_message;
@@ -43,6 +45,12 @@ struct courier {
 
 /* Starts the thread. The log and the resolver outlive it. */
 int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes);
+
+/* A reload makes the change first, which may fail, and then sends or frees it. Any thread. */
+struct courier_change;
+struct courier_change *courier_change_make(struct courier *courier, const struct proxy_rules *proxy); /* NULL: no memory */
+void courier_change_send(struct courier_change *change);
+void courier_change_free(struct courier_change *change); /* accepts NULL */
 
 /* Ends its connections once every gateway shard has drained. Any thread, once. */
 void courier_drain(struct courier *courier);

@@ -3,8 +3,10 @@
 #include "core/arena_text.h"
 #include "core/array.h"
 #include "route/routing/deployments/retry_after.h"
+#include "route/settings/proxy.h"
 #include "route/settings/webhook_rule.h"
 
+#include <netdb.h>
 #include <stdlib.h>
 
 enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
@@ -64,34 +66,25 @@ static void on_end(struct http_call *call)
 
 static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
 {
-	(void)error, (void)detail;
-	fail(container_of(call, struct post, call), http_failure_name(failure));
+	struct post *post = container_of(call, struct post, call);
+	struct text cause = text_over(post->proxy_failure, sizeof(post->proxy_failure) - 1);
+
+	(void)detail;
+	if (call->failed_proxy)
+		http_proxy_describe_failure(&cause, call->failed_proxy, error, call->proxy_status);
+	post->proxy_failure[cause.size] = '\0';
+	fail(post, cause.size ? post->proxy_failure : http_failure_name(failure));
 }
 
-/* The connection uses exactly these addresses, so DNS cannot change between the check and the call. */
-static void on_resolved(struct resolve_query *query)
+static const struct http_proxy *choose_proxy(const struct post *post)
 {
-	struct post *post = container_of(query, struct post, query);
-	unsigned count = query->result == 0 ? query->count : 0, allowed = 0;
+	const struct url_parts *url = &post->url;
 
-	if (post->cancelled) {
-		fail(post, "cancelled");
-		return;
-	}
-	for (unsigned i = 0; i < count; i++)
-		if (!post->allow || webhook_may_reach(post->allow, &query->addresses[i]))
-			query->addresses[allowed++] = query->addresses[i];
-	if (post->allow && !allowed) { /* the origin's earlier addresses may not be allowed any more */
-		post->forbidden = count > 0;
-		fail(post, count ? "its address is private and not in webhooks.allow" : "its name has no address");
-		return;
-	}
-	http_origin_set_addresses(post->call.origin, query->addresses, allowed);
-	http_call_start(post->courier->client, &post->call);
+	return post->direct ? NULL : proxy_choose(post->courier->proxy, url->https, url->host, url->port);
 }
 
 /* Posts with `allow` have their own origins: they must not use the addresses or connections of other posts. */
-static struct http_origin *find_origin(const struct post *post)
+static struct http_origin *find_origin(const struct post *post, const struct http_proxy *proxy)
 {
 	const struct url_parts *url = &post->url;
 	char memory[sizeof("guarded ") + RESOLVE_NAME_MAX];
@@ -100,20 +93,101 @@ static struct http_origin *find_origin(const struct post *post)
 
 	text_string(&name, post->allow ? "guarded " : "");
 	text_add(&name, url->host);
-	origin = http_client_origin(
-		post->courier->client, text_slice(&name), url->port, url->https ? post->trust : SLICE_NONE);
+	origin = http_client_origin_via(
+		post->courier->client, text_slice(&name), url->port, url->https ? post->trust : SLICE_NONE, proxy);
 	if (!origin || !url->https)
 		return origin;
 	return post->issuers && http_origin_set_tls(origin, post->courier->tls, post->issuers, url->host) == 0 ? origin
 													       : NULL;
 }
 
+static void resolve(struct post *post, struct slice host, uint16_t port, void (*done)(struct resolve_query *query))
+{
+	struct resolver *resolver = post->courier->options.resolver;
+
+	post->query = (struct resolve_query){.shard = &post->courier->shard, .done = done, .port = port};
+	memcpy(post->query.name, host.data, host.size);
+	if (resolve_known(&post->query) || !resolver)
+		done(&post->query);
+	else
+		resolve_start(resolver, &post->query);
+}
+
+/* The next hop is the proxy if there is one, and else the URL's host. */
+static void on_hop_resolved(struct resolve_query *query)
+{
+	struct post *post = container_of(query, struct post, query);
+
+	if (post->cancelled) {
+		fail(post, "cancelled");
+		return;
+	}
+	http_origin_set_addresses(post->call.origin, query->addresses, query->result == 0 ? query->count : 0);
+	http_call_start(post->courier->client, &post->call);
+}
+
+/*
+ * A tunnel has one address: an IPv4 one if possible, since not every proxy reaches IPv6. It is never loopback, which
+ * would be the proxy's own. Returns false if there is no other.
+ */
+static bool choose_tunnel_address(struct post *post)
+{
+	const struct resolve_query *query = &post->query;
+	const struct sockaddr_storage *best = NULL;
+
+	for (const struct sockaddr_storage *next = query->addresses; next < query->addresses + query->count; next++)
+		if (!address_is_loopback(next) && (!best || (best->ss_family != AF_INET && next->ss_family == AF_INET)))
+			best = next;
+	if (!best || getnameinfo((const struct sockaddr *)best, sizeof(*best), post->tunnel_to, sizeof(post->tunnel_to),
+			     NULL, 0, NI_NUMERICHOST) != 0)
+		return false;
+	post->call.tunnel_to = slice_of_string(post->tunnel_to);
+	return true;
+}
+
+/* The connection or the tunnel uses only the query's addresses, so DNS cannot change between the check and the call. */
+static void call_allowed_addresses(struct post *post)
+{
+	const struct http_proxy *proxy = choose_proxy(post);
+
+	if (proxy && !choose_tunnel_address(post))
+		proxy = NULL;
+	post->call.origin = find_origin(post, proxy);
+	if (!post->call.origin)
+		fail(post, "no connection can be made");
+	else if (proxy)
+		resolve(post, slice_of_string(proxy->host), proxy->port, on_hop_resolved);
+	else
+		on_hop_resolved(&post->query);
+}
+
+static void on_guarded_resolved(struct resolve_query *query)
+{
+	struct post *post = container_of(query, struct post, query);
+	unsigned count = query->result == 0 ? query->count : 0;
+
+	if (post->cancelled) {
+		fail(post, "cancelled");
+		return;
+	}
+	query->count = 0;
+	for (unsigned i = 0; i < count; i++)
+		if (webhook_may_reach(post->allow, &query->addresses[i]))
+			query->addresses[query->count++] = query->addresses[i];
+	if (!query->count) { /* the origin's earlier addresses may not be allowed any more */
+		post->forbidden = count > 0;
+		fail(post, count ? "its address is private and not in webhooks.allow" : "its name has no address");
+		return;
+	}
+	call_allowed_addresses(post);
+}
+
 bool post_start(struct post *post)
 {
 	static const struct http_call_handler handler = {
 		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
-	struct http_origin *origin = post->url.host.size <= RESOLVE_NAME_MAX ? find_origin(post) : NULL;
-	struct resolver *resolver = post->courier->options.resolver;
+	const struct http_proxy *proxy = choose_proxy(post);
+	struct http_origin *origin = post->url.host.size <= RESOLVE_NAME_MAX ? find_origin(post, proxy) : NULL;
 
 	post->status = post->retry_after_s = 0;
 	post->cancelled = false;
@@ -129,13 +203,12 @@ bool post_start(struct post *post)
 		.timeouts = {.connect_ns = post->timeout_ns, .total_ns = post->timeout_ns},
 		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, ANSWER_BYTES_MAX + 3 * post->body.size},
 		.head = &post->answer_head};
-	post->query =
-		(struct resolve_query){.shard = &post->courier->shard, .done = on_resolved, .port = post->url.port};
-	memcpy(post->query.name, post->url.host.data, post->url.host.size);
-	if (resolve_known(&post->query) || !resolver)
-		on_resolved(&post->query);
+	if (post->allow)
+		resolve(post, post->url.host, post->url.port, on_guarded_resolved);
+	else if (proxy)
+		resolve(post, slice_of_string(proxy->host), proxy->port, on_hop_resolved);
 	else
-		resolve_start(resolver, &post->query);
+		resolve(post, post->url.host, post->url.port, on_hop_resolved);
 	return true;
 }
 

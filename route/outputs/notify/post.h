@@ -4,8 +4,11 @@
 
 #include "core/resolve.h"
 #include "core/text.h"
+#include "proto/http/proxy.h"
 #include "route/outputs/notify/courier.h"
 #include "route/settings/text.h"
+
+#include <netinet/in.h>
 
 /* The owner embeds this struct, and keeps all that it points to alive until done(). */
 struct post {
@@ -16,11 +19,12 @@ struct post {
 	struct slice head, body;
 	uint64_t timeout_ns;
 	const struct strings *allow; /* only public addresses and these are allowed; NULL: any */
+	bool direct;                 /* never through the outbound proxy, as for a service of this host */
 	bool keeps_answer;
 	void (*done)(struct post *post);
 	/* Results. */
 	unsigned status;        /* 0: there was no complete response */
-	const char *failure;    /* the reason for status 0; a static string */
+	const char *failure;    /* the reason for status 0; valid until the next start */
 	uint32_t retry_after_s; /* 0: not in the response */
 	bool forbidden;         /* `allow` forbade every address */
 	struct text answer;     /* with keeps_answer; the owner frees its data */
@@ -30,6 +34,7 @@ struct post {
 	struct http_head answer_head;
 	struct iovec body_iov;
 	bool cancelled;
+	char tunnel_to[INET6_ADDRSTRLEN], proxy_failure[HTTP_PROXY_FAILURE_BYTES];
 };
 
 /* Appends the header lines Host, User-Agent and Content-Length, and the empty line. */

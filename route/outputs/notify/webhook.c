@@ -146,10 +146,10 @@ static void say(const struct webhook *hook, enum log_level level, const char *wh
 {
 	struct log_writer *log = hook->post.courier->log;
 	struct log_field fields[] = {LOG_TEXT("host", hook->post.url.host), LOG_INT("status", hook->post.status),
-		LOG_INT("failures", hook->failures)};
+		LOG_INT("failures", hook->failures), LOG_TEXT("cause", slice_of_string(hook->post.failure))};
 
 	if (log)
-		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]));
+		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]) - !hook->post.failure);
 }
 
 static void on_returned(struct letter *message)

@@ -5,6 +5,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "core/kconfig.h"
+#include "proto/http/proxy.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -59,6 +60,16 @@ static void fail_tls(struct attempt *attempt, enum tls_cause cause)
 	attempt->failure.name = text_or(&name, SLICE_NONE);
 }
 
+static void fail_proxy(struct attempt *attempt, enum http_failure failure, int error)
+{
+	struct text message = arena_text(&attempt->request->arena, HTTP_PROXY_FAILURE_BYTES + 64);
+
+	text_literal(&message, "The provider could not be reached: ");
+	http_proxy_describe_failure(&message, attempt->http.failed_proxy, error, attempt->http.proxy_status);
+	text_char(&message, '.');
+	attempt_fail(attempt, (enum failure_kind)failure, text_or(&message, SLICE_NONE));
+}
+
 static bool is_out_of_sockets(int error)
 {
 	return error == -EMFILE || error == -ENFILE || error == -EADDRNOTAVAIL || error == -ENOBUFS || error == -ENOMEM;
@@ -68,6 +79,8 @@ void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int e
 {
 	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
 		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
+	else if (attempt->http.failed_proxy)
+		fail_proxy(attempt, failure, error);
 	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
 		fail_tls(attempt, attempt->http.tls_cause);
 	else

@@ -5,6 +5,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "proto/http/parser.h"
+#include "proto/http/proxy.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -22,6 +23,7 @@ struct target {
 	bool https;
 	char host[256], port[8], prefix[512], authority[300];
 	const char *server_name;
+	const struct http_proxy *proxy; /* may be NULL */
 	unsigned patience_s;
 };
 
@@ -89,20 +91,29 @@ static int connect_one(const struct addrinfo *info, unsigned patience_s)
 	return rc;
 }
 
-static int connect_to(const struct target *target, char *why)
+/* Returns a socket or -errno. *resolver_error is getaddrinfo()'s result. */
+static int connect_any(const char *host, const char *port, unsigned patience_s, int *resolver_error)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
 	struct addrinfo *list;
-	int rc = getaddrinfo(target->host, target->port, &hints, &list), fd = -ENOENT;
+	int fd = -ENOENT;
 
-	if (rc != 0) {
-		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target->authority, gai_strerror(rc));
+	*resolver_error = getaddrinfo(host, port, &hints, &list);
+	if (*resolver_error)
 		return -ENOENT;
-	}
 	for (struct addrinfo *info = list; info && fd < 0; info = info->ai_next)
-		fd = connect_one(info, target->patience_s);
+		fd = connect_one(info, patience_s);
 	freeaddrinfo(list);
-	if (fd < 0)
+	return fd;
+}
+
+static int connect_to(const struct target *target, char *why)
+{
+	int resolver_error, fd = connect_any(target->host, target->port, target->patience_s, &resolver_error);
+
+	if (resolver_error)
+		snprintf(why, HTTP_GET_WHY_BYTES, "%.100s: %s", target->authority, gai_strerror(resolver_error));
+	else if (fd < 0)
 		snprintf(why, HTTP_GET_WHY_BYTES, "cannot connect to %.100s: %s; is the gateway running there?",
 			target->authority, strerror(-fd));
 	return fd;
@@ -262,6 +273,65 @@ static const char *reason_of(int rc)
 	return rc == -EMSGSIZE ? "the response ended early" : strerror(-rc);
 }
 
+/* ---- through a proxy ---- */
+
+static int read_tunnel_response(const struct connection *c, unsigned patience_s, struct http_head *head)
+{
+	static const struct http_limits limits = {PIECE_BYTES, HTTP_HEADERS_MAX, 0};
+	uint64_t deadline_ns = clock_monotonic_ns() + patience_s * NS_PER_S;
+	struct http_parser *parser = http_parser_open(HTTP_PARSE_RESPONSES, &limits);
+	char bytes[4096];
+	int rc = -EINPROGRESS;
+
+	if (!parser)
+		return -ENOMEM;
+	http_parser_begin(parser, head, true);
+	while (rc == -EINPROGRESS) {
+		ssize_t n = clock_monotonic_ns() < deadline_ns ? receive(c, bytes, sizeof(bytes)) : -ETIMEDOUT;
+
+		if (n > 0)
+			rc = http_tunnel_read_response(parser, head, slice_of(bytes, (size_t)n));
+		else
+			rc = n ? (int)n : -ECONNRESET;
+	}
+	http_parser_close(parser);
+	return rc;
+}
+
+static int open_tunnel(const struct connection *c, const struct target *target, struct http_head *head)
+{
+	char memory[HTTP_TUNNEL_REQUEST_BYTES];
+	struct text request = text_over(memory, sizeof(memory));
+	int rc;
+
+	http_tunnel_write_request(
+		&request, target->proxy, slice_of_string(target->host), (uint16_t)strtoul(target->port, NULL, 10));
+	rc = send_all(c, request.data, request.size);
+	explicit_bzero(memory, sizeof(memory));
+	return rc < 0 ? rc : read_tunnel_response(c, target->patience_s, head);
+}
+
+/* Returns a socket, or -EHOSTUNREACH whatever went wrong at the proxy. */
+static int connect_through_proxy(const struct target *target, char *why)
+{
+	struct text sentence = text_over(why, HTTP_GET_WHY_BYTES - 1);
+	struct http_head head = {0};
+	struct connection c = {0};
+	char port[8];
+	int resolver_error, rc;
+
+	snprintf(port, sizeof(port), "%u", target->proxy->port);
+	c.fd = connect_any(target->proxy->host, port, target->patience_s, &resolver_error);
+	rc = c.fd < 0 ? c.fd : open_tunnel(&c, target, &head);
+	if (rc == 0)
+		return c.fd;
+	if (c.fd >= 0)
+		close(c.fd);
+	http_proxy_describe_failure(&sentence, target->proxy, rc == -EINPROGRESS ? -ETIMEDOUT : rc, head.status);
+	why[sentence.size] = '\0';
+	return -EHOSTUNREACH;
+}
+
 /* ---- the exchange ---- */
 
 /* A key with a line break in it would be two headers. */
@@ -287,7 +357,7 @@ static int open_connection(struct connection *c, const struct target *target, co
 	char cause[HTTP_GET_WHY_BYTES - 128];
 	int rc;
 
-	*c = (struct connection){.fd = connect_to(target, why)};
+	*c = (struct connection){.fd = target->proxy ? connect_through_proxy(target, why) : connect_to(target, why)};
 	if (c->fd < 0 || !CONFIG(TLS) || !target->https)
 		return c->fd < 0 ? c->fd : 0;
 	rc = http_tls_peer_open(&c->peer, target->server_name, trust, cause, sizeof(cause));
@@ -314,6 +384,7 @@ int http_ask(const char *base, const struct http_trust *trust, const struct http
 		return -EINVAL;
 	}
 	target.server_name = question->server_name ? question->server_name : target.host;
+	target.proxy = question->proxy;
 	target.patience_s = question->timeout_s ? question->timeout_s : PATIENCE_S;
 	rc = open_connection(&connection, &target, trust, why);
 	if (rc < 0)

@@ -4,6 +4,8 @@
 
 #include "tools/tollgate/client/http_tls.h"
 
+struct http_proxy;
+
 struct http_answer {
 	unsigned status;
 	char *body; /* malloc'ed; HTTP_GET_PADDING readable bytes behind it, the first of them NUL */
@@ -25,6 +27,7 @@ struct http_question {
 	unsigned timeout_s;        /* replaces the 30 s, and also bounds the whole answer; 0: neither */
 	http_sink *sink;           /* gets the body of a 200 as it comes, of any size and duration; may be NULL */
 	void *sink_context;
+	const struct http_proxy *proxy; /* NULL: the connection is direct */
 };
 
 /*

@@ -5,6 +5,8 @@
 #include "route/admin/api/reload.h"
 #include "route/providers/catalog/price_update.h"
 #include "route/settings/load.h"
+#include "route/settings/proxy.h"
+#include "route/settings/text.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/terminal.h"
@@ -27,13 +29,32 @@ struct update {
 	char yaml[YAML_BYTES_MAX], unused[UNUSED_BYTES_MAX], body[RELOAD_BODY_BYTES];
 };
 
+static const char *look_up(void *context, const char *name)
+{
+	(void)context;
+	return getenv(name);
+}
+
+static const struct http_proxy *proxy_of_environment(const char *url, struct config_memory *memory)
+{
+	const char *unusable;
+	const struct proxy_rules *rules =
+		proxy_rules_of_environment(&(struct config_source){.lookup = look_up}, memory, &unusable);
+	struct url_parts parts;
+
+	if (unusable)
+		fprintf(stderr, "tollgate: warning: %s is ignored (expected " EXPECTED_PROXY_URL ")\n", unusable);
+	return url_split(slice_of_string(url), &parts) ? proxy_choose(rules, parts.https, parts.host, parts.port)
+						       : NULL;
+}
+
 /* The gateway's key and its TLS options do not apply here. */
-static int download(const struct arguments *arguments, struct http_answer *data)
+static int download_via(const struct arguments *arguments, const struct http_proxy *proxy, struct http_answer *data)
 {
 	const char *url = arguments->operand, *host = strstr(url, "://") + strlen("://");
 	const char *path = host + strcspn(host, "/");
 	const struct http_question question = {
-		.method = "GET", .path = *path ? path : "/", .timeout_s = DOWNLOAD_TIMEOUT_S};
+		.method = "GET", .path = *path ? path : "/", .timeout_s = DOWNLOAD_TIMEOUT_S, .proxy = proxy};
 	char base[512], why[HTTP_GET_WHY_BYTES];
 
 	for (const char *c = url; *c; c++)
@@ -46,6 +67,17 @@ static int download(const struct arguments *arguments, struct http_answer *data)
 		return command_error(
 			arguments, "%s answered %u (expected 200; redirects are not followed)", base, data->status);
 	return CLI_DONE;
+}
+
+static int download(const struct arguments *arguments, struct http_answer *data)
+{
+	struct config_memory memory;
+	int rc;
+
+	config_memory_init(&memory, CONFIG_BYTES_MAX);
+	rc = download_via(arguments, proxy_of_environment(arguments->operand, &memory), data);
+	config_memory_fini(&memory);
+	return rc;
 }
 
 static int read_file(const struct arguments *arguments, struct http_answer *data)

@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/settings/proxy.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@ struct list_fetch {
 	char origin[512];
 	char *ca, *server_name; /* may be NULL */
 	bool insecure;
+	struct http_proxy proxy; /* port 0: none */
 	struct text path, headers;
 	struct text query; /* of the next page; empty: there is none */
 	struct text models;
@@ -134,6 +136,7 @@ static int ask_page(struct list_fetch *fetch, struct http_answer *answer)
 		.path = fetch->path_memory,
 		.headers = fetch->header_memory,
 		.server_name = fetch->server_name,
+		.proxy = fetch->proxy.port ? &fetch->proxy : NULL,
 		.timeout_s = TIMEOUT_S};
 	struct text path = fetch->path; /* a copy, so that each page has only its own query */
 	int rc;
@@ -175,6 +178,7 @@ void list_fetch_close(struct list_fetch *fetch)
 	if (fetch->json)
 		json_parser_close(fetch->json);
 	explicit_bzero(fetch->header_memory, sizeof(fetch->header_memory));
+	explicit_bzero(&fetch->proxy, sizeof(fetch->proxy));
 	free(fetch->ca);
 	free(fetch->server_name);
 	free(fetch);
@@ -204,6 +208,8 @@ static bool copy_optional(char **to, const char *from)
 struct list_fetch *list_fetch_open(
 	const struct provider_settings *provider, const struct credential_settings *credential)
 {
+	const struct http_proxy *proxy =
+		proxy_choose(provider->proxy_rules, provider->tls, slice_of_string(provider->host), provider->port);
 	struct list_fetch *fetch = calloc(1, sizeof(*fetch));
 
 	if (!fetch)
@@ -213,6 +219,8 @@ struct list_fetch *list_fetch_open(
 	fetch->headers = text_over(fetch->header_memory, sizeof(fetch->header_memory));
 	fetch->models = text_over(fetch->model_memory, sizeof(fetch->model_memory));
 	fetch->insecure = provider->tls_insecure;
+	if (proxy)
+		fetch->proxy = *proxy;
 	fetch->json = json_parser_open(ANSWER_BYTES_MAX);
 	write_request(fetch, provider, credential);
 	if (fetch->json && copy_optional(&fetch->ca, provider->tls_ca) &&

@@ -1,0 +1,257 @@
+#include "route/settings/proxy.h"
+
+#include "core/resolve.h"
+#include "route/settings/load.h"
+#include "route/settings/networks.h"
+#include "route/settings/text.h"
+#include "route/settings/webhook_rule.h"
+
+#include <stdlib.h>
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/coding.h>
+
+enum { AUTHORITY_BYTES_MAX = HTTP_PROXY_HOST_BYTES + 16 };
+
+/* ---- URLs ---- */
+
+/* Splits HOST[:PORT] as url_split() does. The parts lie in `url`. */
+static bool split_authority(struct slice authority, char url[static AUTHORITY_BYTES_MAX], struct url_parts *parts)
+{
+	struct text text = text_over(url, AUTHORITY_BYTES_MAX);
+
+	text_literal(&text, "http://");
+	text_add(&text, authority);
+	return !text.full && url_split(text_slice(&text), parts) && parts->host.size < HTTP_PROXY_HOST_BYTES;
+}
+
+static bool encode_login(struct slice login, struct http_proxy *proxy)
+{
+	char decoded[HTTP_PROXY_LOGIN_BYTES_MAX];
+	word32 basic_bytes = sizeof(proxy->basic);
+	size_t size;
+	bool encoded;
+
+	if (login.size >= sizeof(decoded))
+		return false;
+	size = text_percent_decode(login, decoded);
+	if (!memchr(login.data, ':', login.size))
+		decoded[size++] = ':';
+	encoded = Base64_Encode_NoNl((const byte *)decoded, (word32)size, (byte *)proxy->basic, &basic_bytes) == 0;
+	explicit_bzero(decoded, sizeof(decoded));
+	return encoded;
+}
+
+/* Parses [http://][USER:PASSWORD@]HOST[:PORT][/]. The last "@" ends the password, which may therefore contain one. */
+static bool parse_url(struct slice text, struct http_proxy *proxy)
+{
+	char url[AUTHORITY_BYTES_MAX];
+	struct url_parts parts;
+	const char *at;
+
+	*proxy = (struct http_proxy){0};
+	if (text.size >= 7 && slice_equal_nocase(slice_of(text.data, 7), SLICE("http://")))
+		text = slice_after(text, 7);
+	else if (slice_contains(text, SLICE("://")))
+		return false;
+	at = memrchr(text.data, '@', text.size);
+	if (at && at > text.data && !encode_login(slice_of(text.data, (size_t)(at - text.data)), proxy))
+		return false;
+	if (at)
+		text = slice_after(text, (size_t)(at - text.data) + 1);
+	if (!split_authority(text, url, &parts) || (parts.path.size && !slice_equal(parts.path, SLICE("/"))))
+		return false;
+	memcpy(proxy->host, parts.host.data, parts.host.size);
+	proxy->port = parts.port;
+	return true;
+}
+
+static bool is_none(struct slice text)
+{
+	return slice_equal(text, SLICE("none"));
+}
+
+/* The file must give the scheme, or a misspelt "none" would be a host. */
+bool check_proxy_url(struct slice text)
+{
+	struct http_proxy proxy;
+	bool valid = is_none(text) || (slice_starts_with(text, SLICE("http://")) && parse_url(text, &proxy));
+
+	explicit_bzero(&proxy, sizeof(proxy));
+	return valid;
+}
+
+/* ---- hosts that are reached directly ---- */
+
+struct bypass_entry {
+	struct slice host; /* a domain, an address, a network or "*" */
+	uint16_t port;     /* 0: any */
+	char url[AUTHORITY_BYTES_MAX];
+};
+
+static struct slice without_final_dot(struct slice name)
+{
+	return slice_of(name.data, name.size - slice_ends_with(name, SLICE(".")));
+}
+
+static bool parse_entry(struct slice text, struct bypass_entry *entry)
+{
+	struct url_parts parts;
+
+	entry->host = text;
+	entry->port = 0;
+	if (slice_equal(text, SLICE("*")) || check_network(text))
+		return true;
+	text = slice_after(text, slice_starts_with(text, SLICE("*.")) ? 2 : slice_starts_with(text, SLICE(".")));
+	if (!split_authority(text, entry->url, &parts) || parts.path.size)
+		return false;
+	entry->host = without_final_dot(parts.host);
+	if (memchr(text.data, ':', text.size) && !slice_ends_with(text, SLICE("]")))
+		entry->port = parts.port;
+	return entry->host.size > 0;
+}
+
+bool check_proxy_bypass(struct slice text)
+{
+	struct bypass_entry entry;
+
+	return parse_entry(text, &entry);
+}
+
+static bool is_in_domain(struct slice name, struct slice domain)
+{
+	name = without_final_dot(name);
+	if (name.size > domain.size && name.data[name.size - domain.size - 1] == '.')
+		name = slice_after(name, name.size - domain.size);
+	return slice_equal_nocase(name, domain);
+}
+
+static bool is_in_network(const struct sockaddr_storage *address, struct slice network)
+{
+	char terminated[AUTHORITY_BYTES_MAX] = "", *list[] = {terminated};
+	struct text text = text_over(terminated, sizeof(terminated) - 1);
+
+	text_add(&text, network);
+	return networks_contain(&(struct strings){.count = 1, .list = list}, address);
+}
+
+/* `address` is NULL unless the host is written as one. */
+static bool is_bypassed(const char *list, struct slice host, const struct sockaddr_storage *address, uint16_t port)
+{
+	for (size_t size; *list; list += size + (list[size] != '\0')) {
+		struct bypass_entry entry;
+
+		size = strcspn(list, ", \t\n");
+		if (!parse_entry(slice_of(list, size), &entry) || (entry.port && entry.port != port))
+			continue;
+		if (slice_equal(entry.host, SLICE("*")) ||
+			(address ? is_in_network(address, entry.host) : is_in_domain(host, entry.host)))
+			return true;
+	}
+	return false;
+}
+
+const struct http_proxy *proxy_choose(const struct proxy_rules *rules, bool https, struct slice host, uint16_t port)
+{
+	struct sockaddr_storage address;
+	bool is_address;
+
+	if (!rules || (rules->scope == PROXY_FOR_HTTPS && !https))
+		return NULL;
+	if (rules->scope == PROXY_ALWAYS)
+		return &rules->proxy;
+	is_address = resolve_literal(host, port, &address);
+	if (is_address ? address_is_loopback(&address) : is_in_domain(host, SLICE("localhost")))
+		return NULL;
+	return is_bypassed(rules->bypass, host, is_address ? &address : NULL, port) ? NULL : &rules->proxy;
+}
+
+/* ---- rules ---- */
+
+static size_t bytes_of(const struct proxy_rules *rules)
+{
+	return sizeof(*rules) + strlen(rules->bypass) + 1;
+}
+
+bool proxy_rules_copy(struct proxy_rules **copy, const struct proxy_rules *rules)
+{
+	*copy = rules ? malloc(bytes_of(rules)) : NULL;
+	if (*copy)
+		memcpy(*copy, rules, bytes_of(rules));
+	return *copy || !rules;
+}
+
+void proxy_rules_free(struct proxy_rules *rules)
+{
+	if (rules)
+		explicit_bzero(&rules->proxy, sizeof(rules->proxy));
+	free(rules);
+}
+
+/* Returns NULL if `url` names no usable proxy, or when out of memory. */
+static const struct proxy_rules *make_rules(struct config_memory *memory, struct slice url, enum proxy_scope scope,
+	const struct strings *bypass, struct slice more_bypass)
+{
+	size_t bypass_bytes = more_bypass.size;
+	struct proxy_rules *rules;
+	struct text list;
+
+	for (unsigned i = 0; i < bypass->count; i++)
+		bypass_bytes += slice_of_string(bypass->list[i]).size + 1;
+	rules = config_alloc(memory, 1, sizeof(*rules) + bypass_bytes + 1);
+	if (!rules || is_none(url) || !parse_url(url, &rules->proxy))
+		return NULL;
+	rules->scope = scope;
+	list = text_over(rules->bypass, bypass_bytes);
+	for (unsigned i = 0; i < bypass->count; i++) {
+		text_add(&list, slice_of_string(bypass->list[i]));
+		text_char(&list, ',');
+	}
+	text_add(&list, more_bypass);
+	return rules;
+}
+
+static struct slice variable(const struct config_source *source, const char *name)
+{
+	return slice_trim(slice_of_string(source->lookup ? source->lookup(source->lookup_context, name) : NULL));
+}
+
+/* The name in lower case wins, as it does for curl and Python. */
+static const struct proxy_rules *read_environment(const struct config_source *source, struct config_memory *memory,
+	const struct strings *bypass, const char **unusable)
+{
+	const char *url_name = variable(source, "https_proxy").size ? "https_proxy" : "HTTPS_PROXY";
+	const char *bypass_name = variable(source, "no_proxy").size ? "no_proxy" : "NO_PROXY";
+	struct slice url = variable(source, url_name);
+	const struct proxy_rules *rules =
+		url.size ? make_rules(memory, url, PROXY_FOR_HTTPS, bypass, variable(source, bypass_name)) : NULL;
+
+	*unusable = url.size && !rules ? url_name : NULL;
+	return rules;
+}
+
+const struct proxy_rules *proxy_rules_of_environment(
+	const struct config_source *source, struct config_memory *memory, const char **unusable)
+{
+	return read_environment(source, memory, &(struct strings){0}, unusable);
+}
+
+/* Earlier releases ignored the variables, so one that cannot be used must not stop the start. */
+void settings_derive_proxies(struct settings_load *load)
+{
+	struct settings *settings = load->settings;
+	struct config_memory *memory = load->walk.memory;
+	const char *unusable;
+	const struct proxy_rules *rules = proxy_rules_of_environment(load->source, memory, &unusable);
+
+	if (unusable)
+		settings_warning(load, NULL, NULL,
+			"%s is ignored, so connections are direct (expected " EXPECTED_PROXY_URL ")", unusable);
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		struct provider_settings *provider = &settings->providers[i];
+
+		provider->proxy_rules = rules;
+		if (provider->proxy_url)
+			provider->proxy_rules = make_rules(memory, slice_of_string(provider->proxy_url), PROXY_ALWAYS,
+				&(struct strings){0}, SLICE_NONE);
+	}
+}
