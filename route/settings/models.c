@@ -165,7 +165,7 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 				hint->provider);
 		fill_traits(deployment, &configured, &facts);
 		if (i == 0 && facts.served)
-			fill_model(load, model, &facts, provider->kind);
+			fill_model(load, model, &facts, provider_kind_of(provider, deployment));
 	}
 }
 

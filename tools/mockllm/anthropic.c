@@ -71,7 +71,7 @@ static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 	struct text t = text_over(memory, sizeof(memory));
 
 	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m)) {
-		if (mock_one_of(json_key(p, m), known))
+		if (mock_one_of(json_key(p, m), known) || (c->request.at_vertex && slice_equal(json_key(p, m), SLICE("anthropic_version"))))
 			continue;
 		text_add(&t, json_key(p, m));
 		text_literal(&t, ": Extra inputs are not permitted");
@@ -242,7 +242,7 @@ static bool check_prompt(struct mock_connection *c, const struct json_parser *p)
 	struct mock_request *r = &c->request;
 	struct slice messages;
 
-	if (!http_header(&c->head, SLICE("anthropic-version")).size)
+	if (!r->at_vertex && !http_header(&c->head, SLICE("anthropic-version")).size)
 		return refuse(c, "anthropic-version: header is required");
 	if (!check_messages(c, p) || !check_tools(c, p))
 		return false;

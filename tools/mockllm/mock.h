@@ -10,7 +10,7 @@
  *   plan.c        the model's name -> what to do;  calls.c  which tools to call;  quirks.c  odd answers
  *   answer.c      whole answers;  vectors.c  embeddings;  stream.c  events;  encoding.c  their bytes
  *   anthropic.c   a provider's own format, where it is not OpenAI's: what it refuses;  anthropic_answer.c  what it says
- *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c   likewise
+ *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c, vertex.c   likewise
  *   media.c       OpenAI's images and sound
  *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
  *   agent.c       the answer of the benchmarks
@@ -55,6 +55,7 @@ enum mock_path {
 	MOCK_COHERE_EMBED,
 	MOCK_MISTRAL_EMBED,
 	MOCK_TOGETHER_EMBED,
+	MOCK_VERTEX_EMBED,
 	MOCK_IMAGES,
 	MOCK_SPEECH,
 	MOCK_TRANSCRIPTIONS,
@@ -145,6 +146,7 @@ struct mock_request {
 	uint32_t input_count; /* embeddings, moderations */
 	uint32_t dimensions;
 	bool flagged;
+	bool at_vertex, predicts; /* the second of its two methods for embeddings */
 	bool cites;                               /* a document asks for citations */
 	bool compacts;                            /* the Responses API is asked for a compaction item */
 	bool forced;                              /* to call a tool: no text comes before the call */

@@ -8,6 +8,7 @@
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
 #include "tools/mockllm/rules.h"
+#include "tools/mockllm/vertex.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -40,6 +41,8 @@ static enum mock_path find_path(struct slice path)
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
 		if (slice_equal(path, paths[i].path))
 			return paths[i].id;
+	if (mock_vertex_path(path) != MOCK_UNKNOWN)
+		return mock_vertex_path(path);
 	if (slice_starts_with(path, SLICE("/v1beta/models/")))
 		return slice_ends_with(path, SLICE(":batchEmbedContents")) ? MOCK_GEMINI_EMBED : MOCK_GEMINI;
 	if (slice_starts_with(path, SLICE("/v1/models/gemini")))
@@ -68,6 +71,7 @@ const struct mock_format *mock_format_of(enum mock_path path)
 		[MOCK_COHERE_EMBED] = &mock_cohere_embed,
 		[MOCK_MISTRAL_EMBED] = &mock_mistral_embed,
 		[MOCK_TOGETHER_EMBED] = &mock_together_embed,
+		[MOCK_VERTEX_EMBED] = &mock_vertex_embed,
 		[MOCK_IMAGES] = &mock_images,
 		[MOCK_TRANSCRIPTIONS] = &mock_transcriptions,
 		[MOCK_SPEECH] = &mock_speech,
@@ -312,6 +316,15 @@ static bool check_input(struct mock_connection *c, const struct json_parser *p)
 	return true;
 }
 
+static bool find_model(struct mock_connection *c, const struct mock_format *format)
+{
+	if (c->request.at_vertex)
+		return mock_vertex_read_model(c);
+	if (format && format->read_model)
+		return format->read_model(c);
+	return read_model(c, c->mock->json, c->request.path != MOCK_MODERATIONS);
+}
+
 static bool read_body(struct mock_connection *c, struct slice body)
 {
 	struct mock_request *r = &c->request;
@@ -329,7 +342,7 @@ static bool read_body(struct mock_connection *c, struct slice body)
 		return refuse(c, "We could not parse the JSON body of your request.", NULL);
 	if (json_type(p, 0) != JSON_OBJECT)
 		return refuse(c, "The JSON body of your request is not an object.", NULL);
-	if (format && format->read_model ? !format->read_model(c) : !read_model(c, p, r->path != MOCK_MODERATIONS))
+	if (!find_model(c, format))
 		return false;
 	if (format) {
 		if (!format->check(c, p))
@@ -357,6 +370,7 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 	bool bearer, get;
 
 	r->path = find_path(path);
+	r->at_vertex = r->path != MOCK_CHAT && mock_vertex_path(path) != MOCK_UNKNOWN;
 	bearer = authorized(&c->head, r->path);
 	get = r->path == MOCK_MODELS || r->path == MOCK_STATS || r->path == MOCK_LAST;
 	if (r->path != MOCK_STATS && r->path != MOCK_LAST)
@@ -373,6 +387,8 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 		mock_engine_list_models(engine, c);
 	else if (engine)
 		return !mock_engine_refuses(engine, c) && read_body(c, body);
+	else if (r->at_vertex)
+		return mock_vertex_authorize(c) && read_body(c, body);
 	else if (!bearer)
 		mock_answer_error(c, 401, SLICE("You didn't provide an API key."), NULL, "invalid_api_key");
 	else if (r->path == MOCK_MODELS)

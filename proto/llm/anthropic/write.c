@@ -243,8 +243,8 @@ int anthropic_write_request(
 		if (!all_files_are_pdf(&message->parts))
 			return chat_refuse(problem, SLICE("unsupported_feature"),
 				SLICE("This model reads only files of type application/pdf."), SLICE("messages"));
-	text_literal(body, "{\"model\":");
-	text_json(body, target->model);
+	text_string(body, target->body_version.data ? "{\"anthropic_version\":" : "{\"model\":");
+	text_json(body, target->body_version.data ? target->body_version : target->model);
 	text_literal(body, ",\"max_tokens\":");
 	text_i64(body, chat->max_tokens ? chat->max_tokens : target->max_tokens_default);
 	write_system(chat, body);

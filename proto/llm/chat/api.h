@@ -21,6 +21,7 @@ struct api_request {
 	/* The caller sets these for edit_request(). An output limit to add under that name; 0: none. */
 	uint64_t output_cap;
 	struct slice output_cap_name;
+	struct slice body_version;   /* as in struct chat_target */
 	bool unstored;               /* the provider is not to keep the conversation */
 	bool without_stream_options; /* the provider refuses stream_options */
 };

@@ -188,6 +188,32 @@ static void remove_empty_messages(struct chat *chat)
 	}
 }
 
+/* Puts the results into the order of their calls. The search is bounded, so that a huge turn takes linear time. */
+static void order_results(const struct chat_message *calls, struct chat_message *results)
+{
+	enum { SEARCHED_MAX = 256 };
+	struct chat_part *rest = results->parts.first, *found;
+
+	results->parts = (struct chat_parts){0};
+	for (const struct chat_part *call = calls->parts.first; call; call = call->next) {
+		struct chat_part **link = &rest;
+
+		if (call->kind != CHAT_TOOL_CALL)
+			continue;
+		for (unsigned i = 0; *link && i < SEARCHED_MAX && !slice_equal((*link)->id, call->id); i++)
+			link = &(*link)->next;
+		if (!*link || !slice_equal((*link)->id, call->id))
+			continue;
+		found = *link;
+		*link = found->next;
+		append(&results->parts, found);
+	}
+	while ((found = rest)) {
+		rest = found->next;
+		append(&results->parts, found);
+	}
+}
+
 /* Every provider wants tool results directly after their calls, so they move into one message of their own. */
 static void gather_results(struct fit *fit, struct chat_message *calls)
 {
@@ -206,6 +232,8 @@ static void gather_results(struct fit *fit, struct chat_message *calls)
 		m->parts = rest;
 		interrupted |= rest.first != NULL;
 	}
+	if (results && fit->target->without_call_ids)
+		order_results(calls, results);
 }
 
 /* Where tool messages hold only text, the images of a result move into a user message. */

@@ -1,1 +1,1 @@
-obj-y += gemini.o answer.o contents.o embeddings.o write.o
+obj-y += gemini.o answer.o contents.o embeddings.o vertex_embeddings.o write.o

@@ -19,6 +19,7 @@ struct calls {
 struct writing {
 	struct chat *chat;
 	struct text *t;
+	const struct chat_target *target;
 	struct calls calls;
 	bool wants_signatures; /* the model refuses calls of its own that carry none */
 	bool signs_all;        /* and, if it makes images, every image and the first text of its turns */
@@ -77,6 +78,16 @@ static void write_inline(struct writing *w, const struct chat_part *part)
 	text_char(w->t, '}');
 }
 
+/* Where the provider insists on a type, a URL without a known extension gets the most usual one. */
+static struct slice type_of_link(const struct writing *w, const struct chat_part *part)
+{
+	struct slice type = media_type_of_url(part->url);
+
+	if (type.data || !w->target->needs_media_types)
+		return type;
+	return part->kind == CHAT_IMAGE ? SLICE("image/jpeg") : SLICE("application/pdf");
+}
+
 static void write_media(struct writing *w, const struct chat_part *part)
 {
 	open_part(w);
@@ -86,7 +97,7 @@ static void write_media(struct writing *w, const struct chat_part *part)
 	}
 	text_literal(w->t, "{\"fileData\":{\"fileUri\":");
 	text_json(w->t, part->url);
-	chat_write_text(w->t, SLICE("mimeType"), media_type_of_url(part->url));
+	chat_write_text(w->t, SLICE("mimeType"), type_of_link(w, part));
 	text_literal(w->t, "}}");
 }
 
@@ -102,14 +113,25 @@ static void write_text(struct writing *w, const struct chat_part *part)
 	text_char(w->t, '}');
 }
 
+/* Writes the members that a call and its result share. */
+static void write_call_names(struct writing *w, const struct chat_part *call)
+{
+	if (!w->target->without_call_ids) {
+		text_literal(w->t, "\"id\":");
+		text_json(w->t, call->id);
+		text_char(w->t, ',');
+	}
+	text_literal(w->t, "\"name\":");
+	text_json(w->t, call->name);
+}
+
 /* The first call of a turn carries the signature of the thought that led to it. */
 static void write_call(struct writing *w, const struct chat_part *part)
 {
 	*slot_of(&w->calls, part->id) = part;
 	open_part(w);
-	text_literal(w->t, "{\"functionCall\":{\"id\":");
-	text_json(w->t, part->id);
-	chat_write_text(w->t, SLICE("name"), part->name);
+	text_literal(w->t, "{\"functionCall\":{");
+	write_call_names(w, part);
 	chat_write_json(w->t, SLICE("args"), part->arguments);
 	text_char(w->t, '}');
 	write_signature(w, part->signature, w->wants_signatures && !w->call_signed);
@@ -167,9 +189,8 @@ static int write_result(struct writing *w, const struct chat_part *part)
 	if (!call)
 		return -EINVAL;
 	open_part(w);
-	text_literal(w->t, "{\"functionResponse\":{\"id\":");
-	text_json(w->t, part->id);
-	chat_write_text(w->t, SLICE("name"), call->name);
+	text_literal(w->t, "{\"functionResponse\":{");
+	write_call_names(w, call);
 	text_literal(w->t, ",\"response\":");
 	write_response(w->t, part);
 	text_literal(w->t, "}}");
@@ -277,6 +298,7 @@ int gemini_write_contents(
 {
 	struct writing w = {.chat = chat,
 		.t = t,
+		.target = target,
 		.wants_signatures = target->traits.thinking == THINKING_BY_EFFORT, /* both came with Gemini 3 */
 		.first_content = true};
 

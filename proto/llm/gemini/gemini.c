@@ -20,6 +20,7 @@ static void read_modalities(const struct json_parser *p, json_ref list, uint32_t
 
 static void read_details(const struct json_parser *p, json_ref metadata, struct usage *usage)
 {
+	const struct slice on_demand = SLICE("ON_DEMAND_"); /* Vertex puts this before a tier's name */
 	struct usage_medium audio = {0}, image = {0};
 
 	for (json_ref m = json_first(p, metadata); m != JSON_NONE; m = json_next(p, m)) {
@@ -33,6 +34,8 @@ static void read_details(const struct json_parser *p, json_ref metadata, struct 
 			read_modalities(p, m, &audio.completion_tokens, &image.completion_tokens);
 		else if (slice_equal(key, SLICE("serviceTier")))
 			openai_set_tier(usage, json_string(p, m));
+		else if (slice_equal(key, SLICE("trafficType")) && slice_starts_with(json_string(p, m), on_demand))
+			openai_set_tier(usage, slice_after(json_string(p, m), on_demand.size));
 	}
 	openai_set_media(usage, audio, image);
 }
@@ -71,6 +74,7 @@ static const struct {
 	{"RECITATION", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"BLOCKLIST", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"PROHIBITED_CONTENT", GEMINI_ENDED, CHAT_FINISH_FILTER},
+	{"MODEL_ARMOR", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"SPII", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"LANGUAGE", GEMINI_ENDED, CHAT_FINISH_FILTER},
 	{"IMAGE_SAFETY", GEMINI_ENDED, CHAT_FINISH_FILTER},
@@ -94,6 +98,8 @@ enum gemini_end gemini_read_end(
 			return reasons[i].end;
 		}
 	*finish = has_calls ? CHAT_FINISH_TOOLS : CHAT_FINISH_STOP;
+	if (has_calls && slice_equal(reason, SLICE("UNEXPECTED_TOOL_CALL")))
+		return GEMINI_ENDED; /* Vertex says this also of calls that are whole and usable */
 	return slice_equal(reason, SLICE("STOP")) ? GEMINI_ENDED : GEMINI_FAILED;
 }
 

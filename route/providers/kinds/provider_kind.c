@@ -4,6 +4,7 @@
 #include "proto/llm/fit/rules.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/upstream.h"
+#include "route/providers/dialects/vertex.h"
 
 #include <assert.h>
 
@@ -39,6 +40,8 @@ void provider_default_url(const struct provider_settings *provider, struct text 
 		text_string(url, region);
 		text_char(url, '.');
 		text_string(url, aws_region_domain(region));
+	} else if (kind->write_url) {
+		kind->write_url(provider, url);
 	} else if (kind->url) {
 		text_string(url, kind->url);
 	}
@@ -80,10 +83,10 @@ static bool serves_responses(const struct provider_settings *provider)
 	return provider->api_version && strcmp(provider->api_version, since) >= 0;
 }
 
-const struct dialect *dialect_of_call(
-	const struct provider_settings *provider, const struct model_settings *model, enum api api)
+const struct dialect *dialect_of_call(const struct provider_settings *provider, const struct model_settings *model,
+	const struct deployment_settings *deployment, enum api api)
 {
-	const struct provider_kind *kind = provider->kind;
+	const struct provider_kind *kind = provider_kind_of(provider, deployment);
 
 	if (api == API_RESPONSES && serves_responses(provider) && dialect_model_lists(model, "responses"))
 		return kind->responses_dialect;
@@ -106,23 +109,25 @@ const struct dialect *dialect_of_chat(
 {
 	if (serves_responses(provider) && wants_responses(&deployment->traits, chat))
 		return provider->kind->responses_dialect;
-	return provider->kind->dialect;
+	return provider_kind_of(provider, deployment)->dialect;
 }
 
-static bool version_samples(const struct provider_settings *provider)
+static bool version_samples(const struct provider_kind *kind, const char *version)
 {
-	const char *before = provider->kind->sampling_before_version;
+	const char *before = kind->sampling_before_version;
 
-	return !before || !provider->api_version || strcmp(provider->api_version, before) < 0;
+	return !before || !version || strcmp(version, before) < 0 || strcmp(version, VERTEX_CLAUDE_VERSION) == 0;
 }
 
 struct chat_target dialect_target(const struct model_settings *model, const struct deployment_settings *deployment,
 	const struct provider_settings *provider)
 {
 	enum { OUTPUT_TOKENS_DEFAULT = 4096 };
-	enum output_cap_name cap = provider->kind->output_cap_name;
+	const struct provider_kind *kind = provider_kind_of(provider, deployment);
+	enum output_cap_name cap = kind->output_cap_name;
 	const struct model_traits *traits = &deployment->traits;
-	bool sampling = dialect_samples(model) && version_samples(provider) && traits->sampling != SAMPLING_NEVER;
+	bool sampling = dialect_samples(model) && version_samples(kind, provider->api_version) &&
+			traits->sampling != SAMPLING_NEVER;
 	bool reasons = traits->vendor == VENDOR_OPENAI &&
 		       (traits->thinking == THINKING_BY_EFFORT || traits->reasons_for_minutes);
 	struct chat_target target = {
@@ -142,8 +147,8 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 	if (target.max_completion_tokens)
 		target.one_limit_name = reasons || !sampling;
 	else
-		target.one_limit_name = provider->kind->rules->ignores_max_completion_tokens &&
-					(!reasons || traits->sampling == SAMPLING_ALWAYS);
+		target.one_limit_name =
+			kind->rules->ignores_max_completion_tokens && (!reasons || traits->sampling == SAMPLING_ALWAYS);
 	if (!traits->max_output_tokens)
 		target.traits.max_output_tokens = model->max_output_tokens;
 	return target;

@@ -33,9 +33,14 @@ struct provider_kind {
 	const char *url;  /* the default base_url; NULL: none. "{region}" at its end: one of AWS, and its domain */
 	const char *default_region; /* for `url`, where the first credential names none */
 	const char *version_path;   /* taken where base_url is a bare host; NULL: none */
+	/* For a kind that takes `project` and `location`: its default base_url, and what follows base_url's path. */
+	void (*write_url)(const struct provider_settings *provider, struct text *url);
+	void (*extend_path)(const struct provider_settings *provider, struct text *path);
 	uint32_t credential_fields; /* enum credential_field */
 	bool credentials_optional;
 
+	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
+	const struct provider_kind *for_claude;
 	const struct dialect *dialect;           /* with its paths and refused fields */
 	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
@@ -43,6 +48,9 @@ struct provider_kind {
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
 	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */
+	bool needs_media_types;      /* as in struct chat_target */
+	bool call_ids_by_model;      /* only Gemini 3 and later take the ids of tool calls */
+	struct slice (*body_version)(struct slice asked); /* NULL: the API's version is not in the body */
 
 	/* API versions are dates, so they compare as texts. NULL: the kind has no such rule. */
 	const char *default_version;
@@ -59,6 +67,15 @@ struct provider_kind {
 
 /* A row without a name ends the table. */
 extern const struct provider_kind provider_kinds[];
+
+/* The row that says how this deployment of the provider is called. */
+static inline const struct provider_kind *provider_kind_of(
+	const struct provider_settings *provider, const struct deployment_settings *deployment)
+{
+	const struct provider_kind *kind = provider->kind;
+
+	return kind->for_claude && deployment->traits.vendor == VENDOR_ANTHROPIC ? kind->for_claude : kind;
+}
 
 /* NULL: there is none of that name. */
 const struct provider_kind *provider_kind_find(const char *name);
@@ -80,8 +97,8 @@ void provider_list_path(
 	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path);
 
 /* The dialect of one call: that of the API where provider and model serve it themselves, otherwise the kind's. */
-const struct dialect *dialect_of_call(
-	const struct provider_settings *provider, const struct model_settings *model, enum api api);
+const struct dialect *dialect_of_call(const struct provider_settings *provider, const struct model_settings *model,
+	const struct deployment_settings *deployment, enum api api);
 
 /* The dialect of a chat or of Messages: the Responses API where the model refuses this request elsewhere. */
 const struct dialect *dialect_of_chat(const struct provider_settings *provider,

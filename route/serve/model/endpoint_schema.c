@@ -127,7 +127,8 @@ bool endpoint_sends_schema(const struct model_call *call)
 		return call->base.endpoint->output_schema;
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		const struct provider_settings *provider = &settings->providers[model->deployments[i].provider];
-		const struct dialect *dialect = dialect_of_call(provider, model, call->payload.api);
+		const struct dialect *dialect =
+			dialect_of_call(provider, model, &model->deployments[i], call->payload.api);
 
 		if (dialect && (dialect_has(dialect, model, dialect_translates(call->request->dialect, dialect)) &
 				       CHAT_JSON_SCHEMA))

@@ -113,7 +113,8 @@ static __attribute__((noinline)) void reserve_estimate(const struct model_call *
 		model->hosted || hourly_applies(candidate->provider, model) || payload_is_media(&call->payload))
 		return;
 	prompt.bytes /= USAGE_BYTES_PER_TOKEN;
-	if (prompt_bound_tokens(&prompt, candidate->provider->kind, model->context_window, &tokens))
+	if (prompt_bound_tokens(&prompt, provider_kind_of(candidate->provider, candidate->deployment),
+		    model->context_window, &tokens))
 		candidate->most_nusd = price_most_nusd(call, model, tokens, call->budget.output_tokens);
 }
 
@@ -148,8 +149,8 @@ static enum receipt_verdict price_candidate(
 		pricing->side = true;
 		return VERDICT_OVER_BUDGET;
 	}
-	if (!prompt_bound_tokens(
-		    &call->body.prompt, candidate->provider->kind, model->context_window, &prompt_tokens)) {
+	if (!prompt_bound_tokens(&call->body.prompt, provider_kind_of(candidate->provider, candidate->deployment),
+		    model->context_window, &prompt_tokens)) {
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}

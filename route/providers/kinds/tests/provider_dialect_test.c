@@ -62,7 +62,8 @@ static void rows_of_calls(void **state)
 	assert_ptr_equal(dialect_of_api(API_COUNT_TOKENS), &dialect_anthropic_count);
 	for (size_t i = 0; i < COUNT(table); i++) {
 		const struct provider_settings provider = {.kind = provider_kind_find(table[i].kind)};
-		const struct dialect *dialect = dialect_of_call(&provider, table[i].model, table[i].api);
+		const struct dialect *dialect =
+			dialect_of_call(&provider, table[i].model, &(struct deployment_settings){0}, table[i].api);
 		const char *path = dialect_path(dialect, table[i].api);
 
 		assert_ptr_equal(dialect, table[i].dialect);
@@ -112,8 +113,10 @@ static void azure_by_its_surface(void **state)
 			.path_prefix = table[i].prefix,
 			.api_version = table[i].version};
 
-		assert_ptr_equal(dialect_of_call(&provider, &all, table[i].api), table[i].dialect);
-		assert_ptr_equal(dialect_of_call(&provider, &bridged, table[i].api), &dialect_azure);
+		assert_ptr_equal(dialect_of_call(&provider, &all, &(struct deployment_settings){0}, table[i].api),
+			table[i].dialect);
+		assert_ptr_equal(dialect_of_call(&provider, &bridged, &(struct deployment_settings){0}, table[i].api),
+			&dialect_azure);
 	}
 }
 

@@ -101,7 +101,7 @@ static struct candidate *candidate_of(const char *name)
 		.deployment = option->deployment,
 		.provider = option->provider,
 		.credential = option->credential,
-		.dialect = dialect_of_call(option->provider, model, payload.api),
+		.dialect = dialect_of_call(option->provider, model, option->deployment, payload.api),
 		.last_resort = true};
 	return candidate;
 }

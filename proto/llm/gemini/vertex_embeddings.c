@@ -1,0 +1,96 @@
+/* Embeddings at Vertex AI: embedContent for Gemini's models, which takes one text, and predict for the older ones. */
+#include "proto/llm/chat/embeddings.h"
+#include "proto/llm/gemini/gemini.h"
+#include "proto/llm/openai/openai.h"
+
+/* Ends the request, with the dimensions in an object of that name. */
+static void close_request(const struct embeddings *request, const char *options, struct text *body)
+{
+	if (request->dimensions) {
+		text_literal(body, ",\"");
+		text_string(body, options);
+		text_literal(body, "\":{\"outputDimensionality\":");
+		text_i64(body, request->dimensions);
+		text_char(body, '}');
+	}
+	text_char(body, '}');
+}
+
+static int write_content(const struct json_parser *p, const struct embeddings *request, struct slice model,
+	struct text *body, struct api_problem *problem)
+{
+	(void)model, (void)problem;
+	text_literal(body, "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
+	text_json(body, json_string(p, embeddings_input(p, request->first)));
+	text_literal(body, "}]}");
+	close_request(request, "embedContentConfig", body);
+	return 0;
+}
+
+static json_ref only_vector(const struct json_parser *p)
+{
+	return json_member(p, json_member(p, 0, SLICE("embedding")), SLICE("values"));
+}
+
+const struct embeddings_dialect embeddings_vertex_content = {
+	.write_request = write_content,
+	.vectors = only_vector,
+	.read_usage = gemini_read_usage,
+	.inputs_max = 1,
+};
+
+static int write_instances(const struct json_parser *p, const struct embeddings *request, struct slice model,
+	struct text *body, struct api_problem *problem)
+{
+	json_ref input = embeddings_input(p, request->first);
+
+	(void)model, (void)problem;
+	text_literal(body, "{\"instances\":[");
+	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
+		text_string(body, i ? ",{\"content\":" : "{\"content\":");
+		text_json(body, json_string(p, input));
+		text_char(body, '}');
+	}
+	text_char(body, ']');
+	close_request(request, "parameters", body);
+	return 0;
+}
+
+static json_ref predictions(const struct json_parser *p)
+{
+	return json_member(p, 0, SLICE("predictions"));
+}
+
+static json_ref predicted(const struct json_parser *p, json_ref prediction, struct slice name)
+{
+	return json_member(p, json_member(p, prediction, SLICE("embeddings")), name);
+}
+
+static json_ref numbers(const struct json_parser *p, json_ref prediction)
+{
+	return predicted(p, prediction, SLICE("values"));
+}
+
+/* Each prediction counts the tokens of its own text. */
+static bool read_statistics(const struct json_parser *p, struct usage *usage)
+{
+	uint64_t sum = 0;
+
+	for (json_ref v = chat_first(p, predictions(p)); v != JSON_NONE; v = json_next(p, v)) {
+		uint64_t tokens = 0;
+
+		if (!openai_read_figure(p, predicted(p, v, SLICE("statistics")), SLICE("token_count"), &tokens) || !tokens)
+			return false;
+		sum += tokens;
+	}
+	*usage = (struct usage){.present = sum > 0, .prompt_tokens = sum};
+	return usage->present;
+}
+
+const struct embeddings_dialect embeddings_vertex_predict = {
+	.write_request = write_instances,
+	.vectors = predictions,
+	.numbers = numbers,
+	.read_usage = read_statistics,
+	.inputs_max = 250,
+};
