@@ -31,7 +31,7 @@ fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
-	content/guardrails content/cache
+	content/memo content/guardrails content/cache
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/cache_remote_fuzz: $B/route/content/kept/wire.o

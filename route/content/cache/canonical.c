@@ -2,7 +2,9 @@
 #include "route/content/cache/canonical.h"
 
 #include "core/text.h"
+#include "proto/llm/chat/chat.h"
 
+#include <assert.h>
 #include <math.h>
 
 enum { SORTED_MAX = 32 }; /* further unknown members are hashed in request order */
@@ -12,7 +14,8 @@ void canonical_begin(struct canonical *form, const struct json_parser *json, enu
 	form->json = json;
 	form->api = api;
 	form->verbatim = form->wants_json = false;
-	form->question = SLICE_NONE;
+	form->question = JSON_NONE;
+	form->memo.memo = NULL;
 	form->size = 0;
 	form->uncached = wc_InitSha256(&form->hash) != 0;
 }
@@ -134,6 +137,120 @@ void canonical_foreign(struct canonical *form, json_ref value)
 	canonical_dialect(form);
 	canonical_value(form, value);
 }
+
+/* ---- remembered runs ---- */
+
+enum { STATE_BYTES_MAX = 160 };
+
+/* Call after flush(). No form reaches 4 GiB, so the upper half of its length is zero. */
+static void pack_state(struct packer *p, const struct canonical *form)
+{
+	assert(!form->hash.hiLen && form->hash.buffLen == form->hash.loLen % WC_SHA256_BLOCK_SIZE);
+	pack_u8(p, form->verbatim);
+	pack_u32(p, form->hash.loLen);
+	pack_bytes(p, form->hash.digest, sizeof(form->hash.digest));
+	pack_bytes(p, form->hash.buffer, form->hash.buffLen);
+}
+
+static void unpack_state(struct unpacker *u, struct canonical *form)
+{
+	form->verbatim = unpack_u8(u);
+	form->hash.loLen = unpack_u32(u);
+	form->hash.buffLen = form->hash.loLen % WC_SHA256_BLOCK_SIZE;
+	assert(unpack_rest(u).size == sizeof(form->hash.digest) + form->hash.buffLen);
+	memcpy(form->hash.digest, u->at, sizeof(form->hash.digest));
+	memcpy(form->hash.buffer, u->at + sizeof(form->hash.digest), form->hash.buffLen);
+}
+
+static struct memo_name name_run(const struct canonical *form, const struct memo_run *run, struct slice kind)
+{
+	struct memo_name name = form->memo;
+	char memory[STATE_BYTES_MAX];
+	struct packer p = PACKER(memory);
+
+	pack_slice(&p, SLICE("key"));
+	pack_string(&p, kind);
+	pack_u8(&p, (uint8_t)form->api);
+	pack_u8(&p, form->question != JSON_NONE);
+	pack_state(&p, form);
+	assert(!p.full);
+	memo_name_add(&name, packed(&p));
+	if (form->question != JSON_NONE)
+		memo_name_add(&name, json_raw(form->json, form->question));
+	memo_name_add(&name, run->bytes);
+	return name;
+}
+
+/* A question is remembered by its place in the run. */
+static void remember_run(const struct canonical *form, const struct memo_name *name, const struct memo_run *run)
+{
+	char memory[STATE_BYTES_MAX];
+	struct packer p = PACKER(memory);
+
+	if (form->uncached || form->question < run->first)
+		return;
+	pack_u32(&p, form->question == JSON_NONE ? JSON_NONE : form->question - run->first);
+	pack_state(&p, form);
+	memo_put(name, packed(&p));
+}
+
+static bool recall_run(struct canonical *form, const struct memo_name *name, const struct memo_run *run)
+{
+	char memory[MEMO_VALUE_BYTES_MAX];
+	struct slice value = memo_get(name, memory);
+	struct unpacker u = unpacker_over(value);
+	json_ref question;
+
+	if (!value.data)
+		return false;
+	question = unpack_u32(&u);
+	form->question = question == JSON_NONE ? JSON_NONE : run->first + question;
+	unpack_state(&u, form);
+	return true;
+}
+
+static void write_values(struct canonical *form, json_ref value, json_ref end, canonical_writer *write)
+{
+	for (; value != end; value = json_next(form->json, value))
+		write(form, value);
+}
+
+static void write_run(struct canonical *form, struct memo_run run, struct slice kind, canonical_writer *write)
+{
+	struct memo_name name;
+
+	if (!form->memo.memo || run.bytes.size < MEMO_RUN_BYTES) {
+		write_values(form, run.first, run.end, write);
+		return;
+	}
+	flush(form);
+	name = name_run(form, &run, kind);
+	if (form->uncached || recall_run(form, &name, &run))
+		return;
+	write_values(form, run.first, run.end, write);
+	flush(form);
+	remember_run(form, &name, &run);
+}
+
+void canonical_write_one(struct canonical *form, json_ref value, struct slice kind, canonical_writer *write)
+{
+	if (value != JSON_NONE)
+		write_run(form, memo_run_of(form->json, value), kind, write);
+}
+
+void canonical_write_each(struct canonical *form, json_ref array, struct slice kind, canonical_writer *write)
+{
+	struct memo_run run = {.end = chat_first(form->json, array)};
+
+	if (!form->memo.memo)
+		write_values(form, run.end, JSON_NONE, write);
+	while (form->memo.memo && run.end != JSON_NONE) {
+		run = memo_run_from(form->json, run.end);
+		write_run(form, run, kind, write);
+	}
+}
+
+/* ---- objects ---- */
 
 static bool take_member(
 	const struct canonical *form, json_ref value, const struct canonical_member *members, size_t count)

@@ -36,8 +36,9 @@ struct canonical {
 	const struct json_parser *json;
 	enum api api;
 	bool uncached, wants_json;
-	bool verbatim;         /* The response may not survive conversion to another dialect, or to or from a stream. */
-	struct slice question; /* the latest user text, hashed only if something follows it */
+	bool verbatim;     /* The response may not survive conversion to another dialect, or to or from a stream. */
+	json_ref question; /* the latest user text, hashed only if something follows it; JSON_NONE: there is none */
+	struct memo_name memo;
 	wc_Sha256 hash;
 	size_t size;
 	uint8_t pending[512];
@@ -56,6 +57,15 @@ void canonical_value(struct canonical *form, json_ref value);
 void canonical_field(struct canonical *form, struct slice name, json_ref value); /* nothing for JSON_NONE */
 void canonical_dialect(struct canonical *form);
 void canonical_foreign(struct canonical *form, json_ref value); /* for a value that has no neutral form */
+
+/*
+ * These call write() for a value, or for each element of an array. Either may be JSON_NONE. The memo holds the hash's
+ * state after each large run of values, by its state before, so a run that comes again is skipped. write() may depend
+ * only on the value and the form. `kind` names it.
+ */
+typedef void canonical_writer(struct canonical *form, json_ref value);
+void canonical_write_one(struct canonical *form, json_ref value, struct slice kind, canonical_writer *write);
+void canonical_write_each(struct canonical *form, json_ref array, struct slice kind, canonical_writer *write);
 
 struct canonical_member {
 	struct slice name;

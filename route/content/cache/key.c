@@ -111,8 +111,7 @@ static void write_tool_choice(struct canonical *form, const struct fields *field
 static void write_tools(struct canonical *form, const struct fields *fields)
 {
 	form->uncached |= fields->tools != JSON_NONE && !canonical_is(form, fields->tools, JSON_ARRAY);
-	for (json_ref v = chat_first(form->json, fields->tools); v != JSON_NONE; v = json_next(form->json, v))
-		write_tool(form, v);
+	canonical_write_each(form, fields->tools, SLICE("tools"), write_tool);
 	write_tool_choice(form, fields);
 }
 
@@ -298,11 +297,12 @@ bool cache_request_read(
 	canonical_token(&form, TAG_STRING, caller->options);
 	if (caller->workspace_created_ns)
 		write_time(&form, caller->workspace_created_ns);
+	form.memo = caller->memo;
 	if ((IN_CHAT | IN_MESSAGES | IN_RESPONSES) >> api & 1)
 		write_chat(&form);
 	else
 		write_other(&form);
-	request->question = form.question;
+	request->question = form.question == JSON_NONE ? SLICE_NONE : json_string(json, form.question);
 	request->wants_json = form.wants_json;
 	return canonical_end(&form, &request->context) &&
 	       cache_key_derive(&request->context, request->question, &request->key);

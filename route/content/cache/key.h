@@ -1,11 +1,11 @@
 /*
  * The key of a cached response: SHA-256 over everything in a request that can change the response, in a form that is
- * the same in every dialect. The key is read from the JSON, because proto/llm/chat's form drops unknown fields. Pure.
+ * the same in every dialect. The key is read from the JSON, because proto/llm/chat's form drops unknown fields.
  */
 #ifndef ROUTE_CONTENT_CACHE_KEY_H
 #define ROUTE_CONTENT_CACHE_KEY_H
 
-#include "proto/json/json.h"
+#include "route/content/memo/memo.h"
 #include "store/api.h"
 
 struct cache_key {
@@ -18,6 +18,7 @@ struct cache_caller {
 	struct slice model;            /* the model's id; for `auto`, what the ranking is asked for */
 	struct slice options;          /* headers that reach the provider */
 	uint64_t workspace_created_ns; /* distinguishes it from a deleted workspace with the same id */
+	struct memo_name memo;         /* optional; it saves work, and never changes a key */
 };
 
 struct cache_request {

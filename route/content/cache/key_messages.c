@@ -17,9 +17,9 @@ static void write_content(struct canonical *form, struct turn *turn, json_ref co
 
 static void release_question(struct canonical *form)
 {
-	if (form->question.data)
-		canonical_token(form, TAG_HELD_TEXT, form->question);
-	form->question = SLICE_NONE;
+	if (form->question != JSON_NONE)
+		canonical_token(form, TAG_HELD_TEXT, json_string(form->json, form->question));
+	form->question = JSON_NONE;
 }
 
 static void begin_item(struct canonical *form, enum canonical_tag tag, struct slice text)
@@ -43,7 +43,7 @@ static void write_text(struct canonical *form, const struct turn *turn, json_ref
 		form->uncached = true;
 	} else if (slice_equal(turn->role, SLICE("user"))) {
 		begin_item(form, TAG_USER_TEXT, SLICE_NONE);
-		form->question = json_string(form->json, text);
+		form->question = text;
 	} else {
 		canonical_token(form, TAG_TEXT, json_string(form->json, text));
 	}
@@ -266,14 +266,18 @@ static void write_item(struct canonical *form, json_ref item)
 	}
 }
 
-void canonical_conversation(struct canonical *form, json_ref system, json_ref messages)
+static void write_system(struct canonical *form, json_ref system)
 {
 	write_content(form, &(struct turn){.role = SLICE("system")}, system);
+}
+
+void canonical_conversation(struct canonical *form, json_ref system, json_ref messages)
+{
+	canonical_write_one(form, system, SLICE("system"), write_system);
 	if (!canonical_is(form, messages, JSON_ARRAY)) {
 		form->uncached |= form->api != API_RESPONSES;
 		write_content(form, &(struct turn){.role = SLICE("user")}, messages);
 		return;
 	}
-	for (json_ref v = json_first(form->json, messages); v != JSON_NONE; v = json_next(form->json, v))
-		write_item(form, v);
+	canonical_write_each(form, messages, SLICE("messages"), write_item);
 }

@@ -130,6 +130,15 @@ void guard_block(struct guard *guard, const char *kind, const char *before, stru
 		.final = true};
 }
 
+bool guard_may_search(struct guard *guard, size_t bytes)
+{
+	guard->searched_bytes += bytes;
+	if (!guard_is_exhausted(guard))
+		return true;
+	guard_refuse(guard, api_error_no_memory());
+	return false;
+}
+
 void *guard_alloc(struct guard *guard, size_t bytes)
 {
 	void *memory = arena_zalloc(guard->arena, bytes);

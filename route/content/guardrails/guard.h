@@ -9,6 +9,7 @@
 #include "proto/pii/pii.h"
 #include "route/providers/dialects/api_error.h"
 #include "route/content/guardrails/placeholders.h"
+#include "route/content/memo/memo.h"
 #include "route/types/guardrails.h"
 
 /* One per thread. The parser is separate from the shard's view, which an attempt uses while its events pass. */
@@ -34,7 +35,7 @@ struct found_kind {
 	struct found_kind *next;
 	const char *name;
 	uint32_t count, last_number;
-	uint32_t count_before; /* `count` before a search that may have to restart */
+	uint32_t count_before, last_number_before; /* those two before a search that may have to restart */
 };
 
 struct guard { /* Set the first four members and zero the rest. */
@@ -42,6 +43,8 @@ struct guard { /* Set the first four members and zero the rest. */
 	struct guard_tools *tools;
 	const char *master_key, *workspace; /* the key that encrypts thoughts derives from these */
 	struct guard_policy policy;
+	struct memo_name memo;                     /* the workspace's; optional */
+	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
 	struct found_kind *kinds;
 	struct text edited; /* an editor's result, valid until the next edit */
@@ -60,6 +63,14 @@ static inline bool guard_refuses(const struct guard *guard)
 {
 	return guard->refusal.status != 0;
 }
+
+static inline bool guard_is_exhausted(const struct guard *guard)
+{
+	return guard->searched_bytes_max && guard->searched_bytes > guard->searched_bytes_max;
+}
+
+/* Counts the bytes as searched. If that exhausts the guard, it refuses the call and returns false. */
+bool guard_may_search(struct guard *guard, size_t bytes);
 
 /* When out of memory, these make the guard refuse the call. */
 void *guard_alloc(struct guard *guard, size_t bytes);                          /* zeroed */

@@ -2,6 +2,7 @@
 
 #include "proto/llm/chat/chat.h"
 #include "proto/pii/stream.h"
+#include "route/content/guardrails/findings.h"
 
 #include <ctype.h>
 
@@ -120,10 +121,13 @@ static struct slice write_release(struct edit *edit, const struct pii_release *r
 
 static struct slice edit_whole(struct edit *edit, struct slice text)
 {
+	struct pii_editor *editor = edit->editor;
 	struct pii_release release = {.bytes = text.data};
+	int err = editor->findings ? findings_find(editor->findings, text, &release.found)
+				   : pii_find(&edit->guard->tools->scanner, &editor->rules,
+					     (struct pii_text){.bytes = text}, &release.found);
 
-	if (pii_find(&edit->guard->tools->scanner, &edit->editor->rules, (struct pii_text){.bytes = text},
-		    &release.found) < 0)
+	if (err < 0)
 		guard_refuse(edit->guard, api_error_no_memory());
 	return release.found.count ? write_release(edit, &release, text.size) : text;
 }
@@ -286,11 +290,16 @@ static struct slice note_value(
 
 static struct slice survey_text(struct editor *editor, const struct piece *piece)
 {
-	if (editor->guard->policy.denies)
+	if (editor->guard->policy.denies && !findings_are_replayed(((struct pii_editor *)editor)->findings))
 		guard_check_denied(editor->guard, piece->bytes);
 	if (editor->guard->policy.searches_requests)
 		edit_text(editor, piece);
 	return piece->bytes;
+}
+
+static void visit_run(struct walk *walk, const struct walk_run *run)
+{
+	findings_visit_run(((struct pii_editor *)walk->editor)->findings, walk, run);
 }
 
 /* Visit the turns last: they grow, and placeholder numbers must stay stable so that providers' caches stay valid. */
@@ -367,9 +376,22 @@ static void block_provider_conversation(struct guard *guard, const struct json_p
 			SLICE_NONE, "");
 }
 
+/* The run of a sealed thought has to be walked in every request, to open the thought. */
+static bool mark_run_if(struct walk *walk, bool is_sealed)
+{
+	if (is_sealed)
+		findings_mark_run(((struct pii_editor *)walk->editor)->findings);
+	return is_sealed;
+}
+
+static bool pass_sealed_thought(struct walk *walk, const struct place *place)
+{
+	return mark_run_if(walk, thought_is_sealed(walk, place));
+}
+
 static bool open_thought(struct walk *walk, const struct place *place)
 {
-	return thought_open(&((struct request_survey *)walk->editor)->opener, walk, place);
+	return mark_run_if(walk, thought_open(&((struct request_survey *)walk->editor)->opener, walk, place));
 }
 
 static struct slice leave_text(struct editor *editor, const struct piece *piece)
@@ -394,13 +416,18 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 		.by_words = guard->placeholders.count > 0};
 	struct pii_editor *hider = &survey.pii;
 	bool opens = has_sealed_thoughts(request);
+	struct findings findings;
 
-	hider->editor.takes = opens ? thought_is_sealed : NULL;
-	if (guard->policy.searches_requests || guard->policy.denies)
-		survey_request(&survey.pii.editor, request);
+	hider->editor.takes = opens ? pass_sealed_thought : NULL;
+	hider->findings = &findings;
+	findings_begin(&findings, &hider->editor, &hider->rules, request);
+	if (guard->policy.searches_requests || guard->policy.denies) {
+		hider->editor.offer_run = visit_run;
+		survey_request(&hider->editor, request);
+	}
 	if (guard->placeholders.count || guard->policy.searches_answers)
 		guard->answer_is_json = asks_for_json(request);
-	if (!guard->placeholders.count && !opens)
+	if ((!guard->placeholders.count && !opens) || guard_refuses(guard))
 		return json_document(request);
 	if (guard_restores(guard))
 		block_provider_conversation(guard, request);
@@ -408,7 +435,8 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 	hider->editor.takes = opens ? open_thought : NULL;
 	hider->substitute = hide_value;
 	hider->counts = true;
-	hider->rules.is_known = survey.by_words ? is_known : NULL;
+	hider->rules.is_known = survey.by_words && guard->placeholders.count ? is_known : NULL;
+	findings_rewind(&findings);
 	return edit_document(&hider->editor, request);
 }
 

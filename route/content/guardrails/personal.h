@@ -10,6 +10,7 @@ struct pii_editor {
 	/* Returns the replacement for a value. NULL data: keep the value. */
 	struct slice (*substitute)(
 		struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits);
+	struct findings *findings; /* NULL: every text is searched */
 	bool of_answer, counts;
 	size_t held_bytes; /* held back in all streamed texts together */
 	struct text scratch;

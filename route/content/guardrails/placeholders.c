@@ -60,6 +60,19 @@ const struct placeholder *placeholder_add(struct placeholders *map, struct slice
 	return entry;
 }
 
+void placeholders_truncate(struct placeholders *map, size_t count)
+{
+	for (; map->count > count; map->count--, map->latest = map->latest->earlier) {
+		for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++) {
+			struct placeholder **link = bucket_of(map, side, map->latest->text[side]);
+
+			while (*link != map->latest)
+				link = &(*link)->in_bucket[side];
+			*link = map->latest->in_bucket[side];
+		}
+	}
+}
+
 static size_t row_bytes(const struct placeholder *entry)
 {
 	return 2 * SIZE_BYTES + entry->text[PLACEHOLDER_NAME].size + entry->text[PLACEHOLDER_VALUE].size;

@@ -24,6 +24,9 @@ const struct placeholder *placeholder_find(
 /* Copies the name and the value. NULL: out of memory. */
 const struct placeholder *placeholder_add(struct placeholders *map, struct slice name, struct slice value);
 
+/* Removes all but the oldest `count`. */
+void placeholders_truncate(struct placeholders *map, size_t count);
+
 /* Encodes a session's row: the newest 64 KiB of names and values, each after its size. NULL data: out of memory. */
 struct slice placeholders_write(const struct placeholders *map);
 int placeholders_read(struct placeholders *map, struct slice row); /* 0; -EBADMSG; -ENOMEM */

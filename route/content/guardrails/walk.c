@@ -345,6 +345,23 @@ static bool is_passed_over(const struct walk *walk, const struct place *place)
 	       is_word(json_key(walk->json, place->value));
 }
 
+/* A document that is an array holds the turns of a conversation. */
+static const struct place root = {.key = SLICE_INIT(ROOT)}, turns = {.key = SLICE_INIT("input")};
+
+static void offer_runs(struct walk *walk, const struct place *member, enum json_type type, unsigned traits)
+{
+	struct walk_run run = {.member = member, .are_elements = type == JSON_ARRAY, .traits = traits};
+
+	if ((traits & MEMBER_SKIPPED) || (type == JSON_STRING && (traits & MEMBER_NO_TEXT)))
+		return;
+	for (json_ref value = run.are_elements ? json_first(walk->json, member->value) : member->value;
+		value != JSON_NONE && !guard_refuses(walk->editor->guard);
+		value = run.are_elements ? run.values.end : JSON_NONE) {
+		run.values = run.are_elements ? memo_run_from(walk->json, value) : memo_run_of(walk->json, value);
+		walk->editor->offer_run(walk, &run);
+	}
+}
+
 /* An element has the traits of its array. */
 static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 {
@@ -360,8 +377,18 @@ static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 	}
 	if (walk->editor->of_request && (type < JSON_STRING || (traits & MEMBER_UNKNOWN)) && !(traits & MEMBER_SKIPPED))
 		visit_name_and_number(walk, place, type, traits);
-	if (type >= JSON_STRING)
+	if (type >= JSON_STRING && place->up == &root && walk->editor->offer_run)
+		offer_runs(walk, place, type, traits);
+	else if (type >= JSON_STRING)
 		visit(walk, place, type, traits);
+}
+
+/* Visits the members or elements of `place` from `value` up to `end`. */
+static void visit_within(
+	struct walk *walk, const struct place *place, bool are_elements, json_ref value, json_ref end, unsigned traits)
+{
+	for (; value != end && !guard_refuses(walk->editor->guard); value = json_next(walk->json, value))
+		visit_inner(walk, &(struct place){place, value, place->key, are_elements}, traits);
 }
 
 /* The parser bounds the depth. */
@@ -387,13 +414,16 @@ static void visit(struct walk *walk, const struct place *place, enum json_type t
 	}
 	if (type == JSON_OBJECT && editor->tool_called)
 		tell_tool(walk, place);
-	for (json_ref value = json_first(json, place->value); value != JSON_NONE && !guard_refuses(editor->guard);
-		value = json_next(json, value))
-		visit_inner(walk, &(struct place){place, value, place->key, type == JSON_ARRAY}, traits);
+	visit_within(walk, place, type == JSON_ARRAY, json_first(json, place->value), JSON_NONE, traits);
 }
 
-/* A document that is an array holds the turns of a conversation. */
-static const struct place root = {.key = SLICE_INIT(ROOT)}, turns = {.key = SLICE_INIT("input")};
+void walk_visit_run(struct walk *walk, const struct walk_run *run)
+{
+	if (run->are_elements)
+		visit_within(walk, run->member, true, run->values.first, run->values.end, run->traits);
+	else
+		visit(walk, run->member, json_type(walk->json, run->member->value), run->traits);
+}
 
 void walk_member(struct walk *walk, json_ref member)
 {

@@ -24,6 +24,7 @@ struct piece {
 
 struct place;
 struct walk;
+struct walk_run;
 
 struct editor {
 	struct guard *guard;
@@ -32,6 +33,8 @@ struct editor {
 	void (*tool_called)(struct editor *editor, struct slice name); /* may be NULL */
 	/* Called for members that may belong to a thought. Returns true if it handled the member. May be NULL. */
 	bool (*takes)(struct walk *walk, const struct place *place);
+	/* Gets the values of the root's members in runs, and calls walk_visit_run() for those it wants. May be NULL. */
+	void (*offer_run)(struct walk *walk, const struct walk_run *run);
 	bool of_request; /* Member names count only in their protocol positions, and other objects are JSON texts. */
 	bool skips_echo; /* Skip what a response echoes of its request. */
 	bool drops_logprobs; /* Drop logprobs, which spell out the text again. */
@@ -53,6 +56,15 @@ struct walk {
 	bool (*locate)(struct walk *walk, const struct place *place, struct piece *piece);
 };
 
+/* A member of the root, or some elements of it. Its walk depends only on its bytes, its name and the root's `type`. */
+struct walk_run {
+	struct memo_run values;
+	const struct place *member;
+	bool are_elements;
+	unsigned traits;
+};
+
+void walk_visit_run(struct walk *walk, const struct walk_run *run);
 void walk_member(struct walk *walk, json_ref member); /* a member of the root; the editor must change nothing */
 struct slice walk_all(struct walk *walk); /* returns the document itself, or a padded, edited copy in `out` */
 

@@ -16,6 +16,7 @@ struct call_cache {
 	struct cache_access access;
 	const struct model_settings *asked; /* NULL: `auto` */
 	struct cache_key key, context;
+	struct memo_name memo;
 	struct slice question;   /* a copy; only its prefix unless the policy is semantic. NULL data: there is none */
 	struct slice name_space; /* JSON, in the client's body: a part of the key. NULL data: none */
 	bool reads, writes, wants_json;
@@ -77,6 +78,7 @@ enum call_step cache_serve(struct model_call *call, enum cache_status status); /
 void cache_wake(void *user); /* the current step of the call whose scope has this `user` */
 struct cache_access cache_access_of(struct request *request);
 uint64_t cache_workspace_created_ns(const struct request *request);
+struct memo_name call_memo(const struct model_call *call); /* for the guardrails too; call it on the shard */
 
 /* cache_share.c */
 struct cache_entry cache_entry_of(const struct model_call *call); /* from the latest attempt, without the body */

@@ -28,6 +28,17 @@ uint64_t cache_workspace_created_ns(const struct request *request)
 	return tenant->meta.created_ns;
 }
 
+/* A workspace that keeps no conversations keeps nothing of them here either. */
+struct memo_name call_memo(const struct model_call *call)
+{
+	const struct request *request = call->request;
+
+	if (payload_document(&call->payload).size < MEMO_RUN_BYTES || !kept_allows_conversations(request->workspace))
+		return (struct memo_name){0};
+	return memo_name_of(call->shard->memo, slice_of_string(request->key->workspace),
+		request->workspace ? cache_workspace_created_ns(request) : 0, request_now_ns(request));
+}
+
 /* ---- the key ---- */
 
 static void read_policy(const struct model_call *call, struct cache_policy *policy)
@@ -77,7 +88,8 @@ static bool read_request(struct model_call *call, struct call_cache *cache)
 	struct text model = text_over(memory, sizeof(memory));
 	struct request *request = call->request;
 	struct cache_caller caller = {.workspace = slice_of_string(request->key->workspace),
-		.workspace_created_ns = cache_workspace_created_ns(request)};
+		.workspace_created_ns = cache_workspace_created_ns(request),
+		.memo = cache->writes ? cache->memo : (struct memo_name){0}};
 	struct cache_request read;
 
 	if (cache->asked)
@@ -189,6 +201,7 @@ static __attribute__((noinline)) enum call_step open_cache(struct model_call *ca
 		return CALL_PLAN;
 	*cache = (struct call_cache){.policy = policy,
 		.access = cache_access_of(request),
+		.memo = call_memo(call),
 		.reads = policy.max_age_s > 0,
 		.writes = policy.share_bytes && may_be_stored(call)};
 	/* Halved for the vault's overhead: a copy must not outlive an entry that a small quota evicted. */

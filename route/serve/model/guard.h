@@ -28,6 +28,7 @@ struct call_guard {
 	unsigned next_level, next_hook;
 	struct hook_turn *hook; /* the hook in progress */
 	void (*work)(struct model_call *call);
+	size_t work_bytes;
 	struct patterns_wait *patterns_wait; /* NULL: the call does not wait for patterns to be compiled */
 };
 
@@ -51,9 +52,12 @@ static inline bool guard_counts_refusal(const struct model_call *call)
 /* guard_work.c: as call_offload(), with the thread's tools. The guard's refusal ends the call. */
 enum call_step guard_run(
 	struct model_call *call, size_t bytes, void (*work)(struct model_call *call), call_step_function *then);
+/* The same for work that searches few of its bytes, or none. */
+enum call_step guard_run_cheap(
+	struct model_call *call, size_t bytes, void (*work)(struct model_call *call), call_step_function *then);
 enum call_step guard_result(struct model_call *call); /* CALL_NEXT, or the step that handles the refusal */
 
-/* Use inside guard_run(). A search that would block the shard gives up, and leaves no `content` and no counts. */
+/* Use inside guard_run(). A search that would block the shard gives up, and leaves no `content` and no trace. */
 void guard_try_search(struct model_call *call, void (*search)(struct model_call *call));
 
 /* guard_hooks.c: asks the current step's hooks in turn about `content`. Then `then` decides. */

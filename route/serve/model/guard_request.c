@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/form.h"
+#include "route/serve/model/cache.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/shadow.h"
 #include "route/content/kept/conversation.h"
@@ -107,6 +108,16 @@ static void detach_kept_turn(struct model_call *call)
 		conversation->input = copy_or_refuse(&call->guard->guard, conversation->input);
 }
 
+static void check_language(struct model_call *call, struct slice sent)
+{
+	struct guard *guard = &call->guard->guard;
+
+	if (sent.data == call->payload.body.data && payload_view(&call->payload) == 0)
+		guard_check_language(guard, call->payload.json);
+	else if (guard_parse(guard, guard->tools->json, sent))
+		guard_check_language(guard, guard->tools->json);
+}
+
 /* Size and language are checked on what the client sent, without templates and earlier turns. */
 static void check_request(struct model_call *call)
 {
@@ -115,8 +126,8 @@ static void check_request(struct model_call *call)
 	struct slice sent = call->request->http->body;
 
 	guard_check_size(guard, sent.size);
-	if (guard->policy.limits_languages && !payload->form && guard_parse(guard, guard->tools->json, sent))
-		guard_check_language(guard, guard->tools->json);
+	if (guard->policy.limits_languages && !payload->form)
+		check_language(call, sent);
 	if (payload->form)
 		guard_parse(guard, payload->json, write_form_texts(guard, payload->form));
 	else if (payload_view(payload) < 0)
@@ -161,7 +172,7 @@ static enum call_step take_content(struct call *base)
 
 	if (content.data == call->payload.body.data && !call->guard->guard.policy.hook_moments)
 		return let_pass(base);
-	return guard_run(call, content.size, replace_payload, let_pass);
+	return guard_run_cheap(call, content.size, replace_payload, let_pass);
 }
 
 static enum call_step ask_hooks(struct call *base)
@@ -169,7 +180,6 @@ static enum call_step ask_hooks(struct call *base)
 	return guard_ask_hooks(model_call_of(base), take_content);
 }
 
-/* Placeholders are kept if the search gives up, since the next try finds the same ones first. */
 static void try_check_request(struct model_call *call)
 {
 	guard_try_search(call, check_request);
@@ -182,12 +192,16 @@ static enum call_step finish_check(struct call *base)
 	return call->guard->content.data ? ask_hooks(base) : guard_run(call, OFFLOAD_BYTES, check_request, ask_hooks);
 }
 
+/* With a memo most bytes need no search, so the shard tries larger requests itself. */
 static enum call_step check(struct model_call *call)
 {
+	struct guard *guard = &call->guard->guard;
 	size_t sent_bytes = call->payload.form ? 0 : call->request->http->body.size;
 	size_t bytes = payload_document(&call->payload).size;
 
-	return guard_run(call, bytes > sent_bytes ? bytes : sent_bytes, try_check_request, finish_check);
+	bytes = bytes > sent_bytes ? bytes : sent_bytes;
+	guard->memo = call_memo(call);
+	return (guard->memo.memo ? guard_run_cheap : guard_run)(call, bytes, try_check_request, finish_check);
 }
 
 /* ---- a session's placeholders, which outlive the messages that it drops ---- */

@@ -3,6 +3,8 @@
 
 enum { COST_FACTOR = 8 };                /* text that is full of numbers costs far more to search than to parse */
 enum { SHARD_DECIDED_BYTES_MAX = 4096 }; /* the worst text costs 500 ns per byte */
+enum { SHARD_SEARCHED_BYTES_MAX = OFFLOAD_BYTES / COST_FACTOR };
+enum { KEPT_TOOLS_BYTES_MAX = 1 << 20 }; /* the offload thread's tools are closed after larger work, which grows them */
 
 enum call_step guard_result(struct model_call *call)
 {
@@ -14,46 +16,79 @@ enum call_step guard_result(struct model_call *call)
 					     : call_fail(&call->base, guard->refusal);
 }
 
+static void work_offloaded(struct model_call *call)
+{
+	struct guard *guard = &call->guard->guard;
+	struct guard_tools *of_shard = guard->tools, **tools = &call->shard->offload_guard_tools;
+
+	if (!*tools)
+		*tools = guard_tools_open(call->payload.json);
+	if (!*tools) {
+		guard_refuse(guard, api_error_no_memory());
+		return;
+	}
+	guard->tools = *tools;
+	call->guard->work(call);
+	guard->tools = of_shard;
+	if (call->guard->work_bytes > KEPT_TOOLS_BYTES_MAX) {
+		guard_tools_close(*tools);
+		*tools = NULL;
+	}
+}
+
 static enum call_step work_with_tools(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	struct guard *guard = &call->guard->guard;
-	struct guard_tools *of_shard = guard->tools;
 
-	if (call->request->offloaded)
-		guard->tools = guard_tools_open(call->payload.json);
-	if (!guard->tools)
-		guard_refuse(guard, api_error_no_memory());
-	if (!guard_refuses(guard))
-		call->guard->work(call);
-	if (guard->tools != of_shard)
-		guard_tools_close(guard->tools);
-	guard->tools = of_shard;
+	if (!guard_refuses(&call->guard->guard))
+		(call->request->offloaded ? work_offloaded : call->guard->work)(call);
 	return guard_result(call);
+}
+
+static void undo_search(struct model_call *call, size_t placeholder_count)
+{
+	struct guard *guard = &call->guard->guard;
+
+	call->guard->content = SLICE_NONE;
+	guard->refusal = (struct api_error){0};
+	placeholders_truncate(&guard->placeholders, placeholder_count);
+	for (struct found_kind *kind = guard->kinds; kind; kind = kind->next) {
+		kind->count = kind->count_before;
+		kind->last_number = kind->last_number_before;
+	}
 }
 
 void guard_try_search(struct model_call *call, void (*search)(struct model_call *call))
 {
 	struct guard *guard = &call->guard->guard;
 	struct pii_scanner *scanner = &guard->tools->scanner;
+	const size_t placeholder_count = guard->placeholders.count;
 
-	for (struct found_kind *kind = guard->kinds; kind; kind = kind->next)
+	for (struct found_kind *kind = guard->kinds; kind; kind = kind->next) {
 		kind->count_before = kind->count;
-	scanner->decided_bytes = 0;
+		kind->last_number_before = kind->last_number;
+	}
+	guard->searched_bytes = scanner->decided_bytes = 0;
+	guard->searched_bytes_max = call->request->offloaded ? 0 : SHARD_SEARCHED_BYTES_MAX;
 	scanner->decided_bytes_max = call->request->offloaded ? 0 : SHARD_DECIDED_BYTES_MAX;
 	search(call);
-	if (pii_scanner_is_exhausted(scanner)) {
-		call->guard->content = SLICE_NONE;
-		guard->refusal = (struct api_error){0};
-		for (struct found_kind *kind = guard->kinds; kind; kind = kind->next)
-			kind->count = kind->count_before;
-	}
-	scanner->decided_bytes_max = 0;
+	if (pii_scanner_is_exhausted(scanner) || guard_is_exhausted(guard))
+		undo_search(call, placeholder_count);
+	guard->searched_bytes_max = scanner->decided_bytes_max = 0;
+}
+
+enum call_step guard_run_cheap(
+	struct model_call *call, size_t bytes, void (*work)(struct model_call *call), call_step_function *then)
+{
+	call->guard->work = work;
+	call->guard->work_bytes = bytes;
+	return call_offload(&call->base, bytes, work_with_tools, then);
 }
 
 enum call_step guard_run(
 	struct model_call *call, size_t bytes, void (*work)(struct model_call *call), call_step_function *then)
 {
 	call->guard->work = work;
+	call->guard->work_bytes = bytes;
 	return call_offload(&call->base, bytes * COST_FACTOR, work_with_tools, then);
 }

@@ -16,7 +16,8 @@ int model_shard_init(struct model_shard *shard, struct call_shard *calls)
 	list_init(&shard->usage_waits);
 	shard->terms = analysis_terms_make();
 	shard->cache = cache_shard_open();
-	return shard->cache && shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
+	shard->memo = memo_open();
+	return shard->cache && shard->memo && shard->terms ? attempt_shard_init(&shard->attempts) : -ENOMEM;
 }
 
 void model_shard_fini(struct model_shard *shard)
@@ -24,6 +25,8 @@ void model_shard_fini(struct model_shard *shard)
 	attempt_shard_fini(&shard->attempts);
 	cache_shard_close(shard->cache);
 	guard_tools_close(shard->guard_tools);
+	guard_tools_close(shard->offload_guard_tools);
+	memo_close(shard->memo);
 	analysis_terms_free(shard->terms);
 	spares_fini(&shard->spare_calls);
 }

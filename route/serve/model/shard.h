@@ -21,6 +21,8 @@ struct model_shard {
 	const struct call_kind *kind; /* model_call_kind, unless a test traces the steps */
 	struct analysis_terms *terms;
 	struct guard_tools *guard_tools;
+	struct guard_tools *offload_guard_tools; /* only the offload thread uses these */
+	struct memo *memo;                       /* the offload thread uses it too */
 	struct cache_shard *cache;
 	struct spares spare_calls;
 	unsigned shadow_count; /* shadows in flight */

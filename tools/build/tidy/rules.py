@@ -24,7 +24,7 @@ ORDERS = {
     "route/metering": "money escrow limits quota",
     "route/routing": "health facts deployments auto",
     "route/control": "tenancy endpoints snapshot",
-    "route/content": "semantic guardrails kept cache",
+    "route/content": "semantic memo guardrails kept cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
     "route/serve": "request residency call attempt model local",
     "route/admin": "what_if recommendations api fanout openapi",

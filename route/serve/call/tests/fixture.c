@@ -31,19 +31,19 @@ static const char settings_yaml[] =
 	"- { id: claude, provider: anthropic, upstream_model: claude-3-5-haiku-20241022, " PRICE " }\n"
 	"- { id: voice, provider: a, upstream_model: tts-1 }\n"
 	"- { id: titan, provider: aws, upstream_model: 'amazon.titan-embed-text-v2:0' }\n"
-	"keys:\n"
+	"projects:\n"
+	"- id: p\n"
+	"  endpoints:\n"
+	"  - { slug: talk, model: solo, system_prompt: Be brief, sessions: { enabled: true } }\n"
+	"  - { slug: typed, model: solo, input_schema: { type: object }, output_schema: { type: object } }\n"
+	"keys:\n" /* last, so that a test can add more */
 	"- { name: free, secret: free }\n"
 	"- { name: once, secret: once, limits: { rpm: 1, concurrency: 1 } }\n"
 	"- { name: rich, secret: rich, limits: { concurrency: 1 },\n"
 	"    budget: { daily_usd: 100, reserve_output_tokens: 300 } }\n"
 	"- { name: poor, secret: poor, budget: { daily_usd: 0.001, reserve_output_tokens: 300 } }\n"
 	"- { name: capped, secret: capped, budget: { per_request_usd: 0.003, reserve_output_tokens: 300 } }\n"
-	"- { name: tiny, secret: tiny, budget: { per_request_usd: 0.0005 } }\n"
-	"projects:\n"
-	"- id: p\n"
-	"  endpoints:\n"
-	"  - { slug: talk, model: solo, system_prompt: Be brief, sessions: { enabled: true } }\n"
-	"  - { slug: typed, model: solo, input_schema: { type: object }, output_schema: { type: object } }\n";
+	"- { name: tiny, secret: tiny, budget: { per_request_usd: 0.0005 } }\n";
 
 struct call_shard calls;
 

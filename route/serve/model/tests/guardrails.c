@@ -132,7 +132,7 @@ SPEC(a_shadow_is_compared_with_the_masked_answer)
 	assert_int_equal(models.metrics.shadows_agreed, 1);
 }
 
-/* The shard gives up in the second walk at the second size, and in the first walk at the third. */
+/* The second size would be too much for the shard if it were searched twice. */
 SPEC(a_request_that_is_slow_to_search_leaves_the_shard)
 {
 	for (int digits = 1000; digits <= 5000; digits += 2000) {
@@ -141,7 +141,7 @@ SPEC(a_request_that_is_slow_to_search_leaves_the_shard)
 		snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"a\":\"a@example.org\",\"b\":\"%0*d b@example.org\""),
 			digits, 0);
 		chat("free", body);
-		assert_int_equal(client.request->offloaded, digits > 1000);
+		assert_int_equal(client.request->offloaded, digits > 3000);
 		while (client.request->offloaded)
 			owner_replies();
 		assert_contains(upstreams[0].request, "\"<EMAIL_1>\"");

@@ -45,6 +45,7 @@ int bodies_tests(void);
 int cache_tests(void);
 int ending_tests(void);
 int guardrails_tests(void);
+int memo_tests(void);
 int memory_tests(void);
 int semantic_tests(void);
 int users_tests(void);

@@ -1,0 +1,268 @@
+/*
+ * The notes of a run are empty if it has no findings. Otherwise they are a zero byte, and then for each text with
+ * matches its number within the run, its count of matches, and the matches.
+ */
+#include "route/content/guardrails/findings.h"
+
+#include "proto/llm/chat/chat.h"
+
+#include <assert.h>
+
+enum { BY_WORDS = 0x80 }; /* beside a match's kind */
+
+/* Replaying a run costs about as much as searching an eighth of its bytes, and four bytes for each of its notes. */
+enum { REPLAYED_BYTES_PER_BYTE = 8, BYTES_PER_NOTE_BYTE = 4 };
+
+struct surveyed_run {
+	struct surveyed_run *next;
+	json_ref first;
+	struct slice notes; /* NULL data: there were too many, so the run is searched again */
+};
+
+/* ---- what findings depend on ---- */
+
+static void name_patterns(struct packer *p, const struct patterns *patterns)
+{
+	pack_u8(p, patterns != NULL);
+	pack_u64(p, patterns ? patterns->serial : 0);
+}
+
+/* The name has the policy's contents, so a reload that changes them cannot find the earlier findings. */
+static void name_policy(struct findings *findings, bool takes_thoughts)
+{
+	const struct guard_policy *policy = &findings->guard->policy;
+	const struct pii_rules *rules = findings->rules;
+	char memory[32 + 3 * PII_CUSTOM_SETS_MAX * (1 + sizeof(uint64_t))];
+	struct packer p = PACKER(memory);
+
+	pack_slice(&p, SLICE("findings"));
+	pack_u8(&p, policy->searches_requests);
+	pack_u8(&p, takes_thoughts);
+	pack_u32(&p, rules->kinds);
+	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
+		name_patterns(&p, i < rules->custom_count ? rules->custom[i] : NULL);
+		name_patterns(&p, i < policy->level_count ? policy->levels[i]->deny_patterns.compiled : NULL);
+		pack_u32(&p, i < rules->allowed_count ? rules->allowed[i]->count : 0);
+	}
+	assert(!p.full);
+	memo_name_add(&findings->policy, packed(&p));
+	for (unsigned list = 0; list < rules->allowed_count; list++)
+		for (unsigned i = 0; i < rules->allowed[list]->count; i++)
+			memo_name_add(&findings->policy, slice_of_string(rules->allowed[list]->list[i]));
+}
+
+/* A search for known values depends on the placeholders too. They are only ever added. */
+static void name_placeholders(struct findings *findings)
+{
+	const struct placeholders *map = &findings->guard->placeholders;
+
+	for (const struct placeholder *entry = map->latest; findings->named_placeholders < map->count;
+		findings->named_placeholders++, entry = entry->earlier) {
+		memo_name_add(&findings->policy, entry->text[PLACEHOLDER_NAME]);
+		memo_name_add(&findings->policy, entry->text[PLACEHOLDER_VALUE]);
+		findings->member_value = JSON_NONE;
+	}
+}
+
+static struct memo_name name_run(struct findings *findings, const struct walk_run *run)
+{
+	struct memo_name name = {0};
+
+	if (!findings->policy.memo || run->values.bytes.size < MEMO_RUN_BYTES)
+		return name;
+	if (findings->rules->is_known)
+		name_placeholders(findings);
+	if (findings->member_value != run->member->value) {
+		findings->member_value = run->member->value;
+		findings->member = findings->policy;
+		memo_name_add(&findings->member, run->member->key);
+		memo_name_add(&findings->member, run->are_elements ? SLICE("elements") : SLICE("value"));
+	}
+	name = findings->member;
+	memo_name_add(&name, run->values.bytes);
+	return name;
+}
+
+/* The walk reads the root's `type` as it does that of any object. */
+void findings_begin(struct findings *findings, const struct editor *editor, const struct pii_rules *rules,
+	const struct json_parser *request)
+{
+	memset(findings, 0, offsetof(struct findings, bytes));
+	findings->guard = editor->guard;
+	findings->rules = rules;
+	findings->surveys = true;
+	findings->next = &findings->surveyed;
+	findings->member_value = JSON_NONE;
+	findings->policy = editor->guard->memo;
+	if (!findings->policy.memo)
+		return;
+	name_policy(findings, editor->takes != NULL);
+	memo_name_add(&findings->policy, chat_member_text(request, 0, SLICE("type")));
+}
+
+void findings_rewind(struct findings *findings)
+{
+	findings->surveys = false;
+	findings->follows_survey = !findings->rules->is_known;
+	findings->next = &findings->surveyed;
+	findings->guard->searched_bytes = 0;
+	assert(findings->follows_survey || findings->guard->placeholders.count); /* so the names of both walks differ */
+}
+
+/* ---- the matches of a text ---- */
+
+static void note_matches(struct findings *findings, uint32_t text, const struct pii_found *found)
+{
+	struct packer *p = &findings->notes;
+	uint32_t at = 0;
+
+	findings->has_findings = true;
+	pack_varint(p, text);
+	pack_varint(p, found->count);
+	for (const struct pii_match *match = found->matches; match < found->matches + found->count && !p->full;
+		at = match++->end) {
+		assert(!match->continues);
+		pack_varint(p, match->begin - at);
+		pack_varint(p, match->end - match->begin);
+		pack_u8(p, (uint8_t)(match->kind | (match->by_words ? BY_WORDS : 0)));
+		if (match->kind == PII_KIND_CUSTOM)
+			pack_bytes(p, (const uint8_t[]){match->set, match->pattern}, 2);
+	}
+}
+
+static struct pii_match read_match(struct unpacker *u, uint32_t at)
+{
+	struct pii_match match = {.begin = at + (uint32_t)unpack_varint(u)};
+	uint8_t kind;
+
+	match.end = match.begin + (uint32_t)unpack_varint(u);
+	kind = unpack_u8(u);
+	match.kind = kind & (uint8_t)~BY_WORDS;
+	match.by_words = kind & BY_WORDS;
+	if (match.kind == PII_KIND_CUSTOM) {
+		match.set = unpack_u8(u);
+		match.pattern = unpack_u8(u);
+	}
+	return match;
+}
+
+static struct pii_found replay_matches(struct findings *findings, uint32_t text, size_t text_bytes)
+{
+	struct pii_found found = {.matches = findings->matches, .decided = text_bytes};
+	struct unpacker u = findings->replay;
+	uint32_t at = 0;
+
+	if (!unpack_has_more(&u) || unpack_varint(&u) != text)
+		return found;
+	found.count = unpack_varint(&u);
+	for (size_t i = 0; i < found.count; at = findings->matches[i++].end)
+		findings->matches[i] = read_match(&u, at);
+	assert(!u.bad && at <= text_bytes);
+	findings->replay = u;
+	return found;
+}
+
+int findings_find(struct findings *findings, struct slice text, struct pii_found *found)
+{
+	const uint32_t number = findings->text_count++;
+	int err;
+
+	if (findings->source == FINDINGS_REPLAYED) {
+		*found = replay_matches(findings, number, text.size);
+		return 0;
+	}
+	err = pii_find(&findings->guard->tools->scanner, findings->rules, (struct pii_text){.bytes = text}, found);
+	if (!err && found->count && findings->source == FINDINGS_NOTED)
+		note_matches(findings, number, found);
+	return err;
+}
+
+/* ---- runs ---- */
+
+static void walk_from(struct findings *findings, enum findings_source source, size_t cost_bytes, struct walk *walk,
+	const struct walk_run *run)
+{
+	if (!guard_may_search(findings->guard, cost_bytes))
+		return;
+	findings->source = source;
+	findings->text_count = 0;
+	walk_visit_run(walk, run);
+	findings->source = FINDINGS_SEARCHED;
+}
+
+static void replay_run(struct findings *findings, struct slice notes, struct walk *walk, const struct walk_run *run)
+{
+	if (!notes.size)
+		return;
+	findings->replay = unpacker_over(slice_after(notes, 1));
+	walk_from(findings, FINDINGS_REPLAYED,
+		run->values.bytes.size / REPLAYED_BYTES_PER_BYTE + notes.size * BYTES_PER_NOTE_BYTE, walk, run);
+}
+
+/* Returns the run's notes. NULL data: there are too many, or the guard has refused the call. */
+static struct slice search_run(struct findings *findings, struct walk *walk, const struct walk_run *run)
+{
+	findings->notes = PACKER(findings->bytes);
+	findings->has_findings = false;
+	pack_u8(&findings->notes, 0);
+	walk_from(findings, FINDINGS_NOTED, run->values.bytes.size, walk, run);
+	if (findings->notes.full || guard_refuses(findings->guard))
+		return SLICE_NONE;
+	return findings->has_findings ? packed(&findings->notes) : SLICE("");
+}
+
+/* The survey goes back in the document once, for the turns. */
+static void list_run(struct findings *findings, json_ref first, struct slice notes)
+{
+	struct surveyed_run *listed = guard_alloc(findings->guard, sizeof(*listed));
+
+	if (!listed)
+		return;
+	if (first < findings->latest)
+		findings->next = &findings->surveyed;
+	while (*findings->next && (*findings->next)->first < first)
+		findings->next = &(*findings->next)->next;
+	*listed = (struct surveyed_run){
+		*findings->next, first, notes.data ? arena_copy(findings->guard->arena, notes) : SLICE_NONE};
+	*findings->next = listed;
+	findings->latest = first;
+}
+
+static void follow_survey(struct findings *findings, struct walk *walk, const struct walk_run *run)
+{
+	struct surveyed_run *listed = *findings->next;
+
+	if (!listed || listed->first != run->values.first)
+		return;
+	findings->next = &listed->next;
+	if (listed->notes.data)
+		replay_run(findings, listed->notes, walk, run);
+	else
+		walk_from(findings, FINDINGS_SEARCHED, run->values.bytes.size, walk, run);
+}
+
+/* A value that becomes known within a run changes the search of its rest, so such a run is not remembered. */
+static void recall_or_search(struct findings *findings, struct walk *walk, const struct walk_run *run)
+{
+	const struct memo_name name = name_run(findings, run);
+	struct slice notes = memo_get(&name, findings->bytes);
+
+	if (notes.data) {
+		replay_run(findings, notes, walk, run);
+	} else {
+		notes = search_run(findings, walk, run);
+		if (notes.data &&
+			(findings->surveys || findings->named_placeholders == findings->guard->placeholders.count))
+			memo_put(&name, notes);
+	}
+	if (findings->surveys && (notes.size || !notes.data))
+		list_run(findings, run->values.first, notes);
+}
+
+void findings_visit_run(struct findings *findings, struct walk *walk, const struct walk_run *run)
+{
+	if (findings->follows_survey)
+		follow_survey(findings, walk, run);
+	else
+		recall_or_search(findings, walk, run);
+}

@@ -1,0 +1,2 @@
+obj-y += memo.o
+test-y += memo_test

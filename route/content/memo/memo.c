@@ -1,0 +1,241 @@
+/* A table of buckets with eight entries each. A long value continues in entries of the following buckets. */
+#include "route/content/memo/memo.h"
+
+#include "core/clock.h"
+#include "core/rand.h"
+
+#include <assert.h>
+#include <sys/mman.h>
+
+#include <wolfssl/options.h>
+
+#include <wolfssl/wolfcrypt/hash.h>
+#include <wolfssl/wolfcrypt/poly1305.h>
+
+enum { BUCKETS = 4096, WAYS = 8, PART_BYTES = 111, SECRET_BYTES = 16, POLY1305_KEY_BYTES = 32 };
+
+struct entry {
+	uint64_t hash[2];
+	uint32_t owner;
+	uint32_t expires_s; /* 0: never used */
+};
+
+/* A part that is not full ends its value. */
+struct part {
+	uint8_t size;
+	char bytes[PART_BYTES];
+};
+
+struct bucket {
+	atomic_bool busy;
+	struct entry entries[WAYS];
+	struct part parts[WAYS];
+};
+
+struct memo {
+	byte key[POLY1305_KEY_BYTES], secret[SECRET_BYTES];
+	metric lookups[MEMO_RESULTS]; /* two threads add to these */
+	struct bucket buckets[BUCKETS];
+};
+
+/* calloc() would clear the table, and so touch it. */
+struct memo *memo_open(void)
+{
+	struct memo *memo = mmap(NULL, sizeof(*memo), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	if (memo == MAP_FAILED)
+		return NULL;
+	rand_system(memo->key, sizeof(memo->key));
+	rand_system(memo->secret, sizeof(memo->secret));
+	return memo;
+}
+
+void memo_close(struct memo *memo)
+{
+	if (memo)
+		munmap(memo, sizeof(*memo));
+}
+
+/* ---- names ---- */
+
+static bool extend_hash(struct memo_name *name, struct slice bytes)
+{
+	struct {
+		byte secret[SECRET_BYTES], hash[sizeof(name->hash)], tag[POLY1305_DIGEST_SIZE];
+	} block;
+	byte digest[WC_SHA256_DIGEST_SIZE];
+	Poly1305 poly;
+
+	assert(bytes.size <= UINT32_MAX);
+	memcpy(block.secret, name->memo->secret, sizeof(block.secret));
+	memcpy(block.hash, name->hash, sizeof(block.hash));
+	if (wc_Poly1305SetKey(&poly, name->memo->key, sizeof(name->memo->key)) != 0 ||
+		wc_Poly1305Update(&poly, (const byte *)bytes.data, (word32)bytes.size) != 0 ||
+		wc_Poly1305Final(&poly, block.tag) != 0 ||
+		wc_Sha256Hash((const byte *)&block, sizeof(block), digest) != 0)
+		return false;
+	memcpy(name->hash, digest, sizeof(name->hash));
+	return true;
+}
+
+void memo_name_add(struct memo_name *name, struct slice bytes)
+{
+	if (name->memo && !extend_hash(name, bytes))
+		name->memo = NULL;
+}
+
+struct memo_name memo_name_of(struct memo *memo, struct slice workspace, uint64_t created_ns, uint64_t now_ns)
+{
+	struct memo_name name = {.memo = memo, .hash = {created_ns}, .now_s = (uint32_t)(now_ns / NS_PER_S)};
+
+	memo_name_add(&name, workspace);
+	name.owner = (uint32_t)name.hash[0];
+	return name;
+}
+
+struct memo_run memo_run_from(const struct json_parser *json, json_ref first)
+{
+	struct memo_run run = memo_run_of(json, first);
+
+	for (; run.end != JSON_NONE && run.bytes.size < MEMO_RUN_BYTES; run.end = json_next(json, run.end)) {
+		struct slice last = json_raw(json, run.end);
+
+		run.bytes.size = (size_t)(last.data + last.size - run.bytes.data);
+	}
+	return run;
+}
+
+/* ---- buckets ---- */
+
+static struct entry entry_of(const struct memo_name *name, unsigned part)
+{
+	return (struct entry){{name->hash[0] + part, name->hash[1]}, name->owner, name->now_s + MEMO_IDLE_S};
+}
+
+/* NULL: the other thread is using it. */
+static struct bucket *enter(struct memo *memo, const struct entry *entry)
+{
+	struct bucket *bucket = &memo->buckets[entry->hash[0] % BUCKETS];
+
+	return atomic_exchange_explicit(&bucket->busy, true, memory_order_acquire) ? NULL : bucket;
+}
+
+static void leave(struct bucket *bucket)
+{
+	atomic_store_explicit(&bucket->busy, false, memory_order_release);
+}
+
+/* Returns WAYS if the bucket lacks the entry. */
+static unsigned find_way(const struct bucket *bucket, const struct entry *wanted, uint32_t now_s)
+{
+	unsigned way = 0;
+
+	while (way < WAYS && (memcmp(bucket->entries[way].hash, wanted->hash, sizeof(wanted->hash)) != 0 ||
+				     bucket->entries[way].expires_s <= now_s))
+		way++;
+	return way;
+}
+
+/* A free entry, or else the least recently used one of the workspace that has the most, counting the new entry. */
+static unsigned choose_way(const struct bucket *bucket, uint32_t owner, uint32_t now_s)
+{
+	const struct entry *entries = bucket->entries;
+	unsigned chosen = 0, most = 0;
+
+	for (unsigned way = 0; way < WAYS; way++) {
+		unsigned share = entries[way].owner == owner;
+
+		if (entries[way].expires_s <= now_s)
+			return way;
+		for (unsigned other = 0; other < WAYS; other++)
+			share += entries[other].owner == entries[way].owner;
+		share = 2 * share + (entries[way].owner == owner); /* a tie costs the writer its own entry */
+		if (share > most || (share == most && entries[way].expires_s < entries[chosen].expires_s)) {
+			most = share;
+			chosen = way;
+		}
+	}
+	return chosen;
+}
+
+/* Returns the size of the part that it appended, or -1 if there is none. */
+static int get_part(const struct memo_name *name, unsigned index, struct packer *value)
+{
+	const struct entry wanted = entry_of(name, index);
+	struct bucket *bucket = enter(name->memo, &wanted);
+	unsigned way;
+	int size = -1;
+
+	if (!bucket)
+		return size;
+	way = find_way(bucket, &wanted, name->now_s);
+	if (way < WAYS) {
+		bucket->entries[way].expires_s = wanted.expires_s;
+		size = bucket->parts[way].size;
+		pack_bytes(value, bucket->parts[way].bytes, bucket->parts[way].size);
+	}
+	leave(bucket);
+	return size;
+}
+
+static void put_part(const struct memo_name *name, unsigned index, struct slice bytes)
+{
+	const struct entry entry = entry_of(name, index);
+	struct bucket *bucket = enter(name->memo, &entry);
+	unsigned way;
+
+	if (!bucket)
+		return;
+	way = find_way(bucket, &entry, name->now_s);
+	if (way == WAYS)
+		way = choose_way(bucket, name->owner, name->now_s);
+	bucket->entries[way] = entry;
+	bucket->parts[way].size = (uint8_t)bytes.size;
+	memcpy(bucket->parts[way].bytes, bytes.data, bytes.size);
+	leave(bucket);
+}
+
+struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX])
+{
+	struct packer value = packer_over(memory, MEMO_VALUE_BYTES_MAX);
+	int size = PART_BYTES;
+
+	if (!name->memo)
+		return SLICE_NONE;
+	for (unsigned index = 0; size == PART_BYTES; index++)
+		size = get_part(name, index, &value);
+	assert(!value.full);
+	atomic_fetch_add_explicit(&name->memo->lookups[size < 0 ? MEMO_MISS : MEMO_HIT], 1, memory_order_relaxed);
+	return size < 0 ? SLICE_NONE : packed(&value);
+}
+
+void memo_put(const struct memo_name *name, struct slice value)
+{
+	assert(value.data && value.size <= MEMO_VALUE_BYTES_MAX);
+	for (unsigned index = 0; name->memo && index <= value.size / PART_BYTES; index++) {
+		struct slice rest = slice_after(value, (size_t)index * PART_BYTES);
+
+		put_part(name, index, slice_of(rest.data, rest.size < PART_BYTES ? rest.size : PART_BYTES));
+	}
+}
+
+/* ---- metrics ---- */
+
+uint64_t memo_lookups(const struct memo *memo, enum memo_result result)
+{
+	return metric_get(&memo->lookups[result]);
+}
+
+static const char *result_name(unsigned result)
+{
+	return result == MEMO_HIT ? "hit" : "miss";
+}
+
+void memo_metrics_print(struct metrics_shards shards, struct text *text)
+{
+	static const struct metrics_row row = {"tollgate_memo_lookups_total", METRICS_COUNTER,
+		"Parts of requests that guardrails or the cache key looked up among those of earlier requests.",
+		offsetof(struct memo, lookups), "result", result_name, MEMO_RESULTS};
+
+	metrics_print_rows(text, shards, &row, 1);
+}

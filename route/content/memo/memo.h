@@ -1,0 +1,70 @@
+/*
+ * Remembers what was computed from the parts of a request. Each turn of a conversation repeats the turn before, so
+ * with a memo the guardrails and the cache key work only on its new bytes. A memo may forget anything at any time.
+ *
+ * A value is stored under a name: a sequence of byte strings that begins with a workspace, and lists everything that
+ * the value depends on. Only a 128-bit hash of the name is kept. Each string extends it as follows:
+ *
+ *   hash = SHA-256(secret, hash, Poly1305(key, string))
+ *
+ * The key and the secret are random, and neither they nor any hash leave the process. For two different strings of at
+ * most L bytes, Poly1305 collides under at most 8 * ceil(L / 16) of its 2^106 keys, however the strings were chosen.
+ * Hits and evictions tell a client nothing about the key, because SHA-256 under the secret hides the tags. So against
+ * a full memo of 2^15 entries, a string of 32 MiB gets a false hit with a probability below 2^-66.
+ *
+ * Each shard has one memo, which its offload thread uses too. Neither thread ever waits: a bucket that the other one
+ * is using counts as a miss. The table is allocated once, and its pages are touched only when they are used.
+ */
+#ifndef ROUTE_CONTENT_MEMO_MEMO_H
+#define ROUTE_CONTENT_MEMO_MEMO_H
+
+#include "core/metrics_print.h"
+#include "core/pack.h"
+#include "proto/json/json.h"
+
+enum {
+	MEMO_RUN_BYTES = 2048, /* fewer bytes are not worth an entry */
+	MEMO_VALUE_BYTES_MAX = 3072,
+	MEMO_IDLE_S = 3600, /* an entry that was not used for so long is gone */
+};
+
+enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
+
+struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
+void memo_close(struct memo *memo); /* accepts NULL */
+
+struct memo_name {
+	struct memo *memo; /* NULL: nothing is found or stored under this name */
+	uint64_t hash[2];
+	uint32_t owner, now_s;
+};
+
+/* `created_ns` tells a workspace from a deleted one with the same id. `now_ns` is monotonic. `memo` may be NULL. */
+struct memo_name memo_name_of(struct memo *memo, struct slice workspace, uint64_t created_ns, uint64_t now_ns);
+void memo_name_add(struct memo_name *name, struct slice bytes);
+
+/* Copies the value to `memory` and returns it. NULL data: there is none. */
+struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX]);
+
+/* A name must always get the same value. A workspace evicts another's entry only if the other has more in a bucket. */
+void memo_put(const struct memo_name *name, struct slice value);
+
+/* Neighbouring JSON values that are remembered together. */
+struct memo_run {
+	json_ref first, end; /* `end` is the value after the last one, or JSON_NONE */
+	struct slice bytes;
+};
+
+/* The fewest array elements from `first` on that have MEMO_RUN_BYTES, or all. Appending changes only the last run. */
+struct memo_run memo_run_from(const struct json_parser *json, json_ref first);
+
+static inline struct memo_run memo_run_of(const struct json_parser *json, json_ref value)
+{
+	return (struct memo_run){value, json_next(json, value), json_raw(json, value)};
+}
+
+/* Any thread may call these. `shards` holds each shard's memo. */
+uint64_t memo_lookups(const struct memo *memo, enum memo_result result);
+void memo_metrics_print(struct metrics_shards shards, struct text *text);
+
+#endif

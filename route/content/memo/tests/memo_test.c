@@ -1,0 +1,149 @@
+/* The table itself. route/serve/model/tests/memo.c checks what is remembered in it. */
+#include "route/content/memo/memo.h"
+
+#include "core/clock.h"
+
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+
+#define SPEC(test) static void test(void **state __attribute__((unused)))
+#define TEST(test) cmocka_unit_test_setup_teardown(test, open_memo, close_memo)
+
+enum { ENTRIES = 32768 };
+
+static struct memo *memo;
+
+static int open_memo(void **state)
+{
+	(void)state;
+	memo = memo_open();
+	return !memo;
+}
+
+static int close_memo(void **state)
+{
+	(void)state;
+	memo_close(memo);
+	return 0;
+}
+
+static struct memo_name name_at(const char *workspace, uint32_t number, uint64_t now_s)
+{
+	struct memo_name name = memo_name_of(memo, slice_of_string(workspace), 0, now_s * NS_PER_S);
+
+	memo_name_add(&name, slice_of(&number, sizeof(number)));
+	return name;
+}
+
+static bool has(struct memo_name name)
+{
+	char memory[MEMO_VALUE_BYTES_MAX];
+
+	return memo_get(&name, memory).data;
+}
+
+static void put(struct memo_name name)
+{
+	memo_put(&name, SLICE(""));
+}
+
+/* Each size has a value of its own. Returns whether one came back. */
+static bool round_trip(uint32_t size, bool *is_wrong)
+{
+	const struct memo_name name = name_at("w", size, 0);
+	char value[MEMO_VALUE_BYTES_MAX], memory[MEMO_VALUE_BYTES_MAX];
+	struct slice found;
+
+	for (uint32_t i = 0; i < size; i++)
+		value[i] = (char)(i * 7 + size);
+	memo_put(&name, slice_of(value, size));
+	found = memo_get(&name, memory);
+	*is_wrong |= found.data && !slice_equal(found, slice_of(value, size));
+	return found.data;
+}
+
+SPEC(a_value_of_any_size_comes_back)
+{
+	bool is_wrong = false;
+
+	for (uint32_t size = 0; size <= MEMO_VALUE_BYTES_MAX; size++)
+		assert_true(round_trip(size, &is_wrong));
+	assert_false(is_wrong);
+}
+
+static void *make_round_trips(void *is_wrong)
+{
+	for (uint32_t size = 0; size <= MEMO_VALUE_BYTES_MAX; size++)
+		round_trip(size, is_wrong);
+	return NULL;
+}
+
+SPEC(two_threads_may_miss_but_never_get_a_wrong_value)
+{
+	bool is_wrong[2] = {false, false};
+	pthread_t thread;
+
+	assert_int_equal(pthread_create(&thread, NULL, make_round_trips, &is_wrong[0]), 0);
+	make_round_trips(&is_wrong[1]);
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	assert_false(is_wrong[0] || is_wrong[1]);
+}
+
+static struct memo_name name_of_two(uint64_t created_ns, struct slice first, struct slice second)
+{
+	struct memo_name name = memo_name_of(memo, SLICE("w"), created_ns, 0);
+
+	memo_name_add(&name, first);
+	memo_name_add(&name, second);
+	return name;
+}
+
+SPEC(names_differ_by_every_byte_and_boundary)
+{
+	put(name_of_two(0, SLICE("ab"), SLICE("c")));
+	assert_true(has(name_of_two(0, SLICE("ab"), SLICE("c"))));
+	assert_false(has(name_of_two(1, SLICE("ab"), SLICE("c"))));
+	assert_false(has(name_of_two(0, SLICE("a"), SLICE("bc"))));
+	assert_false(has(name_of_two(0, SLICE("c"), SLICE("ab"))));
+	assert_false(has(name_of_two(0, SLICE("ab"), SLICE("c\0"))));
+	assert_false(has(name_of_two(0, SLICE("abc"), SLICE_NONE)));
+}
+
+SPEC(an_entry_lasts_while_it_is_used)
+{
+	put(name_at("w", 1, 0));
+	assert_true(has(name_at("w", 1, MEMO_IDLE_S - 1)));
+	assert_true(has(name_at("w", 1, 2 * MEMO_IDLE_S - 2)));
+	assert_false(has(name_at("w", 1, 3 * MEMO_IDLE_S - 2)));
+}
+
+/* The keys are random. A modest workspace loses an entry only where four or more share a bucket. */
+SPEC(a_flood_of_one_workspace_leaves_another_its_entries)
+{
+	enum { MODEST = 1000 };
+	unsigned early = 0, late = 0;
+
+	for (uint32_t i = 0; i < MODEST; i++)
+		put(name_at("early", i, 0));
+	for (uint32_t i = 0; i < 4 * ENTRIES; i++)
+		put(name_at("flood", i, 1));
+	for (uint32_t i = 0; i < MODEST; i++)
+		put(name_at("late", i, 2));
+	for (uint32_t i = 0; i < MODEST; i++) {
+		early += has(name_at("early", i, 2));
+		late += has(name_at("late", i, 2));
+	}
+	assert_in_range(early, MODEST * 95 / 100, MODEST);
+	assert_in_range(late, MODEST * 95 / 100, MODEST);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {TEST(a_value_of_any_size_comes_back),
+		TEST(two_threads_may_miss_but_never_get_a_wrong_value), TEST(names_differ_by_every_byte_and_boundary),
+		TEST(an_entry_lasts_while_it_is_used), TEST(a_flood_of_one_workspace_leaves_another_its_entries)};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
