@@ -11,9 +11,15 @@
 #include "core/heap.h"
 
 #include <malloc.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
+#include <unistd.h>
 
 enum {
+	CACHE_LINE_BYTES = 64,
 	THP_EXCEPT_ADVISED = 1 << 1, /* PR_THP_DISABLE_EXCEPT_ADVISED, since Linux 6.18 */
 	HEAP_BYTES = 64 << 20,       /* glibc's HEAP_MAX_SIZE on 64-bit machines */
 	MAPPED_ALONE_BYTES =
@@ -28,6 +34,20 @@ void heap_set_up(unsigned threads)
 	mallopt(M_ARENA_MAX, (int)threads); /* by default 8 a processor, and then they are shared, with locks */
 	if (prctl(PR_SET_THP_DISABLE, 1, THP_EXCEPT_ADVISED, 0, 0) < 0)
 		prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+}
+
+void *heap_table(size_t bytes)
+{
+	size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), before, whole;
+	void *table;
+
+	if (posix_memalign(&table, CACHE_LINE_BYTES, bytes) != 0)
+		return NULL;
+	memset(table, 0, bytes);
+	before = -(uintptr_t)table % page_bytes;
+	whole = bytes > before ? (bytes - before) / page_bytes * page_bytes : 0;
+	madvise((char *)table + before, whole, MADV_DONTNEED); /* They read as zeros, also if this fails. */
+	return table;
 }
 
 void heap_settle(void)

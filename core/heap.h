@@ -6,9 +6,17 @@
 #ifndef CORE_HEAP_H
 #define CORE_HEAP_H
 
+#include <stddef.h>
+
 /* Once, before the first thread is made; `threads` is how many there will be at most, each with a heap that it shares
  * with none. */
 void heap_set_up(unsigned threads);
+
+/*
+ * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used. calloc()
+ * would write to all of them, since it cannot know that a padded heap is untouched. Free it with free(). NULL: no memory.
+ */
+void *heap_table(size_t bytes);
 
 /* Gives back what start-up took and freed. */
 void heap_settle(void);

@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/heap.h"
 #include "core/pack.h"
 #include "store/receipt_index.h"
 #include "store/schema.h"
@@ -211,7 +212,7 @@ static int load_committed(struct commit *commit)
 
 int commit_open(struct commit **commit, struct kv *kv, const char *node, char *why, size_t why_bytes)
 {
-	struct commit *made = calloc(1, sizeof(*made));
+	struct commit *made = heap_table(sizeof(*made));
 	int rc = -ENOMEM;
 
 	*commit = NULL;

@@ -8,6 +8,7 @@
 #include <xxhash.h>
 
 #include "core/clock.h"
+#include "core/heap.h"
 #include "store/commit.h"
 #include "core/pack.h"
 #include "store/receipt_index.h"
@@ -53,7 +54,7 @@ struct pass {
 
 int retention_open(struct retention **retention, struct kv *kv, struct commit *commit)
 {
-	struct retention *made = calloc(1, sizeof(*made));
+	struct retention *made = heap_table(sizeof(*made));
 
 	*retention = made;
 	if (!made)

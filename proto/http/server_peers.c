@@ -5,6 +5,7 @@
  */
 #include "proto/http/server_peers.h"
 
+#include "core/heap.h"
 #include "core/seeded_hash.h"
 
 #include <errno.h>
@@ -75,7 +76,7 @@ static struct slice name_of(const struct peer *peer)
 
 struct peers *peers_open(uint64_t seed)
 {
-	struct peers *peers = calloc(1, sizeof(*peers));
+	struct peers *peers = heap_table(sizeof(*peers));
 
 	if (peers)
 		peers->seed = seed;

@@ -1,6 +1,7 @@
 /* The order in which a node's services open, stop and close. */
 #include "route/gateway/node_internal.h"
 
+#include "core/heap.h"
 #include "core/kconfig.h"
 #include "proto/http/server_peers.h"
 #include "route/content/cache/storage.h"
@@ -232,7 +233,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
-	node->gateway.services.cache_versions = calloc(1, sizeof(struct cache_versions));
+	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
 		!node->gateway.services.cache_versions) {
 		snprintf(why, why_bytes, "out of memory");

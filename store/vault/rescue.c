@@ -1,6 +1,7 @@
 /* Opening the vault, and bringing rows into it from elsewhere: from its damaged predecessor, and from schema 9. */
 #include "store/vault/internal.h"
 
+#include "core/heap.h"
 #include "store/disk.h"
 
 #include <errno.h>
@@ -271,7 +272,7 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 
 struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
 {
-	struct vault *vault = calloc(1, sizeof(*vault));
+	struct vault *vault = heap_table(sizeof(*vault));
 
 	if (vault)
 		vault->batch = kv_batch_open();

@@ -1,5 +1,7 @@
 #include "route/content/cache/memory.h"
 
+#include "core/heap.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -13,7 +15,7 @@ int cache_memory_init(struct cache_memory *memory)
 {
 	*memory = (struct cache_memory){.ring = malloc(CACHE_MEMORY_BYTES),
 		.bytes = CACHE_MEMORY_BYTES,
-		.slots = calloc(CACHE_MEMORY_SLOTS, sizeof(*memory->slots))};
+		.slots = heap_table(CACHE_MEMORY_SLOTS * sizeof(*memory->slots))};
 	return memory->ring && memory->slots ? 0 : -ENOMEM;
 }
 

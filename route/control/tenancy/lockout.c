@@ -2,6 +2,7 @@
 #include "route/control/tenancy/lockout.h"
 
 #include "core/clock.h"
+#include "core/heap.h"
 #include "core/rand.h"
 
 #include <netinet/in.h>
@@ -30,11 +31,10 @@ struct lockout {
 
 struct lockout *lockout_open(void)
 {
-	struct lockout *lockout = aligned_alloc(64, sizeof(*lockout));
+	struct lockout *lockout = heap_table(sizeof(*lockout));
 
 	if (!lockout)
 		return NULL;
-	memset(lockout, 0, sizeof(*lockout));
 	rand_system(&lockout->seed, sizeof(lockout->seed));
 	return lockout;
 }

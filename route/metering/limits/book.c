@@ -1,6 +1,7 @@
 /* The book of limits: meters and what shards keep for a key, found again by name when a configuration is replaced. */
 #include "route/metering/limits/bind.h"
 
+#include "core/heap.h"
 #include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/escrow/service.h"
@@ -17,7 +18,7 @@
 
 struct limit_book *limit_book_open(unsigned shard_count)
 {
-	struct limit_book *book = calloc(1, sizeof(*book));
+	struct limit_book *book = heap_table(sizeof(*book));
 
 	if (!book)
 		return NULL;
