@@ -27,14 +27,19 @@ static bool use_log_file(struct log *log, const char *file, char *why, size_t wh
 
 int node_configure_outputs(struct gateway *gateway, const struct settings *settings, char *why, size_t why_bytes)
 {
-	struct export_target *target = export_target_make(gateway->exporter, &settings->telemetry, why, why_bytes);
+	struct courier_change *change = courier_change_make(gateway->services.courier, settings->proxy.rules);
+	struct export_target *target = change ? export_target_make(gateway->exporter, &settings->telemetry, why, why_bytes) : NULL;
 	struct sink_set *sinks = target ? sink_set_make(gateway->services.sinks, settings, why, why_bytes) : NULL;
 
 	if (sinks && use_log_file(gateway->log, settings->log.file, why, why_bytes)) {
+		courier_change_send(change);
 		exporter_configure(gateway->exporter, target);
 		sinks_configure(sinks);
 		return 0;
 	}
+	if (!change)
+		snprintf(why, why_bytes, "out of memory");
+	courier_change_free(change);
 	sink_set_free(sinks);
 	export_target_free(target);
 	return -EINVAL;

@@ -6,5 +6,5 @@ obj-y += exposure.o proxy.o networks.o changes.o check_addresses.o
 obj-y += defaults.o fields.o headers.o identity.o optional.o
 obj-y += guardrails.o sections.o sinks.o
 test-y += catalog_test settings_test wrong_test
-test-y += safety_test webhook_rule_test
+test-y += proxy_test safety_test webhook_rule_test
 obj-y += otlp.o

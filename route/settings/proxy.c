@@ -240,16 +240,20 @@ void settings_derive_proxies(struct settings_load *load)
 {
 	struct settings *settings = load->settings;
 	struct config_memory *memory = load->walk.memory;
-	const char *unusable;
-	const struct proxy_rules *rules = proxy_rules_of_environment(load->source, memory, &unusable);
+	const char *unusable = NULL;
 
+	if (settings->proxy.url)
+		settings->proxy.rules = make_rules(memory, slice_of_string(settings->proxy.url), PROXY_FOR_ALL,
+			&settings->proxy.bypass, SLICE_NONE);
+	else
+		settings->proxy.rules = read_environment(load->source, memory, &settings->proxy.bypass, &unusable);
 	if (unusable)
 		settings_warning(load, NULL, NULL,
 			"%s is ignored, so connections are direct (expected " EXPECTED_PROXY_URL ")", unusable);
 	for (unsigned i = 0; i < settings->provider_count; i++) {
 		struct provider_settings *provider = &settings->providers[i];
 
-		provider->proxy_rules = rules;
+		provider->proxy_rules = settings->proxy.rules;
 		if (provider->proxy_url)
 			provider->proxy_rules = make_rules(memory, slice_of_string(provider->proxy_url), PROXY_ALWAYS,
 				&(struct strings){0}, SLICE_NONE);

@@ -122,6 +122,11 @@ struct settings {
 	struct cache_settings cache;
 	struct telemetry_settings telemetry;
 	struct strings webhooks_allow;
+	struct {
+		char *url;
+		struct strings bypass;
+		const struct proxy_rules *rules; /* of these fields or of the environment: see proxy.h */
+	} proxy;
 	struct lockout_settings lockout;
 	struct cluster_settings cluster;
 	unsigned project_count;

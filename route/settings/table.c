@@ -2,6 +2,7 @@
 #include "core/kconfig.h"
 #include "proto/http/http.h"
 #include "route/settings/guardrails.h"
+#include "route/settings/proxy.h"
 #include "route/settings/sinks.h"
 #include "route/settings/tables.h"
 
@@ -197,6 +198,24 @@ static const struct schema_field webhook_fields[] = {
 };
 static const struct schema webhook_schema = SCHEMA(webhook_fields);
 
+static const struct schema_field proxy_fields[] = {
+	{.name = "url",
+		.type = SCHEMA_STRING,
+		MEMBER(struct settings, proxy.url),
+		.secret = true,
+		.check = check_proxy_url,
+		.expected = EXPECTED_PROXY_URL " or none",
+		.meaning = "The proxy for `http` and `https` URLs. Unset: `HTTPS_PROXY` and `NO_PROXY` apply to `https` "
+			   "URLs."},
+	{.name = "bypass",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct settings, proxy.bypass),
+		.check = check_proxy_bypass,
+		.expected = EXPECTED_PROXY_BYPASS,
+		.meaning = "The hosts that are reached directly, as loopback always is."},
+};
+static const struct schema proxy_schema = SCHEMA(proxy_fields);
+
 static const struct schema_field catalog_fields[] = {
 	ROW_TEXT("file", struct settings, catalog_file,
 		"A file whose prices and model data override the built-in ones. A reload reads it again."),
@@ -248,6 +267,7 @@ static const struct schema_field root_fields[] = {
 		"balancers."),
 	ROW_MS("drain_timeout_ms", struct settings, drain_timeout_ns, 0, "30000",
 		"How long running requests may take to finish at shutdown."),
+	ROW_PART("proxy", proxy_schema, "The [outbound proxy](operations.md#outbound-proxy)."),
 	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,
 		"The upstream APIs that the gateway sends requests to."),
 	ROW_ITEMS("models", SCHEMA_LIST, struct settings, models, model_count, model_schema,

@@ -17,7 +17,7 @@ static const struct {
 	{unread, GLOBS("listen.*", "admin.*", "data_dir", "disk_reserve_bytes", "durability", "shards", "io", "log.*",
 			 "drain_*", "webhooks.*", "telemetry.*", "receipt_sinks.*", "cluster.*", "providers.base_url",
 			 "providers.api_version", "providers.tls.*", "providers.credentials.organization", "*.alerts.*",
-			 "*.retention.*", "*.auto_reload.*")},
+			 "*.retention.*", "*.auto_reload.*", "proxy.*")},
 	{"What comes before routing stays as it was.",
 		GLOBS("http.*", "lockout.*", "*guardrails.*", "*.allow_ips", "keys.scopes", "keys.expires_at",
 			"*.users.header", "*.users.required", "*routing.default_model", "*.input_schema",

@@ -12,6 +12,7 @@
 #define LOOK_NS (5 * NS_PER_MS)
 
 struct sink_set {
+	struct courier_change *change; /* NULL once it is sent */
 	struct letter message;
 	struct sinks *sinks;
 	unsigned count;
@@ -37,6 +38,11 @@ struct sink_set *sink_set_make(struct sinks *sinks, const struct settings *setti
 	if (!set)
 		return NULL;
 	set->sinks = sinks;
+	set->change = courier_change_make(sinks->courier, settings->proxy.rules);
+	if (!set->change) {
+		free(set);
+		return NULL;
+	}
 	for (; set->count < settings->telemetry.sink_count; set->count++) {
 		const struct sink_settings *sink = &settings->telemetry.sinks[set->count];
 
@@ -54,6 +60,8 @@ void sink_set_free(struct sink_set *set)
 {
 	for (unsigned i = 0; set && i < set->count; i++)
 		sender_free(set->list[i]);
+	if (set)
+		courier_change_free(set->change);
 	free(set);
 }
 
@@ -96,6 +104,8 @@ static void on_set(struct letter *message)
 
 void sinks_configure(struct sink_set *set)
 {
+	courier_change_send(set->change);
+	set->change = NULL;
 	set->message.open = on_set;
 	shard_post(&set->sinks->courier->shard, &set->message, NULL);
 }
