@@ -45,6 +45,15 @@ SIMD static inline uint64_t simd_equal(struct simd_block block, char c)
 	return simd_mask(_mm256_cmpeq_epi8(block.low, all), _mm256_cmpeq_epi8(block.high, all));
 }
 
+/* The ASCII bytes that `table` has at the index of their low four bits. Its first entry is not NUL. */
+SIMD static inline uint64_t simd_one_of(struct simd_block block, const char table[static 16])
+{
+	__m256i both = _mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)table));
+
+	return simd_mask(_mm256_cmpeq_epi8(block.low, _mm256_shuffle_epi8(both, block.low)),
+		_mm256_cmpeq_epi8(block.high, _mm256_shuffle_epi8(both, block.high)));
+}
+
 /* The ASCII bytes that are greater than `c`. */
 SIMD static inline uint64_t simd_above(struct simd_block block, char c)
 {

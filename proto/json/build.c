@@ -12,36 +12,47 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Where the walk is goes by value: through memory it would be the slowest thing here. 0: nowhere, something is wrong.
+/*
+ * Where the walk is. Only inlined functions get its address, so that it stays in registers: through memory it would be
+ * the slowest thing here.
  */
 struct walk {
 	struct json_parser *p;
 	const char *document;
 	const uint32_t *tokens;
-	uint32_t token_count, depth;
-	const char *escape; /* the first backslash behind the last string; the document's end: none */
-	struct {
-		struct json_node *node;
-		char closing;
-	} open[JSON_DEPTH_MAX];
+	uint32_t token_count;
+	uint32_t escape; /* offset of the first backslash behind the last string; the document's size: none */
+	uint32_t node_count, depth;
+	struct json_node *next;  /* the place of the next node */
 	struct json_node *value; /* the one that ended last */
+	struct json_node **open; /* the containers, by depth */
 	uint16_t key_size;       /* for the next node */
 	bool memory_out;
 };
 
+#define INLINED static inline __attribute__((always_inline))
+
 /* The token's first byte; NUL behind the last. */
-static inline char peek(const struct walk *w, uint32_t token)
+INLINED char peek(const struct walk *w, uint32_t token)
 {
 	return token < w->token_count ? w->document[w->tokens[token]] : '\0';
 }
 
-static inline struct json_node *add_node(struct walk *w, uint32_t token, enum json_type type)
+/* Most tokens end where the next begins. */
+INLINED uint32_t end_of(const struct walk *w, uint32_t token)
 {
-	struct json_parser *p = w->p;
-	struct json_node *node = &p->nodes[p->node_count++];
+	if (token + 1 < w->token_count && w->document[w->tokens[token + 1] - 1] > ' ')
+		return w->tokens[token + 1];
+	return json_token_end(w->p, token);
+}
 
-	assert(p->node_count <= p->node_capacity);
-	*node = (struct json_node){.token = token, .after = p->node_count, .key_size = w->key_size, .type = type};
+INLINED struct json_node *add_node(struct walk *w, uint32_t token, enum json_type type)
+{
+	struct json_node *node = w->next++;
+
+	w->node_count++;
+	assert(w->node_count <= w->p->node_capacity);
+	*node = (struct json_node){.token = token, .after = w->node_count, .key_size = w->key_size, .type = type};
 	w->key_size = JSON_KEY_NONE;
 	w->value = node;
 	return node;
@@ -59,18 +70,25 @@ static bool reserve_texts(struct json_parser *p)
 	return p->text_bytes && ARRAY_RESERVE(p->texts, p->text_capacity, p->text_count + 1);
 }
 
+static uint32_t find_escape(const struct json_parser *p, uint32_t from)
+{
+	const char *document = p->document.data;
+
+	return (uint32_t)(json_find_escape(document + from, document + p->document.size) - document);
+}
+
 /* A string that ends at `end` and has the next backslash. Outside of strings a backslash has failed the walk before. */
-static bool read_escaped(struct walk *w, uint32_t token, uint32_t end)
+INLINED bool read_escaped(struct walk *w, uint32_t token, uint32_t end)
 {
 	struct json_parser *p = w->p;
 
-	if (!json_check_escapes(w->escape, w->document + end))
+	if (!json_check_escapes(w->document + w->escape, w->document + end))
 		return false;
 	w->memory_out = !reserve_texts(p);
 	if (w->memory_out)
 		return false;
 	p->texts[p->text_count++] = (struct json_text){token, JSON_TEXT_UNWRITTEN};
-	w->escape = json_find_escape(w->document + end, w->document + p->document.size);
+	w->escape = find_escape(p, end);
 	return true;
 }
 
@@ -107,11 +125,8 @@ static bool is_number(struct slice number)
 	return c == end || json_is_number(number);
 }
 
-static bool read_scalar(const struct walk *w, struct json_node *node)
+static bool read_scalar(struct slice text, struct json_node *node)
 {
-	uint32_t begin = w->tokens[node->token];
-	struct slice text = slice_of(w->document + begin, node->end - begin);
-
 	switch (text.data[0]) {
 	case 't':
 		node->type = JSON_TRUE;
@@ -131,43 +146,45 @@ static bool read_scalar(const struct walk *w, struct json_node *node)
 /* ---- the grammar: each step begins at a token, and gives the one that follows ---- */
 
 /* A key and its colon. */
-static inline uint32_t read_key(struct walk *w, uint32_t token)
+INLINED uint32_t read_key(struct walk *w, uint32_t token)
 {
 	uint32_t end, size;
 
 	if (peek(w, token) != '"' || peek(w, token + 1) != ':')
 		return 0;
-	end = json_token_end(w->p, token);
+	end = end_of(w, token);
 	size = end - w->tokens[token] - 2;
 	w->key_size = size < JSON_KEY_UNUSUAL ? (uint16_t)size : JSON_KEY_UNUSUAL;
-	if (w->escape >= w->document + end)
+	if (w->escape >= end)
 		return token + 2;
 	w->key_size = JSON_KEY_UNUSUAL;
 	return read_escaped(w, token, end) ? token + 2 : 0;
 }
 
-static inline uint32_t close_container(struct walk *w, uint32_t token)
+INLINED uint32_t close_container(struct walk *w, uint32_t token)
 {
-	struct json_node *node = w->open[--w->depth].node;
+	struct json_node *node = w->open[--w->depth];
 
 	node->end = w->tokens[token] + 1;
-	node->after = w->p->node_count;
+	node->after = w->node_count;
 	w->value = node;
 	return token + 1;
 }
 
 /* Behind a value: closes what ends here. *more: another value is to follow. */
-static inline uint32_t read_between(struct walk *w, uint32_t token, bool *more)
+INLINED uint32_t read_between(struct walk *w, uint32_t token, bool *more)
 {
 	while (w->depth > 0) {
-		char c = peek(w, token), closing = w->open[w->depth - 1].closing;
+		struct json_node *container = w->open[w->depth - 1];
+		bool array = container->type == JSON_ARRAY;
+		char c = peek(w, token);
 
-		w->open[w->depth - 1].node->count++;
+		container->count++;
 		if (c == ',') {
 			w->value->followed = true;
-			return closing == ']' ? token + 1 : read_key(w, token + 1);
+			return array ? token + 1 : read_key(w, token + 1);
 		}
-		if (c != closing)
+		if (c != (array ? ']' : '}'))
 			return 0;
 		token = close_container(w, token);
 	}
@@ -176,24 +193,24 @@ static inline uint32_t read_between(struct walk *w, uint32_t token, bool *more)
 }
 
 /* A bracket, and the key behind it; an empty container is closed. *inside: its first value is to follow. */
-static uint32_t open_container(struct walk *w, uint32_t token, char bracket, bool *inside)
+INLINED uint32_t open_container(struct walk *w, uint32_t token, char bracket, bool *inside)
 {
 	char closing = bracket == '{' ? '}' : ']';
 
 	if (w->depth == JSON_DEPTH_MAX)
 		return 0;
-	w->open[w->depth].node = add_node(w, token, bracket == '{' ? JSON_OBJECT : JSON_ARRAY);
-	w->open[w->depth++].closing = closing;
+	w->open[w->depth++] = add_node(w, token, bracket == '{' ? JSON_OBJECT : JSON_ARRAY);
 	*inside = peek(w, token + 1) != closing;
 	if (!*inside)
 		return close_container(w, token + 1);
 	return bracket == '[' ? token + 1 : read_key(w, token + 1);
 }
 
-static inline uint32_t read_value(struct walk *w, uint32_t token, bool *inside)
+INLINED uint32_t read_value(struct walk *w, uint32_t token, bool *inside)
 {
 	char c = peek(w, token);
 	struct json_node *node;
+	uint32_t end;
 
 	*inside = false;
 	if (c == '{' || c == '[')
@@ -201,13 +218,13 @@ static inline uint32_t read_value(struct walk *w, uint32_t token, bool *inside)
 	if (c == '\0')
 		return 0;
 	node = add_node(w, token, JSON_STRING);
-	node->end = json_token_end(w->p, token);
+	node->end = end = end_of(w, token);
 	if (c != '"')
-		return read_scalar(w, node) ? token + 1 : 0;
-	if (w->escape >= w->document + node->end)
+		return read_scalar(slice_of(w->document + w->tokens[token], end - w->tokens[token]), node) ? token + 1 : 0;
+	if (w->escape >= end)
 		return token + 1;
 	node->escaped = true;
-	return read_escaped(w, token, node->end) ? token + 1 : 0;
+	return read_escaped(w, token, end) ? token + 1 : 0;
 }
 
 /* A valid document has a comma between any two values and two brackets around any container; one that is not, may lack
@@ -226,7 +243,7 @@ static int reserve_nodes(struct json_parser *p)
 	return p->nodes ? 0 : -ENOMEM;
 }
 
-static int walk(struct walk *w)
+INLINED int walk(struct walk *w)
 {
 	enum {
 		AHEAD = 32
@@ -248,19 +265,22 @@ static int walk(struct walk *w)
 
 int json_build(struct json_parser *p)
 {
-	struct walk w; /* `open` is as long as it is deep: clearing it would take longer than a short document */
+	struct json_node *open[JSON_DEPTH_MAX];
+	struct walk w;
 	int rc = reserve_nodes(p);
 
 	if (rc < 0)
 		return rc;
 	p->text_count = 0;
-	w.p = p;
-	w.document = p->document.data;
-	w.tokens = p->tokens;
-	w.token_count = p->token_count;
-	w.depth = 0;
-	w.escape = json_find_escape(w.document, w.document + p->document.size);
-	w.key_size = JSON_KEY_NONE;
-	w.memory_out = false;
-	return walk(&w);
+	w = (struct walk){.p = p,
+		.document = p->document.data,
+		.tokens = p->tokens,
+		.token_count = p->token_count,
+		.escape = find_escape(p, 0),
+		.next = p->nodes,
+		.open = open,
+		.key_size = JSON_KEY_NONE};
+	rc = walk(&w);
+	p->node_count = w.node_count;
+	return rc;
 }

@@ -65,13 +65,14 @@ bool json_check_escapes_plain(const char *from, const char *end)
 /* The usual escapes are checked by masks, and the others one by one. */
 SIMD static bool check_blocks(const char *from, const char *end)
 {
+	static const char usual_but_r[16] = {
+		1, ['"' % 16] = '"', ['t' % 16] = 't', ['\\' % 16] = '\\', ['n' % 16] = 'n', ['/' % 16] = '/'};
 	size_t taken = 0; /* bytes of this block that belong to escapes which are checked */
 
 	for (; end - from > SIMD_BYTES; from += SIMD_BYTES) {
 		struct simd_block behind = simd_load(from + 1);
 		uint64_t escapes = simd_escapes(simd_equal(simd_load(from), '\\') & ~simd_first(taken));
-		uint64_t usual = simd_equal(behind, 'n') | simd_equal(behind, 't') | simd_equal(behind, 'r') |
-				 simd_equal(behind, '"') | simd_equal(behind, '\\');
+		uint64_t usual = simd_one_of(behind, usual_but_r) | simd_equal(behind, 'r');
 
 		for (uint64_t others = escapes & ~usual; others; others &= ~simd_first(taken)) {
 			size_t at = _tzcnt_u64(others), size = escape_bytes(from + at, end);
