@@ -1,8 +1,10 @@
 /* Cutting a slice at a separator. */
+#include "core/search.h"
 #include "core/slice.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -62,9 +64,29 @@ static void test_decimal_takes_only_digits(void **state)
 	assert_int_equal(number, UINT64_C(9999999999999999999));
 }
 
+static void search_word_finds_what_memmem_does(void **state)
+{
+	const char *given = getenv("SEED");
+	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+
+	(void)state;
+	print_message("SEED=%u\n", seed);
+	srandom(seed);
+	assert_null(search_word(SLICE_NONE, SLICE("a")));
+	for (unsigned round = 0; round < 10000; round++) {
+		char bytes[320];
+		struct slice word = slice_of(bytes, 1 + random() % 10), text = slice_of(bytes + 10, random() % 300);
+
+		for (size_t i = 0; i < sizeof(bytes); i++)
+			bytes[i] = random() % 2 ? 'a' : '\xe9';
+		assert_ptr_equal(search_word(text, word), memmem(text.data, text.size, word.data, word.size));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(search_word_finds_what_memmem_does),
 		cmocka_unit_test(test_cut_gives_empty_fields_too),
 		cmocka_unit_test(test_cut_stops_at_the_end_of_the_slice),
 		cmocka_unit_test(test_trim_removes_only_spaces_and_tabs),

@@ -2,6 +2,7 @@
 #include "proto/llm/openai/call_pieces.h"
 
 #include "core/arena_text.h"
+#include "core/search.h"
 #include "proto/llm/openai/chat.h"
 #include "proto/llm/repair/judge.h"
 #include "proto/llm/repair/nesting.h"
@@ -85,7 +86,7 @@ struct slice call_pieces_list_names(struct slice tools, struct arena *arena)
 	struct text names = text_over(memory, sizeof(memory));
 	const char *at;
 
-	while (tools.size && !names.full && (at = memmem(tools.data, tools.size, key.data, key.size))) {
+	while (!names.full && (at = search_word(tools, key))) {
 		tools = slice_after(tools, (size_t)(at - tools.data) + key.size);
 		while (tools.size && (tools.data[0] == ':' || (unsigned char)tools.data[0] <= ' '))
 			tools = slice_after(tools, 1);

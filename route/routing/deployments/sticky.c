@@ -1,6 +1,7 @@
 /* See sticky.h. */
 #include "route/routing/deployments/sticky.h"
 
+#include "core/search.h"
 #include "proto/llm/chat/chat.h"
 
 #include <sys/param.h>
@@ -55,7 +56,7 @@ static bool has_mark(struct slice body)
 		SLICE_INIT("\"rs_")};
 
 	for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
-		if (memmem(body.data, body.size, marks[i].data, marks[i].size))
+		if (search_word(body, marks[i]))
 			return true;
 	return false;
 }
