@@ -179,10 +179,7 @@ static bool send_written(struct attempt *attempt, int err)
  */
 static void write_large_request(struct attempt *attempt, struct reading *reading)
 {
-	enum { LATE_ESTIMATE_BYTES_MAX = 3 * OFFLOAD_BYTES, LATE_ESTIMATE_VALUES_MAX = 16384 };
-	const struct payload *payload = attempt->payload;
-
-	if (payload->body.size > LATE_ESTIMATE_BYTES_MAX || payload->value_count > LATE_ESTIMATE_VALUES_MAX)
+	if (!payload_is_light(attempt->payload))
 		attempt_estimate_prompt(attempt);
 	reading->result = send_write_request(attempt);
 }

@@ -64,6 +64,17 @@ static inline bool payload_wants_binary(const struct payload *payload)
 	return api_traits[payload->api].binary;
 }
 
+/*
+ * Whether a payload that was read is small enough for the shard to plan, price and estimate it, even if it had to be
+ * parsed on the offload thread. Such work grows with its values, and far less with its bytes.
+ */
+static inline bool payload_is_light(const struct payload *payload)
+{
+	enum { BYTES_MAX = 3 * OFFLOAD_BYTES, VALUES_MAX = 16384 };
+
+	return !payload->form && payload->body.size <= BYTES_MAX && payload->value_count <= VALUES_MAX;
+}
+
 /* The request as JSON: the body, or the fields of a form. */
 struct slice payload_document(const struct payload *payload);
 

@@ -7,10 +7,15 @@
 
 #include "route/serve/model/call.h"
 
-/* The size to pass to call_offload(). */
+/* The size to pass to call_offload() for work that looks at the payload's view. */
 static inline size_t call_work_bytes(const struct model_call *call)
 {
-	return call->facts.replayed ? 0 : call->payload.body.size;
+	const struct payload *payload = &call->payload;
+
+	if (call->facts.replayed || payload->body.size < OFFLOAD_BYTES)
+		return 0;
+	return payload_is_light(payload) && payload->generation == json_generation(payload->json) ? 0
+												  : payload->body.size;
 }
 
 /* Marks a refusal as one that another configuration might not give. */

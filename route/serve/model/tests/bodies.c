@@ -17,6 +17,14 @@ static const char *large_chat(const char *model, const char *more)
 	return body;
 }
 
+static const char *huge_chat(const char *model)
+{
+	static char body[3 * OFFLOAD_BYTES + 256];
+
+	snprintf(body, sizeof(body), CHAT_WITH("%s", ",\"x-routing-hints\":{%*s}"), model, 3 * OFFLOAD_BYTES, "");
+	return body;
+}
+
 static void finish_offloads(void)
 {
 	while (client.request && client.request->offloaded)
@@ -70,13 +78,23 @@ SPEC(a_client_leaves_during_each_work_on_its_body)
 	static const enum call_step steps[] = {CALL_CLAIM, CALL_READ, CALL_PLAN, CALL_PRICE, CALL_AWAIT};
 
 	for (unsigned i = 0; i < COUNT(steps); i++) {
-		post(CHAT_PATH, "rich", i == 0 ? IDEMPOTENT : "", large_chat("claude", ""));
+		post(CHAT_PATH, "rich", i == 0 ? IDEMPOTENT : "", huge_chat("claude"));
 		while (current_call()->base.step < steps[i])
 			owner_replies();
 		assert_waits(steps[i]);
 		leave_offloaded();
 		assert_int_equal(upstream_count, 0);
 	}
+}
+
+SPEC(a_light_body_is_planned_without_a_wait_or_a_chat)
+{
+	chat("free", large_chat("solo", ""));
+	assert_waits(CALL_READ);
+	owner_replies();
+	assert_waits(CALL_AWAIT);
+	finish_offloads();
+	assert_null(current_call()->payload.chat);
 }
 
 SPEC(a_keep_alive_waits_for_an_offloaded_call)
@@ -204,10 +222,7 @@ SPEC(a_large_prompt_is_estimated_only_when_its_client_leaves)
 
 SPEC(a_huge_prompt_is_estimated_before_its_client_can_leave)
 {
-	static char body[3 * OFFLOAD_BYTES + 256];
-
-	snprintf(body, sizeof(body), CHAT_WITH("solo", ",\"x-routing-hints\":{%*s}"), 3 * OFFLOAD_BYTES, "");
-	leave_and_expect_estimate(body, true);
+	leave_and_expect_estimate(huge_chat("solo"), true);
 }
 
 SPEC(so_is_a_large_prompt_of_many_values)
@@ -387,6 +402,7 @@ int bodies_tests(void)
 		TEST(the_shard_never_parses_a_large_body),
 		TEST(a_large_form_leaves_the_shards_parser_alone),
 		TEST(a_client_leaves_during_each_work_on_its_body),
+		TEST(a_light_body_is_planned_without_a_wait_or_a_chat),
 		TEST(a_keep_alive_waits_for_an_offloaded_call),
 		TEST(a_request_that_cannot_be_written_goes_to_the_next_candidate),
 		TEST(an_offloaded_call_is_cut_when_it_is_back),
