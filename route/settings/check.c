@@ -77,6 +77,18 @@ static void check_credentials(
 			provider->kind->name);
 }
 
+static void check_project(
+	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
+{
+	const char *given = provider->project ? "project" : provider->location ? "location" : NULL;
+
+	if (provider->kind->extend_path && config_is_null(config_member(node, "project")))
+		settings_error(load, node, NULL, "\"project\" is missing (kind %s needs it)", provider->kind->name);
+	if (!provider->kind->extend_path && given)
+		settings_error(load, node, given, "%s belongs to vertex (expected none for kind %s)", given,
+			provider->kind->name);
+}
+
 static void check_provider(
 	struct settings_load *load, const struct provider_settings *provider, const struct config_node *node)
 {
@@ -87,6 +99,7 @@ static void check_provider(
 		settings_warning(load, node, "base_url",
 			"%s needs CONFIG_TLS, which is not in this build: calls to provider %s will fail",
 			provider->base_url, provider->name ? provider->name : "");
+	check_project(load, provider, node);
 	check_credentials(load, provider, node);
 	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,
 		config_member(node, "headers"));

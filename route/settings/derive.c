@@ -90,6 +90,22 @@ static char *default_url(struct settings_load *load, const struct provider_setti
 	return url.size ? config_copy(load->walk.memory, text_slice(&url)) : NULL;
 }
 
+static char *path_prefix(struct settings_load *load, const struct provider_settings *provider, struct slice path)
+{
+	enum { EXTENSION_BYTES = 256 }; /* project and location have at most 64 bytes each */
+	struct text whole;
+
+	if (!provider->kind->extend_path)
+		return config_copy(load->walk.memory, path);
+	whole = text_over(config_alloc(load->scratch, path.size + EXTENSION_BYTES, 1), path.size + EXTENSION_BYTES);
+	if (!whole.data)
+		return NULL;
+	text_add(&whole, path);
+	provider->kind->extend_path(provider, &whole);
+	assert(!whole.full);
+	return config_copy(load->walk.memory, text_slice(&whole));
+}
+
 static void derive_provider(struct settings_load *load, struct provider_settings *provider)
 {
 	struct url_parts parts;
@@ -105,7 +121,7 @@ static void derive_provider(struct settings_load *load, struct provider_settings
 	if (!parts.path.size && provider->kind->version_path)
 		parts.path = slice_of_string(provider->kind->version_path);
 	provider->host = config_copy(load->walk.memory, parts.host);
-	provider->path_prefix = config_copy(load->walk.memory, parts.path);
+	provider->path_prefix = path_prefix(load, provider, parts.path);
 	provider->port = parts.port;
 	provider->tls = parts.https;
 	if (!provider->api_version && provider->kind->default_version && !provider_is_unversioned(provider))

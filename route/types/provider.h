@@ -46,6 +46,7 @@ enum unknown_fields { UNKNOWN_FIELDS_PASS, UNKNOWN_FIELDS_DROP, UNKNOWN_FIELDS_R
 
 struct provider_settings {
 	char *name, *base_url, *region, *api_version;
+	char *project, *location; /* vertex; location NULL: global */
 	const struct provider_kind *kind;
 	unsigned credential_count;
 	struct credential_settings *credentials;

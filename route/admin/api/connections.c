@@ -27,7 +27,7 @@ struct connection_test {
 	const struct provider_settings *provider;
 	struct credential_settings credential;
 	const struct dialect *dialect;
-	const char *model; /* NULL: the models are listed */
+	const struct deployment_settings *deployment; /* NULL: the models are listed */
 	struct text head, answer;
 	struct iovec body;
 	unsigned status; /* 0: there was no answer */
@@ -39,19 +39,19 @@ struct connection_test {
 
 /* ---- what is asked ------------------------------------------------------------------------------------------ */
 
-/* A model that the provider serves here; NULL: none. */
-static const char *any_model(const struct settings *settings, unsigned provider)
+/* A deployment of the provider that takes chats; NULL: none. */
+static const struct deployment_settings *any_deployment(const struct settings *settings, unsigned provider)
 {
 	for (unsigned i = 0; i < settings->model_count; i++)
 		for (unsigned k = 0; k < settings->models[i].deployment_count; k++)
-			if (settings->models[i].deployments[k].provider == provider)
-				return settings->models[i].deployments[k].upstream_model;
+			if (settings->models[i].deployments[k].provider == provider &&
+				dialect_model_lists(&settings->models[i], "chat"))
+				return &settings->models[i].deployments[k];
 	return NULL;
 }
 
 static void write_request(struct connection_test *test)
 {
-	const char *body = test->provider->kind->test_body;
 	char memory[PATH_BYTES];
 	struct text path = text_over(memory, sizeof(memory));
 	struct upstream_request request = {.provider = test->provider,
@@ -60,9 +60,11 @@ static void write_request(struct connection_test *test)
 		.api = API_CHAT_COMPLETIONS,
 		.wall_ns = shard_wall_ns(test->request->worker->shard)};
 
-	if (test->model) {
+	if (test->deployment) {
+		const char *body = provider_kind_of(test->provider, test->deployment)->test_body;
+
 		test->body = (struct iovec){(void *)(uintptr_t)body, strlen(body)};
-		request.model = slice_of_string(test->model);
+		request.model = slice_of_string(test->deployment->upstream_model);
 		request.body = &test->body;
 		request.body_count = 1;
 		request.body_bytes = test->body.iov_len;
@@ -211,7 +213,7 @@ static void start(struct connection_test *test, struct http_origin *origin)
 		.origin = origin,
 		.request_head = text_slice(&test->head),
 		.body = &test->body,
-		.body_count = test->model ? 1 : 0,
+		.body_count = test->deployment ? 1 : 0,
 		.timeouts = {.connect_ns = test->provider->connect_ns,
 			.head_ns = TEST_TIMEOUT_NS,
 			.idle_ns = TEST_TIMEOUT_NS,
@@ -250,13 +252,14 @@ static void prepare(struct request *request, const struct connection_settings *c
 		return;
 	}
 	if (test->provider->kind->test_body) {
-		test->model = any_model(settings, provider);
-		if (!test->model) {
+		test->deployment = any_deployment(settings, provider);
+		if (!test->deployment) {
 			page_refuse(request, 409, SLICE("no_model"),
-				SLICE("No model of this connection's provider is configured, so it cannot be tested."),
+				SLICE("No chat model of this connection's provider is configured, so it cannot be tested."),
 				SLICE_NONE);
 			return;
 		}
+		test->dialect = provider_kind_of(test->provider, test->deployment)->dialect;
 	}
 	write_request(test);
 	if (test->head.full)

@@ -6,6 +6,7 @@
 #include "proto/llm/fit/rules.h"
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
+#include "route/providers/dialects/vertex.h"
 #include "route/providers/kinds/provider_kind.h"
 
 #define CHAT (1u << API_CHAT_COMPLETIONS)
@@ -113,6 +114,18 @@ static void write_azure_list_prefix(const struct provider_settings *provider, st
 		text_literal(path, "/openai");
 }
 
+static const struct provider_kind vertex_claude = {
+	.name = "vertex",
+	.rules = &fit_anthropic,
+	.dialect = &dialect_vertex_claude,
+	.count_dialect = &dialect_vertex_claude_count,
+	.body_version = vertex_claude_version,
+	.sampling_before_version = "2026-10-21",
+	.image_tokens = IMAGE_TOKENS_ANTHROPIC,
+	.test_body = "{\"anthropic_version\":\"" VERTEX_CLAUDE_VERSION "\",\"max_tokens\":1,"
+		     "\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}",
+};
+
 /* The members of a kind that takes the same requests as any other server with OpenAI's API. */
 #define COMPATIBLE .rules = &fit_compatible, .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
 #define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
@@ -209,6 +222,22 @@ const struct provider_kind provider_kinds[] = {
 		.image_tokens = IMAGE_TOKENS_OPENAI,
 		.list_path = "/models",
 		.write_list_prefix = write_azure_list_prefix,
+	},
+	{
+		.name = "vertex",
+		.rules = &fit_gemini,
+		.url = "https://aiplatform.googleapis.com",
+		.write_url = vertex_write_url,
+		.extend_path = vertex_extend_path,
+		.for_claude = &vertex_claude,
+		.dialect = &dialect_vertex_gemini,
+		.image_tokens = IMAGE_TOKENS_OPENAI,
+		.image_may_be_recording = true,
+		.needs_media_types = true,
+		.call_ids_by_model = true,
+		/* Its list of models does not say which of them a project may call. */
+		.test_body = "{\"contents\":[{\"role\":\"user\",\"parts\":[{\"text\":\"Hi\"}]}],"
+			     "\"generationConfig\":{\"maxOutputTokens\":1}}",
 	},
 	{"openrouter", "https://openrouter.ai/api/v1", COMPATIBLE, .dialect = &dialect_openai},
 	{"deepseek", "https://api.deepseek.com/v1", COMPATIBLE, .dialect = &dialect_openai},

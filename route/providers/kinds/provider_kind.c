@@ -137,6 +137,8 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 		.reasoning = dialect_model_lists(model, "reasoning"),
 		.max_completion_tokens =
 			cap == CAP_MAX_COMPLETION_TOKENS || (cap == CAP_BY_MODEL && (reasons || !sampling)),
+		.without_call_ids = kind->call_ids_by_model && traits->thinking != THINKING_BY_EFFORT,
+		.needs_media_types = kind->needs_media_types,
 		.traits = *traits,
 	};
 
@@ -149,6 +151,8 @@ struct chat_target dialect_target(const struct model_settings *model, const stru
 	else
 		target.one_limit_name =
 			kind->rules->ignores_max_completion_tokens && (!reasons || traits->sampling == SAMPLING_ALWAYS);
+	if (kind->body_version)
+		target.body_version = kind->body_version(slice_of_string(provider->api_version));
 	if (!traits->max_output_tokens)
 		target.traits.max_output_tokens = model->max_output_tokens;
 	return target;

@@ -32,6 +32,26 @@ static uint32_t lowest_limit(const struct attempt *attempt, uint32_t model_most)
 	return model_most && model_most < cap ? model_most : (uint32_t)cap;
 }
 
+static const struct provider_kind *kind_of(const struct attempt *attempt)
+{
+	return provider_kind_of(attempt->candidate->provider, attempt->candidate->deployment);
+}
+
+/* A Messages request that is not translated keeps the API version and the betas that it was written for. */
+static bool keeps_anthropic_headers(const struct attempt *attempt)
+{
+	return (attempt->payload->api == API_MESSAGES || attempt->payload->api == API_COUNT_TOKENS) &&
+	       !dialect_translates(attempt->request->dialect, attempt->candidate->dialect);
+}
+
+static void take_client_version(const struct attempt *attempt, struct chat_target *target)
+{
+	struct slice version = request_header(attempt->request, SLICE("anthropic-version"));
+
+	if (version.size && keeps_anthropic_headers(attempt))
+		target->body_version = kind_of(attempt)->body_version(version);
+}
+
 static inline struct chat_target target_of(const struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
@@ -48,6 +68,8 @@ static inline struct chat_target target_of(const struct attempt *attempt)
 		target.traits.max_output_tokens = lowest_limit(attempt, target.traits.max_output_tokens);
 	if (candidate->provider->kind->effort_since_version)
 		target.old_version = provider_lacks_effort(candidate->provider, candidate->credential);
+	if (target.body_version.data)
+		take_client_version(attempt, &target);
 	return target;
 }
 
@@ -62,8 +84,7 @@ static struct fit fit_of(const struct attempt *attempt, struct chat_target *targ
 	if (target->traits.lacks_native_schema)
 		target->lacks_formats |= CHAT_JSON_SCHEMA;
 	return (struct fit){
-		.rules =
-			candidate->dialect->chat == &chat_responses ? &fit_responses : candidate->provider->kind->rules,
+		.rules = candidate->dialect->chat == &chat_responses ? &fit_responses : kind_of(attempt)->rules,
 		.target = target,
 		.json = payload->json,
 		.arena = &attempt->request->arena,
@@ -229,6 +250,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
 	asked.unstored = payload->conversation && !kept_allows_conversations(request->workspace);
 	asked.without_stream_options = target.without_stream_options;
+	asked.body_version = target.body_version;
 	json_edits_init(edits);
 	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
 	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)
@@ -379,8 +401,7 @@ static int write_head(struct attempt *attempt)
 	};
 	struct text head;
 
-	if ((payload->api == API_MESSAGES || payload->api == API_COUNT_TOKENS) &&
-		!dialect_translates(request->dialect, upstream.dialect)) {
+	if (keeps_anthropic_headers(attempt)) {
 		upstream.anthropic_version = request_header(request, SLICE("anthropic-version"));
 		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta"));
 	}

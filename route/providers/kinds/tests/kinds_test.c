@@ -22,6 +22,7 @@ static const struct {
 	{"together", "https://api.together.ai/v1", "max_tokens", "stop logprobs top_logprobs"},
 	{"bedrock", "https://bedrock-runtime.us-east-1.amazonaws.com", "max_tokens", ""},
 	{"azure", "", "max_tokens", ""},
+	{"vertex", "https://aiplatform.googleapis.com", "max_tokens", ""},
 	{"openrouter", "https://openrouter.ai/api/v1", "max_tokens", ""},
 	{"deepseek", "https://api.deepseek.com/v1", "max_tokens", ""},
 	{"xai", "https://api.x.ai/v1", "max_tokens", ""},
@@ -110,6 +111,32 @@ static void url_has_the_first_credentials_region(void **state)
 	expect_url(&provider, "https://bedrock-runtime.eusc-de-east-1.amazonaws.eu");
 }
 
+static void vertex_has_a_host_for_each_location(void **state)
+{
+	static const struct {
+		char *location, *url, *base_path, *path;
+	} table[] = {
+		{NULL, "https://aiplatform.googleapis.com", "", "/v1/projects/p/locations/global"},
+		{"global", "https://aiplatform.googleapis.com", "/v1", "/v1/projects/p/locations/global"},
+		{"us", "https://aiplatform.us.rep.googleapis.com", "/proxy", "/proxy/v1/projects/p/locations/us"},
+		{"eu", "https://aiplatform.eu.rep.googleapis.com", "/v1beta1", "/v1beta1/projects/p/locations/eu"},
+		{"us-east5", "https://us-east5-aiplatform.googleapis.com", "", "/v1/projects/p/locations/us-east5"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		const struct provider_settings provider = {
+			.kind = provider_kind_find("vertex"), .project = "p", .location = table[i].location};
+		char memory[256];
+		struct text path = text_over(memory, sizeof(memory));
+
+		expect_url(&provider, table[i].url);
+		text_string(&path, table[i].base_path);
+		provider.kind->extend_path(&provider, &path);
+		expect(text_slice(&path), table[i].path);
+	}
+}
+
 static void list_paths(void **state)
 {
 	static const struct {
@@ -169,7 +196,8 @@ static void perplexity_has_embeddings_under_v1(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(each_kind), cmocka_unit_test(rows_are_complete),
-		cmocka_unit_test(url_has_the_first_credentials_region), cmocka_unit_test(list_paths),
+		cmocka_unit_test(url_has_the_first_credentials_region),
+		cmocka_unit_test(vertex_has_a_host_for_each_location), cmocka_unit_test(list_paths),
 		cmocka_unit_test(perplexity_has_embeddings_under_v1)};
 
 	return cmocka_run_group_tests_name("kinds", tests, NULL, NULL);

@@ -16,14 +16,17 @@ export const PROVIDERS = {
   bedrock: { base: "", credential: "access_key_id: AKIDEXAMPLE, secret_access_key: mock-secret/key+1, region: eu-west-1" },
 };
 
+// It has only real models, so it is not among those that serve any name.
+const VERTEX = { base: "", fields: "project: my-project, " };
+
 export const atEveryProvider = (names) => Object.fromEntries(Object.keys(PROVIDERS).map((provider) => [provider, names]));
 export const idsOf = (models) => Object.entries(models).flatMap(([provider, names]) => names.map((name) => `${provider}/${name}`));
 
 // `models` lists upstream names by provider; clients call them "PROVIDER/NAME".
 export function openProviders(build, models, { extraProviders = "", extraModels = "", modelFields = "", ...options } = {}) {
   for (const [name, upstreams] of Object.entries(models)) {
-    const { kind = name, base, credential = "api_key: upstream-secret" } = PROVIDERS[name];
-    extraProviders += `  - { name: ${name}, kind: ${kind}, base_url: "http://127.0.0.1:MOCK${base}", credentials: [{ name: primary, ${credential} }] }\n`;
+    const { kind = name, base, fields = "", credential = "api_key: upstream-secret" } = { ...PROVIDERS, vertex: VERTEX }[name];
+    extraProviders += `  - { name: ${name}, kind: ${kind}, ${fields}base_url: "http://127.0.0.1:MOCK${base}", credentials: [{ name: primary, ${credential} }] }\n`;
     for (const upstream of upstreams)
       extraModels += `  - { id: "${name}/${upstream}", provider: ${name}, upstream_model: "${upstream}", price: { input: 1, output: 2 }${modelFields} }\n`;
   }
@@ -57,6 +60,7 @@ export const REAL_MODELS = {
   anthropic: ["claude-haiku-4-5", "claude-sonnet-4-6", "claude-opus-5-5"],
   gemini: ["gemini-2.5-flash", "gemini-2.5-pro", "gemini-3.1-pro-preview"],
   bedrock: ["us.anthropic.claude-sonnet-4-6", "us.anthropic.claude-haiku-4-5-20251001-v1:0", "amazon.nova-lite-v1:0"],
+  vertex: ["gemini-2.5-flash", "gemini-3.1-pro-preview", "claude-opus-5-5"],
 };
 
 // Runs `check` for each, one after another, and fails with all that failed.

@@ -13,6 +13,7 @@ const TABLE = /(?<=<!-- features -->\n).*?(?=<!-- \/features -->)/s;
 const MODELS = {
   openai: ["gpt-5.6"], openai_compatible: ["any"], "azure-v1": ["gpt-5.6"], groq: ["any"], together: ["any"], anthropic: ["claude-sonnet-4-6"],
   gemini: ["gemini-2.5-flash"], mistral: ["any"], cohere: ["any"], bedrock: ["us.anthropic.claude-sonnet-4-6"],
+  vertex: ["gemini-2.5-flash", "claude-sonnet-4-6"],
 };
 
 const WORDS = /^(\w{5} ){26}$/;
@@ -81,7 +82,8 @@ const rows = [];
 
 const tests = {
   ...Object.fromEntries(idsOf(MODELS).map((model) => [`${model}, from each dialect`, async (world) => {
-    const cells = [`\`${model.match(/^\w+/)}\``];
+    const [, kind, family] = model.match(/^(\w+).*?\/(\w+)/);
+    const cells = [`\`${kind}\`${MODELS[kind]?.length > 1 ? `, \`${family}-*\`` : ""}`];
     await checkEach(Object.keys(PROBES), async (feature) => cells.push(await cellOf(world, model, PROBES[feature])));
     rows.push(line(cells));
   }])),

@@ -1,0 +1,221 @@
+/* See vertex.h. */
+#include "route/providers/dialects/vertex.h"
+
+#include "proto/llm/anthropic/anthropic.h"
+#include "route/providers/dialects/errors.h"
+#include "route/providers/dialects/upstream.h"
+
+#include <ctype.h>
+
+static const char *location_of(const struct provider_settings *provider)
+{
+	return provider->location ? provider->location : "global";
+}
+
+void vertex_write_url(const struct provider_settings *provider, struct text *url)
+{
+	const char *location = location_of(provider);
+
+	text_literal(url, "https://");
+	if (strcmp(location, "global") == 0) {
+		text_literal(url, "aiplatform");
+	} else if (strcmp(location, "us") == 0 || strcmp(location, "eu") == 0) {
+		text_literal(url, "aiplatform.");
+		text_string(url, location);
+		text_literal(url, ".rep");
+	} else {
+		text_string(url, location);
+		text_literal(url, "-aiplatform");
+	}
+	text_literal(url, ".googleapis.com");
+}
+
+void vertex_extend_path(const struct provider_settings *provider, struct text *path)
+{
+	if (!slice_ends_with(text_slice(path), SLICE("/v1")) && !slice_ends_with(text_slice(path), SLICE("/v1beta1")))
+		text_literal(path, "/v1");
+	text_literal(path, "/projects/");
+	text_add(path, slice_of_string(provider->project));
+	text_literal(path, "/locations/");
+	text_string(path, location_of(provider));
+}
+
+/* A model's version follows an "@", which the SDKs do not encode. */
+static void add_model(struct text *head, struct slice model)
+{
+	upstream_add_segment(head, slice_cut(&model, '@'));
+	if (!model.data)
+		return;
+	text_char(head, '@');
+	upstream_add_segment(head, model);
+}
+
+/* ---- Gemini ---- */
+
+static const struct embeddings_dialect *embeddings_of(struct slice model)
+{
+	return slice_contains(model, SLICE("gemini")) ? &embeddings_vertex_content : &embeddings_vertex_predict;
+}
+
+static const char *gemini_method(const struct upstream_request *request)
+{
+	if (request->api == API_EMBEDDINGS)
+		return embeddings_of(request->model) == &embeddings_vertex_content ? ":embedContent" : ":predict";
+	return request->stream ? ":streamGenerateContent?alt=sse" : ":generateContent";
+}
+
+/* A tuned model is named "endpoints/ID". */
+static void write_gemini_path(const struct upstream_request *request, struct text *head)
+{
+	const struct slice tuned = SLICE("endpoints/");
+	bool is_tuned = slice_starts_with(request->model, tuned);
+
+	text_string(head, is_tuned ? "/endpoints/" : "/publishers/google/models/");
+	add_model(head, slice_after(request->model, is_tuned ? tuned.size : 0));
+	text_string(head, gemini_method(request));
+}
+
+static void read_google_error(const struct json_parser *p, struct provider_error *error)
+{
+	dialect_gemini.read_error(p, error);
+}
+
+const struct dialect dialect_vertex_gemini = {
+	.name = "vertex",
+	.chat = &chat_gemini,
+	.embeddings_of = embeddings_of,
+	.paths = {[API_CHAT_COMPLETIONS] = "/publishers/", [API_EMBEDDINGS] = "/publishers/"},
+	.write_path = write_gemini_path,
+	.authorize = dialect_authorize_bearer,
+	.read_error = read_google_error,
+};
+
+/* ---- Claude ---- */
+
+struct slice vertex_claude_version(struct slice asked)
+{
+	bool is_date = asked.size == strlen("2026-10-21");
+
+	for (size_t i = 0; is_date && i < asked.size; i++)
+		is_date = isdigit((unsigned char)asked.data[i]) || asked.data[i] == '-';
+	return is_date && !slice_starts_with(asked, SLICE("2023-")) ? asked : SLICE(VERTEX_CLAUDE_VERSION);
+}
+
+/* Vertex refuses a whole request for a beta that it lacks, and coding agents send these whether they use them or not.
+ */
+static struct slice beta_at_vertex(struct slice beta)
+{
+	static const struct {
+		struct slice start, sent; /* nothing is sent for NULL data */
+	} betas[] = {
+		{SLICE_INIT("advanced-tool-use-"), SLICE_INIT("tool-search-tool-2025-10-19")},
+		{SLICE_INIT("advisor-tool-"), {0}},
+		{SLICE_INIT("cache-diagnosis-"), {0}},
+		{SLICE_INIT("extended-cache-ttl-"), {0}},
+		{SLICE_INIT("oauth-"), {0}},
+		{SLICE_INIT("prompt-caching-"), {0}},
+		{SLICE_INIT("redact-thinking-"), {0}},
+	};
+
+	while (slice_starts_with(beta, SLICE(" ")))
+		beta = slice_after(beta, 1);
+	for (size_t i = 0; i < sizeof(betas) / sizeof(betas[0]); i++)
+		if (slice_starts_with(beta, betas[i].start))
+			return betas[i].sent;
+	return beta;
+}
+
+static void authorize_claude(const struct upstream_request *request, struct text *head)
+{
+	bool any = false;
+
+	dialect_authorize_bearer(request, head);
+	for (struct slice rest = request->anthropic_beta; rest.size;) {
+		struct slice beta = beta_at_vertex(slice_cut(&rest, ','));
+
+		if (!beta.size)
+			continue;
+		text_string(head, any ? "," : "anthropic-beta: ");
+		text_add(head, beta);
+		any = true;
+	}
+	text_string(head, any ? "\r\n" : "");
+}
+
+static void write_claude_path(const struct upstream_request *request, struct text *head)
+{
+	text_literal(head, "/publishers/anthropic/models/");
+	add_model(head, request->model);
+	text_string(head, request->stream ? ":streamRawPredict" : ":rawPredict");
+}
+
+/* Returns the version as JSON, after `before`. It replaces a version that the client has put into the body. */
+static struct slice write_version(const struct json_parser *p, const struct api_request *request, const char *before,
+	char *added, struct json_edits *edits)
+{
+	json_ref own = json_member(p, 0, SLICE("anthropic_version"));
+	struct text version = text_over(added, OPENAI_ADDED_BYTES);
+
+	if (own != JSON_NONE)
+		json_remove(edits, p, 0, own);
+	text_string(&version, before);
+	text_json(&version, request->body_version);
+	return text_slice(&version);
+}
+
+/* The path names the model, so the version takes its place in the body. */
+static void edit_call(const struct json_parser *p, const struct api_request *request, struct slice model_json,
+	char *added, struct json_edits *edits)
+{
+	(void)model_json;
+	json_rename(edits, p, request->model_value, SLICE("\"anthropic_version\""));
+	anthropic_edit_request(p, request, write_version(p, request, "", added, edits), NULL, edits);
+}
+
+static void edit_count(const struct json_parser *p, const struct api_request *request, struct slice model_json,
+	char *added, struct json_edits *edits)
+{
+	anthropic_edit_request(p, request, model_json, NULL, edits);
+	json_insert(edits, p, 0, write_version(p, request, "\"anthropic_version\":", added, edits));
+}
+
+/* Google reports tokens, permissions, quotas and unknown models in its own form, and Anthropic all else. */
+static void read_claude_error(const struct json_parser *p, struct provider_error *error)
+{
+	read_google_error(p, error);
+	if (!error->type.size)
+		dialect_anthropic.read_error(p, error);
+}
+
+static const struct dialect_field claude_fields[] = {
+	{SLICE_INIT("service_tier"), DIALECT_FIELD_DROPPED, {0}, 1u << API_MESSAGES},
+	{SLICE_INIT("diagnostics"), DIALECT_FIELD_DROPPED, {0}, 1u << API_MESSAGES},
+	{.name = {0}},
+};
+
+const struct dialect dialect_vertex_claude = {
+	.name = "vertex",
+	.chat = &chat_anthropic,
+	.paths = {[API_CHAT_COMPLETIONS] = "/publishers/"},
+	.write_path = write_claude_path,
+	.fields = claude_fields,
+	.authorize = authorize_claude,
+	.edit_request = edit_call,
+	.read_answer = anthropic_read_figures,
+	.read_items = anthropic_read_items,
+	.edit_event = anthropic_edit_event,
+	.event_name = chat_event_name,
+	.read_error = read_claude_error,
+	.errors = dialect_errors_anthropic,
+};
+
+const struct dialect dialect_vertex_claude_count = {
+	.name = "vertex",
+	.chat = &chat_anthropic,
+	.paths = {[API_COUNT_TOKENS] = "/publishers/anthropic/models/count-tokens:rawPredict"},
+	.authorize = authorize_claude,
+	.edit_request = edit_count,
+	.read_answer = anthropic_read_counted,
+	.read_error = read_claude_error,
+	.errors = dialect_errors_anthropic,
+};
