@@ -35,6 +35,8 @@ void setup_show(struct edit *edit)
 	text_json_or_null(&json, slice_of_string(edit->file.read_only));
 	json_put_array(&json, "services");
 	for (const struct service *service = known_services; service->kind; service++) {
+		if (!service->keys[0])
+			continue;
 		text_string(&json, count++ ? ",{\"name\":" : "{\"name\":");
 		text_json(&json, slice_of_string(service->names[0]));
 		text_string(&json, service->keyless ? ",\"needs_key\":false" : ",\"needs_key\":true");
@@ -71,7 +73,7 @@ static bool write_sections(struct edit *edit, struct text *yaml)
 	if (!valid)
 		return false;
 	service = service_find(name);
-	if (!service) {
+	if (!service || !service->keys[0]) {
 		reload_job_refuse(edit->job, 400, SLICE("invalid_value"), "Name a service that GET /admin/setup lists.",
 			SLICE("service"));
 		return false;

@@ -34,8 +34,6 @@ static const struct mapping parameters[] = {
 		"Ollama's OpenAI API may ignore it: set it in the Modelfile"},
 	{"drop_params", AS_BOOLEAN, "providers.drop_logprobs", DROP_PARAMS_DIFFERENCE},
 	{"num_retries max_retries", NO_EQUIVALENT, .to = "routing.retries applies to all models"},
-	{"aws_* azure_ad_token tenant_id client_id client_secret", NO_EQUIVALENT,
-		.to = "only keys authenticate at a provider"},
 	{0},
 };
 
@@ -87,6 +85,8 @@ static const struct {
 	{"*", "accounts/fireworks/models/"},
 };
 
+#define VERTEX_MODELS "gemini* claude* text-*embedding-*"
+
 #define CLIENT_FIELDS                                                                                                  \
 	"model messages input prompt system instructions stream* n best_of tool* function* service_tier speed "        \
 	"modalities prediction web_search_options store max_output_tokens"
@@ -134,6 +134,7 @@ static void read_parameters(struct adapter *a, struct item *section, struct item
 	if (!adapt_expect(a, section, CONFIG_MAP))
 		return;
 	rules_apply(a, parameters, section, draft);
+	rules_apply(a, cloud_parameters, section, draft);
 	rules_apply(a, anywhere, section, draft);
 	read_map(a, item_member(section, "headers"), draft, "providers.headers");
 	read_map(a, item_member(section, "extra_headers"), draft, "providers.headers");
@@ -150,6 +151,7 @@ static void read_parameters(struct adapter *a, struct item *section, struct item
 void deployment_read_shared(struct adapter *a, struct item *section)
 {
 	rules_apply(a, shared, section, a->shared);
+	rules_apply(a, cloud_parameters, section, a->shared);
 	read_ssl_verify(a, item_member(section, "ssl_verify"), a->shared);
 	read_parameters(a, item_member(section, "default_litellm_params"), a->shared);
 }
@@ -202,7 +204,9 @@ static const struct service *find_service(struct adapter *a, struct item *params
 	for (size_t i = 0; i < sizeof(unprefixed) / sizeof(unprefixed[0]); i++)
 		if (globs_match(unprefixed[i].models, *model))
 			return service_find(unprefixed[i].service);
-	return item_member(params, "api_base") ? service_find("compatible") : NULL;
+	if (item_member(params, "api_base"))
+		return service_find("compatible");
+	return globs_match("gemini-*", *model) ? service_find("vertex") : NULL;
 }
 
 static bool is_kind(const struct service *service, const char *globs)
@@ -210,8 +214,7 @@ static bool is_kind(const struct service *service, const char *globs)
 	return globs_match(globs, service->kind);
 }
 
-/* `text` may be NULL. */
-static void set_default(struct adapter *a, struct item *draft, const char *path, const char *text)
+void draft_default(struct adapter *a, struct item *draft, const char *path, const char *text)
 {
 	if (text && !item_find(draft, path))
 		item_set(a, draft, path, item_string(a, text, NULL));
@@ -227,7 +230,7 @@ static const char *choose_azure_api(struct adapter *a, const struct service *ser
 {
 	const char *version;
 
-	set_default(a, draft, "providers.api_version", if_set(a, "AZURE_API_VERSION"));
+	draft_default(a, draft, "providers.api_version", if_set(a, "AZURE_API_VERSION"));
 	version = input_value(a, item_text(draft, "providers.api_version"));
 	if (version && globs_match("v1 latest preview", version))
 		item_remove(item_member(draft, "providers"), "api_version");
@@ -245,7 +248,8 @@ static void read_azure_url(struct adapter *a, const char *url, struct item *draf
 		const char *at = strstr(url, parts[i].before), *part = at ? at + strlen(parts[i].before) : "";
 
 		if (*part)
-			set_default(a, draft, parts[i].path, adapt_format(a, "%.*s", (int)strcspn(part, "/?&"), part));
+			draft_default(
+				a, draft, parts[i].path, adapt_format(a, "%.*s", (int)strcspn(part, "/?&"), part));
 	}
 }
 
@@ -256,10 +260,10 @@ static void complete_address(struct adapter *a, const struct service *service, s
 	struct item *base;
 
 	if (value && !service_is_gateway(value, a->options->listen))
-		set_default(a, draft, "providers.base_url", variable);
-	set_default(a, draft, "providers.base_url", service->litellm_url ? service->litellm_url : service->url);
+		draft_default(a, draft, "providers.base_url", variable);
+	draft_default(a, draft, "providers.base_url", service->litellm_url ? service->litellm_url : service->url);
 	if (is_kind(service, "azure openai_compatible vllm"))
-		set_default(a, draft, "providers.base_url", adapt_format(a, "${%s}", service->bases[0]));
+		draft_default(a, draft, "providers.base_url", adapt_format(a, "${%s}", service->bases[0]));
 	base = item_find(draft, "providers.base_url");
 	if (!base)
 		return;
@@ -273,29 +277,13 @@ static void complete_address(struct adapter *a, const struct service *service, s
 	base->text = adapt_format(a, "%s%s", base->text, service_missing_path(value ? value : "", path));
 }
 
-static void complete_aws(struct adapter *a, const struct service *service, struct item *draft)
-{
-	const char *region =
-		input_first_set(a, (const char *[]){"AWS_REGION_NAME", "AWS_REGION", "AWS_DEFAULT_REGION", NULL});
-
-	set_default(a, draft, "credentials.region", region ? region : "us-west-2"); /* LiteLLM's default */
-	if (item_find(draft, "credentials.access_key_id"))
-		return;
-	set_default(a, draft, "credentials.api_key", input_first_set(a, service->keys));
-	if (item_find(draft, "credentials.api_key"))
-		return;
-	set_default(a, draft, "credentials.access_key_id", "${AWS_ACCESS_KEY_ID}");
-	set_default(a, draft, "credentials.secret_access_key", "${AWS_SECRET_ACCESS_KEY}");
-	set_default(a, draft, "credentials.session_token", if_set(a, "AWS_SESSION_TOKEN"));
-}
-
 static void complete_key(struct adapter *a, const struct service *service, struct item *draft, bool keyless)
 {
-	set_default(a, draft, "credentials.api_key", input_first_set(a, service->keys));
+	draft_default(a, draft, "credentials.api_key", input_first_set(a, service->keys));
 	if (!keyless)
-		set_default(a, draft, "credentials.api_key", adapt_format(a, "${%s}", service->keys[0]));
+		draft_default(a, draft, "credentials.api_key", adapt_format(a, "${%s}", service->keys[0]));
 	else if (item_member(draft, "credentials")) /* limits need a credential */
-		set_default(a, draft, "credentials.api_key", "none");
+		draft_default(a, draft, "credentials.api_key", "none");
 }
 
 static void remove_reserved_headers(struct item *draft)
@@ -341,12 +329,10 @@ static void complete_provider(struct adapter *a, const struct service *service, 
 	bool is_other_server = is_kind(service, "openai") && *base && !(value && strstr(value, "api.openai.com"));
 	const struct service *named = is_other_server ? service_find("compatible") : service;
 
-	set_default(a, draft, "name", named->names[0]);
-	set_default(a, draft, "providers.kind", named->kind);
+	draft_default(a, draft, "name", named->names[0]);
+	draft_default(a, draft, "providers.kind", named->kind);
 	complete_address(a, service, draft);
-	if (is_kind(service, "bedrock"))
-		complete_aws(a, service, draft);
-	else
+	if (!clouds_complete(a, service, draft))
 		complete_key(a, service, draft, named->keyless);
 	remove_reserved_headers(draft);
 	complete_timeouts(a, draft);
@@ -369,10 +355,12 @@ static void complete_model(struct adapter *a, const struct service *service, con
 	if (is_kind(service, "openai azure bedrock") &&
 		globs_match("converse/?* invoke/?* responses/?* o_series/?* gpt5_series/?*", model))
 		model = strchr(model, '/') + 1;
+	if (is_kind(service, "vertex") && globs_match("gemini/?*", model)) /* a tuned model */
+		model = adapt_format(a, "endpoints%s", strchr(model, '/'));
 	if (service == service_find("fireworks") && strcmp(model, "*") != 0)
 		model = fireworks_name(a, model);
-	set_default(a, draft, "deployments.upstream_model", model);
-	if (base_model && globs_match("azure/?* openai/?* bedrock/?*", base_model->text))
+	draft_default(a, draft, "deployments.upstream_model", model);
+	if (base_model && globs_match("azure/?* openai/?* bedrock/?* vertex_ai/?*", base_model->text))
 		base_model->text = strrchr(base_model->text, '/') + 1;
 	if (item_first(price) && !(item_member(price, "input") && item_member(price, "output")))
 		adapt_note(price->first->origin, ADAPT_CHANGED,
@@ -420,6 +408,8 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 				"no provider kind serves %.200s (if it speaks OpenAI's API, write openai/MODEL and "
 				"api_base)",
 				model));
+	if (is_kind(service, "vertex") && strcmp(model, "*") != 0 && !globs_match(VERTEX_MODELS, model))
+		return leave_out(a, entry, "only Gemini, Claude and text embeddings are served at Vertex AI");
 	if (!*model)
 		return leave_out(a, entry, "it names no model after the provider");
 	if (strchr(model, '*') && (strcmp(strchr(model, '*'), "*") != 0 || strcmp(strchrnul(name, '*'), "*") != 0))
@@ -431,8 +421,8 @@ struct item *deployment_draft(struct adapter *a, struct item *entry)
 		return leave_out(a, entry, "its credential is not in credential_list");
 	inherit(a, draft, a->shared);
 	if (strchr(name, '*') && !strchr(model, '*'))
-		set_default(a, draft, "models.public_name", name);
-	set_default(a, draft, "id", item_find(draft, "models.public_name") ? id_of_pattern(a, name) : name);
+		draft_default(a, draft, "models.public_name", name);
+	draft_default(a, draft, "id", item_find(draft, "models.public_name") ? id_of_pattern(a, name) : name);
 	complete_provider(a, service, draft);
 	complete_model(a, service, model, draft);
 	prices_complete_draft(a, service, draft);

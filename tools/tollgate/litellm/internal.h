@@ -88,10 +88,15 @@ bool globs_match(const char *globs, const char *name);
 struct item *deployment_draft(struct adapter *a, struct item *entry);
 void deployment_expand_stars(struct adapter *a, struct item *list); /* `list` is model_list */
 void deployment_read_shared(struct adapter *a, struct item *section);
+void draft_default(struct adapter *a, struct item *draft, const char *path, const char *text); /* text may be NULL */
+
+/* clouds.c. Completes the credential of a service of AWS, Azure or Google. Returns false for any other. */
+struct service;
+extern const struct mapping cloud_parameters[];
+bool clouds_complete(struct adapter *a, const struct service *service, struct item *draft);
 
 /* prices.c. A draft without any price gets the member `unpriced`. */
 #define NO_BUDGET "0 0.0 0.00" /* as LiteLLM reads max_budget */
-struct service;
 void prices_complete_draft(struct adapter *a, const struct service *service, struct item *draft);
 void prices_complete_model(struct adapter *a, struct item *model, const struct item *group);
 

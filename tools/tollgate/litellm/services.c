@@ -15,6 +15,7 @@ const struct service known_services[] = {
 		{"AZURE_API_BASE", "AZURE_OPENAI_ENDPOINT"}, .path = "/openai/v1", .example = "gpt-4o-mini"},
 	{{"bedrock", "bedrock_converse"}, "bedrock", {"AWS_BEARER_TOKEN_BEDROCK"}, {"AWS_BEDROCK_RUNTIME_ENDPOINT"},
 		.example = "amazon.nova-lite-v1:0"},
+	{{"vertex", "vertex_ai", "vertex_ai_beta"}, "vertex", .bases = {"VERTEXAI_API_BASE"}},
 	{{"mistral"}, "mistral", {"MISTRAL_API_KEY"}, {"MISTRAL_API_BASE"}, .path = "/v1",
 		.example = "mistral-small-latest"},
 	{{"cohere", "cohere_chat"}, "cohere", {"COHERE_API_KEY", "CO_API_KEY"}, {"COHERE_API_BASE"}, .path = "/v2",

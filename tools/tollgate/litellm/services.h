@@ -12,7 +12,7 @@ enum { SERVICE_NAMES_MAX = 5 };
 struct service {
 	const char *names[SERVICE_NAMES_MAX]; /* ours, then LiteLLM's other prefixes */
 	const char *kind;
-	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* names of variables */
+	const char *keys[SERVICE_NAMES_MAX], *bases[SERVICE_NAMES_MAX]; /* variables; no key: an identity signs in */
 	const char *other_keys[2]; /* variables that LiteLLM does not read, so a translation does not either */
 	const char *litellm_url;   /* LiteLLM's default, where that is not ours */
 	const char *url;           /* NULL: the kind's */
