@@ -179,14 +179,23 @@ static int turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns)
 {
 	struct epoll_ring *epoll = epoll_ring_of(ring);
 	uint64_t completions = ring->counts.completions;
+	bool had_ready;
 	int rc;
 
 	submit(epoll);
+	had_ready = !list_empty(&epoll->ready);
 	rc = await_events(epoll, until_ns);
 	*now_ns = clock_monotonic_ns();
 	if (rc < 0)
 		return rc;
-	run_ready(epoll);
+	/*
+	 * After a wake-up the sockets wait one turn, so that the waker's message is read first. Otherwise a client's
+	 * next request could overtake the message that settles its last one, and be refused by a limit.
+	 */
+	if (rc > 0 && !had_ready)
+		ring_end_finished(ring);
+	else
+		run_ready(epoll);
 	return (int)(ring->counts.completions - completions);
 }
 

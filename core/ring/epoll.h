@@ -55,7 +55,10 @@ void epoll_forget(struct epoll_ring *epoll, int socket);
 
 void epoll_forget_all(struct epoll_ring *epoll);
 
-/* Waits for events until `until_ns`, and makes the ops ready that they concern. Returns 0 or -errno. */
+/*
+ * Waits for events until `until_ns`, and makes the ops ready that they concern. Returns 1 if ring_wake() was among
+ * them, else 0 or -errno.
+ */
 int epoll_gather(struct epoll_ring *epoll, uint64_t until_ns);
 
 /* epoll_attempt.c */

@@ -89,7 +89,7 @@ static void take_event(struct epoll_ring *epoll, const struct epoll_event *event
 {
 	struct watched *watched = epoll_find(epoll, event->data.fd);
 
-	if (!watched) /* the ring's eventfd, which has done its work by ending the wait */
+	if (!watched)
 		return;
 	if (event->events & (EPOLLOUT | FAILED))
 		list_append_all(&epoll->ready, &watched->writers);
@@ -123,11 +123,14 @@ int epoll_gather(struct epoll_ring *epoll, uint64_t until_ns)
 	struct epoll_event events[EVENT_BATCH];
 	uint64_t now_ns = until_ns == UINT64_MAX || until_ns == 0 ? 0 : clock_monotonic_ns();
 	int count = wait_for(epoll, events, until_ns - MIN(now_ns, until_ns));
+	bool woken = false;
 
 	epoll->ring.counts.enters++;
 	if (count < 0)
 		return errno == EINTR ? 0 : -errno;
-	for (int i = 0; i < count; i++)
+	for (int i = 0; i < count; i++) {
+		woken |= events[i].data.fd == epoll->ring.event;
 		take_event(epoll, &events[i]);
-	return 0;
+	}
+	return woken;
 }

@@ -148,6 +148,28 @@ static void test_rings_of_both_backends_wake_each_other(void **state)
 	ring_close(sides[1].ring);
 }
 
+/* The bytes may be the next request of a client whose last one the waker has just settled. */
+static void test_a_wake_up_goes_before_later_bytes(void **state)
+{
+	struct side side;
+	int ends[2];
+
+	(void)state;
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+	open_side(&side, RING_IO_URING);
+	ring_receive(side.ring, &side.op, ends[0]);
+	ring_wake(side.ring, NULL);
+	assert_int_equal(write(ends[1], "x", 1), 1);
+	turn(&side, 0);
+	assert_int_equal(side.received_bytes, 0);
+	ring_wake(side.ring, NULL); /* further wake-ups do not keep them waiting */
+	turn(&side, 0);
+	assert_int_equal(side.received_bytes, 1);
+	cancel(&side, &side.op);
+	close_side(&side, ends[0]);
+	close(ends[1]);
+}
+
 static void on_datagram(struct op *op, int result, uint32_t flags, struct buffer *buffer)
 {
 	(void)op, (void)flags, (void)buffer;
@@ -237,6 +259,7 @@ static int run(const char *name)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_listener_is_shared_with_a_ring_on_epoll),
 		cmocka_unit_test(test_rings_of_both_backends_wake_each_other),
+		cmocka_unit_test(test_a_wake_up_goes_before_later_bytes),
 		cmocka_unit_test(test_queued_datagrams_all_arrive),
 		cmocka_unit_test(test_bytes_behind_urgent_data_arrive),
 		cmocka_unit_test(test_a_connect_waits_for_room_in_a_unix_listener),
