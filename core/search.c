@@ -9,14 +9,16 @@ static const char *search_plain(struct slice text, struct slice word)
 }
 
 #if SIMD_BUILT
-/* The word is compared only where its first, middle and last bytes are right. */
+/* The word is compared only where its first, middle and last bytes are right. The final block overlaps the one before. */
 SIMD static const char *search_blocks(struct slice text, struct slice word)
 {
 	const size_t middle = word.size / 2, last = word.size - 1;
-	size_t at = 0;
+	const char *final;
 
-	for (; text.size - at >= SIMD_BYTES + last; at += SIMD_BYTES) {
-		const char *block = text.data + at;
+	if (text.size < SIMD_BYTES + last)
+		return search_plain(text, word);
+	final = text.data + text.size - last - SIMD_BYTES;
+	for (const char *block = text.data;; block = final - block > SIMD_BYTES ? block + SIMD_BYTES : final) {
 		uint64_t places = simd_equal(simd_load(block), word.data[0]) &
 				  simd_equal(simd_load(block + middle), word.data[middle]) &
 				  simd_equal(simd_load(block + last), word.data[last]);
@@ -24,8 +26,9 @@ SIMD static const char *search_blocks(struct slice text, struct slice word)
 		for (; places; places &= places - 1)
 			if (memcmp(block + _tzcnt_u64(places), word.data, word.size) == 0)
 				return block + _tzcnt_u64(places);
+		if (block == final)
+			return NULL;
 	}
-	return search_plain(slice_after(text, at), word);
 }
 #endif
 

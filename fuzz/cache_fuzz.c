@@ -39,6 +39,19 @@ static void play(struct json_parser *json, struct arena *arena, const struct cac
 		assert(playback.stream ? slice_ends_with(last, SLICE("\n\n")) : playback.out.size > 0);
 }
 
+/* The compact form of any bytes gives them back. */
+static void compact(struct arena *arena, struct slice events)
+{
+	struct slice form = compact_write(events, arena), event;
+	struct compact_reader reader = {0};
+
+	while (form.data && compact_read(&reader, form, events.size, arena, &event) > 0) {
+		assert(slice_starts_with(events, event));
+		events = slice_after(events, event.size);
+	}
+	assert(!form.data || !events.size);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static struct json_parser *json;
@@ -64,6 +77,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	arena_init(&arena, &pool, ARENA_BYTES);
 	for (unsigned form = 0; form < FORMS; form++)
 		play(json, &arena, &entry, form);
+	compact(&arena, entry.answer);
+	entry.streamed = true; /* The text is now taken for a compact form. */
+	entry.stream_bytes = DOCUMENT_MAX_BYTES;
+	play(json, &arena, &entry, data[0] % FORMS);
 	arena_fini(&arena);
 	return 0;
 }

@@ -3,17 +3,23 @@
 
 #include "core/pack.h"
 
-enum { ENTRY_VERSION = 2, FIXED_BYTES_MAX = 208 }; /* version 1 lacks the last number */
+/* Each version adds a number. Only compact entries have the newest, since a node that does not know it gets a miss. */
+enum { VERSION_FIRST = 1, VERSION_PLAIN, VERSION_COMPACT, FIXED_BYTES_MAX = 208 };
 
 #define AT(member) offsetof(struct cache_entry, member)
 
 static const size_t numbers[] = {AT(stored_ns), AT(expires_ns), AT(cost_nusd), AT(usage.prompt_tokens),
 	AT(usage.completion_tokens), AT(usage.cached_tokens), AT(usage.cache_write_tokens), AT(usage.reasoning_tokens),
-	AT(survey.bytes), AT(survey.marks), AT(server)};
+	AT(survey.bytes), AT(survey.marks), AT(server), AT(stream_bytes)};
 static const size_t texts[] = {
 	AT(workspace), AT(key_id), AT(model), AT(provider), AT(dropped), AT(question), AT(indexing)};
 
 enum { NUMBERS = sizeof(numbers) / sizeof(numbers[0]), TEXTS = sizeof(texts) / sizeof(texts[0]) };
+
+static size_t numbers_of(unsigned version)
+{
+	return NUMBERS - (VERSION_COMPACT - version);
+}
 
 static struct slice text_at(const struct cache_entry *entry, size_t offset)
 {
@@ -22,6 +28,7 @@ static struct slice text_at(const struct cache_entry *entry, size_t offset)
 
 struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena)
 {
+	const uint8_t version = entry->stream_bytes ? VERSION_COMPACT : VERSION_PLAIN;
 	size_t capacity = FIXED_BYTES_MAX + entry->answer.size;
 	struct packer p;
 	char *bytes;
@@ -32,11 +39,11 @@ struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *a
 	if (!bytes)
 		return SLICE_NONE;
 	p = packer_over(bytes, capacity);
-	pack_u8(&p, ENTRY_VERSION);
+	pack_u8(&p, version);
 	pack_u8(&p, (uint8_t)entry->api);
 	pack_u8(&p, entry->streamed);
 	pack_u8(&p, (uint8_t)entry->finish);
-	for (size_t i = 0; i < NUMBERS; i++) {
+	for (size_t i = 0; i < numbers_of(version); i++) {
 		uint64_t number;
 
 		memcpy(&number, (const char *)entry + numbers[i], sizeof(number));
@@ -54,9 +61,10 @@ struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *a
 
 bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 {
+	const unsigned version = bytes.size ? (uint8_t)bytes.data[0] : 0;
 	struct unpacker u;
 
-	if (!bytes.size || (bytes.data[0] != 1 && bytes.data[0] != ENTRY_VERSION))
+	if (version < VERSION_FIRST || version > VERSION_COMPACT)
 		return false;
 	u = (struct unpacker){bytes.data + 1, bytes.data + bytes.size, false};
 	entry->usage = (struct usage){.present = true};
@@ -64,7 +72,7 @@ bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 	entry->streamed = unpack_u8(&u);
 	entry->finish = unpack_u8(&u);
 	for (size_t i = 0; i < NUMBERS; i++) {
-		uint64_t number = bytes.data[0] == 1 && i == NUMBERS - 1 ? 0 : unpack_varint(&u);
+		uint64_t number = i < numbers_of(version) ? unpack_varint(&u) : 0;
 
 		memcpy((char *)entry + numbers[i], &number, sizeof(number));
 	}
@@ -75,5 +83,6 @@ bool cache_entry_decode(struct slice bytes, struct cache_entry *entry)
 		memcpy((char *)entry + texts[i], &text, sizeof(text));
 	}
 	entry->answer = unpack_rest(&u);
-	return !u.bad && entry->api < API_COUNT && entry->finish <= CHAT_FINISH_FILTER;
+	return !u.bad && entry->api < API_COUNT && entry->finish <= CHAT_FINISH_FILTER &&
+	       entry->stream_bytes <= (entry->streamed ? CACHE_STREAM_BYTES_MAX : 0);
 }

@@ -24,13 +24,19 @@ struct cache_entry {
 	int64_t cost_nusd;
 	struct usage usage;
 	struct cache_survey survey;
-	uint64_t server; /* a hash of the provider's base URL at that time; 0: unknown */
+	uint64_t server;       /* a hash of the provider's base URL at that time; 0: unknown */
+	uint64_t stream_bytes; /* if `answer` is in the form of compact.h, the size of its events; otherwise 0 */
 	struct slice workspace, key_id, model, provider;
 	struct slice dropped; /* the value of X-Gateway-Dropped */
 	struct slice question;
 	struct slice indexing; /* from cache_indexing_encode(); empty: the question is in no semantic index */
 	struct slice answer;   /* in the first client's dialect: a body, events, or the JSON of one vector */
 };
+
+static inline size_t cache_entry_answer_bytes(const struct cache_entry *entry)
+{
+	return entry->stream_bytes ? entry->stream_bytes : entry->answer.size;
+}
 
 struct slice cache_entry_encode(const struct cache_entry *entry, struct arena *arena); /* NULL data: out of memory */
 

@@ -3,11 +3,14 @@
 #include "core/arena_text.h"
 #include "core/buffer.h"
 #include "core/list.h"
+#include "core/search.h"
 #include "proto/json/arena.h"
 #include "proto/llm/openai/chat.h"
+#include "proto/llm/repair/nesting.h"
 #include "route/providers/dialects/dialect.h"
 
 enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
+enum { COMPACT_BYTES_MIN = 2048 }; /* a shorter stream is hardly larger than the rest of its row */
 
 static bool is_edited(const struct cache_entry *entry, enum api api, bool stream)
 {
@@ -48,7 +51,7 @@ static uint64_t find_marks(const struct cache_survey *survey, struct slice answe
 		struct slice sign = signs[i].text;
 		struct slice rest = slice_after(answer, survey->bytes > sign.size ? survey->bytes - sign.size : 0);
 
-		if (memmem(rest.data, rest.size, sign.data, sign.size))
+		if (search_word(rest, sign))
 			marks |= signs[i].mark;
 	}
 	return marks;
@@ -58,6 +61,19 @@ void playback_survey(struct cache_survey *survey, struct slice events)
 {
 	if (events.size >= survey->bytes + PLAYBACK_SURVEY_BYTES)
 		*survey = (struct cache_survey){events.size, find_marks(survey, events)};
+}
+
+void playback_compact(struct cache_entry *entry, struct arena *arena)
+{
+	const struct slice events = entry->answer;
+	struct slice form =
+		entry->streamed && events.size >= COMPACT_BYTES_MIN ? compact_write(events, arena) : SLICE_NONE;
+
+	if (!form.data)
+		return;
+	entry->survey = (struct cache_survey){events.size, find_marks(&entry->survey, events)};
+	entry->stream_bytes = events.size;
+	entry->answer = form;
 }
 
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream)
@@ -76,7 +92,7 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 		lost |= MARK_IMAGE;
 	if (api == API_CHAT_COMPLETIONS)
 		lost |= MARK_GEMINI_SIGNATURE;
-	return !lost || !(find_marks(&entry->survey, entry->answer) & lost);
+	return !lost || !(find_marks(&entry->survey, entry->stream_bytes ? SLICE("") : entry->answer) & lost);
 }
 
 static void make_room(struct playback *playback, size_t bytes)
@@ -91,22 +107,34 @@ static void add(struct playback *playback, struct slice bytes)
 	text_add(&playback->out, bytes);
 }
 
-/* Parses a copy, since the parser reads past the end, where a leader on another thread may be writing. */
-static int parse(struct playback *playback, struct slice document)
+/* A document is read from a copy, since the parser reads past the end, where a leader on another thread may write. */
+static int copy_line(struct playback *playback, struct slice document)
 {
 	struct text *line = &playback->line;
-	struct json_error error;
-	int err;
 
 	line->size = 0;
 	if (!arena_text_reserve(playback->arena, line, document.size + BUFFER_PADDING_BYTES))
 		return -ENOMEM;
 	text_add(line, document);
 	memset(line->data + line->size, 0, BUFFER_PADDING_BYTES);
-	err = json_parse(playback->json, text_slice(line), &error);
+	return 0;
+}
+
+static int parse_line(struct playback *playback)
+{
+	struct json_error error;
+	int err = json_parse(playback->json, text_slice(&playback->line), &error);
+
 	if (err)
 		return err == -ENOMEM ? err : -EPROTO;
 	return json_type(playback->json, 0) == JSON_OBJECT ? 0 : -EPROTO;
+}
+
+static int parse(struct playback *playback, struct slice document)
+{
+	int err = copy_line(playback, document);
+
+	return err ? err : parse_line(playback);
 }
 
 static struct slice own_id(const struct playback *playback)
@@ -267,16 +295,20 @@ int playback_begin(struct playback *playback)
 	return 0;
 }
 
-/* Returns the next event without its blank line. NULL data: no whole event is left. */
-static struct slice next_event(struct playback *playback, const struct cache_entry *entry)
+/* Sets *event to the next event without its blank line. Returns 1, 0 if no whole event is left, or an error. */
+static int next_event(struct playback *playback, const struct cache_entry *entry, struct slice *event)
 {
 	struct slice rest = slice_after(entry->answer, playback->read_bytes);
-	const char *end = memmem(rest.data, rest.size, "\n\n", 2);
+	int found = entry->stream_bytes ? compact_read(&playback->compact, entry->answer,
+						  entry->stream_bytes - playback->read_bytes, playback->arena, &rest)
+					: 1;
+	const char *end = found > 0 ? search_word(rest, SLICE("\n\n")) : NULL;
 
 	if (!end)
-		return SLICE_NONE;
-	playback->read_bytes += (size_t)(end + 2 - rest.data);
-	return slice_of(rest.data, (size_t)(end - rest.data));
+		return found < 0 ? found : 0;
+	playback->read_bytes += entry->stream_bytes ? rest.size : (size_t)(end + 2 - rest.data);
+	*event = slice_of(rest.data, (size_t)(end - rest.data));
+	return 1;
 }
 
 /* The gateway wrote the event, so its data is its last line. NULL data: it has no JSON. */
@@ -290,19 +322,71 @@ static struct slice data_of(struct slice event)
 	return slice_after(line, strlen("data: "));
 }
 
+enum shape_value { VALUE_TEXT, VALUE_SEQUENCE, VALUE_PADDING };
+
+static bool take_shape(struct playback *playback, const struct chat_dialect *dialect)
+{
+	struct json_parser *json = playback->json;
+	struct chat_delta *delta = &playback->delta;
+
+	*delta = (struct chat_delta){.text = JSON_NONE, .sequence = JSON_NONE};
+	return dialect->find_delta && dialect->find_delta(&playback->reader, json, delta) &&
+	       json_string(json, delta->text).size &&
+	       json_shape_take(&playback->shape, json,
+		       (const json_ref[]){[VALUE_TEXT] = delta->text,
+			       [VALUE_SEQUENCE] = delta->sequence,
+			       [VALUE_PADDING] = json_member(json, 0, SLICE("obfuscation"))},
+		       playback->arena);
+}
+
+/* False: the line differs from the delta before in more than its text. */
+static bool repeat_delta(struct playback *playback, struct chat_sink *sink)
+{
+	const struct chat_delta *delta = &playback->delta;
+	struct chat_event event = {.kind = delta->kind, .choice = delta->choice, .error = JSON_NONE};
+	char memory[JSON_SHAPE_BYTES_MAX];
+	struct json_filling filling;
+
+	if (!playback->has_shape || playback->line.size > sizeof(memory) ||
+		!json_shape_match(&playback->shape, text_slice(&playback->line), &filling) ||
+		!filling.values[VALUE_TEXT].size)
+		return false;
+	event.text = json_filling_string(&filling, VALUE_TEXT, memory);
+	for (size_t i = 0; delta->nesting && i < event.text.size; i++)
+		nesting_step(delta->nesting, event.text.data[i]);
+	if (delta->sequence != JSON_NONE)
+		playback->reader.sequence = json_filling_number(&filling, VALUE_SEQUENCE) + 1;
+	sink->event(sink, &event);
+	return true;
+}
+
+static int convert_line(struct playback *playback, const struct chat_dialect *dialect)
+{
+	struct chat_sink *sink = playback->stream ? &playback->sink : &playback->collector->sink;
+	int err;
+
+	if (repeat_delta(playback, sink))
+		return 0;
+	err = parse_line(playback);
+	if (!err)
+		err = dialect->read_event(&playback->reader, playback->json, sink);
+	playback->has_shape = !err && take_shape(playback, dialect);
+	return err;
+}
+
 static int read_event(struct playback *playback, const struct cache_entry *entry, struct slice event)
 {
 	struct slice data = data_of(event);
-	int err = data.data ? parse(playback, data) : 0;
+	int err = data.data ? copy_line(playback, data) : 0;
 
 	if (err || !data.data)
 		return err;
 	if (!is_edited(entry, playback->api, playback->stream))
-		return dialect_of_api(entry->api)
-			->chat->read_event(&playback->reader, playback->json,
-				playback->stream ? &playback->sink : &playback->collector->sink);
-	edit_event(playback, slice_of(event.data, event.size - data.size));
-	return 0;
+		return convert_line(playback, dialect_of_api(entry->api)->chat);
+	err = parse_line(playback);
+	if (!err)
+		edit_event(playback, slice_of(event.data, event.size - data.size));
+	return err;
 }
 
 int playback_parse_next(struct playback *playback, const struct cache_entry *entry)
@@ -314,10 +398,13 @@ int playback_parse_next(struct playback *playback, const struct cache_entry *ent
 		document = entry->answer;
 		playback->read_bytes = document.size;
 	}
-	while (!document.data && (event = next_event(playback, entry)).data)
+	while (!document.data) {
+		int found = next_event(playback, entry, &event);
+
+		if (found <= 0)
+			return found;
 		document = data_of(event);
-	if (!document.data)
-		return 0;
+	}
 	err = parse(playback, document);
 	return err ? err : 1;
 }
@@ -332,11 +419,12 @@ int playback_read(struct playback *playback, const struct cache_entry *entry, si
 	if (!playback->stream && !playback->collector)
 		return -ENOMEM;
 	while (!err && playback->read_bytes - from < bytes) {
-		struct slice event = next_event(playback, entry);
+		struct slice event;
+		int found = next_event(playback, entry, &event);
 
-		if (!event.data)
+		if (!found)
 			break;
-		err = read_event(playback, entry, event);
+		err = found < 0 ? found : read_event(playback, entry, event);
 	}
 	return playback->out.full ? -ENOMEM : err;
 }
@@ -372,7 +460,7 @@ static int end_whole(struct playback *playback, const struct cache_entry *entry)
 		return err;
 	}
 	err = read_answer(playback, entry, &answer);
-	return err ? err : write_whole(playback, &answer, entry->answer.size);
+	return err ? err : write_whole(playback, &answer, cache_entry_answer_bytes(entry));
 }
 
 static int end_stream(struct playback *playback, const struct cache_entry *entry, struct slice *last)
@@ -408,7 +496,7 @@ int playback_end(struct playback *playback, const struct cache_entry *entry, str
 
 int playback_collect(struct playback *playback, const struct cache_entry *entry, struct chat_answer *answer)
 {
-	int err = entry->streamed ? playback_read(playback, entry, entry->answer.size) : 0;
+	int err = entry->streamed ? playback_read(playback, entry, SIZE_MAX) : 0;
 
 	return err ? err : read_answer(playback, entry, answer);
 }

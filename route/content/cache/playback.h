@@ -6,6 +6,8 @@
 #ifndef ROUTE_CONTENT_CACHE_PLAYBACK_H
 #define ROUTE_CONTENT_CACHE_PLAYBACK_H
 
+#include "proto/json/shape.h"
+#include "route/content/cache/compact.h"
 #include "route/content/cache/convert.h"
 #include "route/content/cache/entry.h"
 
@@ -18,7 +20,7 @@ struct playback {
 	struct chat_frame frame;
 	/* The output so far. The caller may empty it between two reads. */
 	struct text out;
-	size_t read_bytes; /* how much of the entry's response was read */
+	size_t read_bytes; /* how much of the entry's response was read, as its client got it */
 	/* Private. */
 	struct slice id_json, created_json;
 	struct text line; /* a padded copy of the document being parsed */
@@ -26,11 +28,18 @@ struct playback {
 	struct chat_reader reader;
 	struct chat_writer writer;
 	struct collector *collector;
+	struct compact_reader compact;
+	bool has_shape; /* The latest event was `delta`, so one of its `shape` needs no parsing. */
+	struct chat_delta delta;
+	struct json_shape shape;
 };
 
 /* Call playback_survey() as a stream grows, so that playback_is_faithful() has less than this left to search. */
 enum { PLAYBACK_SURVEY_BYTES = 32 * 1024 };
 void playback_survey(struct cache_survey *survey, struct slice events);
+
+/* Puts a whole stream into its compact form, if that saves enough. The survey then covers all of it. */
+void playback_compact(struct cache_entry *entry, struct arena *arena);
 
 /* False: this client would lose part of the response or, unless it is `complete`, part of what may follow. */
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream);

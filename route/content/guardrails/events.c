@@ -1,5 +1,6 @@
 #include "route/content/guardrails/events.h"
 
+#include "core/search.h"
 #include "proto/llm/chat/chat.h"
 
 enum { CHANNELS_MAX = 1024, PATH_BYTES_MAX = 160, EVERY_GROUP = -1 };
@@ -293,7 +294,8 @@ static void pass_event(struct event_filter *filter, struct slice event)
 
 	if (is_end)
 		close_group(filter, EVERY_GROUP);
-	if (is_end || slice_starts_with(line, SLICE(":")))
+	if (is_end || slice_starts_with(line, SLICE(":")) ||
+		(filter->concerns && !filter->added_events && !filter->concerns(filter->editor, data)))
 		guard_add(guard, &filter->out, event);
 	else if (guard_parse(guard, guard->tools->json, data))
 		edit_event(filter, slice_of(event.data, event.size - data.size));
@@ -311,7 +313,7 @@ struct slice event_filter_add(struct event_filter *filter, struct slice bytes)
 
 	filter->out.size = 0;
 	guard_add(guard, input, bytes);
-	while (!guard_refuses(guard) && (end = memmem(input->data + searched, input->size - searched, "\n\n", 2))) {
+	while (!guard_refuses(guard) && (end = search_word(slice_after(text_slice(input), searched), SLICE("\n\n")))) {
 		pass_event(filter, slice_of(input->data + begin, (size_t)(end - input->data) - begin));
 		begin = searched = (size_t)(end - input->data) + 2;
 	}

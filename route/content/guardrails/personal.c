@@ -1,5 +1,6 @@
 #include "route/content/guardrails/personal.h"
 
+#include "core/search.h"
 #include "proto/llm/chat/chat.h"
 #include "proto/pii/stream.h"
 #include "route/content/guardrails/findings.h"
@@ -402,9 +403,7 @@ static struct slice leave_text(struct editor *editor, const struct piece *piece)
 
 static bool has_sealed_thoughts(const struct json_parser *request)
 {
-	struct slice document = json_document(request);
-
-	return memmem(document.data, document.size, SEALED_THOUGHT_MARK.data, SEALED_THOUGHT_MARK.size);
+	return search_word(json_document(request), SEALED_THOUGHT_MARK);
 }
 
 /* A value that was recognised by the words around it is hidden everywhere else too, as in an earlier response. */
@@ -550,13 +549,13 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 }
 
 /* A placeholder begins with <, & or an escape. JSON texts must be tracked from their first byte. */
-bool personal_concerns_restorer(const struct pii_editor *restorer, struct slice json)
+bool personal_concerns_restorer(const struct editor *restorer, struct slice json)
 {
 	static const struct slice signs[] = {SLICE_INIT("<"), SLICE_INIT("&"), SLICE_INIT("\\"),
 		SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
-		if (memmem(json.data, json.size, signs[i].data, signs[i].size))
+		if (search_word(json, signs[i]))
 			return true;
-	return restorer->held_bytes || restorer->editor.guard->answer_is_json;
+	return ((const struct pii_editor *)restorer)->held_bytes || restorer->guard->answer_is_json;
 }

@@ -100,13 +100,16 @@ static enum call_step encode_answer(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
+	struct cache_entry stored; /* followers go on reading the events themselves */
 
 	if (!is_sound(call))
 		return CALL_NEXT;
 	if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 		cache->entry.indexing = call_semantic_indexing(call);
-	cache->item = (struct cache_item){
-		.key = cache->key, .value = cache_entry_encode(&cache->entry, &call->request->arena)};
+	stored = cache->entry;
+	playback_compact(&stored, &call->request->arena);
+	cache->item =
+		(struct cache_item){.key = cache->key, .value = cache_entry_encode(&stored, &call->request->arena)};
 	return CALL_NEXT;
 }
 

@@ -33,6 +33,7 @@ void guard_watch_answer(struct model_call *call)
 	personal_restore_init(&answer->restorer, guard);
 	answer->screened_events.editor = &answer->screen.editor;
 	answer->restored_events.editor = &answer->restorer.editor;
+	answer->restored_events.concerns = personal_concerns_restorer;
 	answer->recording.bytes_max = workspace && workspace->store_responses ? CONTENT_BYTES_MAX : 0;
 	call->guard->answer = answer;
 }
@@ -55,7 +56,7 @@ static struct slice restore_events(struct call_guard *own, struct slice bytes)
 	if (!guard_restores(&own->guard))
 		return bytes;
 	if (event_filter_may_skip(&own->answer->restored_events, bytes) &&
-		!personal_concerns_restorer(&own->answer->restorer, bytes))
+		!personal_concerns_restorer(&own->answer->restorer.editor, bytes))
 		return bytes;
 	return event_filter_add(&own->answer->restored_events, bytes);
 }
@@ -182,7 +183,7 @@ static void restore(struct model_call *call)
 
 	if (call->payload.stream)
 		answer->restored = restore_events(own, own->content);
-	else if (guard_restores(&own->guard) && personal_concerns_restorer(&answer->restorer, own->content))
+	else if (guard_restores(&own->guard) && personal_concerns_restorer(&answer->restorer.editor, own->content))
 		answer->restored = whole_of_json(call, edit_content(call, &answer->restorer));
 	else
 		answer->restored = whole_of_json(call, own->content);

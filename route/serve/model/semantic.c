@@ -102,7 +102,7 @@ static enum call_step fetch_match(struct call *base)
 	return cache_fetch(call, &key) == CALL_WAIT ? CALL_WAIT : judge_entry(base);
 }
 
-static enum call_step search_first(struct call *base)
+static enum call_step search_word(struct call *base)
 {
 	return search(model_call_of(base), SEMANTIC_FIND);
 }
@@ -127,13 +127,13 @@ enum call_step step_semantic(struct call *base)
 	if (!CONFIG(SEMANTIC_CACHE) || !semantic)
 		return CALL_NEXT;
 	call->semantic = semantic;
-	*semantic = (struct call_semantic){.call = call, .resume = search_first};
+	*semantic = (struct call_semantic){.call = call, .resume = search_word};
 	embedding_prepare_job(&semantic->job, request, &cache->policy.settings, cache->question);
 	memcpy(semantic->job.question.context, cache->context.bytes, SEMANTIC_KEY_BYTES);
 	semantic_restore_once(request);
 	shadow = embedding_start(request, &cache->policy.settings, &semantic->job.question, wake);
 	if (!shadow)
-		return search_first(base);
+		return search_word(base);
 	shadow_attribute(shadow, call);
 	shadow->shadow->may_be_stored = cache->writes;
 	return CALL_WAIT;

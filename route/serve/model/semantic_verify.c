@@ -45,7 +45,7 @@ void call_semantic_draw(struct model_call *call)
 
 	if (rand_below(&call->request->worker->shard->rand, 100) >= cache->policy.settings.verify_percent)
 		return;
-	if (!shadow_has_room(call) || cache->entry.answer.size >= CACHE_WHOLE_BYTES_MAX)
+	if (!shadow_has_room(call) || cache_entry_answer_bytes(&cache->entry) >= CACHE_WHOLE_BYTES_MAX)
 		return;
 	semantic->job.answers[0] = beginning_of_text(call, &cache->entry);
 	if (semantic->job.answers[0].size)

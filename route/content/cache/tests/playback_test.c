@@ -1,6 +1,9 @@
-/* The survey of a growing stream. End-to-end tests and the fuzz target cover the playback itself. */
+/* A stream's survey and its compact form. End-to-end tests and the fuzz target cover the rest of the playback. */
 #include "route/content/cache/playback.h"
 
+#include "core/rand.h"
+
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -28,9 +31,107 @@ static void a_mark_is_found_on_each_side_of_a_survey_and_across_it(void **state)
 	}
 }
 
+enum { SEED = 1, STREAMS = 30, DELTAS = 200, STREAM_BYTES = 80 * 1024 };
+
+#define CHUNK                                                                                                          \
+	"data: {\"id\":\"c\",\"object\":\"chat.completion.chunk\",\"created\":1,\"model\":\"m\",\"choices\":[{\"index\":0,"
+
+static struct arena arena;
+static struct json_parser *json;
+
+/* Deltas of text, with escapes, padding and comments between them. `said` gets the text. */
+static struct cache_entry draw_stream(struct rand *rand, bool cites, struct text *said)
+{
+	static const char *const words[][2] = {{"", ""}, {"a", "a"}, {" word", " word"}, {"\\\"", "\""}, {"\\\\", "\\"},
+		{"\\n\\n", "\n\n"}, {"\\u00e9", "é"}, {"\\ud83d\\ude00", "😀"}};
+	struct text events = arena_text(&arena, STREAM_BYTES);
+
+	for (unsigned i = 0; i < DELTAS; i++) {
+		const char *const *word = words[rand_below(rand, sizeof(words) / sizeof(words[0]))];
+
+		text_literal(&events, CHUNK "\"delta\":{\"content\":\"");
+		text_string(&events, word[0]);
+		text_string(said, word[1]);
+		text_literal(&events, "\"},\"finish_reason\":null}],\"obfuscation\":\"");
+		text_u64(&events, rand_below(rand, 100000));
+		text_string(&events, rand_below(rand, 20) ? "\"}\n\n" : "\"}\n\n: ping\n\n");
+	}
+	text_string(&events, cites ? ": \"url_citation\"\n\n" : "");
+	text_literal(&events, CHUNK "\"delta\":{},\"finish_reason\":\"stop\"}]}\n\ndata: [DONE]\n\n");
+	assert_false(events.full);
+	return (struct cache_entry){.api = API_CHAT_COMPLETIONS, .streamed = true, .answer = text_slice(&events)};
+}
+
+static int play(const struct cache_entry *entry, enum api api, bool stream, struct slice *out)
+{
+	struct playback playback = {.arena = &arena,
+		.json = json,
+		.api = api,
+		.stream = stream,
+		.frame = {.model_json = SLICE("\"m\""), .id = SLICE("1")}};
+	struct slice last;
+	int err = playback_begin(&playback);
+
+	for (size_t from = SIZE_MAX; !err && from != playback.read_bytes;) {
+		from = playback.read_bytes;
+		err = playback_read(&playback, entry, 1000);
+	}
+	if (!err)
+		err = playback_end(&playback, entry, SLICE("\"x-llm-gateway\":{}"), &last);
+	*out = text_slice(&playback.out);
+	return err;
+}
+
+static void expect_same_playback(const struct cache_entry *plain, const struct cache_entry *compact)
+{
+	static const enum api apis[] = {API_CHAT_COMPLETIONS, API_MESSAGES, API_RESPONSES};
+
+	for (unsigned form = 0; form < 6; form++) {
+		struct slice expected, played;
+
+		assert_int_equal(play(plain, apis[form / 2], form % 2, &expected), 0);
+		assert_int_equal(play(compact, apis[form / 2], form % 2, &played), 0);
+		assert_true(expected.size && slice_equal(played, expected));
+		assert_int_equal(playback_is_faithful(compact, true, apis[form / 2], form % 2),
+			playback_is_faithful(plain, true, apis[form / 2], form % 2));
+	}
+}
+
+static void a_compact_stream_plays_the_same_bytes_to_every_client(void **state)
+{
+	struct arena_pool pool;
+	struct rand rand;
+
+	(void)state;
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	arena_pool_init(&pool, 0);
+	json = json_parser_open(STREAM_BYTES);
+	for (unsigned i = 0; i < STREAMS; i++) {
+		char memory[DELTAS * 8];
+		struct text said = text_over(memory, sizeof(memory));
+		struct cache_entry plain, compact;
+		struct slice played;
+
+		arena_init(&arena, &pool, 16 << 20);
+		plain = compact = draw_stream(&rand, i % 3 == 0, &said);
+		playback_compact(&compact, &arena);
+		assert_true(cache_entry_decode(cache_entry_encode(&compact, &arena), &compact));
+		assert_true(compact.answer.size < plain.answer.size / 3);
+		expect_same_playback(&plain, &compact);
+		assert_true(slice_equal(cache_entry_text(&compact, &arena, json), text_slice(&said)));
+		compact.answer.size--;
+		assert_int_equal(play(&compact, API_CHAT_COMPLETIONS, true, &played), -EPROTO);
+		arena_fini(&arena);
+	}
+	json_parser_close(json);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_on_each_side_of_a_survey_and_across_it)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_on_each_side_of_a_survey_and_across_it),
+		cmocka_unit_test(a_compact_stream_plays_the_same_bytes_to_every_client)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

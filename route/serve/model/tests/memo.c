@@ -264,6 +264,20 @@ SPEC(the_provider_and_the_receipt_get_the_same_with_and_without_a_memo)
 	assert_true(memo_lookups(models.memo, MEMO_HIT) > CONVERSATIONS * TURNS);
 }
 
+SPEC(no_policy_gets_the_findings_of_another)
+{
+	static struct drawn drawn = {.count = 1};
+	static struct seen seen;
+
+	for (unsigned i = 0; i < 2 * COUNT(keys); i++) {
+		snprintf(drawn.messages[0].text, TEXT_BYTES_MAX, "%*s", MEMO_RUN_BYTES,
+			"ann@example.org bob@example.org 4111 1111 1111 1111 T-4711 launch codes");
+		assert_true(write_body(&drawn));
+		compare_calls(&drawn, keys[i % COUNT(keys)], &seen);
+	}
+	assert_true(memo_lookups(models.memo, MEMO_HIT) > COUNT(keys));
+}
+
 /* Returns how often a call with one long text finds something in the memo. */
 static uint64_t hits_of(const char *key)
 {
@@ -322,6 +336,7 @@ int memo_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(the_provider_and_the_receipt_get_the_same_with_and_without_a_memo, tenants),
+		TEST_WITH(no_policy_gets_the_findings_of_another, tenants),
 		TEST_WITH(a_workspace_finds_only_its_own_entries, tenants),
 		TEST_WITH(a_long_conversation_leaves_the_shard_only_with_many_new_bytes, tenants),
 	};

@@ -1,0 +1,98 @@
+/* After a difference, the writer takes up both events again at their next quotes, where the changed value has ended. */
+#include "route/content/cache/compact.h"
+
+#include "core/pack.h"
+#include "core/search.h"
+
+#include <errno.h>
+
+static size_t common_bytes(struct slice a, struct slice b)
+{
+	const size_t size = a.size < b.size ? a.size : b.size;
+	size_t at = 0;
+
+	while (size - at >= 2 * sizeof(uint64_t) && memcmp(a.data + at, b.data + at, 2 * sizeof(uint64_t)) == 0)
+		at += 2 * sizeof(uint64_t);
+	while (at < size && a.data[at] == b.data[at])
+		at++;
+	return at;
+}
+
+/* Returns the place of the first quote from `at` on that follows no backslash, or the event's size. */
+static size_t next_quote(struct slice event, size_t at)
+{
+	while (at < event.size && (event.data[at] != '"' || (at && event.data[at - 1] == '\\')))
+		at++;
+	return at;
+}
+
+/* Each edit moves on in one of the events: where they differ, they cannot both have a quote. */
+static void write_event(struct packer *p, struct slice event, struct slice before)
+{
+	pack_varint(p, event.size);
+	for (size_t at = 0, from = 0; at < event.size && !p->full;) {
+		size_t copied = common_bytes(slice_after(event, at), slice_after(before, from));
+		size_t added = at + copied, skipped = from + copied;
+
+		at = skipped < before.size ? next_quote(event, added) : event.size;
+		from = next_quote(before, skipped);
+		pack_varint(p, copied);
+		pack_string(p, slice_of(event.data + added, at - added));
+		pack_varint(p, from - skipped);
+	}
+}
+
+struct slice compact_write(struct slice events, struct arena *arena)
+{
+	char *memory = arena_alloc(arena, events.size / 2);
+	struct packer p = packer_over(memory, events.size / 2);
+	struct slice before = SLICE("");
+
+	if (!memory)
+		return SLICE_NONE;
+	while (events.size && !p.full) {
+		const char *end = search_word(events, SLICE("\n\n"));
+		struct slice event = slice_of(events.data, end ? (size_t)(end + 2 - events.data) : events.size);
+
+		write_event(&p, event, before);
+		before = event;
+		events = slice_after(events, event.size);
+	}
+	return p.full ? SLICE_NONE : packed(&p);
+}
+
+static bool read_edits(struct unpacker *edits, struct slice before, size_t size, struct text *event)
+{
+	struct unpacker old = unpacker_over(before);
+
+	while (event->size < size && !edits->bad && !old.bad && !event->full) {
+		text_add(event, unpack_slice(&old, unpack_varint(edits)));
+		text_add(event, unpack_string(edits));
+		unpack_bytes(&old, unpack_varint(edits));
+	}
+	return event->size == size && !edits->bad && !old.bad && !event->full;
+}
+
+int compact_read(
+	struct compact_reader *reader, struct slice form, size_t bytes_max, struct arena *arena, struct slice *event)
+{
+	struct unpacker edits = unpacker_over(slice_after(form, reader->read_bytes));
+	const struct text spare = reader->before;
+	uint64_t size;
+
+	if (!unpack_has_more(&edits))
+		return 0;
+	size = unpack_varint(&edits);
+	if (!size || size > bytes_max)
+		return -EPROTO;
+	reader->before = reader->event;
+	reader->event = spare;
+	reader->event.size = 0;
+	if (!arena_text_reserve(arena, &reader->event, size))
+		return -ENOMEM;
+	if (!read_edits(&edits, text_slice(&reader->before), size, &reader->event))
+		return -EPROTO;
+	reader->read_bytes = form.size - unpack_rest(&edits).size;
+	*event = text_slice(&reader->event);
+	return 1;
+}
