@@ -22,6 +22,9 @@ struct event {
 	struct guard *guard;
 	struct slice lead; /* the lines before the JSON, with "data:" */
 	struct slice type;
+	unsigned delta_count;
+	json_ref arguments;       /* a delta of a tool's arguments that does not end its choice, or JSON_NONE */
+	struct channel *channel; /* of that delta */
 };
 
 static int64_t integer_member(const struct json_parser *json, json_ref object, struct slice name, int64_t absent)
@@ -79,6 +82,7 @@ static void close_group(struct event_filter *filter, int64_t group)
 			continue;
 		}
 		flush(filter, *link);
+		filter->repeated = NULL;
 		*link = (*link)->next;
 		filter->channel_count--;
 	}
@@ -200,6 +204,15 @@ static unsigned traits_of_delta(struct slice type, unsigned traits)
 	return slice_ends_with(type, SLICE("input.delta")) ? TEXT_OF_TOOL : traits;
 }
 
+/* Gives the piece to its channel. A JSON text ends with its last brace. */
+static void enter_channel(struct channel *channel, struct piece *piece, bool ends_choice)
+{
+	if (piece->traits & TEXT_JSON)
+		json_position_advance(&channel->position, piece->bytes);
+	piece->state = &channel->state;
+	piece->last = ends_choice || (channel->position.previous == '}' && !channel->position.depth);
+}
+
 static bool locate(struct walk *walk, const struct place *place, struct piece *piece)
 {
 	struct event *event = (struct event *)walk;
@@ -227,11 +240,64 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 			(struct channel){.path = text_slice(&path), .group = group, .traits = piece->traits});
 	if (!channel)
 		return false;
-	if (piece->traits & TEXT_JSON)
-		json_position_advance(&channel->position, piece->bytes);
 	channel->in_event = true;
-	piece->state = &channel->state;
-	piece->last = is_finished(walk->json, owner) || (channel->position.previous == '}' && !channel->position.depth);
+	enter_channel(channel, piece, is_finished(walk->json, owner));
+	event->delta_count++;
+	if ((piece->traits & TEXT_OF_TOOL) && piece->traits == channel->traits && !piece->last) {
+		event->arguments = place->value;
+		event->channel = channel;
+	}
+	return true;
+}
+
+/* ---- deltas of arguments, which are followed from their first byte, without parsing each ---- */
+
+enum shape_value { VALUE_TEXT, VALUE_SEQUENCE, VALUE_PADDING };
+
+static void take_shape(const struct event *event)
+{
+	struct event_filter *filter = event->filter;
+	struct json_parser *json = event->guard->tools->json;
+	const struct channel *open = filter->channels;
+
+	while (open && open != event->channel)
+		open = open->next;
+	if (open && event->delta_count == 1 &&
+		json_shape_take(&filter->shape, json,
+			(const json_ref[]){[VALUE_TEXT] = event->arguments,
+				[VALUE_SEQUENCE] =
+					filter->numbered ? json_member(json, 0, SLICE("sequence_number")) : JSON_NONE,
+				[VALUE_PADDING] = json_member(json, 0, SLICE("obfuscation"))},
+			event->guard->arena))
+		filter->repeated = event->channel;
+}
+
+/* False: the event has to be parsed. `data` is the end of `event`. */
+static bool repeat_delta(struct event_filter *filter, struct slice event, struct slice data)
+{
+	struct editor *editor = filter->editor;
+	struct json_filling filling = {0};
+	char memory[JSON_SHAPE_BYTES_MAX];
+	struct slice edited, written;
+	struct piece piece;
+
+	if (!filter->repeated || filter->added_events || data.size > sizeof(memory) ||
+		!json_shape_match(&filter->shape, data, &filling) ||
+		filter->concerns(editor, filling.values[VALUE_PADDING]))
+		return false;
+	piece = (struct piece){.bytes = json_filling_string(&filling, VALUE_TEXT, memory), .traits = filter->repeated->traits};
+	enter_channel(filter->repeated, &piece, false);
+	edited = editor->edit(editor, &piece);
+	if (filter->numbered)
+		filter->next_sequence = (int64_t)json_filling_number(&filling, VALUE_SEQUENCE) + 1;
+	if (slice_equal(edited, piece.bytes)) {
+		guard_add(editor->guard, &filter->out, event);
+		return true;
+	}
+	written = filling.values[VALUE_TEXT];
+	guard_add(editor->guard, &filter->out, slice_of(event.data, (size_t)(written.data - 1 - event.data)));
+	guard_add_quoted(editor->guard, &filter->out, edited);
+	guard_add(editor->guard, &filter->out, slice_after(event, (size_t)(written.data - event.data) + written.size + 1));
 	return true;
 }
 
@@ -262,6 +328,7 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 		.filter = filter,
 		.guard = guard,
 		.lead = lead,
+		.arguments = JSON_NONE,
 		.type = chat_member_text(json, 0, SLICE("type"))};
 	int64_t sequence = integer_member(json, 0, SLICE("sequence_number"), -1);
 	struct slice document;
@@ -269,10 +336,13 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 	filter->numbered = sequence >= 0;
 	filter->next_sequence = sequence + filter->added_events;
 	filter->edited.size = 0;
+	filter->repeated = NULL;
 	for (struct channel *channel = filter->channels; channel; channel = channel->next)
 		channel->in_event = false;
 	document = walk_all(&event.walk);
 	close_ended(&event);
+	if (filter->concerns && event.channel && document.data == json_document(json).data)
+		take_shape(&event);
 	guard_add(guard, &filter->out, lead);
 	if (filter->numbered && filter->added_events) {
 		add_renumbered(&event, document);
@@ -297,7 +367,7 @@ static void pass_event(struct event_filter *filter, struct slice event)
 	if (is_end || slice_starts_with(line, SLICE(":")) ||
 		(filter->concerns && !filter->added_events && !filter->concerns(filter->editor, data)))
 		guard_add(guard, &filter->out, event);
-	else if (guard_parse(guard, guard->tools->json, data))
+	else if (!repeat_delta(filter, event, data) && guard_parse(guard, guard->tools->json, data))
 		edit_event(filter, slice_of(event.data, event.size - data.size));
 	guard_add(guard, &filter->out, SLICE("\n\n"));
 	if (guard_refuses(guard))

@@ -5,6 +5,7 @@
 #ifndef ROUTE_CONTENT_GUARDRAILS_EVENTS_H
 #define ROUTE_CONTENT_GUARDRAILS_EVENTS_H
 
+#include "proto/json/shape.h"
 #include "route/content/guardrails/walk.h"
 
 #define SUMMARY_COMMENT ": x-llm-gateway " /* no delta follows it */
@@ -18,6 +19,9 @@ struct event_filter { /* Set the first two members and zero the rest. */
 	unsigned channel_count;
 	int64_t next_sequence, added_events; /* the Responses API numbers its events */
 	bool numbered;
+	/* With `concerns`: a delta of a tool's arguments that passed unchanged. The next mostly has its shape. */
+	struct channel *repeated; /* NULL: there is none */
+	struct json_shape shape;
 };
 
 /* Accepts the gateway's output, split at any byte. Returns whole events, valid until the next call. */

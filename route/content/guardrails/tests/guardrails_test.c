@@ -1,4 +1,5 @@
 /* Masking and restoring in the corners of requests and streams. JSON is written here with ' for ". */
+#include "core/rand.h"
 #include "route/content/guardrails/events.h"
 #include "route/content/guardrails/personal.h"
 
@@ -228,6 +229,63 @@ SPEC(choices_and_tool_calls_may_take_turns)
 			CHOICE("'text':'a@b.example'"));
 }
 
+enum { SEED = 1, STREAMS = 300, DELTAS = 12 };
+
+/* Each form has $ for a delta's text and # for the event's number. */
+static struct slice draw_deltas(struct rand *rand, const char *const forms[static 2])
+{
+	static const char *const texts[] = {"", "a", "a b", "{\\'k\\':", "\\'", "}", "<EMAIL_1>", "<EM", "AIL_1>", "<",
+		"&lt;EMAIL_1", "&gt;", "\\u003cEMAIL_1>", "\\\\", "u003cEMAIL_1>"};
+	struct text events = arena_text(&arena, 4096);
+
+	for (unsigned i = 0; i < DELTAS; i++) {
+		for (const char *at = forms[rand_below(rand, 5) > 0]; *at; at++) {
+			if (*at == '$')
+				text_string(&events, texts[rand_below(rand, sizeof(texts) / sizeof(texts[0]))]);
+			else if (*at == '#')
+				text_u64(&events, i);
+			else
+				text_char(&events, *at);
+		}
+	}
+	text_literal(&events, "data: [DONE]\n\n\0");
+	assert_false(events.full);
+	return json_of(events.data);
+}
+
+static struct slice restored(struct slice events, bool (*concerns)(const struct editor *editor, struct slice event))
+{
+	struct pii_editor editor;
+	struct event_filter filter = {.editor = &editor.editor, .concerns = concerns};
+
+	personal_restore_init(&editor, &guard);
+	return arena_copy(&arena, event_filter_add(&filter, events));
+}
+
+SPEC(events_that_are_not_parsed_are_restored_like_those_that_are)
+{
+	static const char *const forms[][2] = {{CHOICE("'delta':{'content':'$'}"), CALL(0, "$")},
+		{CALL(1, "$"), CALL(0, "$")},
+		{"event: e\ndata: {'type':'content_block_delta','index':0,'delta':{'text':'$'}}\n\n",
+			"event: e\ndata: {'type':'content_block_delta','index':1,'delta':{'partial_json':'$'}}\n\n"},
+		{"data: {'type':'response.function_call_arguments.done','sequence_number':#}\n\n",
+			"data: {'type':'response.function_call_arguments.delta','delta':'$','sequence_number':#,"
+			"'obfuscation':'x#'}\n\n"}};
+	struct rand rand;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (unsigned i = 0; i < STREAMS; i++) {
+		struct slice events = draw_deltas(&rand, forms[i % (sizeof(forms) / sizeof(forms[0]))]);
+
+		expect_hidden("{'input':'a@b.example'}", "{'input':'<EMAIL_1>'}");
+		assert_string_equal(restored(events, personal_concerns_restorer).data, restored(events, NULL).data);
+		assert_false(guard_refuses(&guard));
+		close_guard(NULL);
+		open_guard(NULL);
+	}
+}
+
 SPEC(what_is_held_leaves_before_the_end_and_logprobs_never)
 {
 	expect_events(personal_screen_init,
@@ -273,6 +331,7 @@ int main(void)
 		TEST(no_placeholder_enters_a_conversation_that_the_provider_keeps),
 		TEST(a_match_across_json_leaves_json), TEST(a_value_is_escaped_for_an_answer_of_json),
 		TEST(choices_and_tool_calls_may_take_turns),
+		TEST(events_that_are_not_parsed_are_restored_like_those_that_are),
 		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),
 		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders),
 		TEST(the_rest_of_a_key_is_dropped_and_its_json_stays)};
