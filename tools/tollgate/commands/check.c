@@ -65,14 +65,16 @@ static void warn_of_exposure(void *context, const char *line)
 }
 
 /* The file may be meant for another host, so what this one lacks is no error. */
-static const char *review_io(struct reader *reader, enum io_choice choice)
+static void print_io(enum io_choice choice)
 {
 	struct host_io io;
-	int rc = host_choose_io(&io, choice);
 
-	if (io.why[0])
-		warn(reader, io.why);
-	return rc < 0 ? "could not start" : io.on_epoll ? "would use epoll" : "would use io_uring";
+	if (host_choose_io(&io, choice) < 0)
+		printf("; this host could not start on %s\n", io.why);
+	else if (io.why[0])
+		printf("; this host would use epoll instead of %s\n", io.why);
+	else
+		printf("; this host would use %s\n", io.on_epoll ? "epoll" : "io_uring");
 }
 
 static int check_config(const char *path, bool strict)
@@ -80,7 +82,6 @@ static int check_config(const char *path, bool strict)
 	struct reader reader = {.path = path};
 	struct configuration configuration = {.path = path};
 	struct settings *settings = configuration_load(&configuration, print_finding, &reader);
-	const char *io;
 	bool good;
 
 	configuration_fini(&configuration);
@@ -94,7 +95,6 @@ static int check_config(const char *path, bool strict)
 	lists_review(settings, warn, &reader);
 	exposure_list(settings, warn_of_exposure, &reader);
 	data_dir_review(settings->data_dir, warn_of_exposure, &reader);
-	io = review_io(&reader, settings->shards.io);
 	good = !strict || reader.exposures == 0;
 	printf("%s: %s: %u providers, %u models, %u keys", path, good ? "good" : "not safe", settings->provider_count,
 		settings->model_count, settings->key_count);
@@ -102,7 +102,7 @@ static int check_config(const char *path, bool strict)
 		printf("; %u warning%s, see above", reader.warnings, reader.warnings == 1 ? "" : "s");
 	if (reader.exposures)
 		printf("; %u open, see above", reader.exposures);
-	printf("; this host %s\n", io);
+	print_io(settings->shards.io);
 	settings_free(settings);
 	return good ? CLI_DONE : CLI_FAILED;
 }

@@ -55,10 +55,10 @@ const tests = {
     assert.match(said, /, epoll; ready/);
     await expectServedOnEpoll(world);
     await Promise.all(REFUSALS.map(async ([filter, expected]) => {
-      const { code, stdout, stderr } = await check(world, filter);
+      const { code, stdout } = await check(world, filter);
       assert.equal(code, 0);
-      assert.match(stdout, /: good: .*; this host would use epoll\n$/);
-      assert.match(stderr, expected);
+      assert.match(stdout, /: good: .*; this host would use epoll instead of /);
+      assert.match(stdout, expected);
     }));
   },
 
@@ -88,7 +88,7 @@ const tests = {
   async "an upgrade changes between them under load, and loses no call"(world) {
     await world.start();
     const auto = await ioOf(world), load = world.load(), streams = [];
-    assert.match((await check(world)).stdout, new RegExp(`would use ${auto}\n`));
+    assert.match((await check(world)).stdout, new RegExp(`would use ${auto}`));
     for (const [io, shards] of [["epoll", 3], ["auto", 1], ["epoll", 2]]) {
       streams.push(await world.hold());
       world.configure({ more: `io: ${io}`, shards });
