@@ -1,4 +1,5 @@
 /* Verdicts and order: see plan.h. */
+#include "route/identity/slot.h"
 #include "route/routing/deployments/plan.h"
 
 #include "route/routing/deployments/affinity.h"
@@ -44,6 +45,11 @@ static enum receipt_verdict judge_settings(
 	return VERDICT_CHOSEN;
 }
 
+static inline bool lacks_token(const struct deployment_option *option, uint64_t now_ns)
+{
+	return option->credential && option->credential->slot && token_slot_is_down(option->credential->slot, now_ns);
+}
+
 /* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
 static inline enum receipt_verdict judge_state(
 	const struct plan_request *r, const struct deployment_option *option, bool as_probe, uint64_t *until_ns)
@@ -56,6 +62,8 @@ static inline enum receipt_verdict judge_state(
 	*until_ns = 0;
 	if (atomic_load_explicit(&d->disabled, memory_order_relaxed))
 		return VERDICT_DISABLED;
+	if (lacks_token(option, r->now_ns))
+		return VERDICT_NO_CREDENTIAL;
 	*until_ns = c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns;
 	if (*until_ns > r->now_ns && !as_probe)
 		return VERDICT_NO_CREDENTIAL;
@@ -146,6 +154,8 @@ static enum receipt_verdict judge_health(struct plan *plan, const struct plan_re
 	candidate->probe_due = health.probe_due;
 	if (health.overloaded)
 		plan->overloaded = true;
+	if (health.verdict == VERDICT_NO_CREDENTIAL && lacks_token(candidate->option, r->now_ns))
+		plan->lacks_token = true;
 	if (health.ends && (plan->again_ns == 0 || until_ns < plan->again_ns))
 		plan->again_ns = until_ns;
 	if (health.last_resort)
