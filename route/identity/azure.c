@@ -51,6 +51,7 @@ static void ask_managed(struct signin *signin, const char *peer, const char *url
 		signin_encode(signin, signin_copy(signin, resource)), client ? "&client_id=" : "",
 		client ? signin_encode(signin, client) : "");
 	signin_ask(signin, peer, "GET", url, signin_read_bearer);
+	signin_header(signin, "Metadata", "true");
 	signin->request.direct = true;
 }
 
@@ -73,7 +74,6 @@ static void ask_instance(struct signin *signin)
 			"IDENTITY_ENDPOINT with IDENTITY_HEADER, or identity.metadata: true)");
 	ask_managed(signin, "Azure's metadata service", signin_print(signin, "%s/metadata/identity/oauth2/token", host),
 		"2018-02-01");
-	signin_header(signin, "Metadata", "true");
 }
 
 static void begin_managed(struct signin *signin)

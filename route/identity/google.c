@@ -159,14 +159,15 @@ static void begin_user(struct signin *signin, json_ref file)
 
 /* ---- workload identity federation (AIP-4117) ---- */
 
+/* google-auth percent-encodes this JSON before the form does so again. */
 static const char *user_project_options(struct signin *signin, const char *project)
 {
 	struct text json = signin_text(signin, 32 + ESCAPED_BYTES * strlen(project));
 
-	text_literal(&json, "{\"userProject\":");
+	text_literal(&json, "{\"userProject\": ");
 	text_json(&json, slice_of_string(project));
 	text_char(&json, '}');
-	return json.data;
+	return signin_encode(signin, json.data);
 }
 
 static void exchange(struct signin *signin, struct slice subject)
