@@ -59,15 +59,6 @@ void aws_ask_web_identity(struct signin *signin, const struct aws_role *role, co
 	signin_form(signin, "WebIdentityToken", signin_file_line(signin, "the token file", token_file));
 }
 
-/* As the Host header has it. */
-static struct slice host_of(struct signin *signin, const struct url_parts *url)
-{
-	bool v6 = memchr(url->host.data, ':', url->host.size), usual = url->port == (url->https ? 443 : 80);
-
-	return slice_of_string(signin_print(signin, "%s%.*s%s%s", v6 ? "[" : "", (int)url->host.size, url->host.data,
-		v6 ? "]" : "", usual ? "" : signin_print(signin, ":%u", url->port)));
-}
-
 static void sign(struct signin *signin)
 {
 	const struct signin_request *request = &signin->request;
@@ -77,7 +68,7 @@ static void sign(struct signin *signin)
 	char time[SIGV4_TIME_BYTES + 1] = "", hash[SIGV4_HEX_BYTES];
 	const struct sigv4_header headers[] = {
 		{SLICE("content-type"), SLICE(SIGNIN_FORM_TYPE)},
-		{SLICE("host"), host_of(signin, &request->url)},
+		{SLICE("host"), slice_of_string(signin_authority(signin))},
 		{SLICE("x-amz-date"), slice_of(time, SIGV4_TIME_BYTES)},
 		{SLICE("x-amz-security-token"), slice_of_string(parts[TOKEN_AWS_SESSION])},
 	};

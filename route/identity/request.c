@@ -25,6 +25,15 @@ void signin_ask(struct signin *signin, const char *peer, const char *method, con
 	request->direct = signin_is_metadata(request->url.host);
 }
 
+const char *signin_authority(struct signin *signin)
+{
+	const struct url_parts *url = &signin->request.url;
+	bool v6 = memchr(url->host.data, ':', url->host.size), usual = url->port == (url->https ? 443 : 80);
+
+	return signin_print(signin, "%s%.*s%s%s", v6 ? "[" : "", (int)url->host.size, url->host.data, v6 ? "]" : "",
+		usual ? "" : signin_print(signin, ":%u", url->port));
+}
+
 void signin_header(struct signin *signin, const char *name, const char *value)
 {
 	struct text *headers = &signin->request.headers;

@@ -30,6 +30,7 @@ struct credential_settings signin_settings(
 		.secret_access_key = credential->secret_access_key,
 		.session_token = credential->session_token};
 
+	own.identity.proxy_rules = NULL; /* whoever sends the requests has its own copy */
 	if (own.identity.given && !own.identity.scope)
 		own.identity.scope = (char *)(uintptr_t)default_scope(provider, own.identity.source);
 	if (credential_has_aws_identity(credential))

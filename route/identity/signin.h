@@ -79,6 +79,7 @@ void signin_fail(struct signin *signin, const char *format, ...) __attribute__((
 /* Texts that live until signin_end(). Without memory they are empty, and the sign-in has failed. */
 char *signin_print(struct signin *signin, const char *format, ...) __attribute__((format(printf, 2, 3)));
 struct text signin_text(struct signin *signin, size_t capacity);
+const char *signin_authority(struct signin *signin); /* of the request, as the Host header has it */
 
 /* "file", or the name of its identity's source. */
 const char *signin_source_name(const struct credential_settings *credential);

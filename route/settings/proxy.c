@@ -254,6 +254,8 @@ void settings_derive_proxies(struct settings_load *load)
 		struct provider_settings *provider = &settings->providers[i];
 
 		provider->proxy_rules = settings->proxy.rules;
+		for (unsigned k = 0; k < provider->credential_count; k++)
+			provider->credentials[k].identity.proxy_rules = provider->proxy_rules;
 		if (provider->proxy_url)
 			provider->proxy_rules = make_rules(memory, slice_of_string(provider->proxy_url), PROXY_ALWAYS,
 				&(struct strings){0}, SLICE_NONE);

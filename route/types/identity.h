@@ -4,6 +4,8 @@
 
 #include <stdbool.h>
 
+struct proxy_rules;
+
 enum identity_source { SOURCE_OAUTH2, SOURCE_AWS, SOURCE_AZURE, SOURCE_GOOGLE, SOURCE_COUNT };
 
 /* A text that is NULL comes from the source's environment variables and files, or is not needed. */
@@ -17,6 +19,7 @@ struct identity_settings {
 	char *tenant_id, *client_id, *client_secret, *token_file;
 	char *profile, *role_arn, *external_id, *session_name;
 	char *credentials_file, *credentials_json;
+	const struct proxy_rules *proxy_rules; /* those of all calls, even if the provider has its own */
 };
 
 #endif

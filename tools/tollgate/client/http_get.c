@@ -153,15 +153,16 @@ static int send_request(const struct connection *c, const struct target *target,
 {
 	static const char form[] = "%s %s%s HTTP/1.1\r\nhost: %s\r\naccept: application/json\r\nconnection: close\r\n"
 				   "%s%s%s%s%s\r\n%s";
+	const char *body = q->json ? q->json : q->body;
 	char *request = NULL, length[96] = "";
 	int size, rc;
 
-	if (q->json)
-		snprintf(length, sizeof(length), "content-type: application/json\r\ncontent-length: %zu\r\n",
-			strlen(q->json));
+	if (body)
+		snprintf(length, sizeof(length), "%scontent-length: %zu\r\n",
+			q->json ? "content-type: application/json\r\n" : "", strlen(body));
 	size = asprintf(&request, form, q->method, target->prefix, q->path, target->authority,
 		q->bearer ? "authorization: Bearer " : "", q->bearer ? q->bearer : "", q->bearer ? "\r\n" : "",
-		q->headers ? q->headers : "", length, q->json ? q->json : "");
+		q->headers ? q->headers : "", length, body ? body : "");
 	if (size < 0)
 		return -ENOMEM;
 	rc = send_all(c, request, (size_t)size);

@@ -22,6 +22,7 @@ struct http_question {
 	const char *method, *path; /* the path begins with "/" */
 	const char *bearer;        /* may be NULL */
 	const char *json;          /* the body; NULL: none */
+	const char *body;          /* or another one, whose type is among `headers` */
 	const char *headers;       /* more lines, each with its CRLF; may be NULL */
 	const char *server_name;   /* that the certificate must have; NULL: the host */
 	unsigned timeout_s;        /* replaces the 30 s, and also bounds the whole answer; 0: neither */

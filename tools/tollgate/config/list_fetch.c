@@ -1,9 +1,11 @@
 #include "tools/tollgate/config/list_fetch.h"
 
 #include "core/clock.h"
+#include "route/identity/token.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/proxy.h"
+#include "tools/tollgate/config/list_signin.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -25,12 +27,13 @@ struct list_fetch {
 	char *ca, *server_name; /* may be NULL */
 	bool insecure;
 	struct http_proxy proxy; /* port 0: none */
+	struct list_signin *signin; /* it writes the headers; NULL: the key is fixed */
 	struct text path, headers;
 	struct text query; /* of the next page; empty: there is none */
 	struct text models;
 	struct json_parser *json;
 	struct list_result result;
-	char path_memory[PATH_BYTES], query_memory[PATH_BYTES], header_memory[4 * UPSTREAM_HEAD_BYTES];
+	char path_memory[PATH_BYTES], query_memory[PATH_BYTES], header_memory[TOKEN_BYTES_MAX + UPSTREAM_HEAD_BYTES];
 	char model_memory[MODELS_BYTES_MAX];
 };
 
@@ -179,6 +182,7 @@ void list_fetch_close(struct list_fetch *fetch)
 		json_parser_close(fetch->json);
 	explicit_bzero(fetch->header_memory, sizeof(fetch->header_memory));
 	explicit_bzero(&fetch->proxy, sizeof(fetch->proxy));
+	list_signin_close(fetch->signin);
 	free(fetch->ca);
 	free(fetch->server_name);
 	free(fetch);
@@ -195,8 +199,8 @@ static void write_request(struct list_fetch *fetch, const struct provider_settin
 	snprintf(fetch->origin, sizeof(fetch->origin), "%s://%.*s", provider->tls ? "https" : "http",
 		(int)strcspn(authority, "/"), authority);
 	provider_list_path(provider, credential ? credential : &none, &fetch->path);
-	request.dialect->authorize(&request, &fetch->headers);
-	text_char(&fetch->headers, '\0');
+	if (!fetch->signin)
+		request.dialect->authorize(&request, &fetch->headers);
 }
 
 /* Returns false when out of memory. */
@@ -211,19 +215,21 @@ struct list_fetch *list_fetch_open(
 	const struct http_proxy *proxy =
 		proxy_choose(provider->proxy_rules, provider->tls, slice_of_string(provider->host), provider->port);
 	struct list_fetch *fetch = calloc(1, sizeof(*fetch));
+	bool renews = credential && credential_renews(credential);
 
 	if (!fetch)
 		return NULL;
 	fetch->path = text_over(fetch->path_memory, sizeof(fetch->path_memory));
 	fetch->query = text_over(fetch->query_memory, sizeof(fetch->query_memory));
-	fetch->headers = text_over(fetch->header_memory, sizeof(fetch->header_memory));
+	fetch->headers = text_over(fetch->header_memory, sizeof(fetch->header_memory) - 1); /* a NUL follows */
 	fetch->models = text_over(fetch->model_memory, sizeof(fetch->model_memory));
 	fetch->insecure = provider->tls_insecure;
 	if (proxy)
 		fetch->proxy = *proxy;
 	fetch->json = json_parser_open(ANSWER_BYTES_MAX);
+	fetch->signin = renews ? list_signin_open(provider, credential) : NULL;
 	write_request(fetch, provider, credential);
-	if (fetch->json && copy_optional(&fetch->ca, provider->tls_ca) &&
+	if (fetch->json && (fetch->signin || !renews) && copy_optional(&fetch->ca, provider->tls_ca) &&
 		copy_optional(&fetch->server_name, provider->tls_server_name))
 		return fetch;
 	list_fetch_close(fetch);
@@ -236,7 +242,8 @@ struct list_result list_fetch_run(struct list_fetch *fetch)
 
 	if (!fetch)
 		return result;
-	if (fetch_pages(fetch) == 0)
+	if ((!fetch->signin || list_signin_run(fetch->signin, &fetch->headers, fetch->result.why)) &&
+		fetch_pages(fetch) == 0)
 		result.models = strndup(fetch->models.data, fetch->models.size);
 	else
 		result = fetch->result;

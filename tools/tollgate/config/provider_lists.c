@@ -65,7 +65,8 @@ static bool can_ask(const struct provider_settings *provider, const struct crede
 {
 	if (!provider->kind->list_path || !provider->host)
 		return false;
-	return credential ? credential->api_key && !credential->disabled : provider->kind->credentials_optional;
+	return credential ? (credential->api_key || credential_renews(credential)) && !credential->disabled
+			  : provider->kind->credentials_optional;
 }
 
 static void plan_retry(struct provider_list *list, bool wanted)
