@@ -65,6 +65,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has taken {{ $labels.deployment }} out of use"
+      - alert: TollgateCredentialRenewalFailing
+        expr: tollgate_credential_renewal_failing == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} cannot renew {{ $labels.credential }}, which stops working when its token expires"
       - alert: TollgateBudgetRefusals
         expr: increase(tollgate_budget_refusals_total[15m]) > 0
         labels: { severity: info }

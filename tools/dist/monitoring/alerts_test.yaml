@@ -178,3 +178,11 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="TollgateCacheStoreFails",alertstate="firing"})
         eval_time: 30m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
+      - { series: 'tollgate_credential_renewal_failing{instance="bad",credential="p/c"}', values: 1x30 }
+      - { series: 'tollgate_credential_renewal_failing{instance="good",credential="p/c"}', values: 0x29 1 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateCredentialRenewalFailing",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]

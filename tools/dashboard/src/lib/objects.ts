@@ -45,6 +45,7 @@ export interface Deployment {
   attempts: number;
   failures: number;
   breaker_openings: number;
+  token?: { error: string | null } | null;
   ewma_ms: { unary: number | null; first_token: number | null };
 }
 

@@ -18,10 +18,13 @@ interface Connection extends Stored {
   disabled: boolean;
 }
 
+const detailOf = ({ models, token }: Deployment) =>
+  token?.error ? `Its credential cannot be renewed: ${token.error}` : models.join(", ");
+
 const COLUMNS: Column<Deployment>[] = [
   {
     title: "Deployment",
-    cell: (each) => <Named name={each.deployment} detail={each.models.join(", ")} />,
+    cell: (each) => <Named name={each.deployment} detail={detailOf(each)} />,
     sortBy: (each) => each.deployment,
   },
   {
