@@ -14,8 +14,9 @@ const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "outpu
 const LONG = [...ALONE, ...[
   // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace or further shells.
   "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
-  "outputs/sinks", "providers/wildcards", "store/damage", "translation/threads",
+  "outputs/sinks", "providers/identity_sdks", "providers/wildcards", "store/damage", "translation/threads",
   // These are slow.
+  "providers/identity",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "store/retention", "translation/conversations",
 ].map(fileOf)];

@@ -154,7 +154,7 @@ function impersonate(cloud, request) {
 }
 
 const withHeader = (name, value, serve) => (cloud, request) => {
-  demand(request.headers[name] === value, 403, { error: "missing_header" });
+  demand(request.headers[name] === value, 400, { error: "invalid_request" });
   return serve(cloud, request);
 };
 
@@ -167,7 +167,8 @@ const ISSUERS = {
   [`GET ${ROLES}`]: (cloud, request) => instanceSession(cloud, request) ?? "the+role",
   [`GET ${ROLES}the+role`]: (cloud, request) => instanceSession(cloud, request) ?? { Code: "Success", Type: "AWS-HMAC", ...mintKeys(cloud, "instance") },
   [`POST /${CLIENT.tenant}/oauth2/v2.0/token`]: entra,
-  "GET /metadata/identity/oauth2/token": withHeader("metadata", "true", (cloud, request) => managedIdentity(cloud, request, "2018-02-01")),
+  "GET /metadata/identity/oauth2/token": withHeader("metadata", "true", (cloud, request) =>
+    ({ ...managedIdentity(cloud, request, "2018-02-01"), expires_in: String(cloud.lifeS) })),
   "GET /msi/token": withHeader("x-identity-header", AGENT_TOKEN, (cloud, request) => managedIdentity(cloud, request, "2019-08-01")),
   "POST /token": googleToken,
   "POST /v1/token": googleExchange,
@@ -181,6 +182,9 @@ const DISCOVERY = {
   [`GET /${CLIENT.tenant}/v2.0/.well-known/openid-configuration`]: ({ secureUrl }) => ({ issuer: `${secureUrl}/${CLIENT.tenant}/v2.0`,
     authorization_endpoint: `${secureUrl}/${CLIENT.tenant}/oauth2/v2.0/authorize`, token_endpoint: `${secureUrl}/${CLIENT.tenant}/oauth2/v2.0/token` }),
   [`GET ${ACCOUNT}default/`]: () => ({ email: "default", scopes: [] }),
+  "GET /": () => "computeMetadata/",
+  "GET /computeMetadata/v1/project/project-id": () => "project",
+  "GET /computeMetadata/v1/universe/universe-domain": () => "googleapis.com",
 };
 
 // Each kind has its own place for a key, and all take a token as a bearer. The answer's text names whom the token was issued to.

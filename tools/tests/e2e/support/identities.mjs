@@ -62,10 +62,10 @@ export const serviceAccount = ({ url, rsa }) => ({ type: "service_account", proj
   private_key: rsa.privateKey.export({ type: "pkcs8", format: "pem" }), token_uri: `${url}/token`, universe_domain: "googleapis.com" });
 
 function googleWays(cloud, file) {
-  const { url } = cloud, identity = { source: "google" };
+  const { url, secureUrl, ca } = cloud, identity = { source: "google", ca };
   const way = (owner, name, content) => ({ owner, identity, env: { GOOGLE_APPLICATION_CREDENTIALS: file(name, content) } });
   const user = { type: "authorized_user", client_id: CLIENT.id, client_secret: CLIENT.secret, refresh_token: REFRESH_TOKEN, token_uri: `${url}/token` };
-  const impersonation = { service_account_impersonation_url: `${url}/v1/projects/-/serviceAccounts/${SERVICE_ACCOUNT}:generateAccessToken` };
+  const impersonation = { service_account_impersonation_url: `${secureUrl}/v1/projects/-/serviceAccounts/${SERVICE_ACCOUNT}:generateAccessToken` };
   const pool = { type: "external_account", audience: "//iam.googleapis.com/projects/1/locations/global/workloadIdentityPools/p/providers/k",
     subject_token_type: "urn:ietf:params:oauth:token-type:jwt", token_url: `${url}/v1/token`, credential_source: { file: file("subject", SUBJECT_TOKEN) } };
   const gcloud = file("google-home/.config/gcloud/application_default_credentials.json", { ...user, quota_project_id: "payer" });
