@@ -6,7 +6,8 @@ PREFIX ?= /usr/local
 version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
 stage := $B/package
 embedder_table := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table)
-packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz tools/dist/npm/dist
+packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
+	tools/dist/npm/dist
 
 # ---- the static program, and what each program consists of ------------------------------------------------------------
 
@@ -56,6 +57,12 @@ tarball:
 	$(Q)tools/build/setup/packages install tarball
 	$(Q)$(remake) pack-tarball
 
+# The image and its man pages carry the commit's time, so that a build can be repeated.
+image: export SOURCE_DATE_EPOCH ?= $(or $(if $(wildcard .git),$(shell git log -1 --format=%ct)),0)
+image: tarball
+	$(Q)tools/dist/container/image.py $(stage)/tollgate-$(version) $(version) $B/tollgate-$(version)-image.tar
+	$(Q)tools/dist/container/seccomp.py $B/tollgate-seccomp.json
+
 npm:
 	$(Q)tools/build/setup/packages install npm
 	+$(Q)mkdir -p $B && cd tools/dist/npm && npm pack --loglevel=warn --pack-destination '$(abspath $B)'
@@ -77,10 +84,17 @@ pack-npm: $(embedder_table) $B/tollgate-static
 	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
 	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$B/tollgate-static,tools/dist/npm/dist,/usr/local)
 
+test-image:
+	$(Q)tools/build/setup/packages install test-image
+	$(Q)$(MAKE) image && sha256sum $B/tollgate-$(version)-image.tar >$(stage)/image.sha256
+	$(Q)$(MAKE) image && sha256sum --check $(stage)/image.sha256
+	$(Q)$(remake) $B/mockllm
+	$(Q)tools/dist/container/tests/run $B $(version)
+
 test-packages:
 	$(Q)tools/build/setup/packages install test-packages
 	$(Q)$(MAKE) deb && $(MAKE) tarball && $(MAKE) npm
 	$(Q)$(remake) $B/mockllm
 	$(Q)tools/dist/package/tests/run $B $(version) $(WAYS)
 
-.PHONY: install deb tarball npm npm-files pack-deb pack-tarball pack-npm test-packages
+.PHONY: install deb tarball image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages

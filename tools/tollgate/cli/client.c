@@ -46,13 +46,25 @@ static const char *option_or_variable(const struct arguments *arguments, const c
 	return given ? given : inherited && *inherited ? inherited : NULL;
 }
 
-bool client_open(struct client *client, const struct arguments *arguments)
+const char *client_url(const struct arguments *arguments)
 {
 	const char *url = option_or_variable(arguments, "url", "TOLLGATE_URL");
+
+	return url ? url : "http://127.0.0.1:8080";
+}
+
+struct http_trust client_trust(const struct arguments *arguments)
+{
+	return (struct http_trust){
+		.ca = argument(arguments, "ca"), .insecure = argument(arguments, "insecure") != NULL};
+}
+
+bool client_open(struct client *client, const struct arguments *arguments)
+{
 	const char *key = option_or_variable(arguments, "admin-key", "TOLLGATE_MASTER_KEY");
 
-	*client = (struct client){.url = url ? url : "http://127.0.0.1:8080",
-		.trust = {.ca = argument(arguments, "ca"), .insecure = argument(arguments, "insecure") != NULL},
+	*client = (struct client){.url = client_url(arguments),
+		.trust = client_trust(arguments),
 		.json = argument(arguments, "json") != NULL};
 	if (!key || !*key)
 		return client_fail(client, "no key: set TOLLGATE_MASTER_KEY or give --admin-key");

@@ -23,6 +23,10 @@ struct client {
 	struct http_answer answer;  /* the last response */
 };
 
+/* The gateway that --url or TOLLGATE_URL names, and the trust of --ca and --insecure. */
+const char *client_url(const struct arguments *arguments);
+struct http_trust client_trust(const struct arguments *arguments);
+
 /* For commands with asks_gateway. Returns false, after a line on stderr, when no key is known. */
 bool client_open(struct client *client, const struct arguments *arguments);
 void client_close(struct client *client);

@@ -12,6 +12,7 @@ extern const struct command command_cluster;
 extern const struct command command_completion;
 extern const struct command command_explain;
 extern const struct command command_features;
+extern const struct command command_health;
 extern const struct command command_help;
 extern const struct command command_init;
 extern const struct command command_keys;

@@ -10,6 +10,7 @@ const struct command *const commands[] = {
 	&command_adapt,
 	&command_check,
 	&command_status,
+	&command_health,
 	&command_top,
 	&command_keys,
 	&command_receipts,

@@ -23,6 +23,7 @@ static const char see_also[] =
 static const struct variable {
 	const char *name, *help;
 } variables[] = {
+	{"TOLLGATE_LISTEN", "The default of --listen for run."},
 	{"TOLLGATE_URL", "The gateway that commands ask. Where admin.address is set, the admin API is only there."},
 	{"TOLLGATE_MASTER_KEY", "The master key or admin token that commands send."},
 	{"TOLLGATE_KEK", "The key that encrypts stored content: at least 32 characters, better 32 random bytes as "

@@ -143,9 +143,17 @@ static struct settings *parse(struct reading *reading, struct slice yaml)
 	return settings_parse_source(&source, reading->configuration->lister, on_error, on_warning, reading);
 }
 
+/* Unlike --listen, the variable may stand beside a file of ours, which ignores it: the container image sets it. */
+static const char *listen_address(const struct configuration *configuration)
+{
+	const char *inherited = getenv("TOLLGATE_LISTEN");
+
+	return configuration->listen ? configuration->listen : inherited && *inherited ? inherited : NULL;
+}
+
 static struct settings *load_environment(struct reading *reading)
 {
-	const struct starter starter = {.listen = reading->configuration->listen,
+	const struct starter starter = {.listen = listen_address(reading->configuration),
 		.data_dir = reading->configuration->data_dir,
 		.setup = reading->configuration->draft};
 	char memory[STARTER_BYTES], what[LINE_BYTES / 2];
@@ -169,7 +177,7 @@ static struct settings *load_litellm(struct reading *reading, struct slice yaml)
 {
 	const struct configuration *c = reading->configuration;
 	const struct adapt_options options = {.path = c->path,
-		.listen = c->listen,
+		.listen = listen_address(c),
 		.data_dir = c->data_dir,
 		.read_file = settings_read_file,
 		.variable = getenv,

@@ -121,10 +121,11 @@ function checkSimulation(folder, words) {
   for (const option of words.filter((word) => word.startsWith("--"))) assert.ok(text.includes(option), `sim has no option ${option}`);
 }
 
-// `make test-packages` runs these. Here they must name a built file: the bare name would find a stranger's package in a registry.
+// `make test-packages` runs these, except docker. Here they must name a built file: the bare name would find a stranger's package in a registry.
 function checkInstaller(program, words) {
   const version = read("core/version.h").match(/define TOLLGATE_VERSION "(.*)"/)[1];
-  const files = ["./build/tollgate_*.deb", `build/tollgate-${version}-linux-x86_64.tar.gz`, `file:build/tollgate-${version}.tgz`, `tollgate-${version}/tollgate`];
+  const files = ["./build/tollgate_*.deb", `build/tollgate-${version}-linux-x86_64.tar.gz`, `file:build/tollgate-${version}.tgz`, `tollgate-${version}/tollgate`,
+    `build/tollgate-${version}-image.tar`, `localhost/tollgate:${version}`];
   assert.ok([program, ...words].some((word) => files.includes(word)), `${program} must name one of ${files.join(", ")}`);
 }
 
@@ -132,7 +133,7 @@ const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").include
 
 const NOT_RUN = [
   [/^(claude|codex|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
-  [/^(apt|tar|npx|tollgate-.*\/tollgate)$/, checkInstaller],
+  [/^(apt|tar|npx|docker|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
   [/^build\/cluster-sim$/, (_, words) => checkSimulation("fuzz/cluster", words)],
