@@ -12,9 +12,9 @@ const fileOf = (name) => `${name}.test.mjs`;
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
 const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "outputs/log", "store/durability"].map(fileOf);
 const LONG = [...ALONE, ...[
-  // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace or further shells.
+  // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace, tinyproxy or further shells.
   "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
-  "outputs/sinks", "providers/identity_sdks", "providers/wildcards", "store/damage", "translation/threads",
+  "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
   // These are slow.
   "providers/identity",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
