@@ -241,7 +241,7 @@ void gate_drain(struct gate *gate)
 	if (gate->state != GATE_UP)
 		return;
 	gate->state = GATE_DRAINING;
-	gate->abort_ns = sim_now_ns(world(gate)) + node_settings(gate->node)->drain_timeout_ns;
+	gate->abort_ns = sim_now_ns(world(gate)) + node_settings(gate->node)->drain.timeout_ns;
 	sim_note(world(gate), gate->host, "drain", 0, 0);
 	sim_process_enter(gate->process);
 	gateway_drain(node_gateway(gate->node));

@@ -102,7 +102,9 @@ struct settings {
 		bool access;
 	} log;
 	struct http_settings http;
-	uint64_t drain_announce_ns, drain_timeout_ns;
+	struct {
+		uint64_t announce_ns, timeout_ns;
+	} drain;
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;

@@ -262,10 +262,10 @@ static const struct schema_field root_fields[] = {
 		.meaning = "This node's region. Receipts record it and rules can match it."},
 	ROW_PART("log", log_schema, "Logging."),
 	ROW_PART("http", http_schema, "Limits and timeouts for client connections."),
-	ROW_MS("drain_announce_ms", struct settings, drain_announce_ns, 0, "0",
+	ROW_MS("drain_announce_ms", struct settings, drain.announce_ns, 0, "0",
 		"How long the gateway still serves requests after SIGTERM, while `/readyz` returns 503 to load "
 		"balancers."),
-	ROW_MS("drain_timeout_ms", struct settings, drain_timeout_ns, 0, "30000",
+	ROW_MS("drain_timeout_ms", struct settings, drain.timeout_ns, 0, "30000",
 		"How long running requests may take to finish at shutdown."),
 	ROW_PART("proxy", proxy_schema, "The [outbound proxy](operations.md#outbound-proxy)."),
 	ROW_ITEMS("providers", SCHEMA_LIST, struct settings, providers, provider_count, provider_schema,

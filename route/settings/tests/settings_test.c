@@ -50,7 +50,7 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->http.max_tls_handshakes_per_s, 1000);
 	assert_int_equal(settings->http.max_tls_handshakes_per_s_per_ip, 250);
 	assert_int_equal(settings->http.keepalive_ns, UINT64_C(15000000000));
-	assert_int_equal(settings->drain_timeout_ns, UINT64_C(30000000000));
+	assert_int_equal(settings->drain.timeout_ns, UINT64_C(30000000000));
 	assert_int_equal(settings->plan_count, 4);
 	assert_string_equal(settings->plans[0].id, "free");
 	assert_int_equal(settings->plans[0].limits.tpm, 40000);

@@ -255,7 +255,7 @@ static uint64_t serve(struct run *run)
 		if (signal_number == SIGINT || run->control.must_drain)
 			return 0;
 		if (signal_number == SIGTERM || atomic_load(&gateway->services.drain_announced))
-			return node_settings(run->node)->drain_announce_ns;
+			return node_settings(run->node)->drain.announce_ns;
 		if (atomic_load(&gateway->retired)) {
 			run_watch_retire(&run->watch);
 			refuse_reloads(run);
@@ -325,7 +325,7 @@ static void stop(struct run *run, uint64_t announce_ns)
 		run_say(&run->config, LOG_INFO, "tollgate: the retired process %d ends", (int)getpid());
 	else
 		run_say(&run->config, LOG_INFO, "tollgate: draining");
-	drain(run, patient ? node_settings(run->node)->drain_timeout_ns : 0);
+	drain(run, patient ? node_settings(run->node)->drain.timeout_ns : 0);
 }
 
 /* Valgrind and some kernels have no seccomp. The gateway serves there all the same. */
