@@ -52,7 +52,8 @@ INLINED struct json_node *add_node(struct walk *w, uint32_t token, enum json_typ
 
 	w->node_count++;
 	assert(w->node_count <= w->p->node_capacity);
-	*node = (struct json_node){.token = token, .after = w->node_count, .key_size = w->key_size, .type = type};
+	*node = (struct json_node){
+		.token = token, .after = w->node_count, .key_size = w->key_size, .type = (uint8_t)type};
 	w->key_size = JSON_KEY_NONE;
 	w->value = node;
 	return node;
