@@ -96,6 +96,11 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     yield "8,400 tiny messages, translated", MESSAGES, asking("Hi", 8_400), answering("Hi")
     yield "87,000 values", CHAT, asking("Hi") | {"more": [[]] * 87_000}, answering("Hi")
     yield "body of 0.25 MB, no usage told", CHAT, asking(text(MB // 4)), answering("Hi") | {"usage": None}
+    # These two are parsed on the offload thread, but are just light enough for the rest of the work to stay.
+    call = {"type": "function_call", "call_id": "c", "name": "f", "arguments": '{"a":[%s0]}' % ("0," * 380_000)}
+    items = [call, {"type": "function_call_output", "call_id": "c", "output": "Hi"}]
+    yield "0.75 MB of arguments, translated", "/v1/responses", {"model": "m", "store": False, "input": items}, answering("Hi")
+    yield "body of 0.75 MB, client leaves", CHAT, asking(text(3 * MB // 4)), answering(text(30 * MB))
     large = text(30 * MB)
     yield "body of 30 MB, default model", CHAT, asking(large) | {"model": None}, answering("Hi")
     yield "body of 30 MB, endpoint", "/api/p/talk", {"input": large}, answering("Hi")
