@@ -202,7 +202,8 @@ function checkConfiguration(demo, text) {
   for (const name of captures(text, /\$\{(\w+)\}/g)) demo.env[name] ??= `example-value-of-${name}`;
   for (const name of captures(text, /cert: (\w+)\.pem/g)) issue(demo.folder, name);
   fs.writeFileSync(demo.at("tollgate.yaml"), text + rest.join(""), { mode: 0o600 });
-  assert.doesNotMatch(execute(demo, demo.at("build/tollgate"), "check", "-c", "tollgate.yaml"), /warning(?!: open:)/);
+  // This machine has no cloud identity, which some examples use.
+  assert.doesNotMatch(execute(demo, demo.at("build/tollgate"), "check", "-c", "tollgate.yaml"), /warning(?!: open:|: credential \S+ cannot be used here)/);
 }
 
 function checkCatalog(demo, text) {
