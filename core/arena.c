@@ -4,6 +4,7 @@
  */
 #include "core/arena.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { ALIGN_BYTES = 16 };
@@ -20,15 +21,21 @@ void arena_pool_init(struct arena_pool *pool, uint32_t kept_max)
 	large_pool_init(&pool->large, CONFIG_LARGE_BLOCKS_KEPT_BYTES);
 }
 
-void arena_pool_fini(struct arena_pool *pool)
+static void free_blocks(struct arena_block **list)
 {
-	while (pool->free) {
-		struct arena_block *block = pool->free;
+	while (*list) {
+		struct arena_block *block = *list;
 
-		pool->free = block->next;
+		*list = block->next;
 		free(block);
 	}
-	pool->free_count = 0;
+}
+
+void arena_pool_fini(struct arena_pool *pool)
+{
+	free_blocks(&pool->free);
+	free_blocks(&pool->free_small);
+	pool->free_count = pool->free_small_count = 0;
 	large_pool_fini(&pool->large);
 }
 
@@ -37,27 +44,61 @@ void arena_init(struct arena *arena, struct arena_pool *pool, size_t max_bytes)
 	*arena = (struct arena){.pool = pool, .max_bytes = max_bytes};
 }
 
+static void push(struct arena_block **list, struct arena_block *block)
+{
+	block->next = *list;
+	*list = block;
+}
+
+static struct arena_block *pop(struct arena_block **list)
+{
+	struct arena_block *block = *list;
+
+	*list = block->next;
+	return block;
+}
+
 static void give_block(struct arena_pool *pool, struct arena_block *block)
 {
-	if (block->size != ARENA_BLOCK_BYTES || pool->free_count >= pool->kept_max) {
+	if (block->size == ARENA_BLOCK_BYTES && pool->free_count < pool->kept_max) {
+		push(&pool->free, block);
+		pool->free_count++;
+	} else if (block->size == ARENA_SMALL_BYTES && pool->free_small_count < pool->kept_max) {
+		push(&pool->free_small, block);
+		pool->free_small_count++;
+	} else {
 		large_give(&pool->large, block, block->size);
-		return;
 	}
-	block->next = pool->free;
-	pool->free = block;
-	pool->free_count++;
 }
 
 void arena_fini(struct arena *arena)
 {
-	while (arena->blocks) {
-		struct arena_block *block = arena->blocks;
-
-		arena->blocks = block->next;
-		give_block(arena->pool, block);
-	}
-	arena->next = arena->end = NULL;
+	while (arena->blocks)
+		give_block(arena->pool, pop(&arena->blocks));
+	while (arena->other.blocks)
+		give_block(arena->pool, pop(&arena->other.blocks));
+	arena->next = arena->end = arena->other.next = arena->other.end = NULL;
 	arena->used_bytes = 0;
+}
+
+void arena_make_temporary(struct arena *arena, const void *memory)
+{
+	assert(!arena->temporary);
+	for (struct arena_block **link = &arena->blocks; *link; link = &(*link)->next) {
+		if ((*link)->size > ARENA_BLOCK_BYTES && (*link)->bytes == memory) {
+			push(&arena->other.blocks, pop(link));
+			return;
+		}
+	}
+}
+
+struct arena arena_split_temporary(struct arena *arena)
+{
+	const struct arena temporary = {.pool = arena->pool, .blocks = arena->other.blocks};
+
+	assert(!arena->temporary);
+	arena->other = (struct arena_part){.blocks = NULL};
+	return temporary;
 }
 
 /* A block of `size` bytes, counted against the bound; NULL beyond it. */
@@ -70,17 +111,18 @@ static struct arena_block *take_block(struct arena *arena, size_t size)
 	if (size > arena->max_bytes - arena->used_bytes)
 		return NULL;
 	if (size == ARENA_BLOCK_BYTES && pool->free) {
-		block = pool->free;
-		pool->free = block->next;
+		block = pop(&pool->free);
 		pool->free_count--;
+	} else if (size == ARENA_SMALL_BYTES && pool->free_small) {
+		block = pop(&pool->free_small);
+		pool->free_small_count--;
 	} else {
 		block = large_take(&pool->large, &block_bytes);
 		if (!block)
 			return NULL;
 	}
 	block->size = block_bytes;
-	block->next = arena->blocks;
-	arena->blocks = block;
+	push(&arena->blocks, block);
 	arena->used_bytes += size;
 	return block;
 }
@@ -91,8 +133,12 @@ static void *alloc_from_new_block(struct arena *arena, size_t size)
 	bool shared = block_bytes <= ARENA_BLOCK_BYTES;
 	struct arena_block *block;
 
-	if (shared && block_bytes <= left)
-		block_bytes = left < ARENA_BLOCK_BYTES ? left : ARENA_BLOCK_BYTES; /* the last one may be shorter */
+	if (shared && block_bytes <= left) {
+		bool small = arena->starts_small && !arena->temporary && !arena->end && block_bytes <= ARENA_SMALL_BYTES;
+		size_t usual_bytes = small ? ARENA_SMALL_BYTES : ARENA_BLOCK_BYTES;
+
+		block_bytes = left < usual_bytes ? left : usual_bytes; /* the last one may be shorter */
+	}
 	block = take_block(arena, block_bytes);
 	if (!block)
 		return NULL;

@@ -2,6 +2,8 @@
  * Memory that dies together: one arena a request. Blocks come from a shard's free list; an arena never grows past its
  * bound. Allocation returns NULL at the bound or when memory is out, and the caller answers 413 or 503. Larger pieces
  * come from the shard's large blocks (core/large.h).
+ *
+ * An arena has a temporary part, which may be freed before the rest.
  */
 #ifndef CORE_ARENA_H
 #define CORE_ARENA_H
@@ -11,20 +13,30 @@
 
 struct arena_block;
 
-/* A shard's free blocks, all of ARENA_BLOCK_BYTES; and large ones, which others may use as well. */
+/* A shard's free blocks, of ARENA_BLOCK_BYTES and of ARENA_SMALL_BYTES; and large ones, which others may use as well. */
 struct arena_pool {
-	struct arena_block *free;
+	struct arena_block *free, *free_small;
 	struct large_pool large;
-	uint32_t free_count, kept_max; /* more than kept_max go back to the system */
+	uint32_t free_count, free_small_count;
+	uint32_t kept_max; /* of each size; more go back to the system */
 };
 
-enum { ARENA_BLOCK_BYTES = 8192 }; /* a small request with its headers fits in one */
+enum {
+	ARENA_BLOCK_BYTES = 8192, /* a small request with its headers fits in one */
+	ARENA_SMALL_BYTES = 2560, /* what most open streams need */
+};
 
 struct arena {
 	struct arena_pool *pool;
 	struct arena_block *blocks;
 	char *next, *end;
-	size_t used_bytes, max_bytes; /* of all blocks together, as asked for */
+	struct arena_part {
+		struct arena_block *blocks;
+		char *next, *end;
+	} other;                      /* the part that is not in use */
+	size_t used_bytes, max_bytes; /* of all blocks that were ever taken, as asked for */
+	bool temporary;               /* that part is in use */
+	bool starts_small;            /* set by the owner: the lasting part's first block has ARENA_SMALL_BYTES */
 };
 
 void arena_pool_init(struct arena_pool *pool, uint32_t kept_max);
@@ -32,6 +44,25 @@ void arena_pool_fini(struct arena_pool *pool);
 
 void arena_init(struct arena *arena, struct arena_pool *pool, size_t max_bytes);
 void arena_fini(struct arena *arena);
+
+/* Chooses the part that allocations come from, and returns the earlier choice. */
+static inline bool arena_use_temporary(struct arena *arena, bool temporary)
+{
+	const struct arena_part next = arena->other;
+
+	if (temporary == arena->temporary)
+		return temporary;
+	arena->other = (struct arena_part){arena->blocks, arena->next, arena->end};
+	arena->blocks = next.blocks;
+	arena->next = next.next;
+	arena->end = next.end;
+	arena->temporary = temporary;
+	return !temporary;
+}
+
+/* For these two, the lasting part must be in use. The first does nothing unless `memory` has a block to itself. */
+void arena_make_temporary(struct arena *arena, const void *memory);
+struct arena arena_split_temporary(struct arena *arena); /* an arena of its own, for arena_fini() */
 
 /* Aligned to 16; not zeroed. NULL at the bound. */
 void *arena_alloc(struct arena *arena, size_t size);

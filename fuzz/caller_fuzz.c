@@ -18,6 +18,7 @@ enum { INPUT_MAX_BYTES = 2048, NETWORKS_MAX = 8, GLOB_MAX_BYTES = 128 };
 
 struct call {
 	struct http_head head;
+	struct http_header headers[HTTP_HEADERS_MAX];
 	struct strings networks;
 	char *network_list[NETWORKS_MAX];
 	char *glob; /* NULL: none yet */
@@ -37,6 +38,7 @@ static char *string_of(struct slice text)
 
 static void add_header(struct call *call, struct slice name, struct slice value)
 {
+	call->head.headers = call->headers;
 	if (call->head.header_count < HTTP_HEADERS_MAX)
 		call->head.headers[call->head.header_count++] = (struct http_header){name, value};
 }

@@ -1,6 +1,8 @@
 /* Arenas: alignment, the bound, blocks that come back to the pool. */
 #include "core/arena.h"
 
+#include "core/kconfig.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -104,6 +106,35 @@ static void test_copy(void **state)
 	arena_pool_fini(&pool);
 }
 
+static void test_temporary_part_is_freed_alone(void **state)
+{
+	struct arena arena, temporary;
+	struct arena_pool pool;
+	struct slice kept;
+
+	(void)state;
+	arena_pool_init(&pool, 4);
+	arena_init(&arena, &pool, 1 << 20);
+	arena.starts_small = true;
+	kept = arena_copy(&arena, SLICE("kept"));
+	assert_int_equal(arena.used_bytes, ARENA_SMALL_BYTES);
+	assert_false(arena_use_temporary(&arena, true));
+	memset(arena_alloc(&arena, 100), 'x', 100);
+	assert_true(arena_use_temporary(&arena, false));
+	assert_ptr_equal(arena_alloc(&arena, 1), kept.data + 16);
+	arena_make_temporary(&arena, kept.data);
+	arena_make_temporary(&arena, arena_alloc(&arena, 100000));
+	temporary = arena_split_temporary(&arena);
+	arena_fini(&temporary);
+	assert_int_equal(pool.free_count, 1);
+	assert_int_equal(pool.free_small_count, 0);
+	assert_int_equal(pool.large.kept_bytes, CONFIG(SANITIZE) || CONFIG(VALGRIND) ? 0 : 128 * 1024);
+	assert_string_equal(kept.data, "kept");
+	arena_fini(&arena);
+	assert_int_equal(pool.free_small_count, 1);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -111,6 +142,7 @@ int main(void)
 		cmocka_unit_test(test_bound),
 		cmocka_unit_test(test_large_keeps_current_block),
 		cmocka_unit_test(test_copy),
+		cmocka_unit_test(test_temporary_part_is_freed_alone),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -117,12 +117,12 @@ static void on_closed(struct stream *stream)
 	}
 }
 
-/* Where the head is to stay until the answer's end: in its buffer, or with the parser. */
+/* Where the head is to stay until the answer's end: in its buffer, or, for what may be a stream, with the parser. */
 static void settle_head(struct http_connection *c, struct buffer *buffer)
 {
 	if (http_parser_gathered(c->parser))
 		return;
-	if (c->client->kept_heads >= BUFFERS_KEPT_MAX && http_parser_keep_head(c->parser))
+	if ((!c->call->head->has_length || c->client->kept_heads >= BUFFERS_KEPT_MAX) && http_parser_keep_head(c->parser))
 		return;
 	c->client->kept_heads++;
 	c->head_buffer = buffer_borrow(buffer);

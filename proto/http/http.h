@@ -28,7 +28,7 @@ struct http_head {
 	bool has_length;
 	uint64_t content_length; /* valid with has_length */
 	unsigned header_count;
-	struct http_header headers[HTTP_HEADERS_MAX];
+	struct http_header *headers; /* the parser's memory */
 };
 
 struct http_limits {

@@ -18,6 +18,8 @@
 enum {
 	GATHER_BYTES = 2048,      /* copied at a time: what follows a split head in the same bytes is body,
 			and not wanted */
+	MEMORY_FIRST_BYTES = 512,
+	HEADERS_FIRST = 16,
 	MEMORY_KEPT_BYTES = 8192, /* more is given back before the next message */
 };
 
@@ -30,6 +32,8 @@ struct http_parser {
 	bool name_complete; /* the last header's name is whole: another name begins the next header */
 	struct http_limits limits;
 	struct http_head *head;
+	struct http_header *headers; /* for `head` */
+	unsigned header_capacity;
 	const char *base;  /* first byte of the head */
 	size_t head_bytes; /* given to llhttp so far; after the head, its size */
 	char *memory;      /* NULL until a head had to be gathered */
@@ -77,6 +81,18 @@ static int set_problem(struct http_parser *p, unsigned status, struct slice code
 
 #define BAD(p, status, code, message) set_problem((p), (status), SLICE(code), SLICE(message))
 
+static bool grow_headers(struct http_parser *p)
+{
+	unsigned capacity = p->header_capacity ? 2 * p->header_capacity : HEADERS_FIRST;
+	struct http_header *headers = realloc(p->headers, capacity * sizeof(*headers));
+
+	if (!headers)
+		return false;
+	p->head->headers = p->headers = headers;
+	p->header_capacity = capacity;
+	return true;
+}
+
 static int on_header_field(llhttp_t *llhttp, const char *at, size_t size)
 {
 	struct http_parser *p = parser_of(llhttp);
@@ -85,6 +101,8 @@ static int on_header_field(llhttp_t *llhttp, const char *at, size_t size)
 	if (head->header_count == 0 || p->name_complete) {
 		if (head->header_count == p->limits.max_headers)
 			return BAD(p, 431, "headers_too_many", "There are more header lines than this server accepts.");
+		if (head->header_count == p->header_capacity && !grow_headers(p))
+			return BAD(p, 503, "memory_out", "The server is out of memory; try again later.");
 		head->headers[head->header_count++] = (struct http_header){0};
 		p->name_complete = false;
 	}
@@ -156,6 +174,7 @@ void http_parser_close(struct http_parser *p)
 {
 	if (!p)
 		return;
+	free(p->headers);
 	free(p->memory);
 	free(p);
 }
@@ -176,7 +195,7 @@ void http_parser_begin(struct http_parser *p, struct http_head *head, bool bodil
 	}
 	llhttp_init(&p->llhttp, p->responses ? HTTP_RESPONSE : HTTP_REQUEST, &settings);
 	p->llhttp.data = p;
-	memset(head, 0, offsetof(struct http_head, headers)); /* the array's members are set as they come */
+	*head = (struct http_head){.headers = p->headers};
 	p->head = head;
 	p->stage = STAGE_HEAD;
 	p->bodiless = bodiless;
@@ -217,7 +236,7 @@ static void rebase(struct http_parser *p, const char *to)
 /* Makes `memory` hold at least `size` bytes, what is gathered among them. */
 static bool reserve(struct http_parser *p, size_t size)
 {
-	size_t bytes = p->memory_bytes ? p->memory_bytes : GATHER_BYTES;
+	size_t bytes = p->memory_bytes ? p->memory_bytes : MEMORY_FIRST_BYTES;
 	char *memory;
 
 	if (size <= p->memory_bytes)

@@ -103,6 +103,9 @@ void http_server_close(struct http_server *server);      /* idle only */
 void http_pin(struct http_request *request);
 void http_unpin(struct http_request *request);
 
+/* From on_request on: nobody will read the body again. Its size stays. */
+void http_forget_body(struct http_request *request);
+
 /* Back-pressure on a body that passes: what has come is still handed over, and the body's time does not run. */
 void http_pause_body(struct http_request *request);
 void http_resume_body(struct http_request *request);

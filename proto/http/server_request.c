@@ -82,6 +82,12 @@ static void give_body(struct http_exchange *x)
 	x->body_capacity = 0;
 }
 
+void http_forget_body(struct http_request *request)
+{
+	give_body(exchange_of(request));
+	request->body.data = NULL;
+}
+
 void http_pin(struct http_request *request)
 {
 	exchange_of(request)->pins++;

@@ -9,7 +9,7 @@
 static bool says_html(const char *name, const char *value)
 {
 	const struct http_head head = {
-		.header_count = 1, .headers = {{.name = slice_of_string(name), .value = slice_of_string(value)}}};
+		.header_count = 1, .headers = &(struct http_header){slice_of_string(name), slice_of_string(value)}};
 
 	return http_has_media_type(&head, SLICE("text/html"));
 }

@@ -103,15 +103,18 @@ size_t collect_bytes(const struct attempt *attempt)
 bool collect_detach(struct attempt *attempt)
 {
 	struct arena *arena = &attempt->request->arena;
+	struct http_header *copies = arena_alloc(arena, attempt->head.header_count * sizeof(*copies));
 
+	if (!copies)
+		return false;
 	for (unsigned i = 0; i < attempt->head.header_count; i++) {
-		struct http_header *header = &attempt->head.headers[i];
-		struct http_header copy = {arena_copy(arena, header->name), arena_copy(arena, header->value)};
+		const struct http_header *header = &attempt->head.headers[i];
 
-		if (!copy.name.data || !copy.value.data)
+		copies[i] = (struct http_header){arena_copy(arena, header->name), arena_copy(arena, header->value)};
+		if (!copies[i].name.data || !copies[i].value.data)
 			return false;
-		*header = copy;
 	}
+	attempt->head.headers = copies;
 	return !attempt->collected.buffer || move_to_arena(attempt, attempt->collected.body.size);
 }
 

@@ -269,8 +269,7 @@ static bool all_finished(struct attempt *attempt)
 		return false;
 	if (attempt->translates || !attempt->candidate->dialect->read_chunk)
 		return true;
-	return payload_view(attempt->payload) == 0 &&
-	       (uint64_t)__builtin_popcount(stream->finished) >= payload_answer_count(attempt->payload);
+	return (uint64_t)__builtin_popcount(stream->finished) >= payload_answer_count(attempt->payload);
 }
 
 /* Some servers leave out the empty line after their end marker. */

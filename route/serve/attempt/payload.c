@@ -220,8 +220,12 @@ static int read_chat(struct payload *payload)
 const struct chat *payload_chat(struct payload *payload)
 {
 	assert(payload->generation == json_generation(payload->json));
-	if (!payload->chat_current)
+	if (!payload->chat_current) {
+		bool before = arena_use_temporary(&payload->request->arena, payload->stream);
+
 		payload->chat_error = read_chat(payload);
+		arena_use_temporary(&payload->request->arena, before);
+	}
 	payload->chat_current = true;
 	return payload->chat_error ? NULL : payload->chat;
 }

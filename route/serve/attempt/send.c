@@ -343,9 +343,23 @@ static int write_body(struct attempt *attempt)
 	return payload->api == API_EMBEDDINGS ? write_embeddings(attempt) : edit_body(attempt);
 }
 
+/* A stream outlives what it was asked with: see forget.c. */
+static int write_temporary_body(struct attempt *attempt)
+{
+	struct arena *arena = &attempt->request->arena;
+	bool before = arena_use_temporary(arena, attempt->payload->stream);
+	int err = write_body(attempt);
+
+	arena_use_temporary(arena, before);
+	if (err || !attempt->dropped.size)
+		return err;
+	attempt->dropped = arena_copy(arena, attempt->dropped);
+	return attempt->dropped.data ? 0 : -ENOMEM;
+}
+
 static int write_with_defaults(struct attempt *attempt)
 {
-	return defaults_write_body(attempt, write_body);
+	return defaults_write_body(attempt, write_temporary_body);
 }
 
 /* ---- the head ---- */

@@ -174,12 +174,17 @@ static bool hold_back(struct attempt *attempt, const struct event_out *event)
 {
 	struct text *held = &attempt->stream.held;
 	size_t bytes = event_bytes(event);
+	struct arena *arena = &attempt->request->arena;
+	bool has_room;
 
-	if (event->content || attempt->options.continues || held->size + bytes > HELD_BYTES_MAX ||
-		!arena_text_reserve(&attempt->request->arena, held, bytes))
+	if (event->content || attempt->options.continues || held->size + bytes > HELD_BYTES_MAX)
 		return false;
-	print_event(event, held);
-	return true;
+	arena_use_temporary(arena, true);
+	has_room = arena_text_reserve(arena, held, bytes);
+	arena_use_temporary(arena, false);
+	if (has_room)
+		print_event(event, held);
+	return has_room;
 }
 
 void sink_event(struct attempt *attempt, const struct event_out *event)

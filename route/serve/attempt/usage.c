@@ -75,7 +75,7 @@ static bool has_items(const struct attempt *attempt)
 
 void attempt_estimate_prompt(struct attempt *attempt)
 {
-	if (!attempt->notes.prompt_estimate && !payload_is_media(attempt->payload))
+	if (!attempt->notes.prompt_estimate && attempt->payload->body.data && !payload_is_media(attempt->payload))
 		attempt->notes.prompt_estimate = estimate_request(attempt->payload->body);
 }
 

@@ -31,6 +31,7 @@ struct side_bound {
 
 struct model_body {
 	struct usage_wait *usage_wait; /* keeps the body after the client has left; NULL: none. unfinished.c */
+	struct timer forget_timer;     /* frees the body of a long stream: read.c */
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;

@@ -68,7 +68,9 @@ static bool send_events_head(struct model_call *call)
 
 	if (call->request->head_sent)
 		return true;
+	arena_use_temporary(&call->request->arena, true);
 	response_init(&head, call->request, 200, MEDIA_EVENTS);
+	arena_use_temporary(&call->request->arena, false);
 	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
 	add_summary(call, &head.headers);
 	return send_head(call, &head);
@@ -89,9 +91,12 @@ bool client_stream_commit(struct model_call *call, struct attempt *attempt)
 {
 	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
 
-	if (sent)
-		call->stream.first_content_ns = request_now_ns(call->request);
-	return sent;
+	if (!sent)
+		return false;
+	call->stream.first_content_ns = request_now_ns(call->request);
+	if (call->payload.stream)
+		body_forget_later(call);
+	return true;
 }
 
 static void keep_alive(struct timer *timer)
@@ -133,4 +138,5 @@ void client_stream_open(struct model_call *call)
 void client_stream_stop_keepalive(struct model_call *call)
 {
 	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
+	timer_disarm(request_timers(call->request), &call->body.forget_timer);
 }

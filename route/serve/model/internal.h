@@ -136,6 +136,7 @@ void model_settle(struct call *base, struct limit_use *use);
 
 /* read.c and plan.c: the work of two steps, which explain.c does too. plan_candidates() follows them. */
 call_step_function call_read, plan_survey;
+void body_forget_later(struct model_call *call); /* its stream is committed */
 
 /* credential.c */
 const struct limit_subject *credential_subject(

@@ -104,6 +104,8 @@ static enum call_step refuse_lacking(struct model_call *call)
 	struct api_error error = lasting[VERDICT_NO_CAPABILITY];
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
+	if (call->payload.chat_error == -ENOMEM)
+		return call_refuse_memory(&call->base);
 	if (call->payload.problem.code.data)
 		return call_refuse(&call->base, api_error_invalid(&call->payload.problem));
 	if (call->plan.lacks_streaming) {

@@ -1,8 +1,13 @@
-/* What a model call checks of its request's head, and the step that reads its body. */
+/* What a model call checks of its request's head, the step that reads its body, and when that body is freed. */
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
+#include "core/clock.h"
 #include "route/serve/attempt/upload.h"
+#include "route/content/kept/conversation.h"
+
+/* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
+#define FORGET_AFTER_NS NS_PER_S
 
 enum call_step model_accept_head(struct call *base)
 {
@@ -78,4 +83,39 @@ static enum call_step uncount(struct call *base)
 enum call_step step_read(struct call *base)
 {
 	return call_offload(base, model_call_of(base)->payload.body.size, call_read, uncount);
+}
+
+/* ---- freeing the body of a long stream ---- */
+
+/* Whether any of the request is stored when the stream ends. */
+static bool is_kept(const struct model_call *call)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+	const struct conversation *conversation = call->payload.conversation;
+
+	return call->session || (conversation && conversation->store) || (workspace && workspace->store_prompts);
+}
+
+static void forget_body(struct timer *timer)
+{
+	struct model_call *call = container_of(timer, struct model_call, body.forget_timer);
+	struct attempt *attempt = call->attempts.latest;
+	struct request *request = call->request;
+
+	if (request_postpones(request, timer) || !call_is_open(&call->base))
+		return;
+	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt))
+		body_forget_later(call);
+	else if (attempt_forget_request(attempt))
+		http_forget_body(request->http);
+}
+
+void body_forget_later(struct model_call *call)
+{
+	struct request *request = call->request;
+
+	if (request->internal || call->payload.form || is_kept(call))
+		return;
+	timer_init(&call->body.forget_timer, forget_body);
+	timer_arm(request_timers(request), &call->body.forget_timer, request_now_ns(request) + FORGET_AFTER_NS);
 }

@@ -28,6 +28,11 @@ struct parser_closing {
 	struct json_parser *parser;
 };
 
+struct arena_freeing {
+	struct offload_job job;
+	struct arena arena;
+};
+
 static void post(const struct request *request, struct offload_job *job)
 {
 	offload_start(&request->worker->services->offload, request->worker->shard, job);
@@ -167,6 +172,35 @@ bool request_adopt(struct request *request, char *block, size_t bytes)
 	request->offload->adopted = adopted;
 	request->arena.used_bytes += bytes;
 	return true;
+}
+
+void request_make_temporary(struct request *request, const void *memory)
+{
+	arena_make_temporary(&request->arena, memory);
+	if (request->offload)
+		arena_make_temporary(&request->offload->arena, memory);
+}
+
+static void free_arena(struct offload_job *job)
+{
+	struct arena_freeing *freeing = container_of(job, struct arena_freeing, job);
+
+	arena_fini(&freeing->arena);
+	free(freeing);
+}
+
+void request_free_temporary(struct request *request)
+{
+	struct arena own = arena_split_temporary(&request->arena);
+	struct arena_freeing *freeing;
+
+	assert(!request->offloaded);
+	arena_fini(&own);
+	freeing = request->offload && request->offload->arena.other.blocks ? malloc(sizeof(*freeing)) : NULL;
+	if (!freeing)
+		return; /* anything left is freed with the request */
+	*freeing = (struct arena_freeing){{.run = free_arena}, arena_split_temporary(&request->offload->arena)};
+	post(request, &freeing->job);
 }
 
 static void free_all(struct offload_job *job)

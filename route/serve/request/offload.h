@@ -31,6 +31,10 @@ bool request_postpones(const struct request *request, struct timer *timer);
  */
 bool request_adopt(struct request *request, char *block, size_t bytes);
 
+/* As arena_make_temporary(), whichever thread allocated it; and the end of all temporary memory. */
+void request_make_temporary(struct request *request, const void *memory);
+void request_free_temporary(struct request *request);
+
 void request_free_offload(struct request *request); /* for request.c */
 
 #endif

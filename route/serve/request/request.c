@@ -37,6 +37,7 @@ static struct request *make(struct worker *worker, struct shard_snapshot *snapsh
 	request->id = ulid_make(&worker->shard->rand, request->received_wall_ns);
 	request_id_print(&request->id, request->id_text);
 	arena_init(&request->arena, &worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	request->arena.starts_small = true;
 	metric_add(&worker->metrics.in_flight, 1);
 	return request;
 }

@@ -54,10 +54,10 @@ static void names_the_client(void **state)
 		{"10.0.0.1", ":", NULL, "10.0.0.1"},
 	};
 	const struct strings proxies = {.count = COUNT(trusted), .list = trusted};
-	struct http_head *head = calloc(1, sizeof(*head));
+	struct http_head *head =
+		&(struct http_head){.headers = (struct http_header[HTTP_HEADERS_MAX]){{.name.size = 0}}};
 
 	(void)state;
-	assert_non_null(head);
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct sockaddr_storage peer = address_of(table[i].peer), client;
 		char memory[CLIENT_ADDRESS_TEXT_BYTES];
@@ -76,7 +76,6 @@ static void names_the_client(void **state)
 		if (!slice_equal(text_slice(&text), slice_of_string(table[i].client)))
 			fail_msg("row %zu: %.*s", i, (int)text.size, text.data);
 	}
-	free(head);
 }
 
 static void nobody_is_trusted_by_default(void **state)

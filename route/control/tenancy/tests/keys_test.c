@@ -273,7 +273,7 @@ static void test_presented(void **state)
 
 	(void)state;
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		struct http_head head = {.header_count = 1};
+		struct http_head head = {.header_count = 1, .headers = (struct http_header[1]){{.name.size = 0}}};
 		struct slice secret;
 
 		head.headers[0] = (struct http_header){slice_of_string(rows[i].name), slice_of_string(rows[i].value)};

@@ -67,7 +67,7 @@ static void headers(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct rate_room room = {0};
-		struct http_head head = {.header_count = 0};
+		struct http_head head = {.headers = (struct http_header[HTTP_HEADERS_MAX]){{.name.size = 0}}};
 		const struct http_header all[] = {
 			{SLICE("X-RateLimit-Remaining-Requests"), slice_of_string(table[i].remaining_requests)},
 			{SLICE("x-ratelimit-reset-requests"), slice_of_string(table[i].reset_requests)},
@@ -107,7 +107,7 @@ static void headers_with_times(void **state)
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
 		struct rate_room room = {.tokens = {7, 200 * S}};
-		struct http_head head = {.header_count = 0};
+		struct http_head head = {.headers = (struct http_header[HTTP_HEADERS_MAX]){{.name.size = 0}}};
 		const struct http_header all[] = {
 			{SLICE("anthropic-ratelimit-requests-remaining"), slice_of_string(table[i].requests)},
 			{SLICE("Anthropic-RateLimit-Requests-Reset"), slice_of_string(table[i].requests_reset)},

@@ -55,7 +55,7 @@ static void heads(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < COUNT(table); i++) {
-		struct http_head head = {.header_count = 0};
+		struct http_head head = {.headers = (struct http_header[HTTP_HEADERS_MAX]){{.name.size = 0}}};
 		uint32_t seconds;
 
 		for (size_t l = 0; l < COUNT(table[i].lines) && table[i].lines[l].name; l++)

@@ -65,6 +65,7 @@ static struct {
 struct received {
 	struct http_request http;
 	char head[512];
+	struct http_header headers[16];
 	char body[];
 };
 
@@ -295,6 +296,7 @@ struct request *client_connect(const char *path, const char *key, const char *he
 	snprintf(received->head, sizeof(received->head), "authorization: Bearer %s\n%s", key, headers);
 	received->http = (struct http_request){.head = {.method = HTTP_POST,
 						       .path = slice_of_string(path),
+						       .headers = received->headers,
 						       .has_length = true,
 						       .content_length = bytes},
 		.body = slice_of(received->body, bytes),

@@ -86,6 +86,12 @@ void http_respond(struct http_request *request, unsigned status, struct slice he
 	http_end(request);
 }
 
+void http_forget_body(struct http_request *request)
+{
+	memset((char *)(uintptr_t)request->body.data, '#', request->body.size);
+	request->body.data = NULL;
+}
+
 void http_pin(struct http_request *request)
 {
 	assert_ptr_equal(client.request->http, request);
@@ -185,13 +191,13 @@ static struct http_call *connection(unsigned upstream)
 
 void provider_head(unsigned upstream, unsigned status, const char *type)
 {
+	static struct http_header headers[UPSTREAMS_MAX];
 	struct http_call *call = connection(upstream);
 
 	assert_non_null(call);
-	*call->head = (struct http_head){.status = (uint16_t)status,
-		.chunked = true,
-		.header_count = 1,
-		.headers = {{SLICE("content-type"), slice_of_string(type)}}};
+	headers[upstream] = (struct http_header){SLICE("content-type"), slice_of_string(type)};
+	*call->head = (struct http_head){
+		.status = (uint16_t)status, .chunked = true, .header_count = 1, .headers = &headers[upstream]};
 	call->head_received_ns = clock_monotonic_ns();
 	call->handler->on_head(call);
 }

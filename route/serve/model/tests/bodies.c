@@ -8,6 +8,9 @@
 
 enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS };
 
+static struct http_header gzip_headers[] = {{SLICE_INIT("content-encoding"), SLICE_INIT("gzip")},
+	{SLICE_INIT("content-type"), SLICE_INIT("text/event-stream")}};
+
 /* The padding is in the routing hints, which no provider gets. */
 static const char *large_chat(const char *model, const char *more)
 {
@@ -246,8 +249,7 @@ static void get_gzip_answer(int padding, int level)
 
 	chat("free", CHAT("claude"));
 	http = upstreams[0].http;
-	*http->head = (struct http_head){
-		.status = 200, .header_count = 1, .headers = {{SLICE("content-encoding"), SLICE("gzip")}}};
+	*http->head = (struct http_head){.status = 200, .header_count = 1, .headers = gzip_headers};
 	http->handler->on_head(http);
 	zlib.avail_in = (unsigned)snprintf(plain, sizeof(plain), "%*s%s", padding, "", CLAUDE_ANSWER("Hello"));
 	assert_int_equal(
@@ -297,8 +299,7 @@ static void get_gzip_stream(void)
 	http = upstreams[0].http;
 	*http->head = (struct http_head){.status = 200,
 		.header_count = 2,
-		.headers = {{SLICE("content-encoding"), SLICE("gzip")},
-			{SLICE("content-type"), SLICE("text/event-stream")}}};
+		.headers = gzip_headers};
 	http->handler->on_head(http);
 	provider_bytes(0, slice_of(read, sizeof(read) - zlib.avail_out));
 }

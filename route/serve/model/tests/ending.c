@@ -27,6 +27,87 @@ SPEC(only_the_middle_of_a_stream_may_wait)
 	assert_int_equal(occurrences(client.unhurried, "data: "), 1);
 }
 
+/* ---- the body of a long stream: the twin of the server overwrites it when it is freed ---- */
+
+#define WITH_TOOLS ",\"stream\":true,\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"read_file\"}}]"
+#define NAME_PIECE(members) DELTA("\"tool_calls\":[{\"index\":0," members "}]", "null")
+
+static bool has_body_after(uint64_t ms)
+{
+	advance_ms(ms);
+	return current_call()->payload.body.data != NULL;
+}
+
+SPEC(a_stream_that_breaks_pays_the_same_without_its_body)
+{
+	uint64_t tokens[2];
+
+	for (unsigned late = 0; late < 2; late++) {
+		chat("rich", CHAT_WITH("solo", WITH_TOOLS));
+		owner_replies();
+		provider_streams(0, OPENING WORDS("Hello"));
+		assert_int_equal(has_body_after(late ? 1001 : 900), !late);
+		provider_fails(0, HTTP_FAILURE_TRUNCATED, 0);
+		assert_answer(200, "upstream_error");
+		assert_contains(storage.receipt_json, "\"solo\"");
+		tokens[late] = storage.receipt.prompt_tokens;
+	}
+	assert_true(tokens[0] > 0);
+	assert_int_equal(tokens[1], tokens[0]);
+}
+
+SPEC(a_stream_without_its_body_still_knows_the_tools)
+{
+	chat("free", CHAT_WITH("solo", WITH_TOOLS));
+	provider_streams(0, OPENING WORDS("Hello"));
+	assert_false(has_body_after(1001));
+	provider_sends(0, NAME_PIECE("\"id\":\"k\",\"function\":{\"name\":\"read\",\"arguments\":\"{\"}"));
+	provider_sends(0, NAME_PIECE("\"function\":{\"name\":\"_file\",\"arguments\":\"}\"}"));
+	provider_sends(0, DELTA("", "\"tool_calls\""));
+	provider_ends(0);
+	assert_answer(200, "\"name\":\"read_file\"");
+	assert_contains(client.body, DONE);
+}
+
+SPEC(a_translated_stream_without_its_chat_still_repeats_the_request)
+{
+	post("/v1/responses", "free", "", RESPONSE_WITH(",\"stream\":true,\"store\":false,\"instructions\":\"Be brief\""));
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
+	assert_non_null(client.request->arena.other.blocks);
+	assert_false(has_body_after(1001));
+	assert_null(client.request->arena.other.blocks);
+	provider_sends(0, CLAUDE_CLOSING);
+	provider_ends(0);
+	assert_answer(200, "response.completed");
+	assert_contains(strstr(client.body, "response.completed"), "Be brief");
+}
+
+SPEC(a_body_stays_while_it_is_sent_or_will_be_stored)
+{
+	chat("free", STREAM("solo"));
+	upstreams[0].http->sent_ns = 0;
+	provider_streams(0, OPENING WORDS("Hello"));
+	assert_true(has_body_after(1001));
+	upstreams[0].http->sent_ns = 1;
+	assert_false(has_body_after(1001));
+
+	post("/v1/responses", "free", "", RESPONSE_WITH(",\"stream\":true"));
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
+	assert_true(has_body_after(1001));
+}
+
+SPEC(a_body_stays_for_a_continuation)
+{
+	chat("free", CONTINUED_STREAM);
+	provider_streams(0, OPENING WORDS("Once upon"));
+	assert_true(has_body_after(1001));
+	provider_sends(0, ERROR_EVENT);
+	assert_contains(upstreams[1].request, "\"Hi\"");
+	provider_streams(1, CLAUDE_OPENING CLAUDE_WORDS(" a time") CLAUDE_CLOSING);
+	provider_ends(1);
+	assert_answer(200, " a time");
+}
+
 SPEC(settle_breaks_a_stream_off_when_memory_is_out)
 {
 	chat("free", STREAM("solo"));
@@ -187,6 +268,11 @@ int ending_tests(void)
 	const struct CMUnitTest tests[] = {
 		TEST(settle_tells_the_cost),
 		TEST(only_the_middle_of_a_stream_may_wait),
+		TEST(a_stream_that_breaks_pays_the_same_without_its_body),
+		TEST(a_stream_without_its_body_still_knows_the_tools),
+		TEST(a_translated_stream_without_its_chat_still_repeats_the_request),
+		TEST(a_body_stays_while_it_is_sent_or_will_be_stored),
+		TEST_WITH(a_body_stays_for_a_continuation, RECOVERY),
 		TEST(settle_breaks_a_stream_off_when_memory_is_out),
 		TEST(check_output_withholds_an_answer_against_the_schema_and_bills_it),
 		TEST(keep_turn_withholds_an_answer_that_was_not_kept),
