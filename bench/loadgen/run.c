@@ -371,6 +371,8 @@ static bool more_wanted(const struct load *l)
 		return false;
 	if (l->options->duration_ns && due_ns(l) >= l->begun_ns + l->options->duration_ns)
 		return false;
+	if (l->end_ns && l->now_ns > l->end_ns + 1000000000)
+		return false; /* the server has fallen far behind the rate */
 	return l->results->failed_connects < FAILED_CONNECTS_MAX;
 }
 

@@ -40,6 +40,7 @@ struct http_settings {
 	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip;
 	uint64_t head_timeout_ns, body_timeout_ns, keepalive_timeout_ns, write_stall_timeout_ns, keepalive_ns;
 	uint64_t stream_hold_ns;
+	uint64_t overload_delay_ns;
 	uint32_t max_connections, max_connections_per_ip;
 	uint32_t max_tls_handshakes_per_s, max_tls_handshakes_per_s_per_ip; /* of a shard */
 	struct strings trusted_proxies;

@@ -128,8 +128,19 @@ void call_finish_work(void *user)
 {
 	struct call *call = user;
 
+	call->shard->offloaded--;
 	if (call->step == call->body.step) /* else the client has left */
 		call_resume(call, take_result);
+}
+
+static bool post_work(struct call *call)
+{
+	if (call->kind->offload)
+		return call->kind->offload(call);
+	if (!request_open_parser(call->request))
+		return false;
+	request_offload(call->request, call_run_work, call_finish_work, call);
+	return true;
 }
 
 bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then)
@@ -137,10 +148,8 @@ bool call_start_offload(struct call *call, call_step_function *work, call_step_f
 	call->body.work = work;
 	call->body.then = then;
 	call->body.step = call->step;
-	if (call->kind->offload)
-		return call->kind->offload(call);
-	if (!request_open_parser(call->request))
+	if (!post_work(call))
 		return false;
-	request_offload(call->request, call_run_work, call_finish_work, call);
+	call->shard->offloaded++;
 	return true;
 }

@@ -1,6 +1,7 @@
 /* The steps that take a call in: its head and its body. */
 #include "route/serve/call/shared.h"
 
+#include "core/clock.h"
 #include "route/serve/call/revocation.h"
 
 enum call_step step_authenticate(struct call *call)
@@ -21,6 +22,26 @@ enum call_step step_authenticate(struct call *call)
 	return CALL_NEXT;
 }
 
+/*
+ * This is asked when the body is there and not yet parsed. An earlier refusal would close the connection, and the
+ * client's next handshake costs more than its body does.
+ */
+static bool has_capacity(struct call *call)
+{
+	const struct request *request = call->request;
+	size_t body_bytes = request->http->body.size;
+	const struct overload_arrival arrival = {.turn_ns = request_now_ns(request),
+		.now_ns = clock_monotonic_ns(),
+		.head_ns = request->http->received_ns,
+		.offloaded = body_bytes > BODY_UNCOUNTED_BYTES ? call->shard->offloaded : 0,
+		.key_id = request->key->id,
+		.body_bytes = body_bytes};
+
+	if (request->internal || request->http->passing)
+		return true; /* the gateway's own call, or one whose body is with the provider already */
+	return overload_admits(&call->shard->overload, &arrival, request->settings->http.overload_delay_ns);
+}
+
 enum call_step step_received(struct call *call)
 {
 	struct services *services = call->request->worker->services;
@@ -33,5 +54,9 @@ enum call_step step_received(struct call *call)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
 				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
+	if (!has_capacity(call))
+		return call_refuse(call,
+			api_error_overloaded(SLICE("gateway_overloaded"),
+				SLICE("The gateway gets more requests than it can serve. Try again in a moment.")));
 	return CALL_NEXT;
 }

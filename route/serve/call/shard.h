@@ -4,6 +4,7 @@
 
 #include "core/metrics_print.h"
 #include "core/tally.h"
+#include "route/serve/call/overload.h"
 #include "route/serve/request/route.h"
 
 struct call_metrics {
@@ -38,6 +39,8 @@ struct call_shard {
 	struct refusal_slot refusals[REFUSAL_SLOTS];
 	struct revocation revocation;
 	struct body_shard bodies;
+	struct overload overload;
+	uint32_t offloaded;         /* calls whose work is on the offload thread, or waits for it */
 	struct model_shard *models; /* each kind has its own state, into which the shared steps do not look */
 };
 

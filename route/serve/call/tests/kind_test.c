@@ -143,6 +143,23 @@ SPEC(an_idempotency_key_runs_the_tool_once)
 	assert_false(tool()->started);
 }
 
+SPEC(an_overloaded_shard_refuses_a_late_call_before_its_limits)
+{
+	struct request *request = client_connect("/tool", "once", "", "{}");
+
+	calls.overload = (struct overload){.shedding = true,
+		.period_end_ns = UINT64_MAX,
+		.turn_ns = request_now_ns(request),
+		.turn_delay_ns = NS_PER_S};
+	request->route->begin(request);
+	request->route->handle(request);
+	check_end(503, "gateway_overloaded", 0);
+	assert_contains(client.headers, "Retry-After: 1\r\n");
+	assert_false(tool()->started);
+	advance_ms(1);
+	serve("once", "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +172,7 @@ int main(void)
 		TEST(a_client_that_leaves_pays_for_what_ran),
 		TEST(the_response_waits_for_its_receipt),
 		TEST(an_idempotency_key_runs_the_tool_once),
+		TEST(an_overloaded_shard_refuses_a_late_call_before_its_limits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

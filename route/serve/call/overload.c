@@ -1,0 +1,109 @@
+/* See overload.h. */
+#include "route/serve/call/overload.h"
+
+#include "core/clock.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <string.h>
+#include <sys/param.h>
+
+#define PERIOD_NS (250 * NS_PER_MS)
+/* A longer gap between two calls is no queue: the thread was descheduled, or did one long thing. */
+#define GAP_MAX_NS NS_PER_MS
+/* About the least that is worth a job on the offload thread. */
+#define OFFLOADED_JOB_NS (NS_PER_MS / 4)
+/* While it sheds, a shard admits any call up to this delay. Its turns then last a few times as long. */
+#define PROMPT_NS NS_PER_MS
+
+enum {
+	PERIODS_TO_CHANGE = 4,
+	BODY_TURNS_MAX = 20,
+	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
+	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
+	DEMAND_BYTES = 16384 /* a body counts as one more call for each of these */
+};
+
+static void halve_demand(struct key_demand *demand)
+{
+	demand->total = demand->key_count = 0;
+	for (unsigned i = 0; i < OVERLOAD_SLOTS; i++) {
+		demand->slots[0][i] /= 2;
+		demand->slots[1][i] /= 2;
+		demand->total += demand->slots[0][i];
+		demand->key_count += demand->slots[0][i] > 0;
+	}
+}
+
+/* Refused calls count too, so a key stays heavy for as long as it floods. True: it is below half the average. */
+static bool add_demand(struct key_demand *demand, const struct overload_arrival *arrival)
+{
+	uint64_t hash = XXH3_64bits(arrival->key_id, strlen(arrival->key_id));
+	uint32_t *first = &demand->slots[0][hash % OVERLOAD_SLOTS];
+	uint32_t *second = &demand->slots[1][(hash >> 32) % OVERLOAD_SLOTS];
+	uint32_t amount = 1 + (uint32_t)(arrival->body_bytes / DEMAND_BYTES);
+
+	demand->key_count += *first == 0;
+	*first += amount;
+	*second += amount;
+	demand->total += amount;
+	return (uint64_t)MIN(*first, *second) * demand->key_count * 2 < demand->total;
+}
+
+static void end_period(struct overload *o, uint64_t now_ns)
+{
+	bool contrary = o->shedding ? o->troubled * REFUSED_ONE_IN <= o->calls : o->troubled * LATE_ONE_IN > o->calls;
+	bool rested = now_ns - o->last_call_ns >= PERIOD_NS;
+
+	o->contrary_periods = contrary ? o->contrary_periods + 1 : 0;
+	o->calls = o->troubled = 0;
+	o->period_end_ns = now_ns + PERIOD_NS;
+	if (rested || o->contrary_periods == PERIODS_TO_CHANGE) {
+		o->shedding = !rested && !o->shedding;
+		o->contrary_periods = 0;
+		if (o->shedding)
+			memset(&o->demand, 0, sizeof(o->demand));
+	} else if (o->shedding) {
+		halve_demand(&o->demand);
+	}
+}
+
+static uint64_t measure_delay_ns(struct overload *o, const struct overload_arrival *arrival)
+{
+	if (o->turn_ns != arrival->turn_ns) {
+		o->turn_ns = o->last_call_ns = arrival->turn_ns;
+		o->turn_delay_ns = 0;
+	}
+	o->turn_delay_ns += MIN(arrival->now_ns - o->last_call_ns, GAP_MAX_NS);
+	o->last_call_ns = arrival->now_ns;
+	return MAX(o->turn_delay_ns, arrival->offloaded * OFFLOADED_JOB_NS);
+}
+
+/*
+ * A turn reads only so many bytes, so most of a queue of large bodies stands in their sockets. That shows as the time
+ * that a body took. A slow client's body takes long too, so that time counts only as far as the turn is a full one.
+ */
+static bool is_late(const struct overload_arrival *arrival, uint64_t delay_ns, uint64_t late_ns)
+{
+	return delay_ns > late_ns ||
+	       (arrival->turn_ns - arrival->head_ns > late_ns && delay_ns * BODY_TURNS_MAX > late_ns);
+}
+
+bool overload_admits(struct overload *overload, const struct overload_arrival *arrival, uint64_t late_ns)
+{
+	uint64_t delay_ns;
+	bool admitted;
+
+	if (arrival->now_ns >= overload->period_end_ns)
+		end_period(overload, arrival->now_ns);
+	delay_ns = measure_delay_ns(overload, arrival);
+	overload->calls++;
+	if (!overload->shedding) {
+		overload->troubled += is_late(arrival, delay_ns, late_ns);
+		return true;
+	}
+	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? late_ns : PROMPT_NS);
+	overload->troubled += !admitted;
+	return admitted;
+}

@@ -1,0 +1,46 @@
+/*
+ * Decides which calls a shard refuses when it gets more than it can serve. It is pure: time is an argument.
+ *
+ * A call's delay is the shard's own work that stood before it: the time since the turn began, and the queue of the
+ * offload thread. A shard sheds only after calls have been late for a second on end. It then admits a call that has
+ * next to no delay, and a later one only from a key that asks for less than half the average. So the queue stays short,
+ * the shard stays busy, and the heaviest keys bear the refusals. It stops when it refuses few.
+ */
+#ifndef ROUTE_SERVE_CALL_OVERLOAD_H
+#define ROUTE_SERVE_CALL_OVERLOAD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { OVERLOAD_SLOTS = 512 };
+
+/* What each key has asked for lately, as a count-min sketch: a key's demand is the lower of its two slots. */
+struct key_demand {
+	uint32_t slots[2][OVERLOAD_SLOTS];
+	uint64_t total;
+	uint32_t key_count; /* the slots of the first row that are in use */
+};
+
+/* Zeroed is valid. */
+struct overload {
+	uint64_t turn_ns, last_call_ns, turn_delay_ns;
+	uint64_t period_end_ns;
+	uint32_t calls, troubled;  /* of this period; a troubled call was late or, while shedding, refused */
+	uint32_t contrary_periods; /* in a row, that speak for the other state */
+	bool shedding;
+	struct key_demand demand; /* only while shedding */
+};
+
+struct overload_arrival {
+	uint64_t turn_ns, now_ns; /* when the shard's turn began, and when it came to this call */
+	uint64_t head_ns;         /* when the turn began that read its head */
+	uint32_t offloaded;       /* jobs that this call may have to queue behind */
+	const char *key_id;
+	size_t body_bytes;
+};
+
+/* Counts the call. One whose delay is above `late_ns` is late. */
+bool overload_admits(struct overload *overload, const struct overload_arrival *arrival, uint64_t late_ns);
+
+#endif

@@ -1,0 +1,205 @@
+/*
+ * A model of a shard in virtual time: each turn takes the calls that have arrived, in their order. Serving one takes
+ * SERVE_NS and refusing one REFUSE_NS. Calls arrive at random, whatever became of the earlier ones.
+ */
+#include "route/serve/call/overload.h"
+
+#include "core/clock.h"
+#include "core/rand.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/param.h>
+#include <cmocka.h>
+
+#define LATE_NS (50 * NS_PER_MS)
+
+enum { SEED = 1, SERVE_NS = 500000, REFUSE_NS = 25000, CAPACITY = 2000, KEYS_MAX = 2001, TURN_CALLS_MAX = 256 };
+
+struct load {
+	unsigned seconds;
+	unsigned flood_per_s;              /* of key 0 */
+	unsigned others_per_s, other_keys; /* of the other keys together */
+	uint64_t pause_every_ns, pause_ns; /* the thread loses its processor */
+};
+
+struct outcome {
+	unsigned sent[KEYS_MAX], served[KEYS_MAX];
+	unsigned all_served, refused, refused_late; /* after more than 10 ms */
+};
+
+static struct model {
+	struct overload overload;
+	struct rand rand;
+	uint64_t now_ns, arrival_ns, paused_ns;
+	struct outcome outcome; /* of the last run */
+} shard;
+
+static int start(void **state)
+{
+	(void)state;
+	shard = (struct model){.now_ns = NS_PER_S, .arrival_ns = NS_PER_S};
+	rand_seed(&shard.rand, SEED);
+	return 0;
+}
+
+static void take_call(const struct load *load, uint64_t turn_ns)
+{
+	unsigned per_s = load->flood_per_s + load->others_per_s, key = 0;
+	char id[16];
+	struct overload_arrival arrival = {
+		turn_ns, shard.now_ns, .head_ns = turn_ns, .key_id = id, .body_bytes = 120000};
+	bool admitted;
+
+	if (rand_below(&shard.rand, per_s) >= load->flood_per_s)
+		key = 1 + (unsigned)rand_below(&shard.rand, load->other_keys);
+	snprintf(id, sizeof(id), "vk_%u", key);
+	admitted = overload_admits(&shard.overload, &arrival, LATE_NS);
+	shard.now_ns += admitted ? SERVE_NS : REFUSE_NS;
+	shard.outcome.sent[key]++;
+	shard.outcome.served[key] += admitted;
+	shard.outcome.all_served += admitted;
+	shard.outcome.refused += !admitted;
+	shard.outcome.refused_late += !admitted && shard.now_ns - shard.arrival_ns > 10 * NS_PER_MS;
+	shard.arrival_ns += rand_below(&shard.rand, 2 * NS_PER_S / per_s);
+	if (load->pause_ns && shard.now_ns - shard.paused_ns >= load->pause_every_ns)
+		shard.paused_ns = shard.now_ns += load->pause_ns;
+}
+
+static const struct outcome *run(struct load load)
+{
+	uint64_t end_ns = shard.now_ns + load.seconds * NS_PER_S;
+
+	shard.outcome = (struct outcome){0};
+	while (shard.now_ns < end_ns) {
+		uint64_t turn_ns = shard.now_ns = MAX(shard.now_ns, shard.arrival_ns);
+
+		for (unsigned i = 0; i < TURN_CALLS_MAX && shard.arrival_ns <= turn_ns; i++)
+			take_call(&load, turn_ns);
+	}
+	return &shard.outcome;
+}
+
+static void a_shard_just_below_its_capacity_refuses_nothing(void **state)
+{
+	(void)state;
+	assert_int_equal(run((struct load){.seconds = 60, CAPACITY * 0.98})->refused, 0);
+}
+
+static void a_burst_is_served_late(void **state)
+{
+	(void)state;
+	shard.arrival_ns -= NS_PER_S / 4; /* 400 calls wait already */
+	assert_int_equal(run((struct load){.seconds = 5, CAPACITY * 0.7})->refused, 0);
+}
+
+static void a_shard_that_loses_its_processor_refuses_nothing(void **state)
+{
+	const struct load once = {20, CAPACITY / 2, .pause_every_ns = 3 * NS_PER_S, .pause_ns = 800 * NS_PER_MS};
+	const struct load often = {20, CAPACITY / 40, .pause_every_ns = 3 * NS_PER_MS, .pause_ns = 80 * NS_PER_MS};
+
+	(void)state;
+	assert_int_equal(run(once)->refused, 0);
+	assert_int_equal(run(often)->refused, 0);
+}
+
+/* The first seconds find the overload and clear the queue that has grown meanwhile. */
+static const struct outcome *run_at_three_times(unsigned others_per_s, unsigned other_keys)
+{
+	const struct outcome *outcome;
+
+	run((struct load){.seconds = 4, 3 * CAPACITY - others_per_s, others_per_s, other_keys});
+	outcome = run((struct load){.seconds = 10, 3 * CAPACITY - others_per_s, others_per_s, other_keys});
+	assert_in_range(outcome->all_served, 10 * CAPACITY * 0.8, 10 * CAPACITY);
+	return outcome;
+}
+
+static void one_key_gets_most_of_the_capacity_and_prompt_refusals(void **state)
+{
+	const struct outcome *outcome = run_at_three_times(0, 0);
+
+	(void)state;
+	assert_int_equal(outcome->refused_late, 0);
+}
+
+static void a_flooding_key_leaves_modest_keys_their_calls(void **state)
+{
+	const struct outcome *outcome = run_at_three_times(CAPACITY / 2, 20);
+
+	(void)state;
+	for (unsigned key = 1; key <= 20; key++)
+		assert_in_range(outcome->served[key], outcome->sent[key] * 0.99, outcome->sent[key]);
+	assert_in_range(outcome->refused_late, 0, outcome->refused / 100);
+}
+
+static void the_queue_stays_short_when_all_keys_are_alike(void **state)
+{
+	(void)state;
+	run_at_three_times(3 * CAPACITY, KEYS_MAX - 1);
+	assert_true(shard.arrival_ns + 3 * LATE_NS > shard.now_ns);
+}
+
+static void shedding_ends_with_the_overload(void **state)
+{
+	(void)state;
+	run_at_three_times(0, 0);
+	run((struct load){.seconds = 2, CAPACITY * 0.9});
+	assert_false(shard.overload.shedding);
+	run_at_three_times(0, 0);
+	shard.arrival_ns += NS_PER_S;
+	assert_int_equal(run((struct load){.seconds = 2, CAPACITY * 0.98})->refused, 0);
+}
+
+static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
+{
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 300, .key_id = "vk_0"};
+
+	(void)state;
+	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 5 * NS_PER_S)
+		arrival.head_ns = arrival.turn_ns = arrival.now_ns += NS_PER_MS;
+	assert_in_range(arrival.now_ns, 2 * NS_PER_S, 2 * NS_PER_S + 10 * NS_PER_MS);
+	arrival.offloaded = 1;
+	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+}
+
+/* Returns whether the shard sheds after 2 s of turns of 10 ms, whose calls' bodies each took 200 ms to come. */
+static bool sheds_for_slow_bodies(unsigned calls_a_turn)
+{
+	struct overload overload = {0};
+	struct overload_arrival arrival = {.key_id = "vk_0"};
+
+	for (arrival.turn_ns = NS_PER_S; arrival.turn_ns < 3 * NS_PER_S; arrival.turn_ns += 10 * NS_PER_MS) {
+		arrival.head_ns = arrival.turn_ns - 200 * NS_PER_MS;
+		for (unsigned i = 0; i < calls_a_turn; i++) {
+			arrival.now_ns = arrival.turn_ns + i * SERVE_NS;
+			overload_admits(&overload, &arrival, LATE_NS);
+		}
+	}
+	return overload.shedding;
+}
+
+static void slow_bodies_are_an_overload_only_if_the_turns_are_full(void **state)
+{
+	(void)state;
+	assert_true(sheds_for_slow_bodies(20));
+	assert_false(sheds_for_slow_bodies(4));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(a_shard_just_below_its_capacity_refuses_nothing, start),
+		cmocka_unit_test_setup(a_burst_is_served_late, start),
+		cmocka_unit_test_setup(a_shard_that_loses_its_processor_refuses_nothing, start),
+		cmocka_unit_test_setup(one_key_gets_most_of_the_capacity_and_prompt_refusals, start),
+		cmocka_unit_test_setup(a_flooding_key_leaves_modest_keys_their_calls, start),
+		cmocka_unit_test_setup(the_queue_stays_short_when_all_keys_are_alike, start),
+		cmocka_unit_test(slow_bodies_are_an_overload_only_if_the_turns_are_full),
+		cmocka_unit_test_setup(shedding_ends_with_the_overload, start),
+		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
+	};
+
+	printf("seed %d\n", SEED);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
