@@ -117,17 +117,19 @@ static unsigned run_ticks(struct peers *peers, const struct client_request *requ
 }
 
 static const struct scenario scenarios[] = {
-	{"unary-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}},
-	{"limited-call", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, "total_tokens"}},
-	{"cache-hit", run_calls, .request = {CHAT, CACHED_KEY, UNARY, "total_tokens"}},
-	{"cache-miss", run_calls, .request = {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", "total_tokens"}},
+	{"unary-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, .answer_end = "total_tokens"}},
+	{"limited-call", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, .answer_end = "total_tokens"}},
+	{"cache-hit", run_calls, .request = {CHAT, CACHED_KEY, UNARY, .answer_end = "total_tokens"}},
+	{"cache-miss", run_calls,
+		.request = {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", .answer_end = "total_tokens"}},
 #ifdef CONFIG_HYPERSCAN
-	{"guarded-call", run_calls, .request = {CHAT, GUARDED_KEY, UNARY, "total_tokens"}},
-	{"masked-call", run_calls, .request = {CHAT, GUARDED_KEY, "{" PERSONAL "}", "total_tokens"}},
-	{"masked-event", run_events, .request = {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", "[DONE]"}},
+	{"guarded-call", run_calls, .request = {CHAT, GUARDED_KEY, UNARY, .answer_end = "total_tokens"}},
+	{"masked-call", run_calls, .request = {CHAT, GUARDED_KEY, "{" PERSONAL "}", .answer_end = "total_tokens"}},
+	{"masked-event", run_events,
+		.request = {CHAT, GUARDED_KEY, "{" PERSONAL ",\"stream\":true}", .answer_end = "[DONE]"}},
 #endif
-	{"stream-event", run_events, .request = {CHAT, PLAIN_KEY, STREAM, "[DONE]"}},
-	{"translated-event", run_events, .request = {"/v1/messages", PLAIN_KEY, STREAM, "message_stop"}},
+	{"stream-event", run_events, .request = {CHAT, PLAIN_KEY, STREAM, .answer_end = "[DONE]"}},
+	{"translated-event", run_events, .request = {"/v1/messages", PLAIN_KEY, STREAM, .answer_end = "message_stop"}},
 	{"agent-passing", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 120000)}},
 	{"agent-paced", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 120000), .paced = true}},
 	{"agent-translated", run_turns,
@@ -138,8 +140,10 @@ static const struct scenario scenarios[] = {
 	{"agent-500k", run_turns, .request = {CHAT, PLAIN_KEY, NULL, "[DONE]", AGENT(false, 500000)}},
 	{"idle-tick", run_ticks, .request = {0}},
 #ifdef CONFIG_CLUSTER
-	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, "total_tokens"}, .clustered = true},
-	{"cluster-limited", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, "total_tokens"}, .clustered = true},
+	{"cluster-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, .answer_end = "total_tokens"},
+		.clustered = true},
+	{"cluster-limited", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, .answer_end = "total_tokens"},
+		.clustered = true},
 #endif
 };
 
