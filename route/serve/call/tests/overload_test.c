@@ -104,6 +104,19 @@ static void a_shard_that_loses_its_processor_refuses_nothing(void **state)
 	assert_int_equal(run(often)->refused, 0);
 }
 
+static void a_pause_within_each_turn_is_no_queue(void **state)
+{
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .key_id = "vk_0"};
+
+	(void)state;
+	for (unsigned turn = 0; turn < 50; turn++) {
+		arrival.head_ns = arrival.turn_ns = arrival.now_ns;
+		arrival.now_ns += 2 * LATE_NS;
+		for (unsigned i = 0; i < 16; i++, arrival.now_ns += SERVE_NS)
+			assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+	}
+}
+
 /* The first seconds find the overload and clear the queue that has grown meanwhile. */
 static const struct outcome *run_at_three_times(unsigned others_per_s, unsigned other_keys)
 {
@@ -192,6 +205,7 @@ int main(void)
 		cmocka_unit_test_setup(a_shard_just_below_its_capacity_refuses_nothing, start),
 		cmocka_unit_test_setup(a_burst_is_served_late, start),
 		cmocka_unit_test_setup(a_shard_that_loses_its_processor_refuses_nothing, start),
+		cmocka_unit_test_setup(a_pause_within_each_turn_is_no_queue, start),
 		cmocka_unit_test_setup(one_key_gets_most_of_the_capacity_and_prompt_refusals, start),
 		cmocka_unit_test_setup(a_flooding_key_leaves_modest_keys_their_calls, start),
 		cmocka_unit_test_setup(the_queue_stays_short_when_all_keys_are_alike, start),
