@@ -9,7 +9,7 @@ static const char *search_plain(struct slice text, struct slice word)
 }
 
 #if SIMD_BUILT
-/* The word is compared only where its first, middle and last bytes are right. The final block overlaps the one before. */
+/* The word is compared only where its first, middle and last bytes are right. The final block may overlap. */
 SIMD static const char *search_blocks(struct slice text, struct slice word)
 {
 	const size_t middle = word.size / 2, last = word.size - 1;

@@ -23,7 +23,7 @@ struct event {
 	struct slice lead; /* the lines before the JSON, with "data:" */
 	struct slice type;
 	unsigned delta_count;
-	json_ref arguments;       /* a delta of a tool's arguments that does not end its choice, or JSON_NONE */
+	json_ref arguments;      /* a delta of a tool's arguments that does not end its choice, or JSON_NONE */
 	struct channel *channel; /* of that delta */
 };
 
@@ -285,7 +285,8 @@ static bool repeat_delta(struct event_filter *filter, struct slice event, struct
 		!json_shape_match(&filter->shape, data, &filling) ||
 		filter->concerns(editor, filling.values[VALUE_PADDING]))
 		return false;
-	piece = (struct piece){.bytes = json_filling_string(&filling, VALUE_TEXT, memory), .traits = filter->repeated->traits};
+	piece = (struct piece){
+		.bytes = json_filling_string(&filling, VALUE_TEXT, memory), .traits = filter->repeated->traits};
 	enter_channel(filter->repeated, &piece, false);
 	edited = editor->edit(editor, &piece);
 	if (filter->numbered)
@@ -297,7 +298,8 @@ static bool repeat_delta(struct event_filter *filter, struct slice event, struct
 	written = filling.values[VALUE_TEXT];
 	guard_add(editor->guard, &filter->out, slice_of(event.data, (size_t)(written.data - 1 - event.data)));
 	guard_add_quoted(editor->guard, &filter->out, edited);
-	guard_add(editor->guard, &filter->out, slice_after(event, (size_t)(written.data - event.data) + written.size + 1));
+	guard_add(editor->guard, &filter->out,
+		slice_after(event, (size_t)(written.data - event.data) + written.size + 1));
 	return true;
 }
 

@@ -551,11 +551,10 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 /* A placeholder begins with <, & or an escape. JSON texts must be tracked from their first byte. */
 bool personal_concerns_restorer(const struct editor *restorer, struct slice json)
 {
-	static const struct slice signs[] = {SLICE_INIT("<"), SLICE_INIT("&"), SLICE_INIT("\\"),
-		SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
-
-	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
-		if (search_word(json, signs[i]))
+	if (((const struct pii_editor *)restorer)->held_bytes || restorer->guard->answer_is_json)
+		return true;
+	for (const char *sign = "<&\\"; json.size && *sign; sign++)
+		if (memchr(json.data, *sign, json.size))
 			return true;
-	return ((const struct pii_editor *)restorer)->held_bytes || restorer->guard->answer_is_json;
+	return search_word(json, SLICE("arguments")) || search_word(json, SLICE("partial_json"));
 }

@@ -302,6 +302,22 @@ SPEC(nothing_passes_from_an_unreadable_event_on)
 	assert_int_equal(guard.refusal.status, 503);
 }
 
+SPEC(truncated_placeholders_are_gone_and_the_older_ones_stay)
+{
+	enum { COUNT = 100, KEPT = 10 };
+	char names[COUNT][16];
+
+	for (int i = 0; i < COUNT; i++) {
+		snprintf(names[i], sizeof(names[i]), "<A_%d>", i);
+		placeholder_add(&guard.placeholders, slice_of_string(names[i]), slice_of_string(names[i] + 1));
+	}
+	placeholders_truncate(&guard.placeholders, KEPT);
+	for (int i = 0; i < COUNT; i++)
+		for (unsigned side = 0; side < PLACEHOLDER_SIDES; side++)
+			assert_int_equal(!placeholder_find(&guard.placeholders, side, slice_of_string(names[i] + side)),
+				i >= KEPT);
+}
+
 SPEC(a_row_keeps_the_newest_placeholders)
 {
 	struct placeholders read = {.arena = &arena};
@@ -334,6 +350,7 @@ int main(void)
 		TEST(events_that_are_not_parsed_are_restored_like_those_that_are),
 		TEST(what_is_held_leaves_before_the_end_and_logprobs_never),
 		TEST(nothing_passes_from_an_unreadable_event_on), TEST(a_row_keeps_the_newest_placeholders),
+		TEST(truncated_placeholders_are_gone_and_the_older_ones_stay),
 		TEST(the_rest_of_a_key_is_dropped_and_its_json_stays)};
 	struct pattern_problem problem;
 	struct config_memory memory;
