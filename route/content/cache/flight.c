@@ -83,22 +83,30 @@ void flight_table_init(struct flight_table *table)
 		list_init(&table->buckets[i]);
 }
 
-static void on_join(struct letter *message)
+/* Returns the leader of the flight's key, or enters the flight as that leader and returns NULL. */
+static struct flight *find_or_enter(struct flight *flight)
 {
-	struct flight *flight = container_of(message, struct flight, message);
 	struct list *bucket = &flight->table->buckets[cache_key_word(&flight->key, KEY_WORD_FLIGHT) % FLIGHT_BUCKETS];
 
 	for (struct list *link = bucket->next; link != bucket; link = link->next) {
 		struct flight *leader = container_of(link, struct flight, link);
 
-		if (cache_key_equal(&leader->key, &flight->key)) {
-			flight->leader = leader;
-			post(message, flight->owner, shard_of(leader), on_follow);
-			return;
-		}
+		if (cache_key_equal(&leader->key, &flight->key))
+			return leader;
 	}
 	list_append(bucket, &flight->link);
-	post(message, flight->owner, shard_of(flight), on_reply);
+	return NULL;
+}
+
+static void on_join(struct letter *message)
+{
+	struct flight *flight = container_of(message, struct flight, message);
+
+	flight->leader = find_or_enter(flight);
+	if (flight->leader)
+		post(message, flight->owner, shard_of(flight->leader), on_follow);
+	else
+		post(message, flight->owner, shard_of(flight), on_reply);
 }
 
 static void on_forget(struct letter *message)
@@ -117,6 +125,16 @@ void flight_join(struct flight *flight)
 	list_init(&flight->link);
 	flight->scope->hold(flight->scope->user);
 	post(&flight->message, shard_of(flight), flight->owner, on_join);
+}
+
+bool flight_lead_at_once(struct flight *flight)
+{
+	list_init(&flight->polls);
+	if (flight->owner != shard_of(flight) || find_or_enter(flight))
+		return false;
+	flight->scope->hold(flight->scope->user);
+	flight->joined = flight->leads = true;
+	return true;
 }
 
 void flight_poll(struct flight *follower, size_t seen_bytes)

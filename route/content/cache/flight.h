@@ -59,6 +59,10 @@ struct flight {
 void flight_table_init(struct flight_table *table);
 
 void flight_join(struct flight *flight);
+
+/* In place of flight_join(), if the call's own shard owns the key and has no leader for it. False: nothing happened. */
+bool flight_lead_at_once(struct flight *flight);
+
 void flight_publish(struct flight *leader); /* Call after changing leader->news. */
 
 /* The reply comes when the flight has ended, or has more than `seen_bytes`. */

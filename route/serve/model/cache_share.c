@@ -161,6 +161,8 @@ static __attribute__((noinline)) enum call_step join(struct model_call *call)
 		.changed = cache_wake,
 		.followers_changed = on_followers_changed};
 	timer_init(&cache->timer, look_at_followers);
+	if (flight_lead_at_once(cache->flight)) /* A wait would cost the view, and so another parse of the body. */
+		return CALL_NEXT;
 	flight_join(cache->flight);
 	return CALL_WAIT;
 }

@@ -113,7 +113,7 @@ SPEC(a_certain_miss_does_not_wait_for_the_store)
 	storage.lacks_cached = true;
 	ask(CHAT_PATH, CHAT("solo"));
 	assert_null(storage.sealed);
-	deliver();
+	assert_waits(CALL_AWAIT); /* nor for a message to its own shard, which owns the key */
 	provider_answers(0, 200, ANSWER("Hello"));
 	assert_answer(200, "Hello");
 	assert_int_equal(unwritten_count(), 1);
@@ -227,8 +227,12 @@ SPEC(a_client_may_leave_at_each_wait)
 	ask(CHAT_PATH, CHAT("solo"));
 	leave_at(CALL_CACHE_FIND);
 	ask(CHAT_PATH, CHAT("solo"));
+	other_joins();
 	storage_replies(-EIO);
+	owner_replies(); /* The join is passed on to the leader. */
 	leave_at(CALL_SHARE);
+	flight_leave(&other);
+	deliver();
 	reach_second_look();
 	leave_at(CALL_LEAD);
 	follow_stream();
