@@ -19,9 +19,9 @@ static timer_expired look_for_token;
 
 static void disconnect(struct attempt *attempt)
 {
-	if (!attempt->connected)
+	if (!attempt->connection.in_use)
 		return;
-	attempt->connected = false;
+	attempt->connection.in_use = false;
 	http_call_cancel(&attempt->http);
 	request_release(attempt->request);
 }
@@ -56,7 +56,7 @@ static void report_served(struct attempt *attempt)
 		body_stop_inflation(attempt);
 	if (attempt->cut)
 		disconnect(attempt);
-	if (attempt->connected && attempt->pauses)
+	if (attempt->connection.in_use && attempt->connection.pauses)
 		http_call_resume(&attempt->http);
 	deployment_leave(attempt, deployment_outcome_of(attempt));
 	attempt->options.sink->served(attempt);
@@ -166,7 +166,7 @@ static bool send_written(struct attempt *attempt, int err)
 		return false;
 	}
 	timeouts_await_first_token(attempt);
-	attempt->connected = true;
+	attempt->connection.in_use = true;
 	request_hold(attempt->request);
 	metric_add(&attempt->shard->metrics.attempts, 1);
 	http_call_start(attempt->request->worker->client, &attempt->http);
@@ -271,19 +271,19 @@ static void send_next_batch(struct attempt *attempt)
 
 void attempt_pause(struct attempt *attempt, enum attempt_pause why)
 {
-	if (!attempt_is_running(attempt) || !attempt->connected)
+	if (!attempt_is_running(attempt) || !attempt->connection.in_use)
 		return;
-	if (!attempt->pauses)
+	if (!attempt->connection.pauses)
 		http_call_pause(&attempt->http);
-	attempt->pauses |= why;
+	attempt->connection.pauses |= why;
 }
 
 void attempt_resume(struct attempt *attempt, enum attempt_pause why)
 {
-	if (!attempt_is_running(attempt) || !(attempt->pauses & why))
+	if (!attempt_is_running(attempt) || !(attempt->connection.pauses & why))
 		return;
-	attempt->pauses &= ~(unsigned)why;
-	if (!attempt->pauses)
+	attempt->connection.pauses &= ~(unsigned)why;
+	if (!attempt->connection.pauses)
 		http_call_resume(&attempt->http);
 }
 
@@ -325,12 +325,12 @@ void attempt_upload_grew(struct attempt *attempt)
 {
 	if (!attempt_is_running(attempt))
 		return;
-	if (attempt->connected) /* else it waits for a token */
+	if (attempt->connection.in_use) /* else it waits for a token */
 		http_call_push(&attempt->http);
 	if (upload_is_open(attempt->payload->upload))
 		return;
 	timeouts_await_first_token(attempt); /* a field after the recording may ask for a stream */
-	if (!(attempt->pauses & PAUSE_UPLOAD))
+	if (!(attempt->connection.pauses & PAUSE_UPLOAD))
 		return;
 	attempt_resume(attempt, PAUSE_UPLOAD);
 	take_head(attempt);
@@ -340,7 +340,7 @@ static void on_head(struct http_call *http)
 {
 	struct attempt *attempt = http->user;
 
-	if (attempt->pauses & PAUSE_OFFLOAD)
+	if (attempt->connection.pauses & PAUSE_OFFLOAD)
 		attempt->postponed.head = true;
 	else if (attempt->head.status / 100 == 2 && upload_is_open(attempt->payload->upload))
 		attempt_pause(attempt, PAUSE_UPLOAD);
@@ -412,7 +412,7 @@ static void on_end(struct http_call *http)
 {
 	struct attempt *attempt = http->user;
 
-	attempt->connected = false;
+	attempt->connection.in_use = false;
 	if (attempt_is_running(attempt))
 		take_end(attempt);
 	request_release(attempt->request);
@@ -429,8 +429,8 @@ static void on_failed(struct http_call *http, enum http_failure failure, int err
 	struct attempt *attempt = http->user;
 
 	(void)detail;
-	attempt->connected = false;
-	if (attempt->pauses & PAUSE_OFFLOAD)
+	attempt->connection.in_use = false;
+	if (attempt->connection.pauses & PAUSE_OFFLOAD)
 		attempt->postponed = (struct postponed){.failed = true, .failure = failure, .error = error};
 	else if (attempt_is_running(attempt))
 		take_failure(attempt, failure, error);

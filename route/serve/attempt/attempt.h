@@ -132,8 +132,10 @@ struct attempt {
 	struct attempt_token *token; /* token.h; NULL: the credential is fixed */
 	struct attempt_options options;
 	enum attempt_state state;
-	unsigned pauses;  /* enum attempt_pause */
-	bool connected;   /* the HTTP client is using `http` */
+	struct {
+		unsigned pauses; /* enum attempt_pause */
+		bool in_use;     /* the HTTP client is using `http` */
+	} connection;
 	bool translates;  /* the gateway writes the answer, and does not just edit it */
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
 	bool unwritten;   /* it failed because its request could not be written */
