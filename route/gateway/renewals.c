@@ -144,6 +144,8 @@ static void on_response(struct post *post)
 	else
 		signin_read(
 			&renewal->signin, post->status, text_slice(&post->answer), shard_wall_ns(keeper_of(renewal)));
+	if (CONFIG(TLS) && !post->status) /* the CA file may have been replaced */
+		tls_client_give(&renewal->issuers);
 	if (post->answer.data)
 		explicit_bzero(post->answer.data, post->answer.size);
 	free(post->answer.data);

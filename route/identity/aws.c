@@ -67,7 +67,7 @@ static bool from_file(struct signin *signin, struct aws_file file, const char *p
 		value_in(signin, file, profile, "aws_session_token"));
 }
 
-static bool refuse(struct signin *signin, const char *profile, const char *name, const char *what)
+static bool unsupported(struct signin *signin, const char *profile, const char *name, const char *what)
 {
 	if (!value_of(signin, profile, name))
 		return false;
@@ -79,9 +79,10 @@ static bool from_profile_keys(struct signin *signin, const char *profile)
 {
 	const struct aws *aws = signin->progress;
 
-	return refuse(signin, profile, "sso_session", " (SSO)") || refuse(signin, profile, "sso_start_url", " (SSO)") ||
-	       from_file(signin, aws->credentials, profile) || refuse(signin, profile, "login_session", "") ||
-	       refuse(signin, profile, "credential_process", "") || from_file(signin, aws->config, profile);
+	return unsupported(signin, profile, "sso_session", " (SSO)") ||
+	       unsupported(signin, profile, "sso_start_url", " (SSO)") ||
+	       from_file(signin, aws->credentials, profile) || unsupported(signin, profile, "login_session", "") ||
+	       unsupported(signin, profile, "credential_process", "") || from_file(signin, aws->config, profile);
 }
 
 static const char *variable_or_value(
@@ -136,7 +137,7 @@ static bool from_profile_role(struct signin *signin, const char *profile)
 
 	if (!role.arn || value_of(signin, profile, "web_identity_token_file"))
 		return false;
-	refuse(signin, profile, "mfa_serial", "");
+	unsupported(signin, profile, "mfa_serial", "");
 	add_role(signin, role);
 	if (!other == !source)
 		signin_fail(signin, "the AWS profile %s needs either source_profile or credential_source", profile);

@@ -55,7 +55,7 @@ static void ask_managed(struct signin *signin, const char *peer, const char *url
 	signin->request.direct = true;
 }
 
-static void refuse(struct signin *signin, const char *name, const char *what)
+static void unsupported(struct signin *signin, const char *name, const char *what)
 {
 	if (variable(signin, name))
 		signin_fail(signin, "%s asks for %s, which the gateway does not support", name, what);
@@ -66,8 +66,8 @@ static void ask_instance(struct signin *signin)
 	const char *given = variable(signin, "AZURE_POD_IDENTITY_AUTHORITY_HOST");
 	const char *host = signin_without_slash(signin, given ? given : "http://169.254.169.254");
 
-	refuse(signin, "IMDS_ENDPOINT", "Azure Arc");
-	refuse(signin, "MSI_ENDPOINT", "Cloud Shell or Azure Machine Learning");
+	unsupported(signin, "IMDS_ENDPOINT", "Azure Arc");
+	unsupported(signin, "MSI_ENDPOINT", "Cloud Shell or Azure Machine Learning");
 	if (!signin->credential->identity.metadata)
 		signin_fail(signin,
 			"no Azure credentials were found (expected AZURE_CLIENT_SECRET, AZURE_FEDERATED_TOKEN_FILE, "
@@ -84,7 +84,7 @@ static void begin_managed(struct signin *signin)
 		ask_instance(signin);
 		return;
 	}
-	refuse(signin, "IDENTITY_SERVER_THUMBPRINT", "Service Fabric");
+	unsupported(signin, "IDENTITY_SERVER_THUMBPRINT", "Service Fabric");
 	ask_managed(signin, "IDENTITY_ENDPOINT", endpoint, "2019-08-01");
 	signin_header(signin, "X-IDENTITY-HEADER", header);
 }
@@ -101,8 +101,8 @@ void azure_begin(struct signin *signin)
 		return;
 	}
 	if (!identity->token_file) {
-		refuse(signin, "AZURE_CLIENT_CERTIFICATE_PATH", "a client certificate");
-		refuse(signin, "AZURE_PASSWORD", "a user's password");
+		unsupported(signin, "AZURE_CLIENT_CERTIFICATE_PATH", "a client certificate");
+		unsupported(signin, "AZURE_PASSWORD", "a user's password");
 	}
 	if (!file) {
 		begin_managed(signin);

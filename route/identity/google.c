@@ -206,7 +206,7 @@ static void ask_for_subject(struct signin *signin, json_ref source)
 	}
 }
 
-static void refuse(struct signin *signin, json_ref object, const char *name)
+static void unsupported(struct signin *signin, json_ref object, const char *name)
 {
 	if (signin_child(signin, object, name) != JSON_NONE)
 		signin_fail(signin, "Google's external_account has %s, which the gateway does not support", name);
@@ -220,10 +220,10 @@ static void begin_external(struct signin *signin, json_ref file)
 	const char *path = signin_member(signin, source, "file");
 	struct google *google = signin->progress;
 
-	refuse(signin, source, "executable");
-	refuse(signin, source, "environment_id");
-	refuse(signin, source, "certificate");
-	refuse(signin, file, "client_secret");
+	unsupported(signin, source, "executable");
+	unsupported(signin, source, "environment_id");
+	unsupported(signin, source, "certificate");
+	unsupported(signin, file, "client_secret");
 	if (url && google->impersonation_url)
 		signin_fail(signin, "Google's credentials impersonate twice (expected one service account)");
 	if (url)

@@ -99,7 +99,9 @@ void identities_review(const struct settings *settings, void (*warn)(void *conte
 		struct signin signin;
 
 		signin_begin(&signin, &own, &signin_this_host, clock_wall_ns());
-		if (signin.state == SIGNIN_ASKS && signin_load_issuers(&signin, &issuers) && CONFIG(TLS))
+		if (signin.state == SIGNIN_ASKS)
+			signin_load_issuers(&signin, &issuers);
+		if (CONFIG(TLS))
 			tls_client_give(&issuers);
 		snprintf(line, sizeof(line), "credential %s cannot be used here: %s", walk.name, signin.why);
 		if (signin.state == SIGNIN_FAILED)

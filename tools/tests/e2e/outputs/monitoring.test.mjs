@@ -36,7 +36,8 @@ const metrics = watchedSuite("monitoring, metrics", {
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${world.folder}/server.pem, key: ${world.folder}/server.key } }`;
     const features = `receipt_sinks: { far: { url: "http://127.0.0.1:${await freePort()}/" } }
 cluster: { enabled: true, bind: "127.0.0.1:${await freePort()}", keys: ["${Buffer.alloc(32, 7).toString("base64")}"] }`;
-    await world.start(world.settings(features).replace("listen: [", `listen: [${secure}, `));
+    const renewing = "providers:\n  - { name: filed, kind: openai_compatible, base_url: 'http://127.0.0.1:1/v1', credentials: [{ api_key_file: /nonexistent }] }\n";
+    await world.start(world.settings(features).replace("listen: [", `listen: [${secure}, `).replace("providers:\n", renewing));
     await eventually(() => world.metric('tollgate_cluster_members{state="alive"}'), "the cluster's metrics");
     await world.logged((await world.call("ok", { stream: true })).id);
     const page = (await world.ask("GET", "/metrics")).text, rules = read(`${monitoring}/alerts.yaml`);
