@@ -65,6 +65,8 @@ bool attempt_forget_request(struct attempt *attempt)
 		request_make_temporary(attempt->request, attempt->body[0].iov_base);
 		request_free_temporary(attempt->request);
 	}
+	if (payload->json != attempt->request->worker->json) /* a wait after offloaded work has left it open */
+		payload_close_parser(payload);
 	payload->body.data = NULL;
 	payload->tools = attempt->stream.reader.tools = SLICE_NONE;
 	return true;

@@ -71,7 +71,8 @@ SPEC(a_stream_without_its_body_still_knows_the_tools)
 
 SPEC(a_translated_stream_without_its_chat_still_repeats_the_request)
 {
-	post("/v1/responses", "free", "", RESPONSE_WITH(",\"stream\":true,\"store\":false,\"instructions\":\"Be brief\""));
+	post("/v1/responses", "free", "",
+		RESPONSE_WITH(",\"stream\":true,\"store\":false,\"instructions\":\"Be brief\""));
 	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
 	assert_non_null(client.request->arena.other.blocks);
 	assert_false(has_body_after(1001));
@@ -94,6 +95,18 @@ SPEC(a_body_stays_while_it_is_sent_or_will_be_stored)
 	post("/v1/responses", "free", "", RESPONSE_WITH(",\"stream\":true"));
 	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
 	assert_true(has_body_after(1001));
+}
+
+SPEC(a_stream_gives_up_the_view_that_offloaded_work_left_it)
+{
+	chat("free", STREAM("solo"));
+	current_call()->payload.json = request_open_parser(client.request);
+	provider_streams(0, OPENING WORDS("Hello"));
+	assert_false(has_body_after(1001));
+	assert_ptr_equal(current_call()->payload.json, calls.worker.json);
+	provider_sends(0, WORDS(" again") CLOSING);
+	provider_ends(0);
+	assert_answer(200, " again");
 }
 
 SPEC(a_body_stays_for_a_continuation)
@@ -272,6 +285,7 @@ int ending_tests(void)
 		TEST(a_stream_without_its_body_still_knows_the_tools),
 		TEST(a_translated_stream_without_its_chat_still_repeats_the_request),
 		TEST(a_body_stays_while_it_is_sent_or_will_be_stored),
+		TEST(a_stream_gives_up_the_view_that_offloaded_work_left_it),
 		TEST_WITH(a_body_stays_for_a_continuation, RECOVERY),
 		TEST(settle_breaks_a_stream_off_when_memory_is_out),
 		TEST(check_output_withholds_an_answer_against_the_schema_and_bills_it),
