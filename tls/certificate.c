@@ -105,6 +105,7 @@ static int add_name(struct tls_certificate *c, const char *name)
 static int read_facts(struct tls_certificate *c, WOLFSSL_X509 *x509)
 {
 	const WOLFSSL_ASN1_TIME *end = wolfSSL_X509_get_notAfter(x509);
+	WOLFSSL_X509_NAME *subject = wolfSSL_X509_get_subject_name(x509);
 	struct tm broken_down;
 	char *name, common_name[256];
 	int rc = 0;
@@ -113,7 +114,8 @@ static int read_facts(struct tls_certificate *c, WOLFSSL_X509 *x509)
 		c->not_after_s = timegm(&broken_down);
 	while (!rc && c->name_count < NAMES_MAX && (name = wolfSSL_X509_get_next_altname(x509)))
 		rc = add_name(c, name);
-	if (!rc && !c->name_count && wolfSSL_X509_NAME_get_text_by_NID(wolfSSL_X509_get_subject_name(x509), ASN_COMMON_NAME, common_name, sizeof(common_name)) > 0)
+	if (!rc && !c->name_count &&
+		wolfSSL_X509_NAME_get_text_by_NID(subject, NID_commonName, common_name, sizeof(common_name)) > 0)
 		rc = add_name(c, common_name);
 	c->ecdsa = wolfSSL_X509_get_pubkey_type(x509) != RSAk;
 	return rc;

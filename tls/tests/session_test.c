@@ -477,6 +477,66 @@ static void test_certificate_files(void **state)
 	world_close(w);
 }
 
+/* The authority's certificates have no subjectAltName. The first is the one for a client that matches none. */
+static void test_a_certificate_is_chosen_by_its_common_name(void **state)
+{
+	static const char *const names[] = {"", "a.example", "b", "*.c.example"};
+	static const char *const hosts[] = {"a.example", "b", "www.c.example"};
+	struct tls_key_pair pairs[sizeof(names) / sizeof(names[0])];
+	struct tls_server_options options = {.pairs = pairs, .pair_count = sizeof(pairs) / sizeof(pairs[0])};
+	struct world *w = world_open();
+	char why[256];
+
+	(void)state;
+	for (unsigned i = 0; i < options.pair_count; i++)
+		authority_issue(w->authority, names[i]);
+	for (unsigned i = 0; i < options.pair_count; i++)
+		pairs[i] = (struct tls_key_pair){
+			authority_path(w->authority, names[i], ".pem"), authority_path(w->authority, names[i], ".key")};
+	tls_server_give(&w->listener.server);
+	assert_int_equal(tls_server_make(&w->listener.server, &options, why, sizeof(why)), 0);
+	for (size_t i = 0; i < sizeof(hosts) / sizeof(hosts[0]); i++) {
+		assert_int_equal(tls_target_set(&w->target, w->client, slice_of_string(hosts[i])), 0);
+		assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
+		end_sessions(w);
+	}
+	world_close(w);
+}
+
+/* Joining small records reads ahead, and so meets the end before the reader has the bytes in front of it. */
+static void test_bytes_are_read_before_the_end_behind_them(void **state)
+{
+	static const struct {
+		bool closed, damaged;
+		int end;
+	} table[] = {{false, false, -EAGAIN}, {true, false, 0}, {true, true, -EPROTO}};
+	struct world *w = world_open();
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
+		struct iovec first = {"ab", 2}, second = {"c", 1};
+		char plain[3];
+		size_t size;
+		int end;
+
+		assert_int_equal(shake_hands(w, 1400), TLS_STEP_DONE);
+		assert_int_equal(tls_session_seal(&w->here, &(struct tls_cursor){&first, 1, 0}), 0);
+		assert_int_equal(wolfSSL_update_keys(w->here.ssl), WOLFSSL_SUCCESS);
+		assert_int_equal(tls_session_seal(&w->here, &(struct tls_cursor){&second, 1, 0}), 0);
+		if (table[i].closed)
+			tls_session_end(&w->here);
+		size = take_output(w, &w->here);
+		if (table[i].damaged)
+			w->bytes[size - 1] ^= 1;
+		feed(w, &w->there, w->bytes, size);
+		assert_int_equal(read_all(&w->there, plain, sizeof(plain), &end), sizeof(plain));
+		assert_memory_equal(plain, "abc", sizeof(plain));
+		assert_int_equal(end, table[i].end);
+		end_sessions(w);
+	}
+	world_close(w);
+}
+
 static void test_broken_records(void **state)
 {
 	struct world *w = world_open();
@@ -815,6 +875,8 @@ int main(void)
 		cmocka_unit_test(test_client_without_certificate_is_refused),
 		cmocka_unit_test(test_certificates_change_under_a_connection),
 		cmocka_unit_test(test_certificate_files),
+		cmocka_unit_test(test_a_certificate_is_chosen_by_its_common_name),
+		cmocka_unit_test(test_bytes_are_read_before_the_end_behind_them),
 		cmocka_unit_test(test_broken_records),
 		cmocka_unit_test(test_changed_bytes),
 		cmocka_unit_test(test_alpn_names_lie_within_their_list),
