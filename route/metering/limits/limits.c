@@ -344,6 +344,18 @@ static void wake(struct limit_debtor *debtor)
 	}
 }
 
+/*
+ * A busy shard reads its sockets before its mailbox, so a client's request can overtake the settlement of its last one.
+ * A request that is refused for concurrency therefore asks again behind the letters that wait.
+ */
+static bool may_have_overtaken(const struct limit_request *request)
+{
+	const struct limit_answer *answer = &request->answer;
+
+	return !answer->admitted && !answer->over_budget && answer->kind == LIMIT_CONCURRENCY &&
+	       atomic_load(&request->shard->shard->mailbox.posted);
+}
+
 int limit_request_start(struct limit_request *request, const struct limit_ask *ask)
 {
 	struct limit_shard *own = request->shard, *owner = owner_of(request);
@@ -357,6 +369,10 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
 	if (owner == own) {
 		if (!decide(request, owner))
 			return 0;
+		if (may_have_overtaken(request)) {
+			ask_owner(request);
+			return 0;
+		}
 		note(request);
 		return 1;
 	}
