@@ -101,6 +101,8 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     items = [call, {"type": "function_call_output", "call_id": "c", "output": "Hi"}]
     yield "0.75 MB of arguments, translated", "/v1/responses", {"model": "m", "store": False, "input": items}, answering("Hi")
     yield "body of 0.75 MB, client leaves", CHAT, asking(text(3 * MB // 4)), answering(text(30 * MB))
+    keys = {f"\n{i}": 0 for i in range(22_000)}
+    yield "22,000 escaped keys, translated", "/v1/responses", keys | {"model": "m", "store": False, "input": "Hi"}, answering("Hi")
     large = text(30 * MB)
     yield "body of 30 MB, default model", CHAT, asking(large) | {"model": None}, answering("Hi")
     yield "body of 30 MB, endpoint", "/api/p/talk", {"input": large}, answering("Hi")

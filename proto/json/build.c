@@ -158,7 +158,8 @@ INLINED uint32_t read_key(struct walk *w, uint32_t token)
 	w->key_size = size < JSON_KEY_UNUSUAL ? (uint16_t)size : JSON_KEY_UNUSUAL;
 	if (w->escape >= end)
 		return token + 2;
-	w->key_size = JSON_KEY_UNUSUAL;
+	w->key_size = JSON_KEY_UNUSUAL; /* until write_keys() */
+	w->p->has_escaped_keys = true;
 	return read_escaped(w, token, end) ? token + 2 : 0;
 }
 
@@ -264,6 +265,20 @@ INLINED int walk(struct walk *w)
 	return token == w->token_count ? 0 : -EINVAL;
 }
 
+/* Unescapes keys at once. Otherwise each look-up in an object would search the texts for each of its escaped keys. */
+static void write_keys(struct json_parser *p)
+{
+	for (json_ref value = 0; value < p->node_count; value++) {
+		struct json_node *node = &p->nodes[value];
+		size_t size = node->key_size == JSON_KEY_UNUSUAL ? json_key(p, value).size : SIZE_MAX;
+
+		if (size < JSON_KEY_UNUSUAL) {
+			node->key_size = (uint16_t)size;
+			node->key_escaped = true;
+		}
+	}
+}
+
 int json_build(struct json_parser *p)
 {
 	struct json_node *open[JSON_DEPTH_MAX];
@@ -273,6 +288,7 @@ int json_build(struct json_parser *p)
 	if (rc < 0)
 		return rc;
 	p->text_count = 0;
+	p->has_escaped_keys = false;
 	w = (struct walk){.p = p,
 		.document = p->document.data,
 		.tokens = p->tokens,
@@ -283,5 +299,7 @@ int json_build(struct json_parser *p)
 		.key_size = JSON_KEY_NONE};
 	rc = walk(&w);
 	p->node_count = w.node_count;
+	if (rc == 0 && p->has_escaped_keys)
+		write_keys(p);
 	return rc;
 }

@@ -307,8 +307,10 @@ json_ref json_next(const struct json_parser *p, json_ref value)
 
 static inline struct slice key_of(const struct json_parser *p, const struct json_node *n)
 {
+	const char *bytes = n->key_escaped ? p->text_bytes : p->document.data;
+
 	if (n->key_size < JSON_KEY_UNUSUAL)
-		return slice_of(token_at(p, n->token - 2) + 1, n->key_size);
+		return slice_of(bytes + p->tokens[n->token - 2] + 1, n->key_size);
 	return n->key_size == JSON_KEY_NONE ? SLICE_NONE : string_at(p, n->token - 2);
 }
 

@@ -14,14 +14,15 @@ struct json_node {
 	uint32_t end;      /* offset behind its last byte */
 	uint32_t after;    /* the value behind its last descendant */
 	uint32_t count;    /* its members or elements */
-	uint16_t key_size; /* in bytes, or one of the two below */
+	uint16_t key_size; /* in bytes without escapes, or one of the two below */
 	uint8_t type;      /* enum json_type; integers are JSON_NUMBER here */
 	bool escaped : 1;  /* a string with escapes */
 	bool followed : 1; /* by a sibling */
+	bool key_escaped : 1; /* the key's text stands in text_bytes */
 };
-enum { JSON_KEY_UNUSUAL = UINT16_MAX - 1 /* it has escapes, or is this long */, JSON_KEY_NONE = UINT16_MAX };
+enum { JSON_KEY_UNUSUAL = UINT16_MAX - 1 /* it is at least this long */, JSON_KEY_NONE = UINT16_MAX };
 
-/* A string, value or key, that has escapes. Its text is written when it is asked for. */
+/* A string, value or key, that has escapes. A value's text is written when it is asked for. */
 struct json_text {
 	uint32_t token;
 	uint32_t size; /* JSON_TEXT_UNWRITTEN: not yet */
@@ -38,6 +39,7 @@ struct json_parser {
 	char *text_bytes;        /* as many as the document's: a text begins where its string does, and is shorter */
 	size_t node_capacity, text_capacity, text_bytes_capacity;
 	size_t capacity_bytes;
+	bool has_escaped_keys;
 	bool repeats_known;
 	int repeat_count;
 	bool *repeated; /* by value, where repeat_count is above 0 */

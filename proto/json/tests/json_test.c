@@ -505,6 +505,28 @@ static void long_keys_are_found(void **state)
 	json_parser_close(p);
 }
 
+/* A look-up rules an escaped key out by its size, like any other. A long one has no size in its node. */
+static void escaped_keys_have_their_plain_size(void **state)
+{
+	static char key[UINT16_MAX], document[2 * sizeof(key) + 32 + BUFFER_PADDING_BYTES];
+	struct json_parser *p = open_parser();
+	struct json_error error;
+
+	(void)state;
+	memset(key, 'k', sizeof(key));
+	for (int size = 1; size <= (int)sizeof(key); size = size == 2 ? UINT16_MAX - 3 : size + 1) {
+		snprintf(document, sizeof(document), "{\"\\n\":0,\"\\u006b%.*s\":1,\"%.*s\":2}", size - 1, key,
+			size, key);
+		assert_int_equal(json_parse(p, slice_of_string(document), &error), 0);
+		assert_int_equal(p->nodes[2].key_size, p->nodes[3].key_size);
+		assert_int_equal(json_member(p, 0, SLICE("\n")), 1);
+		assert_int_equal(json_member(p, 0, slice_of(key, size)), 2);
+		assert_int_equal(json_key_raw(p, 2).size, size + 7);
+		assert_int_equal(json_find_repeats(p), 1);
+	}
+	json_parser_close(p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -518,6 +540,7 @@ int main(void)
 		cmocka_unit_test(random_documents),
 		cmocka_unit_test(vector_code_reads_escapes_as_plain_code_does),
 		cmocka_unit_test(long_keys_are_found),
+		cmocka_unit_test(escaped_keys_have_their_plain_size),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@
 
 #include "route/serve/request/request.h"
 
-enum { OFFLOAD_BYTES = 256 * 1024 }; /* smaller work stays on the shard: at most 7 ns a byte */
+enum { OFFLOAD_BYTES = 256 * 1024 }; /* smaller work stays on the shard; bench/stretches.py times it */
 
 typedef void request_work(void *user);
 
