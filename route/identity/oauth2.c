@@ -5,6 +5,11 @@ void oauth2_begin(struct signin *signin)
 {
 	const struct identity_settings *identity = &signin->credential->identity;
 
+	/* A wildcard's models are listed before the settings' fields are checked against each other. */
+	if (!identity->token_url || !identity->client_id || !identity->client_secret) {
+		signin_fail(signin, "the identity is incomplete (expected token_url, client_id and client_secret)");
+		return;
+	}
 	signin_ask(signin, "the token endpoint", "POST", identity->token_url, signin_read_bearer);
 	signin_header(signin, "Accept", "application/json");
 	signin_form(signin, "grant_type", "client_credentials");
