@@ -90,12 +90,12 @@ struct slice signin_file(struct signin *signin, const char *what, const char *pa
 
 	if (rc == 0)
 		return slice_starts_with(content, SLICE("\xef\xbb\xbf")) ? slice_after(content, 3) : content;
-	/* A key file's content is easily put where its path belongs. */
-	if (path && strpbrk(path, "{\n"))
+	/* A key, or a key file's content, is easily put where the path belongs. So only a likely path is quoted. */
+	if (path && (strpbrk(path, "{\n") || rc == -ENAMETOOLONG))
 		signin_fail(signin, "%s is not a path (expected the name of a file)", what ? what : "a variable");
 	else if (what || !means_absent(rc))
-		signin_fail(
-			signin, "%s %s cannot be read: %s", what ? what : "the file", path ? path : "", file_error(rc));
+		signin_fail(signin, "%s%s cannot be read: %s", what ? what : "the file",
+			path && strchr(path, '/') ? signin_print(signin, " %s", path) : "", file_error(rc));
 	return SLICE_NONE;
 }
 

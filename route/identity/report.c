@@ -6,6 +6,7 @@
 #include "core/kconfig.h"
 #include "core/metrics_print.h"
 #include "route/identity/slot.h"
+#include "route/identity/source.h"
 #include "tls/client.h"
 
 #include <stdio.h>
@@ -88,6 +89,12 @@ void token_metrics_print(const struct settings *settings, uint64_t now_ns, struc
 	}
 }
 
+/* A direct request goes to a service of this machine, which has no TLS to offer. */
+static bool travels_in_clear_text(const struct signin_request *request)
+{
+	return !request->url.https && !request->direct && !signin_is_loopback(request->url.host);
+}
+
 void identities_review(const struct settings *settings, void (*warn)(void *context, const char *line), void *context)
 {
 	struct walk walk = {.settings = settings};
@@ -103,9 +110,15 @@ void identities_review(const struct settings *settings, void (*warn)(void *conte
 			signin_load_issuers(&signin, &issuers);
 		if (CONFIG(TLS))
 			tls_client_give(&issuers);
-		snprintf(line, sizeof(line), "credential %s cannot be used here: %s", walk.name, signin.why);
-		if (signin.state == SIGNIN_FAILED)
+		if (signin.state == SIGNIN_FAILED) {
+			snprintf(line, sizeof(line), "credential %s cannot be used here: %s", walk.name, signin.why);
 			warn(context, line);
+		} else if (signin.state == SIGNIN_ASKS && travels_in_clear_text(&signin.request)) {
+			snprintf(line, sizeof(line),
+				"credential %s signs in without TLS: its secrets travel in clear text (use https for %s)",
+				walk.name, signin.request.peer);
+			warn(context, line);
+		}
 		signin_end(&signin);
 	}
 }

@@ -10,7 +10,10 @@ void token_print(const struct credential_settings *credential, uint64_t now_ns, 
 
 void token_metrics_print(const struct settings *settings, uint64_t now_ns, struct text *text);
 
-/* Warns of each credential whose sign-in would fail here before its first request. It sends no request. */
+/*
+ * Warns of each credential whose sign-in would fail here before its first request, or would send that request in clear
+ * text. It sends no request.
+ */
 void identities_review(const struct settings *settings, void (*warn)(void *context, const char *line), void *context);
 
 #endif

@@ -1,4 +1,4 @@
-/* See rs256.h. The key is only ever in wolfSSL's heap, which is wiped and is in no core dump. */
+/* See rs256.h. The decoded key lies in the secret heap, which is wiped. Its PEM is the caller's. */
 #include "route/identity/rs256.h"
 
 #include "tls/entropy.h"

@@ -189,13 +189,27 @@ const tests = {
 
   async "check names what is missing, and asks nobody"({ build, cloud, folder }) {
     const env = { ...NO_IDENTITY, AWS_CONFIG_FILE: writeFile(folder, "config", "[default]\ncredential_process = /bin/false\n") };
-    const providers = [own(cloud), providerOf(cloud, "file", { api_key_file: "/nonexistent/key" }), providerOf(cloud, "aws", { identity: { source: "aws" } })];
+    const providers = [own(cloud), providerOf(cloud, "file", { api_key_file: "/nonexistent/key" }), providerOf(cloud, "aws", { identity: { source: "aws" } }),
+      providerOf(cloud, "misplaced", { api_key_file: "sk-a-key-and-no-path" }),
+      providerOf(cloud, "plain", { identity: oauth2Of(cloud, { token_url: "http://issuer.invalid/token" }) })];
     const { code, stdout, stderr } = await run(`${build}/tollgate`, ["check", "-c", writeFile(folder, "check.yaml", configOf({ port: 1, folder }, providers))], env);
     assert.equal(code, 0, stdout);
-    assert.deepEqual(stderr.match(/credential \S+ cannot .*/g), [
+    assert.deepEqual(stderr.match(/credential \S+\/default .*/g), [
       "credential file/default cannot be used here: api_key_file /nonexistent/key cannot be read: No such file or directory",
-      "credential aws/default cannot be used here: the AWS profile default has credential_process, which the gateway does not support"]);
+      "credential aws/default cannot be used here: the AWS profile default has credential_process, which the gateway does not support",
+      "credential misplaced/default cannot be used here: api_key_file cannot be read: No such file or directory",
+      "credential plain/default signs in without TLS: its secrets travel in clear text (use https for the token endpoint)"]);
     assert.deepEqual(cloud.asked, []);
+  },
+
+  async "an incomplete identity is an error, and a wildcard does not sign in with it"({ build, cloud, folder }) {
+    const more = { models: [{ id: "own/*", provider: "own", price: PRICE }] };
+    for (const basic_auth of [true, false]) {
+      const file = writeFile(folder, "incomplete.yaml", configOf({ port: 1, folder }, [own(cloud, { basic_auth, client_secret: undefined })], more));
+      const { code, stdout, stderr } = await run(`${build}/tollgate`, ["run", "-c", file], NO_IDENTITY);
+      assert.deepEqual([code, cloud.asked], [1, []]);
+      assert.match(stdout + stderr, /"client_secret" is missing/);
+    }
   },
 };
 
