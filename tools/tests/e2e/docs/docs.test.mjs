@@ -133,7 +133,8 @@ const tests = {
   "metrics.md has the gateway's metrics, labels and log fields": (world) => withDemo(world, async (demo) => {
     issue(demo.folder, "server"); // one metric exists only with a certificate
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${demo.at("server.pem")}, key: ${demo.at("server.key")} } }`;
-    const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`));
+    const renewing = '{ name: filed, kind: openai_compatible, base_url: "http://provider.invalid/v1", credentials: [{ api_key_file: /nonexistent }] }';
+    const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`).replace("providers:\n", `providers:\n  - ${renewing}\n`));
     await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini", { stream: true }), { key: DEMO_KEY })).text();
 
     const [record] = await eventually(() => gateway.child.output().match(/^\{.*"message":"request".*\}$/m), "the access record");
