@@ -84,6 +84,15 @@ static bool is_offered(const struct service *service, const char *listen)
 	return key_variable(service, listen) && url && !service_is_gateway(url, listen);
 }
 
+/*
+ * The first releases did not find these providers, so a user may have their variables set for other programs. They
+ * come last, where they take no model's name from another provider, and they do not replace the setup file.
+ */
+static bool yields(const struct service *service, const char *listen)
+{
+	return service->yields || (service->keyless && !first_set(service->bases, listen));
+}
+
 static void add_provider(
 	const struct service *service, const char *base, const char *variable, const char *key, struct text *yaml)
 {
@@ -111,18 +120,14 @@ void starter_write_provider(const struct service *service, const char *base, con
 	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
 }
 
-static int add_setup_or_demo(const struct starter *starter, struct text *yaml)
+static int add_setup(const struct starter *starter, const char *path, struct text *yaml)
 {
-	char path[PATH_MAX + NAME_MAX], *data = NULL;
-	struct stat status;
+	char *data = NULL;
 	size_t size = 0;
 	int rc = 0;
 
-	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
 	if (starter->setup.data)
 		text_add(yaml, starter->setup);
-	else if (lstat(path, &status) < 0)
-		text_string(yaml, demo);
 	else if ((rc = settings_read_file(path, &data, &size)) == 0)
 		text_add(yaml, slice_of(data, size));
 	if (data)
@@ -131,25 +136,49 @@ static int add_setup_or_demo(const struct starter *starter, struct text *yaml)
 	return rc;
 }
 
-static int add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+static bool offers_any(bool yielding, const char *listen)
 {
-	unsigned count = 0;
+	for (const struct service *service = known_services; service->kind; service++)
+		if (is_offered(service, listen) && yields(service, listen) == yielding)
+			return true;
+	return false;
+}
 
+static void add_wildcards(bool yielding, const char *listen, struct text *yaml)
+{
+	for (const struct service *service = known_services; service->kind; service++)
+		if (is_offered(service, listen) && yields(service, listen) == yielding)
+			add(yaml, "  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+}
+
+static void add_offered(const char *listen, struct text *yaml)
+{
+	add(yaml, "providers:\n");
 	for (const struct service *service = known_services; service->kind; service++) {
 		const char *base = first_set(service->bases, listen);
 
-		if (!is_offered(service, listen))
-			continue;
-		add(yaml, count++ ? "" : "providers:\n");
-		add_provider(service, base ? getenv(base) : NULL, key_variable(service, listen), NULL, yaml);
+		if (is_offered(service, listen))
+			add_provider(service, base ? getenv(base) : NULL, key_variable(service, listen), NULL, yaml);
 	}
-	if (!count)
-		return add_setup_or_demo(starter, yaml);
 	add(yaml, "\n# Every model of each provider, as PROVIDER/NAME or just NAME. Prices come from the "
 		  "catalog.\nmodels:\n");
-	for (const struct service *service = known_services; service->kind; service++)
-		if (is_offered(service, listen))
-			add(yaml, "  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
+	add_wildcards(false, listen, yaml);
+	add_wildcards(true, listen, yaml);
+}
+
+static int add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+{
+	bool replaces_setup = offers_any(false, listen);
+	char path[PATH_MAX + NAME_MAX];
+	struct stat status;
+
+	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
+	if (!replaces_setup && (starter->setup.data || lstat(path, &status) == 0))
+		return add_setup(starter, path, yaml);
+	if (replaces_setup || offers_any(true, listen))
+		add_offered(listen, yaml);
+	else
+		text_string(yaml, demo);
 	return 0;
 }
 

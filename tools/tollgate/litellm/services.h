@@ -19,6 +19,7 @@ struct service {
 	const char *path;          /* often left off the address; NULL: none */
 	const char *example;       /* a cheap model for a first call; may be NULL */
 	bool keyless;
+	bool yields; /* to the providers that the first releases found: see starter.c */
 };
 
 extern const struct service known_services[]; /* ends with a row of zeros */

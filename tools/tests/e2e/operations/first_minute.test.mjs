@@ -109,6 +109,19 @@ const tests = {
     await gateway.stop();
   },
 
+  async "a key that the first releases ignored takes no model's name, and does not replace the setup file"(user, { mock }) {
+    const ignored = { ZAI_API_KEY: "k", DASHSCOPE_API_KEY: "k", OLLAMA_API_KEY: "k", VLLM_API_KEY: "k", LLAMACPP_API_BASE: mock.base };
+    const wildcards = async (env) => {
+      await user.shell("tollgate init --force", env);
+      return user.read("tollgate.yaml").match(/(?<=^ {2}- { id: ")\w+/gm).join(" ");
+    };
+    assert.equal(await wildcards({ ...ignored, LM_STUDIO_API_BASE: mock.base }), "lm_studio zai dashscope ollama vllm llamacpp");
+    fs.mkdirSync(user.at("tollgate-data"), { recursive: true });
+    user.write("tollgate-data/setup.yaml", `providers: [{ name: own, kind: vllm }]\nmodels:\n  - { id: "own/*", provider: own }\n`);
+    assert.equal(await wildcards(ignored), "own");
+    assert.equal(await wildcards({ OLLAMA_API_BASE: mock.base }), "ollama");
+  },
+
   async "init writes a closed file with new keys, and no provider's key"(user) {
     const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
       OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
