@@ -92,7 +92,7 @@ static char *default_url(struct settings_load *load, const struct provider_setti
 
 static char *path_prefix(struct settings_load *load, const struct provider_settings *provider, struct slice path)
 {
-	enum { EXTENSION_BYTES = 256 }; /* project and location have at most 64 bytes each */
+	enum { EXTENSION_BYTES = 256 }; /* a project has at most 129 bytes, and a location 64 */
 	struct text whole;
 
 	if (!provider->kind->extend_path)

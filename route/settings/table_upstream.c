@@ -154,6 +154,12 @@ static const struct schema gpu_schema = SCHEMA(gpu_fields);
 
 static const char *const unknown_fields_names[] = {"pass", "drop", "refuse", NULL}; /* enum unknown_fields */
 
+/* An old project's id may begin with its domain, as in example.com:name. */
+static bool check_project_id(struct slice text)
+{
+	return check_name(slice_cut(&text, ':')) && (!text.data || check_name(text));
+}
+
 static const struct schema_field provider_fields[] = {
 	{.name = "name",
 		.type = SCHEMA_STRING,
@@ -181,8 +187,8 @@ static const struct schema_field provider_fields[] = {
 	{.name = "project",
 		.type = SCHEMA_STRING,
 		MEMBER(struct provider_settings, project),
-		.check = check_name,
-		.expected = EXPECTED_NAME,
+		.check = check_project_id,
+		.expected = "[DOMAIN:]NAME, each " EXPECTED_NAME,
 		.meaning = "Vertex only, and required there: the id or number of the Google Cloud project."},
 	{.name = "location",
 		.type = SCHEMA_STRING,

@@ -93,6 +93,23 @@ static void take_aws_keys(struct adapter *a, struct item *draft)
 	draft_default(a, draft, "credentials.session_token", input_first_set(a, VARIABLES("AWS_SESSION_TOKEN")));
 }
 
+/* LiteLLM skips a setting whose variable is unset, and signs in with the keys. Here it would turn the provider off. */
+static void skip_unset_beside_keys(struct adapter *a, struct item *draft)
+{
+	const struct item *key = item_find(draft, "credentials.access_key_id");
+
+	if (!input_value(a, key ? key->text : "${AWS_ACCESS_KEY_ID}"))
+		return;
+	for (const char *const *name = VARIABLES("aws_role_name", "aws_profile_name", "aws_session_name",
+		     "aws_external_id", "aws_web_identity_token");
+		*name; name++) {
+		const struct item *setting = item_member(item_member(draft, "cloud"), *name);
+
+		if (setting && !input_value(a, setting->text))
+			leave_out(take(draft, *name), "its variable is unset");
+	}
+}
+
 static void complete_aws(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *region = input_first_set(a, VARIABLES("AWS_REGION_NAME", "AWS_REGION", "AWS_DEFAULT_REGION"));
@@ -221,12 +238,14 @@ static void name_unused(struct adapter *a, const struct service *service, struct
 
 bool clouds_complete(struct adapter *a, const struct service *service, struct item *draft)
 {
-	if (strcmp(service->kind, "bedrock") == 0)
+	if (strcmp(service->kind, "bedrock") == 0) {
+		skip_unset_beside_keys(a, draft);
 		complete_aws(a, service, draft);
-	else if (strcmp(service->kind, "azure") == 0)
+	} else if (strcmp(service->kind, "azure") == 0) {
 		complete_azure(a, service, draft);
-	else if (strcmp(service->kind, "vertex") == 0)
+	} else if (strcmp(service->kind, "vertex") == 0) {
 		complete_vertex(a, draft);
+	}
 	name_unused(a, service, draft);
 	return globs_match("bedrock azure vertex", service->kind);
 }
