@@ -202,8 +202,9 @@ function checkConfiguration(demo, text) {
   for (const name of captures(text, /\$\{(\w+)\}/g)) demo.env[name] ??= `example-value-of-${name}`;
   for (const name of captures(text, /cert: (\w+)\.pem/g)) issue(demo.folder, name);
   fs.writeFileSync(demo.at("tollgate.yaml"), text + rest.join(""), { mode: 0o600 });
-  // This machine has no cloud identity, which some examples use.
-  assert.doesNotMatch(execute(demo, demo.at("build/tollgate"), "check", "-c", "tollgate.yaml"), /warning(?!: open:|: credential \S+ cannot be used here)/);
+  // Some examples need a cloud identity or a mounted secret, which the test lacks. No other fault of a credential passes.
+  const absent = /warning: credential \S+ cannot be used here: (no \w+ credentials were found|api_key_file \/run\/secrets\/\S+ cannot be read)/g;
+  assert.doesNotMatch(execute(demo, demo.at("build/tollgate"), "check", "-c", "tollgate.yaml").replace(absent, ""), /warning:(?! open:)/);
 }
 
 function checkCatalog(demo, text) {
