@@ -81,15 +81,13 @@ static void names_the_client(void **state)
 static void nobody_is_trusted_by_default(void **state)
 {
 	const struct strings proxies = {0};
-	struct http_head *head = calloc(1, sizeof(*head));
+	struct http_header forwarded = {SLICE("x-forwarded-for"), SLICE("8.8.8.8")};
+	const struct http_head *head = &(struct http_head){.header_count = 1, .headers = &forwarded};
 	struct sockaddr_storage peer = address_of("10.0.0.1"), client;
 
 	(void)state;
-	assert_non_null(head);
-	head->headers[head->header_count++] = (struct http_header){SLICE("x-forwarded-for"), SLICE("8.8.8.8")};
 	client_address(&proxies, head, &peer, &client);
 	assert_memory_equal(&client, &peer, sizeof(peer));
-	free(head);
 }
 
 static void prints_what_has_an_address(void **state)
