@@ -52,7 +52,7 @@ void model_end_with_error(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	client_stream_stop_keepalive(call); /* a keep-alive would start a response during the receipt's write */
+	client_stream_stop_timers(call); /* a keep-alive would start a response during the receipt's write */
 	if (!call->request->head_sent) {
 		headers_add_model(call, &base->response.headers);
 		return;
@@ -95,7 +95,7 @@ enum call_step step_model_answer(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	client_stream_stop_keepalive(call);
+	client_stream_stop_timers(call);
 	if (call->body.usage_wait)
 		unfinished_end(call);
 	return step_answer(base);

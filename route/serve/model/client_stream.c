@@ -135,7 +135,7 @@ void client_stream_open(struct model_call *call)
 	metric_add(&call->shard->metrics.streams, 1);
 }
 
-void client_stream_stop_keepalive(struct model_call *call)
+void client_stream_stop_timers(struct model_call *call)
 {
 	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
 	timer_disarm(request_timers(call->request), &call->body.forget_timer);

@@ -105,7 +105,7 @@ void client_stream_open(struct model_call *call);                            /* 
 bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: out of memory */
 bool client_stream_write(struct model_call *call, struct slice bytes);       /* false: the client reads slowly */
 bool client_stream_send(struct model_call *call, struct slice bytes);        /* the same, but skips the guardrails */
-void client_stream_stop_keepalive(struct model_call *call);
+void client_stream_stop_timers(struct model_call *call);
 
 /* keep.c */
 void keep_content(struct model_call *call);

@@ -57,6 +57,7 @@ void model_call_free(struct request *request)
 	struct model_call *call = request->handler;
 
 	assert(!timer_armed(&call->stream.keepalive_timer) && !timer_armed(&call->attempts.hedge_timer));
+	assert(!timer_armed(&call->body.forget_timer));
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
 	call_fini(&call->base);
