@@ -6,6 +6,7 @@
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/shard.h"
 
+#include <malloc.h>
 #include <netinet/in.h>
 
 enum { OWN, OWNER, SHARDS, PROVIDERS_MAX = 8 };
@@ -167,6 +168,7 @@ static void open_shard(unsigned index)
 	shard->wall_offset_ns = clock_wall_ns() - world.now_ns;
 	timers_init(&shard->timers, world.now_ns);
 	arena_pool_init(&shard->arenas, 0);
+	mallopt(M_PERTURB, '#'); /* overwrites each block that an arena frees, so that a later read shows */
 	rand_seed(&shard->rand, 1);
 	mailbox_init(&shard->mailbox);
 	list_init(&shard->turn_end);

@@ -61,6 +61,20 @@ SPEC(the_shard_never_parses_a_large_body)
 	assert_int_equal(json_generation(calls.worker.json), generation);
 }
 
+SPEC(a_stream_goes_on_without_its_large_body)
+{
+	chat("free", large_chat("claude", ",\"stream\":true"));
+	finish_offloads();
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
+	advance_ms(1001);
+	assert_null(current_call()->payload.body.data);
+	owner_replies();
+	provider_sends(0, CLAUDE_WORDS(" again") CLAUDE_CLOSING);
+	provider_ends(0);
+	assert_answer(200, " again");
+	assert_contains(storage.receipt_json, "\"claude\"");
+}
+
 SPEC(a_large_form_leaves_the_shards_parser_alone)
 {
 	static char body[OFFLOAD_BYTES + 256];
@@ -297,9 +311,7 @@ static void get_gzip_stream(void)
 	deflateEnd(&zlib);
 	chat("free", STREAM("solo"));
 	http = upstreams[0].http;
-	*http->head = (struct http_head){.status = 200,
-		.header_count = 2,
-		.headers = gzip_headers};
+	*http->head = (struct http_head){.status = 200, .header_count = 2, .headers = gzip_headers};
 	http->handler->on_head(http);
 	provider_bytes(0, slice_of(read, sizeof(read) - zlib.avail_out));
 }
@@ -401,6 +413,7 @@ int bodies_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(the_shard_never_parses_a_large_body),
+		TEST(a_stream_goes_on_without_its_large_body),
 		TEST(a_large_form_leaves_the_shards_parser_alone),
 		TEST(a_client_leaves_during_each_work_on_its_body),
 		TEST(a_light_body_is_planned_without_a_wait_or_a_chat),

@@ -121,6 +121,32 @@ SPEC(a_certain_miss_does_not_wait_for_the_store)
 	assert_int_equal(unwritten_count(), 0);
 }
 
+#ifdef CONFIG_HYPERSCAN
+/* The padding gives the masked copy a block of its own, which is freed with the body. */
+SPEC(a_stream_without_its_body_is_unmasked_and_stored)
+{
+	char body[ARENA_BLOCK_BYTES + 256];
+
+	snprintf(body, sizeof(body), CHAT_WITH("claude", ",\"stream\":true,\"user\":\"ann@example.org\",\"seed\":1%*s"),
+		ARENA_BLOCK_BYTES, "");
+	storage.lacks_cached = true;
+	ask(CHAT_PATH, body);
+	deliver();
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello <EMA"));
+	advance_ms(1001);
+	assert_null(current_call()->payload.body.data);
+	provider_sends(0, CLAUDE_WORDS("IL_1>") CLAUDE_CLOSING);
+	provider_ends(0);
+	assert_answer(200, "ann@example.org");
+	storage_replies(-EIO);
+	ask(CHAT_PATH, body);
+	deliver();
+	assert_answer(200, "ann@example.org");
+	assert_contains(client.headers, "X-Gateway-Cache: hit");
+	assert_contains(client.headers, "seed"); /* the name of the dropped field */
+}
+#endif
+
 SPEC(a_read_waits_behind_the_write_of_another_shard)
 {
 	storage.lacks_cached = true;
@@ -330,6 +356,10 @@ int cache_tests(void)
 		TEST_WITH(memory_serves_although_the_store_fails, CACHED),
 		TEST_WITH(a_stalled_store_is_a_miss, CACHED),
 		TEST_WITH(a_certain_miss_does_not_wait_for_the_store, CACHED),
+#ifdef CONFIG_HYPERSCAN
+		TEST_WITH(a_stream_without_its_body_is_unmasked_and_stored,
+			CACHED "\nguardrails: { pii_detection_enabled: true, pii_action: mask }"),
+#endif
 		TEST_WITH(a_read_waits_behind_the_write_of_another_shard, CACHED),
 		TEST_WITH(readers_of_a_large_entry_share_one_copy, CACHED),
 		TEST_WITH(a_client_may_leave_at_each_wait, CACHED),

@@ -27,7 +27,7 @@ SPEC(only_the_middle_of_a_stream_may_wait)
 	assert_int_equal(occurrences(client.unhurried, "data: "), 1);
 }
 
-/* ---- the body of a long stream: the twin of the server overwrites it when it is freed ---- */
+/* ---- the body of a long stream: the fixture overwrites it when it is freed ---- */
 
 #define WITH_TOOLS ",\"stream\":true,\"tools\":[{\"type\":\"function\",\"function\":{\"name\":\"read_file\"}}]"
 #define NAME_PIECE(members) DELTA("\"tool_calls\":[{\"index\":0," members "}]", "null")
@@ -81,6 +81,20 @@ SPEC(a_translated_stream_without_its_chat_still_repeats_the_request)
 	provider_ends(0);
 	assert_answer(200, "response.completed");
 	assert_contains(strstr(client.body, "response.completed"), "Be brief");
+}
+
+SPEC(a_stream_without_its_body_still_restores_a_tool_name)
+{
+	post("/v1/responses", "free", "",
+		RESPONSE_WITH(",\"stream\":true,\"store\":false,\"tools\":[{\"type\":\"namespace\",\"name\":\"disk\","
+			      "\"tools\":[{\"type\":\"function\",\"name\":\"read\"}]}]"));
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
+	assert_false(has_body_after(1001));
+	provider_sends(0, "data: {\"type\":\"content_block_start\",\"index\":0,\"content_block\":"
+			  "{\"type\":\"tool_use\",\"id\":\"k\",\"name\":\"disk__read\"}}\n\n" CLAUDE_CLOSING);
+	provider_ends(0);
+	assert_answer(200, "\"namespace\":\"disk\"");
+	assert_lacks(client.body, "disk__read");
 }
 
 SPEC(a_body_stays_while_it_is_sent_or_will_be_stored)
@@ -284,6 +298,7 @@ int ending_tests(void)
 		TEST(a_stream_that_breaks_pays_the_same_without_its_body),
 		TEST(a_stream_without_its_body_still_knows_the_tools),
 		TEST(a_translated_stream_without_its_chat_still_repeats_the_request),
+		TEST(a_stream_without_its_body_still_restores_a_tool_name),
 		TEST(a_body_stays_while_it_is_sent_or_will_be_stored),
 		TEST(a_stream_gives_up_the_view_that_offloaded_work_left_it),
 		TEST_WITH(a_body_stays_for_a_continuation, RECOVERY),
