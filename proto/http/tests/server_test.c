@@ -380,6 +380,8 @@ static void test_a_quiet_shard_holds_nothing(void **state)
 	(void)state;
 	assert_int_equal(write_steadily(wire, NS_PER_MS), 0);
 	assert_true(write_steadily(wire, STEP_NS) > 0);
+	for (unsigned i = 0; i < 100; i++) /* so that its last period before the pause is a busy one */
+		http_write_unhurried(w.held, SLICE("x"));
 	pass(1);
 	assert_int_equal(write_steadily(wire, NS_PER_MS), 0);
 	end_stream();
@@ -436,6 +438,26 @@ static void test_what_may_not_wait_takes_along_what_does(void **state)
 	assert_int_equal(w.dones, 1);
 }
 
+static void test_the_timer_alone_sends_what_each_stream_holds(void **state)
+{
+	struct wire *first = begin_stream(2), *second;
+	struct http_request *first_request = w.held;
+
+	(void)state;
+	second = begin_stream(2);
+	write_steadily(second, STEP_NS);
+	hold(second);
+	http_write_unhurried(first_request, SLICE("held"));
+	settle();
+	assert_int_equal(first->sends, 0);
+	w.shard.now_ns += 2 * NS_PER_MS;
+	settle();
+	assert_sent_last(first, SLICE("held\r\n"));
+	assert_sent_last(second, SLICE("held\r\n"));
+	http_end(first_request);
+	end_stream();
+}
+
 static void test_a_client_leaves_while_bytes_are_held(void **state)
 {
 	struct wire *wire = begin_stream(20);
@@ -469,6 +491,7 @@ int main(void)
 		TEST(test_a_quiet_shard_holds_nothing),
 		TEST(test_a_busy_shard_holds_no_longer_than_it_may),
 		TEST(test_what_may_not_wait_takes_along_what_does),
+		TEST(test_the_timer_alone_sends_what_each_stream_holds),
 		TEST(test_a_client_leaves_while_bytes_are_held),
 	};
 
