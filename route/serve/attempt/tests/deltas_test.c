@@ -12,6 +12,8 @@ enum { STREAMS = 150, EVENTS_MAX = 80, EVENT_BYTES = 2048, HEARD_BYTES = 1 << 18
 	CALLS(index,                                                                                                   \
 		"\"id\":\"k" index "\",\"type\":\"function\",\"function\":{\"name\":\"" name "\",\"arguments\":\"\"}")
 #define ARGUMENTS "\"function\":{\"arguments\":\"$\"}"
+#define TOOL(name) "{\"type\":\"function\",\"function\":{\"name\":\"" name "\"}}"
+#define SOURCES "\"citations\":[\"https://a.example/\"]"
 #define CLAUDE(type, members) "{\"type\":\"" type "\"," members "^}"
 #define BLOCK(index, block) CLAUDE("content_block_start", "\"index\":" index ",\"content_block\":{" block "}")
 #define PIECE(index, type, key)                                                                                        \
@@ -21,7 +23,7 @@ enum { STREAMS = 150, EVENTS_MAX = 80, EVENT_BYTES = 2048, HEARD_BYTES = 1 << 18
 struct provider {
 	const struct dialect *dialect;
 	const char *opening, *closing[3];
-	const char *events[24];
+	const char *events[25];
 };
 
 static const struct provider openai = {&dialect_openai, SAYS("\"role\":\"assistant\",\"content\":\"\""),
@@ -34,7 +36,8 @@ static const struct provider openai = {&dialect_openai, SAYS("\"role\":\"assista
 		OPENAI("\"delta\":{\"content\":\"$\"}},{\"delta\":{\"content\":\"b\"}"),
 		"{\"usage\":null, \"choices\":[{\"delta\":{\"content\":\"$\"}}],\"model\":\"up\" ^}",
 		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}],\"p\":\"~\",\"usage\":null^}",
-		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}],\"citations\":[\"https://a.example/\"]}",
+		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}]," SOURCES "}",
+		OPENAI("\"index\":0,\"delta\":{\"content\":\"$\"},\"finish_reason\":\"length\""),
 		"{\"choices\":[{\"delta\":{\"content\":\"$\"}}]," USAGE "}",
 		"{\"choices\":[],\"prompt_filter_results\":[{\"a\":1}]}", OPENS("0", "read"), OPENS("0", "read"),
 		OPENS("1", "write"), CALLS("0", ARGUMENTS), CALLS("0", ARGUMENTS), CALLS("1", ARGUMENTS),
@@ -112,6 +115,14 @@ static void add_two_calls(void)
 	add_event(CALLS("1", ARGUMENTS));
 }
 
+/* A citation's place in the text is that of its mark, such as [1]. */
+static void add_cited_text(void)
+{
+	for (unsigned i = 0; i < 6; i++)
+		add_event("{\"choices\":[{\"delta\":{\"content\":\"$\"}}]," SOURCES "}");
+	add_event("{\"choices\":[{\"delta\":{},\"finish_reason\":\"stop\"}]," SOURCES "}");
+}
+
 static void draw_stream(const struct provider *provider)
 {
 	size_t kinds = 0;
@@ -122,6 +133,8 @@ static void draw_stream(const struct provider *provider)
 	add_event(provider->opening);
 	if (provider == &openai && rand_below(&dice, 3) == 0)
 		add_two_calls();
+	else if (provider == &openai && rand_below(&dice, 4) == 0)
+		add_cited_text();
 	for (unsigned run = 0; run < 9; run++) {
 		const char *template = provider->events[rand_below(&dice, kinds)];
 
@@ -277,6 +290,9 @@ static void compare_for_all_clients(const struct provider *provider)
 SPEC(chunks_are_the_same_parsed_or_repeated)
 {
 	compare_for_all_clients(&openai);
+	/* Calls pass unrepaired only if the request's tools show that a name is whole. */
+	compare(&openai, "/v1/chat/completions",
+		CHAT_WITH("any", ",\"stream\":true,\"tools\":[" TOOL("read") "," TOOL("write") "]"));
 	compare(&openai, "/v1/completions", "{\"model\":\"any\",\"prompt\":\"Hi\",\"stream\":true}");
 }
 
