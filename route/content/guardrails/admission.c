@@ -8,6 +8,7 @@
 #include "route/routing/deployments/allowed.h"
 
 enum { SAMPLE_BYTES = 2048 };
+enum { TOOL_BYTES = 16 }; /* what checking a tool counts as, besides its name */
 
 static bool is_allowed(const struct strings *globs, struct slice name)
 {
@@ -111,6 +112,12 @@ void guard_check_tool(struct guard *guard, struct slice name)
 			guard_block(guard, "tool", "The tool '", name, "' is not allowed here.");
 }
 
+static void check_offered_name(struct guard *guard, struct slice name)
+{
+	if (guard_may_search(guard, TOOL_BYTES + name.size))
+		guard_check_tool(guard, name);
+}
+
 /* Providers differ in which name they read, so check them all. A provider's own tool may have only a type. */
 static void check_offered(void *context, const struct json_parser *json, json_ref tool)
 {
@@ -124,11 +131,11 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 			holders[i] == JSON_NONE ? SLICE_NONE : chat_member_text(json, holders[i], SLICE("name"));
 
 		if (name.data)
-			guard_check_tool(guard, name);
+			check_offered_name(guard, name);
 		named |= name.data != NULL;
 	}
 	if (!named)
-		guard_check_tool(guard, chat_member_text(json, tool, SLICE("type")));
+		check_offered_name(guard, chat_member_text(json, tool, SLICE("type")));
 }
 
 void guard_check_offered_tools(struct guard *guard, const struct json_parser *request)

@@ -362,12 +362,22 @@ static void offer_runs(struct walk *walk, const struct place *member, enum json_
 	}
 }
 
+/* The root's names and numbers are in no run, so they are searched in every request. */
+static bool may_search_member(struct walk *walk, json_ref member, enum json_type type)
+{
+	return guard_may_search(walk->editor->guard,
+		json_key_raw(walk->json, member).size + (type < JSON_STRING ? json_raw(walk->json, member).size : 0));
+}
+
 /* An element has the traits of its array. */
 static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 {
 	enum json_type type = json_type(walk->json, place->value);
+	const bool offers_runs = place->up == &root && walk->editor->offer_run;
 
 	if (type < JSON_STRING && is_passed_over(walk, place))
+		return;
+	if (offers_runs && !may_search_member(walk, place->value, type))
 		return;
 	if (!place->element) {
 		place->key = json_key(walk->json, place->value);
@@ -377,7 +387,7 @@ static void visit_inner(struct walk *walk, struct place *place, unsigned traits)
 	}
 	if (walk->editor->of_request && (type < JSON_STRING || (traits & MEMBER_UNKNOWN)) && !(traits & MEMBER_SKIPPED))
 		visit_name_and_number(walk, place, type, traits);
-	if (type >= JSON_STRING && place->up == &root && walk->editor->offer_run)
+	if (type >= JSON_STRING && offers_runs)
 		offer_runs(walk, place, type, traits);
 	else if (type >= JSON_STRING)
 		visit(walk, place, type, traits);

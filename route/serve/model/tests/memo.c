@@ -13,18 +13,26 @@
 static const char *const keys[] = {
 	"mask", "redact", "flag", "block", "mail", "allow", "allow2", "custom", "custom2", "deny", "deny2", "other"};
 
-static char tenants[] = KEY("mask", "one", MASK) KEY(
-	"redact", "one", "pii_detection_enabled: true, pii_action: redact") KEY("flag", "one",
-	"pii_detection_enabled: true, pii_action: flag") KEY("block", "one",
-	"pii_detection_enabled: true, pii_action: block") KEY("mail", "one", MASK ", pii_types: [email]") KEY("allow",
-	"one", MASK ", pii_allowed_values: ['ann@*']") KEY("allow2", "one",
-	MASK ", pii_allowed_values: ['bob@*']") KEY("custom", "one",
-	MASK ", pii_custom: [{ name: ticket, pattern: 'T-\\d{4}' }]") KEY("custom2", "one",
-	MASK ", pii_custom: [{ name: ticket, pattern: 'T-\\d{2}' }]") KEY("deny", "one",
-	MASK ", deny_patterns: [launch codes]") KEY("deny2", "one", "deny_patterns: [launch codes]") KEY("other", "two",
-	MASK) KEY("forgetful", "three",
-	MASK) "workspaces: [{ id: one }, { id: two }, { id: three, retention: { conversation_store: false } }]\n"
-	      "cache: { cache_enabled: true }";
+/* clang-format off */
+static char tenants[] =
+	KEY("mask", "one", MASK)
+	KEY("redact", "one", "pii_detection_enabled: true, pii_action: redact")
+	KEY("flag", "one", "pii_detection_enabled: true, pii_action: flag")
+	KEY("block", "one", "pii_detection_enabled: true, pii_action: block")
+	KEY("mail", "one", MASK ", pii_types: [email]")
+	KEY("allow", "one", MASK ", pii_allowed_values: ['ann@*']")
+	KEY("allow2", "one", MASK ", pii_allowed_values: ['bob@*']")
+	KEY("custom", "one", MASK ", pii_custom: [{ name: ticket, pattern: 'T-\\d{4}' }]")
+	KEY("custom2", "one", MASK ", pii_custom: [{ name: ticket, pattern: 'T-\\d{2}' }]")
+	KEY("deny", "one", MASK ", deny_patterns: [launch codes]")
+	KEY("deny2", "one", "deny_patterns: [launch codes]")
+	KEY("whole", "one", MASK ", pii_custom: [{ name: id, pattern: '^\\d{10}$' }]")
+	KEY("tools", "one", "allowed_tools: ['f*']")
+	KEY("other", "two", MASK)
+	KEY("forgetful", "three", MASK)
+	"workspaces: [{ id: one }, { id: two }, { id: three, retention: { conversation_store: false } }]\n"
+	"cache: { cache_enabled: true }";
+/* clang-format on */
 
 enum { SEED = 1, CONVERSATIONS = 39, TURNS = 30 };
 enum { MESSAGES_MAX = 16, TEXT_BYTES_MAX = 2600, BODY_BYTES_MAX = 12000 };
@@ -302,11 +310,42 @@ SPEC(a_workspace_finds_only_its_own_entries)
 	assert_int_equal(hits_of("other"), 0);
 }
 
+/* A placeholder that was left behind would pass for a session's, whose values are hidden whatever is around them. */
+SPEC(a_search_that_gives_up_leaves_no_placeholder_behind)
+{
+	static struct drawn drawn = {.count = 2, .messages[0].text = "4155550132"};
+	static struct seen seen;
+
+	for (int digits = 1000; digits <= 2400; digits += 1400) {
+		snprintf(drawn.system.text, TEXT_BYTES_MAX, "%0*d", digits, 0);
+		snprintf(drawn.messages[1].text, TEXT_BYTES_MAX, "%0*d, see 4155550132", digits, 0);
+		assert_true(write_body(&drawn));
+		make_call(&drawn, "whole", &seen);
+		assert_int_equal(seen.left_shard, digits > 1000);
+		assert_contains(seen.sent, "\"<ID_1>\"");
+		assert_contains(seen.sent, "see 4155550132");
+	}
+}
+
+/* The body asks for the model `none`, because the fixture's providers take no request of this size. */
+static bool leaves_shard(const char *key, struct text *body)
+{
+	bool left;
+
+	text_char(body, '\0');
+	assert_false(body->full);
+	chat(key, body->data);
+	left = client.request->offloaded;
+	while (client.request->offloaded)
+		owner_replies();
+	assert_answer(404, "none");
+	return left;
+}
+
 static bool long_call_leaves_shard(unsigned message_count)
 {
 	static char body[OFFLOAD_BYTES];
 	struct text text = text_over(body, sizeof(body));
-	bool left;
 
 	add_form(&text, "{'model':'none','messages':[{'role':'user','content':'ann@example.org'}", "", false);
 	for (unsigned i = 0; i < message_count; i++) {
@@ -316,13 +355,7 @@ static bool long_call_leaves_shard(unsigned message_count)
 		add_form(&text, ",{'role':'user','content':'$'}", words, false);
 	}
 	add_form(&text, "]}", "", false);
-	text_char(&text, '\0');
-	chat("mask", body);
-	left = client.request->offloaded;
-	while (client.request->offloaded)
-		owner_replies();
-	assert_answer(404, "none"); /* the fixture's providers take no request of this size */
-	return left;
+	return leaves_shard("mask", &text);
 }
 
 SPEC(a_long_conversation_leaves_the_shard_only_with_many_new_bytes)
@@ -332,13 +365,41 @@ SPEC(a_long_conversation_leaves_the_shard_only_with_many_new_bytes)
 	assert_true(long_call_leaves_shard(100));
 }
 
+/* The body has `form` 4000 times between `before` and `after`, each time with another number for $. */
+static bool repeats_leave_shard(const char *key, const char *before, const char *form, const char *after)
+{
+	static char body[OFFLOAD_BYTES];
+	struct text text = text_over(body, sizeof(body));
+
+	add_form(&text, "{'model':'none','messages':[{'role':'user','content':'Hi'}]", "", false);
+	add_form(&text, before, "", false);
+	for (unsigned i = 0; i < 4000; i++) {
+		char number[sizeof("4000")];
+
+		snprintf(number, sizeof(number), "%u", i);
+		add_form(&text, form, number, false);
+	}
+	add_form(&text, after, "", false);
+	return leaves_shard(key, &text);
+}
+
+SPEC(work_that_is_never_remembered_leaves_the_shard_each_time)
+{
+	for (unsigned i = 0; i < 2; i++) {
+		assert_true(repeats_leave_shard("deny2", "", ",'A name that is searched $':0", "}"));
+		assert_true(repeats_leave_shard("tools", ",'tools':[{'name':'f'}", ",{'name':'f$'}", "]}"));
+	}
+}
+
 int memo_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(the_provider_and_the_receipt_get_the_same_with_and_without_a_memo, tenants),
 		TEST_WITH(no_policy_gets_the_findings_of_another, tenants),
 		TEST_WITH(a_workspace_finds_only_its_own_entries, tenants),
+		TEST_WITH(a_search_that_gives_up_leaves_no_placeholder_behind, tenants),
 		TEST_WITH(a_long_conversation_leaves_the_shard_only_with_many_new_bytes, tenants),
+		TEST_WITH(work_that_is_never_remembered_leaves_the_shard_each_time, tenants),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
