@@ -32,6 +32,8 @@ static void name_policy(struct findings *findings, bool takes_thoughts)
 {
 	const struct guard_policy *policy = &findings->guard->policy;
 	const struct pii_rules *rules = findings->rules;
+	/* Patterns that the call does not need may still be compiling on another thread. */
+	const unsigned custom_count = policy->searches_requests ? rules->custom_count : 0;
 	char memory[32 + 3 * PII_CUSTOM_SETS_MAX * (1 + sizeof(uint64_t))];
 	struct packer p = PACKER(memory);
 
@@ -40,7 +42,7 @@ static void name_policy(struct findings *findings, bool takes_thoughts)
 	pack_u8(&p, takes_thoughts);
 	pack_u32(&p, rules->kinds);
 	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
-		name_patterns(&p, i < rules->custom_count ? rules->custom[i] : NULL);
+		name_patterns(&p, i < custom_count ? rules->custom[i] : NULL);
 		name_patterns(&p, i < policy->level_count ? policy->levels[i]->deny_patterns.compiled : NULL);
 		pack_u32(&p, i < rules->allowed_count ? rules->allowed[i]->count : 0);
 	}
