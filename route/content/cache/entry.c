@@ -3,7 +3,7 @@
 
 #include "core/pack.h"
 
-/* Each version adds a number. Only compact entries have the newest, since a node that does not know it gets a miss. */
+/* Each version adds a number. A node gets a miss for a version that it does not know; release 0.1.1 knows the first. */
 enum { VERSION_FIRST = 1, VERSION_PLAIN, VERSION_COMPACT, FIXED_BYTES_MAX = 208 };
 
 #define AT(member) offsetof(struct cache_entry, member)
