@@ -164,6 +164,7 @@ static void unpack_state(struct unpacker *u, struct canonical *form)
 
 static struct memo_name name_run(const struct canonical *form, const struct memo_run *run, struct slice kind)
 {
+	const struct slice question = form->question == JSON_NONE ? SLICE("") : json_raw(form->json, form->question);
 	struct memo_name name = form->memo;
 	char memory[STATE_BYTES_MAX];
 	struct packer p = PACKER(memory);
@@ -171,13 +172,10 @@ static struct memo_name name_run(const struct canonical *form, const struct memo
 	pack_slice(&p, SLICE("key"));
 	pack_string(&p, kind);
 	pack_u8(&p, (uint8_t)form->api);
-	pack_u8(&p, form->question != JSON_NONE);
+	pack_u32(&p, (uint32_t)question.size);
 	pack_state(&p, form);
 	assert(!p.full);
-	memo_name_add(&name, packed(&p));
-	if (form->question != JSON_NONE)
-		memo_name_add(&name, json_raw(form->json, form->question));
-	memo_name_add(&name, run->bytes);
+	memo_name_add_joined(&name, (const struct slice[]){packed(&p), question, run->bytes}, 3);
 	return name;
 }
 

@@ -58,29 +58,37 @@ void memo_close(struct memo *memo)
 
 /* ---- names ---- */
 
-static bool extend_hash(struct memo_name *name, struct slice bytes)
+static bool make_tag(const struct memo *memo, const struct slice *pieces, size_t count, byte *tag)
+{
+	Poly1305 poly;
+	int err = wc_Poly1305SetKey(&poly, memo->key, sizeof(memo->key));
+
+	for (size_t i = 0; i < count && !err; i++) {
+		assert(pieces[i].size <= UINT32_MAX);
+		err = wc_Poly1305Update(&poly, (const byte *)pieces[i].data, (word32)pieces[i].size);
+	}
+	return !err && wc_Poly1305Final(&poly, tag) == 0;
+}
+
+static bool extend_hash(struct memo_name *name, const struct slice *pieces, size_t count)
 {
 	struct {
 		byte secret[SECRET_BYTES], hash[sizeof(name->hash)], tag[POLY1305_DIGEST_SIZE];
 	} block;
 	byte digest[WC_SHA256_DIGEST_SIZE];
-	Poly1305 poly;
 
-	assert(bytes.size <= UINT32_MAX);
 	memcpy(block.secret, name->memo->secret, sizeof(block.secret));
 	memcpy(block.hash, name->hash, sizeof(block.hash));
-	if (wc_Poly1305SetKey(&poly, name->memo->key, sizeof(name->memo->key)) != 0 ||
-		wc_Poly1305Update(&poly, (const byte *)bytes.data, (word32)bytes.size) != 0 ||
-		wc_Poly1305Final(&poly, block.tag) != 0 ||
+	if (!make_tag(name->memo, pieces, count, block.tag) ||
 		wc_Sha256Hash((const byte *)&block, sizeof(block), digest) != 0)
 		return false;
 	memcpy(name->hash, digest, sizeof(name->hash));
 	return true;
 }
 
-void memo_name_add(struct memo_name *name, struct slice bytes)
+void memo_name_add_joined(struct memo_name *name, const struct slice *pieces, size_t count)
 {
-	if (name->memo && !extend_hash(name, bytes))
+	if (name->memo && !extend_hash(name, pieces, count))
 		name->memo = NULL;
 }
 

@@ -41,7 +41,14 @@ struct memo_name {
 
 /* `created_ns` tells a workspace from a deleted one with the same id. `now_ns` is monotonic. `memo` may be NULL. */
 struct memo_name memo_name_of(struct memo *memo, struct slice workspace, uint64_t created_ns, uint64_t now_ns);
-void memo_name_add(struct memo_name *name, struct slice bytes);
+
+/* Adds the pieces as one string, which costs less than adding each. So each piece but the last must show its end. */
+void memo_name_add_joined(struct memo_name *name, const struct slice *pieces, size_t count);
+
+static inline void memo_name_add(struct memo_name *name, struct slice bytes)
+{
+	memo_name_add_joined(name, &bytes, 1);
+}
 
 /* Copies the value to `memory` and returns it. NULL data: there is none. */
 struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX]);

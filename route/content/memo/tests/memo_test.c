@@ -111,6 +111,26 @@ SPEC(names_differ_by_every_byte_and_boundary)
 	assert_false(has(name_of_two(0, SLICE("abc"), SLICE_NONE)));
 }
 
+/* The vector code of Poly1305 holds back up to 128 bytes between two pieces. */
+SPEC(joined_pieces_are_one_string_wherever_it_is_cut)
+{
+	static char bytes[300];
+	const struct slice all = slice_of(bytes, sizeof(bytes));
+	struct memo_name whole = name_at("w", 0, 0);
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (char)i;
+	memo_name_add(&whole, all);
+	put(whole);
+	for (size_t cut = 0; cut <= sizeof(bytes); cut++) {
+		struct memo_name joined = name_at("w", 0, 0);
+
+		memo_name_add_joined(
+			&joined, (const struct slice[]){slice_of(bytes, cut), SLICE(""), slice_after(all, cut)}, 3);
+		assert_true(has(joined));
+	}
+}
+
 SPEC(an_entry_lasts_while_it_is_used)
 {
 	put(name_at("w", 1, 0));
@@ -143,7 +163,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(a_value_of_any_size_comes_back),
 		TEST(two_threads_may_miss_but_never_get_a_wrong_value), TEST(names_differ_by_every_byte_and_boundary),
-		TEST(an_entry_lasts_while_it_is_used), TEST(a_flood_of_one_workspace_leaves_another_its_entries)};
+		TEST(joined_pieces_are_one_string_wherever_it_is_cut), TEST(an_entry_lasts_while_it_is_used),
+		TEST(a_flood_of_one_workspace_leaves_another_its_entries)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
