@@ -14,12 +14,15 @@
 #define GAP_MAX_NS NS_PER_MS
 /* About the least that is worth a job on the offload thread. */
 #define OFFLOADED_JOB_NS (NS_PER_MS / 4)
-/* While it sheds, a shard admits any call up to this delay. Its turns then last a few times as long. */
-#define PROMPT_NS NS_PER_MS
+/* While it sheds, a shard admits any call up to this delay at least. Its turns then last a few times as long. */
+#define PROMPT_MIN_NS NS_PER_MS
+/* A shard that gets no call for this long has no queue of them. */
+#define LULL_MIN_NS (10 * NS_PER_MS)
 
 enum {
 	PERIODS_TO_CHANGE = 4,
 	BODY_TURNS_MAX = 20,
+	PROMPT_SHARE = 50,   /* of the late delay, so that a large one also ends the refusals that have begun */
 	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
 	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
 	DEMAND_BYTES = 16384 /* a body counts as one more call for each of these */
@@ -51,13 +54,20 @@ static bool add_demand(struct key_demand *demand, const struct overload_arrival 
 	return (uint64_t)MIN(*first, *second) * demand->key_count * 2 < demand->total;
 }
 
+/* Most calls of a burst are refused however idle the shard is otherwise, so refusals alone prove no overload. */
+static bool was_calm(const struct overload *o)
+{
+	return o->troubled * REFUSED_ONE_IN <= o->calls || o->lulls_ns > PERIOD_NS / 2;
+}
+
 static void end_period(struct overload *o, uint64_t now_ns)
 {
-	bool contrary = o->shedding ? o->troubled * REFUSED_ONE_IN <= o->calls : o->troubled * LATE_ONE_IN > o->calls;
+	bool contrary = o->shedding ? was_calm(o) : o->troubled * LATE_ONE_IN > o->calls;
 	bool rested = now_ns - o->last_call_ns >= PERIOD_NS;
 
 	o->contrary_periods = contrary ? o->contrary_periods + 1 : 0;
 	o->calls = o->troubled = 0;
+	o->lulls_ns = 0;
 	o->period_end_ns = now_ns + PERIOD_NS;
 	if (rested || o->contrary_periods == PERIODS_TO_CHANGE) {
 		o->shedding = !rested && !o->shedding;
@@ -72,6 +82,8 @@ static void end_period(struct overload *o, uint64_t now_ns)
 static uint64_t measure_delay_ns(struct overload *o, const struct overload_arrival *arrival)
 {
 	if (o->turn_ns != arrival->turn_ns) {
+		if (arrival->turn_ns >= o->last_call_ns + LULL_MIN_NS)
+			o->lulls_ns += arrival->turn_ns - o->last_call_ns;
 		o->turn_ns = o->last_call_ns = arrival->turn_ns;
 		o->turn_delay_ns = 0;
 	}
@@ -92,7 +104,7 @@ static bool is_late(const struct overload_arrival *arrival, uint64_t delay_ns, u
 
 bool overload_admits(struct overload *overload, const struct overload_arrival *arrival, uint64_t late_ns)
 {
-	uint64_t delay_ns;
+	uint64_t delay_ns, prompt_ns = MAX(PROMPT_MIN_NS, late_ns / PROMPT_SHARE);
 	bool admitted;
 
 	if (arrival->now_ns >= overload->period_end_ns)
@@ -103,7 +115,7 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 		overload->troubled += is_late(arrival, delay_ns, late_ns);
 		return true;
 	}
-	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? late_ns : PROMPT_NS);
+	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? late_ns : prompt_ns);
 	overload->troubled += !admitted;
 	return admitted;
 }

@@ -4,7 +4,8 @@
  * A call's delay is the shard's own work that stood before it: the time since the turn began, and the queue of the
  * offload thread. A shard sheds only after calls have been late for a second on end. It then admits a call that has
  * next to no delay, and a later one only from a key that asks for less than half the average. So the queue stays short,
- * the shard stays busy, and the heaviest keys bear the refusals. It stops when it refuses few.
+ * the shard stays busy, and the heaviest keys bear the refusals. It stops when it refuses few, or when
+ * it mostly waits for calls.
  */
 #ifndef ROUTE_SERVE_CALL_OVERLOAD_H
 #define ROUTE_SERVE_CALL_OVERLOAD_H
@@ -26,6 +27,7 @@ struct key_demand {
 struct overload {
 	uint64_t turn_ns, last_call_ns, turn_delay_ns;
 	uint64_t period_end_ns;
+	uint64_t lulls_ns;         /* of this period: the long gaps between calls */
 	uint32_t calls, troubled;  /* of this period; a troubled call was late or, while shedding, refused */
 	uint32_t contrary_periods; /* in a row, that speak for the other state */
 	bool shedding;

@@ -164,6 +164,32 @@ static void shedding_ends_with_the_overload(void **state)
 	assert_int_equal(run((struct load){.seconds = 2, CAPACITY * 0.98})->refused, 0);
 }
 
+static void bursts_that_leave_the_shard_idle_end_the_shedding(void **state)
+{
+	const struct load burst = {.flood_per_s = CAPACITY};
+
+	(void)state;
+	run_at_three_times(0, 0);
+	for (unsigned i = 0; i < 40; i++) {
+		uint64_t turn_ns = shard.now_ns += 40 * NS_PER_MS;
+
+		for (unsigned call = 0; call < 20; call++)
+			take_call(&burst, turn_ns);
+	}
+	assert_false(shard.overload.shedding);
+}
+
+static void a_large_late_delay_ends_the_refusals_at_once(void **state)
+{
+	struct overload_arrival arrival = {.offloaded = 1000, .key_id = "vk_0"};
+
+	(void)state;
+	run_at_three_times(0, 0);
+	arrival.head_ns = arrival.turn_ns = arrival.now_ns = shard.now_ns;
+	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
+	assert_true(overload_admits(&shard.overload, &arrival, 3600 * NS_PER_S));
+}
+
 static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 {
 	struct overload_arrival arrival = {.now_ns = NS_PER_S, .offloaded = 300, .key_id = "vk_0"};
@@ -211,6 +237,8 @@ int main(void)
 		cmocka_unit_test_setup(the_queue_stays_short_when_all_keys_are_alike, start),
 		cmocka_unit_test(slow_bodies_are_an_overload_only_if_the_turns_are_full),
 		cmocka_unit_test_setup(shedding_ends_with_the_overload, start),
+		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
+		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
 	};
 
