@@ -2,6 +2,7 @@
 #include "route/serve/call/shared.h"
 
 #include "core/clock.h"
+#include "core/log.h"
 #include "route/serve/call/revocation.h"
 
 enum call_step step_authenticate(struct call *call)
@@ -22,6 +23,15 @@ enum call_step step_authenticate(struct call *call)
 	return CALL_NEXT;
 }
 
+static void log_shedding(const struct worker *worker, bool shedding)
+{
+	if (worker->log)
+		log_event(worker->log, shedding ? LOG_WARN : LOG_INFO,
+			shedding ? "a worker thread is overloaded and refuses some requests"
+				 : "a worker thread is no longer overloaded",
+			LOG_INT("shard", worker->shard->index));
+}
+
 /*
  * This is asked when the body is there and not yet parsed. An earlier refusal would close the connection, and the
  * client's next handshake costs more than its body does.
@@ -36,10 +46,17 @@ static bool has_capacity(struct call *call)
 		.offloaded = body_bytes > BODY_UNCOUNTED_BYTES ? call->shard->offloaded : 0,
 		.key_id = request->key->id,
 		.body_bytes = body_bytes};
+	struct overload *overload = &call->shard->overload;
+	bool was_shedding = overload->shedding, admitted;
 
 	if (request->internal || request->http->passing)
 		return true; /* the gateway's own call, or one whose body is with the provider already */
-	return overload_admits(&call->shard->overload, &arrival, request->settings->http.overload_delay_ns);
+	admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
+	if (overload->shedding != was_shedding)
+		log_shedding(request->worker, overload->shedding);
+	if (!admitted)
+		metric_add(&call->shard->metrics.overload_refusals, 1);
+	return admitted;
 }
 
 enum call_step step_received(struct call *call)

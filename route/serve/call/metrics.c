@@ -18,6 +18,8 @@ static const struct metrics_row rows[] = {
 		"class", class_label, STATUS_CLASSES},
 	{ROW("receipts_skipped_total", METRICS_COUNTER, "Refusals beyond the bound, which left no receipt.",
 		metrics.receipts_skipped)},
+	{ROW("overload_refusals_total", METRICS_COUNTER, "Requests that an overloaded worker thread refused.",
+		metrics.overload_refusals)},
 	{ROW("requests_in_flight", METRICS_GAUGE, "Requests that have begun and not ended.", worker.metrics.in_flight)},
 	{ROW("connections", METRICS_GAUGE, "Client connections open.", worker.metrics.connections)},
 	{ROW("upstream_connections", METRICS_GAUGE, "Connections open to providers.",

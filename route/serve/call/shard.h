@@ -9,7 +9,7 @@
 
 struct call_metrics {
 	metric requests[API_COUNT][STATUS_CLASSES];
-	metric cost_nusd, receipts_skipped;
+	metric cost_nusd, receipts_skipped, overload_refusals;
 	struct histogram latency_ns;
 };
 

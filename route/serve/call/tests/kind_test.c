@@ -158,6 +158,7 @@ SPEC(an_overloaded_shard_refuses_a_late_call_before_its_limits)
 	assert_false(tool()->started);
 	advance_ms(1);
 	serve("once", "");
+	assert_int_equal(metric_get(&calls.metrics.overload_refusals), 1);
 }
 
 int main(void)
