@@ -39,7 +39,7 @@ http:
   head_timeout_ms: 600000
   max_tls_handshakes_per_second: 1000000
   max_tls_handshakes_per_second_per_ip: 1000000
-providers:
+{http}providers:
   - name: plain
     kind: openai
     base_url: http://127.0.0.1:{mock}/v1
@@ -131,6 +131,7 @@ class Field:
         self.ports = {DIRECT: {"request": self.mock_port, "event": self.mock_port, "secure": self.secure_mock_port}}
         self.certificate = f"{directory}/server"
         self.loads = 0
+        self.http_settings = ""  # more lines of `http`, which the program of BEFORE may not know and does not get
         os.makedirs(directory, exist_ok=True)
         for name in bodies.MODELS:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
@@ -206,6 +207,7 @@ class Field:
                     mock=self.mock_port,
                     secure_mock=self.secure_mock_port,
                     models="".join(MODEL.format(name=model, provider=at) for model, at in providers.items()),
+                    http="" if name == BEFORE else self.http_settings,
                     key=KEY,
                     keys=keys,
                 )

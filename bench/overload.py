@@ -16,6 +16,7 @@ from tails import capacity_per_s
 OVERLOAD, MODEST_SHARE = 3, 0.5  # of the capacity
 MODEST_KEYS = [f"gw_virt_modest{number:02}" for number in range(20)]
 KEYS = "".join(declared_key(key, EVERYTHING) for key in MODEST_KEYS)
+HTTP_SETTINGS = "  overload_delay_ms: 50\n"  # the default tolerates the queue of so few connections
 FLOOD_CONNECTIONS, MODEST_CONNECTIONS = 512, 8
 ONSET_S, SECONDS = 4, 10
 
