@@ -5,19 +5,22 @@
 B ?= build
 DEPS ?= build/deps
 V ?= 0
+# A cross-build sets both: the prefix of its tools, and the folder of its libraries. `make arm64` does.
+CROSS_COMPILE ?=
+SYSROOT ?=
 
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .SUFFIXES:
 
 ifeq ($(origin CC),default)
-CC := gcc
+CC := $(CROSS_COMPILE)gcc
 endif
 ifeq ($(origin CXX),default)
-CXX := $(if $(findstring clang,$(CC)),clang++,g++)
+CXX := $(if $(findstring clang,$(CC)),clang++,$(CROSS_COMPILE)g++)
 endif
 ifeq ($(origin AR),default)
-AR := $(if $(findstring clang,$(CC)),ar,gcc-ar)
+AR := $(if $(findstring clang,$(CC)),ar,$(CROSS_COMPILE)gcc-ar)
 endif
 
 ifeq ($(V),1)
@@ -34,7 +37,7 @@ include tools/build/setup/versions.mk
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test test-long faults sim sim-check sim-compilers run bench bench-quick bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
 	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
-	deb tarball image npm npm-files test-image test-packages test-engines test-epoll test-sanitizers
+	arm64 test-arm64 deb tarball image npm npm-files test-image test-packages test-engines test-epoll test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
 
@@ -109,6 +112,9 @@ includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isyste
 # Lines are enough for a backtrace or a profile, and compile faster. CFLAGS=-g adds variables for a debugger.
 common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
+common += $(SYSROOT:%=--sysroot=%)
+# char is signed on x86-64, where most tests run, so it is made signed everywhere.
+common += $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char)
 
 ifeq ($(CONFIG_SANITIZE),y)
 common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
@@ -142,7 +148,7 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lyaml -lcares -lz -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
-quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/ld.gold),-fuse-ld=gold))
+quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
 
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
 flags_now := $(CC) $(CXX) $(AR) $(c_flags) $(cc_flags) $(links) $(libs)

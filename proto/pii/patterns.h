@@ -12,7 +12,7 @@
 
 enum { PATTERNS_MAX = 128, PATTERN_WIDTH_BYTES_MAX = 256, PATTERN_SETS_REMEMBERED = 256 };
 
-#define PATTERNS_UNAVAILABLE "this build has no Hyperscan (CONFIG_HYPERSCAN, which needs x86-64)"
+#define PATTERNS_UNAVAILABLE "this build has no Hyperscan (CONFIG_HYPERSCAN)"
 
 enum pattern_use {
 	PATTERNS_ENDS,    /* bytes; reports where matches end */

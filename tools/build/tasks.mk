@@ -62,6 +62,19 @@ test-epoll:
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all
 	$(Q)tools/tests/without_io_uring tools/tests/run $B '$(PART)'
 
+# A build of its own, with its own libraries.
+cross_make = $(remake) B=$B/arm64 DEPS=$B/arm64/deps CROSS_COMPILE=aarch64-linux-gnu- SYSROOT=$(abspath $B/arm64/sysroot)
+
+arm64:
+	$(Q)tools/build/setup/packages install arm64
+	$(Q)tools/build/setup/sysroot $B/arm64/sysroot
+	$(Q)$(cross_make) $B/arm64/tollgate
+
+test-arm64: arm64
+	$(Q)tools/build/setup/packages install test-arm64
+	$(Q)$(cross_make) $B/arm64/mockllm $B/arm64/embedder.table unit-tests
+	$(Q)tools/tests/arm64 $B/arm64
+
 # The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
 minimal: $(libraries)
 	$(Q)$(MAKE) B=$B/minimal minimal_defconfig
@@ -250,4 +263,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint
+	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

@@ -2,28 +2,37 @@
 # main make. All builds share the result, so it takes neither their CC nor their CFLAGS.
 
 protocol := ssl internal tls13 tls keys wolfio
-algorithms := sp_x86_64 asn sp_int ecc aes rsa dh curve25519 ed25519 ge_operations chacha poly1305 md5 sha sha256 sha512 sha3 \
+algorithms := asn sp_int ecc aes rsa dh curve25519 ed25519 ge_operations chacha poly1305 md5 sha sha256 sha512 sha3 \
 	chacha20_poly1305 hash hmac kdf pwdbased random signature wc_encrypt coding cpuid error logging memory wc_port wolfmath
-assembly := sp_x86_64 aes aes_gcm chacha poly1305 fe_x25519 sha256 sha512 sha3
+compiler := $(CROSS_COMPILE)gcc
+
+ifneq ($(filter x86_64-%,$(shell $(compiler) -dumpmachine)),)
+algorithms += sp_x86_64 $(addsuffix _asm,sp_x86_64 aes aes_gcm chacha poly1305 fe_x25519 sha256 sha512 sha3)
+machine := -maes
+else
+algorithms += sp_arm64 fe_operations $(addprefix port/arm/armv8-,aes chacha poly1305 sha256 sha512 sha512-asm curve25519)
+# Its inline assembly takes only the plain addresses that gcc chooses under -mstrict-align.
+machine := -march=armv8-a+crypto -mstrict-align
+endif
 
 # What wolfSSL's configure script finds on Linux.
 system := $(patsubst %,-DHAVE_%,ATEXIT ERRNO_H GETADDRINFO GMTIME_R LIMITS_H NETDB_H PTHREAD STRINGS_H SYS_IOCTL_H SYS_TIME_H \
 	SYS_UN_H UINTPTR_T VISIBILITY) -DSIZEOF_LONG=8 -DSIZEOF_LONG_LONG=8 -DSIZEOF_TIME_T=8
 # With TIME_OVERRIDES, wolfSSL calls GetFormattedTime() without declaring it. tls/wolfssl_time.c defines it.
-flags := -O2 -fPIC -pthread -maes -fwrapv -fvisibility=hidden -Wno-implicit-function-declaration \
+flags := -O2 -fPIC -pthread $(machine) -fwrapv -fvisibility=hidden -Wno-implicit-function-declaration \
 	-Iinclude -I. -include wolfssl/options.h -DBUILDING_WOLFSSL -DNDEBUG $(system)
 
-lib/libwolfssl.a: $(protocol:%=src/%.o) $(algorithms:%=wolfcrypt/src/%.o) $(assembly:%=wolfcrypt/src/%_asm.o)
+lib/libwolfssl.a: $(protocol:%=src/%.o) $(algorithms:%=wolfcrypt/src/%.o)
 	mkdir -p lib
-	ar rcs $@ $^
+	$(CROSS_COMPILE)ar rcs $@ $^
 
 # Hyperscan has a global of the same name, and the static program links both.
 wolfcrypt/src/sha3.o: flags += -Dcpuid_flags=sha3_cpuid_flags
 
 %.o: %.c
-	gcc $(flags) -c $< -o $@
+	$(compiler) $(flags) -c $< -o $@
 
 %.o: %.S
-	gcc $(flags) -c $< -o $@
+	$(compiler) $(flags) -c $< -o $@
 
 .DELETE_ON_ERROR:

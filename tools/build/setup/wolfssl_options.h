@@ -3,16 +3,27 @@
 #ifndef TOOLS_BUILD_SETUP_WOLFSSL_OPTIONS_H
 #define TOOLS_BUILD_SETUP_WOLFSSL_OPTIONS_H
 
-/* The platform. wolfSSL chooses among its assembly routines when it runs. */
+/* The processor. On x86-64 wolfSSL chooses its assembly routines when it runs; on arm64 it needs AES and SHA-2. */
+#ifdef __x86_64__
 #define WOLFSSL_X86_64_BUILD
+#define WOLFSSL_AESNI
+#define USE_INTEL_SPEEDUP
+#define WOLFSSL_SP_X86_64
+#define WOLFSSL_SP_X86_64_ASM
+#else
+#define WOLFSSL_AARCH64_BUILD
+#define WOLFSSL_ARMASM
+#define WOLFSSL_SP_ARM64
+#define WOLFSSL_SP_ARM64_ASM
+#endif
+
+/* The platform. */
 #define HAVE___UINT128_T 1
 #define HAVE_C___ATOMIC 1
 #define WOLFSSL_HAVE_ATOMIC_H
 #define HAVE_THREAD_LS
 #define ERROR_QUEUE_PER_THREAD
 #define WOLFSSL_USE_ALIGN
-#define WOLFSSL_AESNI
-#define USE_INTEL_SPEEDUP
 
 /* Entropy, time and the session cache stay ours: no system call on a shard, no lock between shards, and a simulation
  * that repeats. */
@@ -80,8 +91,6 @@
 #define WOLFSSL_SP_4096
 #define WOLFSSL_SP_LARGE_CODE
 #define WOLFSSL_SP_ASM
-#define WOLFSSL_SP_X86_64
-#define WOLFSSL_SP_X86_64_ASM
 
 /* Certificates. The unit tests of tls/ issue their own. */
 #define OPENSSL_EXTRA
