@@ -17,6 +17,7 @@ from programs import say
 
 CONNECTIONS = 128
 SECONDS, PASSES = 8, 3
+HALF = 0.5  # of the processor, for both kinds of call together
 STORED = replace(bodies.AT_ONCE, size=500_000)
 STORED_A_SECOND = 30
 PERCENTILES = ["p50_us", "p99_us"]
@@ -30,6 +31,13 @@ def capacity_per_s(field: Field, target: str, agent: bodies.Agent, key: str) -> 
     if errors_of(result):
         raise SystemExit(f"bench: not every answer was whole: {result}")
     return float(result["requests"] * 1e9 / used_ns)
+
+
+def stored_share(field: Field) -> float:
+    """The part of the gateway's processor that the stored calls take by themselves."""
+    options = ["--duration", str(SECONDS), "--warm-up", "--rate", str(STORED_A_SECOND)]
+    result, used_ns = field.timed(OURS, field.start_agents(OURS, STORED, 8, options, KEEPING_KEY))
+    return float(used_ns / 1e9 / result["seconds"])
 
 
 def compaction_ns(pid: int) -> int:
@@ -51,7 +59,7 @@ def one_pass(field: Field, target: str, rate: float) -> dict[str, float]:
 
 
 def measure(field: Field, targets: Sequence[str]) -> Report:
-    rate = capacity_per_s(field, OURS, bodies.AT_ONCE, KEY) / 2
+    rate = capacity_per_s(field, OURS, bodies.AT_ONCE, KEY) * max(HALF - stored_share(field), HALF / 4)
     samples: dict[str, list[dict[str, float]]] = {target: [] for target in [DIRECT, *targets]}
     before_ns = compaction_ns(field.pids[OURS][0])
     for number in range(PASSES):
