@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "core/clock.h"
+#include "core/tests/emulator.h"
 #include "store/store_internal.h"
 #include "store/tests/receipts.h"
 
@@ -295,9 +296,12 @@ static void lists_by_filter_and_cursor(void **state)
 /* In a child of its own that is killed after `count` appends, some of which the writer has taken by then. */
 static void append_and_die(struct world *world, unsigned shards, uint64_t from, uint64_t to)
 {
-	pid_t child = fork();
+	pid_t child;
 	int status;
 
+	if (is_emulated()) /* qemu-user 7.2 aborts when the child of a threaded process starts a thread */
+		skip();
+	child = fork();
 	assert_true(child >= 0);
 	if (child == 0) {
 		open_shards(world, shards);

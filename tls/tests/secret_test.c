@@ -4,6 +4,7 @@
 
 #include "core/kconfig.h"
 #include "core/rand.h"
+#include "core/tests/emulator.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -55,7 +56,7 @@ static void test_pages(void **state)
 	(void)state;
 	assert_non_null(secret);
 	assert_true(is_all(secret, 0, 10000));
-	assert_true(is_not_dumped(secret));
+	assert_true(is_emulated() || is_not_dumped(secret)); /* qemu-user ignores that advice */
 	assert_false(is_not_dumped(state));
 	memset(secret, 1, 10000);
 	secret_give(secret, 10000);
@@ -74,7 +75,7 @@ static void test_each_size(void **state)
 		assert_non_null(memory);
 		assert_int_equal((uintptr_t)memory % 16, 0);
 		assert_true(CONFIG(SANITIZE) || is_all(memory, 0, sizes[i]));
-		assert_true(CONFIG(SANITIZE) || is_not_dumped(memory));
+		assert_true(CONFIG(SANITIZE) || is_emulated() || is_not_dumped(memory));
 		memset(memory, 'x', sizes[i]);
 		secret_heap_give(memory);
 	}
