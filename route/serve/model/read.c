@@ -104,6 +104,8 @@ static void forget_body(struct timer *timer)
 
 	if (request_postpones(request, timer) || !call_is_open(&call->base))
 		return;
+	if (!attempt) /* It shares another call's stream. */
+		return;
 	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt))
 		body_forget_later(call);
 	else if (attempt_forget_request(attempt))
