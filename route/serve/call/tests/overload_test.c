@@ -84,14 +84,14 @@ static const struct outcome *run(struct load load)
 static void a_shard_just_below_its_capacity_refuses_nothing(void **state)
 {
 	(void)state;
-	assert_int_equal(run((struct load){.seconds = 60, CAPACITY * 0.98})->refused, 0);
+	assert_int_equal(run((struct load){.seconds = 60, CAPACITY * 98 / 100})->refused, 0);
 }
 
 static void a_burst_is_served_late(void **state)
 {
 	(void)state;
 	shard.arrival_ns -= NS_PER_S / 4; /* 400 calls wait already */
-	assert_int_equal(run((struct load){.seconds = 5, CAPACITY * 0.7})->refused, 0);
+	assert_int_equal(run((struct load){.seconds = 5, CAPACITY * 70 / 100})->refused, 0);
 }
 
 static void a_shard_that_loses_its_processor_refuses_nothing(void **state)
@@ -124,7 +124,7 @@ static const struct outcome *run_at_three_times(unsigned others_per_s, unsigned 
 
 	run((struct load){.seconds = 4, 3 * CAPACITY - others_per_s, others_per_s, other_keys});
 	outcome = run((struct load){.seconds = 10, 3 * CAPACITY - others_per_s, others_per_s, other_keys});
-	assert_in_range(outcome->all_served, 10 * CAPACITY * 0.8, 10 * CAPACITY);
+	assert_in_range(outcome->all_served, 10 * CAPACITY * 80 / 100, 10 * CAPACITY);
 	return outcome;
 }
 
@@ -157,11 +157,11 @@ static void shedding_ends_with_the_overload(void **state)
 {
 	(void)state;
 	run_at_three_times(0, 0);
-	run((struct load){.seconds = 2, CAPACITY * 0.9});
+	run((struct load){.seconds = 2, CAPACITY * 90 / 100});
 	assert_false(shard.overload.shedding);
 	run_at_three_times(0, 0);
 	shard.arrival_ns += NS_PER_S;
-	assert_int_equal(run((struct load){.seconds = 2, CAPACITY * 0.98})->refused, 0);
+	assert_int_equal(run((struct load){.seconds = 2, CAPACITY * 98 / 100})->refused, 0);
 }
 
 static void bursts_that_leave_the_shard_idle_end_the_shedding(void **state)
