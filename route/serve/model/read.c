@@ -104,7 +104,7 @@ static void forget_body(struct timer *timer)
 
 	if (request_postpones(request, timer) || !call_is_open(&call->base))
 		return;
-	if (!attempt) /* It shares another call's stream. */
+	if (!attempt) /* Its stream comes from the cache or from another call. */
 		return;
 	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt))
 		body_forget_later(call);
