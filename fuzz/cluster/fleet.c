@@ -78,6 +78,7 @@ static void live_with_clone(struct world *world)
 	world->faults &= ~FAULT_ROTATION;
 	storm(world, 10);
 	clone->gone = true;
+	world->repair_backoff_s = 64; /* Each repair that failed while both wrote has doubled the wait for the next. */
 	machine_crash(clone, false);
 	world_run(world, 3 * NS_PER_S);
 	machine_crash(original, false);

@@ -117,7 +117,7 @@ static void print_heads(const struct machine *machine)
 
 void world_converge(struct world *world)
 {
-	uint64_t most_s = world->region_count > 1 ? 90 : 30;
+	uint64_t most_s = (world->region_count > 1 ? 90 : 30) + world->repair_backoff_s;
 
 	if (world_run_until(world, most_s * NS_PER_S, agrees))
 		return;

@@ -93,8 +93,9 @@ struct world {
 	void (*ending)(struct machine *machine, bool crash);            /* the machine's node is about to stop */
 
 	bool storming;
-	uint64_t cut_until_ns;    /* the end of the last partition so far */
-	uint64_t outage_until_ns; /* the end of the last pause so far, or the last time that a process ended */
+	uint64_t cut_until_ns;     /* the end of the last partition so far */
+	uint64_t repair_backoff_s; /* added to the time that nodes get to converge */
+	uint64_t outage_until_ns;  /* the end of the last pause so far, or the last time that a process ended */
 	struct machine machines[MACHINES_MAX];
 	struct sim_host *clients;
 	struct sim_listener provider;
