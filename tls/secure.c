@@ -16,7 +16,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { DROPPED_MAX_BYTES = 256 * 1024 };
+enum { DROPPED_MAX_BYTES = 256 * 1024, BACKLOG_BYTES = 64 * 1024 };
 #define LAST_WORD_NS NS_PER_S /* for close_notify to leave: who does not read gets none */
 
 enum phase { PHASE_HANDSHAKE, PHASE_OPEN, PHASE_FAILED, PHASE_DROPPING };
@@ -206,9 +206,23 @@ static void use(struct secure *x, struct buffer *buffer)
 	}
 }
 
+/*
+ * A client sends its request right behind its last handshake message. A large one would outgrow what a session keeps
+ * while that step waits for its turn, so the step is done at once.
+ */
+static void clear_backlog(struct secure *x)
+{
+	if (x->phase != PHASE_HANDSHAKE || !x->turn.begun || x->session.in_bytes < BACKLOG_BYTES)
+		return;
+	tls_worker_withdraw(x->session.worker, &x->turn);
+	shake_hands(x);
+}
+
 static void on_received(struct stream *s, struct buffer *buffer)
 {
-	use(secure_of(s), buffer);
+	clear_backlog(secure_of(s));
+	if (!s->closing)
+		use(secure_of(s), buffer);
 	buffer_give(&buffer);
 }
 

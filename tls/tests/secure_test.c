@@ -385,6 +385,34 @@ static void test_handshakes_are_rationed(void **state)
 	assert_true(w->worker->counts.delayed > 0);
 }
 
+static void do_nothing(struct tls_turn *turn)
+{
+	(void)turn;
+}
+
+static void test_a_large_request_behind_a_waiting_handshake(void **state)
+{
+	static struct tls_turn others[20000];
+	struct world *w = *state;
+	struct end *server = &w->servers[0];
+	struct iovec request = {pattern(RECEIVED_MAX), RECEIVED_MAX};
+
+	connect_client(w, false);
+	assert_int_equal(w->worker->counts.full[TLS_SERVER_SIDE], 0);
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+		others[i] = (struct tls_turn){.begun = true, .run = do_nothing};
+		list_init(&others[i].link);
+		tls_worker_admit(w->worker, &others[i]);
+	}
+	stream_send(&w->clients[0].stream, &request, 1);
+	turns_until(w, server->received_bytes == RECEIVED_MAX || server->failed);
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		tls_worker_withdraw(w->worker, &others[i]);
+	assert_int_equal(server->failed, 0);
+	assert_memory_equal(server->received, request.iov_base, RECEIVED_MAX);
+	free(request.iov_base);
+}
+
 static unsigned count_refused(struct world *w)
 {
 	unsigned refused = 0;
@@ -456,6 +484,7 @@ int main(void)
 		CASE(test_strangers),
 		CASE(test_a_wrong_host_is_told),
 		CASE(test_handshakes_are_rationed),
+		CASE(test_a_large_request_behind_a_waiting_handshake),
 		CASE(test_more_than_may_wait_are_refused),
 		CASE(test_closing_at_any_turn),
 	};
