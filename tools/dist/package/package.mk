@@ -6,7 +6,7 @@ PREFIX ?= /usr/local
 version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
 stage := $B/package
 embedder_table := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table)
-packed := $(stage) $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
+packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
 	tools/dist/npm/dist
 
 # ---- the static program, and what each program consists of ------------------------------------------------------------
@@ -38,6 +38,31 @@ $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
 	$(call say,LINK,$@)
 	$(Q)$(CC) $(common) $(links:-pie=-static-pie) $(LDFLAGS) -fuse-ld=bfd -s $(static_objs) \
 		$(addprefix -L,$(dir $(static_libraries))) $(libs_static) -o $@
+
+# ---- the programs of the packages, optimised by a profile and at link time ----------------------------------------------
+
+# The profile comes from the simulated calls of bench/instructions, so it needs no network and is the same each time. Those
+# calls need clusters and guardrails, and the flags are gcc's. Any other build is packed as it is.
+programs_from := $B$(if $(findstring clang,$(CC)),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
+# The training build has shown the warnings. This one would add some about code that the training never ran.
+use_profile := -flto=auto -fprofile-use -fprofile-partial-training -w
+make_with = +$(MAKE) B=$1 DEPS=$(DEPS) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
+
+$B/training/.config: $(config)
+	$(Q)mkdir -p $(@D) && cp $< $@
+
+$B/training/instructions: $B/training/.config $(libraries) always
+	$(Q)$(call make_with,$B/training,-fprofile-generate)
+
+$B/optimised/trained: $B/training/instructions
+	$(call say,TRAIN,$@) rm -rf $(@D) && mkdir $(@D) && cp $(config) $(@D)
+	$(Q)ln -s ../embedder.table ../embedder.LICENSE $(@D)
+	$(Q)find $(<D) -name '*.gcda' -delete && $<
+	$(Q)cd $(<D) && find . -name '*.gcda' -exec cp --parents -t ../optimised {} +
+	$(Q)touch $@
+
+$B/optimised/tollgate $B/optimised/tollgate-static: $B/optimised/trained always
+	$(Q)$(call make_with,$B/optimised,$(use_profile))
 
 # ---- installing -------------------------------------------------------------------------------------------------------
 
@@ -71,18 +96,18 @@ npm:
 npm-files:
 	$(Q)$(remake) pack-npm
 
-pack-deb: $(embedder_table) $B/tollgate
-	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$B/tollgate,$(stage)/deb/files/usr,/usr)
+pack-deb: $(programs_from)/tollgate $(embedder_table)
+	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$<,$(stage)/deb/files/usr,/usr)
 	$(Q)tools/dist/package/deb $(stage)/deb $(version) $B
 
 pack-tarball: root := $(stage)/tollgate-$(version)
-pack-tarball: $(embedder_table) $B/tollgate-static
-	$(Q)rm -rf $(root) && $(call install_files,static,$B/tollgate-static,$(root)/usr,/usr/local)
+pack-tarball: $(programs_from)/tollgate-static $(embedder_table)
+	$(Q)rm -rf $(root) && $(call install_files,static,$<,$(root)/usr,/usr/local)
 	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-x86_64.tar.gz
 
-pack-npm: $(embedder_table) $B/tollgate-static
+pack-npm: $(programs_from)/tollgate-static $(embedder_table)
 	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
-	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$B/tollgate-static,tools/dist/npm/dist,/usr/local)
+	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$<,tools/dist/npm/dist,/usr/local)
 
 test-image:
 	$(Q)tools/build/setup/packages install test-image
@@ -97,4 +122,4 @@ test-packages:
 	$(Q)$(remake) $B/mockllm
 	$(Q)tools/dist/package/tests/run $B $(version) $(WAYS)
 
-.PHONY: install deb tarball image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages
+.PHONY: always install deb tarball image test-image npm npm-files pack-deb pack-tarball pack-npm test-packages
