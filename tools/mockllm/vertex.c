@@ -124,7 +124,8 @@ static bool check_gemini(struct mock_connection *c, struct json_parser *p, struc
 		mock_find(p, 0, "contents.*.parts.*.functionCall|functionResponse.id") != JSON_NONE)
 		return refuse(c, 400, "Invalid JSON payload received. Unknown name \"id\": Cannot find field.");
 	if (mock_select(p, 0, SLICE("contents.*.parts.*.fileData"), &(struct mock_filter){lacks_type, p}) != JSON_NONE)
-		return refuse(c, 400, "Unable to submit request because it has an empty mimeType parameter in fileData.");
+		return refuse(
+			c, 400, "Unable to submit request because it has an empty mimeType parameter in fileData.");
 	return true;
 }
 

@@ -79,7 +79,8 @@ static bool read_statistics(const struct json_parser *p, struct usage *usage)
 	for (json_ref v = chat_first(p, predictions(p)); v != JSON_NONE; v = json_next(p, v)) {
 		uint64_t tokens = 0;
 
-		if (!openai_read_figure(p, predicted(p, v, SLICE("statistics")), SLICE("token_count"), &tokens) || !tokens)
+		if (!openai_read_figure(p, predicted(p, v, SLICE("statistics")), SLICE("token_count"), &tokens) ||
+			!tokens)
 			return false;
 		sum += tokens;
 	}

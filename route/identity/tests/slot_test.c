@@ -26,7 +26,8 @@ static void write_generation(struct token_slot *slot, uint64_t generation)
 	char text[4001] = "";
 
 	memset(text, letter_of(generation), bytes_of(generation));
-	token_slot_write(slot, &(struct token){.parts = {[TOKEN_AWS_ID] = text, [TOKEN_AWS_SESSION] = text}}, UINT64_MAX);
+	token_slot_write(
+		slot, &(struct token){.parts = {[TOKEN_AWS_ID] = text, [TOKEN_AWS_SESSION] = text}}, UINT64_MAX);
 }
 
 static void *write_all(void *slot)

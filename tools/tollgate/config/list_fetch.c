@@ -26,7 +26,7 @@ struct list_fetch {
 	char origin[512];
 	char *ca, *server_name; /* may be NULL */
 	bool insecure;
-	struct http_proxy proxy; /* port 0: none */
+	struct http_proxy proxy;    /* port 0: none */
 	struct list_signin *signin; /* it writes the headers; NULL: the key is fixed */
 	struct text path, headers;
 	struct text query; /* of the next page; empty: there is none */
