@@ -2,7 +2,6 @@
 #include "tools/tollgate/daemon/run_seccomp.h"
 
 #include "core/kconfig.h"
-#include "core/tests/emulator.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -38,7 +37,7 @@ static void run_filtered(void (*body)(void))
 	int status;
 	pid_t child;
 
-	if (CONFIG(VALGRIND) || is_emulated()) /* neither implements seccomp() */
+	if (CONFIG(VALGRIND)) /* it does not implement seccomp() */
 		skip();
 	child = fork();
 	if (child == 0) {
