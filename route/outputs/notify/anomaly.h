@@ -14,7 +14,8 @@ enum { ANOMALY_DAYS = 7, ANOMALY_TIMES = 3 };
 struct anomaly { /* zeroed: nothing was looked at */
 	bool begun;
 	uint32_t hour;         /* since 1970, UTC */
-	int64_t at_begin_nusd; /* of all time, as the hour began, or as it was looked at first */
+	int64_t at_begin_nusd; /* of all time, at the last look of the hour before, or else at this hour's first */
+	int64_t latest_nusd;   /* of all time, at the last look */
 	uint32_t usual_day;    /* for which usual_nusd was worked out; 0: none */
 	int64_t usual_nusd;    /* -1: there is no full day yet */
 };

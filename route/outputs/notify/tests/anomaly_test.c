@@ -38,9 +38,22 @@ static void test_hours(void **state)
 	assert_false(anomaly_look(&anomaly, 100, 1006 * USD, &spent));
 	assert_true(anomaly_look(&anomaly, 100, 1006 * USD + 3, &spent));
 	assert_int_equal(spent, 6 * USD + 3);
-	assert_false(anomaly_look(&anomaly, 101, 1007 * USD, &spent)); /* the next hour begins at nothing */
+	assert_false(anomaly_look(&anomaly, 101, 1007 * USD, &spent)); /* the next hour begins at the last look */
 	assert_true(anomaly_look(&anomaly, 101, 1020 * USD, &spent));
-	assert_int_equal(spent, 13 * USD);
+	assert_int_equal(spent, 14 * USD - 3);
+}
+
+static void test_spend_between_two_looks_counts_when_the_hour_changes(void **state)
+{
+	struct anomaly anomaly = {.usual_nusd = 2 * USD};
+	int64_t spent;
+
+	(void)state;
+	assert_false(anomaly_look(&anomaly, 100, 1000 * USD, &spent));
+	assert_true(anomaly_look(&anomaly, 101, 1010 * USD, &spent));
+	assert_int_equal(spent, 10 * USD);
+	assert_false(anomaly_look(&anomaly, 110, 1020 * USD, &spent)); /* it belongs to hours that had no look */
+	assert_int_equal(spent, 0);
 }
 
 static void test_what_worries_nobody(void **state)
@@ -61,6 +74,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_is_usual),
 		cmocka_unit_test(test_hours),
+		cmocka_unit_test(test_spend_between_two_looks_counts_when_the_hour_changes),
 		cmocka_unit_test(test_what_worries_nobody),
 	};
 
