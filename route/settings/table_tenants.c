@@ -3,6 +3,8 @@
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
 
+const char *const prompt_cache_names[] = {"off", "auto", NULL};
+
 static const char *const environment_names[] = {"prod", "dev", NULL};
 
 /* In the order of enum key_scope's bits. */
@@ -210,6 +212,9 @@ static const struct schema_field workspace_fields[] = {
 		.object = &auto_reload_schema,
 		.meaning = "Automatic top-ups of the balance that pays for hosted models."},
 	ROW_CACHE(struct workspace_settings, "Its cache settings, which override `cache`."),
+	ROW_PROMPT_CACHE(struct workspace_settings,
+		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache), except at a "
+		"model that says `off`. Unset: the model's value."),
 	ROW_GUARDRAILS(struct workspace_settings, "Its guardrails, on top of `guardrails`."),
 	ROW_PREFERENCES(struct workspace_settings, "Its routing preferences, which override `routing`."),
 };
@@ -300,6 +305,9 @@ static const struct schema_field key_fields[] = {
 		.object = &key_retention_schema,
 		.meaning = "How much is stored."},
 	ROW_CACHE(struct key_settings, "Its cache settings, which override those of its workspace and of an endpoint."),
+	ROW_PROMPT_CACHE(struct key_settings,
+		"With `auto`, its conversations use the provider's [prompt cache](cache.md#prompt-cache). Unset: the "
+		"workspace and the model decide."),
 	ROW_GUARDRAILS(struct key_settings, "Its guardrails, on top of its workspace's."),
 	ROW_PREFERENCES(struct key_settings, "Its routing preferences, which override its workspace's."),
 	ROW_BOOL("disabled", struct key_settings, disabled, "false",

@@ -414,6 +414,9 @@ static const struct schema_field model_fields[] = {
 		.type = SCHEMA_ANY,
 		MEMBER(struct model_settings, defaults.written),
 		.meaning = "[Request fields](providers.md#default-parameters) for requests that do not set them."},
+	ROW_PROMPT_CACHE(struct model_settings,
+		"With `auto`, conversations use the provider's [prompt cache](cache.md#prompt-cache). Unset: `off`, "
+		"unless the key or the workspace says `auto`."),
 	{.name = "hosted",
 		.type = SCHEMA_BOOL,
 		MEMBER(struct model_settings, hosted),

@@ -18,7 +18,7 @@ extern const struct schema limit_schema, budget_schema, workspace_schema, team_s
 extern const struct schema routing_schema, cache_schema, lockout_schema, telemetry_schema, cluster_schema,
 	project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
 
-extern const char *const admin_role_names[];
+extern const char *const admin_role_names[], *const prompt_cache_names[];
 
 /* Where a member lies in its struct. */
 #define MEMBER(s, m) .offset = offsetof(s, m), .size = sizeof(((s *)NULL)->m)
@@ -85,6 +85,11 @@ bool reserve_output_is_set(const struct schema_walk *walk, const struct config_n
 	{                                                                                                              \
 		.name = "cache", .type = SCHEMA_OBJECT, .offset = offsetof(s, cache), PRESENT(s, cache.given),         \
 		.object = &cache_override_schema, .meaning = (says)                                                    \
+	}
+#define ROW_PROMPT_CACHE(s, says)                                                                                      \
+	{                                                                                                              \
+		.name = "prompt_cache", .type = SCHEMA_ENUM, MEMBER(s, prompt_cache), .names = prompt_cache_names,     \
+		.absent = PROMPT_CACHE_UNSET, .meaning = (says)                                                        \
 	}
 #define ROW_ITEMS(n, t, s, m, c, table, ...)                                                                           \
 	{                                                                                                              \

@@ -5,6 +5,7 @@
 #include "core/config_values.h"
 #include "core/slice.h"
 #include "proto/llm/chat/model_traits.h"
+#include "route/types/prompt_cache.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -93,6 +94,7 @@ struct model_settings {
 	bool from_wildcard;
 	bool by_name_only;           /* `auto` does not consider it */
 	struct catalog_hint catalog; /* for deployments that have no hint of their own */
+	enum prompt_cache prompt_cache;
 	uint64_t free_tokens_per_month;
 	struct model_defaults defaults;
 };

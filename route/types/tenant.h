@@ -6,6 +6,7 @@
 #include "route/types/cache.h"
 #include "route/types/guardrails.h"
 #include "route/types/preferences.h"
+#include "route/types/prompt_cache.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -76,6 +77,7 @@ struct workspace_settings {
 	char *auto_reload_webhook_url;
 	enum webhook_source alert_webhook_source, auto_reload_webhook_source;
 	bool alert_webhook_url_from_variable, auto_reload_webhook_url_from_variable;
+	enum prompt_cache prompt_cache;
 	struct cache_overrides cache;
 	struct routing_preferences routing;
 	struct guardrails guardrails;
@@ -111,6 +113,7 @@ struct key_settings {
 	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
 	unsigned tag_count;
 	struct named_value *tags;
+	enum prompt_cache prompt_cache;
 	struct cache_overrides cache;
 	struct routing_preferences routing;
 	struct guardrails guardrails;

@@ -60,6 +60,7 @@ struct model_traits {
 	uint32_t efforts; /* enum model_effort: the words that it takes */
 	uint32_t min_budget_tokens, max_budget_tokens;
 	uint32_t max_output_tokens;
+	uint32_t min_cache_tokens;    /* the provider caches no shorter prompt */
 	bool always_thinks;           /* refuses thinking: disabled, a budget of 0 and the effort "none" */
 	bool refuses_budget;          /* adaptive only: refuses thinking: {type: "enabled", budget_tokens} */
 	bool hides_thinking;          /* sends the text of its thoughts only with display: "summarized" */
@@ -68,6 +69,7 @@ struct model_traits {
 	bool makes_images;            /* generates images, and accepts them in the history */
 	bool system_in_place;         /* Claude: takes the role "system" among the messages */
 	bool takes_cache_breakpoints; /* OpenAI's prompt_cache_breakpoint */
+	bool lacks_prompt_cache;      /* a Claude that this provider serves without one */
 	bool refuses_stop, refuses_penalties;
 	bool refuses_several_answers; /* n above 1 */
 	bool refuses_json_with_tools;

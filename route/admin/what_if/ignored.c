@@ -28,6 +28,7 @@ static const struct {
 	{"Providers fail and are skipped where they were.",
 		GLOBS("providers.timeouts.*", "providers.*max_concurrency", "routing.breaker.*",
 			"routing.retries.budget_percent")},
+	{"Providers' prompt caches are read and written as they were.", GLOBS("*.prompt_cache")},
 	{"No new hedge is sent.", GLOBS("routing.hedge.*")},
 	{"A stream that broke off is not continued.", GLOBS("routing.stream_recovery")},
 	{"Shadow calls stay as they were.", GLOBS("routing.shadow_percent", "routing.baseline_model")},

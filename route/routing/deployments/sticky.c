@@ -11,11 +11,16 @@
 
 enum { CACHED_BYTES_MIN = 4096 /* providers cache from about 1,024 tokens */, HASHED_BYTES_MAX = 1024 };
 
+static bool has_role(const struct json_parser *json, json_ref message, struct slice role)
+{
+	return slice_equal(chat_member_text(json, message, SLICE("role")), role);
+}
+
 static json_ref first_of_user(const struct json_parser *json, json_ref messages)
 {
 	json_ref message = chat_first(json, messages);
 
-	while (message != JSON_NONE && !slice_equal(chat_member_text(json, message, SLICE("role")), SLICE("user")))
+	while (message != JSON_NONE && !has_role(json, message, SLICE("user")))
 		message = json_next(json, message);
 	return message;
 }
@@ -83,6 +88,35 @@ bool sticky_is_foreseen(const struct json_parser *json, json_ref messages)
 		if (json_member(json, 0, fields[i]) != JSON_NONE)
 			return true;
 	return sticky_is_needed(json, messages);
+}
+
+/* The calls and thoughts of the Responses API have no role. */
+static bool is_of_client(const struct json_parser *json, json_ref message)
+{
+	return has_role(json, message, SLICE("user")) || has_role(json, message, SLICE("system")) ||
+	       has_role(json, message, SLICE("developer"));
+}
+
+static const char *end_of(const struct json_parser *json, json_ref value)
+{
+	struct slice raw = json_raw(json, value);
+
+	return raw.data + raw.size;
+}
+
+size_t sticky_later_bytes(const struct json_parser *json, json_ref messages)
+{
+	json_ref asked = first_of_user(json, messages), answer, last;
+
+	if (asked == JSON_NONE)
+		return 0;
+	while ((answer = json_next(json, asked)) != JSON_NONE && is_of_client(json, answer))
+		asked = answer;
+	if (answer == JSON_NONE || json_next(json, answer) == JSON_NONE) /* an answer at the end is a prefill */
+		return 0;
+	for (last = answer; json_next(json, last) != JSON_NONE;)
+		last = json_next(json, last);
+	return (size_t)(end_of(json, last) - end_of(json, asked));
 }
 
 void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential)

@@ -25,6 +25,12 @@ bool sticky_is_needed(const struct json_parser *json, json_ref messages);
 /* Whether affinity matters now or may on the next turn: the chat is long, or has tools or thoughts. */
 bool sticky_is_foreseen(const struct json_parser *json, json_ref messages);
 
+/*
+ * The bytes that a chat has gained since its first turn: its messages from the model's first answer on. 0: it is a first
+ * turn, which nothing tells from a single call. Any other chat has come back once, so a later turn is likely.
+ */
+size_t sticky_later_bytes(const struct json_parser *json, json_ref messages);
+
 void sticky_remember(struct sticky_table *table, uint64_t conversation, uint32_t credential);
 uint32_t sticky_recall(const struct sticky_table *table, uint64_t conversation); /* 0: not known */
 

@@ -23,6 +23,11 @@ providers:
   - { names: "claude-3-haiku* claude-3-sonnet* claude-3-opus*", max_output_tokens: 4096 }
   - { names: "claude-3-*", use: chat, thinking: never, lacks_native_schema: true, context_window: 200000 }
   - { names: "claude-*", always_thinks: false }
+  # The others cache prompts from 1,024 tokens on.
+  - { names: "claude-opus-5* claude-sonnet-5-5* claude-haiku-5* claude-fable-*", min_cache_tokens: 512 }
+  - { names: "claude-opus-4-7* claude-3-haiku* claude-3-5-haiku*", min_cache_tokens: 2048 }
+  - { names: "claude-opus-4-[56]* claude-haiku-4-5*", min_cache_tokens: 4096 }
+  - { names: "claude-3-sonnet* claude-v2* claude-2* claude-instant*", lacks_prompt_cache: true }
 
 - name: "openai azure"
   models:
@@ -97,6 +102,7 @@ providers:
       refuses_files: true, context_window: 42000, max_output_tokens: 8000 }
   - { names: "meta.llama3-70b-instruct-v1:0", use: chat, thinking: never, refuses_images: true, context_window: 8192,
       max_output_tokens: 8192 }
+  - { names: "claude-3-haiku* claude-3-opus* claude-3-5-sonnet*", lacks_prompt_cache: true }
   - { names: "openai.gpt-5.[45]*", sampling: never }
   - { names: "writer.palmyra-x5*", context_window: 1040000 }
   - { names: "amazon.nova-* meta.llama*", lacks_native_schema: true }
