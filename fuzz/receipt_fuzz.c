@@ -6,7 +6,7 @@
  * An input: a byte that chooses, then the record, or what the receipt's fields are drawn from.
  */
 #include "fuzz/document.h"
-#include "store/receipt.h"
+#include "store/savings.h"
 
 enum { TEXT_DRAWN_MAX = 400, PRINTED_MAX_BYTES = 8 * RECEIPT_BYTES_MAX };
 
@@ -81,6 +81,7 @@ static void check_same(const struct receipt *before, const struct receipt *after
 		before->score_milli == after->score_milli && before->client_gone == after->client_gone);
 	assert(before->provider_cost_nusd == after->provider_cost_nusd &&
 		before->platform_fee_nusd == after->platform_fee_nusd && before->savings_nusd == after->savings_nusd);
+	assert(receipt_savings_nusd(before) == receipt_savings_nusd(after));
 	assert(before->prompt_tokens == after->prompt_tokens && before->completion_tokens == after->completion_tokens &&
 		before->reasoning_tokens == after->reasoning_tokens && before->free_tokens == after->free_tokens &&
 		before->tokens_estimated == after->tokens_estimated && before->ttft_ns == after->ttft_ns);
@@ -197,7 +198,7 @@ static void draw_receipt(struct input *input, struct receipt *r)
 	r->completion_tokens = input_u64(input);
 	r->provider_cost_nusd = (int64_t)input_u64(input);
 	r->platform_fee_nusd = (int64_t)input_u64(input);
-	r->savings_nusd = (int64_t)input_u64(input);
+	r->savings_nusd = r->routing_savings_nusd = (int64_t)input_u64(input);
 	draw_lists(input, r);
 	r->node = draw_text(input);
 	r->key_id = draw_text(input);

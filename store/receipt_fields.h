@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 7 };
+enum { RECEIPT_VERSION = 8 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -113,7 +113,8 @@ struct receipt {
 	uint64_t free_tokens;
 	struct slice cache_status;
 	uint32_t cache_similarity_ppm; /* 0: none */
-	int64_t cache_savings_nusd;
+	/* the parts of savings.h */
+	int64_t cache_savings_nusd, cache_cost_nusd, routing_savings_nusd, routing_cost_nusd, prompt_cache_savings_nusd;
 	struct slice redactions; /* "email=2,phone=1" */
 	bool hosted;             /* paid from the workspace's balance */
 	bool client_gone;        /* the client left before the end */
@@ -196,7 +197,7 @@ struct receipt {
 	FIELD(1, text, r->model, 41, "execution.model", text, "The model that was tried last.") \
 	FIELD(1, text, r->credential, 42, "execution.credential", text, \
 		"The credential's name or the connection's id, never its secret.") \
-	FIELD(1, text, r->cache_status, 70, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
+	FIELD(1, text, r->cache_status, 75, "cache.status", text, "`hit`, `semantic`, `shared`, `miss` or `bypass`.") \
 	STORED(1, candidates, *r) \
 	SHOWN(r->candidate_count, 22, "routing.candidates_evaluated", integer, "The number of candidates listed.") \
 	SHOWN(r, 27, "routing.candidates", candidates, "The candidates that were tried or skipped, at most 16.") \
@@ -209,9 +210,9 @@ struct receipt {
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
 	STORED(3, decision, *r) \
-	FIELD(4, u32, r->cache_similarity_ppm, 71, "cache.similarity", ppm_or_null, \
+	FIELD(4, u32, r->cache_similarity_ppm, 76, "cache.similarity", ppm_or_null, \
 		"How close the prompt of a semantic hit was, from 0 to 1.") \
-	FIELD(4, i64, r->cache_savings_nusd, 72, "cache.savings_usd", usd, \
+	FIELD(4, i64, r->cache_savings_nusd, 77, "cache.savings_usd", usd, \
 		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
 	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
@@ -222,7 +223,17 @@ struct receipt {
 		"The limit on output tokens that the gateway set; null if it set none.") \
 	STORED(7, flag, r->fallback_served) \
 	STORED(7, error, r->error) \
-	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if the receipt predates this field.")
+	SHOWN(&r->error, 15, "error", error, "Why it failed; null on success, or if the receipt predates this field.") \
+	SHOWN(receipt_savings_nusd(r), 67, "cost.savings_usd", usd, \
+		"What the gateway saved: `cache.savings_usd` and the two savings below, less the two costs.") \
+	FIELD(8, i64, r->cache_cost_nusd, 68, "cost.cache_cost_usd", usd, \
+		"The cost of an embedding or a verification for the semantic cache.") \
+	FIELD(8, i64, r->routing_savings_nusd, 69, "cost.routing_savings_usd", usd, \
+		"What the gateway's choice of model saved; may be negative.") \
+	FIELD(8, i64, r->routing_cost_nusd, 70, "cost.routing_cost_usd", usd, \
+		"The cost of a shadow request, or of attempts that routing made in vain.") \
+	FIELD(8, i64, r->prompt_cache_savings_nusd, 71, "cost.prompt_cache_savings_usd", usd, \
+		"What `prompt_cache` saved in reads of the provider's cache, less what writes added; may be negative.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "store/receipt_reference.h"
+#include "store/savings.h"
 
 #define NAME(text)                                                                                                     \
 	{                                                                                                              \

@@ -42,6 +42,8 @@ static void fill_longest(struct receipt *r)
 	r->provider_cost_nusd = INT64_MIN;
 	r->platform_fee_nusd = INT64_MAX;
 	r->savings_nusd = -1;
+	r->cache_savings_nusd = r->cache_cost_nusd = r->routing_cost_nusd = INT64_MAX;
+	r->routing_savings_nusd = r->prompt_cache_savings_nusd = INT64_MIN;
 	r->cost_source = COST_SOURCE_PROVIDER;
 	r->fallback_served = true;
 	r->error = (struct receipt_error){text, text, text, text};
@@ -118,6 +120,8 @@ static void keeps_every_field(void **state)
 	assert_int_equal(receipt_decode(slice_of(record, (size_t)size), &receipt), 0);
 	assert_true(receipt.provider_cost_nusd == INT64_MIN && receipt.platform_fee_nusd == INT64_MAX);
 	assert_true(receipt.savings_nusd == -1 && receipt.free_tokens == UINT64_MAX);
+	assert_true(receipt.cache_cost_nusd == INT64_MAX && receipt.routing_cost_nusd == INT64_MAX);
+	assert_true(receipt.routing_savings_nusd == INT64_MIN && receipt.prompt_cache_savings_nusd == INT64_MIN);
 	assert_true(receipt.score_milli == UINT32_MAX && receipt.has_score && receipt.stream && receipt.client_gone);
 	assert_true(receipt.cost_source == COST_SOURCE_PROVIDER && receipt.output_cap_tokens == UINT32_MAX);
 	assert_true(receipt.fallback_served && receipt.error.message.size == 512 && receipt.error.scope.size == 140);
@@ -197,17 +201,17 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 	}
 }
 
-/* Version 7 added one byte to the record of a call that succeeded. */
+/* Version 7 added one byte to the record of a call that succeeded, and version 8 four where it saved nothing. */
 static void reads_records_of_version_6(void **state)
 {
 	static char record[RECEIPT_BYTES_MAX];
-	struct receipt receipt = {.error.code = SLICE("stale"), .fallback_served = true};
+	struct receipt receipt = {.error.code = SLICE("stale"), .fallback_served = true, .cache_cost_nusd = 1};
 	size_t size = (size_t)encode_case(1, record);
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 1), &receipt), 0);
-	assert_true(!receipt.error.code.data && !receipt.fallback_served);
+	assert_int_equal(receipt_decode(slice_of(record, size - 5), &receipt), 0);
+	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 
 static void refuses_unknown_versions(void **state)
