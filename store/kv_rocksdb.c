@@ -34,6 +34,9 @@ enum kv_sizes {
 	BLOOM_BITS = 10,
 	OPEN_FILES_MAX = 256,
 	COMPACTION_BYTES_A_SECOND = 64 << 20,
+	/* A flush or compaction sleeps after each short burst, so a shard on the same processor never waits long for it. */
+	BURST_BYTES = 256 << 10,
+	BURST_PERIOD_US = 4000,
 };
 
 /* Under a lower memory limit, the cache and the write buffers shrink with it. */
@@ -82,7 +85,7 @@ static rocksdb_options_t *make_options(void)
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
 	unsigned shift = cgroup_memory_shift(cgroup_read(""), AMPLE_MEMORY_BYTES);
 	rocksdb_cache_t *cache = make_cache(CACHE_BYTES >> shift);
-	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, 100000, 10);
+	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, BURST_PERIOD_US, 10);
 
 	rocksdb_options_set_create_if_missing(options, 1);
 	rocksdb_options_set_create_missing_column_families(options, 1);
@@ -102,6 +105,7 @@ static rocksdb_options_t *make_options(void)
 	kv_log_none(options);
 	rocksdb_options_set_stats_dump_period_sec(options, 0);
 	rocksdb_options_set_ratelimiter(options, limiter);
+	rocksdb_options_set_writable_file_max_buffer_size(options, BURST_BYTES);
 	rocksdb_block_based_options_set_format_version(table, TABLE_FORMAT);
 	rocksdb_block_based_options_set_block_cache(table, cache);
 	rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
