@@ -42,6 +42,7 @@ enum fact_kind {
 	FACT_EARLIER_CHARGE, /* struct fact_charge */
 	FACT_AGREEMENT,
 	FACT_RATES_FIRST, /* without numbers: a cluster asks limits before budgets, and they refused */
+	FACT_SKETCH,      /* struct fact_sketch */
 	FACT_KINDS
 };
 
@@ -77,6 +78,14 @@ enum {
 };
 struct fact_bound {
 	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
+};
+
+/* Hashes of 20 bits under a secret of the process, which tell repeats but nothing of a prompt: serve/model/sample.h. */
+enum { SKETCH_UNCACHED = 2 };
+struct fact_sketch {
+	uint64_t end;          /* of the size of the messages, and their last bytes */
+	uint64_t previous_end; /* the `end` of the conversation's previous turn; 0: none, or it needs no cache marks */
+	uint64_t whole;        /* of its cache key, or SKETCH_UNCACHED; 0: the call is no sample */
 };
 
 struct fact_media { /* the most that it can use */

@@ -7,8 +7,8 @@ obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_hooks.o guard_request.o guard_work.o
 obj-y += side_cost.o side_models.o side_thread.o unfinished.o
 obj-y += semantic_embedding.o semantic.o semantic_verify.o
-# What a call notes for a replay.
-obj-y += levels.o recall.o
+# What a call notes for a replay, and for recommendations.
+obj-y += levels.o recall.o sample.o
 test-y += steps_test
 steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/cache.o tests/driver.o tests/ending.o tests/intake.o tests/memory.o
 steps_test-y += tests/guardrails.o tests/memo.o tests/semantic.o tests/users.o

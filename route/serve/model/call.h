@@ -13,7 +13,7 @@
 /* What planning needs of a payload, found by one walk through all of it: plan.c. */
 struct survey {
 	struct slice reference; /* names data at a provider; NULL data: none, or there is only one workspace */
-	struct slice beginning; /* the prompt's first bytes */
+	struct slice messages;  /* as written; NULL data: it has none */
 	const uint8_t *provider_ranks;
 	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
 	uint64_t conversation; /* see deployments/sticky.h; 0: the payload is small, and is searched on demand */
@@ -43,7 +43,8 @@ struct call_choice {
 	const struct model_settings *named; /* NULL: the model is `auto`, or the call was not planned */
 	bool automatic;                     /* the model is `auto` */
 	bool scored, quality_asked;
-	unsigned rule; /* the number of the rule that applied; 0: none did */
+	bool simple_sample; /* sample.h */
+	unsigned rule;      /* the number of the rule that applied; 0: none did */
 	struct score score;
 	enum route_priority priority;
 	uint32_t quality_milli; /* lower bound */

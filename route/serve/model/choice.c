@@ -79,7 +79,7 @@ static struct analysis_shape shape_of(const struct model_call *call, const struc
 }
 
 /* A body that is not a valid chat is left for the provider to refuse, and is scored neither easy nor hard. */
-static void score_request(struct model_call *call)
+void choice_score(struct model_call *call)
 {
 	const struct chat *chat = recall_chat(call);
 	uint64_t bucket = BUCKET_STANDARD;
@@ -260,7 +260,7 @@ enum call_step choice_make(struct model_call *call)
 		return CALL_NEXT;
 	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always ||
 		(has_rules(call) && rules_need(call, rules_need_score)))
-		score_request(call);
+		choice_score(call);
 	if (has_rules(call))
 		apply_rules(call);
 	choice->automatic = slice_equal(choice->model, SLICE("auto"));

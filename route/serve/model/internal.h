@@ -73,9 +73,10 @@ static inline bool call_used_fallback(const struct model_call *call)
 	return call->base.receipt.attempt_count || call_is_at_fallback(call);
 }
 
-/* choice.c. The first two functions need the payload in the view. */
+/* choice.c. The first three functions need the payload in the view. */
 json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
 enum call_step choice_make(struct model_call *call);
+void choice_score(struct model_call *call);
 struct slice choice_priority_name(enum route_priority priority);
 struct slice choice_strategy(const struct model_call *call);
 bool choice_shows_score(const struct model_call *call);

@@ -3,6 +3,7 @@
 #include "route/serve/model/internal.h"
 
 #include "route/serve/model/recall.h"
+#include "route/serve/model/sample.h"
 #include "route/serve/model/side_calls.h"
 #include "route/routing/deployments/affinity.h"
 #include "route/routing/deployments/failover.h"
@@ -350,12 +351,11 @@ static void add_failover(struct model_call *call, const struct plan_request *wan
 	endpoint_order_failover(call);
 }
 
-static struct slice prompt_beginning(const struct payload *payload)
+static struct slice raw_messages(const struct payload *payload)
 {
 	json_ref messages = payload_messages(payload);
-	struct slice raw = messages == JSON_NONE ? SLICE_NONE : json_raw(payload->json, messages);
 
-	return slice_of(raw.data, raw.size < AFFINITY_PROMPT_BYTES ? raw.size : AFFINITY_PROMPT_BYTES);
+	return messages == JSON_NONE ? SLICE_NONE : json_raw(payload->json, messages);
 }
 
 /* For a large chat, compute here, off the shard, everything that a candidate might need. */
@@ -365,9 +365,9 @@ static void survey_payload(struct model_call *call)
 	struct survey *survey = &call->body.survey;
 
 	facts_begin(&call->facts); /* again after the cache's choice, or after planning a form that is now buffered */
-	if (payload->body.size >= PREFIX_BYTES)
+	if (payload->body.size >= PREFIX_BYTES && kept_allows_conversations(call->request->workspace))
 		recall_note_prefix(call);
-	*survey = (struct survey){.reference = find_reference(call), .beginning = prompt_beginning(payload)};
+	*survey = (struct survey){.reference = find_reference(call), .messages = raw_messages(payload)};
 	if (call->request->offloaded && payload_is_chat(payload)) {
 		(void)recall_chat(call);
 		survey->conversation = conversation_of(call);
@@ -403,6 +403,7 @@ enum call_step plan_candidates(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct shard *shard = request->worker->shard;
+	struct slice messages = call->body.survey.messages;
 	struct plan_request wanted = {
 		.view = request->snapshot->deployments,
 		.shard = shard->index,
@@ -414,7 +415,7 @@ enum call_step plan_candidates(struct model_call *call)
 		.tokens = payload_tokens_by_size(&call->payload),
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
-		.conversation = call->body.survey.beginning,
+		.conversation = slice_of(messages.data, MIN(messages.size, AFFINITY_PROMPT_BYTES)),
 		.provider_ranks = call->body.survey.provider_ranks,
 		.judge = judge,
 		.context = call,
@@ -487,8 +488,10 @@ static enum call_step make_plan(struct call *base)
 	/* No fact holds a name from a request, so a replay leaves these refusals as they were. */
 	if (!call->facts.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
-	if (plan->candidate_count > 0)
+	if (plan->candidate_count > 0) {
+		sample_call(call);
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
+	}
 	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
 		return call->facts.replayed

@@ -8,6 +8,8 @@
 
 enum token_kind { TOKENS_PROMPT, TOKENS_COMPLETION, TOKENS_CACHED, TOKENS_REASONING, TOKEN_KINDS };
 
+enum { MODEL_RATION_SLOTS = 256 };
+
 struct model_metrics {
 	metric retries, retries_refused, hedges, hedges_won, streams, streams_continued;
 	metric tokens[TOKEN_KINDS];
@@ -31,6 +33,7 @@ struct model_shard {
 	struct attempt_shard attempts;
 	struct list usage_waits; /* calls whose clients have left: unfinished.c */
 	bool aborting;
+	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
 };
 
 extern const struct call_kind model_call_kind;
