@@ -30,6 +30,7 @@ struct node_options {
 	uint32_t arena_blocks_kept;
 	unsigned memory_shift; /* of each shard: see struct shard_options */
 	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
+	bool runs_weekly;             /* looks for recommendations, on a real thread that a simulation cannot have */
 	int log_fd;                   /* -1: no log */
 	/* In the shard's thread, once for each shard that was started. */
 	void (*shard_started)(void *context);

@@ -5,6 +5,7 @@
 #include "route/gateway/shard.h"
 #include "route/metering/limits/recount.h"
 #include "route/outputs/notify/watch.h"
+#include "route/admin/recommendations/weekly.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -47,13 +48,15 @@ static struct log *log_of(void *context)
 	return ((struct gateway *)context)->log;
 }
 
-static void run_tick(void *context, struct settings_ref *current)
+static void run_tick(void *context, struct shard *shard, struct settings_ref *current)
 {
 	struct gateway *gateway = context;
 
-	if (!atomic_load(&gateway->retired))
-		limit_recount(
-			gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
+	if (atomic_load(&gateway->retired))
+		return;
+	limit_recount(gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
+	if (gateway->services.weekly)
+		weekly_tick(gateway->services.weekly, shard, snapshot_of(current));
 }
 
 const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,

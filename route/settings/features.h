@@ -42,6 +42,11 @@ struct rule_settings {
 	int8_t use_priority; /* enum route_priority; -1: as asked for */
 };
 
+struct trial_settings {
+	char *model, *shadow_model;
+	uint64_t until_ns; /* wall; 0: it does not end */
+};
+
 struct routing_features {
 	enum route_priority default_priority;
 	uint32_t quality_threshold_milli, max_latency_ms, shadow_percent;
@@ -53,8 +58,9 @@ struct routing_features {
 	} breaker;
 	bool hedge;
 	uint32_t hedge_after_percentile;
-	unsigned rule_count;
+	unsigned rule_count, trial_count;
 	struct rule_settings *rules;
+	struct trial_settings *trials;
 };
 
 struct lockout_settings {

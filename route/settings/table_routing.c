@@ -94,6 +94,25 @@ static const struct schema_field rule_fields[] = {
 };
 const struct schema rule_schema = SCHEMA(rule_fields);
 
+#define ROW_TRIAL_MODEL(n, says)                                                                                       \
+	{                                                                                                              \
+		.name = #n, .type = SCHEMA_STRING, MEMBER(struct trial_settings, n), .required = true,                 \
+		.check = check_model_id, .expected = EXPECTED_MODEL_ID, .meaning = (says)                              \
+	}
+
+static const struct schema_field trial_fields[] = {
+	ROW_TRIAL_MODEL(model, "The id of the model whose simple requests are sampled."),
+	ROW_TRIAL_MODEL(shadow_model, "The model that also gets them. The workspace pays."),
+	{.name = "until",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct trial_settings, until_ns),
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339,
+		.meaning = "When the trial ends. Unset: never."},
+};
+static const struct schema trial_schema = SCHEMA(trial_fields);
+
 #define MORE(m) MEMBER(struct settings, routing.more.m)
 
 static const struct schema_field retry_fields[] = {
@@ -224,6 +243,13 @@ static const struct schema_field routing_fields[] = {
 		.item_size = sizeof(struct rule_settings),
 		.object = &rule_schema,
 		.meaning = "Rules that choose a model or a priority. The first that matches applies."},
+	{.name = "trials",
+		.type = SCHEMA_LIST,
+		MORE(trials),
+		.count_offset = offsetof(struct settings, routing.more.trial_count),
+		.item_size = sizeof(struct trial_settings),
+		.object = &trial_schema,
+		.meaning = "[Trials](routing.md#shadow-requests) that compare a model's responses with another's."},
 };
 const struct schema routing_schema = SCHEMA(routing_fields);
 

@@ -53,6 +53,13 @@ void admin_note(struct request *request, const struct tenancy_note *note, struct
 struct admin_ask *admin_ask_make(struct request *request);
 void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, struct slice answer);
 
+/* The same for a change that has compose(). Of `change`, only what says which change it is gets copied. */
+void admin_ask_composed(struct admin_ask *ask, const struct tenancy_ask *change, struct slice answer);
+
+/* Has the control thread do a task of reload.h. It responds itself to a refusal, and otherwise calls done(). */
+struct file_change;
+void admin_change_file(struct request *request, struct file_change *change);
+
 void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
 bool admin_has_options(struct slice body);                                     /* true unless empty or {} */
 void admin_audit(struct request *request);

@@ -135,7 +135,9 @@ static void on_audited(struct tenancy_ask *audit)
 	json_put_array(answer, "warnings");
 	text_add(answer, text_slice(&job->warnings.text));
 	text_string(answer, audit->status == 200 ? "],\"audited\":true}\n" : "],\"audited\":false}\n");
-	if (!job->request->gone)
+	if (job->order.change)
+		job->order.change->done(job->order.change, SLICE_NONE);
+	else if (!job->request->gone)
 		request_answer_json(job->request, answer);
 	request_release(job->request);
 }
@@ -145,6 +147,7 @@ static void start_audit(struct reload_job *job)
 {
 	static const char *const verbs[RELOAD_TASKS] = {[TASK_RELOAD] = "reload",
 		[TASK_APPLY] = "apply",
+		[TASK_MAKE_CHANGE] = "apply",
 		[TASK_RESTORE] = "restore",
 		[TASK_SET_UP] = "setup",
 		[TASK_UPDATE_PRICES] = "update_prices",
@@ -176,7 +179,9 @@ static void send_answer(const struct reload_job *job)
 {
 	struct request *request = job->request;
 
-	if (job->json)
+	if (job->json && job->order.change)
+		job->order.change->done(job->order.change, slice_of(job->json, job->json_bytes));
+	else if (job->json)
 		request_answer(
 			request, 200, MEDIA_JSON, arena_copy(&request->arena, slice_of(job->json, job->json_bytes)));
 	else
@@ -203,7 +208,7 @@ static void on_finished(struct letter *message)
 	request_release(request);
 }
 
-static struct reload_job *make_job(struct request *request)
+static struct reload_job *make_job(struct request *request, struct file_change *change)
 {
 	struct reload_job *job = arena_alloc(&request->arena, sizeof(*job));
 
@@ -218,7 +223,8 @@ static struct reload_job *make_job(struct request *request)
 		.audit = {.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE}};
 	text_literal(&job->errors, "The configuration was not changed:");
 	request_actor(request, &job->audit.actor);
-	job->order = (struct reload_order){.task = request->route->verb,
+	job->order = (struct reload_order){.task = change ? change->task : request->route->verb,
+		.change = change,
 		.argument = arena_copy(&request->arena, request->argument),
 		.actor = request->admin_token ? job->audit.actor.name : SLICE("master key"),
 		.body = arena_copy_padded(&request->arena, request->http->body)};
@@ -227,7 +233,7 @@ static struct reload_job *make_job(struct request *request)
 	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
 }
 
-static void admin_reload(struct request *request)
+static void start_job(struct request *request, struct file_change *change)
 {
 	struct reload_queue *queue = request->worker->services->reloads;
 	struct reload_job *job;
@@ -237,7 +243,7 @@ static void admin_reload(struct request *request)
 			SLICE("This gateway was not started from a file."), SLICE_NONE);
 		return;
 	}
-	job = make_job(request);
+	job = make_job(request, change);
 	if (!job) {
 		request_refuse_memory(request);
 		return;
@@ -245,6 +251,16 @@ static void admin_reload(struct request *request)
 	request_hold(request);
 	while (!atomic_compare_exchange_weak(&queue->newest, &job->older, job))
 		continue;
+}
+
+static void admin_reload(struct request *request)
+{
+	start_job(request, NULL);
+}
+
+void admin_change_file(struct request *request, struct file_change *change)
+{
+	start_job(request, change);
 }
 
 #define EDITOR_ROUTE(method, path, task)                                                                               \

@@ -30,15 +30,27 @@ enum reload_task {
 	TASK_SET_UP,
 	TASK_UPDATE_PRICES,
 	TASK_RESET_PRICES,
+	TASK_PLAN_CHANGE, /* sets change->undo unless undoing, and answers with the diff as a JSON string */
+	TASK_MAKE_CHANGE,
 	RELOAD_TASKS
 };
 
 enum { RELOAD_BODY_BYTES = 2 << 20 };
 
+/* A recommendation's change of the file: see route/admin/recommendations/change.h. */
+struct file_change {
+	enum reload_task task;
+	struct change *change;
+	bool undoing;
+	/* Runs on the shard; after a change also if the client has left. A plan's `answer` is valid during the call. */
+	void (*done)(struct file_change *change, struct slice answer);
+};
+
 struct reload_order {
 	enum reload_task task;
 	struct slice argument, actor;
-	struct slice body; /* padded for the JSON parser */
+	struct slice body;          /* padded for the JSON parser */
+	struct file_change *change; /* of the last two tasks */
 };
 
 /* For the control thread. reload_queue_take() returns NULL if no job waits. The shard owns a finished job again. */

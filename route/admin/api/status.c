@@ -3,6 +3,7 @@
 
 #include "core/json_write.h"
 #include "core/version.h"
+#include "route/admin/recommendations/weekly.h"
 #include "route/serve/model/shard.h"
 #include "route/outputs/notify/webhook.h"
 
@@ -68,6 +69,7 @@ static void print_status(const struct request *request, struct text *text)
 	json_put_u64(text, "providers", settings->provider_count);
 	print_totals(services, text);
 	print_store(services, text);
+	weekly_print_status(services->weekly, text);
 	text_literal(text, ",\"unrestricted_webhooks\":[");
 	webhook_list_legacy(request->snapshot->keys, print_legacy_webhook, text);
 	text_literal(text, "]}\n");

@@ -193,6 +193,19 @@ void admin_ask_note(struct admin_ask *ask, const struct tenancy_note *note, stru
 	start(ask->request, ask);
 }
 
+void admin_ask_composed(struct admin_ask *ask, const struct tenancy_ask *change, struct slice answer)
+{
+	ask->noted = answer;
+	ask->ask.verb = change->verb;
+	ask->ask.section = change->section;
+	ask->ask.kind = change->kind;
+	ask->ask.id = change->id;
+	ask->ask.query = SLICE("");
+	ask->ask.compose = change->compose;
+	ask->ask.context = change->context;
+	start(ask->request, ask);
+}
+
 void admin_note(struct request *request, const struct tenancy_note *note, struct slice answer)
 {
 	struct admin_ask *ask = admin_ask_make(request);

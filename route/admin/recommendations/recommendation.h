@@ -2,19 +2,18 @@
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATION_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATION_H
 
-#include "route/control/tenancy/tenant.h"
+#include "route/admin/recommendations/change.h"
+#include "route/admin/recommendations/kinds.h"
 
-/* The values of both enums are stored, so they must not change. */
-enum recommendation_kind {
-	RECOMMEND_CHEAPER_MODEL,
-	RECOMMEND_IDLE_KEY,
-	RECOMMEND_WIDE_KEY,
-	RECOMMEND_PROMPT_CACHE,
-	RECOMMEND_SLOW_HOURS,
-	RECOMMEND_BUDGET,
-	RECOMMEND_GPU,
-	RECOMMENDATION_KINDS
+enum recommendation_type {
+	RECOMMENDATION_COST,
+	RECOMMENDATION_PERFORMANCE,
+	RECOMMENDATION_RELIABILITY,
+	RECOMMENDATION_USAGE,
+	RECOMMENDATION_TYPES
 };
+
+/* The values are stored, so they must not change. */
 enum recommendation_status {
 	RECOMMENDATION_OPEN,
 	RECOMMENDATION_APPLIED,
@@ -22,22 +21,30 @@ enum recommendation_status {
 	RECOMMENDATION_STATUSES
 };
 
+extern const char *const recommendation_types[RECOMMENDATION_TYPES];
 extern const char *const recommendation_statuses[RECOMMENDATION_STATUSES];
 
-enum { RECOMMENDATION_ID_BYTES = 20, RECOMMENDATION_BYTES_MAX = 16384 /* of its record, and of its JSON */ };
+#define RECOMMENDATION_ID_PREFIX "rec_"
+
+enum { RECOMMENDATION_ID_BYTES = 20, RECOMMENDATION_BYTES_MAX = 40 << 10 /* of its record, and of its JSON */ };
 
 struct recommendation {
 	enum recommendation_kind kind;
 	enum recommendation_status status;
 	uint64_t decided_ns;
 	char id[RECOMMENDATION_ID_BYTES + 1]; /* derived from kind and subject */
-	char subject[512];                    /* words; the first is a name that the relevant receipts carry */
+	char subject[512]; /* words; the first is a name that the relevant receipts carry, or "*" for all receipts */
 	char title[512], description[1536];
 	char evidence[1024]; /* members of a JSON object */
 	int64_t estimate;
-	enum tenant_kind target; /* the kind of tenant whose id is the subject's first word */
-	char patch[4096];        /* a PATCH body for that tenant; empty if this is only advice */
-	int64_t before[4];       /* the baseline that the rule compares the outcome with */
+	int64_t before[8]; /* the baseline that the rule compares the outcome with */
+	bool trial;        /* the quality is unverified, and the change starts a trial */
+	struct change change;
+	enum tenant_kind target; /* unused: recommendation_target() replaces it */
+	bool change_too_large;   /* so that it is only advice */
+	char patch[4096];        /* the change as a PATCH body; empty if it is made in the file, or there is none */
+	/* The file was about to be changed. It counts as applied only while the change is in effect. */
+	bool unconfirmed;
 	/* Measured since the recommendation was applied, and not stored. */
 	uint64_t requests;
 	double sum;
@@ -47,8 +54,19 @@ struct recommendation {
 void recommendation_begin(struct recommendation *draft, enum recommendation_kind kind, struct slice subject);
 struct slice recommendation_word(const struct recommendation *recommendation, unsigned index); /* of its subject */
 
+/*
+ * These state what a click changes; without them a recommendation is advice. `id` is NULL for a section. `path` is as
+ * in change.h, and `format` prints one JSON value.
+ */
+void recommendation_target(struct recommendation *draft, enum change_target target, const char *id);
+void recommendation_set(struct recommendation *draft, const char *path, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+void recommendation_append(struct recommendation *draft, const char *path, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
 size_t recommendation_encode(const struct recommendation *recommendation, char record[static RECOMMENDATION_BYTES_MAX]);
 bool recommendation_decode(struct slice record, struct recommendation *recommendation);
 void recommendation_print(const struct recommendation *recommendation, bool measured, struct text *json);
+void recommendation_print_action(const struct change *change, const char *patch, struct text *json); /* "": null */
 
 #endif

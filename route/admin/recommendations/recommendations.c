@@ -3,18 +3,9 @@
 
 #include <errno.h>
 #include <math.h>
+#include <stdarg.h>
 
 enum { RECEIPTS_MAX = 2000000, OPEN_MAX = 100 /* of a kind */, MONTH_DAYS = 30 };
-
-const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KINDS] = {
-	[RECOMMEND_CHEAPER_MODEL] = &rule_cheaper_model,
-	[RECOMMEND_IDLE_KEY] = &rule_idle_key,
-	[RECOMMEND_WIDE_KEY] = &rule_wide_key,
-	[RECOMMEND_PROMPT_CACHE] = &rule_prompt_cache,
-	[RECOMMEND_SLOW_HOURS] = &rule_slow_hours,
-	[RECOMMEND_BUDGET] = &rule_budget,
-	[RECOMMEND_GPU] = &rule_gpu,
-};
 
 static void fail(struct review *review, int err)
 {
@@ -35,16 +26,52 @@ static struct recommendation *keep(struct review *review, const struct recommend
 
 /* ---- for rules ---- */
 
+/* A change that cannot be written as a PATCH, or could not be undone, leaves the recommendation as advice. */
+static void place_change(struct review *review, struct recommendation *open)
+{
+	const struct snapshot *snapshot = review->traffic.snapshot;
+	struct text patch = TEXT_OF(open->patch);
+	struct change *change = &open->change;
+	int err = open->change_too_large ? -E2BIG : 0;
+
+	change->in_file = change_needs_file(change, snapshot);
+	if (!err && !change->in_file)
+		err = change_write_patch(change, snapshot, &patch);
+	change->undo[0] = '\0';
+	if (err == -ENOMEM)
+		fail(review, err);
+	if (err)
+		change->settings[0] = open->patch[0] = '\0';
+}
+
 void review_offer(struct review *review, const struct recommendation *draft)
 {
 	struct slice id = slice_of_string(draft->id);
+	struct recommendation *kept;
 
 	if (trie_find(&review->all, id) || (review->wanted.data && !slice_equal(id, review->wanted)))
 		return;
-	if (review->open_count++ < OPEN_MAX)
-		keep(review, draft);
-	else
+	if (review->open_count++ >= OPEN_MAX) {
 		review->has_more = true;
+		return;
+	}
+	review->open_counts[recommendation_rules[draft->kind]->type]++;
+	kept = keep(review, draft);
+	if (kept && kept->change.settings[0])
+		place_change(review, kept);
+}
+
+void review_lacks(struct review *review, const char *format, ...)
+{
+	char *missing = review->missing[review->rule->type], sentence[sizeof(review->missing[0])];
+	size_t used = strlen(missing);
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(sentence, sizeof(sentence), format, arguments);
+	va_end(arguments);
+	if (!strstr(missing, sentence) && used + 1 + strlen(sentence) < sizeof(sentence))
+		snprintf(missing + used, sizeof(sentence) - used, "%s%s", used ? " " : "", sentence);
 }
 
 bool review_goes_on(struct review *review)
@@ -69,15 +96,18 @@ void review_add_decided(struct review *review, struct slice record)
 {
 	struct recommendation decided, *kept;
 	char memory[ROW_NAME_BYTES];
+	struct slice word;
 
 	if (!recommendation_decode(record, &decided)) {
 		fail(review, -EBADMSG);
 		return;
 	}
+	if (decided.unconfirmed && !change_holds(&decided.change, review->traffic.snapshot))
+		return;
+	word = recommendation_rules[decided.kind]->counts_all ? SLICE("*") : recommendation_word(&decided, 0);
 	kept = keep(review, &decided);
 	if (kept && kept->status == RECOMMENDATION_APPLIED &&
-		!trie_put(&review->applied, row_name(memory, recommendation_word(kept, 0), slice_of_string(kept->id)),
-			kept, NULL))
+		!trie_put(&review->applied, row_name(memory, word, slice_of_string(kept->id)), kept, NULL))
 		fail(review, -ENOMEM);
 }
 
@@ -98,7 +128,7 @@ static void count_for(const struct review *review, struct slice word, const stru
 void review_add_receipt(struct review *review, const struct receipt *receipt)
 {
 	const struct slice words[] = {receipt->key_id, receipt->team, receipt->workspace, receipt->provider,
-		receipt->model, receipt->requested_model};
+		receipt->model, receipt->requested_model, SLICE("*")};
 
 	if (!traffic_add(&review->traffic, receipt))
 		fail(review, -ENOMEM);
@@ -117,16 +147,35 @@ void review_conclude(struct review *review)
 	review->coverage.receipts = review->traffic.receipts;
 	if (review->cut_short)
 		review->coverage.since_ns = review->traffic.first_ns;
-	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS && review->traffic.receipts; kind++) {
+	for (unsigned kind = 0; kind < RECOMMENDATION_KINDS; kind++) {
+		review->rule = recommendation_rules[kind];
 		review->open_count = 0;
-		if (review->coverage.whole || !recommendation_rules[kind]->needs_all_nodes)
-			recommendation_rules[kind]->find(review);
+		if (!review->traffic.receipts)
+			review_lacks(review, "There are no receipts from the last %d days.", TRAFFIC_DAYS);
+		else if (review->coverage.whole || !review->rule->needs_all_nodes)
+			review->rule->find(review);
 	}
 	for (const struct trie_entry *at = NULL; row_next(&review->applied, &at);) {
 		struct recommendation *applied = at->value;
 
 		applied->outcome = recommendation_rules[applied->kind]->outcome(review, applied);
 	}
+}
+
+static void print_missing(const struct review *review, struct text *json)
+{
+	json_put_array(json, "missing");
+	for (unsigned type = 0; type < RECOMMENDATION_TYPES; type++) {
+		const char *missing = review->missing[type];
+
+		if (review->open_counts[type])
+			continue;
+		json_put_object(json, NULL);
+		json_put_string(json, "type", recommendation_types[type]);
+		json_put_string(json, "message", *missing ? missing : "The receipts show nothing more to improve.");
+		text_char(json, '}');
+	}
+	text_char(json, ']');
 }
 
 int review_print(const struct review *review, enum recommendation_status status, struct text *json)
@@ -149,6 +198,7 @@ int review_print(const struct review *review, enum recommendation_status status,
 		}
 	}
 	text_char(json, ']');
+	print_missing(review, json);
 	json_put_bool(json, "has_more",
 		review->has_more && (status == RECOMMENDATION_OPEN || status == RECOMMENDATION_STATUSES));
 	text_literal(json, "}\n");
@@ -175,8 +225,8 @@ static struct counter read_total(struct review *review, struct scan_counter name
 
 static bool read_decided(void *context, struct slice id, struct slice record)
 {
-	(void)id;
-	review_add_decided(context, record);
+	if (slice_starts_with(id, SLICE(RECOMMENDATION_ID_PREFIX)))
+		review_add_decided(context, record);
 	return review_goes_on(context);
 }
 
@@ -200,6 +250,8 @@ int review_run(struct review *review)
 	review->total = read_total;
 	review->coverage.since_ns = review->coverage.until_ns - TRAFFIC_DAYS * LIMIT_DAY_NS;
 	fail(review, records_read(review->store, RECORDS_RECOMMENDATIONS, SLICE_NONE, false, read_decided, review));
+	if (review->wanted.data && trie_find(&review->all, review->wanted))
+		return review->err;
 	fail(review, scan_open(&scan, review->store, review->coverage.since_ns, UINT64_MAX));
 	result = review->err ? review->err : scan_run(&scan, true, read_receipt, review);
 	if (result < 0)

@@ -1,6 +1,6 @@
 /*
- * Recommendations from recent receipts: docs/receipts.md. Open ones are computed for each request, and only decided
- * ones are stored. The rules are in rules.h.
+ * Recommendations from recent receipts: docs/receipts.md. Open ones are computed for each request and once a week
+ * (weekly.h), and only decided ones are stored. The rules are in rules.h.
  */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATIONS_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_RECOMMENDATIONS_H
@@ -19,10 +19,13 @@ struct review {
 	const atomic_bool *cancelled;
 	/* Sums the days from `first_day` until before `end_day`; all time if both are 0. review_run() sets it. */
 	struct counter (*total)(struct review *review, struct scan_counter name, uint32_t first_day, uint32_t end_day);
-	struct trie all;     /* by id */
-	struct trie applied; /* by the subject's first word and the id */
-	unsigned open_count; /* found by the rule that is running */
-	bool cut_short;      /* there were too many receipts to read all */
+	struct trie all;                        /* by id */
+	struct trie applied;                    /* by the subject's first word and the id */
+	const struct recommendation_rule *rule; /* the one that is running */
+	unsigned open_count;                    /* found by that rule */
+	unsigned open_counts[RECOMMENDATION_TYPES];
+	char missing[RECOMMENDATION_TYPES][1024]; /* sentences about missing evidence */
+	bool cut_short;                           /* there were too many receipts to read all */
 	bool has_more;
 	int err; /* the first error */
 };

@@ -1,4 +1,4 @@
-/* A rule finds recommendations of one kind, and measures those that were applied. A new one is a row of this table. */
+/* A rule finds recommendations of one kind, and measures those that were applied. kinds.h lists the rules. */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_RULES_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_RULES_H
 
@@ -17,14 +17,15 @@ struct recommendation_rule {
 	/* Counts a later receipt that has the subject's first word. Returns false if the receipt is irrelevant. */
 	bool (*count)(const struct review *review, struct recommendation *applied, const struct receipt *receipt);
 	int64_t (*outcome)(struct review *review, const struct recommendation *applied);
+	enum recommendation_type type;
+	bool counts_all; /* count() gets every receipt, as if the subject began with "*" */
 };
-
-extern const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KINDS];
-extern const struct recommendation_rule rule_cheaper_model, rule_idle_key, rule_wide_key, rule_prompt_cache,
-	rule_slow_hours, rule_budget, rule_gpu;
 
 void review_offer(struct review *review, const struct recommendation *draft); /* copies the draft */
 bool review_goes_on(struct review *review); /* false: the rule has found enough, or something failed */
+
+/* Says in a sentence what evidence the running rule lacks. It is shown if the rule's type has nothing open. */
+void review_lacks(struct review *review, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 bool review_key_is_active(const struct review *review, const struct key_settings *key); /* false for NULL */
 

@@ -89,15 +89,18 @@ static bool add_kept(struct tenancy_change *change, const struct record *record)
 	return tenancy_add_record(change, record->table, record->id, record->value.data ? &value : NULL);
 }
 
+bool tenancy_add_note(struct tenancy *tenancy, const struct tenancy_note *note)
+{
+	return tenancy_audit_add(
+		       tenancy, note->verb, note->kind, note->object, note->workspace, note->before, note->after) &&
+	       add_kept(&tenancy->change, &note->record);
+}
+
 void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	const struct tenancy_note *note = &ask->note;
-
 	tenancy->change = (struct tenancy_change){.ask = ask, .note = true};
 	ask->status = 200;
-	if (tenancy_audit_add(
-		    tenancy, note->verb, note->kind, note->object, note->workspace, note->before, note->after) &&
-		add_kept(&tenancy->change, &note->record)) {
+	if (tenancy_add_note(tenancy, &ask->note)) {
 		tenancy_write(tenancy);
 		return;
 	}

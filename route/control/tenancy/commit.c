@@ -241,11 +241,12 @@ bool tenancy_step(struct tenancy *tenancy)
 bool tenancy_begin(struct tenancy *tenancy)
 {
 	struct tenancy_change *change = &tenancy->change;
+	bool has_note = change->ask && change->ask->compose;
 
 	assert(!tenancy->busy);
 	tenancy->busy = true;
 	change->tables_before = tenant_tables_share(&tenancy->tables);
-	if (!tenancy_step(tenancy)) {
+	if ((has_note && !tenancy_add_note(tenancy, &change->ask->note)) || !tenancy_step(tenancy)) {
 		undo(tenancy);
 		forget(tenancy);
 		return false;

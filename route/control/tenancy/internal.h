@@ -19,7 +19,7 @@ struct tenancy_spread {
 	int result;
 };
 
-enum { CHANGE_RECORDS = 4, SCRATCH_BYTES_MAX = 8 << 20 };
+enum { CHANGE_RECORDS = 6, SCRATCH_BYTES_MAX = 8 << 20 };
 
 /* Work for another thread, which takes turns with the questions. It is the tenancy's until done() runs on `shard`. */
 struct tenancy_job;
@@ -169,6 +169,7 @@ void tenancy_resume_waiting(struct tenancy *tenancy); /* patterns.c: those whose
 /* audit.c */
 bool tenancy_audit_add(struct tenancy *tenancy, const char *verb, const char *kind, struct slice id,
 	const char *workspace, struct slice before, struct slice after);
+bool tenancy_add_note(struct tenancy *tenancy, const struct tenancy_note *note); /* to the change. False: no memory */
 void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy)); /* by sweep.now_ns */

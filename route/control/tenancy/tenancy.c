@@ -202,7 +202,7 @@ static void on_tick_timer(struct timer *timer)
 
 	tenancy_retention_tick(tenancy);
 	tenancy_sweep_if_due(tenancy);
-	tenancy->hooks->tick(tenancy->context, tenancy->config);
+	tenancy->hooks->tick(tenancy->context, &tenancy->shard, tenancy->config);
 	timer_arm(&tenancy->shard.timers, timer, shard_now_ns(&tenancy->shard) + TICK_NS);
 }
 

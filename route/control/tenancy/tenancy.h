@@ -44,7 +44,7 @@ struct tenancy_hooks {
 	size_t spare_bytes; /* zeroed memory for configure(), allocated while a change can still be refused */
 	/* Runs every ten seconds, with the tenancy's own shard. */
 	void (*watch)(void *context, struct shard *shard, struct settings_ref *current);
-	void (*tick)(void *context, struct settings_ref *current); /* four times a second */
+	void (*tick)(void *context, struct shard *shard, struct settings_ref *current); /* four times a second */
 };
 
 struct tenancy_options {
@@ -157,6 +157,12 @@ struct tenancy_ask {
 	struct slice part;        /* of a project: an endpoint's slug, empty for all of them; NULL data: the whole */
 	struct slice body;        /* with BUFFER_PADDING_BYTES behind it */
 	struct tenancy_note note; /* of TENANCY_NOTE, which is answered without a body: status 200, or why not */
+	/*
+	 * For a change that depends on what it changes; NULL: none. It runs on the tenancy's thread just before the
+	 * change, maybe more than once, and sets `body` and `note`, which is stored in the same batch. False: it refused.
+	 */
+	bool (*compose)(struct tenancy_ask *ask, struct settings_ref *current);
+	void *context;
 	struct tenancy_actor actor;
 	struct audit_progress audit;
 	/* The answer: JSON (or CSV) from malloc(), the asker's to free; or an error with its code. */

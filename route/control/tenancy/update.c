@@ -343,6 +343,8 @@ static bool work(struct draft *d)
 	const void *item;
 	struct tenant *stored;
 
+	if (ask->compose && !ask->compose(ask, d->tenancy->config))
+		return false;
 	if (ask->verb == TENANCY_SECTION)
 		return draft_change_section(d);
 	if (ask->verb == TENANCY_CREATE)

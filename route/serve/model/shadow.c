@@ -1,13 +1,15 @@
 /*
  * Shadows. Of the simple requests that `auto` gave to a small model, a share is also sent to the best model that could
  * have served, once the client has its answer, and the two answers are compared (route/routing/auto/agreement.h). So an
- * operator learns from their own traffic what the small model's answers are worth.
+ * operator learns from their own traffic what the small model's answers are worth. A trial does the same for samples of
+ * the simple requests that name a model, with the model that might take them over.
  */
 #include "route/serve/model/shadow.h"
 
 #include "core/kconfig.h"
 #include "route/routing/auto/agreement.h"
 #include "route/serve/model/internal.h"
+#include "route/serve/model/sample.h"
 #include "route/serve/model/semantic.h"
 
 enum { SHADOWS_AT_ONCE = 8 /* background shadows per shard */ };
@@ -130,16 +132,36 @@ bool shadow_has_room(const struct model_call *original)
 
 /* ---- which calls get one ---- */
 
+static bool can_be_compared(const struct model_call *call)
+{
+	return call->attempts.latest && call->base.outcome == OUTCOME_SERVED && !call->payload.stream &&
+	       !call->request->gone && !call->base.endpoint && !call->payload.conversation;
+}
+
 static bool is_drawn(const struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct call_choice *choice = &call->choice;
 	uint32_t percent = request->settings->routing.more.shadow_percent;
 
-	return percent && call->attempts.latest && call->base.outcome == OUTCOME_SERVED && choice->automatic &&
-	       choice->scored && choice->score.bucket == BUCKET_SIMPLE && !call->payload.stream && !request->gone &&
-	       !call->base.endpoint && !call->payload.conversation &&
-	       rand_below(&request->worker->shard->rand, 100) < percent;
+	return percent && choice->automatic && choice->scored && choice->score.bucket == BUCKET_SIMPLE &&
+	       can_be_compared(call) && rand_below(&request->worker->shard->rand, 100) < percent;
+}
+
+/* Returns the shadow model of the newest running trial of the model that served, or NULL. */
+static const struct model_settings *model_on_trial(const struct model_call *call)
+{
+	const struct request *request = call->request;
+	const struct routing_features *routing = &request->settings->routing.more;
+
+	for (unsigned i = routing->trial_count; i && can_be_compared(call); i--) {
+		const struct trial_settings *trial = &routing->trials[i - 1];
+
+		if ((!trial->until_ns || request->received_wall_ns < trial->until_ns) &&
+			strcmp(trial->model, call->attempts.latest->candidate->model->id) == 0)
+			return model_index_find(request->snapshot->model_index, slice_of_string(trial->shadow_model));
+	}
+	return NULL;
 }
 
 /* Returns the best model in the plan, or NULL if none is better than the one that served. */
@@ -178,12 +200,14 @@ static void count(struct model_call *call)
 	metric_add(&metrics->shadows_agreed, agreement.permille >= AGREEMENT_MUCH_PERMILLE);
 }
 
-static void cast(struct model_call *call)
+static const struct shadow_kind better_kind = {SLICE_INIT("shadow"),
+	SLICE_INIT("the better model, for comparison with "), .background = true, .note = compare, .finished = count};
+static const struct shadow_kind trial_kind = {SLICE_INIT("shadow"),
+	SLICE_INIT("the model on trial, for comparison with "), .background = true, .note = compare, .finished = count};
+
+/* `model` may be NULL. */
+static void cast(struct model_call *call, const struct shadow_kind *kind, const struct model_settings *model)
 {
-	static const struct shadow_kind kind = {SLICE_INIT("shadow"),
-		SLICE_INIT("the better model, for comparison with "), .background = true, .note = compare,
-		.finished = count};
-	const struct model_settings *model = better_model(call);
 	struct slice text = model ? text_of_answer(call) : SLICE_NONE, *answer;
 	struct model_call *shadow = NULL;
 
@@ -193,7 +217,7 @@ static void cast(struct model_call *call)
 	if (answer)
 		*answer = arena_copy(&call->request->arena, text);
 	if (answer && answer->data)
-		shadow = shadow_start(call->request, &kind, call->payload.api, model->id, call->payload.body);
+		shadow = shadow_start(call->request, kind, call->payload.api, model->id, call->payload.body);
 	if (shadow)
 		shadow->shadow->user = answer;
 	else
@@ -211,7 +235,9 @@ enum call_step step_shadow(struct call *base)
 		if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 			call_semantic_verify(call);
 	} else if (is_drawn(call)) {
-		cast(call);
+		cast(call, &better_kind, better_model(call));
+	} else if (call_is_simple_sample(call)) {
+		cast(call, &trial_kind, model_on_trial(call));
 	}
 	return CALL_DONE;
 }

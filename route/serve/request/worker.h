@@ -23,12 +23,14 @@ struct services {
 	struct cluster_hints *cluster_hints;
 	struct residency *residency;
 	struct sinks *sinks;
+	struct weekly *weekly;             /* of recommendations */
 	struct reload_queue *reloads;      /* NULL: there is no file to read again */
 	struct peers *peers, *admin_peers; /* apart, so that an address's calls do not keep it from admin.address */
 	struct cache_versions *cache_versions;
 	struct offload offload;
 	struct slice node; /* this node's name in receipts */
 	uint64_t started_wall_ns;
+	uint64_t sketch_seed; /* secret: route/serve/model/sample.h */
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_uint shards_starting;

@@ -158,6 +158,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.memory_shift = run->plan.memory_shift,
 		.reloads = &run->reloads,
+		.runs_weekly = true,
 		.log_fd = STDERR_FILENO,
 		.shard_started = on_shard_started,
 		.context = run};

@@ -33,6 +33,10 @@ const char *edit_print(struct edit *edit, const char *format, ...) __attribute__
 struct text edit_text(struct edit *edit, size_t capacity); /* full when out of memory */
 void edit_answer(struct edit *edit, const struct text *json);
 
+/* editor.c */
+bool edit_accepts(struct edit *edit, struct slice text);      /* as a configuration, without asking any provider */
+struct slice edit_diff(struct edit *edit, struct slice text); /* from the file, without secrets */
+
 /* config_file.c */
 int edit_read_file(struct edit *edit, const char *path, size_t bytes_max, struct slice *text); /* 0 or -errno */
 int edit_sync_folder(const char *folder);                                                      /* 0 or -errno */
@@ -48,6 +52,10 @@ void config_file_apply(struct edit *edit, struct slice text);
 int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 or -errno */
 struct slice history_find(struct edit *edit);                              /* the version that the path names */
 void history_list(struct edit *edit);
+
+/* file_change.c */
+void file_change_plan(struct edit *edit);
+void file_change_make(struct edit *edit);
 
 /* prices.c */
 void prices_update(struct edit *edit);

@@ -47,6 +47,11 @@ static struct slice diff_from_file(struct edit *edit, struct slice shown)
 	return shown.data ? diff_unified(hidden(edit, edit->file.text), shown, &edit->memory) : SLICE("");
 }
 
+struct slice edit_diff(struct edit *edit, struct slice text)
+{
+	return diff_from_file(edit, hidden(edit, text));
+}
+
 static void show(struct edit *edit)
 {
 	struct slice text = hidden(edit, edit->file.text);
@@ -167,7 +172,7 @@ static void check(struct edit *edit)
 	text = posted_text(edit);
 	if (text.data)
 		review(edit, text, &changes);
-	diff = diff_from_file(edit, hidden(edit, text));
+	diff = edit_diff(edit, text);
 	bytes = diff.size + (size_t)(edit->errors.count + edit->warnings.count) * CONFIG_COMPLAINT_BYTES;
 	json = edit_text(edit, FRAME_BYTES + changes.size + ESCAPED_BYTES * bytes);
 	text_string(&json, edit->errors.count ? "{\"ok\":false,\"errors\":[" : "{\"ok\":true,\"errors\":[");
@@ -203,6 +208,18 @@ static void report_error(void *context, unsigned line, unsigned column, const ch
 
 	reload_job_error(
 		edit->job, edit_print(edit, "%s:%u:%u: %s", edit->editor->config->source.path, line, column, message));
+}
+
+bool edit_accepts(struct edit *edit, struct slice text)
+{
+	struct text changes = edit_text(edit, CHANGES_BYTES);
+
+	review(edit, text, &changes);
+	if (!edit->errors.count)
+		return true;
+	config_report_tell(&edit->errors, report_error, edit);
+	reload_job_finish(edit->job, RELOAD_REFUSED);
+	return false;
 }
 
 static void apply(struct edit *edit)
@@ -250,6 +267,8 @@ void editor_serve(const struct editor *editor, struct reload_job *job)
 		[TASK_SET_UP] = setup_save,
 		[TASK_UPDATE_PRICES] = prices_update,
 		[TASK_RESET_PRICES] = prices_reset,
+		[TASK_PLAN_CHANGE] = file_change_plan,
+		[TASK_MAKE_CHANGE] = file_change_make,
 	};
 	struct edit edit = {.editor = editor, .job = job};
 

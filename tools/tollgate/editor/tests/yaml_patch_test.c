@@ -1,0 +1,177 @@
+/* Edits in every style of YAML: what they write, that they can be taken back to the byte, and what they refuse. */
+#include "tools/tollgate/editor/yaml_patch.h"
+
+#include "route/admin/recommendations/change.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#define COUNT(list) (sizeof(list) / sizeof((list)[0]))
+
+struct example {
+	const char *before, *path, *value; /* a path that begins with "+" appends */
+	const char *after;                 /* or the problem */
+};
+
+struct made {
+	struct yaml_setting setting;
+	char undo[256];
+};
+
+static struct config_memory memory;
+static struct yaml_patch patch;
+
+static const char *look_up(void *context, const char *name)
+{
+	(void)context;
+	return strcmp(name, "MODEL") == 0 ? "b" : NULL;
+}
+
+static void begin(const char *text)
+{
+	patch = (struct yaml_patch){slice_of_string(text), &memory, .lookup = look_up};
+}
+
+static bool put(struct made *made, const char *path, const char *json)
+{
+	struct text undo = text_over(made->undo, sizeof(made->undo) - 1);
+
+	*made = (struct made){
+		.setting = {slice_of_string(path + (*path == '+')),
+			yaml_print(&patch, change_parse(slice_of_string(json), &memory), false), *path == '+'}};
+	return yaml_put(&patch, &made->setting, &undo);
+}
+
+static bool take_back(const struct made *made)
+{
+	return yaml_take_back(&patch, &made->setting, slice_of_string(made->undo));
+}
+
+static const struct example examples[] = {
+	{"a:\n  b:   1.0   # why\n  c: 2\n", "a b", "0", "a:\n  b:   0   # why\n  c: 2\n"},
+	{"a:\n    c: 2 # why\n\n# next\nd: 1\n", "a b", "true", "a:\n    c: 2 # why\n    b: true\n\n# next\nd: 1\n"},
+	{"d: é😀", "+a b", "{\"x\":\"y\"}", "d: é😀\na:\n  b:\n    - { x: \"y\" }"},
+	{"\xef\xbb\xbf# é\r\nd: 1\r\n...\r\n", "a b", "1", "\xef\xbb\xbf# é\r\nd: 1\r\na:\r\n  b: 1\r\n...\r\n"},
+	{"d: |\n  text\n\n# end\n", "a", "1", "d: |\n  text\n\na: 1\n# end\n"},
+	{"x: &x 1\nd: *x\n", "a", "1", "x: &x 1\nd: *x\na: 1\n"},
+	{"x: &x 1\na: [*x]\n", "+a", "2", "x: &x 1\na: [*x, 2]\n"},
+	{"a: # none yet\nd: 1\n", "+a b", "1", "a: { b: [1] } # none yet\nd: 1\n"},
+	{"a: ~\n", "+a", "\"x\"", "a: [\"x\"]\n"},
+	{"a: []\n", "+a", "\"x\"", "a: [\"x\"]\n"},
+	{"a: {}\n", "a b c", "1", "a: {b: { c: 1 }}\n"},
+	{"a: [\n  w, # why\n]\n", "+a", "1", "a: [\n  w, 1, # why\n]\n"},
+	{"a:\n- w\n# end\nd: 1\n", "+a", "1", "a:\n- w\n- 1\n# end\nd: 1\n"},
+	{"a:\n  - v # why\n  - w\nd: 1\n", "a", "[\"w\"]", "a: [\"w\"]\nd: 1\n"},
+	{"a: [w]\n", "+a", "\"w\"", "a: [w]\n"},
+	{"m:\n  - id: a\n  - id: ${MODEL}\n    k: ${UNSET}\n  - id: c\n", "+m id=b f", "\"a\"",
+		"m:\n  - id: a\n  - id: ${MODEL}\n    k: ${UNSET}\n    f:\n      - \"a\"\n  - id: c\n"},
+	{"m: [{ id: a }, { id: b }]\n", "m 1 w", "0", "m: [{ id: a }, { id: b, w: 0 }]\n"},
+	{"{\n  \"d\": 1\n}\n", "a b", "{\"c\":1}", "{\n  \"d\": 1, \"a\": { \"b\": { \"c\": 1 } }\n}\n"},
+	{"d: 1\n", "a", "\"${MODEL} $${MODEL}\\nadmin: \\\"x\\\" # ]\"",
+		"d: 1\na: \"$${MODEL} $$${MODEL}\\nadmin: \\\"x\\\" # ]\"\n"},
+	{"d: 1\n", "a", "\"null\"", "d: 1\na: \"null\"\n"},
+};
+
+static void edits_are_made_and_taken_back(void **state)
+{
+	struct made made;
+
+	(void)state;
+	for (const struct example *one = examples; one < examples + COUNT(examples); one++) {
+		begin(one->before);
+		if (!put(&made, one->path, one->value))
+			fail_msg("%s%s in %s", one->path, patch.problem, one->before);
+		assert_string_equal(patch.text.data, one->after);
+		assert_true(take_back(&made));
+		assert_string_equal(patch.text.data, one->before);
+	}
+}
+
+static void what_cannot_be_done_safely_is_refused(void **state)
+{
+	static const struct example refused[] = {
+		{"a: ${WEIGHT:-1}\n", "a", "0", "variable"},
+		{"x: &x [w]\na: *x\n", "+a", "1", "anchor"},
+		{"a: &x { b: 1 }\nd: *x\n", "a b", "0", "anchor"},
+		{"a: w\n", "+a", "1", "as expected"},
+		{"m: [{ id: a }, { id: a }]\n", "m id=a w", "0", "as expected"},
+		{"d: 1\n", "m 3 w", "0", "as expected"},
+		{"a: [\n", "a", "0", "not valid YAML"},
+	};
+	struct made made;
+
+	(void)state;
+	for (const struct example *one = refused; one < refused + COUNT(refused); one++) {
+		begin(one->before);
+		assert_false(put(&made, one->path, one->value));
+		assert_non_null(strstr(patch.problem, one->after));
+	}
+}
+
+static void later_edits_stay_or_refuse_the_undo(void **state)
+{
+	static const struct {
+		const char *edited, *undone; /* NULL: it is refused */
+	} cases[] = {
+		{"# new\nd: 2\na:\n  b:\n    - { x: 1 }\ne: 1\n", "# new\nd: 2\ne: 1\n"},
+		{"d: 1\na:\n  b:\n    - x: 1.0\n    - x: 2\n", "d: 1\na:\n  b:\n    - x: 2\n"},
+		{"d: 1\na: { b: [{ x: 1 }], c: 1 }\n", "d: 1\na: { c: 1 }\n"},
+		{"d: 1\na:\n  b:\n    - { x: 1, y: 2 }\n", NULL},
+		{"d: 1\n", NULL},
+	};
+	struct made made;
+
+	(void)state;
+	begin("d: 1\n");
+	assert_true(put(&made, "+a b", "{\"x\":1}"));
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		begin(cases[i].edited);
+		assert_int_equal(take_back(&made), cases[i].undone != NULL);
+		if (cases[i].undone)
+			assert_string_equal(patch.text.data, cases[i].undone);
+		else
+			assert_string_equal(patch.problem, CHANGE_SINCE_APPLIED);
+	}
+}
+
+/* Each example's text gets three more edits, which are taken back in every order. */
+static void edits_do_not_disturb_each_other(void **state)
+{
+	static const char *const paths[] = {"+n l", "+n l", "n s"}, *const values[] = {"1", "{\"k\":2}", "\"v\""};
+	static const char *const orders[] = {"012", "021", "102", "120", "201", "210"};
+	struct made made[3];
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(examples) * COUNT(orders); i++) {
+		const char *before = examples[i / COUNT(orders)].before, *order = orders[i % COUNT(orders)];
+
+		begin(before);
+		for (unsigned k = 0; k < 3; k++)
+			assert_true(put(&made[k], paths[k], values[k]));
+		for (unsigned k = 0; k < 3; k++)
+			assert_true(take_back(&made[order[k] - '0']));
+		assert_true(
+			change_values_equal(yaml_read(&patch, true), change_parse(slice_of_string(before), &memory)));
+		if (strcmp(order, "210") == 0)
+			assert_string_equal(patch.text.data, before);
+	}
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(edits_are_made_and_taken_back),
+		cmocka_unit_test(what_cannot_be_done_safely_is_refused),
+		cmocka_unit_test(later_edits_stay_or_refuse_the_undo),
+		cmocka_unit_test(edits_do_not_disturb_each_other),
+	};
+	int failed;
+
+	config_memory_init(&memory, 1 << 30);
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	config_memory_fini(&memory);
+	return failed;
+}
