@@ -10,7 +10,7 @@
 
 #include <assert.h>
 
-enum { FRAME_BYTES = 4096, CACHE_READ_TOKENS = 100, CACHE_WRITE_TOKENS = 20 };
+enum { FRAME_BYTES = 4096 };
 
 #define THOUGHT "I have to name lanes."
 #define SIGNATURE "c2lnbmF0dXJl"
@@ -66,9 +66,16 @@ static void write_usage(struct text *t, const struct mock_request *r, uint32_t o
 	text_literal(t, "\"usage\":{\"input_tokens\":");
 	text_u64(t, r->prompt_tokens);
 	text_literal(t, ",\"cache_creation_input_tokens\":");
-	text_u64(t, r->plan.cached ? CACHE_WRITE_TOKENS : 0);
+	text_u64(t, r->cache.written_tokens);
 	text_literal(t, ",\"cache_read_input_tokens\":");
-	text_u64(t, r->plan.cached ? CACHE_READ_TOKENS : 0);
+	text_u64(t, r->cache.read_tokens);
+	if (r->cache.written_1h_tokens) {
+		text_literal(t, ",\"cache_creation\":{\"ephemeral_5m_input_tokens\":");
+		text_u64(t, r->cache.written_tokens - r->cache.written_1h_tokens);
+		text_literal(t, ",\"ephemeral_1h_input_tokens\":");
+		text_u64(t, r->cache.written_1h_tokens);
+		text_char(t, '}');
+	}
 	text_literal(t, ",\"output_tokens\":");
 	text_u64(t, output);
 	text_literal(t, ",\"output_tokens_details\":{\"thinking_tokens\":");

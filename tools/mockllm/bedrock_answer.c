@@ -11,7 +11,7 @@
 
 #include <assert.h>
 
-enum { FRAME_BYTES = 4096, CACHED_TOKENS = 100, WRITTEN_TOKENS = 20 };
+enum { FRAME_BYTES = 4096 };
 
 #define EVENT SLICE("event")
 
@@ -42,7 +42,7 @@ static const char *stop_reason(const struct mock_request *r)
 /* What the cache gave and took is not in the input. */
 static void write_usage(struct text *t, const struct mock_request *r, uint32_t words)
 {
-	uint32_t apart = r->plan.cached ? CACHED_TOKENS + WRITTEN_TOKENS : 0;
+	uint32_t apart = r->cache.read_tokens + r->cache.written_tokens;
 
 	text_literal(t, "\"usage\":{\"inputTokens\":");
 	text_u64(t, r->prompt_tokens);
@@ -50,11 +50,16 @@ static void write_usage(struct text *t, const struct mock_request *r, uint32_t w
 	text_u64(t, words);
 	text_literal(t, ",\"totalTokens\":");
 	text_u64(t, (uint64_t)r->prompt_tokens + words + apart);
-	if (r->plan.cached) {
+	if (apart) {
 		text_literal(t, ",\"cacheReadInputTokens\":");
-		text_u64(t, CACHED_TOKENS);
+		text_u64(t, r->cache.read_tokens);
 		text_literal(t, ",\"cacheWriteInputTokens\":");
-		text_u64(t, WRITTEN_TOKENS);
+		text_u64(t, r->cache.written_tokens);
+	}
+	if (r->cache.written_1h_tokens) {
+		text_literal(t, ",\"cacheDetails\":[{\"ttl\":\"1h\",\"inputTokens\":");
+		text_u64(t, r->cache.written_1h_tokens);
+		text_literal(t, "}]");
 	}
 	text_literal(t, "},");
 }

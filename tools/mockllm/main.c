@@ -1,4 +1,5 @@
 /* mockllm's command line: opens listeners and shards, waits for SIGTERM or SIGINT, and ends in order. */
+#include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/script.h"
 
 #include "core/clock.h"
@@ -28,6 +29,7 @@ static const char usage[] =
 	"  --tokens-per-second N   pace of an answer; 0: at once (0)\n"
 	"  --cert FILE --key FILE  speak TLS, with these (PEM)\n"
 	"  --script FILE           answer chats with these steps (see tools/mockllm/script.h)\n"
+	"  --prompt-cache-seconds N  bill Claude's prompt cache, whose entries live so long (really 300)\n"
 	"  --answer-bytes N        text of an answer (156, which makes about 700 bytes of JSON)\n\n"
 	"Models: mock, with any of -events-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"
@@ -74,7 +76,7 @@ static bool parse_listen(const char *text, struct sockaddr_storage *address)
 
 static bool parse_options(int argc, char **argv, struct mock_options *o)
 {
-	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY, SCRIPT };
+	enum { LISTEN, SHARDS, TTFT, PACE, BYTES, CERT, KEY, SCRIPT, PROMPT_CACHE };
 	static const struct option known[] = {
 		{"listen", required_argument, NULL, LISTEN},
 		{"shards", required_argument, NULL, SHARDS},
@@ -84,6 +86,7 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 		{"cert", required_argument, NULL, CERT},
 		{"key", required_argument, NULL, KEY},
 		{"script", required_argument, NULL, SCRIPT},
+		{"prompt-cache-seconds", required_argument, NULL, PROMPT_CACHE},
 		{0},
 	};
 	uint64_t n;
@@ -109,6 +112,8 @@ static bool parse_options(int argc, char **argv, struct mock_options *o)
 			o->ttft_ns = n * NS_PER_MS;
 		else if (option == PACE)
 			o->interval_ns = n ? NS_PER_S / n : 0;
+		else if (option == PROMPT_CACHE)
+			o->prompt_cache_ns = n * NS_PER_S;
 		else if (option == BYTES)
 			o->answer_words = (uint32_t)(n / MOCK_WORD_BYTES + (n % MOCK_WORD_BYTES != 0));
 	}
@@ -261,6 +266,8 @@ int main(int argc, char **argv)
 		return EXIT_FAILURE;
 	if (options.script_path && !(options.script = mock_script_load(options.script_path)))
 		return EXIT_FAILURE;
+	if (options.prompt_cache_ns)
+		options.prompt_cache = mock_prompt_cache_open(options.prompt_cache_ns);
 	shards = calloc(options.shards, sizeof(*shards));
 	record = mock_record_open();
 	if (shards && record)
@@ -268,6 +275,7 @@ int main(int argc, char **argv)
 	if (record)
 		mock_record_close(record);
 	free(shards);
+	free(options.prompt_cache);
 	mock_script_free(options.script);
 	if (CONFIG(TLS)) {
 		tls_server_give(&options.tls);

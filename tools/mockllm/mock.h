@@ -11,6 +11,7 @@
  *   answer.c      whole answers;  vectors.c  embeddings;  stream.c  events;  encoding.c  their bytes
  *   anthropic.c   a provider's own format, where it is not OpenAI's: what it refuses;  anthropic_answer.c  what it says
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c, vertex.c   likewise
+ *   prompt_cache.c  what Claude's prompt cache reads and writes
  *   media.c       OpenAI's images and sound
  *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
  *   agent.c       the answer of the benchmarks
@@ -114,6 +115,8 @@ struct mock_options {
 	struct tls_server *tls;
 	const char *script_path;
 	struct mock_script *script; /* NULL: none */
+	uint64_t prompt_cache_ns;   /* how long an entry lives; 0: there is no prompt cache */
+	struct mock_prompt_cache *prompt_cache;
 };
 
 struct mock_record;
@@ -131,6 +134,11 @@ struct mock_shard {
 	bool quitting;
 };
 
+/* Tokens of a prompt at Claude that are not among its prompt_tokens. */
+struct mock_cache_use {
+	uint32_t read_tokens, written_tokens, written_1h_tokens; /* the second includes the third */
+};
+
 /* A request that passed the checks. Slices live until its answer has begun. */
 struct mock_request {
 	enum mock_path path;
@@ -143,6 +151,7 @@ struct mock_request {
 	unsigned choices; /* n */
 	uint32_t max_words;
 	uint32_t prompt_tokens;
+	struct mock_cache_use cache;
 	uint32_t input_count; /* embeddings, moderations */
 	uint32_t dimensions;
 	bool flagged;

@@ -7,6 +7,7 @@
 #include "tools/mockllm/engines.h"
 #include "tools/mockllm/kinds.h"
 #include "tools/mockllm/media.h"
+#include "tools/mockllm/prompt_cache.h"
 #include "tools/mockllm/rules.h"
 #include "tools/mockllm/vertex.h"
 
@@ -359,6 +360,8 @@ static bool read_body(struct mock_connection *c, struct slice body)
 	mock_calls_choose(r, p);
 	if (r->path == MOCK_MESSAGES)
 		mock_messages_plan_thinking(r, p);
+	if (r->path == MOCK_MESSAGES || r->path == MOCK_BEDROCK)
+		mock_prompt_cache_bill(c, p);
 	return true;
 }
 

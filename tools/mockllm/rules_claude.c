@@ -39,6 +39,15 @@
 #define BELOW(limit) reaches_limit, limit, .says = "`max_tokens` must be greater than `thinking.budget_tokens`."
 #define ANSWER_LIMIT(tokens)                                                                                           \
 	RANGE(0, tokens), .says = "max_tokens: %v > " #tokens ", which is the maximum allowed number of output tokens"
+#define FEW_MARKS has_too_many_marks, .says = "A maximum of 4 blocks with cache_control may be provided."
+#define LONG_MARKS_FIRST                                                                                               \
+	has_long_mark_after_short,                                                                                     \
+		.says = "a ttl='1h' cache_control block must not come after a ttl='5m' cache_control block."
+#define EPHEMERAL NEEDS("?type=ephemeral"), .says = "%p.type: Input should be 'ephemeral'"
+#define LIFETIME ONE_OF("5m|1h"), .says = "%p: Input should be '5m' or '1h'"
+#define NOTHING_TO_CACHE                                                                                               \
+	begins_with_cache_point,                                                                                       \
+		.says = "There is nothing available to cache. Please remove the invalid cache point and try again."
 #define BEDROCK_NAME                                                                                                   \
 	NAME("_-", 64), .says = "1 validation error detected: Value '%v' at '%p' failed to satisfy constraint: "       \
 				"Member must satisfy regular expression pattern: [a-zA-Z0-9_-]{1,64}"
@@ -92,21 +101,75 @@ static bool has_constraint(const struct mock_check *check, json_ref value)
 	return refused;
 }
 
-static bool count(void *context, json_ref value)
+struct marks {
+	const struct json_parser *p;
+	unsigned count;
+	bool has_short, has_long_after_short;
+};
+
+static bool add_mark(void *context, json_ref mark)
 {
-	(void)value;
-	++*(unsigned *)context;
+	struct marks *marks = context;
+	bool is_long = mock_find(marks->p, mark, "?ttl=1h") != JSON_NONE;
+
+	marks->count++;
+	marks->has_long_after_short |= is_long && marks->has_short;
+	marks->has_short |= !is_long;
 	return false;
+}
+
+static bool add_marks_of_block(void *context, json_ref block)
+{
+	struct marks *marks = context;
+	struct mock_filter each = {add_mark, marks};
+
+	mock_select(marks->p, block, SLICE("content.*.cache_control"), &each);
+	mock_select(marks->p, block, SLICE("cache_control|cachePoint"), &each);
+	return false;
+}
+
+/* In the order of the prompt. A mark of the whole request is one for its last block. */
+static struct marks marks_of(const struct json_parser *p)
+{
+	struct marks marks = {.p = p};
+	struct mock_filter each = {add_marks_of_block, &marks};
+
+	mock_select(p, 0, SLICE("toolConfig.tools.*"), &each);
+	mock_select(p, 0, SLICE("tools|system.*"), &each);
+	mock_select(p, 0, SLICE(BLOCKS), &each);
+	if (mock_find(p, 0, "messages.-1.content.-1.cache_control") == JSON_NONE)
+		add_marks_of_block(&marks, 0);
+	return marks;
 }
 
 static bool has_too_many_marks(const struct mock_check *check, json_ref body)
 {
-	unsigned marks = 0;
-	struct mock_filter counter = {count, &marks};
+	(void)body;
+	return marks_of(check->p).count > CACHE_MARKS_MAX;
+}
 
-	mock_select(check->p, body, SLICE("system|tools.*.cache_control"), &counter);
-	mock_select(check->p, body, SLICE(BLOCKS ".cache_control"), &counter);
-	return marks > CACHE_MARKS_MAX;
+static bool has_long_mark_after_short(const struct mock_check *check, json_ref body)
+{
+	(void)body;
+	return marks_of(check->p).has_long_after_short;
+}
+
+static bool has_any_mark(const struct mock_check *check, json_ref body)
+{
+	(void)body;
+	return marks_of(check->p).count > 0;
+}
+
+/* Whether the block has what the rule's path selects, and a cache point follows it. */
+static bool precedes_cache_point(const struct mock_check *check, json_ref block)
+{
+	return mock_find(check->p, block, check->rule->words) != JSON_NONE &&
+	       mock_find(check->p, json_next(check->p, block), "cachePoint") != JSON_NONE;
+}
+
+static bool begins_with_cache_point(const struct mock_check *check, json_ref blocks)
+{
+	return mock_find(check->p, mock_find(check->p, blocks, "*"), "cachePoint") != JSON_NONE;
 }
 
 /* The second thought of an interleaved answer must stay after its first tool call. */
@@ -155,7 +218,16 @@ const struct mock_rule mock_anthropic_rules[] = {
 	{"messages.*.content", is_reordered,
 		.says = "%p: `thinking` blocks cannot be modified. These blocks must remain as they were in the "
 			"original response."},
-	{"", has_too_many_marks, .says = "A maximum of 4 blocks with cache_control may be provided."},
+	{"", FEW_MARKS},
+	{"", LONG_MARKS_FIRST},
+	{"tools|system.*.cache_control", EPHEMERAL},
+	{BLOCKS ".cache_control", EPHEMERAL},
+	{"tools|system.*.cache_control.ttl", LIFETIME},
+	{BLOCKS ".cache_control.ttl", LIFETIME},
+	{"messages.*.cache_control", .says = "%p: Extra inputs are not permitted"},
+	{BLOCKS ".?type=thinking|redacted_thinking.cache_control", .says = "%p: Extra inputs are not permitted"},
+	{"tools.*.?defer_loading=true.cache_control",
+		.says = "%p: Tools with defer_loading cannot use prompt caching."},
 	{"tools.*.name", NAME("_-", 128), .says = "%p: String should match pattern '^[a-zA-Z0-9_-]{1,128}$'"},
 	{"tools.*.name", UNIQUE, .says = "tools: Tool names must be unique."},
 	{"tool_choice.name", AMONG("tools.*.name"), .says = "Tool '%v' not found in provided tools"},
@@ -216,6 +288,20 @@ const struct mock_rule mock_bedrock_rules[] = {
 	{"toolConfig.tools.*.toolSpec.name", UNIQUE, .says = "The tool %v is already defined."},
 	{"toolConfig.toolChoice.tool.name", AMONG("toolConfig.tools.*.toolSpec.name"),
 		.says = "The provided toolChoice %v was not found in the list of tools."},
+	{"", FEW_MARKS},
+	{"", LONG_MARKS_FIRST},
+	{"", has_any_mark, .models = "claude-3-haiku|claude-3-sonnet|claude-3-opus|claude-3-5-sonnet|llama|titan|qwen",
+		.status = 403,
+		.says = "You invoked an unsupported model or your request did not allow prompt caching."},
+	{"system", NOTHING_TO_CACHE},
+	{"messages.*.content", NOTHING_TO_CACHE},
+	{BLOCKS, precedes_cache_point, "reasoningContent",
+		.says = "Cache point cannot be inserted after reasoning block. Please remove the invalid cache point "
+			"and try again."},
+	{BLOCKS, precedes_cache_point, "document.?format=txt|md|csv|html|doc|docx|xls|xlsx",
+		.says = "%p.type: Field required"},
+	{"toolConfig.tools.*.cachePoint", .models = "nova-",
+		.says = "Malformed input request: extraneous key [%k] is not permitted"},
 	{"outputConfig.textFormat", .models = "claude-3|nova-",
 		.says = "This model doesn't support the outputConfig field. Remove outputConfig and try again."},
 	{"additionalModelRequestFields.thinking", .models = "nova-|llama",

@@ -188,6 +188,13 @@ static bool plan_call(struct mock_turn *turn, const struct step *step, const str
 	return true;
 }
 
+static void take_cache_use(struct mock_turn *turn, const struct mock_request *r)
+{
+	turn->cached_tokens = r->cache.read_tokens;
+	turn->written_tokens = r->cache.written_tokens;
+	turn->input_tokens = r->prompt_tokens + turn->cached_tokens + turn->written_tokens;
+}
+
 /* After the first step, half of a prompt comes from the cache. Anthropic caches only where the request marks it. */
 static void count_tokens(struct mock_turn *turn, const struct mock_request *r, bool first)
 {
@@ -240,6 +247,8 @@ static const char *play(struct mock_connection *c, const struct json_parser *p)
 	turn.thinks = r->plan.thinking;
 	turn.thinking_tokens = turn.thinks ? (uint64_t)step->thinking_tokens : 0;
 	count_tokens(&turn, r, step == script->steps);
+	if (r->path == MOCK_MESSAGES && c->mock->options->prompt_cache)
+		take_cache_use(&turn, r);
 	if (turn.output_tokens > r->max_words)
 		return "The output limit of this request would cut the step of the script.";
 	print_bill(r, p, &turn, step - script->steps);

@@ -133,7 +133,7 @@ class Cluster {
 
 // `nodes` is their number, or a list of each one's options; the other options are for all.
 export async function openCluster(build, { nodes = 2, ...options } = {}) {
-  const cluster = new Cluster(build, await startMock(build), options);
+  const cluster = new Cluster(build, await startMock(build, 0, options.mockArgs), options);
   try {
     for (const own of Array.isArray(nodes) ? nodes : Array(nodes).fill({})) await (await cluster.add(own)).start();
     await cluster.joined();

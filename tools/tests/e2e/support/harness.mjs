@@ -82,9 +82,9 @@ export function run(program, args, env = {}) {
   });
 }
 
-export async function startMock(build, port = 0) {
+export async function startMock(build, port = 0, args = []) {
   port ||= await freePort();
-  const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`], { ready: /listening on \S*:(\d+)/ });
+  const { child, match } = await start(`${build}/mockllm`, ["--listen", `127.0.0.1:${port}`, ...args], { ready: /listening on \S*:(\d+)/ });
   const base = `http://127.0.0.1:${match[1]}`;
   return {
     child, base, port: Number(match[1]),
@@ -185,7 +185,7 @@ export function temporaryFolder() {
 
 export async function openWorld(build, options = {}) {
   const dataDir = temporaryFolder();
-  const mock = await startMock(build);
+  const mock = await startMock(build, 0, options.mockArgs);
   const port = await freePort();
   const config = configuration({ port, mockPort: mock.port, dataDir: path.join(dataDir, "data"), ...options });
   const gateway = await startGateway(build, { dataDir, config, args: options.args, env: options.env });

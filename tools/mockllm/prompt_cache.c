@@ -1,0 +1,283 @@
+/* See prompt_cache.h. */
+#include "tools/mockllm/prompt_cache.h"
+
+#include "tools/mockllm/rules.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include <pthread.h>
+#include <stdlib.h>
+
+enum { BYTES_PER_TOKEN = 4, LOOK_BACK_BLOCKS = 20, LONG_LIFETIMES = 12, SETS = 16384, SET_ENTRIES = 8 };
+enum { FIXED_READ_TOKENS = 100, FIXED_WRITTEN_TOKENS = 20 };
+
+/* These drop the thoughts of earlier turns from the prompt when the user speaks again. */
+#define FORGETS_THOUGHTS "claude-3|-4-2025|-4-0|-4-1|haiku-4-5|sonnet-4-5"
+
+struct entry {
+	uint64_t hash, from_ns, until_ns, lifetime_ns;
+};
+
+struct mock_prompt_cache {
+	pthread_mutex_t lock;
+	uint64_t lifetime_ns;
+	struct entry sets[SETS][SET_ENTRIES];
+};
+
+enum mark { UNMARKED, MARKED, MARKED_LONG };
+
+/* The prefix that ends with one block. */
+struct prefix {
+	uint64_t hash, bytes;
+	enum mark mark;
+};
+
+struct prompt {
+	const struct json_parser *p;
+	struct prefix end; /* of what was read so far */
+	struct prefix *prefixes;
+	size_t count, capacity;
+};
+
+struct mock_prompt_cache *mock_prompt_cache_open(uint64_t lifetime_ns)
+{
+	struct mock_prompt_cache *cache = mock_need(calloc(1, sizeof(*cache)));
+
+	pthread_mutex_init(&cache->lock, NULL);
+	cache->lifetime_ns = lifetime_ns;
+	return cache;
+}
+
+/* ---- the prompt ---- */
+
+static void add_setting(struct prompt *prompt, struct slice bytes)
+{
+	prompt->end.hash = XXH3_64bits_withSeed(bytes.data, bytes.size, prompt->end.hash);
+}
+
+static void add_bytes(struct prompt *prompt, struct slice bytes)
+{
+	add_setting(prompt, bytes);
+	prompt->end.bytes += bytes.size;
+}
+
+static enum mark mark_of(const struct json_parser *p, json_ref mark)
+{
+	if (mark == JSON_NONE)
+		return UNMARKED;
+	return mock_find(p, mark, "?ttl=1h") == JSON_NONE ? MARKED : MARKED_LONG;
+}
+
+/* Marks are no content, and a string is the same as a list of one text block. */
+static void add_content(struct prompt *prompt, json_ref value)
+{
+	const struct json_parser *p = prompt->p;
+
+	if (json_type(p, value) != JSON_OBJECT && json_type(p, value) != JSON_ARRAY) {
+		add_bytes(prompt, mock_text(p, value));
+		return;
+	}
+	for (json_ref v = json_first(p, value); v != JSON_NONE; v = json_next(p, v)) {
+		struct slice key = json_type(p, value) == JSON_OBJECT ? json_key(p, v) : SLICE("content");
+
+		if (slice_equal(key, SLICE("content")) || slice_equal(key, SLICE("text"))) {
+			add_content(prompt, v);
+		} else if (!slice_equal(key, SLICE("cache_control")) && !slice_equal(mock_text(p, v), SLICE("text"))) {
+			add_bytes(prompt, key);
+			add_bytes(prompt, json_raw(p, v));
+		}
+	}
+}
+
+static void add_block(struct prompt *prompt, json_ref block)
+{
+	const struct json_parser *p = prompt->p;
+	json_ref point = mock_find(p, block, "cachePoint"), mark = mock_find(p, block, "cache_control");
+
+	if (point != JSON_NONE) {
+		if (prompt->count)
+			prompt->prefixes[prompt->count - 1].mark = mark_of(p, point);
+		return;
+	}
+	if (prompt->count == prompt->capacity) {
+		prompt->capacity = 2 * prompt->capacity + 64;
+		prompt->prefixes = mock_need(realloc(prompt->prefixes, prompt->capacity * sizeof(*prompt->prefixes)));
+	}
+	add_content(prompt, block);
+	prompt->end.mark = mark_of(p, mark == JSON_NONE ? mock_find(p, block, "content.*.cache_control") : mark);
+	prompt->prefixes[prompt->count++] = prompt->end;
+}
+
+static bool is_thought(const struct json_parser *p, json_ref block)
+{
+	return mock_find(p, block, "?type=thinking|redacted_thinking") != JSON_NONE ||
+	       mock_find(p, block, "reasoningContent") != JSON_NONE;
+}
+
+/* Adds a string or a list of blocks. */
+static void add_blocks(struct prompt *prompt, json_ref blocks, bool with_thoughts)
+{
+	const struct json_parser *p = prompt->p;
+
+	if (json_is(p, blocks, JSON_STRING))
+		add_block(prompt, blocks);
+	for (json_ref b = mock_find(p, blocks, "*"); b != JSON_NONE; b = json_next(p, b))
+		if (with_thoughts || !is_thought(p, b))
+			add_block(prompt, b);
+}
+
+/* The last message of the user that is more than results; 0 if there is none. */
+static json_ref last_said(const struct json_parser *p)
+{
+	json_ref said = 0;
+
+	for (json_ref m = mock_find(p, 0, "messages.*"); m != JSON_NONE; m = json_next(p, m))
+		if (mock_find(p, m, "?role=user") != JSON_NONE &&
+			mock_find(p, m, "content.-1.?type=tool_result") == JSON_NONE &&
+			mock_find(p, m, "content.*.toolResult") == JSON_NONE)
+			said = m;
+	return said;
+}
+
+static bool has_image(const struct json_parser *p)
+{
+	static const char *const places[] = {"messages.*.content.*.?type=image", "messages.*.content.*.image",
+		"messages.*.content.*.content.*.?type=image", "messages.*.content.*.toolResult.content.*.image"};
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
+		if (mock_find(p, 0, places[i]) != JSON_NONE)
+			return true;
+	return false;
+}
+
+static void add_messages(struct prompt *prompt, const struct mock_request *r)
+{
+	static const char *const settings[] = {
+		"tool_choice", "thinking", "toolConfig.toolChoice", "additionalModelRequestFields.thinking"};
+	const struct json_parser *p = prompt->p;
+	json_ref thoughts_from = mock_model_is(r, FORGETS_THOUGHTS) ? last_said(p) : 0;
+
+	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+		add_setting(prompt, mock_text(p, mock_find(p, 0, settings[i])));
+	add_setting(prompt, has_image(p) ? SLICE("images") : SLICE(""));
+	for (json_ref m = mock_find(p, 0, "messages.*"); m != JSON_NONE; m = json_next(p, m)) {
+		add_bytes(prompt, mock_string(p, m, "role"));
+		add_blocks(prompt, mock_find(p, m, "content"), m >= thoughts_from);
+	}
+}
+
+/* Vertex has the project in its path. A signature of AWS names the access key before its first slash. */
+static void add_account(struct prompt *prompt, const struct mock_connection *c)
+{
+	struct slice path = c->head.path, authorization = http_header(&c->head, SLICE("authorization"));
+
+	add_setting(prompt, c->request.at_vertex ? slice_cut(&path, ':') : slice_cut(&authorization, '/'));
+	add_setting(prompt, http_header(&c->head, SLICE("x-api-key")));
+	add_setting(prompt, c->request.model);
+}
+
+static void read_prompt(struct prompt *prompt, const struct mock_connection *c)
+{
+	const struct json_parser *p = prompt->p;
+	enum mark at_end = mark_of(p, mock_find(p, 0, "cache_control"));
+
+	add_account(prompt, c);
+	add_blocks(prompt, mock_find(p, 0, c->request.path == MOCK_BEDROCK ? "toolConfig.tools" : "tools"), true);
+	add_blocks(prompt, mock_find(p, 0, "system"), true);
+	add_messages(prompt, &c->request);
+	if (at_end && prompt->count)
+		prompt->prefixes[prompt->count - 1].mark = at_end;
+}
+
+/* ---- the cache ---- */
+
+static uint32_t min_tokens(const struct mock_request *r)
+{
+	if (mock_model_is(r, "opus-4-5|opus-4-6|haiku-4-5"))
+		return 4096;
+	if (mock_model_is(r, "opus-4-7|3-5-haiku|3-haiku"))
+		return 2048;
+	return mock_model_is(r, "opus-5|sonnet-5-5|haiku-5|fable") ? 512 : 1024;
+}
+
+static uint32_t tokens_of(const struct prefix *prefix)
+{
+	return (uint32_t)(prefix->bytes / BYTES_PER_TOKEN);
+}
+
+/* Whether the prefix has an entry, which then lives longer. */
+static bool use_entry(struct mock_prompt_cache *cache, const struct prefix *prefix, uint64_t now_ns)
+{
+	struct entry *set = cache->sets[prefix->hash % SETS];
+
+	for (struct entry *entry = set; entry < set + SET_ENTRIES; entry++)
+		if (entry->hash == prefix->hash && entry->from_ns <= now_ns && now_ns < entry->until_ns) {
+			entry->until_ns = now_ns + entry->lifetime_ns;
+			return true;
+		}
+	return false;
+}
+
+static void put_entry(struct mock_prompt_cache *cache, const struct prefix *prefix, uint64_t from_ns)
+{
+	struct entry *set = cache->sets[prefix->hash % SETS], *oldest = set;
+	uint64_t lifetime_ns = cache->lifetime_ns * (prefix->mark == MARKED_LONG ? LONG_LIFETIMES : 1);
+
+	for (struct entry *entry = set; entry < set + SET_ENTRIES; entry++)
+		if (entry->until_ns < oldest->until_ns)
+			oldest = entry;
+	*oldest = (struct entry){prefix->hash, from_ns, from_ns + lifetime_ns, lifetime_ns};
+}
+
+/* Returns how many blocks the cache has. */
+static size_t read_cache(struct mock_prompt_cache *cache, const struct prompt *prompt, uint64_t now_ns)
+{
+	size_t found = 0;
+
+	for (size_t mark = 0; mark < prompt->count; mark++)
+		for (size_t back = 0; prompt->prefixes[mark].mark && back < LOOK_BACK_BLOCKS && back <= mark; back++)
+			if (use_entry(cache, &prompt->prefixes[mark - back], now_ns)) {
+				found = mark - back + 1;
+				break;
+			}
+	return found;
+}
+
+static void use_cache(
+	struct mock_prompt_cache *cache, const struct prompt *prompt, struct mock_request *r, uint64_t now_ns)
+{
+	size_t found = read_cache(cache, prompt, now_ns);
+
+	r->cache.read_tokens = found ? tokens_of(&prompt->prefixes[found - 1]) : 0;
+	for (size_t i = found; i < prompt->count; i++) {
+		const struct prefix *prefix = &prompt->prefixes[i];
+
+		if (!prefix->mark || tokens_of(prefix) < min_tokens(r))
+			continue;
+		put_entry(cache, prefix, now_ns + r->plan.head_delay_ns);
+		r->cache.written_tokens = tokens_of(prefix) - r->cache.read_tokens;
+		if (prefix->mark == MARKED_LONG)
+			r->cache.written_1h_tokens = r->cache.written_tokens;
+	}
+}
+
+void mock_prompt_cache_bill(struct mock_connection *c, const struct json_parser *p)
+{
+	struct mock_prompt_cache *cache = c->mock->options->prompt_cache;
+	struct mock_request *r = &c->request;
+	struct prompt prompt = {.p = p};
+
+	if (!cache && r->plan.cached)
+		r->cache = (struct mock_cache_use){
+			.read_tokens = FIXED_READ_TOKENS, .written_tokens = FIXED_WRITTEN_TOKENS};
+	if (!cache || r->plan.status)
+		return;
+	read_prompt(&prompt, c);
+	pthread_mutex_lock(&cache->lock);
+	use_cache(cache, &prompt, r, shard_now_ns(&c->mock->shard));
+	pthread_mutex_unlock(&cache->lock);
+	/* The token that opens the answer is never cached. */
+	r->prompt_tokens = tokens_of(&prompt.end) + 1 - r->cache.read_tokens - r->cache.written_tokens;
+	free(prompt.prefixes);
+}
