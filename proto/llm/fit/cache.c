@@ -43,10 +43,24 @@ static bool takes_marks(const struct fit *fit, bool on_tool)
 
 	if (fit->rules->cache_marks == FIT_MARKS_BREAKPOINTS)
 		return traits->takes_cache_breakpoints && !fit->target->old_version && !on_tool;
+	if (fit->rules->cache_marks == FIT_MARKS_BY_VENDOR && traits->lacks_prompt_cache)
+		return false;
 	if (fit->rules->cache_marks == FIT_MARKS_BY_VENDOR)
 		return traits->vendor == VENDOR_UNKNOWN || traits->vendor == VENDOR_ANTHROPIC ||
 		       (traits->vendor == VENDOR_AMAZON && !on_tool);
 	return fit->rules->cache_marks == FIT_MARKS_BLOCKS;
+}
+
+/* Bedrock refuses a mark behind a document that is no PDF, and sends a text that may be cited as such a document. */
+bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part)
+{
+	if (part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING)
+		return false;
+	if (fit->rules->cache_marks != FIT_MARKS_BY_VENDOR)
+		return true;
+	if (part->kind == CHAT_FILE)
+		return slice_equal_nocase(part->media_type, SLICE("application/pdf"));
+	return !part->citable;
 }
 
 /* A tool result is marked as a whole. OpenAI marks only content, so there its last part gets the mark. */
@@ -61,7 +75,7 @@ static void fit_part(struct marks *marks, struct chat_part *part)
 		move_mark(&part->cache_control, &part->content.last->cache_control);
 		part = part->content.last;
 	}
-	if (part->kind == CHAT_THINKING || part->kind == CHAT_REDACTED_THINKING)
+	if (part->cache_control.data && !fit_part_takes_mark(marks->fit, part))
 		taken = false;
 	if (only_content && (part->kind == CHAT_TOOL_CALL || part->kind == CHAT_TOOL_RESULT))
 		taken = false;

@@ -114,6 +114,8 @@ int fit_chat(struct fit *fit, struct chat *chat, struct api_problem *problem)
 	if (fit_tools(fit, problem) < 0)
 		return -EINVAL;
 	fit_conversation(fit);
+	if (fit->conversation)
+		fit_use_prompt_cache(fit);
 	fit_cache_marks(fit);
 	fit_options(fit, fit_ending_of(chat));
 	return fit->out_of_memory ? -ENOMEM : 0;

@@ -20,11 +20,13 @@ struct fit {
 	struct arena *arena;
 	const char *provider;    /* its name; may be NULL */
 	bool without_signatures; /* this credential cannot read the history's signatures */
+	uint64_t conversation;   /* names the conversation, which is to use the prompt cache; 0: nothing is added */
 	/* Results, zero at first. */
 	struct chat *chat;           /* for a passthrough only options and `dropped`; NULL: none was needed */
 	struct fit_changes *changes; /* NULL: the answer needs no restoring */
 	struct fit_seen_id *seen_ids;
-	size_t reference_work; /* members searched and bytes repeated for the references of all its schemas */
+	size_t reference_work;  /* members searched and bytes repeated for the references of all its schemas */
+	bool uses_prompt_cache; /* cache marks or a cache key were added */
 	bool out_of_memory;
 };
 

@@ -43,8 +43,16 @@ struct slice fit_format_schema(struct fit *fit, json_ref schema);
 struct slice fit_tool_schema(struct fit *fit, json_ref schema, bool strict);
 bool fit_schema_can_be_strict(const struct fit *fit, json_ref schema);
 
+/* cache.c */
+bool fit_part_takes_mark(const struct fit *fit, const struct chat_part *part);
+
+/* cache_auto.c, for a fit that has a conversation. */
+enum fit_place { FIT_PLACE_TOOL, FIT_PLACE_SYSTEM, FIT_PLACE_TURN_BEFORE, FIT_PLACE_TURN, FIT_PLACES }; /* of marks */
+struct slice fit_added_cache_key(struct fit *fit); /* JSON; NULL data: the request gets none */
+
 /* The steps over fit->chat. */
 void fit_conversation(struct fit *fit);
+void fit_use_prompt_cache(struct fit *fit);
 void fit_cache_marks(struct fit *fit);
 int fit_tools(struct fit *fit, struct api_problem *problem);
 

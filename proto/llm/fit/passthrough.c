@@ -368,6 +368,20 @@ static bool lacks_format(const struct root *root)
 					      root->passthrough.fit->target->lacks_formats);
 }
 
+static void use_prompt_cache(struct root *root)
+{
+	struct passthrough *passthrough = &root->passthrough;
+	struct slice key = fit_added_cache_key(passthrough->fit);
+
+	if (passthrough->api == API_MESSAGES)
+		fit_place_marks(passthrough, value_of(root, TOOLS), value_of(root, SYSTEM), value_of(root, MESSAGES));
+	else if (value_of(root, PROMPT_CACHE_KEY) != JSON_NONE)
+		edit(root, root->values[PROMPT_CACHE_KEY], key);
+	else if (key.data)
+		json_insert(root->edits, passthrough->p, 0,
+			fit_join(passthrough->fit, SLICE("\"prompt_cache_key\":"), key, SLICE_NONE));
+}
+
 int fit_passthrough(struct fit *fit, enum api api, const struct api_request *request, struct json_edits *edits)
 {
 	struct root root;
@@ -378,6 +392,8 @@ int fit_passthrough(struct fit *fit, enum api api, const struct api_request *req
 	find_fields(&root, request);
 	if (fit->target->lacks_formats && lacks_format(&root))
 		return FIT_NEEDS_TRANSLATION;
+	if (fit->conversation)
+		use_prompt_cache(&root);
 	map_field(&root, TOOLS, fit_map_tools);
 	map_field(&root, TOOL_CHOICE, map_choice);
 	if (api == API_MESSAGES) {

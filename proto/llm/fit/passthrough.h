@@ -12,8 +12,10 @@ struct passthrough {
 	bool strict;      /* the tool that is being fitted */
 	/* The state of a Messages history, up to the message that is being fitted. */
 	bool in_prefill, calling, thought;
-	bool in_last_text;          /* of a prefill */
-	struct slice role, content; /* what is mapped of the current message */
+	bool in_last_text;           /* of a prefill */
+	struct slice role, content;  /* what is mapped of the current message */
+	bool adds_marks;             /* so every cache_control of the request is null, and is removed */
+	json_ref places[FIT_PLACES]; /* the tools, blocks or strings that get a cache mark; 0: none */
 };
 
 /* A mapper returns the JSON that replaces a value, or one of these. */
@@ -35,7 +37,13 @@ static inline bool fit_key_is(const struct passthrough *passthrough, json_ref me
 	return slice_equal(json_key(passthrough->p, member), slice_of_string(key));
 }
 
-fit_mapper fit_map_messages, fit_map_content; /* passthrough_messages.c */
-fit_mapper fit_map_tools, fit_map_named;      /* passthrough_tools.c; the second takes a member of a call or a choice */
+/* cache_auto.c: the first chooses the places, and the second marks a value that was mapped if it is one of them. */
+void fit_place_marks(struct passthrough *passthrough, json_ref tools, json_ref system, json_ref messages);
+struct slice fit_map_mark(struct passthrough *passthrough, json_ref value, struct slice mapped);
+
+bool fit_is_blank(const struct passthrough *passthrough, json_ref value);   /* passthrough_messages.c */
+bool fit_is_function(const struct passthrough *passthrough, json_ref tool); /* passthrough_tools.c */
+fit_mapper fit_map_messages, fit_map_content;                               /* passthrough_messages.c */
+fit_mapper fit_map_tools, fit_map_named; /* passthrough_tools.c; the second takes a member of a call or a choice */
 
 #endif

@@ -183,7 +183,7 @@ static struct slice map_item(struct passthrough *passthrough, json_ref item)
 
 /* ---- Messages ---- */
 
-static bool is_blank(const struct passthrough *passthrough, json_ref value)
+bool fit_is_blank(const struct passthrough *passthrough, json_ref value)
 {
 	struct chat_escaped escaped;
 	struct slice text = chat_keep_escaped(&escaped, passthrough->p, value);
@@ -215,6 +215,8 @@ static struct slice map_block_member(struct passthrough *passthrough, json_ref m
 		return passthrough->in_last_text ? map_prefill(passthrough, member) : FIT_SAME;
 	if (slice_equal(key, SLICE("citations")) && signature_mark_is_in(json_raw(passthrough->p, member)))
 		return fit_map_drop(passthrough, member);
+	if (passthrough->adds_marks && slice_equal(key, SLICE("cache_control")))
+		return FIT_REMOVED;
 	return fit_map_named(passthrough, member);
 }
 
@@ -234,7 +236,7 @@ static struct slice map_thought(struct passthrough *passthrough, json_ref block,
 
 static struct slice map_text_block(struct passthrough *passthrough, json_ref block)
 {
-	if (is_blank(passthrough, json_member(passthrough->p, block, SLICE("text")))) {
+	if (fit_is_blank(passthrough, json_member(passthrough->p, block, SLICE("text")))) {
 		fit_note(passthrough->fit, SLICE("whitespace"));
 		if (json_member(passthrough->p, block, SLICE("cache_control")) != JSON_NONE)
 			fit_note(passthrough->fit, SLICE("cache_control"));
@@ -261,18 +263,30 @@ static struct slice map_block(struct passthrough *passthrough, json_ref block)
 	return fit_is_listed(fitted, type) ? fit_map(passthrough, block, map_block_member) : FIT_SAME;
 }
 
+static struct slice map_marked_block(struct passthrough *passthrough, json_ref block)
+{
+	return fit_map_mark(passthrough, block, map_block(passthrough, block));
+}
+
+static struct slice map_string(struct passthrough *passthrough, json_ref string)
+{
+	if (passthrough->in_prefill)
+		return map_prefill(passthrough, string);
+	return passthrough->adds_marks ? fit_map_mark(passthrough, string, FIT_SAME) : FIT_SAME;
+}
+
 /* Maps a content, which is a text or a list of blocks. FIT_REMOVED: nothing is left. */
 struct slice fit_map_content(struct passthrough *passthrough, json_ref content)
 {
 	struct slice mapped;
 
-	if (is_blank(passthrough, content)) {
+	if (fit_is_blank(passthrough, content)) {
 		fit_note(passthrough->fit, SLICE("whitespace"));
 		return FIT_REMOVED;
 	}
 	if (json_type(passthrough->p, content) == JSON_STRING)
-		return passthrough->in_prefill ? map_prefill(passthrough, content) : FIT_SAME;
-	mapped = fit_map(passthrough, content, map_block);
+		return map_string(passthrough, content);
+	mapped = fit_map(passthrough, content, passthrough->adds_marks ? map_marked_block : map_block);
 	return slice_equal(mapped, SLICE("[]")) ? FIT_REMOVED : mapped;
 }
 

@@ -2,7 +2,7 @@
  */
 #include "proto/llm/fit/passthrough.h"
 
-static bool is_function(const struct passthrough *passthrough, json_ref tool)
+bool fit_is_function(const struct passthrough *passthrough, json_ref tool)
 {
 	struct slice type = chat_member_text(passthrough->p, tool, SLICE("type"));
 
@@ -22,7 +22,7 @@ static struct slice map_member(struct passthrough *passthrough, json_ref member)
 			fit_declared_name(passthrough->fit, json_string(passthrough->p, member), NULL));
 	if (slice_equal(key, SLICE("parameters")) || slice_equal(key, SLICE("input_schema")))
 		return fit_tool_schema(passthrough->fit, member, passthrough->strict);
-	if (slice_equal(key, SLICE("cache_control")) && passthrough->fit->rules->fields)
+	if (slice_equal(key, SLICE("cache_control")) && (passthrough->fit->rules->fields || passthrough->adds_marks))
 		return fit_map_drop(passthrough, member);
 	return FIT_SAME;
 }
@@ -36,15 +36,21 @@ static struct slice map_function(struct passthrough *passthrough, json_ref funct
 
 static struct slice map_tool(struct passthrough *passthrough, json_ref tool)
 {
-	return passthrough->keeps_names && !is_function(passthrough, tool) ? FIT_SAME : map_function(passthrough, tool);
+	return passthrough->keeps_names && !fit_is_function(passthrough, tool) ? FIT_SAME
+									       : map_function(passthrough, tool);
+}
+
+static struct slice map_marked_tool(struct passthrough *passthrough, json_ref tool)
+{
+	return fit_map_mark(passthrough, tool, map_tool(passthrough, tool));
 }
 
 struct slice fit_map_tools(struct passthrough *passthrough, json_ref tools)
 {
 	for (json_ref tool = json_first(passthrough->p, tools); tool != JSON_NONE;
 		tool = json_next(passthrough->p, tool))
-		passthrough->keeps_names |= !is_function(passthrough, tool);
-	return fit_map(passthrough, tools, map_tool);
+		passthrough->keeps_names |= !fit_is_function(passthrough, tool);
+	return fit_map(passthrough, tools, passthrough->adds_marks ? map_marked_tool : map_tool);
 }
 
 struct slice fit_map_named(struct passthrough *passthrough, json_ref member)

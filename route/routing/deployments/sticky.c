@@ -42,16 +42,22 @@ static uint64_t hash_text(const struct json_parser *json, json_ref value, uint64
 }
 
 /* Only texts count: clients move cache marks from turn to turn, and turn a string into a list of one part for them. */
+static uint64_t hash_content(const struct json_parser *json, json_ref content, uint64_t seed)
+{
+	uint64_t hash = hash_text(json, content, seed);
+
+	for (json_ref part = chat_first(json, content); part != JSON_NONE; part = json_next(json, part))
+		hash = hash_text(json, json_member(json, part, SLICE("text")), hash);
+	return hash ? hash : 1;
+}
+
 uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, const char *key_id)
 {
 	json_ref content = json_is(json, messages, JSON_STRING)
 				   ? messages
 				   : json_member(json, first_of_user(json, messages), SLICE("content"));
-	uint64_t hash = hash_text(json, content, XXH3_64bits(key_id, strlen(key_id)));
 
-	for (json_ref part = chat_first(json, content); part != JSON_NONE; part = json_next(json, part))
-		hash = hash_text(json, json_member(json, part, SLICE("text")), hash);
-	return hash ? hash : 1;
+	return hash_content(json, content, XXH3_64bits(key_id, strlen(key_id)));
 }
 
 static bool has_mark(struct slice body)
@@ -95,6 +101,16 @@ static bool is_of_client(const struct json_parser *json, json_ref message)
 {
 	return has_role(json, message, SLICE("user")) || has_role(json, message, SLICE("system")) ||
 	       has_role(json, message, SLICE("developer"));
+}
+
+uint64_t sticky_opening(const struct json_parser *json, json_ref messages, const char *key_id)
+{
+	uint64_t hash = sticky_conversation(json, messages, key_id);
+	json_ref message = first_of_user(json, messages);
+
+	while (message != JSON_NONE && (message = json_next(json, message)) != JSON_NONE && is_of_client(json, message))
+		hash = hash_content(json, json_member(json, message, SLICE("content")), hash);
+	return hash;
 }
 
 static const char *end_of(const struct json_parser *json, json_ref value)

@@ -11,7 +11,7 @@ enum fact_kind {
 	/* These have no numbers. */
 	FACT_OVERFLOW, /* some facts did not fit */
 	FACT_CACHED,   /* the cache had the answer before the plan */
-	FACT_RANKED,   /* models were ranked, so no FACT_LATENCY means no latency */
+	FACT_RANKED,   /* models were ranked, so no FACT_LATENCY means no latency; it has gained a struct */
 	FACT_CHAINED,  /* the request has a fallback chain, which may be empty */
 	FACT_REFUSED,  /* the call was refused for its plan or its price */
 	/* These have one. */
@@ -62,6 +62,10 @@ struct fact_chat {
 enum { HINT_PRIORITY = 1, HINT_LATENCY = 2, HINT_QUALITY = 4 };
 struct fact_hints {
 	uint64_t given, priority, quality_milli, latency_ns;
+};
+
+struct fact_ranked { /* zeros unless the call is a later turn under `prompt_cache` */
+	uint64_t later_bytes, stayed_model;
 };
 
 struct fact_provider_hint {

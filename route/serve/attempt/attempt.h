@@ -46,6 +46,7 @@ struct attempt_options {
 	uint64_t meter_from_bytes;        /* 0: never; its owner may raise it while the attempt runs */
 	uint32_t answer_count;            /* with meter_from_bytes */
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
+	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
 	const struct usage *usage_before; /* earlier attempts' usage, which the client's report includes */
 };
@@ -136,9 +137,10 @@ struct attempt {
 		unsigned pauses; /* enum attempt_pause */
 		bool in_use;     /* the HTTP client is using `http` */
 	} connection;
-	bool translates;  /* the gateway writes the answer, and does not just edit it */
-	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
-	bool unwritten;   /* it failed because its request could not be written */
+	bool translates;        /* the gateway writes the answer, and does not just edit it */
+	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
+	uint8_t left_out;       /* enum refusable_option: what its deployment is known to refuse */
+	bool unwritten;         /* it failed because its request could not be written */
 	struct postponed postponed;
 	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */

@@ -66,6 +66,7 @@ struct charge {
 	struct usage usage;
 	struct cost cost;
 	uint64_t free_tokens; /* drawn from an allowance */
+	int64_t prompt_cache_savings_nusd;
 };
 
 enum call_outcome {

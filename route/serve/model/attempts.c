@@ -7,6 +7,7 @@
 #include "core/clock.h"
 #include "route/serve/model/cache.h"
 #include "route/serve/model/levels.h"
+#include "route/serve/model/prompt_cache.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/replayed.h"
 #include "route/serve/model/unfinished.h"
@@ -75,6 +76,8 @@ static bool on_commit(struct attempt *attempt)
 	if (call->plan.conversation)
 		sticky_remember(call->request->snapshot->deployments->sticky, call->plan.conversation,
 			attempt->candidate->option->of->credential->number);
+	if (call->prompt_cache.conversation)
+		prompt_cache_remember_model(call, attempt->candidate->model);
 	count_overhead(call, request_now_ns(call->request));
 	call->base.overhead_ns +=
 		attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
@@ -175,7 +178,7 @@ static bool may_make_another(struct model_call *call)
 	return call->attempts.unused && take_retry_budget(call);
 }
 
-static struct attempt_options options_of(struct model_call *call)
+static struct attempt_options options_of(struct model_call *call, const struct candidate *candidate)
 {
 	return (struct attempt_options){.sink = &sink,
 		.user = call,
@@ -187,6 +190,7 @@ static struct attempt_options options_of(struct model_call *call)
 		.answer_count = call->budget.answer_count,
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
 			       call_may_pay_twice(call),
+		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
 		.continues = call->attempts.broken,
 		.usage_before = &call->bill.earlier.usage};
 }
@@ -201,7 +205,7 @@ static void note_skip(struct model_call *call, const struct candidate *candidate
 /* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
 static struct attempt *launch(struct model_call *call, const struct candidate *candidate)
 {
-	const struct attempt_options options = options_of(call);
+	const struct attempt_options options = options_of(call, candidate);
 	struct attempt *attempt = call->attempts.unused;
 	enum receipt_verdict verdict;
 

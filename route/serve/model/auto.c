@@ -5,6 +5,7 @@
 #include "route/routing/auto/decision.h"
 #include "route/routing/auto/rank.h"
 #include "route/metering/money/hourly.h"
+#include "route/serve/model/prompt_cache.h"
 
 #include <sys/param.h>
 
@@ -38,18 +39,38 @@ static const struct provider_settings *paid_provider(
 	return &settings->providers[model->deployments[0].provider];
 }
 
-int64_t auto_usual_cost_nusd(
-	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model)
+static int64_t usual_cost_nusd(const struct model_call *call, const struct provider_settings *provider,
+	const struct model_settings *model, uint64_t prompt_tokens)
 {
 	uint64_t asked = asked_output_tokens(call);
-	const struct usage usage = {.prompt_tokens = payload_tokens_by_size(&call->payload),
-		.completion_tokens = asked ? asked : OUTPUT_TOKENS_USUAL};
+	const struct usage usage = {
+		.prompt_tokens = prompt_tokens, .completion_tokens = asked ? asked : OUTPUT_TOKENS_USUAL};
 
 	if (hourly_applies(provider, model))
 		return hourly_cost(
 			provider, MIN(usage.completion_tokens, UINT32_MAX) * (NS_PER_S / OWN_TOKENS_PER_S), 0)
 			.total_nusd;
 	return price_cost(price_at(&model->price, call->request->received_wall_ns), &usage, 0).total_nusd;
+}
+
+int64_t auto_usual_cost_nusd(
+	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model)
+{
+	return usual_cost_nusd(call, provider, model, payload_tokens_by_size(&call->payload));
+}
+
+/* A conversation that uses the prompt cache is ranked at the size of its first turn, so that its order holds. */
+static uint64_t ranked_tokens(const struct model_call *call)
+{
+	size_t bytes = payload_document(&call->payload).size;
+
+	return (bytes - MIN(bytes, call->prompt_cache.later_bytes)) / USAGE_BYTES_PER_TOKEN + 1;
+}
+
+/* Nor does latency break its ties, since that changes from turn to turn. */
+static bool ranks_latency(const struct model_call *call)
+{
+	return !call->prompt_cache.conversation || call->choice.priority == PRIORITY_LATENCY || call->choice.latency_ns;
 }
 
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option)
@@ -114,8 +135,8 @@ static struct rank_model describe(struct model_call *call, const struct plan_req
 	const struct model_settings *model = &call->request->settings->models[index];
 	const struct provider_settings *provider = paid_provider(call->request->settings, model);
 	struct rank_model described = {.model = model,
-		.cost_nusd = auto_usual_cost_nusd(call, provider, model),
-		.latency_ns = fastest_ns(call, wanted, index),
+		.cost_nusd = usual_cost_nusd(call, provider, model, ranked_tokens(call)),
+		.latency_ns = ranks_latency(call) ? fastest_ns(call, wanted, index) : 0,
 		.verdict = VERDICT_CHOSEN,
 		.preference = preference_of(model, wanted->provider_ranks)};
 
@@ -185,14 +206,41 @@ static unsigned place_among(
 	return place;
 }
 
-static void plan_best(
-	struct model_call *call, const struct plan_request *wanted, struct rank_model *models, unsigned count)
+/* Notes that models are ranked. Returns the name of the one that has the conversation, or 0. */
+static uint64_t begin_ranking(struct model_call *call)
 {
+	struct fact_ranked fact = {call->prompt_cache.later_bytes, prompt_cache_recall_model(call)};
+
+	if (call->facts.replayed)
+		FACTS_FIRST(&call->facts, FACT_RANKED, &fact);
+	FACTS_NOTE(&call->facts, FACT_RANKED, &fact);
+	call->prompt_cache.later_bytes = fact.later_bytes;
+	return fact.stayed_model;
+}
+
+static const struct model_settings *find_named(const struct rank_model *models, unsigned count, uint64_t name)
+{
+	for (unsigned i = 0; name && i < count; i++)
+		if (facts_name(slice_of_string(models[i].model->id)) == name)
+			return models[i].model;
+	return NULL;
+}
+
+/* The model named `stayed_name` goes first if it still fits. */
+static void plan_best(struct model_call *call, const struct plan_request *wanted, struct rank_model *models,
+	unsigned count, uint64_t stayed_name)
+{
+	const struct model_settings *stayed = find_named(models, count, stayed_name);
 	struct ranking ranking = ranking_open(models, count, call->choice.priority);
 	unsigned kept = 0;
 
+	if (stayed)
+		plan_model(&call->plan, wanted, stayed);
 	while (ranking.count && call->plan.candidate_count < PLAN_CANDIDATES_MAX) {
-		plan_model(&call->plan, wanted, ranking_take(&ranking)->model);
+		const struct model_settings *model = ranking_take(&ranking)->model;
+
+		if (model != stayed)
+			plan_model(&call->plan, wanted, model);
 		kept += kept < RECEIPT_CANDIDATES_MAX;
 	}
 	for (unsigned i = 1; i <= kept; i++) {
@@ -201,7 +249,10 @@ static void plan_best(
 		keep_figures(call, model,
 			wanted->provider_ranks ? place_among(model, models + count - kept, kept, ranking.priority) : i);
 	}
-	print_reason(call, count, count && models[count - 1].preference < PLAN_PROVIDER_UNRANKED);
+	if (call->plan.candidate_count && call->plan.candidates[0].model == stayed)
+		call->choice.reason = SLICE("the conversation stays with its model");
+	else
+		print_reason(call, count, count && models[count - 1].preference < PLAN_PROVIDER_UNRANKED);
 }
 
 enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted)
@@ -213,10 +264,10 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 		.latency_ns = choice->latency_ns,
 		.tokens = wanted->tokens + asked_output_tokens(call)};
 	const struct settings *settings = call->request->settings;
+	uint64_t stayed_name = begin_ranking(call);
 	unsigned count = 0, fit;
 	struct rank_model *models = arena_alloc(&call->request->arena, settings->model_count * sizeof(*models));
 
-	facts_mark(&call->facts, FACT_RANKED);
 	choice->tokens = rules.tokens;
 	choice->ranked = arena_alloc(&call->request->arena, RANKED_MAX * sizeof(*choice->ranked));
 	if (!models || !choice->ranked)
@@ -226,7 +277,7 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 			call_may_use(call, &settings->models[i])) /* the receipt does not name the others */
 			models[count++] = describe(call, wanted, i);
 	fit = rank_judge(models, count, &rules);
-	plan_best(call, wanted, models, fit);
+	plan_best(call, wanted, models, fit, stayed_name);
 	name_skipped(call, models + fit, count - fit);
 	return CALL_NEXT;
 }

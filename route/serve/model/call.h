@@ -55,6 +55,11 @@ struct call_choice {
 	struct ranked_figures *ranked; /* for the receipt */
 };
 
+/* The chat's place in its conversation; zeros unless `prompt_cache` may apply: prompt_cache.h. */
+struct call_prompt_cache {
+	uint64_t conversation, later_bytes; /* see deployments/sticky.h */
+};
+
 /* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
 struct call_budget {
 	uint64_t prompt_tokens, output_tokens; /* upper bounds; output is summed over all answers */
@@ -128,6 +133,7 @@ struct model_call {
 	struct call_semantic *semantic;
 	struct shadow *shadow; /* set if this call is a shadow */
 	struct call_choice choice;
+	struct call_prompt_cache prompt_cache;
 	struct call_budget budget;
 	struct call_attempts attempts;
 	struct client_stream stream;

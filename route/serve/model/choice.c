@@ -1,6 +1,7 @@
 /* What a call is routed by: its score, the rule that applies, and its own hints, each overriding the one before. */
 #include "route/serve/model/internal.h"
 #include "route/serve/model/levels.h"
+#include "route/serve/model/prompt_cache.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/shadow.h"
 
@@ -20,12 +21,24 @@ static const struct {
 
 /* ---- the score ---- */
 
-/* Returns the last user message that has text, or else the last message of any role that has text. */
-static const struct chat_message *last_said(const struct chat *chat)
+/* Returns the first message that answers the user, or NULL. */
+static const struct chat_message *first_answer(const struct chat *chat)
+{
+	const struct chat_message *message = chat->messages;
+
+	while (message && message->role != CHAT_USER)
+		message = message->next;
+	while (message && message->role != CHAT_ASSISTANT)
+		message = message->next;
+	return message;
+}
+
+/* Of the messages before `end`, returns the user's last one that has text, or else the last of any role that has. */
+static const struct chat_message *last_said(const struct chat *chat, const struct chat_message *end)
 {
 	const struct chat_message *last = NULL, *last_of_user = NULL;
 
-	for (const struct chat_message *message = chat->messages; message; message = message->next)
+	for (const struct chat_message *message = chat->messages; message != end; message = message->next)
 		for (const struct chat_part *part = message->parts.first; part; part = part->next)
 			if (part->kind == CHAT_TEXT && part->text.size) {
 				last = message;
@@ -62,13 +75,15 @@ static struct slice text_of(struct model_call *call, const struct chat_message *
 	return text_slice(&joined);
 }
 
-static struct analysis_shape shape_of(const struct model_call *call, const struct chat *chat)
+static struct analysis_shape shape_of(
+	const struct model_call *call, const struct chat *chat, const struct chat_message *end)
 {
-	struct analysis_shape shape = {.prompt_bytes = call->payload.body.size,
+	struct analysis_shape shape = {
+		.prompt_bytes = call->payload.body.size - (end ? call->prompt_cache.later_bytes : 0),
 		.max_tokens = chat->max_tokens > 0 ? (uint64_t)chat->max_tokens : 0,
 		.schema = chat->format != CHAT_FORMAT_TEXT};
 
-	for (const struct chat_message *message = chat->messages; message; message = message->next) {
+	for (const struct chat_message *message = chat->messages; message != end; message = message->next) {
 		shape.message_count++;
 		for (const struct chat_part *part = message->parts.first; part; part = part->next)
 			shape.image_count += part->kind == CHAT_IMAGE;
@@ -78,11 +93,16 @@ static struct analysis_shape shape_of(const struct model_call *call, const struc
 	return shape;
 }
 
-/* A body that is not a valid chat is left for the provider to refuse, and is scored neither easy nor hard. */
+/*
+ * A body that is not a valid chat is left for the provider to refuse, and is scored neither easy nor hard. Under
+ * `auto`, a conversation that uses the prompt cache is scored by its first turn, so that every node keeps it with one
+ * model.
+ */
 void choice_score(struct model_call *call)
 {
 	const struct chat *chat = recall_chat(call);
 	uint64_t bucket = BUCKET_STANDARD;
+	const struct chat_message *end = NULL;
 	struct analysis_shape shape;
 	struct analysis *analysis;
 
@@ -94,8 +114,10 @@ void choice_score(struct model_call *call)
 	analysis = chat ? arena_alloc(&call->request->arena, sizeof(*analysis)) : NULL;
 	if (!analysis)
 		return;
-	shape = shape_of(call, chat);
-	analyse(analysis, call->shard->terms, text_of(call, last_said(chat)), &shape);
+	if (call->prompt_cache.later_bytes && slice_equal(call->model_name, SLICE("auto")))
+		end = first_answer(chat);
+	shape = shape_of(call, chat, end);
+	analyse(analysis, call->shard->terms, text_of(call, last_said(chat, end)), &shape);
 	score_analysis(analysis, &call->choice.score);
 	call->choice.scored = true;
 	bucket = call->choice.score.bucket;
@@ -258,6 +280,8 @@ enum call_step choice_make(struct model_call *call)
 	choice->score.bucket = BUCKET_STANDARD;
 	if (!payload_is_chat(&call->payload) || call->shadow)
 		return CALL_NEXT;
+	if (prompt_cache_may_apply(call->request))
+		prompt_cache_survey(call);
 	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always ||
 		(has_rules(call) && rules_need(call, rules_need_score)))
 		choice_score(call);

@@ -13,6 +13,9 @@ struct cost cost_of_usage(const struct model_call *call, const struct attempt *a
 struct cost cost_at_price(
 	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
+/* How much more its tokens would cost, with the fee, if the provider had neither read nor written its prompt cache. */
+int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt);
+
 /* The tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */
 struct usage cost_counted_usage(const struct attempt *attempt);
 

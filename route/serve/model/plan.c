@@ -2,6 +2,7 @@
  * (route/routing/deployments/plan.h). */
 #include "route/serve/model/internal.h"
 
+#include "route/serve/model/prompt_cache.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/sample.h"
 #include "route/serve/model/side_calls.h"
@@ -292,6 +293,22 @@ static void stay_as_recalled(struct model_call *call, const struct plan_request 
 			plan_stay(&call->plan, wanted, call->plan.candidates[i].option->of->credential->number);
 }
 
+/* Under `prompt_cache`, every later turn stays, however short it is. */
+static void stay_for_prompt_cache(struct model_call *call, const struct plan_request *wanted, uint64_t conversation)
+{
+	const struct payload *payload = &call->payload;
+	bool is_later = call->prompt_cache.later_bytes > 0;
+
+	if (call->request->worker->services->cluster) {
+		if (is_later || sticky_is_foreseen(payload->json, payload_messages(payload)))
+			plan_stay_by_hash(&call->plan, wanted, conversation);
+		return;
+	}
+	call->plan.conversation = conversation;
+	if (is_later || is_sticky(payload))
+		plan_stay(&call->plan, wanted, sticky_recall(wanted->view->sticky, conversation));
+}
+
 /* Keeps a conversation on one credential. Self-hosted replicas have their own affinity, which also bounds load. */
 static void stay_with_credential(struct model_call *call, const struct plan_request *wanted)
 {
@@ -309,6 +326,10 @@ static void stay_with_credential(struct model_call *call, const struct plan_requ
 		return;
 	if (call->facts.replayed) {
 		stay_as_recalled(call, wanted);
+		return;
+	}
+	if (prompt_cache_conversation(call, plan->candidates[0].model)) {
+		stay_for_prompt_cache(call, wanted, call->prompt_cache.conversation);
 		return;
 	}
 	if (call->request->worker->services->cluster) {

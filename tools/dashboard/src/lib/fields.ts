@@ -18,6 +18,18 @@ export interface Field {
   wide?: boolean;
 }
 
+/** Of a key or a workspace. */
+export const PROMPT_CACHE_FIELD: Field = {
+  path: "prompt_cache",
+  label: "Provider's prompt cache",
+  kind: "select",
+  choices: [
+    ["auto", "Use it for conversations"],
+    ["off", "Leave it to the client"],
+  ],
+  placeholder: "Inherited",
+};
+
 /** The texts that were edited, by path. */
 export type Edits = Record<string, string>;
 

@@ -6,7 +6,7 @@ import { Create, Declared, Edit, SecretDialog, boundsColumn, useMonthSpend } fro
 import { ListTable, actionsColumn } from "../components/table";
 import { Named, State } from "../components/values";
 import { change } from "../lib/api";
-import type { Field } from "../lib/fields";
+import { type Field, PROMPT_CACHE_FIELD } from "../lib/fields";
 import { day } from "../lib/format";
 import { useList } from "../lib/hooks";
 import { BUDGET_FIELDS, type Key, LIMIT_FIELDS, useIds, useWorkspaceField } from "../lib/objects";
@@ -34,6 +34,7 @@ const ACCESS_FIELDS: Field[] = [
   { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
   ...BUDGET_FIELDS,
   ...LIMIT_FIELDS,
+  PROMPT_CACHE_FIELD,
   { path: "expires_at", label: "Expires (UTC)", kind: "time" },
 ];
 

@@ -2,7 +2,7 @@ import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { Create, boundsColumn, editColumn, useMonthSpend } from "../components/objects";
 import { ListTable, textColumn } from "../components/table";
-import type { Field } from "../lib/fields";
+import { type Field, PROMPT_CACHE_FIELD } from "../lib/fields";
 import { useList } from "../lib/hooks";
 import { BUDGET_FIELDS, type Bounded, LIMIT_FIELDS, type Stored } from "../lib/objects";
 import { pageUrl } from "../lib/router";
@@ -17,6 +17,7 @@ const FIELDS: Field[] = [
   { path: "residency", label: "Residency", placeholder: "Any region" },
   ...BUDGET_FIELDS,
   ...LIMIT_FIELDS,
+  PROMPT_CACHE_FIELD,
   { path: "platform_fee_percent", label: "Platform fee (%)", kind: "number" },
   { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
   { path: "retention.receipts_days", label: "Days that receipts stay", kind: "number", placeholder: "90" },

@@ -1,0 +1,41 @@
+/*
+ * What `prompt_cache: auto` does in a model call: it tells which conversation the call belongs to, and keeps that
+ * conversation where its prompt is cached. proto/llm/fit/cache_auto.c changes the request.
+ */
+#ifndef ROUTE_SERVE_MODEL_PROMPT_CACHE_H
+#define ROUTE_SERVE_MODEL_PROMPT_CACHE_H
+
+#include "route/serve/model/internal.h"
+
+static inline bool prompt_cache_applies(const struct request *request, enum prompt_cache of_model)
+{
+	return prompt_cache_is_on(request->key ? request->key->prompt_cache : PROMPT_CACHE_UNSET,
+		request->workspace ? request->workspace->prompt_cache : PROMPT_CACHE_UNSET, of_model);
+}
+
+/* Whether the setting is on for some model, which is all that is known before one is chosen. */
+static inline bool prompt_cache_may_apply(const struct request *request)
+{
+	return prompt_cache_applies(
+		request, request->settings->has_prompt_cache_model ? PROMPT_CACHE_AUTO : PROMPT_CACHE_UNSET);
+}
+
+/* Sets call->prompt_cache for a chat. The view holds the payload. */
+void prompt_cache_survey(struct model_call *call);
+
+/* The call's conversation; 0 if the setting is off at this model. */
+static inline uint64_t prompt_cache_conversation(const struct model_call *call, const struct model_settings *model)
+{
+	uint64_t conversation = call->prompt_cache.conversation;
+
+	return conversation && prompt_cache_applies(call->request, model->prompt_cache) ? conversation : 0;
+}
+
+/* For a later turn: the value of attempt_options.conversation. */
+uint64_t prompt_cache_for_attempt(const struct model_call *call, const struct model_settings *model);
+
+/* For `auto`: the facts_name() of the model that served the conversation last, or 0. */
+uint64_t prompt_cache_recall_model(const struct model_call *call);
+void prompt_cache_remember_model(const struct model_call *call, const struct model_settings *model);
+
+#endif
