@@ -36,7 +36,7 @@ include tools/build/setup/versions.mk
 # Goals that compile nothing in this make: they need neither configuration nor libraries when it starts.
 light := clean distclean help setup menuconfig savedefconfig olddefconfig defconfig tidy check-packages %_defconfig \
 	test test-long faults sim sim-check sim-compilers run bench bench-quick bench-lookup bench-micro bench-profile bench-keep bench-compare strace-check valgrind fuzz train \
-	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder soak \
+	fuzz-builds fuzz-smoke bench-instructions docs screenshots lint setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder soak \
 	arm64 test-arm64 deb tarball image npm npm-files test-image test-packages test-engines test-epoll test-sanitizers
 goals := $(or $(MAKECMDGOALS),all)
 building := $(filter-out $(light),$(goals))
@@ -80,6 +80,9 @@ wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
 fetched := $(liburing)/recipe $(wolfssl)/recipe
 libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
 wolfssl_options := tools/build/setup/wolfssl_options.h
+# Only `make setup-encoder` builds ggml. Until it has, the program is linked without, and the static table serves.
+ggml := $(DEPS)/ggml-$(GGML_VERSION)
+ggml_object := $(if $(CONFIG_SENTENCE_ENCODER),$(wildcard $(ggml)/ggml.o))
 
 # What a plain build needs is only looked at, never installed.
 $B/packages: tools/build/setup/packages tools/build/setup/versions.mk $(wildcard /var/lib/dpkg/status)
@@ -93,12 +96,19 @@ $(fetched) &: tools/build/setup/dependencies tools/build/setup/versions.mk tools
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)touch $(fetched)
 
+# This file is new only if wolfSSL was laid out again, whereas the recipe is touched after any change to the scripts.
+$(wolfssl)/revision: $(wolfssl)/recipe ;
+
 $(wolfssl)/lib/libwolfssl.a: $(wolfssl)/recipe
 	$(call say,BUILD,$@) flock $(wolfssl) $(MAKE) $(if $Q,-s) -C $(wolfssl) -f $(CURDIR)/tools/build/setup/wolfssl.mk
 	$(Q)touch -c $@
 
 $B/embedder.table: tools/build/embedder/fetch
 	$(Q)tools/build/embedder/fetch $B
+	$(Q)touch $@
+
+$B/encoder.model: tools/build/embedder/fetch_encoder
+	$(Q)$(fetch_encoder)
 	$(Q)touch $@
 
 # ---- flags ------------------------------------------------------------------------------------------------------------
@@ -214,12 +224,15 @@ all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 option_deps = $(Q)tools/build/kconfig/option_deps $B $@ $(@:.o=.d)
 
 # A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
-$B/%.o: %.c $B/flags $(wolfssl)/recipe | $(auto_conf) $(fetched)
+$B/%.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
 $B/tools/tollgate/commands/features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
+
+$B/route/content/semantic/bert.o: own_flags = -isystem $(ggml)/include
+$B/route/content/semantic/bert.o: $(ggml_object)
 
 $B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 	$(call say,CXX,$@) mkdir -p $(@D)
@@ -230,7 +243,7 @@ $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(llhttp_flags) -c $< -o $@
 
-$(library): $(objs)
+$(library): $(objs) $(ggml_object)
 $(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
 $(library) $(fuzzed_library): $(llhttp) $B/flags
 	$(call say,AR,$@) rm -f $@
@@ -307,7 +320,7 @@ clean:
 	$(Q)rm -rf $(library) $(fuzzed_library) $(packed)
 
 distclean: clean
-	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $B/embedder.* $(DEPS)
+	$(Q)rm -rf $B/.config $B/.config.old $B/defconfig $B/embedder.* $B/encoder.* $(DEPS)
 
 help:
 	@sed 's/^/  /' tools/build/setup/help.txt

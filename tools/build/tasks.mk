@@ -13,10 +13,15 @@ jobs = $(shell nproc)
 # Only the semantic cache needs the table, so a machine that cannot fetch it goes on.
 try_embedder = tools/build/embedder/fetch $B || echo 'going on without embedder.table, which only the semantic cache needs' >&2
 
+# ENCODER_FOLDER has a copy of the model's files, for a machine that cannot reach Hugging Face.
+fetch_encoder = tools/build/embedder/fetch_encoder $B $(if $(ENCODER_FOLDER),--copy '$(ENCODER_FOLDER)')
+build_ggml = tools/build/setup/dependencies $(DEPS) ggml && flock $(ggml) $(MAKE) $(if $Q,-s) -C $(ggml) -f $(CURDIR)/tools/build/setup/ggml.mk
+encoder_is_off = grep -Eqs 'CONFIG_(SEMANTIC_CACHE|SENTENCE_ENCODER) is not set' $(config)
+
 setup:
 	$(Q)tools/build/setup/packages install setup
 	$(Q)tools/build/setup/dependencies $(DEPS) renew
-	$(Q)$(try_embedder)
+	$(Q)$(remake) setup-embedder setup-encoder
 
 # Separate goals, so that they can run side by side.
 setup-libraries:
@@ -33,6 +38,11 @@ setup-promtool:
 
 setup-embedder:
 	$(Q)$(try_embedder)
+
+# A make sees the library only if it starts after this.
+setup-encoder:
+	+$(Q)$(encoder_is_off) || { $(fetch_encoder) && $(build_ggml); } || \
+		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings' >&2
 
 # Make expands this when a recipe begins, so `make test test-long` times each goal by itself.
 began_s = $(shell date +%s)
@@ -261,6 +271,6 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

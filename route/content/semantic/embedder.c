@@ -3,12 +3,10 @@
 
 #include "core/seeded_hash.h"
 #include "core/text.h"
+#include "route/content/semantic/installed.h"
 #include "route/content/semantic/letters.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -41,28 +39,9 @@ static int map_table(const struct embedder **embedder, int fd)
 	return 0;
 }
 
-static int open_installed(void)
-{
-	char program[PATH_MAX] = "", path[PATH_MAX];
-	char *name;
-	int fd;
-
-	if (readlink("/proc/self/exe", program, sizeof(program) - 1) < 0)
-		return -1;
-	name = strrchr(program, '/');
-	if (name)
-		*name = 0;
-	snprintf(path, sizeof(path), "%s/embedder.table", program);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd >= 0 || errno != ENOENT)
-		return fd;
-	snprintf(path, sizeof(path), "%s/../share/tollgate/embedder.table", program);
-	return open(path, O_RDONLY | O_CLOEXEC);
-}
-
 int embedder_open(const struct embedder **embedder, const char *path)
 {
-	int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : open_installed(), err;
+	int fd = installed_open(path, "embedder.table"), err;
 
 	*embedder = NULL;
 	if (fd < 0)

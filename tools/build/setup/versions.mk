@@ -6,6 +6,8 @@
 NEXT_RELEASE := trixie
 LIBURING_VERSION := 2.9
 WOLFSSL_VERSION := 5.7.2
+# Only the backports of NEXT_RELEASE have ggml, and they drop old versions. So the newest of this major version is taken.
+GGML_VERSION := 1
 
 # Taken from the running release, as packages. The least versions are those the code was written and measured with.
 MIN_GCC := 12
