@@ -71,6 +71,7 @@ int node_open(struct node **node, const struct node_options *options, char *why,
 	made->gateway.services.shards_starting = options->shard_count;
 	made->gateway.services.reloads = options->reloads;
 	made->gateway.services.started_wall_ns = clock_wall_ns();
+	rand_system(&made->gateway.services.sketch_seed, sizeof(made->gateway.services.sketch_seed));
 	if (CONFIG(TLS))
 		made->gateway.tickets = tls_tickets_make();
 	if (deployments_open(&made->gateway.deployments, options->shard_count) < 0) {

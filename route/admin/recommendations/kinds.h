@@ -11,11 +11,14 @@ enum recommendation_kind {
 	RECOMMEND_SLOW_HOURS,
 	RECOMMEND_BUDGET,
 	RECOMMEND_GPU,
+	RECOMMEND_FASTER_DEPLOYMENT,
+	RECOMMEND_FALLBACK,
+	RECOMMEND_CACHE,
 	RECOMMENDATION_KINDS
 };
 
 extern const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KINDS];
 extern const struct recommendation_rule rule_cheaper_model, rule_idle_key, rule_wide_key, rule_prompt_cache,
-	rule_slow_hours, rule_budget, rule_gpu;
+	rule_slow_hours, rule_budget, rule_gpu, rule_faster_deployment, rule_fallback, rule_cache;
 
 #endif

@@ -40,7 +40,6 @@ struct recommendation {
 	int64_t before[8]; /* the baseline that the rule compares the outcome with */
 	bool trial;        /* the quality is unverified, and the change starts a trial */
 	struct change change;
-	enum tenant_kind target; /* unused: recommendation_target() replaces it */
 	bool change_too_large;   /* so that it is only advice */
 	char patch[4096];        /* the change as a PATCH body; empty if it is made in the file, or there is none */
 	/* The file was about to be changed. It counts as applied only while the change is in effect. */

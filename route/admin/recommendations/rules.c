@@ -9,4 +9,13 @@ const struct recommendation_rule *const recommendation_rules[RECOMMENDATION_KIND
 	[RECOMMEND_SLOW_HOURS] = &rule_slow_hours,
 	[RECOMMEND_BUDGET] = &rule_budget,
 	[RECOMMEND_GPU] = &rule_gpu,
+	[RECOMMEND_FASTER_DEPLOYMENT] = &rule_faster_deployment,
+	[RECOMMEND_FALLBACK] = &rule_fallback,
+	[RECOMMEND_CACHE] = &rule_cache,
 };
+
+void review_print_milli(struct text *json, int64_t thousandths)
+{
+	text_string(json, thousandths < 0 ? "-" : "");
+	text_milli(json, thousandths < 0 ? -(uint64_t)thousandths : (uint64_t)thousandths);
+}

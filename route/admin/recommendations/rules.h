@@ -29,6 +29,8 @@ void review_lacks(struct review *review, const char *format, ...) __attribute__(
 
 bool review_key_is_active(const struct review *review, const struct key_settings *key); /* false for NULL */
 
+void review_print_milli(struct text *json, int64_t thousandths);
+
 /* Scales an amount accrued since `since_ns` to 30 days. Less than a day counts as a day. */
 int64_t review_monthly(const struct review *review, double amount, uint64_t since_ns);
 

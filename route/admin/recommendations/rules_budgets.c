@@ -57,7 +57,7 @@ static void offer(struct review *review, const struct holder *holder, const stru
 	const char *kind = tenant_shapes[holder->tenant->kind].name, *window = budget_window_name(forecast->window);
 	double days_left = (double)MAX(forecast->limit_nusd - forecast->spent_nusd, 0) / forecast->daily_nusd;
 	uint64_t out_ns = review->coverage.until_ns + (uint64_t)(days_left * LIMIT_DAY_NS);
-	char subject[128], date[32], enough[32] = "";
+	char subject[128], path[32], date[32], enough[32] = "";
 	struct text amount = TEXT_OF(enough), evidence;
 	struct recommendation draft;
 
@@ -81,9 +81,9 @@ static void offer(struct review *review, const struct holder *holder, const stru
 	draft.before[BEFORE_LIMIT_NUSD] = forecast->limit_nusd;
 	draft.before[BEFORE_FIRST_DAY] = forecast->first_day;
 	draft.before[BEFORE_END_DAY] = forecast->end_day;
-	draft.target = holder->tenant->kind;
-	if (!holder->tenant->declared)
-		WRITE(draft.patch, "{\"budget\":{\"%s_usd\":%s}}", window, enough);
+	WRITE(path, "budget %s_usd", window);
+	recommendation_target(&draft, (enum change_target)holder->tenant->kind, holder->tenant->id);
+	recommendation_set(&draft, path, "%s", enough);
 	review_offer(review, &draft);
 }
 
@@ -133,13 +133,13 @@ static bool count_served(const struct review *review, struct recommendation *app
 
 	(void)review;
 	return receipt->status == 200 && receipt->wall_ns < applied->before[BEFORE_END_DAY] * LIMIT_DAY_NS &&
-	       slice_equal(ids[applied->target], recommendation_word(applied, 0));
+	       slice_equal(ids[applied->change.target], recommendation_word(applied, 0));
 }
 
 static int64_t spent_beyond_nusd(struct review *review, const struct recommendation *applied)
 {
-	const struct tenant *tenant =
-		trie_get(&review->traffic.snapshot->keys->by_id[applied->target], recommendation_word(applied, 0));
+	const struct tenant *tenant = trie_get(
+		&review->traffic.snapshot->keys->by_id[applied->change.target], recommendation_word(applied, 0));
 	struct counter spent = {0};
 
 	if (tenant)
@@ -149,4 +149,4 @@ static int64_t spent_beyond_nusd(struct review *review, const struct recommendat
 }
 
 const struct recommendation_rule rule_budget = {"budget_runs_out", "reliability", "spend_admitted_usd", text_usd,
-	.needs_all_nodes = true, find, count_served, spent_beyond_nusd};
+	.needs_all_nodes = true, find, count_served, spent_beyond_nusd, .type = RECOMMENDATION_RELIABILITY};

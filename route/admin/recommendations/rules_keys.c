@@ -1,7 +1,7 @@
 /* Keys that nobody uses, and keys that may use far more models than they do. */
 #include "route/admin/recommendations/rules.h"
 
-enum { WIDE_REQUESTS_MIN = 100 };
+enum { IDLE_DAYS = 14, WIDE_REQUESTS_MIN = 100, WIDE_DAYS_MIN = 3, WIDE_RETENTION_DAYS_MIN = 14 };
 
 bool review_key_is_active(const struct review *review, const struct key_settings *key)
 {
@@ -28,33 +28,37 @@ static void judge_idle(struct review *review, const struct tenant *tenant)
 	const struct scan_counter name = {COUNTER_KEY, slice_of_string(key->id), SLICE("")};
 	uint64_t now_ns = review->coverage.until_ns, earlier;
 	uint32_t today = (uint32_t)(now_ns / LIMIT_DAY_NS);
+	const struct key_traffic *used = trie_get(&review->traffic.keys, name.first);
 	struct recommendation draft;
 	struct text evidence;
 
-	if (!review_key_is_active(review, key) || trie_find(&review->traffic.keys, name.first))
+	if (!review_key_is_active(review, key) || (used && used->last_ns + IDLE_DAYS * LIMIT_DAY_NS > now_ns))
 		return;
 	if (!(key->scopes & ~(SCOPE_MODELS | SCOPE_RECEIPTS))) /* Calls with these scopes leave no receipt. */
 		return;
-	if (MAX(tenant->meta.created_ns, tenant->meta.updated_ns) + TRAFFIC_DAYS * LIMIT_DAY_NS > now_ns)
+	if (MAX(tenant->meta.created_ns, tenant->meta.updated_ns) + IDLE_DAYS * LIMIT_DAY_NS > now_ns)
 		return;
 	earlier = review->total(review, name, 0, 0).receipts;
-	if (earlier ? review->total(review, name, today - TRAFFIC_DAYS, today + 1).receipts > 0 : tenant->declared)
+	if (earlier ? review->total(review, name, today - IDLE_DAYS, today + 1).receipts > 0 : tenant->declared)
 		return;
 	recommendation_begin(&draft, RECOMMEND_IDLE_KEY, name.first);
 	WRITE(draft.title, "Disable the idle key %s", key->name);
-	WRITE(draft.description, "It has made no call for %d days. A disabled key can be enabled again.", TRAFFIC_DAYS);
+	WRITE(draft.description, "It has made no call for %d days. A disabled key can be enabled again.", IDLE_DAYS);
 	evidence = TEXT_OF(draft.evidence);
 	json_put_string(&evidence, "workspace", key->workspace);
-	json_put_u64(&evidence, "idle_days", TRAFFIC_DAYS);
+	json_put_u64(&evidence, "idle_days", IDLE_DAYS);
 	json_put_u64(&evidence, "earlier_requests", earlier);
 	draft.estimate = 1;
-	draft.target = TENANT_KEY;
-	WRITE(draft.patch, "{\"disabled\":true}");
+	recommendation_target(&draft, TARGET_KEY, key->id);
+	recommendation_set(&draft, "disabled", "true");
 	review_offer(review, &draft);
 }
 
+/* Keys must not look idle just because the gateway was off. */
 static void find_idle(struct review *review)
 {
+	if (review->traffic.last_ns + IDLE_DAYS * LIMIT_DAY_NS <= review->coverage.until_ns)
+		return;
 	for (const struct trie_entry *at = NULL; row_next(&review->traffic.snapshot->keys->by_id[TENANT_KEY], &at);) {
 		if (!review_goes_on(review))
 			return;
@@ -67,8 +71,8 @@ static int64_t keys_closed(struct review *review, const struct recommendation *a
 	return !review_key_is_active(review, key_of(review, applied));
 }
 
-const struct recommendation_rule rule_idle_key = {
-	"idle_key", "usage", "keys_closed", text_i64, .needs_all_nodes = true, find_idle, count_call, keys_closed};
+const struct recommendation_rule rule_idle_key = {"idle_key", "usage", "keys_closed", text_i64, .needs_all_nodes = true,
+	find_idle, count_call, keys_closed, .type = RECOMMENDATION_USAGE};
 
 /* ---- too wide ---- */
 
@@ -97,8 +101,7 @@ static unsigned list_needed(const struct traffic *traffic, const struct key_sett
 	const struct key_traffic *used, struct text *json)
 {
 	const struct settings *settings = traffic->snapshot->settings;
-	const struct workspace_settings *workspace =
-		tenant_index_item(traffic->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
+	const struct workspace_settings *workspace = traffic_workspace(traffic, key);
 	const struct strings *chain = routing_defaults(settings, workspace, key).fallback_chain;
 	bool needed[SETTINGS_MODELS_MAX] = {false};
 	unsigned count = 0;
@@ -132,27 +135,32 @@ static void judge_wide(struct review *review, const struct key_settings *key, co
 		return;
 	recommendation_begin(&draft, RECOMMEND_WIDE_KEY, slice_of_string(key->id));
 	WRITE(draft.title, "Narrow the key %s to the models that it uses", key->name);
-	WRITE(draft.description, "It may use %u models, and needs %u with their fallbacks. Set its models to [%s].",
-		allowed, needed, memory);
+	WRITE(draft.description, "It may use %u models, and needs %u with their fallbacks.", allowed, needed);
 	evidence = TEXT_OF(draft.evidence);
 	json_put_u64(&evidence, "requests", used->served);
+	json_put_u64(&evidence, "days_of_use", (unsigned)__builtin_popcount(used->days));
 	json_put_time(&evidence, "first_request_at", used->first_ns);
 	json_put_u64(&evidence, "models_allowed", allowed);
 	json_put_u64(&evidence, "models_needed", needed);
 	draft.estimate = allowed - needed;
 	draft.before[0] = allowed;
-	draft.target = TENANT_KEY;
-	if (!tenant_index_declares(snapshot->keys, TENANT_KEY, key->id))
-		WRITE(draft.patch, "{\"models\":[%s]}", memory);
+	recommendation_target(&draft, TARGET_KEY, key->id);
+	recommendation_set(&draft, "models", "[%s]", memory);
 	review_offer(review, &draft);
 }
 
 static bool keeps_receipts(const struct review *review, const struct key_settings *key)
 {
-	const struct workspace_settings *workspace =
-		tenant_index_item(review->traffic.snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
+	const struct workspace_settings *workspace = traffic_workspace(&review->traffic, key);
 
-	return workspace && workspace->receipts_days >= TRAFFIC_DAYS;
+	return workspace && workspace->receipts_days >= WIDE_RETENTION_DAYS_MIN;
+}
+
+/* A young key may not have shown all that it is for. */
+static bool is_well_known(const struct review *review, const struct key_traffic *used)
+{
+	return used->served >= WIDE_REQUESTS_MIN && __builtin_popcount(used->days) >= WIDE_DAYS_MIN &&
+	       used->first_ns + WIDE_DAYS_MIN * LIMIT_DAY_NS <= review->coverage.until_ns;
 }
 
 /* Receipts that were not read, or have expired, may name other models. */
@@ -164,7 +172,7 @@ static void find_wide(struct review *review)
 
 		if (review->cut_short || !review_goes_on(review))
 			return;
-		if (used->served >= WIDE_REQUESTS_MIN && !used->roams && review_key_is_active(review, key) &&
+		if (is_well_known(review, used) && !used->roams && review_key_is_active(review, key) &&
 			keeps_receipts(review, key))
 			judge_wide(review, key, used);
 	}
@@ -175,5 +183,5 @@ static int64_t models_closed(struct review *review, const struct recommendation 
 	return applied->before[0] - count_allowed(review->traffic.snapshot, key_of(review, applied));
 }
 
-const struct recommendation_rule rule_wide_key = {
-	"wide_key", "usage", "models_closed", text_i64, .needs_all_nodes = true, find_wide, count_call, models_closed};
+const struct recommendation_rule rule_wide_key = {"wide_key", "usage", "models_closed", text_i64,
+	.needs_all_nodes = true, find_wide, count_call, models_closed, .type = RECOMMENDATION_USAGE};

@@ -66,12 +66,6 @@ static void print_hours(uint64_t hours, struct text *text)
 	}
 }
 
-static void print_ms(struct text *json, int64_t us)
-{
-	text_string(json, us < 0 ? "-" : "");
-	text_milli(json, us < 0 ? -(uint64_t)us : (uint64_t)us);
-}
-
 static void judge_hours(struct review *review, struct slice name, const struct hour_traffic *hours, bool stream)
 {
 	char memory[ROW_NAME_BYTES], when[256] = "";
@@ -106,8 +100,8 @@ static void judge_hours(struct review *review, struct slice name, const struct h
 	evidence = TEXT_OF(draft.evidence);
 	json_put_string(&evidence, "hours_utc", when);
 	json_put_u64(&evidence, "slow_requests", slow.requests);
-	print_ms(json_put(&evidence, "slow_ms"), wait_us(&slow));
-	print_ms(json_put(&evidence, "usual_ms"), wait_us(&usual));
+	review_print_milli(json_put(&evidence, "slow_ms"), wait_us(&slow));
+	review_print_milli(json_put(&evidence, "usual_ms"), wait_us(&usual));
 	review_offer(review, &draft);
 }
 
@@ -139,8 +133,8 @@ static int64_t wait_saved_us(struct review *review, const struct recommendation 
 	return since.requests ? applied->before[BEFORE_WAIT_US] - wait_us(&since) : 0;
 }
 
-const struct recommendation_rule rule_slow_hours = {
-	"slow_hours", "performance", "latency_saved_ms", print_ms, .find = find_slow, count_wait, wait_saved_us};
+const struct recommendation_rule rule_slow_hours = {"slow_hours", "performance", "latency_saved_ms", review_print_milli,
+	.find = find_slow, count_wait, wait_saved_us, .type = RECOMMENDATION_PERFORMANCE};
 
 /* ---- self-hosted servers ---- */
 
@@ -211,4 +205,4 @@ static int64_t loss_saved_nusd(struct review *review, const struct recommendatio
 }
 
 const struct recommendation_rule rule_gpu = {"gpu_break_even", "cost", "monthly_savings_usd", text_usd,
-	.needs_all_nodes = true, find_gpus, count_served, loss_saved_nusd};
+	.needs_all_nodes = true, find_gpus, count_served, loss_saved_nusd, .type = RECOMMENDATION_COST};

@@ -5,6 +5,7 @@
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 
+#include <assert.h>
 #include <math.h>
 #include <sys/param.h>
 
@@ -25,6 +26,28 @@ const struct provider_settings *traffic_gpu(const struct traffic *traffic, struc
 			slice_equal(name, slice_of_string(settings->providers[i].name)))
 			return &settings->providers[i];
 	return NULL;
+}
+
+const struct workspace_settings *traffic_workspace(const struct traffic *traffic, const struct key_settings *key)
+{
+	return tenant_index_item(traffic->snapshot->keys, TENANT_WORKSPACE, slice_of_string(key->workspace));
+}
+
+const struct model_settings *traffic_asked(const struct traffic *traffic, const struct receipt *receipt)
+{
+	return receipt_is_shadow(receipt) ? NULL : traffic_model(traffic, receipt->requested_model);
+}
+
+double traffic_cache_savings_nusd(
+	const struct model_settings *model, uint64_t read_tokens, uint64_t written_tokens, uint64_t wall_ns)
+{
+	const struct usage plain = {.prompt_tokens = read_tokens + written_tokens};
+	const struct usage cached = {.prompt_tokens = plain.prompt_tokens,
+		.cached_tokens = read_tokens,
+		.cache_write_tokens = written_tokens};
+
+	return (double)(price_charge(&model->price, &plain, wall_ns, 0).total_nusd -
+			price_charge(&model->price, &cached, wall_ns, 0).total_nusd);
 }
 
 int64_t traffic_cost_nusd(const struct model_settings *model, const struct receipt *receipt)
@@ -68,6 +91,23 @@ double traffic_log_wait(const struct receipt *receipt)
 	return log1p((double)(receipt->stream ? receipt->ttft_ns : receipt->latency_ns) / NS_PER_US);
 }
 
+void *traffic_row(struct traffic *traffic, struct trie *rows, struct slice name, size_t size)
+{
+	void *row;
+
+	if (rows->count >= TRAFFIC_ROWS_MAX)
+		return trie_get(rows, name);
+	row = row_of(rows, name, size);
+	traffic->out_of_memory |= !row;
+	return row;
+}
+
+static uint32_t day_bit(const struct receipt *receipt)
+{
+	static_assert(TRAFFIC_DAYS < 32, "each day has a bit of its own");
+	return 1u << receipt->wall_ns / LIMIT_DAY_NS % 32;
+}
+
 static uint64_t earlier_ns(uint64_t first_ns, const struct receipt *receipt)
 {
 	return first_ns ? MIN(first_ns, receipt->wall_ns) : receipt->wall_ns;
@@ -84,40 +124,25 @@ static void add_model(struct key_traffic *key, const struct model_settings *mode
 		key->models[key->model_count++] = model;
 }
 
-static bool add_key(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_key(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
 {
-	struct key_traffic *key = row_of(&traffic->keys, receipt->key_id, sizeof(*key));
+	struct key_traffic *key = traffic_row(traffic, &traffic->keys, receipt->key_id, sizeof(*key));
 
 	if (!key)
-		return false;
+		return;
+	key->requests += !receipt_is_shadow(receipt);
 	key->served += receipt->status == 200;
 	key->first_ns = earlier_ns(key->first_ns, receipt);
+	key->last_ns = MAX(key->last_ns, receipt->wall_ns);
+	key->days |= day_bit(receipt);
 	key->roams |= receipt->decision.automatic || receipt->endpoint.data || facts_have(facts, FACT_CHAIN);
 	if (!key->roams) {
 		add_model(key, traffic_model(traffic, receipt->requested_model));
 		add_model(key, traffic_model(traffic, receipt->model));
 	}
-	return true;
 }
 
-static bool add_simple(struct traffic *traffic, const struct receipt *receipt)
-{
-	struct simple_traffic *simple;
-
-	if (!slice_equal(receipt->bucket, SLICE("simple")) || !slice_equal(receipt->strategy, SLICE("direct")) ||
-		receipt->attempt_count)
-		return true;
-	simple = row_of(&traffic->simple, receipt->model, sizeof(*simple));
-	if (!simple)
-		return false;
-	simple->requests++;
-	simple->prompt_tokens += receipt->prompt_tokens;
-	simple->completion_tokens += receipt->completion_tokens;
-	simple->cost_nusd = add_nusd(simple->cost_nusd, receipt->provider_cost_nusd);
-	return true;
-}
-
-static bool add_shadow(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_shadow(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
 {
 	const struct model_settings *small = NULL;
 	struct fact_agreement agreement = {0};
@@ -127,17 +152,16 @@ static bool add_shadow(struct traffic *traffic, const struct receipt *receipt, c
 	if (FACTS_FIRST(facts, FACT_AGREEMENT, &agreement))
 		small = recall_model(traffic->snapshot->settings, agreement.model);
 	if (!small)
-		return true;
-	shadow = row_of(
-		&traffic->shadows, row_name(memory, slice_of_string(small->id), receipt->model), sizeof(*shadow));
+		return;
+	shadow = traffic_row(traffic, &traffic->shadows, row_name(memory, slice_of_string(small->id), receipt->model),
+		sizeof(*shadow));
 	if (!shadow)
-		return false;
+		return;
 	shadow->compared++;
 	shadow->agreed += agreement.permille >= AGREEMENT_MUCH_PERMILLE;
-	return true;
 }
 
-static bool add_prefix(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_prefix(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
 {
 	struct prefix_traffic *prefix;
 	char memory[ROW_NAME_BYTES];
@@ -145,10 +169,11 @@ static bool add_prefix(struct traffic *traffic, const struct receipt *receipt, c
 	uint64_t hash;
 
 	if (receipt->prompt_tokens < PREFIX_TOKENS || !FACTS_FIRST(facts, FACT_PREFIX, &hash))
-		return true;
-	prefix = row_of(&traffic->prefixes, row_name(memory, receipt->key_id, receipt->model), sizeof(*prefix));
+		return;
+	prefix = traffic_row(
+		traffic, &traffic->prefixes, row_name(memory, receipt->key_id, receipt->model), sizeof(*prefix));
 	if (!prefix)
-		return false;
+		return;
 	for (unsigned i = 0; i < MIN(prefix->samples, PREFIXES_KEPT); i++)
 		repeats |=
 			prefix->latest[i].hash == hash && prefix->latest[i].wall_ns < receipt->wall_ns + PREFIX_GAP_NS;
@@ -157,69 +182,75 @@ static bool add_prefix(struct traffic *traffic, const struct receipt *receipt, c
 	prefix->samples++;
 	prefix->repeats += repeats;
 	prefix->cached += receipt->cached_tokens > 0;
-	return true;
 }
 
-static bool add_hour(struct traffic *traffic, const struct receipt *receipt)
+static void add_hour(struct traffic *traffic, const struct receipt *receipt)
 {
 	char memory[ROW_NAME_BYTES];
 	struct hour_traffic *hour;
 
 	if (receipt->attempt_count)
-		return true;
-	hour = row_of(&traffic->hours[receipt->stream], row_name(memory, receipt->model, receipt->provider),
-		DAY_HOURS * sizeof(*hour));
+		return;
+	hour = traffic_row(traffic, &traffic->hours[receipt->stream],
+		row_name(memory, receipt->model, receipt->provider), DAY_HOURS * sizeof(*hour));
 	if (!hour)
-		return false;
+		return;
 	hour += traffic_hour(receipt);
 	hour->requests++;
 	hour->tokens += receipt->stream ? receipt->prompt_tokens : receipt->completion_tokens;
-	hour->days |= 1u << receipt->wall_ns / LIMIT_DAY_NS % 32;
+	hour->days |= day_bit(receipt);
 	hour->log_wait += traffic_log_wait(receipt);
-	return true;
 }
 
-static bool add_gpu(struct traffic *traffic, const struct receipt *receipt)
+static void add_gpu(struct traffic *traffic, const struct receipt *receipt)
 {
 	struct gpu_traffic *gpu;
 	int64_t api_nusd;
 
 	if (!traffic_gpu(traffic, receipt->provider))
-		return true;
-	gpu = row_of(&traffic->gpus, receipt->provider, sizeof(*gpu));
+		return;
+	gpu = traffic_row(traffic, &traffic->gpus, receipt->provider, sizeof(*gpu));
 	if (!gpu)
-		return false;
+		return;
 	api_nusd = traffic_api_nusd(traffic, receipt);
 	gpu->requests++;
 	gpu->unpriced += api_nusd < 0;
 	gpu->api_nusd = add_nusd(gpu->api_nusd, MAX(api_nusd, 0));
 	gpu->busy_ns += receipt->latency_ns;
 	gpu->first_ns = earlier_ns(gpu->first_ns, receipt);
-	return true;
 }
 
 bool traffic_add(struct traffic *traffic, const struct receipt *receipt)
 {
-	struct facts facts;
+	struct traffic_call call; /* not cleared, since its facts are large */
 
-	facts_load(&facts, receipt->facts);
+	call.receipt = receipt;
+	call.key = key_find_by_id(traffic->snapshot->keys, receipt->key_id);
+	call.workspace = call.key ? traffic_workspace(traffic, call.key) : NULL;
+	facts_load(&call.facts, receipt->facts);
 	traffic->receipts++;
 	traffic->first_ns = earlier_ns(traffic->first_ns, receipt);
-	if (!add_key(traffic, receipt, &facts))
-		return false;
-	if (!receipt_was_bought(receipt))
-		return true;
-	return add_simple(traffic, receipt) && add_shadow(traffic, receipt, &facts) &&
-	       add_prefix(traffic, receipt, &facts) && add_hour(traffic, receipt) && add_gpu(traffic, receipt);
+	traffic->last_ns = MAX(traffic->last_ns, receipt->wall_ns);
+	add_key(traffic, receipt, &call.facts);
+	traffic_add_models(traffic, &call);
+	if (receipt_was_bought(receipt)) {
+		add_shadow(traffic, receipt, &call.facts);
+		add_prefix(traffic, receipt, &call.facts);
+		add_hour(traffic, receipt);
+		add_gpu(traffic, receipt);
+		traffic_add_repeats(traffic, &call);
+	}
+	return !traffic->out_of_memory;
 }
 
 void traffic_fini(struct traffic *traffic)
 {
-	trie_fini(&traffic->keys);
-	trie_fini(&traffic->simple);
-	trie_fini(&traffic->shadows);
-	trie_fini(&traffic->prefixes);
-	trie_fini(&traffic->hours[0]);
-	trie_fini(&traffic->hours[1]);
-	trie_fini(&traffic->gpus);
+	struct trie *const tables[] = {&traffic->keys, &traffic->models, &traffic->deployments, &traffic->shadows,
+		&traffic->repeats, &traffic->turns, &traffic->prefixes, &traffic->hours[0], &traffic->hours[1],
+		&traffic->gpus};
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+		trie_fini(tables[i]);
+	free(traffic->sightings);
+	traffic->sightings = NULL;
 }

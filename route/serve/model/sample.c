@@ -25,7 +25,7 @@ static uint64_t shorten(uint64_t hash)
 
 static uint64_t secret_of(const struct model_call *call)
 {
-	return call->request->worker->services->started_wall_ns;
+	return call->request->worker->services->sketch_seed;
 }
 
 /* Hashes the size of the text, and its last bytes. */

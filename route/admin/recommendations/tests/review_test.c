@@ -19,7 +19,9 @@ static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
 			   "  - { name: api, kind: openai_compatible, base_url: 'http://api.invalid' }\n"
 			   "  - { name: rack, kind: openai_compatible, base_url: 'http://rack.invalid',\n"
 			   "      gpu: { price_per_hour_usd: 1, max_concurrency: 2 } }\n"
+			   "  - { name: cloud, kind: openai_compatible, base_url: 'http://cloud.invalid' }\n"
 			   "models:\n"
+			   "  - { id: both, deployments: [{ provider: api }, { provider: cloud }], quality: 0.1 }\n"
 			   "  - { id: small, provider: api, price: { input: 1, cached_input: 0, output: 1 } }\n"
 			   "  - { id: large, provider: api, fallback: [small], price: { input: 11, output: 11 } }\n"
 			   "  - { id: own, provider: rack, fallback: [small, large] }\n"
@@ -63,7 +65,7 @@ static struct receipt served(const char *model)
 	return (struct receipt){.wall_ns = NOW_NS - 3 * LIMIT_DAY_NS,
 		.key_id = slice_of_string(settings->keys[0].id),
 		.status = 200,
-		.provider = slice_of_string(traffic_model(&review.traffic, id)->provider_name),
+		.provider = slice_of_string(traffic_model(&review.traffic, id)->deployments[0].provider_name),
 		.requested_model = id,
 		.model = id,
 		.winner = id,
@@ -105,38 +107,193 @@ static int64_t outcome_after(struct recommendation found, struct receipt receipt
 	return found.outcome;
 }
 
-static struct recommendation cheaper(unsigned shadows, unsigned agreed, const char *bucket)
+/* A short chat that named its model. `bucket` is -1 if it was no sample. */
+static struct receipt asked(const char *model, int bucket)
 {
-	struct receipt receipt;
+	struct receipt receipt = served(model);
+	uint64_t scored = (uint64_t)bucket;
 
-	begin(false);
-	receipt = served("large");
-	for (unsigned i = 0; i < shadows; i++) {
-		receipt.facts = one_fact(FACT_AGREEMENT, facts_name(SLICE("small")), i < agreed ? 800 : 799);
-		review_add_receipt(&review, &receipt);
-	}
-	receipt = served("large");
+	one_fact(FACT_REQUEST, 100, 0);
+	if (bucket >= 0)
+		FACTS_NOTE(&facts, FACT_BUCKET, &scored);
+	receipt.facts = slice_of(facts.bytes, facts.size);
 	receipt.strategy = SLICE("direct");
-	receipt.bucket = slice_of_string(bucket);
-	receipt.provider_cost_nusd = 11 * USD;
-	review_add_receipt(&review, &receipt);
+	receipt.cache_status = SLICE("bypass");
+	receipt.provider_cost_nusd = traffic_cost_nusd(traffic_model(&review.traffic, receipt.model), &receipt);
+	return receipt;
+}
+
+static void add(unsigned count, struct receipt receipt)
+{
+	while (count--)
+		review_add_receipt(&review, &receipt);
+}
+
+static struct recommendation cheaper(unsigned shadows, unsigned agreed, unsigned requests, enum route_bucket bucket)
+{
+	begin(false);
+	for (unsigned i = 0; i < shadows; i++) {
+		struct receipt shadow = served(i % 2 ? "small" : "large");
+
+		shadow.strategy = SLICE("shadow");
+		shadow.facts = one_fact(
+			FACT_AGREEMENT, facts_name(i % 2 ? SLICE("large") : SLICE("small")), i < agreed ? 800 : 799);
+		add(1, shadow);
+	}
+	add(requests, asked("large", bucket));
 	return conclude(RECOMMEND_CHEAPER_MODEL);
 }
 
 static void cheaper_model(void **state)
 {
-	const struct recommendation found = cheaper(20, 18, "simple");
+	struct recommendation found = cheaper(20, 18, 5, BUCKET_SIMPLE);
 	struct receipt ruled = served("small");
 
 	(void)state;
-	assert_int_equal(found.estimate, 100 * USD);
-	assert_int_equal(cheaper(20, 17, "simple").estimate, 0);
-	assert_int_equal(cheaper(19, 19, "simple").estimate, 0);
-	assert_int_equal(cheaper(20, 20, "complex").estimate, 0);
+	assert_int_equal(found.estimate, 500 * USD);
+	assert_false(found.trial);
+	assert_true(cheaper(19, 0, 30, BUCKET_SIMPLE).trial);
+	assert_int_equal(cheaper(20, 17, 30, BUCKET_SIMPLE).estimate, 0);
+	assert_int_equal(cheaper(19, 19, 29, BUCKET_SIMPLE).estimate, 0);
+	assert_int_equal(cheaper(20, 20, 4, BUCKET_SIMPLE).estimate, 0);
+	assert_int_equal(cheaper(20, 20, 30, BUCKET_STANDARD).estimate, 0);
 	ruled.requested_model = SLICE("large");
 	ruled.decision.rule = 1;
 	ruled.provider_cost_nusd = 2 * USD;
+	assert_int_equal(outcome_after(found, ruled), 450 * USD);
+	assert_int_equal(outcome_after(found, served("large")), 0);
+	found.before[0] = 0; /* as a release stored it */
 	assert_int_equal(outcome_after(found, ruled), 90 * USD);
+}
+
+/* A batch of hard requests has few samples. The many samples of a quiet hour must not speak for it. */
+static void samples_stand_for_their_hour(void **state)
+{
+	struct receipt later;
+
+	(void)state;
+	begin(false);
+	for (int bucket = -1; bucket <= BUCKET_SIMPLE; bucket++) {
+		later = asked("large", bucket);
+		later.wall_ns += LIMIT_HOUR_NS;
+		add(30, later);
+	}
+	add(2, asked("large", BUCKET_COMPLEX));
+	add(1000, asked("large", -1));
+	assert_int_equal(conclude(RECOMMEND_CHEAPER_MODEL).estimate, 60 * 100 * USD);
+}
+
+/* Of the requests, which all end alike, the newest are samples. Those have so many different contents. */
+static struct recommendation repeats(unsigned count, unsigned samples, unsigned contents, uint64_t gap_ns)
+{
+	begin(false);
+	for (unsigned i = 0; i < count; i++) {
+		const struct fact_sketch sketch = {1, .whole = i >= samples ? 0
+							       : contents   ? 3 + 2 * (i % contents)
+									    : SKETCH_UNCACHED};
+		struct receipt receipt = asked("small", -1);
+
+		FACTS_NOTE(&facts, FACT_SKETCH, &sketch);
+		receipt.facts.size = facts.size;
+		receipt.wall_ns += (count - 1 - i) * gap_ns;
+		add(1, receipt);
+	}
+	return conclude(RECOMMEND_CACHE);
+}
+
+static void cache(void **state)
+{
+	const struct recommendation found = repeats(11, 11, 1, 0);
+	struct receipt hit = served("small");
+
+	(void)state;
+	assert_int_equal(found.estimate, 100 * USD);
+	assert_int_equal(repeats(10, 10, 1, 0).estimate, 0);
+	assert_int_equal(repeats(101, 11, 6, 0).estimate, 500 * USD);
+	assert_int_equal(repeats(101, 11, 11, 0).estimate, 0);
+	assert_int_equal(repeats(101, 11, 0, 0).estimate, 0);
+	assert_int_equal(repeats(40, 40, 1, LIMIT_HOUR_NS / 2).estimate, 200 * USD);
+	assert_int_equal(repeats(40, 40, 1, LIMIT_HOUR_NS).estimate, 0);
+	hit.cache_savings_nusd = USD;
+	assert_int_equal(outcome_after(found, hit), 110 * USD);
+}
+
+static struct recommendation failures(unsigned count, unsigned served_count, uint64_t flags)
+{
+	struct receipt failed;
+
+	begin(false);
+	add(served_count, asked("other", -1));
+	failed = asked("other", -1);
+	FACTS_NOTE(&facts, FACT_FAILURE, (&(struct fact_failure){1, .flags = flags}));
+	failed.facts.size = facts.size;
+	failed.winner = SLICE_NONE;
+	failed.status = 502;
+	add(count, failed);
+	return conclude(RECOMMEND_FALLBACK);
+}
+
+static void fallback(void **state)
+{
+	const struct recommendation found = failures(5, 15, FAILED_BY_PROVIDER);
+
+	(void)state;
+	assert_string_equal(found.subject, "other small");
+	assert_int_equal(found.estimate, 25000);
+	assert_int_equal(failures(4, 0, FAILED_BY_PROVIDER).estimate, 0);
+	assert_int_equal(failures(5, 6000, FAILED_BY_PROVIDER).estimate, 0);
+	assert_int_equal(failures(5, 0, FAILED_BY_PROVIDER | FAILED_FOR_GOOD).estimate, 0);
+}
+
+/* The provider `api` takes a second for 100 tokens. The other's waits lie `spread` times above and below their mean. */
+static struct recommendation race(unsigned count, uint64_t other_ms, uint64_t other_tokens, uint64_t spread)
+{
+	begin(false);
+	for (unsigned i = 0; i < count; i++) {
+		struct receipt receipt = asked("both", -1);
+
+		receipt.provider = SLICE("api");
+		receipt.latency_ns = NS_PER_S;
+		receipt.completion_tokens = 99;
+		add(1, receipt);
+		receipt.provider = SLICE("cloud");
+		receipt.latency_ns = i % 2 ? other_ms * NS_PER_MS * spread : other_ms * NS_PER_MS / spread;
+		receipt.completion_tokens = other_tokens - 1;
+		add(1, receipt);
+	}
+	return conclude(RECOMMEND_FASTER_DEPLOYMENT);
+}
+
+static void faster_deployment(void **state)
+{
+	const struct recommendation found = race(10, 3000, 100, 1);
+	struct receipt moved = served("both");
+
+	(void)state;
+	assert_string_equal(found.subject, "both api");
+	assert_int_equal(found.estimate, 1000000);
+	assert_int_equal(race(9, 3000, 100, 1).estimate, 0);
+	assert_int_equal(race(10, 1200, 100, 1).estimate, 0);
+	assert_int_equal(race(10, 3000, 300, 1).estimate, 0);
+	assert_int_equal(race(10, 3000, 100, 5).estimate, 0);
+	moved.latency_ns = 1100 * NS_PER_MS;
+	assert_int_equal(outcome_after(found, moved), 900000);
+}
+
+static void rows_are_bounded(void **state)
+{
+	struct receipt receipt;
+	char id[16];
+
+	(void)state;
+	begin(false);
+	receipt = served("small");
+	for (unsigned i = 0; i < TRAFFIC_ROWS_MAX + 100; i++) {
+		receipt.key_id = slice_of(id, (size_t)WRITE(id, "vk_%u", i));
+		review_add_receipt(&review, &receipt);
+	}
+	assert_int_equal(review.err, 0);
+	assert_int_equal(review.traffic.keys.count, TRAFFIC_ROWS_MAX);
 }
 
 static struct recommendation by_totals(enum recommendation_kind kind, struct spending spent, bool in_cluster)
@@ -179,15 +336,17 @@ static void wide_key(void **state)
 	static const struct {
 		const char *model;
 		unsigned calls, closed;
-		bool automatic, in_cluster, cut_short;
+		bool automatic, in_cluster, cut_short, one_day, young;
 	} cases[] = {
-		{"small", 100, .closed = 3},
-		{"large", 100, .closed = 2},
+		{"small", 100, .closed = 4},
+		{"large", 100, .closed = 3},
 		{"own", 100, .closed = 0},
 		{"small", 99, .closed = 0},
 		{"small", 100, .automatic = true},
 		{"small", 100, .in_cluster = true},
 		{"small", 100, .cut_short = true},
+		{"small", 100, .one_day = true},
+		{"small", 100, .young = true},
 	};
 
 	(void)state;
@@ -198,8 +357,10 @@ static void wide_key(void **state)
 		review.cut_short = cases[i].cut_short;
 		receipt = served(cases[i].model);
 		receipt.decision.automatic = cases[i].automatic;
-		for (unsigned n = 0; n < cases[i].calls; n++)
+		for (unsigned n = 0; n < cases[i].calls; n++) {
+			receipt.wall_ns = NOW_NS - (cases[i].one_day ? 3 : 1 + n % 3) * LIMIT_DAY_NS + cases[i].young;
 			review_add_receipt(&review, &receipt);
+		}
 		assert_int_equal(conclude(RECOMMEND_WIDE_KEY).estimate, cases[i].closed);
 	}
 }
@@ -230,7 +391,7 @@ static void prompt_cache(void **state)
 	assert_int_equal(prefixes("small", 1, 1, 1024).estimate, 0);
 	assert_int_equal(prefixes("large", 1, 1, 0).estimate, 0); /* which has no lower price for it */
 	cached.cached_tokens = 500000;
-	assert_int_equal(outcome_after(found, cached), 5 * USD);
+	assert_int_equal(outcome_after(found, cached), 10 * 16 * 6 * USD / 2);
 }
 
 /* Other hours take a second for 100 tokens. */
@@ -320,6 +481,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(cheaper_model),
+		cmocka_unit_test(samples_stand_for_their_hour),
+		cmocka_unit_test(cache),
+		cmocka_unit_test(fallback),
+		cmocka_unit_test(faster_deployment),
+		cmocka_unit_test(rows_are_bounded),
 		cmocka_unit_test(idle_key),
 		cmocka_unit_test(budget),
 		cmocka_unit_test(wide_key),

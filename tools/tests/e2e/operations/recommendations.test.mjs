@@ -1,5 +1,6 @@
 // Recommendations from real calls over three weeks. route/admin/recommendations/tests/ has the thresholds of the rules.
 import assert from "node:assert/strict";
+import fs from "node:fs";
 import { clusterSuite } from "../support/cluster_world.mjs";
 import { openDated } from "../support/dated_world.mjs";
 import { KEY, chat, eventually, post } from "../support/harness.mjs";
@@ -35,9 +36,14 @@ async function open(build) {
   for (const [name, budget] of [["idle"], ["forgotten"], ["wide"], ["thrifty", { monthly_usd: 1, daily_usd: 50 }]])
     world[name] = await admin(world, "POST", "/keys", { name, budget });
   await call(world, world.idle.secret, "small");
+  for (const day of [16, 17]) {
+    await world.startAt(`2027-03-${day}T12:00:00Z`);
+    await call(world, world.wide.secret, "small");
+  }
   await world.startAt("2027-03-18T12:00:00Z");
   await admin(world, "POST", "/keys", { name: "young" });
   await call(world, world.wide.secret, "small", 100);
+  assert.deepEqual(await ofKind(world, "wide_key"), [], "two days of use are too few");
   await call(world, world.thrifty.secret, "large", 6);
   await call(world, "app", "own", 3);
   await eventually(async () => await call(world, "app", "auto") && (await admin(world, "GET", "/routing/shadow")).compared >= 20, "shadows", 120000);
@@ -86,11 +92,11 @@ const tests = {
     assert.equal(await call(world, world.thrifty.secret, "large", Math.ceil(6 / spent_usd) - 5), 200);
   },
 
-  async "the rule for a cheaper model can be pasted into the file, and a server is set against the API"(world) {
+  async "a cheaper model that auto has tried needs no trial, and a server is set against the API"(world) {
     const [cheaper] = await ofKind(world, "cheaper_model"), [gpu] = await ofKind(world, "gpu_break_even");
     assert.deepEqual([cheaper.subject, cheaper.action, gpu.evidence.monthly_server_usd], ["small large", null, 1440]);
     for (const advice of [cheaper, gpu]) await decide(world, advice, "apply");
-    world.config = world.config.replace("rules: []", `rules: [${cheaper.description.match(/\{.*\}/)}]`).replace("hour_usd: 2", "hour_usd: 1.5");
+    world.config = fs.readFileSync(world.gateway.file, "utf8").replace("hour_usd: 2", "hour_usd: 1.5");
     await world.gateway.reload(world.config);
     await call(world, "app", "large", 5);
   },
@@ -135,7 +141,7 @@ const clustered = {
     await call(other, KEY, "test/rescued-from-500");
     await call(one, KEY, "test/mock", 100);
     const replay = await admin(one, "POST", "/what-if", { config: one.text() }), { coverage, data } = await admin(one, "GET", "/recommendations");
-    assert.deepEqual([replay.coverage.whole, replay.coverage.receipts, replay.differences, coverage.whole, coverage.receipts, data], [false, 100, [], false, 100, []]);
+    assert.deepEqual([replay.coverage.whole, replay.coverage.receipts, replay.differences, coverage.whole, coverage.receipts, data.map(({ kind }) => kind)], [false, 100, [], false, 100, ["cache"]]);
   },
 };
 
