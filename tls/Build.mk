@@ -8,6 +8,8 @@ tls-$(CONFIG_TLS) += psk.o ticket.o worker.o
 obj-y += $(tls-y)
 
 tls-test-$(CONFIG_TLS) := alt_name_test identity_test ration_test secret_test secure_test session_test
+tls-test-$(CONFIG_TLS) += wolfssl_patches_test
 test-y += $(tls-test-y)
-session_test-y := tests/authority.o
+session_test-y := tests/authority.o tests/session_pair.o
+wolfssl_patches_test-y := tests/authority.o tests/session_pair.o
 secure_test-y := tests/authority.o
