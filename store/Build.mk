@@ -3,7 +3,7 @@ obj-y += writer.o reader.o spend.o ledger.o ledger_read.o ledger_check.o retenti
 obj-y += damage.o journal_list.o kv_flushes.o kv_mark.o
 obj-y += check.o counters_keys.o handover_file.o reservations.o savings.o succession.o
 test-y += store_test records_test
-test-y += receipt_test journal_test
+test-y += receipt_test journal_test savings_test
 test-y += retention_test check_test commit_test recent_test reservations_test tag_bounds_test
 # The simulation's disk: linked before the library, so that disk_posix.o and kv_rocksdb.o are never pulled from it.
 sim_store := disk_sim.o sim_names.o sim_rows.o kv_sim.o

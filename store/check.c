@@ -269,7 +269,8 @@ static bool counter_fits(const struct check *check, bool total, const struct cou
 		return says->receipts >= sum->receipts && says->spend_nusd >= sum->spend_nusd &&
 		       says->prompt_tokens >= sum->prompt_tokens && says->completion_tokens >= sum->completion_tokens;
 	return says->receipts == sum->receipts && says->spend_nusd == sum->spend_nusd &&
-	       says->prompt_tokens == sum->prompt_tokens && says->completion_tokens == sum->completion_tokens;
+	       says->prompt_tokens == sum->prompt_tokens && says->completion_tokens == sum->completion_tokens &&
+	       memcmp(&says->savings, &sum->savings, sizeof(sum->savings)) == 0;
 }
 
 static void check_counter(struct check *check, struct slice key, struct slice value)
@@ -286,10 +287,11 @@ static void check_counter(struct check *check, struct slice key, struct slice va
 	}
 	if ((!found && !check->gone.receipts) || !counter_fits(check, total, &says, sum))
 		find(check,
-			"counter %s: says %" PRIu64 " receipts and %" PRId64
-			" nano-USD, the receipts add up to %" PRIu64 " and %" PRId64,
-			name, says.receipts, says.spend_nusd, sum->receipts + (total ? check->gone.receipts : 0),
-			add_nusd(sum->spend_nusd, total ? check->gone.spend_nusd : 0));
+			"counter %s: says %" PRIu64 " receipts and %" PRId64 " nano-USD (%" PRId64
+			" saved), the receipts add up to %" PRIu64 " and %" PRId64 " (%" PRId64 " saved)",
+			name, says.receipts, says.spend_nusd, savings_total_nusd(&says.savings),
+			sum->receipts + (total ? check->gone.receipts : 0),
+			add_nusd(sum->spend_nusd, total ? check->gone.spend_nusd : 0), savings_total_nusd(&sum->savings));
 }
 
 static void note_missing_row(void *context, struct slice key, struct slice value)

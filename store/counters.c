@@ -11,7 +11,8 @@
 enum counters_bounds {
 	PLAIN_VERSION = 1,
 	RECENT_VERSION = 2,         /* a struct recent follows */
-	WITH_SAVINGS = 0x80,        /* a bit of the version */
+	WITH_CACHE_SAVINGS = 0x80,  /* a bit of the version */
+	WITH_OTHER_SAVINGS = 0x40,  /* another */
 	COUNTER_TAGS_MAX = 65536,   /* in each table; beyond, tags add to the rest */
 	WORKSPACE_TAGS_MAX = 8192,  /* of one workspace: in all, and in a day */
 	WORKSPACE_TAGS_LEAST = 128, /* which it gets from a reserve when others have used up the common bound */
@@ -20,7 +21,7 @@ enum counters_bounds {
 	ERROR_CODES_MAX = 4096, /* among the totals, and again among the days in memory */
 	SLOTS_FIRST = 4096,
 	DAYS_KEPT = 2, /* the newest one's and the one's before: calls end in another order than they begin in */
-	VALUE_BYTES = 41,
+	VALUE_BYTES = 41 + (SAVINGS_PARTS - 1) * PACK_VARINT_BYTES_MAX,
 };
 
 struct entry {
@@ -319,8 +320,10 @@ static uint8_t read_counter(struct unpacker *u, struct counter *counter)
 	counter->spend_nusd = (int64_t)unpack_u64(u);
 	counter->prompt_tokens = unpack_u64(u);
 	counter->completion_tokens = unpack_u64(u);
-	counter->cache_savings_nusd = version & WITH_SAVINGS ? (int64_t)unpack_u64(u) : 0;
-	return version & ~WITH_SAVINGS;
+	counter->savings.nusd[SAVINGS_CACHE] = version & WITH_CACHE_SAVINGS ? (int64_t)unpack_u64(u) : 0;
+	for (unsigned part = SAVINGS_CACHE + 1; part < SAVINGS_PARTS; part++)
+		counter->savings.nusd[part] = version & WITH_OTHER_SAVINGS ? unpack_signed(u) : 0;
+	return version & ~(WITH_CACHE_SAVINGS | WITH_OTHER_SAVINGS);
 }
 
 int counters_read_row(struct slice value, struct counter *counter)
@@ -394,17 +397,26 @@ static void add_recent(struct entry *entry, const struct receipt *receipt)
 		recent_add(entry->recent, receipt->wall_ns);
 }
 
-void counters_add_to(struct counters *counters, struct slice key, const struct receipt *receipt)
+void counter_add(struct counter *sum, const struct counter *more)
 {
+	sum->receipts += more->receipts;
+	sum->prompt_tokens += more->prompt_tokens;
+	sum->completion_tokens += more->completion_tokens;
+	sum->spend_nusd = add_nusd(sum->spend_nusd, more->spend_nusd);
+	savings_add(&sum->savings, &more->savings);
+}
+
+void counters_add_to(struct counters *counters, struct slice key, const struct addend *addend)
+{
+	const struct receipt *receipt = addend->receipt;
 	struct entry *entry = entry_of(counters, key);
 
 	entry->counter.receipts++;
-	entry->counter.spend_nusd = add_nusd(entry->counter.spend_nusd, receipt_total_nusd(receipt));
+	entry->counter.spend_nusd = add_nusd(entry->counter.spend_nusd, addend->spend_nusd);
 	entry->counter.prompt_tokens += receipt->prompt_tokens;
 	entry->counter.completion_tokens += receipt->completion_tokens;
-	if (receipt->cache_savings_nusd)
-		entry->counter.cache_savings_nusd =
-			add_nusd(entry->counter.cache_savings_nusd, receipt->cache_savings_nusd);
+	if (addend->savings)
+		savings_add(&entry->counter.savings, addend->savings);
 	if (!is_of_day(key) && has_recent(dimension_of(key)))
 		add_recent(entry, receipt);
 	if (entry->touched)
@@ -426,15 +438,19 @@ static void emit_entry(const struct entry *entry, counters_emit *emit, void *con
 {
 	char value[VALUE_BYTES + RECENT_BYTES_MAX];
 	struct packer p = PACKER(value);
+	const struct savings *savings = &entry->counter.savings;
+	bool has_cache = savings->nusd[SAVINGS_CACHE] != 0, has_others = savings_has_parts(savings, SAVINGS_CACHE + 1);
 
-	pack_u8(&p, (entry->recent ? RECENT_VERSION : PLAIN_VERSION) |
-			    (entry->counter.cache_savings_nusd ? WITH_SAVINGS : 0));
+	pack_u8(&p, (entry->recent ? RECENT_VERSION : PLAIN_VERSION) | (has_cache ? WITH_CACHE_SAVINGS : 0) |
+			    (has_others ? WITH_OTHER_SAVINGS : 0));
 	pack_u64(&p, entry->counter.receipts);
 	pack_u64(&p, (uint64_t)entry->counter.spend_nusd);
 	pack_u64(&p, entry->counter.prompt_tokens);
 	pack_u64(&p, entry->counter.completion_tokens);
-	if (entry->counter.cache_savings_nusd)
-		pack_u64(&p, (uint64_t)entry->counter.cache_savings_nusd);
+	if (has_cache)
+		pack_u64(&p, (uint64_t)savings->nusd[SAVINGS_CACHE]);
+	for (unsigned part = SAVINGS_CACHE + 1; has_others && part < SAVINGS_PARTS; part++)
+		pack_signed(&p, savings->nusd[part]);
 	if (entry->recent)
 		recent_pack(entry->recent, &p);
 	emit(context, slice_of(entry->key, entry->key_bytes), packed(&p));

@@ -9,6 +9,7 @@
  *          u8 dimension | COUNTER_OF_DAY, u8 0, be32 day since 1970 and the name; or u8 1 and nothing: the rest
  *   value: u8 version, u64 receipts, u64 spend (nano-USD, two's complement), u64 prompt tokens, u64 completion tokens;
  *          where the version has bit 7 set, u64 savings of the cache (nano-USD);
+ *          where it has bit 6 set, the other parts of the savings (savings.h), each a signed varint;
  *          from version 2 on, of keys, teams, workspaces and endpoints: the calls of the current day and hour
  * (recent.h)
  *
@@ -19,8 +20,8 @@
 #ifndef STORE_COUNTERS_H
 #define STORE_COUNTERS_H
 
-#include "store/receipt.h"
 #include "store/recent.h"
+#include "store/savings.h"
 
 enum counter_dimension {
 	COUNTER_TOTAL = 1,
@@ -48,8 +49,11 @@ bool counter_dimension_find(struct slice name, enum counter_dimension *dimension
 
 struct counter {
 	uint64_t receipts, prompt_tokens, completion_tokens;
-	int64_t spend_nusd, cache_savings_nusd;
+	int64_t spend_nusd;
+	struct savings savings;
 };
+
+void counter_add(struct counter *sum, const struct counter *more);
 
 struct counters;
 

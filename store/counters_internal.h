@@ -6,7 +6,14 @@
 
 enum { DAY_BYTES = 4 };
 
+/* What one receipt adds, worked out once for all its totals. */
+struct addend {
+	const struct receipt *receipt;
+	int64_t spend_nusd;
+	const struct savings *savings; /* NULL: all parts are zero */
+};
+
 void counters_note_day(struct counters *counters, uint32_t day); /* a receipt's day */
-void counters_add_to(struct counters *counters, struct slice key, const struct receipt *receipt);
+void counters_add_to(struct counters *counters, struct slice key, const struct addend *addend);
 
 #endif

@@ -78,26 +78,26 @@ static uint32_t receipt_day(const struct receipt *receipt)
 }
 
 static void add_total(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
-	const struct receipt *receipt)
+	const struct addend *addend)
 {
 	char key[COUNTER_KEY_BYTES_MAX];
 
-	counters_add_to(counters, print_name(key, dimension, parts, part_count), receipt);
+	counters_add_to(counters, print_name(key, dimension, parts, part_count), addend);
 }
 
 /* Adds the receipt to the all-time total and to the day's total. */
 static void add(struct counters *counters, unsigned dimension, const struct slice *parts, unsigned part_count,
-	const struct receipt *receipt)
+	const struct addend *addend)
 {
-	uint32_t day = htobe32(receipt_day(receipt));
+	uint32_t day = htobe32(receipt_day(addend->receipt));
 	char key[COUNTER_KEY_BYTES_MAX];
 	struct slice name = print_name(key, dimension, parts, part_count);
 
-	counters_add_to(counters, name, receipt);
+	counters_add_to(counters, name, addend);
 	key[0] = (char)(dimension | COUNTER_OF_DAY);
 	key[1] = 0;
 	memcpy(key + 2, &day, sizeof(day));
-	counters_add_to(counters, slice_of(key, DAY_BYTES + name.size), receipt);
+	counters_add_to(counters, slice_of(key, DAY_BYTES + name.size), addend);
 }
 
 /* Returns the part of "project/slug" before the slash. */
@@ -108,14 +108,15 @@ static struct slice project_of(struct slice endpoint)
 	return slash ? slice_of(endpoint.data, (size_t)(slash - endpoint.data)) : slice_of(NULL, 0);
 }
 
-static void add_endpoint(struct counters *counters, const struct receipt *receipt)
+static void add_endpoint(struct counters *counters, const struct addend *addend)
 {
+	const struct receipt *receipt = addend->receipt;
 	struct slice project = project_of(receipt->endpoint);
 
 	if (receipt->endpoint.data)
-		add(counters, COUNTER_ENDPOINT, &receipt->endpoint, 1, receipt);
+		add(counters, COUNTER_ENDPOINT, &receipt->endpoint, 1, addend);
 	if (project.data)
-		add(counters, COUNTER_PROJECT, &project, 1, receipt);
+		add(counters, COUNTER_PROJECT, &project, 1, addend);
 }
 
 static void add_free(struct counters *counters, const struct receipt *receipt)
@@ -123,41 +124,44 @@ static void add_free(struct counters *counters, const struct receipt *receipt)
 	const struct receipt tokens = {.wall_ns = receipt->wall_ns, .prompt_tokens = receipt->free_tokens};
 	const struct slice name[2] = {receipt->workspace, receipt->model};
 
-	add(counters, COUNTER_FREE, name, 2, &tokens);
+	add(counters, COUNTER_FREE, name, 2, &(struct addend){.receipt = &tokens});
 }
 
 void counters_add(struct counters *counters, const struct receipt *receipt)
 {
 	uint32_t day = htobe32(receipt_day(receipt));
 	const struct slice team[2] = {receipt->workspace, receipt->team};
+	const struct savings savings = receipt_savings(receipt);
+	const struct addend *addend = &(struct addend){
+		receipt, receipt_total_nusd(receipt), savings_has_parts(&savings, SAVINGS_CACHE) ? &savings : NULL};
 
 	counters_note_day(counters, receipt_day(receipt));
-	add_total(counters, COUNTER_TOTAL, NULL, 0, receipt);
-	add_total(counters, COUNTER_DAY, &(struct slice){(const char *)&day, sizeof(day)}, 1, receipt);
+	add_total(counters, COUNTER_TOTAL, NULL, 0, addend);
+	add_total(counters, COUNTER_DAY, &(struct slice){(const char *)&day, sizeof(day)}, 1, addend);
 	if (receipt->workspace.data)
-		add(counters, COUNTER_WORKSPACE, &receipt->workspace, 1, receipt);
+		add(counters, COUNTER_WORKSPACE, &receipt->workspace, 1, addend);
 	if (receipt->team.data)
-		add(counters, COUNTER_TEAM, team, 2, receipt);
+		add(counters, COUNTER_TEAM, team, 2, addend);
 	if (receipt->user.data)
-		add(counters, COUNTER_USER, (struct slice[]){receipt->workspace, receipt->user}, 2, receipt);
+		add(counters, COUNTER_USER, (struct slice[]){receipt->workspace, receipt->user}, 2, addend);
 	if (receipt->key_id.data)
-		add(counters, COUNTER_KEY, &receipt->key_id, 1, receipt);
+		add(counters, COUNTER_KEY, &receipt->key_id, 1, addend);
 	if (receipt->provider.data)
-		add(counters, COUNTER_PROVIDER, &receipt->provider, 1, receipt);
+		add(counters, COUNTER_PROVIDER, &receipt->provider, 1, addend);
 	if (receipt->model.data)
-		add(counters, COUNTER_MODEL, &receipt->model, 1, receipt);
+		add(counters, COUNTER_MODEL, &receipt->model, 1, addend);
 	if (receipt->error.code.data)
-		add(counters, COUNTER_ERROR_CODE, &receipt->error.code, 1, receipt);
-	add_endpoint(counters, receipt);
+		add(counters, COUNTER_ERROR_CODE, &receipt->error.code, 1, addend);
+	add_endpoint(counters, addend);
 	if (receipt->hosted)
-		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, receipt);
+		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, addend);
 	if (receipt->free_tokens)
 		add_free(counters, receipt);
 	for (unsigned i = 0; i < receipt->tag_count; i++) {
 		const struct slice tag[3] = {receipt->workspace, receipt->tags[i].name, receipt->tags[i].value};
 
-		add(counters, COUNTER_TAG, tag, 3, receipt);
+		add(counters, COUNTER_TAG, tag, 3, addend);
 		if (i > 0 && receipt->version >= 4) /* the stored totals of older records lack it */
-			add(counters, COUNTER_TAG_OVERLAP, tag, 1, receipt);
+			add(counters, COUNTER_TAG_OVERLAP, tag, 1, addend);
 	}
 }

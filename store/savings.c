@@ -1,20 +1,12 @@
 #include "store/savings.h"
 
-static const struct {
-	const char *name;
-	bool is_cost;
-} parts[SAVINGS_PARTS] = {
-	[SAVINGS_CACHE] = {"cache_savings", false},
-	[SAVINGS_CACHE_COST] = {"cache_cost", true},
-	[SAVINGS_ROUTING] = {"routing_savings", false},
-	[SAVINGS_ROUTING_COST] = {"routing_cost", true},
-	[SAVINGS_PROMPT_CACHE] = {"prompt_cache_savings", false},
+const struct savings_part_traits savings_parts[SAVINGS_PARTS] = {
+	[SAVINGS_CACHE] = {"cache_savings_usd", "cache", false},
+	[SAVINGS_CACHE_COST] = {"cache_cost_usd", "cache_cost", true},
+	[SAVINGS_ROUTING] = {"routing_savings_usd", "routing", false},
+	[SAVINGS_ROUTING_COST] = {"routing_cost_usd", "routing_cost", true},
+	[SAVINGS_PROMPT_CACHE] = {"prompt_cache_savings_usd", "prompt_cache", false},
 };
-
-const char *savings_part_name(enum savings_part part)
-{
-	return parts[part].name;
-}
 
 static int64_t subtract_nusd(int64_t a, int64_t b)
 {
@@ -42,7 +34,7 @@ int64_t savings_total_nusd(const struct savings *savings)
 	int64_t total = 0;
 
 	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
-		total = (parts[part].is_cost ? subtract_nusd : add_nusd)(total, savings->nusd[part]);
+		total = (savings_parts[part].is_cost ? subtract_nusd : add_nusd)(total, savings->nusd[part]);
 	return total;
 }
 

@@ -42,8 +42,13 @@ static inline bool savings_has_parts(const struct savings *savings, enum savings
 	return bits != 0;
 }
 
-/* The part's name in spend, without "_usd". */
-const char *savings_part_name(enum savings_part part);
+struct savings_part_traits {
+	const char *field; /* in spend */
+	const char *label; /* in metrics */
+	bool is_cost;
+};
+
+extern const struct savings_part_traits savings_parts[SAVINGS_PARTS];
 
 /* Like add_nusd(), these stay at the end of the range that they would pass. */
 void savings_add(struct savings *sum, const struct savings *more);

@@ -16,8 +16,8 @@
 
 enum spend_bounds {
 	ROWS_MAX = 262144,    /* days times names; beyond, the range has to be narrower */
-	ROW_JSON_BYTES = 320, /* beside its names, which may be escaped six-fold */
-	HEAD_JSON_BYTES = 512,
+	ROW_JSON_BYTES = 640, /* beside its names, which may be escaped six-fold */
+	HEAD_JSON_BYTES = 1024,
 	DAY_BYTES = 4,
 };
 
@@ -157,15 +157,6 @@ static int compare_spend(const void *a, const void *b, void *context)
 	return compare_names(a, b, context);
 }
 
-static void add_counter(struct counter *sum, const struct counter *counter)
-{
-	sum->receipts += counter->receipts;
-	sum->prompt_tokens += counter->prompt_tokens;
-	sum->completion_tokens += counter->completion_tokens;
-	sum->spend_nusd = add_nusd(sum->spend_nusd, counter->spend_nusd);
-	sum->cache_savings_nusd = add_nusd(sum->cache_savings_nusd, counter->cache_savings_nusd);
-}
-
 static void merge(struct rows *rows)
 {
 	size_t count = 0;
@@ -174,7 +165,7 @@ static void merge(struct rows *rows)
 		qsort_r(rows->list, rows->count, sizeof(*rows->list), compare_names, rows);
 	for (size_t i = 0; i < rows->count; i++) {
 		if (count && compare_names(&rows->list[count - 1], &rows->list[i], rows) == 0)
-			add_counter(&rows->list[count - 1].counter, &rows->list[i].counter);
+			counter_add(&rows->list[count - 1].counter, &rows->list[i].counter);
 		else
 			rows->list[count++] = rows->list[i];
 	}
@@ -294,7 +285,7 @@ static struct counter sum_of(const struct rows *rows)
 	struct counter sum = {0};
 
 	for (size_t i = 0; i < rows->count; i++)
-		add_counter(&sum, &rows->list[i].counter);
+		counter_add(&sum, &rows->list[i].counter);
 	return sum;
 }
 
@@ -319,7 +310,8 @@ static int count_calls_once(struct kv *kv, const struct store_query *query, stru
 	rows_fini(&rows);
 #define ONCE(figure) .figure = total->figure - MIN(total->figure, overlap.figure)
 	*total = (struct counter){ONCE(receipts), ONCE(prompt_tokens), ONCE(completion_tokens), ONCE(spend_nusd),
-		ONCE(cache_savings_nusd)};
+		.savings = total->savings};
+	savings_subtract(&total->savings, &overlap.savings);
 	return rc;
 }
 

@@ -409,6 +409,8 @@ struct store_counts store_counts(const struct store *store)
 		.sealed_evicted = metric_get(&store->keeper.evicted),
 	};
 
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
+		counts.savings.nusd[part] = atomic_load_explicit(&writer->savings_nusd[part], memory_order_relaxed);
 	for (unsigned i = 0; i < store->journals.own_count; i++)
 		counts.journal_used_bytes += journal_used(store->journals.all[i]);
 	return counts;

@@ -196,6 +196,7 @@ struct store_counts {
 	uint64_t receipts, groups, bytes, replayed, failed_commits;
 	uint64_t expired;   /* receipts, since the start */
 	int64_t spend_nusd; /* sum over all receipts, from the counters */
+	struct savings savings; /* likewise */
 	uint64_t journal_used_bytes;
 	bool damaged; /* this process has met damage, in kept content too */
 	uint64_t sealed_rows, sealed_bytes;      /* in the vault */

@@ -104,6 +104,8 @@ static void note_totals(struct writer *writer)
 
 	atomic_store_explicit(&writer->receipts, total.receipts, memory_order_relaxed);
 	atomic_store_explicit(&writer->spend_nusd, total.spend_nusd, memory_order_relaxed);
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
+		atomic_store_explicit(&writer->savings_nusd[part], total.savings.nusd[part], memory_order_relaxed);
 }
 
 static void note_group(struct writer *writer)

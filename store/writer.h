@@ -50,7 +50,7 @@ struct writer {
 	atomic_uint nearly_full_count;
 	/* For store_counts(); written by the writer. */
 	_Atomic uint64_t receipts, groups, bytes, failed_commits;
-	_Atomic int64_t spend_nusd;
+	_Atomic int64_t spend_nusd, savings_nusd[SAVINGS_PARTS];
 };
 
 struct writer_options {

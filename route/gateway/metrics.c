@@ -63,6 +63,27 @@ static void print_plain(struct metrics_shards shards, struct text *text)
 	metrics_print_rows(text, shards, rows, sizeof(rows) / sizeof(rows[0]));
 }
 
+/* Gauges, since savings can fall. A cost is negative here, so that the parts add up to the total. */
+static void print_savings(const struct savings *savings, struct text *text)
+{
+	metrics_print_head(text, "tollgate_savings_usd", METRICS_GAUGE,
+		"What routing, the caches and cache marks have saved, less their own costs.");
+	text_literal(text, "tollgate_savings_usd ");
+	text_usd(text, savings_total_nusd(savings));
+	text_char(text, '\n');
+	metrics_print_head(text, "tollgate_savings_part_usd", METRICS_GAUGE, "The parts that add up to those savings.");
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++) {
+		struct savings alone = {0};
+
+		alone.nusd[part] = savings->nusd[part];
+		text_literal(text, "tollgate_savings_part_usd{part=\"");
+		text_string(text, savings_parts[part].label);
+		text_literal(text, "\"} ");
+		text_usd(text, savings_total_nusd(&alone));
+		text_char(text, '\n');
+	}
+}
+
 static void print_store(const struct gateway *gateway, struct text *text)
 {
 	struct store_counts counts = store_counts(gateway->services.store);
@@ -95,6 +116,7 @@ static void print_store(const struct gateway *gateway, struct text *text)
 	metrics_print_sample(text, "tollgate_sealed_evicted_total", counts.sealed_evicted);
 	metrics_print_head(text, "tollgate_store_writable", METRICS_GAUGE, "1 when receipts can be stored.");
 	metrics_print_sample(text, "tollgate_store_writable", store_writable(gateway->services.store));
+	print_savings(&counts.savings, text);
 }
 
 static const char *const side_names[TLS_SIDE_COUNT] = {"server", "client"};

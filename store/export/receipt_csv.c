@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "store/export/csv.h"
+#include "store/savings.h"
 
 /* The columns after request_id. Users' scripts count columns, so a new one goes at the end. */
 #define COLUMNS(COLUMN)                                                                                                \
@@ -38,7 +39,8 @@
 	COLUMN("error_code", csv_text, r->error.code)                                                                  \
 	COLUMN("error_kind", csv_text, r->error.kind)                                                                  \
 	COLUMN("error_scope", csv_text, r->error.scope)                                                                \
-	COLUMN("error_message", csv_text, r->error.message)
+	COLUMN("error_message", csv_text, r->error.message)                                                            \
+	COLUMN("savings_usd", text_usd, receipt_savings_nusd(r))
 
 static void print_boolean(struct text *csv, bool value)
 {

@@ -1,6 +1,7 @@
 #include "store/export/spend_row.h"
 
 #include "core/clock.h"
+#include "core/json_write.h"
 #include "store/export/csv.h"
 
 #include <endian.h>
@@ -36,7 +37,27 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 		text_string(csv, names[i]);
 		text_char(csv, ',');
 	}
-	text_literal(csv, "requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd");
+	spend_csv_figures_head(csv);
+}
+
+void spend_csv_figures_head(struct text *csv)
+{
+	text_literal(csv, "requests,prompt_tokens,completion_tokens,spend_usd,");
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++) {
+		text_string(csv, savings_parts[part].field);
+		text_char(csv, ',');
+	}
+	text_literal(csv, "savings_usd");
+}
+
+static void print_usd(const char *name, int64_t nusd, bool csv, struct text *text)
+{
+	if (csv) {
+		text_char(text, ',');
+		text_usd(text, nusd);
+	} else {
+		json_put_usd(text, name, nusd);
+	}
 }
 
 void spend_print_figures(const struct counter *counter, bool csv, struct text *text)
@@ -47,12 +68,10 @@ void spend_print_figures(const struct counter *counter, bool csv, struct text *t
 	text_u64(text, counter->prompt_tokens);
 	text_string(text, csv ? "," : ",\"completion_tokens\":");
 	text_u64(text, counter->completion_tokens);
-	text_string(text, csv ? "," : ",\"spend_usd\":");
-	text_usd(text, counter->spend_nusd);
-	if (!csv && !counter->cache_savings_nusd)
-		return;
-	text_string(text, csv ? "," : ",\"cache_savings_usd\":");
-	text_usd(text, counter->cache_savings_nusd);
+	print_usd("spend_usd", counter->spend_nusd, csv, text);
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
+		print_usd(savings_parts[part].field, counter->savings.nusd[part], csv, text);
+	print_usd("savings_usd", savings_total_nusd(&counter->savings), csv, text);
 }
 
 static void print_part(const char *name, struct slice value, bool csv, struct text *text)

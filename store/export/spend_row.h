@@ -5,6 +5,7 @@
 #include "store/spend.h"
 
 void spend_csv_head(const struct store_query *query, struct text *csv);
+void spend_csv_figures_head(struct text *csv); /* the part of it that spend_print_figures() fills */
 
 /* `name` is as in the counter's key, after its day in a daily export. It is empty for names that found no room. */
 void spend_print_row(

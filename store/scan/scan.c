@@ -146,14 +146,9 @@ static int add_row(const struct store *store, struct slice key, struct counter *
 		return err == -ENOENT ? 0 : err;
 	err = counters_read_row(row.value, &counter);
 	kv_row_fini(&row);
-	if (err)
-		return err;
-	sum->receipts += counter.receipts;
-	sum->prompt_tokens += counter.prompt_tokens;
-	sum->completion_tokens += counter.completion_tokens;
-	sum->spend_nusd = add_nusd(sum->spend_nusd, counter.spend_nusd);
-	sum->cache_savings_nusd = add_nusd(sum->cache_savings_nusd, counter.cache_savings_nusd);
-	return 0;
+	if (!err)
+		counter_add(sum, &counter);
+	return err;
 }
 
 int scan_total(const struct store *store, struct scan_counter name, struct counter *sum)

@@ -21,7 +21,13 @@ struct breakdown {
 	struct names names;
 	struct group *groups; /* indexed by the name's number minus one */
 	struct counter total;
-	const struct column *prompt, *completion, *cost, *savings;
+	const struct column *prompt, *completion, *cost;
+	/* The parts of the savings that are not zero throughout the current segment. Most are. */
+	struct part_column {
+		enum savings_part part;
+		const uint64_t *values;
+	} parts[SAVINGS_PARTS];
+	unsigned part_count;
 	/* Caches the group of a pair of values in the current columns, to avoid comparing texts. */
 	struct shortcut {
 		uint32_t first, second, number;
@@ -116,7 +122,24 @@ static inline void add_row(const struct breakdown *breakdown, size_t row, struct
 	sum->prompt_tokens += breakdown->prompt->values[row];
 	sum->completion_tokens += breakdown->completion->values[row];
 	sum->spend_nusd = add_nusd(sum->spend_nusd, (int64_t)breakdown->cost->values[row]);
-	sum->cache_savings_nusd = add_nusd(sum->cache_savings_nusd, (int64_t)breakdown->savings->values[row]);
+	for (const struct part_column *at = breakdown->parts; at < breakdown->parts + breakdown->part_count; at++)
+		sum->savings.nusd[at->part] = add_nusd(sum->savings.nusd[at->part], (int64_t)at->values[row]);
+}
+
+static void open_parts(struct search *search)
+{
+	struct breakdown *breakdown = search->state;
+
+	breakdown->part_count = 0;
+	for (enum savings_part part = 0; part < SAVINGS_PARTS; part++) {
+		const struct column *column = search_column(search, COLUMN_SAVINGS_NUSD + part);
+		uint64_t bits = 0;
+
+		for (size_t row = 0; column && row < search->segment.rows; row++)
+			bits |= column->values[row];
+		if (bits)
+			breakdown->parts[breakdown->part_count++] = (struct part_column){part, column->values};
+	}
 }
 
 static int add_pairs(struct search *search, struct axis first, struct axis second)
@@ -155,7 +178,7 @@ static int take(struct search *search)
 	breakdown->prompt = search_column(search, COLUMN_PROMPT_TOKENS);
 	breakdown->completion = search_column(search, COLUMN_COMPLETION_TOKENS);
 	breakdown->cost = search_column(search, COLUMN_COST_NUSD);
-	breakdown->savings = search_column(search, COLUMN_CACHE_SAVINGS_NUSD);
+	open_parts(search);
 	rc = search->error;
 	for (unsigned i = 0; rc == 0 && i < first_count * second_count; i++)
 		rc = add_pairs(search, firsts[i / second_count], seconds[i % second_count]);
@@ -180,8 +203,6 @@ static int dearest_first(const void *left, const void *right)
 static void print_sum(const struct counter *sum, bool csv, struct text *text)
 {
 	spend_print_figures(sum, csv, text);
-	if (!csv && !sum->cache_savings_nusd) /* which a row of spend leaves out */
-		json_put_usd(text, "cache_savings_usd", 0);
 	text_string(text, csv ? "\r\n" : "}");
 }
 
@@ -191,7 +212,9 @@ static void print_head(const struct store_query *query, struct text *text)
 		text_string(text, dimension_names[query->by]);
 		text_string(text, query->then == DIMENSION_NONE ? "" : ",");
 		text_add(text, slice_of_string(dimension_names[query->then]));
-		text_literal(text, ",requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd\r\n");
+		text_char(text, ',');
+		spend_csv_figures_head(text);
+		text_literal(text, "\r\n");
 		return;
 	}
 	text_char(text, '{');

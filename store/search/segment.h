@@ -12,12 +12,13 @@
 #ifndef STORE_SEARCH_SEGMENT_H
 #define STORE_SEARCH_SEGMENT_H
 
+#include "store/savings.h"
 #include "store/search/blocks.h"
 #include "store/search/filter.h"
 #include "store/search/names.h"
 
 enum {
-	SEGMENT_VERSION = 2, /* the indexer removes the rows of older ones */
+	SEGMENT_VERSION = 3, /* the indexer removes the rows of older ones */
 	SEGMENT_ROWS = 8192, /* a search reads up to this many of the newest receipts in full */
 	SEGMENT_ROWS_MAX = SEGMENT_ROWS + BLOCK_RECEIPTS_MAX,
 	PLACE_INDEX_BITS = 16, /* a receipt's place is block << 16 | its index in the block */
@@ -32,8 +33,8 @@ enum {
 	COLUMN_PROMPT_TOKENS,
 	COLUMN_COMPLETION_TOKENS,
 	COLUMN_COST_NUSD,
-	COLUMN_CACHE_SAVINGS_NUSD,
-	COLUMN_BLOOM,
+	COLUMN_SAVINGS_NUSD, /* one for each part */
+	COLUMN_BLOOM = COLUMN_SAVINGS_NUSD + SAVINGS_PARTS,
 };
 
 struct segment {

@@ -52,6 +52,7 @@ bool segment_builder_is_full(const struct segment_builder *builder)
 static int add_row(struct segment_builder *builder, const struct receipt *receipt, uint64_t place)
 {
 	struct segment *segment = &builder->segment;
+	const struct savings savings = receipt_savings(receipt);
 	char memory[DIMENSION_VALUE_BYTES];
 	uint32_t row = segment->rows++;
 
@@ -70,7 +71,8 @@ static int add_row(struct segment_builder *builder, const struct receipt *receip
 	builder->values[COLUMN_PROMPT_TOKENS][row] = receipt->prompt_tokens;
 	builder->values[COLUMN_COMPLETION_TOKENS][row] = receipt->completion_tokens;
 	builder->values[COLUMN_COST_NUSD][row] = (uint64_t)receipt_total_nusd(receipt);
-	builder->values[COLUMN_CACHE_SAVINGS_NUSD][row] = (uint64_t)receipt->cache_savings_nusd;
+	for (unsigned part = 0; part < SAVINGS_PARTS; part++)
+		builder->values[COLUMN_SAVINGS_NUSD + part][row] = (uint64_t)savings.nusd[part];
 	segment->oldest_ns = MIN(segment->oldest_ns, receipt->wall_ns);
 	segment->newest_ns = MAX(segment->newest_ns, receipt->wall_ns);
 	return 0;

@@ -208,6 +208,11 @@ static void alter_total(void)
 	alter(KV_COUNTERS, slice_of("\1\0", 2), 9, 1);
 }
 
+static void alter_savings(void)
+{
+	alter(KV_COUNTERS, slice_of("\1\0", 2), 41, 2);
+}
+
 static void remove_model_counter(void)
 {
 	remove_row(KV_COUNTERS, slice_of("\7\0mock-small", 12));
@@ -264,6 +269,7 @@ static const struct {
 	{remove_block, {"block 3: missing", "block 4: the chain breaks"}, 1},
 	{remove_last_block, {"the chain ends at block 4, the receipts at block 3", "counter total"}, 1},
 	{alter_total, {"counter total: says 20 receipts", "add up to 20"}, 1},
+	{alter_savings, {"counter total: says 20 receipts", " saved)"}, 1},
 	{remove_model_counter, {"counters: 1 are missing", "not sound"}, 1},
 	{remove_time_row, {"block 3: an index row of kind t is missing", "not sound"}, 1},
 	{alter_time_row, {"block 3: an index row of kind t is wrong", "not sound"}, 1},

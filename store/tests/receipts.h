@@ -59,6 +59,13 @@ static inline void test_receipt(struct receipt *r, uint64_t n)
 	r->completion_tokens = 20;
 	r->provider_cost_nusd = test_cost(n);
 	r->platform_fee_nusd = 10;
+	if (n % 6 == 2) {
+		r->routing_savings_nusd = 700 - (int64_t)(n % 1000) * 90;
+		r->routing_cost_nusd = 3;
+		r->cache_savings_nusd = 50;
+		r->cache_cost_nusd = 5;
+		r->prompt_cache_savings_nusd = -11;
+	}
 	r->candidate_count = 1;
 	r->candidates[0].model = SLICE("mock-small");
 	r->tag_count = 1;

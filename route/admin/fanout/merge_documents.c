@@ -3,8 +3,9 @@
 
 #include "core/json_write.h"
 #include "route/serve/request/offload.h"
+#include "store/export/spend_row.h"
 
-enum { FIGURES_BYTES_MAX = 256, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
+enum { FIGURES_BYTES_MAX = 640, AUDIT_NODE_BYTES = 16 + 6 * GOSSIP_NAME_BYTES };
 
 /* ---- one receipt ---- */
 
@@ -97,7 +98,7 @@ static void merge_documents(struct fanout *fanout, document_reader *read, void (
 static struct text *open_output(const struct merging *merging, size_t from, size_t to, size_t row_bytes)
 {
 	struct fanout *fanout = merging->fanout;
-	size_t bytes = fanout_frame_bytes(fanout) + merging->total.names.size;
+	size_t bytes = fanout_frame_bytes(fanout) + merging->total.names.size + row_bytes;
 
 	for (size_t i = from; i < to; i++)
 		bytes += merging->rows[i].names.size + row_bytes;
@@ -221,7 +222,8 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 		text_add(out, json_string(json, json_member(json, 0, dimensions[i])));
 		text_char(out, ',');
 	}
-	text_literal(out, "requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd\r\n");
+	spend_csv_figures_head(out);
+	text_literal(out, "\r\n");
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];
 

@@ -6,12 +6,17 @@
 
 enum { USD_DIGITS = 9 };
 
-static const char *const figure_names[FIGURES] = {
-	"requests", "prompt_tokens", "completion_tokens", "spend_usd", "cache_savings_usd", "errors", "deleted"};
+static const char *figure_name(unsigned figure)
+{
+	static const char *const names[FIGURES] = {"requests", "prompt_tokens", "completion_tokens",
+		"spend_usd", [FIGURE_SAVINGS] = "savings_usd", "errors", "deleted"};
+
+	return names[figure] ? names[figure] : savings_parts[figure - FIGURE_SAVINGS_PARTS].field;
+}
 
 static bool is_usd(unsigned figure)
 {
-	return figure == FIGURE_SPEND || figure == FIGURE_CACHE_SAVINGS;
+	return figure >= FIGURE_SPEND && figure <= FIGURE_SAVINGS;
 }
 
 /* Parses the digits directly, since a double loses nano-USD above 9 million USD. */
@@ -37,7 +42,7 @@ static bool read_scaled(struct slice text, size_t scale, int64_t *value)
 static bool read_figure(struct sum_row *row, struct slice name, struct slice number)
 {
 	for (unsigned i = 0; i < FIGURES; i++) {
-		if (!slice_equal(name, slice_of_string(figure_names[i])))
+		if (!slice_equal(name, slice_of_string(figure_name(i))))
 			continue;
 		row->present |= 1u << i;
 		return read_scaled(number, is_usd(i) ? USD_DIGITS : 0, &row->figures[i]);
@@ -69,6 +74,16 @@ static void print_name(const struct json_parser *json, json_ref value, bool csv,
 	text_char(text, ',');
 }
 
+/* A node of release 0.1.1 counts only what the cache saved, and leaves that out if it is zero. */
+static void complete_savings(struct sum_row *row)
+{
+	if (!(row->present >> FIGURE_SPEND & 1) || row->present >> FIGURE_SAVINGS & 1)
+		return;
+	row->figures[FIGURE_SAVINGS] = row->figures[FIGURE_SAVINGS_PARTS + SAVINGS_CACHE];
+	for (unsigned i = FIGURE_SAVINGS_PARTS; i <= FIGURE_SAVINGS; i++)
+		row->present |= 1u << i;
+}
+
 bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts)
 {
 	size_t start = texts->size;
@@ -82,6 +97,7 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 		else if (!read_figure(row, json_key(json, at), json_raw(json, at)))
 			return false;
 	}
+	complete_savings(row);
 	row->names = slice_after(text_slice(texts), start);
 	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
 		if (is_number(json, at))
@@ -114,12 +130,12 @@ void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 
 	text_add(text, row->names);
 	for (unsigned i = 0; i < FIGURES; i++) {
-		if (csv ? i > FIGURE_CACHE_SAVINGS : !(row->present >> i & 1))
+		if (csv ? i > FIGURE_SAVINGS : !(row->present >> i & 1))
 			continue;
 		text_string(text, comma);
 		comma = ",";
 		if (!csv) {
-			text_json(text, slice_of_string(figure_names[i]));
+			text_json(text, slice_of_string(figure_name(i)));
 			text_char(text, ':');
 		}
 		(is_usd(i) ? text_usd : text_i64)(text, row->figures[i]);

@@ -4,13 +4,15 @@
 
 #include "core/text.h"
 #include "proto/json/json.h"
+#include "store/savings.h"
 
 enum figure {
 	FIGURE_REQUESTS,
 	FIGURE_PROMPT_TOKENS,
 	FIGURE_COMPLETION_TOKENS,
 	FIGURE_SPEND,
-	FIGURE_CACHE_SAVINGS,
+	FIGURE_SAVINGS_PARTS, /* one for each part */
+	FIGURE_SAVINGS = FIGURE_SAVINGS_PARTS + SAVINGS_PARTS,
 	FIGURE_ERRORS,
 	FIGURE_DELETED,
 	FIGURES

@@ -71,6 +71,9 @@ void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
 	bill_charge(call, attempt);
 	recall_note_charge(call, FACT_EARLIER_CHARGE, attempt);
+	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
+		call->base.receipt.routing_cost_nusd +=
+			call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
 	call->bill.charged = NULL;
 	call->bill.earlier = call->base.charge;
 }

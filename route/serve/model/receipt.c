@@ -8,6 +8,7 @@
 #include "route/serve/model/levels.h"
 #include "route/serve/model/output.h"
 #include "route/serve/model/recall.h"
+#include "route/serve/model/savings.h"
 #include "route/serve/model/shadow.h"
 #include "route/serve/model/unfinished.h"
 #include "route/serve/request/unpriced.h"
@@ -208,6 +209,8 @@ void model_fill_receipt(struct call *base)
 		fill_route(call, call->attempts.latest, receipt);
 	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))
 		auto_fill_receipt(call);
+	if (savings_may_apply(call))
+		savings_fill_receipt(call);
 	if (call->guard)
 		receipt->redactions = guard_counts(&call->guard->guard);
 	keep_content(call);

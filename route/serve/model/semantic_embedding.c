@@ -87,8 +87,8 @@ static void on_deadline(struct timer *timer)
 static struct model_call *start_call(struct request *request, const char *model, struct slice text)
 {
 	enum { ESCAPED_BYTES = 6, FRAME_BYTES = 32 };
-	static const struct shadow_kind kind = {
-		SLICE_INIT("cache_embedding"), SLICE_INIT("the vector of the question of "), .finished = on_finished};
+	static const struct shadow_kind kind = {SLICE_INIT("cache_embedding"),
+		SLICE_INIT("the vector of the question of "), .for_cache = true, .finished = on_finished};
 	static const struct route route = {HTTP_POST, SLICE_INIT("/v1/embeddings"), .subject = API_EMBEDDINGS};
 	struct text body = arena_text(&request->arena, ESCAPED_BYTES * (strlen(model) + text.size) + FRAME_BYTES);
 	struct model_call *call;

@@ -83,7 +83,8 @@ static void on_answered(struct model_call *shadow)
 void call_semantic_verify(struct model_call *call)
 {
 	static const struct shadow_kind kind = {SLICE_INIT("cache_verification"),
-		SLICE_INIT("a fresh answer, for comparison with "), .background = true, .finished = on_answered};
+		SLICE_INIT("a fresh answer, for comparison with "), .background = true, .for_cache = true,
+		.finished = on_answered};
 	struct slice body = call->semantic->verify_body;
 
 	if (body.data && call->base.outcome == OUTCOME_SERVED && !call->request->gone && shadow_has_room(call))

@@ -13,6 +13,7 @@ struct shadow_kind {
 	struct slice name;                           /* the receipt's strategy, and a tag with the value "true" */
 	struct slice reason;                         /* the receipt's; the original request's id follows */
 	bool background;                             /* counts in shadow_has_room() */
+	bool for_cache;                              /* its cost counts against the cache's savings, not routing's */
 	void (*note)(struct model_call *shadow);     /* adds to the facts of its receipt; may be NULL */
 	void (*finished)(struct model_call *shadow); /* runs after the receipt, whatever the outcome */
 };

@@ -1,4 +1,4 @@
-/* `tollgate spend`: what was spent, by workspace or another dimension, the highest first; days by date. */
+/* `tollgate spend`: what was spent and saved, by workspace or another dimension, the dearest first; days by date. */
 #include "core/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
@@ -11,6 +11,7 @@ struct spend {
 	struct key_names names;
 	struct table table;
 	const char *by, *since, *until, *node;
+	bool savings; /* the table has the savings in place of the spend */
 };
 
 /* Returns "name"; for teams and tags "workspace/name"; for tags also "=value". */
@@ -36,6 +37,18 @@ static void add_row(struct spend *s, struct slice name, json_ref figures)
 	table_add(&s->table, name);
 	for (const struct column *column = s->table.columns + 1; column->head; column++)
 		table_add(&s->table, client_text(&s->client, figures, column->path));
+}
+
+/* A terminal also gets the total savings. A pipe does not, since scripts take the last line for the total spend. */
+static bool show_total_savings(struct spend *s, const struct column *columns)
+{
+	if (s->savings || s->client.json || !s->table.terminal.width)
+		return true;
+	table_fini(&s->table);
+	table_init(&s->table, columns, terminal_of(stdout));
+	add_row(s, SLICE("total"), client_find(&s->client, 0, "total"));
+	putchar('\n');
+	return table_print(&s->table, stdout);
 }
 
 static bool show(struct spend *s)
@@ -70,14 +83,26 @@ static bool export_rows(struct spend *s, const char *format, bool daily)
 static int show_spend(const struct arguments *arguments)
 {
 	const char *by = argument(arguments, "by"), *format = argument(arguments, "format");
-	struct spend s = {
-		.by = by ? by : "workspace", .node = argument(arguments, "node"), .names.arguments = arguments};
+	struct spend s = {.by = by ? by : "workspace",
+		.node = argument(arguments, "node"),
+		.savings = argument(arguments, "savings") != NULL,
+		.names.arguments = arguments};
 	const struct column columns[] = {
 		{s.by, NULL, COLUMN_NAME, 40, 0},
 		{"requests", "requests", COLUMN_NUMBER, 11, 1},
 		{"prompt tokens", "prompt_tokens", COLUMN_NUMBER, 15, 2},
 		{"output tokens", "completion_tokens", COLUMN_NUMBER, 15, 2},
 		{"USD", "spend_usd", COLUMN_NUMBER, 19, 0},
+		{0},
+	};
+	const struct column savings_columns[] = {
+		{s.by, NULL, COLUMN_NAME, 40, 0},
+		{"routing", "routing_savings_usd", COLUMN_NUMBER, 15, 1},
+		{"routing cost", "routing_cost_usd", COLUMN_NUMBER, 15, 2},
+		{"cache", "cache_savings_usd", COLUMN_NUMBER, 15, 1},
+		{"cache cost", "cache_cost_usd", COLUMN_NUMBER, 15, 2},
+		{"prompt cache", "prompt_cache_savings_usd", COLUMN_NUMBER, 15, 1},
+		{"saved USD", "savings_usd", COLUMN_NUMBER, 19, 0},
 		{0},
 	};
 	char since[CLIENT_TIME_BYTES], until[CLIENT_TIME_BYTES];
@@ -91,8 +116,9 @@ static int show_spend(const struct arguments *arguments)
 		return CLI_USAGE;
 	if (!format && argument(arguments, "daily"))
 		format = s.client.json ? "jsonl" : "csv";
-	table_init(&s.table, columns, terminal_of(stdout));
-	good = format ? export_rows(&s, format, argument(arguments, "daily") != NULL) : show(&s);
+	table_init(&s.table, s.savings ? savings_columns : columns, terminal_of(stdout));
+	good = format ? export_rows(&s, format, argument(arguments, "daily") != NULL)
+		      : show(&s) && show_total_savings(&s, savings_columns);
 	table_fini(&s.table);
 	key_names_fini(&s.names);
 	client_close(&s.client);
@@ -105,6 +131,7 @@ static const struct command_option options[] = {
 	{"since", "TIME", .help = "since that day (UTC): 2026-01-31, or 24h, 7d ago"},
 	{"until", "TIME", .help = "up to that day, which is included"},
 	{"node", "NAME", .help = "of one node of a cluster"},
+	{"savings", .help = "show what the gateway saved, with its parts"},
 	{"format", "FORMAT", "export all rows", .choices = "csv jsonl", .excludes = "json"},
 	{"daily", .help = "export a row for each day and name, by default as CSV"},
 	{0},
@@ -112,8 +139,9 @@ static const struct command_option options[] = {
 
 const struct command command_spend = {
 	.name = "spend",
-	.summary = "print what was spent, by key, team, model and more",
-	.description = "Prints what was spent, the most expensive first, and the sum.",
+	.summary = "print what was spent and saved, by key, model and more",
+	.description =
+		"Prints what was spent, the most expensive first, and the sum. A terminal also shows what was saved.",
 	.examples = "tollgate spend --by model --since 7d",
 	.options = options,
 	.asks_gateway = true,

@@ -82,7 +82,7 @@ Operations:
     LiveSample:
       time: time
       interval_ms: integer -- The time that the amounts cover.
-      $with: Sums
+      $with: Amounts
       errors: integer
       cache_hits: integer
       cache_misses: integer

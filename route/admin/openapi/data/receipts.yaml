@@ -112,7 +112,14 @@ Money:
       from?: string -- The first day, in UTC.
       to?: string -- The last day, which is included.
       $with: OfNode
-    Sums: { requests: integer, prompt_tokens: integer, completion_tokens: integer, spend_usd: number, cache_savings_usd?: number }
+    Amounts: { requests: integer, prompt_tokens: integer, completion_tokens: integer, spend_usd: number, cache_savings_usd: number }
+    Sums:
+      $with: Amounts
+      cache_cost_usd: number -- The semantic cache's embeddings and verifications.
+      routing_savings_usd: number -- Where the gateway chose the model.
+      routing_cost_usd: number -- Shadow requests, and attempts that routing made in vain.
+      prompt_cache_savings_usd: number -- Cache reads less cache writes, where the gateway added the marks.
+      savings_usd: number -- The three savings less the two costs. May be negative.
     SpendRow:
       day?: string | null
       workspace?: string | null

@@ -49,7 +49,16 @@ export interface Deployment {
   ewma_ms: { unary: number | null; first_token: number | null };
 }
 
-export interface Spend {
+export interface Savings {
+  savings_usd: Nusd;
+  cache_savings_usd: Nusd;
+  cache_cost_usd: Nusd;
+  routing_savings_usd: Nusd;
+  routing_cost_usd: Nusd;
+  prompt_cache_savings_usd: Nusd;
+}
+
+export interface Spend extends Savings {
   requests: number;
   prompt_tokens: number;
   completion_tokens: number;
@@ -89,7 +98,7 @@ export interface Receipt {
       estimated: boolean;
     };
   };
-  cost: {
+  cost: Omit<Savings, "cache_savings_usd"> & {
     provider_cost_usd: Nusd;
     platform_fee_usd: Nusd;
     total_usd: Nusd;

@@ -3,13 +3,13 @@ import { Chart } from "../components/chart";
 import { Filters, RangePicker, useRange } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
-import { Bar, Money } from "../components/values";
+import { Bar, Money, Named } from "../components/values";
 import type { Field } from "../lib/fields";
 import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
 import { DAY_MS, HOUR_MS, compact, count, day, iso, percent, roundedUsd, sentence } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { type Nusd, approximateUsd } from "../lib/money";
-import { type Spend, useKeys } from "../lib/objects";
+import { type Savings, type Spend, useKeys } from "../lib/objects";
 import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
 
@@ -32,7 +32,7 @@ interface Row extends Spend {
 
 interface Breakdown {
   data: Row[];
-  total: Spend & { cache_savings_usd: Nusd };
+  total: Spend;
   has_more: boolean;
 }
 
@@ -163,6 +163,35 @@ function Rows({ by, then, query, label, data, total, has_more }: View & Breakdow
           numberColumn("Tokens in", (row) => row.prompt_tokens),
           numberColumn("Tokens out", (row) => row.completion_tokens),
           moneyColumn("Spend", (row) => row.spend_usd),
+          moneyColumn("Saved", (row) => row.savings_usd),
+        ]}
+      />
+    </Card>
+  );
+}
+
+interface Part {
+  name: string;
+  detail: string;
+  amount: Nusd;
+}
+
+function SavingsParts({ of }: { of: Savings }) {
+  const parts: Part[] = [
+    { name: "Routing", detail: "Models that the gateway chose", amount: of.routing_savings_usd },
+    { name: "Cost of routing", detail: "Shadow requests, lost attempts", amount: -of.routing_cost_usd },
+    { name: "Cache", detail: "Exact, semantic and shared hits", amount: of.cache_savings_usd },
+    { name: "Cost of the cache", detail: "Embeddings and verifications", amount: -of.cache_cost_usd },
+    { name: "Prompt cache", detail: "Reads less writes, where marked", amount: of.prompt_cache_savings_usd },
+  ];
+  return (
+    <Card title="Savings" about="These parts add up to what was saved. Naming a cheap model saves nothing here.">
+      <Table<Part>
+        label="Savings"
+        rows={parts}
+        columns={[
+          { title: "Part", cell: (part) => <Named name={part.name} detail={part.detail} /> },
+          moneyColumn("Saved", (part) => part.amount),
         ]}
       />
     </Card>
@@ -194,12 +223,13 @@ export function Cost() {
                 Spend: <Money of={found.total.spend_usd} />,
                 Requests: count(found.total.requests),
                 Tokens: compact(found.total.prompt_tokens + found.total.completion_tokens),
-                "Saved by the cache": <Money of={found.total.cache_savings_usd} />,
+                Saved: <Money of={found.total.savings_usd} />,
                 "Forecast for this month": <Forecast {...view} />,
               }}
             />
             <Timeline {...view} />
             <Rows {...view} {...found} />
+            <SavingsParts of={found.total} />
           </>
         )}
       </Loaded>

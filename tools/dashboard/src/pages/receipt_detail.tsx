@@ -35,6 +35,8 @@ const pairs = (object: object) =>
     .map((pair) => pair.join("="))
     .join(", ");
 
+const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
+
 function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | null }) {
   const { execution, cost, cache, error } = receipt;
   const { tokens } = execution;
@@ -78,7 +80,11 @@ function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | nul
           "Source of the cost": cost.source,
           "Platform fee": cost.platform_fee_usd > 0n && <Money of={cost.platform_fee_usd} />,
           Cache: cache.status,
-          "Saved by the cache": cache.savings_usd > 0n && <Money of={cache.savings_usd} />,
+          "Saved by the cache": nonzero(cache.savings_usd),
+          "Saved by routing": nonzero(cost.routing_savings_usd),
+          "Saved by the prompt cache": nonzero(cost.prompt_cache_savings_usd),
+          "Spent on routing": nonzero(cost.routing_cost_usd),
+          "Spent on the semantic cache": nonzero(cost.cache_cost_usd),
           "Guardrails found": pairs(receipt.guardrails.redactions),
         }}
       />

@@ -1,14 +1,16 @@
 // Any node answers for all: receipts, spend, the audit log and purges, and who did not answer.
 import assert from "node:assert/strict";
 import { PATIENCE_MS, openCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, chat, eventually, post, run } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, PATIENT, chat, eventually, post, run } from "../support/harness.mjs";
 
 const CALLS = 450; // each node's receipts take several pieces
 const LAB_KEY = "lab-key-for-tests-0123456789";
 const USERS = ["ann", "ann b", "=sum", 'say "hi", then', "'=sum", "Zed", "bob"];
 const EXTRA = `  - { name: lab, secret: ${LAB_KEY}, workspace: lab, cache: { cache_enabled: true } }
 workspaces: [{ id: default, users: { header: X-User } }, { id: lab, retention: { store_prompts: true } }]
+routing: { rules: [{ when: { model: test/mock-split }, use: { model: test/dear } }, { when: { model: test/nowhere }, use: { model: test/mock } }], ${PATIENT} }
 `;
+const DEAR = "  - { id: test/dear, provider: mock, upstream_model: mock, price: { input: 9, output: 9 } }\n";
 const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const nusd = (usd) => Math.round(usd * 1e9);
 const sum = (rows, figure) => rows.reduce((total, row) => total + figure(row), 0);
@@ -59,7 +61,7 @@ async function events(answer) {
 
 export const suites = [{
   name: "cluster, queries",
-  open: (build) => openCluster(build, { nodes: 3, shards: 2, extra: EXTRA }),
+  open: (build) => openCluster(build, { nodes: 3, shards: 2, extra: EXTRA, extraModels: DEAR }),
   tests: {
     async "with one node's calls, a merged answer is that node's own"({ nodes: [a, b] }) {
       for (let n = 0; n < 12; n++) await call(b, n);
@@ -112,6 +114,19 @@ export const suites = [{
       await until(async () => (await (await get(a, `/admin/receipts/${id}/content`, owner)).json()).request?.user === USERS[1], "the content");
       const [read] = (await json(a, "/admin/audit?action=content.read")).data;
       assert.deepEqual([read.node, read.actor.name, read.address, read.object], ["n2", "a owner", "127.0.0.1", id]);
+    },
+
+    async "savings add up over the nodes, also below zero"({ nodes }) {
+      for (const [at, model] of ["test/nowhere", "test/mock-split", "test/mock-split"].entries())
+        await (await post(nodes[at], "/v1/chat/completions", chat(model), { headers: { "x-user": "saver" } })).text();
+      const amounts = (await eachAlone(nodes)).filter(({ user }) => user === "saver").map(({ cost }) => nusd(cost.savings_usd));
+      assert.deepEqual([amounts.map(Math.sign), sum(amounts, Number) < 0], [[1, -1, -1], true]);
+      for (const target of ["spend?by=user", "spend/breakdown?by=user"]) {
+        const row = (await json(nodes[0], `/admin/${target}`)).data.find(({ user, name }) => (user ?? name) === "saver");
+        assert.deepEqual([row.savings_usd, row.routing_savings_usd].map(nusd), Array(2).fill(sum(amounts, Number)));
+        const cells = (await text(nodes[1], `/admin/${target}&format=csv`)).split("\r\n").find((line) => line.includes("saver")).split(",");
+        assert.deepEqual(cells.slice(-6).map(Number), [0, 0, row.savings_usd, 0, 0, row.savings_usd]);
+      }
     },
 
     async "the audit log has each node's changes once"({ nodes }) {

@@ -38,6 +38,10 @@ export const figures = {
     assert.equal(nusd(await tab.fact("Spend")), costOf(receipts));
     assert.equal(nusd(await tab.fact("Spend")), (await admin(world, "GET", "spend")).total.spend_usd);
     assert.equal(await tab.fact("Requests"), number(receipts.length));
+    const saved = receipts.reduce((sum, { cost }) => sum + cost.savings_usd, 0n);
+    assert.ok(saved > 0n);
+    assert.equal(nusd(await tab.fact("Saved")), saved);
+    for (const table of ["Breakdown", "Savings"]) assert.equal((await tab.table(table)).reduce((sum, row) => sum + nusd(row.Saved), 0n), saved);
     assert.match(await tab.fact("Forecast for this month"), /^\$[\d,]+\.\d\d$/);
 
     await tab.fill({ "Group by": ["user"], "Then by": ["team"] });

@@ -78,8 +78,10 @@ const lists = watchedSuite("lists", {
     await world.start(world.settings());
     for (const tags of ["a=1,b=2,c=3", "a=1"]) await world.call("ok", {}, { "x-gateway-tags": tags });
     await world.call("ok");
-    for (const range of ["", "&from=2020-01-01"])
-      assert.deepEqual((await world.get(`/admin/spend?by=tag${range}`)).total, { requests: 2, prompt_tokens: 20, completion_tokens: 10, spend_usd: 0.00004 });
+    for (const range of ["", "&from=2020-01-01"]) {
+      const { total } = await world.get(`/admin/spend?by=tag${range}`);
+      assert.deepEqual([total.requests, total.prompt_tokens, total.completion_tokens, total.spend_usd], [2, 20, 10, 0.00004]);
+    }
     await world.stop();
     assert.match((await run(`${world.build}/tollgate`, ["check", "--receipts", "-d", world.data])).stdout, /: sound/);
   },
@@ -133,7 +135,7 @@ const exported = watchedSuite("exports", {
       for (const range of ["", `&from=${days[1]}`, `&to=${days[1]}`, "&from=2028-01-01"])
         assert.deepEqual(sorted(await lines(world, `/admin/spend?format=jsonl&by=${by}${range}`)), sorted(await pages(world, `/admin/spend?by=${by}${range}`)));
       const daily = [];
-      for (const day of days.slice(1)) daily.push(...(await pages(world, `/admin/spend?by=${by}&from=${day}&to=${day}`)).map((row) => ({ day, ...row, cache_savings_usd: 0 })));
+      for (const day of days.slice(1)) daily.push(...(await pages(world, `/admin/spend?by=${by}&from=${day}&to=${day}`)).map((row) => ({ day, ...row })));
       const rows = await csv(world, `/admin/usage?by=${by}&from=${days[1]}`);
       assert.equal(rows.length, { tag: 1120, model: 2, day: 2, team: 0 }[by]);
       assert.deepEqual([Object.keys(rows[0] ?? {}), sorted(rows)], [Object.keys(daily[0] ?? {}), sorted(daily)]);

@@ -64,8 +64,8 @@ const tests = {
     const { data: [top], has_more } = await world.get("/admin/spend/breakdown?by=model&limit=1");
     assert.deepEqual([top.name, has_more], ["north/large", true]);
     assert.deepEqual((await world.text("/admin/spend/breakdown?by=model&format=csv")).split("\r\n").slice(0, 2), [
-      "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd",
-      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0`]);
+      "model,requests,prompt_tokens,completion_tokens,spend_usd,cache_savings_usd,cache_cost_usd,routing_savings_usd,routing_cost_usd,prompt_cache_savings_usd,savings_usd",
+      `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0`]);
   },
 
   "a bad parameter is named": async (world) => {

@@ -46,8 +46,7 @@ data_dir: ${dataDir}/data
 shards: 1
 routing: { ${routing} }
 ${yaml.replaceAll("ORIGIN", world.origin)}`;
-  const gateway = await startGateway(build, { dataDir, config: world.config });
-  world.gateway = gateway;
+  world.gateway = await startGateway(build, { dataDir, config: world.config });
   world.answer = async (next = null) => {
     await forgive(world);
     script = next;
@@ -62,7 +61,7 @@ ${yaml.replaceAll("ORIGIN", world.origin)}`;
   world.close = async () => {
     provider.close();
     provider.closeAllConnections();
-    assert.equal((await gateway.stop()).code, 0, gateway.child.output().slice(-4000));
+    assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output().slice(-4000));
     fs.rmSync(dataDir, { recursive: true, force: true });
   };
   return world;
