@@ -198,7 +198,7 @@ Advice:
     RecommendationStatus: =open | =applied | =dismissed
     Recommendation:
       id: string
-      kind: =cheaper_model | =idle_key | =wide_key | =prompt_cache | =slow_hours | =budget_runs_out | =gpu_break_even
+      kind: =cheaper_model | =idle_key | =wide_key | =prompt_cache | =slow_hours | =budget_runs_out | =gpu_break_even | =faster_deployment | =fallback | =cache
       category: =cost | =performance | =reliability | =usage
       subject: string
       title: string
