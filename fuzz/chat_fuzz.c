@@ -92,8 +92,8 @@ static bool rewrite(struct room *room, const struct chat_dialect *from, const st
 static void print_said(struct text *t, enum chat_role role, const struct chat_parts *parts, bool results)
 {
 	for (const struct chat_part *part = parts->first; part; part = part->next) {
-		const struct slice fields[] = {chat_unescaped(part->text, part->escaped), part->url, part->media_type, part->data, part->name,
-			part->id, part->arguments, part->signature,
+		const struct slice fields[] = {chat_unescaped(part->text, part->escaped), part->url, part->media_type,
+			part->data, part->name, part->id, part->arguments, part->signature,
 			part->cache_control.data ? SLICE("marked") : SLICE_NONE};
 
 		if ((part->kind == CHAT_TEXT && !part->text.size) || (part->kind == CHAT_TOOL_RESULT) != results)
@@ -134,7 +134,8 @@ static void print_schema(struct text *t, const struct chat_tool *tool)
 
 static void print_tool(struct text *t, const struct chat_tool *tool)
 {
-	const struct slice fields[] = {tool->name, chat_unescaped(tool->description, tool->escaped), tool->strict, tool->cache_control};
+	const struct slice fields[] = {
+		tool->name, chat_unescaped(tool->description, tool->escaped), tool->strict, tool->cache_control};
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
 		text_json(t, fields[i]);
@@ -192,7 +193,10 @@ static struct chat_target target_of(unsigned choices)
 {
 	static const struct model_traits traits[] = {
 		{0},
-		{.vendor = VENDOR_ANTHROPIC, .thinking = THINKING_BY_BUDGET, .max_output_tokens = 8192},
+		{.vendor = VENDOR_ANTHROPIC,
+			.thinking = THINKING_BY_BUDGET,
+			.max_output_tokens = 8192,
+			.min_cache_tokens = 1},
 		{.vendor = VENDOR_ANTHROPIC,
 			.thinking = THINKING_ADAPTIVE,
 			.refuses_budget = true,
@@ -202,6 +206,7 @@ static struct chat_target target_of(unsigned choices)
 			.refuses_stop = true,
 			.wants_reasoning_back = true,
 			.refuses_json_with_tools = true,
+			.min_cache_tokens = 1,
 			.takes_cache_breakpoints = true},
 	};
 
@@ -221,7 +226,8 @@ static void fuzz_passing(struct room *room, const struct chat_dialect *dialect, 
 		.target = target,
 		.json = room->parser,
 		.arena = &room->arena,
-		.without_signatures = !target->reasoning};
+		.without_signatures = !target->reasoning,
+		.conversation = target->max_completion_tokens};
 	enum api api = dialect == &chat_anthropic ? API_MESSAGES : API_CHAT_COMPLETIONS;
 	struct json_edits edits;
 	int err;

@@ -46,6 +46,20 @@ struct cost bill_cost(const struct model_call *call, struct attempt *attempt)
 	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
 }
 
+/* Free tokens lower the savings as they lower the cost. */
+static int64_t prompt_cache_savings_nusd(
+	const struct model_call *call, const struct attempt *attempt, uint64_t tokens, uint64_t free_tokens)
+{
+	const struct candidate *candidate = attempt->candidate;
+	int64_t nusd;
+
+	if (!tokens || hourly_applies(candidate->provider, candidate->model))
+		return 0;
+	nusd = cost_saved_by_prompt_cache_nusd(call, attempt);
+	return nusd < 0 ? -allowance_rest_nusd(-nusd, tokens, free_tokens)
+			: allowance_rest_nusd(nusd, tokens, free_tokens);
+}
+
 void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost)
 {
 	const struct charge *earlier = &call->bill.earlier;
@@ -58,6 +72,10 @@ void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost
 		total->free_tokens += draw_allowance(
 			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
 	cost_add(&total->cost, cost);
+	if (attempt->uses_prompt_cache)
+		total->prompt_cache_savings_nusd = add_nusd(earlier->prompt_cache_savings_nusd,
+			prompt_cache_savings_nusd(call, attempt, usage.prompt_tokens + usage.completion_tokens,
+				total->free_tokens - earlier->free_tokens));
 }
 
 void bill_charge(struct model_call *call, struct attempt *attempt)

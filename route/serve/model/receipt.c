@@ -126,6 +126,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
 	receipt->hosted = candidate->model->hosted;
+	receipt->prompt_cache_savings_nusd = call->base.charge.prompt_cache_savings_nusd;
 	receipt->fallback_served =
 		call_is_at_fallback(call) && (call->base.outcome == OUTCOME_SERVED || call->stream.first_content_ns);
 	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
