@@ -2,6 +2,7 @@
 #include "route/gateway/metrics.h"
 
 #include "core/kconfig.h"
+#include "route/admin/recommendations/weekly.h"
 #include "route/identity/report.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/cluster/status.h"
@@ -197,6 +198,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);
+	weekly_print_metrics(gateway->services.weekly, text);
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		cluster_metrics_print(gateway->services.cluster, text);
 	sinks_print_metrics(gateway->services.sinks, request->settings, text);

@@ -1,10 +1,10 @@
 // The frame around every page: the menu, messages, and who may see what.
-import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "./components/icon";
 import { Notice, Page } from "./components/layout";
-import { toast, warnings } from "./lib/api";
+import { ask, toast, warnings } from "./lib/api";
 import { navigate, pageName, pageUrl } from "./lib/router";
-import { type Me, me, signOut } from "./lib/session";
+import { type Me, me, openRecommendations, signOut } from "./lib/session";
 import { theme, toggleTheme } from "./lib/theme";
 import logo from "./logo.svg";
 import { SignIn } from "./pages/sign_in";
@@ -24,9 +24,19 @@ function Sidebar({ user }: { user: Me }) {
   const link = ({ name, title }: Route) => (
     <a href={pageUrl(name)} aria-current={name === pageName.value && "page"} onClick={() => setOpen(false)}>
       <Icon name={name} />
-      {title}
+      <span>{title}</span>
+      {name === "recommendations" && openRecommendations.value > 0 && (
+        <span class="badge good">{openRecommendations.value}</span>
+      )}
     </a>
   );
+  useEffect(() => {
+    // Without an answer the menu has no count, and the page itself tells what is wrong.
+    ask<{ recommendations: { open: number } }>("GET", "/admin/status").then(
+      ({ recommendations }) => (openRecommendations.value = recommendations.open),
+      () => (openRecommendations.value = 0),
+    );
+  }, []);
   return (
     <header class={open ? "sidebar open" : "sidebar"}>
       <a class="skip" href="#content">

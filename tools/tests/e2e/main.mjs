@@ -18,7 +18,8 @@ const LONG = [...ALONE, ...[
   // These are slow.
   "providers/identity",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
-  "metering/savings", "operations/recommended", "store/retention", "translation/conversations",
+  "metering/savings", "operations/recommendations_apply", "operations/recommended", "store/retention",
+  "translation/conversations",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);

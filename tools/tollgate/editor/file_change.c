@@ -33,11 +33,20 @@ static bool has_member(const struct config_node *map, const char *name, const ch
 	return strcmp(config_is_null(member) || !member->text.data ? fallback : member->text.data, value) == 0;
 }
 
+static const struct key_settings *declared_key(const struct job *job)
+{
+	const struct settings *settings = job->snapshot->settings;
+
+	for (unsigned i = 0; i < settings->key_count; i++)
+		if (strcmp(settings->keys[i].id, job->change->id) == 0)
+			return &settings->keys[i];
+	return NULL;
+}
+
 /* A key's id is not written in the file. Returns an index that no list has if the key is not there. */
 static unsigned index_of_key(struct job *job)
 {
-	const struct key_settings *key =
-		tenant_index_item(job->snapshot->keys, TENANT_KEY, slice_of_string(job->change->id));
+	const struct key_settings *key = declared_key(job);
 	const struct config_node *keys = config_member(yaml_read(&job->patch, false), "keys");
 	unsigned index = 0;
 

@@ -38,6 +38,7 @@ Operations:
         connections: integer
         upstream_connections: integer
         store: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
+        recommendations: { open: integer -- When they were last looked for., weekly_run_at: time | null }
         unrestricted_webhooks: [{ workspace: string, field: string, host: string }]
     GET /admin/live:
       id: watchLive

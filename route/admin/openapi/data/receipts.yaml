@@ -179,8 +179,26 @@ Advice:
       id: listRecommendations
       summary: List recommendations
       query: { status?: RecommendationStatus }
-      answer: { object: =list, coverage: Coverage, data: [Recommendation], has_more: boolean }
-    POST /admin/recommendations/{id}/apply: { id: applyRecommendation, summary: Apply a recommendation, answer: Recommendation }
+      answer:
+        object: =list
+        coverage: Coverage
+        data: [Recommendation]
+        missing: [{ type: RecommendationType, message: string -- Why this type has no open recommendation. }]
+        has_more: boolean
+    POST /admin/recommendations/{id}/check:
+      id: checkRecommendation
+      summary: Show what applying an open recommendation, or undoing an applied one, would change
+      answer: { action: RecommendationAction, diff: string | null -- Of the configuration file. }
+    POST /admin/recommendations/{id}/apply:
+      id: applyRecommendation
+      summary: Apply a recommendation
+      query: { manual?: boolean -- Only store the decision. }
+      answer: Recommendation
+    POST /admin/recommendations/{id}/undo:
+      id: undoRecommendation
+      summary: Undo a decision and its change
+      query: { manual?: boolean -- Only forget the decision. }
+      answer: Recommendation
     POST /admin/recommendations/{id}/dismiss: { id: dismissRecommendation, summary: Dismiss a recommendation, answer: Recommendation }
 
   schemas:
@@ -196,16 +214,25 @@ Advice:
     ModelShare: { requests: integer, spend_usd: number }
     Outcome: { status: integer, model: string | null, provider: string | null, credential: string | null, cost_usd: number, latency_ms: number }
     RecommendationStatus: =open | =applied | =dismissed
+    RecommendationType: =cost | =performance | =reliability | =usage
+    RecommendationAction: { $or: [{ method: string, path: string, body: object }, null] }
+    RecommendationChange:
+      in_file: boolean -- Whether it is made in the configuration file, which needs the role owner.
+      made: boolean -- Whether the gateway has made it, so that an undo takes it back.
+      settings: [{ path: string, operation: =set | =add, value: any }]
     Recommendation:
       id: string
       kind: =cheaper_model | =idle_key | =wide_key | =prompt_cache | =slow_hours | =budget_runs_out | =gpu_break_even | =faster_deployment | =fallback | =cache
-      category: =cost | =performance | =reliability | =usage
+      type: RecommendationType
+      category: RecommendationType
       subject: string
       title: string
       description: string
       estimate: { metric: string, value: number }
       evidence: { $others: number | string | null }
-      action: { $or: [{ method: string, path: string, body: object }, null] }
+      quality: =unverified | null -- If it is unverified, applying starts a trial.
+      action: RecommendationAction
+      change: RecommendationChange | null
       status: RecommendationStatus
       decided_at: time | null
       outcome: { $or: [{ metric: string, value: number, requests: integer }, null] }

@@ -17,6 +17,8 @@ export const secret = signal(sessionStorage.getItem(STORED_SECRET) ?? "");
 export const me = signal<Me>();
 export const clientKey = signal("");
 export const signOutReason = signal("");
+/** For the menu: as the gateway last counted them, or as their page has just listed them. */
+export const openRecommendations = signal(0);
 /** An edited configuration, which the pages Configuration and What if share. */
 export const configDraft = signal<{ text: string; version: string | null }>();
 

@@ -212,22 +212,50 @@ export const changes = {
     assert.ok((await world.mock.last()).includes(JSON.stringify(`${ODD_TEXT}\nA second line`)));
   },
 
-  async "a recommendation is applied, and another is dismissed"(tab, world) {
-    const { id, secret } = await admin(world, "POST", "keys", { name: "wide" });
-    for (let n = 0; n < 100; n++) await call(world, secret);
-    await tab.open("recommendations");
+  async "recommendations are applied, tried, undone and dismissed"(tab, world) {
+    const { id, secret } = await admin(world, "POST", "keys", { name: "<b>repeats</b>" });
+    for (let n = 0; n < 40; n++) await call(world, secret, chat("north/large", { messages: [{ role: "user", content: "Thanks!" }] }));
+    for (let n = 0; n < 30; n++) await statusOf(world, secret, chat("south/down"));
+    const { data, missing } = await admin(world, "GET", "recommendations");
+    const cache = data.find(({ subject, kind }) => subject === id && kind === "cache");
+    const trial = data.find(({ quality }) => quality), fallback = data.find(({ kind }) => kind === "fallback");
+    const text = async () => (await admin(world, "GET", "config")).text, before = await text();
+    const titles = () => tab.top.locator("h2").allTextContents();
+    await tab.open("keys");
+    await tab.comesTo(() => tab.page.locator("nav .badge").textContent(), String(data.length));
+    await tab.go("Recommendations");
+    for (const { message } of missing) await tab.sees(message);
     await tab.inspect("recommendations");
-    const { data } = await admin(world, "GET", "recommendations");
-    const wide = data.find(({ subject, kind }) => subject === id && kind === "wide_key");
-    const other = data.find((each) => each !== wide && each.kind === "wide_key");
-    await tab.click("Apply", tab.card(wide.title));
-    await tab.click("Confirm");
-    assert.equal(await statusOf(world, secret, chat("north/large")), 403);
-    await tab.click("Dismiss", tab.card(other.title));
+    await tab.click("Reliability");
+    assert.deepEqual(await titles(), data.filter(({ type }) => type === "reliability").map(({ title }) => title));
+    assert.match(await tab.code(tab.card(fallback.title)), /^Add to models\[south\/down\]\.fallback: "/);
+    await tab.click("Show the diff", tab.card(fallback.title));
+    assert.match(await tab.top.locator(".diff .good").last().textContent(), /south\/down.*fallback: \["/);
+    await tab.inspect("recommendations-diff");
+    await tab.click("Close");
+    await tab.click("Apply", tab.card(fallback.title));
+    assert.equal(await statusOf(world, secret, chat("south/down")), 200);
+    await tab.click("All");
+    await tab.card(trial.title).getByText("Quality is unverified", { exact: true }).waitFor();
+    await tab.click("Start trial", tab.card(trial.title));
+    await tab.click("Apply", tab.card(cache.title));
+    await tab.comesTo(() => tab.page.locator("nav .badge").allTextContents(), data.length > 3 ? [String(data.length - 3)] : []);
     await tab.click("Applied");
-    assert.match(await tab.fact("What it brought"), /^\d/);
+    assert.match(await tab.fact("Measured effect", tab.card(fallback.title)), /^100% of requests rescued, from 1 /);
+    await tab.inspect("recommendations-applied");
+    for (const { title } of [fallback, trial]) await tab.click("Undo", tab.card(title));
+    assert.deepEqual([await text(), (await admin(world, "GET", "routing")).trials], [before, []]);
+
+    await admin(world, "PATCH", `keys/${id}`, { cache: { cache_enabled: false } });
+    tab.expectFailure("409");
+    await tab.click("Undo", tab.card(cache.title));
+    await tab.sees("cache_enabled has been changed since");
+    await tab.click("Forget the decision");
+    await tab.sees("There is no applied recommendation.");
+    await tab.click("Open");
+    await tab.click("Dismiss", tab.card(trial.title));
     await tab.click("Dismissed");
-    assert.deepEqual(await tab.top.locator("h2").allTextContents(), [other.title]);
+    assert.deepEqual(await titles(), [trial.title]);
   },
 
   async "the configuration is checked, compared, applied and taken back"(tab, world) {

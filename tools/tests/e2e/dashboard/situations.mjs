@@ -76,7 +76,7 @@ export const situations = {
       await tab.go(title);
       await tab.sees("the node n1 alone.");
     }
-    await tab.sees("Keys, budgets and servers are not judged");
+    await tab.sees("budgets and servers are not judged");
     await tab.go("Cluster");
     await nodes[1].kill();
     await tab.row("dead").waitFor();

@@ -112,12 +112,11 @@ async function operations(call, world) {
 
 async function advice(call, world) {
   await call("POST", "/admin/what-if", { config: world.config.replace("output: 75", "output: 70"), limit: 5 });
-  const { id, secret: key } = await call("POST", "/admin/keys", { name: "wide" });
-  for (let n = 0; n < 100; n++) await call("POST", "/v1/chat/completions", chat(MODEL), { key });
+  const { id, secret: key } = await call("POST", "/admin/keys", { name: "repeats" });
+  for (let n = 0; n < 30; n++) await call("POST", "/v1/chat/completions", chat(MODEL), { key });
   await call("GET", "/admin/receipts?limit=1"); // it commits the last of them
   const { data } = await call("GET", "/admin/recommendations?status=open");
-  await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/apply`);
-  await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject !== id).id}/dismiss`);
+  for (const verb of ["check", "dismiss", "undo?manual=true", "apply"]) await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/${verb}`);
   await call("GET", "/admin/recommendations");
 }
 
