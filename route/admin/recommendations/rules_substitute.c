@@ -27,12 +27,20 @@ bool substitute_fails_often(const struct deployment_traffic *record)
 	return record->failed * 100 > (record->served + record->failed) * FAILED_PERCENT_MAX;
 }
 
+/* A model that lists no capabilities may be one for embeddings, and then only its input has a price. */
+static bool is_for_chats(const struct model_settings *model)
+{
+	if (!model->capabilities.count)
+		return model->price.output_pusd || !model->price.input_pusd;
+	return dialect_model_lists(model, "chat");
+}
+
 bool substitute_is_sound(
 	const struct traffic *traffic, const struct model_settings *model, const struct model_settings *other)
 {
 	const struct deployment_traffic record = substitute_record(traffic, other);
 
-	return other != model && other->hosted == model->hosted && dialect_model_lists(other, "chat") &&
+	return other != model && other->hosted == model->hosted && is_for_chats(other) &&
 	       dialect_model_lists(other, "streaming") >= dialect_model_lists(model, "streaming") &&
 	       (record.served || !other->by_name_only) && !substitute_fails_often(&record);
 }
