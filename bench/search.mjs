@@ -21,7 +21,8 @@ async function ask(target) {
 
 function processorMs(thread) {
   const tasks = `/proc/${world.gateway.child.pid}/task`, read = (id, file) => fs.readFileSync(`${tasks}/${id}/${file}`, "utf8");
-  return parseInt(read(fs.readdirSync(tasks).find((id) => read(id, "comm").startsWith(thread)), "schedstat")) / 1e6;
+  const found = fs.readdirSync(tasks).find((id) => read(id, "comm").startsWith(thread));
+  return found ? parseInt(read(found, "schedstat")) / 1e6 : 0; // The reader starts with the first query.
 }
 
 async function waitForIndex() {

@@ -1,13 +1,16 @@
 /* Jobs as messages to another thread and back: see offload.h. */
 #include "core/offload.h"
 
+#include "core/spawner.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { RING_ENTRIES = 64, RING_BUFFERS = 2, RING_BUFFER_BYTES = 4096 };
 
-int offload_open(struct offload *offload, unsigned count, unsigned ring_without, char *why, size_t why_bytes)
+int offload_open(struct offload *offload, unsigned count, struct spawner *spawner, unsigned ring_without, char *why,
+	size_t why_bytes)
 {
 	struct shard_options options = {.name = "offload",
 		.cpu = -1,
@@ -24,7 +27,7 @@ int offload_open(struct offload *offload, unsigned count, unsigned ring_without,
 		if (err)
 			return err;
 		offload->count++;
-		err = shard_start(&offload->threads[options.index]);
+		err = spawner_defer(spawner, &offload->threads[options.index]);
 	}
 	if (err)
 		snprintf(why, why_bytes, "cannot start a thread for large bodies: %s", strerror(-err));

@@ -7,6 +7,8 @@
 
 #include "core/shard.h"
 
+struct spawner;
+
 struct offload {
 	struct shard *threads;
 	unsigned count;
@@ -21,7 +23,8 @@ struct offload_job {
 };
 
 /* `offload` must be zeroed. Stop and close it even if this fails. */
-int offload_open(struct offload *offload, unsigned count, unsigned ring_without, char *why, size_t why_bytes);
+int offload_open(struct offload *offload, unsigned count, struct spawner *spawner, unsigned ring_without, char *why,
+	size_t why_bytes);
 void offload_stop(struct offload *offload); /* Call after the shards have stopped and before they are closed. */
 void offload_close(struct offload *offload);
 

@@ -86,14 +86,9 @@ void shard_turn(struct shard *shard, uint64_t until_ns)
 	run_turn_end(shard);
 }
 
-/*
- * Wakes it whatever the mailbox says: a shard that ended may have taken on to wake this one in a turn that it did not
- * live to submit.
- */
 void shard_stop(struct shard *shard)
 {
-	mailbox_post(&shard->mailbox, &shard->stop_letter);
-	ring_wake(shard->ring, NULL);
+	shard_post_surely(shard, &shard->stop_letter);
 }
 
 void shard_close(struct shard *shard)
@@ -104,11 +99,35 @@ void shard_close(struct shard *shard)
 	shard->ring = NULL;
 }
 
+/* True for one caller, who must then send the spawner its letter. */
+static bool takes_first_ask(struct deferred_start *start)
+{
+	return start->spawner && !atomic_load(&start->asked) && !atomic_exchange(&start->asked, true);
+}
+
 void shard_post(struct shard *shard, struct letter *letter, struct shard *from)
 {
+	struct deferred_start *start = &shard->deferred;
+
 	assert(letter->open);
-	if (mailbox_post(&shard->mailbox, letter))
+	if (!mailbox_post(&shard->mailbox, letter))
+		return;
+	if (!takes_first_ask(start))
 		ring_wake(shard->ring, from ? from->ring : NULL);
+	else if (mailbox_post(&start->spawner->mailbox, &start->letter))
+		ring_wake(start->spawner->ring, from ? from->ring : NULL);
+}
+
+void shard_post_surely(struct shard *shard, struct letter *letter)
+{
+	struct deferred_start *start = &shard->deferred;
+
+	mailbox_post(&shard->mailbox, letter);
+	if (takes_first_ask(start))
+		mailbox_post(&start->spawner->mailbox, &start->letter);
+	if (start->spawner)
+		ring_wake(start->spawner->ring, NULL);
+	ring_wake(shard->ring, NULL);
 }
 
 void shard_at_turn_end(struct shard *shard, struct turn_hook *hook)

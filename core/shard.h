@@ -39,6 +39,15 @@ static inline void turn_hook_withdraw(struct turn_hook *hook)
 	list_remove(&hook->link);
 }
 
+/* For a shard whose thread is made when its first letter comes: see spawner.h. */
+struct deferred_start {
+	struct shard *spawner; /* NULL: the start is not deferred */
+	struct shard *next;
+	struct letter letter;
+	struct timer retry;
+	atomic_bool asked;
+};
+
 struct shard {
 	struct ring *ring;
 	struct timers timers;
@@ -59,6 +68,7 @@ struct shard {
 	pthread_t thread;
 	bool running;
 	struct letter stop_letter;
+	struct deferred_start deferred;
 };
 
 struct shard_options {
@@ -100,6 +110,9 @@ static inline uint64_t shard_wall_ns(const struct shard *shard)
 
 /* Posts a letter to `shard`, waking it when it sleeps. `from` is the caller's shard, or NULL. */
 void shard_post(struct shard *shard, struct letter *letter, struct shard *from);
+
+/* The same, but it wakes the shard whatever its mailbox says: a sender that is paused or has ended may owe the wake-up. */
+void shard_post_surely(struct shard *shard, struct letter *letter);
 
 /* Asks for hook->run() at the end of this turn (of the next one, when asked by a hook); asking twice is once. */
 void shard_at_turn_end(struct shard *shard, struct turn_hook *hook);

@@ -16,13 +16,6 @@ static void wait_for(sem_t *semaphore)
 		assert(errno == EINTR);
 }
 
-/* Always wakes the shard, whatever the mailbox reports: a paused shard may hold a wake-up that it has not submitted. */
-static void post(struct shard *shard, struct letter *message)
-{
-	mailbox_post(&shard->mailbox, message);
-	ring_wake(shard->ring, NULL);
-}
-
 static void on_call(struct letter *message)
 {
 	struct shard_call *call = container_of(message, struct shard_call, message);
@@ -36,7 +29,7 @@ void shard_call(struct shard *shard, void (*function)(void *context), void *cont
 	struct shard_call call = {.message.open = on_call, .function = function, .context = context};
 
 	sem_init(&call.done, 0, 0);
-	post(shard, &call.message);
+	shard_post_surely(shard, &call.message);
 	wait_for(&call.done);
 	sem_destroy(&call.done);
 }
@@ -55,7 +48,7 @@ void shard_pause(struct shard *shard, struct shard_pause *pause)
 	pause->message.open = on_pause;
 	sem_init(&pause->reached, 0, 0);
 	sem_init(&pause->resumed, 0, 0);
-	post(shard, &pause->message);
+	shard_post_surely(shard, &pause->message);
 	wait_for(&pause->reached);
 }
 

@@ -203,7 +203,8 @@ int store_checkpoint(struct store *store, const char *directory, char *why, size
 	snprintf(path, sizeof(path), "%s/kept", directory);
 	snprintf(why, why_bytes, "the database of kept content is not open");
 	shard_pause(&store->keeper.shard, &store->paused.keeper);
-	rc = store->keeper.vault->kv ? kv_checkpoint(store->keeper.vault->kv, path, why, why_bytes) : -EIO;
+	if (!store->keeper.vault->unmade)
+		rc = store->keeper.vault->kv ? kv_checkpoint(store->keeper.vault->kv, path, why, why_bytes) : -EIO;
 	shard_resume(&store->paused.keeper);
 	return rc;
 }

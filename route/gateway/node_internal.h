@@ -2,6 +2,7 @@
 #ifndef ROUTE_NODE_INTERNAL_H
 #define ROUTE_NODE_INTERNAL_H
 
+#include "core/spawner.h"
 #include "route/gateway/cluster_calls.h"
 #include "route/gateway/node.h"
 #include "route/control/tenancy/tenancy.h"
@@ -20,6 +21,7 @@ struct node {
 	struct cluster_calls cluster_calls;
 	struct node_options options; /* except the settings: those are in `config` */
 	struct snapshot *config;     /* built from the file alone; the tenancy has the current snapshot */
+	struct spawner spawner;
 	struct node_shard *shards;
 	struct part_server *parts; /* NULL: no cluster */
 };

@@ -72,8 +72,8 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
-	return offload_open(
-		&services->offload, (services->shard_count + 1) / 2, node->options.ring.without, why, why_bytes);
+	return offload_open(&services->offload, (services->shard_count + 1) / 2, &node->spawner,
+		node->options.ring.without, why, why_bytes);
 }
 
 /* The table is mapped whether or not it is used, since a key may turn the semantic cache on at any time. */
@@ -126,6 +126,7 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		.ring_without = node->options.ring.without};
 	struct courier_options courier = {.name = "courier",
 		.log = gateway->log,
+		.spawner = &node->spawner,
 		.ring_without = node->options.ring.without,
 		.senders_drained = senders_drained,
 		.context = gateway};
@@ -218,6 +219,9 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "log: %s", strerror(-rc));
 		return rc;
 	}
+	rc = spawner_open(&node->spawner, node->gateway.log, node->options.ring.without, why, why_bytes);
+	if (rc < 0)
+		return rc;
 	options.disk_reserve_bytes = settings->disk_reserve_bytes;
 	options.log = node->gateway.log;
 	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);
@@ -251,6 +255,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 
 void node_stop(struct node *node)
 {
+	spawner_stop(&node->spawner);
 	for (unsigned i = 0; node->shards && i < node->options.shard_count; i++) {
 		struct node_shard *own = &node->shards[i];
 
@@ -308,6 +313,7 @@ void node_close(struct node *node)
 	lockout_close(node->gateway.services.lockout);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
+	spawner_close(&node->spawner);
 	if (node->gateway.log)
 		log_close(node->gateway.log);
 	free(node->parts);

@@ -60,7 +60,8 @@ struct history {
 struct vault {
 	struct vault_options options;
 	char data_dir[VAULT_PATH_BYTES], path[VAULT_PATH_BYTES];
-	struct kv *kv; /* NULL if it could not be opened */
+	struct kv *kv; /* NULL if it could not be opened, or is unmade */
+	bool unmade;   /* nothing was ever kept, so there is no database yet */
 	struct kv_batch *batch;
 	struct vault_totals totals;
 	uint64_t expired, evicted;

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/log.h"
+#include "core/spawner.h"
 #include "store/retention.h"
 #include "store/store_internal.h"
 
@@ -184,6 +185,14 @@ int keeper_open(struct keeper *keeper, const struct store_options *options, cons
 	rc = shard_open(&keeper->shard, &thread, why, why_bytes);
 	keeper->shard_open = rc == 0;
 	return rc;
+}
+
+/* Rows on the disk must expire, and a vault that takes none must be watched. */
+int keeper_start(struct keeper *keeper, struct spawner *spawner)
+{
+	bool idle = vault_is_unmade(keeper->vault) && atomic_load(&keeper->takes_rows);
+
+	return idle ? spawner_defer(spawner, &keeper->shard) : shard_start(&keeper->shard);
 }
 
 void keeper_close(struct keeper *keeper)

@@ -5,6 +5,8 @@
 #include "core/metrics.h"
 #include "store/store.h"
 
+struct spawner;
+
 struct keeper {
 	struct shard shard;
 	bool shard_open;
@@ -22,6 +24,7 @@ struct keeper {
 /* `keeper` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
 int keeper_open(struct keeper *keeper, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes);
+int keeper_start(struct keeper *keeper, struct spawner *spawner);
 void keeper_close(struct keeper *keeper);
 
 /* Runs on the keeper's thread, and sets asked->result. */

@@ -165,6 +165,7 @@ static void close_database(struct vault *vault)
 	if (vault->kv)
 		kv_close(vault->kv);
 	vault->kv = NULL;
+	vault->unmade = false;
 }
 
 /* Returns -EBADMSG if the database is damaged. */
@@ -270,6 +271,13 @@ int vault_recover(struct vault *vault, uint64_t now_s)
 	return rc;
 }
 
+/* The database, its mark, or what a rescue has left. */
+static int is_trace(void *context, const char *name)
+{
+	(void)context;
+	return slice_starts_with(slice_of_string(name), SLICE("kept"));
+}
+
 struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
 {
 	struct vault *vault = heap_table(sizeof(*vault));
@@ -284,7 +292,9 @@ struct vault *vault_open(const struct vault_options *options, uint64_t now_s)
 	vault->options.data_dir = vault->data_dir;
 	snprintf(vault->data_dir, sizeof(vault->data_dir), "%s", options->data_dir);
 	snprintf(vault->path, sizeof(vault->path), "%s/kept", options->data_dir);
-	vault_recover(vault, now_s);
+	vault->unmade = disk_each_name(vault->data_dir, is_trace, NULL) == 0;
+	if (!vault->unmade)
+		vault_recover(vault, now_s);
 	return vault;
 }
 
@@ -310,6 +320,8 @@ static int adopt_row(struct copy *copy, struct slice key, struct slice value)
 		.bytes = value.size + VAULT_ROW_OVERHEAD_BYTES - SEALED_OVERHEAD_BYTES};
 
 	copy->row_count++;
+	if (copy->vault->unmade)
+		vault_recover(copy->vault, copy->now_s);
 	if (key.size != SEALED_KEY_BYTES || key.data[1] == SEALED_CONNECTION ||
 		(entry.expires_s && entry.expires_s <= copy->now_s))
 		return 0;

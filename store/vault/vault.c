@@ -9,7 +9,7 @@
 
 static int read_named(struct vault *vault, const char key[static SEALED_KEY_BYTES], struct entry *entry)
 {
-	if (presence_lacks_key(&vault->presence, key))
+	if (vault->unmade || presence_lacks_key(&vault->presence, key))
 		return -ENOENT;
 	return entry_read(vault, slice_of(key, SEALED_KEY_BYTES), entry);
 }
@@ -106,7 +106,7 @@ int vault_sweep(struct vault *vault, struct vault_sweep *sweep, uint64_t now_s)
 	int rc;
 
 	if (!walk)
-		return -EIO;
+		return vault->unmade ? 0 : -EIO;
 	rc = sweep_rows(vault, sweep, walk, now_s);
 	kv_walk_close(walk);
 	return rc == 0 && vault->options.sync ? totals_sync(vault) : rc;
@@ -134,7 +134,7 @@ static void give_space_back(struct vault *vault)
 
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max)
 {
-	int count = entry_each_expired(vault, now_s, rows_max, expire);
+	int count = vault->unmade ? 0 : entry_each_expired(vault, now_s, rows_max, expire);
 
 	if (count >= 0 && (unsigned)count < rows_max)
 		give_space_back(vault);
@@ -248,7 +248,7 @@ static int evict(struct vault *vault, const struct entry *newest, enum vault_acc
 }
 
 /* The key's quota is enforced first, so that a key over its own quota evicts nobody else's rows. */
-int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
+static int put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
 	struct entry entry = entry_for(vault, row, now_s), parent, replaced;
 	int rc = row->link.parent_serial ? link_to_parent(vault, &row->link, &entry, &parent) : 0;
@@ -264,6 +264,15 @@ int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 		if (row->quotas[i].bytes_max)
 			rc = evict(vault, &entry, i, row->quotas[i].bytes_max);
 	return rc;
+}
+
+int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
+{
+	if (vault->unmade && !vault_has_room(vault, row->value.size))
+		return -ENOSPC;
+	if (vault->unmade && vault_recover(vault, now_s) < 0)
+		return -EIO;
+	return put(vault, row, now_s);
 }
 
 /* ---- finding ---- */
@@ -330,6 +339,10 @@ int vault_usage(struct vault *vault, enum vault_account kind, struct slice accou
 {
 	char name[ACCOUNT_BYTES];
 
+	if (vault->unmade) {
+		*usage = (struct vault_usage){0};
+		return 0;
+	}
 	name_account(kind, account, name);
 	return vault->kv ? account_read(vault, name, usage) : -EIO;
 }
@@ -342,5 +355,10 @@ struct vault_counts vault_counts(const struct vault *vault)
 
 bool vault_takes_rows(struct vault *vault)
 {
-	return vault->kv && vault_has_room(vault, 0);
+	return (vault->kv || vault->unmade) && vault_has_room(vault, 0);
+}
+
+bool vault_is_unmade(const struct vault *vault)
+{
+	return vault->unmade;
 }

@@ -54,7 +54,10 @@ struct vault_options {
 	void *context;
 };
 
-/* Returns NULL if out of memory. If the database does not open, the vault warns and gives -EIO until it recovers. */
+/*
+ * Returns NULL if out of memory. If the database does not open, the vault warns and gives -EIO until it recovers. A new
+ * data_dir gets its database with the first row.
+ */
 struct vault *vault_open(const struct vault_options *options, uint64_t now_s);
 void vault_close(struct vault *vault);
 void vault_suspend(struct vault *vault); /* closes its files until vault_recover() */
@@ -103,8 +106,9 @@ int vault_usage(struct vault *vault, enum vault_account kind, struct slice accou
 /* Removes at most `rows_max` expired rows, and returns how many. */
 int vault_expire(struct vault *vault, uint64_t now_s, unsigned rows_max);
 
-/* Whether its database is open and the disk is above its reserve. */
+/* Whether its database is open or unmade, and the disk is above its reserve. */
 bool vault_takes_rows(struct vault *vault);
+bool vault_is_unmade(const struct vault *vault);
 
 struct vault_counts {
 	uint64_t rows, bytes;      /* as quotas count them */

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log.h"
+#include "core/spawner.h"
 #include "route/settings/proxy.h"
 #include "tls/client.h"
 #include "tls/worker.h"
@@ -87,7 +88,14 @@ struct courier_change *courier_change_make(struct courier *courier, const struct
 
 void courier_change_send(struct courier_change *change)
 {
-	shard_post(&change->courier->shard, &change->message, NULL);
+	struct courier *courier = change->courier;
+
+	if (!change->proxy && !atomic_load(&courier->had_proxy)) { /* a letter would start the thread for nothing */
+		courier_change_free(change);
+		return;
+	}
+	atomic_store(&courier->had_proxy, true);
+	shard_post(&courier->shard, &change->message, NULL);
 }
 
 void courier_change_free(struct courier_change *change)
@@ -136,7 +144,7 @@ int courier_open(struct courier **courier, const struct courier_options *options
 	*courier = made;
 	rc = open_parts(made);
 	if (rc == 0)
-		rc = shard_start(&made->shard);
+		rc = spawner_defer(options->spawner, &made->shard);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot start the courier: %s", strerror(-rc));
 	atomic_store(&made->drained, rc < 0);

@@ -18,11 +18,13 @@ struct log;
 struct log_writer;
 struct proxy_rules;
 struct resolver;
+struct spawner;
 
 struct courier_options {
 	const char *name;          /* of the thread; static */
 	struct log *log;           /* NULL: no log */
 	struct resolver *resolver; /* NULL: only literal addresses work */
+	struct spawner *spawner;   /* NULL: the thread starts at once */
 	uint32_t ring_without;
 	bool (*senders_drained)(void *context); /* runs in the courier's thread */
 	void *context;
@@ -41,9 +43,10 @@ struct courier {
 	struct letter drain_message;
 	bool client_closed;
 	atomic_bool drained;
+	atomic_bool had_proxy; /* in any configuration so far */
 };
 
-/* Starts the thread. The log and the resolver outlive it. */
+/* The log and the resolver outlive its thread. */
 int courier_open(struct courier **courier, const struct courier_options *options, char *why, size_t why_bytes);
 
 /* A reload makes the change first, which may fail, and then sends or frees it. Any thread. */

@@ -24,6 +24,7 @@ struct sinks {
 	struct courier *courier;
 	struct courier_options options;
 	struct sink_set *current, *next; /* `next` starts from the positions at which `current` stopped */
+	atomic_bool had_sinks;           /* in any configuration so far */
 	struct timer change;
 	uint64_t change_until_ns, flush_until_ns;
 	struct sender_metrics metrics[SINKS_MAX];
@@ -104,6 +105,11 @@ static void on_set(struct letter *message)
 
 void sinks_configure(struct sink_set *set)
 {
+	if (!set->count && !atomic_load(&set->sinks->had_sinks)) { /* a letter would start the thread for nothing */
+		sink_set_free(set);
+		return;
+	}
+	atomic_store(&set->sinks->had_sinks, true);
 	courier_change_send(set->change);
 	set->change = NULL;
 	set->message.open = on_set;

@@ -42,6 +42,7 @@ struct exporter {
 	struct telemetry *telemetry;
 	struct shard *shard;                        /* the courier's */
 	struct export_target *target, *next_target; /* next_target waits for the current request to end */
+	atomic_bool had_endpoint;                   /* in any configuration so far */
 	struct timer timer;
 	uint64_t metrics_sent_ns, flush_until_ns; /* flush_until_ns 0: not flushing */
 	bool last_metrics_due;
@@ -351,6 +352,11 @@ static void on_target(struct letter *message)
 
 void exporter_configure(struct exporter *exporter, struct export_target *target)
 {
+	if (!target->endpoint[0] && !atomic_load(&exporter->had_endpoint)) {
+		export_target_free(target); /* a letter would start the courier for nothing */
+		return;
+	}
+	atomic_store(&exporter->had_endpoint, true);
 	target->message.open = on_target;
 	shard_post(exporter->shard, &target->message, NULL);
 }
