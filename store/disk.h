@@ -55,11 +55,12 @@ uint64_t disk_free_bytes(const char *directory);
 
 /*
  * `bytes` of a file as memory, shared with the kernel: what is stored there survives the death of the process at once,
- * a power cut page by page in no order. NULL path: memory alone, zeros. disk_warm(): the first `bytes` will be written
- * soon, so that their faults come now; it may do nothing.
+ * a power cut page by page in no order. NULL path: memory alone, zeros. disk_warm() reads pages from the disk now,
+ * so that nobody waits for them later. disk_cool() frees the memory of pages that are not needed. Both may do nothing.
  */
 int disk_map(char **map, const char *path, size_t bytes);
 void disk_warm(char *map, size_t bytes);
+void disk_cool(char *map, size_t bytes);
 void disk_unmap(char *map, size_t bytes);
 int disk_sync_map(char *map, size_t bytes);
 

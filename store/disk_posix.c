@@ -159,13 +159,12 @@ static int write_head(int fd, const void *head, size_t head_bytes)
 
 static int write_blocks(int fd, size_t bytes)
 {
-	enum { CHUNK_BYTES = 1 << 20 };
-	char *zeros = calloc(1, CHUNK_BYTES);
-	int rc = zeros ? 0 : -ENOMEM;
+	enum { CHUNK_BYTES = 64 << 10 }; /* The page cache maps and evicts a file in the pieces that were written. */
+	static char zeros[CHUNK_BYTES];  /* never written, so it takes no memory */
+	int rc = 0;
 
 	for (size_t done = 0; rc == 0 && done < bytes; done += CHUNK_BYTES)
 		rc = write_all(fd, zeros, bytes - done < CHUNK_BYTES ? bytes - done : CHUNK_BYTES, (off_t)done);
-	free(zeros);
 	return rc;
 }
 
@@ -283,7 +282,12 @@ int disk_sync_map(char *map, size_t bytes)
 
 void disk_warm(char *map, size_t bytes)
 {
-	madvise(map, bytes, MADV_POPULATE_WRITE); /* an old kernel refuses it */
+	madvise(map, bytes, MADV_WILLNEED);
+}
+
+void disk_cool(char *map, size_t bytes)
+{
+	madvise(map, bytes, MADV_PAGEOUT); /* an old kernel refuses it */
 }
 
 void disk_unmap(char *map, size_t bytes)

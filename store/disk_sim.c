@@ -458,6 +458,12 @@ void disk_warm(char *map, size_t bytes)
 	(void)bytes;
 }
 
+void disk_cool(char *map, size_t bytes)
+{
+	(void)map;
+	(void)bytes;
+}
+
 static struct map *find_map(struct list *handles, const char *pages)
 {
 	for (struct list *at = handles->next; at != handles; at = at->next) {

@@ -166,7 +166,7 @@ int journal_open(struct journal **journal, const char *path, size_t bytes, uint6
 	atomic_store(&appended_of(*journal)->head, 0); /* first: the earlier one must not pass for this generation's */
 	appended_of(*journal)->boot_id = path ? disk_boot_id() : 0;
 	appended_of(*journal)->generation = generation;
-	/* The pages that are used first, now, not on the shard. */
+	/* The shard must not wait for the disk. Dirtying the pages would help only until their next write-back. */
 	disk_warm((*journal)->map, HEADER_BYTES + (*journal)->hot_bytes + JOURNAL_RECORD_BYTES_MAX);
 	return 0;
 }

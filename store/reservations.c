@@ -9,6 +9,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/heap.h"
 #include "store/disk.h"
 
 enum {
@@ -131,10 +132,23 @@ static void index_slots(struct reservations *r, uint32_t today)
 	}
 }
 
+/* Indexing has read the whole file. The control thread reads a page again when it gives out a slot there. */
+static void cool_free_slots(struct reservations *r)
+{
+	enum { STEP_BYTES = 64 << 10 }; /* a multiple of any page size */
+	size_t used = RESERVATIONS_MAX, warm_bytes;
+
+	while (used && !r->slots[used - 1].name)
+		used--;
+	warm_bytes = ((HEADER_BYTES + used * sizeof(*r->slots)) / STEP_BYTES + 1) * STEP_BYTES;
+	if (warm_bytes < FILE_BYTES)
+		disk_cool(r->map + warm_bytes, FILE_BYTES - warm_bytes);
+}
+
 int reservations_open(
 	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes)
 {
-	struct reservations *made = calloc(1, sizeof(*made));
+	struct reservations *made = heap_table(sizeof(*made));
 	char path[PATH_BYTES];
 	int rc = made ? 0 : -ENOMEM;
 
@@ -152,6 +166,7 @@ int reservations_open(
 	}
 	made->slots = (struct reservation *)(void *)(made->map + HEADER_BYTES);
 	index_slots(made, day);
+	cool_free_slots(made);
 	*reservations = made;
 	return 0;
 }

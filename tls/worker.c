@@ -1,6 +1,7 @@
 /* See worker.h. */
 #include "tls/worker.h"
 
+#include "core/heap.h"
 #include "core/rand.h"
 #include "tls/entropy.h"
 #include "tls/secret_heap.h"
@@ -51,7 +52,7 @@ static void on_timer(struct timer *timer)
 
 int tls_worker_open(struct tls_worker **out, struct shard *shard)
 {
-	struct tls_worker *w = calloc(1, sizeof(*w));
+	struct tls_worker *w = heap_table(sizeof(*w));
 	uint64_t seed;
 
 	if (!w)

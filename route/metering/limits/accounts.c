@@ -1,6 +1,7 @@
 /* See accounts.h. */
 #include "route/metering/limits/accounts.h"
 
+#include "core/heap.h"
 #include "core/list.h"
 #include "route/metering/money/allowance.h"
 #include "route/metering/money/budget.h"
@@ -48,7 +49,7 @@ size_t limit_accounts_region_bytes(void)
 
 bool limit_accounts_share(struct limit_accounts *accounts, void *region, bool inheriting)
 {
-	accounts->in_use = calloc(1, BITMAP_BYTES);
+	accounts->in_use = heap_table(BITMAP_BYTES);
 	accounts->region = accounts->in_use ? region : NULL;
 	accounts->inheriting = inheriting;
 	return accounts->in_use != NULL;

@@ -1,6 +1,8 @@
 /* The registry of deployments: see deployments.h and registry.h. */
 #include "route/routing/deployments/registry.h"
 
+#include "core/heap.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
@@ -70,7 +72,7 @@ static void free_registry(struct registry *registry, void (*free_item)(void *ite
 
 int deployments_open(struct deployments **deployments, unsigned shard_count)
 {
-	*deployments = calloc(1, sizeof(**deployments));
+	*deployments = heap_table(sizeof(**deployments));
 	if (!*deployments)
 		return -ENOMEM;
 	(*deployments)->health = (struct health_group){.shard_count = shard_count, .shards = (*deployments)->shards};
