@@ -368,10 +368,14 @@ static int decide(
 {
 	struct model_call *call = rerun->call;
 	int refusal = find_caller(replay, rerun, receipt);
+	/* The call may end after the receipt is gone. */
+	struct slice facts = receipt->facts.data ? arena_copy(&rerun->request.arena, receipt->facts) : SLICE_NONE;
 
 	if (refusal < 0)
 		return refusal;
-	result->replayed = facts_load(&call->facts, receipt->facts);
+	if (receipt->facts.data && !facts.data)
+		return -ENOMEM;
+	result->replayed = facts_load(&call->facts, facts);
 	if (!result->replayed)
 		price_anew(call, receipt, &result->what_if);
 	if (!facts_have(&call->facts, FACT_REQUEST) || receipt->requested_model.size >= OUTCOME_NAME_BYTES)

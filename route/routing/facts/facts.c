@@ -1,6 +1,7 @@
 /* See facts.h. */
 #include "route/routing/facts/facts.h"
 
+#include "core/arena.h"
 #include "core/pack.h"
 
 #include <assert.h>
@@ -10,7 +11,9 @@
 enum {
 	KINDS_MAX = 32,
 	NUMBERS_MAX = 24,
-	FACT_BYTES_MAX = 2 + NUMBERS_MAX * 10,
+	HEAD_BYTES_MAX = 2,
+	NUMBER_BYTES_MAX = 10,
+	FACT_BYTES_MAX = HEAD_BYTES_MAX + NUMBERS_MAX * NUMBER_BYTES_MAX,
 	/* A plan can have thousands of these facts. They must leave room for the facts after the plan. */
 	PLENTIFUL = 1 << FACT_CHAIN | 1 << FACT_PROVIDER_HINT | 1 << FACT_HEALTH | 1 << FACT_LOAD | 1 << FACT_LATENCY,
 	PLENTIFUL_END = RECEIPT_FACTS_BYTES_MAX - 3 * FACT_BYTES_MAX,
@@ -34,13 +37,38 @@ static char *put(char *at, uint64_t value)
 	return at + 1;
 }
 
+static bool leave_first(struct facts *facts)
+{
+	bool temporary;
+	char *bytes;
+
+	if (!facts->arena)
+		return false;
+	temporary = arena_use_temporary(facts->arena, false);
+	bytes = arena_alloc(facts->arena, RECEIPT_FACTS_BYTES_MAX);
+	arena_use_temporary(facts->arena, temporary);
+	if (bytes)
+		facts->bytes = memcpy(bytes, facts->first, facts->size);
+	return bytes != NULL;
+}
+
+/* One byte always stays free, for FACT_OVERFLOW. */
+static bool make_room(struct facts *facts, enum fact_kind kind, size_t count)
+{
+	if (facts->size + HEAD_BYTES_MAX + count * NUMBER_BYTES_MAX < FACTS_FIRST_BYTES)
+		return true;
+	if (facts->bytes == facts->first)
+		return leave_first(facts);
+	return facts->size <= (PLENTIFUL >> kind & 1 ? PLENTIFUL_END : END);
+}
+
 void facts_write(struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count)
 {
 	char *at;
 
 	if (facts->replayed)
 		return;
-	if (facts->size > PLENTIFUL_END && (PLENTIFUL >> kind & 1 || facts->size > END)) {
+	if (!make_room(facts, kind, count)) {
 		if (facts_have(facts, FACT_OVERFLOW))
 			return;
 		kind = FACT_OVERFLOW;
@@ -73,14 +101,14 @@ bool facts_load(struct facts *facts, struct slice bytes)
 
 	facts_begin(facts);
 	facts->replayed = true;
-	if (!bytes.data || bytes.size > sizeof(facts->bytes))
+	if (!bytes.data || bytes.size > RECEIPT_FACTS_BYTES_MAX)
 		return false;
 	in = unpacker_over(bytes);
 	while (in.at < in.end && !in.bad)
 		kinds |= 1u << read_fact(&in, numbers, 0);
 	if (in.bad)
 		return false;
-	memcpy(facts->bytes, bytes.data, bytes.size);
+	facts->bytes = (char *)(uintptr_t)bytes.data; /* nothing is written in a replay */
 	facts->size = (uint16_t)bytes.size;
 	facts->kinds = kinds;
 	facts->assumed = facts_have(facts, FACT_OVERFLOW);

@@ -11,17 +11,25 @@
 #include "route/routing/facts/kinds.h"
 #include "store/receipt_fields.h"
 
+struct arena;
+
+enum { FACTS_FIRST_BYTES = 256 }; /* what most calls need */
+
+/* It points into itself, so it cannot be copied. */
 struct facts {
 	uint32_t kinds; /* one bit for each kind that is present */
 	uint16_t size;
 	bool replayed; /* the facts come from a receipt, and none are added */
 	bool assumed;  /* the replay needed a fact that is missing */
-	char bytes[RECEIPT_FACTS_BYTES_MAX];
+	char *bytes;   /* `first`, memory of the arena, or a receipt's */
+	struct arena *arena; /* set by the owner, for facts that outgrow `first`; NULL: they overflow */
+	char first[FACTS_FIRST_BYTES];
 };
 
 static inline void facts_begin(struct facts *facts)
 {
 	memset(facts, 0, offsetof(struct facts, bytes));
+	facts->bytes = facts->first;
 }
 
 static inline bool facts_have(const struct facts *facts, enum fact_kind kind)
@@ -29,7 +37,7 @@ static inline bool facts_have(const struct facts *facts, enum fact_kind kind)
 	return facts->kinds >> kind & 1;
 }
 
-/* For a replay. False leaves no facts: the receipt has none, or its bytes are malformed. */
+/* For a replay; it borrows the bytes. False leaves no facts: the receipt has none, or its bytes are malformed. */
 bool facts_load(struct facts *facts, struct slice bytes);
 
 uint64_t facts_name(struct slice name); /* 28 bits, never 0 */

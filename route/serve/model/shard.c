@@ -44,6 +44,7 @@ struct model_call *model_call_make(struct request *request, enum api api)
 	memset((char *)call + from, 0, to - from);
 	limit_request_clear(&call->limits.credential);
 	facts_begin(&call->facts);
+	call->facts.arena = &request->arena;
 	call->request = call->payload.request = request;
 	call->shard = shard;
 	call->payload.json = request->worker->json;

@@ -1,6 +1,8 @@
 /* Facts come back as they were noted, keep their coding, and stay within their room. */
 #include "route/routing/facts/facts.h"
 
+#include "core/arena.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -28,21 +30,53 @@ static void keeps_its_coding(void **state)
 	assert_int_equal(loaded.kinds, noted.kinds);
 }
 
+static struct arena_pool pool;
+static struct arena arena;
+
+static void note_large_plan(size_t arena_bytes)
+{
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, arena_bytes);
+	facts_begin(&noted);
+	noted.arena = &arena;
+	arena_use_temporary(&arena, true);
+	for (uint64_t i = 0; i < 4096; i++)
+		FACTS_NOTE(&noted, FACT_LATENCY, (&(struct fact_latency){i, UINT64_MAX}));
+	assert_true(arena_use_temporary(&arena, false));
+	assert_null(arena_split_temporary(&arena).blocks); /* a long stream frees that part */
+}
+
+static int free_arena(void **state)
+{
+	(void)state;
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+	return 0;
+}
+
+static void without_memory_they_overflow(void **state)
+{
+	(void)state;
+	note_large_plan(0);
+	assert_in_range(noted.size, FACTS_FIRST_BYTES / 2, FACTS_FIRST_BYTES);
+	assert_true(facts_load(&loaded, slice_of(noted.bytes, noted.size)));
+	assert_true(loaded.assumed);
+}
+
 static void a_large_plan_leaves_room_for_the_charge(void **state)
 {
 	struct fact_charge charge, found;
 
 	(void)state;
 	memset(&charge, 0xff, sizeof(charge));
-	facts_begin(&noted);
-	for (uint64_t i = 0; i < 4096; i++)
-		FACTS_NOTE(&noted, FACT_LATENCY, (&(struct fact_latency){i, UINT64_MAX}));
+	note_large_plan(ARENA_BLOCK_BYTES);
 	for (unsigned i = 0; i < 100; i++)
 		FACTS_NOTE(&noted, FACT_CHARGE, &charge);
 	assert_true(facts_load(&loaded, slice_of(noted.bytes, noted.size)));
 	assert_true(loaded.assumed);
 	assert_true(FACTS_FIRST(&loaded, FACT_CHARGE, &found));
 	assert_memory_equal(&found, &charge, sizeof(found));
+	assert_true(FACTS_FIND(&loaded, FACT_LATENCY, &(struct fact_latency){.deployment = 1}));
 }
 
 static void refuses_what_no_call_wrote(void **state)
@@ -62,7 +96,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(keeps_its_coding),
-		cmocka_unit_test(a_large_plan_leaves_room_for_the_charge),
+		cmocka_unit_test_teardown(a_large_plan_leaves_room_for_the_charge, free_arena),
+		cmocka_unit_test_teardown(without_memory_they_overflow, free_arena),
 		cmocka_unit_test(refuses_what_no_call_wrote),
 	};
 
