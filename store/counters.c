@@ -6,6 +6,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "core/heap.h"
 #include "core/pack.h"
 
 enum counters_bounds {
@@ -228,7 +229,7 @@ static void close_table(struct table *table)
 
 int counters_open(struct counters **counters)
 {
-	struct counters *made = calloc(1, sizeof(*made));
+	struct counters *made = heap_table(sizeof(*made));
 
 	*counters = NULL;
 	if (!made)

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "core/clock.h"
+#include "core/spawner.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 #include "store/reader.h"
@@ -179,9 +180,9 @@ static int open_threads(struct store *store, const struct store_options *options
 	store->reader_made = true;
 	rc = writer_start(&store->writer);
 	if (rc == 0)
-		rc = shard_start(&store->reader);
+		rc = keeper_start(&store->keeper, options->spawner);
 	if (rc == 0)
-		rc = shard_start(&store->keeper.shard);
+		rc = spawner_defer(options->spawner, &store->reader);
 	if (rc < 0)
 		snprintf(why, why_bytes, "cannot start the store's threads: %s", strerror(-rc));
 	return rc;

@@ -33,6 +33,7 @@ struct store_options {
 	uint64_t disk_reserve_bytes;          /* below so much free space the vault takes nothing */
 	bool accept_loss; /* start with what damage has left: see damage.h */
 	struct log *log;                      /* NULL: no log */
+	struct spawner *spawner;              /* NULL: all threads start at once */
 };
 
 /* Opens, replays journals, starts the threads. On failure `why` tells what is wrong and what to do. */

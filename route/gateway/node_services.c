@@ -224,6 +224,7 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		return rc;
 	options.disk_reserve_bytes = settings->disk_reserve_bytes;
 	options.log = node->gateway.log;
+	options.spawner = &node->spawner;
 	rc = store_open(&node->gateway.services.store, &options, why, why_bytes);
 	if (rc < 0)
 		return rc;

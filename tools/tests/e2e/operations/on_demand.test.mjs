@@ -1,0 +1,70 @@
+// The threads and the database of a feature exist only once it is used.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
+import { backUp, withRestored } from "../support/backups.mjs";
+import { CHAT, generationsSuite, until } from "../support/generations.mjs";
+import { chat } from "../support/harness.mjs";
+
+const ON_DEMAND = ["courier", "offload", "sinks", "store-keeper", "store-reader"];
+
+function threadsOf(world) {
+  const tasks = `/proc/${world.pid}/task`;
+  const names = fs.readdirSync(tasks).flatMap((id) => {
+    try {
+      return fs.readFileSync(`${tasks}/${id}/comm`, "utf8").split("/")[0];
+    } catch {
+      return []; // A worker of the kernel's has ended.
+    }
+  });
+  return ON_DEMAND.filter((name) => names.includes(name));
+}
+
+// A thread gets its name just after it starts.
+const expectThreads = (world, ...names) => until(() => String(threadsOf(world)) === String(names), `only the threads ${names}`);
+const hasVault = (world) => fs.existsSync(path.join(world.data, "kept"));
+
+async function keep(world) {
+  const { status, json } = await world.call("/v1/responses", { model: "m", input: "remember", store: true });
+  assert.equal(status, 200);
+  return `/v1/responses/${json.id}`;
+}
+
+const tests = {
+  async "each thread starts with the first use of its feature"(world) {
+    await world.start();
+    assert.equal((await world.call(CHAT, chat("m"))).status, 200);
+    assert.equal((await world.admin("/admin/reload", {})).status, 200);
+    await expectThreads(world);
+    assert.equal((await world.admin("/admin/receipts")).json.data.length, 1);
+    await expectThreads(world, "store-reader");
+    assert.equal((await world.call(CHAT, chat("m", { messages: [{ role: "user", content: "word ".repeat(100000) }] }))).status, 200);
+    await expectThreads(world, "offload", "store-reader");
+    await keep(world);
+    await expectThreads(world, "offload", "store-keeper", "store-reader");
+
+    const receiver = `http://127.0.0.1:${world.port}/nowhere`;
+    world.configure({ more: `telemetry: { otlp_endpoint: "${receiver}" }\nreceipt_sinks: { far: { url: "${receiver}" } }` });
+    const reload = await world.admin("/admin/reload", {});
+    assert.equal(reload.status, 200, reload.text);
+    await expectThreads(world, ...ON_DEMAND);
+    await world.stop("SIGKILL");
+  },
+
+  async "the vault is made by its first row, and is swept from then on"(world) {
+    await world.start();
+    await backUp(world);
+    await world.upgrade();
+    assert.equal((await world.call("/v1/responses/resp_01ARZ3NDEKTSV4RRFFQ69G5FAV")).status, 404);
+    assert.equal(hasVault(world), false);
+    await withRestored(world, `${world.folder}/backups`, async (copy) => {
+      const kept = await keep(copy);
+      await copy.stop();
+      await copy.start();
+      await expectThreads(copy, "store-keeper");
+      assert.equal((await copy.call(kept)).status, 200);
+    });
+  },
+};
+
+export const suites = [generationsSuite("on demand", tests)];
