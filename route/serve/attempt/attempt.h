@@ -145,6 +145,7 @@ struct attempt {
 	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
+	struct iovec *body;          /* JSON_PIECES_MAX, in the arena; a stream frees them with its request */
 	struct fit_changes *changes; /* what must be undone in the response; NULL: nothing */
 	struct deployment_call deployment_call;
 	struct timer first_token_timer;
@@ -164,12 +165,12 @@ struct attempt {
 	char finish_reason[32];
 	unsigned finish_reason_size;
 	struct attempt_answer answer;
+	struct iovec *pieces; /* of a whole answer, in the arena */
 	/* Large, and written before they are read: attempt_init() does not clear these. */
 	struct failure failure;
 	struct http_call http;
 	struct http_head head;
 	struct attempt_stream stream;
-	struct iovec body[JSON_PIECES_MAX], pieces[JSON_PIECES_MAX];
 };
 
 void attempt_init(struct attempt *attempt, struct attempt_shard *shard, struct payload *payload,

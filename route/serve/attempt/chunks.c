@@ -92,7 +92,7 @@ static void remove_calls(const struct attempt *attempt, const struct api_chunk *
 static void forward_edited(struct attempt *attempt, const struct api_chunk *chunk, bool without_calls)
 {
 	const struct payload *payload = attempt->payload;
-	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->pieces, .content = chunk->content};
+	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->shard->event_pieces, .content = chunk->content};
 	bool repeatable = chunk->content && !without_calls && !attempt->stream.report;
 	struct json_edits edits;
 	struct slice members;
@@ -113,7 +113,7 @@ static void forward_edited(struct attempt *attempt, const struct api_chunk *chun
 		events_fail(attempt, -E2BIG);
 		return;
 	}
-	event.count = json_edited(&edits, json_document(payload->json), attempt->pieces, &size);
+	event.count = json_edited(&edits, json_document(payload->json), attempt->shard->event_pieces, &size);
 	sink_event(attempt, &event);
 	if (repeatable && !(chunk->calls && attempt->stream.calls_verbatim))
 		deltas_remember(attempt, &event, chunk->output_bytes);

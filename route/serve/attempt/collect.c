@@ -300,6 +300,9 @@ void collect_read(struct attempt *attempt, struct reading *reading)
 /* The transcript of silence is empty. */
 static int set_answer(struct attempt *attempt, struct slice body)
 {
+	attempt->pieces = arena_alloc(&attempt->request->arena, sizeof(*attempt->pieces));
+	if (!attempt->pieces)
+		return -ENOMEM;
 	attempt->pieces[0] = iovec_of(body);
 	attempt->answer.piece_count = body.size > 0;
 	return 0;
@@ -339,7 +342,8 @@ static int write_edited(struct attempt *attempt, const struct api_answer *figure
 	struct json_edits edits;
 	size_t size;
 
-	if (!added)
+	attempt->pieces = arena_alloc(&attempt->request->arena, JSON_PIECES_MAX * sizeof(*attempt->pieces));
+	if (!added || !attempt->pieces)
 		return -ENOMEM;
 	json_edits_init(&edits);
 	openai_edit_answer(payload->json, figures, attempt->model_json, summary, strlen(SUMMARY_MEMBER), added, &edits);

@@ -89,7 +89,7 @@ static unsigned edit_named(struct attempt *attempt, struct slice data, const str
 	if (payload->conversation)
 		conversation_edit_answer(
 			payload->conversation, json_member(payload->json, 0, SLICE("response")), &edits);
-	return json_edited(&edits, data, attempt->pieces, &size);
+	return json_edited(&edits, data, attempt->shard->event_pieces, &size);
 }
 
 /* Clients of these dialects go by an event's name, and skip one that has none. */
@@ -105,7 +105,7 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 	text_literal(&lead, "\ndata: ");
 	if (!name.size || lead.full)
 		return;
-	event = (struct event_out){text_slice(&lead), attempt->pieces, edit_named(attempt, data, read), read->content};
+	event = (struct event_out){text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content};
 	if (read->ended) {
 		if (events_check_content(attempt))
 			events_end_with(attempt, sink_copy_event(attempt, &event));

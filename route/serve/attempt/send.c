@@ -336,6 +336,10 @@ static int write_body(struct attempt *attempt)
 {
 	struct payload *payload = attempt->payload;
 
+	if (!attempt->body)
+		attempt->body = arena_alloc(&attempt->request->arena, JSON_PIECES_MAX * sizeof(*attempt->body));
+	if (!attempt->body)
+		return -ENOMEM;
 	attempt->http.body = attempt->body;
 	if (payload->form)
 		return write_form(attempt);

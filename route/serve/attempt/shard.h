@@ -3,6 +3,7 @@
 #define ROUTE_SERVE_ATTEMPT_SHARD_H
 
 #include "core/metrics.h"
+#include "proto/json/arena.h"
 #include "route/serve/attempt/failure.h"
 
 /* The sizes of the scratch buffers. A stream with larger events allocates its own memory. */
@@ -23,6 +24,7 @@ struct attempt_shard {
 	/* Scratch buffers for the stream that is being read. Their content is invalid once that callback returns. */
 	char *event_joined;  /* STREAM_EVENT_BYTES, and the padding */
 	char *event_written; /* STREAM_WRITTEN_BYTES */
+	struct iovec event_pieces[JSON_PIECES_MAX];
 	size_t gathered_size;
 	char gathered[STREAM_GATHERED_BYTES];
 };

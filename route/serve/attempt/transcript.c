@@ -21,14 +21,14 @@ static void pass_on(struct attempt *attempt, struct slice data)
 	const struct json_parser *json = attempt->payload->json;
 	struct slice type = chat_member_text(json, 0, SLICE("type"));
 	json_ref model = json_member(json, 0, SLICE("model"));
-	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->pieces};
+	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->shard->event_pieces};
 	struct json_edits edits;
 	size_t size;
 
 	json_edits_init(&edits);
 	if (model != JSON_NONE)
 		json_replace(&edits, json, model, attempt->model_json);
-	event.count = json_edited(&edits, data, attempt->pieces, &size);
+	event.count = json_edited(&edits, data, attempt->shard->event_pieces, &size);
 	event.content = slice_starts_with(type, SLICE("transcript.text.")) ||
 			json_member(json, 0, SLICE("choices")) != JSON_NONE;
 	if (slice_equal(type, SLICE("transcript.text.done")))
