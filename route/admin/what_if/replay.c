@@ -359,7 +359,8 @@ static void schedule_endings(struct replay *replay, struct rerun *rerun, const s
 		drift(replay, &rerun->past);
 		end_later(replay, &rerun->past);
 	}
-	if (rerun->drifts || call->base.limits.key.admitted || call->limits.credential.admitted)
+	if (rerun->drifts || call->base.limits.key.admitted ||
+		(call->limits.credential && call->limits.credential->admitted))
 		end_later(replay, &rerun->own);
 }
 

@@ -106,7 +106,6 @@ void call_init(struct call *call, const struct call_kind *kind, struct request *
 	memset(call, 0, offsetof(struct call, receipt.candidates));
 	memset(&call->limits, 0, offsetof(struct call_limits, key));
 	limit_request_clear(&call->limits.key);
-	limit_request_clear(&call->limits.address);
 	list_init(&call->link);
 	call->kind = kind;
 	call->request = request;

@@ -53,13 +53,20 @@ struct call_body {
 	enum call_step step, result;
 };
 
+/* A limit that few calls have, so it lies in the arena: an address's or a credential's. */
+struct rare_limit {
+	struct limit_request request;
+	struct call *call;
+};
+
 struct call_limits {
 	bool asked;                    /* the call has come as far as its limits */
 	bool only_counted;             /* the call is refused already, and passes its limits to count as a request */
 	bool overrun_expected;         /* a cost above the reservation is no reason for a warning */
 	const char *advice;            /* how a client gets past a budget; NULL: "Send less" */
 	struct quota_claim *key_claim; /* NULL: the cluster was not asked */
-	struct limit_request key, address;
+	struct limit_request *address; /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */
+	struct limit_request key;
 };
 
 struct charge {

@@ -46,7 +46,7 @@ static const struct limit_answer *answer_of(const struct limit_request *request)
 {
 	static const struct limit_answer none;
 
-	return request->asked && !request->answer.over_budget ? &request->answer : &none;
+	return request && request->asked && !request->answer.over_budget ? &request->answer : &none;
 }
 
 /* Returns the limit with less left. If they are equal, the one that resets later. */
@@ -61,7 +61,7 @@ static const struct limit_view *tighter(const struct limit_view *a, const struct
 
 void limit_add_headers(const struct call *call, struct text *headers)
 {
-	const struct limit_answer *key = answer_of(&call->limits.key), *address = answer_of(&call->limits.address);
+	const struct limit_answer *key = answer_of(&call->limits.key), *address = answer_of(call->limits.address);
 	const struct limit_view *requests = tighter(&key->requests, &address->requests);
 	const struct limit_view *tokens = tighter(&key->tokens, &address->tokens);
 

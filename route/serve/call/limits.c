@@ -139,11 +139,21 @@ void limits_settle(struct call *call)
 		report_overrun(call);
 	if (limits->key.admitted)
 		limits_settle_one(call, &limits->key, limits->key_claim, &use);
-	if (limits->address.admitted)
-		limits_settle_one(call, &limits->address, NULL, &use);
+	if (limits->address && limits->address->admitted)
+		limits_settle_one(call, limits->address, NULL, &use);
 }
 
 /* ---- asking ---- */
+
+struct limit_request *limits_make_rare(struct call *call)
+{
+	struct rare_limit *limit = arena_alloc(&call->request->arena, sizeof(*limit));
+
+	if (!limit)
+		return NULL;
+	limit->call = call;
+	return &limit->request;
+}
 
 int limits_ask(struct call *call, struct limit_request *limit, struct quota_claim **claim, struct limit_ask ask)
 {
@@ -186,7 +196,7 @@ static void take_reply(struct call *call, enum call_step step)
 
 static void address_replied(struct limit_request *limit)
 {
-	take_reply(container_of(limit, struct call, limits.address), CALL_LIMIT_ADDRESS);
+	take_reply(container_of(limit, struct rare_limit, request)->call, CALL_LIMIT_ADDRESS);
 }
 
 static void key_replied(struct limit_request *limit)
@@ -203,11 +213,14 @@ enum call_step step_limit_address(struct call *call)
 {
 	const struct request *request = call->request;
 	const struct limit_subject *subject = request->snapshot->limits->addresses;
-	struct limit_request *limit = &call->limits.address;
+	struct limit_request *limit;
 
 	call->limits.asked = true;
 	if (!subject)
 		return CALL_NEXT;
+	limit = call->limits.address = limits_make_rare(call);
+	if (!limit)
+		return call_refuse_memory(call);
 	limit_request_init(limit, request->worker->limits, subject,
 		lockout_id_of_address(request->worker->services->lockout, request->client));
 	limit->decided = limit->settled = address_replied;
@@ -216,7 +229,7 @@ enum call_step step_limit_address(struct call *call)
 
 enum call_step step_address_decided(struct call *call)
 {
-	return call->limits.address.answer.admitted ? CALL_NEXT : limit_refuse(call, &call->limits.address);
+	return call->limits.address->answer.admitted ? CALL_NEXT : limit_refuse(call, call->limits.address);
 }
 
 static bool counts_balance(const struct limit_ask *ask)

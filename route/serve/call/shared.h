@@ -96,6 +96,8 @@ const struct limit_subject *limits_subject(struct call *call);
 /* The whole of CALL_PRICE for a call with one price: finds its limits, and holds the price to every budget. */
 enum call_step limits_set_price(struct call *call, int64_t most_nusd);
 
+struct limit_request *limits_make_rare(struct call *call); /* for limit_request_init(); NULL: out of memory */
+
 /* Returns as limit_request_start(); with 0 it holds the request. With a `claim`, the cluster is asked too. */
 int limits_ask(struct call *call, struct limit_request *limit, struct quota_claim **claim, struct limit_ask ask);
 /* Settles an admitted limit. False: a message is under way, the request is held, and limit->settled() follows. */

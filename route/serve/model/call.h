@@ -87,7 +87,7 @@ struct model_limits {
 	bool credential_asked;                /* for the next candidate */
 	bool credential_busy;                 /* a message about `credential` is under way */
 	struct quota_claim *credential_claim; /* NULL: the cluster was not asked */
-	struct limit_request credential;
+	struct limit_request *credential;     /* of a rare_limit; NULL: no candidate so far had limits */
 	struct limit_extension extension;
 };
 
@@ -138,7 +138,7 @@ struct model_call {
 	struct call_attempts attempts;
 	struct client_stream stream;
 	struct call_bill bill;
-	/* model_call_make() clears up to limits.credential. The rest is large, and written before it is read. */
+	/* model_call_make() clears up to limits.extension. The rest is large, and written before it is read. */
 	struct model_limits limits;
 	struct plan plan;
 	struct attempt first_attempt;

@@ -23,7 +23,7 @@ const struct limit_subject *credential_subject(const struct model_call *call, co
 /* Handles the reply to an admission or a settlement: the next attempt may be waiting for either. */
 static void replied(struct limit_request *limit)
 {
-	struct model_call *call = container_of(limit, struct model_call, limits.credential);
+	struct model_call *call = model_call_of(container_of(limit, struct rare_limit, request)->call);
 
 	call->limits.credential_busy = false;
 	if (CONFIG(CLUSTER) && call->limits.credential_claim)
@@ -35,8 +35,11 @@ static void replied(struct limit_request *limit)
 
 static int ask(struct model_call *call, const struct limit_subject *subject)
 {
-	struct limit_request *limit = &call->limits.credential;
+	struct limit_request *limit = call->limits.credential ? call->limits.credential : limits_make_rare(&call->base);
 
+	if (!limit)
+		return -ENOMEM;
+	call->limits.credential = limit;
 	limit_request_init(limit, call->request->worker->limits, subject, 0);
 	limit->decided = limit->settled = replied;
 	call->limits.credential_asked = true;
@@ -69,5 +72,5 @@ enum admission credential_admit(struct model_call *call, const struct candidate 
 		limits->credential_busy = true;
 		return ADMISSION_PENDING;
 	}
-	return limits->credential.admitted ? ADMITTED : skip(call, candidate, limits->credential.answer.fits_ns);
+	return limits->credential->admitted ? ADMITTED : skip(call, candidate, limits->credential->answer.fits_ns);
 }

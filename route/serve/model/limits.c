@@ -62,9 +62,11 @@ void limits_settle_credential(struct model_call *call, const struct limit_use *u
 	struct model_limits *limits = &call->limits;
 
 	limits->credential_asked = false;
-	learn_output(call, &limits->credential);
-	if (limits->credential.admitted &&
-		!limits_settle_one(&call->base, &limits->credential, limits->credential_claim, use))
+	if (!limits->credential)
+		return;
+	learn_output(call, limits->credential);
+	if (limits->credential->admitted &&
+		!limits_settle_one(&call->base, limits->credential, limits->credential_claim, use))
 		limits->credential_busy = true;
 }
 
@@ -89,6 +91,7 @@ void model_settle(struct call *base, struct limit_use *use)
 	limits->overrun_expected =
 		limits->key.admitted && use->nusd > limits->key.ask.nusd && is_expected(call, use->nusd);
 	learn_output(call, &limits->key);
-	learn_output(call, &limits->address);
+	if (limits->address)
+		learn_output(call, limits->address);
 	limits_settle_credential(call, use);
 }

@@ -35,14 +35,13 @@ struct model_call *model_call_make(struct request *request, enum api api)
 {
 	struct model_shard *shard = call_shard_of(request->worker)->models;
 	struct model_call *call = spares_take(&shard->spare_calls, sizeof(*call));
-	size_t from = offsetof(struct model_call, request), to = offsetof(struct model_call, limits.credential);
+	size_t from = offsetof(struct model_call, request), to = offsetof(struct model_call, limits.extension);
 
 	request->dialect = dialect_of_api(api);
 	if (!call)
 		return NULL;
 	call_init(&call->base, shard->kind, request);
 	memset((char *)call + from, 0, to - from);
-	limit_request_clear(&call->limits.credential);
 	facts_begin(&call->facts);
 	call->facts.arena = &request->arena;
 	call->request = call->payload.request = request;
