@@ -192,12 +192,12 @@ Advice:
     POST /admin/recommendations/{id}/apply:
       id: applyRecommendation
       summary: Apply a recommendation
-      query: { manual?: =true | =false -- Only store the decision. }
+      query: { manual?: boolean -- Only store the decision. }
       answer: Recommendation
     POST /admin/recommendations/{id}/undo:
       id: undoRecommendation
       summary: Undo a decision and its change
-      query: { manual?: =true | =false -- Only forget the decision. }
+      query: { manual?: boolean -- Only forget the decision. }
       answer: Recommendation
     POST /admin/recommendations/{id}/dismiss: { id: dismissRecommendation, summary: Dismiss a recommendation, answer: Recommendation }
 

@@ -116,7 +116,7 @@ async function advice(call, world) {
   for (let n = 0; n < 30; n++) await call("POST", "/v1/chat/completions", chat(MODEL), { key });
   await call("GET", "/admin/receipts?limit=1"); // it commits the last of them
   const { data } = await call("GET", "/admin/recommendations?status=open");
-  for (const verb of ["check", "dismiss", "undo?manual=true", "apply"]) await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/${verb}`);
+  for (const verb of ["check", "dismiss", "undo", "apply"]) await call("POST", `/admin/recommendations/${data.find(({ subject }) => subject === id).id}/${verb}`);
   await call("GET", "/admin/recommendations");
 }
 
