@@ -29,6 +29,7 @@ class Agent:
     model: str
     path: str = CHAT
     size: int = 120_000
+    tls: bool = True  # of the client's side; only a gateway serves an agent without
 
 
 AT_ONCE, PACED, SLOW = Agent("mock-agent"), Agent("mock-agent-paced-4"), Agent("mock-agent-paced-1000")

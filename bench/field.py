@@ -39,7 +39,7 @@ http:
   head_timeout_ms: 600000
   max_tls_handshakes_per_second: 1000000
   max_tls_handshakes_per_second_per_ip: 1000000
-{http}providers:
+providers:
   - name: plain
     kind: openai
     base_url: http://127.0.0.1:{mock}/v1
@@ -131,7 +131,6 @@ class Field:
         self.ports = {DIRECT: {"request": self.mock_port, "event": self.mock_port, "secure": self.secure_mock_port}}
         self.certificate = f"{directory}/server"
         self.loads = 0
-        self.http_settings = ""  # more lines of `http`, which the program of BEFORE may not know and does not get
         os.makedirs(directory, exist_ok=True)
         for name in bodies.MODELS:
             with open(f"{directory}/{name}.json", "w", encoding="ascii") as file:
@@ -207,7 +206,6 @@ class Field:
                     mock=self.mock_port,
                     secure_mock=self.secure_mock_port,
                     models="".join(MODEL.format(name=model, provider=at) for model, at in providers.items()),
-                    http="" if name == BEFORE else self.http_settings,
                     key=KEY,
                     keys=keys,
                 )
@@ -233,7 +231,8 @@ class Field:
         self.loads += 1
         own = ["--agent", agent.model, "--agent-bytes", str(agent.size), "--timeout", "30"]
         own += ["--first-conversation", str(self.loads * CONVERSATIONS_A_LOAD % (1 << 32))]
-        url = f"https://127.0.0.1:{self.ports[target]['secure']}{agent.path}"
+        scheme, port = ("https", "secure") if agent.tls else ("http", "request")
+        url = f"{scheme}://127.0.0.1:{self.ports[target][port]}{agent.path}"
         return self.start_load(url, connections, [*own, *options], key)
 
     def loadgen(self, port: int, body: str, connections: int, options: Sequence[str]) -> Result:

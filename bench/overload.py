@@ -6,6 +6,7 @@ overloaded, are not counted. A refusal is timed from when its call was due, so i
 
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 
 import bodies
 import markdown
@@ -16,9 +17,9 @@ from tails import capacity_per_s
 OVERLOAD, MODEST_SHARE = 3, 0.5  # of the capacity
 MODEST_KEYS = [f"gw_virt_modest{number:02}" for number in range(20)]
 KEYS = "".join(declared_key(key, EVERYTHING) for key in MODEST_KEYS)
-HTTP_SETTINGS = "  overload_delay_ms: 50\n"  # the default tolerates the queue of so few connections
-FLOOD_CONNECTIONS, MODEST_CONNECTIONS = 512, 8
-ONSET_S, SECONDS = 4, 10
+CLIENTS = {"plain HTTP": replace(bodies.AT_ONCE, tls=False), "TLS": bodies.AT_ONCE}
+FLOOD_CONNECTIONS, MODEST_CONNECTIONS = 1500, 24
+ONSET_S, SECONDS = 10, 10
 
 Report = dict[str, dict[str, float]]
 
@@ -36,21 +37,23 @@ TITLES = {
 }
 
 
-def start_key(field: Field, target: str, key: str, rate: float, connections: int) -> Load:
+def start_key(field: Field, target: str, agent: bodies.Agent, key: str, rate: float, connections: int) -> Load:
     options = ["--warm-up", "--rate", str(rate), "--skip", str(ONSET_S), "--duration", str(ONSET_S + SECONDS)]
-    return field.start_agents(target, bodies.AT_ONCE, connections, [*options, "--conversations", "4"], key)
+    return field.start_agents(target, agent, connections, [*options, "--conversations", "4"], key)
 
 
 def served(result: Result) -> int:
     return int(result["statuses"].get("200", 0))
 
 
-def flood(field: Field, target: str) -> dict[str, float]:
+def flood(field: Field, target: str, agent: bodies.Agent) -> dict[str, float]:
     say(f"overload: {target}")
-    capacity = capacity_per_s(field, target, bodies.AT_ONCE, EVERYTHING_KEY)
+    time.sleep(1)  # so that the gateway has stopped refusing after an earlier flood
+    capacity = capacity_per_s(field, target, agent, EVERYTHING_KEY)
     modest_rate = capacity * MODEST_SHARE / len(MODEST_KEYS)
-    loads = [start_key(field, target, key, modest_rate, MODEST_CONNECTIONS) for key in MODEST_KEYS]
-    loads.append(start_key(field, target, EVERYTHING_KEY, capacity * (OVERLOAD - MODEST_SHARE), FLOOD_CONNECTIONS))
+    loads = [start_key(field, target, agent, key, modest_rate, MODEST_CONNECTIONS) for key in MODEST_KEYS]
+    flood_rate = capacity * (OVERLOAD - MODEST_SHARE)
+    loads.append(start_key(field, target, agent, EVERYTHING_KEY, flood_rate, FLOOD_CONNECTIONS))
     for load in loads:
         load.go()
         time.sleep(1 / modest_rate / len(loads))  # so that the modest keys do not all call at once
@@ -77,7 +80,7 @@ def flood(field: Field, target: str) -> dict[str, float]:
 
 
 def measure(field: Field, targets: Sequence[str]) -> Report:
-    return {target: flood(field, target) for target in targets}
+    return {f"{target}, {name}": flood(field, target, agent) for target in targets for name, agent in CLIENTS.items()}
 
 
 def failed(report: Report) -> bool:

@@ -7,6 +7,7 @@
 #ifndef CORE_RING_BACKEND_H
 #define CORE_RING_BACKEND_H
 
+#include "core/clock.h"
 #include "core/ring/ring.h"
 
 #include <assert.h>
@@ -33,6 +34,7 @@ struct ring_backend {
 	void (*close)(struct ring *ring); /* also after open() has failed */
 	int (*turn)(struct ring *ring, uint64_t until_ns, uint64_t *now_ns);
 	void (*wake)(struct ring *ring, struct ring *from); /* between two rings of this backend; may be NULL */
+	void (*send_marker)(struct ring *ring);             /* NULL: the turn looks at marker.under_way by itself */
 	void (*accept)(struct ring *ring, struct op *op);
 	void (*connect)(struct ring *ring, struct op *op);
 	void (*receive)(struct ring *ring, struct op *op);
@@ -44,6 +46,13 @@ struct ring_backend {
 };
 
 extern const struct ring_backend uring_backend, epoll_backend;
+
+/* For ring_queue_ns(). */
+struct queue_marker {
+	uint64_t sent_ns, returned_ns;
+	uint64_t queue_ns; /* what it took; while it is under way, what was left of the queue when it was sent */
+	bool under_way;
+};
 
 struct ring {
 	const struct ring_backend *backend;
@@ -57,6 +66,7 @@ struct ring {
 	struct list starved;  /* receives that wait for buffers */
 	struct list finished; /* ops that have their result and wait for their last callback */
 	struct ring_counts counts;
+	struct queue_marker marker;
 };
 
 static inline void op_start(struct ring *ring, struct op *op, enum op_kind kind, int socket)
@@ -102,6 +112,15 @@ static inline unsigned ring_end_finished(struct ring *ring)
 		op_end(ring, op, op->result, NULL);
 	}
 	return count;
+}
+
+static inline void ring_marker_returned(struct ring *ring)
+{
+	struct queue_marker *marker = &ring->marker;
+
+	marker->returned_ns = clock_monotonic_ns();
+	marker->queue_ns = marker->returned_ns - marker->sent_ns;
+	marker->under_way = false;
 }
 
 /* The SO_LINGER value with which a close resets the connection. */

@@ -154,7 +154,7 @@ static int await_events(struct epoll_ring *epoll, uint64_t until_ns)
 	epoll->skipped_wait = has_results && !epoll->skipped_wait;
 	if (epoll->skipped_wait)
 		return 0;
-	if (has_results || !list_empty(&epoll->ready))
+	if (has_results || !list_empty(&epoll->ready) || epoll->ring.marker.under_way)
 		return epoll_gather(epoll, 0);
 	if (!list_empty(&epoll->retrying))
 		until_ns = MIN(until_ns, clock_monotonic_ns() + RETRY_NS);

@@ -118,6 +118,16 @@ static int wait_for(struct epoll_ring *epoll, struct epoll_event *events, uint64
 	return epoll_wait(epoll->set, events, EVENT_BATCH, (int)MIN((wait_ns - 1) / NS_PER_MS + 1, INT_MAX));
 }
 
+/* A batch that is not full has left nothing in the kernel's queue. Otherwise a wake-up goes to its end, as the marker.
+ */
+static void follow_marker(struct ring *ring, bool queue_passed)
+{
+	if (queue_passed)
+		ring_marker_returned(ring);
+	else
+		ring_wake(ring, NULL);
+}
+
 int epoll_gather(struct epoll_ring *epoll, uint64_t until_ns)
 {
 	struct epoll_event events[EVENT_BATCH];
@@ -132,5 +142,7 @@ int epoll_gather(struct epoll_ring *epoll, uint64_t until_ns)
 		woken |= events[i].data.fd == epoll->ring.event;
 		take_event(epoll, &events[i]);
 	}
+	if (epoll->ring.marker.under_way)
+		follow_marker(&epoll->ring, woken || count < EVENT_BATCH);
 	return woken;
 }

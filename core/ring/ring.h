@@ -114,6 +114,12 @@ int ring_turn(struct ring *ring, uint64_t until_ns, uint64_t *now_ns);
 void ring_wake(struct ring *ring, struct ring *from);
 
 /*
+ * How long events now wait for their callbacks. A turn takes only so many of them, and the kernel does not say how many
+ * are left. So this sends a marker through the same queue, at most one a millisecond, and reports what the markers took.
+ */
+uint64_t ring_queue_ns(struct ring *ring, uint64_t now_ns);
+
+/*
  * A listening TCP socket, or -errno; close it with ring_close_socket(). A system call: at set-up only. Sockets that it
  * accepts have the options of tcp_options.h, as have those of ring_connect().
  */

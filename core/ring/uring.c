@@ -146,6 +146,19 @@ static void wake(struct ring *ring, struct ring *from)
 	finish_ignored(entry);
 }
 
+/*
+ * Unlike a no-op, a message waits behind the ring's deferred work, of which Linux 6.13 and later do 20 pieces a turn. If
+ * it fails, its own completion ends the marker.
+ */
+static void send_marker(struct ring *ring)
+{
+	struct io_uring_sqe *entry = next_entry(ring);
+
+	io_uring_prep_msg_ring(entry, uring_of(ring)->queue.ring_fd, 0, USER_DATA_MARKER, 0);
+	entry->flags |= IOSQE_CQE_SKIP_SUCCESS;
+	entry->user_data = USER_DATA_MARKER;
+}
+
 /* ---- The turn ---- */
 
 static void await_event(struct ring *ring)
@@ -217,6 +230,8 @@ static void on_completed(struct ring *ring, uint64_t user_data, int result, uint
 
 	if (user_data == USER_DATA_EVENT)
 		await_event(ring);
+	if (user_data == USER_DATA_MARKER)
+		ring_marker_returned(ring);
 	if (user_data < USER_DATA_LIMIT)
 		return;
 	op = (struct op *)(uintptr_t)user_data;
@@ -300,6 +315,7 @@ const struct ring_backend uring_backend = {
 	.close = uring_close,
 	.turn = turn,
 	.wake = wake,
+	.send_marker = send_marker,
 	.accept = uring_accept,
 	.connect = start_connect,
 	.receive = submit_receive,

@@ -19,7 +19,7 @@ enum {
 	COMPLETIONS_PER_ENTRY = 8, /* multishot operations complete more often than they are submitted */
 };
 
-enum user_data { USER_DATA_IGNORED = 1, USER_DATA_WOKEN = 2, USER_DATA_EVENT = 3, USER_DATA_LIMIT = 16 };
+enum user_data { USER_DATA_IGNORED = 1, USER_DATA_WOKEN, USER_DATA_EVENT, USER_DATA_MARKER, USER_DATA_LIMIT = 16 };
 
 /* A shutdown under way: see uring_close.c. */
 struct ring_shutdown {

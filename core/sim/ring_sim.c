@@ -190,6 +190,13 @@ void ring_wake(struct ring *ring, struct ring *from)
 		wake(ring);
 }
 
+/* Work takes no virtual time, so nothing queues. */
+uint64_t ring_queue_ns(struct ring *ring, uint64_t now_ns)
+{
+	(void)ring, (void)now_ns;
+	return 0;
+}
+
 /* ---- Submitting ---- */
 
 static void submit(struct ring *ring, const struct submission *s)

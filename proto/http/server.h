@@ -34,6 +34,7 @@ struct http_request {
 	bool watched;            /* on_body is called for a body that does not come with its head */
 	bool metered;            /* likewise, for a service that only counts the bytes */
 	bool passing;            /* set in on_body: from its return on, it gets pieces and nothing is gathered */
+	bool dropping;           /* the service will refuse it: the rest of the body is received, and not kept */
 	bool over_tls;
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
 	void *user;              /* the service's own */

@@ -51,7 +51,7 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	x->keep_alive = x->unhurried = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
-	x->request.gone = x->request.watched = x->request.metered = x->request.passing = false;
+	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
 	x->request.over_tls = c->stream.layer != NULL;
 	x->request.user = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
@@ -175,7 +175,7 @@ static void show_body(struct http_exchange *x, struct slice piece)
 
 static void take_body(struct http_exchange *x, struct slice piece)
 {
-	if (x->answered || x->ended)
+	if (x->answered || x->ended || x->request.dropping)
 		return; /* refused: nobody will read it */
 	if (x->buffer) {
 		x->request.body = piece;

@@ -158,7 +158,7 @@ static const struct schema_field http_fields[] = {
 		"How long an idle connection stays open."),
 	ROW_MS("write_stall_timeout_ms", struct settings, http.write_stall_timeout_ns, 1, "30000",
 		"How long a client may stop reading before it is disconnected."),
-	ROW_MS("overload_delay_ms", struct settings, http.overload_delay_ns, 1, "1000",
+	ROW_MS("overload_delay_ms", struct settings, http.overload_delay_ns, 1, "250",
 		"A worker thread starts to refuse requests when a quarter of them have queued for longer than this, for a "
 		"whole second. A large value turns that off."),
 	ROW_INT("max_connections", struct settings, http.max_connections, 1, 10000000, "100000",

@@ -277,6 +277,18 @@ static void test_watched_body(void **state)
 	assert_sent(wire, ECHO("8", "abcdefgh"));
 }
 
+static void test_dropped_body_leaves_the_connection_open(void **state)
+{
+	struct wire *wire = dial();
+
+	(void)state;
+	say(wire, "POST /drop HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nab");
+	assert_int_equal(w.requests, 0);
+	say(wire, "cdPOST /echo HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nef");
+	assert_sent(wire, ECHO("0", "") ECHO("2", "ef"));
+	assert_false(wire->shut);
+}
+
 static void test_watched_body_is_refused(void **state)
 {
 	struct wire *early = dial(), *late = dial();
@@ -486,6 +498,7 @@ int main(void)
 		TEST(test_more_at_once_than_are_kept),
 		TEST(test_break),
 		TEST(test_watched_body),
+		TEST(test_dropped_body_leaves_the_connection_open),
 		TEST(test_watched_body_is_refused),
 		TEST(test_passing_body_waits),
 		TEST(test_a_quiet_shard_holds_nothing),

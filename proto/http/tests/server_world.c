@@ -135,6 +135,7 @@ static void on_head(void *context, struct http_request *request)
 	if (path_is(request, "/small"))
 		request->body_max_bytes = 4;
 	request->watched = path_is(request, "/watch");
+	request->dropping = path_is(request, "/drop");
 }
 
 /* What there is so far, in brackets, then pieces. */

@@ -5,6 +5,39 @@
 #include "core/log.h"
 #include "route/serve/call/revocation.h"
 
+#include <sys/param.h>
+
+static void log_shedding(const struct worker *worker, bool shedding)
+{
+	if (worker->log)
+		log_event(worker->log, shedding ? LOG_WARN : LOG_INFO,
+			shedding ? "a worker thread is overloaded and refuses some requests"
+				 : "a worker thread is no longer overloaded",
+			LOG_INT("shard", worker->shard->index));
+}
+
+static bool has_capacity(struct call *call)
+{
+	const struct request *request = call->request;
+	const struct http_head *head = &request->http->head;
+	uint64_t body_bytes = head->has_length ? head->content_length : 0;
+	uint64_t now_ns = clock_monotonic_ns(), queue_ns = ring_queue_ns(request->worker->shard->ring, now_ns);
+	const struct overload_arrival arrival = {.now_ns = now_ns,
+		.queue_ns = MAX(queue_ns, now_ns - request_now_ns(request)),
+		.offloaded = head->chunked || body_bytes > BODY_UNCOUNTED_BYTES ? call->shard->offloaded : 0,
+		.key_id = request->key->id,
+		.body_bytes = MIN(body_bytes, request->http->body_max_bytes)};
+	struct overload *overload = &call->shard->overload;
+	bool was_shedding = overload->shedding;
+	bool admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
+
+	if (overload->shedding != was_shedding)
+		log_shedding(request->worker, overload->shedding);
+	if (!admitted)
+		metric_add(&call->shard->metrics.overload_refusals, 1);
+	return admitted;
+}
+
 enum call_step step_authenticate(struct call *call)
 {
 	struct request *request = call->request;
@@ -19,44 +52,10 @@ enum call_step step_authenticate(struct call *call)
 	if (call->kind->accept_head && call->kind->accept_head(call) == CALL_REFUSE)
 		return CALL_REFUSE;
 	request->http->metered = true;
+	/* A refusal now would close the connection, and the client's next handshake costs more than its body does. */
+	request->http->dropping = !request->internal && !has_capacity(call);
 	revocation_watch(call);
 	return CALL_NEXT;
-}
-
-static void log_shedding(const struct worker *worker, bool shedding)
-{
-	if (worker->log)
-		log_event(worker->log, shedding ? LOG_WARN : LOG_INFO,
-			shedding ? "a worker thread is overloaded and refuses some requests"
-				 : "a worker thread is no longer overloaded",
-			LOG_INT("shard", worker->shard->index));
-}
-
-/*
- * This is asked when the body is there and not yet parsed. An earlier refusal would close the connection, and the
- * client's next handshake costs more than its body does.
- */
-static bool has_capacity(struct call *call)
-{
-	const struct request *request = call->request;
-	size_t body_bytes = request->http->body.size;
-	const struct overload_arrival arrival = {.turn_ns = request_now_ns(request),
-		.now_ns = clock_monotonic_ns(),
-		.head_ns = request->http->received_ns,
-		.offloaded = body_bytes > BODY_UNCOUNTED_BYTES ? call->shard->offloaded : 0,
-		.key_id = request->key->id,
-		.body_bytes = body_bytes};
-	struct overload *overload = &call->shard->overload;
-	bool was_shedding = overload->shedding, admitted;
-
-	if (request->internal || request->http->passing)
-		return true; /* the gateway's own call, or one whose body is with the provider already */
-	admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
-	if (overload->shedding != was_shedding)
-		log_shedding(request->worker, overload->shedding);
-	if (!admitted)
-		metric_add(&call->shard->metrics.overload_refusals, 1);
-	return admitted;
 }
 
 enum call_step step_received(struct call *call)
@@ -71,7 +70,7 @@ enum call_step step_received(struct call *call)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("store_not_writable"),
 				SLICE("The gateway cannot store receipts at the moment. Try again in a moment.")));
-	if (!has_capacity(call))
+	if (call->request->http->dropping)
 		return call_refuse(call,
 			api_error_overloaded(SLICE("gateway_overloaded"),
 				SLICE("The gateway gets more requests than it can serve. Try again in a moment.")));

@@ -10,19 +10,17 @@
 #include <sys/param.h>
 
 #define PERIOD_NS (250 * NS_PER_MS)
-/* A longer gap between two calls is no queue: the thread was descheduled, or did one long thing. */
-#define GAP_MAX_NS NS_PER_MS
 /* About the least that is worth a job on the offload thread. */
 #define OFFLOADED_JOB_NS (NS_PER_MS / 4)
-/* While it sheds, a shard admits any call up to this delay at least. Its turns then last a few times as long. */
-#define PROMPT_MIN_NS NS_PER_MS
+/* While it sheds, a shard admits any call up to this delay at least. A refusal then takes a few times as long. */
+#define PROMPT_MIN_NS (2 * NS_PER_MS)
 /* A shard that gets no call for this long has no queue of them. */
 #define LULL_MIN_NS (10 * NS_PER_MS)
 
 enum {
 	PERIODS_TO_CHANGE = 4,
-	BODY_TURNS_MAX = 20,
-	PROMPT_SHARE = 50,   /* of the late delay, so that a large one also ends the refusals that have begun */
+	PROMPT_SHARE = 125,  /* of the late delay, so that a large one also ends the refusals that have begun */
+	MODEST_TIMES = 4,    /* of the late delay: refusing modest keys helps little while others flood */
 	LATE_ONE_IN = 4,     /* so many late calls make a period overloaded */
 	REFUSED_ONE_IN = 10, /* fewer refusals than this make it calm */
 	DEMAND_BYTES = 16384 /* a body counts as one more call for each of these */
@@ -79,43 +77,23 @@ static void end_period(struct overload *o, uint64_t now_ns)
 	}
 }
 
-static uint64_t measure_delay_ns(struct overload *o, const struct overload_arrival *arrival)
-{
-	if (o->turn_ns != arrival->turn_ns) {
-		if (arrival->turn_ns >= o->last_call_ns + LULL_MIN_NS)
-			o->lulls_ns += arrival->turn_ns - o->last_call_ns;
-		o->turn_ns = o->last_call_ns = arrival->turn_ns;
-		o->turn_delay_ns = 0;
-	}
-	o->turn_delay_ns += MIN(arrival->now_ns - o->last_call_ns, GAP_MAX_NS);
-	o->last_call_ns = arrival->now_ns;
-	return MAX(o->turn_delay_ns, arrival->offloaded * OFFLOADED_JOB_NS);
-}
-
-/*
- * A turn reads only so many bytes, so most of a queue of large bodies stands in their sockets. That shows as the time
- * that a body took. A slow client's body takes long too, so that time counts only as far as the turn is a full one.
- */
-static bool is_late(const struct overload_arrival *arrival, uint64_t delay_ns, uint64_t late_ns)
-{
-	return delay_ns > late_ns ||
-	       (arrival->turn_ns - arrival->head_ns > late_ns && delay_ns * BODY_TURNS_MAX > late_ns);
-}
-
 bool overload_admits(struct overload *overload, const struct overload_arrival *arrival, uint64_t late_ns)
 {
-	uint64_t delay_ns, prompt_ns = MAX(PROMPT_MIN_NS, late_ns / PROMPT_SHARE);
+	uint64_t delay_ns = MAX(arrival->queue_ns, arrival->offloaded * OFFLOADED_JOB_NS);
+	uint64_t prompt_ns = MAX(PROMPT_MIN_NS, late_ns / PROMPT_SHARE);
 	bool admitted;
 
 	if (arrival->now_ns >= overload->period_end_ns)
 		end_period(overload, arrival->now_ns);
-	delay_ns = measure_delay_ns(overload, arrival);
+	if (arrival->now_ns - overload->last_call_ns >= LULL_MIN_NS)
+		overload->lulls_ns += arrival->now_ns - overload->last_call_ns;
+	overload->last_call_ns = arrival->now_ns;
 	overload->calls++;
 	if (!overload->shedding) {
-		overload->troubled += is_late(arrival, delay_ns, late_ns);
+		overload->troubled += delay_ns > late_ns;
 		return true;
 	}
-	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? late_ns : prompt_ns);
+	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? MODEST_TIMES * late_ns : prompt_ns);
 	overload->troubled += !admitted;
 	return admitted;
 }

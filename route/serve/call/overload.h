@@ -1,7 +1,7 @@
 /*
  * Decides which calls a shard refuses when it gets more than it can serve. It is pure: time is an argument.
  *
- * A call's delay is the shard's own work that stood before it: the time since the turn began, and the queue of the
+ * A call's delay is the longer of two queues: that of the shard's ring, and that of the
  * offload thread. A shard sheds only after calls have been late for a second on end. It then admits a call that has
  * next to no delay, and a later one only from a key that asks for less than half the average. So the queue stays short,
  * the shard stays busy, and the heaviest keys bear the refusals. It stops when it refuses few, or when
@@ -25,8 +25,7 @@ struct key_demand {
 
 /* Zeroed is valid. */
 struct overload {
-	uint64_t turn_ns, last_call_ns, turn_delay_ns;
-	uint64_t period_end_ns;
+	uint64_t last_call_ns, period_end_ns;
 	uint64_t lulls_ns;         /* of this period: the long gaps between calls */
 	uint32_t calls, troubled;  /* of this period; a troubled call was late or, while shedding, refused */
 	uint32_t contrary_periods; /* in a row, that speak for the other state */
@@ -35,9 +34,9 @@ struct overload {
 };
 
 struct overload_arrival {
-	uint64_t turn_ns, now_ns; /* when the shard's turn began, and when it came to this call */
-	uint64_t head_ns;         /* when the turn began that read its head */
-	uint32_t offloaded;       /* jobs that this call may have to queue behind */
+	uint64_t now_ns;
+	uint64_t queue_ns;  /* how long the shard's events wait for it */
+	uint32_t offloaded; /* jobs that this call may have to queue behind */
 	const char *key_id;
 	size_t body_bytes;
 };

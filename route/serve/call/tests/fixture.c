@@ -75,6 +75,12 @@ uint64_t clock_monotonic_ns(void)
 	return world.now_ns;
 }
 
+uint64_t ring_queue_ns(struct ring *ring, uint64_t now_ns)
+{
+	(void)ring, (void)now_ns;
+	return 0;
+}
+
 uint64_t clock_wall_ns(void)
 {
 	return 20000 * NS_PER_DAY + world.now_ns;

@@ -147,10 +147,8 @@ SPEC(an_overloaded_shard_refuses_a_late_call_before_its_limits)
 {
 	struct request *request = client_connect("/tool", "once", "", "{}");
 
-	calls.overload = (struct overload){.shedding = true,
-		.period_end_ns = UINT64_MAX,
-		.turn_ns = request_now_ns(request),
-		.turn_delay_ns = NS_PER_S};
+	calls.overload = (struct overload){.shedding = true, .period_end_ns = UINT64_MAX};
+	request->worker->shard->now_ns -= NS_PER_S; /* the turn has lasted that long */
 	request->route->begin(request);
 	request->route->handle(request);
 	check_end(503, "gateway_overloaded", 0);

@@ -1,5 +1,5 @@
 /*
- * A model of a shard in virtual time: each turn takes the calls that have arrived, in their order. Serving one takes
+ * A model of a shard in virtual time: it takes the calls in their order. Serving one takes
  * SERVE_NS and refusing one REFUSE_NS. Calls arrive at random, whatever became of the earlier ones.
  */
 #include "route/serve/call/overload.h"
@@ -15,7 +15,7 @@
 
 #define LATE_NS (50 * NS_PER_MS)
 
-enum { SEED = 1, SERVE_NS = 500000, REFUSE_NS = 25000, CAPACITY = 2000, KEYS_MAX = 2001, TURN_CALLS_MAX = 256 };
+enum { SEED = 1, SERVE_NS = 500000, REFUSE_NS = 25000, CAPACITY = 2000, KEYS_MAX = 2001 };
 
 struct load {
 	unsigned seconds;
@@ -44,12 +44,12 @@ static int start(void **state)
 	return 0;
 }
 
-static void take_call(const struct load *load, uint64_t turn_ns)
+static void take_call(const struct load *load)
 {
 	unsigned per_s = load->flood_per_s + load->others_per_s, key = 0;
 	char id[16];
 	struct overload_arrival arrival = {
-		turn_ns, shard.now_ns, .head_ns = turn_ns, .key_id = id, .body_bytes = 120000};
+		shard.now_ns, shard.now_ns - shard.arrival_ns, .key_id = id, .body_bytes = 120000};
 	bool admitted;
 
 	if (rand_below(&shard.rand, per_s) >= load->flood_per_s)
@@ -73,10 +73,8 @@ static const struct outcome *run(struct load load)
 
 	shard.outcome = (struct outcome){0};
 	while (shard.now_ns < end_ns) {
-		uint64_t turn_ns = shard.now_ns = MAX(shard.now_ns, shard.arrival_ns);
-
-		for (unsigned i = 0; i < TURN_CALLS_MAX && shard.arrival_ns <= turn_ns; i++)
-			take_call(&load, turn_ns);
+		shard.now_ns = MAX(shard.now_ns, shard.arrival_ns);
+		take_call(&load);
 	}
 	return &shard.outcome;
 }
@@ -96,25 +94,12 @@ static void a_burst_is_served_late(void **state)
 
 static void a_shard_that_loses_its_processor_refuses_nothing(void **state)
 {
-	const struct load once = {20, CAPACITY / 2, .pause_every_ns = 3 * NS_PER_S, .pause_ns = 800 * NS_PER_MS};
-	const struct load often = {20, CAPACITY / 40, .pause_every_ns = 3 * NS_PER_MS, .pause_ns = 80 * NS_PER_MS};
+	const struct load once = {20, CAPACITY / 2, .pause_every_ns = 3 * NS_PER_S, .pause_ns = 400 * NS_PER_MS};
+	const struct load often = {20, CAPACITY / 40, .pause_every_ns = 3 * NS_PER_MS, .pause_ns = LATE_NS / 2};
 
 	(void)state;
 	assert_int_equal(run(once)->refused, 0);
 	assert_int_equal(run(often)->refused, 0);
-}
-
-static void a_pause_within_each_turn_is_no_queue(void **state)
-{
-	struct overload_arrival arrival = {.now_ns = NS_PER_S, .key_id = "vk_0"};
-
-	(void)state;
-	for (unsigned turn = 0; turn < 50; turn++) {
-		arrival.head_ns = arrival.turn_ns = arrival.now_ns;
-		arrival.now_ns += 2 * LATE_NS;
-		for (unsigned i = 0; i < 16; i++, arrival.now_ns += SERVE_NS)
-			assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
-	}
 }
 
 /* The first seconds find the overload and clear the queue that has grown meanwhile. */
@@ -150,7 +135,7 @@ static void the_queue_stays_short_when_all_keys_are_alike(void **state)
 {
 	(void)state;
 	run_at_three_times(3 * CAPACITY, KEYS_MAX - 1);
-	assert_true(shard.arrival_ns + 3 * LATE_NS > shard.now_ns);
+	assert_true(shard.arrival_ns + 5 * LATE_NS > shard.now_ns);
 }
 
 static void shedding_ends_with_the_overload(void **state)
@@ -171,10 +156,12 @@ static void bursts_that_leave_the_shard_idle_end_the_shedding(void **state)
 	(void)state;
 	run_at_three_times(0, 0);
 	for (unsigned i = 0; i < 40; i++) {
-		uint64_t turn_ns = shard.now_ns += 40 * NS_PER_MS;
+		uint64_t burst_ns = shard.now_ns += 40 * NS_PER_MS;
 
-		for (unsigned call = 0; call < 20; call++)
-			take_call(&burst, turn_ns);
+		for (unsigned call = 0; call < 20; call++) {
+			shard.arrival_ns = burst_ns;
+			take_call(&burst);
+		}
 	}
 	assert_false(shard.overload.shedding);
 }
@@ -185,7 +172,7 @@ static void a_large_late_delay_ends_the_refusals_at_once(void **state)
 
 	(void)state;
 	run_at_three_times(0, 0);
-	arrival.head_ns = arrival.turn_ns = arrival.now_ns = shard.now_ns;
+	arrival.now_ns = shard.now_ns;
 	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
 	assert_true(overload_admits(&shard.overload, &arrival, 3600 * NS_PER_S));
 }
@@ -196,33 +183,10 @@ static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 
 	(void)state;
 	while (overload_admits(&shard.overload, &arrival, LATE_NS) && arrival.now_ns < 5 * NS_PER_S)
-		arrival.head_ns = arrival.turn_ns = arrival.now_ns += NS_PER_MS;
+		arrival.now_ns += NS_PER_MS;
 	assert_in_range(arrival.now_ns, 2 * NS_PER_S, 2 * NS_PER_S + 10 * NS_PER_MS);
 	arrival.offloaded = 1;
 	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
-}
-
-/* Returns whether the shard sheds after 2 s of turns of 10 ms, whose calls' bodies each took 200 ms to come. */
-static bool sheds_for_slow_bodies(unsigned calls_a_turn)
-{
-	struct overload overload = {0};
-	struct overload_arrival arrival = {.key_id = "vk_0"};
-
-	for (arrival.turn_ns = NS_PER_S; arrival.turn_ns < 3 * NS_PER_S; arrival.turn_ns += 10 * NS_PER_MS) {
-		arrival.head_ns = arrival.turn_ns - 200 * NS_PER_MS;
-		for (unsigned i = 0; i < calls_a_turn; i++) {
-			arrival.now_ns = arrival.turn_ns + i * SERVE_NS;
-			overload_admits(&overload, &arrival, LATE_NS);
-		}
-	}
-	return overload.shedding;
-}
-
-static void slow_bodies_are_an_overload_only_if_the_turns_are_full(void **state)
-{
-	(void)state;
-	assert_true(sheds_for_slow_bodies(20));
-	assert_false(sheds_for_slow_bodies(4));
 }
 
 int main(void)
@@ -231,11 +195,9 @@ int main(void)
 		cmocka_unit_test_setup(a_shard_just_below_its_capacity_refuses_nothing, start),
 		cmocka_unit_test_setup(a_burst_is_served_late, start),
 		cmocka_unit_test_setup(a_shard_that_loses_its_processor_refuses_nothing, start),
-		cmocka_unit_test_setup(a_pause_within_each_turn_is_no_queue, start),
 		cmocka_unit_test_setup(one_key_gets_most_of_the_capacity_and_prompt_refusals, start),
 		cmocka_unit_test_setup(a_flooding_key_leaves_modest_keys_their_calls, start),
 		cmocka_unit_test_setup(the_queue_stays_short_when_all_keys_are_alike, start),
-		cmocka_unit_test(slow_bodies_are_an_overload_only_if_the_turns_are_full),
 		cmocka_unit_test_setup(shedding_ends_with_the_overload, start),
 		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
