@@ -1,4 +1,4 @@
-/* Summarizes recent receipts for the rules. Receipts are added from the newest to the oldest. Pure. */
+/* Summarizes recent receipts for the rules. Receipts are added roughly from the newest to the oldest. Pure. */
 #ifndef ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 #define ROUTE_ADMIN_RECOMMENDATIONS_TRAFFIC_H
 

@@ -13,9 +13,9 @@
 /* 12 MiB. A sighting replaces the one in its slot, so with more requests in a lifetime the savings come out too low. */
 enum { SIGHTINGS = 1 << 19 };
 
-enum sighting_kind { SEEN_END, SEEN_END_OF_SAMPLE, SEEN_WHOLE, SEEN_NEXT_TURN };
+enum sighting_kind { SEEN_END, SEEN_END_OF_SAMPLE, SEEN_WHOLE, SEEN_TURN, SEEN_NEXT_TURN, SIGHTING_KINDS };
 
-/* A later call, which an earlier one may match. */
+/* A call that another may match. */
 struct sighting {
 	uint64_t name, wall_ns, prompt_tokens;
 };
@@ -24,7 +24,7 @@ struct sighting {
 static struct sighting *sighting_of(
 	struct traffic *traffic, const struct receipt *receipt, enum sighting_kind kind, uint64_t hash)
 {
-	uint64_t name = XXH3_64bits_withSeed(receipt->key_id.data, receipt->key_id.size, hash << 2 | kind);
+	uint64_t name = XXH3_64bits_withSeed(receipt->key_id.data, receipt->key_id.size, hash * SIGHTING_KINDS + kind);
 	struct sighting *sighting;
 
 	name = XXH3_64bits_withSeed(receipt->model.data, receipt->model.size, name);
@@ -115,6 +115,22 @@ static bool lacks_marks(const struct traffic_call *call, const struct model_sett
 	       model->prompt_cache == PROMPT_CACHE_UNSET && !call->receipt->cached_tokens && !charge.cache_write_tokens;
 }
 
+/* The later turn was counted as writing all its prompt. It reads the earlier one's, if that is still in the cache. */
+static void read_turn(struct turn_traffic *turns, const struct model_settings *model, const struct sighting *earlier,
+	struct sighting *later)
+{
+	uint64_t read = earlier->prompt_tokens, all = later->prompt_tokens;
+
+	if (!read || all <= read || later->wall_ns >= earlier->wall_ns + PROMPT_CACHE_NS ||
+		earlier->wall_ns >= later->wall_ns + PROMPT_CACHE_NS)
+		return;
+	turns->read_turns++;
+	turns->read_tokens += read;
+	turns->savings_nusd += traffic_cache_savings_nusd(model, read, all - read, later->wall_ns) -
+			       traffic_cache_savings_nusd(model, 0, all, later->wall_ns);
+	later->prompt_tokens = 0;
+}
+
 /* `auto` marks each turn but the first. That turn writes its prompt, unless it can read it from the turn before. */
 static void add_turn(struct traffic *traffic, const struct traffic_call *call, const struct model_settings *model,
 	const struct fact_sketch *sketch)
@@ -124,7 +140,7 @@ static void add_turn(struct traffic *traffic, const struct traffic_call *call, c
 	uint64_t tokens = receipt->prompt_tokens;
 	char memory[ROW_NAME_BYTES];
 	struct turn_traffic *turns;
-	struct sighting *next;
+	struct sighting *as_earlier, *as_later;
 
 	if (!claude || tokens < PREFIX_TOKENS)
 		return;
@@ -137,18 +153,15 @@ static void add_turn(struct traffic *traffic, const struct traffic_call *call, c
 		return;
 	turns->later_turns++;
 	turns->savings_nusd += traffic_cache_savings_nusd(model, 0, tokens, receipt->wall_ns);
-	next = sighting_of(traffic, receipt, SEEN_NEXT_TURN, sketch->end);
-	if (next->prompt_tokens > tokens && next->wall_ns < receipt->wall_ns + receipt->latency_ns + PROMPT_CACHE_NS) {
-		turns->read_turns++;
-		turns->read_tokens += tokens;
-		turns->savings_nusd +=
-			traffic_cache_savings_nusd(model, tokens, next->prompt_tokens - tokens, receipt->wall_ns) -
-			traffic_cache_savings_nusd(model, 0, next->prompt_tokens, receipt->wall_ns);
-		next->prompt_tokens = 0;
-	}
-	next = sighting_of(traffic, receipt, SEEN_NEXT_TURN, sketch->previous_end);
-	next->wall_ns = receipt->wall_ns;
-	next->prompt_tokens = tokens;
+	/* Receipts are only roughly in order, so either of two turns may be the one that finds the other. */
+	as_earlier = sighting_of(traffic, receipt, SEEN_TURN, sketch->end);
+	as_earlier->wall_ns = receipt->wall_ns + receipt->latency_ns;
+	as_earlier->prompt_tokens = tokens;
+	read_turn(turns, model, as_earlier, sighting_of(traffic, receipt, SEEN_NEXT_TURN, sketch->end));
+	as_later = sighting_of(traffic, receipt, SEEN_NEXT_TURN, sketch->previous_end);
+	as_later->wall_ns = receipt->wall_ns;
+	as_later->prompt_tokens = tokens;
+	read_turn(turns, model, sighting_of(traffic, receipt, SEEN_TURN, sketch->previous_end), as_later);
 }
 
 void traffic_add_repeats(struct traffic *traffic, const struct traffic_call *call)

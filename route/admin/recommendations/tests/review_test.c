@@ -22,7 +22,8 @@ static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
 			   "  - { name: cloud, kind: openai_compatible, base_url: 'http://cloud.invalid' }\n"
 			   "models:\n"
 			   "  - { id: both, deployments: [{ provider: api }, { provider: cloud }], quality: 0.1 }\n"
-			   "  - { id: small, provider: api, price: { input: 1, cached_input: 0, output: 1 } }\n"
+			   "  - { id: small, provider: api, vendor: anthropic,\n"
+			   "      price: { input: 1, cached_input: 0, output: 1 } }\n"
 			   "  - { id: large, provider: api, fallback: [small], price: { input: 11, output: 11 } }\n"
 			   "  - { id: own, provider: rack, fallback: [small, large] }\n"
 			   "  - { id: other, provider: rack }\n"
@@ -216,6 +217,33 @@ static void cache(void **state)
 	assert_int_equal(repeats(40, 40, 1, LIMIT_HOUR_NS).estimate, 0);
 	hit.cache_savings_nusd = USD;
 	assert_int_equal(outcome_after(found, hit), 110 * USD);
+}
+
+/* Turn n has n million tokens. Shards commit in turn, so receipts are only roughly in order: `step` shuffles them. */
+static struct recommendation conversation(unsigned later_turns, unsigned step, uint64_t gap_ns)
+{
+	begin(false);
+	for (unsigned i = 0; i < later_turns; i++) {
+		uint64_t turn = later_turns - i * step % later_turns;
+		const struct fact_sketch sketch = {.end = turn + 1, .previous_end = turn};
+		struct receipt receipt = asked("small", -1);
+
+		FACTS_NOTE(&facts, FACT_SKETCH, &sketch);
+		receipt.facts.size = facts.size;
+		receipt.prompt_tokens *= turn;
+		receipt.wall_ns += (turn - 1) * gap_ns;
+		add(1, receipt);
+	}
+	return conclude(RECOMMEND_PROMPT_CACHE);
+}
+
+static void cache_marks(void **state)
+{
+	(void)state;
+	for (unsigned step = 1; step < 11; step++)
+		assert_int_equal(conversation(11, step, NS_PER_S).estimate, 550 * USD);
+	assert_int_equal(conversation(10, 1, NS_PER_S).estimate, 0);
+	assert_int_equal(conversation(11, 1, 5 * LIMIT_MINUTE_NS).estimate, 0);
 }
 
 static struct recommendation failures(unsigned count, unsigned served_count, uint64_t flags)
@@ -483,6 +511,7 @@ int main(void)
 		cmocka_unit_test(cheaper_model),
 		cmocka_unit_test(samples_stand_for_their_hour),
 		cmocka_unit_test(cache),
+		cmocka_unit_test(cache_marks),
 		cmocka_unit_test(fallback),
 		cmocka_unit_test(faster_deployment),
 		cmocka_unit_test(rows_are_bounded),
