@@ -83,10 +83,48 @@ static void search_word_finds_what_memmem_does(void **state)
 	}
 }
 
+static void search_words_finds_what_memmem_does(void **state)
+{
+	(void)state;
+	print_message("SEED=1\n");
+	srandom(1);
+	for (unsigned round = 0; round < 10000; round++) {
+		char bytes[200], letters[SEARCH_WORDS_MAX][8];
+		struct slice text = slice_of(bytes, random() % sizeof(bytes)), words[SEARCH_WORDS_MAX];
+		const unsigned count = (unsigned)random() % (SEARCH_WORDS_MAX + 1);
+		unsigned expected = 0;
+
+		for (size_t i = 0; i < sizeof(bytes); i++)
+			bytes[i] = "aabbq\xe1"[random() % 6]; /* three of them have the same low bits */
+		for (unsigned i = 0; i < count; i++) {
+			for (size_t at = 0; at < sizeof(letters[i]); at++)
+				letters[i][at] = "abq"[random() % 3];
+			words[i] = slice_of(letters[i], SEARCH_LEAD_BYTES + random() % 3);
+			expected |= memmem(text.data, text.size, words[i].data, words[i].size) ? 1u << i : 0;
+		}
+		assert_int_equal(search_words(text, words, count), expected);
+	}
+}
+
+static void a_difference_is_found_at_every_place(void **state)
+{
+	char a[100] = {0}, b[sizeof(a)] = {0};
+
+	(void)state;
+	for (size_t at = 0; at < sizeof(a); b[at++] = 0) {
+		b[at] = 1;
+		for (size_t size = 0; size <= sizeof(a); size++)
+			assert_int_equal(
+				search_difference(slice_of(a, size), slice_of(b, sizeof(b))), at < size ? at : size);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(search_word_finds_what_memmem_does),
+		cmocka_unit_test(search_words_finds_what_memmem_does),
+		cmocka_unit_test(a_difference_is_found_at_every_place),
 		cmocka_unit_test(test_cut_gives_empty_fields_too),
 		cmocka_unit_test(test_cut_stops_at_the_end_of_the_slice),
 		cmocka_unit_test(test_trim_removes_only_spaces_and_tabs),

@@ -6,18 +6,6 @@
 
 #include <errno.h>
 
-static size_t common_bytes(struct slice a, struct slice b)
-{
-	const size_t size = a.size < b.size ? a.size : b.size;
-	size_t at = 0;
-
-	while (size - at >= 2 * sizeof(uint64_t) && memcmp(a.data + at, b.data + at, 2 * sizeof(uint64_t)) == 0)
-		at += 2 * sizeof(uint64_t);
-	while (at < size && a.data[at] == b.data[at])
-		at++;
-	return at;
-}
-
 /* Returns the place of the first quote from `at` on that follows no backslash, or the event's size. */
 static size_t next_quote(struct slice event, size_t at)
 {
@@ -31,7 +19,7 @@ static void write_event(struct packer *p, struct slice event, struct slice befor
 {
 	pack_varint(p, event.size);
 	for (size_t at = 0, from = 0; at < event.size && !p->full;) {
-		size_t copied = common_bytes(slice_after(event, at), slice_after(before, from));
+		size_t copied = search_difference(slice_after(event, at), slice_after(before, from));
 		size_t added = at + copied, skipped = from + copied;
 
 		at = skipped < before.size ? next_quote(event, added) : event.size;

@@ -9,6 +9,8 @@
 #include "proto/llm/repair/nesting.h"
 #include "route/providers/dialects/dialect.h"
 
+#include <assert.h>
+
 enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
 enum { COMPACT_BYTES_MIN = 2048 }; /* a shorter stream is hardly larger than the rest of its row */
 
@@ -30,6 +32,7 @@ enum mark {
 /* Text inside a string cannot be mistaken for a member name, since its quotes are escaped. */
 static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
 {
+	enum { SIGN_BYTES_MAX = 32 };
 	static const struct {
 		struct slice text;
 		enum mark mark;
@@ -45,15 +48,19 @@ static uint64_t find_marks(const struct cache_survey *survey, struct slice answe
 		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
 		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE},
 	};
+	enum { SIGNS = sizeof(signs) / sizeof(signs[0]) };
+	struct slice words[SIGNS];
 	uint64_t marks = survey->marks;
+	unsigned found;
 
-	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
-		struct slice sign = signs[i].text;
-		struct slice rest = slice_after(answer, survey->bytes > sign.size ? survey->bytes - sign.size : 0);
-
-		if (search_word(rest, sign))
-			marks |= signs[i].mark;
+	for (unsigned i = 0; i < SIGNS; i++) {
+		words[i] = signs[i].text;
+		assert(words[i].size <= SIGN_BYTES_MAX);
 	}
+	found = search_words(
+		slice_after(answer, survey->bytes > SIGN_BYTES_MAX ? survey->bytes - SIGN_BYTES_MAX : 0), words, SIGNS);
+	for (unsigned i = 0; i < SIGNS; i++)
+		marks |= found >> i & 1 ? signs[i].mark : 0;
 	return marks;
 }
 

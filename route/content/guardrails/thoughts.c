@@ -1,6 +1,7 @@
 /* See thoughts.h. After the mark come, in base64: a nonce, a tag, and the encrypted signature, NUL and thought. */
 #include "route/content/guardrails/thoughts.h"
 
+#include "core/search.h"
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/responses/responses.h"
 
@@ -105,23 +106,12 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 	return NULL;
 }
 
-/* Every sign contains a g, which is rare in an event. One search for g costs far less than one for each sign. */
 bool thoughts_may_be_in(struct slice json)
 {
-	static const struct {
-		struct slice before_g, after_g;
-	} signs[] = {{SLICE_INIT("thinkin"), SLICE_INIT("")}, {SLICE_INIT("si"), SLICE_INIT("nature")},
-		{SLICE_INIT("\"reasonin"), SLICE_INIT("_content\"")}, {SLICE_INIT("reasonin"), SLICE_INIT(".text")}};
-	struct slice rest = json;
+	static const struct slice signs[] = {SLICE_INIT("thinking"), SLICE_INIT("signature"),
+		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("reasoning.text")};
 
-	for (slice_cut(&rest, 'g'); rest.data; slice_cut(&rest, 'g')) {
-		struct slice before = slice_of(json.data, json.size - rest.size - 1);
-
-		for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
-			if (slice_ends_with(before, signs[i].before_g) && slice_starts_with(rest, signs[i].after_g))
-				return true;
-	}
-	return false;
+	return search_words(json, signs, sizeof(signs) / sizeof(signs[0]));
 }
 
 /* ---- responses ---- */
