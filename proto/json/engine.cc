@@ -44,7 +44,7 @@ int json_engine_resize(struct json_engine *e, size_t capacity_bytes)
 	return e->parser->allocate(capacity_bytes, JSON_DEPTH_MAX) ? -ENOMEM : 0;
 }
 
-int json_engine_index(struct json_engine *e, struct slice document, const uint32_t **tokens, uint32_t *count)
+int json_engine_index(struct json_engine *e, struct slice document, uint32_t **tokens, uint32_t *count)
 {
 	if (e->parser->stage1(reinterpret_cast<const uint8_t *>(document.data), document.size, stage1_mode::regular))
 		return -EINVAL;

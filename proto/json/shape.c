@@ -57,7 +57,7 @@ static size_t escape_bytes(const char *at, size_t left)
 	return 6;
 }
 
-static const char *string_end(const char *at, const char *end, bool *escaped)
+static inline const char *string_end(const char *at, const char *end, bool *escaped)
 {
 	size_t bytes;
 
@@ -76,6 +76,11 @@ static const char *string_end(const char *at, const char *end, bool *escaped)
 			break;
 	}
 	return NULL;
+}
+
+const char *json_string_end(const char *at, const char *end, bool *escaped)
+{
+	return string_end(at, end, escaped);
 }
 
 static const char *number_end(const char *begin, const char *end)

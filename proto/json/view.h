@@ -32,7 +32,7 @@ struct json_text {
 struct json_parser {
 	struct json_engine *engine;
 	struct slice document;
-	const uint32_t *tokens; /* their offsets in the document */
+	uint32_t *tokens; /* their offsets in the document */
 	uint32_t token_count, node_count, text_count;
 	struct json_node *nodes;
 	struct json_text *texts; /* by token */
@@ -62,6 +62,12 @@ size_t json_unescape(struct slice string, char *text);
 /* The same two without vector code. */
 bool json_check_escapes_plain(const char *from, const char *end);
 size_t json_unescape_plain(struct slice string, char *text);
+
+/*
+ * The quote that closes a string whose text begins at `at`. Padding follows `end`. It sets *escaped if it meets an
+ * escape. NULL: there is none before `end`, or the text is not valid or has an escaped surrogate.
+ */
+const char *json_string_end(const char *at, const char *end, bool *escaped);
 
 /* The first backslash in [from, end), or `end`. */
 static inline const char *json_find_escape(const char *from, const char *end)

@@ -3,7 +3,9 @@
  * compared and parsed again. Then every subset of removals of every small object, with and without an insertion.
  */
 #include "core/buffer.h"
-#include "proto/json/json.h"
+#include "core/rand.h"
+#include "core/text.h"
+#include "proto/json/changes.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -173,6 +175,70 @@ static void too_many_patches_are_told(void **state)
 	assert_int_equal(f->edits.count, JSON_EDITS_MAX / 2);
 }
 
+static void expect_same_view(const struct json_parser *a, const struct json_parser *b)
+{
+	assert_int_equal(json_value_count(a), json_value_count(b));
+	for (json_ref v = 0; v < json_value_count(a); v++) {
+		assert_ptr_equal(json_raw(a, v).data, json_raw(b, v).data);
+		assert_int_equal(json_raw(a, v).size, json_raw(b, v).size);
+		assert_true(slice_equal(json_string(a, v), json_string(b, v)));
+		assert_true(slice_equal(json_key(a, v), json_key(b, v)));
+	}
+}
+
+/* Replaces some values that are no containers. All strings are read, so that the view has written their texts. */
+static struct json_copy draw_copy(struct rand *rand, struct fixture *f, struct json_change *changes)
+{
+	static const char *const values[] = {"\"\"", "\"x\"", "\"a longer text, \xc3\xa9\"", "\"y z\"", "\"\\n\\u00e9\"",
+		"7", "\"a\",\"b\":\"c\"", "\"\\x\"", "\"\xff\"", "\"\\\"", "\""};
+	struct text out = text_over(f->edited, sizeof(f->edited) - BUFFER_PADDING_BYTES);
+	uint32_t from = 0;
+	size_t count = 0;
+
+	for (json_ref v = 0; v < json_value_count(f->parser); v++) {
+		const struct slice raw = json_raw(f->parser, v);
+		const uint32_t at = (uint32_t)(raw.data - f->document);
+
+		json_string(f->parser, v);
+		if (json_type(f->parser, v) > JSON_STRING || rand_below(rand, 4))
+			continue;
+		text_add(&out, slice_of(f->document + from, at - from));
+		text_string(&out, values[rand_below(rand, rand_below(rand, 3) ? 5 : COUNT(values))]);
+		from = at + (uint32_t)raw.size;
+		changes[count++] = (struct json_change){at, from, (uint32_t)out.size};
+	}
+	text_add(&out, slice_of(f->document + from, f->size - from));
+	return (struct json_copy){text_slice(&out), changes, count};
+}
+
+static void a_view_that_moves_to_a_copy_is_that_of_a_parse(void **state)
+{
+	enum { SEED = 1, ROUNDS = 4000 };
+	static const char *const documents[] = {"\"a\"", "[\"a\",[\"b\\t\",[[\"c\"],{}],1] ,\"d\\\"\" ]",
+		"{\"a\":{\"b\":\"\\\\\",\"c\":[\"long enough to shrink\",true]},\"d\" : \"e\\n\",\"f\":\"\"}",
+		"{\"a\":\"b\",\"\\u0063\":\"d\"}"};
+	struct fixture *f = *state;
+	struct json_change changes[16];
+	struct json_error error;
+	struct rand rand;
+	unsigned moved = 0;
+
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		struct json_copy copy;
+		bool is_moved;
+
+		begin(f, documents[round % COUNT(documents)]);
+		copy = draw_copy(&rand, f, changes);
+		is_moved = json_view_copy(f->parser, &copy);
+		assert_int_equal(json_parse(f[1].parser, is_moved ? copy.bytes : slice_of(f->document, f->size), &error), 0);
+		expect_same_view(f->parser, f[1].parser);
+		moved += is_moved && copy.count;
+	}
+	assert_true(moved > ROUNDS / 8);
+}
+
 static int set_up(void **state)
 {
 	static struct fixture fixtures[2];
@@ -201,6 +267,7 @@ int main(void)
 		cmocka_unit_test(edits_of_inner_objects),
 		cmocka_unit_test(every_set_of_removals),
 		cmocka_unit_test(too_many_patches_are_told),
+		cmocka_unit_test(a_view_that_moves_to_a_copy_is_that_of_a_parse),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -5,7 +5,7 @@
 #ifndef ROUTE_CONTENT_GUARDRAILS_GUARD_H
 #define ROUTE_CONTENT_GUARDRAILS_GUARD_H
 
-#include "proto/json/json.h"
+#include "proto/json/changes.h"
 #include "proto/pii/pii.h"
 #include "route/providers/dialects/api_error.h"
 #include "route/content/guardrails/placeholders.h"
@@ -47,6 +47,7 @@ struct guard { /* Set the first four members and zero the rest. */
 	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
 	struct found_kind *kinds;
+	struct json_copy hidden; /* the request with its values hidden, if personal_hide() made a copy */
 	struct text edited; /* an editor's result, valid until the next edit */
 	bool answer_is_json, answer_calls_tools, answer_altered;
 	struct api_error refusal; /* status 0: none */

@@ -406,6 +406,18 @@ static bool has_sealed_thoughts(const struct json_parser *request)
 	return search_word(json_document(request), SEALED_THOUGHT_MARK);
 }
 
+static struct slice write_hidden(struct editor *hider, const struct json_parser *request)
+{
+	struct guard *guard = hider->guard;
+	struct text out = {0}, changes = {0};
+	struct slice bytes = walk_all(&(struct walk){.editor = hider, .json = request, .out = &out, .changes = &changes});
+
+	if (changes.size && !guard_refuses(guard))
+		guard->hidden = (struct json_copy){
+			bytes, (const void *)changes.data, changes.size / sizeof(struct json_change)};
+	return bytes;
+}
+
 /* A value that was recognised by the words around it is hidden everywhere else too, as in an earlier response. */
 struct slice personal_hide(struct guard *guard, const struct json_parser *request)
 {
@@ -436,7 +448,7 @@ struct slice personal_hide(struct guard *guard, const struct json_parser *reques
 	hider->counts = true;
 	hider->rules.is_known = survey.by_words && guard->placeholders.count ? is_known : NULL;
 	findings_rewind(&findings);
-	return edit_document(&hider->editor, request);
+	return write_hidden(&hider->editor, request);
 }
 
 struct slice personal_hide_copy(struct guard *guard, const struct json_parser *copy)

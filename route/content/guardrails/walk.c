@@ -187,19 +187,34 @@ static void cut_out(struct walk *walk, struct slice old)
 	walk->copied_bytes = begin + old.size;
 }
 
+/* Call this once the replacement is written. */
+static void note_change(struct walk *walk, struct slice old)
+{
+	const struct json_change change = {.begin = (uint32_t)(walk->copied_bytes - old.size),
+		.end = (uint32_t)walk->copied_bytes,
+		.copy_end = (uint32_t)walk->out->size};
+
+	if (walk->changes)
+		guard_add(walk->editor->guard, walk->changes, slice_of(&change, sizeof(change)));
+}
+
 void walk_replace_json(struct walk *walk, struct slice old, struct slice json)
 {
 	cut_out(walk, old);
 	guard_add(walk->editor->guard, walk->out, json);
+	note_change(walk, old);
 }
 
 void walk_replace(struct walk *walk, json_ref value, struct slice with)
 {
-	cut_out(walk, json_raw(walk->json, value));
+	const struct slice old = json_raw(walk->json, value);
+
+	cut_out(walk, old);
 	if (json_type(walk->json, value) == JSON_STRING)
 		guard_add_quoted(walk->editor->guard, walk->out, with);
 	else
 		guard_add(walk->editor->guard, walk->out, with);
+	note_change(walk, old);
 }
 
 /* Whether the text looks like a protocol's member name, type or role. */

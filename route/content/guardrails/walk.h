@@ -52,6 +52,7 @@ struct walk {
 	const struct json_parser *json;
 	struct text *out; /* empty at first */
 	size_t copied_bytes;
+	struct text *changes; /* gets a struct json_change for each replacement; may be NULL */
 	/* Set for streams only: completes the piece. False: the piece is not text. */
 	bool (*locate)(struct walk *walk, const struct place *place, struct piece *piece);
 };

@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
+#include "proto/json/changes.h"
 #include "route/serve/attempt/form.h"
 #include "route/serve/attempt/upload.h"
 #include "route/routing/deployments/allowed.h"
@@ -141,14 +142,11 @@ static int read_view(struct payload *payload, struct api_problem *problem)
 	return payload->request->dialect->read_request(payload->json, payload->api, &payload->asked, problem);
 }
 
-bool payload_read(struct payload *payload, struct api_error *refusal)
+static bool read_parsed(struct payload *payload, struct api_error *refusal)
 {
 	struct api_problem problem;
-	int err;
+	int err = read_view(payload, &problem);
 
-	if (!payload_parse(payload, refusal))
-		return false;
-	err = read_view(payload, &problem);
 	if (err && takes_default_model(payload) && lacks_model(payload->json)) {
 		if (!name_default_model(payload, refusal))
 			return false;
@@ -162,6 +160,20 @@ bool payload_read(struct payload *payload, struct api_error *refusal)
 	}
 	payload->stream = payload->asked.stream;
 	return payload_read_counts(payload, refusal);
+}
+
+bool payload_read(struct payload *payload, struct api_error *refusal)
+{
+	return payload_parse(payload, refusal) && read_parsed(payload, refusal);
+}
+
+bool payload_read_copy(struct payload *payload, const struct json_copy *copy, struct api_error *refusal)
+{
+	assert(!payload->form);
+	payload->body = copy->bytes;
+	if (payload->generation == json_generation(payload->json) && json_view_copy(payload->json, copy))
+		return read_parsed(payload, refusal);
+	return payload_read(payload, refusal);
 }
 
 /* The payload was read before, so this can fail only for lack of memory. */

@@ -84,6 +84,10 @@ bool payload_parse(struct payload *payload, struct api_error *refusal);
 /* Parses the payload and checks it in the client's dialect. A body without a model may get the default one. */
 bool payload_read(struct payload *payload, struct api_error *refusal);
 
+/* The same for an edited copy of the body that was read, which becomes the body. It is parsed only if need be. */
+struct json_copy;
+bool payload_read_copy(struct payload *payload, const struct json_copy *copy, struct api_error *refusal);
+
 /* Brings a payload that was read back into the view, if the view has gone to another document. 0; -ENOMEM. */
 int payload_view(struct payload *payload);
 

@@ -147,10 +147,14 @@ static void replace_payload(struct model_call *call)
 {
 	struct guard *guard = &call->guard->guard;
 
-	if (call->payload.form)
+	if (call->payload.form) {
 		read_form_texts(call);
-	else
+	} else if (call->guard->content.data == guard->hidden.bytes.data) {
+		payload_read_copy(&call->payload, &guard->hidden, &guard->refusal);
+		return;
+	} else {
 		call->payload.body = call->guard->content;
+	}
 	if (!guard_refuses(guard))
 		payload_read(&call->payload, &guard->refusal);
 }

@@ -1,0 +1,90 @@
+/* See changes.h. Tokens and nodes keep their numbers, and only their offsets move. */
+#include "proto/json/changes.h"
+
+#include "proto/json/view.h"
+
+#include <assert.h>
+
+/* NULL: no value begins at this offset. */
+static const struct json_node *node_at(const struct json_parser *p, uint32_t offset)
+{
+	uint32_t low = 0, high = p->node_count;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (p->tokens[p->nodes[middle].token] < offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < p->node_count && p->tokens[p->nodes[low].token] == offset ? &p->nodes[low] : NULL;
+}
+
+/* A string that had no escapes may not get any, since it has no place among the view's texts. */
+static bool replaces_string(const struct json_parser *p, const struct json_copy *copy, size_t number)
+{
+	const struct json_change *change = &copy->changes[number];
+	const struct json_node *node = node_at(p, change->begin);
+	const char *begin = copy->bytes.data + (change->begin + json_copy_shift(copy, number));
+	const char *end = copy->bytes.data + change->copy_end;
+	bool escaped = false;
+
+	if (!node || node->type != JSON_STRING || node->end != change->end || end - begin < 2)
+		return false;
+	return *begin == '"' && json_string_end(begin + 1, end, &escaped) == end - 1 && (node->escaped || !escaped);
+}
+
+static bool keeps_structure(const struct json_parser *p, const struct json_copy *copy)
+{
+	if (p->has_escaped_keys || copy->bytes.size > p->max_bytes ||
+		(p->text_count && copy->bytes.size > p->text_bytes_capacity))
+		return false;
+	for (size_t i = 0; i < copy->count; i++)
+		if (!replaces_string(p, copy, i))
+			return false;
+	return true;
+}
+
+/* Only the containers around a change count it again, so the time is at most the changes times the depth. */
+static void move_ends(struct json_parser *p, const struct json_copy *copy)
+{
+	size_t before = 0;
+
+	for (struct json_node *node = p->nodes; node < p->nodes + p->node_count; node++) {
+		size_t passed = before;
+
+		while (passed < copy->count && copy->changes[passed].end <= node->end)
+			passed++;
+		node->end += json_copy_shift(copy, passed);
+		if (node->type == JSON_STRING)
+			before = passed;
+	}
+}
+
+static void move_tokens(struct json_parser *p, const struct json_copy *copy)
+{
+	uint32_t *token = p->tokens, *const end = token + p->token_count;
+
+	for (size_t passed = 0; passed <= copy->count; passed++) {
+		const uint32_t shift = json_copy_shift(copy, passed);
+		const uint32_t limit = passed < copy->count ? copy->changes[passed].end : UINT32_MAX;
+
+		for (; token < end && *token < limit; token++)
+			*token += shift;
+	}
+}
+
+bool json_view_copy(struct json_parser *p, const struct json_copy *copy)
+{
+	assert(p->node_count && copy->bytes.size == (uint32_t)p->document.size + json_copy_shift(copy, copy->count));
+	if (!keeps_structure(p, copy))
+		return false;
+	move_ends(p, copy);
+	move_tokens(p, copy);
+	for (uint32_t i = 0; i < p->text_count; i++)
+		p->texts[i].size = JSON_TEXT_UNWRITTEN;
+	p->document = copy->bytes;
+	p->generation++;
+	return true;
+}
