@@ -62,16 +62,32 @@ static void move_ends(struct json_parser *p, const struct json_copy *copy)
 	}
 }
 
+/* The first token from `low` on that begins at `offset` or later. */
+static uint32_t token_from(const struct json_parser *p, uint32_t low, uint32_t offset)
+{
+	for (uint32_t high = p->token_count; low < high;) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (p->tokens[middle] < offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
 static void move_tokens(struct json_parser *p, const struct json_copy *copy)
 {
-	uint32_t *token = p->tokens, *const end = token + p->token_count;
+	uint32_t *const tokens = p->tokens;
+	size_t at = 0;
 
 	for (size_t passed = 0; passed <= copy->count; passed++) {
 		const uint32_t shift = json_copy_shift(copy, passed);
-		const uint32_t limit = passed < copy->count ? copy->changes[passed].end : UINT32_MAX;
+		const size_t end =
+			passed < copy->count ? token_from(p, (uint32_t)at, copy->changes[passed].end) : p->token_count;
 
-		for (; token < end && *token < limit; token++)
-			*token += shift;
+		for (; at < end; at++)
+			tokens[at] += shift;
 	}
 }
 

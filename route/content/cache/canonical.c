@@ -140,7 +140,18 @@ void canonical_foreign(struct canonical *form, json_ref value)
 
 /* ---- remembered runs ---- */
 
-enum { STATE_BYTES_MAX = 160 };
+enum { STATE_BYTES_MAX = 160, CHAIN_RUNS_MAX = 64 };
+
+/*
+ * Neighbouring runs. The name of each lists the state before the first, and all runs up to itself. So the latest run
+ * that the memo knows is the only one that has to be read from it.
+ */
+struct chain {
+	json_ref first;
+	unsigned count;
+	struct memo_name names[CHAIN_RUNS_MAX];
+	json_ref ends[CHAIN_RUNS_MAX];
+};
 
 /* Call after flush(). No form reaches 4 GiB, so the upper half of its length is zero. */
 static void pack_state(struct packer *p, const struct canonical *form)
@@ -162,47 +173,48 @@ static void unpack_state(struct unpacker *u, struct canonical *form)
 	memcpy(form->hash.buffer, u->at + sizeof(form->hash.digest), form->hash.buffLen);
 }
 
-static struct memo_name name_run(const struct canonical *form, const struct memo_run *run, struct slice kind)
+static struct memo_name name_state(struct canonical *form, struct slice kind)
 {
 	const struct slice question = form->question == JSON_NONE ? SLICE("") : json_raw(form->json, form->question);
 	struct memo_name name = form->memo;
 	char memory[STATE_BYTES_MAX];
 	struct packer p = PACKER(memory);
 
+	flush(form);
 	pack_slice(&p, SLICE("key"));
 	pack_string(&p, kind);
 	pack_u8(&p, (uint8_t)form->api);
-	pack_u32(&p, (uint32_t)question.size);
 	pack_state(&p, form);
 	assert(!p.full);
-	memo_name_add_joined(&name, (const struct slice[]){packed(&p), question, run->bytes}, 3);
+	memo_name_add_joined(&name, (const struct slice[]){packed(&p), question}, 2);
 	return name;
 }
 
-/* A question is remembered by its place in the run. */
-static void remember_run(const struct canonical *form, const struct memo_name *name, const struct memo_run *run)
+/* A question is remembered by its place in the chain. */
+static void remember(struct canonical *form, const struct chain *chain, unsigned run)
 {
 	char memory[STATE_BYTES_MAX];
 	struct packer p = PACKER(memory);
 
-	if (form->uncached || form->question < run->first)
+	flush(form);
+	if (form->uncached || form->question < chain->first)
 		return;
-	pack_u32(&p, form->question == JSON_NONE ? JSON_NONE : form->question - run->first);
+	pack_u32(&p, form->question == JSON_NONE ? JSON_NONE : form->question - chain->first);
 	pack_state(&p, form);
-	memo_put(name, packed(&p));
+	memo_put(&chain->names[run], packed(&p));
 }
 
-static bool recall_run(struct canonical *form, const struct memo_name *name, const struct memo_run *run)
+static bool recall(struct canonical *form, const struct chain *chain, unsigned run)
 {
 	char memory[MEMO_VALUE_BYTES_MAX];
-	struct slice value = memo_get(name, memory);
+	struct slice value = memo_get(&chain->names[run], memory);
 	struct unpacker u = unpacker_over(value);
 	json_ref question;
 
 	if (!value.data)
 		return false;
 	question = unpack_u32(&u);
-	form->question = question == JSON_NONE ? JSON_NONE : run->first + question;
+	form->question = question == JSON_NONE ? JSON_NONE : chain->first + question;
 	unpack_state(&u, form);
 	return true;
 }
@@ -213,39 +225,66 @@ static void write_values(struct canonical *form, json_ref value, json_ref end, c
 		write(form, value);
 }
 
-static void write_run(struct canonical *form, struct memo_run run, struct slice kind, canonical_writer *write)
+/* Leaves the chain empty. */
+static void write_chain(struct canonical *form, struct chain *chain, canonical_writer *write)
 {
-	struct memo_name name;
+	unsigned run = chain->count;
 
-	if (!form->memo.memo || run.bytes.size < MEMO_RUN_BYTES) {
-		write_values(form, run.first, run.end, write);
-		return;
+	while (run && !recall(form, chain, run - 1))
+		run--;
+	for (; run < chain->count && !form->uncached; run++) {
+		write_values(form, run ? chain->ends[run - 1] : chain->first, chain->ends[run], write);
+		remember(form, chain, run);
 	}
-	flush(form);
-	name = name_run(form, &run, kind);
-	if (form->uncached || recall_run(form, &name, &run))
-		return;
-	write_values(form, run.first, run.end, write);
-	flush(form);
-	remember_run(form, &name, &run);
+	chain->count = 0;
+}
+
+static void add_run(struct canonical *form, struct chain *chain, const struct memo_run *run, struct slice kind)
+{
+	struct memo_name name = chain->count ? chain->names[chain->count - 1] : name_state(form, kind);
+
+	memo_name_add_run(&name, run->bytes);
+	if (!chain->count)
+		chain->first = run->first;
+	chain->names[chain->count] = name;
+	chain->ends[chain->count++] = run->end;
+}
+
+/* Writes `run`, and the runs after it up to the value `end`. Only the last of them can be short. */
+static void write_runs(
+	struct canonical *form, struct memo_run run, json_ref end, struct slice kind, canonical_writer *write)
+{
+	struct chain chain;
+
+	chain.count = 0;
+	for (; run.bytes.size >= MEMO_RUN_BYTES && !form->uncached; run = memo_run_from(form->json, run.end)) {
+		add_run(form, &chain, &run, kind);
+		if (run.end == end || chain.count == CHAIN_RUNS_MAX)
+			write_chain(form, &chain, write);
+		if (run.end == end)
+			return;
+	}
+	write_chain(form, &chain, write);
+	if (!form->uncached)
+		write_values(form, run.first, end, write);
 }
 
 void canonical_write_one(struct canonical *form, json_ref value, struct slice kind, canonical_writer *write)
 {
-	if (value != JSON_NONE)
-		write_run(form, memo_run_of(form->json, value), kind, write);
+	if (value != JSON_NONE && form->memo.memo)
+		write_runs(form, memo_run_of(form->json, value), json_next(form->json, value), kind, write);
+	else if (value != JSON_NONE)
+		write(form, value);
 }
 
 void canonical_write_each(struct canonical *form, json_ref array, struct slice kind, canonical_writer *write)
 {
-	struct memo_run run = {.end = chat_first(form->json, array)};
+	const json_ref first = chat_first(form->json, array);
 
-	if (!form->memo.memo)
-		write_values(form, run.end, JSON_NONE, write);
-	while (form->memo.memo && run.end != JSON_NONE) {
-		run = memo_run_from(form->json, run.end);
-		write_run(form, run, kind, write);
-	}
+	if (first != JSON_NONE && form->memo.memo)
+		write_runs(form, memo_run_from(form->json, first), JSON_NONE, kind, write);
+	else
+		write_values(form, first, JSON_NONE, write);
 }
 
 /* ---- objects ---- */

@@ -60,7 +60,7 @@ void canonical_foreign(struct canonical *form, json_ref value); /* for a value t
 
 /*
  * These call write() for a value, or for each element of an array. Either may be JSON_NONE. The memo holds the hash's
- * state after each large run of values, by its state before, so a run that comes again is skipped. write() may depend
+ * state after each large run of values, so runs that come again from the same state are skipped. write() may depend
  * only on the value and the form. `kind` names it.
  */
 typedef void canonical_writer(struct canonical *form, json_ref value);

@@ -81,7 +81,7 @@ static struct memo_name name_run(struct findings *findings, const struct walk_ru
 		memo_name_add(&findings->member, run->are_elements ? SLICE("elements") : SLICE("value"));
 	}
 	name = findings->member;
-	memo_name_add(&name, run->values.bytes);
+	memo_name_add_run(&name, run->values.bytes);
 	return name;
 }
 
@@ -98,6 +98,7 @@ void findings_begin(struct findings *findings, const struct editor *editor, cons
 	findings->policy = editor->guard->memo;
 	if (!findings->policy.memo)
 		return;
+	memo_tags_open(&editor->guard->tags, json_document(request), editor->guard->arena);
 	name_policy(findings, editor->takes != NULL);
 	memo_name_add(&findings->policy, chat_member_text(request, 0, SLICE("type")));
 }

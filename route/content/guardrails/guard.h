@@ -44,11 +44,12 @@ struct guard { /* Set the first four members and zero the rest. */
 	const char *master_key, *workspace; /* the key that encrypts thoughts derives from these */
 	struct guard_policy policy;
 	struct memo_name memo;                     /* the workspace's; optional */
+	struct memo_tags tags;                     /* of the request, and then of `hidden` */
 	size_t searched_bytes, searched_bytes_max; /* of the request, in the current walk; a max of 0: no limit */
 	struct placeholders placeholders;
 	struct found_kind *kinds;
 	struct json_copy hidden; /* the request with its values hidden, if personal_hide() made a copy */
-	struct text edited; /* an editor's result, valid until the next edit */
+	struct text edited;      /* an editor's result, valid until the next edit */
 	bool answer_is_json, answer_calls_tools, answer_altered;
 	struct api_error refusal; /* status 0: none */
 };

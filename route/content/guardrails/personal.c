@@ -410,11 +410,15 @@ static struct slice write_hidden(struct editor *hider, const struct json_parser 
 {
 	struct guard *guard = hider->guard;
 	struct text out = {0}, changes = {0};
-	struct slice bytes = walk_all(&(struct walk){.editor = hider, .json = request, .out = &out, .changes = &changes});
+	struct slice bytes =
+		walk_all(&(struct walk){.editor = hider, .json = request, .out = &out, .changes = &changes});
 
-	if (changes.size && !guard_refuses(guard))
-		guard->hidden = (struct json_copy){
-			bytes, (const void *)changes.data, changes.size / sizeof(struct json_change)};
+	if (!changes.size || guard_refuses(guard))
+		return bytes;
+	guard->hidden =
+		(struct json_copy){bytes, (const void *)changes.data, changes.size / sizeof(struct json_change)};
+	if (guard->tags.document.data == json_document(request).data)
+		memo_tags_move(&guard->tags, &guard->hidden, guard->arena);
 	return bytes;
 }
 

@@ -20,16 +20,17 @@ struct entry {
 	uint32_t expires_s; /* 0: never used */
 };
 
-/* A part that is not full ends its value. */
-struct part {
-	uint8_t size;
-	char bytes[PART_BYTES];
-};
-
+/* A part that is not full ends its value. Most values are empty, so the sizes lie beside the entries. */
 struct bucket {
 	atomic_bool busy;
+	uint8_t part_sizes[WAYS];
 	struct entry entries[WAYS];
-	struct part parts[WAYS];
+	char parts[WAYS][PART_BYTES];
+};
+
+struct memo_tag {
+	uint32_t offset, size; /* of the run in its document; a size of 0: the slot is empty */
+	byte bytes[POLY1305_DIGEST_SIZE];
 };
 
 struct memo {
@@ -56,6 +57,46 @@ void memo_close(struct memo *memo)
 		munmap(memo, sizeof(*memo));
 }
 
+/* ---- tags ---- */
+
+/* Runs do not overlap, so two that are worth a name never begin within the same MEMO_RUN_BYTES. */
+static size_t slot_count(struct slice document)
+{
+	return document.size / MEMO_RUN_BYTES + 1;
+}
+
+void memo_tags_open(struct memo_tags *tags, struct slice document, struct arena *arena)
+{
+	bool before;
+
+	if (tags->document.data == document.data && tags->document.size == document.size)
+		return;
+	before = arena_use_temporary(arena, true);
+	tags->slots = arena_zalloc(arena, slot_count(document) * sizeof(*tags->slots));
+	tags->document = tags->slots ? document : SLICE_NONE;
+	arena_use_temporary(arena, before);
+}
+
+void memo_tags_move(struct memo_tags *tags, const struct json_copy *copy, struct arena *arena)
+{
+	const struct memo_tags old = *tags;
+	size_t passed = 0;
+
+	if (!old.slots)
+		return;
+	memo_tags_open(tags, copy->bytes, arena);
+	for (size_t i = 0; tags->slots && i < slot_count(old.document); i++) {
+		struct memo_tag tag = old.slots[i];
+
+		while (passed < copy->count && copy->changes[passed].end <= tag.offset)
+			passed++;
+		if (!tag.size || (passed < copy->count && copy->changes[passed].begin < tag.offset + tag.size))
+			continue;
+		tag.offset += json_copy_shift(copy, passed);
+		tags->slots[tag.offset / MEMO_RUN_BYTES] = tag;
+	}
+}
+
 /* ---- names ---- */
 
 static bool make_tag(const struct memo *memo, const struct slice *pieces, size_t count, byte *tag)
@@ -70,7 +111,7 @@ static bool make_tag(const struct memo *memo, const struct slice *pieces, size_t
 	return !err && wc_Poly1305Final(&poly, tag) == 0;
 }
 
-static bool extend_hash(struct memo_name *name, const struct slice *pieces, size_t count)
+static bool extend_hash(struct memo_name *name, const byte *tag)
 {
 	struct {
 		byte secret[SECRET_BYTES], hash[sizeof(name->hash)], tag[POLY1305_DIGEST_SIZE];
@@ -79,8 +120,8 @@ static bool extend_hash(struct memo_name *name, const struct slice *pieces, size
 
 	memcpy(block.secret, name->memo->secret, sizeof(block.secret));
 	memcpy(block.hash, name->hash, sizeof(block.hash));
-	if (!make_tag(name->memo, pieces, count, block.tag) ||
-		wc_Sha256Hash((const byte *)&block, sizeof(block), digest) != 0)
+	memcpy(block.tag, tag, sizeof(block.tag));
+	if (wc_Sha256Hash((const byte *)&block, sizeof(block), digest) != 0)
 		return false;
 	memcpy(name->hash, digest, sizeof(name->hash));
 	return true;
@@ -88,7 +129,36 @@ static bool extend_hash(struct memo_name *name, const struct slice *pieces, size
 
 void memo_name_add_joined(struct memo_name *name, const struct slice *pieces, size_t count)
 {
-	if (name->memo && !extend_hash(name, pieces, count))
+	byte tag[POLY1305_DIGEST_SIZE];
+
+	if (name->memo && !(make_tag(name->memo, pieces, count, tag) && extend_hash(name, tag)))
+		name->memo = NULL;
+}
+
+/* NULL: hashing failed. */
+static const byte *tag_of_run(const struct memo_name *name, size_t offset, struct slice bytes)
+{
+	struct memo_tag *slot = &name->tags->slots[offset / MEMO_RUN_BYTES];
+
+	if (slot->offset != offset || slot->size != bytes.size) {
+		slot->offset = (uint32_t)offset;
+		slot->size = make_tag(name->memo, &bytes, 1, slot->bytes) ? (uint32_t)bytes.size : 0;
+	}
+	return slot->size ? slot->bytes : NULL;
+}
+
+void memo_name_add_run(struct memo_name *name, struct slice bytes)
+{
+	const struct slice document = name->tags ? name->tags->document : SLICE_NONE;
+	const size_t offset = (uintptr_t)bytes.data - (uintptr_t)document.data;
+	const byte *tag;
+
+	if (!name->memo || !bytes.size || offset >= document.size || bytes.size > document.size - offset) {
+		memo_name_add(name, bytes);
+		return;
+	}
+	tag = tag_of_run(name, offset, bytes);
+	if (!tag || !extend_hash(name, tag))
 		name->memo = NULL;
 }
 
@@ -179,8 +249,8 @@ static int get_part(const struct memo_name *name, unsigned index, struct packer 
 	way = find_way(bucket, &wanted, name->now_s);
 	if (way < WAYS) {
 		bucket->entries[way].expires_s = wanted.expires_s;
-		size = bucket->parts[way].size;
-		pack_bytes(value, bucket->parts[way].bytes, bucket->parts[way].size);
+		size = bucket->part_sizes[way];
+		pack_bytes(value, bucket->parts[way], bucket->part_sizes[way]);
 	}
 	leave(bucket);
 	return size;
@@ -198,8 +268,8 @@ static void put_part(const struct memo_name *name, unsigned index, struct slice 
 	if (way == WAYS)
 		way = choose_way(bucket, name->owner, name->now_s);
 	bucket->entries[way] = entry;
-	bucket->parts[way].size = (uint8_t)bytes.size;
-	memcpy(bucket->parts[way].bytes, bytes.data, bytes.size);
+	bucket->part_sizes[way] = (uint8_t)bytes.size;
+	memcpy(bucket->parts[way], bytes.data, bytes.size);
 	leave(bucket);
 }
 

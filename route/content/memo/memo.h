@@ -18,9 +18,10 @@
 #ifndef ROUTE_CONTENT_MEMO_MEMO_H
 #define ROUTE_CONTENT_MEMO_MEMO_H
 
+#include "core/arena.h"
 #include "core/metrics_print.h"
 #include "core/pack.h"
-#include "proto/json/json.h"
+#include "proto/json/changes.h"
 
 enum {
 	MEMO_RUN_BYTES = 2048, /* fewer bytes are not worth an entry */
@@ -33,8 +34,19 @@ enum memo_result { MEMO_MISS, MEMO_HIT, MEMO_RESULTS };
 struct memo *memo_open(void); /* Call it at the start, since it asks the kernel for the keys. NULL: out of memory. */
 void memo_close(struct memo *memo); /* accepts NULL */
 
+/* The Poly1305 tags of a request's runs, so that no run is read twice to be named. Starts zeroed. */
+struct memo_tags {
+	struct slice document; /* It must stay in memory and unchanged while the tags are used. */
+	struct memo_tag *slots;
+};
+
+/* Both leave no tags when memory is out. The second keeps those of the runs that the copy has not changed. */
+void memo_tags_open(struct memo_tags *tags, struct slice document, struct arena *arena);
+void memo_tags_move(struct memo_tags *tags, const struct json_copy *copy, struct arena *arena);
+
 struct memo_name {
-	struct memo *memo; /* NULL: nothing is found or stored under this name */
+	struct memo *memo;      /* NULL: nothing is found or stored under this name */
+	struct memo_tags *tags; /* optional; they belong to one memo */
 	uint64_t hash[2];
 	uint32_t owner, now_s;
 };
@@ -49,6 +61,9 @@ static inline void memo_name_add(struct memo_name *name, struct slice bytes)
 {
 	memo_name_add_joined(name, &bytes, 1);
 }
+
+/* Like memo_name_add(), with the name's tags. */
+void memo_name_add_run(struct memo_name *name, struct slice bytes);
 
 /* Copies the value to `memory` and returns it. NULL data: there is none. */
 struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX]);

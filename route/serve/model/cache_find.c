@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
+#include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/shadow.h"
 #include "route/content/kept/conversation.h"
@@ -32,11 +33,14 @@ uint64_t cache_workspace_created_ns(const struct request *request)
 struct memo_name call_memo(const struct model_call *call)
 {
 	const struct request *request = call->request;
+	struct memo_name name;
 
 	if (payload_document(&call->payload).size < MEMO_RUN_BYTES || !kept_allows_conversations(request->workspace))
 		return (struct memo_name){0};
-	return memo_name_of(call->shard->memo, slice_of_string(request->key->workspace),
+	name = memo_name_of(call->shard->memo, slice_of_string(request->key->workspace),
 		request->workspace ? cache_workspace_created_ns(request) : 0, request_now_ns(request));
+	name.tags = call->guard ? &call->guard->guard.tags : NULL;
+	return name;
 }
 
 /* ---- the key ---- */

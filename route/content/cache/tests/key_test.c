@@ -378,6 +378,40 @@ SPEC(what_a_provider_acts_on_has_no_key)
 	assert_false(read_as(&caller, SAYS("a", ",'tools':[{'type':'mcp'}]"), &read));
 }
 
+/* The memo names runs in chains of 64. Each turn is longer than the last, and sometimes changes an earlier message. */
+SPEC(a_memo_changes_no_key_of_a_very_long_conversation)
+{
+	enum { MESSAGES = 150, BYTES = MESSAGES * (MEMO_RUN_BYTES + 64) };
+	static char memory[BYTES + BODY_BYTES], letters[MESSAGES];
+	struct json_parser *json = json_parser_open(BYTES);
+	struct cache_caller remembering = caller;
+
+	remembering.memo = memo_name_of(memo_open(), caller.workspace, 0, 0);
+	memset(letters, 'a', sizeof(letters));
+	for (unsigned count = 1; count <= MESSAGES; count += 1 + below(3)) {
+		struct text body = text_over(memory, BYTES);
+		struct cache_request with, without;
+
+		letters[below(MESSAGES)] = (char)('a' + below(3));
+		for (unsigned i = 0; i < count; i++) {
+			text_string(&body, i ? ",{'role':" : "{'messages':[{'role':");
+			text_string(&body, i % 3 ? "'user','content':'" : "'assistant','content':'");
+			for (unsigned left = i % 7 == 3 ? 9 : MEMO_RUN_BYTES; left; left--)
+				text_char(&body, letters[i]);
+			text_literal(&body, "'}");
+		}
+		text_literal(&body, "]}");
+		parse(json, &body);
+		assert_true(cache_request_read(json, API_CHAT_COMPLETIONS, &remembering, &with));
+		assert_true(cache_request_read(json, API_CHAT_COMPLETIONS, &caller, &without));
+		assert_true(
+			cache_key_equal(&with.key, &without.key) && cache_key_equal(&with.context, &without.context));
+	}
+	assert_true(memo_lookups(remembering.memo.memo, MEMO_HIT) > MESSAGES / 4);
+	memo_close(remembering.memo.memo);
+	json_parser_close(json);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +421,7 @@ int main(void)
 		cmocka_unit_test(near_pairs),
 		cmocka_unit_test(the_context_has_the_caller_and_lacks_the_question),
 		cmocka_unit_test(what_a_provider_acts_on_has_no_key),
+		cmocka_unit_test(a_memo_changes_no_key_of_a_very_long_conversation),
 	};
 	int failed;
 

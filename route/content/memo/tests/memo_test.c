@@ -131,6 +131,49 @@ SPEC(joined_pieces_are_one_string_wherever_it_is_cut)
 	}
 }
 
+static void expect_tags_change_no_name(struct memo_tags *tags, struct slice document)
+{
+	for (size_t at = 0; at + MEMO_RUN_BYTES <= document.size; at += MEMO_RUN_BYTES) {
+		struct memo_name plain = name_at("w", 0, 0), tagged = plain;
+
+		tagged.tags = tags;
+		memo_name_add(&plain, slice_of(document.data + at, MEMO_RUN_BYTES));
+		memo_name_add_run(&tagged, slice_of(document.data + at, MEMO_RUN_BYTES));
+		assert_memory_equal(plain.hash, tagged.hash, sizeof(plain.hash));
+	}
+}
+
+/* One byte near the edge of a run is replaced by another, or by so many that later runs begin where others did. */
+SPEC(a_tag_follows_its_run_into_a_copy_unless_the_run_changed)
+{
+	static char bytes[4 * MEMO_RUN_BYTES], copied[5 * MEMO_RUN_BYTES];
+	const struct slice document = slice_of(bytes, sizeof(bytes));
+	struct arena_pool pool;
+	struct arena arena;
+
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, 1 << 20);
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (char)(i % 251);
+	for (uint32_t round = 0; round < 8; round++) {
+		const uint32_t at = 2 * MEMO_RUN_BYTES - 2 + round / 2, added = round % 2 * MEMO_RUN_BYTES;
+		const struct json_change change = {at, at + 1, at + 1 + added};
+		const struct json_copy copy = {slice_of(copied, sizeof(bytes) + added), &change, 1};
+		struct memo_tags tags = {0};
+
+		memset(copied, 0xff, sizeof(copied));
+		memcpy(copied, bytes, at);
+		memcpy(copied + change.copy_end, bytes + change.end, sizeof(bytes) - change.end);
+		memo_tags_open(&tags, document, &arena);
+		expect_tags_change_no_name(&tags, document);
+		expect_tags_change_no_name(&tags, copy.bytes); /* which is not their document yet */
+		memo_tags_move(&tags, &copy, &arena);
+		expect_tags_change_no_name(&tags, copy.bytes);
+	}
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+}
+
 SPEC(an_entry_lasts_while_it_is_used)
 {
 	put(name_at("w", 1, 0));
@@ -163,7 +206,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {TEST(a_value_of_any_size_comes_back),
 		TEST(two_threads_may_miss_but_never_get_a_wrong_value), TEST(names_differ_by_every_byte_and_boundary),
-		TEST(joined_pieces_are_one_string_wherever_it_is_cut), TEST(an_entry_lasts_while_it_is_used),
+		TEST(joined_pieces_are_one_string_wherever_it_is_cut),
+		TEST(a_tag_follows_its_run_into_a_copy_unless_the_run_changed), TEST(an_entry_lasts_while_it_is_used),
 		TEST(a_flood_of_one_workspace_leaves_another_its_entries)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
