@@ -74,14 +74,24 @@ static void flush(struct event_filter *filter, struct channel *channel)
 	guard_add(guard, &filter->out, SLICE("}\n\n"));
 }
 
+static bool is_in_group(const struct channel *channel, int64_t group)
+{
+	return group == EVERY_GROUP || channel->group == group;
+}
+
+/* Texts go first, so that the order does not depend on which of their deltas were skipped. */
 static void close_group(struct event_filter *filter, int64_t group)
 {
+	for (struct channel *channel = filter->channels; channel; channel = channel->next)
+		if (is_in_group(channel, group) && !(channel->traits & TEXT_OF_TOOL))
+			flush(filter, channel);
 	for (struct channel **link = &filter->channels; *link;) {
-		if (group != EVERY_GROUP && (*link)->group != group) {
+		if (!is_in_group(*link, group)) {
 			link = &(*link)->next;
 			continue;
 		}
-		flush(filter, *link);
+		if ((*link)->traits & TEXT_OF_TOOL)
+			flush(filter, *link);
 		filter->repeated = NULL;
 		*link = (*link)->next;
 		filter->channel_count--;
@@ -354,6 +364,16 @@ static void edit_event(struct event_filter *filter, struct slice lead)
 	}
 }
 
+static void read_event(struct event_filter *filter, struct slice event, struct slice data)
+{
+	struct guard *guard = filter->editor->guard;
+
+	if (filter->concerns && !filter->added_events && !filter->concerns(filter->editor, data))
+		guard_add(guard, &filter->out, event);
+	else if (guard_parse(guard, guard->tools->json, data))
+		edit_event(filter, slice_of(event.data, event.size - data.size));
+}
+
 /* The event's data is on its last line. */
 static void pass_event(struct event_filter *filter, struct slice event)
 {
@@ -366,11 +386,10 @@ static void pass_event(struct event_filter *filter, struct slice event)
 
 	if (is_end)
 		close_group(filter, EVERY_GROUP);
-	if (is_end || slice_starts_with(line, SLICE(":")) ||
-		(filter->concerns && !filter->added_events && !filter->concerns(filter->editor, data)))
+	if (is_end || slice_starts_with(line, SLICE(":")))
 		guard_add(guard, &filter->out, event);
-	else if (!repeat_delta(filter, event, data) && guard_parse(guard, guard->tools->json, data))
-		edit_event(filter, slice_of(event.data, event.size - data.size));
+	else if (!repeat_delta(filter, event, data))
+		read_event(filter, event, data);
 	guard_add(guard, &filter->out, SLICE("\n\n"));
 	if (guard_refuses(guard))
 		filter->out.size = size_before;
@@ -385,6 +404,7 @@ struct slice event_filter_add(struct event_filter *filter, struct slice bytes)
 
 	filter->out.size = 0;
 	guard_add(guard, input, bytes);
+	guard_reserve(guard, &filter->out, bytes.size);
 	while (!guard_refuses(guard) && (end = search_word(slice_after(text_slice(input), searched), SLICE("\n\n")))) {
 		pass_event(filter, slice_of(input->data + begin, (size_t)(end - input->data) - begin));
 		begin = searched = (size_t)(end - input->data) + 2;

@@ -564,13 +564,24 @@ void personal_restore_init(struct pii_editor *editor, struct guard *guard)
 		.of_answer = true};
 }
 
+/* Only \u, or an escaped backslash that may start one, can stand for the first character of a placeholder. */
+static bool has_doubtful_escape(struct slice json)
+{
+	for (slice_cut(&json, '\\'); json.data; slice_cut(&json, '\\'))
+		if (!json.size || json.data[0] == 'u' || json.data[0] == '\\')
+			return true;
+	return false;
+}
+
 /* A placeholder begins with <, & or an escape. JSON texts must be tracked from their first byte. */
 bool personal_concerns_restorer(const struct editor *restorer, struct slice json)
 {
+	static const struct slice json_texts[] = {SLICE_INIT("arguments"), SLICE_INIT("partial_json")};
+
 	if (((const struct pii_editor *)restorer)->held_bytes || restorer->guard->answer_is_json)
 		return true;
-	for (const char *sign = "<&\\"; json.size && *sign; sign++)
-		if (memchr(json.data, *sign, json.size))
-			return true;
-	return search_word(json, SLICE("arguments")) || search_word(json, SLICE("partial_json"));
+	if (!json.size)
+		return false;
+	return memchr(json.data, '<', json.size) || memchr(json.data, '&', json.size) || has_doubtful_escape(json) ||
+	       search_words(json, json_texts, sizeof(json_texts) / sizeof(json_texts[0]));
 }

@@ -235,7 +235,7 @@ enum { SEED = 1, STREAMS = 300, DELTAS = 12 };
 static struct slice draw_deltas(struct rand *rand, const char *const forms[static 2])
 {
 	static const char *const texts[] = {"", "a", "a b", "{\\'k\\':", "\\'", "}", "<EMAIL_1>", "<EM", "AIL_1>", "<",
-		"&lt;EMAIL_1", "&gt;", "\\u003cEMAIL_1>", "\\\\", "u003cEMAIL_1>"};
+		"&lt;EMAIL_1", "&gt;", "\\u003cEMAIL_1>", "\\\\", "u003cEMAIL_1>", "\\n", "\\n<EM", "\\\\\\n"};
 	struct text events = arena_text(&arena, 4096);
 
 	for (unsigned i = 0; i < DELTAS; i++) {
