@@ -149,6 +149,17 @@ static struct slice own_id(const struct playback *playback)
 	return slice_of(playback->id_json.data + 1, playback->id_json.size - 2);
 }
 
+enum shape_value { VALUE_TEXT, VALUE_SEQUENCE, VALUE_PADDING };
+
+static bool take_shape(struct playback *playback, json_ref text, json_ref sequence)
+{
+	return json_shape_take(&playback->shape, playback->json,
+		(const json_ref[]){[VALUE_TEXT] = text,
+			[VALUE_SEQUENCE] = sequence,
+			[VALUE_PADDING] = json_member(playback->json, 0, SLICE("obfuscation"))},
+		playback->arena);
+}
+
 /* ---- editing ---- */
 
 static void begin_edits(const struct playback *playback, json_ref object, struct json_edits *edits)
@@ -167,7 +178,7 @@ static void add_edited(struct playback *playback, struct json_edits *edits)
 {
 	struct iovec pieces[JSON_PIECES_MAX];
 	size_t size;
-	unsigned count = json_edited(edits, json_document(playback->json), pieces, &size);
+	unsigned count = json_edited(edits, text_slice(&playback->line), pieces, &size);
 
 	make_room(playback, size);
 	text_add_pieces(&playback->out, pieces, count);
@@ -201,23 +212,78 @@ static bool edit_chunk(struct playback *playback, struct json_edits *edits)
 	return chat_first(json, json_member(json, 0, SLICE("choices"))) != JSON_NONE;
 }
 
+/* Returns false for an event that is left out. */
+static bool edit_event(struct playback *playback, struct json_edits *edits)
+{
+	if (playback->api != API_MESSAGES)
+		return edit_chunk(playback, edits);
+	begin_edits(playback, json_member(playback->json, 0, SLICE("message")), edits);
+	return !slice_equal(chat_event_name(playback->json), SLICE("message_stop"));
+}
+
+/* The string that the next event is likely to change, or JSON_NONE. No edit depends on what such a string says. */
+static json_ref find_text(const struct json_parser *json)
+{
+	static const struct slice keys[] = {SLICE_INIT("content"), SLICE_INIT("text"), SLICE_INIT("arguments"),
+		SLICE_INIT("partial_json"), SLICE_INIT("thinking"), SLICE_INIT("reasoning_content"),
+		SLICE_INIT("reasoning")};
+
+	for (json_ref value = 1; value < json_value_count(json); value++) {
+		const struct slice key = json_key(json, value);
+
+		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+			if (slice_equal(key, keys[i]) && json_string(json, value).size)
+				return value;
+	}
+	return JSON_NONE;
+}
+
+/* The edits of the event whose shape the line has, at the places that they have in the line. False: it has another. */
+static bool repeat_edits(const struct playback *playback, struct json_edits *edits)
+{
+	struct json_filling filling;
+
+	if (!playback->has_shape || !json_shape_match(&playback->shape, text_slice(&playback->line), &filling))
+		return false;
+	json_edits_init(edits);
+	for (; edits->count < playback->edits->count; edits->count++) {
+		struct json_edit edit = playback->edits->list[edits->count];
+
+		edit.begin = json_shape_offset(&playback->shape, &filling, edit.begin);
+		edit.end = json_shape_offset(&playback->shape, &filling, edit.end);
+		edits->list[edits->count] = edit;
+	}
+	return true;
+}
+
+static bool keep_edits(struct playback *playback, const struct json_edits *edits)
+{
+	const json_ref text = find_text(playback->json);
+
+	if (text != JSON_NONE && !playback->edits)
+		playback->edits = arena_alloc(playback->arena, sizeof(*edits));
+	if (text == JSON_NONE || !playback->edits)
+		return false;
+	*playback->edits = *edits;
+	return take_shape(playback, text, JSON_NONE);
+}
+
 /* `lead` is the part of the event before its data. */
-static void edit_event(struct playback *playback, struct slice lead)
+static int edit_line(struct playback *playback, struct slice lead)
 {
 	struct json_edits edits;
-	bool told;
 
-	if (playback->api == API_MESSAGES) {
-		begin_edits(playback, json_member(playback->json, 0, SLICE("message")), &edits);
-		told = !slice_equal(chat_event_name(playback->json), SLICE("message_stop"));
-	} else {
-		told = edit_chunk(playback, &edits);
+	if (!repeat_edits(playback, &edits)) {
+		int err = parse_line(playback);
+
+		if (err || !edit_event(playback, &edits))
+			return err;
+		playback->has_shape = keep_edits(playback, &edits);
 	}
-	if (!told)
-		return;
 	add(playback, lead);
 	add_edited(playback, &edits);
 	add(playback, SLICE("\n\n"));
+	return 0;
 }
 
 static void write_usage_chunk(struct playback *playback)
@@ -329,21 +395,13 @@ static struct slice data_of(struct slice event)
 	return slice_after(line, strlen("data: "));
 }
 
-enum shape_value { VALUE_TEXT, VALUE_SEQUENCE, VALUE_PADDING };
-
-static bool take_shape(struct playback *playback, const struct chat_dialect *dialect)
+static bool take_delta(struct playback *playback, const struct chat_dialect *dialect)
 {
-	struct json_parser *json = playback->json;
 	struct chat_delta *delta = &playback->delta;
 
 	*delta = (struct chat_delta){.text = JSON_NONE, .sequence = JSON_NONE};
-	return dialect->find_delta && dialect->find_delta(&playback->reader, json, delta) &&
-	       json_string(json, delta->text).size &&
-	       json_shape_take(&playback->shape, json,
-		       (const json_ref[]){[VALUE_TEXT] = delta->text,
-			       [VALUE_SEQUENCE] = delta->sequence,
-			       [VALUE_PADDING] = json_member(json, 0, SLICE("obfuscation"))},
-		       playback->arena);
+	return dialect->find_delta && dialect->find_delta(&playback->reader, playback->json, delta) &&
+	       json_string(playback->json, delta->text).size && take_shape(playback, delta->text, delta->sequence);
 }
 
 /* False: the line differs from the delta before in more than its text. */
@@ -377,7 +435,7 @@ static int convert_line(struct playback *playback, const struct chat_dialect *di
 	err = parse_line(playback);
 	if (!err)
 		err = dialect->read_event(&playback->reader, playback->json, sink);
-	playback->has_shape = !err && take_shape(playback, dialect);
+	playback->has_shape = !err && take_delta(playback, dialect);
 	return err;
 }
 
@@ -390,10 +448,7 @@ static int read_event(struct playback *playback, const struct cache_entry *entry
 		return err;
 	if (!is_edited(entry, playback->api, playback->stream))
 		return convert_line(playback, dialect_of_api(entry->api)->chat);
-	err = parse_line(playback);
-	if (!err)
-		edit_event(playback, slice_of(event.data, event.size - data.size));
-	return err;
+	return edit_line(playback, slice_of(event.data, event.size - data.size));
 }
 
 int playback_parse_next(struct playback *playback, const struct cache_entry *entry)

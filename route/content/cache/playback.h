@@ -29,8 +29,9 @@ struct playback {
 	struct chat_writer writer;
 	struct collector *collector;
 	struct compact_reader compact;
-	bool has_shape; /* The latest event was `delta`, so one of its `shape` needs no parsing. */
-	struct chat_delta delta;
+	bool has_shape;           /* An event with the `shape` of the latest one needs no parsing. */
+	struct chat_delta delta;  /* what that event said, if it was converted */
+	struct json_edits *edits; /* its edits, if it was edited */
 	struct json_shape shape;
 };
 

@@ -128,9 +128,63 @@ static void a_compact_stream_plays_the_same_bytes_to_every_client(void **state)
 	arena_pool_fini(&pool);
 }
 
+/* Each event is played twice: within its stream, where it may have the shape of the one before, and alone. */
+static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
+{
+	static const char *const forms[][2] = {{"{\"id\":\"c\",\"choices\":[{\"delta\":{\"content\":\"", "\"}}]}"},
+		{"{\"choices\":[{\"text\":\"", "\"}],\"usage\":{},\"created\":1,\"id\":\"c\"}"},
+		{"{\"usage\":{\"text\":\"", "\"},\"choices\":[1],\"id\":\"c\"}"},
+		{"{\"choices\":[{\"text\":\"a\"}],\"obfuscation\":\"", "\",\"usage\":null}"},
+		{"{\"choices\":[],\"text\":\"", "\"}"}};
+	static const char *const texts[] = {"", "a", "a longer text", "\\\"", "\\ud83d\\ude00"};
+	struct arena_pool pool;
+	struct rand rand;
+
+	(void)state;
+	print_message("seed %d\n", SEED);
+	rand_seed(&rand, SEED);
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, 16 << 20);
+	json = json_parser_open(STREAM_BYTES);
+	for (unsigned with_usage = 0; with_usage < 2; with_usage++) {
+		const struct playback fresh = {.arena = &arena,
+			.json = json,
+			.api = API_CHAT_COMPLETIONS,
+			.stream = true,
+			.frame = {.id = SLICE("1"), .include_usage = with_usage}};
+		struct playback within = fresh;
+		struct text events = arena_text(&arena, STREAM_BYTES);
+		size_t form = 0;
+
+		assert_int_equal(playback_begin(&within), 0);
+		for (unsigned i = 0; i < DELTAS; i++) {
+			struct cache_entry entry = {.api = API_CHAT_COMPLETIONS, .streamed = true};
+			struct playback alone = fresh;
+
+			form = rand_below(&rand, 4) ? form : rand_below(&rand, sizeof(forms) / sizeof(forms[0]));
+			alone.read_bytes = events.size;
+			text_literal(&events, "data: ");
+			text_string(&events, forms[form][0]);
+			text_string(&events, texts[rand_below(&rand, sizeof(texts) / sizeof(texts[0]))]);
+			text_string(&events, forms[form][1]);
+			text_literal(&events, "\n\n");
+			entry.answer = text_slice(&events);
+			within.out.size = 0;
+			assert_int_equal(playback_begin(&alone), 0);
+			assert_int_equal(playback_read(&alone, &entry, SIZE_MAX), 0);
+			assert_int_equal(playback_read(&within, &entry, SIZE_MAX), 0);
+			assert_true(slice_equal(text_slice(&within.out), text_slice(&alone.out)));
+		}
+	}
+	json_parser_close(json);
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_on_each_side_of_a_survey_and_across_it),
+		cmocka_unit_test(an_event_is_edited_the_same_whatever_came_before_it),
 		cmocka_unit_test(a_compact_stream_plays_the_same_bytes_to_every_client)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
