@@ -31,7 +31,7 @@ static size_t difference_plain(const char *a, const char *b, size_t size)
 }
 
 #if SIMD_BUILT
-enum { HALF_BYTES = SIMD_BYTES / 2, GROUPS = 8 };
+enum { HALF_BYTES = SIMD_BYTES / 2 };
 
 SIMD static inline __m256i load_half(const char *bytes)
 {
@@ -53,7 +53,8 @@ SIMD static inline __m256i likely_places(const char *half, struct slice word)
 	       _mm256_cmpeq_epi8(load_half(half + last), _mm256_set1_epi8(word.data[last]));
 }
 
-/* Moves to the first block that has a likely place, or to `final`. It calls nothing, so its vectors stay in registers. */
+/* Moves to the first block that has a likely place, or to `final`. It calls nothing, so its vectors stay in registers.
+ */
 SIMD static inline uint64_t next_places(const char **block, const char *final, struct slice word)
 {
 	for (; *block < final; *block += SIMD_BYTES) {
@@ -82,33 +83,13 @@ SIMD static const char *search_blocks(struct slice text, struct slice word)
 	}
 }
 
-/* The words form eight groups. A table says which groups have a byte with these low four bits at its place. */
-struct leads {
-	__m256i tables[SEARCH_LEAD_BYTES];
-};
-
-SIMD static inline struct leads leads_of(const struct slice *words, unsigned count)
-{
-	uint8_t tables[SEARCH_LEAD_BYTES][16] = {0};
-	struct leads leads;
-
-	for (unsigned i = 0; i < count; i++) {
-		assert(words[i].size >= SEARCH_LEAD_BYTES);
-		for (unsigned at = 0; at < SEARCH_LEAD_BYTES; at++)
-			tables[at][words[i].data[at] & 15] |= (uint8_t)(1 << i % GROUPS);
-	}
-	for (unsigned at = 0; at < SEARCH_LEAD_BYTES; at++)
-		leads.tables[at] = _mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)tables[at]));
-	return leads;
-}
-
 /* For each byte, the groups whose words may begin there. */
-SIMD static inline __m256i likely_groups(const char *half, const struct leads *leads)
+SIMD static inline __m256i likely_groups(const char *half, const __m256i tables[static SEARCH_LEAD_BYTES])
 {
-	__m256i groups = _mm256_shuffle_epi8(leads->tables[0], load_half(half));
+	__m256i groups = _mm256_shuffle_epi8(tables[0], load_half(half));
 
 	for (unsigned at = 1; at < SEARCH_LEAD_BYTES; at++)
-		groups &= _mm256_shuffle_epi8(leads->tables[at], load_half(half + at));
+		groups &= _mm256_shuffle_epi8(tables[at], load_half(half + at));
 	return groups;
 }
 
@@ -121,7 +102,7 @@ SIMD static inline unsigned check_places(struct slice text, __m256i likely, cons
 
 	memcpy(groups, &likely, sizeof(groups));
 	for (; places; places &= places - 1) {
-		const unsigned at = _tzcnt_u32(places), members = groups[at] | (unsigned)groups[at] << GROUPS;
+		const unsigned at = _tzcnt_u32(places), members = groups[at] | (unsigned)groups[at] << SEARCH_GROUPS;
 
 		for (unsigned left = members & wanted; left; left &= left - 1)
 			if (slice_starts_with(slice_after(text, at), words[_tzcnt_u32(left)]))
@@ -130,23 +111,25 @@ SIMD static inline unsigned check_places(struct slice text, __m256i likely, cons
 	return found;
 }
 
-SIMD static unsigned words_in_blocks(struct slice text, const struct slice *words, unsigned count)
+SIMD static unsigned words_in_blocks(
+	struct slice text, const struct slice *words, unsigned count, const struct search_leads *leads)
 {
 	const unsigned all = (1u << count) - 1;
 	unsigned found = 0;
-	struct leads leads;
+	__m256i tables[SEARCH_LEAD_BYTES];
 	size_t final;
 
 	if (text.size < HALF_BYTES + SEARCH_LEAD_BYTES - 1)
 		return words_plain(text, words, count);
-	leads = leads_of(words, count);
+	for (unsigned at = 0; at < SEARCH_LEAD_BYTES; at++)
+		tables[at] = _mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)leads->tables[at]));
 	final = text.size - (SEARCH_LEAD_BYTES - 1) - HALF_BYTES;
 	for (size_t at = 0; at < final + HALF_BYTES; at += HALF_BYTES) {
-		while (at < final && is_zero(likely_groups(text.data + at, &leads)))
+		while (at < final && is_zero(likely_groups(text.data + at, tables)))
 			at += HALF_BYTES;
 		at = at < final ? at : final;
-		found |= check_places(
-			slice_after(text, at), likely_groups(text.data + at, &leads), words, all & ~found);
+		found |=
+			check_places(slice_after(text, at), likely_groups(text.data + at, tables), words, all & ~found);
 	}
 	return found;
 }
@@ -170,10 +153,10 @@ const char *search_word(struct slice text, struct slice word)
 	return SIMD_OR(search_blocks(text, word), search_plain(text, word));
 }
 
-unsigned search_words(struct slice text, const struct slice *words, unsigned count)
+unsigned search_by_leads(struct slice text, const struct slice *words, unsigned count, const struct search_leads *leads)
 {
 	assert(count <= SEARCH_WORDS_MAX);
-	return SIMD_OR(words_in_blocks(text, words, count), words_plain(text, words, count));
+	return SIMD_OR(words_in_blocks(text, words, count, leads), words_plain(text, words, count));
 }
 
 size_t search_difference(struct slice a, struct slice b)

@@ -106,10 +106,11 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 	return NULL;
 }
 
+/* The start of "reasoning.text" would stop the search at each "finish_reason". */
 bool thoughts_may_be_in(struct slice json)
 {
 	static const struct slice signs[] = {SLICE_INIT("thinking"), SLICE_INIT("signature"),
-		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("reasoning.text")};
+		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("oning.text")};
 
 	return search_words(json, signs, sizeof(signs) / sizeof(signs[0]));
 }
