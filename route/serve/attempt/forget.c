@@ -52,6 +52,14 @@ static bool list_tool_names(struct attempt *attempt)
 	return reader->tool_names.data != NULL;
 }
 
+/* The stream may end without usage. Some providers count the prompt in their first event, which needs no estimate. */
+static void keep_prompt_tokens(struct attempt *attempt)
+{
+	if (attempt->usage.present && !attempt->notes.prompt_estimate)
+		attempt->notes.prompt_estimate = attempt->usage.prompt_tokens;
+	attempt_estimate_prompt(attempt);
+}
+
 bool attempt_forget_request(struct attempt *attempt)
 {
 	struct payload *payload = attempt->payload;
@@ -59,7 +67,7 @@ bool attempt_forget_request(struct attempt *attempt)
 	assert(attempt->state == ATTEMPT_STREAMING && attempt->committed && !attempt_needs_request(attempt));
 	if (!list_tool_names(attempt))
 		return false;
-	attempt_estimate_prompt(attempt); /* should the stream end without usage */
+	keep_prompt_tokens(attempt);
 	if (!needs_temporary_memory(attempt) && reduce_chat(attempt)) {
 		request_make_temporary(attempt->request, payload->body.data);
 		request_make_temporary(attempt->request, attempt->body[0].iov_base);

@@ -56,6 +56,17 @@ SPEC(a_stream_that_breaks_pays_the_same_without_its_body)
 	assert_int_equal(tokens[1], tokens[0]);
 }
 
+SPEC(a_prompt_that_the_provider_counted_first_is_not_estimated)
+{
+	chat("free", CHAT_WITH("claude", WITH_TOOLS));
+	provider_streams(0, CLAUDE_OPENING CLAUDE_WORDS("Hello"));
+	assert_false(has_body_after(1001));
+	assert_int_equal(current_call()->first_attempt.notes.prompt_estimate, 10);
+	provider_fails(0, HTTP_FAILURE_TRUNCATED, 0);
+	assert_answer(200, "upstream_error");
+	assert_int_equal(storage.receipt.prompt_tokens, 10);
+}
+
 SPEC(a_stream_without_its_body_still_knows_the_tools)
 {
 	chat("free", CHAT_WITH("solo", WITH_TOOLS));
@@ -296,6 +307,7 @@ int ending_tests(void)
 		TEST(settle_tells_the_cost),
 		TEST(only_the_middle_of_a_stream_may_wait),
 		TEST(a_stream_that_breaks_pays_the_same_without_its_body),
+		TEST(a_prompt_that_the_provider_counted_first_is_not_estimated),
 		TEST(a_stream_without_its_body_still_knows_the_tools),
 		TEST(a_translated_stream_without_its_chat_still_repeats_the_request),
 		TEST(a_stream_without_its_body_still_restores_a_tool_name),
