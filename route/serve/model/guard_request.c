@@ -168,6 +168,17 @@ static enum call_step let_pass(struct call *base)
 	return guard_result(call);
 }
 
+/* Only a conversation, a session and an endpoint point into what the client sent once the payload is a copy of it. */
+static enum call_step let_copy_pass(struct call *base)
+{
+	const struct model_call *call = model_call_of(base);
+
+	if (!call->payload.form && !call->payload.conversation && !call->session && !base->endpoint &&
+		!call->request->internal && call->payload.body.data == call->guard->guard.hidden.bytes.data)
+		http_forget_body(call->request->http);
+	return let_pass(base);
+}
+
 /* Later steps expect the payload in the view, where a hook's reply may have replaced it. */
 static enum call_step take_content(struct call *base)
 {
@@ -176,7 +187,7 @@ static enum call_step take_content(struct call *base)
 
 	if (content.data == call->payload.body.data && !call->guard->guard.policy.hook_moments)
 		return let_pass(base);
-	return guard_run_cheap(call, content.size, replace_payload, let_pass);
+	return guard_run_cheap(call, content.size, replace_payload, let_copy_pass);
 }
 
 static enum call_step ask_hooks(struct call *base)

@@ -88,7 +88,8 @@ void http_respond(struct http_request *request, unsigned status, struct slice he
 
 void http_forget_body(struct http_request *request)
 {
-	memset((char *)(uintptr_t)request->body.data, '#', request->body.size);
+	if (request->body.data)
+		memset((char *)(uintptr_t)request->body.data, '#', request->body.size);
 	request->body.data = NULL;
 }
 
