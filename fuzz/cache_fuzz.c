@@ -6,6 +6,7 @@
 #include "route/content/cache/key.h"
 #include "route/content/cache/playback.h"
 #include "route/content/cache/policy.h"
+#include "route/content/cache/recorder.h"
 
 enum { DIALECTS = 3, FORMS = 2 * DIALECTS, ARENA_BYTES = 16 << 20 };
 
@@ -39,17 +40,23 @@ static void play(struct json_parser *json, struct arena *arena, const struct cac
 		assert(playback.stream ? slice_ends_with(last, SLICE("\n\n")) : playback.out.size > 0);
 }
 
-/* The compact form of any bytes gives them back. */
+/* The compact form of any whole events gives them back, however they were split. */
 static void compact(struct arena *arena, struct slice events)
 {
-	struct slice form = compact_write(events, arena), event;
+	const size_t piece_bytes = 1 + events.size % 97;
+	struct cache_recorder recorder = {0};
 	struct compact_reader reader = {0};
+	struct slice event;
 
-	while (form.data && compact_read(&reader, form, events.size, arena, &event) > 0) {
+	for (struct slice rest = events; rest.size; rest = slice_after(rest, piece_bytes))
+		cache_recorder_add(&recorder, slice_of(rest.data, rest.size < piece_bytes ? rest.size : piece_bytes),
+			events.size, arena);
+	assert(!recorder.cut && recorder.marks == playback_marks(slice_of(events.data, recorder.writer.stream_bytes)));
+	while (compact_read(&reader, text_slice(&recorder.writer.form), events.size, arena, &event) > 0) {
 		assert(slice_starts_with(events, event));
 		events = slice_after(events, event.size);
 	}
-	assert(!form.data || !events.size);
+	assert(!memmem(events.data, events.size, "\n\n", 2));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

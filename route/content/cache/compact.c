@@ -9,9 +9,12 @@
 /* Returns the place of the first quote from `at` on that follows no backslash, or the event's size. */
 static size_t next_quote(struct slice event, size_t at)
 {
-	while (at < event.size && (event.data[at] != '"' || (at && event.data[at - 1] == '\\')))
-		at++;
-	return at;
+	for (const char *quote; at < event.size && (quote = memchr(event.data + at, '"', event.size - at)); at++) {
+		at = (size_t)(quote - event.data);
+		if (!at || quote[-1] != '\\')
+			return at;
+	}
+	return event.size;
 }
 
 /* Each edit moves on in one of the events: where they differ, they cannot both have a quote. */
@@ -30,23 +33,45 @@ static void write_event(struct packer *p, struct slice event, struct slice befor
 	}
 }
 
-struct slice compact_write(struct slice events, struct arena *arena)
+/* Where the edits would be longer than the event, one edit adds all of it. */
+static bool add_event(struct compact_writer *writer, struct slice event, struct slice before, struct arena *arena)
 {
-	char *memory = arena_alloc(arena, events.size / 2);
-	struct packer p = packer_over(memory, events.size / 2);
-	struct slice before = SLICE("");
+	const size_t room_bytes = event.size + 4 * PACK_VARINT_BYTES_MAX;
+	struct text *form = &writer->form;
+	struct packer p;
 
-	if (!memory)
-		return SLICE_NONE;
-	while (events.size && !p.full) {
-		const char *end = search_word(events, SLICE("\n\n"));
-		struct slice event = slice_of(events.data, end ? (size_t)(end + 2 - events.data) : events.size);
-
+	if (!arena_text_reserve(arena, form, room_bytes))
+		return false;
+	do {
+		p = packer_over(form->data + form->size, room_bytes);
 		write_event(&p, event, before);
+		before = SLICE("");
+	} while (p.full);
+	form->size += packed_bytes(&p);
+	writer->stream_bytes += event.size;
+	return true;
+}
+
+bool compact_write(struct compact_writer *writer, struct slice bytes, struct arena *arena)
+{
+	struct slice before = writer->before.size ? text_slice(&writer->before) : SLICE("");
+	const size_t stream_bytes = writer->stream_bytes;
+
+	for (const char *end; (end = search_word(bytes, SLICE("\n\n")));) {
+		const struct slice event = slice_of(bytes.data, (size_t)(end + 2 - bytes.data));
+
+		if (!add_event(writer, event, before, arena))
+			return false;
 		before = event;
-		events = slice_after(events, event.size);
+		bytes = slice_after(bytes, event.size);
 	}
-	return p.full ? SLICE_NONE : packed(&p);
+	if (writer->stream_bytes == stream_bytes)
+		return true;
+	if (before.size > writer->before.capacity)
+		writer->before = arena_text(arena, 2 * before.size);
+	writer->before.size = 0;
+	text_add(&writer->before, before);
+	return !writer->before.full;
 }
 
 static bool read_edits(struct unpacker *edits, struct slice before, size_t size, struct text *event)

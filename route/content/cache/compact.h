@@ -12,8 +12,15 @@
 
 #include "core/arena_text.h"
 
-/* NULL data: the form would not halve the stream's size, or memory ran out. */
-struct slice compact_write(struct slice events, struct arena *arena);
+/* Starts zeroed. The form only grows, and keeps its earlier copies, so another thread may read what is written. */
+struct compact_writer {
+	struct text form;
+	size_t stream_bytes; /* of the events that the form has */
+	struct text before;
+};
+
+/* Adds the whole events at the start of `bytes`, and counts them in stream_bytes. False: out of memory. */
+bool compact_write(struct compact_writer *writer, struct slice bytes, struct arena *arena);
 
 struct compact_reader {    /* Starts zeroed. */
 	size_t read_bytes; /* of the compact form */

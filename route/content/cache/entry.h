@@ -11,7 +11,7 @@ enum {
 	CACHE_PREFIX_BYTES = 256, /* how much of its question an exact entry keeps, for purges */
 };
 
-/* What playback_survey() has found so far in a response. */
+/* The playback_marks() of the first `bytes` of a response. */
 struct cache_survey {
 	uint64_t bytes, marks;
 };

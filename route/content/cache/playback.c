@@ -9,17 +9,14 @@
 #include "proto/llm/repair/nesting.h"
 #include "route/providers/dialects/dialect.h"
 
-#include <assert.h>
-
 enum { FRAME_BYTES = 4096, JSON_BYTES_A_BYTE = 6, OWN_BYTES = 96, GROWTHS_MAX = 5 };
-enum { COMPACT_BYTES_MIN = 2048 }; /* a shorter stream is hardly larger than the rest of its row */
 
 static bool is_edited(const struct cache_entry *entry, enum api api, bool stream)
 {
 	return entry->api == api && entry->streamed == stream && api != API_RESPONSES;
 }
 
-/* The features of a response that the neutral form can lose. */
+/* The features of a response that the neutral form can lose, and a choice that ended early. Entries store them. */
 enum mark {
 	MARK_UNREAD = 1,
 	MARK_REASONING = 2,
@@ -27,60 +24,49 @@ enum mark {
 	MARK_CITED = 8,             /* Messages citations, which are not parsed */
 	MARK_IMAGE = 16,            /* Messages cannot carry an image */
 	MARK_GEMINI_SIGNATURE = 32, /* a chat completions client expects it in the tool call */
+	MARK_CUT = 64,
 };
 
 /* Text inside a string cannot be mistaken for a member name, since its quotes are escaped. */
-static uint64_t find_marks(const struct cache_survey *survey, struct slice answer)
+uint64_t playback_marks(struct slice events)
 {
-	enum { SIGN_BYTES_MAX = 32 };
 	static const struct {
 		struct slice text;
 		enum mark mark;
 	} signs[] = {
-		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD},
-		{SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
-		{SLICE_INIT("\"url_citation\""), MARK_UNREAD},
-		{SLICE_INIT("\"search_results\""), MARK_UNREAD},
+		{SLICE_INIT("\"thinking_blocks\""), MARK_UNREAD}, {SLICE_INIT("\"reasoning_details\""), MARK_UNREAD},
+		{SLICE_INIT("\"url_citation\""), MARK_UNREAD}, {SLICE_INIT("\"search_results\""), MARK_UNREAD},
 		{SLICE_INIT("\"reasoning_content\""), MARK_REASONING},
 		{SLICE_INIT("\"stop_reason\":\"stop_sequence\""), MARK_STOP_SEQUENCE},
-		{SLICE_INIT("\"cited_text\""), MARK_CITED},
-		{SLICE_INIT("\"image_url\""), MARK_IMAGE},
+		{SLICE_INIT("\"cited_text\""), MARK_CITED}, {SLICE_INIT("\"image_url\""), MARK_IMAGE},
 		{SLICE_INIT("\"image_generation_call\""), MARK_IMAGE},
-		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE},
+		{SLICE_INIT("tollgate1.gemini."), MARK_GEMINI_SIGNATURE}, {SLICE_INIT("\"length\""), MARK_CUT},
+		{SLICE_INIT("ent_filter\""),
+			MARK_CUT}, /* The start of "content_filter" would stop the search in each delta. */
 	};
 	enum { SIGNS = sizeof(signs) / sizeof(signs[0]) };
 	struct slice words[SIGNS];
-	uint64_t marks = survey->marks;
-	unsigned found;
+	uint64_t marks = 0;
 
-	for (unsigned i = 0; i < SIGNS; i++) {
-		words[i] = signs[i].text;
-		assert(words[i].size <= SIGN_BYTES_MAX);
-	}
-	found = search_words(
-		slice_after(answer, survey->bytes > SIGN_BYTES_MAX ? survey->bytes - SIGN_BYTES_MAX : 0), words, SIGNS);
 	for (unsigned i = 0; i < SIGNS; i++)
-		marks |= found >> i & 1 ? signs[i].mark : 0;
+		words[i] = signs[i].text;
+	for (unsigned found = search_words(events, words, SIGNS); found; found &= found - 1)
+		marks |= signs[__builtin_ctz(found)].mark;
 	return marks;
 }
 
-void playback_survey(struct cache_survey *survey, struct slice events)
+/* An earlier release surveyed only the start of a stream, and may have stopped within a sign. */
+static uint64_t marks_of(const struct cache_entry *entry)
 {
-	if (events.size >= survey->bytes + PLAYBACK_SURVEY_BYTES)
-		*survey = (struct cache_survey){events.size, find_marks(survey, events)};
+	enum { SIGN_BYTES_MAX = 32 };
+	const uint64_t from = entry->survey.bytes > SIGN_BYTES_MAX ? entry->survey.bytes - SIGN_BYTES_MAX : 0;
+
+	return entry->survey.marks | (entry->stream_bytes ? 0 : playback_marks(slice_after(entry->answer, from)));
 }
 
-void playback_compact(struct cache_entry *entry, struct arena *arena)
+bool playback_has_cut_choice(const struct cache_entry *entry)
 {
-	const struct slice events = entry->answer;
-	struct slice form =
-		entry->streamed && events.size >= COMPACT_BYTES_MIN ? compact_write(events, arena) : SLICE_NONE;
-
-	if (!form.data)
-		return;
-	entry->survey = (struct cache_survey){events.size, find_marks(&entry->survey, events)};
-	entry->stream_bytes = events.size;
-	entry->answer = form;
+	return marks_of(entry) & MARK_CUT;
 }
 
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream)
@@ -99,7 +85,7 @@ bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum a
 		lost |= MARK_IMAGE;
 	if (api == API_CHAT_COMPLETIONS)
 		lost |= MARK_GEMINI_SIGNATURE;
-	return !lost || !(find_marks(&entry->survey, entry->stream_bytes ? SLICE("") : entry->answer) & lost);
+	return !lost || !(marks_of(entry) & lost);
 }
 
 static void make_room(struct playback *playback, size_t bytes)
@@ -368,26 +354,35 @@ int playback_begin(struct playback *playback)
 	return 0;
 }
 
+static int next_plain(struct slice rest, struct slice *event)
+{
+	const char *end = search_word(rest, SLICE("\n\n"));
+
+	if (end)
+		*event = slice_of(rest.data, (size_t)(end + 2 - rest.data));
+	return end != NULL;
+}
+
 /* Sets *event to the next event without its blank line. Returns 1, 0 if no whole event is left, or an error. */
 static int next_event(struct playback *playback, const struct cache_entry *entry, struct slice *event)
 {
-	struct slice rest = slice_after(entry->answer, playback->read_bytes);
 	int found = entry->stream_bytes ? compact_read(&playback->compact, entry->answer,
-						  entry->stream_bytes - playback->read_bytes, playback->arena, &rest)
-					: 1;
-	const char *end = found > 0 ? search_word(rest, SLICE("\n\n")) : NULL;
+						  entry->stream_bytes - playback->read_bytes, playback->arena, event)
+					: next_plain(slice_after(entry->answer, playback->read_bytes), event);
 
-	if (!end)
-		return found < 0 ? found : 0;
-	playback->read_bytes += entry->stream_bytes ? rest.size : (size_t)(end + 2 - rest.data);
-	*event = slice_of(rest.data, (size_t)(end - rest.data));
+	if (found <= 0)
+		return found;
+	if (!slice_ends_with(*event, SLICE("\n\n")))
+		return -EPROTO;
+	playback->read_bytes += event->size;
+	event->size -= 2;
 	return 1;
 }
 
-/* The gateway wrote the event, so its data is its last line. NULL data: it has no JSON. */
+/* The gateway wrote the event, so its data is one line, the last. NULL data: it has no JSON. */
 static struct slice data_of(struct slice event)
 {
-	const char *line_end = memrchr(event.data, '\n', event.size);
+	const char *line_end = slice_starts_with(event, SLICE("data: ")) ? NULL : memrchr(event.data, '\n', event.size);
 	struct slice line = slice_after(event, line_end ? (size_t)(line_end + 1 - event.data) : 0);
 
 	if (!slice_starts_with(line, SLICE("data: ")) || slice_equal(line, SLICE("data: [DONE]")))

@@ -35,12 +35,11 @@ struct playback {
 	struct json_shape shape;
 };
 
-/* Call playback_survey() as a stream grows, so that playback_is_faithful() has less than this left to search. */
-enum { PLAYBACK_SURVEY_BYTES = 32 * 1024 };
-void playback_survey(struct cache_survey *survey, struct slice events);
+/* A bit for each of a few features that these whole events have. The marks of a stream are those of its events. */
+uint64_t playback_marks(struct slice events);
 
-/* Puts a whole stream into its compact form, if that saves enough. The survey then covers all of it. */
-void playback_compact(struct cache_entry *entry, struct arena *arena);
+/* Whether any choice of the response reached its limit or was filtered. */
+bool playback_has_cut_choice(const struct cache_entry *entry);
 
 /* False: this client would lose part of the response or, unless it is `complete`, part of what may follow. */
 bool playback_is_faithful(const struct cache_entry *entry, bool complete, enum api api, bool stream);

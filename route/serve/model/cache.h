@@ -9,6 +9,7 @@
 #include "route/content/cache/shard.h"
 #include "route/content/cache/playback.h"
 #include "route/content/cache/policy.h"
+#include "route/content/cache/recorder.h"
 #include "route/serve/model/call.h"
 
 struct call_cache {
@@ -40,9 +41,8 @@ struct call_cache {
 	struct flight *flight; /* NULL: the call is in no flight */
 	unsigned flight_count;
 	bool follows;
-	bool lingers;               /* the client has left, but the call goes on for its followers */
-	struct recording recording; /* the stream from the call's own provider */
-	struct cache_survey survey; /* describes `recording` */
+	bool lingers;                   /* the client has left, but the call goes on for its followers */
+	struct cache_recorder recorder; /* of the stream from the call's own provider */
 };
 
 static inline bool call_is_cached(const struct model_call *call)

@@ -42,7 +42,6 @@ struct cache_entry cache_entry_of(const struct model_call *call)
 		.expires_ns = wall_ns + call->cache->policy.settings.ttl_s * NS_PER_S,
 		.cost_nusd = call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd,
 		.usage = attempt->usage,
-		.survey = call->cache->survey,
 		.server = cache_server_of(attempt->candidate->provider),
 		.workspace = slice_of_string(call->request->key->workspace),
 		.key_id = slice_of_string(call->request->key->id),
@@ -112,20 +111,18 @@ bool cache_record(struct model_call *call, struct slice bytes)
 	struct call_cache *cache = call->cache;
 	struct flight *flight = cache->flight;
 
-	cache->recording.bytes_max = is_followed(cache) ? FOLLOWED_BYTES_MAX : CACHE_STREAM_BYTES_MAX;
-	recording_add(&cache->recording, &call->request->arena, bytes);
-	playback_survey(&cache->survey, text_slice(&cache->recording.events));
+	cache_recorder_add(&cache->recorder, bytes, is_followed(cache) ? FOLLOWED_BYTES_MAX : CACHE_STREAM_BYTES_MAX,
+		&call->request->arena);
 	if (!flight)
 		return false;
-	if (cache->recording.cut) {
+	if (cache->recorder.cut) {
 		cache_land(call, FLIGHT_UNSHARED, &flight->news.entry);
 		on_followers_changed(call->request);
 		return false;
 	}
 	if (!flight->news.entry.streamed || call->attempts.broken)
 		flight->news.entry = cache_entry_of(call);
-	flight->news.entry.answer = text_slice(&cache->recording.events);
-	flight->news.entry.survey = cache->survey;
+	cache_recorder_fill(&cache->recorder, &flight->news.entry);
 	flight_publish(flight);
 	return is_followed(cache);
 }

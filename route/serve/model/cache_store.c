@@ -47,30 +47,24 @@ void cache_drop(struct request *request, const struct cache_key *key)
 	cache_write(&access, item, 1, &(struct vault_row){0});
 }
 
-/* The attempt reports only the first choice's finish reason. Inside a string these quotes would be escaped. */
-static bool has_cut_choice(const struct model_call *call, struct slice answer)
-{
-	return call->payload.counts.answers > 1 &&
-	       (memmem(answer.data, answer.size, "\"length\"", strlen("\"length\"")) ||
-		       memmem(answer.data, answer.size, "\"content_filter\"", strlen("\"content_filter\"")));
-}
-
+/* The attempt reports only the first choice's finish reason. */
 static bool is_whole(const struct model_call *call, const struct cache_entry *entry)
 {
 	return (entry->finish == CHAT_FINISH_STOP || entry->finish == CHAT_FINISH_TOOLS) &&
-	       !has_cut_choice(call, entry->answer);
+	       !(call->payload.counts.answers > 1 && playback_has_cut_choice(entry));
 }
 
-/* The response as the attempt wrote it, before guardrails restored masked values. NULL data: it is too large. */
-static struct slice answer_of(struct model_call *call)
+/* Takes the response as the attempt wrote it, before guardrails restored masked values. False: it is too large. */
+static bool take_answer(struct model_call *call, struct cache_entry *entry)
 {
 	const struct attempt *attempt = call->attempts.latest;
 
-	if (call->payload.stream)
-		return call->cache->recording.cut ? SLICE_NONE : text_slice(&call->cache->recording.events);
-	if (iovec_bytes(attempt->pieces, attempt->answer.piece_count) >= CACHE_WHOLE_BYTES_MAX)
-		return SLICE_NONE;
-	return arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
+	if (call->payload.stream && !call->cache->recorder.cut)
+		cache_recorder_fill(&call->cache->recorder, entry);
+	else if (!call->payload.stream &&
+		 iovec_bytes(attempt->pieces, attempt->answer.piece_count) < CACHE_WHOLE_BYTES_MAX)
+		entry->answer = arena_join_padded(&call->request->arena, attempt->pieces, attempt->answer.piece_count);
+	return entry->answer.data != NULL;
 }
 
 /* A call that went on only for its followers ends as abandoned. */
@@ -100,16 +94,13 @@ static enum call_step encode_answer(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	struct call_cache *cache = call->cache;
-	struct cache_entry stored; /* followers go on reading the events themselves */
 
 	if (!is_sound(call))
 		return CALL_NEXT;
 	if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 		cache->entry.indexing = call_semantic_indexing(call);
-	stored = cache->entry;
-	playback_compact(&stored, &call->request->arena);
-	cache->item =
-		(struct cache_item){.key = cache->key, .value = cache_entry_encode(&stored, &call->request->arena)};
+	cache->item = (struct cache_item){
+		.key = cache->key, .value = cache_entry_encode(&cache->entry, &call->request->arena)};
 	return CALL_NEXT;
 }
 
@@ -130,7 +121,7 @@ static bool is_kept(const struct model_call *call)
 	const struct call_cache *cache = call->cache;
 
 	return cache->writes && !guard_altered_answer(call) && !call->attempts.broken &&
-	       cache->entry.answer.size <= CACHE_STREAM_BYTES_MAX &&
+	       cache_entry_answer_bytes(&cache->entry) <= CACHE_STREAM_BYTES_MAX &&
 	       !cache_policy_excludes(&cache->policy, call->attempts.latest->candidate->model);
 }
 
@@ -138,13 +129,12 @@ static enum call_step store_answer(struct model_call *call)
 {
 	struct cache_entry *entry = &call->cache->entry;
 
-	entry->answer = answer_of(call);
-	if (!entry->answer.data)
+	if (!take_answer(call, entry))
 		return land(call, FLIGHT_UNSHARED);
 	if (!is_whole(call, entry)) /* followers asked for the same limit, but have budgets of their own */
 		return land(call,
 			call->attempts.latest->cut || call->budget.output_cap_tokens ? FLIGHT_FAILED : FLIGHT_DONE);
-	return is_kept(call) ? call_offload(&call->base, entry->answer.size, encode_answer, put_answer)
+	return is_kept(call) ? call_offload(&call->base, cache_entry_answer_bytes(entry), encode_answer, put_answer)
 			     : land(call, FLIGHT_DONE);
 }
 

@@ -1,7 +1,8 @@
-/* A stream's survey and its compact form. End-to-end tests and the fuzz target cover the rest of the playback. */
+/* A stream's marks and its compact form. End-to-end tests and the fuzz target cover the rest of the playback. */
 #include "route/content/cache/playback.h"
 
 #include "core/rand.h"
+#include "route/content/cache/recorder.h"
 
 #include <errno.h>
 #include <setjmp.h>
@@ -9,23 +10,23 @@
 #include <stddef.h>
 #include <cmocka.h>
 
-static void a_mark_is_found_on_each_side_of_a_survey_and_across_it(void **state)
+/* An earlier release stored plain events, with the marks of their start. */
+static void a_mark_is_found_behind_a_survey_and_across_its_end(void **state)
 {
-	static char events[2 * PLAYBACK_SURVEY_BYTES];
+	enum { SURVEYED_BYTES = 100 };
+	static char events[2 * SURVEYED_BYTES];
 	const struct slice sign = SLICE("\"url_citation\"");
 
 	(void)state;
-	for (size_t at = PLAYBACK_SURVEY_BYTES - 2 * sign.size; at <= PLAYBACK_SURVEY_BYTES; at++) {
-		struct cache_entry entry = {
-			.api = API_CHAT_COMPLETIONS, .streamed = true, .answer = {events, sizeof(events)}};
+	for (size_t at = SURVEYED_BYTES - sign.size + 1; at <= SURVEYED_BYTES; at++) {
+		const struct cache_entry entry = {.api = API_CHAT_COMPLETIONS,
+			.streamed = true,
+			.survey.bytes = SURVEYED_BYTES,
+			.answer = {events, sizeof(events)}};
 
 		memset(events, ' ', sizeof(events));
 		assert_true(playback_is_faithful(&entry, true, API_MESSAGES, true));
 		memcpy(events + at, sign.data, sign.size);
-		playback_survey(&entry.survey, slice_of(events, PLAYBACK_SURVEY_BYTES));
-		assert_false(playback_is_faithful(&entry, true, API_MESSAGES, true));
-		playback_survey(&entry.survey, entry.answer);
-		memset(events, ' ', sizeof(events)); /* the survey alone knows it now */
 		assert_false(playback_is_faithful(&entry, true, API_MESSAGES, true));
 		assert_true(playback_is_faithful(&entry, true, API_CHAT_COMPLETIONS, true));
 	}
@@ -82,6 +83,24 @@ static int play(const struct cache_entry *entry, enum api api, bool stream, stru
 	return err;
 }
 
+/* In pieces of a few bytes, or of several events. */
+static void record(struct rand *rand, struct cache_entry *entry)
+{
+	const size_t piece_bytes_max = rand_below(rand, 2) ? 3 : 900;
+	struct cache_recorder recorder = {0};
+
+	for (struct slice rest = entry->answer, piece; rest.size; rest = slice_after(rest, piece.size)) {
+		piece = slice_of(
+			rest.data, 1 + rand_below(rand, rest.size < piece_bytes_max ? rest.size : piece_bytes_max));
+		cache_recorder_add(&recorder, piece, entry->answer.size, &arena);
+	}
+	assert_false(recorder.cut);
+	assert_int_equal(recorder.writer.stream_bytes, entry->answer.size);
+	cache_recorder_add(&recorder, SLICE(":"), entry->answer.size, &arena);
+	assert_true(recorder.cut);
+	cache_recorder_fill(&recorder, entry);
+}
+
 static void expect_same_playback(const struct cache_entry *plain, const struct cache_entry *compact)
 {
 	static const enum api apis[] = {API_CHAT_COMPLETIONS, API_MESSAGES, API_RESPONSES};
@@ -115,7 +134,7 @@ static void a_compact_stream_plays_the_same_bytes_to_every_client(void **state)
 
 		arena_init(&arena, &pool, 16 << 20);
 		plain = compact = draw_stream(&rand, i % 3 == 0, &said);
-		playback_compact(&compact, &arena);
+		record(&rand, &compact);
 		assert_true(cache_entry_decode(cache_entry_encode(&compact, &arena), &compact));
 		assert_true(compact.answer.size < plain.answer.size / 3);
 		expect_same_playback(&plain, &compact);
@@ -183,7 +202,7 @@ static void an_event_is_edited_the_same_whatever_came_before_it(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_on_each_side_of_a_survey_and_across_it),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_mark_is_found_behind_a_survey_and_across_its_end),
 		cmocka_unit_test(an_event_is_edited_the_same_whatever_came_before_it),
 		cmocka_unit_test(a_compact_stream_plays_the_same_bytes_to_every_client)};
 
