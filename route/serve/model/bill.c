@@ -7,6 +7,7 @@
 #include "route/serve/model/output.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/replayed.h"
+#include "route/serve/model/savings.h"
 #include "route/metering/money/hourly.h"
 
 const struct allowance *bill_allowance(const struct model_call *call, const struct model_settings *model)
@@ -91,7 +92,7 @@ void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
 	recall_note_charge(call, FACT_EARLIER_CHARGE, attempt);
 	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
 		call->base.receipt.routing_cost_nusd +=
-			call->base.charge.cost.total_nusd - call->bill.earlier.cost.total_nusd;
+			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);
 	call->bill.charged = NULL;
 	call->bill.earlier = call->base.charge;
 }

@@ -123,14 +123,19 @@ struct cost cost_of_usage(const struct model_call *call, const struct attempt *a
 	return cost;
 }
 
-int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
+int64_t cost_saved_at_price_nusd(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
 {
-	const struct price_settings *price = own_price(attempt);
 	struct usage uncached = attempt->usage;
 
 	uncached.cached_tokens = uncached.cache_write_tokens = uncached.cache_write_1h_tokens = 0;
 	uncached.audio.cached_tokens = uncached.image.cached_tokens = 0;
 	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
+}
+
+int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
+{
+	return cost_saved_at_price_nusd(call, attempt, own_price(attempt));
 }
 
 /* ---- for a replay ---- */

@@ -15,6 +15,8 @@ struct cost cost_at_price(
 
 /* How much more its tokens would cost, with the fee, if the provider had neither read nor written its prompt cache. */
 int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt);
+int64_t cost_saved_at_price_nusd(/* the same at another model's price */
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
 
 /* The tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */
 struct usage cost_counted_usage(const struct attempt *attempt);

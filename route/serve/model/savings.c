@@ -33,31 +33,17 @@ static const struct model_settings *reference_model(const struct model_call *cal
 	return hedged && call->first_attempt.candidate->model == asked ? asked : NULL;
 }
 
-/* How much more the attempt would have cost at `price` if its prompt had met no cache. */
-static int64_t cached_savings_nusd(
-	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
-{
-	uint64_t wall_ns = call->request->received_wall_ns;
-	uint32_t fee_ppm = call_fee_ppm(&call->base);
-	struct usage plain = attempt->usage;
-
-	plain.cached_tokens = plain.cache_write_tokens = plain.cache_write_1h_tokens = 0;
-	return price_charge(price, &plain, wall_ns, fee_ppm).total_nusd -
-	       price_charge(price, &attempt->usage, wall_ns, fee_ppm).total_nusd;
-}
-
 /* Both sides are priced before free tokens and without the gateway's cache marks, since routing did not bring those. */
 static int64_t routing_savings_nusd(
 	const struct model_call *call, struct attempt *attempt, const struct price_settings *reference)
 {
 	struct cost chosen = bill_cost(call, attempt), other = cost_at_price(call, attempt, reference);
-	int64_t marks_nusd = call->base.receipt.prompt_cache_savings_nusd;
 
 	if (chosen.incomplete || other.incomplete)
 		return 0;
-	if (marks_nusd) {
-		chosen.total_nusd = add_nusd(chosen.total_nusd, marks_nusd);
-		other.total_nusd = add_nusd(other.total_nusd, cached_savings_nusd(call, attempt, reference));
+	if (attempt->uses_prompt_cache) {
+		chosen.total_nusd = add_nusd(chosen.total_nusd, cost_saved_by_prompt_cache_nusd(call, attempt));
+		other.total_nusd = add_nusd(other.total_nusd, cost_saved_at_price_nusd(call, attempt, reference));
 	}
 	return add_nusd(other.total_nusd, -chosen.total_nusd);
 }
@@ -75,7 +61,7 @@ void savings_fill_receipt(struct model_call *call)
 	reference = attempt ? reference_model(call) : NULL;
 	if (!reference)
 		return;
-	receipt->routing_cost_nusd = call->bill.earlier.cost.total_nusd; /* lost hedges are among these */
+	receipt->routing_cost_nusd = savings_unmarked_nusd(&call->bill.earlier); /* lost hedges are among these */
 	if (call->base.outcome == OUTCOME_SERVED && reference != attempt->candidate->model)
 		receipt->routing_savings_nusd = routing_savings_nusd(call, attempt, &reference->price);
 }

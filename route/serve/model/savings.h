@@ -13,6 +13,12 @@ static inline bool savings_may_apply(const struct model_call *call)
 	return call->shadow || call->choice.automatic || call->choice.rule || call->base.receipt.routing_cost_nusd;
 }
 
+/* The cost without the gateway's cache marks. Routing counts this one, since the marks have a part of their own. */
+static inline int64_t savings_unmarked_nusd(const struct charge *charge)
+{
+	return add_nusd(charge->cost.total_nusd, charge->prompt_cache_savings_nusd);
+}
+
 /* Call it once the receipt has its cost and its other savings. */
 void savings_fill_receipt(struct model_call *call);
 

@@ -13,8 +13,9 @@ const HARD = "Design and implement a distributed scheduler in Rust, prove that i
 const model = (id, input, more = "") => `  - { id: ${id}, provider: own, price: { input: ${input}, output: ${2 * input} }, ${more} }`;
 const YAML = `disk_reserve_bytes: 0
 cache: { semantic: { embedding_timeout_ms: 60000 } }
-providers: [{ name: own, kind: openai_compatible, base_url: ORIGIN/v1 }]
+providers: [{ name: own, kind: openai_compatible, base_url: ORIGIN/v1 }, { name: claude, kind: anthropic, base_url: ORIGIN, credentials: [{ api_key: k }] }]
 models:
+  - { id: marked, provider: claude, upstream_model: claude-sonnet-4-5, prompt_cache: auto, price: { input: 2, cached_input: 0.2, cache_write: 2.5, output: 4 } }
 ${model("small", 1, "quality: 0.7")}
 ${model("large", 10, "quality: 0.95")}
 ${model("medium", 3, "fallback: [small]")}
@@ -22,12 +23,14 @@ ${model("lowered", 3)}
 ${model("raised", 3)}
 ${model("opened", 3)}
 ${model("blinded", 3)}
+${model("moved", 3)}
 ${model("vectors", 0.05, "capabilities: [embeddings]")}
   - { id: unpriced, provider: own }
 workspaces: [{ id: default }, { id: resold, platform_fee_percent: 50 }]
 teams: [{ id: shop }]
 keys:
   - { name: app, secret: ${KEY}, team: shop, routing: { allowed_models: [small, large, medium, lowered, raised, blinded, unpriced] } }
+  - { name: agent, secret: agent, models: [marked, moved] }
   - { name: auto, secret: auto, models: [small, large, opened] }
   - { name: resold, secret: resold, workspace: resold, models: [small] }
   - name: cached
@@ -37,7 +40,7 @@ keys:
 `;
 const rule = (asked, used) => `{ when: { model: ${asked} }, use: { ${used} } }`;
 const RULES = [rule("lowered", "model: small"), rule("raised", "model: large"), rule("opened", "model: auto"), rule("blinded", "model: unpriced"),
-  rule("made-up", "model: small"), rule("medium", "priority: cost")];
+  rule("moved", "model: marked"), rule("made-up", "model: small"), rule("medium", "priority: cost")];
 
 const nusd = (usd) => Math.round(usd * 1e9);
 const nonzero = (row) => Object.fromEntries(FIGURES.map((name) => [name, nusd(row[`${name}_usd`])]).filter(([, amount]) => amount !== 0));
@@ -146,22 +149,36 @@ const tests = {
     assert.deepEqual(await ownCalls(world, "cache_embedding", 3), [bought, bought, { cache_savings: VECTOR, cache_cost: VECTOR }]);
   },
 
+  async "cache marks count their writes, and routing does not count their savings again"(world) {
+    const messages = ["user", "assistant", "user"].map((role) => ({ role, content: "Tell me about toll roads. ".repeat(400) }));
+    const turn = async (name, cache) => {
+      const usage = { input_tokens: 0, output_tokens: 1, [cache]: 1000 };
+      await world.answer(() => [200, { id: "msg_1", type: "message", role: "assistant", model: "up", content: [{ type: "text", text: "Hello" }], stop_reason: "end_turn", usage }]);
+      return saved(world, name, { key: "agent", messages }).finally(world.answer);
+    };
+    assert.deepEqual(await turn("marked", "cache_creation_input_tokens"), { prompt_cache_savings: -500000, savings: -500000 });
+    // The named model would have cost 3,006,000, and the request cost 204,000.
+    assert.deepEqual(await turn("moved", "cache_read_input_tokens"), { routing_savings: 1002000, prompt_cache_savings: 1800000, savings: 2802000 });
+  },
+
   "each grouping of spend, the breakdown and the metrics equal the receipts": assertSums,
 
   async "CSV and the command have the figure, and a pipe's table stays as it was"(world) {
-    const { total } = await get(world, "/spend?by=provider"), figures = FIGURES.map((name) => total[`${name}_usd`]);
+    const { total, data: [first] } = await get(world, "/spend?by=provider"), figures = FIGURES.map((name) => total[`${name}_usd`]);
     const [head, row] = (await world.admin("GET", "/spend?by=provider&format=csv")).text.split("\r\n");
     assert.equal(head, `provider,requests,prompt_tokens,completion_tokens,spend_usd,${FIGURES.map((name) => `${name}_usd`)}`);
-    assert.deepEqual(row.split(",").slice(5).map(Number), figures);
+    assert.deepEqual(row.split(",").slice(5).map(nusd), listed(first));
     const cells = (await world.admin("GET", "/receipts?format=csv")).text.trim().split("\r\n").map((line) => line.split(","));
     const column = cells.shift().reverse().indexOf("savings_usd");
     assert.equal(cells.reduce((sum, line) => sum + nusd(line.at(-1 - column)), 0), nusd(total.savings_usd));
-    const last = async (...words) => {
-      const { stdout } = await run(`${world.build}/tollgate`, ["spend", "--by", "provider", ...words], { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
+    const last = async (program, ...words) => {
+      const { stdout } = await run(program, words, { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY, NO_COLOR: "1" });
       return stdout.trim().split("\n").at(-1).split(/ +/).slice(1).map(Number);
     };
-    assert.deepEqual(await last(), [total.requests, total.prompt_tokens, total.completion_tokens, total.spend_usd]);
-    assert.deepEqual(await last("--savings"), [2, 3, 0, 1, 4, 5].map((at) => figures[at]));
+    const program = `${world.build}/tollgate`, shown = [2, 3, 0, 1, 4, 5].map((at) => figures[at]);
+    assert.deepEqual(await last(program, "spend"), [total.requests, total.prompt_tokens, total.completion_tokens, total.spend_usd]);
+    assert.deepEqual(await last(program, "spend", "--savings"), shown);
+    assert.deepEqual(await last("script", "-qc", `stty cols 120; ${program} spend`, "/dev/null"), shown); // in a terminal
   },
 
   async "SIGKILL loses and doubles nothing"(world) {
