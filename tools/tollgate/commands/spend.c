@@ -39,10 +39,23 @@ static void add_row(struct spend *s, struct slice name, json_ref figures)
 		table_add(&s->table, client_text(&s->client, figures, column->path));
 }
 
+static bool has_savings(struct spend *s, const struct column *columns)
+{
+	json_ref total = client_find(&s->client, 0, "total");
+
+	for (const struct column *column = columns + 1; column->head; column++) {
+		struct slice amount = client_text(&s->client, total, column->path);
+
+		if (amount.size && !slice_equal(amount, SLICE("0")))
+			return true;
+	}
+	return false;
+}
+
 /* A terminal also gets the total savings. A pipe does not, since scripts take the last line for the total spend. */
 static bool show_total_savings(struct spend *s, const struct column *columns)
 {
-	if (s->savings || s->client.json || !s->table.terminal.width)
+	if (s->savings || s->client.json || !s->table.terminal.width || !has_savings(s, columns))
 		return true;
 	table_fini(&s->table);
 	table_init(&s->table, columns, terminal_of(stdout));

@@ -3,7 +3,7 @@ import { Chart } from "../components/chart";
 import { Filters, RangePicker, useRange } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
-import { Bar, Money, Named } from "../components/values";
+import { Bar, Money } from "../components/values";
 import type { Field } from "../lib/fields";
 import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
 import { DAY_MS, HOUR_MS, compact, count, day, iso, percent, roundedUsd, sentence } from "../lib/format";
@@ -170,29 +170,17 @@ function Rows({ by, then, query, label, data, total, has_more }: View & Breakdow
   );
 }
 
-interface Part {
-  name: string;
-  detail: string;
-  amount: Nusd;
-}
-
 function SavingsParts({ of }: { of: Savings }) {
-  const parts: Part[] = [
-    { name: "Routing", detail: "Models that the gateway chose", amount: of.routing_savings_usd },
-    { name: "Cost of routing", detail: "Shadow requests, lost attempts", amount: -of.routing_cost_usd },
-    { name: "Cache", detail: "Exact, semantic and shared hits", amount: of.cache_savings_usd },
-    { name: "Cost of the cache", detail: "Embeddings and verifications", amount: -of.cache_cost_usd },
-    { name: "Prompt cache", detail: "Reads less writes, where marked", amount: of.prompt_cache_savings_usd },
-  ];
   return (
-    <Card title="Savings" about="These parts add up to what was saved. Naming a cheap model saves nothing here.">
-      <Table<Part>
-        label="Savings"
-        rows={parts}
-        columns={[
-          { title: "Part", cell: (part) => <Named name={part.name} detail={part.detail} /> },
-          moneyColumn("Saved", (part) => part.amount),
-        ]}
+    <Card title="Savings" about="These parts add up to what was saved. Routing counts only where the gateway chose.">
+      <Facts
+        of={{
+          Routing: <Money of={of.routing_savings_usd} />,
+          "Shadows and lost attempts": <Money of={-of.routing_cost_usd} />,
+          "Cache hits": <Money of={of.cache_savings_usd} />,
+          "Embeddings and verifications": <Money of={-of.cache_cost_usd} />,
+          "Prompt cache, less writes": <Money of={of.prompt_cache_savings_usd} />,
+        }}
       />
     </Card>
   );
@@ -228,8 +216,8 @@ export function Cost() {
               }}
             />
             <Timeline {...view} />
-            <Rows {...view} {...found} />
             <SavingsParts of={found.total} />
+            <Rows {...view} {...found} />
           </>
         )}
       </Loaded>

@@ -41,7 +41,8 @@ export const figures = {
     const saved = receipts.reduce((sum, { cost }) => sum + cost.savings_usd, 0n);
     assert.ok(saved > 0n);
     assert.equal(nusd(await tab.fact("Saved")), saved);
-    for (const table of ["Breakdown", "Savings"]) assert.equal((await tab.table(table)).reduce((sum, row) => sum + nusd(row.Saved), 0n), saved);
+    for (const amounts of [(await tab.table("Breakdown")).map((row) => row.Saved), await tab.card("Savings").locator("dd").allTextContents()])
+      assert.equal(amounts.reduce((sum, amount) => sum + nusd(amount), 0n), saved);
     assert.match(await tab.fact("Forecast for this month"), /^\$[\d,]+\.\d\d$/);
 
     await tab.fill({ "Group by": ["user"], "Then by": ["team"] });

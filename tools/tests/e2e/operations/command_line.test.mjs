@@ -100,7 +100,6 @@ const running = {
     }
     const plain = await user.terminal("tollgate spend --by key", { NO_COLOR: "1" }).ended;
     assert.match(plain.screen, /^shop +3 .* 0\.004$/m);
-    assert.match(plain.screen, /^total +\d.*\n\n.* SAVED USD\ntotal( +0){6}$/m);
     const piped = await user.shell("tollgate receipts --key 検索チーム");
     assert.match(piped, new RegExp(`^TIME {24}REQUEST.*\n\\S+Z ${ids[2]} +200 ${LONG} +2 +\\S+ +0.002 -\n$`));
     assert.ok(!(plain.bytes + piped).includes(ESCAPE));
