@@ -37,6 +37,37 @@ static bool has_issuers(const struct telemetry_settings *telemetry)
 	return true;
 }
 
+static struct slice trimmed(struct slice text)
+{
+	while (slice_starts_with(text, SLICE(" ")))
+		text = slice_after(text, 1);
+	while (slice_ends_with(text, SLICE(" ")))
+		text.size--;
+	return text;
+}
+
+/* The variable lists a signal's exporters, or says "none". Unset, it means OTLP. */
+static bool exports_by_otlp(const struct settings_load *load, const char *name)
+{
+	struct slice rest = variable(load, name);
+	bool found = !rest.size;
+
+	while (rest.size)
+		found |= slice_equal_nocase(trimmed(slice_cut(&rest, ',')), SLICE("otlp"));
+	return found;
+}
+
+/* A signal that the file has a setting for is exported whatever the variables say. */
+static void choose_signals(struct settings_load *load, const struct config_node *node)
+{
+	struct telemetry_settings *telemetry = &load->settings->telemetry;
+
+	if (!config_member(node, "trace_percent") && !exports_by_otlp(load, "OTEL_TRACES_EXPORTER"))
+		telemetry->exports_traces = false;
+	if (!config_member(node, "otlp_interval_ms") && !exports_by_otlp(load, "OTEL_METRICS_EXPORTER"))
+		telemetry->otlp_interval_ns = 0;
+}
+
 static void take_endpoint(struct settings_load *load, struct slice endpoint)
 {
 	if (slice_equal_nocase(variable(load, "OTEL_SDK_DISABLED"), SLICE("true")))
@@ -57,12 +88,8 @@ static char *copy_decoded(struct settings_load *load, struct slice text)
 {
 	char *copy = config_alloc(load->walk.memory, text.size + 1, 1);
 
-	while (slice_starts_with(text, SLICE(" ")))
-		text = slice_after(text, 1);
-	while (slice_ends_with(text, SLICE(" ")))
-		text.size--;
 	if (copy)
-		text_percent_decode(text, copy);
+		text_percent_decode(trimmed(text), copy);
 	return copy;
 }
 
@@ -149,6 +176,9 @@ void settings_complete_otlp(struct settings_load *load)
 		take_endpoint(load, endpoint);
 	if (!telemetry->otlp_endpoint)
 		return;
+	telemetry->exports_traces = true;
+	if (!config_member(node, "otlp_endpoint"))
+		choose_signals(load, node);
 	if (!telemetry->otlp_header && !config_member(node, "otlp_headers") && !variables_name_another_receiver(load))
 		take_pairs(load, "OTEL_EXPORTER_OTLP_HEADERS", settings_header_is_valid, &telemetry->otlp_headers,
 			&telemetry->otlp_header_count);

@@ -1,4 +1,4 @@
-/* A call's place in a trace. A request has one only with `telemetry.otlp_endpoint`. */
+/* A call's place in a trace. A request has one only if traces are exported. */
 #ifndef ROUTE_SERVE_CALL_TRACE_H
 #define ROUTE_SERVE_CALL_TRACE_H
 
@@ -13,7 +13,7 @@ struct trace {
 
 static inline bool request_is_traced(const struct request *request)
 {
-	return request->settings->telemetry.otlp_endpoint;
+	return request->settings->telemetry.exports_traces;
 }
 
 static inline struct span_queue *request_spans(const struct request *request)

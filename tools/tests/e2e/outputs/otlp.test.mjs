@@ -160,6 +160,25 @@ export const suites = [watchedSuite("otlp", {
     assert.match(world.said(), /OTEL_EXPORTER_OTLP_ENDPOINT is ignored/);
   },
 
+  async "a variable turns off the export of one signal, unless the file names the receiver"(world) {
+    const receiver = await openReceiver(world), url = `http://127.0.0.1:${receiver.port}`;
+    const exported = async (env, telemetry = "") => {
+      receiver.requests.length = 0;
+      world.gateway = await startGateway(world.build, { dataDir: world.folder, env: { OTEL_EXPORTER_OTLP_ENDPOINT: url, ...env },
+        config: world.settings(`telemetry: { ${telemetry} }`) });
+      await world.call("unknown");
+      await world.stop();
+      return [...new Set(receiver.requests.map((request) => request.url.replace("/v1/", "")))].sort().join();
+    };
+    const neither = { OTEL_TRACES_EXPORTER: "None", OTEL_METRICS_EXPORTER: "prometheus" };
+    assert.equal(await exported({ OTEL_TRACES_EXPORTER: "none" }), "metrics");
+    assert.equal(await exported({ OTEL_TRACES_EXPORTER: "console, otlp", OTEL_METRICS_EXPORTER: "none" }), "traces");
+    assert.equal(await exported(neither), "");
+    assert.equal(await exported(neither, "otlp_interval_ms: 60000"), "metrics");
+    assert.equal(await exported(neither, "trace_percent: 100"), "traces");
+    assert.equal(await exported(neither, `otlp_endpoint: "${url}"`), "metrics,traces");
+  },
+
   async "metrics come at their interval, over TLS, with the header and under the endpoint's path"(world) {
     issue(world.folder, "localhost");
     const [cert, key] = ["pem", "key"].map((end) => fs.readFileSync(`${world.folder}/localhost.${end}`));
