@@ -41,6 +41,7 @@ static const struct schema_field fact_fields[] = {
 		PRESENT(struct model_facts, price.known)},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_facts, price.variants, price.variant_count,
 		price_variant_schema),
+	ROW_INT("regional_surcharge_percent", struct model_facts, regional_surcharge_percent, 0, 100, NULL),
 	ROW_INT("context_window", struct model_facts, context_window, 1, INT32_MAX, NULL),
 	{.name = "quality",
 		.type = SCHEMA_DECIMAL,
@@ -165,6 +166,28 @@ void settings_catalog_facts(struct schema_walk *walk, const struct catalog_sourc
 	else if (match.map.count)
 		schema_read(walk, &fact_schema, &match.map, NULL, facts);
 	config_memory_fini(&rows);
+}
+
+static void raise_token_rates(struct price_settings *price, uint32_t percent)
+{
+	int64_t *const rates[] = {&price->input_pusd, &price->cached_input_pusd, &price->output_pusd,
+		&price->cache_write_pusd, &price->cache_write_1h_pusd, &price->reasoning_pusd, &price->above_input_pusd,
+		&price->above_cached_input_pusd, &price->above_output_pusd, &price->above_cache_write_pusd,
+		&price->above_cache_write_1h_pusd, &price->audio.input_pusd, &price->audio.cached_input_pusd,
+		&price->audio.output_pusd, &price->image.input_pusd, &price->image.cached_input_pusd,
+		&price->image.output_pusd};
+
+	for (size_t i = 0; i < sizeof(rates) / sizeof(rates[0]); i++)
+		if (*rates[i] > 0) /* others mean that there is no such rate */
+			*rates[i] += *rates[i] * percent / 100;
+	for (unsigned i = 0; i < price->variant_count; i++)
+		raise_token_rates(&price->variants[i].price, percent);
+}
+
+void model_facts_locate(struct model_facts *facts, const struct provider_settings *provider)
+{
+	if (provider->location && strcmp(provider->location, "global") != 0)
+		raise_token_rates(&facts->price, facts->regional_surcharge_percent);
 }
 
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts)

@@ -12,6 +12,7 @@ struct model_facts {
 	struct price_settings price;
 	struct model_traits traits;
 	uint32_t context_window, quality_milli; /* 0: not known */
+	uint32_t regional_surcharge_percent;
 	bool refuses_tools, refuses_images, refuses_audio, refuses_files, refuses_prefill, refuses_json_mode;
 	bool takes_audio, takes_completions;
 	bool served; /* as in struct catalog_match */
@@ -24,6 +25,9 @@ const struct catalog_source *settings_catalog_load(
 /* Looks up a model's facts. What they point to is allocated in walk->memory. */
 void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
 	const char *model, struct model_facts *facts);
+
+/* Adds the model's surcharge to the rates of its tokens, if the provider's `location` is not the global one. */
+void model_facts_locate(struct model_facts *facts, const struct provider_settings *provider);
 
 /* Reads the facts of one row if it has a price, and otherwise none. They are allocated in walk->memory too. */
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts);

@@ -160,6 +160,7 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 		if (!provider || !hint->provider || !name)
 			continue;
 		settings_catalog_facts(&load->walk, catalog, hint->provider, name, &facts);
+		model_facts_locate(&facts, provider);
 		if (hint->model && !facts.served)
 			settings_warning(load, node, "catalog_model", "the catalog has no model \"%s\" at %s", name,
 				hint->provider);

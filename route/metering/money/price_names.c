@@ -70,12 +70,21 @@ const struct price_settings *price_of_name(
 	return list ? find_listed(list, &spellings) : NULL;
 }
 
+/* Vertex AI takes "claude-sonnet-4-5@20250929", and its response has a "-" in place of the "@". */
+static bool is_vertex_spelling(struct slice name, struct slice own)
+{
+	struct slice date = own, model = slice_cut(&date, '@');
+
+	return date.size && name.size == own.size && slice_starts_with(name, model) && name.data[model.size] == '-' &&
+	       slice_ends_with(name, date);
+}
+
 bool price_name_is_own(const struct deployment_settings *deployment, struct slice name)
 {
 	struct slice own = slice_of_string(deployment->upstream_model);
 	struct model_spellings spellings;
 
-	if (slice_equal(name, own) || slice_equal(model_name_without_date(name), own))
+	if (slice_equal(name, own) || slice_equal(model_name_without_date(name), own) || is_vertex_spelling(name, own))
 		return true;
 	model_spellings_of(deployment->upstream_model, &spellings);
 	for (unsigned i = 0; i < spellings.count; i++)

@@ -126,6 +126,7 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 		.defaults = failover->replaces->defaults,
 		.hosted = failover->replaces->hosted};
 	if (facts.served) {
+		model_facts_locate(&facts, provider);
 		model->price = facts.price;
 		model->context_window = facts.context_window;
 		model->max_output_tokens = facts.traits.max_output_tokens;

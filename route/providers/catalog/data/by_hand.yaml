@@ -29,6 +29,11 @@ providers:
   - { names: "claude-opus-4-[56]* claude-haiku-4-5*", min_cache_tokens: 4096 }
   - { names: "claude-3-sonnet* claude-v2* claude-2* claude-instant*", lacks_prompt_cache: true }
 
+- name: "vertex"
+  models:
+  - { names: "claude-*-4-[5-9]* claude-opus-[5-9]* claude-sonnet-[5-9]* claude-haiku-[5-9]* claude-fable-*",
+      regional_surcharge_percent: 10 }
+
 - name: "openai azure"
   models:
   # Which requests need the Responses API is reported.

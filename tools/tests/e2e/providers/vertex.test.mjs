@@ -5,7 +5,7 @@ import { DIALECTS, ask } from "../support/dialects.mjs";
 import { MASTER_KEY, chat, eventually, openWorld, post } from "../support/harness.mjs";
 
 const PLACE = "/v1/projects/my-project/locations/europe-west4";
-const CLAUDE = "claude-sonnet-4-5@20250929";
+const CLAUDE = "claude-sonnet-4-5@20250929", OLD_CLAUDE = "claude-sonnet-4@20250514";
 const MODELS = ["gemini-2.5-flash", "gemini-3-flash-preview", "gemini-4-argon", "gemini-embedding-001", "text-embedding-005", CLAUDE, "unknown"];
 const tools = [{ name: "weather", schema: { type: "object", properties: { city: { type: "string" } } } }];
 
@@ -26,9 +26,10 @@ async function open(build) {
       base_url: "${base}", credentials: [${JSON.stringify(token ? { api_key: token } : { identity: { source: "google", credentials_json: user } })}] }\n`;
   const model = (name, upstream) => `  - { id: "${name}/${upstream}", provider: ${name} }\n`;
   const world = await openWorld(build, {
-    extraProviders: provider("vertex", "my-project", "token") + provider("expired", "my-project", "expired") + provider("denied", "denied", "token") + provider("signed", "my-project"),
+    extraProviders: provider("vertex", "my-project", "token") + provider("expired", "my-project", "expired") + provider("denied", "denied", "token") + provider("signed", "my-project") +
+      provider("everywhere", "my-project", "token").replace("europe-west4", "global"),
     extraModels: MODELS.map((name) => model("vertex", name)).join("") + model("expired", CLAUDE) + model("denied", "gemini-embedding-001") + model("denied", MODELS[0]) +
-      model("signed", MODELS[0]) + model("signed", CLAUDE),
+      model("signed", MODELS[0]) + model("signed", CLAUDE) + model("everywhere", CLAUDE) + model("vertex", OLD_CLAUDE),
   });
   return { ...world, seen, next, close: () => world.close().finally(() => relay.close().closeAllConnections()) };
 }
@@ -56,6 +57,18 @@ const tests = {
         }
       const { headers } = await call(world, "/v1/chat/completions", chat(`vertex/${model}`));
       assert.ok(await costOf(world, headers) > 0, model);
+    }
+  },
+
+  async "recent Claude models cost a tenth more outside the global location"(world) {
+    const usage = { input_tokens: 1000, cache_read_input_tokens: 1000, cache_creation_input_tokens: 1000, output_tokens: 1000 };
+    const listUsd = (3 + 0.3 + 3.75 + 15) / 1000;
+    for (const [model, factor] of [[`vertex/${CLAUDE}`, 1.1], [`everywhere/${CLAUDE}`, 1], [`vertex/${OLD_CLAUDE}`, 1]]) {
+      // A response names its model as Anthropic does.
+      const named = model.split("/")[1].replace("@", "-");
+      world.next.push({ body: { id: "msg_1", type: "message", role: "assistant", model: named, content: [{ type: "text", text: "Hi" }], stop_reason: "end_turn", usage } });
+      const { headers } = await call(world, "/v1/chat/completions", chat(model));
+      assert.equal((await costOf(world, headers)).toFixed(9), (factor * listUsd).toFixed(9), model);
     }
   },
 
