@@ -11,6 +11,7 @@
 #include "route/gateway/renewals.h"
 #include "route/gateway/service.h"
 #include "route/admin/fanout/fanout.h"
+#include "route/admin/recommendations/weekly.h"
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/cluster.h"
 #include "route/outputs/notify/courier.h"
@@ -132,7 +133,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 		.context = gateway};
 	int rc;
 
-	if (watch_open(&gateway->watch, &watch) < 0) {
+	if (watch_open(&gateway->watch, &watch) < 0 ||
+		(node->options.runs_weekly && weekly_open(&gateway->services.weekly, gateway->services.store,
+						      gateway->log, gateway->services.cluster != NULL) < 0)) {
 		snprintf(why, why_bytes, "the store cannot be read");
 		return -EIO;
 	}
@@ -271,6 +274,7 @@ void node_stop(struct node *node)
 		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)
 		tenancy_stop(node->gateway.services.tenancy);
+	weekly_stop(node->gateway.services.weekly);
 	if (CONFIG(CLUSTER) && node->gateway.services.cluster)
 		cluster_stop(node->gateway.services.cluster);
 	if (node->gateway.resolver)
@@ -302,6 +306,7 @@ void node_close(struct node *node)
 	exporter_close(node->gateway.exporter);
 	telemetry_close(node->gateway.services.telemetry);
 	watch_close(node->gateway.watch);
+	weekly_close(node->gateway.services.weekly);
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);
 	renewals_close(node->gateway.renewals);

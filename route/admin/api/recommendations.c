@@ -172,7 +172,7 @@ static struct tenancy_note note_of(struct decision *decision, const char *verb, 
 {
 	const struct recommendation *found = &decision->found;
 	struct slice id = slice_of_string(found->id);
-	struct tenancy_note note = {"recommendation", verb, id, .record = {RECORDS_RECOMMENDATIONS, id}};
+	struct tenancy_note note = {"recommendation", verb, id, .record = {RECORDS_RECOMMENDATIONS, .id = id}};
 
 	if (keeps_record)
 		note.record.value = slice_of(decision->record, recommendation_encode(found, decision->record));

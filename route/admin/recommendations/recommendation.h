@@ -40,8 +40,8 @@ struct recommendation {
 	int64_t before[8]; /* the baseline that the rule compares the outcome with */
 	bool trial;        /* the quality is unverified, and the change starts a trial */
 	struct change change;
-	bool change_too_large;   /* so that it is only advice */
-	char patch[4096];        /* the change as a PATCH body; empty if it is made in the file, or there is none */
+	bool change_too_large; /* so that it is only advice */
+	char patch[4096];      /* the change as a PATCH body; empty if it is made in the file, or there is none */
 	/* The file was about to be changed. It counts as applied only while the change is in effect. */
 	bool unconfirmed;
 	/* Measured since the recommendation was applied, and not stored. */

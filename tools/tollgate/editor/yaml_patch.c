@@ -14,6 +14,10 @@ enum { STEPS_MAX = 8, INDENT_BYTES = 2, ESCAPED_BYTES = 6, FRAME_BYTES = 16 };
 
 #define BYTE_ORDER_MARK SLICE("\xef\xbb\xbf")
 
+#define ANCHORED " has a YAML anchor, so a change could reach other settings too"
+#define UNEXPECTED " is not written in the file as expected"
+#define TOO_ODD " is written in a way that the gateway cannot edit"
+
 struct span {
 	size_t start, end;
 	size_t inner_end; /* of a collection's last entry, or of its opening bracket */
@@ -185,7 +189,7 @@ static bool follow(struct yaml_patch *patch, struct slice path, struct trail *tr
 		if (!entry)
 			break;
 		if (span_of(patch, entry->value).anchored)
-			return fail(patch, " has a YAML anchor, so a change could reach other settings too");
+			return fail(patch, ANCHORED);
 		trail->entries[trail->count++] = entry;
 		trail->nodes[trail->count] = entry->value;
 		trail->rest = rest;
@@ -330,7 +334,7 @@ static bool add_entry(struct yaml_patch *patch, const struct trail *trail, const
 	struct slice steps = trail->rest;
 
 	if (parent->kind != (steps.size ? CONFIG_MAP : CONFIG_LIST) || change_picks_item(steps))
-		return fail(patch, " is not written in the file as expected");
+		return fail(patch, UNEXPECTED);
 	text_string(&new, span.flow && parent->count ? ", " : "");
 	if (!span.flow) {
 		print_block(patch, steps, setting, parent->column - 1, &new);
@@ -370,7 +374,7 @@ static bool replace_value(
 	struct text new = text_for(patch, setting, old.size);
 
 	if (colon > old.size || old.data[colon - 1] != ':' || change_picks_item(trail->rest))
-		return fail(patch, " is not written in the file as expected");
+		return fail(patch, UNEXPECTED);
 	if (slice_contains(old, SLICE("${")))
 		return fail(patch, " takes its value from a variable");
 	text_add(undo, old);
@@ -399,7 +403,7 @@ static bool confirm(struct yaml_patch *patch, const struct yaml_setting *setting
 {
 	struct trail trail;
 
-	return find_value(patch, setting, &trail) || fail(patch, " is written in a way that the gateway cannot edit");
+	return find_value(patch, setting, &trail) || fail(patch, TOO_ODD);
 }
 
 bool yaml_put(struct yaml_patch *patch, const struct yaml_setting *setting, struct text *undo)
@@ -430,7 +434,7 @@ bool yaml_put_before(struct yaml_patch *patch, const struct yaml_setting *settin
 	list = trail.nodes[trail.count];
 	next = trail.rest.size || list->kind != CONFIG_LIST ? NULL : change_step(list, step);
 	if (!next)
-		return fail(patch, " is not written in the file as expected");
+		return fail(patch, UNEXPECTED);
 	text_char(undo, (char)('0' + trail.count));
 	new = text_for(patch, setting, list->column);
 	at = span_of(patch, next->value).start;
@@ -476,7 +480,7 @@ static bool remove_from_block(struct yaml_patch *patch, const struct config_entr
 	start = entry->key ? start : before_spaces(patch->text, start) - 1;
 	line = line_start(patch->text, start);
 	if (!entry->key && patch->text.data[start] != '-')
-		return fail(patch, " is written in a way that the gateway cannot edit");
+		return fail(patch, TOO_ODD);
 	if (line && after_spaces(patch->text, line) == start)
 		return splice(patch, line_end(patch->text, line), end, &(struct text){0});
 	return splice(patch, start, after_spaces(patch->text, end), &(struct text){0});
@@ -495,6 +499,8 @@ bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting
 	patch->problem = CHANGE_SINCE_APPLIED;
 	if (!find_value(patch, setting, &trail))
 		return false;
+	if (span_of(patch, trail.entries[trail.count - 1]->value).anchored)
+		return fail(patch, ANCHORED);
 	kept = (unsigned)(undo.data[0] - '0');
 	level = trail.count - 1;
 	while (level > kept && trail.nodes[level]->count == 1)

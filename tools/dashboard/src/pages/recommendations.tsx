@@ -1,3 +1,4 @@
+import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Opener } from "../components/actions";
 import { type Coverage, CoverageNote } from "../components/coverage";
@@ -8,7 +9,7 @@ import { Badge, Code, Figure, Time } from "../components/values";
 import { ApiError, ask, change } from "../lib/api";
 import { count, percent, roundedUsd, sentence, words } from "../lib/format";
 import { type Resource, useGet, useTask } from "../lib/hooks";
-import { printJson } from "../lib/json";
+import { type JsonObject, printJson } from "../lib/json";
 import { type Nusd, approximateUsd } from "../lib/money";
 import { param, setParams } from "../lib/router";
 import { may, openRecommendations } from "../lib/session";
@@ -30,7 +31,7 @@ interface Recommendation {
   title: string;
   description: string;
   estimate: Impact;
-  evidence: object;
+  evidence: JsonObject;
   quality: "unverified" | null;
   change: Change | null;
   status: string;
@@ -170,7 +171,7 @@ function Settings({ status, change: edit, locked }: ItemProps) {
 
 function Item(item: ItemProps) {
   const { estimate, outcome, decided_at } = item;
-  const evidence = Object.entries(item.evidence).map(([name, value]) => [
+  const evidence = Object.entries(item.evidence).map(([name, value]): [string, ComponentChildren] => [
     sentence(withoutUnit(name)),
     value !== null && <Amount name={name} value={value} />,
   ]);
@@ -202,7 +203,7 @@ function Item(item: ItemProps) {
             "Decided (UTC)": decided_at && <Time of={decided_at} />,
           }}
         />
-        <Facts of={Object.fromEntries(evidence) as Record<string, string>} />
+        <Facts of={Object.fromEntries(evidence)} />
       </div>
       <Settings {...item} />
     </Card>

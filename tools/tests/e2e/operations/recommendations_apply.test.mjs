@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
+import { clusterSuite } from "../support/cluster_world.mjs";
 import { openDated } from "../support/dated_world.mjs";
 import { MASTER_KEY, chat, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 import { EASY, admin } from "../support/mixed_traffic.mjs";
@@ -235,6 +236,21 @@ const weekly = {
   },
 };
 
+const clustered = {
+  async "a change through the admin API reaches the other node, and so does its undo"({ nodes: [one, other] }) {
+    const { id, secret } = await admin(one, "POST", "/keys", { name: "repeats" });
+    const enabled = async () => (await admin(other, "GET", `/keys/${id}`)).cache.cache_enabled;
+    await call(one, secret, "test/mock", 30);
+    const cache = await find(one, "cache", id);
+    assert.deepEqual([(await decide(one, cache, "apply")).unconfirmed, await enabled()], [[], true]);
+    assert.deepEqual([(await decide(one, cache, "undo")).unconfirmed, await enabled()], [[], null]);
+  },
+};
+
 const openWeekly = (build) => openDated(build, (origin) => configuration(origin, origin).replace(/ {2}- id: \$[^]*keys:/, "keys:"));
 
-export const suites = [{ name: "recommendations, applying", open, tests }, { name: "recommendations, weekly", open: openWeekly, tests: weekly }];
+export const suites = [
+  { name: "recommendations, applying", open, tests },
+  { name: "recommendations, weekly", open: openWeekly, tests: weekly },
+  clusterSuite("recommendations, applying in a cluster", {}, clustered),
+];

@@ -6,10 +6,13 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
+
+enum { MEMORY_BYTES = 1 << 30 };
 
 struct example {
 	const char *before, *path, *value; /* a path that begins with "+" appends */
@@ -160,6 +163,35 @@ static void edits_do_not_disturb_each_other(void **state)
 	}
 }
 
+/* Whatever a text is like, an edit is refused, or it can be taken back to the byte. */
+static void damaged_texts_are_refused_or_restored(void **state)
+{
+	static const char bytes[] = " \n\r\t#:-,?[]{}&*|>'\"ab1";
+	const char *given = getenv("SEED");
+	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+	struct made made;
+	char text[256];
+
+	(void)state;
+	print_message("seed %u\n", seed);
+	for (unsigned round = 0; round < 20000; round++) {
+		const struct example *one = &examples[(size_t)rand_r(&seed) % COUNT(examples)];
+		size_t size = (size_t)snprintf(text, sizeof(text), "%s", one->before);
+
+		for (int left = 1 + rand_r(&seed) % 3; left; left--) {
+			size_t at = (size_t)rand_r(&seed) % ++size;
+
+			memmove(text + at + 1, text + at, size - at);
+			text[at] = bytes[(size_t)rand_r(&seed) % (sizeof(bytes) - 1)];
+		}
+		begin(text);
+		if (put(&made, one->path, one->value) && (!take_back(&made) || strcmp(patch.text.data, text) != 0))
+			fail_msg("%s in <%s> leaves <%s>", one->path, text, patch.text.data);
+		config_memory_fini(&memory);
+		config_memory_init(&memory, MEMORY_BYTES);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -167,10 +199,11 @@ int main(void)
 		cmocka_unit_test(what_cannot_be_done_safely_is_refused),
 		cmocka_unit_test(later_edits_stay_or_refuse_the_undo),
 		cmocka_unit_test(edits_do_not_disturb_each_other),
+		cmocka_unit_test(damaged_texts_are_refused_or_restored),
 	};
 	int failed;
 
-	config_memory_init(&memory, 1 << 30);
+	config_memory_init(&memory, MEMORY_BYTES);
 	failed = cmocka_run_group_tests(tests, NULL, NULL);
 	config_memory_fini(&memory);
 	return failed;
