@@ -2,30 +2,31 @@
 #include "bench/pairs/speed.h"
 #include "core/buffer.h"
 #include "proto/json/json.h"
-#include "route/content/semantic/index.h"
+#include "route/content/semantic/semantic.h"
 
 #include <err.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define USAGE                                                                                                          \
-	"usage: pairs curve|each|speed FILE\n"                                                                         \
+	"usage: pairs curve|each|speed FILE [--table]\n"                                                               \
 	"FILE has lines of {\"a\": TEXT, \"b\": TEXT, \"same\": 0|1}, or with a \"score\" (from 4: the same).\n"       \
 	"Arrays \"a_vector\" and \"b_vector\" take the place of the built-in embedder.\n"                              \
+	"That is the sentence encoder, or with --table the static table.\n"                                            \
 	"  curve  hits and false hits by threshold, with and without the vetoes\n"                                     \
 	"  each   label, similarity, the veto that objects and both texts, separated by tabs\n"                        \
-	"  speed  processor time of a lookup\n"
+	"  speed  processor time of a lookup by the table\n"
 
-enum { LINE_BYTES_MAX = 256 * 1024, TEXTS_MAX = 200000, SAME_SCORE = 4, THRESHOLDS = 7 };
+enum { LINE_BYTES_MAX = 256 * 1024, TEXTS_MAX = 200000, SAME_SCORE = 4, THRESHOLDS = 8 };
 enum mode { CURVE, EACH, SPEED, MODES };
 
 static const char *const mode_names[MODES] = {"curve", "each", "speed"};
-static const float thresholds[THRESHOLDS] = {0.8f, 0.85f, 0.9f, 0.93f, 0.95f, 0.97f, 0.99f};
+static const float thresholds[THRESHOLDS] = {0.8f, 0.85f, 0.88f, 0.9f, 0.93f, 0.95f, 0.97f, 0.99f};
 
 struct side {
 	struct question question;
 	struct terms terms;
-	int8_t memory[VECTOR_DIMENSIONS_MAX];
+	int8_t memory[VECTOR_DIMENSIONS_MAX], encoded[ENCODER_DIMENSIONS];
 };
 
 struct run {
@@ -35,6 +36,8 @@ struct run {
 	char line[LINE_BYTES_MAX + BUFFER_PADDING_BYTES];
 	struct json_parser *json;
 	struct vetoes vetoes;
+	struct encoder *encoder; /* NULL: the table decides */
+	bool by_encoder;         /* for the current line */
 	struct side a, b;
 	unsigned pairs[2], hits[THRESHOLDS][2], unguarded[THRESHOLDS][2]; /* by label */
 	char *texts[TEXTS_MAX];
@@ -73,9 +76,13 @@ static bool read_side(struct run *run, struct side *side, struct slice name, str
 		return false;
 	if (run->mode == SPEED && run->text_count < TEXTS_MAX)
 		run->texts[run->text_count++] = strndup(question->text.data, question->text.size);
-	run->vetoes.contextual = vector != JSON_NONE;
-	if (run->vetoes.contextual)
+	run->by_encoder = run->encoder && vector == JSON_NONE;
+	run->vetoes.contextual = run->encoder || vector != JSON_NONE;
+	question->encoded = (struct vector){0};
+	if (vector != JSON_NONE)
 		return read_vector(run, vector, side);
+	if (run->encoder && !encoder_embed(run->encoder, question->text, NULL, &question->encoded, side->encoded))
+		return false;
 	return embedder_embed_terms(run->vetoes.embedder, &side->terms, &question->vector, side->memory);
 }
 
@@ -91,14 +98,16 @@ static bool read_label(const struct run *run)
 
 static void count_hits(struct run *run, bool same, float similarity)
 {
-	struct semantic_search search = {&run->a.question, &run->a.terms, run->vetoes, 0, 0};
+	struct semantic_search search = {&run->a.question, &run->a.terms, run->vetoes, 0, 0, run->by_encoder};
 	struct semantic_match match = {.answer.expires_ns = UINT64_MAX};
 	struct semantic_index index = {0};
 
 	if (!semantic_index_add(&index, &search, &match.answer))
 		errx(1, "out of memory");
 	for (unsigned i = 0; i < THRESHOLDS; i++) {
-		search = (struct semantic_search){&run->b.question, &run->b.terms, run->vetoes, thresholds[i], 0};
+		search.question = &run->b.question;
+		search.terms = &run->b.terms;
+		search.threshold = thresholds[i];
 		run->hits[i][same] += semantic_index_find(&index, &search, &match);
 		run->unguarded[i][same] += similarity >= thresholds[i];
 	}
@@ -128,7 +137,8 @@ static void take_line(struct run *run)
 	if (!read_side(run, &run->a, SLICE("a"), SLICE("a_vector")) ||
 		!read_side(run, &run->b, SLICE("b"), SLICE("b_vector")))
 		return;
-	similarity = vector_cosine(&run->a.question.vector, &run->b.question.vector);
+	similarity = run->by_encoder ? vector_cosine(&run->a.question.encoded, &run->b.question.encoded)
+				     : vector_cosine(&run->a.question.vector, &run->b.question.vector);
 	if (run->mode == CURVE)
 		count_hits(run, same, similarity);
 	if (run->mode == EACH)
@@ -174,21 +184,33 @@ static void measure(struct run *run)
 		free(run->texts[--run->text_count]);
 }
 
+static void load_encoder(struct run *run)
+{
+	const char *problem = encoder_open(&run->encoder, NULL);
+
+	problem = problem ? problem : encoder_load(run->encoder);
+	if (problem)
+		errx(1, "the encoder: %s (`make setup` fetches it, and --table does without)", problem);
+}
+
 int main(int argc, char **argv)
 {
 	static struct run run;
 	struct lexicon *lexicon;
+	bool by_table = argc == 4 && strcmp(argv[3], "--table") == 0;
 	int error;
 
-	while (argc == 3 && run.mode < MODES && strcmp(argv[1], mode_names[run.mode]) != 0)
+	while (argc > 1 && run.mode < MODES && strcmp(argv[1], mode_names[run.mode]) != 0)
 		run.mode++;
-	if (argc != 3 || run.mode == MODES) {
+	if (argc != 3 + by_table || run.mode == MODES) {
 		fputs(USAGE, stderr);
 		return 2;
 	}
 	error = embedder_open(&run.vetoes.embedder, NULL);
 	if (error)
 		errx(1, "embedder.table: %s (`make setup` fetches it)", strerror(-error));
+	if (!by_table && run.mode != SPEED)
+		load_encoder(&run);
 	run.path = argv[2];
 	run.vetoes.lexicon = lexicon = lexicon_open();
 	run.json = json_parser_open(LINE_BYTES_MAX);
@@ -196,6 +218,7 @@ int main(int argc, char **argv)
 		errx(1, "out of memory");
 	measure(&run);
 	json_parser_close(run.json);
+	encoder_close(run.encoder);
 	lexicon_close(lexicon);
 	embedder_close(run.vetoes.embedder);
 	return 0;

@@ -21,7 +21,7 @@ static void take_text(struct bench *bench, enum depth depth)
 {
 	struct question question = {.text = slice_of_string(bench->texts[bench->next++ % bench->count])};
 	struct terms terms;
-	struct semantic_search search = {&question, &terms, *bench->vetoes, 0.95f, 0};
+	struct semantic_search search = {&question, &terms, *bench->vetoes, 0.95f, 0, false};
 	struct semantic_match match = {.answer.expires_ns = UINT64_MAX};
 	int8_t memory[EMBEDDER_DIMENSIONS];
 

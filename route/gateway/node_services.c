@@ -77,24 +77,17 @@ static int open_shared(struct node *node, char *why, size_t why_bytes)
 		node->options.ring.without, why, why_bytes);
 }
 
-/* The table is mapped whether or not it is used, since a key may turn the semantic cache on at any time. */
 static int open_semantic(struct node *node, char *why, size_t why_bytes)
 {
+	const struct cache_settings *settings = &node->config->settings->cache;
 	struct services *services = &node->gateway.services;
-	const char *path = node->config->settings->cache.table_file;
-	const struct embedder *embedder;
-	int rc = embedder_open(&embedder, path);
+	struct semantic_options options = {.offload = &services->offload,
+		.table_file = settings->table_file,
+		.encoder_file = settings->encoder_file,
+		.log = node->gateway.log,
+		.ring_without = node->options.ring.without};
 
-	if (rc < 0 && path) {
-		snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
-			rc == -EINVAL ? "it is not an embedder table of this version" : strerror(-rc));
-		return rc;
-	}
-	services->semantic = semantic_open(&services->offload, embedder);
-	if (services->semantic)
-		return 0;
-	snprintf(why, why_bytes, "out of memory");
-	return -ENOMEM;
+	return semantic_open(&services->semantic, &options, why, why_bytes);
 }
 
 /* After the outputs, which give the courier its proxy. */
@@ -270,6 +263,8 @@ void node_stop(struct node *node)
 	}
 	sinks_stop(node->gateway.services.sinks);
 	offload_stop(&node->gateway.services.offload);
+	if (CONFIG(SEMANTIC_CACHE))
+		semantic_stop(node->gateway.services.semantic);
 	if (node->gateway.services.courier)
 		courier_stop(node->gateway.services.courier);
 	if (node->gateway.services.tenancy)

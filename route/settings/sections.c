@@ -16,12 +16,15 @@ static bool check_guardrails(const struct settings *settings, uint32_t fields, s
 static bool check_cache(const struct settings *settings, uint32_t fields, struct endpoint_complaint *complaint)
 {
 	bool known = settings_check_embedder(settings, settings->cache.embedding_model, complaint);
+	const char *file = settings->cache.table_file     ? "table_file"
+			   : settings->cache.encoder_file ? "encoder_file"
+							  : NULL;
 
 	complaint->member = "semantic";
-	if (!settings->cache.table_file || !(fields >> section_field(SECTION_CACHE, SLICE("semantic")) & 1))
+	if (!file || !(fields >> section_field(SECTION_CACHE, SLICE("semantic")) & 1))
 		return known;
 	snprintf(complaint->message, sizeof(complaint->message),
-		"table_file is read at the start: set it in the configuration file and restart.");
+		"%s is read at the start: set it in the configuration file and restart.", file);
 	return false;
 }
 

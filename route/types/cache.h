@@ -11,9 +11,10 @@ struct cache_settings {
 	bool enabled, semantic;
 	uint64_t ttl_s, max_bytes;
 	struct strings exclude_models;
-	uint32_t similarity_threshold_ppm, semantic_entries_max, verify_percent;
+	int32_t similarity_threshold_ppm; /* -1: the embedder's default */
+	uint32_t semantic_entries_max, verify_percent;
 	uint64_t embedding_timeout_ns;
-	char *embedding_model, *table_file;
+	char *embedding_model, *table_file, *encoder_file;
 };
 
 struct cache_overrides { /* -1, NULL: not set */

@@ -51,7 +51,7 @@ tested := $(addprefix $B/,tollgate mockllm sim reference backfill pairs embedder
 test:
 	@echo 'make test takes up to 10 minutes on two idle cores, build included. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
-	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) $(tested) unit-tests minimal
 	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
 	$(Q)tools/tests/all $B short $(began_s)
@@ -59,7 +59,7 @@ test:
 test-long:
 	@echo 'make test-long takes about a quarter of an hour on two idle cores, after make test.'
 	$(Q)tools/build/setup/packages install test-long
-	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions
 	$(Q)$(MAKE) fuzz-builds
 	-$(Q)$(remake) -k plants
@@ -68,7 +68,7 @@ test-long:
 # Every end-to-end test, on a host that denies io_uring.
 test-epoll:
 	$(Q)tools/build/setup/packages install test-long
-	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all
 	$(Q)tools/tests/without_io_uring tools/tests/run $B '$(PART)'
 
@@ -78,6 +78,7 @@ cross_make = $(remake) B=$B/arm64 DEPS=$B/arm64/deps CROSS_COMPILE=aarch64-linux
 arm64:
 	$(Q)tools/build/setup/packages install arm64
 	$(Q)tools/build/setup/sysroot $B/arm64/sysroot
+	$(Q)$(cross_make) setup-encoder
 	$(Q)$(cross_make) $B/arm64/tollgate
 
 test-arm64: arm64
@@ -141,12 +142,15 @@ sim-check:
 	$(Q)fuzz/sim/check $B
 	$(Q)fuzz/cluster/check $B
 
-# The fetches of the embedder and of the dashboard's tools hold a job while they wait.
+# The fetches of the embedder and of the dashboard's tools hold a job while they wait. The encoder would delay the first
+# start, so it is set up while the demo serves, and the next make links it.
+setup_encoder_later = MAKEFLAGS= nice $(MAKE) B=$B DEPS=$(DEPS) setup-encoder >$B/encoder.log 2>&1 </dev/null &
 run: jobs = $$(($(shell nproc) + 1))
 run:
 	$(Q)tools/build/setup/packages install run
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)$(remake) setup-embedder $B/tollgate $B/mockllm
+	$(Q)$(setup_encoder_later)
 	$(Q)exec tools/dist/demo/run $B
 
 bench:
@@ -244,11 +248,11 @@ valgrind:
 test-sanitizers:
 	$(Q)tools/build/setup/packages install test-long
 	$(Q)tools/build/setup/packages install fuzz
-	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(MAKE) B=$B-tsan DEPS=$(DEPS) threads_defconfig
-	$(Q)$(remake) B=$B-tsan $B-tsan/tollgate $B-tsan/mockllm
+	$(Q)$(remake) B=$B-tsan setup-encoder $B-tsan/tollgate $B-tsan/mockllm
 	$(Q)$(MAKE) B=$B-asan DEPS=$(DEPS) debug_defconfig
-	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-python setup-promtool $B-asan/embedder.table all unit-tests
+	$(Q)$(remake) B=$B-asan CC=clang CXX=clang++ setup-python setup-promtool setup-encoder $B-asan/embedder.table all unit-tests
 	$(Q)tools/tests/sanitizers $B-tsan; threads=$$?; tools/tests/sanitizers $B-asan && [ $$threads = 0 ]
 
 tidy docs:

@@ -25,6 +25,19 @@ static void print_size(const struct count *count, struct text *json)
 	json_put_u64(json, "bytes", count->usage.bytes);
 }
 
+/* Shows the threshold that applies, also where none is set. */
+static void print_settings(const struct request *request, struct text *json)
+{
+	const struct semantic *semantic = request->worker->services->semantic;
+	struct settings shown = {.cache = request->settings->cache};
+	float threshold = CONFIG(SEMANTIC_CACHE) ? semantic_default_threshold(semantic, shown.cache.embedding_model)
+						 : SEMANTIC_THRESHOLD;
+
+	if (shown.cache.similarity_threshold_ppm < 0)
+		shown.cache.similarity_threshold_ppm = (int32_t)(threshold * 1e6f + 0.5f);
+	schema_print_members(&cache_schema, &shown, json);
+}
+
 static void print_cache(const struct request *request, struct text *json)
 {
 	static const char *const members[CACHE_STATUSES] = {
@@ -33,7 +46,7 @@ static void print_cache(const struct request *request, struct text *json)
 	struct metrics_shards shards = cache_shards(request->worker->services, bases);
 
 	text_char(json, '{');
-	schema_print_members(&cache_schema, request->settings, json);
+	print_settings(request, json);
 	print_size(request->handler, json);
 	for (unsigned status = 0; status < CACHE_STATUSES; status++) {
 		text_string(json, members[status]);

@@ -115,7 +115,11 @@ static void on_searched(struct offload_job *job)
 {
 	struct preview *preview = container_of(job, struct preview, job.offload);
 
-	read_entries(preview);
+	if (!preview->job.unencoded)
+		read_entries(preview);
+	else if (!preview->request->gone)
+		request_refuse_overloaded(preview->request, SLICE("embedding_failed"),
+			SLICE("The built-in encoder made no vector in time. Try again."));
 	request_release(preview->request);
 }
 

@@ -11,7 +11,7 @@ static void override(struct cache_settings *settings, const struct cache_overrid
 	if (overrides->semantic >= 0)
 		settings->semantic = overrides->semantic;
 	if (overrides->similarity_threshold_ppm >= 0)
-		settings->similarity_threshold_ppm = (uint32_t)overrides->similarity_threshold_ppm;
+		settings->similarity_threshold_ppm = overrides->similarity_threshold_ppm;
 	if (overrides->verify_percent >= 0)
 		settings->verify_percent = (uint32_t)overrides->verify_percent;
 	if (overrides->embedding_model)

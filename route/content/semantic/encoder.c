@@ -49,7 +49,7 @@ const char *encoder_open(struct encoder **encoder, const char *path)
 		return problem;
 	fd = installed_open(path, "encoder.model");
 	if (fd < 0)
-		return strerror(errno);
+		return !path && errno == ENOENT ? "encoder.model is not installed" : strerror(errno);
 	problem = check_kind(fd);
 	*encoder = problem ? NULL : calloc(1, sizeof(**encoder));
 	if (!*encoder) {

@@ -1,6 +1,6 @@
 /*
  * The sentence encoder: it turns a text into a vector that depends on its words and on their order. That takes
- * milliseconds, so the gateway calls it only through encoder_queue.h. One thread at a time may use an encoder.
+ * milliseconds, so the gateway calls it only through encoding.h. One thread at a time may use an encoder.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_ENCODER_H
 #define ROUTE_CONTENT_SEMANTIC_ENCODER_H

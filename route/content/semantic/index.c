@@ -7,6 +7,8 @@
 
 enum { CAPACITY_MIN = 16, CANDIDATES_MAX = 16 };
 
+/* Of 3,298 equal pairs with an encoder's cosine from 0.85, one has a lower cosine than this by the table. */
+#define CANDIDATE_COSINE 0.5f
 #define NEIGHBOURHOOD_COSINE 0.9f
 #define LESSON_MARGIN 0.01f
 
@@ -21,19 +23,24 @@ struct semantic_entry {
 struct ranking {
 	unsigned count;
 	struct ranked {
-		const struct semantic_entry *entry;
+		size_t at;
 		float score;
 	} list[CANDIDATES_MAX + 1];
 };
 
-static void rank(struct ranking *ranking, const struct semantic_entry *entry, float score)
+static void rank(struct ranking *ranking, size_t at, float score)
 {
-	unsigned at = ranking->count;
+	unsigned place = ranking->count;
 
-	for (; at && ranking->list[at - 1].score <= score; at--)
-		ranking->list[at] = ranking->list[at - 1];
-	ranking->list[at] = (struct ranked){entry, score};
+	for (; place && ranking->list[place - 1].score <= score; place--)
+		ranking->list[place] = ranking->list[place - 1];
+	ranking->list[place] = (struct ranked){at, score};
 	ranking->count += ranking->count < CANDIDATES_MAX;
+}
+
+static float least_cosine(const struct semantic_search *search)
+{
+	return search->by_encoder && search->threshold > CANDIDATE_COSINE ? CANDIDATE_COSINE : search->threshold;
 }
 
 /*
@@ -49,7 +56,7 @@ static struct signs_query query_of(const struct semantic_search *search)
 	mask = seeded_hash(mask, slice_of(search->terms->digests, sizeof(search->terms->digests)));
 	for (unsigned i = 0; i < SIGN_WORDS; i++)
 		signs.words[i] ^= seeded_hash(mask, slice_of(&i, sizeof(i)));
-	return (struct signs_query){signs, (uint8_t)mask, signs_distance_max(search->threshold) + 1};
+	return (struct signs_query){signs, (uint8_t)mask, signs_distance_max(least_cosine(search)) + 1};
 }
 
 static bool next_near(const struct semantic_index *index, const struct signs_query *query, size_t *at)
@@ -81,6 +88,7 @@ static struct semantic_entry *make_entry(const struct question *question)
 	if (!entry)
 		return NULL;
 	*entry = (struct semantic_entry){.question = *question};
+	entry->question.encoded = (struct vector){0};
 	entry->question.vector.values = memcpy(entry->bytes, question->vector.values, dimensions);
 	at = move_text(&entry->question.text, entry->bytes + dimensions);
 	at = move_text(&entry->question.key_id, at);
@@ -90,11 +98,14 @@ static struct semantic_entry *make_entry(const struct question *question)
 
 static void drop(struct semantic_index *index, size_t at)
 {
-	if (!index->entries[at])
+	struct semantic_entry *entry = index->entries[at];
+
+	if (!entry)
 		return;
 	index->count--;
-	index->bytes -= entry_bytes(&index->entries[at]->question);
-	free(index->entries[at]);
+	index->bytes -= entry_bytes(&entry->question) + entry->question.encoded.dimensions;
+	free((void *)(uintptr_t)entry->question.encoded.values);
+	free(entry);
 	index->entries[at] = NULL;
 }
 
@@ -146,7 +157,36 @@ bool semantic_index_add(
 	index->entries[index->end++] = entry;
 	index->count++;
 	index->bytes += entry_bytes(search->question);
+	if (search->question->encoded.values)
+		semantic_index_set_encoded(index, index->end - 1, search->question->text, &search->question->encoded);
 	return true;
+}
+
+static struct question *question_at(const struct semantic_index *index, size_t position)
+{
+	return position >= index->first && position < index->end && index->entries[position]
+		       ? &index->entries[position]->question
+		       : NULL;
+}
+
+struct slice semantic_index_text(const struct semantic_index *index, size_t position)
+{
+	const struct question *question = question_at(index, position);
+
+	return question ? question->text : SLICE("");
+}
+
+void semantic_index_set_encoded(
+	struct semantic_index *index, size_t position, struct slice text, const struct vector *encoded)
+{
+	struct question *question = question_at(index, position);
+	bool wanted = question && !question->encoded.values && slice_equal(question->text, text);
+	int8_t *values = wanted ? malloc(encoded->dimensions) : NULL;
+
+	if (!values)
+		return;
+	question->encoded = vector_over(memcpy(values, encoded->values, encoded->dimensions), encoded->dimensions);
+	index->bytes += encoded->dimensions;
 }
 
 static bool is_live(const struct semantic_entry *entry, uint64_t now_ns)
@@ -198,14 +238,13 @@ bool semantic_index_learn(struct semantic_index *index, const struct question *q
 	return true;
 }
 
-static bool lesson_forbids(const struct semantic_index *index, const struct vector *asked, struct ranked candidate)
+static bool lesson_forbids(
+	const struct semantic_index *index, const struct vector *asked, const struct question *stored, float similarity)
 {
-	const struct question *stored = &candidate.entry->question;
-
 	for (size_t i = 0; i < index->lessons_learned && i < SEMANTIC_LESSONS_MAX; i++) {
 		const struct semantic_entry *lesson = index->lessons[i];
 
-		if (candidate.score >= lesson->threshold || !same_context(&lesson->question, stored))
+		if (similarity >= lesson->threshold || !same_context(&lesson->question, stored))
 			continue;
 		if (vector_cosine(&lesson->question.vector, asked) >= NEIGHBOURHOOD_COSINE ||
 			vector_cosine(&lesson->question.vector, &stored->vector) >= NEIGHBOURHOOD_COSINE)
@@ -214,17 +253,30 @@ static bool lesson_forbids(const struct semantic_index *index, const struct vect
 	return false;
 }
 
+static const char *veto(const struct semantic_search *search, const struct question *stored)
+{
+	struct terms terms;
+
+	terms_read(&terms, search->vetoes.lexicon, stored->text); /* succeeded when it was added */
+	return vetoes_objection(&search->vetoes, search->terms, &terms);
+}
+
 static struct semantic_match judge(
 	const struct semantic_index *index, const struct semantic_search *search, struct ranked candidate)
 {
-	struct semantic_match match = {candidate.entry->answer, candidate.score, "threshold"};
-	struct terms terms;
+	const struct semantic_entry *entry = index->entries[candidate.at];
+	const struct question *asked = search->question, *stored = &entry->question;
+	struct semantic_match match = {entry->answer, candidate.score, "threshold", .position = candidate.at};
 
-	if (candidate.score < search->threshold)
+	match.unencoded = search->by_encoder && !(asked->encoded.values && stored->encoded.values);
+	if (match.unencoded)
 		return match;
-	terms_read(&terms, search->vetoes.lexicon, candidate.entry->question.text); /* succeeded when it was added */
-	match.objection = vetoes_objection(&search->vetoes, search->terms, &terms);
-	if (!match.objection && lesson_forbids(index, &search->question->vector, candidate))
+	if (search->by_encoder)
+		match.similarity = vector_cosine(&asked->encoded, &stored->encoded);
+	if (match.similarity < search->threshold || candidate.score < least_cosine(search))
+		return match;
+	match.objection = veto(search, stored);
+	if (!match.objection && lesson_forbids(index, &asked->vector, stored, match.similarity))
 		match.objection = "learned";
 	return match;
 }
@@ -238,15 +290,16 @@ static void rank_by_signs(
 		const struct semantic_entry *entry = index->entries[at];
 
 		if (is_live(entry, search->now_ns) && same_context(&entry->question, search->question))
-			rank(near, entry, -(float)signs_distance(&index->signs[at], &query.signs));
+			rank(near, at, -(float)signs_distance(&index->signs[at], &query.signs));
 		if (near->count == CANDIDATES_MAX)
 			query.below = (unsigned)-near->list[CANDIDATES_MAX - 1].score;
 	}
 }
 
-static void rank_by_cosine(struct ranking *best, const struct semantic_entry *entry, const struct question *question)
+static void rank_by_cosine(
+	struct ranking *best, const struct semantic_index *index, size_t at, const struct question *question)
 {
-	rank(best, entry, vector_cosine(&entry->question.vector, &question->vector));
+	rank(best, at, vector_cosine(&index->entries[at]->question.vector, &question->vector));
 }
 
 bool semantic_index_find(
@@ -256,12 +309,15 @@ bool semantic_index_find(
 
 	rank_by_signs(index, search, &near);
 	while (near.count)
-		rank_by_cosine(&best, near.list[--near.count].entry, search->question);
-	for (unsigned i = 0; i < best.count; i++) {
+		rank_by_cosine(&best, index, near.list[--near.count].at, search->question);
+	for (unsigned i = 0; i < best.count && best.list[i].score >= least_cosine(search); i++) {
 		*match = judge(index, search, best.list[i]);
 		if (!match->objection)
 			return true;
+		if (match->unencoded && !veto(search, &index->entries[match->position]->question))
+			return false;
 	}
+	match->unencoded = false;
 	return false;
 }
 
@@ -292,9 +348,15 @@ unsigned semantic_index_nearest(const struct semantic_index *index, const struct
 		const struct semantic_entry *entry = index->entries[at];
 
 		if (is_live(entry, search->now_ns) && entry->question.embedder_id == search->question->embedder_id)
-			rank_by_cosine(&best, entry, search->question);
+			rank_by_cosine(&best, index, at, search->question);
 	}
-	for (; count < best.count && count < SEMANTIC_NEAREST_MAX; count++)
-		matches[count] = judge(index, search, best.list[count]);
+	for (; count < best.count && count < SEMANTIC_NEAREST_MAX; count++) {
+		struct semantic_match match = judge(index, search, best.list[count]);
+		unsigned place = count;
+
+		for (; place && matches[place - 1].similarity < match.similarity; place--)
+			matches[place] = matches[place - 1];
+		matches[place] = match;
+	}
 	return count;
 }

@@ -1,6 +1,10 @@
 /*
  * The questions of one workspace, each with the cache key of its response. A search scans the sign bits of all entries,
  * computes exact cosines for the nearest few, and applies the vetoes to those. Not thread-safe; uses the heap.
+ *
+ * With the sentence encoder, the table's vectors only choose the candidates, and the encoder's decide on those that
+ * pass the vetoes. The index says when it lacks one. So most misses cost the encoder nothing, and neither does a
+ * rebuild.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_INDEX_H
 #define ROUTE_CONTENT_SEMANTIC_INDEX_H
@@ -15,6 +19,7 @@ struct question {
 	uint64_t embedder_id;                /* vectors of different embedders are not comparable */
 	struct slice text;
 	struct vector vector;
+	struct vector encoded;      /* by the sentence encoder; NULL values: not yet */
 	struct slice key_id, model; /* the calling key and the responding model, for purges */
 };
 
@@ -30,12 +35,15 @@ struct semantic_search {
 	struct vetoes vetoes;
 	float threshold;
 	uint64_t now_ns;
+	bool by_encoder; /* the threshold applies to the `encoded` vectors */
 };
 
 struct semantic_match {
 	struct semantic_answer answer;
 	float similarity;
 	const char *objection; /* "threshold", "learned" or a veto's name; NULL: a match */
+	bool unencoded;        /* No verdict yet: the question, or else the entry at `position`, lacks `encoded`. */
+	size_t position;
 };
 
 /* A zeroed index is empty. */
@@ -52,13 +60,20 @@ struct semantic_index {
 
 void semantic_index_clear(struct semantic_index *index);
 
-/* Copies the question. False: out of memory. */
+/* Copies the question to the position end - 1. False: out of memory. */
 bool semantic_index_add(
 	struct semantic_index *index, const struct semantic_search *search, const struct semantic_answer *answer);
 
 /* Drops the oldest entries while they are expired or too many. */
 void semantic_index_trim(struct semantic_index *index, size_t count_max, uint64_t now_ns);
 
+/* A position may have lost its entry since it was named. Its text is then empty or another, and the vector is ignored.
+ */
+struct slice semantic_index_text(const struct semantic_index *index, size_t position);
+void semantic_index_set_encoded(
+	struct semantic_index *index, size_t position, struct slice text, const struct vector *encoded);
+
+/* False with match->unencoded: supply that vector, and search again. */
 bool semantic_index_find(
 	const struct semantic_index *index, const struct semantic_search *search, struct semantic_match *match);
 

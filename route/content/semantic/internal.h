@@ -12,6 +12,7 @@ struct semantic_workspace {
 	struct semantic_workspace *next, *next_in_bucket;
 	metric figures[SEMANTIC_FIGURES];
 	struct semantic_index index;
+	struct encoding_line line;
 	char id[];
 };
 
@@ -20,12 +21,15 @@ struct semantic_thread {
 	_Atomic(struct semantic_workspace *) workspaces;
 	struct semantic_workspace *buckets[SEMANTIC_BUCKETS], *swept;
 	size_t bytes;
+	struct encoding_queue queue;
 };
 
 struct semantic {
 	const struct offload *offload;
 	const struct embedder *embedder;
 	struct lexicon *lexicon;
+	struct encoding_service encoding;
+	_Atomic(struct log *) log; /* NULL: the encoder's problem is not to be logged, or has been */
 	unsigned thread_count;
 	struct semantic_thread threads[];
 };

@@ -33,10 +33,13 @@ static uint64_t sum(const struct semantic *semantic, struct slice id, enum seman
 
 void semantic_print_json(const struct semantic *semantic, struct slice workspace, struct text *text)
 {
+	const char *encoder_problem = atomic_load(&semantic->encoding.problem);
 	uint64_t sums[SEMANTIC_FIGURES];
 
 	text_char(text, '{');
 	json_put_bool(text, "builtin_embedder", semantic->embedder);
+	json_put_bool(text, "encoder", !encoder_problem);
+	json_put_string(text, "encoder_problem", encoder_problem);
 	for (unsigned figure = 0; figure < SEMANTIC_FIGURES; figure++) {
 		sums[figure] = sum(semantic, workspace, figure);
 		json_put_u64(text, figures[figure].member, sums[figure]);

@@ -1,23 +1,71 @@
 /* Jobs, as the offload threads run them: see semantic.h. */
 #include "route/content/semantic/internal.h"
 
+#include "core/kconfig.h"
 #include "core/seeded_hash.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-struct semantic *semantic_open(const struct offload *offload, const struct embedder *embedder)
-{
-	struct semantic *semantic = calloc(1, sizeof(*semantic) + offload->count * sizeof(semantic->threads[0]));
-	struct lexicon *lexicon = semantic ? lexicon_open() : NULL;
+enum { ENCODINGS_MAX = 4 }; /* per search: its question, and three entries */
 
-	if (!lexicon) {
-		free(semantic);
-		embedder_close(embedder);
-		return NULL;
+/* The table is mapped whether or not it is used, since a key may turn the semantic cache on at any time. */
+static int open_table(struct semantic *semantic, const char *path, char *why, size_t why_bytes)
+{
+	int err = embedder_open(&semantic->embedder, path);
+
+	if (!err || !path)
+		return 0;
+	snprintf(why, why_bytes, "cache.semantic.table_file %s: %s", path,
+		err == -EINVAL ? "it is not an embedder table of this version" : strerror(-err));
+	return err;
+}
+
+static int open_encoder(struct semantic *semantic, const struct semantic_options *options, char *why, size_t why_bytes)
+{
+	const char *path = options->encoder_file;
+	struct encoder *encoder;
+
+	if (path && strcmp(path, "none") == 0) {
+		semantic->encoding.problem = "encoder_file is none";
+		return 0;
 	}
-	*semantic = (struct semantic){
-		.offload = offload, .embedder = embedder, .lexicon = lexicon, .thread_count = offload->count};
-	return semantic;
+	semantic->log = CONFIG(SENTENCE_ENCODER) ? options->log : NULL;
+	semantic->encoding.problem = encoder_open(&encoder, path);
+	if (encoder)
+		return encoding_open(&semantic->encoding, encoder, options->ring_without, why, why_bytes);
+	if (!path)
+		return 0;
+	snprintf(why, why_bytes, "cache.semantic.encoder_file %s: %s", path, semantic->encoding.problem);
+	return -EINVAL;
+}
+
+int semantic_open(struct semantic **opened, const struct semantic_options *options, char *why, size_t why_bytes)
+{
+	const struct offload *offload = options->offload;
+	struct semantic *semantic = calloc(1, sizeof(*semantic) + offload->count * sizeof(semantic->threads[0]));
+	int err;
+
+	*opened = semantic;
+	if (semantic)
+		semantic->lexicon = lexicon_open();
+	if (!semantic || !semantic->lexicon) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	semantic->offload = offload;
+	semantic->thread_count = offload->count;
+	for (unsigned i = 0; i < offload->count; i++)
+		encoding_queue_init(&semantic->threads[i].queue, &semantic->encoding, &offload->threads[i]);
+	err = open_table(semantic, options->table_file, why, why_bytes);
+	return err ? err : open_encoder(semantic, options, why, why_bytes);
+}
+
+void semantic_stop(struct semantic *semantic)
+{
+	if (semantic)
+		encoding_stop(&semantic->encoding);
 }
 
 void semantic_close(struct semantic *semantic)
@@ -31,6 +79,7 @@ void semantic_close(struct semantic *semantic)
 			free(at);
 		}
 	}
+	encoding_close(&semantic->encoding);
 	lexicon_close(semantic->lexicon);
 	embedder_close(semantic->embedder);
 	free(semantic);
@@ -39,6 +88,28 @@ void semantic_close(struct semantic *semantic)
 bool semantic_has_embedder(const struct semantic *semantic)
 {
 	return semantic->embedder != NULL;
+}
+
+static bool is_by_encoder(const struct semantic *semantic, bool of_provider)
+{
+	return !of_provider && !atomic_load(&semantic->encoding.problem);
+}
+
+float semantic_default_threshold(const struct semantic *semantic, bool of_provider)
+{
+	return is_by_encoder(semantic, of_provider) ? SEMANTIC_ENCODER_THRESHOLD : SEMANTIC_THRESHOLD;
+}
+
+/* Not at the start, because most gateways have no use for the encoder. */
+static void log_encoder_problem_once(struct semantic *semantic)
+{
+	const char *problem = atomic_load(&semantic->encoding.problem);
+	struct log *log = problem && atomic_load(&semantic->log) ? atomic_exchange(&semantic->log, NULL) : NULL;
+	struct log_writer *writer = log ? log_writer_open(log) : NULL;
+
+	if (writer)
+		log_event(writer, LOG_WARN, "the semantic cache works without its sentence encoder",
+			LOG_TEXT("reason", slice_of_string(problem)));
 }
 
 static unsigned thread_of(const struct semantic_job *job)
@@ -57,6 +128,7 @@ static struct semantic_workspace *find_or_make_workspace(struct semantic_thread 
 	if (!*link)
 		return NULL;
 	memcpy((*link)->id, id.data, id.size);
+	encoding_line_init(&(*link)->line, &(*link)->index);
 	(*link)->next = thread->workspaces;
 	atomic_store(&thread->workspaces, *link);
 	return *link;
@@ -96,29 +168,50 @@ static void verify(struct semantic_job *job, struct semantic_workspace *workspac
 	semantic_index_learn(&workspace->index, &job->question, job->match.similarity);
 }
 
+static void find(struct semantic_job *job, const struct semantic_index *index, const struct semantic_search *search)
+{
+	job->found = semantic_index_find(index, search, &job->match);
+	job->unencoded = job->match.unencoded;
+	job->waiter.position = job->match.position;
+}
+
+static void list_nearest(
+	struct semantic_job *job, const struct semantic_index *index, const struct semantic_search *search)
+{
+	job->found = semantic_index_nearest(index, search, job->nearest);
+	for (unsigned i = 0; i < job->found && !job->unencoded; i++) {
+		job->unencoded = job->nearest[i].unencoded;
+		job->waiter.position = job->nearest[i].position;
+	}
+}
+
 /* When out of memory, an entry or a lesson is skipped, which is safe for a cache. */
 static void perform(
 	struct semantic_job *job, struct semantic_workspace *workspace, const struct semantic_search *search)
 {
+	struct encoding_queue *queue = &job->semantic->threads[thread_of(job)].queue;
 	struct semantic_index *index = &workspace->index;
 
 	switch (job->verb) {
 	case SEMANTIC_FIND:
-		metric_add(&workspace->figures[SEMANTIC_LOOKUPS], 1);
-		job->found = semantic_index_find(index, search, &job->match);
+		metric_add(&workspace->figures[SEMANTIC_LOOKUPS], !job->encodings);
+		find(job, index, search);
 		break;
 	case SEMANTIC_FIND_ANOTHER:
-		semantic_index_forget(index, search, &job->match.answer);
-		job->found = semantic_index_find(index, search, &job->match);
+		if (!job->encodings)
+			semantic_index_forget(index, search, &job->match.answer);
+		find(job, index, search);
 		break;
 	case SEMANTIC_ADD:
-		semantic_index_add(index, search, &job->match.answer);
+		if (semantic_index_add(index, search, &job->match.answer) && job->encode_ahead && search->by_encoder &&
+			!job->question.encoded.values)
+			encoding_do_ahead(queue, &workspace->line, index->end - 1);
 		break;
 	case SEMANTIC_VERIFY:
 		verify(job, workspace, search);
 		break;
 	case SEMANTIC_NEAREST:
-		job->found = semantic_index_nearest(index, search, job->nearest);
+		list_nearest(job, index, search);
 		break;
 	}
 }
@@ -133,23 +226,75 @@ static bool embed(struct semantic_job *job, struct semantic_workspace *workspace
 	return false;
 }
 
+static struct semantic_search search_of(const struct semantic_job *job, const struct terms *terms)
+{
+	const struct semantic *semantic = job->semantic;
+	bool of_provider = job->question.embedder_id != 0, by_encoder = is_by_encoder(semantic, of_provider);
+	struct vetoes vetoes = {semantic->lexicon, semantic->embedder, .contextual = of_provider || by_encoder};
+	float threshold = job->threshold < 0 ? semantic_default_threshold(semantic, of_provider) : job->threshold;
+
+	return (struct semantic_search){&job->question, terms, vetoes, threshold, job->now_ns, by_encoder};
+}
+
+static void on_reply(struct letter *letter)
+{
+	struct semantic_job *job = container_of(letter, struct semantic_job, offload.message);
+
+	job->done(&job->offload);
+}
+
+static void reply(struct semantic_job *job, struct semantic_workspace *workspace)
+{
+	encoding_leave(&job->waiter);
+	if (job->unencoded) {
+		job->found = 0;
+		metric_add(&workspace->figures[SEMANTIC_EMBEDDING_FAILURES], 1);
+	}
+	job->offload.message.open = on_reply;
+	shard_post(job->offload.shard, &job->offload.message, NULL);
+}
+
+static bool wait_for_encoder(struct semantic_job *job, struct encoding_queue *queue, struct encoding_line *line)
+{
+	if (job->encodings++ == ENCODINGS_MAX + (job->verb == SEMANTIC_NEAREST ? SEMANTIC_NEAREST_MAX : 0))
+		return false;
+	return job->waiter.line || encoding_join(queue, line, &job->waiter);
+}
+
+/* A search runs again after each vector that it has waited for, since the index may have changed. */
 static void run(struct offload_job *offload)
 {
 	struct semantic_job *job = container_of(offload, struct semantic_job, offload);
 	struct semantic *semantic = job->semantic;
 	struct semantic_thread *thread = &semantic->threads[thread_of(job)];
 	struct semantic_workspace *workspace = find_or_make_workspace(thread, job->workspace);
-	struct vetoes vetoes = {semantic->lexicon, semantic->embedder, .contextual = job->question.embedder_id != 0};
 	struct terms terms;
+	struct semantic_search search = search_of(job, &terms);
 
 	job->found = 0;
-	if (!workspace)
-		return;
-	if (terms_read(&terms, semantic->lexicon, job->question.text) && embed(job, workspace, &terms))
-		perform(job, workspace,
-			&(struct semantic_search){&job->question, &terms, vetoes, job->threshold, job->now_ns});
-	trim(thread, workspace, job->entries_max, job->now_ns);
-	sweep(thread, job);
+	job->unencoded = false;
+	if (!job->question.embedder_id)
+		log_encoder_problem_once(semantic);
+	if (workspace) {
+		if (terms_read(&terms, semantic->lexicon, job->question.text) && embed(job, workspace, &terms))
+			perform(job, workspace, &search);
+		trim(thread, workspace, job->entries_max, job->now_ns);
+		sweep(thread, job);
+	}
+	if (!job->unencoded || !wait_for_encoder(job, &thread->queue, &workspace->line))
+		reply(job, workspace);
+}
+
+static void on_progress(struct encoding_waiter *waiter)
+{
+	run(&container_of(waiter, struct semantic_job, waiter)->offload);
+}
+
+static void on_given_up(struct encoding_waiter *waiter)
+{
+	struct semantic_job *job = container_of(waiter, struct semantic_job, waiter);
+
+	reply(job, find_or_make_workspace(&job->semantic->threads[thread_of(job)], job->workspace));
 }
 
 static void start_on(const struct semantic *semantic, unsigned thread, struct shard *shard, struct offload_job *job)
@@ -162,7 +307,13 @@ void semantic_start(
 {
 	job->verb = verb;
 	job->now_ns = shard_now_ns(shard);
-	job->offload = (struct offload_job){.run = run, .done = done};
+	job->done = done;
+	job->encodings = 0;
+	job->waiter.question = &job->question;
+	job->waiter.deadline_ns = job->now_ns + job->timeout_ns;
+	job->waiter.progress = on_progress;
+	job->waiter.given_up = on_given_up;
+	job->offload = (struct offload_job){.run = run}; /* reply() sends it back */
 	start_on(job->semantic, thread_of(job), shard, &job->offload);
 }
 

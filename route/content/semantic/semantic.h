@@ -1,15 +1,19 @@
 /*
  * The semantic indexes of all workspaces. Each belongs to one offload thread, chosen by the workspace's id, so all
- * shards share it without a lock, and no shard embeds, scans or allocates. Shards send jobs.
+ * shards share it without a lock, and no shard embeds, scans or allocates. Shards send jobs. A search
+ * that needs the sentence encoder is put aside meanwhile, so the other jobs do not wait for it.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_SEMANTIC_H
 #define ROUTE_CONTENT_SEMANTIC_SEMANTIC_H
 
-#include "core/offload.h"
+#include "core/log.h"
 #include "core/text.h"
-#include "route/content/semantic/index.h"
+#include "route/content/semantic/encoding.h"
 
 struct semantic;
+
+#define SEMANTIC_THRESHOLD 0.95f
+#define SEMANTIC_ENCODER_THRESHOLD 0.85f
 
 enum semantic_figure {
 	SEMANTIC_ENTRIES,
@@ -37,8 +41,9 @@ struct semantic_job {
 	struct slice workspace;
 	/* With embedder_id 0 the first job fills in the vector. Otherwise no values means that embedding failed. */
 	struct question question;
-	float threshold;
-	uint64_t now_ns;
+	float threshold;               /* negative: the embedder's default */
+	uint64_t timeout_ns;           /* how long a search may wait for the encoder */
+	bool encode_ahead;             /* for SEMANTIC_ADD */
 	size_t entries_max, bytes_max; /* per workspace; for all workspaces together */
 	struct slice answers[2];
 	struct semantic_match *nearest; /* room for SEMANTIC_NEAREST_MAX */
@@ -46,13 +51,28 @@ struct semantic_job {
 	struct semantic_match match;
 	unsigned found;
 	bool false_hit;
+	bool unencoded; /* The search ended for want of the encoder's vectors. */
+	/* Internal. */
+	void (*done)(struct offload_job *job);
+	uint64_t now_ns;
+	unsigned encodings;
+	struct encoding_waiter waiter;
 	int8_t memory[EMBEDDER_DIMENSIONS];
 };
 
-/* Takes ownership of the embedder, which may be NULL. Returns NULL when out of memory. */
-struct semantic *semantic_open(const struct offload *offload, const struct embedder *embedder);
-void semantic_close(struct semantic *semantic); /* after the offload threads have stopped */
+struct semantic_options {
+	const struct offload *offload;
+	const char *table_file, *encoder_file; /* the settings of these names */
+	struct log *log;                       /* may be NULL */
+	unsigned ring_without;
+};
+
+/* A file that a setting names must be usable; an installed one may be missing. Close *semantic even if this fails. */
+int semantic_open(struct semantic **semantic, const struct semantic_options *options, char *why, size_t why_bytes);
+void semantic_stop(struct semantic *semantic); /* after the offload threads have stopped, before they are closed */
+void semantic_close(struct semantic *semantic);
 bool semantic_has_embedder(const struct semantic *semantic);
+float semantic_default_threshold(const struct semantic *semantic, bool of_provider);
 
 void semantic_start(
 	struct semantic_job *job, enum semantic_verb verb, struct shard *shard, void (*done)(struct offload_job *job));

@@ -34,6 +34,8 @@ void embedding_prepare_job(struct semantic_job *job, const struct request *reque
 		.workspace = slice_of_string(request->key->workspace),
 		.question.text = text,
 		.threshold = (float)settings->similarity_threshold_ppm / 1e6f,
+		.timeout_ns = settings->embedding_timeout_ns,
+		.encode_ahead = true,
 		.entries_max = settings->semantic_entries_max,
 		.bytes_max = settings->max_bytes};
 	if (settings->embedding_model)

@@ -77,7 +77,7 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->routing.more.breaker.open_ns, UINT64_C(30000000000));
 	assert_int_equal(settings->routing.more.hedge_after_percentile, 95);
 	assert_int_equal(settings->cache.ttl_s, 3600);
-	assert_int_equal(settings->cache.similarity_threshold_ppm, 950000);
+	assert_int_equal(settings->cache.similarity_threshold_ppm, -1);
 	assert_int_equal(settings->guardrails.pii_types, 31);
 	assert_int_equal(settings->lockout.lock_ns, UINT64_C(900000000000));
 	assert_int_equal(port_of(&settings->cluster.bind), 7946);
@@ -197,7 +197,7 @@ static const char example[] =
 	"  ttl_seconds: 3600\n"
 	"  exclude_models: []\n"
 	"  max_bytes: 1073741824\n"
-	"  semantic: { enabled: false, similarity_threshold: 0.95, embedding_model: null, max_entries: "
+	"  semantic: { enabled: false, similarity_threshold: null, embedding_model: null, max_entries: "
 	"100000 }\n"
 	"guardrails:\n"
 	"  pii_detection_enabled: false\n"

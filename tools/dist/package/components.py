@@ -95,6 +95,14 @@ def embedder() -> Iterator[Component]:
     )
 
 
+def encoder(deps: Path) -> Iterator[Component]:
+    yield from_source("ggml", "MIT", deps)
+    model = find(r'^MODEL = "(.+)"', "tools/build/embedder/fetch_encoder")
+    version = "sha256:" + find(r'"model.safetensors": "(.+)"', "tools/build/embedder/fetch_encoder")
+    purl = f"pkg:huggingface/{model}"
+    yield Component(model.partition("/")[2], version, "Apache-2.0", "file", None, purl, "machine-learning-model")
+
+
 def dashboard() -> Iterator[Component]:
     """The packages that are bundled. Those that only build it are marked `dev`."""
     folder = ROOT / "tools/dashboard"
@@ -163,11 +171,14 @@ def main() -> None:
     parser.add_argument("--licenses", type=Path, metavar="FOLDER", help="collect the texts there instead")
     parser.add_argument("--dashboard", action="store_true", help="the program contains the dashboard")
     parser.add_argument("--embedder", action="store_true", help="the program has the semantic cache")
+    parser.add_argument("--encoder", action="store_true", help="the program has the sentence encoder")
     arguments = parser.parse_args()
     try:
         parts = components(arguments.deps, arguments.linkage, arguments.libraries.split())
         if arguments.embedder:
             parts += embedder()
+        if arguments.encoder:
+            parts += encoder(arguments.deps)
         if arguments.dashboard:
             parts += dashboard()
         if arguments.licenses:

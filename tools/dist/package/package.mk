@@ -5,7 +5,7 @@ PREFIX ?= /usr/local
 
 version := $(shell sed -n 's/.*define TOLLGATE_VERSION "\(.*\)"/\1/p' core/version.h)
 stage := $B/package
-embedder_table := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table)
+embedders := $(if $(CONFIG_SEMANTIC_CACHE),$B/embedder.table) $(if $(ggml_object),$B/encoder.model)
 packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate_*.deb $B/tollgate-*.tar.gz $B/tollgate-*.tgz $B/tollgate-*-image.tar $B/tollgate-seccomp.json \
 	tools/dist/npm/dist
 
@@ -15,10 +15,10 @@ libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
 libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
 components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
-	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder)
+	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder)
 
 $B/tools/dist/package/sbom_%.o: tools/dist/package/components.py core/version.h $(catalog_data) tools/build/embedder/fetch $B/flags $B/packages $(fetched) \
-		tools/dashboard/package-lock.json $(auto_conf)
+		tools/dashboard/package-lock.json $(auto_conf) $(ggml_object)
 	$(call say,SBOM,$@) mkdir -p $(@D)
 	$(Q)$(call components,$*) >$(@:.o=.c)
 	$(Q)$(CC) $(c_flags) -c $(@:.o=.c) -o $@
@@ -56,7 +56,7 @@ $B/training/instructions: $B/training/.config $(libraries) always
 
 $B/optimised/trained: $B/training/instructions
 	$(call say,TRAIN,$@) rm -rf $(@D) && mkdir $(@D) && cp $(config) $(@D)
-	$(Q)ln -s ../embedder.table ../embedder.LICENSE $(@D)
+	$(Q)ln -s ../embedder.table ../embedder.LICENSE ../encoder.model ../encoder.LICENSE $(@D)
 	$(Q)find $(<D) -name '*.gcda' -delete && $<
 	$(Q)cd $(<D) && find . -name '*.gcda' -exec cp --parents -t ../optimised {} +
 	$(Q)touch $@
@@ -76,10 +76,12 @@ install: $B/tollgate
 
 deb:
 	$(Q)tools/build/setup/packages install deb
+	$(Q)$(remake) setup-encoder
 	$(Q)$(remake) pack-deb
 
 tarball:
 	$(Q)tools/build/setup/packages install tarball
+	$(Q)$(remake) setup-encoder
 	$(Q)$(remake) pack-tarball
 
 # The image and its man pages carry the commit's time, so that a build can be repeated.
@@ -94,18 +96,19 @@ npm:
 
 # `npm pack` in tools/dist/npm calls this.
 npm-files:
+	$(Q)$(remake) setup-encoder
 	$(Q)$(remake) pack-npm
 
-pack-deb: $(programs_from)/tollgate $(embedder_table)
+pack-deb: $(programs_from)/tollgate $(embedders)
 	$(Q)rm -rf $(stage)/deb && $(call install_files,shared,$<,$(stage)/deb/files/usr,/usr)
 	$(Q)tools/dist/package/deb $(stage)/deb $(version) $B
 
 pack-tarball: root := $(stage)/tollgate-$(version)
-pack-tarball: $(programs_from)/tollgate-static $(embedder_table)
+pack-tarball: $(programs_from)/tollgate-static $(embedders)
 	$(Q)rm -rf $(root) && $(call install_files,static,$<,$(root)/usr,/usr/local)
 	$(Q)tools/dist/package/tarball $(root) $B/tollgate-$(version)-linux-x86_64.tar.gz
 
-pack-npm: $(programs_from)/tollgate-static $(embedder_table)
+pack-npm: $(programs_from)/tollgate-static $(embedders)
 	$(Q)grep -qF '"version": "$(version)"' tools/dist/npm/package.json || { echo 'tools/dist/npm/package.json must have version $(version)' >&2; false; }
 	$(Q)rm -rf tools/dist/npm/dist && $(call install_files,static,$<,tools/dist/npm/dist,/usr/local)
 

@@ -39,6 +39,7 @@ static const struct choice {
 	{"ANTHROPIC", "y"}, /* in every build; scripts may still look for it */
 	{"HYPERSCAN", CONFIG(HYPERSCAN) ? "y" : "n"},
 	{"SEMANTIC_CACHE", CONFIG(SEMANTIC_CACHE) ? "y" : "n"},
+	{"SENTENCE_ENCODER", CONFIG(SENTENCE_ENCODER) ? "y" : "n"},
 	{"CLUSTER", CONFIG(CLUSTER) ? "y" : "n"},
 	{"CLUSTER_MAX_NODES", SPELL_VALUE(CONFIG_CLUSTER_MAX_NODES)},
 	{"CLUSTER_AES_GCM", CONFIG(CLUSTER_AES_GCM) ? "y" : "n"},

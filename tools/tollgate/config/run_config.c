@@ -157,6 +157,8 @@ void run_list_restarts(const struct settings *before, const struct settings *aft
 		tell(context, "data_dir changed, which needs a restart");
 	if (!slice_equal(slice_of_string(before->cache.table_file), slice_of_string(after->cache.table_file)))
 		tell(context, "cache.semantic.table_file changed, which needs a restart");
+	if (!slice_equal(slice_of_string(before->cache.encoder_file), slice_of_string(after->cache.encoder_file)))
+		tell(context, "cache.semantic.encoder_file changed, which needs a restart");
 	if (before->disk_reserve_bytes != after->disk_reserve_bytes)
 		tell(context, "disk_reserve_bytes changed, which needs a restart");
 	if (before->durability != after->durability)

@@ -120,6 +120,8 @@ Cache and guardrails:
     CacheFilter: { workspace?: string, key?: string, model?: string }
     SemanticIndex:
       builtin_embedder: boolean
+      encoder: boolean
+      encoder_problem: string | null
       entries: integer
       bytes: integer
       lookups: integer

@@ -39,7 +39,7 @@ static struct probe *near(const struct lexicon *lexicon, int number, float cosin
 		numbers[i] += sine * draw(&rand);
 	}
 	probe.question = (struct question){.text = slice_of_string(text)};
-	probe.search = (struct semantic_search){&probe.question, &probe.terms, {.lexicon = lexicon}, 0.95f, 0};
+	probe.search = (struct semantic_search){&probe.question, &probe.terms, {.lexicon = lexicon}, 0.95f, 0, false};
 	probe.answer.expires_ns = EXPIRES_NS;
 	memcpy(probe.answer.key, &number, sizeof(number));
 	assert_true(vector_make(&probe.question.vector, probe.memory, numbers, DIMENSIONS));
@@ -130,6 +130,44 @@ static void a_lesson_holds_in_its_neighbourhood_alone(void **state)
 	semantic_index_clear(&index);
 }
 
+/* The table's vector is `cosine` away from the stored one. */
+static struct probe *for_encoder(const struct lexicon *lexicon, float cosine, const char *text)
+{
+	struct probe *probe = near(lexicon, 1, cosine, text);
+
+	probe->search.by_encoder = true;
+	return probe;
+}
+
+static void the_encoder_decides_on_what_passes_the_vetoes(void **state)
+{
+	struct vector stored = vector_over((const int8_t[]){100, 0}, 2),
+		      close = vector_over((const int8_t[]){96, 28}, 2);
+	struct semantic_index index = {0};
+	struct semantic_match match;
+	struct probe *probe;
+
+	add(&index, for_encoder(*state, 1, "tea is hot"));
+	assert_false(
+		semantic_index_find(&index, &for_encoder(*state, 1, "tea is cold")->search, &match) || match.unencoded);
+	assert_false(semantic_index_find(&index, &for_encoder(*state, 0.3f, "tea is hot")->search, &match) ||
+		     match.unencoded);
+	probe = for_encoder(*state, 0.7f, "the tea is hot");
+	assert_true(!semantic_index_find(&index, &probe->search, &match) && match.unencoded);
+	probe->question.encoded = close;
+	semantic_index_set_encoded(&index, match.position, SLICE("a text that was there before"), &stored);
+	semantic_index_set_encoded(&index, match.position + 1, SLICE("tea is hot"), &stored);
+	assert_true(!semantic_index_find(&index, &probe->search, &match) && match.unencoded);
+	semantic_index_set_encoded(&index, match.position, semantic_index_text(&index, match.position), &stored);
+	assert_true(semantic_index_find(&index, &probe->search, &match));
+	assert_float_equal(match.similarity, 0.96f, 0.001f);
+	probe->search.threshold = 0.97f;
+	assert_false(semantic_index_find(&index, &probe->search, &match) || match.unencoded);
+	semantic_index_forget(&index, &probe->search, &probe->answer);
+	assert_int_equal(index.count + index.bytes, 0);
+	semantic_index_clear(&index);
+}
+
 static int set_up(void **state)
 {
 	*state = lexicon_open();
@@ -149,6 +187,7 @@ int main(void)
 		cmocka_unit_test(context_embedder_and_age_must_fit),
 		cmocka_unit_test(other_order_numbers_do_not_crowd_a_match_out),
 		cmocka_unit_test(a_lesson_holds_in_its_neighbourhood_alone),
+		cmocka_unit_test(the_encoder_decides_on_what_passes_the_vetoes),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

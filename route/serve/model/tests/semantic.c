@@ -4,7 +4,9 @@
 #include "route/serve/model/semantic.h"
 #include "route/content/semantic/tests/small_table.h"
 
+#include <stdio.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #define SEMANTIC "cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0 } }"
 #define QUESTION(text) "{\"model\":\"solo\",\"messages\":[{\"role\":\"user\",\"content\":\"" text "\"}]}"
@@ -26,11 +28,15 @@ static void open_with_entry(void)
 {
 	static struct cache_versions versions = {.reindex_begun = true};
 	struct services *services = calls.worker.services;
-	void *mapped = mmap(NULL, SMALL_TABLE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	char path[32], why[256];
+	struct semantic_options options = {.offload = &services->offload, .table_file = path, .encoder_file = "none"};
 	struct embedder *table = small_table();
+	int fd = memfd_create("table", 0);
 
-	assert_ptr_not_equal(mapped, MAP_FAILED);
-	services->semantic = semantic_open(&services->offload, memcpy(mapped, table, SMALL_TABLE_BYTES));
+	assert_int_equal(write(fd, table, SMALL_TABLE_BYTES), SMALL_TABLE_BYTES);
+	snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	assert_int_equal(semantic_open(&services->semantic, &options, why, sizeof(why)), 0);
+	close(fd);
 	free(table);
 	services->cache_versions = &versions;
 	for (unsigned i = 0; i < services->shard_count; i++)

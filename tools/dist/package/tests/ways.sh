@@ -82,6 +82,7 @@ check_files() { # PREFIX: its files are there, and everything that the SBOM says
 	local share=$root$1/share name names
 	ls "$share"/{man/man1/tollgate{,-run}.1*,bash-completion/*/tollgate,zsh/*/_tollgate,fish/*/tollgate.fish}
 	cmp "$share/tollgate/embedder.table" "$build/embedder.table"
+	cmp "$share/tollgate/encoder.model" "$build/encoder.model"
 	names=$(as_user "$1/bin/tollgate features --sbom" |
 		jq -r '.components[] | select(.properties[0].value != "shared") | .name')
 	contains wolfssl "$names"

@@ -6,7 +6,7 @@ import { openWithProvider } from "../support/own_provider.mjs";
 
 const SETTINGS = `  - { name: local, kind: openai_compatible, base_url: "PROVIDER_URL/local" }
 shards: 1
-cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0 } }
+cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0, embedding_timeout_ms: 60000 } }
 routing: { breaker: { consecutive_failures: 1000000, min_requests: 1000000 }, retries: { max_attempts: 1 } }
 models: [{ id: local, provider: local }, { id: claude, provider: anthropic }, { id: gpt, provider: openai }]
 keys: [{ name: app, secret: ${KEY} }]

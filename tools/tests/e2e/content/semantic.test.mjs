@@ -1,4 +1,4 @@
-// The semantic cache, with the built-in embedder's real table and with a provider's vectors.
+// The semantic cache, with the real table alone and with a provider's vectors. semantic_encoder.test.mjs has the encoder.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { KEY, OTHER_KEY, eventually, freePort, post, run } from "../support/harness.mjs";
@@ -22,7 +22,7 @@ async function open(build, semantic = "") {
     else send();
   };
   return Object.assign(world, await openWithProvider(build, provide, `shards: 2
-${semantic === null ? "" : `cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0, ${semantic} } }`}
+${semantic === null ? "" : `cache: { cache_enabled: true, semantic: { enabled: true, verify_percent: 0, encoder_file: none, ${semantic} } }`}
 models:
   - { id: m, provider: openai, capabilities: [chat, streaming, tools], price: { input: 1, output: 1 } }
   - { id: vectors, provider: openai, price: { input: 1, output: 0 } }
@@ -145,12 +145,12 @@ const builtIn = {
       await ask(a, "miss");
       await ask(b, same && b !== lacksItsArticle ? "semantic" : "miss");
     }
-    const { stdout } = await run(`${world.build}/pairs`, ["curve", TRAPS]);
+    const { stdout } = await run(`${world.build}/pairs`, ["curve", TRAPS, "--table"]);
     assert.match(stdout, /^220 pairs, 20 labelled the same[^]*\| 0\.80 \| 95\.0 % \| 0 of 19 /);
   },
 
   async "of the 60 blind traps only the English plural passes the guards"(world) {
-    const { stdout } = await run(`${world.build}/pairs`, ["each", TRAPS.replace(/traps\.jsonl$/, "blind_$&")]);
+    const { stdout } = await run(`${world.build}/pairs`, ["each", TRAPS.replace(/traps\.jsonl$/, "blind_$&"), "--table"]);
     const rows = stdout.trim().split("\n").map((line) => line.split("\t"));
     assert.equal(rows.length, 60);
     assert.deepEqual(rows.filter(([, , guard]) => guard === "-").map((row) => row[4]), ['"Delete the files in the backup folder"']);
@@ -241,14 +241,16 @@ const unconfigured = {
     assert.match(stdout + stderr, /vektors/);
   },
 
-  async "table_file is refused, since it would have no effect"(world) {
-    const { error } = await world.admin("PATCH", "/admin/cache", { semantic: { table_file: "other.table" } });
-    assert.match(error.message, /table_file.*configuration file/);
+  async "table_file and encoder_file are refused, since they would have no effect"(world) {
+    for (const name of ["table_file", "encoder_file"]) {
+      const { error } = await world.admin("PATCH", "/admin/cache", { semantic: { [name]: "other" } });
+      assert.match(error.message, new RegExp(`${name}.*configuration file`));
+    }
   },
 
   async "the admin API turns it on"(world) {
     const ask = client(world);
-    await world.admin("PATCH", "/admin/cache", { cache_enabled: true, semantic: { enabled: true } });
+    await world.admin("PATCH", "/admin/cache", { cache_enabled: true, semantic: { enabled: true, embedding_timeout_ms: 60000 } });
     await ask(ASKED, "miss");
     await ask(REWORDED, "semantic");
   },
