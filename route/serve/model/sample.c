@@ -62,7 +62,7 @@ static __attribute__((noinline)) uint64_t hash_previous_turn(const struct model_
 {
 	const struct json_parser *json = call->payload.json;
 	const char *begin = call->body.survey.messages.data;
-	json_ref last[LAST_MESSAGES];
+	json_ref last[LAST_MESSAGES] = {0};
 	bool answered = false;
 	size_t count = 0;
 
@@ -101,9 +101,11 @@ static bool take_ration(struct model_call *call)
 	return true;
 }
 
+/* Later steps do more with a payload whose chat was read, and a sample must be served like any other call. */
 static __attribute__((noinline)) void score(struct model_call *call)
 {
 	struct call_choice *choice = &call->choice;
+	const struct payload before = call->payload;
 
 	if (choice->automatic || choice->rule || !payload_is_chat(&call->payload) ||
 		payload_tokens_by_size(&call->payload) > SAMPLE_SIMPLE_TOKENS_MAX)
@@ -112,6 +114,8 @@ static __attribute__((noinline)) void score(struct model_call *call)
 		choice_score(call);
 	choice->simple_sample = choice->scored && choice->score.bucket == BUCKET_SIMPLE &&
 				!(recall_shape(call) & SAMPLE_SHAPES_NOT_SIMPLE);
+	if (!before.chat)
+		call->payload = before;
 }
 
 /* Uses the cache's own key, so that requests are equal here if they would be there. */
