@@ -97,7 +97,7 @@ static void add_model(struct expansion *expansion, const char *id, struct slice 
 	struct model_settings model = *wildcard;
 
 	model.id = config_copy(memory, slice_of_string(id));
-	model.from_wildcard = true;
+	model.from_wildcard = model.guessed = true; /* until offer_listed() knows better */
 	model.fallback = without(memory, &wildcard->fallback, id);
 	model.deployments = config_alloc(memory, model.deployment_count, sizeof(*model.deployments));
 	if (memory->failed)
@@ -140,13 +140,16 @@ static void offer_listed(void *context, struct slice name, uint32_t context_wind
 {
 	struct expansion *expansion = context;
 	struct slice rest;
-	const char *id = context_window ? id_for(expansion, name, &rest) : NULL;
+	const char *id = id_for(expansion, name, &rest);
 
 	offer_name(expansion, name);
 	for (struct config_entry *entry = expansion->list.first; id && entry; entry = entry->next) {
 		struct model_settings *model = &container_of(entry, struct listed, entry)->model;
 
-		if (entry->value == expansion->node && strcmp(model->id, id) == 0)
+		if (entry->value != expansion->node || strcmp(model->id, id) != 0)
+			continue;
+		model->guessed = false;
+		if (context_window)
 			model->listed_context_window = context_window;
 	}
 }

@@ -148,7 +148,7 @@ static void list_known(struct model_lister *lister, const struct provider_settin
 	for (unsigned i = 0; i < running->model_count; i++) {
 		const struct deployment_settings *first = &running->models[i].deployments[0];
 
-		if (running->models[i].from_wildcard &&
+		if (running->models[i].from_wildcard && !running->models[i].guessed &&
 			strcmp(running->providers[first->provider].name, provider->name) == 0)
 			visit(context, slice_of_string(first->upstream_model),
 				running->models[i].listed_context_window);

@@ -128,7 +128,8 @@ static const struct provider_kind vertex_claude = {
 
 /* The members of a kind that takes the same requests as any other server with OpenAI's API. */
 #define COMPATIBLE .rules = &fit_compatible, .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
-#define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
+#define SERVER COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
+#define ENGINE SERVER, .is_engine = true
 
 const struct provider_kind provider_kinds[] = {
 	{
@@ -246,11 +247,12 @@ const struct provider_kind provider_kinds[] = {
 	{"fireworks", "https://api.fireworks.ai/inference/v1", COMPATIBLE, .dialect = &dialect_openai},
 	{"cerebras", "https://api.cerebras.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
 	{"moonshot", "https://api.moonshot.ai/v1", COMPATIBLE, .dialect = &dialect_openai},
-	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .dialect = &zai},
-	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE, .dialect = &dialect_openai},
+	{"zai", "https://api.z.ai/api/paas/v4", COMPATIBLE, .dialect = &zai, .yields_names = true},
+	{"dashscope", "https://dashscope-intl.aliyuncs.com/compatible-mode/v1", COMPATIBLE, .dialect = &dialect_openai,
+		.yields_names = true},
 	{"ollama", "http://127.0.0.1:11434/v1", ENGINE},
 	{"vllm", "http://127.0.0.1:8000/v1", ENGINE},
 	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE},
-	{"openai_compatible", ENGINE},
+	{"openai_compatible", SERVER},
 	{.name = NULL},
 };

@@ -37,7 +37,10 @@ struct provider_kind {
 	void (*write_url)(const struct provider_settings *provider, struct text *url);
 	void (*extend_path)(const struct provider_settings *provider, struct text *path);
 	uint32_t credential_fields; /* enum credential_field */
-	bool credentials_optional;
+	bool credentials_optional;  /* It may be a server of one's own. */
+	/* These two decide who gets a plain model name: see model_index.c. */
+	bool is_engine;
+	bool yields_names;
 
 	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
 	const struct provider_kind *for_claude;

@@ -1,7 +1,7 @@
 /*
  * Names of models. One table holds every name with the model it means; where two models want a name, an id wins over an
  * alias, that over provider/model, that over pr/slug, that over a plain name, that over one without its tag, and the
- * earlier model over the later.
+ * earlier model over the later. takes_plain_name() has the exceptions.
  */
 #include "route/routing/deployments/model_index.h"
 
@@ -9,6 +9,7 @@
 #include "core/glob.h"
 #include "core/json_write.h"
 #include "core/nearest.h"
+#include "route/providers/kinds/provider_kind.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/metering/money/price.h"
 
@@ -27,6 +28,7 @@ struct entry {
 	struct slice name; /* NULL data: empty */
 	const struct model_settings *model;
 	char *owned; /* the name's memory, where the settings have none for it */
+	bool plain;
 };
 
 struct model_index {
@@ -50,7 +52,7 @@ static void add(struct model_index *index, const struct model_settings *model, s
 	struct entry *entry = slot_of(index, name);
 
 	if (!entry->name.data)
-		*entry = (struct entry){name, model, NULL};
+		*entry = (struct entry){.name = name, .model = model};
 }
 
 /* Under "prefix/name"; false when memory is out. */
@@ -70,7 +72,7 @@ static bool add_composed(
 	if (entry->name.data)
 		free(composed);
 	else
-		*entry = (struct entry){slice_of(composed, bytes), model, composed};
+		*entry = (struct entry){.name = slice_of(composed, bytes), .model = model, .owned = composed};
 	return true;
 }
 
@@ -86,10 +88,34 @@ static const char *slug_of(const struct model_settings *model)
 	return model->slug ? model->slug : after_last_slash(model->id);
 }
 
+static const struct provider_kind *kind_of(const struct model_index *index, const struct model_settings *model)
+{
+	return index->settings->providers[model->deployments[0].provider].kind;
+}
+
+/*
+ * A prompt for a model on one's own server must not go to a cloud because of the catalog's guess. But a file of release
+ * 0.1.1 has to route as it did, so one of the two kinds must be newer than that: an engine, or a kind that yields. The
+ * latter also leaves an earlier server its names without a tag.
+ */
+static bool takes_plain_name(
+	const struct model_index *index, const struct model_settings *model, const struct model_settings *holder)
+{
+	if (!holder->from_wildcard || model->guessed || !kind_of(index, model)->credentials_optional)
+		return false;
+	if (kind_of(index, holder)->yields_names)
+		return holder->guessed || model < holder;
+	return holder->guessed && kind_of(index, model)->is_engine;
+}
+
 static void add_unless_reserved(struct model_index *index, const struct model_settings *model, struct slice name)
 {
-	if (!slice_equal(name, SLICE("auto")) && !slice_starts_with(name, SLICE("pr/")))
-		add(index, model, name);
+	struct entry *entry = slot_of(index, name);
+
+	if (slice_equal(name, SLICE("auto")) || slice_starts_with(name, SLICE("pr/")))
+		return;
+	if (!entry->name.data || (entry->plain && takes_plain_name(index, model, entry->model)))
+		*entry = (struct entry){.name = name, .model = model, .plain = true};
 }
 
 /* What an application would send to the provider itself. That name may have slashes of its own. */

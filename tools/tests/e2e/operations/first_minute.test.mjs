@@ -115,7 +115,7 @@ const tests = {
       await user.shell("tollgate init --force", env);
       return user.read("tollgate.yaml").match(/(?<=^ {2}- { id: ")\w+/gm).join(" ");
     };
-    assert.equal(await wildcards({ ...ignored, LM_STUDIO_API_BASE: mock.base }), "lm_studio zai dashscope ollama vllm llamacpp");
+    assert.equal(await wildcards({ ...ignored, LM_STUDIO_API_BASE: mock.base }), "lm_studio ollama vllm llamacpp zai dashscope");
     fs.mkdirSync(user.at("tollgate-data"), { recursive: true });
     user.write("tollgate-data/setup.yaml", `providers: [{ name: own, kind: vllm }]\nmodels:\n  - { id: "own/*", provider: own }\n`);
     assert.equal(await wildcards(ignored), "own");

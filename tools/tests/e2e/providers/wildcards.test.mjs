@@ -167,6 +167,31 @@ const tests = {
     assert.equal((await ask(world, "llama3:8b")).error.code, "model_not_found");
   },
 
+  async "a server of one's own keeps a name that the catalog only guesses for another provider"(world) {
+    const { gateway, provider } = world, before = fs.readFileSync(gateway.file, "utf8");
+    const [line] = before.match(/^ {2}- { name: local,.*$/m);
+    Object.assign(provider.lists, { "/local-engine/models": named("glm-4.6:latest", "glm-4.5", "gpt-4.1", "gpt-next"), "/local-listing/models": named("glm-4.6", "glm-4.5") });
+    // Each provider is a path and a kind. "local-silent" lists nothing. Returns who serves each name.
+    const served = async (providers, ...names) => {
+      const declared = providers.map(([at, kind]) => line.replaceAll(/(name: |\d\/)local\b/g, `$1${at}`).replace("openai_compatible", `${kind}, credentials: [{ api_key: upstream-secret }]`));
+      const models = providers.map(([at]) => `  - { id: "${at}/*", provider: ${at} }`);
+      await gateway.reload(before.replace(/providers:\n.*(?=keys:)/s, `providers:\n${declared.join("\n")}\nmodels:\n${models.join("\n")}\n`));
+      return Promise.all(names.map(async (name) => (await ask(world, name)).model.split("/")[0].replace("local-", "")));
+    };
+    const ollama = ["local-engine", "ollama"], compatible = ["local-engine", "openai_compatible"], listing = ["local-listing", "zai"];
+    try {
+      for (const engine of [ollama, compatible])
+        assert.deepEqual(await served([["local-silent", "zai"], engine], "glm-4.6", "glm-4.5", "glm-4.7"), ["engine", "engine", "silent"]);
+      assert.deepEqual(await served([ollama, listing], "glm-4.6", "glm-4.5"), ["engine", "engine"]);
+      assert.deepEqual(await served([listing, ollama], "glm-4.6", "glm-4.5"), ["listing", "listing"]);
+      assert.deepEqual(await served([["openai", "openai"], ollama], "gpt-4.1", "gpt-next"), ["engine", "openai"]);
+      // Release 0.1.1 took this file, and gave the name to the first provider.
+      assert.deepEqual(await served([["openai", "openai"], compatible], "gpt-4.1"), ["openai"]);
+    } finally {
+      await gateway.reload(before);
+    }
+  },
+
   async "tollgate catalog names the source of each field"(world) {
     const catalog = (...words) => run(`${world.build}/tollgate`, ["catalog", ...words]);
     const { stdout } = await catalog("bedrock/us.anthropic.claude-sonnet-4-6");
