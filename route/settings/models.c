@@ -211,7 +211,6 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 		model->context_window = model->listed_context_window;
 	apply_catalog(load, catalog, model, node);
 	settings_derive_price(&model->price);
-	load->settings->has_prompt_cache_model |= model->prompt_cache == PROMPT_CACHE_AUTO;
 	model->id_json = quote_name(load, model->id);
 	for (unsigned i = 0; i < model->deployment_count; i++)
 		model->deployments[i].upstream_json = quote_name(load, model->deployments[i].upstream_model);

@@ -110,7 +110,6 @@ struct settings {
 	unsigned provider_count, model_count, plan_count, workspace_count, team_count, key_count;
 	struct provider_settings *providers;
 	struct model_settings *models;
-	bool has_prompt_cache_model; /* some model has `prompt_cache: auto` */
 	char *catalog_file; /* NULL: the built-in catalog alone */
 	const struct price_list *price_lists; /* of the providers that models have */
 	struct plan_settings *plans;

@@ -122,6 +122,7 @@ struct deployment_view {
 	unsigned failover_count;
 	struct failover *failovers;   /* failover.h */
 	struct sticky_table *sticky;  /* shared by all views; shards write it */
+	bool has_prompt_cache_model;  /* some model has `prompt_cache: auto` */
 	struct retry_budget *budgets; /* of each shard, by the model's index */
 	struct hedge_share *hedges;   /* likewise */
 };

@@ -175,6 +175,8 @@ struct deployment_view *deployment_view_make(struct deployments *deployments, co
 		.open_ns = settings->routing.more.breaker.open_ns,
 	};
 	view->sticky = &deployments->sticky;
+	for (unsigned i = 0; i < settings->model_count; i++)
+		view->has_prompt_cache_model |= settings->models[i].prompt_cache == PROMPT_CACHE_AUTO;
 	if (!failover_list(view) || !allocate(view) || !fill(deployments, view)) {
 		deployment_view_free(view);
 		return NULL;

@@ -137,10 +137,9 @@ struct attempt {
 		unsigned pauses; /* enum attempt_pause */
 		bool in_use;     /* the HTTP client is using `http` */
 	} connection;
-	bool translates;        /* the gateway writes the answer, and does not just edit it */
-	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
-	uint8_t left_out;       /* enum refusable_option: what its deployment is known to refuse */
-	bool unwritten;         /* it failed because its request could not be written */
+	bool translates;  /* the gateway writes the answer, and does not just edit it */
+	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
+	bool unwritten;   /* it failed because its request could not be written */
 	struct postponed postponed;
 	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
 	struct slice model_json;     /* the model's id, quoted */

@@ -165,7 +165,7 @@ static int translate_chat(struct attempt *attempt)
 	if (err)
 		return err;
 	keep_changes(attempt, &fit);
-	attempt->uses_prompt_cache = fit.uses_prompt_cache;
+	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	return write_anew(attempt, chat, &target);
 }
 
@@ -210,7 +210,7 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 		target->sampling = !(attempt->left_out & OPTION_SAMPLING) && dialect_samples(attempt->candidate->model);
 	target->reasoning = true; /* only the model's traits can rule it out here, not its capabilities */
 	err = fit_passthrough(&fit, payload->api, &payload->asked, edits);
-	attempt->uses_prompt_cache = fit.uses_prompt_cache;
+	attempt->notes.uses_prompt_cache = fit.uses_prompt_cache;
 	if (err || !fit.chat || !fit.chat->dropped_count)
 		return err;
 	if (fit.changes && !payload_chat(payload)) /* a written response repeats parts of the chat */

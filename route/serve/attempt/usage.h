@@ -13,6 +13,7 @@ struct usage_notes {
 	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
+	bool uses_prompt_cache;   /* the gateway added cache marks or a cache key */
 	bool error_body;          /* its whole response has a 2xx status, and an error instead of a result */
 	bool with_error;          /* the event that ended its stream with an error had the usage */
 	bool interrupted;         /* the provider aborted a whole response, which its translation hides */

@@ -73,7 +73,7 @@ void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost
 		total->free_tokens += draw_allowance(
 			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
 	cost_add(&total->cost, cost);
-	if (attempt->uses_prompt_cache)
+	if (attempt->notes.uses_prompt_cache)
 		total->prompt_cache_savings_nusd = add_nusd(earlier->prompt_cache_savings_nusd,
 			prompt_cache_savings_nusd(call, attempt, usage.prompt_tokens + usage.completion_tokens,
 				total->free_tokens - earlier->free_tokens));

@@ -16,8 +16,9 @@ static inline bool prompt_cache_applies(const struct request *request, enum prom
 /* Whether the setting is on for some model, which is all that is known before one is chosen. */
 static inline bool prompt_cache_may_apply(const struct request *request)
 {
-	return prompt_cache_applies(
-		request, request->settings->has_prompt_cache_model ? PROMPT_CACHE_AUTO : PROMPT_CACHE_UNSET);
+	bool at_some_model = request->snapshot->deployments->has_prompt_cache_model;
+
+	return prompt_cache_applies(request, at_some_model ? PROMPT_CACHE_AUTO : PROMPT_CACHE_UNSET);
 }
 
 /* Sets call->prompt_cache for a chat. The view holds the payload. */
