@@ -57,6 +57,22 @@ static void fuzz_text(struct guard *guard, struct slice text, struct cuts cuts)
 	expect_same(&request, &restored);
 }
 
+/* A view that moves to the masked request has the values of one that parses it. */
+static void compare_views(struct guard *guard, struct slice hidden)
+{
+	struct json_parser *moved = guard->tools->json, *parsed = json_parser_open_like(moved);
+
+	if (!guard_parse(guard, parsed, hidden))
+		abort();
+	if (guard->hidden.count && json_view_copy(moved, &guard->hidden)) {
+		assert(json_value_count(moved) == json_value_count(parsed));
+		for (json_ref value = 0; value < json_value_count(moved); value++)
+			assert(slice_equal(json_raw(moved, value), json_raw(parsed, value)) &&
+				slice_equal(json_string(moved, value), json_string(parsed, value)));
+	}
+	json_parser_close(parsed);
+}
+
 static void fuzz_request(struct guard *guard, struct slice text, struct cuts cuts)
 {
 	(void)cuts;
@@ -64,7 +80,7 @@ static void fuzz_request(struct guard *guard, struct slice text, struct cuts cut
 		return;
 	guard_check_offered_tools(guard, guard->tools->json);
 	guard_check_language(guard, guard->tools->json);
-	parse(guard, personal_hide(guard, guard->tools->json));
+	compare_views(guard, personal_hide(guard, guard->tools->json));
 }
 
 /* The first line is a hook's reply. */
