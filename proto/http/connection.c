@@ -329,6 +329,22 @@ bool http_connection_held_back(const struct http_connection *c)
 	return c->call && c->head_done && c->call->paused;
 }
 
+/*
+ * Providers send a chunk for each event. Those of one read are moved together, so that they pass on as one piece. A
+ * size that starts with no zero is not the last chunk's, and the parser tells of a bad chunk again at its next step.
+ */
+static void join_chunks(struct http_connection *c, struct slice *piece, struct slice *bytes, struct buffer *buffer)
+{
+	const size_t size_at = strlen("\r\n");
+	struct slice next;
+
+	while (bytes->size > size_at && bytes->data[size_at] != '0' &&
+		http_parser_next(c->parser, bytes, &next) == HTTP_PARSED_BODY) {
+		memmove(buffer->data + (piece->data - buffer->data) + piece->size, next.data, next.size);
+		piece->size += next.size;
+	}
+}
+
 static void take_bytes(struct http_connection *c, struct slice bytes, struct buffer *buffer)
 {
 	struct http_call *call = c->call;
@@ -349,6 +365,8 @@ static void take_bytes(struct http_connection *c, struct slice bytes, struct buf
 				return;
 			break;
 		case HTTP_PARSED_BODY:
+			if (call->head->chunked)
+				join_chunks(c, &piece, &bytes, buffer);
 			call->handler->on_data(call, piece, buffer);
 			if (c->call != call)
 				return;

@@ -17,6 +17,12 @@ static const struct answer_row {
 	{"no body", "HTTP/1.1 204 No Content\r\n\r\n", STAYS, ENDED, 204, "", true},
 	{"chunked", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n3\r\ncde\r\n0\r\n\r\n", STAYS,
 		ENDED, 200, "abcde", true},
+	{"chunks of several forms",
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n2;x=y\r\nbc\r\n01\r\nd\r\na\r\n0123456789\r\n"
+		"0\r\nA: b\r\n\r\n",
+		STAYS, ENDED, 200, "abcd0123456789", true},
+	{"bad third chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n1x\r\nd\r\n", STAYS,
+		HTTP_FAILURE_PROTOCOL, 200, "abc", false},
 	{"100 first", "HTTP/1.1 100 Continue\r\n\r\n" OK_ANSWER, STAYS, ENDED, 200, "ok", true},
 	{"103 twice", "HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\nHTTP/1.1 103 Early Hints\r\n\r\n" OK_ANSWER, STAYS,
 		ENDED, 200, "ok", true},
@@ -92,6 +98,20 @@ static void test_surplus_ends_the_call_well_but_not_the_pool(void **state)
 	fake_received(number, SLICE(OK_ANSWER "HTTP/1.1 200 OK\r\n"));
 	assert_int_equal(r.outcome, ENDED);
 	assert_false(fake_stream_open(number));
+	bench_close(&b);
+}
+
+static void test_chunks_of_one_read_come_as_one_piece(void **state)
+{
+	struct reach r = {.cancel_on_data = true};
+	struct bench b;
+
+	(void)state;
+	bench_open(&b);
+	bench_receive(bench_connect_and_send(&b, &r),
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n9\r\nde", 0);
+	assert_int_equal(r.body_size, 5);
+	assert_memory_equal(r.body, "abcde", 5);
 	bench_close(&b);
 }
 
@@ -285,6 +305,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_answers),
 		cmocka_unit_test(test_surplus_ends_the_call_well_but_not_the_pool),
+		cmocka_unit_test(test_chunks_of_one_read_come_as_one_piece),
 		cmocka_unit_test(test_limits),
 		cmocka_unit_test(test_endless_interim_answers_end),
 		cmocka_unit_test(test_head_is_valid_until_the_end),
