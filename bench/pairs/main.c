@@ -78,6 +78,7 @@ static bool read_side(struct run *run, struct side *side, struct slice name, str
 		run->texts[run->text_count++] = strndup(question->text.data, question->text.size);
 	run->by_encoder = run->encoder && vector == JSON_NONE;
 	run->vetoes.contextual = run->encoder || vector != JSON_NONE;
+	run->vetoes.english_only = run->by_encoder;
 	question->encoded = (struct vector){0};
 	if (vector != JSON_NONE)
 		return read_vector(run, vector, side);

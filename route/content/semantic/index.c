@@ -53,7 +53,7 @@ static struct signs_query query_of(const struct semantic_search *search)
 	struct signs signs = vector_signs(&question->vector);
 	uint64_t mask = seeded_hash(question->embedder_id, slice_of(question->context, SEMANTIC_KEY_BYTES));
 
-	mask = seeded_hash(mask, slice_of(search->terms->digests, sizeof(search->terms->digests)));
+	mask = seeded_hash(mask, slice_of(&search->terms->literals, sizeof(search->terms->literals)));
 	for (unsigned i = 0; i < SIGN_WORDS; i++)
 		signs.words[i] ^= seeded_hash(mask, slice_of(&i, sizeof(i)));
 	return (struct signs_query){signs, (uint8_t)mask, signs_distance_max(least_cosine(search)) + 1};

@@ -230,7 +230,8 @@ static struct semantic_search search_of(const struct semantic_job *job, const st
 {
 	const struct semantic *semantic = job->semantic;
 	bool of_provider = job->question.embedder_id != 0, by_encoder = is_by_encoder(semantic, of_provider);
-	struct vetoes vetoes = {semantic->lexicon, semantic->embedder, .contextual = of_provider || by_encoder};
+	struct vetoes vetoes = {semantic->lexicon, semantic->embedder, .contextual = of_provider || by_encoder,
+		.english_only = by_encoder};
 	float threshold = job->threshold < 0 ? semantic_default_threshold(semantic, of_provider) : job->threshold;
 
 	return (struct semantic_search){&job->question, terms, vetoes, threshold, job->now_ns, by_encoder};

@@ -3,6 +3,7 @@
 
 #include "core/seeded_hash.h"
 #include "route/content/semantic/letters.h"
+#include "route/content/semantic/stems.h"
 
 enum { UNIT_SYMBOL_BYTES_MAX = 4 };
 
@@ -26,7 +27,7 @@ static const struct quotation {
 
 struct splitter {
 	struct terms *terms;
-	bool in_sentence;
+	bool in_sentence, in_clause;
 };
 
 static bool is_one_of(char c, const char *set)
@@ -47,16 +48,24 @@ static struct term literal(enum term_kind kind, struct slice text)
 	return (struct term){.text = text, .meaning = seeded_hash(1, text), .kind = kind};
 }
 
+static void digest(uint64_t *hash, const struct term *term)
+{
+	*hash = seeded_hash(*hash, slice_of(&term->meaning, sizeof(term->meaning)));
+}
+
 static void add(struct splitter *splitter, struct term term)
 {
+	term.begins_clause = !splitter->in_clause;
+	if (term.kind != TERM_WORD)
+		digest(&splitter->terms->literals, &term);
 	if (splitter->terms->count < TERMS_MAX)
 		splitter->terms->list[splitter->terms->count++] = term;
-	splitter->in_sentence = true;
+	splitter->in_sentence = splitter->in_clause = true;
 }
 
 static void add_word(struct splitter *splitter, struct slice word)
 {
-	struct term term = {.text = word, .meaning = lexicon_hash(0, word), .kind = TERM_WORD};
+	struct term term = {.text = word, .meaning = word_hash(word), .kind = TERM_WORD};
 	size_t capitals = 0;
 
 	for (size_t i = 0; i < word.size; i++)
@@ -121,6 +130,8 @@ static size_t take_chunk(struct splitter *splitter, struct slice rest)
 		add_word(splitter, cut_word(&chunk));
 	if (is_one_of(rest.data[taken - 1], ".!?"))
 		splitter->in_sentence = false;
+	if (is_one_of(rest.data[taken - 1], ".!?,;:"))
+		splitter->in_clause = false;
 	return taken;
 }
 
@@ -198,38 +209,43 @@ static void split(struct terms *terms, struct slice text)
 	}
 }
 
-static enum language vote(const struct terms *terms, const struct lexicon *lexicon)
+static enum language vote(const struct terms *terms, const struct lexicon *lexicon, enum lexicon_list list)
 {
 	unsigned votes[LANGUAGES] = {0}, winner = LANGUAGE_ENGLISH;
 
-	for (unsigned i = 0; i < terms->count; i++) {
-		const struct lexeme *lexeme = lexicon_find(lexicon, terms->list[i].meaning);
-
-		for (unsigned language = 0; language < LANGUAGES; language++)
-			votes[language] += lexeme->groups[language] != NULL;
-	}
-	for (unsigned language = 0; language < LANGUAGES; language++)
+	for (unsigned language = 0; language < LANGUAGES; language++) {
+		for (unsigned i = 0; i < terms->count; i++)
+			votes[language] += lexicon_find(lexicon, LIST_TERMS, language, terms->list[i].meaning)->head ||
+					   lexicon_find(lexicon, list, language, terms->list[i].meaning)->head;
 		winner = votes[language] > votes[winner] ? language : winner;
+	}
 	return winner;
+}
+
+bool terms_split(struct terms *terms, const struct lexicon *lexicon, enum lexicon_list list, struct slice text)
+{
+	memset(terms, 0, offsetof(struct terms, list));
+	if (text.size > TERMS_TEXT_BYTES_MAX)
+		return false;
+	terms->text = text;
+	split(terms, text);
+	terms->language = vote(terms, lexicon, list);
+	return terms->count < TERMS_MAX;
 }
 
 /* Gives `term` the meaning of the longest phrase at `at`, and returns its word count. 0: not in the lexicon. */
 static unsigned look_up(const struct terms *terms, const struct lexicon *lexicon, unsigned at, struct term *term)
 {
+	const struct lexeme *lexeme = NULL;
 	unsigned words = 0;
-	uint64_t hash = 0;
 
 	for (unsigned i = at; i < terms->count && terms->list[i].kind == TERM_WORD && !terms->list[i].acronym; i++) {
-		const struct lexeme *lexeme;
-		const char *group;
-
-		hash = lexicon_hash(hash, terms->list[i].text);
-		lexeme = lexicon_find(lexicon, hash);
-		group = lexeme->groups[terms->language];
-		if (group) {
-			term->text = slice_of(group, strcspn(group, "= "));
+		lexeme = lexeme ? lexicon_follow(lexicon, lexeme, terms->list[i].meaning)
+				: lexicon_find(lexicon, LIST_TERMS, terms->language, terms->list[i].meaning);
+		if (lexeme->head) {
+			term->text = lexeme_head(lexeme);
 			term->meaning = seeded_hash(0, term->text);
-			term->kind = lexeme->kinds[terms->language];
+			term->kind = lexeme->kind;
 			words = i - at + 1;
 		}
 		if (!lexeme->begins_phrase)
@@ -238,14 +254,16 @@ static unsigned look_up(const struct terms *terms, const struct lexicon *lexicon
 	return words;
 }
 
-/* Texts mix languages and the vote can be wrong, so a word that is strict in any language stays strict. */
-static enum term_kind strictest_kind(const struct lexeme *lexeme)
+enum term_kind terms_kind_of_word(const struct lexicon *lexicon, uint64_t word)
 {
 	enum term_kind kind = TERM_WORD;
 
-	for (unsigned language = 0; language < LANGUAGES; language++)
-		if (lexeme->groups[language] && lexeme->kinds[language] < kind)
-			kind = lexeme->kinds[language];
+	for (unsigned language = 0; language < LANGUAGES; language++) {
+		const struct lexeme *lexeme = lexicon_find(lexicon, LIST_TERMS, language, word);
+
+		if (lexeme->head && lexeme->kind < kind)
+			kind = lexeme->kind;
+	}
 	return kind;
 }
 
@@ -254,7 +272,7 @@ static unsigned classify_word(const struct terms *terms, const struct lexicon *l
 	unsigned words = look_up(terms, lexicon, at, term);
 
 	if (!words)
-		term->kind = strictest_kind(lexicon_find(lexicon, term->meaning));
+		term->kind = terms_kind_of_word(lexicon, term->meaning);
 	return words ? words : 1;
 }
 
@@ -324,13 +342,8 @@ static void sort_comparison(struct terms *terms)
 
 bool terms_read(struct terms *terms, const struct lexicon *lexicon, struct slice text)
 {
-	memset(terms, 0, offsetof(struct terms, list));
-	if (text.size > TERMS_TEXT_BYTES_MAX)
+	if (!terms_split(terms, lexicon, LIST_TERMS, text))
 		return false;
-	split(terms, text);
-	if (terms->count == TERMS_MAX)
-		return false;
-	terms->language = vote(terms, lexicon);
 	if (!classify(terms, lexicon)) {
 		terms->list[0] = literal(TERM_QUOTE, text);
 		terms->count = 1;
@@ -338,7 +351,6 @@ bool terms_read(struct terms *terms, const struct lexicon *lexicon, struct slice
 	sort_comparison(terms);
 	for (const struct term *term = terms->list; term < terms->list + terms->count; term++)
 		if (term->kind < TERM_WORD)
-			terms->digests[term->kind] = seeded_hash(
-				terms->digests[term->kind], slice_of(&term->meaning, sizeof(term->meaning)));
+			digest(&terms->digests[term->kind], term);
 	return terms->count > 0;
 }

@@ -1,12 +1,12 @@
 /* Strict terms must be equal, shared terms in the same order, and the remaining words harmless. */
 #include "route/content/semantic/vetoes.h"
 
+#include "route/content/semantic/gist_vetoes.h"
 #include "route/routing/auto/agreement.h"
 
 enum {
 	STEM_BYTES_MIN = 4,
 	PREFIX_BYTES_MAX = 5,
-	SENTENCE_TERMS_MAX = 16, /* in a longer text one word hardly moves any embedder's vector */
 	SHORT_ANSWER_BYTES = 200,
 	ANSWER_PERMILLE_MIN = 400,
 };
@@ -92,12 +92,6 @@ static bool are_synonyms(const struct embedder *embedder, struct slice a, struct
 	       embed_whole_word(embedder, b, &right, memory[1]) && vector_cosine(&left, &right) >= SYNONYM_COSINE_MIN;
 }
 
-/* Even contextual models confuse words such as "hermano" and "hermana". */
-static bool begin_alike(struct slice a, struct slice b)
-{
-	return a.size >= STEM_BYTES_MIN && b.size >= STEM_BYTES_MIN && strncasecmp(a.data, b.data, STEM_BYTES_MIN) == 0;
-}
-
 static bool any_pair(struct gap a, struct gap b, bool (*holds)(struct slice a, struct slice b))
 {
 	for (unsigned i = 0; i < a.count; i++)
@@ -120,16 +114,12 @@ static bool says_the_same(const struct vetoes *vetoes, enum language language, s
 
 static const char *align(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
 {
-	bool trusted = vetoes->contextual && a->count <= SENTENCE_TERMS_MAX && b->count <= SENTENCE_TERMS_MAX;
-
 	for (unsigned i = 0, j = 0;; i++, j++) {
 		struct gap left = take_gap(a, &i, b), right = take_gap(b, &j, a);
-		/* A word may be replaced. One that is only added narrows the question. */
-		bool reworded = trusted && left.count && right.count && !any_pair(left, right, begin_alike);
 
 		if (any_pair(left, right, differ_in_prefix))
 			return kind_names[TERM_CONTRAST];
-		if (!reworded && !says_the_same(vetoes, a->language, left, right))
+		if (!says_the_same(vetoes, a->language, left, right))
 			return "word";
 		if (i == a->count && j == b->count)
 			return NULL;
@@ -138,7 +128,7 @@ static const char *align(const struct vetoes *vetoes, const struct terms *a, con
 	}
 }
 
-const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
+static const char *terms_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
 {
 	if (a->language != b->language)
 		return "language";
@@ -148,6 +138,32 @@ const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a,
 	if (has_other_name(a, b) || has_other_name(b, a))
 		return "name";
 	return align(vetoes, a, b);
+}
+
+/* No rewording changes a literal, or a text that is about its own wording. */
+static bool may_be_reworded(const struct terms *a, const struct terms *b)
+{
+	return a->literals == b->literals && a->digests[TERM_QUOTE] == b->digests[TERM_QUOTE];
+}
+
+const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
+{
+	const char *objection = terms_objection(vetoes, a, b);
+	struct gist left, right;
+
+	if (!objection || !vetoes->contextual || !may_be_reworded(a, b))
+		return objection;
+	if (!gist_read(&left, vetoes->lexicon, a->text) || !gist_read(&right, vetoes->lexicon, b->text))
+		return objection;
+	if (left.language != right.language || (vetoes->english_only && left.language != LANGUAGE_ENGLISH))
+		return objection;
+	objection = gist_ideas_objection(&left, &right);
+	if (objection)
+		return objection;
+	/* Repeated words are paired from one side, so the texts' order must not choose the side. */
+	if (slice_compare(a->text, b->text) < 0)
+		return gist_relations_objection(&left, &right);
+	return gist_relations_objection(&right, &left);
 }
 
 static bool facts_differ(const struct lexicon *lexicon, struct slice a, struct slice b)

@@ -1,6 +1,7 @@
 /*
  * Catches what a threshold cannot: "turn on" is as near to "turn off" as to any paraphrase. The vetoes compare two
- * texts term by term, and name the first reason why they must not share a response. Pure and symmetric.
+ * texts, and name the first reason why they must not share a response. The texts pass if their terms are the same. With
+ * a contextual model they also pass if their gists are. Pure and symmetric.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_VETOES_H
 #define ROUTE_CONTENT_SEMANTIC_VETOES_H
@@ -12,6 +13,7 @@ struct vetoes {
 	const struct lexicon *lexicon;
 	const struct embedder *embedder; /* finds synonyms; NULL: only those of the lexicon count */
 	bool contextual;                 /* the similarity comes from a model that reads whole sentences */
+	bool english_only;               /* that model reads no other language */
 };
 
 /* The name of the veto that objects; NULL: none does. */

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
+#define ANY "any veto"
+
 static void expect(const struct vetoes *vetoes, const char *a, const char *b, const char *expected)
 {
 	struct terms terms[2];
@@ -17,7 +19,7 @@ static void expect(const struct vetoes *vetoes, const char *a, const char *b, co
 	for (unsigned i = 0; i < 2; i++) {
 		const char *objection = vetoes_objection(vetoes, &terms[i], &terms[!i]);
 
-		if (strcmp(objection ? objection : "", expected) != 0)
+		if (strcmp(expected, ANY) == 0 ? !objection : strcmp(objection ? objection : "", expected) != 0)
 			fail_msg("%s | %s: %s, expected '%s'", a, b, objection ? objection : "none", expected);
 	}
 }
@@ -56,18 +58,11 @@ static void each_veto_objects_by_its_name(void **state)
 		{"Explain chronic pain", "Explain pain", "word"},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-		for (unsigned contextual = 0; contextual < 2; contextual++)
-			expect(&(struct vetoes){*state, NULL, contextual}, cases[i][0], cases[i][1], cases[i][2]);
-}
-
-#define LONG "Our team spent all last week planning one big trip across several countries, and now we need "
-
-static void a_model_is_trusted_with_other_words_in_short_texts(void **state)
-{
-	expect(&(struct vetoes){*state, NULL, false}, "Name a physician", "Name a doctor", "word");
-	expect(&(struct vetoes){*state, NULL, true}, "Name a physician", "Name a doctor", "");
-	expect(&(struct vetoes){*state, NULL, true}, LONG "hotels", LONG "flights", "word");
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		expect(&(struct vetoes){.lexicon = *state}, cases[i][0], cases[i][1], cases[i][2]);
+		expect(&(struct vetoes){.lexicon = *state, .contextual = true}, cases[i][0], cases[i][1],
+			*cases[i][2] ? ANY : "");
+	}
 }
 
 static void no_text_is_read_in_part(void **state)
@@ -112,7 +107,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_veto_objects_by_its_name),
-		cmocka_unit_test(a_model_is_trusted_with_other_words_in_short_texts),
 		cmocka_unit_test(no_text_is_read_in_part),
 		cmocka_unit_test(short_answers_must_share_their_facts),
 	};
