@@ -123,9 +123,20 @@ static bool is_light(const struct gist *gist, const struct gist *other, const st
 	case LIGHT_PERSON: /* "Can someone read my mail?", "Can I read my mail?" */
 		return !is_own_phrase(gist, idea) &&
 		       (gist->has_subject == other->has_subject || either_has(gist, other, "how_to"));
+	case LIGHT_ADVERB: /* "How do I stop lying to myself?", "How do I stop lying?" */
+		return !sense_is(idea->text, "oneself") || !idea->role.size;
 	default:
 		return true;
 	}
+}
+
+/* "How do I learn and use it?" asks for more than "How do I use it?" */
+static bool is_one_of_two(const struct gist *gist, const struct idea *idea)
+{
+	const struct idea *next = idea + 1;
+
+	return idea->light <= LIGHT_HELPER && idea->has_subject && next + 1 < gist->ideas + gist->count &&
+	       next->kind == SENSE_LINK && next[1].kind == SENSE_WORD;
 }
 
 static struct surplus surplus_of(const struct gist *gist, const struct gist *other)
@@ -135,7 +146,7 @@ static struct surplus surplus_of(const struct gist *gist, const struct gist *oth
 	for (const struct idea *idea = gist->ideas; idea < gist->ideas + gist->count; idea++) {
 		if (idea->optional || has_partner(gist, other, idea))
 			continue;
-		if (is_light(gist, other, idea)) {
+		if (is_light(gist, other, idea) && !is_one_of_two(gist, idea)) {
 			surplus.classes |= 1u << (idea->light == LIGHT_HELPER ? LIGHT_VERB : idea->light);
 			surplus.light++;
 			continue;

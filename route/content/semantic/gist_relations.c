@@ -21,6 +21,9 @@ static const struct like_roles {
 /* What may replace the "to" of an infinitive: "a book to learn Java", "a book for Java". */
 static const char like_infinitive[] = ",for,on,in,about";
 
+/* Prepositions that say too much to be left out. */
+static const char lasting_roles[] = "without,before,after,than,against,under,over,until,since,out_of";
+
 struct pair {
 	const struct idea *a, *b;
 	bool moved; /* it has changed sides with another pair */
@@ -232,13 +235,19 @@ static bool has_like_role(const struct idea *idea, const struct idea *other)
 	return false;
 }
 
-/* Other prepositions may come or go only with a move: "leave Paris" is not "leave for Paris". */
+/* A preposition may go where a compound or a verb takes its place, but "leave Paris" is not "leave for Paris". */
+static bool may_lose_role(const struct comparison *comparison, const struct pair *pair)
+{
+	if (is_among(pair->a->role, lasting_roles) || is_among(pair->b->role, lasting_roles))
+		return false;
+	if (is_kind(pair, SENSE_MOVABLE))
+		return !pair->a->noun || !pair->b->noun;
+	return comparison->voices_differ || (pair->moved && comparison->a->clauses == comparison->b->clauses);
+}
+
 static bool roles_agree(const struct comparison *comparison, const struct pair *pair)
 {
-	if (slice_equal(pair->a->role, pair->b->role))
-		return true;
-	if (!always_has_role(pair) && (pair->moved || comparison->voices_differ ||
-					      (is_kind(pair, SENSE_MOVABLE) && !(pair->a->noun && pair->b->noun))))
+	if (slice_equal(pair->a->role, pair->b->role) || (!always_has_role(pair) && may_lose_role(comparison, pair)))
 		return true;
 	return comparison->english && (has_like_role(pair->a, pair->b) || has_like_role(pair->b, pair->a));
 }
@@ -263,8 +272,16 @@ static bool is_about_anybody(const struct gist *a, const struct gist *b)
 	return both_have(a, b, "can") && !a->has_my && !a->has_your && !b->has_my && !b->has_your;
 }
 
+/* "Where can I rent my car?", "Where can I rent a car?" */
+static bool is_mine_for_any(const struct idea *idea, const struct idea *other)
+{
+	return sense_is(idea->person, "my") && sense_is(other->article, "a");
+}
+
 static bool persons_agree(const struct comparison *comparison, const struct idea *a, const struct idea *b)
 {
+	if (is_mine_for_any(a, b) || is_mine_for_any(b, a))
+		return either_has(comparison->a, comparison->b, "how_to");
 	if (is_speaker_for_listener(a, b) || is_speaker_for_listener(b, a))
 		return is_about_anybody(comparison->a, comparison->b);
 	return !(loses_owner(a, b) || loses_owner(b, a)) || !gist_asks_for_definition(comparison->a) ||

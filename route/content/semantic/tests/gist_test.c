@@ -106,6 +106,8 @@ static void a_light_word_may_be_added_where_it_narrows_nothing(void **state)
 		{"What is a fact sheet?", "What is a sheet?", "word"},
 		{"How do I block someone?", "How do I block?", PASSES},
 		{"How do I pray for someone?", "How do I pray?", "word"},
+		{"How do I stop lying to myself?", "How do I stop lying?", "word"},
+		{"How do I learn and use Unix?", "How do I use Unix?", "word"},
 		{"Can someone read my mail?", "Can I read my mail?", "word"},
 		{"Why do many cats purr?", "Why do cats purr?", PASSES},
 		{"Do most plans include support?", "Do plans include support?", "word"},
@@ -128,6 +130,7 @@ static void tense_modal_person_and_negation_stay(void **state)
 		{"Can dogs eat grapes?", "Do dogs eat grapes?", "antonym"},
 		{"Can you eat eggs raw?", "Can I eat eggs raw?", PASSES},
 		{"Can you cancel my order?", "Can I cancel my order?", "antonym"},
+		{"Where can I rent my car?", "Where can I rent a car?", "antonym"},
 		{"What is my PIN?", "What is a PIN?", "antonym"},
 		{"How do I add my card to your wallet?", "How do I add your card to my wallet?", "antonym"},
 		{"Why isn't my printer working?", "Why does my printer not work?", PASSES},
@@ -152,6 +155,8 @@ static void words_may_move_but_not_swap_their_roles(void **state)
 		{"What is the limit for transfers?", "What is the limit on transfers?", PASSES},
 		{"Can I pay for delivery?", "Can I pay on delivery?", "direction"},
 		{"When do I leave Paris?", "When do I leave for Paris?", "direction"},
+		{"Is there a sugar cake?", "Is there a cake without sugar?", "direction"},
+		{"How do I get my email and password?", "How do I get my password by email?", "direction"},
 		{"Is the item in stock?", "Is the item out of stock?", "direction"});
 }
 
