@@ -3,6 +3,8 @@
 
 #include "core/clock.h"
 
+#include <endian.h>
+
 enum { TIME_BYTES = 6, DIGIT_BITS = 5, DIGIT_MASK = 31 };
 
 static const char digits[] = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -35,12 +37,16 @@ struct ulid ulid_make_after(struct ulid *last, struct rand *rand, uint64_t wall_
 
 void ulid_print(const struct ulid *ulid, char text[static ULID_TEXT_BYTES])
 {
-	unsigned __int128 value = 0;
+	enum { HALF = ULID_TEXT_BYTES / 2 }; /* few enough for the compiler to unroll */
+	unsigned __int128 value;
+	uint64_t words[2];
 
-	for (unsigned i = 0; i < sizeof(ulid->bytes); i++)
-		value = value << 8 | ulid->bytes[i];
-	for (unsigned i = ULID_TEXT_BYTES; i-- > 0; value >>= DIGIT_BITS)
-		text[i] = digits[(unsigned)value & DIGIT_MASK];
+	memcpy(words, ulid->bytes, sizeof(words));
+	value = (unsigned __int128)be64toh(words[0]) << 64 | be64toh(words[1]);
+	for (unsigned i = 0; i < HALF; i++) {
+		text[ULID_TEXT_BYTES - 1 - i] = digits[(value >> i * DIGIT_BITS) & DIGIT_MASK];
+		text[HALF - 1 - i] = digits[(value >> (HALF + i) * DIGIT_BITS) & DIGIT_MASK];
+	}
 }
 
 /* Lower case is read as well, as the specification has it. -1: no digit. */
