@@ -52,33 +52,37 @@ static bool leave_first(struct facts *facts)
 	return bytes != NULL;
 }
 
-/* One byte always stays free, for FACT_OVERFLOW. */
-static bool make_room(struct facts *facts, enum fact_kind kind, size_t count)
+static inline void append(struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count)
 {
-	if (facts->size + HEAD_BYTES_MAX + count * NUMBER_BYTES_MAX < FACTS_FIRST_BYTES)
-		return true;
-	if (facts->bytes == facts->first)
-		return leave_first(facts);
-	return facts->size <= (PLENTIFUL >> kind & 1 ? PLENTIFUL_END : END);
+	char *bytes = facts->bytes, *at = put(bytes + facts->size, count * KINDS_MAX + kind);
+
+	for (size_t i = 0; i < count; i++)
+		at = put(at, numbers[i]);
+	facts->size = (uint16_t)(at - bytes);
+	facts->kinds |= 1u << kind;
+}
+
+/* Not inlined, so that the usual case saves no registers. */
+static __attribute__((noinline)) void append_beyond_first(
+	struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count)
+{
+	size_t end = PLENTIFUL >> kind & 1 ? PLENTIFUL_END : END;
+
+	if (facts->bytes == facts->first ? leave_first(facts) : facts->size <= end)
+		append(facts, kind, numbers, count);
+	else if (!facts_have(facts, FACT_OVERFLOW))
+		append(facts, FACT_OVERFLOW, NULL, 0);
 }
 
 void facts_write(struct facts *facts, enum fact_kind kind, const uint64_t *numbers, size_t count)
 {
-	char *at;
-
 	if (facts->replayed)
 		return;
-	if (!make_room(facts, kind, count)) {
-		if (facts_have(facts, FACT_OVERFLOW))
-			return;
-		kind = FACT_OVERFLOW;
-		count = 0;
-	}
-	at = put(facts->bytes + facts->size, count * KINDS_MAX + kind);
-	for (size_t i = 0; i < count; i++)
-		at = put(at, numbers[i]);
-	facts->size = (uint16_t)(at - facts->bytes);
-	facts->kinds |= 1u << kind;
+	/* One byte always stays free, for FACT_OVERFLOW. */
+	if (facts->size + HEAD_BYTES_MAX + count * NUMBER_BYTES_MAX < FACTS_FIRST_BYTES)
+		append(facts, kind, numbers, count);
+	else
+		append_beyond_first(facts, kind, numbers, count);
 }
 
 /* Returns its kind. */
