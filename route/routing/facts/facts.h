@@ -19,9 +19,9 @@ enum { FACTS_FIRST_BYTES = 256 }; /* what most calls need */
 struct facts {
 	uint32_t kinds; /* one bit for each kind that is present */
 	uint16_t size;
-	bool replayed; /* the facts come from a receipt, and none are added */
-	bool assumed;  /* the replay needed a fact that is missing */
-	char *bytes;   /* `first`, memory of the arena, or a receipt's */
+	bool replayed;       /* the facts come from a receipt, and none are added */
+	bool assumed;        /* the replay needed a fact that is missing */
+	char *bytes;         /* `first`, memory of the arena, or a receipt's */
 	struct arena *arena; /* set by the owner, for facts that outgrow `first`; NULL: they overflow */
 	char first[FACTS_FIRST_BYTES];
 };

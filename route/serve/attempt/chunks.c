@@ -92,7 +92,8 @@ static void remove_calls(const struct attempt *attempt, const struct api_chunk *
 static void forward_edited(struct attempt *attempt, const struct api_chunk *chunk, bool without_calls)
 {
 	const struct payload *payload = attempt->payload;
-	struct event_out event = {.lead = SLICE("data: "), .pieces = attempt->shard->event_pieces, .content = chunk->content};
+	struct event_out event = {
+		.lead = SLICE("data: "), .pieces = attempt->shard->event_pieces, .content = chunk->content};
 	bool repeatable = chunk->content && !without_calls && !attempt->stream.report;
 	struct json_edits edits;
 	struct slice members;

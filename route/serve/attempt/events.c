@@ -105,7 +105,8 @@ static void forward_named(struct attempt *attempt, struct slice data, const stru
 	text_literal(&lead, "\ndata: ");
 	if (!name.size || lead.full)
 		return;
-	event = (struct event_out){text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content};
+	event = (struct event_out){
+		text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content};
 	if (read->ended) {
 		if (events_check_content(attempt))
 			events_end_with(attempt, sink_copy_event(attempt, &event));
