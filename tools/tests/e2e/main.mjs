@@ -18,6 +18,7 @@ const LONG = [...ALONE, ...[
   // These are slow.
   "content/prompt_cache",
   "content/semantic_encoder",
+  "operations/on_demand",
   "providers/identity",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "metering/savings", "operations/recommendations_apply", "operations/recommended", "store/retention",
