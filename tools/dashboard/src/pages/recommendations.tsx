@@ -119,7 +119,11 @@ function FileDiff({ id }: { id: string }) {
 function Buttons({ id, status, quality, change: edit, locked }: ItemProps) {
   const editsFile = edit?.in_file && (status === "open" || edit.made);
   const byHand = editsFile && locked;
-  const diff = editsFile && !locked && <Opener label="Show the diff">{() => <FileDiff id={id} />}</Opener>;
+  const diff = editsFile && !locked && (
+    <Opener label="Show the diff" title={status === "open" ? "What applying changes" : "What undoing changes"}>
+      {() => <FileDiff id={id} />}
+    </Opener>
+  );
   const forget = "Forget the decision";
   if (status !== "open") {
     return (
@@ -155,7 +159,8 @@ function Buttons({ id, status, quality, change: edit, locked }: ItemProps) {
 
 function Settings({ status, change: edit, locked }: ItemProps) {
   const open = status === "open";
-  if (!edit) return open ? <p class="muted">This change is yours to make. Then mark it as done, to measure it.</p> : null;
+  if (!edit)
+    return open ? <p class="muted">This change is yours to make. Then mark it as done, to measure it.</p> : null;
   const lines = edit.settings.map(({ path, operation, value }) =>
     operation === "add" ? `Add to ${path}: ${printJson(value)}` : `Set ${path} to ${printJson(value)}`,
   );
@@ -187,24 +192,23 @@ function Item(item: ItemProps) {
       actions={may("POST /admin/recommendations/{id}/dismiss") && <Buttons {...item} />}
     >
       <p>{item.description}</p>
-      <div class="columns">
-        <Facts
-          of={{
-            Estimate: <Effect {...estimate} />,
-            "Measured effect":
-              outcome &&
-              (item.quality ? (
-                `${count(outcome.requests)} responses compared`
-              ) : (
-                <>
-                  <Effect {...outcome} />, from {count(outcome.requests)} requests
-                </>
-              )),
-            "Decided (UTC)": decided_at && <Time of={decided_at} />,
-          }}
-        />
-        <Facts of={Object.fromEntries(evidence)} />
-      </div>
+      <Facts
+        of={{
+          Estimate: <Effect {...estimate} />,
+          "Measured effect":
+            outcome &&
+            (item.quality ? (
+              `${count(outcome.requests)} responses compared`
+            ) : (
+              <>
+                <Effect {...outcome} />, from {count(outcome.requests)} requests
+              </>
+            )),
+          "Decided (UTC)": decided_at && <Time of={decided_at} />,
+        }}
+      />
+      <h3>{decided_at ? "Evidence at the decision" : "Evidence"}</h3>
+      <Facts of={Object.fromEntries(evidence)} />
       <Settings {...item} />
     </Card>
   );

@@ -1,6 +1,7 @@
 /* Edits in every style of YAML: what they write, that they can be taken back to the byte, and what they refuse. */
 #include "tools/tollgate/editor/yaml_patch.h"
 
+#include "core/rand.h"
 #include "route/admin/recommendations/change.h"
 
 #include <setjmp.h>
@@ -168,21 +169,23 @@ static void damaged_texts_are_refused_or_restored(void **state)
 {
 	static const char bytes[] = " \n\r\t#:-,?[]{}&*|>'\"ab1";
 	const char *given = getenv("SEED");
-	unsigned seed = given ? (unsigned)strtoul(given, NULL, 10) : 1;
+	unsigned long long seed = given ? strtoull(given, NULL, 10) : 1;
+	struct rand rand;
 	struct made made;
 	char text[256];
 
 	(void)state;
-	print_message("seed %u\n", seed);
+	print_message("seed %llu\n", seed);
+	rand_seed(&rand, seed);
 	for (unsigned round = 0; round < 20000; round++) {
-		const struct example *one = &examples[(size_t)rand_r(&seed) % COUNT(examples)];
+		const struct example *one = &examples[rand_below(&rand, COUNT(examples))];
 		size_t size = (size_t)snprintf(text, sizeof(text), "%s", one->before);
 
-		for (int left = 1 + rand_r(&seed) % 3; left; left--) {
-			size_t at = (size_t)rand_r(&seed) % ++size;
+		for (uint64_t left = 1 + rand_below(&rand, 3); left; left--) {
+			size_t at = rand_below(&rand, ++size);
 
 			memmove(text + at + 1, text + at, size - at);
-			text[at] = bytes[(size_t)rand_r(&seed) % (sizeof(bytes) - 1)];
+			text[at] = bytes[rand_below(&rand, sizeof(bytes) - 1)];
 		}
 		begin(text);
 		if (put(&made, one->path, one->value) && (!take_back(&made) || strcmp(patch.text.data, text) != 0))
