@@ -74,6 +74,7 @@ void kv_row_fini(struct kv_row *row);
 
 /* A view of one family as it is now. It starts nowhere: seek first. NULL when the database is not open. */
 struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family);
+struct kv_walk *kv_walk_open_uncached(struct kv *kv, enum kv_family family); /* what it reads is not kept in memory */
 void kv_walk_close(struct kv_walk *walk);
 void kv_walk_seek(struct kv_walk *walk, struct slice key);      /* to the first row >= key */
 void kv_walk_seek_back(struct kv_walk *walk, struct slice key); /* to the last row <= key */

@@ -46,7 +46,7 @@ struct kv {
 	rocksdb_t *db; /* NULL: opening it again failed */
 	rocksdb_column_family_handle_t *families[KV_FAMILY_COUNT];
 	rocksdb_options_t *options;
-	rocksdb_readoptions_t *read_options;
+	rocksdb_readoptions_t *read_options, *uncached_options;
 	rocksdb_writeoptions_t *write_options, *sync_options;
 	pthread_rwlock_t
 		lock; /* held for reading while anything of db is in use by a reader; for writing by kv_reopen() */
@@ -304,6 +304,8 @@ int kv_open(struct kv **kv, const char *path, bool read_only, char *why, size_t 
 	kv_mark_init(&made->mark, made->path);
 	kv_flushes_watch(made->options, on_tables_changed, &made->mark);
 	made->read_options = rocksdb_readoptions_create();
+	made->uncached_options = rocksdb_readoptions_create();
+	rocksdb_readoptions_set_fill_cache(made->uncached_options, 0);
 	made->write_options = rocksdb_writeoptions_create();
 	made->sync_options = rocksdb_writeoptions_create();
 	rocksdb_writeoptions_set_sync(made->sync_options, 1);
@@ -324,6 +326,7 @@ void kv_close(struct kv *kv)
 	rocksdb_writeoptions_destroy(kv->write_options);
 	rocksdb_writeoptions_destroy(kv->sync_options);
 	rocksdb_readoptions_destroy(kv->read_options);
+	rocksdb_readoptions_destroy(kv->uncached_options);
 	rocksdb_options_destroy(kv->options);
 	pthread_rwlock_destroy(&kv->lock);
 	free(kv->damage);
@@ -510,7 +513,7 @@ void kv_row_fini(struct kv_row *row)
 	free(row->pinned);
 }
 
-struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family)
+static struct kv_walk *open_walk(struct kv *kv, enum kv_family family, const rocksdb_readoptions_t *options)
 {
 	struct kv_walk *walk = malloc(sizeof(*walk));
 
@@ -523,8 +526,18 @@ struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family)
 		return NULL;
 	}
 	walk->kv = kv;
-	walk->iterator = rocksdb_create_iterator_cf(kv->db, kv->read_options, kv->families[family]);
+	walk->iterator = rocksdb_create_iterator_cf(kv->db, options, kv->families[family]);
 	return walk;
+}
+
+struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family)
+{
+	return open_walk(kv, family, kv->read_options);
+}
+
+struct kv_walk *kv_walk_open_uncached(struct kv *kv, enum kv_family family)
+{
+	return open_walk(kv, family, kv->uncached_options);
 }
 
 void kv_walk_close(struct kv_walk *walk)

@@ -321,6 +321,11 @@ struct kv_walk *kv_walk_open(struct kv *kv, enum kv_family family)
 	return walk;
 }
 
+struct kv_walk *kv_walk_open_uncached(struct kv *kv, enum kv_family family)
+{
+	return kv_walk_open(kv, family);
+}
+
 void kv_walk_close(struct kv_walk *walk)
 {
 	if (walk->handle.disk)

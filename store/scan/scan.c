@@ -90,7 +90,7 @@ static int copy_blocks(struct kv_walk *walk, struct scan *rest, bool backwards, 
 
 static int read_batch(struct scan *rest, bool backwards, struct batch *batch)
 {
-	struct kv_walk *walk = kv_walk_open(rest->store->kv, KV_RECEIPTS);
+	struct kv_walk *walk = kv_walk_open_uncached(rest->store->kv, KV_RECEIPTS);
 	int err;
 
 	batch->count = 0;

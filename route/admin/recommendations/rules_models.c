@@ -201,11 +201,14 @@ static void find_cheaper(struct review *review)
 {
 	char why[640], nearest_why[sizeof(why)] = "";
 	double nearest_nusd = -1;
+	const char *unpriced = NULL;
 
 	for (const struct trie_entry *at = NULL; row_next(&review->traffic.models, &at) && review_goes_on(review);) {
 		const struct model_settings *large = traffic_model(&review->traffic, at->name);
 		struct move move;
 
+		if (!large->price.known)
+			unpriced = large->id;
 		if (!large->price.known || substitute_is_ruled(&review->traffic, large))
 			continue;
 		move = best_move(review, large, at->value);
@@ -218,6 +221,8 @@ static void find_cheaper(struct review *review)
 	}
 	if (nearest_why[0])
 		review_lacks(review, "%s", nearest_why);
+	else if (unpriced)
+		review_lacks(review, "The model %s has no price, so no saving can be estimated.", unpriced);
 	else if (!review->traffic.models.count)
 		review_lacks(review, "No request names a model; %d simple ones are needed.", SIMPLE_MIN);
 }
