@@ -176,10 +176,10 @@ function SavingsParts({ of }: { of: Savings }) {
       <Facts
         of={{
           Routing: <Money of={of.routing_savings_usd} />,
-          "Shadows and lost attempts": <Money of={-of.routing_cost_usd} />,
+          "Cost of routing": <Money of={-of.routing_cost_usd} />,
           "Cache hits": <Money of={of.cache_savings_usd} />,
-          "Embeddings and verifications": <Money of={-of.cache_cost_usd} />,
-          "Prompt cache, less writes": <Money of={of.prompt_cache_savings_usd} />,
+          "Cost of the cache": <Money of={-of.cache_cost_usd} />,
+          "Prompt cache": <Money of={of.prompt_cache_savings_usd} />,
         }}
       />
     </Card>
