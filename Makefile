@@ -107,6 +107,10 @@ $B/embedder.table: tools/build/embedder/fetch
 	$(Q)tools/build/embedder/fetch $B
 	$(Q)touch $@
 
+$(ggml)/ggml.o: tools/build/setup/ggml.mk
+	$(Q)$(build_ggml)
+	$(Q)touch $@
+
 $B/encoder.model: tools/build/embedder/fetch_encoder
 	$(Q)$(fetch_encoder)
 	$(Q)touch $@

@@ -24,7 +24,7 @@ struct bert {
 
 typedef struct ggml_tensor *tensor;
 
-/* tools/build/setup/ggml.mk compiles the library for these. */
+/* tools/build/setup/ggml.mk compiles the library for these, and product.c uses them too. */
 const char *bert_obstacle(void)
 {
 #ifdef __x86_64__
@@ -78,12 +78,46 @@ static tensor add_row(struct ggml_context *g, tensor x, const float *row)
 	return ggml_add_inplace(g, x, over(g, GGML_TYPE_F32, row, x->ne[0], 1));
 }
 
-static tensor dense(struct ggml_context *g, tensor x, const void *weights, const float *biases, int64_t outputs)
+#ifdef __x86_64__
+static void compute_product(tensor result, int thread, int threads, void *row_sums)
 {
-	return add_row(g, ggml_mul_mat(g, over(g, GGML_TYPE_Q8_0, weights, x->ne[0], outputs), x), biases);
+	tensor matrix = result->src[0], x = result->src[1], scratch = result->src[2];
+
+	assert(thread == 0 && threads == 1);
+	product_compute(&(struct product){.matrix = matrix->data,
+		.row_sums = row_sums,
+		.rows = matrix->ne[1],
+		.columns = matrix->ne[0],
+		.count = x->ne[1],
+		.inputs = x->data,
+		.outputs = result->data,
+		.scratch = scratch->data});
 }
 
-#define DENSE(g, x, part) dense(g, x, (part).weights, (part).biases, sizeof((part).biases) / sizeof(float))
+static tensor multiply(struct ggml_context *g, tensor matrix, const float *row_sums, tensor x)
+{
+	size_t scratch_bytes = product_scratch_bytes(x->ne[1], x->ne[0]);
+	tensor sources[] = {matrix, x, ggml_new_tensor_2d(g, GGML_TYPE_I8, scratch_bytes, 1)};
+
+	return ggml_custom_4d(g, GGML_TYPE_F32, matrix->ne[1], x->ne[1], 1, 1, sources, 3, compute_product, 1,
+		(void *)(uintptr_t)row_sums);
+}
+#else
+static tensor multiply(struct ggml_context *g, tensor matrix, const float *row_sums, tensor x)
+{
+	(void)row_sums;
+	return ggml_mul_mat(g, matrix, x);
+}
+#endif
+
+static tensor dense(struct ggml_context *g, tensor x, const void *weights, const float *row_sums, const float *biases,
+	int64_t outputs)
+{
+	return add_row(g, multiply(g, over(g, GGML_TYPE_Q8_0, weights, x->ne[0], outputs), row_sums, x), biases);
+}
+
+#define DENSE(g, x, part)                                                                                              \
+	dense(g, x, (part).weights, (part).row_sums, (part).biases, sizeof((part).biases) / sizeof(float))
 
 /* Overwrites `x`. */
 static tensor add_and_normalise(struct ggml_context *g, tensor x, tensor added, const struct bert_norm *norm)

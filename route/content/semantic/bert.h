@@ -5,18 +5,18 @@
 #ifndef ROUTE_CONTENT_SEMANTIC_BERT_H
 #define ROUTE_CONTENT_SEMANTIC_BERT_H
 
+#include "route/content/semantic/product.h"
 #include "route/content/semantic/wordpiece.h"
 
 #include <stdatomic.h>
 
 enum { BERT_DIMENSIONS = 384, BERT_INNER_DIMENSIONS = 1536, BERT_LAYERS = 6, BERT_HEADS = 12 };
 
-/* Rows in ggml's Q8_0, where each 32 weights take 34 bytes. */
-#define BERT_MATRIX(name, outputs, inputs) uint8_t name[outputs][(inputs) / 32 * 34]
+#define BERT_MATRIX(name, outputs, inputs) struct product_block name[outputs][(inputs) / PRODUCT_BLOCK]
 #define BERT_DENSE(outputs, inputs)                                                                                    \
 	struct {                                                                                                       \
 		BERT_MATRIX(weights, outputs, inputs);                                                                 \
-		float biases[outputs];                                                                                 \
+		float row_sums[outputs], biases[outputs];                                                              \
 	}
 
 struct bert_norm {

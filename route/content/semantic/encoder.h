@@ -8,7 +8,7 @@
 #include "route/content/semantic/bert.h"
 #include "route/content/semantic/vector.h"
 
-#define ENCODER_MAGIC "tollenc1"
+#define ENCODER_MAGIC "tollenc2"
 
 enum { ENCODER_DIMENSIONS = BERT_DIMENSIONS };
 

@@ -4,7 +4,7 @@
 # What route/content/semantic/bert.c calls. All else is dropped or made local: the linker could otherwise give the whole
 # program this object's copy of a C++ template, which needs AVX2.
 exported := $(addprefix ggml_,init free reset set_no_alloc new_tensor_2d view_3d permute cont cont_2d get_rows \
-	add_inplace mul_inplace mul_mat norm_inplace gelu_inplace soft_max_ext_inplace new_graph_custom build_forward_expand \
+	add_inplace mul_inplace mul_mat custom_4d norm_inplace gelu_inplace soft_max_ext_inplace new_graph_custom build_forward_expand \
 	graph_compute_with_ctx)
 
 # bert.c asks the processor for these instructions before its first call.

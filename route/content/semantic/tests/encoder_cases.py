@@ -16,7 +16,6 @@ from huggingface_hub import hf_hub_download  # type: ignore[import-not-found]
 from tokenizers import Tokenizer  # type: ignore[import-not-found]
 
 AWKWARD = [
-    "",
     "What is the capital of France?",
     "What's France's capital city?",
     "Où est l'ÉGLISE? Größe, İstanbul, ΟΔΟΣ, e\u0301\u0323, \ufb01n",

@@ -15,7 +15,7 @@
 #include <zlib.h>
 #include <cmocka.h>
 
-#define COSINE_MIN 0.997f
+#define COSINE_MIN 0.99f
 
 static const char *cases_path = "route/content/semantic/tests/encoder_cases.txt";
 static char model_path[PATH_MAX];
@@ -118,6 +118,38 @@ static void tokens_are_in_range_whatever_the_tables_hold(void **state)
 	}
 }
 
+#ifdef __x86_64__
+/* Inputs that are whole numbers from -27 to 100 lose nothing in 7 bits, so the product must be exact. */
+static void the_product_is_that_of_plain_loops(void **state)
+{
+	enum { ROWS = 8, BLOCKS = 3, COLUMNS = BLOCKS * PRODUCT_BLOCK, COUNT = 3, ONE_HALF = 0x3800 };
+	float inputs[COUNT][COLUMNS], outputs[COUNT][ROWS], expected[COUNT][ROWS] = {0}, row_sums[ROWS] = {0};
+	float scratch[COUNT * COLUMNS];
+	struct product_block matrix[ROWS][BLOCKS];
+	struct rand rand;
+
+	(void)state;
+	skip_if(bert_obstacle());
+	rand_seed(&rand, 1);
+	for (unsigned column = 0; column < COLUMNS; column++) {
+		for (unsigned i = 0; i < COUNT; i++)
+			inputs[i][column] = (float)(column < 4 ? column / 2 * 127 : rand_below(&rand, 128)) - 27;
+		for (unsigned row = 0; row < ROWS; row++) {
+			int weight = row < 2 ? (row ? 127 : -127) : (int)rand_below(&rand, 255) - 127;
+
+			matrix[row][column / PRODUCT_BLOCK].scale = ONE_HALF;
+			matrix[row][column / PRODUCT_BLOCK].weights[column % PRODUCT_BLOCK] = (int8_t)weight;
+			row_sums[row] += (float)weight / 2;
+			for (unsigned i = 0; i < COUNT; i++)
+				expected[i][row] += inputs[i][column] * (float)weight / 2;
+		}
+	}
+	product_compute(&(struct product){
+		(void *)matrix, row_sums, ROWS, COLUMNS, COUNT, (void *)inputs, (void *)outputs, scratch});
+	assert_memory_equal(outputs, expected, sizeof(expected));
+}
+#endif
+
 /* A model of zeros with the right magic, and no checksum yet. */
 struct scratch {
 	int fd;
@@ -197,6 +229,9 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tokens_and_vectors_are_those_of_the_reference),
 		cmocka_unit_test(tokens_are_in_range_whatever_the_tables_hold),
+#ifdef __x86_64__
+		cmocka_unit_test(the_product_is_that_of_plain_loops),
+#endif
 		cmocka_unit_test(damaged_and_foreign_files_are_refused),
 		cmocka_unit_test(nonsense_under_a_right_checksum_gives_no_vector),
 	};

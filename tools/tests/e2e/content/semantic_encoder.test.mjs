@@ -7,7 +7,7 @@ import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 
 const ASKED = "How do I reset my password?", REWORDED = "how can I reset a password";
 const PATIENT = "embedding_timeout_ms: 60000";
-const LONG = "Describe the river, the forest, the mountain, the village and the harbour. ".repeat(8);
+const LONG = "Describe the river, the forest, the mountain, the village and the harbour. ".repeat(4);
 const WAITERS_MAX = 64;
 
 async function open(build) {
@@ -36,8 +36,8 @@ let contexts = 0;
 // Each client has a system prompt of its own, so none sees another's entries.
 function client(world, options = {}) {
   const system = { role: "system", content: `Context ${contexts++}` };
-  return async (content, expected, more = {}) => {
-    const answer = await post(world, "/v1/chat/completions", { model: "m", messages: [system, { role: "user", content }] }, { ...options, ...more });
+  return async (content, expected, { cache, ...more } = {}) => {
+    const answer = await post(world, "/v1/chat/completions", { model: "m", messages: [system, { role: "user", content }], cache }, { ...options, ...more });
     const text = await answer.text(), status = answer.headers.get("x-gateway-cache");
     assert.deepEqual([answer.status, status], [200, expected ?? status], `${content}: ${text}`);
     return { text, status, id: answer.headers.get("x-request-id") };
@@ -65,6 +65,14 @@ const tests = {
     await eventually(() => threads(world).includes("encoder/0\n"), "the thread");
   },
 
+  async "with default settings, both questions about France hit"(world) {
+    const ask = client(world);
+    await ask("What is the capital of France?", "miss");
+    for (const text of ["What's France's capital city?", "Tell me the capital of France"])
+      assert.match((await ask(text, "semantic")).text, /You asked: What is the capital of France\?/);
+    await ask("What is the capital of Spain?", "miss");
+  },
+
   async "the receipt and the preview have the encoder's cosine, and a threshold that is set applies to it"(world) {
     const ask = client(world), stored = await ask("How do I reset my router?", "miss"), text = "how can I reset a router";
     const { cache: { similarity }, key_id: key } = await receipt(world, await ask(text, "semantic"));
@@ -81,16 +89,20 @@ const tests = {
     await flood(LONG, "miss");
     await other(ASKED, "miss");
     let hits = 0, flooding = true;
-    const floods = Array.from({ length: 2 * WAITERS_MAX }, async (_, i) => {
-      const { status } = await flood(LONG + " ".repeat(1 + i));
-      hits += flooding && status === "semantic";
-    });
-    await eventually(async () => (await figures(world)).embedding_failures, "the queue is full", 60000);
-    const before = hits;
-    await other(REWORDED, "semantic");
-    flooding = false;
-    assert.ok(hits - before < WAITERS_MAX / 2, `${hits - before} lookups of the flood went first`);
-    await Promise.all(floods);
+    const flooder = async () => {
+      while (flooding) {
+        const { status } = await flood(`${LONG} `, undefined, { cache: { "no-store": true } });
+        hits += status === "semantic";
+        if (status === "miss") return;
+      }
+    };
+    const bystander = async () => {
+      await eventually(async () => (await figures(world)).embedding_failures, "the queue is full", 60000);
+      const before = hits;
+      await other(REWORDED, "semantic");
+      assert.ok(hits - before < WAITERS_MAX / 2, `${hits - before} lookups of the flood went first`);
+    };
+    await Promise.all([bystander().finally(() => (flooding = false)), ...Array.from({ length: WAITERS_MAX + 8 }, flooder)]);
     assert.equal((await figures(world, "other")).embedding_failures, 0);
   },
 
