@@ -227,10 +227,13 @@ all: $(library) $(built) | $B/packages $(auto_conf) $(libraries)
 # The dependency on the whole configuration becomes one on the options that the file and its headers name.
 option_deps = $(Q)tools/build/kconfig/option_deps $B $@ $(@:.o=.d)
 
+# gcc's profile knows a static function by its object's name, so the two builds of package.mk give an object the same one.
+profile_name = $(PROFILE_COUNTS:%=-dumpbase %/$(subst /,-,$*))
+
 # A renewed or newly patched wolfSSL may have other headers, and -MMD does not follow those of libraries.
 $B/%.o: %.c $B/flags $(wolfssl)/revision | $(auto_conf) $(fetched)
 	$(call say,CC,$@) mkdir -p $(@D)
-	$(Q)$(CC) $(c_flags) $(own_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
+	$(Q)$(CC) $(c_flags) $(own_flags) $(profile_name) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
 $B/tools/tollgate/commands/features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISION='"%"',$(file <$(wolfssl)/revision))
@@ -240,12 +243,12 @@ $B/route/content/semantic/bert.o: $(ggml_object)
 
 $B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 	$(call say,CXX,$@) mkdir -p $(@D)
-	$(Q)$(CXX) $(cc_flags) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
+	$(Q)$(CXX) $(cc_flags) $(profile_name) -MMD -MP -MF $(@:.o=.d) -c $< -o $@
 	$(option_deps)
 
 $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
-	$(Q)$(CC) $(llhttp_flags) -c $< -o $@
+	$(Q)$(CC) $(llhttp_flags) $(profile_name) -c $< -o $@
 
 $(library): $(objs) $(ggml_object)
 $(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))

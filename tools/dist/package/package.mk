@@ -46,7 +46,8 @@ $B/tollgate-static: $(static_libraries) $(libraries) $(static_objs) $(library)
 programs_from := $B$(if $(findstring clang,$(CC)),,$(if $(filter yy,$(CONFIG_CLUSTER)$(CONFIG_HYPERSCAN)),/optimised))
 # The training build has shown the warnings. This one would add some about code that the training never ran.
 use_profile := -flto=auto -fprofile-use -fprofile-partial-training -w
-make_with = +$(MAKE) B=$1 DEPS=$(DEPS) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
+counts := $B/training/counts
+make_with = +$(MAKE) B=$1 DEPS=$(DEPS) PROFILE_COUNTS=$(counts) CFLAGS='$(CFLAGS) $2' CXXFLAGS='$(CXXFLAGS) $2' LDFLAGS='$(LDFLAGS) $2' $@
 
 $B/training/.config: $(config)
 	$(Q)mkdir -p $(@D) && cp $< $@
@@ -57,8 +58,7 @@ $B/training/instructions: $B/training/.config $(libraries) always
 $B/optimised/trained: $B/training/instructions
 	$(call say,TRAIN,$@) rm -rf $(@D) && mkdir $(@D) && cp $(config) $(@D)
 	$(Q)ln -s ../embedder.table ../embedder.LICENSE ../encoder.model ../encoder.LICENSE $(@D)
-	$(Q)find $(<D) -name '*.gcda' -delete && $<
-	$(Q)cd $(<D) && find . -name '*.gcda' -exec cp --parents -t ../optimised {} +
+	$(Q)rm -rf $(counts) && $<
 	$(Q)touch $@
 
 $B/optimised/tollgate $B/optimised/tollgate-static: $B/optimised/trained always
