@@ -144,12 +144,23 @@ static bool may_change_sides(const struct comparison *comparison, const struct p
 	return !comparison->voices_differ && !(ever_has_role(x) && ever_has_role(y));
 }
 
+/* All that follows the link must cross it: "rejected by A and accepted by B" is not "accepted by A and rejected by B".
+ */
+static bool is_turned_around(const struct comparison *comparison, const struct pair *link)
+{
+	if (!is_kind(link, SENSE_LINK) || !(sense_is(link->a->text, "or") || sense_is(link->a->text, "and")))
+		return false;
+	for (const struct pair *pair = link + 1; pair < comparison->pairs + comparison->count; pair++)
+		if (has_place(pair) && pair->b > link->b)
+			return false;
+	return true;
+}
+
 /* "tea or coffee" and "coffee or tea": `x` and `y` have both crossed the link, or one of them is the link. */
-static bool are_alternatives(const struct pair *x, const struct pair *y)
+static bool are_alternatives(const struct comparison *comparison, const struct pair *x, const struct pair *y)
 {
 	for (const struct pair *link = x; link <= y; link++)
-		if (is_kind(link, SENSE_LINK) && y->b <= link->b && link->b <= x->b &&
-			(sense_is(link->a->text, "or") || sense_is(link->a->text, "and")))
+		if (y->b <= link->b && link->b <= x->b && is_turned_around(comparison, link))
 			return true;
 	return false;
 }
@@ -178,7 +189,7 @@ static bool changes_scope(const struct comparison *comparison, const struct pair
 static bool is_harmless_move(const struct comparison *comparison, const struct pair *x, const struct pair *y)
 {
 	if (has_place(x) && has_place(y))
-		return are_alternatives(x, y) || may_change_sides(comparison, x, y);
+		return are_alternatives(comparison, x, y) || may_change_sides(comparison, x, y);
 	if (changes_scope(comparison, x, y) || changes_scope(comparison, y, x))
 		return false;
 	return !(is_kind(x, SENSE_MODAL) && is_kind(y, SENSE_MODAL)) &&

@@ -32,7 +32,8 @@ const char *const lexicon_words[LANGUAGES][TERM_KINDS] = {
 		"how_should_we=how_does_a_person=what_can_i_do_to=what_should_i_do_to=what_are_the_ways_to="
 		"what_is_the_best_way_to=what_s_the_best_way_to=what_are_the_best_ways_to=what_are_some_ways_to "
 		"how_do_you_feel how_do_you_think how_do_you_like how_do_you_work how_do_you_see how_do_you_know "
-		"what_does_it_mean what_do_you_mean_by what_do=what_does where_to=where_can_i=where_do_i=where_can_you=where_can_we=where_can_one",
+		"what_does_it_mean what_do_you_mean_by "
+		"what_do=what_does where_to=where_can_i=where_do_i=where_can_you=where_can_we=where_can_one",
 	[LANGUAGE_ENGLISH][TERM_CONTRAST] =
 		"i=me=i_m my=mine we=us our you=you_re=you_ve=you_have your=yours he=him his she her they=them their "
 		"was=were=did had will would can=could should must may might and or but if all=every each only few "

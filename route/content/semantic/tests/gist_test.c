@@ -148,6 +148,8 @@ static void words_may_move_but_not_swap_their_roles(void **state)
 		{"Who is my father's friend?", "Who is my friend's father?", "order"},
 		{"Is Go faster than Java?", "Is Java faster than Go?", "order"},
 		{"Do cats eat fish and dogs eat meat?", "Do dogs eat fish and cats eat meat?", "order"},
+		{"Was it rejected by Chile and accepted by Peru?", "Was it accepted by Chile and rejected by Peru?",
+			"order"},
 		{"Trains from Bern to Rome", "Trains to Rome from Bern", PASSES},
 		{"Trains from Bern to Rome", "Trains to Bern from Rome", "direction"},
 		{"Can my boss read my mail?", "Can I read my boss's mail?", "order"},

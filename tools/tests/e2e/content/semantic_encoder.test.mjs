@@ -73,6 +73,19 @@ const tests = {
     await ask("What is the capital of Spain?", "miss");
   },
 
+  async "a rewording in another language is a miss, since the encoder cannot read it"(world) {
+    const ask = client(world);
+    await ask("Wie kann ich mein Passwort zurücksetzen?", "miss");
+    await ask("Wie setze ich mein Passwort zurück?", "miss");
+  },
+
+  async "nearly half of the reworded support questions hit, and no near miss does"({ build }) {
+    const pairs = new URL("../../../../bench/pairs/support.jsonl", import.meta.url).pathname;
+    const { stdout } = await run(`${build}/pairs`, ["curve", pairs]);
+    const [, percent, falseHits] = stdout.match(/\| 0\.85 \| ([\d.]+) % \| (\d+) of/);
+    assert.ok(percent >= 45 && falseHits === "0", stdout);
+  },
+
   async "the receipt and the preview have the encoder's cosine, and a threshold that is set applies to it"(world) {
     const ask = client(world), stored = await ask("How do I reset my router?", "miss"), text = "how can I reset a router";
     const { cache: { similarity }, key_id: key } = await receipt(world, await ask(text, "semantic"));
