@@ -124,6 +124,7 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 		.deployments = &failover->deployment,
 		.capabilities = failover->replaces->capabilities,
 		.defaults = failover->replaces->defaults,
+		.prompt_cache = failover->replaces->prompt_cache,
 		.hosted = failover->replaces->hosted};
 	if (facts.served) {
 		model_facts_locate(&facts, provider);
