@@ -60,17 +60,17 @@ int64_t auto_usual_cost_nusd(
 }
 
 /* A conversation that uses the prompt cache is ranked at the size of its first turn, so that its order holds. */
-static uint64_t ranked_tokens(const struct model_call *call)
+static uint64_t ranked_tokens(const struct model_call *call, uint64_t later_bytes)
 {
 	size_t bytes = payload_document(&call->payload).size;
 
-	return (bytes - MIN(bytes, call->prompt_cache.later_bytes)) / USAGE_BYTES_PER_TOKEN + 1;
+	return (bytes - MIN(bytes, later_bytes)) / USAGE_BYTES_PER_TOKEN + 1;
 }
 
 /* Nor does latency break its ties, since that changes from turn to turn. */
 static bool ranks_latency(const struct model_call *call)
 {
-	return !call->prompt_cache.conversation || call->choice.priority == PRIORITY_LATENCY || call->choice.latency_ns;
+	return !call->prompt_cache.keeps_model || call->choice.priority == PRIORITY_LATENCY || call->choice.latency_ns;
 }
 
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option)
@@ -130,12 +130,13 @@ static uint8_t preference_of(const struct model_settings *model, const uint8_t *
 	return best;
 }
 
-static struct rank_model describe(struct model_call *call, const struct plan_request *wanted, unsigned index)
+static struct rank_model describe(
+	struct model_call *call, const struct plan_request *wanted, unsigned index, uint64_t prompt_tokens)
 {
 	const struct model_settings *model = &call->request->settings->models[index];
 	const struct provider_settings *provider = paid_provider(call->request->settings, model);
 	struct rank_model described = {.model = model,
-		.cost_nusd = usual_cost_nusd(call, provider, model, ranked_tokens(call)),
+		.cost_nusd = usual_cost_nusd(call, provider, model, prompt_tokens),
 		.latency_ns = ranks_latency(call) ? fastest_ns(call, wanted, index) : 0,
 		.verdict = VERDICT_CHOSEN,
 		.preference = preference_of(model, wanted->provider_ranks)};
@@ -206,16 +207,15 @@ static unsigned place_among(
 	return place;
 }
 
-/* Notes that models are ranked. Returns the name of the one that has the conversation, or 0. */
-static uint64_t begin_ranking(struct model_call *call)
+/* Notes that models are ranked. Returns what the conversation's earlier turns mean for their order. */
+static struct fact_ranked begin_ranking(struct model_call *call)
 {
-	struct fact_ranked fact = {call->prompt_cache.later_bytes, prompt_cache_recall_model(call)};
+	struct fact_ranked fact = {prompt_cache_unranked_bytes(call), prompt_cache_recall_model(call)};
 
 	if (call->facts.replayed)
 		FACTS_FIRST(&call->facts, FACT_RANKED, &fact);
 	FACTS_NOTE(&call->facts, FACT_RANKED, &fact);
-	call->prompt_cache.later_bytes = fact.later_bytes;
-	return fact.stayed_model;
+	return fact;
 }
 
 static const struct model_settings *find_named(const struct rank_model *models, unsigned count, uint64_t name)
@@ -264,7 +264,8 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 		.latency_ns = choice->latency_ns,
 		.tokens = wanted->tokens + asked_output_tokens(call)};
 	const struct settings *settings = call->request->settings;
-	uint64_t stayed_name = begin_ranking(call);
+	const struct fact_ranked earlier = begin_ranking(call);
+	uint64_t prompt_tokens = ranked_tokens(call, earlier.later_bytes);
 	unsigned count = 0, fit;
 	struct rank_model *models = arena_alloc(&call->request->arena, settings->model_count * sizeof(*models));
 
@@ -275,9 +276,9 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 	for (unsigned i = 0; i < settings->model_count; i++)
 		if (!settings->models[i].by_name_only &&
 			call_may_use(call, &settings->models[i])) /* the receipt does not name the others */
-			models[count++] = describe(call, wanted, i);
+			models[count++] = describe(call, wanted, i, prompt_tokens);
 	fit = rank_judge(models, count, &rules);
-	plan_best(call, wanted, models, fit, stayed_name);
+	plan_best(call, wanted, models, fit, earlier.stayed_model);
 	name_skipped(call, models + fit, count - fit);
 	return CALL_NEXT;
 }

@@ -58,6 +58,7 @@ struct call_choice {
 /* The chat's place in its conversation; zeros unless `prompt_cache` may apply: prompt_cache.h. */
 struct call_prompt_cache {
 	uint64_t conversation, later_bytes; /* see deployments/sticky.h */
+	bool keeps_model;                   /* `auto` is to keep the conversation at one model */
 };
 
 /* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */

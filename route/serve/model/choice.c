@@ -114,7 +114,7 @@ void choice_score(struct model_call *call)
 	analysis = chat ? arena_alloc(&call->request->arena, sizeof(*analysis)) : NULL;
 	if (!analysis)
 		return;
-	if (call->prompt_cache.later_bytes && slice_equal(call->model_name, SLICE("auto")))
+	if (prompt_cache_unranked_bytes(call) && slice_equal(call->model_name, SLICE("auto")))
 		end = first_answer(chat);
 	shape = shape_of(call, chat, end);
 	analyse(analysis, call->shard->terms, text_of(call, last_said(chat, end)), &shape);
@@ -281,7 +281,7 @@ enum call_step choice_make(struct model_call *call)
 	if (!payload_is_chat(&call->payload) || call->shadow)
 		return CALL_NEXT;
 	if (prompt_cache_may_apply(call->request))
-		prompt_cache_survey(call);
+		prompt_cache_survey(call, slice_equal(call->model_name, SLICE("auto")) || has_rules(call));
 	if (slice_equal(call->model_name, SLICE("auto")) || settings->routing.score_always ||
 		(has_rules(call) && rules_need(call, rules_need_score)))
 		choice_score(call);

@@ -1,7 +1,22 @@
 /* See prompt_cache.h. */
 #include "route/serve/model/prompt_cache.h"
 
-void prompt_cache_survey(struct model_call *call)
+/* A model that `auto` cannot choose for this key must not change the key's choices. */
+static bool applies_under_auto(const struct model_call *call)
+{
+	const struct settings *settings = call->request->settings;
+
+	for (unsigned i = 0; i < settings->model_count; i++) {
+		const struct model_settings *model = &settings->models[i];
+
+		if (!model->by_name_only && prompt_cache_applies(call->request, model->prompt_cache) &&
+			call_may_use(call, model))
+			return true;
+	}
+	return false;
+}
+
+void prompt_cache_survey(struct model_call *call, bool may_be_automatic)
 {
 	const struct payload *payload = &call->payload;
 	json_ref messages;
@@ -11,6 +26,7 @@ void prompt_cache_survey(struct model_call *call)
 	messages = payload_messages(payload);
 	call->prompt_cache.conversation = sticky_opening(payload->json, messages, call->request->key->id);
 	call->prompt_cache.later_bytes = sticky_later_bytes(payload->json, messages);
+	call->prompt_cache.keeps_model = may_be_automatic && applies_under_auto(call);
 }
 
 /* A model's own defaults are added after fitting, which therefore cannot see them. */
@@ -32,7 +48,8 @@ uint64_t prompt_cache_for_attempt(const struct model_call *call, const struct mo
  */
 static bool remembers_models(const struct model_call *call)
 {
-	return !call->request->worker->services->cluster || call->choice.priority == PRIORITY_LATENCY;
+	return call->prompt_cache.keeps_model &&
+	       (!call->request->worker->services->cluster || call->choice.priority == PRIORITY_LATENCY);
 }
 
 /* Another name than that of the conversation's credential, and another for each priority. */

@@ -22,7 +22,7 @@ static inline bool prompt_cache_may_apply(const struct request *request)
 }
 
 /* Sets call->prompt_cache for a chat. The view holds the payload. */
-void prompt_cache_survey(struct model_call *call);
+void prompt_cache_survey(struct model_call *call, bool may_be_automatic);
 
 /* The call's conversation; 0 if the setting is off at this model. */
 static inline uint64_t prompt_cache_conversation(const struct model_call *call, const struct model_settings *model)
@@ -34,6 +34,12 @@ static inline uint64_t prompt_cache_conversation(const struct model_call *call, 
 
 /* For a later turn: the value of attempt_options.conversation. */
 uint64_t prompt_cache_for_attempt(const struct model_call *call, const struct model_settings *model);
+
+/* The bytes that `auto` leaves out, to score and rank a later turn as the first. */
+static inline uint64_t prompt_cache_unranked_bytes(const struct model_call *call)
+{
+	return call->prompt_cache.keeps_model ? call->prompt_cache.later_bytes : 0;
+}
 
 /* For `auto`: the facts_name() of the model that served the conversation last, or 0. */
 uint64_t prompt_cache_recall_model(const struct model_call *call);

@@ -10,20 +10,31 @@ const PATHS = new Map([[chat, "/v1/chat/completions"], [messages, "/v1/messages"
 const CLAUDE = "anthropic/claude-sonnet-4-5";
 const CLAUDES = [CLAUDE, "vertex/claude-opus-5-5", "bedrock/us.anthropic.claude-sonnet-4-6"];
 const PRICE = "price: { input: 3, cached_input: 0.3, cache_write: 3.75, output: 15 }";
+const PIXEL = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNkYPhfDwAChwGA60e6kgAAAABJRU5ErkJggg==";
 const HARD = "Design and implement a distributed scheduler in Rust, prove that its invariants hold under a network partition, " +
   "derive the worst-case latency and justify each trade-off of the architecture against two alternatives.";
 
 const claude = (id, more = PRICE, upstream = "claude-sonnet-4-5") => `  - { id: ${id}, provider: pair, upstream_model: ${upstream}, ${more} }\n`;
+const failing = (id, provider, more = "") => `  - { id: ${id}, provider: ${provider}, upstream_model: mock-status-500, ${PRICE}, ${more} }\n`;
 const OPTIONS = {
   shards: 2,
   mockArgs: ["--prompt-cache-seconds", "3600"],
   extraProviders: `  - { name: pair, kind: anthropic, base_url: "http://127.0.0.1:MOCK/v1",
-      credentials: [{ name: one, api_key: first-secret }, { name: two, api_key: second-secret }] }\n`,
+      credentials: [{ name: one, api_key: first-secret }, { name: two, api_key: second-secret }] }
+  - { name: busy, kind: anthropic, base_url: "http://127.0.0.1:MOCK/v1", credentials: [{ name: one, api_key: third-secret }] }
+  - { name: gpt, kind: openai, base_url: "http://127.0.0.1:MOCK/v1", credentials: [{ name: one, api_key: fourth-secret }] }\n`,
   extraModels: claude("pair") + claude("says-auto", "prompt_cache: auto") + claude("says-off", "prompt_cache: off") +
     claude("has-defaults", "defaults: { cache_control: { type: ephemeral } }") +
     claude("ranked/cheap-output", "quality: 0.5, price: { input: 2, output: 1 }", "claude-sonnet-4-6") +
     claude("ranked/cheap-input", "quality: 0.5, price: { input: 1, output: 100 }") +
-    claude("ranked/good", "quality: 0.99, price: { input: 50, output: 500 }"),
+    claude("ranked/good", "quality: 0.99, price: { input: 50, output: 500 }") +
+    claude("needs/little", "quality: 0.9, context_window: 1000, capabilities: [chat], price: { input: 1, output: 1 }") +
+    claude("needs/much", `quality: 0.9, ${PRICE}`) +
+    "  - { id: gpt, provider: gpt, upstream_model: gpt-4o }\n" +
+    failing("fails-to-gpt", "busy", "fallback: [gpt]") + failing("fails-to-claude", "gpt", "fallback: [pair]") + failing("fails", "busy"),
+  extra: `workspaces: [{ id: agents, prompt_cache: auto }]
+projects:
+  - { id: p, workspace: agents, endpoints: [{ slug: e, model: fails, sessions: { enabled: true }, failover: ["pair/one:claude-sonnet-4-0"] }] }\n`,
 };
 
 async function admin(world, method, target, body) {
@@ -212,6 +223,26 @@ const marking = {
     assert.deepEqual([http, error.param], [400, "prompt_cache"]);
   },
 
+  async "after a failover each provider gets only its own additions"(world) {
+    const key = await keyWith(world, { prompt_cache: "auto" });
+    for (const dialect of PATHS.keys()) {
+      const [, body] = agent(dialect, 2, { systemBytes: 6000 });
+      const additions = async (model) => {
+        const { sent } = await send(world, key, dialect, { ...body, model });
+        return [markCount(sent), sent.includes("prompt_cache_key")];
+      };
+      assert.deepEqual([await additions("fails-to-gpt"), await additions("fails-to-claude")], [[0, true], [4, false]]);
+    }
+  },
+
+  async "a workspace's setting holds at an endpoint's failover that is no configured model"(world) {
+    const key = await keyWith(world, { workspace: "agents" });
+    const talk = (headers) => post(world, "/api/p/e", { input: filler("long", 9000) }, { key, headers });
+    const first = await talk({}), second = await talk({ "x-session-id": first.headers.get("x-session-id") });
+    assert.equal((await second.json()).model, "pair/claude-sonnet-4-0");
+    assert.equal(markCount(await world.mock.last()), 2);
+  },
+
   async "a budget reserves for a write, and savings include the fee"(world) {
     const [, body] = agent(chat, 2), request = { ...body, model: "pair" }, bytes = JSON.stringify(request).length;
     const statusWith = async (usdPerMillionBytes) => {
@@ -224,6 +255,14 @@ const marking = {
     const before = await costWith({}), after = await costWith({ prompt_cache: "auto", budget: { daily_usd: 1 } });
     assert.ok(after.total_usd > before.total_usd);
     assert.equal(nusd(after.prompt_cache_savings_usd), nusd(before.total_usd) - nusd(after.total_usd));
+  },
+
+  async "concurrent writes do not overspend a budget"(world) {
+    const budgetUsd = 0.5, key = await keyWith(world, { prompt_cache: "auto", budget: { daily_usd: budgetUsd } });
+    const answers = await Promise.all(Array.from({ length: 40 }, () => post(world, PATHS.get(chat), { ...agent(chat, 2)[1], model: "pair" }, { key })));
+    const costs = await Promise.all(answers.filter(({ ok }) => ok).map(async (answer) => (await answer.json())["x-llm-gateway"].cost_usd));
+    assert.deepEqual(distinct(answers, "status").sort(), [200, 402]);
+    assert.ok(costs.reduce((a, b) => a + b) <= budgetUsd);
   },
 
   async "the exact cache's key is the same with marks and without"(world) {
@@ -259,6 +298,23 @@ const marking = {
     assert.deepEqual([model, routing.reason], ["ranked/cheap-input", "the conversation stays with its model"]);
   },
 
+  async "under auto a turn that needs more leaves the conversation's model"(world) {
+    const key = await keyWith(world, { models: ["needs/*"], prompt_cache: "auto" });
+    const image = { type: "image_url", image_url: { url: `data:image/png;base64,${PIXEL}` } };
+    const tools = [{ type: "function", function: { name: "read", parameters: { type: "object", properties: {} } } }];
+    for (const [content, more] of [[filler("long", 9000)], [[image]], ["Read it.", { tools }]]) {
+      const [first] = changingConversation();
+      const needy = { ...first, ...more, messages: [...first.messages, { role: "assistant", content: "Yes." }, { role: "user", content }] };
+      assert.deepEqual((await play(world, key, chat, [first, needy])).map(({ model }) => model), ["needs/little", "needs/much"]);
+    }
+  },
+
+  async "a model that auto cannot choose for a key does not change the choice"(world) {
+    const modelsFor = async (settings) =>
+      (await play(world, await keyWith(world, { models: ["ranked/*"], ...settings }), chat, changingConversation())).map(({ model }) => model);
+    assert.deepEqual(await modelsFor({}), await modelsFor({ prompt_cache: "off" }));
+  },
+
   async "a replay makes the same decisions"(world) {
     const { replayed, differences } = await admin(world, "POST", "/admin/what-if", { config: null });
     assert.deepEqual(differences, []);
@@ -274,6 +330,16 @@ const clustered = {
     const turns = await play(nodes, key, chat, changingConversation());
     assert.deepEqual(distinct(turns, "model"), ["ranked/cheap-output"]);
     assertCached(turns);
+  },
+
+  async "a workspace's stored setting reaches another node, and outlasts its reload and its restart"({ nodes: [home, other] }) {
+    await admin(home, "POST", "/admin/workspaces", { id: "stored", prompt_cache: "auto" });
+    const key = await keyWith(home, { workspace: "stored" }), body = { ...agent(chat, 2, { systemBytes: 4000 })[1], model: "pair" };
+    for (const change of [() => {}, () => other.reload(), () => other.stop().then(() => other.start())]) {
+      await change();
+      await eventually(async () => (await fetch(`${other.base}/v1/models`, { headers: { authorization: `Bearer ${key}` } })).ok, "it knows the key");
+      assert.equal(markCount((await send(other, key, chat, body)).sent), 4);
+    }
   },
 };
 
