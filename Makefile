@@ -108,7 +108,7 @@ $B/embedder.table: tools/build/embedder/fetch
 	$(Q)touch $@
 
 $(ggml)/ggml.o: tools/build/setup/ggml.mk
-	$(Q)$(build_ggml)
+	+$(Q)$(build_ggml)
 	$(Q)touch $@
 
 $B/encoder.model: tools/build/embedder/fetch_encoder
@@ -250,9 +250,9 @@ $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(llhttp_flags) $(profile_name) -c $< -o $@
 
-$(library): $(objs) $(ggml_object)
+$(library): $(objs)
 $(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
-$(library) $(fuzzed_library): $(llhttp) $B/flags
+$(library) $(fuzzed_library): $(llhttp) $(ggml_object) $B/flags
 	$(call say,AR,$@) rm -f $@
 	$(Q)$(AR) rcs $@ $(filter %.o,$^)
 

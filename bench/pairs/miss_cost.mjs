@@ -1,4 +1,4 @@
-// The processor time of all the gateway's threads for a call that misses, with and without the semantic cache.
+// The processor time of all the gateway's threads for a call that misses, with and without the semantic cache's table.
 //
 // usage: tools/tests/node bench/pairs/miss_cost.mjs BUILD [CLIENTS]
 import assert from "node:assert/strict";
@@ -27,7 +27,7 @@ async function missUs(world) {
   return (busyUs(world) - before) / CALLS;
 }
 
-const open = (enabled) => openWorld(build, { extra: `cache: { cache_enabled: true, semantic: { enabled: ${enabled} } }\n` });
+const open = (enabled) => openWorld(build, { extra: `cache: { cache_enabled: true, semantic: { enabled: ${enabled}, encoder_file: none } }\n` });
 const exact = await open(false), semantic = await open(true), added = [];
 for (let round = 0; round < ROUNDS; round++) added.push(Math.round(await missUs(semantic) - await missUs(exact)));
 await Promise.all([exact.close(), semantic.close()]);

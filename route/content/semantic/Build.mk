@@ -3,4 +3,5 @@ obj-y += embedder.o vetoes.o index.o lexicon.o lexicon_words.o report.o semantic
 obj-y += installed.o encoder.o encoding.o product.o wordpiece.o $(if $(ggml_object),bert.o,bert_absent.o)
 obj-y += gist.o gist_ideas.o gist_relations.o ideas.o lexicon_english.o lexicon_others.o stems.o
 sim-y += bert_absent.o
+instructions-y += bert_absent.o
 test-y += embedder_test encoder_test gist_test vetoes_test index_test
