@@ -1,6 +1,11 @@
 # The cache by meaning: embedder, vetoes and index.
 obj-y += embedder.o vetoes.o index.o lexicon.o lexicon_words.o report.o semantic.o terms.o vector.o
-obj-y += installed.o encoder.o encoding.o product.o wordpiece.o $(if $(ggml_object),bert.o,bert_absent.o)
+obj-y += installed.o encoder.o encoding.o product.o wordpiece.o
+ifeq ($(ggml_object),)
+obj-y += bert_absent.o
+else
+obj-y += bert.o
+endif
 obj-y += gist.o gist_ideas.o gist_relations.o ideas.o lexicon_english.o lexicon_others.o stems.o
 sim-y += bert_absent.o
 instructions-y += bert_absent.o

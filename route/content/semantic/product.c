@@ -1,4 +1,5 @@
-/* An input becomes least + step * level. Levels have 7 bits, so that a sum of two products fits into 16: see product.h.
+/* An input becomes least + spacing * level. Levels have 7 bits, so that a sum of two products fits into 16: see
+ * product.h.
  */
 #include "route/content/semantic/product.h"
 
@@ -11,7 +12,7 @@
 enum { LEVEL_MAX = 127, LANES = 8, INPUTS_AT_ONCE = 2 };
 
 struct levels {
-	float least, step;
+	float least, spacing;
 	char unused[PRODUCT_BLOCK - 2 * sizeof(float)]; /* so that no block straddles two cache lines */
 	uint8_t values[];
 };
@@ -35,7 +36,7 @@ AVX2 static void quantise(const float *input, size_t columns, struct levels *lev
 		most = highs[i] > most ? highs[i] : most;
 	}
 	levels->least = least;
-	levels->step = (most - least) / LEVEL_MAX;
+	levels->spacing = (most - least) / LEVEL_MAX;
 	factor = _mm256_set1_ps(most > least ? LEVEL_MAX / (most - least) : 0);
 	for (size_t at = 0; at < columns; at += LANES) {
 		__m256i whole = _mm256_cvtps_epi32((_mm256_loadu_ps(input + at) - least) * factor);
@@ -75,7 +76,7 @@ INLINE void compute_tile(const struct product *product, size_t row, size_t input
 		const struct levels *levels = levels_of(product, input + i);
 
 		_mm_storeu_ps(product->outputs + (input + i) * product->rows + row,
-			add_lanes(sums[i]) * scales * levels->step +
+			add_lanes(sums[i]) * scales * levels->spacing +
 				_mm_loadu_ps(product->row_sums + row) * levels->least);
 	}
 }
