@@ -240,6 +240,8 @@ $B/tools/tollgate/commands/features.o: own_flags = $(patsubst %,-DWOLFSSL_REVISI
 
 $B/route/content/semantic/bert.o: own_flags = -isystem $(ggml)/include
 $B/route/content/semantic/bert.o: $(ggml_object)
+# Unoptimised, it would make lookups miss their deadline.
+$B/route/content/semantic/product.o: own_flags = -O3
 
 $B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 	$(call say,CXX,$@) mkdir -p $(@D)
