@@ -96,11 +96,6 @@ static void admin_list(struct request *request)
 
 /* ---- whether a decision can be made: on the report's thread ---- */
 
-static struct api_error conflict(struct slice code, const char *message)
-{
-	return api_error_of(409, code, slice_of_string(message), SLICE_NONE);
-}
-
 /* Writes the PATCH into `body`. Returns a status of 0, or the refusal. */
 static struct api_error write_body(struct decision *decision, const struct snapshot *snapshot)
 {
@@ -132,15 +127,18 @@ static struct api_error judge(struct decision *decision, const struct recommenda
 	decision->found = *found;
 	decision->undoing = found->status != RECOMMENDATION_OPEN;
 	if (decision->undoing && decision->verb < VERB_UNDO)
-		return conflict(SLICE("already_decided"), "This recommendation was already applied or dismissed.");
+		return api_error_of(409, SLICE("already_decided"),
+			SLICE("This recommendation was already applied or dismissed."), SLICE_NONE);
 	if (!decision->undoing && decision->verb == VERB_UNDO)
-		return conflict(SLICE("not_decided"), "This recommendation is open, so there is nothing to undo.");
+		return api_error_of(409, SLICE("not_decided"),
+			SLICE("This recommendation is open, so there is nothing to undo."), SLICE_NONE);
 	if (decision->manual || decision->verb == VERB_DISMISS)
 		return (struct api_error){0};
 	if (found->status == RECOMMENDATION_APPLIED && found->patch[0] && !found->change.settings[0])
-		return conflict(SLICE("cannot_undo"),
-			"An earlier release applied this recommendation, and did not keep "
-			"the old value. Put it back by hand, and undo with manual=true.");
+		return api_error_of(409, SLICE("cannot_undo"),
+			SLICE("An earlier release applied this recommendation, and did not keep "
+			      "the old value. Put it back by hand, and undo with manual=true."),
+			SLICE_NONE);
 	decision->changes = decision->undoing ? found->change.undo[0]
 					      : found->change.settings[0] && !change_holds(&found->change, snapshot);
 	return decision->changes && !found->change.in_file ? write_body(decision, snapshot) : (struct api_error){0};
