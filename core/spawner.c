@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/log.h"
+#include "core/shard_pause.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -25,7 +26,7 @@ static void warn(const struct spawner *spawner, const struct shard *shard, int e
 static void try_start(struct timer *retry)
 {
 	struct shard *shard = container_of(retry, struct shard, deferred.retry), *own = shard->deferred.spawner;
-	int rc = shard_start(shard);
+	int rc = shard->running ? 0 : shard_start(shard);
 
 	if (rc == 0)
 		return;
@@ -68,6 +69,29 @@ int spawner_defer(struct spawner *spawner, struct shard *shard)
 	spawner->deferred = shard;
 	mailbox_sleep(&shard->mailbox); /* so that the first sender wakes it */
 	return 0;
+}
+
+struct urgent_start {
+	struct shard *shard;
+	bool running;
+};
+
+static void start_urgently(void *context)
+{
+	struct urgent_start *start = context;
+
+	atomic_store(&start->shard->deferred.asked, true); /* first: from now on, senders wake the shard itself */
+	try_start(&start->shard->deferred.retry);
+	start->running = start->shard->running;
+}
+
+bool spawner_start_now(struct shard *shard)
+{
+	struct urgent_start start = {.shard = shard, .running = true};
+
+	if (shard->deferred.spawner)
+		shard_call(shard->deferred.spawner, start_urgently, &start);
+	return start.running;
 }
 
 void spawner_stop(struct spawner *spawner)

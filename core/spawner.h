@@ -26,6 +26,15 @@ int spawner_open(struct spawner *spawner, struct log *log, uint32_t ring_without
  */
 int spawner_defer(struct spawner *spawner, struct shard *shard);
 
+/* Whether nobody has asked for the shard's thread so far. Any thread. */
+static inline bool spawner_is_unused(const struct shard *shard)
+{
+	return shard->deferred.spawner && !atomic_load(&shard->deferred.asked);
+}
+
+/* Blocks until the shard has its thread, for a caller of shard_pause.h. False: no thread can be made at the moment. */
+bool spawner_start_now(struct shard *shard);
+
 /* Starts the remaining threads, so that all open their last letters and stop alike. Only then may `running` be read. */
 void spawner_stop(struct spawner *spawner);
 void spawner_close(struct spawner *spawner); /* after all threads have stopped */

@@ -1,6 +1,7 @@
 #include "store/succession.h"
 
 #include "core/clock.h"
+#include "core/spawner.h"
 #include "store/disk.h"
 #include "store/journal_list.h"
 #include "store/retention.h"
@@ -19,10 +20,19 @@ static void flush_vault(void *context)
 		kv_flush(vault->kv);
 }
 
-void store_flush(struct store *store)
+static int lack_thread(char *why, size_t why_bytes)
 {
+	snprintf(why, why_bytes, "the gateway cannot start a thread: has it reached a limit on threads or memory?");
+	return -EAGAIN;
+}
+
+int store_flush(struct store *store, char *why, size_t why_bytes)
+{
+	if (!spawner_start_now(&store->keeper.shard) || !spawner_start_now(&store->reader))
+		return lack_thread(why, why_bytes);
 	kv_flush(store->kv);
 	shard_call(&store->keeper.shard, flush_vault, store->keeper.vault);
+	return 0;
 }
 
 static void commit_all(void *writer)
@@ -177,7 +187,9 @@ static void perform(void *context)
 int store_sealed_perform(struct store *store, struct store_sealed *asked)
 {
 	asked->store = store;
-	shard_call(&store->keeper.shard, perform, asked);
+	asked->result = -EIO;
+	if (spawner_start_now(&store->keeper.shard))
+		shard_call(&store->keeper.shard, perform, asked);
 	return asked->result;
 }
 
@@ -191,6 +203,8 @@ int store_checkpoint(struct store *store, const char *directory, char *why, size
 	char path[PATH_MAX + sizeof("/kept")];
 	int rc;
 
+	if (!spawner_start_now(&store->keeper.shard))
+		return lack_thread(why, why_bytes);
 	shard_call(&store->writer.shard, commit_all, &store->writer);
 	if (atomic_load(&store->writer.failing)) {
 		snprintf(why, why_bytes, "the store cannot commit at the moment");

@@ -11,8 +11,11 @@
 
 #include "store/store.h"
 
-/* Moves what the databases hold in memory into their files, so that the successor opens them quickly. */
-void store_flush(struct store *store);
+/*
+ * Moves what the databases hold in memory into their files, so that the successor opens them quickly. It also starts
+ * the threads that store_release() pauses, and fails if it cannot.
+ */
+int store_flush(struct store *store, char *why, size_t why_bytes);
 
 /*
  * Pauses the store's threads, closes the databases and unlocks data_dir. Shards go on appending; nobody else may use

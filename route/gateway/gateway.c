@@ -106,5 +106,8 @@ bool gateway_drained(const struct gateway *gateway)
 		return false;
 	if (!gateway_shards_drained(gateway) || !sinks_drained(gateway->services.sinks))
 		return false;
-	return !gateway->services.courier || courier_drained(gateway->services.courier);
+	if (!gateway->services.courier)
+		return true;
+	courier_drain(gateway->services.courier);
+	return courier_drained(gateway->services.courier);
 }

@@ -163,7 +163,9 @@ int handover_release(struct handover *handover, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "this node has not caught up with its cluster since its start");
 		return -ETIMEDOUT;
 	}
-	store_flush(gateway->services.store);
+	rc = store_flush(gateway->services.store, why, why_bytes);
+	if (rc < 0)
+		return rc;
 	handover->paused_ns = clock_monotonic_ns();
 	gateway_each_shard(gateway, pause_shard, NULL);
 	wait_for_pages(gateway);

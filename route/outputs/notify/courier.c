@@ -47,12 +47,12 @@ static void on_drain(struct letter *message)
 
 bool courier_drained(const struct courier *courier)
 {
-	return atomic_load(&courier->drained);
+	return spawner_is_unused(&courier->shard) || atomic_load(&courier->drained);
 }
 
 void courier_drain(struct courier *courier)
 {
-	if (courier_drained(courier))
+	if (courier_drained(courier) || atomic_exchange(&courier->draining, true))
 		return;
 	courier->drain_message.open = on_drain;
 	shard_post(&courier->shard, &courier->drain_message, NULL);

@@ -42,7 +42,7 @@ struct courier {
 	struct timer drain_timer;
 	struct letter drain_message;
 	bool client_closed;
-	atomic_bool drained;
+	atomic_bool draining, drained;
 	atomic_bool had_proxy; /* in any configuration so far */
 };
 
@@ -55,7 +55,10 @@ struct courier_change *courier_change_make(struct courier *courier, const struct
 void courier_change_send(struct courier_change *change);
 void courier_change_free(struct courier_change *change); /* accepts NULL */
 
-/* Ends its connections once every gateway shard has drained. Any thread, once. */
+/*
+ * Ends its connections once every gateway shard has drained. Any thread. An unused courier counts as drained, so that a
+ * stop needs no new thread. Call this again after the last sender has ended: it may have sent the first letter.
+ */
 void courier_drain(struct courier *courier);
 bool courier_drained(const struct courier *courier); /* any thread */
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { backUp, withRestored } from "../support/backups.mjs";
 import { CHAT, generationsSuite, until } from "../support/generations.mjs";
-import { chat } from "../support/harness.mjs";
+import { chat, run } from "../support/harness.mjs";
 
 const ON_DEMAND = ["courier", "offload", "sinks", "store-keeper", "store-reader"];
 
@@ -29,6 +29,41 @@ async function keep(world) {
   assert.equal(status, 200);
   return `/v1/responses/${json.id}`;
 }
+
+// Root is exempt from a limit on threads. So stacks are made large, and the address space has no room for one more.
+const STACK_BYTES = 256 << 20;
+const limitAddresses = async (world, limit) => assert.equal((await run("prlimit", ["--pid", String(world.pid), `--as=${limit}:`])).code, 0);
+
+async function startWithoutThreads(world) {
+  const child = await world.start({ wrapper: ["prlimit", `--stack=${STACK_BYTES}:`] });
+  const usedBytes = fs.readFileSync(`/proc/${world.pid}/status`, "utf8").match(/VmSize:\s*(\d+)/)[1] * 1024;
+  await limitAddresses(world, usedBytes + STACK_BYTES - (1 << 20));
+  return child;
+}
+
+const withoutThreads = {
+  async "a stop needs no new thread"(world) {
+    const child = await startWithoutThreads(world);
+    assert.equal((await world.call(CHAT, chat("m"))).status, 200);
+    await world.stop();
+    assert.equal(await child.ended, 0);
+  },
+
+  async "without a thread, a backup and an upgrade are refused, and a query waits"(world) {
+    await startWithoutThreads(world);
+    const query = world.admin("/admin/receipts");
+    for (const words of [["backup", `${world.folder}/backups`], ["upgrade"]]) {
+      const { code, stderr } = await world.command(...words, "-d", world.data);
+      assert.notEqual(code, 0);
+      assert.match(stderr, /cannot start a thread/);
+      assert.equal((await world.call(CHAT, chat("m"))).status, 200);
+    }
+    await limitAddresses(world, "unlimited");
+    assert.equal((await query).status, 200);
+    await backUp(world);
+    await world.upgrade();
+  },
+};
 
 const tests = {
   async "each thread starts with the first use of its feature"(world) {
@@ -67,4 +102,7 @@ const tests = {
   },
 };
 
-export const suites = [generationsSuite("on demand", tests)];
+// A sanitizer needs address space of its own.
+const sanitized = /CONFIG_SANITIZE(_THREADS)? 1/.test(fs.readFileSync(path.join(process.argv[2], "include/generated/autoconf.h"), "utf8"));
+
+export const suites = [generationsSuite("on demand", { ...tests, ...(!sanitized && withoutThreads) })];
