@@ -128,8 +128,7 @@ static const struct provider_kind vertex_claude = {
 
 /* The members of a kind that takes the same requests as any other server with OpenAI's API. */
 #define COMPATIBLE .rules = &fit_compatible, .image_tokens = IMAGE_TOKENS_OPENAI, .list_path = "/models"
-#define SERVER COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
-#define ENGINE SERVER, .is_engine = true
+#define ENGINE COMPATIBLE, .dialect = &dialect_openai, .credentials_optional = true
 
 const struct provider_kind provider_kinds[] = {
 	{
@@ -253,6 +252,6 @@ const struct provider_kind provider_kinds[] = {
 	{"ollama", "http://127.0.0.1:11434/v1", ENGINE},
 	{"vllm", "http://127.0.0.1:8000/v1", ENGINE},
 	{"llamacpp", "http://127.0.0.1:8080/v1", ENGINE},
-	{"openai_compatible", SERVER},
+	{"openai_compatible", ENGINE},
 	{.name = NULL},
 };

@@ -38,9 +38,7 @@ struct provider_kind {
 	void (*extend_path)(const struct provider_settings *provider, struct text *path);
 	uint32_t credential_fields; /* enum credential_field */
 	bool credentials_optional;  /* It may be a server of one's own. */
-	/* These two decide who gets a plain model name: see model_index.c. */
-	bool is_engine;
-	bool yields_names;
+	bool yields_names;          /* It leaves plain model names to such a server: see model_index.c. */
 
 	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
 	const struct provider_kind *for_claude;

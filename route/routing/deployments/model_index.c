@@ -94,18 +94,16 @@ static const struct provider_kind *kind_of(const struct model_index *index, cons
 }
 
 /*
- * A prompt for a model on one's own server must not go to a cloud because of the catalog's guess. But a file of release
- * 0.1.1 has to route as it did, so one of the two kinds must be newer than that: an engine, or a kind that yields. The
- * latter also leaves an earlier server its names without a tag.
+ * A prompt for a model on one's own server should not go to a cloud because of the catalog's guess. But what release
+ * 0.1.1 accepted has to route as it did, so only clouds that it lacked yield. They also leave an earlier server its
+ * names without a tag.
  */
 static bool takes_plain_name(
 	const struct model_index *index, const struct model_settings *model, const struct model_settings *holder)
 {
-	if (!holder->from_wildcard || model->guessed || !kind_of(index, model)->credentials_optional)
+	if (!holder->from_wildcard || !kind_of(index, holder)->yields_names)
 		return false;
-	if (kind_of(index, holder)->yields_names)
-		return holder->guessed || model < holder;
-	return holder->guessed && kind_of(index, model)->is_engine;
+	return kind_of(index, model)->credentials_optional && !model->guessed && (holder->guessed || model < holder);
 }
 
 static void add_unless_reserved(struct model_index *index, const struct model_settings *model, struct slice name)

@@ -167,7 +167,7 @@ const tests = {
     assert.equal((await ask(world, "llama3:8b")).error.code, "model_not_found");
   },
 
-  async "a server of one's own keeps a name that the catalog only guesses for another provider"(world) {
+  async "a server of one's own keeps a name that the catalog only guesses for Z.ai, but takes none from OpenAI"(world) {
     const { gateway, provider } = world, before = fs.readFileSync(gateway.file, "utf8");
     const [line] = before.match(/^ {2}- { name: local,.*$/m);
     Object.assign(provider.lists, { "/local-engine/models": named("glm-4.6:latest", "glm-4.5", "gpt-4.1", "gpt-next"), "/local-listing/models": named("glm-4.6", "glm-4.5") });
@@ -184,9 +184,9 @@ const tests = {
         assert.deepEqual(await served([["local-silent", "zai"], engine], "glm-4.6", "glm-4.5", "glm-4.7"), ["engine", "engine", "silent"]);
       assert.deepEqual(await served([ollama, listing], "glm-4.6", "glm-4.5"), ["engine", "engine"]);
       assert.deepEqual(await served([listing, ollama], "glm-4.6", "glm-4.5"), ["listing", "listing"]);
-      assert.deepEqual(await served([["openai", "openai"], ollama], "gpt-4.1", "gpt-next"), ["engine", "openai"]);
-      // Release 0.1.1 took this file, and gave the name to the first provider.
-      assert.deepEqual(await served([["openai", "openai"], compatible], "gpt-4.1"), ["openai"]);
+      // Release 0.1.1 gave this name to the first provider, also where OLLAMA_API_BASE or LiteLLM's file named the server.
+      for (const engine of [ollama, compatible, ["local-engine", "vllm"], ["local-engine", "llamacpp"]])
+        assert.deepEqual(await served([["openai", "openai"], engine], "gpt-4.1"), ["openai"], engine[1]);
     } finally {
       await gateway.reload(before);
     }
