@@ -34,6 +34,8 @@ const describe = (node) => `${node.name} (${node.build === build ? "new" : "old"
 const use = (node, { secret }) => call(node.base, CHAT, saying("Hello.", { max_tokens: 1 }), { key: secret });
 const talk = (node, text, session) => ask(node, "app", { input: { text } }, session && { "x-session-id": session }, "/api/app/talk");
 const respond = (node, input, previous) => ask(node, "app", { model: "m", input, previous_response_id: previous }, {}, "/v1/responses");
+// A newer version adds columns after these.
+const upToSpend = (csv) => csv.split("\r\n").map((line) => line.split(",", 6).join());
 const lastSaid = ({ seen }) => seen.at(-1).body.messages.filter(({ role }) => role === "user").map(({ content }) => content);
 
 // A race may refuse early, while another node holds the rest.
@@ -105,8 +107,10 @@ const checks = {
       for (const what of ["spend", "spend/breakdown?by=key", "usage", "receipts", "audit"]) {
         const answers = await Promise.all([from, to].map((node) => call(node.base, `/admin/${what}`, undefined, { key: MASTER_KEY })));
         for (const { status, headers, text } of answers) assert.ok(status === 200 && !headers["x-gateway-unanswered"], `${what}: ${text}`);
-        assert.deepEqual(...answers.map(({ json, text }) => (json ? [json.total?.spend_usd, json.data?.length] : text)), what);
+        assert.deepEqual(...answers.map(({ json, text }) => (json ? [json.total?.spend_usd, json.data?.length] : upToSpend(text))), what);
       }
+      const { text } = await call(to.base, "/admin/receipts?format=csv&limit=1", undefined, { key: MASTER_KEY });
+      if (to.build === build) assert.match(text, /^.*,savings_usd\b/, "a new node names the new columns");
     };
   },
 };

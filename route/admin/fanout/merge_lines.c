@@ -104,7 +104,7 @@ static bool read_time_of_line(struct source *source)
 	uint64_t wall_ns;
 
 	if (csv && !source->lines) {
-		if (!fanout->csv_head.data)
+		if (source->line_bytes > fanout->csv_head.size) /* a newer version has more columns */
 			fanout->csv_head = arena_copy(&fanout->request->arena, line_of(source));
 		fanout_take(source, source->line_bytes);
 		return fanout->csv_head.data != NULL;
