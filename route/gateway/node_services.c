@@ -85,6 +85,7 @@ static int open_semantic(struct node *node, char *why, size_t why_bytes)
 		.table_file = settings->table_file,
 		.encoder_file = settings->encoder_file,
 		.log = node->gateway.log,
+		.spawner = &node->spawner,
 		.ring_without = node->options.ring.without};
 
 	return semantic_open(&services->semantic, &options, why, why_bytes);

@@ -2,25 +2,30 @@
 #include "route/content/semantic/encoding.h"
 
 #include "core/clock.h"
+#include "core/spawner.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 /* Work that is done ahead is limited to short texts, and to 50 a second after the first 1,000. */
 enum { AHEAD_TEXT_BYTES_MAX = 256, AHEAD_INTERVAL_MS = 20, AHEAD_BURST = 1000 };
 
-/* The ring is opened now, because the seccomp filter forbids that later. */
-int encoding_open(
-	struct encoding_service *service, struct encoder *encoder, unsigned ring_without, char *why, size_t why_bytes)
+int encoding_open(struct encoding_service *service, struct encoder *encoder, struct spawner *spawner,
+	unsigned ring_without, char *why, size_t why_bytes)
 {
 	struct shard_options options = {.name = "encoder",
 		.cpu = -1,
 		.ring = {.entry_count = 8, .buffer_count = 2, .buffer_bytes = 4096, .without = ring_without}};
 	int err = shard_open(&service->thread, &options, why, why_bytes);
 
-	if (err)
+	if (err) {
 		encoder_close(encoder);
-	else
-		service->encoder = encoder;
+		return err;
+	}
+	service->encoder = encoder;
+	err = spawner_defer(spawner, &service->thread);
+	if (err)
+		snprintf(why, why_bytes, "cannot start the encoder's thread: %s", strerror(-err));
 	return err;
 }
 
@@ -51,15 +56,6 @@ void encoding_line_init(struct encoding_line *line, struct semantic_index *index
 	*line = (struct encoding_line){.index = index};
 	list_init(&line->waiters);
 	list_init(&line->turn);
-}
-
-/* After a failure the next text tries again. A text that another queue has sent meanwhile waits for that. */
-static bool start_once(struct encoding_service *service)
-{
-	if (atomic_exchange(&service->started, true) || shard_start(&service->thread) == 0)
-		return true;
-	atomic_store(&service->started, false);
-	return false;
 }
 
 static struct slice text_of(const struct encoding_task *task)
@@ -146,7 +142,7 @@ static void on_deadline(struct timer *timer)
 
 bool encoding_join(struct encoding_queue *queue, struct encoding_line *line, struct encoding_waiter *waiter)
 {
-	if (line->count == ENCODING_WAITERS_MAX || !start_once(queue->service))
+	if (line->count == ENCODING_WAITERS_MAX)
 		return false;
 	if (line->count++ == 0)
 		list_append(&queue->turns, &line->turn);
@@ -180,8 +176,6 @@ void encoding_do_ahead(struct encoding_queue *queue, struct encoding_line *line,
 	struct slice text = semantic_index_text(line->index, position);
 
 	if (queue->line || text.size > AHEAD_TEXT_BYTES_MAX || due_ns - now_ns > AHEAD_BURST * interval_ns)
-		return;
-	if (!start_once(queue->service))
 		return;
 	queue->ahead_due_ns = due_ns + interval_ns;
 	queue->task.ahead = true;

@@ -16,7 +16,6 @@ enum { ENCODING_WAITERS_MAX = 64 }; /* per workspace */
 struct encoding_service {
 	struct encoder *encoder;       /* NULL: there is none */
 	_Atomic(const char *) problem; /* why it cannot be used; NULL: it can */
-	atomic_bool started;
 	atomic_bool hurry; /* a lookup waits, so work that is done ahead gives way */
 	struct shard thread;
 };
@@ -60,15 +59,15 @@ struct encoding_queue {
 };
 
 /* `service` must be zeroed, and owns the encoder even if this fails. */
-int encoding_open(
-	struct encoding_service *service, struct encoder *encoder, unsigned ring_without, char *why, size_t why_bytes);
+int encoding_open(struct encoding_service *service, struct encoder *encoder, struct spawner *spawner,
+	unsigned ring_without, char *why, size_t why_bytes);
 void encoding_stop(struct encoding_service *service); /* after the index threads have stopped, before they are closed */
 void encoding_close(struct encoding_service *service);
 
 void encoding_queue_init(struct encoding_queue *queue, struct encoding_service *service, struct shard *shard);
 void encoding_line_init(struct encoding_line *line, struct semantic_index *index);
 
-/* False: the line is full, or the thread cannot start. */
+/* False: the line is full. */
 bool encoding_join(struct encoding_queue *queue, struct encoding_line *line, struct encoding_waiter *waiter);
 void encoding_leave(struct encoding_waiter *waiter); /* accepts one that is not waiting */
 

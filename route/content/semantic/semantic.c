@@ -34,7 +34,8 @@ static int open_encoder(struct semantic *semantic, const struct semantic_options
 	semantic->log = CONFIG(SENTENCE_ENCODER) ? options->log : NULL;
 	semantic->encoding.problem = encoder_open(&encoder, path);
 	if (encoder)
-		return encoding_open(&semantic->encoding, encoder, options->ring_without, why, why_bytes);
+		return encoding_open(
+			&semantic->encoding, encoder, options->spawner, options->ring_without, why, why_bytes);
 	if (!path)
 		return 0;
 	snprintf(why, why_bytes, "cache.semantic.encoder_file %s: %s", path, semantic->encoding.problem);

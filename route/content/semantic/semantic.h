@@ -64,6 +64,7 @@ struct semantic_options {
 	const struct offload *offload;
 	const char *table_file, *encoder_file; /* the settings of these names */
 	struct log *log;                       /* may be NULL */
+	struct spawner *spawner;
 	unsigned ring_without;
 };
 
