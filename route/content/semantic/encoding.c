@@ -74,7 +74,7 @@ static void encode(struct offload_job *job)
 	task->succeeded = !atomic_load(&service->problem) &&
 			  encoder_embed(service->encoder, text_of(task), task->ahead ? &service->hurry : NULL,
 				  &task->vector, task->memory);
-	atomic_store(&service->hurry, false);
+	task->gave_way = atomic_exchange(&service->hurry, false) && task->ahead && !task->succeeded;
 }
 
 static void on_encoded(struct offload_job *job);
@@ -92,12 +92,36 @@ static void send_text(struct encoding_queue *queue, struct encoding_line *line, 
 	offload_start(&(struct offload){.threads = &queue->service->thread, .count = 1}, queue->shard, &task->offload);
 }
 
+/* When the backlog is full, its oldest entry is left for its first use. */
+static void add_to_backlog(struct encoding_queue *queue, struct encoding_line *line, size_t position)
+{
+	queue->backlog_first += queue->backlog_end - queue->backlog_first == ENCODING_BACKLOG_MAX;
+	queue->backlog[queue->backlog_end++ % ENCODING_BACKLOG_MAX] = (struct encoding_entry){line, position};
+}
+
+static void send_from_backlog(struct encoding_queue *queue)
+{
+	while (!queue->line && queue->backlog_first != queue->backlog_end) {
+		struct encoding_entry entry = queue->backlog[queue->backlog_first++ % ENCODING_BACKLOG_MAX];
+		struct slice text = semantic_index_unencoded_text(entry.line->index, entry.position);
+
+		if (!text.size || text.size > AHEAD_TEXT_BYTES_MAX)
+			continue;
+		queue->task.ahead = true;
+		queue->task.of_question = false;
+		queue->task.position = entry.position;
+		send_text(queue, entry.line, text);
+	}
+}
+
 static void send_next(struct encoding_queue *queue)
 {
 	struct encoding_task *task = &queue->task;
 	struct encoding_waiter *waiter;
 	struct encoding_line *line;
 
+	if (list_empty(&queue->turns))
+		send_from_backlog(queue);
 	if (queue->line || list_empty(&queue->turns))
 		return;
 	line = container_of(queue->turns.next, struct encoding_line, turn);
@@ -105,8 +129,10 @@ static void send_next(struct encoding_queue *queue)
 	task->ahead = false;
 	task->of_question = !waiter->question->encoded.values;
 	task->position = waiter->position;
+	atomic_store(&queue->service->hurry, true); /* The encoder may have a text of another queue. */
 	send_text(queue, line,
-		task->of_question ? waiter->question->text : semantic_index_text(line->index, waiter->position));
+		task->of_question ? waiter->question->text
+				  : semantic_index_unencoded_text(line->index, waiter->position));
 }
 
 static void on_encoded(struct offload_job *job)
@@ -122,6 +148,8 @@ static void on_encoded(struct offload_job *job)
 		list_remove(&line->turn);
 		list_append(&queue->turns, &line->turn);
 	}
+	if (task->gave_way)
+		add_to_backlog(queue, line, task->position);
 	if (task->succeeded && !task->of_question)
 		semantic_index_set_encoded(line->index, task->position, text_of(task), &task->vector);
 	if (task->succeeded && task->of_question && waiter)
@@ -173,13 +201,11 @@ void encoding_do_ahead(struct encoding_queue *queue, struct encoding_line *line,
 {
 	uint64_t now_ns = shard_now_ns(queue->shard), interval_ns = AHEAD_INTERVAL_MS * NS_PER_MS;
 	uint64_t due_ns = queue->ahead_due_ns > now_ns ? queue->ahead_due_ns : now_ns;
-	struct slice text = semantic_index_text(line->index, position);
+	struct slice text = semantic_index_unencoded_text(line->index, position);
 
-	if (queue->line || text.size > AHEAD_TEXT_BYTES_MAX || due_ns - now_ns > AHEAD_BURST * interval_ns)
+	if (text.size > AHEAD_TEXT_BYTES_MAX || due_ns - now_ns > AHEAD_BURST * interval_ns)
 		return;
 	queue->ahead_due_ns = due_ns + interval_ns;
-	queue->task.ahead = true;
-	queue->task.of_question = false;
-	queue->task.position = position;
-	send_text(queue, line, text);
+	add_to_backlog(queue, line, position);
+	send_next(queue);
 }

@@ -10,13 +10,14 @@
 #include "route/content/semantic/encoder.h"
 #include "route/content/semantic/index.h"
 
-enum { ENCODING_WAITERS_MAX = 64 }; /* per workspace */
+enum { ENCODING_WAITERS_MAX = 64 };  /* per workspace */
+enum { ENCODING_BACKLOG_MAX = 256 }; /* per queue */
 
 /* Its thread starts, and reads the model, when the first text comes. */
 struct encoding_service {
 	struct encoder *encoder;       /* NULL: there is none */
 	_Atomic(const char *) problem; /* why it cannot be used; NULL: it can */
-	atomic_bool hurry; /* a lookup waits, so work that is done ahead gives way */
+	atomic_bool hurry;             /* a lookup waits, so work that is done ahead gives way */
 	struct shard thread;
 };
 
@@ -50,12 +51,17 @@ struct encoding_queue {
 	struct encoding_line *line;     /* NULL: the encoder has no text of this queue */
 	struct encoding_task {
 		struct offload_job offload;
-		bool ahead, of_question, succeeded;
+		bool ahead, of_question, succeeded, gave_way;
 		size_t position, text_bytes;
 		struct vector vector;
 		char text[TERMS_TEXT_BYTES_MAX];
 		int8_t memory[ENCODER_DIMENSIONS];
 	} task;
+	size_t backlog_first, backlog_end; /* They only rise. */
+	struct encoding_entry {
+		struct encoding_line *line;
+		size_t position;
+	} backlog[ENCODING_BACKLOG_MAX]; /* a ring of the entries to encode ahead */
 };
 
 /* `service` must be zeroed, and owns the encoder even if this fails. */
@@ -71,7 +77,7 @@ void encoding_line_init(struct encoding_line *line, struct semantic_index *index
 bool encoding_join(struct encoding_queue *queue, struct encoding_line *line, struct encoding_waiter *waiter);
 void encoding_leave(struct encoding_waiter *waiter); /* accepts one that is not waiting */
 
-/* Encodes the entry now if that delays nobody, so that its first hit need not wait for two texts. */
+/* Encodes the entry when no lookup waits, so that its first hit need not wait for two texts. */
 void encoding_do_ahead(struct encoding_queue *queue, struct encoding_line *line, size_t position);
 
 #endif

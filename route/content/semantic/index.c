@@ -169,11 +169,11 @@ static struct question *question_at(const struct semantic_index *index, size_t p
 		       : NULL;
 }
 
-struct slice semantic_index_text(const struct semantic_index *index, size_t position)
+struct slice semantic_index_unencoded_text(const struct semantic_index *index, size_t position)
 {
 	const struct question *question = question_at(index, position);
 
-	return question ? question->text : SLICE("");
+	return question && !question->encoded.values ? question->text : SLICE("");
 }
 
 void semantic_index_set_encoded(

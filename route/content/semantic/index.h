@@ -67,9 +67,11 @@ bool semantic_index_add(
 /* Drops the oldest entries while they are expired or too many. */
 void semantic_index_trim(struct semantic_index *index, size_t count_max, uint64_t now_ns);
 
-/* A position may have lost its entry since it was named. Its text is then empty or another, and the vector is ignored.
+/*
+ * The text is empty if the entry has its vector. A position may have lost its entry since it was named. Its text is
+ * then empty or another, and the vector is ignored.
  */
-struct slice semantic_index_text(const struct semantic_index *index, size_t position);
+struct slice semantic_index_unencoded_text(const struct semantic_index *index, size_t position);
 void semantic_index_set_encoded(
 	struct semantic_index *index, size_t position, struct slice text, const struct vector *encoded);
 

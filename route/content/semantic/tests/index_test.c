@@ -158,7 +158,9 @@ static void the_encoder_decides_on_what_passes_the_vetoes(void **state)
 	semantic_index_set_encoded(&index, match.position, SLICE("a text that was there before"), &stored);
 	semantic_index_set_encoded(&index, match.position + 1, SLICE("tea is hot"), &stored);
 	assert_true(!semantic_index_find(&index, &probe->search, &match) && match.unencoded);
-	semantic_index_set_encoded(&index, match.position, semantic_index_text(&index, match.position), &stored);
+	semantic_index_set_encoded(
+		&index, match.position, semantic_index_unencoded_text(&index, match.position), &stored);
+	assert_int_equal(semantic_index_unencoded_text(&index, match.position).size, 0);
 	assert_true(semantic_index_find(&index, &probe->search, &match));
 	assert_float_equal(match.similarity, 0.96f, 0.001f);
 	probe->search.threshold = 0.97f;

@@ -119,6 +119,35 @@ const tests = {
     assert.equal((await figures(world, "other")).embedding_failures, 0);
   },
 
+  async "questions that are stored at once are all encoded ahead"(world) {
+    const VECTOR_BYTES = 384, text = LONG.slice(0, 225), ask = () => client(world)(text, "miss");
+    // A lookup brings the figures up to date, and one without a candidate encodes nothing.
+    const bytes = async () => {
+      await client(world)(ASKED, "miss", { cache: { "no-store": true } });
+      return (await figures(world)).bytes;
+    };
+    await world.admin("DELETE", "/admin/cache");
+    await ask();
+    const entryBytes = await eventually(async () => {
+      const now = await bytes();
+      return now > 2 * VECTOR_BYTES + text.length && now;
+    }, "the first is encoded");
+    await Promise.all(Array.from({ length: 11 }, ask));
+    await eventually(async () => (await bytes()) >= 12 * entryBytes, "all are encoded");
+  },
+
+  async "the gateway stops cleanly while lookups wait for the encoder"(world) {
+    const ask = client(world), leaving = new AbortController(), { lookups } = await figures(world);
+    await ask(LONG, "miss");
+    const ended = Promise.allSettled(Array.from({ length: 32 }, () => ask(`${LONG} `, undefined, { signal: leaving.signal })));
+    await eventually(async () => (await figures(world)).lookups > lookups + 16, "they are looked up");
+    const { child } = world.gateway;
+    leaving.abort();
+    await world.restart(PATIENT);
+    await ended;
+    assert.equal(child.exitCode, 0, child.output());
+  },
+
   async "a client may leave while it waits for the encoder"(world) {
     const ask = client(world), leaving = new AbortController(), { lookups } = await figures(world);
     await ask(LONG, "miss");
