@@ -80,7 +80,7 @@ wolfssl := $(DEPS)/wolfssl-$(WOLFSSL_VERSION)
 fetched := $(liburing)/recipe $(wolfssl)/recipe
 libraries := $(fetched) $(wolfssl)/lib/libwolfssl.a
 wolfssl_options := tools/build/setup/wolfssl_options.h
-# Only `make setup-encoder` builds ggml. Until it has, the program is linked without, and the static table serves.
+# Only setup-encoder builds ggml for the first time. Until it has, the program is linked without, and the static table serves.
 ggml := $(DEPS)/ggml-$(GGML_VERSION)
 ggml_object := $(if $(CONFIG_SENTENCE_ENCODER),$(wildcard $(ggml)/ggml.o))
 
@@ -108,7 +108,14 @@ $B/embedder.table: tools/build/embedder/fetch
 	$(Q)touch $@
 
 $(ggml)/ggml.o: tools/build/setup/ggml.mk
-	+$(Q)$(build_ggml)
+	+$(Q)$(build_ggml) && touch $@ || echo 'ggml could not be renewed' >&2
+
+# A plain make tries once, and `make setup` tries again. The mark is included, so that make starts anew and sees ggml.o.
+ifneq ($(and $(CONFIG_SENTENCE_ENCODER),$(filter all,$(goals))),)
+include $B/encoder.tried
+endif
+$B/encoder.tried: tools/build/embedder/fetch_encoder tools/build/setup/ggml.mk
+	$(Q)$(remake) setup-embedder setup-encoder
 	$(Q)touch $@
 
 $B/encoder.model: tools/build/embedder/fetch_encoder

@@ -15,7 +15,10 @@ try_embedder = tools/build/embedder/fetch $B || echo 'going on without embedder.
 
 # ENCODER_FOLDER has a copy of the model's files, for a machine that cannot reach Hugging Face.
 fetch_encoder = tools/build/embedder/fetch_encoder $B $(if $(ENCODER_FOLDER),--copy '$(ENCODER_FOLDER)')
-build_ggml = tools/build/setup/dependencies $(DEPS) ggml && flock $(ggml) $(MAKE) $(if $Q,-s) -C $(ggml) -f $(CURDIR)/tools/build/setup/ggml.mk
+# Only ggml's major version is pinned. One whose headers no longer suit bert.c must fail here, and not in the build.
+check_ggml = $(CROSS_COMPILE)gcc -std=c17 -D_GNU_SOURCE -I. -isystem $(ggml)/include $(warnings) -fsyntax-only route/content/semantic/bert.c
+build_ggml = tools/build/setup/dependencies $(DEPS) ggml && $(check_ggml) && \
+	flock $(ggml) $(MAKE) $(if $Q,-s) -C $(ggml) -f $(CURDIR)/tools/build/setup/ggml.mk
 encoder_is_off = grep -Eqs 'CONFIG_(SEMANTIC_CACHE|SENTENCE_ENCODER) is not set' $(config)
 
 setup:
@@ -42,7 +45,7 @@ setup-embedder:
 # A make sees the library only if it starts after this.
 setup-encoder:
 	+$(Q)$(encoder_is_off) || { $(fetch_encoder) && $(build_ggml); } || \
-		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings' >&2
+		echo 'going on without the sentence encoder, so the semantic cache finds fewer rewordings; make setup tries again' >&2
 
 # Make expands this when a recipe begins, so `make test test-long` times each goal by itself.
 began_s = $(shell date +%s)
@@ -143,15 +146,17 @@ sim-check:
 	$(Q)fuzz/cluster/check $B
 
 # The fetches of the embedder and of the dashboard's tools hold a job while they wait. The encoder would delay the first
-# start, so it is set up while the demo serves, and the next make links it.
-setup_encoder_later = MAKEFLAGS= nice $(MAKE) B=$B DEPS=$(DEPS) setup-encoder >$B/encoder.log 2>&1 </dev/null &
+# start, so it is set up while the demo serves, and the next make links it. When the demo ends, setpriv signals timeout,
+# which ends its whole process group.
+lacks_encoder = ! $(encoder_is_off) && ! { [ -e $(ggml)/ggml.o ] && [ -e $B/encoder.model ]; }
+setup_encoder_later = MAKEFLAGS= setpriv --pdeathsig TERM timeout 1h nice $(MAKE) B=$B DEPS=$(DEPS) setup-encoder </dev/null
 run: jobs = $$(($(shell nproc) + 1))
 run:
 	$(Q)tools/build/setup/packages install run
 	$(Q)tools/build/setup/dependencies $(DEPS)
 	$(Q)$(remake) setup-embedder $B/tollgate $B/mockllm
-	$(Q)$(setup_encoder_later)
-	$(Q)exec tools/dist/demo/run $B
+	$(Q)if $(lacks_encoder); then export ENCODER_LOG=$B/encoder.log; $(setup_encoder_later) >$$ENCODER_LOG 2>&1 & fi; \
+		exec tools/dist/demo/run $B
 
 bench:
 	$(Q)tools/build/setup/packages install bench
