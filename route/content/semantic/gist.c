@@ -425,7 +425,9 @@ static void excuse_afterthought(struct gist *gist)
 
 		if (is_listed(idea, "why") || is_listed(idea, "how"))
 			idea->optional |= gist->clauses > 1 || i + 1 == gist->count;
-		else if (!idea->optional && idea->kind != SENSE_LINK)
+		else if (idea->kind == SENSE_LINK)
+			idea->optional |= is_listed(idea, "and") && i + 1 < gist->count && idea[1].optional;
+		else if (!idea->optional)
 			return;
 	}
 }

@@ -13,6 +13,10 @@ static const char *const veto_of_kind[SENSE_KINDS] = {
 	[SENSE_LINK] = "antonym",
 };
 
+/* Nouns that only say what kind of answer is wanted, so that no adjective makes a term of them. */
+static const char *const answer_nouns[] = {"reason", "cause", "differ", "benefit", "drawback", "purpose", "problem",
+	"meaning", "definition", "example", "way", "way_to", "type", "tip", NULL};
+
 /* What one gist has and the other lacks. */
 struct surplus {
 	int kind;         /* the highest among the ideas that matter, or -1 */
@@ -57,6 +61,29 @@ static bool describes_next(const struct gist *gist, const struct idea *idea)
 	       slice_equal(idea->role, next->role) && (!next->noun || next->name);
 }
 
+/* As in "the top of my foot". */
+static bool is_part_of_next(const struct gist *gist, const struct idea *idea)
+{
+	return idea + 1 < gist->ideas + gist->count && sense_is(idea[1].role, "of") && !sense_is(idea->role, "of");
+}
+
+static bool describes_answer(const struct gist *gist, const struct idea *idea)
+{
+	if (idea + 1 == gist->ideas + gist->count)
+		return false;
+	for (const char *const *noun = answer_nouns; *noun; noun++)
+		if (idea[1].sense == stem_of(LANGUAGE_ENGLISH, slice_of_string(*noun)).hash)
+			return true;
+	return false;
+}
+
+/* "calls" is no verb in "How do I block phone calls?" or in "a plan for phone calls". */
+static bool ends_compound(const struct gist *gist, const struct idea *idea)
+{
+	return idea->light <= LIGHT_HELPER && idea->ends_in_s && idea > gist->ideas && idea[-1].kind == SENSE_WORD &&
+	       describes_next(gist, idea - 1) && (gist->has_subject || idea->after_preposition);
+}
+
 /* "for someone" narrows a question, and "of things" does not. */
 static bool is_own_phrase(const struct gist *gist, const struct idea *idea)
 {
@@ -81,13 +108,12 @@ static bool asks_for_choice(const struct gist *gist)
 	return gist_has(gist, "best") && (gist_has(gist, "what") || gist_has(gist, "who") || gist_has(gist, "where"));
 }
 
-/* "Who is the best dentist?" is "Where is the best dentist?", and "What is it, and how is it used?" is "What is it?" */
+/* "Who is the best dentist?" is "Where is the best dentist?", and a leading "What is it?" adds nothing. */
 static bool is_light_question(const struct gist *gist, const struct gist *other, const struct idea *idea)
 {
 	if (asks_for_choice(gist) && asks_for_choice(other))
 		return !sense_is(idea->text, "how") && !sense_is(idea->text, "why");
-	return other->questions && gist->questions > other->questions && !sense_is(idea->text, "where") &&
-	       !sense_is(idea->text, "who");
+	return other->questions && gist->questions > other->questions && sense_is(idea->text, "what");
 }
 
 /* It is not in "Do most plans have it?", "How many more can I add?" or "How do I delete all photos?" */
@@ -95,12 +121,16 @@ static bool is_light_quantity(const struct gist *gist, const struct gist *other,
 {
 	if (sense_is(idea->text, "all"))
 		return both_have(gist, other, "what") && !gist->has_subject;
+	if (sense_is(idea->text, "more") && idea > gist->ideas && idea[-1].kind == SENSE_WORD && !idea[-1].light)
+		return false; /* "How do I eat more sugar?", unlike "How do I become more patient?" */
 	return gist->questions && !gist_has(gist, "how_many") && !gist_has(gist, "how_much");
 }
 
 /* Each case shows a pair that it keeps apart. */
 static bool is_light(const struct gist *gist, const struct gist *other, const struct idea *idea)
 {
+	if (is_lasting_role(idea->role)) /* "How do I get fit without trying?", "How do I get fit?" */
+		return false;
 	switch (idea->light) {
 	case NOT_LIGHT:
 		return false;
@@ -118,8 +148,11 @@ static bool is_light(const struct gist *gist, const struct gist *other, const st
 		return follows_name(gist, idea) || (describes_next(gist, idea) && !idea[1].forms && idea[1].spelling);
 	case LIGHT_ADJECTIVE: /* "my main account", "my account" */
 		return !idea->person.size || idea->has_subject || sense_is(idea->text, "own");
+	case LIGHT_EMPHASIS: /* "whole milk", "milk" */
+		return describes_answer(gist, idea) && !idea->person.size;
 	case LIGHT_PRAISE: /* "What is a good credit score?", "What is a credit score?" */
-		return !gist_asks_for_definition(other) || has_class(other, LIGHT_PRAISE);
+		return !is_part_of_next(gist, idea) &&
+		       (!gist_asks_for_definition(other) || has_class(other, LIGHT_PRAISE));
 	case LIGHT_PERSON: /* "Can someone read my mail?", "Can I read my mail?" */
 		return !is_own_phrase(gist, idea) &&
 		       (gist->has_subject == other->has_subject || either_has(gist, other, "how_to"));
@@ -146,7 +179,7 @@ static struct surplus surplus_of(const struct gist *gist, const struct gist *oth
 	for (const struct idea *idea = gist->ideas; idea < gist->ideas + gist->count; idea++) {
 		if (idea->optional || has_partner(gist, other, idea))
 			continue;
-		if (is_light(gist, other, idea) && !is_one_of_two(gist, idea)) {
+		if (is_light(gist, other, idea) && !is_one_of_two(gist, idea) && !ends_compound(gist, idea)) {
 			surplus.classes |= 1u << (idea->light == LIGHT_HELPER ? LIGHT_VERB : idea->light);
 			surplus.light++;
 			continue;
@@ -161,7 +194,7 @@ static struct surplus surplus_of(const struct gist *gist, const struct gist *oth
 /* Other light ideas may be added, but not replaced: "Can I get a loan?", "Can I give a loan?" */
 static unsigned replaceable_classes(const struct gist *a, const struct gist *b)
 {
-	unsigned classes = 1u << LIGHT_ADVERB | 1u << LIGHT_QUANTITY | 1u << LIGHT_PERSON | 1u << LIGHT_QUESTION;
+	unsigned classes = 1u << LIGHT_QUANTITY | 1u << LIGHT_PERSON | 1u << LIGHT_QUESTION;
 
 	/* "Is it reliable?" is not "Is it useful?" */
 	return both_have(a, b, "what") || both_have(a, b, "how_to") ? classes | 1u << LIGHT_PRAISE : classes;

@@ -21,9 +21,6 @@ static const struct like_roles {
 /* What may replace the "to" of an infinitive: "a book to learn Java", "a book for Java". */
 static const char like_infinitive[] = ",for,on,in,about";
 
-/* Prepositions that say too much to be left out. */
-static const char lasting_roles[] = "without,before,after,than,against,under,over,until,since,out_of";
-
 struct pair {
 	const struct idea *a, *b;
 	bool moved; /* it has changed sides with another pair */
@@ -90,7 +87,7 @@ static bool is_light_modifier(const struct pair *pair)
 {
 	enum light_class class = pair->a->light;
 
-	return class == pair->b->light && (class == LIGHT_ADJECTIVE || class == LIGHT_PRAISE || class == LIGHT_ADVERB);
+	return class == pair->b->light && class >= LIGHT_ADJECTIVE && class <= LIGHT_ADVERB;
 }
 
 static bool ever_has_role(const struct pair *pair)
@@ -233,6 +230,11 @@ static bool is_among(struct slice role, const char *roles)
 	return false;
 }
 
+bool is_lasting_role(struct slice role)
+{
+	return is_among(role, "without,before,after,than,against,under,over,until,since,out_of");
+}
+
 static bool has_like_role(const struct idea *idea, const struct idea *other)
 {
 	/* "the limit for cards" is "the limit on cards", but "I pay for delivery" is not "I pay on delivery". */
@@ -249,7 +251,9 @@ static bool has_like_role(const struct idea *idea, const struct idea *other)
 /* A preposition may go where a compound or a verb takes its place, but "leave Paris" is not "leave for Paris". */
 static bool may_lose_role(const struct comparison *comparison, const struct pair *pair)
 {
-	if (is_among(pair->a->role, lasting_roles) || is_among(pair->b->role, lasting_roles))
+	if (is_lasting_role(pair->a->role) || is_lasting_role(pair->b->role))
+		return false;
+	if (sense_is(pair->a->role, "from") || sense_is(pair->b->role, "from")) /* "a Paris flight" may go there */
 		return false;
 	if (is_kind(pair, SENSE_MOVABLE))
 		return !pair->a->noun || !pair->b->noun;

@@ -14,6 +14,9 @@ const char *gist_relations_objection(const struct gist *a, const struct gist *b)
 
 bool ideas_agree(const struct idea *a, const struct idea *b);
 
+/* Whether a preposition says too much to be left out, as "without" does. */
+bool is_lasting_role(struct slice role);
+
 static inline bool both_have(const struct gist *a, const struct gist *b, const char *sense)
 {
 	return gist_has(a, sense) && gist_has(b, sense);

@@ -171,6 +171,7 @@ static void add_match(struct reader *reader, const struct word *word, struct mat
 	if (match.words == 1 && !slice_contains(senses, SLICE("+"))) {
 		idea.spelling = word->stem.singular;
 		idea.name = word->term.name;
+		idea.ends_in_s = word->stem.singular != word->term.meaning;
 		idea.forms = is_name(reader, word) ? 0 : idea.forms;
 	}
 	while (senses.size)
@@ -184,6 +185,7 @@ static void add_word(struct reader *reader, const struct word *word)
 			    .sense = word->stem.hash,
 			    .forms = word->stem.forms,
 			    .name = word->term.name,
+			    .ends_in_s = word->stem.singular != word->term.meaning,
 			    .may_be_derived = reader->language == LANGUAGE_ENGLISH && word->stem.forms});
 }
 

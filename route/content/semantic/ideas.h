@@ -27,6 +27,7 @@ struct idea {
 	unsigned forms;
 	bool optional; /* the other text may lack it */
 	bool name;
+	bool ends_in_s;      /* as a plural does */
 	bool may_be_derived; /* an English word that the lexicon does not list */
 	bool begins_clause;
 

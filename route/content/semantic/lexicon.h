@@ -49,6 +49,7 @@ enum light_class {
 	LIGHT_QUESTION,
 	LIGHT_QUANTITY,
 	LIGHT_ADJECTIVE,
+	LIGHT_EMPHASIS, /* adjectives that also make terms: "the real reason", but "the real interest rate" */
 	LIGHT_PRAISE,
 	LIGHT_ADVERB,
 	LIGHT_PERSON,

@@ -29,18 +29,18 @@ const char *const lexicon_light[LIGHT_CLASSES] = {
 	[LIGHT_QUANTITY] = "all most more much many",
 	[LIGHT_NOUN] = "thing something way concept definition idea fact process skill aspect factor sense place type",
 	[LIGHT_CATEGORY] = "language movie novel series game exam brand company year country framework platform",
-	[LIGHT_ADJECTIVE] = "main real true common easy possible various whole own typical actual exact proper certain "
-			    "specific particular general overall popular such potential fundamental essential usual "
-			    "relevant appropriate this their",
+	[LIGHT_ADJECTIVE] = "possible various own typical actual exact certain particular such usual relevant "
+			    "appropriate this their",
+	[LIGHT_EMPHASIS] = "main real true common easy whole proper specific general overall popular potential "
+			   "fundamental essential ideal perfect",
 	[LIGHT_PRAISE] = "best good effective efficient useful helpful interesting important nice cool amazing "
-			 "awesome wonderful notable decent suitable ideal perfect reliable successful favorite "
+			 "awesome wonderful notable decent suitable reliable successful favorite "
 			 "excellent fascinating incredible fantastic outstanding valuable promising coolest nicest "
 			 "ultimate worthwhile",
-	[LIGHT_ADVERB] = "still now even also well mostly truly completely totally slightly "
-			 "personally already yet together oneself anyway anymore around specifically definitely "
-			 "certainly absolutely honestly seriously literally essentially mainly primarily particularly "
-			 "especially significantly greatly highly extremely fairly rather somewhat somehow probably "
-			 "perhaps maybe commonly precisely accurately clearly constantly continuously "
+	[LIGHT_ADVERB] = "still now even also well mostly truly personally already yet oneself anyway anymore around "
+			 "specifically definitely certainly absolutely honestly seriously literally essentially mainly "
+			 "primarily particularly especially significantly greatly highly fairly rather somehow "
+			 "probably perhaps maybe commonly precisely accurately clearly constantly continuously "
 			 "consistently and",
 	[LIGHT_PERSON] = "someone person they them",
 };
@@ -121,7 +121,7 @@ static const char *const phrases[] = {
 	"not+work:stopped_working reserve:booking=bookings delivery=shipping world?:in_the_{,whole,entire}_world life?:in_{,my,your,real}_life={of,from}_{my,your}_life "
 	"what+be+best+time:when_{is,s}_the_best_time how?+hard:how_{hard,difficult} how?+easy:how_easy "
 	"how?+safe:how_safe how?+good:how_good how?+important:how_important how?+reliable:how_reliable "
-	"how?+effective:how_effective how?+useful:how_useful how?+bad:how_bad",
+	"how?+effective:how_effective how?+useful:how_useful how?+bad:how_bad easy?:easily",
 	/* What there is */
 	"have?:there=there_s=available what?+have?:{is,are}_there=do_you_{have,offer,provide}=do_you_charge_{a,an,any}",
 	NULL,
@@ -153,7 +153,7 @@ static const char *const synonyms[] = {
 	"invest=investment make_money:{make,earn}_money=earn make_money+through:{make,earn}_money_{from,with,by,using}=earn_{from,with,by} "
 	"lose_weight:{lose,reduce,shed}_weight "
 	"gain_weight=put_on_weight include=contain expire=expiry=run_out withdraw=withdrawal exchange=swap "
-	"write=compose=draft summarize=sum_up=summary convert=conversion treat=treatment=cure "
+	"write=compose=draft summarize=sum_up=summary convert=conversion treat=treatment "
 	"include+by:included_in support+by:supported_on",
 	"ban=prohibit=forbid=outlaw hate=dislike=despise kill=murder=assassinate die=pass_away "
 	"attack=assault defeat=beat cause=lead_to=result_in harm=hurt protect=safeguard=protection "
@@ -180,7 +180,7 @@ static const char *const synonyms[] = {
 	"warranty=guarantee money=fund document=paperwork notification=alert house=home apartment=flat "
 	"vacation=holiday trip=journey exam=examination college=university tip=advice=trick=hint "
 	"benefit=advantage drawback=disadvantage=downside symptom=sign goal=aim=objective relation=relationship=link "
-	"purpose=point illness=disease=sickness type=kind=sort part=component "
+	"purpose=point illness=disease=sickness type=kind=sort=different_{type,kind} part=component "
 	"capital=capital_city color=colour center=centre math=mathematics tv=television program=programme "
 	"license=licence username=user_name life=lives foot=feet tooth=teeth maximum=max minimum=min",
 	"government=govt country=nation laptop=notebook place=spot=destination tv+series:{tv,television}_{series,show} "

@@ -64,6 +64,7 @@ static void frames_and_fillers_may_come_and_go(void **state)
 		{"How much is a passport?", "What is a passport?", "word"},
 		{"How do tea and coffee differ?", "What is the difference between coffee and tea?", PASSES},
 		{"Which editor do you like, and why?", "Which editor do you like?", PASSES},
+		{"Which editor is best, and why?", "Which editor is best now?", PASSES},
 		{"Why is the flight late?", "Is the flight late?", "question"},
 		{"How do I switch off tracking?", "How do I turn tracking off?", PASSES},
 		{"How do I switch off tracking?", "How do I turn tracking on?", "word"},
@@ -75,6 +76,7 @@ static void only_synonyms_and_inflections_replace_a_word(void **state)
 {
 	EXPECT(true, {"Name a physician", "Name a doctor", PASSES},
 		{"What dose suits a child?", "What dose suits a toddler?", "word"},
+		{"Can diabetes be treated?", "Can diabetes be cured?", "word"},
 		{"Why does my laptop overheat?", "Why is my laptop overheating?", PASSES},
 		{"How do I stop hair growing?", "How do I stop hair growth?", PASSES},
 		{"Who pays the employer?", "Who pays the employee?", "word"},
@@ -95,6 +97,7 @@ static void a_light_word_may_be_added_where_it_narrows_nothing(void **state)
 		{"How do I get a call?", "How do I call?", "word"},
 		{"Why did he get a loan?", "Why did he give a loan?", "word"},
 		{"What are the main causes of rust?", "What are the causes of rust?", PASSES},
+		{"What are the different types of rust?", "What are the types of rust?", PASSES},
 		{"How do I close my main account?", "How do I close my account?", "word"},
 		{"What do I personally owe?", "What do I owe?", PASSES},
 		{"What is a personal loan?", "What is a loan?", "word"},
@@ -115,6 +118,26 @@ static void a_light_word_may_be_added_where_it_narrows_nothing(void **state)
 		{"Who is the best dentist in town?", "Where is the best dentist in town?", PASSES},
 		{"Who is the dentist?", "Where is the dentist?", "question"},
 		{"What is a friend of a friend?", "What is a friend?", "word"});
+}
+
+static void a_light_word_stays_where_it_makes_a_term_or_a_degree(void **state)
+{
+	EXPECT(true, {"What is general anesthesia?", "What is anesthesia?", "word"},
+		{"Is whole milk healthy?", "Is milk healthy?", "word"},
+		{"How do I treat major depression?", "How do I treat depression?", "word"},
+		{"What is the real interest rate?", "What is the interest rate?", "word"},
+		{"What is the real cause of rust?", "What is the cause of rust?", PASSES},
+		{"How do I calculate the ideal weight?", "How do I calculate the weight?", "word"},
+		{"Which books are best for film studies?", "Which books are best for film?", "word"},
+		{"How do I block phone calls?", "How do I block phones?", "word"},
+		{"How do I eat more sugar?", "How do I eat sugar?", "word"},
+		{"How do I become more patient?", "How do I become patient?", PASSES},
+		{"How do I get fit without practicing?", "How do I get fit?", "word"},
+		{"What is tofu, and how is it made?", "What is tofu?", "question"},
+		{"Why does the top of my foot hurt?", "Why does my foot hurt?", "word"},
+		{"Is the shop still open?", "Is the shop already open?", "word"},
+		{"Is my disk slightly damaged?", "Is my disk damaged?", "word"},
+		{"Can I take zinc and iron together?", "Can I take zinc and iron?", "word"});
 }
 
 static void tense_modal_person_and_negation_stay(void **state)
@@ -157,6 +180,7 @@ static void words_may_move_but_not_swap_their_roles(void **state)
 		{"What is the limit for transfers?", "What is the limit on transfers?", PASSES},
 		{"Can I pay for delivery?", "Can I pay on delivery?", "direction"},
 		{"When do I leave Paris?", "When do I leave for Paris?", "direction"},
+		{"Is there a Paris flight?", "Is there a flight from Paris?", "direction"},
 		{"Is there a sugar cake?", "Is there a cake without sugar?", "direction"},
 		{"How do I get my email and password?", "How do I get my password by email?", "direction"},
 		{"Is the item in stock?", "Is the item out of stock?", "direction"});
@@ -224,6 +248,7 @@ int main(void)
 		cmocka_unit_test(frames_and_fillers_may_come_and_go),
 		cmocka_unit_test(only_synonyms_and_inflections_replace_a_word),
 		cmocka_unit_test(a_light_word_may_be_added_where_it_narrows_nothing),
+		cmocka_unit_test(a_light_word_stays_where_it_makes_a_term_or_a_degree),
 		cmocka_unit_test(tense_modal_person_and_negation_stay),
 		cmocka_unit_test(words_may_move_but_not_swap_their_roles),
 		cmocka_unit_test(the_passive_is_read_as_the_active),
