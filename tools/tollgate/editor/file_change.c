@@ -109,7 +109,10 @@ static struct slice print_entry(struct job *job, const struct config_node *copy,
 	for (unsigned i = 0; item && i < model->deployment_count; i++, item = item->next)
 		set_text(item->value, "upstream_model", model->deployments[i].upstream_model);
 	entry = yaml_print(&job->patch, copy, true);
-	if (!entry.data || strcmp(upstream, model->id) == 0 || strcmp(upstream, model->slug) == 0 ||
+	if (entry.data && model->listed_context_window && !change_step(copy, SLICE("context_window")))
+		entry = slice_of_string(edit_print(job->edit, "%.*s, context_window: %u }", (int)entry.size - 2,
+			entry.data, model->listed_context_window));
+	if (!entry.size || strcmp(upstream, model->id) == 0 || strcmp(upstream, model->slug) == 0 ||
 		model_index_find(job->snapshot->model_index, slice_of_string(upstream)) != model)
 		return entry;
 	return slice_of_string(
@@ -130,6 +133,10 @@ static bool declare_model(struct job *job, struct text *undo)
 
 	if (!model || !model->from_wildcard)
 		return true;
+	if (model->by_name_only) {
+		job->patch.problem = " comes from a wildcard, and an entry of its own would let `auto` choose it";
+		return false;
+	}
 	for (; item && !is_wildcard_of(item->value, model); item = item->next)
 		index++;
 	step = slice_of_string(edit_print(job->edit, "%u", index));
