@@ -165,6 +165,14 @@ static void start_audit(struct reload_job *job)
 	tenancy_ask_start(job->request->worker->services->tenancy, &job->audit);
 }
 
+static void refuse(struct request *request, struct file_change *change, const struct api_error *error)
+{
+	if (change)
+		change->refused(change, error);
+	else
+		request_refuse(request, error);
+}
+
 static void refuse_mistakes(const struct reload_job *job)
 {
 	const struct api_error error = {.status = 400,
@@ -172,7 +180,7 @@ static void refuse_mistakes(const struct reload_job *job)
 		.message = text_slice(&job->errors),
 		.whole = true};
 
-	request_refuse(job->request, job->refusal.status ? &job->refusal : &error);
+	refuse(job->request, job->order.change, job->refusal.status ? &job->refusal : &error);
 }
 
 static void send_answer(const struct reload_job *job)
@@ -239,8 +247,10 @@ static void start_job(struct request *request, struct file_change *change)
 	struct reload_job *job;
 
 	if (!queue) {
-		request_refuse_invalid(request, SLICE("invalid_configuration"),
+		const struct api_error error = api_error_of(400, SLICE("invalid_configuration"),
 			SLICE("This gateway was not started from a file."), SLICE_NONE);
+
+		refuse(request, change, &error);
 		return;
 	}
 	job = make_job(request, change);

@@ -132,7 +132,7 @@ static struct api_error judge(struct decision *decision, const struct recommenda
 	if (!decision->undoing && decision->verb == VERB_UNDO)
 		return api_error_of(409, SLICE("not_decided"),
 			SLICE("This recommendation is open, so there is nothing to undo."), SLICE_NONE);
-	if (decision->manual || decision->verb == VERB_DISMISS)
+	if (decision->manual || decision->verb == VERB_DISMISS || found->not_changed[0])
 		return (struct api_error){0};
 	if (found->status == RECOMMENDATION_APPLIED && found->patch[0] && !found->change.settings[0])
 		return api_error_of(409, SLICE("cannot_undo"),
@@ -141,6 +141,9 @@ static struct api_error judge(struct decision *decision, const struct recommenda
 			SLICE_NONE);
 	decision->changes = decision->undoing ? found->change.undo[0]
 					      : found->change.settings[0] && !change_holds(&found->change, snapshot);
+	if (!decision->changes && !decision->undoing && found->change.settings[0])
+		WRITE(decision->found.not_changed,
+			"Nothing was changed, since the settings have these values already.");
 	return decision->changes && !found->change.in_file ? write_body(decision, snapshot) : (struct api_error){0};
 }
 
@@ -215,7 +218,7 @@ static void change_stored(struct decision *decision, struct admin_ask *ask)
 	bool is_tenant = change->target < TARGET_MODEL;
 
 	decision->ask = (struct tenancy_ask){.verb = is_tenant ? TENANCY_UPDATE : TENANCY_SECTION,
-		.section = change->target == TARGET_CACHE ? SECTION_CACHE : SECTION_ROUTING,
+		.section = SECTION_ROUTING,
 		.kind = is_tenant ? (enum tenant_kind)change->target : TENANT_KEY,
 		.id = slice_of_string(change->id),
 		.note = final_note(decision),
@@ -224,7 +227,49 @@ static void change_stored(struct decision *decision, struct admin_ask *ask)
 	admin_ask_composed(ask, &decision->ask, decision->ask.note.after);
 }
 
+static void store_decision(struct decision *decision)
+{
+	struct request *request = decision->report.request;
+	struct admin_ask *ask = admin_ask_make(request);
+	struct tenancy_note note;
+
+	if (!ask) {
+		request_refuse_memory(request);
+	} else if (decision->changes) {
+		change_stored(decision, ask);
+	} else {
+		note = final_note(decision);
+		admin_ask_note(ask, &note, note.after);
+	}
+}
+
 /* ---- a change of the file ---- */
+
+/* Stores the decision without its change. The response says why. */
+static void only_mark(struct decision *decision, struct slice why)
+{
+	struct recommendation *found = &decision->found;
+	struct text text = TEXT_OF(found->not_changed);
+
+	text_literal(&text, "Nothing was changed, and the recommendation is only marked as applied. ");
+	for (size_t bytes; why.size && !text.full; why = slice_after(why, bytes)) {
+		bytes = text_utf8_bytes(why.data, why.size) ?: 1; /* a long reason is cut between characters */
+		text_add(&text, slice_of(why.data, bytes));
+	}
+	found->unconfirmed = decision->changes = false;
+	found->change.undo[0] = '\0';
+	store_decision(decision);
+}
+
+static void on_refused(struct file_change *file, const struct api_error *error)
+{
+	struct decision *decision = container_of(file, struct decision, file);
+
+	if (decision->verb == VERB_APPLY && recommendation_rules[decision->found.kind]->may_only_mark)
+		only_mark(decision, error->message);
+	else
+		request_refuse(decision->report.request, error);
+}
 
 static void answer_check(struct decision *decision, struct slice diff)
 {
@@ -285,9 +330,14 @@ static void on_prepared(struct tenancy_ask *ask)
 static void on_planned(struct file_change *file, struct slice diff)
 {
 	struct decision *decision = container_of(file, struct decision, file);
+	const char *undo = decision->found.change.undo;
 
 	if (decision->verb == VERB_CHECK) {
 		answer_check(decision, diff);
+		return;
+	}
+	if (!decision->undoing && !undo[strspn(undo, (const char[]){CHANGE_UNDO_END, '\0'})]) {
+		only_mark(decision, SLICE("The file has the change already, and the next reload puts it into effect."));
 		return;
 	}
 	decision->found.unconfirmed = true;
@@ -302,30 +352,15 @@ static void change_file(struct decision *decision)
 		SLICE("This changes the configuration file, which only the role owner may do."), SLICE_NONE);
 
 	request_actor(request, &decision->ask.actor);
-	decision->file = (struct file_change){TASK_PLAN_CHANGE, &decision->found.change, decision->undoing, on_planned};
+	decision->file = (struct file_change){
+		TASK_PLAN_CHANGE, &decision->found.change, decision->undoing, on_planned, on_refused};
 	if (role_may(request_role(request), ACTION_CONFIGURE))
 		admin_change_file(request, &decision->file);
 	else
-		request_refuse(request, &forbidden);
+		on_refused(&decision->file, &forbidden);
 }
 
 /* ---- deciding ---- */
-
-static void store_decision(struct decision *decision)
-{
-	struct request *request = decision->report.request;
-	struct admin_ask *ask = admin_ask_make(request);
-	struct tenancy_note note;
-
-	if (!ask) {
-		request_refuse_memory(request);
-	} else if (decision->changes) {
-		change_stored(decision, ask);
-	} else {
-		note = final_note(decision);
-		admin_ask_note(ask, &note, note.after);
-	}
-}
 
 static void decide(struct report *report)
 {

@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+struct api_error;
 struct reload_job;
 
 struct reload_queue {
@@ -44,6 +45,8 @@ struct file_change {
 	bool undoing;
 	/* Runs on the shard; after a change also if the client has left. A plan's `answer` is valid during the call. */
 	void (*done)(struct file_change *change, struct slice answer);
+	/* Runs on the shard instead of done(), unless the client has left. It must answer the request. */
+	void (*refused)(struct file_change *change, const struct api_error *error);
 };
 
 struct reload_order {

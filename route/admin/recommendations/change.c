@@ -18,7 +18,7 @@ static_assert(
 	(int)TARGET_KEY == TENANT_KEY && (int)TARGET_TEAM == TENANT_TEAM && (int)TARGET_WORKSPACE == TENANT_WORKSPACE,
 	"a target is also a kind of tenant");
 
-const char *const change_target_names[TARGETS] = {"keys", "teams", "workspaces", "models", "routing", "cache"};
+const char *const change_target_names[TARGETS] = {"keys", "teams", "workspaces", "models", "routing"};
 
 bool change_add(struct change *change, const struct change_setting *setting)
 {
@@ -188,11 +188,6 @@ struct config_entry *change_find_item(const struct config_node *list, const stru
 
 /* ---- the running configuration ---- */
 
-static enum section section_of(const struct change *change)
-{
-	return change->target == TARGET_ROUTING ? SECTION_ROUTING : SECTION_CACHE;
-}
-
 /* Whether a setting lies at or below `first`, or at or below its member `second` unless that has NULL data. */
 static bool touches(const struct change *change, struct slice first, struct slice second)
 {
@@ -205,14 +200,13 @@ static bool touches(const struct change *change, struct slice first, struct slic
 	return false;
 }
 
-static bool section_needs_file(const struct change *change, const struct settings *settings)
+static bool routing_needs_file(const struct change *change, const struct settings *settings)
 {
-	enum section section = section_of(change);
-	const struct schema *schema = section_row(section)->object;
+	const struct schema *schema = section_row(SECTION_ROUTING)->object;
 
 	for (unsigned i = 0; i < schema->count; i++)
 		if (touches(change, slice_of_string(schema->fields[i].name), SLICE_NONE) &&
-			(settings->declared[section] >> i & 1 || !section_field_may_change(section, i)))
+			(settings->declared[SECTION_ROUTING] >> i & 1 || !section_field_may_change(SECTION_ROUTING, i)))
 			return true;
 	return false;
 }
@@ -222,7 +216,7 @@ bool change_needs_file(const struct change *change, const struct snapshot *snaps
 	const struct workspace_settings *workspace;
 
 	if (change->target >= TARGET_MODEL)
-		return change->target == TARGET_MODEL || section_needs_file(change, snapshot->settings);
+		return change->target == TARGET_MODEL || routing_needs_file(change, snapshot->settings);
 	/* The admin API can disable a key of the file, and change the workspace that exists without being declared. */
 	if (change->target == TARGET_KEY && strcmp(change->settings, "=disabled\ttrue\n") == 0)
 		return false;
@@ -241,9 +235,9 @@ static const void *find_target(const struct change *change, const struct snapsho
 		*schema = *tenant_shapes[change->target].schema;
 		return tenant_index_item(snapshot->keys, (enum tenant_kind)change->target, slice_of_string(change->id));
 	}
-	if (change->target > TARGET_MODEL) {
-		*schema = *section_row(section_of(change))->object;
-		return (const char *)settings + section_row(section_of(change))->offset;
+	if (change->target == TARGET_ROUTING) {
+		*schema = *section_row(SECTION_ROUTING)->object;
+		return (const char *)settings + section_row(SECTION_ROUTING)->offset;
 	}
 	*schema = model_schema;
 	for (unsigned i = 0; i < settings->model_count; i++)

@@ -9,7 +9,7 @@
 #include "route/control/snapshot/snapshot.h"
 
 /* The values are stored, and the first three are those of enum tenant_kind. */
-enum change_target { TARGET_KEY, TARGET_TEAM, TARGET_WORKSPACE, TARGET_MODEL, TARGET_ROUTING, TARGET_CACHE, TARGETS };
+enum change_target { TARGET_KEY, TARGET_TEAM, TARGET_WORKSPACE, TARGET_MODEL, TARGET_ROUTING, TARGETS };
 
 extern const char *const change_target_names[TARGETS]; /* in the file, and after /admin/ */
 

@@ -228,6 +228,8 @@ void recommendation_print(const struct recommendation *r, bool measured, struct 
 	recommendation_print_action(&r->change, r->patch, json_put(json, "action"));
 	if (json_put_known(json, "change", r->change.settings[0]))
 		print_change(&r->change, json);
+	if (r->not_changed[0])
+		json_put_string(json, "not_changed", r->not_changed);
 	json_put_string(json, "status", recommendation_statuses[r->status]);
 	if (r->status == RECOMMENDATION_OPEN)
 		json_put_null(json, "decided_at");

@@ -44,6 +44,7 @@ struct recommendation {
 	char patch[4096];      /* the change as a PATCH body; empty if it is made in the file, or there is none */
 	/* The file was about to be changed. It counts as applied only while the change is in effect. */
 	bool unconfirmed;
+	char not_changed[512]; /* why applying only stores the decision; not stored */
 	/* Measured since the recommendation was applied, and not stored. */
 	uint64_t requests;
 	double sum;

@@ -122,7 +122,8 @@ static void consider(
 	if (speedup.saved_us >= fmax(SAVED_US_MIN, speedup.wait_us * SAVED_PERCENT_MIN / 100) &&
 		speedup.saved_us * (double)speedup.slow_requests > best->saved_us * (double)best->slow_requests &&
 		!substitute_fails_often(record_of(traffic, speedup.other, speedup.fast)) &&
-		substitute_is_open_to_all(traffic, speedup.asked, speedup.other, speedup.fast->provider_name))
+		substitute_is_open_to_all(
+			traffic, speedup.model, speedup.asked, speedup.other, speedup.fast->provider_name))
 		*best = speedup;
 }
 

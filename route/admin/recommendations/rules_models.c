@@ -86,7 +86,7 @@ static bool fits(const struct review *review, const struct move *move)
 		return false;
 	return (!small->context_window || small->context_window > SAMPLE_SIMPLE_TOKENS_MAX) &&
 	       substitute_is_sound(&review->traffic, move->large, small) &&
-	       substitute_is_open_to_all(&review->traffic, move->asked, small, NULL);
+	       substitute_is_open_to_all(&review->traffic, move->large, move->asked, small, NULL);
 }
 
 static bool is_better(const struct move *a, const struct move *b)
@@ -110,7 +110,7 @@ static struct move best_move(
 		move.quality = quality_of(move.shadows);
 		move.on_trial = is_on_trial(review, &move);
 		move.saved_nusd = savings_nusd(review, &move);
-		if (fits(review, &move) && is_better(&move, &best))
+		if (is_better(&move, &best) && fits(review, &move))
 			best = move;
 	}
 	return best;
@@ -162,6 +162,9 @@ static void offer(struct review *review, const struct move *move)
 		draft_rules(move, &draft);
 	else
 		draft_trial(review, move, &draft);
+	if (substitute_is_ruled(&review->traffic, move->large))
+		WRITE(draft.not_changed, "Nothing was changed, since a routing rule names %s already.",
+			move->large->id);
 	evidence = TEXT_OF(draft.evidence);
 	json_put_u64(&evidence, "shadows_compared", move->shadows.compared);
 	json_put_u64(&evidence, "shadows_agreed", move->shadows.agreed);
@@ -185,7 +188,7 @@ static bool lacks(const struct move *move, char *why, size_t bytes)
 			needed, large);
 	else if (!move->small)
 		snprintf(why, bytes,
-			"Simple requests go to %s, but no cheaper model is good enough and allowed to all of its callers.",
+			"Simple requests go to %s, but no cheaper model is good enough and allowed to every key that may use it.",
 			large);
 	else if (!verified && move->on_trial)
 		snprintf(why, bytes, "The trial of %s for %s has compared %" PRIu64 " of %d responses.",
@@ -209,7 +212,8 @@ static void find_cheaper(struct review *review)
 
 		if (!large->price.known)
 			unpriced = large->id;
-		if (!large->price.known || substitute_is_ruled(&review->traffic, large))
+		/* Whoever wrote the rule by hand can still apply the recommendation, to have it measured. */
+		if (!large->price.known || (!review->wanted.data && substitute_is_ruled(&review->traffic, large)))
 			continue;
 		move = best_move(review, large, at->value);
 		if (!lacks(&move, why, sizeof(why))) {
@@ -243,4 +247,5 @@ static bool count_cheaper(const struct review *review, struct recommendation *ap
 }
 
 const struct recommendation_rule rule_cheaper_model = {"cheaper_model", "cost", "monthly_savings_usd", text_usd,
-	.find = find_cheaper, count_cheaper, savings_outcome, .type = RECOMMENDATION_COST, .counts_all = true};
+	.find = find_cheaper, count_cheaper, savings_outcome, .type = RECOMMENDATION_COST, .counts_all = true,
+	.may_only_mark = true};

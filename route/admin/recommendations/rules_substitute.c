@@ -74,13 +74,31 @@ bool substitute_is_open_to(const struct traffic *traffic, const struct caller_tr
 	return false;
 }
 
-bool substitute_is_open_to_all(const struct traffic *traffic, const struct model_traffic *asked,
+/* A rule applies to every key, also to one that has not asked for the model yet. */
+static bool would_shut_out_a_key(const struct traffic *traffic, const struct model_settings *model,
 	const struct model_settings *other, const char *provider)
+{
+	const struct tenant_index *tenants = traffic->snapshot->keys;
+
+	for (const struct trie_entry *at = NULL; row_next(&tenants->by_id[TENANT_KEY], &at);) {
+		const struct key_settings *key = &((const struct tenant *)at->value)->item.key;
+		const struct caller_traffic caller = {key,
+			.workspace = tenant_index_item(tenants, TENANT_WORKSPACE, slice_of_string(key->workspace))};
+
+		if (!key->disabled && !substitute_is_open_to(traffic, &caller, other, provider) &&
+			substitute_is_open_to(traffic, &caller, model, NULL))
+			return true;
+	}
+	return false;
+}
+
+bool substitute_is_open_to_all(const struct traffic *traffic, const struct model_settings *model,
+	const struct model_traffic *asked, const struct model_settings *other, const char *provider)
 {
 	for (unsigned i = 0; i < asked->caller_count; i++)
 		if (!substitute_is_open_to(traffic, &asked->callers[i], other, provider))
 			return false;
-	return !asked->more_callers;
+	return !asked->more_callers && !would_shut_out_a_key(traffic, model, other, provider);
 }
 
 bool substitute_is_ruled(const struct traffic *traffic, const struct model_settings *model)

@@ -15,11 +15,13 @@ bool substitute_is_sound(
 /* Whether `other` has every capability of the model, and room for so many tokens. */
 bool substitute_is_as_able(const struct model_settings *model, const struct model_settings *other, uint64_t tokens);
 
-/* Whether the caller, or every caller, may use the model at that provider; NULL: at any of its providers. */
+/* Whether the caller may use the model at that provider; NULL: at any of its providers. */
 bool substitute_is_open_to(const struct traffic *traffic, const struct caller_traffic *caller,
 	const struct model_settings *other, const char *provider);
-bool substitute_is_open_to_all(const struct traffic *traffic, const struct model_traffic *asked,
-	const struct model_settings *other, const char *provider);
+
+/* The same for all who asked for `model`, and for every key that could. It reads all keys, so ask it last. */
+bool substitute_is_open_to_all(const struct traffic *traffic, const struct model_settings *model,
+	const struct model_traffic *asked, const struct model_settings *other, const char *provider);
 
 /* Whether a routing rule sends requests for the model elsewhere. Earlier receipts then say little about new ones. */
 bool substitute_is_ruled(const struct traffic *traffic, const struct model_settings *model);

@@ -233,6 +233,7 @@ Advice:
       quality: =unverified | null -- If it is unverified, applying starts a trial.
       action: RecommendationAction
       change: RecommendationChange | null
+      not_changed?: string -- Only in the response to a decision. Why the gateway did not make the change.
       status: RecommendationStatus
       decided_at: time | null
       outcome: { $or: [{ metric: string, value: number, requests: integer }, null] }

@@ -65,15 +65,19 @@ export async function ask<T>(method: string, path: string, options?: Options): P
   return parseJson((await response.text()) || "{}") as T;
 }
 
+interface Caveats {
+  unconfirmed?: string[];
+  unanswered?: string[];
+  unmatched_models?: string[];
+  not_changed?: string;
+}
+
 /** Changes something, and says `done`. */
 export async function change<T>(done: string, method: string, path: string, body?: unknown): Promise<T> {
-  const answer = await ask<T & { unconfirmed?: string[]; unanswered?: string[]; unmatched_models?: string[] }>(
-    method,
-    path,
-    { body },
-  );
+  const answer = await ask<T & Caveats>(method, path, { body });
   const missing = answer.unconfirmed ?? answer.unanswered;
-  if (missing?.length) warn(`${done}, but these nodes have not confirmed it: ${missing.join(", ")}.`);
+  if (answer.not_changed) warn(answer.not_changed);
+  else if (missing?.length) warn(`${done}, but these nodes have not confirmed it: ${missing.join(", ")}.`);
   else if (answer.unmatched_models) warn(`${done}, but no model matches ${answer.unmatched_models.join(", ")}.`);
   else toast.value = done;
   refresh();

@@ -169,6 +169,9 @@ function Settings({ status, change: edit, locked }: ItemProps) {
     <>
       <h3>{edit.made ? `What the gateway changed${where}` : `The change${where}`}</h3>
       <Code text={lines.join("\n")} />
+      {status === "applied" && !edit.made && (
+        <Notice tone="warn">The gateway changed nothing. This is only marked as done.</Notice>
+      )}
       {edit.in_file && locked && (open || edit.made) && <Notice tone="warn">{locked}</Notice>}
     </>
   );

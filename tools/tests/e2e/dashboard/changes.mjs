@@ -253,7 +253,10 @@ export const changes = {
     await tab.click("Forget the decision");
     await tab.sees("There is no applied recommendation.");
     await tab.click("Open");
+    await admin(world, "POST", `recommendations/${fallback.id}/apply?manual=true`);
     await tab.click("Dismiss", tab.card(trial.title));
+    await tab.click("Applied");
+    await tab.sees("The gateway changed nothing.");
     await tab.click("Dismissed");
     assert.deepEqual(await titles(), [trial.title]);
   },

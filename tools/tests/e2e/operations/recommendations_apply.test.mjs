@@ -41,7 +41,7 @@ keys:
 async function startLister() {
   const lister = { held: null };
   const server = http.createServer((request, response) => {
-    const answer = () => response.writeHead(request.method === "GET" ? 200 : 500, { "content-type": "application/json" }).end('{"data":[{"id":"lab/one"}]}');
+    const answer = () => response.writeHead(request.method === "GET" ? 200 : 500, { "content-type": "application/json" }).end('{"data":[{"id":"lab/one","max_model_len":77000}]}');
     request.resume().on("end", () => (lister.held && request.method === "GET" ? lister.held.push(answer) : answer()));
   });
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -159,7 +159,7 @@ const tests = {
   async "a key of the file is found by its name, and a wildcard's model gets an entry that keeps its names"(world) {
     const found = [await find(world, "cache", world.odd.id), await find(world, "fallback", "far/lab/one")];
     for (const one of found) assert.equal((await decide(world, one, "apply")).status, "applied");
-    assert.ok(file(world).endsWith('    secret: odd\n    cache:\n      cache_enabled: true\n') && file(world).includes('{ input: "${PRICE:-1}", output: 1 }, aliases'), file(world));
+    assert.ok(file(world).endsWith('    secret: odd\n    cache:\n      cache_enabled: true\n') && file(world).includes('{ input: "${PRICE:-1}", output: 1 }, context_window: 77000, aliases'), file(world));
     assert.deepEqual([(await admin(world, "GET", `/keys/${world.odd.id}`)).cache.cache_enabled, await call(world, "app", "lab/one"), await call(world, "app", "one")], [true, 200, 200]);
     for (const one of found) await decide(world, one, "undo");
     assert.equal(file(world), world.config);
@@ -178,6 +178,70 @@ const tests = {
     assert.deepEqual([marked.status, marked.change.made, (await decide(world, fallback, "undo", secret)).status], ["applied", false, "open"]);
     fs.chmodSync(world.gateway.file, 0o600);
     assert.equal(file(world), world.config);
+  },
+
+  async "a kind that release 0.1.1 had is marked as applied if the file cannot be changed, and the response says why"(world) {
+    const declared = world.config.replace("routing:\n", "routing:\n  trials:\n    - { model: down, shadow_model: small }\n");
+    await world.gateway.reload(declared);
+    const trial = await find(world, "cheaper_model", "trial"), { secret } = await admin(world, "POST", "/tokens", { name: "marks", role: "admin" });
+    const onlyMarks = async (why, key) => {
+      const before = file(world), marked = await decide(world, trial, "apply", key);
+      assert.deepEqual([marked.http, marked.change?.made, await statusOf(world, trial), file(world)], [200, false, "applied", before]);
+      assert.match(marked.not_changed, new RegExp(`^Nothing was changed.*${why}`, "s"));
+      assert.deepEqual([(await decide(world, trial, "undo", key)).status, file(world)], ["open", before]);
+    };
+    await onlyMarks("role owner", secret);
+    fs.chmodSync(world.gateway.file, 0o400);
+    await onlyMarks("");
+    fs.chmodSync(world.gateway.file, 0o600);
+    fs.writeFileSync(world.gateway.file, `${declared}colour: red\n`);
+    await onlyMarks("colour");
+    fs.writeFileSync(world.gateway.file, declared);
+    const made = await decide(world, trial, "apply"), byHand = file(world);
+    assert.deepEqual([made.change.made, made.not_changed, (await decide(world, trial, "undo")).status], [true, undefined, "open"]);
+    fs.writeFileSync(world.gateway.file, byHand);
+    await onlyMarks("has the change already");
+    await world.gateway.reload(world.config.replace("routing:\n", "routing:\n  rules: [{ when: { model: large }, use: { model: small } }]\n"));
+    await onlyMarks("rule names large already");
+    await world.gateway.reload(world.config);
+  },
+
+  async "no model is proposed that a key may not use, even if that key has made no request"(world) {
+    const { id } = await admin(world, "POST", "/keys", { name: "large alone", models: ["large"] });
+    assert.deepEqual((await list(world)).filter(({ kind }) => kind === "cheaper_model"), []);
+    await admin(world, "PATCH", `/keys/${id}`, { models: ["down"] });
+    await find(world, "cheaper_model", "trial");
+  },
+
+  async "a trial sends nothing to a model that the key may not use"(world) {
+    const trial = await find(world, "cheaper_model", "trial");
+    const shadows = async (key) => (await admin(world, "GET", "/receipts?tag=shadow%3Dtrue")).data.filter(({ key_id }) => key_id === key.id);
+    await decide(world, trial, "apply");
+    const key = await admin(world, "POST", "/keys", { name: "comes later", models: ["large"] });
+    assert.equal(await call(world, key.secret, "large"), 200);
+    await eventually(async () => (await shadows(key)).length, "the shadow's receipt", 60000);
+    assert.deepEqual((await shadows(key)).map(({ status }) => status), [403]);
+    await admin(world, "PATCH", `/keys/${key.id}`, { disabled: true });
+    await decide(world, trial, "undo");
+  },
+
+  async "a wildcard's model gets no entry that would let auto choose it"(world) {
+    const unrated = world.config.replace("far\n    quality: 0.7\n", "far\n");
+    await world.gateway.reload(unrated);
+    const refused = await decide(world, await find(world, "fallback", "far/lab/one"), "apply");
+    assert.deepEqual([...refusal(refused), file(world)], [409, "cannot_edit", unrated]);
+    await world.gateway.reload(world.config);
+  },
+
+  async "a file with a byte order mark, CRLF and no last line break gets the same bytes back"(world) {
+    const saved = `\ufeff# Café\n${world.config.trimEnd()}`.replaceAll("\n", "\r\n");
+    await world.gateway.reload(saved);
+    const found = [await find(world, "cache", world.odd.id), await find(world, "fallback", "far/lab/one"), await find(world, "fallback", "down")];
+    for (const one of found) assert.equal((await decide(world, one, "apply")).change?.made, true);
+    assert.doesNotMatch(file(world), /[^\r]\n/);
+    for (const one of found) await decide(world, one, "undo");
+    assert.equal(file(world), saved);
+    await world.gateway.reload(world.config);
   },
 
   async "a file that has a mistake, or that is edited during the click, stays as it is"(world) {

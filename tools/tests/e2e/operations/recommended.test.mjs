@@ -153,7 +153,7 @@ const tests = {
 
   "cost: not if the rule would lock a caller out": withModels(PRICED, async (world) => {
     await inTurn(40, (n) => call(world, "large", trivial(n), { key: n ? KEY : OTHER_KEY }));
-    await assertMissing(world, "cost", /allowed to all/);
+    await assertMissing(world, "cost", /allowed to every key/);
   }, `  - { name: narrow, secret: ${OTHER_KEY}, models: [large] }`),
 
   "performance: the standby deployment is faster": withModels([
