@@ -1,4 +1,5 @@
 /* The step that prepares a model's response, and what a model call adds to the shared final steps. */
+#include "route/serve/model/cache.h"
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 #include "route/serve/model/unfinished.h"
@@ -59,6 +60,8 @@ void model_end_with_error(struct call *base)
 	}
 	if (call->payload.stream)
 		base->last_bytes = events_error(&call->payload, call->attempts.latest, base->error);
+	if (call->cache)
+		cache_write_error(call);
 	if (guard_watches_answer(call))
 		base->last_bytes = guard_pass_error(call, base->last_bytes);
 }

@@ -53,7 +53,7 @@ void cache_write_error(struct model_call *call)
 	struct api_error error = call->base.error;
 	struct text event;
 
-	if (!playback || !request->head_sent || !request->dialect->print_stream_error)
+	if (!playback || !request->dialect->print_stream_error)
 		return;
 	if (!error.type.data)
 		error.type = api_error_type(error.status);

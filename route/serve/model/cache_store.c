@@ -203,8 +203,6 @@ void cache_end(struct model_call *call)
 		call->cache = NULL;
 		return;
 	}
-	if (call->base.outcome == OUTCOME_FAILED)
-		cache_write_error(call);
 	if (call_is_cached(call))
 		fill_route(call, &call->base.receipt);
 	call->base.receipt.cache_savings_nusd = call->base.outcome == OUTCOME_SERVED ? cache->savings_nusd : 0;
