@@ -105,9 +105,12 @@ bool substitute_is_ruled(const struct traffic *traffic, const struct model_setti
 {
 	const struct routing_features *routing = &traffic->snapshot->settings->routing.more;
 
-	for (const struct rule_settings *rule = routing->rules; rule < routing->rules + routing->rule_count; rule++)
+	for (unsigned i = 0; i < routing->rule_count; i++) {
+		const struct rule_settings *rule = &routing->rules[i];
+
 		if (rule->use_model && traffic_model(traffic, slice_of_string(rule->model)) == model)
 			return true;
+	}
 	return false;
 }
 
