@@ -288,7 +288,8 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 	if (admission != ADMITTED)
 		return admission;
 	admission = credential_admit(call, candidate);
-	if (call->limits.credential && call->limits.credential->asked && admission != ADMISSION_PENDING && credential_subject(call, candidate))
+	if (call->limits.credential && call->limits.credential->asked && admission != ADMISSION_PENDING &&
+		credential_subject(call, candidate))
 		levels_note_rates(call, call->limits.credential, plan_attempt_name(candidate));
 	return admission;
 }
