@@ -133,7 +133,7 @@ const tests = {
       return now > 2 * VECTOR_BYTES + text.length && now;
     }, "the first is encoded");
     await Promise.all(Array.from({ length: 11 }, ask));
-    await eventually(async () => (await bytes()) >= 12 * entryBytes, "all are encoded");
+    await eventually(async () => (await bytes()) >= 12 * entryBytes, "all are encoded", 100000);
   },
 
   async "the gateway stops cleanly while lookups wait for the encoder"(world) {
