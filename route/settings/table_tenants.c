@@ -9,7 +9,7 @@ static const char *const environment_names[] = {"prod", "dev", NULL};
 
 /* In the order of enum key_scope's bits. */
 static const char *const scope_names[] = {
-	"chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts", NULL};
+	"chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts", "files", "batches", "realtime", "rerank", NULL};
 
 #define ROW_LIMIT(n, m, says)                                                                                          \
 	{                                                                                                              \
@@ -296,7 +296,8 @@ static const struct schema_field key_fields[] = {
 		.type = SCHEMA_FLAGS,
 		MEMBER(struct key_settings, scopes),
 		.names = scope_names,
-		.fallback = "chat responses embeddings moderations images audio models endpoints receipts",
+		.fallback = "chat responses embeddings moderations images audio models endpoints receipts "
+			    "files batches realtime rerank",
 		.meaning = "The APIs that it may use."},
 	ROW_LIMITS(struct key_settings, "Its own limits, in addition to those of its team, workspace and plan."),
 	ROW_BUDGET(struct key_settings, "Its own budget, in addition to those of its team and workspace."),

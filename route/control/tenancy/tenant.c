@@ -292,12 +292,56 @@ static const struct schema_field meta_fields[] = {
 };
 const struct schema tenant_meta_schema = SCHEMA(meta_fields);
 
+/*
+ * A node of 0.1.1 cannot read a key with a scope that it does not know. So a row's `settings` lists the first nine
+ * scopes alone, where all nine stand for every scope, and a key that differs from that has its bits in `exact`.
+ */
+enum {
+	SCOPES_FIRST_NINE = SCOPE_FILES - 1,
+	SCOPES_ALL = SCOPES_FIRST_NINE | SCOPE_FILES | SCOPE_BATCHES | SCOPE_REALTIME | SCOPE_RERANK
+};
+
+static const struct schema_field exact_fields[] = {
+	ROW_INT("scopes", struct key_settings, scopes, 0, SCOPES_ALL, "0"),
+};
+static const struct schema exact_schema = SCHEMA(exact_fields);
+
+static uint32_t scopes_implied_by(uint32_t listed)
+{
+	return listed == SCOPES_FIRST_NINE ? SCOPES_ALL : listed;
+}
+
+static void print_key_row(const struct key_settings *key, struct text *json)
+{
+	struct key_settings listed = *key;
+
+	listed.scopes &= SCOPES_FIRST_NINE;
+	schema_print_members(tenant_shapes[TENANT_KEY].schema, &listed, json);
+	if (key->scopes != scopes_implied_by(listed.scopes)) {
+		text_literal(json, "},\"exact\":{");
+		schema_print_members(&exact_schema, key, json);
+	}
+}
+
+static void read_scopes(struct schema_walk *walk, const struct config_node *row, struct key_settings *key)
+{
+	const struct config_node *exact = config_member(row, "exact");
+
+	if (exact)
+		schema_read(walk, &exact_schema, exact, row, key);
+	else
+		key->scopes = scopes_implied_by(key->scopes);
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	text_literal(json, "{\"meta\":{");
 	schema_print_members(&tenant_meta_schema, &tenant->meta, json);
 	text_literal(json, "},\"settings\":{");
-	schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
+	if (tenant->kind == TENANT_KEY)
+		print_key_row(&tenant->item.key, json);
+	else
+		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	text_literal(json, "}}");
 }
 
@@ -323,6 +367,8 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 		return NULL;
 	walk.memory = &tenant->memory;
 	schema_read(&walk, &tenant_meta_schema, meta, tree, &tenant->meta);
+	if (kind == TENANT_KEY)
+		read_scopes(&walk, tree, &tenant->item.key);
 	if (document->report->count || document->memory->failed || tenant->memory.failed)
 		tenant_give(&tenant);
 	return tenant;

@@ -246,11 +246,40 @@ static void a_stored_default_is_nobodys_choice(void **state)
 	}
 }
 
+static void every_set_of_scopes_comes_back(void **state)
+{
+	enum { ALL = 2 * SCOPE_RERANK - 1 };
+	struct fixture *f = *state;
+	char row[ROW_BYTES];
+	struct tenant *key = tenant_read_row(TENANT_KEY, SLICE("vk_1"), f->json,
+		pad(f,
+			"{" META ",\"settings\":{\"name\":\"n\",\"scopes\":[\"chat\",\"responses\",\"embeddings\","
+			"\"moderations\",\"images\",\"audio\",\"models\",\"endpoints\",\"receipts\"]}}"));
+
+	assert_non_null(key);
+	assert_int_equal(key->item.key.scopes, ALL); /* as 0.1.1 stored a key that may do everything */
+	for (uint32_t scopes = 0; scopes <= ALL; scopes++) {
+		struct text printed = text_over(row, sizeof(row));
+		struct tenant *read;
+
+		key->item.key.scopes = scopes;
+		tenant_print_row(key, &printed);
+		text_char(&printed, '\0');
+		assert_null(strstr(row, "\"rerank\"")); /* 0.1.1 would refuse the row */
+		read = tenant_read_row(TENANT_KEY, SLICE("vk_1"), f->json, pad(f, row));
+		assert_non_null(read);
+		assert_int_equal(read->item.key.scopes, scopes);
+		tenant_give(&read);
+	}
+	tenant_give(&key);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(rows_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_stored_default_is_nobodys_choice, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(every_set_of_scopes_comes_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(others_do_not, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(long_lists_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(merge_changes_two_levels, set_up, tear_down),

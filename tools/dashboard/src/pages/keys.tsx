@@ -13,7 +13,10 @@ import { BUDGET_FIELDS, type Key, LIMIT_FIELDS, useIds, useWorkspaceField } from
 import { pageUrl, params, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 
-const SCOPES = ["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"];
+const SCOPES = [
+  ...["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"],
+  ...["files", "batches", "realtime", "rerank"],
+];
 const NAME: Field = { path: "name", label: "Name", required: true };
 const STATUS: Field = {
   path: "status",

@@ -48,7 +48,8 @@ const keys = {
     assert.equal(key.secret_prefix, key.secret.slice(0, 12));
     assert.equal(key.status, "active");
     assert.equal(key.declared, false);
-    assert.deepEqual(key.scopes, ["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"]);
+    assert.deepEqual(key.scopes, ["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts",
+      "files", "batches", "realtime", "rerank"]);
     assert.deepEqual(await ask(world, key.secret), ["200"]);
     const shown = (await changed(world, "GET", `/admin/keys/${key.id}`));
     assert.equal(shown.secret, undefined);

@@ -55,6 +55,9 @@ const storeSuite = (name) => ({
           if (answer.body.next_cursor) await assertCursorsKept(world, question.target, now.body, answer.body);
           for (const { body } of [now, answer]) body.next_cursor &&= typeof body.next_cursor;
         }
+        // A key that had all nine scopes of its release has the later ones too.
+        if (question.target.startsWith("/admin/keys"))
+          for (const key of answer.body.data ?? [answer.body]) if (key.scopes?.length === 9) key.scopes.push("files", "batches", "realtime", "rerank");
         assertKept(now, answer, `${name}.jsonl:${index + 1}: ${question.target}: answer`);
       }
     },
