@@ -18,6 +18,7 @@ enum api {
 	API_ENDPOINT,
 	API_MCP_TOOL,
 	API_HTTP,
+	API_REALTIME,
 	API_COUNT
 };
 

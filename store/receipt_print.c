@@ -25,6 +25,7 @@ static const struct slice api_names[] = {
 	[API_ENDPOINT] = NAME("endpoint"),
 	[API_MCP_TOOL] = NAME("mcp.tool"),
 	[API_HTTP] = NAME("http"),
+	[API_REALTIME] = NAME("realtime"),
 };
 
 static const struct slice verdict_names[] = {

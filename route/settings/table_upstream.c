@@ -7,7 +7,7 @@
 
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
 	"transcription", "speech", "streaming", "tools", "parallel_tools", "forced_tools", "vision", "audio_input",
-	"files", "json_object", "json_schema", "reasoning", "logprobs", "n", "prefill", "sampling", NULL};
+	"files", "json_object", "json_schema", "reasoning", "logprobs", "n", "prefill", "sampling", "realtime", NULL};
 
 #define ROW_SECRET(n, m, says)                                                                                         \
 	{                                                                                                              \

@@ -10,7 +10,7 @@ enum {
 	MODERATIONS = 1 << API_MODERATIONS,
 	IMAGES = 1 << API_IMAGES,
 	SPEECH = 1 << API_SPEECH,
-	ALL = ((1 << API_COUNT) - 1) & ~(1 << API_MCP_TOOL | 1 << API_HTTP),
+	ALL = ((1 << API_COUNT) - 1) & ~(1 << API_MCP_TOOL | 1 << API_HTTP | 1 << API_REALTIME),
 };
 
 const struct known_member known_members[] = {

@@ -36,7 +36,7 @@ static void write_azure_path(const struct upstream_request *request, struct text
 const struct dialect dialect_azure = {
 	.name = "azure",
 	DIALECT_SPEAKS_OPENAI,
-	.paths = {DIALECT_COMMON_PATHS},
+	.paths = {DIALECT_COMMON_PATHS, [API_REALTIME] = "/realtime"},
 	.write_path = write_azure_path,
 	.authorize = authorize_azure,
 	.errors = dialect_errors_openai,

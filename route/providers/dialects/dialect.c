@@ -21,7 +21,7 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
 const struct dialect dialect_openai = {
 	.name = "openai",
 	DIALECT_SPEAKS_OPENAI,
-	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations"},
+	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations", [API_REALTIME] = "/realtime"},
 	.authorize = dialect_authorize_bearer,
 	.errors = dialect_errors_openai,
 	.read_request = openai_read_request,
@@ -31,7 +31,8 @@ const struct dialect dialect_openai = {
 };
 
 #define TRAITS(api, path, scope, dialect, ...) [api] = {.client = &dialect, __VA_ARGS__},
-const struct api_traits api_traits[API_COUNT] = {API_ROWS(TRAITS)[API_MCP_TOOL] = {.client = &dialect_mcp}};
+const struct api_traits api_traits[API_COUNT] = {API_ROWS(TRAITS)[API_MCP_TOOL] = {.client = &dialect_mcp},
+	[API_REALTIME] = {.client = &dialect_openai, .capability = "realtime"}};
 
 bool dialect_model_lists(const struct model_settings *model, const char *capability)
 {
