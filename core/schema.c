@@ -114,6 +114,11 @@ static void read_words(
 {
 	const struct config_entry *entry;
 
+	if (field->one_or_list && node->kind == CONFIG_SCALAR && schema_accepts(field, node->text)) {
+		((struct strings *)place)->list = config_alloc(walk->memory, 1, sizeof(char *));
+		add_word(walk, field, place, node->text);
+		return;
+	}
 	if (node->kind != CONFIG_LIST) {
 		schema_refuse(walk, field, node, field->name);
 		return;

@@ -59,6 +59,7 @@ struct schema_field {
 	bool restricts; /* without it more is allowed, so a blank variable is refused in it and below it */
 	bool in_head;   /* of HTTP, as every secret is: final line ends are cut, other control characters refused */
 	bool file_only; /* it is refused in JSON and never printed, so it reaches neither the admin API nor the store */
+	bool one_or_list; /* STRINGS: a single text counts as a list of one */
 	const char *missing_option;
 	const char *refusal; /* The field is another program's: a map that has it gets this complaint and no other. */
 	uint8_t digits;                  /* DECIMAL */

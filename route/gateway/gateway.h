@@ -34,6 +34,7 @@ struct gateway {
 	_Atomic int64_t tls_not_after_s; /* when the first current certificate ends; INT64_MAX: there is none */
 	struct deployments *deployments;
 	struct renewals *renewals;
+	struct issuers *issuers;
 	struct exporter *exporter;
 	struct mcp_registry *mcp_registry; /* NULL: no MCP project is served */
 	struct watch *watch; /* NULL: no reminders are sent */

@@ -11,6 +11,7 @@
 #include "core/slice.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/features.h"
+#include "route/types/callers.h"
 #include "route/types/model.h"
 #include "route/types/provider.h"
 #include "route/types/tenant.h"
@@ -131,7 +132,10 @@ struct settings {
 		struct strings bypass;
 		const struct proxy_rules *rules; /* of these fields or of the environment: see proxy.h */
 	} proxy;
-	struct lockout_settings lockout;
+	struct {
+		struct lockout_settings lockout;
+		struct caller_settings callers;
+	} access;
 	struct cluster_settings cluster;
 	unsigned project_count;
 	struct project_settings *projects;

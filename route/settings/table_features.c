@@ -13,12 +13,12 @@
 static const struct schema_field lockout_fields[] = {
 	{.name = "failures",
 		.type = SCHEMA_INTEGER,
-		MEMBER(struct settings, lockout.failures),
+		MEMBER(struct settings, access.lockout.failures),
 		.max = 1000000,
 		.fallback = "10",
 		.meaning = "This many failures in a window lock out the address and the presented key. 0: no lockout."},
-	ROW_SECONDS("window_s", lockout.window_ns, "60", "The length of that window."),
-	ROW_SECONDS("lock_s", lockout.lock_ns, "900", "How long a lockout lasts."),
+	ROW_SECONDS("window_s", access.lockout.window_ns, "60", "The length of that window."),
+	ROW_SECONDS("lock_s", access.lockout.lock_ns, "900", "How long a lockout lasts."),
 };
 const struct schema lockout_schema = SCHEMA(lockout_fields);
 

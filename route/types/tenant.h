@@ -120,7 +120,8 @@ enum key_scope {
 
 struct key_settings {
 	char *name, *workspace, *team, *environment;
-	uint8_t secret_sha256[32];
+	uint8_t secret_sha256[32]; /* of a declared key without a secret: a digest that no secret has */
+	char *certificate_name;    /* NULL: no client certificate stands for it */
 	char id[3 + 26 + 1]; /* vk_ + ULID; for a declared key, a hash of its workspace and name */
 	struct strings models, endpoints, allow_ips;
 	uint32_t scopes; /* enum key_scope */

@@ -13,15 +13,20 @@ static bool name_row(struct kept *kept, enum sealed_purpose purpose, struct slic
 	return owner.data && kept->name.id.data;
 }
 
-/* The NUL keeps the names of a workspace and a key from running together. */
+/* A NUL keeps the names of a workspace, a key and a person from running together. */
 bool kept_name(struct kept *kept, enum sealed_purpose purpose, struct slice id)
 {
 	const struct key_settings *key = kept->scope.key;
-	struct text owner = arena_text(kept->scope.arena, strlen(key->workspace) + 1 + strlen(key->id));
+	struct slice person = slice_of_string(kept->scope.person);
+	struct text owner = arena_text(kept->scope.arena, strlen(key->workspace) + strlen(key->id) + person.size + 2);
 
 	text_string(&owner, key->workspace);
 	text_char(&owner, '\0');
 	text_string(&owner, key->id);
+	if (person.size) {
+		text_char(&owner, '\0');
+		text_add(&owner, person);
+	}
 	return name_row(kept, purpose, text_or(&owner, SLICE_NONE), id);
 }
 

@@ -21,6 +21,7 @@ struct kept_scope {
 	struct json_parser *json;
 	const struct key_settings *key;             /* NULL: an administrator's request */
 	const struct workspace_settings *workspace; /* NULL: unknown */
+	const char *person;                         /* the end user whom a token names; NULL: no token */
 	void *user;
 	void (*hold)(void *user); /* the arena lives until release() */
 	void (*release)(void *user);
@@ -47,7 +48,7 @@ struct kept {
 /* The status that the operation's users return to their callers. */
 enum kept_progress { KEPT_READY, KEPT_WAITING /* done() follows */, KEPT_REFUSED };
 
-/* Names a row of the scope's key, or of a workspace. The id is copied. False: out of memory. */
+/* Names a row of the scope's key and person, or of a workspace. The id is copied. False: out of memory. */
 bool kept_name(struct kept *kept, enum sealed_purpose purpose, struct slice id);
 bool kept_name_in_workspace(struct kept *kept, enum sealed_purpose purpose, struct slice workspace, struct slice id);
 

@@ -22,6 +22,7 @@ struct lookup_slot {
 
 struct tenancy_shard {
 	struct key_cache keys;
+	struct token_cache *tokens; /* route/serve/request/token.h; NULL until the first token */
 	struct tenancy_metrics metrics;
 	struct lookup_slot lookups[LOOKUP_SLOTS];
 };

@@ -112,6 +112,7 @@ enum { TENANCY_MESSAGE_BYTES = 512, TENANCY_PARAM_BYTES = 160, TENANCY_ADDRESS_B
 struct tenancy_actor { /* who asks; NULL data: the master key */
 	struct slice id, name;
 	bool anonymous; /* its authentication failed */
+	bool is_person; /* `id` is the end user whom a token names */
 	enum admin_role role;
 	struct slice request_id;
 	struct slice client_certificate; /* NULL data: none was asked for */

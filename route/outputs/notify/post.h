@@ -16,6 +16,7 @@ struct post {
 	struct url_parts url;
 	struct tls_client *issuers; /* the trusted CAs, for https */
 	struct slice trust;         /* names those CAs: only posts with the same name share connections */
+	struct slice server_name;   /* that the certificate must have, and part of `trust`; NULL data: the host */
 	struct slice head, body;
 	uint64_t timeout_ns;
 	const struct strings *allow; /* only public addresses and these are allowed; NULL: any */

@@ -106,7 +106,7 @@ static uint64_t count_guess(struct request *request, struct slice secret)
 {
 	struct lockout *lockout = request->worker->services->lockout;
 	struct cluster_hints *cluster_hints = request->worker->services->cluster_hints;
-	const struct lockout_settings *rules = &request->settings->lockout;
+	const struct lockout_settings *rules = &request->settings->access.lockout;
 	uint64_t address = lockout_id_of_address(lockout, request->client),
 		 guess = lockout_id_of_secret(lockout, secret);
 	uint64_t now_ns = request_now_ns(request), left_ns = lockout_left_ns(lockout, address, now_ns);
@@ -135,7 +135,7 @@ static bool refuse_unknown(
 
 	audit(request, request->route->access == ACCESS_KEY ? AUTH_WRONG_KEY : AUTH_WRONG_ADMIN_KEY,
 		SLICE("invalid_api_key"), NULL);
-	if (request->worker->services->lockout && request->settings->lockout.failures &&
+	if (request->worker->services->lockout && request->settings->access.lockout.failures &&
 		!secret_is_known(request->snapshot->keys, request->settings, secret))
 		left_ns = count_guess(request, secret);
 	if (left_ns)

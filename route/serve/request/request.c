@@ -67,6 +67,16 @@ struct request *request_open(struct worker *worker, struct shard_snapshot *snaps
 	return request;
 }
 
+bool request_set_person(struct request *request, const struct person *person)
+{
+	struct person *copy = arena_alloc(&request->arena, sizeof(*copy));
+
+	if (copy)
+		*copy = *person;
+	request->person = copy;
+	return copy != NULL;
+}
+
 struct request *request_open_internal(const struct request *on_behalf_of, struct slice body)
 {
 	struct request *request =
@@ -76,7 +86,7 @@ struct request *request_open_internal(const struct request *on_behalf_of, struct
 		return NULL;
 	request->http = arena_zalloc(&request->arena, sizeof(*request->http));
 	body = arena_copy_padded(&request->arena, body);
-	if (!request->http || !body.data) {
+	if (!request->http || !body.data || (on_behalf_of->person && !request_set_person(request, on_behalf_of->person))) {
 		request_release(request);
 		return NULL;
 	}
@@ -145,7 +155,7 @@ void request_done(struct request *request)
 
 void request_log(const struct request *request, const struct log_field *more, unsigned more_count)
 {
-	enum { OWN_FIELDS_MAX = 10 };
+	enum { OWN_FIELDS_MAX = 11 };
 	char memory[CLIENT_ADDRESS_TEXT_BYTES];
 	struct text client = text_over(memory, sizeof(memory));
 	struct log_field fields[OWN_FIELDS_MAX + REQUEST_LOG_FIELDS_MAX];
@@ -167,7 +177,9 @@ void request_log(const struct request *request, const struct log_field *more, un
 		fields[count++] = LOG_TEXT("cause", request->cause);
 	if (request->key)
 		fields[count++] = LOG_TEXT("key_id", slice_of_string(request->key->id));
-	if (request->admin_token)
+	if (request->person)
+		fields[count++] = LOG_TEXT("user", slice_of_string(request->person->user));
+	else if (request->admin_token)
 		fields[count++] = LOG_TEXT("admin_token", slice_of_string(request->admin_token->id));
 	else if (request->master_key)
 		fields[count++] = LOG_TEXT("admin_token", SLICE("master"));
@@ -200,6 +212,7 @@ struct kept_scope request_kept_scope(struct request *request)
 		.json = request->worker->json,
 		.key = request->key,
 		.workspace = request->workspace,
+		.person = request->person ? request->person->user : NULL,
 		.user = request,
 		.hold = hold_for_kept,
 		.release = release_for_kept,

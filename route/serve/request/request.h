@@ -13,6 +13,7 @@
 #include "proto/http/server.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/content/kept/kept.h"
+#include "route/oidc/person.h"
 #include "route/serve/request/worker.h"
 #include "route/control/snapshot/shard_snapshot.h"
 
@@ -55,6 +56,8 @@ struct request {
 	const struct sockaddr_storage *client; /* the peer, or whom a trusted proxy names */
 	struct slice client_certificate;       /* tls/identity.h; NULL data: none was asked for */
 	struct caller caller;                  /* whom the credential names, before any check */
+	const struct person *person;           /* whom a token names; many may share a key. NULL: no token */
+	enum token_fault token_fault;
 	const struct key_settings *key;
 	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
 	const struct limit_subject *subject;            /* the key's limits */
@@ -72,6 +75,8 @@ struct request {
 /* Both give the caller the first hold, and NULL when out of memory. An internal request has no client. */
 struct request *request_open(struct worker *worker, struct shard_snapshot *snapshot, struct http_request *http);
 struct request *request_open_internal(const struct request *on_behalf_of, struct slice body);
+
+bool request_set_person(struct request *request, const struct person *person); /* copies it; false: out of memory */
 
 static inline void request_hold(struct request *request)
 {

@@ -79,7 +79,7 @@ static void test_defaults(void **state)
 	assert_int_equal(settings->cache.ttl_s, 3600);
 	assert_int_equal(settings->cache.similarity_threshold_ppm, -1);
 	assert_int_equal(settings->guardrails.pii_types, 31);
-	assert_int_equal(settings->lockout.lock_ns, UINT64_C(900000000000));
+	assert_int_equal(settings->access.lockout.lock_ns, UINT64_C(900000000000));
 	assert_int_equal(port_of(&settings->cluster.bind), 7946);
 	assert_int_equal(settings->cluster.datagram_bytes, 1200);
 	assert_true(settings->telemetry.metrics);

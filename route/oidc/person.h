@@ -1,0 +1,31 @@
+/* Whom a token stands for: checks its claims against its issuer's settings, and maps them to a key and a role. Pure. */
+#ifndef ROUTE_OIDC_PERSON_H
+#define ROUTE_OIDC_PERSON_H
+
+#include "route/oidc/fault.h"
+#include "route/types/callers.h"
+
+struct json_parser;
+
+enum { PERSON_NAME_BYTES = 128 + 1 };
+
+/* What it points to belongs to the settings. */
+struct person {
+	char user[PERSON_NAME_BYTES]; /* the end user of receipts, limits and budgets */
+	char name[PERSON_NAME_BYTES]; /* for people to read: it may change, and need not be unique */
+	const struct issuer_settings *issuer;
+	const char *key_id; /* NULL: no rule gives a key */
+	bool has_role;
+	enum admin_role role;
+	uint64_t expires_at_ns; /* wall, with the allowed skew */
+	uint64_t projects;      /* the issuer's audiences, as bits, that confine it to MCP projects; 0: not confined */
+};
+
+/* `claims` views a token's claims, whose signature is the caller's to check. */
+enum token_fault person_read(
+	const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns, struct person *person);
+
+/* Whether the token's audience covers a request for this path. */
+bool person_may_ask(const struct person *person, struct slice path);
+
+#endif

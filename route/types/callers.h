@@ -1,0 +1,45 @@
+/* Callers without a secret, as plain structs: the issuers whose tokens count, and the certificates that are keys. */
+#ifndef ROUTE_TYPES_CALLERS_H
+#define ROUTE_TYPES_CALLERS_H
+
+#include "route/types/tenant.h"
+
+enum { ISSUERS_MAX = 16, AUDIENCES_MAX = 64 };
+
+/* A row of an issuer's `keys` or `roles`. */
+struct claim_rule {
+	char *claim, *value; /* NULL: everybody matches */
+	char *key, *workspace;
+	const char *key_id; /* of `key` */
+	enum admin_role role;
+};
+
+struct issuer_settings {
+	char *url; /* exactly as the `iss` of its tokens */
+	struct strings audiences;
+	char *jwks_url; /* NULL: discovery gives it */
+	char *tls_ca, *tls_server_name;
+	bool tls_insecure;
+	unsigned key_count, role_count;
+	struct claim_rule *keys, *roles;
+	char *user_prefix;
+	uint64_t clock_skew_ns;
+	char *client_id; /* NULL: the dashboard offers no sign-in there */
+	struct strings scopes;
+	unsigned parameter_count;
+	struct named_value *parameters;
+	struct issuer *state; /* route/oidc/issuer.h; NULL until a node uses these settings */
+};
+
+struct certificate_key {
+	const char *name, *key_id;
+};
+
+struct caller_settings {
+	uint64_t id; /* random for each load, so that what was concluded from another one is not trusted */
+	unsigned issuer_count, certificate_count;
+	struct issuer_settings *issuers;
+	struct certificate_key *certificates; /* sorted by name */
+};
+
+#endif
