@@ -19,13 +19,16 @@ enum api {
 	API_MCP_TOOL,
 	API_HTTP,
 	API_REALTIME,
+	API_FILES,
+	API_BATCHES, /* a call that creates, reads or cancels a batch */
+	API_BATCH,   /* one line of a batch */
 	API_COUNT
 };
 
-/* The others have no row in `api_traits`, and their receipts name no model. */
+/* The others have no row in `api_traits`, and no plan chose a model for them. */
 static inline bool api_calls_models(enum api api)
 {
-	return api != API_MCP_TOOL && api != API_HTTP;
+	return api != API_MCP_TOOL && api != API_HTTP && (api < API_FILES || api > API_BATCH);
 }
 
 #endif

@@ -26,6 +26,9 @@ static const struct slice api_names[] = {
 	[API_MCP_TOOL] = NAME("mcp.tool"),
 	[API_HTTP] = NAME("http"),
 	[API_REALTIME] = NAME("realtime"),
+	[API_FILES] = NAME("files"),
+	[API_BATCHES] = NAME("batches"),
+	[API_BATCH] = NAME("batch"),
 };
 
 static const struct slice verdict_names[] = {

@@ -107,6 +107,36 @@ void records_write_start(struct store *store, struct records_write *write)
 	shard_post(&store->writer.shard, &write->letter, write->shard);
 }
 
+static void on_worked(struct letter *letter)
+{
+	struct records_work *work = container_of(letter, struct records_work, letter);
+
+	work->done(work);
+}
+
+static void on_work(struct letter *letter)
+{
+	struct records_work *work = container_of(letter, struct records_work, letter);
+	struct writer *writer = &work->store->writer;
+
+	writer_catch_up(writer);
+	work->result = writer->retired || atomic_load(&writer->failing) ? -EIO : work->work(work);
+	letter->open = on_worked;
+	shard_post(work->shard, letter, &writer->shard);
+}
+
+void records_work_start(struct store *store, struct records_work *work)
+{
+	work->store = store;
+	work->letter.open = on_work;
+	shard_post(&store->writer.shard, &work->letter, work->shard);
+}
+
+int records_write_now(struct records_work *work, const struct record *records, unsigned count)
+{
+	return write_records(work->store, records, count);
+}
+
 static void seek(struct kv_walk *walk, enum record_table table, struct slice from, bool backwards)
 {
 	char key[ROW_KEY_BYTES_MAX], after = (char)(table + 1);

@@ -10,6 +10,8 @@
 
 enum record_table {
 	RECORDS_AUDIT = 'a',
+	RECORDS_ASSETS = 'A', /* route/content/assets/asset.h */
+	RECORDS_JOBS = 'B',   /* route/serve/batches/job_record.h */
 	RECORDS_CONNECTIONS = 'c',
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_RETENTION = 'e', /* route/control/tenancy/retention.h */
@@ -51,6 +53,23 @@ struct records_write {
 };
 
 void records_write_start(struct store *store, struct records_write *write);
+
+/*
+ * Reads and writes as one step, on the writer's thread, once all receipts that were appended before are committed.
+ * work() may call records_read() and records_write_now(). It does not run, and `result` is -EIO, in a retired process
+ * or while commits fail. Embedded in its owner, and the store's until done() runs on `shard`.
+ */
+struct records_work {
+	struct letter letter;
+	struct shard *shard;
+	int (*work)(struct records_work *work);
+	void (*done)(struct records_work *work);
+	int result;
+	struct store *store;
+};
+
+void records_work_start(struct store *store, struct records_work *work);
+int records_write_now(struct records_work *work, const struct record *records, unsigned count); /* 0 or -EIO */
 
 /* A sealed one. 0 and *value, malloc'ed; or as sealed_get(). Any thread. */
 int records_read_sealed(const struct store *store, struct slice owner, struct slice id, char **value, size_t *size);

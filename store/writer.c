@@ -292,6 +292,16 @@ void writer_run_counters(struct writer *writer)
 		begin_failing(writer);
 }
 
+void writer_catch_up(struct writer *writer)
+{
+	uint64_t before;
+
+	do {
+		before = writer->groups;
+		writer_run(writer);
+	} while (writer->groups - before >= GROUPS_A_TURN);
+}
+
 int writer_write(struct writer *writer, struct kv_batch *batch)
 {
 	int rc;

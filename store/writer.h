@@ -85,6 +85,9 @@ int writer_write(struct writer *writer, struct kv_batch *batch);
 /* In the writer's thread: commits all that is there, unless failing. */
 void writer_run(struct writer *writer);
 
+/* Likewise, and goes on where there is more than one turn's work. */
+void writer_catch_up(struct writer *writer);
+
 /* Likewise, and then writes the counters' rows, for who reads them. */
 void writer_run_counters(struct writer *writer);
 

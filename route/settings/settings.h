@@ -35,7 +35,7 @@ enum { SETTINGS_MODELS_MAX = 4096 };
 
 struct http_settings {
 	uint32_t max_head_bytes, max_headers;
-	uint64_t max_body_bytes;
+	uint64_t max_body_bytes, max_file_bytes;
 	uint32_t max_json_values;
 	/* Of a shard. 0: not set. */
 	uint64_t max_receiving_bytes, max_receiving_bytes_per_workspace, max_receiving_bytes_per_ip;

@@ -142,6 +142,8 @@ static const struct schema_field http_fields[] = {
 		"The maximum number of headers in a request."),
 	ROW_INT("max_body_bytes", struct settings, http.max_body_bytes, 1024, 1 << 30, "33554432",
 		"The largest request body."),
+	ROW_INT("max_file_bytes", struct settings, http.max_file_bytes, 1024, 1ll << 40, "536870912",
+		"The largest uploaded file, and the largest body of a batch."),
 	ROW_INT("max_json_values", struct settings, http.max_json_values, 1000, 1 << 30, "2000000",
 		"The maximum number of JSON values in a request body."),
 	ROW_INT("max_receiving_bytes", struct settings, http.max_receiving_bytes, 1024, 1ll << 40, NULL,

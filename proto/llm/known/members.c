@@ -10,7 +10,8 @@ enum {
 	MODERATIONS = 1 << API_MODERATIONS,
 	IMAGES = 1 << API_IMAGES,
 	SPEECH = 1 << API_SPEECH,
-	ALL = ((1 << API_COUNT) - 1) & ~(1 << API_MCP_TOOL | 1 << API_HTTP | 1 << API_REALTIME),
+	STORED = 1 << API_FILES | 1 << API_BATCHES | 1 << API_BATCH,
+	ALL = ((1 << API_COUNT) - 1) & ~(STORED | 1 << API_MCP_TOOL | 1 << API_HTTP | 1 << API_REALTIME),
 };
 
 const struct known_member known_members[] = {

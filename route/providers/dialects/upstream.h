@@ -42,4 +42,8 @@ size_t upstream_configured_bytes(const struct upstream_request *request);
 /* Request line, headers and the empty line. */
 void upstream_head(const struct upstream_request *request, struct text *head);
 
+/* For any method at the whole `path`. A body has a content_type, and is chunked if its length is UPSTREAM_CHUNKED. */
+#define UPSTREAM_CHUNKED SIZE_MAX
+void upstream_head_at(const struct upstream_request *request, const char *method, struct slice path, struct text *head);
+
 #endif

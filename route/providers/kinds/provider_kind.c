@@ -54,22 +54,28 @@ bool provider_is_unversioned(const struct provider_settings *provider)
 	return suffix && slice_ends_with(slice_of_string(provider->path_prefix), slice_of_string(suffix));
 }
 
-void provider_list_path(
-	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path)
+void provider_resource_path(const struct provider_settings *provider, const struct credential_settings *credential,
+	struct slice resource, struct text *path)
 {
 	const struct provider_kind *kind = provider->kind;
-	const char *version = credential->api_version ? credential->api_version : provider->api_version;
+	const char *version = credential && credential->api_version ? credential->api_version : provider->api_version;
 
-	assert(kind->list_path);
 	if (kind->write_list_prefix)
 		kind->write_list_prefix(provider, path);
 	else
 		text_add(path, slice_of_string(provider->path_prefix));
-	text_string(path, kind->list_path);
+	text_add(path, resource);
 	if (version && (kind->credential_fields & CREDENTIAL_API_VERSION)) {
-		text_literal(path, "?api-version=");
+		text_string(path, slice_contains(resource, SLICE("?")) ? "&api-version=" : "?api-version=");
 		upstream_add_segment(path, slice_of_string(version));
 	}
+}
+
+void provider_list_path(
+	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path)
+{
+	assert(provider->kind->list_path);
+	provider_resource_path(provider, credential, slice_of_string(provider->kind->list_path), path);
 }
 
 static bool serves_responses(const struct provider_settings *provider)

@@ -45,6 +45,7 @@ struct provider_kind {
 	const struct dialect *dialect;           /* with its paths and refused fields */
 	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
 	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
+	const struct dialect *batch_dialect;     /* whose files and batches it has; NULL: none that are served */
 	const struct fit_rules *rules;           /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
@@ -96,6 +97,10 @@ bool provider_is_unversioned(const struct provider_settings *provider);
 /* Appends the whole path and query that list the provider's models. Its kind must have a list_path. */
 void provider_list_path(
 	const struct provider_settings *provider, const struct credential_settings *credential, struct text *path);
+
+/* The same for any `resource` beside that list, such as "/files". `credential` may be NULL. */
+void provider_resource_path(const struct provider_settings *provider, const struct credential_settings *credential,
+	struct slice resource, struct text *path);
 
 /* The dialect of one call: that of the API where provider and model serve it themselves, otherwise the kind's. */
 const struct dialect *dialect_of_call(const struct provider_settings *provider, const struct model_settings *model,

@@ -436,6 +436,13 @@ static int write_head(struct attempt *attempt)
 	return head.full ? -E2BIG : 0;
 }
 
+int attempt_write_body(struct attempt *attempt)
+{
+	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS)
+		return write_with_defaults(attempt);
+	return unknown_fields_write_body(attempt, write_with_defaults);
+}
+
 int send_write_request(struct attempt *attempt)
 {
 	int err;
@@ -443,10 +450,7 @@ int send_write_request(struct attempt *attempt)
 	attempt->model_json = quoted(attempt, attempt->candidate->model->id, attempt->candidate->model->id_json);
 	if (!attempt->model_json.data)
 		return -ENOMEM;
-	if (attempt->candidate->provider->unknown_fields == UNKNOWN_FIELDS_PASS)
-		err = write_with_defaults(attempt);
-	else
-		err = unknown_fields_write_body(attempt, write_with_defaults);
+	err = attempt_write_body(attempt);
 	return err ? err : write_head(attempt);
 }
 

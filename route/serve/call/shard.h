@@ -47,6 +47,7 @@ struct call_shard {
 	struct model_shard *models; /* each kind has its own state, into which the shared steps do not look */
 	struct mcp_servers *mcp_servers;
 	struct mcp_shard *mcp;
+	struct job_shard *jobs; /* of batches */
 };
 
 static inline struct call_shard *call_shard_of(struct worker *worker)
