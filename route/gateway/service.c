@@ -25,28 +25,63 @@ static void page_openapi(struct request *request)
 	openapi_answer(request, rooms);
 }
 
-/* LiteLLM's clients and probes use these. NULL data: `path` is none of them. */
+/* NULL data: `path` is no alias. LiteLLM's probes and Cohere's clients use these. */
 static struct slice path_behind_alias(struct slice path)
 {
 	static const char *const aliases[][2] = {
-		{"/chat/completions", "/v1/chat/completions"},
-		{"/completions", "/v1/completions"},
-		{"/responses", "/v1/responses"},
-		{"/embeddings", "/v1/embeddings"},
-		{"/moderations", "/v1/moderations"},
-		{"/images/generations", "/v1/images/generations"},
-		{"/audio/speech", "/v1/audio/speech"},
-		{"/audio/transcriptions", "/v1/audio/transcriptions"},
-		{"/models", "/v1/models"},
 		{"/health/liveliness", "/healthz"},
 		{"/health/liveness", "/healthz"},
 		{"/health/readiness", "/readyz"},
+		{"/v2/rerank", "/v1/rerank"},
 	};
 
 	for (size_t i = 0; i < sizeof(aliases) / sizeof(aliases[0]); i++)
 		if (slice_equal(path, slice_of_string(aliases[i][0])))
 			return slice_of_string(aliases[i][1]);
 	return SLICE_NONE;
+}
+
+static bool find_below_v1(enum http_method method, struct slice path, struct route_match *match)
+{
+	for (size_t i = 0; rooms[i]; i++)
+		if (route_find_below(rooms[i], SLICE("/v1"), method, path, match))
+			return true;
+	return false;
+}
+
+/* `rest` is "MODEL/PATH". A model's name may have slashes, so the first PATH that has a route without an id counts. */
+static struct route_match find_at_deployment(enum http_method method, struct slice rest)
+{
+	enum { MODEL_BYTES_MAX = 256 };
+	struct route_match match = {.route = NULL};
+
+	for (size_t at = 1; at < rest.size && at <= MODEL_BYTES_MAX; at++) {
+		if (rest.data[at] != '/' || !find_below_v1(method, slice_after(rest, at), &match))
+			continue;
+		if (!match.argument.data) {
+			match.deployment = slice_of(rest.data, at);
+			return match;
+		}
+	}
+	return (struct route_match){.allowed = match.allowed};
+}
+
+/* Every path below /v1 also works without it, as with LiteLLM, and where Azure's clients look for it. */
+static struct route_match find_by_other_spelling(enum http_method method, struct slice path)
+{
+	const struct slice deployments = SLICE("/openai/deployments/"), alias = path_behind_alias(path);
+	struct route_match match = {.route = NULL};
+
+	if (alias.data)
+		return service_find_route(method, alias);
+	if (slice_starts_with(path, deployments))
+		return find_at_deployment(method, slice_after(path, deployments.size));
+	if (slice_starts_with(path, SLICE("/openai/v1/")))
+		path = slice_after(path, strlen("/openai/v1"));
+	else if (slice_starts_with(path, SLICE("/openai/")))
+		path = slice_after(path, strlen("/openai"));
+	find_below_v1(method, path, &match);
+	return match;
 }
 
 struct route_match service_find_route(enum http_method method, struct slice path)
@@ -61,8 +96,7 @@ struct route_match service_find_route(enum http_method method, struct slice path
 	for (size_t i = 0; rooms[i]; i++)
 		if (route_find(rooms[i], method, path, &match))
 			return match;
-	path = path_behind_alias(path);
-	return path.data ? service_find_route(method, path) : match;
+	return match.allowed ? match : find_by_other_spelling(method, path);
 }
 
 static bool is_admin_path(struct slice path)
@@ -227,6 +261,7 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->route = match.route;
 	request->on_admin_listener = door == DOOR_ADMIN;
 	request->argument = match.argument;
+	request->deployment = match.deployment;
 	if (!match.route)
 		refuse_path(request, match.allowed);
 	else

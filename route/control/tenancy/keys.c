@@ -122,5 +122,6 @@ struct slice key_presented(const struct http_head *head)
 			value = slice_after(value, 1);
 		return value;
 	}
-	return http_header(head, SLICE("x-api-key"));
+	value = http_header(head, SLICE("x-api-key"));
+	return value.data ? value : http_header(head, SLICE("api-key"));
 }

@@ -46,6 +46,11 @@ static void paths_lead_somewhere(void **state)
 		{HTTP_POST, "/admin/deployments/reset", NULL, NULL},
 		{HTTP_GET, "/admin/routing", NULL, NULL},
 		{HTTP_PATCH, "/admin/routing", NULL, NULL},
+		{HTTP_POST, "/chat/completions", "/v1/chat/completions", NULL},
+		{HTTP_GET, "/responses/resp_1/input_items", "/v1/responses/*/input_items", "resp_1"},
+		{HTTP_POST, "/openai/responses", "/v1/responses", NULL},
+		{HTTP_GET, "/openai/v1/models/a/b", "/v1/models/**", "a/b"},
+		{HTTP_GET, "/health/readiness", "/readyz", NULL},
 	};
 
 	(void)state;
@@ -56,6 +61,23 @@ static void paths_lead_somewhere(void **state)
 		assert_string_equal(match.route->path.data, table[i].pattern ? table[i].pattern : table[i].path);
 		assert_int_equal(match.route->method, table[i].method == HTTP_HEAD ? HTTP_GET : table[i].method);
 		assert_true(slice_equal(match.argument, slice_of_string(table[i].argument)));
+	}
+}
+
+static void a_deployment_names_the_model(void **state)
+{
+	static const char *const table[][3] = {
+		{"/openai/deployments/gpt/chat/completions", "gpt", "/v1/chat/completions"},
+		{"/openai/deployments/openai/gpt/completions", "openai/gpt", "/v1/completions"},
+		{"/openai/deployments/accounts/a/models/b/embeddings", "accounts/a/models/b", "/v1/embeddings"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		struct route_match match = service_find_route(HTTP_POST, slice_of_string(table[i][0]));
+
+		assert_true(slice_equal(match.deployment, slice_of_string(table[i][1])));
+		assert_string_equal(match.route->path.data, table[i][2]);
 	}
 }
 
@@ -79,6 +101,13 @@ static void others_lead_nowhere(void **state)
 		{HTTP_POST, "/v1/models", 1u << HTTP_GET},
 		{HTTP_DELETE, "/v1/models/a", 1u << HTTP_GET},
 		{HTTP_POST, "/healthz", 1u << HTTP_GET},
+		{HTTP_GET, "/embeddings", 1u << HTTP_POST},
+		{HTTP_GET, "/openai/deployments/a/embeddings", 1u << HTTP_POST},
+		{HTTP_GET, "/openai/admin/status", 0},
+		{HTTP_GET, "/openai/metrics", 0},
+		{HTTP_GET, "/v1/v1/models", 0},
+		{HTTP_POST, "/openai/deployments//embeddings", 0},
+		{HTTP_GET, "/openai/deployments/a/receipts/req_1", 0},
 	};
 
 	(void)state;
@@ -126,6 +155,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(paths_lead_somewhere),
+		cmocka_unit_test(a_deployment_names_the_model),
 		cmocka_unit_test(others_lead_nowhere),
 		cmocka_unit_test(doors_lead_to_their_part),
 	};

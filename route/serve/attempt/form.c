@@ -4,6 +4,7 @@
 #include "core/buffer.h"
 #include "proto/json/arena.h"
 #include "route/serve/request/offload.h"
+#include "route/serve/request/parameters.h"
 
 #include <errno.h>
 
@@ -156,6 +157,22 @@ bool form_write_document(struct form *form, struct request *request, struct api_
 	return true;
 }
 
+/* The model in a path of Azure's replaces the form's. */
+static bool name_deployment(struct form *form, struct request *request, struct api_error *refusal)
+{
+	struct slice model = request_unescape(request, request->deployment);
+	unsigned at = 0;
+
+	while (at < form->count && !slice_equal(form->parts[at].name, SLICE("model")))
+		at++;
+	if (at == MULTIPART_PARTS_MAX)
+		return form_refuse(refusal, SLICE("invalid_multipart"),
+			SLICE("The form has no room for its model. Send fewer parts."), SLICE_NONE);
+	form->parts[at] = (struct multipart_part){.name = SLICE("model"), .content = model};
+	form->count += at == form->count;
+	return true;
+}
+
 struct form *form_read(struct request *request, struct slice body, struct api_error *refusal)
 {
 	struct form *form = arena_zalloc(&request->arena, sizeof(*form));
@@ -165,6 +182,8 @@ struct form *form_read(struct request *request, struct slice body, struct api_er
 		return NULL;
 	}
 	if (!read_parts(form, request, body, refusal))
+		return NULL;
+	if (request->deployment.data && !name_deployment(form, request, refusal))
 		return NULL;
 	return form_write_document(form, request, refusal) ? form : NULL;
 }

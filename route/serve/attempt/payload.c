@@ -6,6 +6,7 @@
 #include "proto/json/changes.h"
 #include "route/serve/attempt/form.h"
 #include "route/serve/attempt/upload.h"
+#include "route/serve/request/parameters.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/content/kept/conversation.h"
 
@@ -106,27 +107,27 @@ static bool takes_default_model(const struct payload *payload)
 }
 
 /* NULL data: out of memory. */
-static struct slice body_with_model(const struct payload *payload, const char *model)
+static struct slice body_with_model(const struct payload *payload, struct slice model)
 {
 	struct arena *arena = &payload->request->arena;
-	struct text member = arena_text(arena, 16 + 6 * strlen(model));
-	json_ref null_model = json_member(payload->json, 0, SLICE("model"));
+	struct text member = arena_text(arena, 16 + 6 * model.size);
+	json_ref old_model = json_member(payload->json, 0, SLICE("model"));
 	struct json_edits edits;
 
 	text_literal(&member, "\"model\":");
-	text_json(&member, slice_of_string(model));
+	text_json(&member, model);
 	if (member.full)
 		return SLICE_NONE;
 	json_edits_init(&edits);
-	if (null_model != JSON_NONE)
-		json_remove(&edits, payload->json, 0, null_model);
+	if (old_model != JSON_NONE)
+		json_remove(&edits, payload->json, 0, old_model);
 	json_insert(&edits, payload->json, 0, text_slice(&member));
 	return json_edited_copy(&edits, payload->body, arena);
 }
 
-static bool name_default_model(struct payload *payload, struct api_error *refusal)
+static bool name_model(struct payload *payload, struct slice model, struct api_error *refusal)
 {
-	struct slice named = body_with_model(payload, default_model(payload->request));
+	struct slice named = body_with_model(payload, model);
 
 	if (!named.data)
 		return refuse_memory(refusal);
@@ -148,7 +149,7 @@ static bool read_parsed(struct payload *payload, struct api_error *refusal)
 	int err = read_view(payload, &problem);
 
 	if (err && takes_default_model(payload) && lacks_model(payload->json)) {
-		if (!name_default_model(payload, refusal))
+		if (!name_model(payload, slice_of_string(default_model(payload->request)), refusal))
 			return false;
 		err = read_view(payload, &problem);
 	}
@@ -162,9 +163,23 @@ static bool read_parsed(struct payload *payload, struct api_error *refusal)
 	return payload_read_counts(payload, refusal);
 }
 
+/* As at Azure, the model in the path counts, whatever the body says. A form has it already. */
+static __attribute__((noinline)) bool name_deployment(struct payload *payload, struct api_error *refusal)
+{
+	struct slice model = request_unescape(payload->request, payload->request->deployment);
+
+	if (payload->form || json_type(payload->json, 0) != JSON_OBJECT ||
+		slice_equal(model, chat_member_text(payload->json, 0, SLICE("model"))))
+		return true;
+	return name_model(payload, model, refusal);
+}
+
 bool payload_read(struct payload *payload, struct api_error *refusal)
 {
-	return payload_parse(payload, refusal) && read_parsed(payload, refusal);
+	if (!payload_parse(payload, refusal) ||
+		(payload->request->deployment.data && !name_deployment(payload, refusal)))
+		return false;
+	return read_parsed(payload, refusal);
 }
 
 bool payload_read_copy(struct payload *payload, const struct json_copy *copy, struct api_error *refusal)

@@ -17,7 +17,7 @@ bool upload_is_possible(const struct request *request)
 {
 	const struct http_head *head = &request->http->head;
 
-	return head->has_length && head->content_length >= LEAST_BYTES &&
+	return head->has_length && head->content_length >= LEAST_BYTES && !request->deployment.data &&
 	       !request_header(request, SLICE("idempotency-key")).data;
 }
 

@@ -3,7 +3,8 @@
  * the admin API and model calls all begin here; respond.h ends a request.
  *
  * A request lives while anybody holds it: the HTTP server until the answer is out, and each message to another thread
- * until its reply was handled. So a reply may find it `gone`, and must not read `http`, `argument` or `client` then.
+ * until its reply was handled. So a reply may find it `gone`, and must not read `http`, what points into it, or
+ * `client` then.
  */
 #ifndef ROUTE_SERVE_REQUEST_REQUEST_H
 #define ROUTE_SERVE_REQUEST_REQUEST_H
@@ -47,6 +48,7 @@ struct request {
 	/* Where it goes. */
 	const struct route *route;
 	struct slice argument;               /* what stands for the route's `*` */
+	struct slice deployment;             /* the model in a path of Azure's, escaped; NULL data: none */
 	const struct dialect *dialect;       /* the client's */
 	const struct request_events *events; /* NULL: it is a page */
 	void *handler;                       /* the handler's own */

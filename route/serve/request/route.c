@@ -20,14 +20,17 @@ static bool matches(struct slice pattern, struct slice path, struct slice *argum
 	return takes_rest || !memchr(argument->data, '/', argument->size);
 }
 
-bool route_find(
-	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match)
+static inline __attribute__((always_inline)) bool find(const struct route *const *tables, struct slice base,
+	enum http_method method, struct slice path, struct route_match *match)
 {
 	if (method == HTTP_HEAD)
 		method = HTTP_GET;
 	for (; *tables; tables++) {
 		for (const struct route *route = *tables; route->handle; route++) {
-			if (!matches(route->path, path, &match->argument))
+			if (base.size && !slice_starts_with(route->path, base))
+				continue;
+			if (!matches(base.size ? slice_after(route->path, base.size) : route->path, path,
+				    &match->argument))
 				continue;
 			if (route->method == method) {
 				match->route = route;
@@ -37,6 +40,18 @@ bool route_find(
 		}
 	}
 	return false;
+}
+
+bool route_find(
+	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match)
+{
+	return find(tables, SLICE_NONE, method, path, match);
+}
+
+bool route_find_below(const struct route *const *tables, struct slice base, enum http_method method, struct slice path,
+	struct route_match *match)
+{
+	return slice_starts_with(path, SLICE("/")) && find(tables, base, method, path, match);
 }
 
 void route_print(const struct route *route, struct text *text)

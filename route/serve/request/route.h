@@ -24,12 +24,17 @@ struct route {
 struct route_match {
 	const struct route *route; /* NULL: none so far */
 	struct slice argument;
-	unsigned allowed; /* 1 << enum http_method, of the routes that have the path with another method */
+	struct slice deployment; /* as in struct request */
+	unsigned allowed;        /* 1 << enum http_method, of the routes that have the path with another method */
 };
 
 /* Finds the first route of a list of tables, which ends with NULL. HEAD goes where GET goes. */
 bool route_find(
 	const struct route *const *tables, enum http_method method, struct slice path, struct route_match *match);
+
+/* The same among the routes whose paths begin with `base`, for a path that leaves it out. */
+bool route_find_below(const struct route *const *tables, struct slice base, enum http_method method, struct slice path,
+	struct route_match *match);
 
 /* As "GET /admin/keys/{id}". */
 void route_print(const struct route *route, struct text *text);
