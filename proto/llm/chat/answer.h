@@ -52,13 +52,13 @@ struct chat_frame {
 	struct slice model_json; /* quoted */
 	struct slice members;    /* `"x-llm-gateway":{...}`, may be empty */
 	uint64_t created_s, prompt_tokens_estimate;
-	bool include_usage;
-	struct usage usage;       /* settled, for the end of a stream */
-	struct slice id;          /* the gateway's id of the request: letters and digits */
-	struct slice echo;        /* as struct chat has it */
-	struct slice previous_id; /* the answer that the conversation continues; NULL data: none */
-	bool kept;                /* the gateway keeps the conversation */
-	bool compacts;            /* as struct chat has it */
+	bool include_usage, include_thoughts; /* as struct api_request has them */
+	struct usage usage;                   /* settled, for the end of a stream */
+	struct slice id;                      /* the gateway's id of the request: letters and digits */
+	struct slice echo;                    /* as struct chat has it */
+	struct slice previous_id;             /* the answer that the conversation continues; NULL data: none */
+	bool kept;                            /* the gateway keeps the conversation */
+	bool compacts;                        /* as struct chat has it */
 };
 
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */
@@ -201,6 +201,7 @@ struct chat_writer {
 	enum chat_finish finish;
 	size_t last_bytes; /* size of the last event, which is sent after the receipt is stored; 0: none */
 	struct chat_kept kept;
+	struct gemini_held *gemini; /* one for each choice: see gemini/reply.c */
 };
 
 /*

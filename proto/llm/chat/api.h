@@ -14,6 +14,7 @@ struct api_request {
 	json_ref model_value; /* JSON_NONE: absent, which only moderations allow */
 	bool stream;
 	bool include_usage;       /* the client itself asked for the usage chunk */
+	bool include_thoughts;    /* a client of Gemini's API asked to see the model's thoughts */
 	bool more_stream_options; /* stream_options has more than include_usage */
 	json_ref stream_value, stream_options, include_usage_value;
 	json_ref hints,

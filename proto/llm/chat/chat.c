@@ -313,9 +313,15 @@ struct slice chat_member_json(const struct json_parser *p, json_ref object, stru
 	return chat_given(p, value) ? json_raw(p, value) : slice_of(NULL, 0);
 }
 
-void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value)
+struct slice chat_budget_effort(int64_t tokens)
 {
 	enum { LOW_TOKENS = 2048, MEDIUM_TOKENS = 8192 };
+
+	return slice_of_string(tokens <= LOW_TOKENS ? "low" : tokens <= MEDIUM_TOKENS ? "medium" : "high");
+}
+
+void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value)
+{
 	struct slice type = chat_member_text(p, value, SLICE("type"));
 	json_ref budget = json_member(p, value, SLICE("budget_tokens"));
 	int64_t tokens;
@@ -330,9 +336,7 @@ void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref
 		chat->thinking.budget_tokens = tokens;
 		chat->thinking.implies_effort = !chat->effort.data;
 		if (!chat->effort.data)
-			chat->effort = slice_of_string(tokens <= LOW_TOKENS      ? "low"
-						       : tokens <= MEDIUM_TOKENS ? "medium"
-										 : "high");
+			chat->effort = chat_budget_effort(tokens);
 	}
 }
 

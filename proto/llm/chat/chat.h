@@ -219,6 +219,7 @@ void chat_drop_verbosity(struct chat *chat);
 void chat_read_thinking(struct chat *chat, const struct json_parser *p, json_ref value);
 /* The tokens of thinking that an effort stands for. */
 unsigned chat_effort_budget(struct slice effort);
+struct slice chat_budget_effort(int64_t tokens); /* the other way */
 
 static inline bool chat_forces_tool(const struct chat *chat)
 {

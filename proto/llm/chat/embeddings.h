@@ -8,6 +8,9 @@
 
 #include "proto/llm/chat/chat.h"
 
+/* A request's member with the options of a client of Gemini's API: see gemini/client_embeddings.c. */
+#define EMBEDDINGS_GEMINI_OPTIONS "x-gemini-options"
+
 /* What of a request its answer depends on, and what every dialect writes. */
 struct embeddings {
 	uint32_t input_count;
@@ -29,7 +32,7 @@ struct embeddings_dialect {
 	bool (*read_usage)(const struct json_parser *p, struct usage *usage);
 	struct slice tokens_header; /* of an answer whose body does not say it; NULL data: none */
 	uint32_t inputs_max;        /* of one call; 0: as many as there are */
-	bool takes_input_type;
+	bool takes_input_type, takes_gemini_options;
 };
 
 /* embeddings_numbers: answers alone, of servers that speak OpenAI and know no base64. */

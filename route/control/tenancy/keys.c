@@ -123,5 +123,7 @@ struct slice key_presented(const struct http_head *head)
 		return value;
 	}
 	value = http_header(head, SLICE("x-api-key"));
+	if (!value.data)
+		value = http_header(head, SLICE("x-goog-api-key"));
 	return value.data ? value : http_header(head, SLICE("api-key"));
 }

@@ -43,7 +43,7 @@ void key_cache_wipe(struct key_cache *cache);
 bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret);
 bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]); /* false: it could not be hashed */
 
-/* The secret that a request presents: "Authorization: Bearer K" or "x-api-key: K"; NULL data when none. */
+/* The secret in "Authorization: Bearer", x-api-key, x-goog-api-key or api-key; NULL data when there is none. */
 struct http_head;
 struct slice key_presented(const struct http_head *head);
 

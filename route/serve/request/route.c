@@ -6,13 +6,13 @@
 static bool matches(struct slice pattern, struct slice path, struct slice *argument)
 {
 	struct slice suffix = pattern, prefix = slice_cut(&suffix, '*');
-	bool takes_rest = slice_equal(suffix, SLICE("*"));
+	bool takes_rest = slice_starts_with(suffix, SLICE("*"));
 
 	*argument = SLICE_NONE;
 	if (!suffix.data)
 		return slice_equal(path, pattern);
 	if (takes_rest)
-		suffix.size = 0;
+		suffix = slice_after(suffix, 1);
 	if (path.size <= prefix.size + suffix.size || !slice_starts_with(path, prefix) ||
 		!slice_ends_with(path, suffix))
 		return false;
@@ -66,8 +66,7 @@ void route_print(const struct route *route, struct text *text)
 	text_string(text, methods[route->method]);
 	text_add(text, slice_cut(&rest, '*'));
 	text_string(text, rest.data ? "{id}" : "");
-	if (!slice_equal(rest, SLICE("*")))
-		text_add(text, rest);
+	text_add(text, slice_starts_with(rest, SLICE("*")) ? slice_after(rest, 1) : rest);
 }
 
 /* "application/json", "application/vnd.x+json", with or without parameters; an absent type is taken for JSON. */

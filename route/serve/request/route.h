@@ -11,7 +11,7 @@ enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN };
 
 struct route {
 	enum http_method method;
-	struct slice path; /* "*" stands for one segment; "**" at its end for all the rest */
+	struct slice path; /* "*" stands for one segment; "**" for one or more */
 	enum route_access access;
 	uint32_t permission;     /* enum key_scope of a key, enum admin_action of an admin token */
 	uint64_t body_bytes_max; /* of a page; 0: it takes none */
@@ -19,6 +19,7 @@ struct route {
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);
 	void (*handle)(struct request *request); /* the body is there */
+	const struct dialect *dialect;           /* of a call's client; NULL: that of its API */
 };
 
 struct route_match {

@@ -267,6 +267,7 @@ static void test_presented(void **state)
 		{"authorization", "Basic K", NULL},
 		{"authorization", "Bearer", NULL},
 		{"x-api-key", "K", "K"},
+		{"x-goog-api-key", "K", "K"},
 		{"authorization", "BEARER a b", "a b"},
 		{"proxy-authorization", "Bearer K", NULL},
 	};

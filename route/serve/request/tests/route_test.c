@@ -17,6 +17,7 @@ static const struct route routes[] = {
 	{HTTP_POST, SLICE_INIT("/models/*:streamGenerate"), .handle = handle},
 	{HTTP_GET, SLICE_INIT("/keys/*/usage"), .handle = handle},
 	{HTTP_POST, SLICE_INIT("/api/**"), .handle = handle},
+	{HTTP_POST, SLICE_INIT("/any/**:count"), .handle = handle},
 	{0},
 };
 
@@ -38,6 +39,9 @@ static void test_patterns(void **state)
 		{HTTP_GET, "/models/m:generate", .allowed = 1u << HTTP_POST},
 		{HTTP_HEAD, "/keys/k/usage", &routes[2], "k", 0},
 		{HTTP_POST, "/api/a/b", &routes[3], "a/b", 0},
+		{HTTP_POST, "/any/a/b:8b:count", &routes[4], "a/b:8b", 0},
+		{HTTP_POST, "/any/:count", .route = NULL},
+		{HTTP_POST, "/any/a/b:counts", .route = NULL},
 	};
 	const struct route *const tables[] = {routes, NULL};
 
