@@ -22,6 +22,11 @@ enum api {
 	API_FILES,
 	API_BATCHES, /* a call that creates, reads or cancels a batch */
 	API_BATCH,   /* one line of a batch */
+	API_IMAGE_EDITS,
+	API_TRANSLATIONS,
+	API_RERANK,
+	API_COMPACT,
+	API_INPUT_TOKENS,
 	API_COUNT
 };
 

@@ -96,6 +96,8 @@ static const struct schema_field price_fields[] = {
 		.max = 3600,
 		.meaning = "A shorter recording is charged `per_minute` as if it had this many seconds."},
 	ROW_NUSD("per_million_chars", per_million_chars_nusd, "USD per million characters of speech."),
+	ROW_NUSD("per_search", per_search_nusd,
+		"USD per rerank of up to 100 documents, where the request is not priced by tokens."),
 	{.name = "above",
 		.type = SCHEMA_OBJECT,
 		.object = &above_schema,

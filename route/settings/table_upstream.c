@@ -6,7 +6,7 @@
 #include "route/settings/tables.h"
 
 const char *const capability_names[] = {"chat", "responses", "completions", "embeddings", "moderations", "images",
-	"transcription", "speech", "streaming", "tools", "parallel_tools", "forced_tools", "vision", "audio_input",
+	"transcription", "speech", "rerank", "streaming", "tools", "parallel_tools", "forced_tools", "vision", "audio_input",
 	"files", "json_object", "json_schema", "reasoning", "logprobs", "n", "prefill", "sampling", "realtime", NULL};
 
 #define ROW_SECRET(n, m, says)                                                                                         \

@@ -14,7 +14,7 @@ struct price_settings { /* `_pusd`: pico-USD per token (1 USD per million tokens
 	bool known;
 	int64_t input_pusd, cached_input_pusd, output_pusd, cache_write_pusd, reasoning_pusd;
 	bool has_cached_input, has_cache_write, has_reasoning, has_above;
-	int64_t image_nusd, per_minute_nusd, per_million_chars_nusd;
+	int64_t image_nusd, per_minute_nusd, per_million_chars_nusd, per_search_nusd;
 	uint32_t min_audio_s;  /* shorter audio is charged as this long */
 	uint64_t above_tokens; /* 0: no tier */
 	int64_t above_input_pusd, above_cached_input_pusd, above_output_pusd;

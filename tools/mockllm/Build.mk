@@ -5,3 +5,4 @@ mockllm-y += script.o script_answer.o engines.o agent.o
 mockllm-y += anthropic_betas.o vertex.o prompt_cache.o mcp.o
 test-y += mock_test
 mock_test-y := plan.o quirks.o vectors.o
+mockllm-y += rerank.o

@@ -2,7 +2,8 @@
  * OpenAI's images and sound: what it refuses, and what it says. Written from the description of its API, not from the
  * gateway's readers, so that one cannot agree with the other's mistakes.
  *
- * POST /v1/images/generations, /v1/audio/speech, /v1/audio/transcriptions. An image is 64 bytes that are no image, or
+ * POST /v1/images/generations and edits, /v1/audio/speech, transcriptions and translations.
+ * An image is 64 bytes that are no image, or
  * as many as "large-" in the model's name says; a recording lasts a second for each 1,000 bytes, or with "tool" a day.
  */
 #include "tools/mockllm/media.h"
@@ -10,7 +11,7 @@
 #include <assert.h>
 
 enum { IMAGES_MAX = 10, IMAGE_BYTES = 64, PROMPT_BYTES_MAX = 32000, FRAME_BYTES = 2048, BYTES_PER_TOKEN = 4 };
-enum { HEARD_WORDS = 4 };
+enum { HEARD_WORDS = 4, GIVEN_IMAGES_MAX = 16, TOKENS_A_GIVEN_IMAGE = 323 };
 
 static bool refuse(struct mock_connection *c, const char *message, const char *param)
 {
@@ -55,11 +56,8 @@ static bool check_choice(
 
 /* ---- images --------------------------------------------------------------------------------------------------- */
 
-static bool check_images(struct mock_connection *c, const struct json_parser *p)
+static bool check_image_fields(struct mock_connection *c, const struct json_parser *p, const char *const *known)
 {
-	static const char *const known[] = {"prompt", "model", "n", "size", "quality", "response_format",
-		"output_format", "output_compression", "background", "moderation", "stream", "partial_images", "style",
-		"user", NULL};
 	static const char *const formats[] = {"url", "b64_json", NULL};
 	struct mock_request *r = &c->request;
 	json_ref n = json_member(p, 0, SLICE("n")), format = json_member(p, 0, SLICE("response_format"));
@@ -75,6 +73,32 @@ static bool check_images(struct mock_connection *c, const struct json_parser *p)
 	r->prompt_tokens = (uint32_t)(prompt.size / BYTES_PER_TOKEN) + 1;
 	r->base64 = format == JSON_NONE || slice_equal(json_string(p, format), SLICE("b64_json"));
 	return true;
+}
+
+static bool check_images(struct mock_connection *c, const struct json_parser *p)
+{
+	static const char *const known[] = {"prompt", "model", "n", "size", "quality", "response_format",
+		"output_format", "output_compression", "background", "moderation", "stream", "partial_images", "style",
+		"user", NULL};
+
+	return check_image_fields(c, p, known);
+}
+
+static const char *const edit_fields[] = {"prompt", "model", "n", "size", "quality", "response_format", "output_format",
+	"output_compression", "background", "moderation", "stream", "partial_images", "input_fidelity", "user", "mask",
+	"images", NULL};
+
+static bool check_edit(struct mock_connection *c, const struct json_parser *p)
+{
+	json_ref images = json_member(p, 0, SLICE("images"));
+
+	if (!json_is(p, images, JSON_ARRAY) || !json_count(p, images) || json_count(p, images) > GIVEN_IMAGES_MAX)
+		return refuse(c, "Missing required parameter: 'images'.", "images");
+	for (json_ref v = json_first(p, images); v != JSON_NONE; v = json_next(p, v))
+		if (!mock_string(p, v, "image_url").size == !mock_string(p, v, "file_id").size)
+			return refuse(c, "Provide exactly one of 'image_url' or 'file_id'.", "images");
+	c->request.input_count = json_count(p, images);
+	return check_image_fields(c, p, edit_fields);
 }
 
 static size_t image_bytes(const struct mock_request *r)
@@ -111,14 +135,18 @@ static void write_images(struct mock_connection *c)
 	}
 	text_literal(&t, "]");
 	if (!r->plan.no_usage) {
+		uint64_t given = r->path == MOCK_IMAGE_EDITS ? r->input_count * TOKENS_A_GIVEN_IMAGE : 0;
+
 		text_literal(&t, ",\"background\":\"opaque\",\"usage\":{\"input_tokens\":");
-		text_u64(&t, r->prompt_tokens);
-		text_literal(&t, ",\"input_tokens_details\":{\"image_tokens\":0,\"text_tokens\":");
+		text_u64(&t, r->prompt_tokens + given);
+		text_literal(&t, ",\"input_tokens_details\":{\"image_tokens\":");
+		text_u64(&t, given);
+		text_literal(&t, ",\"text_tokens\":");
 		text_u64(&t, r->prompt_tokens);
 		text_literal(&t, "},\"output_tokens\":");
 		text_u64(&t, (uint64_t)r->choices * TOKENS_AN_IMAGE);
 		text_literal(&t, ",\"total_tokens\":");
-		text_u64(&t, r->prompt_tokens + (uint64_t)r->choices * TOKENS_AN_IMAGE);
+		text_u64(&t, r->prompt_tokens + given + (uint64_t)r->choices * TOKENS_AN_IMAGE);
 		text_literal(&t, "}");
 	}
 	text_literal(&t, "}");
@@ -255,6 +283,50 @@ static bool check_transcription(struct mock_connection *c)
 	return true;
 }
 
+/* It has no language, does not stream, and tells no usage. */
+static bool check_translation(struct mock_connection *c)
+{
+	if (form_field(c, "language", false).data || form_field(c, "stream", false).data)
+		return refuse(c, "Unknown parameter.", NULL);
+	return check_transcription(c);
+}
+
+static unsigned count_parts(struct slice body, struct slice head)
+{
+	unsigned count = 0;
+
+	for (const char *at; body.size && (at = memmem(body.data, body.size, head.data, head.size)); count++)
+		body = slice_after(body, (size_t)(at - body.data) + head.size);
+	return count;
+}
+
+static bool check_edit_form(struct mock_connection *c)
+{
+	struct mock_request *r = &c->request;
+	struct slice prompt = form_field(c, "prompt", false), n = form_field(c, "n", false);
+
+	if (!mock_take_model(c, form_field(c, "model", false)))
+		return false;
+	if (count_parts(r->body, SLICE("name=\"x-")))
+		return refuse(c, "Unknown parameter.", NULL);
+	if (count_parts(r->body, SLICE("name=\"image\"")) > 1)
+		return refuse(c, "Duplicate parameter: 'image'. Use the array syntax, 'image[]'.", "image");
+	r->input_count = count_parts(r->body, SLICE("name=\"image\"; filename=")) +
+			 count_parts(r->body, SLICE("name=\"image[]\"; filename="));
+	if (!r->input_count || r->input_count > GIVEN_IMAGES_MAX)
+		return refuse(c, "Missing required parameter: 'image'.", "image");
+	if (!prompt.size)
+		return refuse(c, "Missing required parameter: 'prompt'.", "prompt");
+	r->choices = n.data ? 0 : 1;
+	if (slice_equal(n, SLICE("10")))
+		r->choices = IMAGES_MAX;
+	else if (n.size == 1 && n.data[0] > '0' && n.data[0] <= '9')
+		r->choices = (unsigned)(n.data[0] - '0');
+	r->prompt_tokens = (uint32_t)(prompt.size / BYTES_PER_TOKEN) + 1;
+	r->base64 = true;
+	return r->choices || refuse(c, "Invalid value for 'n': from 1 to 10.", "n");
+}
+
 static void write_heard_usage(struct text *t, const struct mock_request *r)
 {
 	if (r->plan.cached) {
@@ -288,7 +360,7 @@ static void write_transcript(struct text *t, const struct mock_request *r)
 	if (r->choices == AS_VERBOSE) {
 		text_literal(t, ",\"task\":\"transcribe\",\"language\":\"english\",\"segments\":[],\"duration\":");
 		text_milli(t, r->prompt_tokens);
-	} else {
+	} else if (r->path != MOCK_TRANSLATIONS) {
 		write_heard_usage(t, r);
 	}
 	text_char(t, '}');
@@ -364,3 +436,7 @@ const struct mock_format mock_transcriptions = {.check_form = check_transcriptio
 	.write = write_transcription,
 	.begin = begin_transcription,
 	.steps = &heard_steps};
+const struct mock_format mock_translations = {
+	.key_header = "api-key", .check_form = check_translation, .write = write_transcription};
+const struct mock_format mock_image_edits = {
+	.key_header = "api-key", .check = check_edit, .check_form = check_edit_form, .write = write_images};

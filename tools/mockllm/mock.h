@@ -13,6 +13,7 @@
  *   gemini.c, responses.c, kinds.c, cohere.c, bedrock.c, vertex.c   likewise
  *   prompt_cache.c  what Claude's prompt cache reads and writes
  *   media.c       OpenAI's images and sound
+ *   rerank.c      Cohere's rerank, and that of engines
  *   script.c      the steps of an agent's task, in place of the usual answers;  script_answer.c  their events
  *   agent.c       the answer of the benchmarks
  *   record.c      what tests ask for: counters, the last bodies
@@ -60,6 +61,12 @@ enum mock_path {
 	MOCK_IMAGES,
 	MOCK_SPEECH,
 	MOCK_TRANSCRIPTIONS,
+	MOCK_IMAGE_EDITS,
+	MOCK_TRANSLATIONS,
+	MOCK_COHERE_RERANK,
+	MOCK_RERANK,
+	MOCK_COMPACT,
+	MOCK_INPUT_TOKENS,
 	MOCK_MODELS,
 	MOCK_MCP,
 	MOCK_STATS,
@@ -260,7 +267,7 @@ struct mock_format {
 	/* False: refused. */
 	bool (*read_model)(struct mock_connection *c); /* NULL: the body has it */
 	bool (*check)(struct mock_connection *c, const struct json_parser *p);
-	bool (*check_form)(struct mock_connection *c); /* instead of both: its body is no JSON */
+	bool (*check_form)(struct mock_connection *c); /* instead of both: its body is no JSON; with `check`: may be none */
 	/* NULL: as OpenAI's other APIs */
 	void (*error)(struct mock_connection *c, unsigned status, struct slice headers, struct slice message);
 	void (*write)(struct mock_connection *c);
@@ -269,6 +276,7 @@ struct mock_format {
 };
 extern const struct mock_format mock_messages, mock_count, mock_responses, mock_azure_responses, mock_gemini,
 	mock_gemini_embed;
+extern const struct mock_format mock_compact, mock_input_tokens, mock_cohere_rerank, mock_rerank;
 
 const struct mock_format *mock_format_of(enum mock_path path); /* NULL: OpenAI's */
 
@@ -300,6 +308,8 @@ void mock_gemini_write_vectors(struct mock_connection *c);
 /* responses_answer.c */
 void mock_responses_write_stored_id(struct text *t, uint64_t seal);
 void mock_responses_write(struct mock_connection *c);
+void mock_compact_write(struct mock_connection *c);
+void mock_input_tokens_write(struct mock_connection *c);
 void mock_responses_begin(struct mock_connection *c);
 extern const struct mock_steps mock_responses_steps;
 

@@ -32,6 +32,17 @@ static const struct {
 	{SLICE("/v1/images/generations"), MOCK_IMAGES},
 	{SLICE("/v1/audio/speech"), MOCK_SPEECH},
 	{SLICE("/v1/audio/transcriptions"), MOCK_TRANSCRIPTIONS},
+	{SLICE("/v1/audio/translations"), MOCK_TRANSLATIONS},
+	{SLICE("/groq/openai/v1/audio/translations"), MOCK_TRANSLATIONS},
+	{SLICE("/together/v1/audio/translations"), MOCK_TRANSLATIONS},
+	{SLICE("/openai/v1/audio/translations"), MOCK_TRANSLATIONS},
+	{SLICE("/v1/images/edits"), MOCK_IMAGE_EDITS},
+	{SLICE("/openai/v1/images/edits"), MOCK_IMAGE_EDITS},
+	{SLICE("/v1/responses/compact"), MOCK_COMPACT},
+	{SLICE("/openai/v1/responses/compact"), MOCK_COMPACT},
+	{SLICE("/v1/responses/input_tokens"), MOCK_INPUT_TOKENS},
+	{SLICE("/v1/rerank"), MOCK_COHERE_RERANK},
+	{SLICE("/v2/rerank"), MOCK_COHERE_RERANK},
 	{SLICE("/v1/models"), MOCK_MODELS},
 	{SLICE("/mcp"), MOCK_MCP},
 	{SLICE("/mock/stats"), MOCK_STATS},
@@ -77,6 +88,12 @@ const struct mock_format *mock_format_of(enum mock_path path)
 		[MOCK_IMAGES] = &mock_images,
 		[MOCK_TRANSCRIPTIONS] = &mock_transcriptions,
 		[MOCK_SPEECH] = &mock_speech,
+		[MOCK_IMAGE_EDITS] = &mock_image_edits,
+		[MOCK_TRANSLATIONS] = &mock_translations,
+		[MOCK_COHERE_RERANK] = &mock_cohere_rerank,
+		[MOCK_RERANK] = &mock_rerank,
+		[MOCK_COMPACT] = &mock_compact,
+		[MOCK_INPUT_TOKENS] = &mock_input_tokens,
 	};
 
 	return formats[path];
@@ -334,7 +351,8 @@ static bool read_body(struct mock_connection *c, struct slice body)
 	struct json_parser *p = c->mock->json;
 	struct json_error error;
 
-	if (format && format->check_form) {
+	if (format && format->check_form &&
+		(!format->check || slice_starts_with(http_header(&c->head, SLICE("content-type")), SLICE("multipart/")))) {
 		if (!format->check_form(c))
 			return false;
 		mock_plan_make(&r->plan, c->mock->options, r->model);
@@ -374,6 +392,8 @@ bool mock_request_read(struct mock_connection *c, struct slice body)
 	bool bearer, get;
 
 	r->path = find_path(path);
+	if (engine && r->path == MOCK_COHERE_RERANK)
+		r->path = MOCK_RERANK;
 	r->at_vertex = r->path != MOCK_CHAT && mock_vertex_path(path) != MOCK_UNKNOWN;
 	bearer = authorized(&c->head, r->path);
 	get = r->path == MOCK_MODELS || r->path == MOCK_STATS || r->path == MOCK_LAST;

@@ -16,14 +16,23 @@ static bool refuse(struct mock_connection *c, const char *message, const char *p
 	return false;
 }
 
+static const char *const response_fields[] = {"model", "input", "instructions", "max_output_tokens", "max_tool_calls",
+	"temperature", "top_p", "top_logprobs", "stream", "stream_options", "store", "previous_response_id",
+	"conversation", "parallel_tool_calls", "tools", "tool_choice", "text", "reasoning", "include",
+	"truncation", "background", "metadata", "service_tier", "user", "safety_identifier", "prompt_cache_key",
+	"prompt_cache_options", "prompt_cache_retention", "prompt", "context_management", "moderation",
+	"client_metadata", NULL};
+static const char *const compact_fields[] = {"model", "input", "instructions", "previous_response_id", "tools",
+	"parallel_tool_calls", "reasoning", "text", "service_tier", "prompt_cache_key", "prompt_cache_options",
+	"prompt_cache_retention", NULL};
+static const char *const count_fields[] = {"model", "input", "instructions", "previous_response_id", "conversation",
+	"tools", "tool_choice", "parallel_tool_calls", "reasoning", "text", "truncation", NULL};
+
 static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 {
-	static const char *const known[] = {"model", "input", "instructions", "max_output_tokens", "max_tool_calls",
-		"temperature", "top_p", "top_logprobs", "stream", "stream_options", "store", "previous_response_id",
-		"conversation", "parallel_tool_calls", "tools", "tool_choice", "text", "reasoning", "include",
-		"truncation", "background", "metadata", "service_tier", "user", "safety_identifier", "prompt_cache_key",
-		"prompt_cache_options", "prompt_cache_retention", "prompt", "context_management", "moderation",
-		"client_metadata", NULL};
+	const char *const *known = c->request.path == MOCK_COMPACT        ? compact_fields
+				   : c->request.path == MOCK_INPUT_TOKENS ? count_fields
+									  : response_fields;
 	char memory[256];
 	struct text t = text_over(memory, sizeof(memory));
 
@@ -318,3 +327,6 @@ const struct mock_format mock_responses = {
 	.begin = mock_responses_begin,
 	.steps = &mock_responses_steps,
 };
+
+const struct mock_format mock_compact = {.key_header = "api-key", .check = check, .write = mock_compact_write};
+const struct mock_format mock_input_tokens = {.check = check, .write = mock_input_tokens_write};

@@ -167,6 +167,39 @@ void mock_responses_write(struct mock_connection *c)
 	mock_body_finish(c, 200, slice_of(NULL, 0), &t);
 }
 
+/* The user's messages stay, and one item stands for all the rest. */
+void mock_compact_write(struct mock_connection *c)
+{
+	const struct mock_request *r = &c->request;
+	const struct json_parser *p = c->mock->json;
+	struct text t = mock_body_open(c, bound(r) + r->body.size);
+	struct json_error error;
+
+	text_literal(&t, "{\"id\":\"resp_compacted\",\"object\":\"response.compaction\",\"created_at\":1790000000,\"output\":[");
+	if (json_parse(c->mock->json, r->body, &error) < 0)
+		abort();
+	for (json_ref v = json_first(p, json_member(p, 0, SLICE("input"))); v != JSON_NONE; v = json_next(p, v)) {
+		if (!slice_equal(mock_string(p, v, "role"), SLICE("user")))
+			continue;
+		text_add(&t, json_raw(p, v));
+		text_char(&t, ',');
+	}
+	text_literal(&t, COMPACTION "],\"usage\":");
+	write_usage(&t, r);
+	text_char(&t, '}');
+	mock_body_finish(c, 200, slice_of(NULL, 0), &t);
+}
+
+void mock_input_tokens_write(struct mock_connection *c)
+{
+	struct text t = mock_body_open(c, FRAME_BYTES);
+
+	text_literal(&t, "{\"object\":\"response.input_tokens\",\"input_tokens\":");
+	text_u64(&t, c->request.prompt_tokens);
+	text_char(&t, '}');
+	mock_body_finish(c, 200, slice_of(NULL, 0), &t);
+}
+
 /* ---- streams ------------------------------------------------------------------------------------------------ */
 
 struct event {

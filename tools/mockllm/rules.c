@@ -193,9 +193,9 @@ bool mock_rules_check(struct mock_connection *c, const struct json_parser *p)
 	bool has_tools = mock_find(p, 0, "tools|tool_choice|parallel_tool_calls") != JSON_NONE ||
 			 mock_find(p, 0, "messages.*.tool_calls|tool_call_id") != JSON_NONE;
 
-	_Static_assert(MOCK_PATHS <= 32, "a table's APIs are bits of a word");
+	_Static_assert(MOCK_PATHS <= 64, "a table's APIs are bits of a word");
 	for (const struct table *table = tables; table < tables + sizeof(tables) / sizeof(tables[0]); table++) {
-		if (!(table->apis & 1u << r->path) || (table->models && !mock_model_is(r, table->models)))
+		if (!(table->apis & UINT64_C(1) << r->path) || (table->models && !mock_model_is(r, table->models)))
 			continue;
 		if (table->of_tools && !has_tools)
 			continue;

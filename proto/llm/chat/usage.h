@@ -30,12 +30,13 @@ struct usage {
 	struct usage_medium audio, image;
 	uint32_t cache_write_1h_tokens; /* the part of cache_write_tokens that is kept for an hour */
 	uint32_t web_searches;
-	uint8_t tier;   /* enum usage_tier */
-	uint8_t cost;   /* enum usage_cost */
-	bool itemized;  /* the response or event also lists items: see usage_items.h */
-	bool unpriced;  /* the provider charges for something that is not counted here, such as fast mode */
-	bool present;   /* the provider reported its tokens, and every figure is credible */
-	bool estimated; /* some figure is the gateway's own */
+	uint16_t searches; /* of rerank */
+	uint8_t tier;      /* enum usage_tier */
+	uint8_t cost;      /* enum usage_cost */
+	bool itemized;     /* the response or event also lists items: see usage_items.h */
+	bool unpriced;     /* the provider charges for something that is not counted here, such as fast mode */
+	bool present;      /* the provider reported its tokens, and every figure is credible */
+	bool estimated;    /* some figure is the gateway's own */
 };
 
 static inline void usage_add_medium(struct usage_medium *sum, const struct usage_medium *more)

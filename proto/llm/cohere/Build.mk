@@ -1,1 +1,2 @@
 obj-y += answer.o embed.o write.o
+obj-y += rerank.o

@@ -25,6 +25,21 @@ static int read_images(const struct json_parser *p, struct openai_media *media, 
 	return 0;
 }
 
+/* A form has its images as files, and none in its document. */
+static void count_given_images(const struct json_parser *p, struct openai_media *media)
+{
+	json_ref images = json_member(p, 0, SLICE("images")), mask = json_member(p, 0, SLICE("mask"));
+
+	if (json_is(p, images, JSON_ARRAY)) {
+		media->given_images += json_count(p, images);
+		media->given_bytes += (uint32_t)json_raw(p, images).size;
+	}
+	if (json_is(p, mask, JSON_OBJECT)) {
+		media->given_images++;
+		media->given_bytes += (uint32_t)json_raw(p, mask).size;
+	}
+}
+
 /* What is not the first byte of a character of UTF-8 goes on with one. */
 static uint64_t count_characters(struct slice text)
 {
@@ -50,7 +65,9 @@ int openai_read_media_request(
 	const struct json_parser *p, enum api api, struct openai_media *media, struct api_problem *problem)
 {
 	*media = (struct openai_media){0};
-	if (api == API_IMAGES)
+	if (api == API_IMAGE_EDITS)
+		count_given_images(p, media);
+	if (api == API_IMAGES || api == API_IMAGE_EDITS)
 		return read_images(p, media, problem);
 	if (api == API_SPEECH)
 		media->characters = count_characters(json_string(p, json_member(p, 0, SLICE("input"))));

@@ -9,6 +9,9 @@
 
 struct openai_media {
 	uint32_t images;     /* asked for; of an answer: there */
+	uint32_t given_images; /* to be edited, a mask included */
+	uint32_t given_bytes;  /* of those, in a JSON document */
+	uint32_t searches;     /* that an answer says were billed */
 	uint64_t characters; /* to be spoken */
 	uint64_t audio_ms;   /* listened to; 0: not told */
 	bool measured;       /* audio_ms is the provider's word */

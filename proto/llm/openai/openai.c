@@ -117,13 +117,20 @@ static int read_subject(const struct json_parser *p, enum api api, struct api_pr
 {
 	if (api == API_CHAT_COMPLETIONS)
 		return read_messages(p, problem);
-	if (api == API_IMAGES)
+	if (api == API_IMAGES || api == API_IMAGE_EDITS)
 		return read_text(p, SLICE("prompt"), SLICE("Describe the image in 'prompt'."),
 			SLICE("'prompt' has to be a string."), problem);
 	if (api == API_SPEECH)
 		return read_speech(p, problem);
-	if (api == API_TRANSCRIPTIONS)
+	if (api == API_TRANSCRIPTIONS || api == API_TRANSLATIONS)
 		return 0; /* what is transcribed is no field */
+	/* Earlier turns are enough to be compacted or counted. */
+	if ((api == API_COMPACT || api == API_INPUT_TOKENS) && !chat_given(p, json_member(p, 0, SLICE("input"))) &&
+		(api == API_INPUT_TOKENS || chat_given(p, json_member(p, 0, SLICE("previous_response_id")))))
+		return 0;
+	if (api == API_RESPONSES && !chat_given(p, json_member(p, 0, SLICE("input"))) &&
+		chat_given(p, json_member(p, 0, SLICE("conversation"))))
+		return 0;
 	/* A template of the provider's may need no input; a conversation that goes on does. */
 	if (api == API_RESPONSES && !chat_given(p, json_member(p, 0, SLICE("input"))) &&
 		chat_given(p, json_member(p, 0, SLICE("prompt"))) &&

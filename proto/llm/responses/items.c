@@ -380,16 +380,21 @@ static int add_user_text(struct chat_reading *r, struct slice text)
 	return message ? add_text(r, &message->parts, text) : r->chat->err;
 }
 
-static int read_compaction_trigger(struct chat_reading *r, json_ref item)
+int responses_add_summary_request(struct chat_reading *r)
 {
-	if (json_next(r->p, item) != JSON_NONE)
-		return refuse(r, SLICE("An item of type compaction_trigger has to be the last one."));
 	r->chat->compacts = true;
 	return add_user_text(
 		r, SLICE("Stop here, and write a summary of this conversation. It will replace the conversation, and "
 			 "the work has to go on from it alone. Say what the user wants and has ruled out, what is "
 			 "done and decided, and what remains. Keep the names, paths, values and errors that are still "
 			 "needed, exactly as they are written. Call no tools, and answer with the summary only."));
+}
+
+static int read_compaction_trigger(struct chat_reading *r, json_ref item)
+{
+	if (json_next(r->p, item) != JSON_NONE)
+		return refuse(r, SLICE("An item of type compaction_trigger has to be the last one."));
+	return responses_add_summary_request(r);
 }
 
 struct slice responses_summary(const struct json_parser *p, json_ref item)

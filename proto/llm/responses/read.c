@@ -138,6 +138,15 @@ static void ask_for_plain_text(struct chat *chat)
 	chat->needs &= ~(uint32_t)(CHAT_FORCED_TOOLS | CHAT_JSON_OBJECT | CHAT_JSON_SCHEMA);
 }
 
+int responses_ask_for_summary(struct chat *chat, struct api_problem *problem)
+{
+	struct chat_reading r = {.chat = chat, .problem = problem};
+
+	ask_for_plain_text(chat);
+	chat->needs &= ~(uint32_t)CHAT_PREFILL;
+	return chat_read_end(&r, chat->compacts ? 0 : responses_add_summary_request(&r), SLICE("input"));
+}
+
 int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem)
 {
 	struct chat_reading r = {.p = p, .chat = chat, .problem = problem};

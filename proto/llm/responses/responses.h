@@ -111,6 +111,10 @@ bool responses_is_plain(struct slice type, struct slice content);
 /* The summary in a compaction item of the gateway's. NULL data: it is another item, or a provider's own. */
 struct slice responses_summary(const struct json_parser *p, json_ref item);
 
+/* Makes a chat that was read ask for a summary of itself, as a compaction_trigger does. As responses_read_request(). */
+int responses_ask_for_summary(struct chat *chat, struct api_problem *problem);
+int responses_add_summary_request(struct chat_reading *r);
+
 int responses_read_request(const struct json_parser *p, struct chat *chat, struct api_problem *problem);
 int responses_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);

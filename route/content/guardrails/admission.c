@@ -71,7 +71,8 @@ static json_ref latest_words(const struct json_parser *json, json_ref value)
 
 void guard_check_language(struct guard *guard, const struct json_parser *body)
 {
-	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("prompt")};
+	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("prompt"),
+		SLICE_INIT("query"), SLICE_INIT("items")};
 	char memory[SAMPLE_BYTES + 8] = ""; /* CLD2 reads the character after the end */
 	struct text sample = text_over(memory, SAMPLE_BYTES);
 	struct slice code;

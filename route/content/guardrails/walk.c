@@ -123,7 +123,7 @@ static const struct slice containers[] = {SLICE_INIT("function"), SLICE_INIT("to
 	SLICE_INIT("conversation"), SLICE_INIT("action"), SLICE_INIT("actions"), SLICE_INIT("sources"),
 	SLICE_INIT("outputs"), SLICE_INIT("results"), SLICE_INIT("tool"), SLICE_INIT("definition"),
 	SLICE_INIT("tool_changes"), SLICE_INIT("add"), SLICE_INIT("replace"), SLICE_INIT("input_image_mask"),
-	SLICE_INIT("environment"), SLICE_INIT("skills")};
+	SLICE_INIT("environment"), SLICE_INIT("skills"), SLICE_INIT("mask")};
 
 static bool is_container(struct slice key)
 {

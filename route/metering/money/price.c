@@ -77,9 +77,10 @@ static unsigned __int128 pieces_pusd(const struct price_settings *price, const s
 	enum { MS_PER_MINUTE = 60000, MILLION = 1000000 };
 	uint64_t audio_ms = charged_audio_ms(price, usage->audio_ms);
 	unsigned __int128 nusd =
-		term(usage->images, price->image_nusd) + term(usage->web_searches, price->web_search_nusd);
+		term(usage->images, price->image_nusd) + term(usage->web_searches, price->web_search_nusd) +
+		term(usage->searches, price->per_search_nusd);
 
-	/* A sum of four that are cut has room for the factor. */
+	/* A sum of five that are cut has room for the factor. */
 	return cut(nusd * PUSD_PER_NUSD +
 		   divide_up(term(audio_ms, price->per_minute_nusd) * PUSD_PER_NUSD, MS_PER_MINUTE) +
 		   divide_up(term(usage->characters, price->per_million_chars_nusd) * PUSD_PER_NUSD, MILLION));
@@ -117,7 +118,7 @@ static unsigned __int128 take_medium(
 
 static bool is_text_only(const struct usage *usage)
 {
-	return !(usage->images | usage->characters | usage->audio_ms | usage->web_searches |
+	return !(usage->images | usage->characters | usage->audio_ms | usage->web_searches | usage->searches |
 		 usage->cache_write_1h_tokens | usage->audio.prompt_tokens | usage->audio.completion_tokens |
 		 usage->image.prompt_tokens | usage->image.completion_tokens);
 }

@@ -19,8 +19,9 @@ struct api_traits {
 	bool chat;              /* translates to and from struct chat */
 	bool text;              /* the model writes text, which a token limit bounds */
 	bool counts;            /* only counts the tokens of a chat, and is never billed */
-	bool media;             /* images or audio, which can be priced by the piece */
+	bool media;             /* images, audio or searches, which can be priced by the piece */
 	bool form;              /* the request is multipart/form-data */
+	bool or_json;           /* with `form`: it may be JSON instead */
 	bool binary;            /* the response is passed on unread */
 	bool any_type;          /* the response need not be JSON */
 	bool side_calls;        /* the provider may run, and bill, other models for the request */
@@ -60,6 +61,18 @@ extern const struct api_traits api_traits[API_COUNT];
 	ROW(API_TRANSCRIPTIONS, "/v1/audio/transcriptions", SCOPE_AUDIO, dialect_openai, \
 		.capability = "transcription", .operation = "transcription", .media = true, .form = true, \
 		.any_type = true, .guarded = true) \
+	ROW(API_TRANSLATIONS, "/v1/audio/translations", SCOPE_AUDIO, dialect_openai, \
+		.capability = "transcription", .operation = "translation", .media = true, .form = true, \
+		.any_type = true, .guarded = true) \
+	ROW(API_IMAGE_EDITS, "/v1/images/edits", SCOPE_IMAGES, dialect_openai, \
+		.capability = "images", .operation = "image_edit", .media = true, .form = true, .or_json = true, \
+		.guarded = true) \
+	ROW(API_RERANK, "/v1/rerank", SCOPE_RERANK, dialect_rerank, \
+		.capability = "rerank", .operation = "rerank", .media = true, .guarded = true) \
+	ROW(API_COMPACT, "/v1/responses/compact", SCOPE_RESPONSES, dialect_responses, \
+		.text = true, .chat = true, .guarded = true, .capability = "chat", .messages = SLICE_INIT("input")) \
+	ROW(API_INPUT_TOKENS, "/v1/responses/input_tokens", SCOPE_RESPONSES, dialect_responses, \
+		.capability = "chat", .operation = "count_input_tokens", .counts = true, .messages = SLICE_INIT("input")) \
 	ROW(API_ENDPOINT, "/api/**", SCOPE_ENDPOINTS, dialect_openai, .capability = "chat")
 /* clang-format on */
 

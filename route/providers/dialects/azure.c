@@ -36,7 +36,7 @@ static void write_azure_path(const struct upstream_request *request, struct text
 const struct dialect dialect_azure = {
 	.name = "azure",
 	DIALECT_SPEAKS_OPENAI,
-	.paths = {DIALECT_COMMON_PATHS, [API_REALTIME] = "/realtime"},
+	.paths = {DIALECT_COMMON_PATHS, [API_IMAGE_EDITS] = "/images/edits", [API_REALTIME] = "/realtime"},
 	.write_path = write_azure_path,
 	.authorize = authorize_azure,
 	.errors = dialect_errors_openai,
@@ -45,7 +45,7 @@ const struct dialect dialect_azure = {
 const struct dialect dialect_azure_responses = {
 	.name = "azure",
 	.chat = &chat_responses,
-	.paths = {[API_CHAT_COMPLETIONS] = "/responses"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/responses", [API_COMPACT] = "/responses/compact"},
 	.edit_request = responses_edit_request,
 	.read_answer = responses_read_figures,
 	.edit_event = responses_edit_event,

@@ -21,7 +21,7 @@ void dialect_authorize_bearer(const struct upstream_request *request, struct tex
 const struct dialect dialect_openai = {
 	.name = "openai",
 	DIALECT_SPEAKS_OPENAI,
-	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations", [API_REALTIME] = "/realtime"},
+	.paths = {DIALECT_COMMON_PATHS, [API_MODERATIONS] = "/moderations", [API_IMAGE_EDITS] = "/images/edits", [API_REALTIME] = "/realtime"},
 	.authorize = dialect_authorize_bearer,
 	.errors = dialect_errors_openai,
 	.read_request = openai_read_request,

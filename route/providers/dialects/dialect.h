@@ -90,6 +90,7 @@ struct dialect {
 
 extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic, dialect_anthropic_count,
 	dialect_azure, dialect_azure_responses, dialect_bedrock, dialect_cohere, dialect_gemini, dialect_mistral;
+extern const struct dialect dialect_responses_count, dialect_rerank, dialect_cohere_rerank;
 
 /* The members that all dialects share whose providers answer as OpenAI does. */
 #define DIALECT_SPEAKS_OPENAI                                                                                          \
@@ -98,7 +99,9 @@ extern const struct dialect dialect_openai, dialect_responses, dialect_anthropic
 
 /* OpenAI's paths, in groups, for `paths`. */
 #define DIALECT_CHAT_PATHS [API_CHAT_COMPLETIONS] = "/chat/completions"
-#define DIALECT_AUDIO_PATHS [API_SPEECH] = "/audio/speech", [API_TRANSCRIPTIONS] = "/audio/transcriptions"
+#define DIALECT_AUDIO_PATHS                                                                                            \
+	[API_SPEECH] = "/audio/speech", [API_TRANSCRIPTIONS] = "/audio/transcriptions",                                \
+	[API_TRANSLATIONS] = "/audio/translations"
 #define DIALECT_COMMON_PATHS                                                                                           \
 	DIALECT_CHAT_PATHS, DIALECT_AUDIO_PATHS, [API_COMPLETIONS] = "/completions", [API_EMBEDDINGS] = "/embeddings", \
 						 [API_IMAGES] = "/images/generations"

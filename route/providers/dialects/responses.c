@@ -1,14 +1,15 @@
 /* The Responses API's row of the table of dialects: of its clients, and of the providers that serve it themselves. */
 #include "route/providers/dialects/dialect.h"
 
+#include "proto/llm/anthropic/anthropic.h"
 #include "proto/llm/responses/responses.h"
 #include "route/providers/dialects/errors.h"
 
 static int read_request(
 	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
 {
-	(void)api;
-	return responses_read_common(p, request, problem);
+	return api == API_RESPONSES ? responses_read_common(p, request, problem)
+				    : openai_read_request(p, api, request, problem);
 }
 
 /* The answer's own end, as a failure: its error has a code, whatever it is. */
@@ -35,7 +36,7 @@ static void print_stream_error(const struct api_error *error, struct slice reque
 const struct dialect dialect_responses = {
 	.name = "responses",
 	.chat = &chat_responses,
-	.paths = {[API_CHAT_COMPLETIONS] = "/responses"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/responses", [API_COMPACT] = "/responses/compact"},
 	.authorize = dialect_authorize_bearer,
 	.edit_request = responses_edit_request,
 	.read_answer = responses_read_figures,
@@ -46,4 +47,16 @@ const struct dialect dialect_responses = {
 	.read_request = read_request,
 	.print_error = api_error_print,
 	.print_stream_error = print_stream_error,
+};
+
+/* How many tokens a request has, where the provider counts them. */
+const struct dialect dialect_responses_count = {
+	.name = "responses",
+	.chat = &chat_responses,
+	.paths = {[API_INPUT_TOKENS] = "/responses/input_tokens"},
+	.authorize = dialect_authorize_bearer,
+	.edit_request = responses_edit_request,
+	.read_answer = anthropic_read_counted, /* both answer with `input_tokens` */
+	.read_error = openai_read_error,
+	.errors = dialect_errors_openai,
 };

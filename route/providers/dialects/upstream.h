@@ -14,6 +14,7 @@ struct upstream_request {
 	enum api api;
 	struct slice model; /* the provider's name of it, where paths have it */
 	bool stream;
+	bool rerank_v1; /* as in struct rerank */
 	size_t body_bytes;
 	struct slice content_type; /* NULL data: JSON */
 	const struct iovec *body;  /* for those that sign it, and the time */

@@ -94,8 +94,15 @@ const struct dialect *dialect_of_call(const struct provider_settings *provider, 
 {
 	const struct provider_kind *kind = provider_kind_of(provider, deployment);
 
-	if (api == API_RESPONSES && serves_responses(provider) && dialect_model_lists(model, "responses"))
+	if (api == API_CHAT_COMPLETIONS)
+		return kind->dialect;
+	if ((api == API_RESPONSES || api == API_COMPACT) && serves_responses(provider) &&
+		dialect_model_lists(model, "responses"))
 		return kind->responses_dialect;
+	if (api == API_INPUT_TOKENS && kind->input_count_dialect && dialect_model_lists(model, "responses"))
+		return kind->input_count_dialect;
+	if (api == API_RERANK && kind->rerank_dialect)
+		return kind->rerank_dialect;
 	if (api == API_COUNT_TOKENS && kind->count_dialect)
 		return kind->count_dialect;
 	return kind->dialect;

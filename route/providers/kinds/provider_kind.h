@@ -42,11 +42,13 @@ struct provider_kind {
 
 	/* The row that says how Anthropic's models are called, where they have an API of their own; NULL: this one. */
 	const struct provider_kind *for_claude;
-	const struct dialect *dialect;           /* with its paths and refused fields */
-	const struct dialect *responses_dialect; /* NULL: the Responses API is bridged to chats */
-	const struct dialect *count_dialect;     /* NULL: token counts are estimated */
-	const struct dialect *batch_dialect;     /* whose files and batches it has; NULL: none that are served */
-	const struct fit_rules *rules;           /* for chats in `dialect` */
+	const struct dialect *dialect;             /* with its paths and refused fields */
+	const struct dialect *responses_dialect;   /* NULL: the Responses API is bridged to chats */
+	const struct dialect *count_dialect;       /* NULL: token counts are estimated */
+	const struct dialect *batch_dialect;       /* whose files and batches it has; NULL: none that are served */
+	const struct dialect *input_count_dialect; /* the same for the Responses API */
+	const struct dialect *rerank_dialect;      /* NULL: it has no rerank */
+	const struct fit_rules *rules;             /* for chats in `dialect` */
 	enum output_cap_name output_cap_name;
 	uint32_t image_tokens;       /* the most that one image can count, for reserving money */
 	bool image_may_be_recording; /* the provider reads any medium that an image part holds or names */

@@ -359,6 +359,7 @@ static void print_price(const struct price_settings *price, struct text *text)
 	print_piece(text, "image", price->image_nusd);
 	print_piece(text, "per_minute", price->per_minute_nusd);
 	print_piece(text, "per_million_chars", price->per_million_chars_nusd);
+	print_piece(text, "per_search", price->per_search_nusd);
 	if (price->above_tokens) {
 		json_put_object(text, "above");
 		json_put_u64(text, "tokens", price->above_tokens);

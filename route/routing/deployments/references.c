@@ -29,6 +29,12 @@ static const struct member request_members[] = {
 	{.name = {0}},
 };
 
+static const struct member image_edit_members[] = {
+	{SLICE_INIT("images"), USE_LEADS},
+	{SLICE_INIT("mask"), USE_LEADS},
+	{.name = {0}},
+};
+
 static const struct member inner_members[] = {
 	{SLICE_INIT("content"), USE_LEADS},
 	{SLICE_INIT("output"), USE_LEADS},
@@ -132,4 +138,9 @@ struct slice references_find(const struct json_parser *json)
 	if (!found.data)
 		tools_walk(&(struct tool_walk){json, search_tool, &found});
 	return found;
+}
+
+struct slice references_find_in_image_edit(const struct json_parser *json)
+{
+	return search(json, 0, image_edit_members);
 }

@@ -9,5 +9,6 @@
 
 /* The static name of the first such field of the chat request in the view, in any dialect. NULL data: it has none. */
 struct slice references_find(const struct json_parser *json);
+struct slice references_find_in_image_edit(const struct json_parser *json);
 
 #endif

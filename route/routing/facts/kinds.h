@@ -93,7 +93,7 @@ struct fact_sketch {
 };
 
 struct fact_media { /* the most that it can use */
-	uint64_t completion_tokens, images, characters, audio_ms, prompt_tokens;
+	uint64_t completion_tokens, images, characters, audio_ms, prompt_tokens, searches;
 };
 
 /* ---- deployments, as the call's shard saw them ---- */
@@ -151,6 +151,7 @@ struct fact_charge {
 	uint64_t model;
 	uint64_t told_nusd;                  /* plus 1: the reported cost, or that of the model that answered */
 	uint64_t items_nusd, by_tokens_nusd; /* plus 1: the cost of its items; what its tokens alone came to */
+	uint64_t searches;
 };
 
 struct fact_agreement { /* of a shadow's answer with the one that the client got */

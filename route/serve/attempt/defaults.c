@@ -107,7 +107,7 @@ static __attribute__((noinline)) int write_with_defaults(
 int defaults_write_body(struct attempt *attempt, int (*write_body)(struct attempt *attempt))
 {
 	if (!attempt->candidate->model->defaults.written || attempt->payload->form ||
-		api_traits[attempt->payload->api].counts)
+		api_traits[attempt->payload->api].counts || attempt->payload->api == API_COMPACT)
 		return write_body(attempt);
 	return write_with_defaults(attempt, write_body);
 }

@@ -43,12 +43,20 @@ bool form_refuse_second_recording(struct api_error *refusal)
 bool form_refuse_too_large(struct api_error *refusal)
 {
 	return form_refuse(refusal, SLICE("body_too_large"),
-		SLICE("The form's fields have more than 65536 bytes besides 'file'."), SLICE_NONE);
+		SLICE("The form's fields have more than 65536 bytes besides its files."), SLICE_NONE);
 }
 
 bool form_part_is_recording(const struct multipart_part *part)
 {
 	return slice_equal(part->name, SLICE("file"));
+}
+
+bool form_part_is_file(const struct form *form, const struct multipart_part *part)
+{
+	if (!form->has_images)
+		return form_part_is_recording(part);
+	return slice_equal(part->name, SLICE("image")) || slice_equal(part->name, SLICE("image[]")) ||
+	       slice_equal(part->name, SLICE("mask"));
 }
 
 bool form_part_is_ours(const struct multipart_part *part)
@@ -77,6 +85,23 @@ static bool find_recording(struct form *form, struct api_error *refusal)
 	return true;
 }
 
+static bool count_images(struct form *form, struct api_error *refusal)
+{
+	bool has_image = false;
+
+	for (const struct multipart_part *part = form->parts; part < form->parts + form->count; part++) {
+		if (!form_part_is_file(form, part))
+			continue;
+		if (!part->filename.data || !part->content.size)
+			return form_refuse(refusal, SLICE("invalid_type"),
+				SLICE("An image has to be a file that has a filename and is not empty."), part->name);
+		has_image |= !slice_equal(part->name, SLICE("mask"));
+		form->image_count++;
+	}
+	return has_image || form_refuse(refusal, SLICE("missing_required_parameter"),
+				    SLICE("Send the image to edit in 'image'."), SLICE("image"));
+}
+
 static bool read_parts(struct form *form, struct request *request, struct slice body, struct api_error *refusal)
 {
 	struct multipart reader;
@@ -90,7 +115,7 @@ static bool read_parts(struct form *form, struct request *request, struct slice 
 		form->count++;
 	if (more < 0)
 		return form_refuse_malformed(refusal, &request->arena, &reader);
-	return find_recording(form, refusal);
+	return form->has_images ? count_images(form, refusal) : find_recording(form, refusal);
 }
 
 static bool is_stream_flag(const struct multipart_part *part)
@@ -99,9 +124,17 @@ static bool is_stream_flag(const struct multipart_part *part)
 	       (slice_equal(part->content, SLICE("true")) || slice_equal(part->content, SLICE("false")));
 }
 
+static bool is_image_count(const struct form *form, const struct multipart_part *part)
+{
+	uint64_t count;
+
+	return form->has_images && slice_equal(part->name, SLICE("n")) && parameter_u64(part->content, &count) &&
+	       part->content.data[0] != '0';
+}
+
 /* Form fields are all text, so a field's name decides which JSON type it gets. */
-static bool write_value(
-	struct request *request, const struct multipart_part *part, struct text *json, struct api_error *refusal)
+static bool write_value(const struct form *form, struct request *request, const struct multipart_part *part,
+	struct text *json, struct api_error *refusal)
 {
 	bool ours = form_part_is_ours(part);
 	struct json_parser *parser = request->offloaded ? request_open_parser(request) : request->worker->json;
@@ -111,7 +144,7 @@ static bool write_value(
 		return form_refuse_memory(refusal);
 	if (err)
 		return form_refuse(refusal, SLICE("invalid_json"), SLICE("This field has to be JSON."), part->name);
-	if (ours || is_stream_flag(part))
+	if (ours || is_stream_flag(part) || is_image_count(form, part))
 		text_add(json, part->content);
 	else
 		text_json(json, part->content);
@@ -123,7 +156,7 @@ static size_t fields_bytes(const struct form *form)
 	size_t bytes = 0;
 
 	for (unsigned i = 0; i < form->count; i++)
-		if (!form_part_is_recording(&form->parts[i]))
+		if (!form_part_is_file(form, &form->parts[i]))
 			bytes += form->parts[i].name.size + form->parts[i].content.size;
 	return bytes;
 }
@@ -141,7 +174,7 @@ bool form_write_document(struct form *form, struct request *request, struct api_
 		return form_refuse_memory(refusal);
 	text_char(&json, '{');
 	for (unsigned i = 0; i < form->count; i++) {
-		if (form_part_is_recording(&form->parts[i]))
+		if (form_part_is_file(form, &form->parts[i]))
 			continue;
 		if (memchr(form->parts[i].name.data, '\\', form->parts[i].name.size)) /* some readers drop it */
 			return form_refuse(refusal, SLICE("invalid_multipart"),
@@ -149,7 +182,7 @@ bool form_write_document(struct form *form, struct request *request, struct api_
 		text_string(&json, json.size > 1 ? "," : "");
 		text_json(&json, form->parts[i].name);
 		text_char(&json, ':');
-		if (!write_value(request, &form->parts[i], &json, refusal))
+		if (!write_value(form, request, &form->parts[i], &json, refusal))
 			return false;
 	}
 	text_char(&json, '}');
@@ -173,7 +206,7 @@ static bool name_deployment(struct form *form, struct request *request, struct a
 	return true;
 }
 
-struct form *form_read(struct request *request, struct slice body, struct api_error *refusal)
+struct form *form_read(struct request *request, struct slice body, bool has_images, struct api_error *refusal)
 {
 	struct form *form = arena_zalloc(&request->arena, sizeof(*form));
 
@@ -181,6 +214,7 @@ struct form *form_read(struct request *request, struct slice body, struct api_er
 		form_refuse_memory(refusal);
 		return NULL;
 	}
+	form->has_images = has_images;
 	if (!read_parts(form, request, body, refusal))
 		return NULL;
 	if (request->deployment.data && !name_deployment(form, request, refusal))

@@ -1,7 +1,8 @@
 /*
- * Requests that come as a form: transcriptions. The fields become a JSON document, which is read, routed and priced as
- * any other. For the provider the form is written anew with its own name of the model; the recording is never copied.
- * What the gateway alone is told (routing hints, a fallback chain) is JSON in a field, and goes no further.
+ * Requests that come as a form: a recording, or images to edit. The fields become a JSON document, which is read,
+ * routed and priced as any other. For the provider the form is written anew with its own name of the model; its files
+ * are never copied. What the gateway alone is told (routing hints, a fallback chain) is JSON in a field, and goes no
+ * further.
  */
 #ifndef ROUTE_SERVE_ATTEMPT_FORM_H
 #define ROUTE_SERVE_ATTEMPT_FORM_H
@@ -15,12 +16,14 @@ struct form {
 	struct slice boundary;
 	struct slice document;    /* padded */
 	uint64_t recording_bytes; /* an upper bound while the recording is still arriving */
+	bool has_images;          /* its files are images, and it has no recording */
+	unsigned image_count;
 	unsigned count;
 	struct multipart_part parts[MULTIPART_PARTS_MAX + 1]; /* the last has room for one that is refused */
 };
 
 /* Reads a whole body into the arena, and overwrites the JSON view. NULL: the request is refused. */
-struct form *form_read(struct request *request, struct slice body, struct api_error *refusal);
+struct form *form_read(struct request *request, struct slice body, bool has_images, struct api_error *refusal);
 
 /* Sets form->document from the parts read so far. Overwrites the JSON view. */
 bool form_write_document(struct form *form, struct request *request, struct api_error *refusal);
@@ -31,6 +34,7 @@ int form_write(const struct form *form, struct arena *arena, struct slice model,
 struct slice form_content_type(const struct form *form, struct arena *arena); /* NULL data: out of memory */
 
 bool form_part_is_recording(const struct multipart_part *part);
+bool form_part_is_file(const struct form *form, const struct multipart_part *part); /* the recording, or an image */
 bool form_part_is_ours(const struct multipart_part *part);
 
 /* Each of these sets *refusal and returns false. */

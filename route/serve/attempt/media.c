@@ -3,10 +3,17 @@
 
 #include "route/serve/attempt/form.h"
 
+#include <sys/param.h>
+
 enum {
 	/* gpt-image-1's tokens of an image: the dearest (high quality, 1536 x 1024), a usual one (medium, square). */
 	IMAGE_TOKENS_MAX = 6240,
 	IMAGE_TOKENS_USUAL = 1056,
+	/* The most that it counts of an image to edit: 65, 129 for each of 8 tiles, and as much again as above for
+	   fidelity. */
+	GIVEN_IMAGE_TOKENS_MAX = 65 + 8 * 129 + IMAGE_TOKENS_MAX,
+	/* A reranker reads the query with each document, inside a template. */
+	RERANK_TEMPLATE_TOKENS = 128,
 	/* Speech from gpt-4o-mini-tts has 1,250 tokens a minute, in which 900 characters are spoken. */
 	SPEECH_TOKENS_PER_100_CHARACTERS = 140,
 	CHARACTERS_PER_TOKEN = 4,
@@ -18,6 +25,16 @@ enum {
 	SOUND_BYTES_PER_S_USUAL = 4000,
 	MS_PER_S = 1000,
 };
+
+static bool has_recording(const struct payload *payload)
+{
+	return payload->form && !payload->form->has_images;
+}
+
+static bool makes_images(enum api api)
+{
+	return api == API_IMAGES || api == API_IMAGE_EDITS;
+}
 
 static uint64_t sound_ms(const struct form *form, unsigned bytes_per_s)
 {
@@ -34,11 +51,15 @@ struct usage media_usage_most(const struct payload *payload)
 {
 	struct usage most = {.images = payload->media.images, .characters = payload->media.characters};
 
-	if (payload->form) {
+	if (payload->api == API_RERANK) {
+		most.searches = payload->rerank.most_searches;
+		most.prompt_tokens = payload->rerank.documents * (payload->rerank.query_bytes + RERANK_TEMPLATE_TOKENS);
+	} else if (has_recording(payload)) {
 		most.audio_ms = longest_ms(payload->form);
 		most.prompt_tokens = most.audio_ms * HEARD_TOKENS_PER_S / MS_PER_S;
 		most.completion_tokens = most.audio_ms * SAID_TOKENS_PER_S / MS_PER_S + 1;
 	} else {
+		most.prompt_tokens = (uint64_t)payload->media.given_images * GIVEN_IMAGE_TOKENS_MAX;
 		most.completion_tokens =
 			most.images * IMAGE_TOKENS_MAX + most.characters * 2 * SPEECH_TOKENS_PER_100_CHARACTERS / 100;
 	}
@@ -50,10 +71,14 @@ void media_read_answer(const struct payload *payload, struct openai_media *made,
 {
 	struct openai_media told = {0};
 
+	if (payload->api == API_RERANK) {
+		made->searches = (uint32_t)MIN(rerank_read_searches(payload->json), payload->rerank.most_searches);
+		return;
+	}
 	openai_read_media_answer(payload->json, &told, usage);
 	if (told.images < payload->media.images)
 		made->images = told.images;
-	if (!told.measured || !payload->form || told.audio_ms > longest_ms(payload->form))
+	if (!told.measured || !has_recording(payload) || told.audio_ms > longest_ms(payload->form))
 		return;
 	made->audio_ms = told.audio_ms;
 	made->measured = true;
@@ -61,8 +86,10 @@ void media_read_answer(const struct payload *payload, struct openai_media *made,
 
 static int64_t piece_nusd(enum api api, const struct price_settings *price)
 {
-	if (api == API_IMAGES)
+	if (makes_images(api))
 		return price->image_nusd;
+	if (api == API_RERANK)
+		return price->per_search_nusd;
 	return api == API_SPEECH ? price->per_million_chars_nusd : price->per_minute_nusd;
 }
 
@@ -70,19 +97,25 @@ static struct usage pieces_of(const struct payload *payload, const struct openai
 {
 	struct usage pieces = {.images = made->images ? made->images : payload->media.images,
 		.characters = payload->media.characters,
-		.audio_ms = made->audio_ms};
+		.audio_ms = made->audio_ms,
+		.searches = made->searches ? (uint16_t)made->searches : payload->rerank.least_searches,
+		.estimated = payload->api == API_RERANK && !made->searches};
 
-	if (payload->form && !made->measured) {
+	if (has_recording(payload) && !made->measured) {
 		pieces.audio_ms = sound_ms(payload->form, SOUND_BYTES_PER_S_USUAL);
 		pieces.estimated = true;
 	}
 	return pieces;
 }
 
-static struct usage guess_tokens(const struct usage *pieces)
+static struct usage guess_tokens(const struct payload *payload, const struct usage *pieces)
 {
+	const struct rerank *rerank = &payload->rerank;
+	uint64_t characters = pieces->characters + rerank->document_bytes + rerank->documents * rerank->query_bytes;
+
 	return (struct usage){.estimated = true,
-		.prompt_tokens = pieces->characters / CHARACTERS_PER_TOKEN +
+		.prompt_tokens = characters / CHARACTERS_PER_TOKEN +
+				 (uint64_t)payload->media.given_images * IMAGE_TOKENS_USUAL +
 				 pieces->audio_ms * HEARD_TOKENS_PER_S / MS_PER_S + 1,
 		.completion_tokens = pieces->images * IMAGE_TOKENS_USUAL +
 				     pieces->characters * SPEECH_TOKENS_PER_100_CHARACTERS / 100 +
@@ -97,13 +130,13 @@ static uint32_t narrow(uint64_t tokens)
 /* If the usage does not say which tokens are images or audio, the API decides: they must not be priced as text. */
 static void assume_medium(enum api api, const struct price_settings *price, struct usage *usage)
 {
-	if (api == API_IMAGES) {
+	if (makes_images(api)) {
 		if (price->image.output_pusd && !usage->image.completion_tokens)
 			usage->image.completion_tokens = narrow(usage->completion_tokens);
 	} else if (api == API_SPEECH) {
 		if (price->audio.output_pusd && !usage->audio.completion_tokens)
 			usage->audio.completion_tokens = narrow(usage->completion_tokens);
-	} else if (price->audio.input_pusd && !usage->audio.prompt_tokens) {
+	} else if (api != API_RERANK && price->audio.input_pusd && !usage->audio.prompt_tokens) {
 		usage->audio.prompt_tokens = narrow(usage->prompt_tokens);
 	}
 }
@@ -116,7 +149,7 @@ void media_count_usage(const struct payload *payload, const struct openai_media 
 	bool by_piece = piece_nusd(payload->api, price) > 0;
 
 	if (!usage->present) {
-		*usage = by_piece ? pieces : guess_tokens(&pieces);
+		*usage = by_piece ? pieces : guess_tokens(payload, &pieces);
 	} else if (by_piece && price->input_pusd <= 0 && price->output_pusd <= 0) {
 		usage_add_tokens(&pieces, usage);
 		pieces.present = true;

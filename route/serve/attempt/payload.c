@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "proto/json/arena.h"
 #include "proto/json/changes.h"
+#include "proto/llm/responses/responses.h"
 #include "route/serve/attempt/form.h"
 #include "route/serve/attempt/upload.h"
 #include "route/serve/request/parameters.h"
@@ -143,6 +144,20 @@ static int read_view(struct payload *payload, struct api_problem *problem)
 	return payload->request->dialect->read_request(payload->json, payload->api, &payload->asked, problem);
 }
 
+static int read_pieces(struct payload *payload, struct api_problem *problem)
+{
+	int err;
+
+	if (payload->api == API_RERANK) {
+		payload->rerank = rerank_measure(payload->json);
+		return 0;
+	}
+	err = openai_read_media_request(payload->json, payload->api, &payload->media, problem);
+	if (payload->form)
+		payload->media.given_images = payload->form->image_count;
+	return err;
+}
+
 static bool read_parsed(struct payload *payload, struct api_error *refusal)
 {
 	struct api_problem problem;
@@ -154,7 +169,7 @@ static bool read_parsed(struct payload *payload, struct api_error *refusal)
 		err = read_view(payload, &problem);
 	}
 	if (!err && payload_is_media(payload))
-		err = openai_read_media_request(payload->json, payload->api, &payload->media, &problem);
+		err = read_pieces(payload, &problem);
 	if (err) {
 		*refusal = api_error_invalid(&problem);
 		return false;
@@ -235,13 +250,15 @@ void payload_close_parser(struct payload *payload)
 static int read_chat(struct payload *payload)
 {
 	struct request *request = payload->request;
+	int err;
 
 	if (!payload->chat)
 		payload->chat = arena_alloc(&request->arena, sizeof(*payload->chat));
 	if (!payload->chat)
 		return -ENOMEM;
 	chat_init(payload->chat, &request->arena);
-	return request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
+	err = request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
+	return err || payload->api != API_COMPACT ? err : responses_ask_for_summary(payload->chat, &payload->problem);
 }
 
 const struct chat *payload_chat(struct payload *payload)

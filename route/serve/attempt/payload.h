@@ -8,6 +8,7 @@
 #ifndef ROUTE_SERVE_ATTEMPT_PAYLOAD_H
 #define ROUTE_SERVE_ATTEMPT_PAYLOAD_H
 
+#include "proto/llm/cohere/rerank.h"
 #include "proto/llm/openai/media.h"
 #include "route/providers/dialects/apis.h"
 #include "route/serve/request/offload.h"
@@ -32,7 +33,9 @@ struct payload {
 	struct slice tools, tool_names; /* as struct chat_reader has them */
 	bool stream;
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
+	bool is_form;            /* the body is announced as one */
 	struct openai_media media;
+	struct rerank rerank;
 	struct form *form;                 /* NULL: the body is JSON */
 	struct upload *upload;             /* NULL: the form was gathered whole */
 	struct conversation *conversation; /* NULL: it is no request of the Responses API */
@@ -48,7 +51,7 @@ static inline bool payload_is_chat(const struct payload *payload)
 	return api_traits[payload->api].chat;
 }
 
-/* Images and audio, which are priced by the piece. */
+/* Images, audio and searches, which are priced by the piece. */
 static inline bool payload_is_media(const struct payload *payload)
 {
 	return api_traits[payload->api].media;

@@ -32,8 +32,8 @@ static const char *const guarded_in_root[] = {"model", "stream", "stream_options
 	"functions", "max_tool_calls", "web_search_options", "mcp_servers", "service_tier", "speed", "modalities",
 	"audio", "prediction", "thinking", "reasoning", "reasoning_effort", "cache_control", "size", "quality",
 	"response_format", "store", "background", "previous_response_id", "conversation", "container", "thread",
-	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "svg",
-	"x-routing-hints", "x-fallback-chain", NULL};
+	"resumption", "fallbacks", "models", "compaction", "context_management", "multi_agent", "svg", "images", "mask",
+	"query", "documents", "x-routing-hints", "x-fallback-chain", NULL};
 static const char *const guarded_below[] = {"type", "id", "source", "file", "file_id", "file_ids", "file_url",
 	"vector_store_ids", "container", "max_uses", "cache_control", "ttl", "budget_tokens", "include_usage", "model",
 	"max_tokens", "speed", NULL};
@@ -180,6 +180,8 @@ static uint32_t count_prompts(const struct payload *payload)
 	json_ref list = json_member(json, 0, payload->api == API_COMPLETIONS ? SLICE("prompt") : SLICE("input"));
 	json_ref first = list == JSON_NONE ? JSON_NONE : json_first(json, list);
 
+	if (payload->api == API_RERANK)
+		return payload->rerank.documents;
 	return first == JSON_NONE || json_type(json, first) == JSON_INTEGER ? 1 : json_count(json, list);
 }
 

@@ -219,19 +219,23 @@ static int fit_edits(struct attempt *attempt, struct chat_target *target, struct
 	return add_dropped(attempt, fit.chat);
 }
 
-/* A count is fitted only if its history has signatures of the gateway's, and then as the call itself would be. */
-static int fit_count_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
+/*
+ * A count or a compaction is fitted as the call itself would be, and its response has nothing to restore. A count of
+ * Messages needs that only if its history has signatures of the gateway's.
+ */
+static int fit_input_edits(struct attempt *attempt, struct chat_target *target, struct json_edits *edits)
 {
 	struct payload *payload = attempt->payload;
+	bool of_responses = payload->api == API_COMPACT || payload->api == API_INPUT_TOKENS;
 	struct fit fit;
 	int err;
 
-	if (payload->api != API_COUNT_TOKENS || !signature_mark_is_in(payload->body))
+	if (!of_responses && (payload->api != API_COUNT_TOKENS || !signature_mark_is_in(payload->body)))
 		return 0;
 	fit = fit_of(attempt, target);
 	target->lacks_formats = 0;
 	target->reasoning = true;
-	err = fit_passthrough(&fit, API_MESSAGES, &payload->asked, edits);
+	err = fit_passthrough(&fit, of_responses ? API_RESPONSES : API_MESSAGES, &payload->asked, edits);
 	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);
 }
 
@@ -247,18 +251,22 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 
 	if (!model_json.data || !added)
 		return -ENOMEM;
-	asked.output_cap = payload->counts.output_bounded ? 0 : output_cap_tokens(attempt);
+	asked.output_cap =
+		payload->counts.output_bounded || payload->api == API_COMPACT ? 0 : output_cap_tokens(attempt);
 	if (asked.output_cap)
 		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
-	asked.unstored = payload->conversation && !kept_allows_conversations(request->workspace);
+	asked.unstored = payload->api == API_RESPONSES && payload->conversation &&
+			 !kept_allows_conversations(request->workspace);
 	asked.without_stream_options = target.without_stream_options;
 	asked.body_version = target.body_version;
 	json_edits_init(edits);
 	attempt->candidate->dialect->edit_request(payload->json, &asked, model_json, added, edits);
 	if (attempt->candidate->dialect->fields && edit_fields(attempt, edits) < 0)
 		return -ENOMEM;
-	return payload_is_chat(payload) ? fit_edits(attempt, &target, edits) : fit_count_edits(attempt, &target, edits);
+	if (payload_is_chat(payload) && payload->api != API_COMPACT)
+		return fit_edits(attempt, &target, edits);
+	return fit_input_edits(attempt, &target, edits);
 }
 
 /* Translates a chat into its own dialect. Planning has not checked that the neutral form can hold all of it. */
@@ -267,7 +275,7 @@ static int translate_own_chat(struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct payload *payload = attempt->payload;
 
-	if (!payload_is_chat(payload) || !candidate->dialect->chat->write_request)
+	if (!payload_is_chat(payload) || payload->api == API_COMPACT || !candidate->dialect->chat->write_request)
 		return -E2BIG;
 	if (!payload_chat(payload))
 		return payload->chat_error;
@@ -410,6 +418,7 @@ static int write_head(struct attempt *attempt)
 		.api = payload->api,
 		.model = attempt_upstream_model(attempt),
 		.stream = payload->stream,
+		.rerank_v1 = payload->rerank.needs_v1,
 		.body_bytes = iovec_bytes(attempt->body, attempt->http.body_count) +
 			      (payload->upload ? payload->upload->announced_bytes : 0),
 		.content_type =

@@ -239,7 +239,7 @@ void keep_content(struct model_call *call)
 	if (!workspace || (!workspace->store_prompts && !workspace->store_responses))
 		return;
 	content = (struct content){.request = SLICE_NONE};
-	if (workspace->store_prompts && !api_traits[call->payload.api].form && call->payload.body.size)
+	if (workspace->store_prompts && !call->payload.is_form && call->payload.body.size)
 		content.request = call->payload.body;
 	if (workspace->store_responses)
 		add_answer(call, &content);

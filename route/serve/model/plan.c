@@ -236,8 +236,9 @@ static struct slice find_reference(const struct model_call *call)
 
 	if (tenant_workspace_count(call->request->snapshot->keys) < 2)
 		return SLICE_NONE;
-	return payload_is_chat(payload) || api_traits[payload->api].counts ? references_find(payload->json)
-									   : SLICE_NONE;
+	if (payload_is_chat(payload) || api_traits[payload->api].counts)
+		return references_find(payload->json);
+	return payload->api == API_IMAGE_EDITS ? references_find_in_image_edit(payload->json) : SLICE_NONE;
 }
 
 /* Whether another workspace can use the candidate's credential. */
@@ -464,7 +465,8 @@ static enum call_step write_estimate(struct call *base)
 
 	if (payload_view(&call->payload) < 0)
 		return call_refuse_memory(base);
-	text_literal(&body, "{\"input_tokens\":");
+	text_string(&body, call->payload.api == API_INPUT_TOKENS ? "{\"object\":\"response.input_tokens\"," : "{");
+	text_literal(&body, "\"input_tokens\":");
 	text_u64(&body, payload_prompt_tokens(&call->payload));
 	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
 	text_add(&body, request_id(call->request));
@@ -513,7 +515,7 @@ static enum call_step make_plan(struct call *base)
 		sample_call(call);
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
 	}
-	if (call->payload.api == API_COUNT_TOKENS && plan->verdict_count &&
+	if (api_traits[call->payload.api].counts && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
 		return call->facts.replayed
 			       ? send_estimate(base)

@@ -43,6 +43,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 		recall_bound(call);
 	} else {
 		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+		prompt->bytes -= payload->media.given_bytes; /* images are counted by the piece */
 		call->budget.price_extras = find_extras(call);
 		side_bound(call);
 		recall_note_bound(call);
@@ -218,7 +219,8 @@ static enum call_step list_prices(struct model_call *call)
 	limit->ask.price_count = plan->candidate_count;
 	limit->ask.nusd = prices[0].nusd;
 	limit->ask.hosted = prices[0].hosted;
-	call->base.limits.advice = call->budget.open_ended ? NULL : "Allow fewer output tokens";
+	call->base.limits.advice =
+		call->budget.open_ended || call->payload.api == API_COMPACT ? NULL : "Allow fewer output tokens";
 	return CALL_NEXT;
 }
 

@@ -9,18 +9,27 @@
 /* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
 #define FORGET_AFTER_NS NS_PER_S
 
+static bool is_form(const struct request *request, const struct api_traits *traits)
+{
+	struct slice boundary;
+
+	return traits->form &&
+	       (!traits->or_json || multipart_boundary(request_header(request, SLICE("content-type")), &boundary));
+}
+
 enum call_step model_accept_head(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	struct request *request = call->request;
-	bool form = api_traits[call->payload.api].form;
+	bool form = is_form(request, &api_traits[call->payload.api]);
 
+	call->payload.is_form = form;
 	if (request->route->subject == API_ENDPOINT && endpoint_find_for_call(call) == CALL_REFUSE)
 		return CALL_REFUSE;
 	if (!request_check_media_type(request, form, &base->error))
 		return CALL_REFUSE;
-	request->http->watched =
-		form && upload_is_possible(request) && !call_names_users(base) && !call_has_guardrails(base);
+	request->http->watched = form && call->payload.api != API_IMAGE_EDITS && upload_is_possible(request) &&
+				 !call_names_users(base) && !call_has_guardrails(base);
 	return CALL_NEXT;
 }
 
@@ -55,7 +64,7 @@ static bool read_form(struct model_call *call)
 
 	if (payload->upload)
 		return form_write_document(payload->form, call->request, &call->base.error);
-	payload->form = form_read(call->request, payload->body, &call->base.error);
+	payload->form = form_read(call->request, payload->body, payload->api == API_IMAGE_EDITS, &call->base.error);
 	return payload->form != NULL;
 }
 
@@ -63,7 +72,7 @@ enum call_step call_read(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (api_traits[call->payload.api].form && !read_form(call))
+	if (call->payload.is_form && !read_form(call))
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;

@@ -95,7 +95,7 @@ static void note_media(struct model_call *call)
 {
 	const struct usage most = media_usage_most(&call->payload);
 	const struct fact_media fact = {
-		most.completion_tokens, most.images, most.characters, most.audio_ms, most.prompt_tokens};
+		most.completion_tokens, most.images, most.characters, most.audio_ms, most.prompt_tokens, most.searches};
 
 	FACTS_NOTE(&call->facts, FACT_MEDIA, &fact);
 }
@@ -159,7 +159,8 @@ struct usage recall_media_most(const struct model_call *call)
 		.completion_tokens = fact.completion_tokens,
 		.images = fact.images,
 		.characters = fact.characters,
-		.audio_ms = fact.audio_ms};
+		.audio_ms = fact.audio_ms,
+		.searches = (uint16_t)fact.searches};
 }
 
 void recall_note_bound(struct model_call *call)
@@ -241,6 +242,7 @@ void recall_note_charge(struct model_call *call, enum fact_kind kind, const stru
 		.images = usage->images,
 		.characters = usage->characters,
 		.audio_ms = usage->audio_ms,
+		.searches = usage->searches,
 		.audio = {usage->audio.prompt_tokens, usage->audio.cached_tokens, usage->audio.completion_tokens},
 		.image = {usage->image.prompt_tokens, usage->image.cached_tokens, usage->image.completion_tokens}};
 
@@ -267,6 +269,7 @@ struct usage recall_usage(const struct fact_charge *charge)
 		.images = charge->images,
 		.characters = charge->characters,
 		.audio_ms = charge->audio_ms,
+		.searches = (uint16_t)charge->searches,
 		.audio = medium_of(charge->audio),
 		.image = medium_of(charge->image)};
 }

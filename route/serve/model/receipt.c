@@ -172,7 +172,7 @@ static bool tokens_tell_charge(const struct model_call *call, const struct attem
 	return call->base.outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
 	       cost_is_plain(attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
-		       usage->characters | usage->audio_ms | usage->web_searches | usage->tier |
+		       usage->characters | usage->audio_ms | usage->web_searches | usage->searches | usage->tier |
 		       usage->audio.prompt_tokens | usage->audio.completion_tokens | usage->image.prompt_tokens |
 		       usage->image.completion_tokens);
 }
