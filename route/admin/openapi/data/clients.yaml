@@ -55,6 +55,22 @@ Models:
       sets: DecisionHeaders
       answer: ModelResponse
       events: { type: string, sequence_number: integer, response?: ModelResponse, item?: ResponseItem, delta?: string, $others: any }
+    POST /v1/responses/compact:
+      id: compactResponse
+      summary: Replace a conversation by a summary
+      headers: CallHeaders
+      body: { $with: ResponseInput, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, id: string, object: =response.compaction, created_at: integer, output: [ResponseItem], usage?: object, $others: any }
+    POST /v1/responses/input_tokens:
+      id: countInputTokens
+      summary: Count the tokens of a response's input
+      body: { $with: ResponseInput, $others: any }
+      answer:
+        object: =response.input_tokens
+        input_tokens: integer
+        x-llm-gateway?: { $or: [CallSummary, { request_id: string, estimated: boolean }] }
+        $others: any
     GET /v1/responses/{id}: { id: getResponse, summary: Read a stored response, answer: ModelResponse }
     DELETE /v1/responses/{id}:
       id: deleteResponse
@@ -94,6 +110,29 @@ Models:
       body: { $with: Routed, prompt: string, n?: integer, size?: string, quality?: string, response_format?: =url | =b64_json, $others: any }
       sets: DecisionHeaders
       answer: { $with: Served, created?: integer, data: [{ b64_json?: string, url?: string, $others: any }], $others: any }
+    POST /v1/images/edits:
+      id: editImage
+      summary: Edit images
+      headers: CallHeaders
+      body: { $with: Routed, prompt: string, images: [object], mask?: object, n?: integer, $others: any }
+      form: { $with: Routed, prompt: string, image: binary, mask?: binary, n?: integer, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, created?: integer, data: [{ b64_json?: string, url?: string, $others: any }], $others: any }
+    POST /v1/rerank:
+      id: rerank
+      summary: Order documents by their relevance to a query
+      headers: CallHeaders
+      body: { $with: Routed, query: string, documents: [string | object], top_n?: integer, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, results: [{ index: integer, relevance_score: number, $others: any }], $others: any }
+    POST /v1/audio/translations:
+      id: createTranslation
+      summary: Turn speech into English text
+      headers: CallHeaders
+      form: { $with: Routed, file: binary, prompt?: string, response_format?: string, $others: any }
+      sets: DecisionHeaders
+      answer: { $with: Served, text: string, $others: any }
+      media: [text/*]
     POST /v1/audio/speech:
       id: createSpeech
       summary: Turn text into speech
@@ -236,6 +275,11 @@ Models:
     MessageEvent: { type: string, index?: integer, message?: Message, content_block?: Block, delta?: object, usage?: object, $others: any }
 
     ResponseItem: { type?: string, id?: string, role?: string, content?: Content | null, call_id?: string, name?: string, arguments?: string, $others: any }
+    ResponseInput:
+      $with: Routed
+      input?: { $or: [string, [ResponseItem]] }
+      instructions?: string | null
+      previous_response_id?: string | null
     ModelResponse:
       $with: Served
       id: string
@@ -267,4 +311,5 @@ Models:
       image?: number
       per_minute?: number
       per_million_chars?: number
+      per_search?: number
       above?: { tokens: integer, input: number, output: number }
