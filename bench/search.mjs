@@ -63,6 +63,8 @@ async function timeSearches() {
   }
   for (const query of ["by=model&then=day", "by=key&then=tag", "by=user&then=model"])
     console.log(`breakdown ${query}: ${(await time(`spend/breakdown?${query}`)).text}`);
+  for (const query of ["by=model", "by=hour&time_zone=Europe/Berlin", "by=user"])
+    console.log(`latency ${query}: ${(await time(`receipts/latency?${query}`)).text}`);
 }
 
 async function timeWatchers(count) {

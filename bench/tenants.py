@@ -80,10 +80,10 @@ def fill(gateway: Gateway, count: int) -> None:
         gateway.ask("POST", "keys", {"name": "stored"}, min(PIPELINE, count - made))
 
 
-def count_keys(gateway: Gateway) -> int:
+def count_keys(gateway: Gateway, search: str = "") -> int:
     count, cursor = 0, ""
     while cursor is not None:
-        page = gateway.ask("GET", f"keys?limit=1000&cursor={cursor}")
+        page = gateway.ask("GET", f"keys?limit=1000&search={search}&cursor={cursor}")
         count, cursor = count + len(page["data"]), page["next_cursor"]
     return count
 
@@ -104,6 +104,9 @@ def measure_changes(gateway: Gateway, times: int) -> None:
     gateway.measure("a page of 100 keys", times, lambda _: ask("GET", "keys"))
     gateway.measure("change the workspace default", 1, lambda _: ask("PATCH", "workspaces/default", {"plan": "pro"}))
     gateway.measure("list all keys", 1, lambda _: print(count_keys(gateway), "keys"))
+    gateway.measure("search all keys", 1, lambda _: count_keys(gateway, "absent"))
+    gateway.measure("a page of a search", times, lambda _: ask("GET", "keys?search=absent"))
+    gateway.measure(f"{len(ids[:100])} names", times, lambda _: ask("GET", f"names?ids={','.join(ids[:100])}"))
 
 
 def main() -> None:

@@ -135,6 +135,8 @@ static int answer(struct kv *kv, struct store_query *query)
 		return search_run(kv, query, &histogram_collector);
 	case STORE_QUERY_BREAKDOWN:
 		return search_run(kv, query, &breakdown_collector);
+	case STORE_QUERY_LATENCY:
+		return search_run(kv, query, &latency_collector);
 	default:
 		assert(query->kind == STORE_QUERY_LIST && query->limit >= 1 && query->limit <= STORE_LIST_MAX);
 		return search_run(kv, query, &list_collector);
@@ -156,7 +158,7 @@ bool reader_answer(struct kv *kv, struct store_query *query)
 		return false;
 	}
 	query->slice_count = 0;
-	query->result = rc == 0 || rc == -ENOENT || rc == -E2BIG ? rc : -EIO;
+	query->result = rc == 0 || rc == -ENOENT || rc == -E2BIG || rc == -ESRCH ? rc : -EIO;
 	if (rc < 0) {
 		free(query->json);
 		query->json = NULL;

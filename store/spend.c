@@ -368,7 +368,7 @@ static int answer_page(struct kv *kv, struct store_query *query, struct rows *ro
 static int answer_piece(struct kv *kv, struct store_query *query, struct rows *rows)
 {
 	int rc = gather_piece(kv, query, rows);
-	size_t bytes = json_bytes(rows, 0, rows->count);
+	size_t bytes = json_bytes(rows, 0, rows->count) + rows->count * CSV_NAME_BYTES_MAX;
 	struct slice name = SLICE("");
 	struct text text;
 

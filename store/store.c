@@ -244,6 +244,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 	memset(made, 0, sizeof(*made));
 	list_init(&made->lists.waiting);
 	list_init(&made->sums.waiting);
+	list_init(&made->clients.waiting);
 	made->started_wall_ns = options->started_wall_ns;
 	made->damage.accept_loss = options->accept_loss;
 	rc = open_database(made, options, why, why_bytes);
@@ -311,7 +312,10 @@ static void on_answered(struct letter *letter)
 /* NULL: the query holds no search's memory. */
 static struct search_queue *queue_of(const struct store_query *query)
 {
-	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN)
+	if (query->of_client)
+		return &query->store->clients;
+	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN ||
+		query->kind == STORE_QUERY_LATENCY)
 		return &query->store->sums;
 	return query->kind == STORE_QUERY_LIST ? &query->store->lists : NULL;
 }

@@ -14,6 +14,7 @@
 
 #include "core/shard.h"
 #include "store/counters.h"
+#include "store/export/csv.h"
 #include "store/search/filter.h"
 #include "store/vault/vault.h"
 
@@ -73,6 +74,7 @@ enum store_query_kind {
 	STORE_QUERY_FOLLOW, /* reader.h */
 	STORE_QUERY_HISTOGRAM,
 	STORE_QUERY_BREAKDOWN,
+	STORE_QUERY_LATENCY,
 	STORE_QUERY_SPEND,
 	STORE_QUERY_BALANCE,
 	STORE_QUERY_TRANSACTIONS
@@ -99,7 +101,10 @@ struct store_query {
 	uint64_t cursor;         /* 0: from the newest, or from the first row of spend */
 	uint32_t limit;          /* at least 1 */
 	uint64_t step_ns;        /* of a histogram, whose filter has an end behind its beginning */
-	enum dimension by, then; /* of a breakdown */
+	enum dimension by, then; /* of a breakdown, or of latencies */
+	struct slice time_zone;  /* of their days, hours and minutes; NULL data: UTC */
+	bool with_buckets;       /* of latencies */
+	bool of_client;          /* a key's holder asks, and waits only behind other holders */
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;
@@ -109,9 +114,10 @@ struct store_query {
 	unsigned allowance_count;
 	const struct ledger_elsewhere *elsewhere; /* ledger.h; NULL: there is no cluster */
 	enum store_format format;
+	struct namer namer;     /* for CSV */
 	receipt_printer *print; /* how a receipt is told; NULL: receipt_print() */
-	/* Out: `result` 0, -ENOENT, -EIO, -E2BIG: too many rows; `json` is malloc'ed by the reader and freed
-	 * by store_query_fini(): a receipt, an array, or the whole answer about spend. */
+	/* Out: `result` 0, -ENOENT, -EIO, -E2BIG: too many rows, -ESRCH: no such time zone; `json` is malloc'ed by the
+	 * reader and freed by store_query_fini(): a receipt, an array, or the whole answer about spend. */
 	int result;
 	char *json;
 	size_t json_size;

@@ -15,7 +15,7 @@ struct search_queue {
 struct store {
 	struct writer writer;
 	struct shard reader;
-	struct search_queue lists, sums; /* apart, so that a page does not wait for long sums */
+	struct search_queue lists, sums, clients; /* apart, so that a page does not wait for long sums */
 	struct disk_lock *lock;
 	struct kv *kv;
 	struct damage damage; /* that the start met */

@@ -22,3 +22,9 @@ void csv_text(struct text *csv, struct slice value)
 	}
 	text_char(csv, '"');
 }
+
+void csv_add_name(struct text *csv, struct namer namer, struct slice id)
+{
+	text_char(csv, ',');
+	csv_text(csv, namer.name_of && id.size ? namer.name_of(namer.context, id) : SLICE_NONE);
+}

@@ -1,7 +1,6 @@
 #include "store/export/receipt_csv.h"
 
 #include "core/clock.h"
-#include "store/export/csv.h"
 #include "store/savings.h"
 
 /* The columns after request_id. Users' scripts count columns, so a new one goes at the end. */
@@ -71,10 +70,10 @@ static void print_tags(struct text *csv, const struct receipt *receipt)
 void receipt_csv_head(struct text *csv)
 {
 #define NAME(name, print, value) "," name
-	text_literal(csv, "request_id" COLUMNS(NAME));
+	text_literal(csv, "request_id" COLUMNS(NAME) ",key_name,connection_name");
 }
 
-void receipt_csv_row(const struct receipt *r, struct text *csv)
+void receipt_csv_row(const struct receipt *r, struct namer namer, struct text *csv)
 {
 	char id[ULID_TEXT_BYTES];
 
@@ -83,4 +82,6 @@ void receipt_csv_row(const struct receipt *r, struct text *csv)
 	text_add(csv, slice_of(id, sizeof(id)));
 #define CELL(name, print, value) text_char(csv, ','), print(csv, value);
 	COLUMNS(CELL)
+	csv_add_name(csv, namer, r->key_id);
+	csv_add_name(csv, namer, r->credential);
 }

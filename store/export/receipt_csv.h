@@ -2,9 +2,10 @@
 #ifndef STORE_EXPORT_RECEIPT_CSV_H
 #define STORE_EXPORT_RECEIPT_CSV_H
 
+#include "store/export/csv.h"
 #include "store/receipt.h"
 
 void receipt_csv_head(struct text *csv);
-receipt_printer receipt_csv_row;
+void receipt_csv_row(const struct receipt *receipt, struct namer namer, struct text *csv);
 
 #endif

@@ -40,6 +40,7 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 		text_char(csv, ',');
 	}
 	spend_csv_figures_head(csv);
+	text_string(csv, spend_has_key(query->dimension) ? ",key_name" : "");
 }
 
 void spend_csv_figures_head(struct text *csv)
@@ -108,14 +109,18 @@ void spend_print_row(
 	unsigned count = part_names(query->dimension, names);
 	char memory[64];
 	struct text time = text_over(memory, sizeof(memory));
+	struct slice parts;
 
 	text_string(text, csv ? "" : "{");
 	if (has_day(query))
 		print_part("day", take_date(&name, &time), csv, text);
 	if (!name.size)
 		name = SLICE_NONE;
+	parts = name;
 	for (unsigned i = 0; i < count; i++)
 		print_part(names[i], i + 1 < count && name.data ? slice_cut(&name, '\0') : name, csv, text);
 	spend_print_figures(counter, csv, text);
+	if (csv && spend_has_key(query->dimension))
+		csv_add_name(text, query->namer, parts.data ? slice_cut(&parts, '\0') : parts);
 	text_string(text, csv ? "" : "}");
 }

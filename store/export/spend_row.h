@@ -4,6 +4,12 @@
 
 #include "store/spend.h"
 
+/* Such rows have the key's id as their first name after the day, and in CSV its name as their last cell. */
+static inline bool spend_has_key(enum counter_dimension dimension)
+{
+	return dimension == COUNTER_KEY || dimension == COUNTER_RUN;
+}
+
 void spend_csv_head(const struct store_query *query, struct text *csv);
 void spend_csv_figures_head(struct text *csv); /* the part of it that spend_print_figures() fills */
 

@@ -21,6 +21,7 @@ const char *const dimension_names[DIMENSION_NONE + 1] = {
 	[DIMENSION_TAG] = "tag",
 	[DIMENSION_DAY] = "day",
 	[DIMENSION_HOUR] = "hour",
+	[DIMENSION_MINUTE] = "minute",
 };
 
 static const size_t member_offsets[DIMENSION_TAG] = {

@@ -26,14 +26,6 @@ static int begin(struct search *search)
 	return 0;
 }
 
-static uint32_t number_of(const struct column *column, struct slice name)
-{
-	for (uint32_t number = 1; number <= column->name_count; number++)
-		if (slice_equal(column->names[number], name))
-			return number;
-	return UINT32_MAX;
-}
-
 static int add_to(struct search *search, uint64_t wall_ns, uint32_t requests, uint32_t errors)
 {
 	struct buckets *buckets = search->state;
@@ -48,19 +40,15 @@ static int add_to(struct search *search, uint64_t wall_ns, uint32_t requests, ui
 
 static int take(struct search *search)
 {
-	const struct column *classes = search_column(search, DIMENSION_STATUS_CLASS), *times;
 	const struct segment segment = search->segment;
-	uint32_t refused, failed, requests = 0, errors = 0;
+	const struct column *times;
+	uint32_t requests = 0, errors = 0;
 	uint8_t is_error[SEGMENT_ROWS_MAX];
-	int rc = 0;
+	int rc = search_mark_errors(search, is_error);
 
-	if (!classes)
-		return search->error;
-	refused = number_of(classes, SLICE("4xx"));
-	failed = number_of(classes, SLICE("5xx"));
+	if (rc < 0)
+		return rc;
 	for (size_t i = 0; i < segment.rows; i++) {
-		is_error[i] =
-			(uint8_t)(((uint32_t)classes->values[i] == refused) + ((uint32_t)classes->values[i] == failed));
 		requests += search->matches[i];
 		errors += search->matches[i] & is_error[i];
 	}

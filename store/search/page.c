@@ -32,7 +32,7 @@ static void print_receipt(
 		text_literal(text, "\ndata: ");
 	}
 	if (query->format == STORE_FORMAT_CSV)
-		receipt_csv_row(receipt, text);
+		receipt_csv_row(receipt, query->namer, text);
 	else
 		(query->print ? query->print : receipt_print)(receipt, text);
 	text_string(text, ends[query->format]);

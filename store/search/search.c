@@ -82,6 +82,18 @@ static void mark_name(const struct column *column, struct slice name, size_t row
 		marks[i] |= (uint32_t)column->values[i] == number;
 }
 
+int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_MAX])
+{
+	const struct column *classes = search_column(search, DIMENSION_STATUS_CLASS);
+
+	if (!classes)
+		return search->error;
+	memset(marks, 0, search->segment.rows);
+	mark_name(classes, SLICE("4xx"), search->segment.rows, marks);
+	mark_name(classes, SLICE("5xx"), search->segment.rows, marks);
+	return 0;
+}
+
 static bool keep_equal(struct search *search, enum dimension dimension, struct slice name)
 {
 	unsigned end = dimension + (dimension == DIMENSION_TAG && name.size ? search->segment.tag_columns : 1);

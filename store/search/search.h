@@ -31,6 +31,10 @@ struct search {
  */
 const struct column *search_column(struct search *search, unsigned number);
 
+/* Sets 1 for each row of the current segment whose status is 400 or above, and 0 for the others. 0, or search->error.
+ */
+int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_MAX]);
+
 struct collector {
 	size_t state_bytes;
 	int (*begin)(struct search *search);
@@ -39,7 +43,7 @@ struct collector {
 	void (*end)(struct search *search); /* may be NULL */
 };
 
-extern const struct collector list_collector, histogram_collector, breakdown_collector;
+extern const struct collector list_collector, histogram_collector, breakdown_collector, latency_collector;
 
 /* Returns 0, -errno, or -EAGAIN if it must be called again for the next slice. */
 int search_run(struct kv *kv, struct store_query *query, const struct collector *collector);

@@ -13,6 +13,7 @@ obj-y += drain.o
 obj-y += live.o
 obj-y += me.o
 obj-y += models.o
+obj-y += names.o
 obj-y += projects.o
 obj-y += receipts.o
 obj-y += rehome.o

@@ -15,6 +15,7 @@ const struct route *const admin_routes[] = {
 	admin_live_routes,
 	admin_me_routes,
 	admin_models_routes,
+	admin_names_routes,
 	admin_projects_routes,
 	admin_receipts_routes,
 	admin_rehome_routes,

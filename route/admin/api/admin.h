@@ -27,6 +27,7 @@ extern const struct route admin_drain_routes[];
 extern const struct route admin_live_routes[];
 extern const struct route admin_me_routes[];
 extern const struct route admin_models_routes[];
+extern const struct route admin_names_routes[];
 extern const struct route admin_projects_routes[];
 extern const struct route admin_receipts_routes[];
 extern const struct route admin_rehome_routes[];

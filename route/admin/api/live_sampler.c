@@ -151,8 +151,8 @@ static void add_shard(struct live_totals *totals, const struct call_shard *shard
 	counters[LIVE_COMPLETION_TOKENS] += metric_get(&shard->models->metrics.tokens[TOKENS_COMPLETION]);
 	counters[LIVE_SPEND_NUSD] += metric_get(&metrics->cost_nusd);
 	counters[LIVE_CACHE_SAVINGS_NUSD] += metric_get(&shard->models->cache->savings_nusd);
-	histogram_merge(&totals->latency_ns, &metrics->latency_ns);
-	histogram_merge(&totals->first_token_ns, &shard->models->metrics.first_token_ns);
+	histogram_merge(&totals->times.latency_ns, &metrics->latency_ns);
+	histogram_merge(&totals->times.first_token_ns, &shard->models->metrics.first_token_ns);
 }
 
 static void print_percentiles(const struct histogram *now, const struct histogram *before, struct text *json)
@@ -175,6 +175,24 @@ static void print_percentiles(const struct histogram *now, const struct histogra
 	text_char(json, '}');
 }
 
+static void print_times(const struct live_times *now, const struct live_times *before, struct text *json)
+{
+	print_percentiles(&now->latency_ns, &before->latency_ns, json_put(json, "latency_ms"));
+	print_percentiles(&now->first_token_ns, &before->first_token_ns, json_put(json, "ttft_ms"));
+}
+
+/* A second has too few calls for percentiles, unless the gateway is busy. */
+static void print_recent(struct live_sampler *sampler, const struct live_times *now, struct text *json)
+{
+	struct live_times *oldest = &sampler->marks[sampler->count / LIVE_SAMPLES_A_MARK % LIVE_MARKS];
+
+	json_put_object(json, "recent");
+	print_times(now, oldest, json);
+	text_char(json, '}');
+	if (++sampler->count % LIVE_SAMPLES_A_MARK == 0)
+		*oldest = *now;
+}
+
 static void print_difference(const struct live_totals *now, const struct live_totals *before, struct text *json)
 {
 	static const char *const members[LIVE_COUNTERS] = {[LIVE_REQUESTS] = "requests",
@@ -190,8 +208,7 @@ static void print_difference(const struct live_totals *now, const struct live_to
 		json_put(json, members[i]);
 		(i >= LIVE_SPEND_NUSD ? text_usd : text_i64)(json, (int64_t)(now->counters[i] - before->counters[i]));
 	}
-	print_percentiles(&now->latency_ns, &before->latency_ns, json_put(json, "latency_ms"));
-	print_percentiles(&now->first_token_ns, &before->first_token_ns, json_put(json, "ttft_ms"));
+	print_times(&now->times, &before->times, json);
 }
 
 void live_sample(
@@ -217,6 +234,7 @@ void live_sample(
 	json_put_time(&json, "time", clock_wall_ns());
 	json_put_u64(&json, "interval_ms", (sampler->sampled_ns - before_ns) / NS_PER_MS);
 	print_difference(&totals, &sampler->totals, &json);
+	print_recent(sampler, &totals.times, &json);
 	json_put_u64(&json, "in_flight", in_flight - MIN(in_flight, atomic_load(&services->telemetry->live->watchers)));
 	json_put_u64(&json, "breakers_open", note_breakers(sampler, services, deployments));
 	text_char(&json, '}');

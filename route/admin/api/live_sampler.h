@@ -18,15 +18,22 @@ enum live_counter {
 	LIVE_COUNTERS
 };
 
+enum { LIVE_MARKS = 4, LIVE_SAMPLES_A_MARK = 10 }; /* so the oldest mark is 30 to 40 seconds old */
+
+struct live_times {
+	struct histogram latency_ns, first_token_ns;
+};
+
 struct live_totals {
 	uint64_t counters[LIVE_COUNTERS];
-	struct histogram latency_ns, first_token_ns;
+	struct live_times times;
 };
 
 /* What the last sample saw. It begins zeroed. */
 struct live_sampler {
-	uint64_t sampled_ns, reloads;
+	uint64_t sampled_ns, reloads, count;
 	struct live_totals totals;
+	struct live_times marks[LIVE_MARKS]; /* a ring of the totals of every tenth sample */
 	struct ulid audited;
 	struct names open_breakers[2]; /* the previous and the current sample's, indexed by `now` */
 	bool now;

@@ -11,7 +11,9 @@ enum {
 	FOLLOW = 1 << STORE_QUERY_FOLLOW,
 	HISTOGRAM = 1 << STORE_QUERY_HISTOGRAM,
 	BREAKDOWN = 1 << STORE_QUERY_BREAKDOWN,
-	ALL = LIST | FOLLOW | HISTOGRAM | BREAKDOWN,
+	LATENCY = 1 << STORE_QUERY_LATENCY,
+	GROUPED = BREAKDOWN | LATENCY,
+	ALL = LIST | FOLLOW | HISTOGRAM | GROUPED,
 };
 enum { MESSAGE_BYTES = 1024, USD_DIGITS = 9 };
 
@@ -40,6 +42,12 @@ static bool read_status(struct slice value, void *member)
 	if (!parameter_u64(value, &status) || status < 100 || status > 599)
 		return false;
 	return read_text(slice_after(value, value.size - 3), &filter->equals[DIMENSION_STATUS]); /* no leading zeros */
+}
+
+static bool read_flag(struct slice value, void *member)
+{
+	*(bool *)member = slice_equal(value, SLICE("true"));
+	return true;
 }
 
 static bool read_number(struct slice value, void *member)
@@ -125,13 +133,17 @@ const struct receipt_parameter receipt_parameters[] = {
 	{"since", "string", "The first time: RFC 3339, a day or Unix seconds.", ALL, read_since, AT(filter.since_ns)},
 	{"until", "string", "The end, which is excluded: RFC 3339, a day or Unix seconds.", ALL, read_until,
 		AT(filter.until_ns)},
-	{"limit", "integer", "The row limit, at least 1.", LIST | FOLLOW | BREAKDOWN, read_limit, AT(limit)},
+	{"limit", "integer", "The row limit, at least 1.", LIST | FOLLOW | GROUPED, read_limit, AT(limit)},
 	{"cursor", "string", "Where the last page ended.", LIST | FOLLOW, read_number, AT(cursor)},
 	{"format", "string", "The response's format.", LIST, read_format, AT(format), ONE_OF("json", "jsonl", "csv")},
 	{"format", "string", "The response's format.", BREAKDOWN, read_format, AT(format), ONE_OF("json", "csv")},
 	{"step_seconds", "integer", "The width of a bucket, at least 1.", HISTOGRAM, read_step, AT(step_ns)},
-	{"by", "string", "The first dimension.", BREAKDOWN, read_dimension, AT(by), .names = dimension_names},
-	{"then", "string", "The second dimension.", BREAKDOWN, read_dimension, AT(then), .names = dimension_names},
+	{"by", "string", "The first dimension.", GROUPED, read_dimension, AT(by), .names = dimension_names},
+	{"then", "string", "The second dimension.", GROUPED, read_dimension, AT(then), .names = dimension_names},
+	{"time_zone", "string", "The zone of days, hours and minutes, such as Europe/Berlin.", GROUPED, read_text,
+		AT(time_zone)},
+	{"buckets", "string", "Whether to list the buckets behind the percentiles.", LATENCY, read_flag,
+		AT(with_buckets), ONE_OF("true", "false")},
 	{0},
 };
 
@@ -193,4 +205,11 @@ bool receipt_query_read(struct request *request, struct store_query *query)
 		return false;
 	}
 	return true;
+}
+
+bool latency_query_read(struct request *request, struct store_query *query)
+{
+	*query = (struct store_query){
+		.kind = STORE_QUERY_LATENCY, .by = DIMENSION_MODEL, .then = DIMENSION_NONE, .limit = GROUPS_DEFAULT};
+	return receipt_query_read(request, query);
 }

@@ -18,5 +18,8 @@ extern const struct receipt_parameter receipt_parameters[]; /* ends with a row o
 
 /* Reads the parameters that query->kind accepts. Returns false after rejecting the request. */
 bool receipt_query_read(struct request *request, struct store_query *query);
+bool latency_query_read(struct request *request, struct store_query *query); /* the same, over its defaults */
+
+enum { GROUPS_DEFAULT = 1000 };
 
 #endif

@@ -8,7 +8,7 @@
 
 #include <sys/param.h>
 
-enum { RECEIPTS_DEFAULT = 100, GROUPS_DEFAULT = 1000, HISTOGRAM_DAYS = 7, BUCKETS_WANTED = 200 };
+enum { RECEIPTS_DEFAULT = 100, HISTOGRAM_DAYS = 7, BUCKETS_WANTED = 200 };
 
 static void admin_receipt(struct request *request)
 {
@@ -117,10 +117,19 @@ static void admin_spend_breakdown(struct request *request)
 	page_ask_store(request, &query, query.format == STORE_FORMAT_CSV ? answer_csv : page_answer_found);
 }
 
+static void admin_receipts_latency(struct request *request)
+{
+	struct store_query query;
+
+	if (latency_query_read(request, &query))
+		page_ask_store(request, &query, page_answer_found);
+}
+
 const struct route admin_receipts_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/stream", ACTION_VIEW_RECEIPTS, admin_receipts_stream)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/histogram", ACTION_VIEW_RECEIPTS, admin_receipts_histogram)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/latency", ACTION_VIEW_RECEIPTS, admin_receipts_latency)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/spend/breakdown", ACTION_VIEW_SPEND, admin_spend_breakdown)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt)},

@@ -196,6 +196,7 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 	*sending = (struct sending){.query = *query, .request = request, .rows_left = count};
 	sending->query.shard = request->worker->shard;
 	sending->query.done = on_piece;
+	sending->query.namer = page_namer(request);
 	timer_init(&sending->timer, on_timer);
 	request->handler = sending;
 	request->events = &events;

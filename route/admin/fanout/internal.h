@@ -59,6 +59,7 @@ struct fanout {
 	bool eager, by_name;
 	struct live_feed *live; /* set for /admin/live, whose watchers are no requests in flight */
 	struct slice csv_head;
+	unsigned key_place; /* from 1, among the names of a row of CSV whose last cell names its key; 0: none */
 	struct list_cursor last;
 	bool resuming;        /* the line of `last` has not come yet */
 	uint64_t lines_asked; /* lines requested from each member for a page */
@@ -94,6 +95,7 @@ void fanout_take(struct source *source, size_t bytes);
 fanout_step merge_found, merge_sums, merge_audit;       /* merge_documents.c */
 fanout_step merge_alone, merge_newest, merge_sum_lines; /* merge_lines.c */
 fanout_step merge_events;                               /* merge_events.c */
+fanout_step merge_latency;                              /* merge_latency.c */
 
 bool list_cursor_read(struct slice text, struct list_cursor *cursor);
 bool events_cursor_read(struct fanout *fanout);

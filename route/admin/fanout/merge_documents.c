@@ -217,13 +217,18 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 {
 	const struct slice dimensions[] = {SLICE("by"), SLICE("then")}, empty_cell = SLICE("\"\",");
 	const struct json_parser *json = merging->json;
+	unsigned key_place = 0;
 
-	for (size_t i = 0; i < 2 && json_is(json, json_member(json, 0, dimensions[i]), JSON_STRING); i++) {
-		text_add(out, json_string(json, json_member(json, 0, dimensions[i])));
+	for (unsigned i = 0; i < 2 && json_is(json, json_member(json, 0, dimensions[i]), JSON_STRING); i++) {
+		struct slice name = json_string(json, json_member(json, 0, dimensions[i]));
+
+		if (slice_equal(name, SLICE("key")))
+			key_place = i + 1;
+		text_add(out, name);
 		text_char(out, ',');
 	}
 	spend_csv_figures_head(out);
-	text_literal(out, "\r\n");
+	text_string(out, key_place ? ",key_name\r\n" : "\r\n");
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];
 
@@ -231,6 +236,8 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 			slice_ends_with(row.names, empty_cell))
 			row.names.size -= empty_cell.size;
 		sum_row_print(&row, true, out);
+		if (key_place)
+			csv_add_name(out, page_namer(merging->fanout->request), sum_row_name(&row, key_place));
 		text_literal(out, "\r\n");
 	}
 }
@@ -245,7 +252,8 @@ static void print_sums(struct merging *merging)
 	add_up(merging);
 	from = MIN(fanout->offset, merging->count);
 	to = from + MIN(fanout->limit, merging->count - from);
-	out = open_output(merging, from, to, FIGURES_BYTES_MAX);
+	out = open_output(
+		merging, from, to, FIGURES_BYTES_MAX + (fanout->format == STORE_FORMAT_CSV ? CSV_NAME_BYTES_MAX : 0));
 	if (fanout->format == STORE_FORMAT_CSV) {
 		print_breakdown_csv(merging, to, out);
 		return;

@@ -283,6 +283,8 @@ static void write_sum(struct fanout *fanout, const struct sum_row *first)
 	fanout->out.size = 0;
 	text_string(&fanout->out, csv ? "" : "{");
 	sum_row_print(&sum, csv, &fanout->out);
+	if (fanout->key_place)
+		csv_add_name(&fanout->out, page_namer(fanout->request), sum_row_name(&sum, fanout->key_place));
 	text_string(&fanout->out, csv ? "\r\n" : "}\n");
 	add_line(fanout, text_slice(&fanout->out));
 }

@@ -117,6 +117,8 @@ static void plan_export(struct fanout *fanout, bool daily)
 	text_literal(&head, "\r\n");
 	if (fanout->format == STORE_FORMAT_CSV)
 		fanout->csv_head = text_slice(&head);
+	if (fanout->format == STORE_FORMAT_CSV && spend_has_key(query.dimension))
+		fanout->key_place = 1 + daily;
 	pass_cursor(fanout);
 	text_literal(&fanout->query, "&format=jsonl");
 	fanout->query.full |= head.full;
@@ -153,6 +155,14 @@ static void plan_breakdown(struct fanout *fanout)
 		fanout->merge = merge_sums;
 }
 
+/* Each member sends all of its groups. merge_latency() applies the client's own `buckets` and `limit`. */
+static void plan_latency(struct fanout *fanout)
+{
+	pass_cursor(fanout);
+	add_parameter(fanout, "&buckets=true&limit=", ALL_SUM_ROWS);
+	fanout->merge = merge_latency;
+}
+
 /* The audit cursor is an id that begins with the time, so it means the same on every member. */
 static void plan_audit(struct fanout *fanout)
 {
@@ -180,6 +190,7 @@ static const struct {
 	{HTTP_GET, SLICE_INIT("/admin/receipts"), plan_receipts},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/stream"), plan_stream},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/histogram"), plan_histogram},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/latency"), plan_latency},
 	{HTTP_GET, SLICE_INIT("/admin/spend"), plan_spend},
 	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), plan_breakdown},
 	{HTTP_GET, SLICE_INIT("/admin/usage"), plan_usage},

@@ -1,7 +1,5 @@
 #include "route/admin/fanout/sum_row.h"
 
-#include "store/export/csv.h"
-
 #include <sys/param.h>
 
 enum { USD_DIGITS = 9 };
@@ -114,6 +112,15 @@ int sum_row_compare(const struct sum_row *a, const struct sum_row *b)
 	int order = slice_compare(a->order, b->order);
 
 	return order ? order : slice_compare(b->names, a->names); /* null before "" */
+}
+
+struct slice sum_row_name(const struct sum_row *row, unsigned place)
+{
+	struct slice rest = row->order, name = SLICE_NONE;
+
+	while (place--)
+		name = rest.size ? slice_cut(&rest, '\0') : SLICE_NONE;
+	return name;
 }
 
 void sum_row_add(struct sum_row *sum, const struct sum_row *row)

@@ -4,6 +4,7 @@
 
 #include "core/text.h"
 #include "proto/json/json.h"
+#include "store/export/csv.h"
 #include "store/savings.h"
 
 enum figure {
@@ -28,12 +29,13 @@ struct sum_row {
 /* An upper bound for the size of a row's texts, and of the printed row. */
 static inline size_t sum_row_bytes(struct slice json)
 {
-	return 4 * json.size + 512;
+	return 4 * json.size + 512 + CSV_NAME_BYTES_MAX;
 }
 
 /* Appends the row's texts to `texts`. False if the row is malformed or they do not fit. Skips unknown figures. */
 bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts);
 int sum_row_compare(const struct sum_row *a, const struct sum_row *b); /* by name */
+struct slice sum_row_name(const struct sum_row *row, unsigned place);  /* from 1 */
 void sum_row_add(struct sum_row *sum, const struct sum_row *row);
 void sum_row_print(const struct sum_row *row, bool csv, struct text *text); /* without braces or line end */
 

@@ -241,4 +241,5 @@ void notation_print_tables(struct text *yaml)
 	print_query("Follow", STORE_QUERY_FOLLOW, yaml);
 	print_query("Histogram", STORE_QUERY_HISTOGRAM, yaml);
 	print_query("Breakdown", STORE_QUERY_BREAKDOWN, yaml);
+	print_query("Latency", STORE_QUERY_LATENCY, yaml);
 }

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 enum { ANSWER_BYTES_FIRST = 16384, ANSWER_BYTES_MAX = 16 << 20, LIST_DEFAULT = 100, LIST_MAX = 1000 };
+enum { SEARCH_BYTES_MAX = 256, SEARCHED_A_PAGE = 20000 /* changes and new users wait meanwhile */ };
 
 void tenancy_refuse(
 	struct tenancy_ask *ask, unsigned status, struct slice code, const char *param, const char *format, ...)
@@ -116,6 +117,8 @@ struct list_query {
 	const struct tenancy_ask *ask;
 	enum tenant_kind kind;
 	struct slice workspace, team, status, project_kind, cursor; /* NULL data: any */
+	char search[SEARCH_BYTES_MAX + 1];                         /* empty: any */
+	struct slice searched; /* the last id of a page that ended before it was full; NULL data: none */
 	unsigned limit;
 	const void *items[LIST_MAX + 1]; /* one beyond the page tells that there are more */
 	unsigned count;
@@ -124,6 +127,15 @@ struct list_query {
 static bool same(struct slice wanted, const char *value)
 {
 	return !wanted.data || (value && slice_equal(wanted, slice_of_string(value)));
+}
+
+static bool has_text(const struct key_settings *key, const char *text)
+{
+	const struct tenant *tenant = container_of(key, struct tenant, item.key);
+	const char *prefix = (tenant->original ? tenant->original : tenant)->meta.secret_prefix;
+
+	return !text[0] || strcasestr(key->name, text) || !strncasecmp(key->id, text, strlen(text)) ||
+	       (prefix && !strncmp(prefix, text, strlen(text)));
 }
 
 static bool matches(const struct tenancy *tenancy, const struct list_query *query, const void *item)
@@ -136,7 +148,8 @@ static bool matches(const struct tenancy *tenancy, const struct list_query *quer
 	if (query->kind == TENANT_PROJECT)
 		return same(query->project_kind, project_kind_names[((const struct project_settings *)item)->kind]);
 	return query->kind != TENANT_KEY ||
-	       (same(query->team, key->team) && same(query->status, tenant_key_status(key, tenancy_wall_ns(tenancy))));
+	       (has_text(key, query->search) && same(query->team, key->team) &&
+		       same(query->status, tenant_key_status(key, tenancy_wall_ns(tenancy))));
 }
 
 static void print_list(const struct tenancy *tenancy, const void *context, struct text *text)
@@ -155,7 +168,7 @@ static void print_list(const struct tenancy *tenancy, const void *context, struc
 	if (end < query->count)
 		text_json(text, slice_of_string(shape->id_of(query->items[end - 1])));
 	else
-		text_literal(text, "null");
+		text_json_or_null(text, query->searched);
 	text_char(text, '}');
 }
 
@@ -185,11 +198,23 @@ bool tenancy_next_parameter(struct slice *query, struct slice *name, struct slic
 	return false;
 }
 
+static bool read_search(struct slice value, char search[static SEARCH_BYTES_MAX + 1])
+{
+	char decoded[3 * SEARCH_BYTES_MAX];
+	size_t size = value.size <= sizeof(decoded) ? text_percent_decode(value, decoded) : SIZE_MAX;
+
+	if (size > SEARCH_BYTES_MAX || memchr(decoded, '\0', size))
+		return false;
+	*(char *)mempcpy(search, decoded, size) = '\0';
+	return true;
+}
+
 static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 {
 	static const char expected[] =
 		"Lists take limit (1 to 1000) and cursor, and those of teams and keys workspace; of keys "
-		"also team and status (active, disabled, revoked or expired); of projects kind (endpoints, mcp or http).";
+		"also team, search (up to 256 bytes) and status (active, disabled, revoked or expired); of projects "
+		"kind (endpoints, mcp or http).";
 	struct slice rest = ask->query, name, value;
 	bool keys = ask->kind == TENANT_KEY, good = true;
 	char param[32];
@@ -205,6 +230,8 @@ static bool read_query(struct tenancy_ask *ask, struct list_query *query)
 			query->team = value;
 		else if (slice_equal(name, SLICE("status")) && keys)
 			query->status = value;
+		else if (slice_equal(name, SLICE("search")) && keys)
+			good = read_search(value, query->search);
 		else if (slice_equal(name, SLICE("kind")) && ask->kind == TENANT_PROJECT)
 			query->project_kind = value;
 		else
@@ -230,9 +257,13 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 	else if (query.workspace.data)
 		walk = tenant_members(walk.index, ask->kind, TENANT_WORKSPACE, query.workspace);
 	walk.after = query.cursor;
-	while (query.count <= query.limit && (item = tenant_walk_next(&walk)))
+	for (unsigned seen = 1; query.count <= query.limit && !query.searched.data && (item = tenant_walk_next(&walk));
+		seen++) {
 		if (matches(tenancy, &query, item))
 			query.items[query.count++] = item;
+		if (query.search[0] && seen == SEARCHED_A_PAGE)
+			query.searched = walk.after;
+	}
 	tenancy_print_answer(tenancy, ask, 200, print_list, &query);
 }
 

@@ -9,7 +9,7 @@
 
 #include <stdatomic.h>
 
-enum { LIVE_EVENTS = 1024, LIVE_EVENT_BYTES = 624 };
+enum { LIVE_EVENTS = 1024, LIVE_EVENT_BYTES = 752 };
 
 struct live_feed {
 	uint64_t first_id;

@@ -21,6 +21,8 @@ page_found page_answer_found; /* sends the result unchanged */
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found);
 void page_ask_receipt(struct request *request, struct store_query query, page_found *found); /* by the path's id */
 void page_refuse_store(struct request *request);                                             /* a read failed */
+page_found page_refuse_query;                           /* by its result, which is an error */
+struct namer page_namer(const struct request *request); /* lives as long as the request */
 
 /* balance.c */
 void page_answer_balance(struct request *request, const char *workspace);

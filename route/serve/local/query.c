@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/control/tenancy/tenant_index.h"
+#include "route/control/tenancy/tenant_names.h"
 
 #include <errno.h>
 
@@ -60,25 +61,24 @@ void page_refuse_store(struct request *request)
 		request, SLICE("store_failed"), SLICE("The store could not be read. Try again in a moment."));
 }
 
-static void take_result(const struct page_query *page)
+void page_refuse_query(struct request *request, const struct store_query *query)
 {
-	struct request *request = page->request;
-	int result = page->query.result;
-
-	if (result == -ENOENT)
+	if (query->result == -ENOENT)
 		refuse_receipt(request);
-	else if (result == -E2BIG && page->query.kind == STORE_QUERY_BREAKDOWN)
+	else if (query->result == -ESRCH)
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("The gateway's host has no time zone of this name. Expected one such as Europe/Berlin."),
+			SLICE("time_zone"));
+	else if (query->result == -E2BIG && query->kind < STORE_QUERY_SPEND)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
-			SLICE("These receipts fall into more than 65,536 groups. Ask for fewer days, or add a "
-			      "filter."));
-	else if (result == -E2BIG)
+			SLICE("These receipts fall into too many groups; 65,536 are the most. Ask for fewer days, or add "
+			      "a filter."));
+	else if (query->result == -E2BIG)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These days hold too many rows. Ask for fewer days at a time, or for format=csv or "
 			      "jsonl."));
-	else if (result < 0)
-		page_refuse_store(request);
 	else
-		page->found(request, &page->query);
+		page_refuse_store(request);
 }
 
 static void replied(struct store_query *query)
@@ -86,9 +86,14 @@ static void replied(struct store_query *query)
 	struct page_query *page = container_of(query, struct page_query, query);
 
 	if (!page->request->gone)
-		take_result(page);
+		(query->result < 0 ? page_refuse_query : page->found)(page->request, query);
 	store_query_fini(query);
 	request_release(page->request);
+}
+
+struct namer page_namer(const struct request *request)
+{
+	return (struct namer){tenant_name_of, request->snapshot->keys};
 }
 
 void page_ask_store(struct request *request, const struct store_query *query, page_found *found)
@@ -102,6 +107,7 @@ void page_ask_store(struct request *request, const struct store_query *query, pa
 	*page = (struct page_query){*query, request, found};
 	page->query.shard = request->worker->shard;
 	page->query.done = replied;
+	page->query.namer = page_namer(request);
 	request_hold(request);
 	store_query_start(request->worker->services->store, &page->query);
 }

@@ -17,7 +17,7 @@
 #include "store/search/segment.h"
 #include "store/tests/receipts.h"
 
-enum { SEED = 7, RECEIPTS = 3 * SEGMENT_ROWS + 2000, APART_S = 10, RARE_EVERY = 5003, QUERIES = 45 };
+enum { SEED = 7, RECEIPTS = 3 * SEGMENT_ROWS + 2000, APART_S = 10, RARE_EVERY = 5003, QUERIES = 75 };
 
 #define FIRST_NS (TEST_FIRST_S * NS_PER_S)
 #define SPAN_NS (NS_PER_S * RECEIPTS * APART_S)
@@ -38,6 +38,7 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	test_receipt(receipt, n);
 	receipt->wall_ns = FIRST_NS + (n + rand_below(&rand, 600)) * APART_S * NS_PER_S;
 	receipt->latency_ns = rand_below(&rand, 1000) * NS_PER_MS;
+	receipt->ttft_ns = n % 3 ? receipt->latency_ns / 3 : 0;
 	snprintf(user, 16, "user-%u", (unsigned)rand_below(&rand, 3000));
 	receipt->user = n % 9 ? slice_of_string(user) : SLICE_NONE;
 	receipt->tag_count = n % RARE_EVERY == 17 ? 2 : n % 7 != 0;
@@ -129,8 +130,9 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_USER] = SLICE_INIT("user-5")}, {.equals[DIMENSION_USER] = SLICE_INIT("")},
 		{.equals[DIMENSION_TAG] = SLICE_INIT("job=rare")}, {.equals[DIMENSION_TAG] = SLICE_INIT("")},
 		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000}};
-	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN};
-	struct store_query query = {.kind = kinds[n % 3], .filter = filters[n % 8], .by = n / 3 % DIMENSION_NONE};
+	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
+		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
+	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 8], .by = n / 4 % DIMENSION_NONE};
 	struct rand rand;
 
 	rand_seed(&rand, SEED + n);
@@ -300,7 +302,7 @@ static void key_rows_of_the_release_go(void **state)
 	index_all(world);
 	assert_int_equal(count_rows(world, SLICE("k")), 0);
 	assert_int_equal(count_rows(world, SLICE("r\1")) + count_rows(world, SLICE("s\1")), 0);
-	assert_true(count_rows(world, SLICE("r\4")) > 0);
+	assert_true(count_rows(world, slice_of((char[]){'r', SEGMENT_VERSION}, 2)) > 0);
 }
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, open_world, close_world)

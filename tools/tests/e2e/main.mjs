@@ -19,6 +19,7 @@ const LONG = [...ALONE, ...[
   // These are slow.
   "mcp/lists", "mcp/subscriptions",
   "cluster/standing",
+  "access/names",
   "cluster/voters",
   "cluster/runs", "metering/runs",
   "cluster/deaths",

@@ -93,6 +93,7 @@ Operations:
       cache_misses: integer
       latency_ms: Percentiles | null
       ttft_ms: Percentiles | null
+      recent?: { $is: { latency_ms: Percentiles | null, ttft_ms: Percentiles | null }, description: Of the last 30 to 40 seconds. }
       in_flight: integer
       breakers_open: integer
     LiveChange: { node?: string, time: time, action: string, object: string | null }

@@ -21,6 +21,17 @@ Receipts:
       summary: Count requests and errors over time
       query: [HistogramQuery, OfNode]
       answer: { step_seconds: integer, data: [{ time: time, requests: integer, errors: integer }], $with: Gathered }
+    GET /admin/receipts/latency:
+      id: getLatency
+      summary: Show errors and percentiles of latency by two dimensions
+      query: [LatencyQuery, OfNode]
+      answer:
+        by: string
+        then: string | null
+        data: [{ name: string | null, then: string | null, $with: Latencies }]
+        total: Latencies
+        has_more: boolean
+        $with: Gathered
     GET /admin/receipts/{id}/content:
       id: getContent
       summary: Show a call's stored prompt and answer
@@ -53,6 +64,13 @@ Receipts:
             latency_ms?: number | null
             context_window?: integer | null
         replay: { $or: [{ order: [string], agrees: boolean }, null] }
+
+  schemas:
+    Latencies: { requests: integer, errors: integer, latency_ms: Times | null, ttft_ms: Times | null }
+    Times:
+      count: integer -- The successful calls that have this time.
+      $with: Percentiles
+      buckets?: { $is: [[integer]], description: Pairs of milliseconds and a count. }
 
 Money:
   about: Spend, budgets, alerts and balances.

@@ -5,7 +5,7 @@ Tenants:
     GET /admin/keys:
       id: listKeys
       summary: List keys
-      query: [Paging, { workspace?: string, team?: string, status?: KeyStatus }]
+      query: [Paging, { workspace?: string, team?: string, status?: KeyStatus, search?: string -- A part of the name; or the start of the id or the secret's prefix. }]
       answer: { object: =list, data: [Key], $with: Page }
     POST /admin/keys: { id: createKey, summary: Create a key, body: KeyInput, status: 201, answer: NewKey }
     GET /admin/keys/{id}: { id: getKey, summary: Show a key, answer: Key }
@@ -17,6 +17,12 @@ Tenants:
       body: { overlap_seconds?: integer -- How long the old secret still works. }
       optional: true
       answer: NewKey
+
+    GET /admin/names:
+      id: getNames
+      summary: Find the names of keys, connections and admin tokens
+      query: { ids?: string -- Up to 200 ids with commas between. }
+      answer: { data: [{ id: string, name: string }] }
 
     GET /admin/teams:
       id: listTeams

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { PATIENCE_MS, openCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, PATIENT, chat, eventually, post, run } from "../support/harness.mjs";
+import { assertLatencies } from "../support/percentiles.mjs";
 
 const CALLS = 450; // each node's receipts take several pieces
 const LAB_KEY = "lab-key-for-tests-0123456789";
@@ -65,9 +66,9 @@ export const suites = [{
   tests: {
     async "with one node's calls, a merged answer is that node's own"({ nodes: [a, b] }) {
       for (let n = 0; n < 12; n++) await call(b, n);
-      const sums = ["user", "tag", "day", "team"].flatMap((by) =>
+      const sums = ["user", "tag", "day", "team", "key"].flatMap((by) =>
         [`spend?by=${by}&limit=5`, `spend?by=${by}&format=csv`, `usage?by=${by}`, `usage?by=${by}&format=jsonl&limit=3`]);
-      const breakdowns = ["by=user", "by=team&then=tag&limit=4"].flatMap((by) => [`spend/breakdown?${by}`, `spend/breakdown?${by}&format=csv`]);
+      const breakdowns = ["by=user", "by=team&then=tag&limit=4", "by=key", "by=user&then=key"].flatMap((by) => [`spend/breakdown?${by}`, `receipts/latency?${by}`, `receipts/latency?${by}&buckets=true`, `spend/breakdown?${by}&format=csv`]);
       for (const target of [...sums, "receipts?format=csv", "receipts?limit=12", ...breakdowns, `receipts/histogram?until=${Math.ceil(Date.now() / 1000) + 9}`])
         assert.equal((await text(a, `/admin/${target}`)).replace(',"unanswered":[]', "").trim(), (await text(a, `/admin/${target}&node=n2`)).trim(), target);
     },
@@ -100,6 +101,14 @@ export const suites = [{
       assert.match((await command(nodes[0], "spend", "--node", "n3")).stdout, new RegExp(`^total +${CALLS / 3} `, "m"));
       assert.deepEqual(figures((await json(nodes[0], "/admin/spend/breakdown?by=user")).data), expected);
       assert.equal(sum((await json(nodes[0], `/admin/receipts/histogram?until=${Math.ceil(Date.now() / 1000) + 9}`)).data, ({ requests }) => requests), all.length);
+    },
+
+    async "percentiles are those of all nodes' receipts together"({ nodes }) {
+      const all = await eachAlone(nodes), { data, total, unanswered } = await json(nodes[1], "/admin/receipts/latency?by=user");
+      assert.deepEqual([data.map(({ name }) => name).sort(), unanswered], [USERS.toSorted(), []]);
+      for (const row of data) assertLatencies(row, all.filter(({ user }) => user === row.name), row.name);
+      assertLatencies(total, all, "all");
+      assert.equal(await refusal(nodes[0], "/admin/receipts/latency?limit=0"), "400 invalid_query");
     },
 
     async "a receipt is found anywhere, within the caller's workspace and role"({ nodes: [a, b] }) {

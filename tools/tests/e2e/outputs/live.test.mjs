@@ -40,6 +40,7 @@ models:
       await live.until((event) => event.action === "configuration.reload");
       await live.until((event) => event.action === "deployment.reset");
       await live.until(() => live.sum("requests") === 4);
+      await live.until((event) => event.ttft_ms === null && event.recent.ttft_ms?.p50 > 0); // outlasts its second
 
       const { total } = (await world.ask("GET", "/admin/spend")).json, cache = (await world.ask("GET", "/admin/cache")).json;
       assert.deepEqual([live.sum("errors"), live.sum("cache_hits"), live.sum("spend_usd").toFixed(9)], [1, cache.hits + cache.shared, total.spend_usd.toFixed(9)]);

@@ -1,6 +1,7 @@
 // Filters, histograms, breakdowns and budgets over a week, against what the test adds up from the receipts themselves.
 import assert from "node:assert/strict";
 import { MASTER_KEY, run } from "../support/harness.mjs";
+import { assertLatencies } from "../support/percentiles.mjs";
 import { openWeek } from "../support/week.mjs";
 
 const RECEIPTS = 9000; // one segment of the index, and receipts after it
@@ -68,10 +69,37 @@ const tests = {
       `"north/large",${top.requests},${top.prompt_tokens},${top.completion_tokens},${top.spend_usd},0,0,0,0,0,0`]);
   },
 
+  "latencies and errors agree with the receipts, in each group and under each filter": async (world) => {
+    assert.ok(world.receipts.some(({ execution }) => execution.ttft_ms > 64), "no time would be rounded");
+    for (const by of Object.keys(DIMENSIONS)) {
+      const { data, total } = await world.get(`/admin/receipts/latency?by=${by}`);
+      const groups = Map.groupBy(world.receipts.flatMap((r) => valuesOf(by, r).map((name) => ({ name, r }))), ({ name }) => name);
+      assert.deepEqual(data.map((row) => row.requests), [...groups.values()].map((group) => group.length).sort((a, b) => b - a));
+      for (const row of data) assertLatencies(row, groups.get(row.name).map(({ r }) => r), `${by} ${row.name}`);
+      assertLatencies(total, world.receipts, by);
+    }
+    for (const [query, matches] of filters(world))
+      assertLatencies((await world.get(`/admin/receipts/latency?${query}`)).total, world.receipts.filter(matches), query);
+    const { data, has_more } = await world.get("/admin/receipts/latency?by=key&then=model&limit=1&buckets=true");
+    assertLatencies(data[0], world.receipts.filter((r) => r.key_id === data[0].name && r.execution.model === data[0].then), "a pair");
+    assert.deepEqual([data.length, has_more, sum(data[0].latency_ms.buckets, ([, count]) => count)], [1, true, data[0].latency_ms.count]);
+  },
+
+  "exports have the name beside a key's id": async (world) => {
+    const names = new Map((await world.get("/admin/keys")).data.map(({ id, name }) => [`"${id}"`, `"${name}"`]));
+    for (const target of ["receipts?limit=200", "spend?by=key", "usage?by=key", "spend/breakdown?by=key", "spend/breakdown?by=day&then=key"]) {
+      const [head, ...rows] = (await world.text(`/admin/${target}&format=csv`)).trim().split("\r\n").map((line) => line.match(/"(?:[^"]|"")*"|[^,]+|(?<=,)(?=,)/g));
+      const idAt = head.findIndex((title) => /^key(_id)?$/.test(title));
+      assert.ok(rows.length > 3, target);
+      for (const row of rows) assert.deepEqual([row.length, row[head.indexOf("key_name")]], [head.length, names.get(row[idAt])], target);
+    }
+  },
+
   "a bad parameter is named": async (world) => {
     for (const target of ["receipts?status=6xx", "receipts?min_cost_usd=-1", "receipts?by=key", "receipts/histogram?step_seconds=1",
       "receipts/histogram?step_seconds=0", "receipts/histogram?since=2026-02-01&until=2026-01-01", "spend/breakdown?then=colour",
-      "spend/breakdown?format=jsonl", "budgets?cursor=9.x", "models?team=search"]) {
+      "spend/breakdown?format=jsonl", "spend/breakdown?time_zone=Mars/Olympus", "receipts/latency?time_zone=Europe", "receipts/latency?buckets=1",
+      `names?ids=${"x,".repeat(201)}`, "keys?search=%00", `keys?search=${"x".repeat(257)}`, "teams?search=x", "budgets?cursor=9.x", "models?team=search"]) {
       const { error } = await world.get(`/admin/${target}`);
       assert.deepEqual([error.code, error.param], ["invalid_query", target.match(/\?(\w+)/)[1]]);
     }
@@ -103,13 +131,28 @@ const tests = {
   },
 };
 
-async function open(build) {
-  const world = await openWeek(build, { receipts: RECEIPTS });
+async function open(build, past = { receipts: RECEIPTS }) {
+  const world = await openWeek(build, past);
   world.text = async (target) => (await fetch(world.base + target, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text();
   world.get = async (target) => JSON.parse(await world.text(target));
   world.receipts = (await world.text("/admin/receipts?format=jsonl")).trim().split("\n").map((line) => JSON.parse(line));
-  assert.equal(world.receipts.length, RECEIPTS);
+  assert.equal(world.receipts.length, past.receipts);
   return world;
 }
 
-export const suites = [{ name: "search", open, tests }];
+// A year has both changes of daylight saving time. Lord Howe changes by half an hour.
+const zones = {
+  "days, hours and minutes follow a time zone": async (world) => {
+    for (const timeZone of ["Europe/Berlin", "America/St_Johns", "Australia/Lord_Howe"]) {
+      const format = new Intl.DateTimeFormat("sv-SE", { timeZone, dateStyle: "short", timeStyle: "short" });
+      const clocks = world.receipts.map((r) => format.format(Date.parse(r.timestamp)).replace(" ", "T"));
+      for (const [route, by, length] of [["spend/breakdown", "day", 10], ["spend/breakdown", "minute", 16], ["receipts/latency", "hour", 13]]) {
+        const { data } = await world.get(`/admin/${route}?by=${by}&time_zone=${timeZone}&limit=60000`);
+        const expected = [...Map.groupBy(clocks, (clock) => clock.slice(0, length))].map(([name, group]) => [name, group.length]);
+        assert.deepEqual(new Map(data.map((row) => [row.name, row.requests])), new Map(expected), `${timeZone} by ${by}`);
+      }
+    }
+  },
+};
+
+export const suites = [{ name: "search", open, tests }, { name: "search, in time zones", open: (build) => open(build, { receipts: 1000, days: 366 }), tests: zones }];

@@ -53,13 +53,14 @@ async function receipts(call) {
   for (const model of ["auto", "south/flaky"]) {
     const id = (await call("POST", "/v1/chat/completions", chat(model)))["x-llm-gateway"].request_id;
     const { key_id } = await call("GET", `/v1/receipts/${id}`);
+    await call("GET", `/admin/names?ids=${key_id}`);
     for (const part of ["", "/explain", "/content"]) await call("GET", `/admin/receipts/${id}${part}`);
     await call("POST", `/admin/routing/explain?key=${key_id}`, chat(model));
   }
   for (const by of ["workspace", "team", "key", "user", "project", "endpoint", "model", "provider", "tag", "day"]) await call("GET", `/admin/spend?by=${by}`);
   for (const target of ["receipts?limit=300", "receipts?format=csv", "receipts?format=jsonl&limit=5", "receipts/stream?cursor=1&limit=5", "receipts/histogram",
     "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "models",
-    "models/keys?model=media"]) await call("GET", `/admin/${target}`);
+    "receipts/latency?by=key&then=day&buckets=true", "keys?search=e", "models/keys?model=media"]) await call("GET", `/admin/${target}`);
 }
 
 async function tenants(call) {
@@ -148,7 +149,7 @@ export async function walkCluster([first, second], nodes) {
   await first("POST", "/v1/chat/completions", chat("mock"), { key });
   await first("POST", "/admin/workspaces/default/deposits", { amount_usd: 1 });
   await first("PATCH", "/admin/cache", { ttl_seconds: 60 });
-  for (const target of ["cluster", "status", "deployments", "cache", "budgets", "receipts", "receipts?node=n1", "receipts/histogram", "spend", "spend/breakdown",
+  for (const target of ["cluster", "status", "deployments", "cache", "budgets", "receipts", "receipts?node=n1", "receipts/latency", "receipts/histogram", "spend", "spend/breakdown",
     "audit", "workspaces/default/balance", "workspaces/default/transactions"]) await second("GET", `/admin/${target}`);
   await second("DELETE", "/admin/cache");
   await first("POST", "/admin/cluster/rehome", { workspace: "default", to: "n2" });
