@@ -1,12 +1,10 @@
 /*
- * JSON Schema: whether a value of the view is as a schema says, and where it first is not. A schema is compiled once;
- * checking allocates nothing and ends, whatever the value is: a check takes a bounded number of steps.
+ * JSON Schema: whether a value of the view matches a schema, and where it first does not. A schema is compiled once.
+ * A check takes a bounded number of steps, whatever the value is, and allocates only within a pattern (regex.h).
  *
- * Read are, of drafts 6 to 2020-12: type, enum and const of scalars, properties, required, additionalProperties, min-
- * and maxProperties, items (one schema), min- and maxItems, minimum, maximum, exclusiveMinimum, exclusiveMaximum,
- * multipleOf, min- and maxLength, allOf, anyOf, oneOf, not, and $ref within the document. Annotations (title, format
- * ...) say nothing, as the standard leaves it. Other keywords are refused rather than passed over: who relies on them
- * would not be told. `pattern` is among those, since no matcher of its language is bounded in time.
+ * Drafts 7, 2019-09 and 2020-12 are read as one language, with OpenAPI's `nullable` and `discriminator`. References
+ * stay within the document. Annotations and unknown keywords assert nothing, but a misspelt keyword is refused, because
+ * its author relies on it.
  */
 #ifndef PROTO_JSON_SCHEMA_H
 #define PROTO_JSON_SCHEMA_H
@@ -16,12 +14,11 @@
 
 struct json_schema;
 
-/* NULL: *why says what will not do, or that memory is out. */
+/* NULL: *why says what is wrong and where, or that memory ran out. */
 struct json_schema *json_schema_make(struct slice document, struct text *why);
-void json_schema_free(struct json_schema *schema); /* NULL is nothing */
+void json_schema_free(struct json_schema *schema); /* also of NULL */
 
-/* False: `what` is wrong at the value `where` (".a.b[2]", empty for the whole); both may come out full, which only cuts
- * them. */
+/* False: `what` is wrong at `where` (".a.b[2]", empty for the whole value). A text that is full is only cut short. */
 bool json_schema_check(const struct json_schema *schema, const struct json_parser *json, json_ref value,
 	struct text *where, struct text *what);
 

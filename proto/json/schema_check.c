@@ -1,22 +1,61 @@
-/* A value against its schema: the first thing that is wrong, and where. */
+/* Checks a value against its schema, and reports the first thing that is wrong, and where. */
 #include "proto/json/schema_node.h"
 
+#include <float.h>
 #include <math.h>
+#include <stdio.h>
 
-struct place { /* of a value, from the whole down */
+enum { DEPTH_MAX = 512, SEEN_WORDS = 4, SEEN_PARTS = 64 * SEEN_WORDS, STEP_PATTERN_WORK = 64 };
+
+struct place { /* of a value, up to the whole */
 	const struct place *parent;
 	struct slice name; /* NULL data: an item, by its number */
 	unsigned number;
 };
 
-struct checking {
-	const struct json_parser *json;
-	unsigned steps, depth;
-	bool exhausted;
-	struct text *where, *what; /* NULL: whether is all that is asked */
+/*
+ * The members or items that some keyword has evaluated, for `unevaluatedProperties` and `unevaluatedItems`. To need no
+ * memory, it covers a window of them. A larger value is checked once for each window.
+ */
+struct seen {
+	uint32_t first;
+	bool all;
+	uint64_t bits[SEEN_WORDS];
 };
 
-static bool check(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place);
+/* The value that a node is asked about. */
+struct subject {
+	json_ref value;
+	bool is_name; /* the name of that member, for `propertyNames` */
+	const struct place *place;
+	struct seen *seen; /* NULL: nobody asks */
+};
+
+struct scope { /* the resources that the check has entered, for dynamic references */
+	const struct scope *outer;
+	const struct schema_resource *resource;
+};
+
+struct checking {
+	const struct json_schema *schema;
+	const struct json_parser *json;
+	const struct scope *scope;
+	uint64_t steps;
+	unsigned depth;
+	bool gave_up;
+	struct text *where, *what; /* `what` is NULL while only the verdict counts */
+};
+
+static bool check(struct checking *c, const struct schema_node *node, const struct subject *s);
+
+static bool spend(struct checking *c, uint64_t steps)
+{
+	c->steps += steps;
+	c->gave_up |= c->steps > SCHEMA_STEPS_MAX;
+	return !c->gave_up;
+}
+
+/* ---- reports ---- */
 
 static void print_place(const struct place *place, struct text *where)
 {
@@ -33,32 +72,36 @@ static void print_place(const struct place *place, struct text *where)
 	text_char(where, ']');
 }
 
-static bool wrong(struct checking *c, const struct place *place, const char *what)
+/* Begins the report, if one is wanted. */
+static bool report(struct checking *c, const struct subject *s, const char *what)
 {
-	if (c->what && !c->what->size) {
-		print_place(place, c->where);
-		text_string(c->what, what);
+	if (!c->what || c->what->size)
+		return false;
+	print_place(s->place, c->where);
+	text_string(c->what, what);
+	return true;
+}
+
+static bool wrong(struct checking *c, const struct subject *s, const char *what)
+{
+	report(c, s, what);
+	return false;
+}
+
+static bool wrong_for(struct checking *c, const struct subject *s, const char *what, double number)
+{
+	char digits[32];
+
+	if (report(c, s, what)) {
+		snprintf(digits, sizeof(digits), " %.15g", number);
+		text_string(c->what, digits);
 	}
 	return false;
 }
 
-static bool wrong_for(struct checking *c, const struct place *place, const char *what, double number)
+static bool wrong_name(struct checking *c, const struct subject *s, const char *what, struct slice name)
 {
-	if (c->what && !c->what->size) {
-		wrong(c, place, what);
-		text_char(c->what, ' ');
-		if (number == floor(number) && fabs(number) < 1e15)
-			text_i64(c->what, (int64_t)number);
-		else
-			text_literal(c->what, "what the schema says");
-	}
-	return false;
-}
-
-static bool wrong_name(struct checking *c, const struct place *place, const char *what, struct slice name)
-{
-	if (c->what && !c->what->size) {
-		wrong(c, place, what);
+	if (report(c, s, what)) {
 		text_literal(c->what, " \"");
 		text_add(c->what, name);
 		text_char(c->what, '"');
@@ -66,143 +109,206 @@ static bool wrong_name(struct checking *c, const struct place *place, const char
 	return false;
 }
 
-/* ---- types and values ---- */
-
-static unsigned type_of(const struct json_parser *json, json_ref value)
+static bool wrong_type(struct checking *c, const struct subject *s, unsigned types)
 {
-	double number;
+	const char *separator = "";
 
-	switch (json_type(json, value)) {
-	case JSON_NULL:
-		return TYPE_NULL;
-	case JSON_FALSE:
-	case JSON_TRUE:
-		return TYPE_BOOLEAN;
-	case JSON_INTEGER:
-		return TYPE_INTEGER | TYPE_NUMBER;
-	case JSON_NUMBER:
-		return json_number(json, value, &number) && number == floor(number) ? TYPE_INTEGER | TYPE_NUMBER
-										    : TYPE_NUMBER;
-	case JSON_STRING:
-		return TYPE_STRING;
-	case JSON_ARRAY:
-		return TYPE_ARRAY;
-	case JSON_OBJECT:
-		break;
-	}
-	return TYPE_OBJECT;
-}
-
-static bool wrong_type(struct checking *c, unsigned types, const struct place *place)
-{
-	bool first = true;
-
-	if (!c->what || c->what->size)
+	if (!report(c, s, "it has to be of type "))
 		return false;
-	wrong(c, place, "it has to be of type ");
-	for (unsigned i = 0; i < 7; i++)
+	for (unsigned i = 0; i < TYPE_COUNT; i++)
 		if (types & 1u << i) {
-			text_string(c->what, first ? "" : " or ");
+			text_string(c->what, separator);
 			text_add(c->what, schema_type_names[i]);
-			first = false;
+			separator = " or ";
 		}
 	return false;
 }
 
-static bool is_scalar(const struct checking *c, const struct schema_scalar *scalar, json_ref value, unsigned types)
+static bool check_count(
+	struct checking *c, const struct subject *s, uint64_t count, struct schema_range range, const char *things)
 {
+	bool few = count < range.least;
+
+	if (!few && count <= range.most)
+		return true;
+	if (report(c, s, things)) {
+		text_string(c->what, few ? " are fewer than " : " are more than ");
+		text_u64(c->what, few ? range.least : range.most);
+	}
+	return false;
+}
+
+/* ---- what was evaluated ---- */
+
+static void see(struct seen *seen, uint32_t part)
+{
+	if (seen && part >= seen->first && part - seen->first < SEEN_PARTS)
+		seen->bits[part % SEEN_PARTS / 64] |= 1ull << part % 64;
+}
+
+static void see_all(struct seen *seen)
+{
+	if (seen)
+		seen->all = true;
+}
+
+static void merge(struct seen *into, const struct seen *from)
+{
+	into->all |= from->all;
+	for (unsigned i = 0; i < SEEN_WORDS; i++)
+		into->bits[i] |= from->bits[i];
+}
+
+/* Checks without a report. What a node evaluated counts only if it passed. */
+static bool passes(struct checking *c, const struct schema_node *node, const struct subject *s)
+{
+	struct seen seen = {.first = s->seen ? s->seen->first : 0};
+	struct text *what = c->what;
+	bool good;
+
+	c->what = NULL;
+	good = check(c, node, &(struct subject){s->value, s->is_name, NULL, s->seen ? &seen : NULL});
+	c->what = what;
+	if (good && s->seen)
+		merge(s->seen, &seen);
+	return good;
+}
+
+/* ---- numbers and strings ---- */
+
+static unsigned types_of(const struct json_parser *json, const struct subject *s)
+{
+	static const unsigned types[] = {[JSON_NULL] = TYPE_NULL,
+		[JSON_FALSE] = TYPE_BOOLEAN,
+		[JSON_TRUE] = TYPE_BOOLEAN,
+		[JSON_INTEGER] = TYPE_INTEGER | TYPE_NUMBER,
+		[JSON_NUMBER] = TYPE_NUMBER,
+		[JSON_STRING] = TYPE_STRING,
+		[JSON_ARRAY] = TYPE_ARRAY,
+		[JSON_OBJECT] = TYPE_OBJECT};
+	enum json_type type = s->is_name ? JSON_STRING : json_type(json, s->value);
 	double number;
 
-	if (!(scalar->type & types))
-		return false;
-	if (scalar->type == TYPE_STRING)
-		return slice_equal(scalar->text, json_string(c->json, value));
-	if (scalar->type == TYPE_NUMBER)
-		return json_number(c->json, value, &number) && number == scalar->number;
-	return scalar->type == TYPE_NULL || scalar->truth == (json_type(c->json, value) == JSON_TRUE);
+	if (type == JSON_NUMBER && json_number(json, s->value, &number) && number == floor(number))
+		type = JSON_INTEGER;
+	return types[type];
 }
 
-static bool check_values(
-	struct checking *c, const struct schema_node *node, json_ref value, unsigned types, const struct place *place)
-{
-	for (unsigned i = 0; i < node->value_count; i++)
-		if (is_scalar(c, &node->values[i], value, types))
-			return true;
-	return wrong(c, place, "it is not one of the allowed values");
-}
-
-/* As near as doubles tell them: 0.3 is three times 0.1. */
+/* A fraction may be a rounding away, as 0.3 is from three times 0.1. */
 static bool is_multiple(double number, double of)
 {
 	double times = number / of;
 
-	return fabs(times - round(times)) <= 1e-9 * (fabs(times) > 1 ? fabs(times) : 1);
-}
-
-static bool check_number(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
-{
-	double number;
-
-	if (!json_number(c->json, value, &number))
-		return wrong(c, place, "it is larger than any number that can be checked");
-	if (!isnan(node->minimum) && number < node->minimum)
-		return wrong_for(c, place, "it is less than", node->minimum);
-	if (!isnan(node->maximum) && number > node->maximum)
-		return wrong_for(c, place, "it is more than", node->maximum);
-	if (!isnan(node->above) && number <= node->above)
-		return wrong_for(c, place, "it is not above", node->above);
-	if (!isnan(node->below) && number >= node->below)
-		return wrong_for(c, place, "it is not below", node->below);
-	return isnan(node->multiple) || is_multiple(number, node->multiple) ||
-	       wrong_for(c, place, "it is not a multiple of", node->multiple);
-}
-
-/* In characters, which are what UTF-8's leading bytes count. */
-static bool check_length(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
-{
-	struct slice text = json_string(c->json, value);
-	uint64_t length = 0;
-
-	if (!node->length_min && node->length_max == UINT64_MAX)
+	if (fmod(number, of) == 0)
 		return true;
-	for (size_t i = 0; i < text.size; i++)
-		length += ((unsigned char)text.data[i] & 0xc0) != 0x80;
-	if (length < node->length_min)
-		return wrong_for(c, place, "its characters are fewer than", (double)node->length_min);
-	return length <= node->length_max ||
-	       wrong_for(c, place, "its characters are more than", (double)node->length_max);
+	if (number == floor(number) && of == floor(of))
+		return false;
+	return fabs(times - round(times)) <= fmax(1e-9, 4 * DBL_EPSILON * fabs(times));
 }
 
-/* ---- what holds others ---- */
-
-static bool check_items(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
+static bool check_number(struct checking *c, const struct schema_numbers *bounds, const struct subject *s)
 {
-	uint32_t count = json_count(c->json, value);
-	struct place below = {.parent = place};
+	double number = 0;
 
-	if (count < node->items_min)
-		return wrong_for(c, place, "its items are fewer than", (double)node->items_min);
-	if (count > node->items_max)
-		return wrong_for(c, place, "its items are more than", (double)node->items_max);
-	for (json_ref v = node->items ? json_first(c->json, value) : JSON_NONE; v != JSON_NONE;
-		v = json_next(c->json, v)) {
-		if (!check(c, node->items, v, &below))
+	json_number(c->json, s->value, &number);
+	if (number < bounds->minimum)
+		return wrong_for(c, s, "it is less than", bounds->minimum);
+	if (number > bounds->maximum)
+		return wrong_for(c, s, "it is more than", bounds->maximum);
+	if (number <= bounds->above)
+		return wrong_for(c, s, "it is not above", bounds->above);
+	if (number >= bounds->below)
+		return wrong_for(c, s, "it is not below", bounds->below);
+	return isnan(bounds->multiple) || is_multiple(number, bounds->multiple) ||
+	       wrong_for(c, s, "it is not a multiple of", bounds->multiple);
+}
+
+/* The steps pay for the slowest match that the expression could take. */
+static bool matches(struct checking *c, const struct regex *pattern, struct slice text)
+{
+	return spend(c, 2 + text.size * regex_width(pattern) / STEP_PATTERN_WORK) &&
+	       regex_search(pattern, text, &c->gave_up);
+}
+
+static bool check_string(struct checking *c, const struct schema_node *node, const struct subject *s)
+{
+	bool counted = node->length.least || node->length.most != UINT64_MAX;
+	uint64_t characters = 0;
+	struct slice text;
+
+	if (!counted && !node->pattern)
+		return true;
+	text = s->is_name ? json_key(c->json, s->value) : json_string(c->json, s->value);
+	if (!spend(c, text.size / SCHEMA_STEP_BYTES))
+		return false;
+	for (size_t i = 0; counted && i < text.size; i++)
+		characters += ((unsigned char)text.data[i] & 0xc0) != 0x80;
+	if (!check_count(c, s, characters, node->length, "its characters"))
+		return false;
+	return !node->pattern || matches(c, node->pattern, text) ||
+	       wrong_name(c, s, "it does not match the pattern", node->pattern_text);
+}
+
+/* ---- arrays ---- */
+
+static bool check_contained(struct checking *c, const struct schema_arrays *arrays, const struct subject *s)
+{
+	struct seen *seen = c->schema->contains_evaluates ? s->seen : NULL;
+	bool counts_all = seen || arrays->contained.most != UINT64_MAX;
+	uint32_t found = 0, number = 0;
+
+	for (json_ref v = json_first(c->json, s->value);
+		v != JSON_NONE && !c->gave_up && (counts_all || found < arrays->contained.least);
+		v = json_next(c->json, v), number++)
+		if (passes(c, arrays->contains, &(struct subject){.value = v})) {
+			see(seen, number);
+			found++;
+		}
+	return check_count(c, s, found, arrays->contained, "the items that match \"contains\"");
+}
+
+static bool check_items(struct checking *c, const struct schema_arrays *arrays, const struct subject *s)
+{
+	struct place below = {.parent = s->place};
+
+	for (json_ref v = json_first(c->json, s->value); v != JSON_NONE; v = json_next(c->json, v), below.number++) {
+		const struct schema_node *node =
+			below.number < arrays->prefix.count ? arrays->prefix.list[below.number] : arrays->rest;
+
+		if (!node)
+			break;
+		if (!check(c, node, &(struct subject){.value = v, .place = &below}))
 			return false;
-		below.number++;
+		see(s->seen, below.number);
 	}
+	if (arrays->rest)
+		see_all(s->seen);
 	return true;
 }
 
-static const struct schema_node *property_of(const struct schema_node *node, struct slice name)
+static bool check_array(struct checking *c, const struct schema_arrays *arrays, const struct subject *s)
 {
-	unsigned low = 0, high = node->property_count;
+	struct place repeated = {.parent = s->place};
+
+	if (!check_count(c, s, json_count(c->json, s->value), arrays->count, "its items") || !check_items(c, arrays, s))
+		return false;
+	if (arrays->unique && (repeated.number = schema_find_repeated_item(c->json, s->value, &c->steps)))
+		return wrong(c, &(struct subject){.place = &repeated}, "it equals an earlier item");
+	return !arrays->contains || check_contained(c, arrays, s);
+}
+
+/* ---- objects ---- */
+
+static const struct schema_node *look_up(const struct schema_map *map, struct slice name)
+{
+	unsigned low = 0, high = map->count;
 
 	while (low < high) {
 		unsigned middle = low + (high - low) / 2;
-		int order = slice_compare(name, node->properties[middle].name);
+		int order = slice_compare(name, map->list[middle].name);
 
 		if (order == 0)
-			return node->properties[middle].node;
+			return map->list[middle].node;
 		if (order < 0)
 			high = middle;
 		else
@@ -211,102 +317,219 @@ static const struct schema_node *property_of(const struct schema_node *node, str
 	return NULL;
 }
 
-static bool check_member(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
+static json_ref member_of(struct checking *c, const struct subject *s, struct slice name)
 {
-	const struct place below = {.parent = place, .name = json_key(c->json, value)};
-	const struct schema_node *property = property_of(node, below.name);
-
-	if (property)
-		return check(c, property, value, &below);
-	if (node->additional && node->additional->never)
-		return wrong_name(c, place, "it may not have a member", below.name);
-	return !node->additional || check(c, node->additional, value, &below);
+	if (!spend(c, json_count(c->json, s->value) / SCHEMA_STEP_MEMBERS))
+		return JSON_NONE;
+	return json_member(c->json, s->value, name);
 }
 
-static bool check_members(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
+/* Checks a member or an item that no other keyword names. */
+static bool check_leftover(
+	struct checking *c, const struct schema_node *node, const struct subject *s, const struct subject *part)
 {
-	uint32_t count = json_count(c->json, value);
+	if (node->never && part->place->name.data)
+		return wrong_name(c, s, "it may not have a member", part->place->name);
+	return check(c, node, part);
+}
 
-	for (unsigned i = 0; i < node->required_count; i++)
-		if (json_member(c->json, value, node->required[i]) == JSON_NONE)
-			return wrong_name(c, place, "it lacks a member", node->required[i]);
-	if (count < node->members_min)
-		return wrong_for(c, place, "its members are fewer than", (double)node->members_min);
-	if (count > node->members_max)
-		return wrong_for(c, place, "its members are more than", (double)node->members_max);
-	if (!node->property_count && !node->additional)
-		return true;
-	for (json_ref v = json_first(c->json, value); v != JSON_NONE; v = json_next(c->json, v))
-		if (!check_member(c, node, v, place))
+static bool check_member(struct checking *c, const struct schema_objects *objects, const struct subject *s,
+	json_ref value, uint32_t number)
+{
+	const struct place below = {.parent = s->place, .name = json_key(c->json, value)};
+	const struct subject member = {.value = value, .place = &below};
+	const struct schema_node *property = look_up(&objects->properties, below.name);
+	bool named = property;
+
+	if (objects->names && !passes(c, objects->names, &(struct subject){.value = value, .is_name = true}))
+		return wrong_name(c, s, "propertyNames does not allow the name", below.name);
+	if (property && !check(c, property, &member))
+		return false;
+	for (unsigned i = 0; i < objects->patterns.count && !c->gave_up; i++) {
+		if (!matches(c, objects->patterns.list[i].pattern, below.name))
+			continue;
+		if (!check(c, objects->patterns.list[i].node, &member))
+			return false;
+		named = true;
+	}
+	if (named)
+		see(s->seen, number);
+	return named || !objects->additional || check_leftover(c, objects->additional, s, &member);
+}
+
+static bool check_dependents(struct checking *c, const struct schema_map *dependents, const struct subject *s)
+{
+	if (!spend(c, dependents->count / 4))
+		return false;
+	for (unsigned i = 0; i < dependents->count; i++)
+		if (member_of(c, s, dependents->list[i].name) != JSON_NONE && !check(c, dependents->list[i].node, s))
 			return false;
 	return true;
 }
 
-/* ---- what asks several ---- */
-
-/* How many of them a value passes, up to `enough`; what they say is not told. */
-static unsigned passed(struct checking *c, const struct schema_nodes *nodes, json_ref value, unsigned enough)
+static bool check_object(struct checking *c, const struct schema_objects *objects, const struct subject *s)
 {
-	struct checking quiet = *c;
+	bool walks = objects->properties.count || objects->patterns.count || objects->additional || objects->names;
+	uint32_t count = json_count(c->json, s->value), number = 0;
+
+	for (unsigned i = 0; i < objects->required.count; i++)
+		if (member_of(c, s, objects->required.list[i]) == JSON_NONE)
+			return wrong_name(c, s, "it lacks a member", objects->required.list[i]);
+	if (!check_count(c, s, count, objects->count, "its members") ||
+		!spend(c, walks ? count / SCHEMA_STEP_MEMBERS : 0))
+		return false;
+	for (json_ref v = walks ? json_first(c->json, s->value) : JSON_NONE; v != JSON_NONE; v = json_next(c->json, v))
+		if (!check_member(c, objects, s, v, number++))
+			return false;
+	if (objects->additional)
+		see_all(s->seen);
+	return check_dependents(c, &objects->dependent_names, s) &&
+	       check_dependents(c, &objects->dependent_schemas, s) && check_dependents(c, &objects->dependencies, s);
+}
+
+/* ---- several nodes on one value ---- */
+
+/* How many of the nodes the value passes, counted up to `enough`. */
+static unsigned count_passed(
+	struct checking *c, const struct schema_nodes *nodes, const struct subject *s, unsigned enough)
+{
 	unsigned count = 0;
 
-	quiet.what = NULL;
-	for (unsigned i = 0; i < nodes->count && count < enough; i++)
-		count += check(&quiet, nodes->list[i], value, NULL);
-	c->steps = quiet.steps;
-	c->exhausted = quiet.exhausted;
+	for (unsigned i = 0; i < nodes->count && count < enough && !c->gave_up; i++)
+		count += passes(c, nodes->list[i], s);
 	return count;
 }
 
-static bool check_combined(
-	struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
+static const struct schema_node *discriminated_branch(
+	struct checking *c, const struct schema_node *node, const struct subject *s, unsigned types)
 {
-	const struct schema_nodes not = {1, (const struct schema_node **)(uintptr_t)&node->not };
+	json_ref tag = node->branches.count && types == TYPE_OBJECT ? member_of(c, s, node->discriminator) : JSON_NONE;
 
-	if (node->refers && !check(c, node->refers, value, place))
+	return json_is(c->json, tag, JSON_STRING) ? look_up(&node->branches, json_string(c->json, tag)) : NULL;
+}
+
+static bool check_alternatives(
+	struct checking *c, const struct schema_node *node, const struct subject *s, unsigned types)
+{
+	const struct schema_node *branch = discriminated_branch(c, node, s, types);
+
+	if (branch && !check(c, branch, s))
+		return false;
+	if (node->one.count && !branch && count_passed(c, &node->one, s, 2) != 1)
+		return wrong(c, s, "it does not match exactly one of oneOf");
+	if (!node->any.count || (branch && !node->one.count))
+		return true;
+	return count_passed(c, &node->any, s, s->seen ? node->any.count : 1) || wrong(c, s, "it matches none of anyOf");
+}
+
+static const struct schema_node *dynamic_target(struct checking *c, const struct schema_node *node)
+{
+	const struct schema_node *target = node->refers_dynamically;
+
+	for (const struct scope *scope = c->scope; scope && node->dynamic_name.data; scope = scope->outer)
+		for (const struct schema_anchor *a = scope->resource->dynamic_anchors; a && spend(c, 1); a = a->next)
+			if (slice_equal(a->name, node->dynamic_name))
+				target = a->node;
+	return target;
+}
+
+static bool check_combined(struct checking *c, const struct schema_node *node, const struct subject *s, unsigned types)
+{
+	const struct schema_node *consequence = NULL;
+
+	if (node->refers && !check(c, node->refers, s))
+		return false;
+	if (node->refers_dynamically && !check(c, dynamic_target(c, node), s))
 		return false;
 	for (unsigned i = 0; i < node->all.count; i++)
-		if (!check(c, node->all.list[i], value, place))
+		if (!check(c, node->all.list[i], s))
 			return false;
-	if (node->any.count && !passed(c, &node->any, value, 1))
-		return wrong(c, place, "it matches none of anyOf");
-	if (node->one.count && passed(c, &node->one, value, 2) != 1)
-		return wrong(c, place, "it does not match exactly one of oneOf");
-	return !node->not || !passed(c, &not, value, 1) || wrong(c, place, "it matches what it must not");
+	if (!check_alternatives(c, node, s, types))
+		return false;
+	if (node->negated && passes(c, node->negated, &(struct subject){.value = s->value, .is_name = s->is_name}))
+		return wrong(c, s, "it matches what it must not");
+	if (node->condition)
+		consequence = passes(c, node->condition, s) ? node->then : node->otherwise;
+	return !consequence || check(c, consequence, s);
 }
 
-static bool check_own(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
-{
-	unsigned types = type_of(c->json, value);
+/* ---- one node ---- */
 
+static bool is_allowed(struct checking *c, const struct schema_node *node, const struct subject *s)
+{
+	const struct schema_operand operand = {c->json, s->value, s->is_name};
+
+	return (!node->constant || schema_value_equals(node->constant, operand, &c->steps)) &&
+	       (!node->choices || schema_value_includes(node->choices, operand, &c->steps));
+}
+
+static bool check_keywords(struct checking *c, const struct schema_node *node, const struct subject *s, unsigned types)
+{
 	if (node->never)
-		return wrong(c, place, "it may not be there");
+		return wrong(c, s, "it may not be there");
+	if (node->nullable && types == TYPE_NULL)
+		return true;
 	if (node->types && !(node->types & types))
-		return wrong_type(c, node->types, place);
-	if (node->has_values && !check_values(c, node, value, types, place))
+		return wrong_type(c, s, node->types);
+	if (!is_allowed(c, node, s))
+		return wrong(c, s, "it is not one of the allowed values");
+	if ((types & TYPE_NUMBER) && !check_number(c, &node->numbers, s))
 		return false;
-	if ((types & TYPE_NUMBER) && !check_number(c, node, value, place))
+	if (types == TYPE_STRING && !check_string(c, node, s))
 		return false;
-	if ((types & TYPE_STRING) && !check_length(c, node, value, place))
+	if (types == TYPE_ARRAY && !check_array(c, &node->arrays, s))
 		return false;
-	if ((types & TYPE_ARRAY) && !check_items(c, node, value, place))
+	if (types == TYPE_OBJECT && !check_object(c, &node->objects, s))
 		return false;
-	if ((types & TYPE_OBJECT) && !check_members(c, node, value, place))
-		return false;
-	return check_combined(c, node, value, place);
+	return check_combined(c, node, s, types);
 }
 
-/* As deep as the value and what is asked of each part of it; the steps bound what branches. */
-static bool check(struct checking *c, const struct schema_node *node, json_ref value, const struct place *place)
+/* Checks the node's other keywords, and then `unevaluated` against the parts that none of them evaluated. */
+static bool check_with_unevaluated(
+	struct checking *c, const struct schema_node *node, const struct subject *s, unsigned types)
 {
+	const struct schema_node *unevaluated =
+		types == TYPE_ARRAY ? node->arrays.unevaluated : node->objects.unevaluated;
+	struct place below = {.parent = s->place};
+	json_ref part = json_first(c->json, s->value);
+
+	do {
+		struct seen seen = {.first = below.number};
+
+		if (!check_keywords(c, node, &(struct subject){s->value, false, s->place, &seen}, types))
+			return false;
+		if (seen.all)
+			break;
+		for (unsigned i = 0; i < SEEN_PARTS && part != JSON_NONE;
+			i++, below.number++, part = json_next(c->json, part)) {
+			below.name = types == TYPE_OBJECT ? json_key(c->json, part) : SLICE_NONE;
+			if (!(seen.bits[i / 64] >> i % 64 & 1) &&
+				!check_leftover(c, unevaluated, s, &(struct subject){.value = part, .place = &below}))
+				return false;
+		}
+	} while (part != JSON_NONE && spend(c, SEEN_PARTS / SCHEMA_STEP_MEMBERS));
+	see_all(s->seen);
+	return true;
+}
+
+static bool check(struct checking *c, const struct schema_node *node, const struct subject *s)
+{
+	const struct scope *outer = c->scope, scope = {outer, node->resource};
+	unsigned types;
 	bool good;
 
-	if (c->exhausted || ++c->steps > SCHEMA_STEPS_MAX || c->depth == SCHEMA_DEPTH_MAX) {
-		c->exhausted = true;
+	c->gave_up |= c->depth == DEPTH_MAX;
+	if (!spend(c, 1))
 		return false;
-	}
 	c->depth++;
-	good = check_own(c, node, value, place);
+	if (node->resource->dynamic_anchors && (!outer || outer->resource != node->resource))
+		c->scope = &scope;
+	types = types_of(c->json, s);
+	if ((types == TYPE_ARRAY && node->arrays.unevaluated) || (types == TYPE_OBJECT && node->objects.unevaluated))
+		good = check_with_unevaluated(c, node, s, types);
+	else
+		good = check_keywords(c, node, s, types);
+	c->scope = outer;
 	c->depth--;
 	return good;
 }
@@ -314,12 +537,13 @@ static bool check(struct checking *c, const struct schema_node *node, json_ref v
 bool json_schema_check(const struct json_schema *schema, const struct json_parser *json, json_ref value,
 	struct text *where, struct text *what)
 {
-	struct checking c = {.json = json, .where = where, .what = what};
-	bool good = check(&c, schema->root, value, NULL);
+	struct checking c = {.schema = schema, .json = json, .where = where, .what = what};
+	bool good = check(&c, schema->root, &(struct subject){.value = value});
 
-	if (!c.exhausted)
+	if (spend(&c, 0))
 		return good;
-	where->size = what->size = 0;
+	*where = text_over(where->data, where->capacity);
+	*what = text_over(what->data, what->capacity);
 	text_literal(what, "it is too complex to check");
 	return false;
 }

@@ -15,6 +15,9 @@ struct sample {
 	const char *what;
 };
 
+static const char pets[] =
+	"{\"oneOf\":[{\"$ref\":\"#/$defs/Cat\"},{\"$ref\":\"#/$defs/Dog\"}],\"discriminator\":{\"propertyName\":\"kind\",\"mapping\":{\"cat\":\"#/$defs/Cat\"}},\"$defs\":{\"Cat\":{\"required\":[\"lives\"]},\"Dog\":{\"required\":[\"kind\"]}}}";
+
 static const struct sample samples[] = {
 	{"true", "1", NULL, NULL},
 	{"{}", "{\"a\":[1]}", NULL, NULL},
@@ -52,7 +55,7 @@ static const struct sample samples[] = {
 	{"{\"minimum\":3}", "3", NULL, NULL},
 	{"{\"maximum\":-1}", "0", "", "it is more than -1"},
 	{"{\"exclusiveMinimum\":0}", "0", "", "it is not above 0"},
-	{"{\"exclusiveMaximum\":1.5}", "1.5", "", "it is not below what the schema says"},
+	{"{\"exclusiveMaximum\":1.5}", "1.5", "", "it is not below 1.5"},
 	{"{\"multipleOf\":0.1}", "0.3", NULL, NULL},
 	{"{\"multipleOf\":2}", "3", "", "it is not a multiple of 2"},
 	{"{\"minLength\":2}", "\"\xc3\xa9\"", "", "its characters are fewer than 2"},
@@ -70,6 +73,49 @@ static const struct sample samples[] = {
 	{"{\"properties\":{\"next\":{\"$ref\":\"#\"},\"n\":{\"type\":\"integer\"}}}",
 		"{\"next\":{\"next\":{\"n\":\"x\"}}}", ".next.next.n", "it has to be of type integer"},
 	{"{\"title\":\"t\",\"format\":\"email\",\"x-more\":{},\"default\":1}", "\"no mail\"", NULL, NULL},
+	{"{\"multipleOf\":2}", "10000000001", "", "it is not a multiple of 2"},
+	{"{\"multipleOf\":0.01}", "123456789.12", NULL, NULL},
+	{"{\"minimum\":1,\"exclusiveMinimum\":true}", "1", "", "it is not above 1"},
+	{"{\"enum\":[{\"a\":[1,2],\"b\":null}]}", "{\"b\":null,\"a\":[1.0,2]}", NULL, NULL},
+	{"{\"enum\":[{\"a\":[1,2]}]}", "{\"a\":[2,1]}", "", "it is not one of the allowed values"},
+	{"{\"const\":9007199254740993}", "9007199254740992", "", "it is not one of the allowed values"},
+	{"{\"pattern\":\"^\\\\d+$\"}", "\"12a\"", "", "it does not match the pattern \"^\\d+$\""},
+	{"{\"patternProperties\":{\"^n\":{\"type\":\"null\"}},\"additionalProperties\":false}", "{\"no\":1}", ".no",
+		"it has to be of type null"},
+	{"{\"propertyNames\":{\"enum\":[\"a\"]}}", "{\"a\":1,\"b\":1}", "",
+		"propertyNames does not allow the name \"b\""},
+	{"{\"uniqueItems\":true}", "[{\"a\":1,\"b\":2},0,{\"b\":2,\"a\":1.0}]", "[2]", "it equals an earlier item"},
+	{"{\"uniqueItems\":true}", "[0,false,\"0\",[],{},[0,1],[1,0],{\"a\":1,\"b\":2},{\"a\":2,\"b\":1}]", NULL, NULL},
+	{"{\"prefixItems\":[{\"type\":\"string\"}],\"items\":false}", "[\"a\",1]", "[1]", "it may not be there"},
+	{"{\"items\":[{\"type\":\"string\"}],\"additionalItems\":{\"type\":\"null\"}}", "[\"a\",1]", "[1]",
+		"it has to be of type null"},
+	{"{\"contains\":{\"const\":1},\"maxContains\":1}", "[1,2,1]", "",
+		"the items that match \"contains\" are more than 1"},
+	{"{\"if\":{\"required\":[\"a\"]},\"then\":{\"required\":[\"b\"]},\"else\":false}", "{\"a\":1}", "",
+		"it lacks a member \"b\""},
+	{"{\"dependentRequired\":{\"a\":[\"b\"]}}", "{\"a\":1}", "", "it lacks a member \"b\""},
+	{"{\"dependencies\":{\"a\":{\"maxProperties\":1},\"b\":[\"c\"]}}", "{\"a\":1,\"z\":1}", "",
+		"its members are more than 1"},
+	{"{\"anyOf\":[{\"properties\":{\"a\":{}}},{\"properties\":{\"b\":false}}],\"unevaluatedProperties\":false}",
+		"{\"a\":1,\"b\":1}", "", "it may not have a member \"b\""},
+	{"{\"allOf\":[{\"prefixItems\":[{}]}],\"contains\":{\"const\":2},\"unevaluatedItems\":false}", "[1,2,3]", "[2]",
+		"it may not be there"},
+	{"{\"$ref\":\"#n\",\"$defs\":{\"x\":{\"$anchor\":\"n\",\"type\":\"null\"}}}", "1", "",
+		"it has to be of type null"},
+	{"{\"$ref\":\"#/$defs/a~1b%25/0\",\"$defs\":{\"a/b%\":[false]}}", "1", "", "it may not be there"},
+	{"{\"$id\":\"http://a/b/c\",\"$ref\":\"../d\",\"$defs\":{\"x\":{\"$id\":\"/d\",\"type\":\"null\"}}}", "1", "",
+		"it has to be of type null"},
+	{"{\"items\":{\"$id\":\"Part\",\"$ref\":\"#/$defs/x\"},\"$defs\":{\"x\":false}}", "[1]", "[0]",
+		"it may not be there"},
+	{"{\"$ref\":\"list\",\"$defs\":{\"x\":{\"$dynamicAnchor\":\"T\",\"type\":\"null\"},\"l\":{\"$id\":\"list\",\"items\":{\"$dynamicRef\":\"#T\"},\"$defs\":{\"x\":{\"$dynamicAnchor\":\"T\"}}}}}",
+		"[1]", "[0]", "it has to be of type null"},
+	{"{\"if\":true,\"then\":{\"$ref\":\"#\"}}", "1", "", "it is too complex to check"},
+	{"{\"allOf\":[{\"type\":\"string\"}],\"nullable\":true}", "null", NULL, NULL},
+	{"{\"type\":\"string\",\"nullable\":false}", "null", "", "it has to be of type string"},
+	{"{\"id\":\"x\",\"externalDocs\":{},\"units\":\"kg\"}", "1", NULL, NULL},
+	{pets, "{\"kind\":\"cat\"}", "", "it lacks a member \"lives\""},
+	{pets, "{\"kind\":\"Dog\",\"lives\":1}", NULL, NULL},
+	{pets, "{\"kind\":\"eel\",\"lives\":1}", "", "it does not match exactly one of oneOf"},
 };
 
 static void *padded(const char *text)
@@ -137,26 +183,30 @@ static const struct {
 				"object, or a list of them)"},
 	{"{\"type\":5}", "\"type\" is invalid (expected null, boolean, integer, number, string, array or object, or a "
 			 "list of them)"},
-	{"{\"pattern\":\"^a\"}", "\"pattern\" is invalid (expected a keyword that is checked here)"},
-	{"{\"items\":[{}]}", "\"[{}]\" is invalid (expected a schema)"},
+	{"{\"properties\":{\"a\":{\"pattern\":\"a(?!b)\"}}}",
+		"the pattern \"a(?!b)\" is refused: lookahead is not supported, at #/properties/a"},
+	{"{\"allOf\":[{},{\"requierd\":[]}]}",
+		"unknown keyword \"requierd\" (did you mean \"required\"?), at #/allOf/1"},
+	{"{\"items\":[1]}", "\"1\" is invalid (expected a schema)"},
 	{"{\"required\":\"a\"}", "\"required\" is invalid (expected a list of names)"},
 	{"{\"required\":[1]}", "\"required\" is invalid (expected a list of names)"},
-	{"{\"enum\":[[1]]}", "\"enum\" is invalid (expected a list of strings, numbers, booleans and nulls)"},
-	{"{\"enum\":1}", "\"enum\" is invalid (expected a list of strings, numbers, booleans and nulls)"},
-	{"{\"const\":{}}", "\"const\" is invalid (expected a string, a number, a boolean or null)"},
+	{"{\"enum\":1}", "\"enum\" is invalid (expected a list of values)"},
+	{"{\"dependentRequired\":{\"a\":{}}}", "\"dependentRequired\" is invalid (expected a list of names)"},
 	{"{\"properties\":[]}", "\"properties\" is invalid (expected an object of schemas)"},
 	{"{\"minLength\":-1}", "\"minLength\" is invalid (expected a count)"},
 	{"{\"maxItems\":1.5}", "\"maxItems\" is invalid (expected a count)"},
-	{"{\"minimum\":\"1\"}", "\"minimum\" is invalid (expected a number; of multipleOf above 0)"},
-	{"{\"multipleOf\":0}", "\"multipleOf\" is invalid (expected a number; of multipleOf above 0)"},
+	{"{\"minimum\":\"1\"}", "\"minimum\" is invalid (expected a number)"},
+	{"{\"multipleOf\":0}", "\"multipleOf\" is invalid (expected a number above 0)"},
 	{"{\"anyOf\":[]}", "\"anyOf\" is invalid (expected a list of schemas)"},
 	{"{\"allOf\":{}}", "\"allOf\" is invalid (expected a list of schemas)"},
-	{"{\"$ref\":\"http://x/y\"}", "\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME)"},
-	{"{\"$ref\":\"#/$defs/x\"}", "\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME)"},
+	{"{\"$ref\":\"http://x/y\"}",
+		"\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME; other documents are not fetched)"},
+	{"{\"$ref\":\"#/$defs/x\"}",
+		"\"$ref\" is invalid (expected a place in this schema, as #/$defs/NAME; other documents are not fetched)"},
 	{"{\"$ref\":\"#\"}", "\"$ref\" is invalid (expected one that does not lead back to itself)"},
 	{"{\"properties\":{\"a\":{\"anyOf\":[{\"$ref\":\"#/$defs/x\"}]}},\"$defs\":{\"x\":{\"not\":{\"$ref\":\"#/"
 	 "properties/a\"}}}}",
-		"\"$ref\" is invalid (expected one that does not lead back to itself)"},
+		"\"$ref\" is invalid (expected one that does not lead back to itself), at #/properties/a"},
 };
 
 static void refuses(void **state)
@@ -196,9 +246,57 @@ static void ends(void **state)
 	assert_true(slice_equal(text_slice(&what), SLICE("it is too complex to check")));
 }
 
+/* Writes `count` numbers, or members whose names begin with `name`, and then `last`. The caller frees it. */
+static char *long_value(const char *open, const char *name, unsigned count, const char *last)
+{
+	size_t bytes = (size_t)count * 24 + 64;
+	struct text value = text_over(calloc(1, bytes), bytes);
+
+	assert_non_null(value.data);
+	text_string(&value, open);
+	for (unsigned i = 0; i < count; i++) {
+		text_string(&value, name);
+		text_u64(&value, i);
+		text_string(&value, *name ? "\":0," : ",");
+	}
+	text_string(&value, last);
+	return value.data;
+}
+
+static void expect_place(const char *schema, char *value, const char *place)
+{
+	char where_memory[64], what_memory[64];
+	struct text where = text_over(where_memory, sizeof(where_memory));
+	struct text what = text_over(what_memory, sizeof(what_memory));
+
+	if (passes(schema, value, &where, &what) != !place ||
+		!slice_equal(text_slice(&where), slice_of_string(place ? place : "")))
+		fail_msg("%s at \"%.*s\": %.*s", schema, (int)where.size, where.data, (int)what.size, what.data);
+	free(value);
+}
+
+/* Both keywords work on a part of a large value at a time. */
+static void large_values_are_checked_whole(void **state)
+{
+	static const char unique[] = "{\"uniqueItems\":true}";
+	static const char closed[] =
+		"{\"anyOf\":[{\"patternProperties\":{\"^k\":{}}}],\"unevaluatedProperties\":{\"type\":\"null\"}}";
+
+	(void)state;
+	expect_place(unique, long_value("[", "", 10000, "-1]"), NULL);
+	expect_place(unique, long_value("[", "", 10000, "0]"), "[10000]");
+	expect_place(unique, long_value("[", "", 10000, "2048]"), "[10000]");
+	expect_place(unique, long_value("[", "", 10000, "9999]"), "[10000]");
+	for (unsigned count = 254; count < 1030; count += count % 256 == 1 ? 253 : 1) {
+		expect_place(closed, long_value("{", "\"k", count, "\"z\":null}"), NULL);
+		expect_place(closed, long_value("{", "\"k", count, "\"z\":0}"), ".z");
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(checks), cmocka_unit_test(refuses), cmocka_unit_test(ends)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(checks), cmocka_unit_test(refuses), cmocka_unit_test(ends),
+		cmocka_unit_test(large_values_are_checked_whole)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

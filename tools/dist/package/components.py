@@ -19,6 +19,7 @@ ROOT = Path(__file__).resolve().parents[3]
 LINKED = {
     "-lrocksdb": ("rocksdb", "(Apache-2.0 OR GPL-2.0-only) AND BSD-3-Clause", "librocksdb-dev"),
     "-lsimdjson": ("simdjson", "Apache-2.0 AND BSD-3-Clause AND MIT", "libsimdjson-dev"),
+    "-lre2": ("re2", "BSD-3-Clause", "libre2-dev"),
     "-lyaml": ("libyaml", "MIT", "libyaml-dev"),
     "-lcares": ("c-ares", "MIT AND ISC", "libc-ares-dev"),
     "-lz": ("zlib", "Zlib", "zlib1g-dev"),

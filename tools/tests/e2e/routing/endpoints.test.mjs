@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { z } from "zod";
 import {
   KEY, MASTER_KEY, OTHER_KEY, PATIENT, configuration, freePort, eventually, openWorld, post, sse, startGateway, startMock, temporaryFolder,
 } from "../support/harness.mjs";
@@ -407,11 +408,32 @@ const refusals = [
   [{ budget: { monthly_usd: -1 } }, "budget.monthly_usd"], [{ budget: { max_tokens_per_request: 0 } }, "budget.max_tokens_per_request"],
   [{ budget: { daily_usd: "1" } }, "budget.daily_usd"], [{ rules: {} }, "rules"], [{ rules: [{ when: {} }] }, "rules"], [{ rules: [{ use: { model: "no/such" } }] }, "rules"],
   [{ rules: [{ use: { priority: "cheap" } }] }, "rules.use.priority"], [{ sessions: { ttl_seconds: 0 } }, "sessions.ttl_seconds"],
-  [{ input_schema: { pattern: "x" } }, "input_schema"], [{ output_schema: { type: "text" } }, "output_schema"], [{ input_schema: "file.json" }, "input_schema"], [{ output_schema: { $ref: "#" } }, "output_schema"],
+  [{ input_schema: { pattern: "(?=x)" } }, "input_schema"], [{ output_schema: { type: "text" } }, "output_schema"], [{ input_schema: "file.json" }, "input_schema"], [{ output_schema: { $ref: "#" } }, "output_schema"],
   [{ slug: "another" }, "slug"], [{ template: "x" }, "template", "unknown_field"],
 ];
 
 const managed = {
+  async "an input is judged as zod judges it, by each kind of schema that zod writes"(world) {
+    const tree = z.strictObject({ id: z.uuid(), get parts() { return z.array(tree).optional(); } });
+    const order = z.strictObject({
+      tree, placed: z.iso.datetime(), contact: z.email({ pattern: z.regexes.html5Email }).nullable(), at: z.tuple([z.number().positive(), z.number().positive()]),
+      counts: z.record(z.string(), z.int()), pay: z.discriminatedUnion("by", [z.object({ by: z.literal("card"), last: z.string().regex(/^\d{4}$/) }), z.object({ by: z.literal("cash") })]),
+    });
+    const id = "7d0f2f7e-8a53-4e0c-9a6e-1f7b7f5a2c11";
+    const good = { tree: { id, parts: [{ id }] }, placed: "2028-02-29T10:00:00Z", contact: "a@example.com", at: [1, 2], counts: { a: 1 }, pay: { by: "card", last: "1234" } };
+    const changes = [{}, { contact: null }, { pay: { by: "cash" } }, { tree: { id, parts: [{ id: "7d0f" }] } }, { placed: "2027-02-29T10:00:00Z" }, { contact: "a@" },
+      { at: [1, 0] }, { counts: { a: 1.5 } }, { pay: { by: "card", last: "1234\n" } }, { pay: { by: "cheque" } }, { more: 1 }];
+    await done(world, 201, "PUT", "/shop", {});
+    for (const target of ["draft-2020-12", "draft-7", "openapi-3.0"]) {
+      await done(world, 200, "PUT", "/shop/endpoints/order", { model: "test/mock", user_template: "{{input}}", input_schema: z.toJSONSchema(order, { target }) });
+      for (const change of changes) {
+        const input = { ...good, ...change }, answer = await call(world, "order", { input }, { project: "shop" });
+        assert.equal(answer.status, order.safeParse(input).success ? 200 : 422, `${target}, ${JSON.stringify(change)}: ${answer.text}`);
+      }
+    }
+    await done(world, 200, "DELETE", "/shop");
+  },
+
   async "a project and its endpoints are made, changed and removed, in force on every shard before the answer"(world) {
     assert.deepEqual(await everywhere(world, "made", "e"), [404]);
     const project = await done(world, 201, "PUT", "/made", {});

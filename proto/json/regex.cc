@@ -1,0 +1,91 @@
+/* RE2 behind regex.h. */
+#include <re2/re2.h>
+
+#include <memory>
+#include <new>
+#include <string>
+
+extern "C" {
+#include "proto/json/regex.h"
+#include "proto/json/regex_syntax.h"
+}
+
+/* Nearly every expression fits the first bound. A counted class of Unicode, such as \p{L}{1,100}, needs the second. */
+static const int64_t bounds_bytes[] = {128 << 10, 4 << 20};
+
+struct regex {
+	std::unique_ptr<RE2> re2;
+	uint32_t width;
+};
+
+static std::unique_ptr<RE2> compile(struct slice rewritten)
+{
+	std::unique_ptr<RE2> re2;
+	RE2::Options options;
+
+	options.set_log_errors(false);
+	options.set_never_capture(true);
+	for (int64_t bound_bytes : bounds_bytes) {
+		options.set_max_mem(bound_bytes);
+		re2 = std::make_unique<RE2>(re2::StringPiece(rewritten.data, rewritten.size), options);
+		if (re2->error_code() != RE2::ErrorPatternTooLarge)
+			break;
+	}
+	return re2;
+}
+
+/* RE2's own message would quote the rewritten expression, which its author has never seen. */
+static void explain(const RE2 &re2, struct text *why)
+{
+	const std::string &error = re2.error();
+
+	if (re2.error_code() == RE2::ErrorRepeatSize)
+		text_string(why, "a repetition must count upwards, and to at most 1000 with those around it");
+	else
+		text_string(why, error.substr(0, error.find(':')).c_str());
+}
+
+extern "C" {
+
+struct regex *regex_compile(struct slice pattern, struct text *why)
+try {
+	std::string memory(REGEX_GROWTH_MAX * pattern.size, '\0');
+	struct text rewritten = text_over(memory.data(), memory.size());
+	auto made = std::make_unique<struct regex>();
+
+	made->width = regex_rewrite(pattern, &rewritten, why);
+	if (!made->width)
+		return nullptr;
+	made->re2 = compile(text_slice(&rewritten));
+	if (made->re2->ok())
+		return made.release();
+	explain(*made->re2, why);
+	return nullptr;
+} catch (const std::bad_alloc &) {
+	text_string(why, "out of memory");
+	return nullptr;
+}
+
+void regex_free(struct regex *regex)
+{
+	delete regex;
+}
+
+bool regex_search(const struct regex *regex, struct slice text, bool *failed)
+try {
+	return regex->re2->Match(re2::StringPiece(text.data, text.size), 0, text.size, RE2::UNANCHORED, nullptr, 0);
+} catch (const std::bad_alloc &) {
+	*failed = true;
+	return false;
+}
+
+size_t regex_bytes(const struct regex *regex)
+{
+	return (size_t)regex->re2->options().max_mem();
+}
+
+uint32_t regex_width(const struct regex *regex)
+{
+	return regex->width;
+}
+}
