@@ -34,6 +34,8 @@ static const struct slice api_names[] = {
 	[API_FILES] = NAME("files"),
 	[API_BATCHES] = NAME("batches"),
 	[API_BATCH] = NAME("batch"),
+	[API_GEMINI] = NAME("gemini.generate_content"),
+	[API_GEMINI_COUNT] = NAME("gemini.count_tokens"),
 };
 
 static const struct slice verdict_names[] = {

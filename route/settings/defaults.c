@@ -6,19 +6,20 @@
 #include "route/settings/load.h"
 
 enum shape { NUMBER, WORD, TEXTS };
-enum { CHAT, RESPONSES, MESSAGES, NATIVE, DOCUMENTS, PATHS_BYTES = 256 };
+enum { CHAT, RESPONSES, MESSAGES, GEMINI, NATIVE, WRAPPED, DOCUMENTS, PATHS_BYTES = 256 };
 
 static const struct common_field {
-	const char *paths[NATIVE]; /* a dot leads into an object; NULL: that API lacks it */
+	const char *paths[NATIVE]; /* a dot leads into an object; NULL: that API lacks it. Gemini's are in
+				      generationConfig. */
 	enum shape shape;
 } common_fields[] = {
-	{{"temperature", "temperature", "temperature"}, NUMBER},
-	{{"top_p", "top_p", "top_p"}, NUMBER},
+	{{"temperature", "temperature", "temperature", "temperature"}, NUMBER},
+	{{"top_p", "top_p", "top_p", "topP"}, NUMBER},
 	{{"reasoning_effort", "reasoning.effort", "output_config.effort"}, WORD},
-	{{"stop", NULL, "stop_sequences"}, TEXTS},
-	{{"seed"}, NUMBER},
-	{{"presence_penalty"}, NUMBER},
-	{{"frequency_penalty"}, NUMBER},
+	{{"stop", NULL, "stop_sequences", "stopSequences"}, TEXTS},
+	{{"seed", NULL, NULL, "seed"}, NUMBER},
+	{{"presence_penalty", NULL, NULL, "presencePenalty"}, NUMBER},
+	{{"frequency_penalty", NULL, NULL, "frequencyPenalty"}, NUMBER},
 };
 
 /* These fields can have no default: routing and budgets read them before a model is chosen. */
@@ -108,6 +109,17 @@ static char *finish(struct settings_load *load, struct text *json)
 	return config_copy(load->walk.memory, text_slice(json));
 }
 
+/* `json` is empty. */
+static char *finish_gemini(struct settings_load *load, const struct text *options, struct text *json)
+{
+	if (!options->size)
+		return NULL;
+	add_name(json, SLICE("generationConfig"));
+	text_add(json, text_slice(options));
+	text_char(json, '}');
+	return finish(load, json);
+}
+
 void settings_read_defaults(struct settings_load *load, struct model_defaults *defaults, const struct config_node *map)
 {
 	size_t bytes = strlen(defaults->written) + PATHS_BYTES;
@@ -128,4 +140,5 @@ void settings_read_defaults(struct settings_load *load, struct model_defaults *d
 	defaults->responses = finish(load, &documents[RESPONSES]);
 	defaults->messages = finish(load, &documents[MESSAGES]);
 	defaults->native = finish(load, &documents[NATIVE]);
+	defaults->gemini = finish_gemini(load, &documents[GEMINI], &documents[WRAPPED]);
 }

@@ -72,8 +72,8 @@ struct deployment_settings {
 /* Default fields for the calls to a model that omit them. The strings are JSON objects; NULL: none. */
 struct model_defaults {
 	char *written;
-	char *chat, *responses, *messages; /* the common fields, as a client of that API would write them */
-	char *native;                      /* the other fields, for the provider's request body */
+	char *chat, *responses, *messages, *gemini; /* the common fields, as a client of that API would write them */
+	char *native;                               /* the other fields, for the provider's request body */
 	uint32_t max_tokens;
 };
 

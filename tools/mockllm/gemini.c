@@ -215,24 +215,31 @@ static bool check_content(struct mock_connection *c, const struct json_parser *p
 	return true;
 }
 
-/* All results of a turn are in the content right behind it, as many as there were calls. */
-static bool check_contents(struct mock_connection *c, const struct json_parser *p)
+/*
+ * All results of a turn are in the content right behind it, as many as there were calls. The model's turn may be several
+ * contents: Google's libraries keep one for each chunk of a stream.
+ */
+static bool check_contents(struct mock_connection *c, const struct json_parser *p, json_ref request)
 {
-	json_ref contents = member(p, 0, "contents");
+	json_ref contents = member(p, request, "contents");
 	unsigned owed = 0;
 
 	if (contents == JSON_NONE || json_type(p, contents) != JSON_ARRAY || json_count(p, contents) == 0)
 		return refuse(c, "* GenerateContentRequest.contents: contents is not specified");
 	for (json_ref content = json_first(p, contents); content != JSON_NONE; content = json_next(p, content)) {
-		struct turn turn = {0};
+		struct turn turn = {.calls = owed};
 
 		if (!check_content(c, p, content, &turn))
 			return false;
+		if (slice_equal(mock_string(p, content, "role"), SLICE("model"))) {
+			owed = turn.calls;
+			continue;
+		}
 		if (turn.results != owed)
 			return refuse(c,
 				"Please ensure that the number of function response parts is equal to the number of "
 				"function call parts of the function call turn.");
-		owed = turn.calls;
+		owed = 0;
 	}
 	return true;
 }
@@ -359,6 +366,11 @@ static bool check_options(struct mock_connection *c, const struct json_parser *p
 
 /* ---- requests ----------------------------------------------------------------------------------------------- */
 
+static bool counts(const struct mock_connection *c)
+{
+	return slice_ends_with(c->head.path, SLICE(":countTokens"));
+}
+
 /* /v1beta/models/NAME:METHOD, or the same under /v1 */
 static bool read_model(struct mock_connection *c)
 {
@@ -370,7 +382,7 @@ static bool read_model(struct mock_connection *c)
 		return colon ? false : refuse(c, "Request contains an invalid argument.");
 	method = slice_after(rest, (size_t)(colon - rest.data) + 1);
 	c->request.stream = slice_equal(method, SLICE("streamGenerateContent"));
-	if (c->request.path == MOCK_GEMINI && !c->request.stream && !slice_equal(method, SLICE("generateContent"))) {
+	if (c->request.path == MOCK_GEMINI && !c->request.stream && !counts(c) && !slice_equal(method, SLICE("generateContent"))) {
 		write_error(c, 404, slice_of(NULL, 0), SLICE("The method is not found for this API version."));
 		return false;
 	}
@@ -390,6 +402,23 @@ static bool check_key(struct mock_connection *c)
 	       refuse(c, "API key not valid. Please pass a valid API key.");
 }
 
+/* Vertex takes the instruction and the tools beside the contents. Google's own API takes them only in a whole request. */
+static bool check_count(struct mock_connection *c, const struct json_parser *p)
+{
+	static const char *const own[] = {"contents", "generateContentRequest", NULL};
+	static const char *const of_vertex[] = {"contents", "systemInstruction", "tools", "generationConfig", NULL};
+	json_ref whole = member(p, 0, "generateContentRequest"), request = whole == JSON_NONE ? 0 : whole;
+
+	if (!check_key(c) || !check_names(c, p, 0, slice_contains(c->head.path, SLICE("/projects/")) ? of_vertex : own))
+		return false;
+	if (whole != JSON_NONE && !slice_starts_with(mock_string(p, whole, "model"), SLICE("models/")))
+		return refuse(c, "* CountTokensRequest.generate_content_request.model: model is not specified");
+	if (!check_contents(c, p, request))
+		return false;
+	c->request.prompt_tokens = (uint32_t)(json_raw(p, member(p, request, "contents")).size / BYTES_PER_TOKEN) + 1;
+	return true;
+}
+
 static bool check(struct mock_connection *c, const struct json_parser *p)
 {
 	static const char *const known[] = {"contents", "systemInstruction", "tools", "toolConfig", "safetySettings",
@@ -398,8 +427,10 @@ static bool check(struct mock_connection *c, const struct json_parser *p)
 	struct mock_request *r = &c->request;
 	struct slice contents;
 
+	if (counts(c))
+		return check_count(c, p);
 	if (!check_key(c) || !check_names(c, p, 0, known) ||
-		!check_names(c, p, member(p, 0, "systemInstruction"), system_names) || !check_contents(c, p) ||
+		!check_names(c, p, member(p, 0, "systemInstruction"), system_names) || !check_contents(c, p, 0) ||
 		!check_tools(c, p) || !check_choice(c, p) || !check_options(c, p))
 		return false;
 	contents = json_raw(p, member(p, 0, "contents"));
@@ -408,12 +439,28 @@ static bool check(struct mock_connection *c, const struct json_parser *p)
 	return true;
 }
 
+static void write_answer(struct mock_connection *c)
+{
+	enum { COUNT_BYTES = 64 };
+	struct text t;
+
+	if (!counts(c)) {
+		mock_gemini_write(c);
+		return;
+	}
+	t = mock_body_open(c, COUNT_BYTES);
+	text_literal(&t, "{\"totalTokens\":");
+	text_u64(&t, c->request.prompt_tokens);
+	text_char(&t, '}');
+	mock_body_finish(c, 200, SLICE_NONE, &t);
+}
+
 const struct mock_format mock_gemini = {
 	.key_header = "x-goog-api-key",
 	.read_model = read_model,
 	.check = check,
 	.error = write_error,
-	.write = mock_gemini_write,
+	.write = write_answer,
 	.begin = mock_gemini_begin,
 	.steps = &mock_gemini_steps,
 };

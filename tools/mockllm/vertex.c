@@ -51,7 +51,7 @@ enum mock_path mock_vertex_path(struct slice path)
 		const char *publisher, *methods;
 		enum mock_path id;
 	} apis[] = {
-		{"google", "generateContent|streamGenerateContent", MOCK_GEMINI},
+		{"google", "generateContent|streamGenerateContent|countTokens", MOCK_GEMINI},
 		{"google", "embedContent|predict", MOCK_VERTEX_EMBED},
 		{"anthropic", "rawPredict|streamRawPredict", MOCK_MESSAGES},
 	};

@@ -51,6 +51,35 @@ static int read_format(const struct json_parser *p, struct embeddings *request, 
 		problem, INVALID, SLICE("'encoding_format' has to be float or base64."), SLICE("encoding_format"));
 }
 
+/* The task types of Gemini's API that other providers have too, in their words. NULL data: none. */
+static struct slice input_type_of_task(const struct json_parser *p)
+{
+	static const struct slice types[][2] = {{SLICE_INIT("RETRIEVAL_QUERY"), SLICE_INIT("search_query")},
+		{SLICE_INIT("RETRIEVAL_DOCUMENT"), SLICE_INIT("search_document")},
+		{SLICE_INIT("CLASSIFICATION"), SLICE_INIT("classification")},
+		{SLICE_INIT("CLUSTERING"), SLICE_INIT("clustering")}};
+	struct slice task = chat_member_text(p, json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS)), SLICE("taskType"));
+
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (slice_equal_nocase(task, types[i][0]))
+			return types[i][1];
+	return SLICE_NONE;
+}
+
+void embeddings_fit_gemini_options(const struct json_parser *p, const struct embeddings_dialect *dialect,
+	struct embeddings *request, struct chat *dropped)
+{
+	json_ref options = json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
+
+	if (!json_is(p, options, JSON_OBJECT) || (dialect && dialect->takes_gemini_options))
+		return;
+	if (dialect && dialect->takes_input_type && !request->input_type.data)
+		request->input_type = input_type_of_task(p);
+	for (json_ref m = json_first(p, options); m != JSON_NONE; m = json_next(p, m))
+		if (!request->input_type.data || !slice_equal(json_key(p, m), SLICE("taskType")))
+			chat_drop(dropped, json_key(p, m));
+}
+
 static int read_input_type(const struct json_parser *p, struct embeddings *request, struct api_problem *problem)
 {
 	json_ref value = json_member(p, 0, SLICE("input_type"));
@@ -79,7 +108,7 @@ static int read_dimensions(const struct json_parser *p, struct embeddings *reque
 static void note_rest(const struct json_parser *p, struct chat *dropped)
 {
 	static const char *const known[] = {
-		"model", "input", "encoding_format", "dimensions", "input_type", "x-routing-hints", "x-fallback-chain"};
+		"model", "input", "encoding_format", "dimensions", "input_type", "x-routing-hints", "x-fallback-chain", EMBEDDINGS_GEMINI_OPTIONS};
 	size_t i;
 
 	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m)) {

@@ -49,6 +49,10 @@ uint32_t embeddings_count_numbers(const struct json_parser *p);
 int embeddings_read_request(
 	const struct json_parser *p, struct embeddings *request, struct chat *dropped, struct api_problem *problem);
 
+/* Gemini's options become an input type or are dropped, unless the dialect takes them. `dialect` NULL: OpenAI's. */
+void embeddings_fit_gemini_options(const struct json_parser *p, const struct embeddings_dialect *dialect,
+	struct embeddings *request, struct chat *dropped);
+
 /* The input of that number of a request that was read; json_next() goes on to the others. */
 json_ref embeddings_input(const struct json_parser *p, uint32_t number);
 

@@ -264,7 +264,7 @@ struct walk {
 static void enter(struct walk *w, struct slice key)
 {
 	static const struct slice said[] = {
-		{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12}, {"prompt", 6}, {"contents", 8}};
+		{"messages", 8}, {"system", 6}, {"input", 5}, {"instructions", 12}, {"prompt", 6}, {"contents", 8}, {"systemInstruction", 17}};
 	static const struct slice described[] = {
 		{"tools", 5}, {"functions", 9}, {"response_format", 15}, {"text", 4}, {"output_config", 13}};
 
@@ -281,7 +281,7 @@ static bool is_frame(struct slice key)
 {
 	static const struct slice frames[] = {{"role", 4}, {"type", 4}, {"id", 2}, {"tool_call_id", 12},
 		{"tool_use_id", 11}, {"call_id", 7}, {"media_type", 10}, {"mime_type", 9}, {"detail", 6},
-		{"signature", 9}, {"format", 6}};
+		{"signature", 9}, {"format", 6}, {"thoughtSignature", 16}};
 
 	for (size_t i = 0; i < sizeof(frames) / sizeof(frames[0]); i++)
 		if (slice_equal(key, frames[i]))

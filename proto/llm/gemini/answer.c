@@ -117,6 +117,8 @@ static int tell_part(const struct chat_telling *t, json_ref value)
 		return tell_call(t, value);
 	if (!text.data && read_image(t->p, value, &image))
 		chat_tell_image(t, &image);
+	else if (!text.data && t->reader->passing) /* sound or code, which the client gets though the form lacks it */
+		text = json_raw(t->p, value);
 	chat_tell_text(t, text_kind(t->p, value) == CHAT_THINKING ? CHAT_EVENT_THINKING : CHAT_EVENT_TEXT, text);
 	return 0;
 }

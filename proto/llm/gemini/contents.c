@@ -64,7 +64,7 @@ static void write_signature(struct writing *w, struct slice signature, bool want
 	if (signature.size)
 		chat_write_text(w->t, SLICE("thoughtSignature"), signature);
 	else if (wanted)
-		text_literal(w->t, ",\"thoughtSignature\":\"skip_thought_signature_validator\"");
+		text_literal(w->t, ",\"thoughtSignature\":\"" GEMINI_NO_SIGNATURE "\"");
 }
 
 static void write_inline(struct writing *w, const struct chat_part *part)

@@ -1,9 +1,9 @@
 /* Embeddings in Gemini's dialect: batchEmbedContents, also for a single text. */
 #include "proto/llm/chat/embeddings.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/gemini/gemini.h"
 
-/* "models/NAME", quoted; a name with its collection is that already. */
-static void write_model(struct text *body, struct slice model)
+void gemini_write_model(struct text *body, struct slice model)
 {
 	char memory[512];
 	struct text name = text_over(memory, sizeof(memory));
@@ -12,6 +12,17 @@ static void write_model(struct text *body, struct slice model)
 		text_literal(&name, "models/");
 	text_add(&name, model);
 	text_json(body, text_slice(&name));
+}
+
+void gemini_write_embedding_options(const struct json_parser *p, struct text *body)
+{
+	json_ref options = json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
+
+	for (json_ref m = json_is(p, options, JSON_OBJECT) ? json_first(p, options) : JSON_NONE; m != JSON_NONE;
+		m = json_next(p, m)) {
+		gemini_write_key(body, json_key(p, m));
+		text_add(body, json_raw(p, m));
+	}
 }
 
 static int write_request(const struct json_parser *p, const struct embeddings *request, struct slice model,
@@ -23,10 +34,11 @@ static int write_request(const struct json_parser *p, const struct embeddings *r
 	text_literal(body, "{\"requests\":[");
 	for (uint32_t i = 0; i < request->count; i++, v = json_next(p, v)) {
 		text_string(body, i ? ",{\"model\":" : "{\"model\":");
-		write_model(body, model);
+		gemini_write_model(body, model);
 		text_literal(body, ",\"content\":{\"parts\":[{\"text\":");
 		text_json(body, json_string(p, v));
 		text_literal(body, "}]}");
+		gemini_write_embedding_options(p, body);
 		if (request->dimensions) {
 			text_literal(body, ",\"outputDimensionality\":");
 			text_i64(body, request->dimensions);
@@ -53,4 +65,5 @@ const struct embeddings_dialect embeddings_gemini = {
 	.numbers = numbers,
 	.read_usage = gemini_read_usage,
 	.inputs_max = 100,
+	.takes_gemini_options = true,
 };

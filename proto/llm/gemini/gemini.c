@@ -2,6 +2,7 @@
 #include "proto/llm/gemini/gemini.h"
 
 #include "core/kconfig.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/openai/openai.h"
 
 /* Of a list of {"modality","tokenCount"}. */
@@ -40,6 +41,15 @@ static void read_details(const struct json_parser *p, json_ref metadata, struct 
 	openai_set_media(usage, audio, image);
 }
 
+/* Google bills its searches, by the query or by the request, and the usage does not count them. */
+static bool is_grounded(const struct json_parser *p)
+{
+	json_ref candidate = chat_first(p, json_member(p, 0, SLICE("candidates")));
+	json_ref grounding = json_member(p, candidate, SLICE("groundingMetadata"));
+
+	return chat_first(p, json_member(p, grounding, SLICE("webSearchQueries"))) != JSON_NONE;
+}
+
 /* What is cached counts among the prompt's tokens; thoughts count beside the answer's, which OpenAI counts together. */
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 {
@@ -58,7 +68,8 @@ bool gemini_read_usage(const struct json_parser *p, struct usage *usage)
 		.prompt_tokens = prompt + tools,
 		.completion_tokens = answer + thoughts,
 		.cached_tokens = cached < prompt ? cached : prompt,
-		.reasoning_tokens = thoughts};
+		.reasoning_tokens = thoughts,
+		.unpriced = is_grounded(p)};
 	read_details(p, metadata, usage);
 	return true;
 }
@@ -143,7 +154,11 @@ const struct chat_dialect chat_gemini = {
 	.name = "gemini",
 	.has = CHAT_TOOLS | CHAT_FORCED_TOOLS | CHAT_VISION | CHAT_AUDIO_INPUT | CHAT_FILES | CHAT_JSON_OBJECT |
 	       CHAT_JSON_SCHEMA | CHAT_N,
+	.read_request = gemini_read_request,
 	.write_request = gemini_write_request,
 	.read_answer = gemini_read_answer,
+	.write_answer = gemini_write_answer,
 	.read_event = gemini_read_event,
+	.write_event = gemini_write_event,
+	.event_room = gemini_event_room,
 };

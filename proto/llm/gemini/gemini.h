@@ -1,6 +1,6 @@
 /*
- * The Gemini dialect (generateContent of Google's Generative Language API), spoken to providers alone: the functions of
- * its row over the form of a chat. The model and whether the answer is a stream stand in the path, not in the body.
+ * The Gemini dialect (generateContent of Google's Generative Language API) as it is spoken to providers; client.h has
+ * the clients' side. The model and whether the answer is a stream stand in the path, not in the body.
  *
  * Sources: the types of Google's own library (@google/genai), and for thought signatures its documentation.
  */
@@ -8,6 +8,9 @@
 #define PROTO_LLM_GEMINI_GEMINI_H
 
 #include "proto/llm/chat/chat.h"
+
+/* What Google takes in place of a signature, for a call that none of its models made. */
+#define GEMINI_NO_SIGNATURE "skip_thought_signature_validator"
 
 int gemini_write_request(
 	struct chat *chat, const struct chat_target *target, struct text *body, struct api_problem *problem);
@@ -17,6 +20,12 @@ int gemini_read_event(struct chat_reader *reader, const struct json_parser *p, s
 /* `contents` and `systemInstruction`. 0; -EINVAL with *problem; -ENOMEM. */
 int gemini_write_contents(
 	struct chat *chat, const struct chat_target *target, struct text *t, struct api_problem *problem);
+
+/* "models/NAME", quoted; a name with its collection is that already. */
+void gemini_write_model(struct text *body, struct slice model);
+
+/* Of embeddings: adds the options that a client of this dialect gave to an open object. */
+void gemini_write_embedding_options(const struct json_parser *p, struct text *body);
 
 /* `usageMetadata`: false when there is none that is credible. */
 bool gemini_read_usage(const struct json_parser *p, struct usage *usage);

@@ -1,19 +1,22 @@
 /* Embeddings at Vertex AI: embedContent for Gemini's models, which takes one text, and predict for the older ones. */
 #include "proto/llm/chat/embeddings.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/gemini/gemini.h"
 #include "proto/llm/openai/openai.h"
 
-/* Ends the request, with the dimensions in an object of that name. */
-static void close_request(const struct embeddings *request, const char *options, struct text *body)
+static json_ref options_of(const struct json_parser *p)
+{
+	return json_member(p, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
+}
+
+/* Ends the object of options, which is open, and the request. */
+static void close_request(const struct embeddings *request, struct text *body)
 {
 	if (request->dimensions) {
-		text_literal(body, ",\"");
-		text_string(body, options);
-		text_literal(body, "\":{\"outputDimensionality\":");
+		gemini_write_key(body, SLICE("outputDimensionality"));
 		text_i64(body, request->dimensions);
-		text_char(body, '}');
 	}
-	text_char(body, '}');
+	text_literal(body, "}}");
 }
 
 static int write_content(const struct json_parser *p, const struct embeddings *request, struct slice model,
@@ -23,7 +26,13 @@ static int write_content(const struct json_parser *p, const struct embeddings *r
 	text_literal(body, "{\"content\":{\"role\":\"user\",\"parts\":[{\"text\":");
 	text_json(body, json_string(p, embeddings_input(p, request->first)));
 	text_literal(body, "}]}");
-	close_request(request, "embedContentConfig", body);
+	if (!request->dimensions && options_of(p) == JSON_NONE) {
+		text_char(body, '}');
+		return 0;
+	}
+	text_literal(body, ",\"embedContentConfig\":{");
+	gemini_write_embedding_options(p, body);
+	close_request(request, body);
 	return 0;
 }
 
@@ -37,22 +46,32 @@ const struct embeddings_dialect embeddings_vertex_content = {
 	.vectors = only_vector,
 	.read_usage = gemini_read_usage,
 	.inputs_max = 1,
+	.takes_gemini_options = true,
 };
 
 static int write_instances(const struct json_parser *p, const struct embeddings *request, struct slice model,
 	struct text *body, struct api_problem *problem)
 {
-	json_ref input = embeddings_input(p, request->first);
+	json_ref input = embeddings_input(p, request->first), options = options_of(p);
+	struct slice truncates = chat_member_json(p, options, SLICE("autoTruncate"));
 
 	(void)model, (void)problem;
 	text_literal(body, "{\"instances\":[");
 	for (uint32_t i = 0; i < request->count; i++, input = json_next(p, input)) {
 		text_string(body, i ? ",{\"content\":" : "{\"content\":");
 		text_json(body, json_string(p, input));
+		chat_write_json(body, SLICE("task_type"), chat_member_json(p, options, SLICE("taskType")));
+		chat_write_json(body, SLICE("title"), chat_member_json(p, options, SLICE("title")));
 		text_char(body, '}');
 	}
 	text_char(body, ']');
-	close_request(request, "parameters", body);
+	if (!request->dimensions && !truncates.data) {
+		text_char(body, '}');
+		return 0;
+	}
+	text_string(body, truncates.data ? ",\"parameters\":{\"autoTruncate\":" : ",\"parameters\":{");
+	text_add(body, truncates);
+	close_request(request, body);
 	return 0;
 }
 
@@ -94,4 +113,5 @@ const struct embeddings_dialect embeddings_vertex_predict = {
 	.numbers = numbers,
 	.read_usage = read_statistics,
 	.inputs_max = 250,
+	.takes_gemini_options = true,
 };

@@ -5,6 +5,7 @@ enum {
 	CHAT = 1 << API_CHAT_COMPLETIONS,
 	RESPONSES = 1 << API_RESPONSES | 1 << API_COMPACT | 1 << API_INPUT_TOKENS,
 	MESSAGES = 1 << API_MESSAGES | 1 << API_COUNT_TOKENS,
+	GEMINI = 1 << API_GEMINI | 1 << API_GEMINI_COUNT,
 	COMPLETIONS = 1 << API_COMPLETIONS,
 	EMBEDDINGS = 1 << API_EMBEDDINGS,
 	MODERATIONS = 1 << API_MODERATIONS,
@@ -21,9 +22,9 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("model"), ALL},
 	{SLICE_INIT("messages"), CHAT | MESSAGES},
 	{SLICE_INIT("input"), RESPONSES | EMBEDDINGS | MODERATIONS | SPEECH},
-	{SLICE_INIT("stream"), CHAT | RESPONSES | MESSAGES | COMPLETIONS | IMAGES},
+	{SLICE_INIT("stream"), CHAT | RESPONSES | MESSAGES | COMPLETIONS | IMAGES | GEMINI},
 	{SLICE_INIT("max_tokens"), CHAT | MESSAGES | COMPLETIONS},
-	{SLICE_INIT("tools"), CHAT | RESPONSES | MESSAGES},
+	{SLICE_INIT("tools"), CHAT | RESPONSES | MESSAGES | GEMINI},
 	/* These name what the provider stores: route/routing/deployments/references.c and
 	   route/metering/money/budget_bound.c. */
 	{SLICE_INIT("container"), MESSAGES},
@@ -131,7 +132,17 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("user"), CHAT | RESPONSES | COMPLETIONS | EMBEDDINGS | IMAGES},
 	{SLICE_INIT("verbosity"), CHAT},
 	{SLICE_INIT("voice"), SPEECH},
+	/* Gemini's, in the normal form. The first names what the provider stores. */
+	{SLICE_INIT("cachedContent"), GEMINI},
+	{SLICE_INIT("contents"), GEMINI},
+	{SLICE_INIT("generationConfig"), GEMINI},
+	{SLICE_INIT("labels"), GEMINI},
+	{SLICE_INIT("safetySettings"), GEMINI},
+	{SLICE_INIT("serviceTier"), GEMINI},
+	{SLICE_INIT("systemInstruction"), GEMINI},
+	{SLICE_INIT("toolConfig"), GEMINI},
 	/* The gateway's own. */
+	{SLICE_INIT("x-gemini-options"), EMBEDDINGS},
 	{SLICE_INIT("x-fallback-chain"), ALL},
 	{SLICE_INIT("x-routing-hints"), ALL},
 	{.name = {0}},

@@ -82,9 +82,16 @@ static enum tool_runner caller_if(struct slice said, struct slice wanted)
 	return slice_equal(said, wanted) ? TOOL_CALLER : TOOL_PROVIDER;
 }
 
+struct slice tool_type_of(const struct json_parser *json, json_ref tool)
+{
+	struct slice type = chat_member_text(json, tool, SLICE("type")), key = type.data ? type : json_key(json, tool);
+
+	return !type.data && (slice_equal(key, SLICE("definition")) || slice_equal(key, SLICE("tools"))) ? type : key;
+}
+
 enum tool_runner tool_runner_of(const struct json_parser *json, json_ref tool)
 {
-	struct slice type = chat_member_text(json, tool, SLICE("type"));
+	struct slice type = tool_type_of(json, tool);
 	enum tool_runner runner = type.data ? runner_of_type(type) : TOOL_CALLER;
 
 	if (runner == TOOL_BY_EXECUTION)
@@ -150,9 +157,35 @@ static void walk_parts(const struct tool_walk *walk, json_ref parts)
 	}
 }
 
+/* In Gemini's API, each member of an entry is a list of functions, or a tool that Google runs. */
+static void walk_groups(const struct tool_walk *walk, json_ref groups)
+{
+	const struct json_parser *json = walk->json;
+
+	for (json_ref group = json_first(json, groups); group != JSON_NONE; group = json_next(json, group)) {
+		if (!json_is(json, group, JSON_OBJECT) || json_member(json, group, SLICE("type")) != JSON_NONE ||
+			json_member(json, group, SLICE("name")) != JSON_NONE) { /* the request is of another API */
+			walk_entry(walk, group);
+			continue;
+		}
+		for (json_ref tool = json_first(json, group); tool != JSON_NONE; tool = json_next(json, tool)) {
+			if (!slice_equal(json_key(json, tool), SLICE("functionDeclarations")))
+				walk->visit(walk->context, json, tool);
+			else
+				for (json_ref f = json_first(json, tool); f != JSON_NONE; f = json_next(json, f))
+					walk->visit(walk->context, json, f);
+		}
+	}
+}
+
 void tools_walk(const struct tool_walk *walk)
 {
-	walk_entry(walk, json_member(walk->json, 0, SLICE("tools")));
+	json_ref tools = json_member(walk->json, 0, SLICE("tools"));
+
+	if (json_is(walk->json, tools, JSON_ARRAY) && json_member(walk->json, 0, SLICE("contents")) != JSON_NONE)
+		walk_groups(walk, tools);
+	else
+		walk_entry(walk, tools);
 	walk_parts(walk, json_member(walk->json, 0, SLICE("input")));
 	walk_parts(walk, json_member(walk->json, 0, SLICE("messages")));
 }

@@ -24,6 +24,9 @@ struct known_tool {
 
 extern const struct known_tool known_tools[]; /* ends with a row of zeros */
 
+/* Its `type`, or the name of its member in Gemini's API. NULL data: it is a function without one. */
+struct slice tool_type_of(const struct json_parser *json, json_ref tool);
+
 /* A type that differs from a row by its date alone counts as that row. */
 enum tool_runner tool_runner_of(const struct json_parser *json, json_ref tool);
 

@@ -99,5 +99,6 @@ static inline bool canonical_says(const struct canonical *form, json_ref value, 
 
 /* key_messages.c. Either argument may be JSON_NONE. */
 void canonical_conversation(struct canonical *form, json_ref system, json_ref messages);
+void canonical_gemini_contents(struct canonical *form, json_ref contents);
 
 #endif

@@ -261,6 +261,26 @@ static void write_chat(struct canonical *form)
 	form->uncached |= form->api == API_RESPONSES; /* Its responses echo the request, so they are never verbatim. */
 }
 
+/* A response in Gemini's dialect may have parts that no other has, so it serves only the same form of request. */
+static void write_gemini(struct canonical *form)
+{
+	json_ref stream, contents, stored;
+	const struct canonical_member members[] = {IGNORE("model"), IGNORE("labels"), TAKE("stream", &stream),
+		TAKE("contents", &contents), TAKE("cachedContent", &stored)};
+	json_ref tools = json_member(form->json, 0, SLICE("tools"));
+	json_ref options = json_member(form->json, 0, SLICE("generationConfig"));
+
+	SPLIT(form, 0, members);
+	form->uncached |= stored != JSON_NONE;
+	for (json_ref tool = chat_first(form->json, tools); tool != JSON_NONE; tool = json_next(form->json, tool))
+		form->uncached |= json_count(form->json, tool) != 1 ||
+				  json_member(form->json, tool, SLICE("functionDeclarations")) == JSON_NONE;
+	form->wants_json = canonical_says(
+		form, json_member(form->json, options, SLICE("responseMimeType")), SLICE("application/json"));
+	write_form_of_answer(form, stream);
+	canonical_gemini_contents(form, contents);
+}
+
 static void write_other(struct canonical *form)
 {
 	json_ref stream, encoding;
@@ -300,6 +320,8 @@ bool cache_request_read(
 	form.memo = caller->memo;
 	if ((IN_CHAT | IN_MESSAGES | IN_RESPONSES) >> api & 1)
 		write_chat(&form);
+	else if (api == API_GEMINI)
+		write_gemini(&form);
 	else
 		write_other(&form);
 	request->question = form.question == JSON_NONE ? SLICE_NONE : json_string(json, form.question);

@@ -281,3 +281,33 @@ void canonical_conversation(struct canonical *form, json_ref system, json_ref me
 	}
 	canonical_write_each(form, messages, SLICE("messages"), write_item);
 }
+
+/* ---- Gemini's ---- */
+
+static void write_gemini_content(struct canonical *form, json_ref content)
+{
+	struct turn turn = {.role = chat_member_text(form->json, content, SLICE("role"))};
+	json_ref parts;
+	const struct canonical_member members[] = {TAKE("parts", &parts), IGNORE("role")};
+
+	if (!turn.role.size)
+		turn.role = SLICE("user");
+	begin_turn(form, &turn);
+	SPLIT(form, content, members);
+	for (json_ref part = chat_first(form->json, parts); part != JSON_NONE; part = json_next(form->json, part)) {
+		json_ref text = json_member(form->json, part, SLICE("text"));
+
+		form->uncached |= json_member(form->json, part, SLICE("fileData")) != JSON_NONE; /* it may change */
+		if (text != JSON_NONE && json_count(form->json, part) == 1) {
+			write_text(form, &turn, text);
+		} else {
+			release_question(form);
+			canonical_foreign(form, part);
+		}
+	}
+}
+
+void canonical_gemini_contents(struct canonical *form, json_ref contents)
+{
+	canonical_write_each(form, contents, SLICE("contents"), write_gemini_content);
+}

@@ -5,6 +5,7 @@
 #include "core/list.h"
 #include "core/search.h"
 #include "proto/json/arena.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/openai/chat.h"
 #include "proto/llm/repair/nesting.h"
 #include "route/providers/dialects/dialect.h"
@@ -151,7 +152,8 @@ static bool take_shape(struct playback *playback, json_ref text, json_ref sequen
 static void begin_edits(const struct playback *playback, json_ref object, struct json_edits *edits)
 {
 	const struct json_parser *json = playback->json;
-	json_ref id = json_member(json, object, SLICE("id")), created = json_member(json, object, SLICE("created"));
+	json_ref id = json_member(json, object, playback->api == API_GEMINI ? SLICE("responseId") : SLICE("id"));
+	json_ref created = json_member(json, object, SLICE("created"));
 
 	json_edits_init(edits);
 	if (id != JSON_NONE)
@@ -270,6 +272,29 @@ static int edit_line(struct playback *playback, struct slice lead)
 	add_edited(playback, &edits);
 	add(playback, SLICE("\n\n"));
 	return 0;
+}
+
+/* Gemini's streams have no end event. So one that finishes a candidate is held back, in case it is the last. */
+static int edit_gemini_line(struct playback *playback)
+{
+	struct json_edits edits;
+	int err = parse_line(playback);
+	size_t begin;
+
+	if (err)
+		return err;
+	add(playback, playback->held);
+	playback->held = SLICE_NONE;
+	begin = playback->out.size;
+	begin_edits(playback, 0, &edits);
+	add(playback, SLICE("data: "));
+	add_edited(playback, &edits);
+	add(playback, SLICE("\n\n"));
+	if (playback->out.full || !gemini_event_finishes(playback->json))
+		return 0;
+	playback->held = arena_copy(playback->arena, slice_after(text_slice(&playback->out), begin));
+	playback->out.size = begin;
+	return playback->held.data ? 0 : -ENOMEM;
 }
 
 static void write_usage_chunk(struct playback *playback)
@@ -443,6 +468,8 @@ static int read_event(struct playback *playback, const struct cache_entry *entry
 		return err;
 	if (!is_edited(entry, playback->api, playback->stream))
 		return convert_line(playback, dialect_of_api(entry->api)->chat);
+	if (playback->api == API_GEMINI)
+		return edit_gemini_line(playback);
 	return edit_line(playback, slice_of(event.data, event.size - data.size));
 }
 
@@ -527,6 +554,10 @@ static int end_stream(struct playback *playback, const struct cache_entry *entry
 
 	if (err)
 		return err;
+	if (playback->api == API_GEMINI) {
+		*last = playback->held;
+		return last->size ? 0 : -EPROTO;
+	}
 	if (!entry->streamed)
 		convert_to_events(&answer, &playback->sink);
 	if (!is_edited(entry, playback->api, true))

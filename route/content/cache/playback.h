@@ -33,6 +33,7 @@ struct playback {
 	struct chat_delta delta;  /* what that event said, if it was converted */
 	struct json_edits *edits; /* its edits, if it was edited */
 	struct json_shape shape;
+	struct slice held; /* the event of Gemini's that may be the last */
 };
 
 /* A bit for each of a few features that these whole events have. The marks of a stream are those of its events. */

@@ -49,7 +49,8 @@ static void add_words(struct text *sample, struct slice string)
 
 static void add_strings(struct text *sample, const struct json_parser *json, json_ref value)
 {
-	if (slice_equal(chat_member_text(json, value, SLICE("type")), SLICE("tool_result")))
+	if (slice_equal(chat_member_text(json, value, SLICE("type")), SLICE("tool_result")) ||
+		slice_equal(json_key(json, value), SLICE("functionResponse")))
 		return;
 	if (json_type(json, value) == JSON_STRING)
 		add_words(sample, json_string(json, value));
@@ -71,8 +72,8 @@ static json_ref latest_words(const struct json_parser *json, json_ref value)
 
 void guard_check_language(struct guard *guard, const struct json_parser *body)
 {
-	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("prompt"),
-		SLICE_INIT("query"), SLICE_INIT("items")};
+	static const struct slice members[] = {SLICE_INIT("messages"), SLICE_INIT("input"), SLICE_INIT("contents"),
+		SLICE_INIT("prompt"), SLICE_INIT("query"), SLICE_INIT("items")};
 	char memory[SAMPLE_BYTES + 8] = ""; /* CLD2 reads the character after the end */
 	struct text sample = text_over(memory, SAMPLE_BYTES);
 	struct slice code;
@@ -136,7 +137,7 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 		named |= name.data != NULL;
 	}
 	if (!named)
-		check_offered_name(guard, chat_member_text(json, tool, SLICE("type")));
+		check_offered_name(guard, tool_type_of(json, tool));
 }
 
 void guard_check_offered_tools(struct guard *guard, const struct json_parser *request)

@@ -1,7 +1,7 @@
 #include "route/content/guardrails/events.h"
 
 #include "core/search.h"
-#include "proto/llm/chat/chat.h"
+#include "proto/llm/gemini/gemini.h"
 
 enum { CHANNELS_MAX = 1024, PATH_BYTES_MAX = 160, EVERY_GROUP = -1 };
 
@@ -42,9 +42,20 @@ static int64_t group_of(const struct json_parser *json, json_ref object)
 	return integer_member(json, object, SLICE("index"), integer_member(json, object, SLICE("output_index"), 0));
 }
 
+/* A call of Gemini's comes whole, and ends the texts before it. */
+static bool ends_gemini_texts(const struct json_parser *json, json_ref candidate)
+{
+	for (json_ref part = gemini_parts(json, candidate); part != JSON_NONE; part = json_next(json, part))
+		if (json_member(json, part, SLICE("functionCall")) != JSON_NONE)
+			return true;
+	return chat_member_text(json, candidate, SLICE("finishReason")).size > 0;
+}
+
 static bool is_finished(const struct json_parser *json, json_ref choice)
 {
-	return chat_member_text(json, choice, SLICE("finish_reason")).size > 0;
+	json_ref reason = json_member(json, choice, SLICE("finish_reason"));
+
+	return reason == JSON_NONE ? ends_gemini_texts(json, choice) : json_string(json, reason).size > 0;
 }
 
 static void add_sequence(struct event_filter *filter)
@@ -103,6 +114,8 @@ static void close_ended(struct event *event)
 	const struct json_parser *json = event->walk.json;
 	json_ref choices = json_member(json, 0, SLICE("choices")), delta = json_member(json, 0, SLICE("delta"));
 
+	if (choices == JSON_NONE && !event->type.size)
+		choices = json_member(json, 0, SLICE("candidates"));
 	for (json_ref choice = choices == JSON_NONE ? choices : json_first(json, choices); choice != JSON_NONE;
 		choice = json_next(json, choice))
 		if (is_finished(json, choice))
@@ -119,10 +132,16 @@ static bool is_choice(const struct place *place)
 	return place->element && slice_equal(place->key, SLICE("choices"));
 }
 
+static bool is_candidate(const struct place *place)
+{
+	return place->element && slice_equal(place->key, SLICE("candidates"));
+}
+
 /* Whether a member says where a delta belongs. */
 static bool is_address(struct slice key, bool of_root)
 {
-	if (slice_ends_with(key, SLICE("index")) || slice_equal(key, SLICE("type")))
+	if (slice_ends_with(key, SLICE("index")) || slice_equal(key, SLICE("type")) ||
+		slice_equal(key, SLICE("thought")))
 		return true;
 	return of_root && (slice_ends_with(key, SLICE("id")) || slice_equal(key, SLICE("object")) ||
 				  slice_equal(key, SLICE("created")) || slice_equal(key, SLICE("model")));
@@ -133,6 +152,8 @@ static void open_object(struct event *event, const struct place *object, struct 
 	const struct json_parser *json = event->walk.json;
 
 	guard_add(event->guard, opening, is_choice(object) ? SLICE("{\"finish_reason\":null,") : SLICE("{"));
+	if (object->up && is_candidate(object->up))
+		guard_add(event->guard, opening, SLICE("\"role\":\"model\","));
 	for (json_ref member = json_first(json, object->value); member != JSON_NONE; member = json_next(json, member)) {
 		bool logprobs = !object->up && slice_equal(json_key(json, member), SLICE("logprobs"));
 
@@ -182,6 +203,21 @@ static struct channel *open_channel(struct event *event, const struct place *pla
 	return channel;
 }
 
+/* Returns the candidate, if this is the text of one of Gemini's parts. Its thoughts are another text than its answer.
+ */
+static json_ref trace_part(const struct json_parser *json, const struct place *place, struct text *path)
+{
+	const struct place *candidate = place->up;
+
+	while (candidate->up && !is_candidate(candidate))
+		candidate = candidate->up;
+	if (!candidate->up || !slice_equal(place->key, SLICE("text")))
+		return JSON_NONE;
+	text_string(
+		path, chat_is_true(json, json_member(json, place->up->value, SLICE("thought"))) ? "thought" : "text");
+	return candidate->value;
+}
+
 /* Returns the choice or the event that the delta belongs to. JSON_NONE: the text is not a delta. */
 static json_ref trace_delta(const struct event *event, const struct place *place, struct text *path)
 {
@@ -189,6 +225,8 @@ static json_ref trace_delta(const struct event *event, const struct place *place
 	bool delta = is_choice(place->up); /* a completion's text is directly in its choice */
 	json_ref owner = 0;
 
+	if (slice_equal(place->up->key, SLICE("parts")))
+		return trace_part(json, place, path);
 	for (; place->up; place = place->up) {
 		if (slice_equal(place->key, SLICE("annotations")))
 			return JSON_NONE;
@@ -235,7 +273,7 @@ static bool locate(struct walk *walk, const struct place *place, struct piece *p
 	int64_t group;
 
 	if (owner == JSON_NONE) {
-		piece->traits |= TEXT_REPEATED;
+		piece->traits |= slice_equal(place->key, SLICE("args")) ? 0 : TEXT_REPEATED; /* those have no deltas */
 		return true;
 	}
 	piece->traits = traits_of_delta(event->type, piece->traits);

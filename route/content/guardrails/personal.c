@@ -311,6 +311,8 @@ static void survey_request(struct editor *editor, const struct json_parser *json
 
 	if (turns == JSON_NONE)
 		turns = json_member(json, 0, SLICE("input"));
+	if (turns == JSON_NONE)
+		turns = json_member(json, 0, SLICE("contents"));
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
 		if (member != turns)
 			walk_member(&walk, member);
@@ -364,7 +366,9 @@ static bool asks_for_json(const struct json_parser *json)
 			    chat_member_text(json, inner == JSON_NONE ? outer : inner, SLICE("type")), SLICE("json")))
 			return true;
 	}
-	return false;
+	return slice_equal(
+		chat_member_text(json, json_member(json, 0, SLICE("generationConfig")), SLICE("responseMimeType")),
+		SLICE("application/json"));
 }
 
 /* The gateway cannot see such a conversation's earlier turns, so <EMAIL_1> would mean a different value in each. */

@@ -3,6 +3,7 @@
 
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
+#include "proto/llm/gemini/thoughts.h"
 #include "proto/llm/responses/responses.h"
 
 #include <wolfssl/options.h>
@@ -110,7 +111,7 @@ static const struct shape *shape_around(const struct walk *walk, const struct pl
 bool thoughts_may_be_in(struct slice json)
 {
 	static const struct slice signs[] = {SLICE_INIT("thinking"), SLICE_INIT("signature"),
-		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("oning.text")};
+		SLICE_INIT("\"reasoning_content\""), SLICE_INIT("oning.text"), SLICE_INIT(GEMINI_PACKED_MARK)};
 
 	return search_words(json, signs, sizeof(signs) / sizeof(signs[0]));
 }
@@ -183,6 +184,36 @@ static bool has_value(struct guard *guard, const struct pii_rules *rules, struct
 	return err || found.count;
 }
 
+/* A client of Gemini's API could decode its packed thoughts, so one with a value keeps nothing but its ciphertext. */
+static bool seal_packed(const struct pii_rules *rules, struct walk *walk, json_ref value)
+{
+	struct guard *guard = walk->editor->guard;
+	struct slice packed = json_string(walk->json, value), rest;
+	char *memory = gemini_is_packed(packed) ? guard_alloc(guard, packed.size) : NULL;
+	struct text list = {0}, signature = {0};
+	struct gemini_thought thought;
+	bool sealed = false;
+
+	if (!memory)
+		return false;
+	for (rest = gemini_unpack_thoughts(packed, memory); gemini_next_thought(&rest, &thought);) {
+		struct slice carried = thought.signature;
+
+		slice_cut(&carried, ' '); /* see SIGNATURE_DETAIL_MARK */
+		if (!thought.redacted && (has_value(guard, rules, thought.text) || has_value(guard, rules, carried))) {
+			thought = (struct gemini_thought){.signature = seal(guard, thought.signature, thought.text)};
+			sealed = true;
+		}
+		if (guard_reserve(guard, &list, GEMINI_THOUGHT_HEAD_BYTES + thought.text.size + thought.signature.size))
+			gemini_add_thought(&list, &thought);
+	}
+	if (!sealed || !guard_reserve(guard, &signature, gemini_packed_bytes(list.size)))
+		return false;
+	gemini_pack_thoughts(&signature, text_slice(&list));
+	walk_replace(walk, value, text_slice(&signature));
+	return true;
+}
+
 /* In a chat stream a block finds its text by offset, which an earlier edit shifts. So encrypt all later blocks too. */
 bool thought_seal(
 	struct thought_sealer *sealer, const struct pii_rules *rules, struct walk *walk, const struct place *place)
@@ -193,6 +224,8 @@ bool thought_seal(
 
 	if (json_type(walk->json, place->value) != JSON_STRING)
 		return false;
+	if (!shape && slice_equal(place->key, SLICE("thoughtSignature")))
+		return seal_packed(rules, walk, place->value);
 	if (!shape || !slice_equal(place->key, shape->signature_key)) {
 		if (walk->locate)
 			follow_delta(sealer, walk, place, shape);

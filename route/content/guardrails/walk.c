@@ -42,7 +42,7 @@ static const struct member {
 	MEMBER("type", MEMBER_WORD),
 	MEMBER("text", TEXT_PROSE | MEMBER_PARTS | MEMBER_OF_THOUGHT),
 	PLACED("id", MEMBER_MOSTLY_CODE, "input", "messages", "tool_calls", "*tool_use", "reasoning*", "audio",
-		"prompt", "container", "conversation"),
+		"prompt", "container", "conversation", "functionCall", "functionResponse"),
 	MEMBER("object", MEMBER_WORD),
 	MEMBER("choices", 0),
 	MEMBER("delta", TEXT_PROSE),
@@ -91,7 +91,7 @@ static const struct member {
 	MEMBER("b64_json", MEMBER_NO_TEXT),
 	MEMBER("partial_image_b64", MEMBER_NO_TEXT),
 	PLACED("data", TEXT_PROSE | MEMBER_MOSTLY_CODE, "source", "base64", "*audio", "image", "redacted_thinking",
-		"reasoning*"),
+		"reasoning*", "inlineData"),
 	PLACED("result", MEMBER_MOSTLY_CODE, "image_generation_call"),
 	/* Credentials that a provider needs for an MCP server. */
 	PLACED("authorization", MEMBER_NO_TEXT, "tools", "definition"),
@@ -102,12 +102,19 @@ static const struct member {
 	MEMBER("fallback_credit_token", MEMBER_SKIPPED),
 	PLACED("logprobs", MEMBER_SKIPPED | MEMBER_LOGPROBS, "output_text"),
 	PLACED("usage", MEMBER_SKIPPED, ROOT),
-	PLACED("seed", MEMBER_SKIPPED, ROOT),
+	PLACED("seed", MEMBER_SKIPPED, ROOT, "generationConfig"),
 	PLACED("random_seed", MEMBER_SKIPPED, ROOT),
 	PLACED("logit_bias", MEMBER_SKIPPED, ROOT),
 	PLACED("x-llm-gateway", MEMBER_SKIPPED, ROOT, "messages"),
 	PLACED("x-routing-hints", MEMBER_SKIPPED, ROOT),
 	PLACED("x-fallback-chain", MEMBER_SKIPPED, ROOT),
+	/* Gemini's, in the normal form. */
+	MEMBER("parts", MEMBER_PARTS),
+	PLACED("args", TEXT_JSON | TEXT_OF_TOOL | MEMBER_FREE_FORM, "functionCall"),
+	PLACED("thoughtSignature", MEMBER_NO_TEXT | MEMBER_OF_THOUGHT, "parts"),
+	PLACED("fileUri", MEMBER_NO_TEXT, "fileData"),
+	PLACED("responseId", MEMBER_NO_TEXT, ROOT),
+	PLACED("logprobsResult", MEMBER_SKIPPED | MEMBER_LOGPROBS, "candidates"),
 };
 
 /* More members whose objects belong to the protocol. The list is separate, as only objects and arrays are looked up. */
@@ -123,7 +130,10 @@ static const struct slice containers[] = {SLICE_INIT("function"), SLICE_INIT("to
 	SLICE_INIT("conversation"), SLICE_INIT("action"), SLICE_INIT("actions"), SLICE_INIT("sources"),
 	SLICE_INIT("outputs"), SLICE_INIT("results"), SLICE_INIT("tool"), SLICE_INIT("definition"),
 	SLICE_INIT("tool_changes"), SLICE_INIT("add"), SLICE_INIT("replace"), SLICE_INIT("input_image_mask"),
-	SLICE_INIT("environment"), SLICE_INIT("skills"), SLICE_INIT("mask")};
+	SLICE_INIT("environment"), SLICE_INIT("skills"), SLICE_INIT("contents"), SLICE_INIT("functionCall"),
+	SLICE_INIT("functionResponse"), SLICE_INIT("inlineData"), SLICE_INIT("fileData"),
+	SLICE_INIT("systemInstruction"), SLICE_INIT("functionDeclarations"), SLICE_INIT("generationConfig"),
+	SLICE_INIT("mask")};
 
 static bool is_container(struct slice key)
 {
@@ -144,7 +154,7 @@ static bool is_tool_call(const struct walk *walk, const struct place *object)
 
 	return slice_ends_with(type, SLICE("tool_use")) || slice_ends_with(type, SLICE("_call")) ||
 	       slice_equal(object->key, SLICE("function")) || slice_equal(object->key, SLICE("function_call")) ||
-	       slice_equal(object->key, SLICE("custom"));
+	       slice_equal(object->key, SLICE("custom")) || slice_equal(object->key, SLICE("functionCall"));
 }
 
 static bool is_owner(const struct walk *walk, const struct place *object, const char *const *owners)

@@ -2,7 +2,7 @@
 
 #include "core/arena_text.h"
 #include "core/buffer.h"
-#include "proto/llm/chat/chat.h"
+#include "proto/llm/gemini/gemini.h"
 
 void recording_add(struct recording *recording, struct arena *arena, struct slice bytes)
 {
@@ -15,7 +15,7 @@ void recording_add(struct recording *recording, struct arena *arena, struct slic
 		recording->cut = true;
 }
 
-/* Returns the text that an event, in any dialect, adds to the first choice. */
+/* Returns the text that an event of OpenAI's or Anthropic's APIs adds to the first choice. */
 static struct slice delta_of(const struct json_parser *json)
 {
 	json_ref choices = json_member(json, 0, SLICE("choices")), delta = json_member(json, 0, SLICE("delta"));
@@ -42,6 +42,18 @@ static struct slice delta_of(const struct json_parser *json)
 	return slice_ends_with(text, SLICE("text.delta")) ? chat_member_text(json, 0, SLICE("delta")) : SLICE_NONE;
 }
 
+static void add_gemini_texts(const struct json_parser *json, struct text *text)
+{
+	struct chat_choices choices = chat_choices_of(json, json_member(json, 0, SLICE("candidates")), true);
+	json_ref candidate = chat_next_choice(json, &choices);
+
+	if (candidate == JSON_NONE || choices.number)
+		return;
+	for (json_ref part = gemini_parts(json, candidate); part != JSON_NONE; part = json_next(json, part))
+		if (!chat_is_true(json, json_member(json, part, SLICE("thought"))))
+			text_add(text, chat_member_text(json, part, SLICE("text")));
+}
+
 /* The bytes after a line serve as the parser's padding. */
 struct slice recording_text(struct recording *recording, struct arena *arena, struct json_parser *json)
 {
@@ -57,8 +69,10 @@ struct slice recording_text(struct recording *recording, struct arena *arena, st
 		struct slice line = slice_cut(&rest, '\n');
 		struct json_error error;
 
-		if (slice_starts_with(line, lead) && json_parse(json, slice_after(line, lead.size), &error) == 0)
-			text_add(&text, delta_of(json));
+		if (!slice_starts_with(line, lead) || json_parse(json, slice_after(line, lead.size), &error) < 0)
+			continue;
+		text_add(&text, delta_of(json));
+		add_gemini_texts(json, &text);
 	}
 	return text_or(&text, SLICE_NONE);
 }

@@ -138,6 +138,39 @@ static void read_items(const struct json_parser *json, json_ref items, struct pr
 	}
 }
 
+/* Gemini's parts say what they are by their members. A tool's result may have parts of its own. */
+static void read_gemini_parts(const struct json_parser *json, json_ref holder, struct prompt_bound *bound)
+{
+	for (json_ref part = chat_first(json, json_member(json, holder, SLICE("parts"))); part != JSON_NONE;
+		part = json_next(json, part)) {
+		const json_ref media[] = {
+			json_member(json, part, SLICE("inlineData")), json_member(json, part, SLICE("fileData"))};
+
+		for (size_t i = 0; i < sizeof(media) / sizeof(media[0]); i++) {
+			bool is_image = slice_starts_with(chat_member_text(json, media[i], SLICE("mimeType")), SLICE("image/"));
+
+			if (media[i] == JSON_NONE)
+				continue;
+			leave_out(json, media[i], bound);
+			bound->images += is_image;
+			bound->files += !is_image;
+			bound->has_recording |= !is_image;
+		}
+		read_gemini_parts(json, json_member(json, part, SLICE("functionResponse")), bound);
+	}
+}
+
+static void read_contents(const struct json_parser *json, json_ref contents, struct prompt_bound *bound)
+{
+	read_gemini_parts(json, contents, bound); /* the system instruction is a lone content */
+	if (json_type(json, contents) != JSON_ARRAY)
+		return;
+	for (json_ref content = json_first(json, contents); content != JSON_NONE; content = json_next(json, content)) {
+		bound->messages++;
+		read_gemini_parts(json, content, bound);
+	}
+}
+
 /* Tools that the caller runs send back what the caller sends; what a provider runs reads what it likes. */
 static void read_tool(void *context, const struct json_parser *json, json_ref tool)
 {
@@ -151,6 +184,7 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 
 enum member_use {
 	USE_ITEMS,
+	USE_CONTENTS,
 	USE_TOOLS,
 	USE_PREDICTION,
 	USE_SPEED,
@@ -177,6 +211,9 @@ static const struct member {
 	{SLICE_INIT("web_search_options"), USE_UNBOUNDED},
 	{SLICE_INIT("mcp_servers"), USE_UNBOUNDED_LIST},
 	{SLICE_INIT("prompt"), USE_UNBOUNDED_ID},
+	{SLICE_INIT("contents"), USE_CONTENTS},
+	{SLICE_INIT("systemInstruction"), USE_CONTENTS},
+	{SLICE_INIT("cachedContent"), USE_UNBOUNDED},
 };
 
 static void read_member(
@@ -185,6 +222,9 @@ static void read_member(
 	switch (member->use) {
 	case USE_ITEMS:
 		read_items(json, value, bound);
+		break;
+	case USE_CONTENTS:
+		read_contents(json, value, bound);
 		break;
 	case USE_TOOLS:
 		bound->has_tools |= json_count(json, value) > 0;

@@ -19,6 +19,7 @@ static const struct sign {
 	{SLICE_INIT("image_url"), SLICE_INIT("data:video/"), PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("media_type"), SLICE_INIT("audio/"), PRICE_EXTRA_AUDIO},
 	{SLICE_INIT("media_type"), SLICE_INIT("video/"), PRICE_EXTRA_AUDIO},
+	{SLICE_INIT("speechConfig"), {0}, PRICE_EXTRA_AUDIO},
 };
 
 /* Priority is the dearest tier that a price can have, so it stands for those that are not known. */
@@ -38,7 +39,7 @@ static uint32_t read_signs(const struct json_parser *json, struct slice key, jso
 {
 	uint32_t extras = 0;
 
-	if (slice_equal(key, SLICE("service_tier")))
+	if (slice_equal(key, SLICE("service_tier")) || slice_equal(key, SLICE("serviceTier")))
 		return may_be_dearer(json_string(json, value)) ? PRICE_EXTRA_PRIORITY : 0;
 	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {
 		if (!slice_equal(key, sign->key) ||

@@ -73,6 +73,12 @@ extern const struct api_traits api_traits[API_COUNT];
 		.text = true, .chat = true, .guarded = true, .capability = "chat", .messages = SLICE_INIT("input")) \
 	ROW(API_INPUT_TOKENS, "/v1/responses/input_tokens", SCOPE_RESPONSES, dialect_responses, \
 		.capability = "chat", .operation = "count_input_tokens", .counts = true, .messages = SLICE_INIT("input")) \
+	ROW(API_GEMINI, "/v1beta/models/**:generateContent", SCOPE_CHAT, dialect_gemini, \
+		.text = true, .chat = true, .guarded = true, .capability = "chat", .messages = SLICE_INIT("contents"), \
+		.cached = true, .id_prefix = "") \
+	ROW(API_GEMINI_COUNT, "/v1beta/models/**:countTokens", SCOPE_CHAT, dialect_gemini, \
+		.capability = "chat", .operation = "gemini_count_tokens", .counts = true, \
+		.messages = SLICE_INIT("contents")) \
 	ROW(API_ENDPOINT, "/api/**", SCOPE_ENDPOINTS, dialect_openai, .capability = "chat")
 /* clang-format on */
 

@@ -1,7 +1,8 @@
 /*
- * Gemini's row of the table of dialects, which providers alone speak: the model and the method stand in the path, the
- * key in a header of its own (never in the query, where logs would have it).
+ * Gemini's row of the table of dialects: the model and the method stand in the path, the key in a header of its own
+ * (never in the query, where logs would have it).
  */
+#include "proto/llm/gemini/client.h"
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
@@ -26,6 +27,8 @@ static void write_path(const struct upstream_request *request, struct text *head
 	upstream_add_segment(head, model);
 	if (request->api == API_EMBEDDINGS)
 		text_literal(head, ":batchEmbedContents");
+	else if (request->api == API_GEMINI_COUNT)
+		text_literal(head, ":countTokens");
 	else
 		text_string(head, request->stream ? ":streamGenerateContent?alt=sse" : ":generateContent");
 }
@@ -77,13 +80,90 @@ static const struct dialect_error errors[] = {
 	{0},
 };
 
+/* ---- with clients ---- */
+
+/* The normal form of a request to embed is OpenAI's. */
+static int read_request(
+	const struct json_parser *p, enum api api, struct api_request *request, struct api_problem *problem)
+{
+	return api == API_EMBEDDINGS ? openai_read_request(p, api, request, problem)
+				     : gemini_read_common(p, request, problem);
+}
+
+/* The names of google.rpc.Code. */
+static const char *status_name(unsigned status)
+{
+	static const struct {
+		unsigned status;
+		const char *name;
+	} names[] = {{401, "UNAUTHENTICATED"}, {402, "RESOURCE_EXHAUSTED"}, {403, "PERMISSION_DENIED"},
+		{404, "NOT_FOUND"}, {408, "DEADLINE_EXCEEDED"}, {409, "ABORTED"}, {429, "RESOURCE_EXHAUSTED"},
+		{501, "UNIMPLEMENTED"}, {502, "UNAVAILABLE"}, {503, "UNAVAILABLE"}, {504, "DEADLINE_EXCEEDED"}};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (names[i].status == status)
+			return names[i].name;
+	return status >= 500 ? "INTERNAL" : "INVALID_ARGUMENT";
+}
+
+#define DETAIL(type) "{\"@type\":\"type.googleapis.com/google.rpc." type "\""
+
+/* The fields of the gateway's errors that Google's have no place for. */
+static void print_error_info(const struct api_error *error, struct slice request_id, struct text *json)
+{
+	text_literal(json, DETAIL("ErrorInfo") ",\"domain\":\"tollgate\",\"reason\":");
+	text_json(json, error->code.size ? error->code : api_error_type(error->status));
+	text_literal(json, ",\"metadata\":{\"type\":");
+	text_json(json, error->type.data ? error->type : api_error_type(error->status));
+	chat_write_text(json, SLICE("param"), api_error_excerpt(error->param, API_ERROR_NAME_BYTES_MAX));
+	chat_write_text(json, SLICE("kind"), error->kind);
+	chat_write_text(json, SLICE("request_id"), request_id.size ? request_id : SLICE_NONE);
+	text_literal(json, "}}");
+}
+
+static void print_quota_failure(const struct api_error *error, struct text *json)
+{
+	text_literal(json, "," DETAIL("QuotaFailure") ",\"violations\":[{\"subject\":");
+	text_json(json, slice_of_string(error->scope));
+	chat_write_text(json, SLICE("quotaMetric"), error->code);
+	chat_write_text(json, SLICE("quotaId"), error->kind);
+	text_literal(json, "}]}");
+}
+
+static void print_error(const struct api_error *error, struct slice request_id, struct text *json)
+{
+	text_literal(json, "{\"error\":{\"code\":");
+	text_u64(json, error->status);
+	text_literal(json, ",\"message\":");
+	text_json(json, error->whole ? error->message : api_error_excerpt(error->message, API_ERROR_MESSAGE_BYTES_MAX));
+	chat_write_text(json, SLICE("status"), slice_of_string(status_name(error->status)));
+	text_literal(json, ",\"details\":[");
+	print_error_info(error, request_id, json);
+	if (error->scope && (error->status == 402 || error->status == 429))
+		print_quota_failure(error, json);
+	if (error->retry_after_s) {
+		text_literal(json, "," DETAIL("RetryInfo") ",\"retryDelay\":\"");
+		text_u64(json, error->retry_after_s);
+		text_literal(json, "s\"}");
+	}
+	text_char(json, ']');
+	chat_write_json(json, SLICE("upstream"), error->upstream);
+	text_literal(json, "}}");
+}
+
 const struct dialect dialect_gemini = {
 	.name = "gemini",
 	.chat = &chat_gemini,
 	.embeddings = &embeddings_gemini,
-	.paths = {[API_CHAT_COMPLETIONS] = "/models/", [API_EMBEDDINGS] = "/models/"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/models/", [API_EMBEDDINGS] = "/models/", [API_GEMINI_COUNT] = "/models/"},
 	.write_path = write_path,
 	.authorize = authorize,
 	.errors = errors,
+	.read_answer = gemini_read_figures,
+	.edit_event = gemini_edit_event,
 	.read_error = read_error,
+	.read_request = read_request,
+	.print_error = print_error,
+	.error_event = SLICE_INIT("data: "),
+	.refuses_comments = true,
 };

@@ -2,6 +2,7 @@
 #include "route/providers/dialects/vertex.h"
 
 #include "proto/llm/anthropic/anthropic.h"
+#include "proto/llm/gemini/client.h"
 #include "route/providers/dialects/errors.h"
 #include "route/providers/dialects/upstream.h"
 
@@ -61,6 +62,8 @@ static const char *gemini_method(const struct upstream_request *request)
 {
 	if (request->api == API_EMBEDDINGS)
 		return embeddings_of(request->model) == &embeddings_vertex_content ? ":embedContent" : ":predict";
+	if (request->api == API_GEMINI_COUNT)
+		return ":countTokens";
 	return request->stream ? ":streamGenerateContent?alt=sse" : ":generateContent";
 }
 
@@ -84,9 +87,13 @@ const struct dialect dialect_vertex_gemini = {
 	.name = "vertex",
 	.chat = &chat_gemini,
 	.embeddings_of = embeddings_of,
-	.paths = {[API_CHAT_COMPLETIONS] = "/publishers/", [API_EMBEDDINGS] = "/publishers/"},
+	.paths = {[API_CHAT_COMPLETIONS] = "/publishers/",
+		[API_EMBEDDINGS] = "/publishers/",
+		[API_GEMINI_COUNT] = "/publishers/"},
 	.write_path = write_gemini_path,
 	.authorize = dialect_authorize_bearer,
+	.read_answer = gemini_read_figures,
+	.edit_event = gemini_edit_event,
 	.read_error = read_google_error,
 };
 

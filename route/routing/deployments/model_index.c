@@ -10,6 +10,7 @@
 #include "core/json_write.h"
 #include "core/nearest.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/metering/money/price.h"
 
@@ -483,5 +484,42 @@ void model_index_print_messages_list(const struct model_index *index, struct mod
 	text_string(text, range.more ? "],\"has_more\":true,\"first_id\":" : "],\"has_more\":false,\"first_id\":");
 	text_json_or_null(text, first ? listed_name(first) : SLICE_NONE);
 	json_put_text_or_null(text, "last_id", last ? listed_name(last) : SLICE_NONE);
+	text_char(text, '}');
+}
+
+void model_index_print_gemini_model(const struct model_settings *model, struct text *text)
+{
+	text_literal(text, "{\"name\":\"models/");
+	text_json_unquoted(text, listed_name(model));
+	text_char(text, '"');
+	json_put_text(text, "displayName", listed_name(model));
+	if (model->context_window)
+		json_put_u64(text, "inputTokenLimit", model->context_window);
+	if (model->max_output_tokens)
+		json_put_u64(text, "outputTokenLimit", model->max_output_tokens);
+	text_literal(text, ",\"supportedGenerationMethods\":[");
+	if (dialect_model_lists(model, "chat"))
+		text_literal(text, "\"generateContent\",\"countTokens\"");
+	if (dialect_model_lists(model, "embeddings"))
+		text_literal(json_put(text, NULL), "\"embedContent\"");
+	text_literal(text, "]}");
+}
+
+void model_index_print_gemini_list(const struct model_index *index, struct model_index_viewer viewer,
+	const struct model_index_page *page, struct text *text)
+{
+	struct range range = page_range(index, viewer, page);
+	const struct model_settings *last = NULL;
+
+	text_literal(text, "{\"models\":[");
+	for (unsigned i = range.begin; i < range.end; i++) {
+		if (!model_index_shows(index, viewer, &index->settings->models[i]))
+			continue;
+		last = &index->settings->models[i];
+		model_index_print_gemini_model(last, json_put(text, NULL));
+	}
+	text_char(text, ']');
+	if (range.more && last)
+		json_put_text(text, "nextPageToken", listed_name(last));
 	text_char(text, '}');
 }

@@ -66,4 +66,9 @@ void model_index_print_messages_list(const struct model_index *index, struct mod
 	uint64_t created_s, const struct model_index_page *page, struct text *text);
 void model_index_print_messages_model(const struct model_settings *model, uint64_t created_s, struct text *text);
 
+/* And as clients of Gemini's API expect them. */
+void model_index_print_gemini_list(const struct model_index *index, struct model_index_viewer viewer,
+	const struct model_index_page *page, struct text *text);
+void model_index_print_gemini_model(const struct model_settings *model, struct text *text);
+
 #endif

@@ -2,12 +2,15 @@
 #include "route/routing/deployments/references.h"
 
 #include "proto/llm/chat/chat.h"
+#include "proto/llm/gemini/client.h"
 #include "proto/llm/known/tools.h"
 
 enum use {
 	USE_LEADS,          /* the member contains objects that may hold references */
 	USE_NAMES,          /* any value of the member is a reference */
 	USE_NAMES_OR_LEADS, /* a string is a reference; an object may have one as its `id`, or hold some */
+	USE_CONTENTS,       /* the member contains Gemini's contents or parts */
+	USE_ADDRESS,        /* a reference unless it is a public URL */
 	USE_ITEM_ID,        /* a reference if the item has no other content */
 };
 
@@ -26,6 +29,17 @@ static const struct member request_members[] = {
 	{SLICE_INIT("prompt"), USE_NAMES},
 	{SLICE_INIT("cached_content"), USE_NAMES},
 	{SLICE_INIT("container"), USE_NAMES_OR_LEADS},
+	{SLICE_INIT("contents"), USE_CONTENTS},
+	{SLICE_INIT("systemInstruction"), USE_CONTENTS},
+	{SLICE_INIT("cachedContent"), USE_NAMES},
+	{.name = {0}},
+};
+
+static const struct member gemini_members[] = {
+	{SLICE_INIT("parts"), USE_CONTENTS},
+	{SLICE_INIT("functionResponse"), USE_CONTENTS},
+	{SLICE_INIT("fileData"), USE_CONTENTS},
+	{SLICE_INIT("fileUri"), USE_ADDRESS},
 	{.name = {0}},
 };
 
@@ -86,6 +100,10 @@ static struct slice search_member(
 		if (json_type(json, value) == JSON_STRING || !is_empty(json, json_member(json, value, SLICE("id"))))
 			return member->name;
 		break;
+	case USE_CONTENTS:
+		return search(json, value, gemini_members);
+	case USE_ADDRESS:
+		return gemini_is_public_address(json_string(json, value)) ? SLICE_NONE : member->name;
 	case USE_LEADS:
 		break;
 	}
@@ -127,7 +145,12 @@ static void search_tool(void *context, const struct json_parser *json, json_ref 
 {
 	struct slice *found = context;
 
-	if (!found->data)
+	if (found->data)
+		return;
+	if (slice_equal(json_key(json, tool), SLICE("fileSearch")) ||
+		slice_equal(json_key(json, tool), SLICE("retrieval")))
+		*found = SLICE("tools"); /* these tools of Gemini's read the account's stores */
+	else
 		*found = search(json, tool, inner_members);
 }
 

@@ -51,19 +51,27 @@ static uint64_t hash_content(const struct json_parser *json, json_ref content, u
 	return hash ? hash : 1;
 }
 
+/* Gemini's API calls it `parts`. */
+static json_ref content_of(const struct json_parser *json, json_ref message)
+{
+	json_ref content = json_member(json, message, SLICE("content"));
+
+	return content != JSON_NONE ? content : json_member(json, message, SLICE("parts"));
+}
+
 uint64_t sticky_conversation(const struct json_parser *json, json_ref messages, const char *key_id)
 {
-	json_ref content = json_is(json, messages, JSON_STRING)
-				   ? messages
-				   : json_member(json, first_of_user(json, messages), SLICE("content"));
+	json_ref content =
+		json_is(json, messages, JSON_STRING) ? messages : content_of(json, first_of_user(json, messages));
 
 	return hash_content(json, content, XXH3_64bits(key_id, strlen(key_id)));
 }
 
+/* "ignature" is in Gemini's thoughtSignature too. */
 static bool has_mark(struct slice body)
 {
 	static const struct slice marks[] = {SLICE_INIT("\"cache_control\""), SLICE_INIT("\"prompt_cache_"),
-		SLICE_INIT("encrypted_content\""), SLICE_INIT("signature\""), SLICE_INIT("\"redacted_thinking\""),
+		SLICE_INIT("encrypted_content\""), SLICE_INIT("ignature\""), SLICE_INIT("\"redacted_thinking\""),
 		SLICE_INIT("\"rs_")};
 
 	for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++)
@@ -109,7 +117,7 @@ uint64_t sticky_opening(const struct json_parser *json, json_ref messages, const
 	json_ref message = first_of_user(json, messages);
 
 	while (message != JSON_NONE && (message = json_next(json, message)) != JSON_NONE && is_of_client(json, message))
-		hash = hash_content(json, json_member(json, message, SLICE("content")), hash);
+		hash = hash_content(json, content_of(json, message), hash);
 	return hash;
 }
 

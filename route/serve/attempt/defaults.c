@@ -72,6 +72,8 @@ static const char *common_of(const struct model_defaults *defaults, enum api api
 {
 	if (api == API_CHAT_COMPLETIONS || api == API_COMPLETIONS)
 		return defaults->chat;
+	if (api == API_GEMINI)
+		return defaults->gemini;
 	return api == API_RESPONSES ? defaults->responses : api == API_MESSAGES ? defaults->messages : NULL;
 }
 

@@ -116,6 +116,7 @@ int vectors_write_request(struct attempt *attempt, struct chat *dropped, struct 
 		return err;
 	if (vectors->batch.input_type.data && !vectors->dialect->takes_input_type)
 		chat_drop(dropped, SLICE("input_type"));
+	embeddings_fit_gemini_options(payload->json, vectors->dialect, &vectors->batch, dropped);
 	return vectors->dialect->write_request(
 		payload->json, &vectors->batch, attempt_upstream_model(attempt), body, &payload->problem);
 }

@@ -8,6 +8,7 @@
 #include "route/content/kept/conversation.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 enum { LEAD_BYTES = 128 };
 
@@ -17,6 +18,16 @@ static size_t event_bytes_max(const struct attempt *attempt)
 	size_t body_bytes = attempt->request->settings->http.max_body_bytes;
 
 	return body_bytes > STREAM_EVENT_BYTES ? body_bytes : STREAM_EVENT_BYTES;
+}
+
+/* Of the streams that pass, only Gemini's have several choices and no end marker. */
+static unsigned choices_asked(const struct attempt *attempt)
+{
+	const struct payload *payload = attempt->payload;
+
+	if (attempt->translates)
+		return payload->chat->n;
+	return payload->api == API_GEMINI ? MIN(payload->counts.answers, CHAT_CHOICES_MAX) : 1;
 }
 
 void events_begin(struct attempt *attempt)
@@ -34,7 +45,7 @@ void events_begin(struct attempt *attempt)
 		.tool_names = attempt->payload->tool_names,
 		.provider = attempt->candidate->provider->name,
 		.passing = !attempt->translates,
-		.asked = attempt->translates ? attempt->payload->chat->n : 1};
+		.asked = choices_asked(attempt)};
 	stream->writer = events_writer_behind(attempt->options.continues, arena);
 	stream->writer.kept.bytes_max = stream->sse.event_max;
 	stream->held = text_over(NULL, 0);
@@ -92,18 +103,29 @@ static unsigned edit_named(struct attempt *attempt, struct slice data, const str
 	return json_edited(&edits, data, attempt->shard->event_pieces, &size);
 }
 
-/* Clients of these dialects go by an event's name, and skip one that has none. */
+/* Where events have names, clients go by them. False: they would skip this one, which has none. */
+static bool write_lead(const struct attempt *attempt, struct text *lead)
+{
+	struct slice name;
+
+	if (!attempt->candidate->dialect->event_name) {
+		text_literal(lead, "data: ");
+		return true;
+	}
+	name = attempt->candidate->dialect->event_name(attempt->payload->json);
+	text_literal(lead, "event: ");
+	text_add(lead, name);
+	text_literal(lead, "\ndata: ");
+	return name.size && !lead->full;
+}
+
 static void forward_named(struct attempt *attempt, struct slice data, const struct translated *read)
 {
-	struct slice name = attempt->candidate->dialect->event_name(attempt->payload->json);
 	char memory[LEAD_BYTES];
 	struct text lead = text_over(memory, sizeof(memory));
 	struct event_out event;
 
-	text_literal(&lead, "event: ");
-	text_add(&lead, name);
-	text_literal(&lead, "\ndata: ");
-	if (!name.size || lead.full)
+	if (!write_lead(attempt, &lead))
 		return;
 	event = (struct event_out){
 		text_slice(&lead), attempt->shard->event_pieces, edit_named(attempt, data, read), read->content};

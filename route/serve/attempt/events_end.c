@@ -106,7 +106,7 @@ void events_end(struct attempt *attempt)
 {
 	if (!attempt->payload->form && !events_check_content(attempt))
 		return;
-	if (attempt->translates || owes_usage(attempt))
+	if (attempt->translates || owes_usage(attempt) || attempt->payload->api == API_GEMINI) /* it has no end event */
 		write_end(attempt);
 	else
 		events_end_with(attempt, attempt->request->dialect->end_event);

@@ -290,6 +290,7 @@ void payload_frame(const struct payload *payload, struct chat_frame *frame)
 		.created_s = request->received_wall_ns / NS_PER_S,
 		.prompt_tokens_estimate = payload->body.size / USAGE_BYTES_PER_TOKEN + 1,
 		.include_usage = payload->asked.include_usage,
+		.include_thoughts = payload->asked.include_thoughts,
 		.usage.present = true,
 		.id = slice_after(request_id(request), REQUEST_ID_BYTES - ULID_TEXT_BYTES),
 		.echo = payload->chat ? payload->chat->echo : SLICE_NONE,

@@ -173,6 +173,21 @@ static bool read_member(struct payload *payload, json_ref value, struct api_erro
 	return slice_equal(name, SLICE("tools")) ? check_tools(payload, value, refusal) : true;
 }
 
+static __attribute__((noinline)) bool read_gemini_counts(struct payload *payload, struct api_error *refusal)
+{
+	static const struct count_field fields[] = {
+		{SLICE_INIT("maxOutputTokens"), false, IN(GEMINI)}, {SLICE_INIT("candidateCount"), true, 0}};
+	json_ref options = json_member(payload->json, 0, SLICE("generationConfig"));
+
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+		json_ref value = json_member(payload->json, options, fields[i].name);
+
+		if (value != JSON_NONE && !read_count(payload, &fields[i], value, refusal))
+			return false;
+	}
+	return true;
+}
+
 /* A list of numbers is one prompt, written in tokens. */
 static uint32_t count_prompts(const struct payload *payload)
 {
@@ -197,7 +212,7 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal)
 		if (!read_member(payload, v, refusal))
 			return false;
 	counts->answers = saturated((double)counts->answers * counts->prompts);
-	return true;
+	return payload->api != API_GEMINI || read_gemini_counts(payload, refusal);
 }
 
 /* ---- lower limits ---- */

@@ -32,6 +32,22 @@ static uint64_t count_parts(const struct json_parser *json, json_ref content, ui
 	return parts;
 }
 
+/* The same for Gemini's parts, whose signatures are no text either. */
+static uint64_t count_gemini_parts(const struct json_parser *json, json_ref list, uint64_t *bytes)
+{
+	uint64_t parts = 0;
+
+	for (json_ref m = chat_first(json, list); m != JSON_NONE; m = json_next(json, m)) {
+		struct slice media = chat_member_json(json, m, SLICE("inlineData"));
+		json_ref result = json_member(json, m, SLICE("functionResponse"));
+
+		parts += media.data || json_member(json, m, SLICE("fileData")) != JSON_NONE;
+		parts += count_gemini_parts(json, json_member(json, result, SLICE("parts")), bytes);
+		*bytes -= media.size + chat_member_json(json, m, SLICE("thoughtSignature")).size;
+	}
+	return parts;
+}
+
 uint64_t payload_prompt_tokens(const struct payload *payload)
 {
 	const struct json_parser *json = payload->json;
@@ -44,6 +60,8 @@ uint64_t payload_prompt_tokens(const struct payload *payload)
 
 		if (content != JSON_NONE && json_type(json, content) == JSON_ARRAY)
 			parts += count_parts(json, content, &bytes);
+		else if (content == JSON_NONE)
+			parts += count_gemini_parts(json, json_member(json, m, SLICE("parts")), &bytes);
 	}
 	return (bytes + USAGE_BYTES_PER_TOKEN - 1) / USAGE_BYTES_PER_TOKEN + parts * TOKENS_A_PART;
 }

@@ -6,6 +6,7 @@
 
 #include "proto/llm/chat/signature.h"
 #include "proto/llm/fit/fit.h"
+#include "proto/llm/gemini/client.h"
 #include "route/serve/attempt/defaults.h"
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
@@ -111,6 +112,28 @@ static uint64_t output_cap_tokens(const struct attempt *attempt)
 
 /* ---- written anew ---- */
 
+static bool passes_to_gemini(const struct attempt *attempt)
+{
+	return attempt->request->dialect == &dialect_gemini && attempt->candidate->dialect->chat == &chat_gemini &&
+	       attempt->payload->api != API_EMBEDDINGS;
+}
+
+static int write_for_gemini(
+	const struct attempt *attempt, struct chat *notes, const struct chat_target *target, struct text *body)
+{
+	const struct payload *payload = attempt->payload;
+	struct gemini_passing passing = {
+		.target = target, .without_signatures = payload->without_signatures, .notes = notes};
+
+	if (payload->api == API_GEMINI)
+		passing.default_tokens = output_cap_tokens(attempt);
+	else
+		passing.purpose =
+			attempt->candidate->dialect == &dialect_gemini ? GEMINI_TO_COUNT : GEMINI_TO_COUNT_AT_VERTEX;
+	gemini_write_passing(payload->json, &passing, body);
+	return 0;
+}
+
 /* Starts with a quarter more room than the client's body. Many tiny parts or escaped arguments can need more. */
 static int write_growing(
 	struct attempt *attempt, struct chat *chat, const struct chat_target *target, struct text *body)
@@ -125,6 +148,8 @@ static int write_growing(
 			break;
 		if (attempt->vectors)
 			err = vectors_write_request(attempt, chat, body);
+		else if (passes_to_gemini(attempt))
+			err = write_for_gemini(attempt, chat, target, body);
 		else
 			err = attempt->candidate->dialect->chat->write_request(chat, target, body, &payload->problem);
 		if (err || !body->full)
@@ -239,6 +264,21 @@ static int fit_input_edits(struct attempt *attempt, struct chat_target *target, 
 	return err || !fit.chat || !fit.chat->dropped_count ? err : add_dropped(attempt, fit.chat);
 }
 
+/* Only Google's own models take these. */
+static __attribute__((noinline)) int drop_gemini_options(struct attempt *attempt, struct json_edits *edits)
+{
+	const struct json_parser *json = attempt->payload->json;
+	json_ref options = json_member(json, 0, SLICE(EMBEDDINGS_GEMINI_OPTIONS));
+	struct chat dropped;
+
+	if (options == JSON_NONE)
+		return 0;
+	json_remove(edits, json, 0, options);
+	chat_init(&dropped, &attempt->request->arena);
+	embeddings_fit_gemini_options(json, NULL, &(struct embeddings){0}, &dropped);
+	return add_dropped(attempt, &dropped);
+}
+
 static int list_edits(struct attempt *attempt, struct json_edits *edits)
 {
 	const struct payload *payload = attempt->payload;
@@ -266,7 +306,8 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 		return -ENOMEM;
 	if (payload_is_chat(payload) && payload->api != API_COMPACT)
 		return fit_edits(attempt, &target, edits);
-	return fit_input_edits(attempt, &target, edits);
+	return payload->api == API_EMBEDDINGS ? drop_gemini_options(attempt, edits)
+					      : fit_input_edits(attempt, &target, edits);
 }
 
 /* Translates a chat into its own dialect. Planning has not checked that the neutral form can hold all of it. */
@@ -312,6 +353,17 @@ static int write_chat(struct attempt *attempt)
 	return foreign || attempt->options.continues ? translate_chat(attempt) : edit_body(attempt);
 }
 
+/* The limit and the history lie too deep in Gemini's requests for a list of edits. */
+static __attribute__((noinline)) int copy_for_gemini(struct attempt *attempt)
+{
+	const struct chat_target target = target_of(attempt);
+	struct chat notes;
+
+	chat_init(&notes, &attempt->request->arena);
+	attempt->translates = false;
+	return write_anew(attempt, &notes, &target);
+}
+
 static int write_embeddings(struct attempt *attempt)
 {
 	int foreign = vectors_open(attempt), err;
@@ -353,6 +405,8 @@ static int write_body(struct attempt *attempt)
 		return write_form(attempt);
 	if (payload_view(payload) < 0)
 		return -ENOMEM;
+	if (passes_to_gemini(attempt))
+		return copy_for_gemini(attempt);
 	if (payload_is_chat(payload))
 		return write_chat(attempt);
 	return payload->api == API_EMBEDDINGS ? write_embeddings(attempt) : edit_body(attempt);

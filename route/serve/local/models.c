@@ -1,6 +1,6 @@
 /*
- * The catalog as clients see it: models that a key may use, as OpenAI's clients expect them, and as Anthropic's do
- * where a request names that API's version.
+ * The catalog as clients see it: models that a key may use, as OpenAI's clients expect them, as Anthropic's do where
+ * a request names that API's version, and as Gemini's do.
  */
 #include "route/serve/local/pages.h"
 
@@ -12,6 +12,11 @@ static uint64_t created_s(const struct request *request)
 static bool is_anthropic(const struct request *request)
 {
 	return request_header(request, SLICE("anthropic-version")).size > 0;
+}
+
+static bool is_gemini(const struct request *request)
+{
+	return request->dialect == &dialect_gemini;
 }
 
 static struct model_index_viewer viewer_of(const struct request *request)
@@ -79,7 +84,10 @@ static void answer_list(struct request *request, const struct model_index_page *
 		FRAME_BYTES + (page->limit < model_count ? page->limit : model_count) * MODEL_INDEX_OBJECT_BYTES;
 	struct text text = arena_text(&request->arena, capacity);
 
-	model_index_print_messages_list(index, viewer_of(request), created_s(request), page, &text);
+	if (is_gemini(request))
+		model_index_print_gemini_list(index, viewer_of(request), page, &text);
+	else
+		model_index_print_messages_list(index, viewer_of(request), created_s(request), page, &text);
 	request_answer_json(request, &text);
 }
 
@@ -98,6 +106,24 @@ static void list_for_anthropic(struct request *request)
 		answer_list(request, &page);
 }
 
+/* Google lowers a size that is too large. A page's token is the name of the model before it. */
+static void list_for_gemini(struct request *request)
+{
+	enum { SIZE_DEFAULT = 50, SIZE_MOST = 1000 };
+	struct slice size = parameter(request, SLICE("pageSize"));
+	struct model_index_page page = {0};
+	uint64_t count = 0;
+
+	if (size.size && !parameter_u64(size, &count)) {
+		refuse_query(request, SLICE("pageSize"), SLICE("'pageSize' has to be a whole number."));
+	} else if (!read_cursor(request, SLICE("pageToken"), &page.after)) {
+		refuse_query(request, SLICE("pageToken"), SLICE("'pageToken' has to be a page's 'nextPageToken'."));
+	} else {
+		page.limit = !count ? SIZE_DEFAULT : count < SIZE_MOST ? (unsigned)count : SIZE_MOST;
+		answer_list(request, &page);
+	}
+}
+
 /* ---- pages ---------------------------------------------------------------------------------------------------- */
 
 static void print_models(const struct request *request, struct text *text)
@@ -108,7 +134,9 @@ static void print_models(const struct request *request, struct text *text)
 
 static void page_models(struct request *request)
 {
-	if (is_anthropic(request))
+	if (is_gemini(request))
+		list_for_gemini(request);
+	else if (is_anthropic(request))
 		list_for_anthropic(request);
 	else
 		request_answer_printed(request, MEDIA_JSON, print_models);
@@ -119,7 +147,9 @@ static void print_model(const struct request *request, struct text *text)
 	const struct model_index *index = request->snapshot->model_index;
 	const struct model_settings *model = model_index_find(index, request->argument);
 
-	if (is_anthropic(request))
+	if (is_gemini(request))
+		model_index_print_gemini_model(model, text);
+	else if (is_anthropic(request))
 		model_index_print_messages_model(model, created_s(request), text);
 	else
 		model_index_print_model(index, model, created_s(request), request->received_wall_ns, text);
@@ -138,5 +168,7 @@ static void page_model(struct request *request)
 const struct route page_models_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
 	{HTTP_GET, SLICE_INIT("/v1/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
+	{HTTP_GET, SLICE_INIT("/v1beta/models"), ACCESS_KEY, SCOPE_MODELS, .handle = page_models},
+	{HTTP_GET, SLICE_INIT("/v1beta/models/**"), ACCESS_KEY, SCOPE_MODELS, .handle = page_model},
 	{0},
 };

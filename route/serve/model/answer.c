@@ -2,6 +2,7 @@
 #include "route/serve/model/cache.h"
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
+#include "route/serve/model/summary.h"
 #include "route/serve/model/unfinished.h"
 
 #include <assert.h>
@@ -27,11 +28,13 @@ static bool prepare_stream_end(struct model_call *call, struct attempt *attempt)
 
 	bill_charge(call, attempt);
 	if (call->payload.stream) {
-		text_literal(&end, ": x-llm-gateway ");
+		struct slice rest = summary_open(call->request->dialect, attempt->answer.last, &end);
+
 		bill_print_summary(call, attempt, &end);
-		text_literal(&end, "\n\n");
+		summary_close(call->request->dialect, rest, &end);
+	} else {
+		text_add(&end, attempt->answer.last);
 	}
-	text_add(&end, attempt->answer.last);
 	call->base.last_bytes = text_slice(&end);
 	return !end.full;
 }

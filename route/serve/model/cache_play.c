@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "route/serve/model/internal.h"
+#include "route/serve/model/summary.h"
 
 #include <errno.h>
 
@@ -101,10 +102,13 @@ static bool send_events(struct model_call *call)
 
 static enum call_step serve_stream_end(struct model_call *call, struct slice last)
 {
-	const struct iovec pieces[] = {iovec_of(SLICE(": x-llm-gateway ")), iovec_of(call->bill.summary),
-		iovec_of(SLICE("\n\n")), iovec_of(last)};
+	enum { FRAME_BYTES = 32 };
+	struct text end = arena_text(&call->request->arena, FRAME_BYTES + call->bill.summary.size + last.size);
+	struct slice rest = summary_open(call->request->dialect, last, &end);
 
-	call->base.last_bytes = arena_join_padded(&call->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	text_add(&end, call->bill.summary);
+	summary_close(call->request->dialect, rest, &end);
+	call->base.last_bytes = text_or(&end, SLICE_NONE);
 	return call->base.last_bytes.data && send_events(call) ? serve(call) : fail(call, -ENOMEM);
 }
 

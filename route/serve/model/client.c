@@ -112,6 +112,8 @@ static void on_head(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
+	if (request->route->dialect)
+		request->dialect = request->route->dialect;
 	request->events = &events;
 	call_start(&call->base, CALL_AUTHENTICATE);
 }
@@ -121,4 +123,18 @@ static void on_head(struct request *request)
 
 static const struct route routes[] = {API_ROWS(ROUTE){0}};
 
-const struct route *const model_call_routes[] = {routes, NULL};
+#define GEMINI_ROUTE(method, api, scope)                                                                               \
+	{                                                                                                              \
+		HTTP_POST, SLICE_INIT("/v1beta/models/**:" method), ACCESS_KEY, scope,                                 \
+			.subject = api, .begin = on_head, .handle = on_body_end, .dialect = &dialect_gemini            \
+	}
+
+/* Gemini's methods that have no API of their own. */
+static const struct route gemini_routes[] = {
+	GEMINI_ROUTE("streamGenerateContent", API_GEMINI, SCOPE_CHAT),
+	GEMINI_ROUTE("batchEmbedContents", API_EMBEDDINGS, SCOPE_EMBEDDINGS),
+	GEMINI_ROUTE("embedContent", API_EMBEDDINGS, SCOPE_EMBEDDINGS),
+	{0},
+};
+
+const struct route *const model_call_routes[] = {routes, gemini_routes, NULL};

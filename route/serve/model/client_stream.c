@@ -111,7 +111,8 @@ static void keep_alive(struct timer *timer)
 	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
 		if (!send_events_head(call))
 			return; /* out of memory: the call fails at its next allocation */
-		client_stream_send(call, SLICE(": keep-alive\n\n"));
+		client_stream_send(
+			call, call->request->dialect->refuses_comments ? SLICE("\n\n") : SLICE(": keep-alive\n\n"));
 	}
 	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
 }

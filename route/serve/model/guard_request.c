@@ -127,7 +127,7 @@ static void check_request(struct call *base)
 
 	guard_check_size(guard, sent.size);
 	if (guard->policy.limits_languages && !payload->form)
-		check_language(call, sent);
+		check_language(call, call->request->dialect == &dialect_gemini ? payload->body : sent);
 	if (payload->form)
 		guard_parse(guard, payload->json, write_form_texts(guard, payload->form));
 	else if (payload_view(payload) < 0)

@@ -176,6 +176,14 @@ static size_t turn_bytes(const struct model_call *call)
 	return asked_bytes + call->stream.recording.events.size + answer_bytes(call);
 }
 
+static enum call_step reshape_vectors(struct call *base)
+{
+	struct api_error error;
+
+	return payload_reshape_vectors(&model_call_of(base)->payload, &base->response, &error) ? CALL_NEXT
+											       : call_fail(base, error);
+}
+
 enum call_step step_keep_turn(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -185,6 +193,8 @@ enum call_step step_keep_turn(struct call *base)
 		return call_offload(base, turn_bytes(call), write_session, keep_session);
 	if (conversation && conversation->store)
 		return call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
+	if (call->payload.api == API_EMBEDDINGS && call->request->dialect == &dialect_gemini)
+		return call_offload(base, answer_bytes(call), reshape_vectors, NULL);
 	return CALL_NEXT;
 }
 

@@ -466,7 +466,7 @@ static enum call_step write_estimate(struct call *base)
 	if (payload_view(&call->payload) < 0)
 		return call_refuse_memory(base);
 	text_string(&body, call->payload.api == API_INPUT_TOKENS ? "{\"object\":\"response.input_tokens\"," : "{");
-	text_literal(&body, "\"input_tokens\":");
+	text_string(&body, call->payload.api == API_GEMINI_COUNT ? "\"totalTokens\":" : "\"input_tokens\":");
 	text_u64(&body, payload_prompt_tokens(&call->payload));
 	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
 	text_add(&body, request_id(call->request));

@@ -74,6 +74,10 @@ enum call_step call_read(struct call *base)
 
 	if (call->payload.is_form && !read_form(call))
 		return CALL_REFUSE;
+	/* A shadow has no path, and its body is in normal form already. */
+	if (call->request->dialect == &dialect_gemini && !call->shadow &&
+		!payload_normalize(&call->payload, &base->error))
+		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;
 	if (!call->shadow) /* a shadow calls another model than its body names */

@@ -203,7 +203,8 @@ void recall_bound(struct model_call *call)
 void recall_note_prefix(struct model_call *call)
 {
 	/* The parts are in the order in which providers cache them. */
-	static const char *const parts[] = {"tools", "system", "instructions", "messages", "input"};
+	static const char *const parts[] = {
+		"tools", "system", "instructions", "messages", "input", "systemInstruction", "contents"};
 	const struct json_parser *json = call->payload.json;
 	size_t missing = PREFIX_BYTES;
 	uint64_t hash;

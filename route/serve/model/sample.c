@@ -53,7 +53,7 @@ static bool is_of_model(const struct json_parser *json, json_ref message)
 	struct slice role = chat_member_text(json, message, SLICE("role"));
 
 	if (role.data)
-		return slice_equal(role, SLICE("assistant"));
+		return slice_equal(role, SLICE("assistant")) || slice_equal(role, SLICE("model"));
 	return !slice_ends_with(chat_member_text(json, message, SLICE("type")), SLICE("_output"));
 }
 

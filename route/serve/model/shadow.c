@@ -26,11 +26,15 @@ static struct slice join_texts(struct model_call *call, json_ref parts)
 	return text_or(&joined, SLICE_NONE);
 }
 
-/* Returns the content of a chat completion's first choice, or of a message. */
+/* Returns the content of a chat completion's first choice, of a message, or of a first candidate. */
 static json_ref content_of(const struct json_parser *json, enum api api)
 {
 	json_ref message = 0;
 
+	if (api == API_GEMINI) {
+		message = chat_first(json, json_member(json, 0, SLICE("candidates")));
+		return json_member(json, json_member(json, message, SLICE("content")), SLICE("parts"));
+	}
 	if (api == API_CHAT_COMPLETIONS)
 		message = json_member(json, chat_first(json, json_member(json, 0, SLICE("choices"))), SLICE("message"));
 	return json_member(json, message, SLICE("content"));

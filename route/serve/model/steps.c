@@ -51,7 +51,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_GUARD_ANSWER] = {step_guard_answer, step_guard_answer_woken, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
-	/* The turn of a conversation or a session is stored. */
+	/* The turn of a conversation or a session is stored. Vectors for a Gemini client take their last shape. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
 	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */
 	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},

@@ -1,6 +1,6 @@
 # What applications call. Providers may add members, so what they write is open.
 Models:
-  about: The OpenAI and Anthropic APIs. Any chat API reaches any model.
+  about: The OpenAI, Anthropic and Gemini APIs. Any chat API reaches any model.
   operations:
     POST /v1/chat/completions:
       id: createChatCompletion
@@ -171,6 +171,55 @@ Models:
       headers: ModelFormat
       answer: Model | MessagesModel
       error: Error | MessagesError
+    POST /v1beta/models/{id}:generateContent:
+      id: generateContent
+      summary: Chat in Gemini's format
+      headers: CallHeaders
+      body: GeminiRequest
+      sets: DecisionHeaders
+      answer: GeminiResponse
+      error: GeminiError
+    POST /v1beta/models/{id}:streamGenerateContent:
+      id: streamGenerateContent
+      summary: Stream a chat in Gemini's format
+      query: { alt: =sse }
+      headers: CallHeaders
+      body: GeminiRequest
+      sets: DecisionHeaders
+      events: GeminiResponse | GeminiError
+      error: GeminiError
+    POST /v1beta/models/{id}:countTokens:
+      id: countContentTokens
+      summary: Count the tokens of a chat in Gemini's format
+      body: { contents?: [GeminiContent], generateContentRequest?: GeminiRequest, $others: any }
+      answer:
+        totalTokens: integer
+        x-llm-gateway?: { $or: [CallSummary, { request_id: string, estimated: boolean }] }
+        $others: any
+      error: GeminiError
+    POST /v1beta/models/{id}:embedContent:
+      id: embedContent
+      summary: Embed a text in Gemini's format
+      headers: CallHeaders
+      body: GeminiInput
+      sets: DecisionHeaders
+      answer: { $with: GeminiEmbedded, embedding: { values: [number] } }
+      error: GeminiError
+    POST /v1beta/models/{id}:batchEmbedContents:
+      id: batchEmbedContents
+      summary: Embed texts in Gemini's format
+      headers: CallHeaders
+      body: { requests: [GeminiInput], $others: any }
+      sets: DecisionHeaders
+      answer: { $with: GeminiEmbedded, embeddings: [{ values: [number] }] }
+      error: GeminiError
+    GET /v1beta/models:
+      id: listGeminiModels
+      summary: List this key's models in Gemini's format
+      query: { pageSize?: integer, pageToken?: string }
+      answer: { models: [GeminiModel], nextPageToken?: string }
+      error: GeminiError
+    GET /v1beta/models/{id}: { id: getGeminiModel, summary: Show a model in Gemini's format, answer: GeminiModel, error: GeminiError }
 
   schemas:
     CallHeaders:
@@ -290,6 +339,30 @@ Models:
       error?: object | null
       usage?: { $or: [{ input_tokens: integer, output_tokens: integer, total_tokens: integer, $others: any }, null] }
       $others: any
+
+    GeminiContent:
+      role?: string
+      parts?: [{ text?: string, thought?: boolean, thoughtSignature?: string, functionCall?: object, functionResponse?: object, $others: any }]
+    GeminiRequest:
+      contents: [GeminiContent]
+      systemInstruction?: GeminiContent
+      tools?: [object]
+      toolConfig?: object
+      generationConfig?: { maxOutputTokens?: integer, candidateCount?: integer, thinkingConfig?: object, $others: any }
+      x-routing-hints?: RoutingHints
+      x-fallback-chain?: [string]
+      $others: any
+    GeminiResponse:
+      candidates?: [{ index?: integer, content?: GeminiContent, finishReason?: string, $others: any }]
+      usageMetadata?: { promptTokenCount?: integer, candidatesTokenCount?: integer, totalTokenCount?: integer, $others: any }
+      modelVersion?: string -- The id of the model that served.
+      responseId?: string
+      x-llm-gateway?: CallSummary
+      $others: any
+    GeminiInput: { content: GeminiContent, taskType?: string, title?: string, outputDimensionality?: integer, $others: any }
+    GeminiEmbedded: { usageMetadata?: { promptTokenCount: integer }, x-llm-gateway?: CallSummary }
+    GeminiModel: { name: string, displayName: string, inputTokenLimit?: integer, outputTokenLimit?: integer, supportedGenerationMethods: [string] }
+    GeminiError: { error: { code: integer, message: string, status: string, details: [object], upstream?: any } }
 
     Model:
       id: string

@@ -1,0 +1,292 @@
+/* Writes a client's request in its normal form: see client.h. The parser bounds the recursion. */
+#include "proto/llm/gemini/client.h"
+
+#include "proto/llm/gemini/thoughts.h"
+
+#include <ctype.h>
+
+struct writing {
+	const struct json_parser *p;
+	struct arena *arena;
+	struct text *out;
+	bool no_memory;
+};
+
+typedef void write_value(struct writing *w, json_ref value);
+
+struct member {
+	struct slice name;
+	write_value *write;
+};
+
+enum gemini_method gemini_method_of(struct slice path)
+{
+	static const struct slice names[] = {[GEMINI_GENERATE] = SLICE_INIT(":generateContent"),
+		[GEMINI_STREAM] = SLICE_INIT(":streamGenerateContent"),
+		[GEMINI_COUNT] = SLICE_INIT(":countTokens"),
+		[GEMINI_EMBED] = SLICE_INIT(":embedContent"),
+		[GEMINI_EMBED_BATCH] = SLICE_INIT(":batchEmbedContents")};
+	enum gemini_method method = 0;
+
+	while (method < GEMINI_METHODS && !slice_ends_with(path, names[method]))
+		method++;
+	return method;
+}
+
+struct slice gemini_name_of(const struct json_parser *p, json_ref member, char memory[static GEMINI_NAME_BYTES])
+{
+	struct slice key = json_key(p, member);
+	size_t size = 0;
+
+	if (!key.size || key.size > GEMINI_NAME_BYTES || !memchr(key.data, '_', key.size))
+		return key;
+	for (size_t i = 0; i < key.size; i++) {
+		bool joins = i && key.data[i] == '_' && i + 1 < key.size && islower((unsigned char)key.data[i + 1]);
+
+		memory[size++] = joins ? (char)toupper(key.data[++i]) : key.data[i];
+	}
+	return slice_of(memory, size);
+}
+
+static void write_raw(struct writing *w, json_ref value)
+{
+	text_add(w->out, json_raw(w->p, value));
+}
+
+/* `members` ends with a row of zeros. What has no row may be the user's own data, and is copied. */
+static write_value *writer_of(const struct member *members, struct slice name)
+{
+	while (members->write && !slice_equal(members->name, name))
+		members++;
+	return members->write ? members->write : write_raw;
+}
+
+/* Google reads a lone value as a list of one. */
+static void write_list(struct writing *w, json_ref value, write_value *write)
+{
+	bool listed = json_type(w->p, value) == JSON_ARRAY;
+
+	text_char(w->out, '[');
+	for (json_ref v = listed ? json_first(w->p, value) : value; v != JSON_NONE;
+		v = listed ? json_next(w->p, v) : JSON_NONE) {
+		gemini_separate(w->out);
+		write(w, v);
+	}
+	text_char(w->out, ']');
+}
+
+/* ---- schemas: Google's subset of OpenAPI, spelled so that it is JSON Schema too ---- */
+
+static write_value write_schema;
+
+static void write_type(struct writing *w, json_ref value)
+{
+	size_t begin = w->out->size;
+
+	write_raw(w, value);
+	for (size_t i = begin; i < w->out->size; i++)
+		w->out->data[i] = (char)tolower((unsigned char)w->out->data[i]);
+}
+
+/* Google's libraries write integers of 64 bits as strings. */
+static void write_count(struct writing *w, json_ref value)
+{
+	struct slice digits = json_string(w->p, value);
+	bool is_number = digits.size == 1 || (digits.size && digits.data[0] != '0');
+
+	for (size_t i = 0; i < digits.size; i++)
+		is_number &= isdigit((unsigned char)digits.data[i]) != 0;
+	text_add(w->out, is_number && digits.size < 19 ? digits : json_raw(w->p, value));
+}
+
+static void write_schemas(struct writing *w, json_ref value)
+{
+	write_list(w, value, write_schema);
+}
+
+static void write_properties(struct writing *w, json_ref object)
+{
+	if (json_type(w->p, object) != JSON_OBJECT) {
+		write_raw(w, object);
+		return;
+	}
+	text_char(w->out, '{');
+	for (json_ref m = json_first(w->p, object); m != JSON_NONE; m = json_next(w->p, m)) {
+		gemini_write_key(w->out, json_key(w->p, m));
+		write_schema(w, m);
+	}
+	text_char(w->out, '}');
+}
+
+static void write_schema(struct writing *w, json_ref schema)
+{
+	static const struct member keywords[] = {{SLICE_INIT("type"), write_type},
+		{SLICE_INIT("properties"), write_properties}, {SLICE_INIT("items"), write_schema},
+		{SLICE_INIT("anyOf"), write_schemas}, {SLICE_INIT("additionalProperties"), write_schema},
+		{SLICE_INIT("minItems"), write_count}, {SLICE_INIT("maxItems"), write_count},
+		{SLICE_INIT("minLength"), write_count}, {SLICE_INIT("maxLength"), write_count},
+		{SLICE_INIT("minProperties"), write_count}, {SLICE_INIT("maxProperties"), write_count},
+		{.write = NULL}};
+	char memory[GEMINI_NAME_BYTES];
+
+	if (json_type(w->p, schema) != JSON_OBJECT) {
+		write_raw(w, schema);
+		return;
+	}
+	text_char(w->out, '{');
+	for (json_ref m = json_first(w->p, schema); m != JSON_NONE; m = json_next(w->p, m)) {
+		struct slice name = gemini_name_of(w->p, m, memory);
+
+		gemini_write_key(w->out, name);
+		writer_of(keywords, name)(w, m);
+	}
+	text_char(w->out, '}');
+}
+
+/* ---- bytes ---- */
+
+/* Google's Python library writes the alphabet for URLs, which other providers refuse. */
+static void write_base64(struct writing *w, json_ref value)
+{
+	struct text *out = w->out;
+	size_t begin = out->size, size;
+
+	write_raw(w, value);
+	if (out->full || json_type(w->p, value) != JSON_STRING)
+		return;
+	size = out->size - begin - 2;
+	for (char *c = out->data + begin; c < out->data + out->size; c++)
+		*c = *c == '-' ? '+' : *c == '_' ? '/' : *c;
+	if (size % 4 < 2 || memchr(out->data + begin, '\\', size + 2))
+		return;
+	out->size--;
+	text_string(out, size % 4 == 2 ? "==\"" : "=\"");
+}
+
+static void write_thoughts(struct writing *w, struct slice signature)
+{
+	char *memory = arena_alloc(w->arena, signature.size);
+	struct gemini_thought thought;
+	struct slice list;
+
+	w->no_memory |= !memory;
+	if (!memory)
+		return;
+	list = gemini_unpack_thoughts(signature, memory);
+	gemini_write_key(w->out, SLICE("thinking_blocks"));
+	text_char(w->out, '[');
+	while (gemini_next_thought(&list, &thought)) {
+		gemini_separate(w->out);
+		text_string(w->out, thought.redacted ? "{\"type\":\"redacted_thinking\",\"data\":"
+						     : "{\"type\":\"thinking\",\"thinking\":");
+		text_json(w->out, thought.text);
+		if (thought.signature.size)
+			chat_write_text(w->out, SLICE("signature"), thought.signature);
+		text_char(w->out, '}');
+	}
+	text_char(w->out, ']');
+}
+
+/* ---- the protocol's objects ---- */
+
+static write_value write_object;
+
+static void write_objects(struct writing *w, json_ref value)
+{
+	write_list(w, value, write_object);
+}
+
+/* The objects that the gateway looks into. The most frequent first. */
+static const struct member members[] = {
+	{SLICE_INIT("text"), write_raw},
+	{SLICE_INIT("role"), write_raw},
+	{SLICE_INIT("parts"), write_objects},
+	{SLICE_INIT("functionCall"), write_object},
+	{SLICE_INIT("functionResponse"), write_object},
+	{SLICE_INIT("parameters"), write_schema},
+	{SLICE_INIT("inlineData"), write_object},
+	{SLICE_INIT("data"), write_base64},
+	{SLICE_INIT("fileData"), write_object},
+	{SLICE_INIT("contents"), write_objects},
+	{SLICE_INIT("systemInstruction"), write_object},
+	{SLICE_INIT("tools"), write_objects},
+	{SLICE_INIT("functionDeclarations"), write_objects},
+	{SLICE_INIT("fileSearch"), write_object},
+	{SLICE_INIT("retrieval"), write_object},
+	{SLICE_INIT("toolConfig"), write_object},
+	{SLICE_INIT("functionCallingConfig"), write_object},
+	{SLICE_INIT("generationConfig"), write_object},
+	{SLICE_INIT("thinkingConfig"), write_object},
+	{SLICE_INIT("responseSchema"), write_schema},
+	{.write = NULL},
+};
+
+static void write_member(struct writing *w, json_ref value)
+{
+	char memory[GEMINI_NAME_BYTES];
+	struct slice name = gemini_name_of(w->p, value, memory);
+
+	if (json_type(w->p, value) == JSON_NULL)
+		return;
+	if (slice_equal(name, SLICE("thoughtSignature")) && gemini_is_packed(json_string(w->p, value))) {
+		write_thoughts(w, json_string(w->p, value));
+		return;
+	}
+	gemini_write_key(w->out, name);
+	writer_of(members, name)(w, value);
+}
+
+static void write_object(struct writing *w, json_ref object)
+{
+	if (json_type(w->p, object) != JSON_OBJECT) {
+		write_raw(w, object);
+		return;
+	}
+	text_char(w->out, '{');
+	for (json_ref m = json_first(w->p, object); m != JSON_NONE; m = json_next(w->p, m))
+		write_member(w, m);
+	text_char(w->out, '}');
+}
+
+/* ---- the request ---- */
+
+/* A request to count may wrap a whole request to generate, which then stands for it. */
+static json_ref find_counted(const struct json_parser *p)
+{
+	char memory[GEMINI_NAME_BYTES];
+
+	for (json_ref m = json_first(p, 0); m != JSON_NONE; m = json_next(p, m))
+		if (json_type(p, m) == JSON_OBJECT &&
+			slice_equal(gemini_name_of(p, m, memory), SLICE("generateContentRequest")))
+			return m;
+	return 0;
+}
+
+static void write_request(struct writing *w, enum gemini_method method)
+{
+	json_ref request = method == GEMINI_COUNT ? find_counted(w->p) : 0;
+
+	text_string(w->out, method == GEMINI_STREAM ? ",\"stream\":true" : "");
+	for (json_ref m = json_first(w->p, request); m != JSON_NONE; m = json_next(w->p, m))
+		if (!slice_equal(json_key(w->p, m), SLICE("model")) && !slice_equal(json_key(w->p, m), SLICE("stream")))
+			write_member(w, m);
+}
+
+int gemini_write_normal(const struct json_parser *p, const struct gemini_call *call, struct arena *arena,
+	struct text *out, struct api_problem *problem)
+{
+	struct writing w = {p, arena, out, false};
+	int err = 0;
+
+	if (json_type(p, 0) != JSON_OBJECT)
+		return chat_refuse(
+			problem, SLICE("invalid_type"), SLICE("The body has to be a JSON object."), SLICE_NONE);
+	text_literal(out, "{\"model\":");
+	text_json(out, call->model);
+	if (call->method == GEMINI_EMBED || call->method == GEMINI_EMBED_BATCH)
+		err = gemini_write_inputs(p, call->method, out, problem);
+	else
+		write_request(&w, call->method);
+	text_char(out, '}');
+	return w.no_memory ? -ENOMEM : err;
+}
