@@ -398,7 +398,7 @@ static bool has_recent(unsigned dimension)
 /* Without memory a limit of a day begins anew at the next start: calls go on. */
 static void add_recent(struct entry *entry, const struct receipt *receipt)
 {
-	if (!receipt->provider.data)
+	if (!receipt->provider.data || receipt->api == API_BATCH)
 		return;
 	if (!entry->recent)
 		entry->recent = calloc(1, sizeof(*entry->recent));

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdlib.h>
 
 #include "store/store_internal.h"
 
@@ -72,6 +73,23 @@ static int write_records(struct store *store, const struct record *records, unsi
 	if (batch)
 		kv_batch_close(batch);
 	return rc;
+}
+
+int records_get(const struct store *store, enum record_table table, struct slice id, char **value, size_t *size)
+{
+	char key[ROW_KEY_BYTES_MAX];
+	struct kv_row row;
+	int rc = kv_get(store->kv, KV_RECORDS, row_key(key, table, id), &row);
+
+	*value = NULL;
+	if (rc < 0)
+		return rc;
+	*size = row.value.size;
+	*value = malloc(*size + 1);
+	if (*value && *size)
+		memcpy(*value, row.value.data, *size);
+	kv_row_fini(&row);
+	return *value ? 0 : -ENOMEM;
 }
 
 int records_read_sealed(const struct store *store, struct slice owner, struct slice id, char **value, size_t *size)

@@ -71,6 +71,9 @@ struct records_work {
 void records_work_start(struct store *store, struct records_work *work);
 int records_write_now(struct records_work *work, const struct record *records, unsigned count); /* 0 or -EIO */
 
+/* 0, -ENOENT, -ENOMEM or -EIO. *value is malloc'ed, or NULL on failure. Any thread. */
+int records_get(const struct store *store, enum record_table table, struct slice id, char **value, size_t *size);
+
 /* A sealed one. 0 and *value, malloc'ed; or as sealed_get(). Any thread. */
 int records_read_sealed(const struct store *store, struct slice owner, struct slice id, char **value, size_t *size);
 

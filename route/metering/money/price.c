@@ -225,6 +225,22 @@ struct cost price_charge(
 	return cost;
 }
 
+struct price_settings price_of_batch(const struct price_settings *price, uint64_t wall_ns)
+{
+	const struct price_settings *variant = find_variant(price, USAGE_TIER_BATCH, wall_ns);
+	struct price_settings p = variant ? *variant : *price_at(price, wall_ns);
+	int64_t *const rates[] = {&p.input_pusd, &p.cached_input_pusd, &p.output_pusd, &p.cache_write_pusd,
+		&p.reasoning_pusd, &p.above_input_pusd, &p.above_cached_input_pusd, &p.above_output_pusd,
+		&p.above_cache_write_pusd, &p.cache_write_1h_pusd, &p.above_cache_write_1h_pusd, &p.audio.input_pusd,
+		&p.audio.cached_input_pusd, &p.audio.output_pusd, &p.image.input_pusd, &p.image.cached_input_pusd,
+		&p.image.output_pusd, &p.image_nusd, &p.per_minute_nusd, &p.per_million_chars_nusd};
+
+	for (size_t i = 0; !variant && i < sizeof(rates) / sizeof(rates[0]); i++)
+		*rates[i] -= *rates[i] / 2;
+	p.variant_count = 0;
+	return p;
+}
+
 static int64_t most(int64_t a, int64_t b)
 {
 	return a > b ? a : b;

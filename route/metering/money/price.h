@@ -36,6 +36,9 @@ const struct price_settings *price_at(const struct price_settings *price, uint64
 struct cost price_charge(
 	const struct price_settings *price, const struct usage *usage, uint64_t wall_ns, uint32_t fee_ppm);
 
+/* The rates of a batch at that time: the price's variant for batches, or else half of all that is not a search. */
+struct price_settings price_of_batch(const struct price_settings *price, uint64_t wall_ns);
+
 /* Dearer rates that only a request that asks for them can incur. */
 enum price_extra { PRICE_EXTRA_CACHE_1H = 1, PRICE_EXTRA_PRIORITY = 2, PRICE_EXTRA_AUDIO = 4 };
 

@@ -101,6 +101,15 @@ struct request *request_open_internal(const struct request *on_behalf_of, struct
 	return request;
 }
 
+struct request *request_open_background(struct worker *worker, struct shard_snapshot *snapshot)
+{
+	struct request *request = make(worker, snapshot, shard_now_ns(worker->shard));
+
+	if (request)
+		request->gone = request->internal = true;
+	return request;
+}
+
 void request_release(struct request *request)
 {
 	assert(request->holds > 0);

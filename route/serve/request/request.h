@@ -77,6 +77,8 @@ struct request {
 /* Both give the caller the first hold, and NULL when out of memory. An internal request has no client. */
 struct request *request_open(struct worker *worker, struct shard_snapshot *snapshot, struct http_request *http);
 struct request *request_open_internal(const struct request *on_behalf_of, struct slice body);
+/* For work that the gateway does by itself. It has no `http`, no route and no key yet. */
+struct request *request_open_background(struct worker *worker, struct shard_snapshot *snapshot);
 
 bool request_set_person(struct request *request, const struct person *person); /* copies it; false: out of memory */
 

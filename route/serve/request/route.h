@@ -16,6 +16,7 @@ struct route {
 	uint32_t permission;     /* enum key_scope of a key, enum admin_action of an admin token */
 	uint64_t body_bytes_max; /* of a page; 0: it takes none */
 	uint8_t subject, verb;   /* for a handler of several routes */
+	bool streams;            /* its handler takes the body as it comes, and bounds it */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);
 	void (*handle)(struct request *request); /* the body is there */
