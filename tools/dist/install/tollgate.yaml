@@ -1,4 +1,4 @@
-# A gateway in front of one provider. It needs four variables. Make the three that are yours with: openssl rand -hex 32
+# A gateway in front of one provider. Make its three variables of your own with: openssl rand -hex 32
 # After each change, `tollgate check --strict -c FILE` says what is open.
 listen:
   - address: 127.0.0.1:8080
@@ -16,6 +16,7 @@ drain_announce_ms: 5000 # on shutdown, /readyz fails this long while calls are s
 providers:
   - name: openai
     kind: openai
+    optional: true # it is off while OPENAI_API_KEY is empty
     credentials:
       - name: primary
         api_key: ${OPENAI_API_KEY}

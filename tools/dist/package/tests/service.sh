@@ -26,12 +26,18 @@ for name in TOLLGATE_MASTER_KEY TOLLGATE_METRICS_TOKEN APP_KEY OPENAI_API_KEY; d
 	export "$name=$(openssl rand -hex 32)"
 	sed -i "s/^$name=/&${!name}/" /etc/tollgate/environment
 done
-sed -i '/kind: openai/a\    base_url: http://127.0.0.1:8081/v1' /etc/tollgate/tollgate.yaml
+sed -i --follow-symlinks '/kind: openai/a\    base_url: http://127.0.0.1:8081/v1' /etc/tollgate/tollgate.yaml
 /opt/mockllm --listen 127.0.0.1:8081 --shards 1 &
 curl -s -o /dev/null --retry 60 --retry-delay 1 --retry-connrefused http://127.0.0.1:8081/v1/models
 systemctl enable --now tollgate
 answers
 [ "$(awk '/^Uid/ { print $2 }' "/proc/$(property MainPID)/status")" = "$(id -u tollgate)" ]
+
+# The admin API can change the file, and the check before a reload can decrypt what it wrote.
+config() { curl -fsS -H "Authorization: Bearer $TOLLGATE_MASTER_KEY" http://127.0.0.1:8080/admin/config "$@"; }
+version=$(config | sed 's/.*"version":\("[^"]*"\).*/\1/')
+config -X PATCH --json '{"version":'"$version"',"changes":[{"op":"set","path":["providers","0","credentials","0","api_key"],"value":"typed"}]}'
+grep -q encrypted: /etc/tollgate/tollgate.yaml
 systemctl reload tollgate
 answers
 

@@ -97,7 +97,7 @@ const installation = {
     const env = Object.fromEntries(names.map((name) => [name, crypto.createHash("sha256").update(name).digest("hex")]));
     const { code, stderr } = await tollgate(world, ["check", "--strict", "-c", file], env);
     assert.deepEqual([code, stderr], [0, ""]);
-    for (const name of names) assert.equal((await tollgate(world, ["check", "-c", file], { ...env, [name]: "" })).code, 1, name);
+    for (const name of names) assert.equal((await tollgate(world, ["check", "-c", file], { ...env, [name]: "" })).code, name === "OPENAI_API_KEY" ? 0 : 1, name);
   },
 
   async "systemd rates the unit's exposure at 1.5 or less"(world) {
