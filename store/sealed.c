@@ -288,7 +288,7 @@ int sealed_remove(struct sealed *sealed, const struct sealed_name *name, bool sy
 
 /* ---- reading ------------------------------------------------------------------------------------------------ */
 
-static int open_row(const struct sealed *sealed, const char *row, struct slice value, char *text)
+int sealed_unseal(const struct sealed *sealed, const char row[static SEALED_KEY_BYTES], struct slice value, char *text)
 {
 	const struct key *key = find_key(sealed, value.data + 1);
 	struct binding binding = bind(value.data, row);
@@ -319,7 +319,7 @@ int sealed_read(
 	if (rc == 0) {
 		*size = found.value.size - SEALED_OVERHEAD_BYTES;
 		*value = calloc(1, *size + BUFFER_PADDING_BYTES);
-		rc = *value ? open_row(sealed, key.data, found.value, *value) : -ENOMEM;
+		rc = *value ? sealed_unseal(sealed, key.data, found.value, *value) : -ENOMEM;
 	}
 	kv_row_fini(&found);
 	if (rc < 0) {

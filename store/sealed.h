@@ -27,6 +27,7 @@ enum sealed_purpose {
 	SEALED_IDEMPOTENCY = 'i',
 	SEALED_CONNECTION = 'c',
 	SEALED_CLUSTER = 'g',
+	SEALED_CONFIGURATION = 'f', /* no row: it stands in the configuration file */
 	SEALED_CACHE = 'a',
 	SEALED_CONTENT = 'p',
 	SEALED_SESSION = 's'
@@ -76,6 +77,8 @@ uint64_t sealed_expiry_s(struct slice value); /* of a sealed value, unchecked */
 /* *bytes is malloc'ed, and SEALED_OVERHEAD_BYTES longer than the value. */
 int sealed_seal(const struct sealed *sealed, const char row[static SEALED_KEY_BYTES], struct slice value,
 	uint64_t expires_s, char **bytes);
+/* `text` gets SEALED_OVERHEAD_BYTES fewer bytes than `value`, which has at least those. 0; -EBADMSG; -ENOMEM. */
+int sealed_unseal(const struct sealed *sealed, const char row[static SEALED_KEY_BYTES], struct slice value, char *text);
 /* As sealed_get(), of the value at `key`, which begins with the row's key. */
 int sealed_read(
 	const struct sealed *sealed, struct kv *kv, struct slice key, uint64_t now_s, char **value, size_t *size);

@@ -57,6 +57,19 @@ bool check_tag(struct slice text)
 	       !memchr(text.data, ',', text.size) && (name_bytes + 1 == text.size || equals[1] != ' ');
 }
 
+bool has_direction_control(struct slice text)
+{
+	const unsigned char *bytes = (const unsigned char *)text.data;
+
+	for (size_t i = 0; i + 2 < text.size; i++) {
+		unsigned code = 0x2000 | (bytes[i + 1] & 0x3fu) << 6 | (bytes[i + 2] & 0x3fu);
+
+		if (bytes[i] == 0xe2 && ((code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069)))
+			return true;
+	}
+	return false;
+}
+
 bool check_label(struct slice text)
 {
 	size_t i;

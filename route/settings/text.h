@@ -66,4 +66,7 @@ bool url_split(struct slice text, struct url_parts *parts);
 /* Appends HOST[:PORT], as a Host header has it. */
 void url_add_authority(const struct url_parts *url, struct text *text);
 
+/* Whether UTF-8 has one of the characters, such as U+202E, that show what follows in another order. */
+bool has_direction_control(struct slice text);
+
 #endif

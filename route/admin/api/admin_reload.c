@@ -147,6 +147,7 @@ static void start_audit(struct reload_job *job)
 {
 	static const char *const verbs[RELOAD_TASKS] = {[TASK_RELOAD] = "reload",
 		[TASK_APPLY] = "apply",
+		[TASK_PATCH] = "apply",
 		[TASK_MAKE_CHANGE] = "apply",
 		[TASK_RESTORE] = "restore",
 		[TASK_SET_UP] = "setup",
@@ -281,6 +282,7 @@ const struct route admin_reload_routes[] = {
 	{ADMIN_ROUTE(HTTP_POST, "/admin/reload", ACTION_OPERATE, admin_reload), .verb = TASK_RELOAD},
 	{EDITOR_ROUTE(GET, "/admin/config", SHOW)},
 	{EDITOR_ROUTE(PUT, "/admin/config", APPLY)},
+	{EDITOR_ROUTE(PATCH, "/admin/config", PATCH)},
 	{EDITOR_ROUTE(POST, "/admin/config/check", CHECK)},
 	{EDITOR_ROUTE(GET, "/admin/config/history", LIST_VERSIONS)},
 	{EDITOR_ROUTE(GET, "/admin/config/history/*", SHOW_VERSION)},

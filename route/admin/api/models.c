@@ -50,6 +50,8 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 	json_put_string(json, "id", model->id);
 	json_put_strings(json, "aliases", model->aliases.list, model->aliases.count);
 	print_providers(model, json);
+	json_put_strings(json, "fallback", model->fallback.list, model->fallback.count);
+	json_put_bool(json, "from_wildcard", model->from_wildcard);
 	if (json_put_known(json, "price", model->price.known))
 		print_price(price_at(&model->price, wall_ns), json);
 	if (json_put_known(json, "context_window", model->context_window))

@@ -9,6 +9,7 @@
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
+#include "route/settings/text.h"
 #include "route/settings/webhook_rule.h"
 #include "route/control/tenancy/connection.h"
 
@@ -386,10 +387,34 @@ bool draft_check_connection(struct draft *d, const struct connection_settings *c
 		"%s", problem.message);
 }
 
+static const char *name_of(enum tenant_kind kind, const void *item)
+{
+	if (kind == TENANT_KEY)
+		return ((const struct key_settings *)item)->name;
+	if (kind == TENANT_TOKEN)
+		return ((const struct admin_token_settings *)item)->name;
+	return kind == TENANT_CONNECTION ? ((const struct connection_settings *)item)->name : NULL;
+}
+
+/* A name that an earlier release accepted may stay. */
+static bool check_direction(struct draft *d, const struct tenant *tenant, const void *before)
+{
+	const char *name = name_of(tenant->kind, &tenant->item);
+
+	if (!has_direction_control(slice_of_string(name)) ||
+		(before && draft_same_text(name, name_of(tenant->kind, before))))
+		return true;
+	return draft_refuse(d, 400, SLICE("invalid_value"), "name",
+		"name: it has a character that changes the direction of text (expected none of U+202A..U+202E and "
+		"U+2066..U+2069)");
+}
+
 bool draft_check(struct draft *d, const struct tenant *tenant, const void *before)
 {
 	const struct admin_token_settings *token = &tenant->item.token;
 
+	if (!check_direction(d, tenant, before))
+		return false;
 	switch (tenant->kind) {
 	case TENANT_KEY:
 		return check_key(d, &tenant->item.key, before) && check_preferences(d, &tenant->item.key.routing) &&

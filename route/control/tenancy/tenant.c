@@ -479,6 +479,8 @@ void tenant_print(
 	print_time_or_null(&(uint64_t){tenant ? tenant->meta.updated_ns : 0}, json_put(json, "updated_at"));
 	if (kind == TENANT_KEY)
 		print_key(item, tenant, wall_ns, json);
+	if (kind == TENANT_WORKSPACE)
+		json_put_bool(json, "built_in", !tenant && ((const struct workspace_settings *)item)->built_in);
 	if (kind == TENANT_TOKEN)
 		json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
 	schema_print_members(shape->schema, item, json);

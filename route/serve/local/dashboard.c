@@ -101,6 +101,7 @@ static void page_dashboard(struct request *request)
 }
 
 const struct route page_dashboard_routes[] = {
+	{HTTP_GET, SLICE_INIT("/"), ACCESS_OPEN, .handle = page_dashboard}, /* the page moves on to /ui/ */
 	{HTTP_GET, SLICE_INIT("/ui"), ACCESS_OPEN, .handle = page_dashboard},
 	{HTTP_GET, SLICE_INIT("/ui/"), ACCESS_OPEN, .handle = page_dashboard},
 	{HTTP_GET, SLICE_INIT("/ui/**"), ACCESS_OPEN, .handle = page_dashboard},

@@ -146,7 +146,7 @@ static int add_if_needed(void *context, const char *name)
 	bool left_behind = fnmatch("journal-*[0-9]", name, 0) == 0 ||
 			   words_contain("reservations db.mark kept.mark journals.mark", name);
 
-	return words_contain("kek master.key app.key setup.yaml " PRICE_UPDATE_FILE, name) ||
+	return words_contain("kek master.key app.key config.yaml setup.yaml " PRICE_UPDATE_FILE, name) ||
 			       (backup->lock && left_behind)
 		       ? add_file(backup, backup->data, name)
 		       : CLI_DONE;

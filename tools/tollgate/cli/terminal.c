@@ -1,6 +1,7 @@
 #include "tools/tollgate/cli/terminal.h"
 
 #include "core/text.h"
+#include "route/settings/text.h"
 
 #include <limits.h>
 #include <locale.h>
@@ -48,7 +49,7 @@ static struct slice next_character(struct slice *rest, unsigned *cells)
 	for (size_t i = 1; i < character.size; i++)
 		code = code << 6 | (character.data[i] & 0x3f);
 	*rest = slice_after(*rest, character.size ? character.size : 1);
-	if (!character.size || code < ' ' || (code >= 0x7f && code < 0xa0))
+	if (!character.size || code < ' ' || (code >= 0x7f && code < 0xa0) || has_direction_control(character))
 		character = SLICE("?");
 	*cells = character.size == 1 ? 1 : cells_of(code);
 	return character;

@@ -4,6 +4,7 @@
 #include "route/settings/load.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/config/demo.h"
+#include "tools/tollgate/config/encrypted.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -136,9 +137,17 @@ static const char *look_up(void *context, const char *name)
 	return strcmp(name, DEMO_URL_VARIABLE) == 0 ? supply_demo(reading) : value;
 }
 
+static struct config_source source_of(struct reading *reading, struct slice yaml)
+{
+	return (struct config_source){.yaml = yaml,
+		.lookup = look_up,
+		.lookup_context = reading,
+		.edit = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX)) ? encrypted_read : NULL};
+}
+
 static struct settings *parse(struct reading *reading, struct slice yaml)
 {
-	const struct config_source source = {.yaml = yaml, .lookup = look_up, .lookup_context = reading};
+	const struct config_source source = source_of(reading, yaml);
 
 	return settings_parse_source(&source, reading->configuration->lister, on_error, on_warning, reading);
 }
@@ -151,26 +160,35 @@ static const char *listen_address(const struct configuration *configuration)
 	return configuration->listen ? configuration->listen : inherited && *inherited ? inherited : NULL;
 }
 
+struct starter configuration_starter(const struct configuration *configuration)
+{
+	return (struct starter){.listen = listen_address(configuration),
+		.data_dir = configuration->data_dir,
+		.editable = configuration->draft};
+}
+
 static struct settings *load_environment(struct reading *reading)
 {
-	const struct starter starter = {.listen = listen_address(reading->configuration),
-		.data_dir = reading->configuration->data_dir,
-		.setup = reading->configuration->draft};
-	char memory[STARTER_BYTES], what[LINE_BYTES / 2];
-	struct text yaml = text_over(memory, sizeof(memory));
-	int rc = starter_write(&starter, &yaml);
+	const struct starter starter = configuration_starter(reading->configuration);
+	struct text yaml = text_over(malloc(STARTER_WHOLE_BYTES), STARTER_WHOLE_BYTES);
+	int rc = yaml.data ? starter_write(&starter, &yaml) : -ENOMEM;
+	struct settings *settings = NULL;
+	char what[LINE_BYTES / 2];
 
 	reading->generated = true;
 	if (rc < 0) {
-		snprintf(what, sizeof(what), "%s/" STARTER_SETUP_FILE " cannot be read",
-			starter.data_dir ? starter.data_dir : ADAPT_DATA_DIR);
+		snprintf(what, sizeof(what), "%s/%s cannot be read",
+			starter.data_dir ? starter.data_dir : ADAPT_DATA_DIR, starter_unread_file(&starter));
 		fail(reading, what, strerror(-rc));
-		return NULL;
+	} else if (yaml.full) {
+		on_error(reading, 0, 0, "the addresses in the options and the environment are too long");
+	} else {
+		settings = parse(reading, text_slice(&yaml));
 	}
-	if (!yaml.full)
-		return parse(reading, text_slice(&yaml));
-	on_error(reading, 0, 0, "the addresses in the options and the environment are too long");
-	return NULL;
+	if (yaml.data)
+		explicit_bzero(yaml.data, yaml.size);
+	free(yaml.data);
+	return settings;
 }
 
 static struct settings *load_litellm(struct reading *reading, struct slice yaml)
@@ -238,8 +256,8 @@ struct settings *configuration_load(struct configuration *configuration, configu
 struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
 	settings_complain *complain, settings_complain *warn, void *context)
 {
-	struct reading reading = {.configuration = configuration};
-	const struct config_source source = {.yaml = yaml, .lookup = look_up, .lookup_context = &reading};
+	struct reading reading = {.configuration = configuration, .generated = !configuration->path};
+	const struct config_source source = source_of(&reading, yaml);
 
 	return settings_parse_source(&source, configuration->lister, complain, warn, context);
 }

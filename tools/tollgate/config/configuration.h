@@ -18,7 +18,7 @@ struct configuration {
 	const char *listen, *data_dir; /* for sources that do not set them; NULL: the defaults */
 	struct model_lister *lister;   /* may be NULL */
 	bool serves;                   /* generated keys are stored, and the demo model is started */
-	struct slice draft;            /* replaces the file, or else for STARTER_SETUP_FILE; NULL data: none */
+	struct slice draft;            /* replaces the file, or else the starter's editable sections; NULL data: none */
 	struct shifts draft_shifts;    /* map errors back to the text that the author saw */
 
 	bool loaded;
@@ -31,6 +31,9 @@ const char *configuration_find(const struct arguments *arguments);
 
 /* Returns NULL after reporting errors. */
 struct settings *configuration_load(struct configuration *configuration, configuration_tell *tell, void *context);
+
+/* What a gateway without a file is started from. */
+struct starter configuration_starter(const struct configuration *configuration);
 
 /* Parses a text in our format for inspection only. `warn` may be NULL. */
 struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,

@@ -12,14 +12,14 @@ static int write_file(const struct arguments *arguments, const struct configurat
 	struct starter starter = {
 		.listen = configuration->listen, .data_dir = configuration->data_dir, .is_file = true};
 	const char *output = argument(arguments, "output"), *path = output ? output : CONFIGURATION_HERE;
-	char memory[2 * STARTER_BYTES];
+	static char memory[STARTER_WHOLE_BYTES];
 	struct text yaml = text_over(memory, sizeof(memory));
 	int status;
 
 	for (enum starter_key which = 0; which < STARTER_KEYS; which++)
 		starter.keys[which] = *configuration->keys[which] ? configuration->keys[which] : NULL;
 	if (starter_write(&starter, &yaml) < 0) {
-		fputs("tollgate: " STARTER_SETUP_FILE " can no longer be read\n", stderr);
+		fprintf(stderr, "tollgate: %s can no longer be read\n", starter_unread_file(&starter));
 		return CLI_FAILED;
 	}
 	status = private_file_output(arguments, path, text_slice(&yaml));

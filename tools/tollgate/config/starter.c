@@ -93,18 +93,23 @@ static bool yields(const struct service *service, const char *listen)
 	return service->yields || (service->keyless && !first_set(service->bases, listen));
 }
 
+const char *starter_base_url(const struct service *service, const char *base, char url[static PATH_MAX])
+{
+	base = base ? base : service->url;
+	if (!base)
+		return NULL;
+	snprintf(url, PATH_MAX, "%.*s", service_base_length(base), base);
+	return strncat(url, service_missing_path(url, service->path), PATH_MAX - strlen(url) - 1);
+}
+
 static void add_provider(
 	const struct service *service, const char *base, const char *variable, const char *key, struct text *yaml)
 {
 	char url[PATH_MAX];
 
 	add(yaml, "  - name: %\n    kind: %\n", service->names[0], service->kind);
-	base = base ? base : service->url;
-	if (base) {
-		snprintf(url, sizeof(url), "%.*s", service_base_length(base), base);
-		strncat(url, service_missing_path(url, service->path), sizeof(url) - strlen(url) - 1);
+	if (starter_base_url(service, base, url))
 		add(yaml, "    base_url: @\n", url);
-	}
 	if (variable)
 		add(yaml, "    credentials:\n      - api_key: ${%}\n", variable);
 	else if (key)
@@ -120,15 +125,30 @@ void starter_write_provider(const struct service *service, const char *base, con
 	add(yaml, "\nmodels:\n  - { id: \"%/*\", provider: % }\n", service->names[0], service->names[0]);
 }
 
-static int add_setup(const struct starter *starter, const char *path, struct text *yaml)
+static bool find_file(const struct starter *starter, const char *name, char path[static PATH_MAX + NAME_MAX])
+{
+	struct stat status;
+
+	snprintf(path, PATH_MAX + NAME_MAX, "%s/%s", starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR, name);
+	return lstat(path, &status) == 0;
+}
+
+const char *starter_unread_file(const struct starter *starter)
+{
+	char path[PATH_MAX + NAME_MAX];
+
+	return find_file(starter, STARTER_EDITED_FILE, path) ? STARTER_EDITED_FILE : STARTER_SETUP_FILE;
+}
+
+static int add_file(const char *path, struct text *yaml)
 {
 	char *data = NULL;
 	size_t size = 0;
-	int rc = 0;
+	int rc = settings_read_file(path, &data, &size);
 
-	if (starter->setup.data)
-		text_add(yaml, starter->setup);
-	else if ((rc = settings_read_file(path, &data, &size)) == 0)
+	if (rc == 0 && size > STARTER_EDITED_BYTES_MAX)
+		rc = -EFBIG;
+	if (rc == 0)
 		text_add(yaml, slice_of(data, size));
 	if (data)
 		explicit_bzero(data, size);
@@ -166,16 +186,18 @@ static void add_offered(const char *listen, struct text *yaml)
 	add_wildcards(true, listen, yaml);
 }
 
-static int add_providers(const struct starter *starter, const char *listen, struct text *yaml)
+int starter_write_editable(const struct starter *starter, struct text *yaml)
 {
+	const char *listen = starter->listen ? starter->listen : STARTER_LISTEN;
 	bool replaces_setup = offers_any(false, listen);
 	char path[PATH_MAX + NAME_MAX];
-	struct stat status;
 
-	snprintf(path, sizeof(path), "%s/" STARTER_SETUP_FILE, starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
-	if (!replaces_setup && (starter->setup.data || lstat(path, &status) == 0))
-		return add_setup(starter, path, yaml);
-	if (replaces_setup || offers_any(true, listen))
+	if (starter->editable.data)
+		text_add(yaml, starter->editable);
+	else if (find_file(starter, STARTER_EDITED_FILE, path) ||
+		 (!replaces_setup && find_file(starter, STARTER_SETUP_FILE, path)))
+		return add_file(path, yaml);
+	else if (replaces_setup || offers_any(true, listen))
 		add_offered(listen, yaml);
 	else
 		text_string(yaml, demo);
@@ -207,7 +229,7 @@ int starter_write(const struct starter *starter, struct text *yaml)
 		"    # budget: { monthly_usd: 50 }\n    # limits: { rpm: 600 }\n",
 		key_of(starter, STARTER_APP_KEY));
 	add(yaml, "\n# ${NAME} comes from the environment.\n");
-	rc = add_providers(starter, listen, yaml);
+	rc = starter_write_editable(starter, yaml);
 	add(yaml, "\n# To serve /metrics, replace this field with a metrics_token.\ntelemetry:\n  metrics: false\n");
 	add(yaml, "\nlog:\n  format: human  # or json\n");
 	if (starter->is_file)

@@ -71,17 +71,13 @@ static const char *why_read_only(struct edit *edit, const char *path)
 	return status.stx_mode & S_IWUSR ? NULL : "its mode is read-only";
 }
 
-void config_file_open(struct edit *edit)
+static void open_file(struct edit *edit, const char *path)
 {
-	const char *path = edit->editor->config->source.path, *why;
 	struct config_file *file = &edit->file;
+	const char *why;
 	int rc;
 
-	file->source = path ? "file" : "environment";
-	if (!path) {
-		file->read_only = "This gateway runs without a file. `tollgate init` writes one; then restart.";
-		return;
-	}
+	file->exists = true;
 	rc = realpath(path, file->path) ? edit_read_file(edit, file->path, EDIT_FILE_BYTES_MAX, &file->text) : -errno;
 	if (rc < 0) {
 		file->read_only = edit_print(edit,
@@ -97,6 +93,39 @@ void config_file_open(struct edit *edit)
 	}
 }
 
+/* A gateway without a file keeps its editable sections in data_dir, from their first change on. */
+static void open_starter(struct edit *edit)
+{
+	struct starter starter = configuration_starter(&edit->editor->config->source);
+	const char *path = edit_print(edit, "%s/" STARTER_EDITED_FILE, edit->editor->data_dir);
+	struct text editable = edit_text(edit, STARTER_BYTES), fixed = edit_text(edit, STARTER_BYTES);
+	struct stat status;
+
+	snprintf(edit->file.path, sizeof(edit->file.path), "%s", path);
+	if (lstat(path, &status) == 0)
+		open_file(edit, path);
+	else if (starter_write_editable(&starter, &editable) == 0 && !editable.full)
+		edit->file.text = text_slice(&editable);
+	else
+		edit->file.read_only = STARTER_SETUP_FILE " in data_dir cannot be read, or is larger than 32 KiB.";
+	starter.editable = SLICE("");
+	text_char(&fixed, '\n');
+	starter_write(&starter, &fixed);
+	edit->file.fixed = text_slice(&fixed);
+}
+
+void config_file_open(struct edit *edit)
+{
+	const char *path = edit->editor->config->source.path;
+
+	edit->file.source = path ? "file" : "environment";
+	edit->file.fixed = SLICE("");
+	if (path)
+		open_file(edit, path);
+	else
+		open_starter(edit);
+}
+
 bool config_file_is_writable(struct edit *edit)
 {
 	if (edit->file.read_only)
@@ -108,6 +137,16 @@ void config_file_refuse_changed(struct edit *edit)
 {
 	reload_job_refuse(edit->job, 409, SLICE("config_changed"),
 		"The file has changed since this version. Read it again, and repeat the change.", SLICE("version"));
+}
+
+bool config_file_has_version(struct edit *edit)
+{
+	if (!edit_requires(edit, "version"))
+		return false;
+	if (slice_equal(edit_field(edit, "version"), config_version(edit, edit->file.text)))
+		return true;
+	config_file_refuse_changed(edit);
+	return false;
 }
 
 static void refuse_write(struct edit *edit, int rc, bool unchanged)
@@ -131,7 +170,7 @@ static void finish(struct edit *edit, struct slice text)
 {
 	int rc = edit_sync_folder(folder_of(edit, edit->file.path));
 
-	if (rc == 0 && edit->file.text.data)
+	if (rc == 0)
 		rc = history_add(edit, text, reload_job_order(edit->job)->actor);
 	if (rc < 0)
 		reload_job_warning(
@@ -143,7 +182,7 @@ static bool has_changed(struct edit *edit)
 {
 	struct slice latest;
 
-	if (!edit->file.text.data)
+	if (!edit->file.exists)
 		return false;
 	return edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) < 0 ||
 	       !slice_equal(latest, edit->file.text);
@@ -172,7 +211,7 @@ static bool make_current(struct edit *edit, struct slice text, const char *draft
 static int replace_file(struct edit *edit, const char *draft)
 {
 	struct slice latest = SLICE_NONE;
-	int rc = edit->file.text.data ? edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) : 0;
+	int rc = edit->file.exists ? edit_read_file(edit, edit->file.path, EDIT_FILE_BYTES_MAX, &latest) : 0;
 
 	if (latest.data)
 		rc = history_add(edit, latest, SLICE_NONE);
@@ -199,7 +238,7 @@ void config_file_apply(struct edit *edit, struct slice text)
 	int rc = edit->memory.failed ? -ENOMEM : text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : 0;
 
 	unlink(draft); /* left by a crash */
-	if (rc == 0 && edit->file.text.data)
+	if (rc == 0)
 		rc = history_add(edit, edit->file.text, SLICE_NONE);
 	if (rc == 0)
 		rc = private_file_create(draft, text);

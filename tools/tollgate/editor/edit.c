@@ -37,7 +37,7 @@ static bool check_member(struct edit *edit, json_ref member, const char *const *
 		fields++;
 	if (!*fields)
 		reload_job_refuse(edit->job, 400, SLICE("unknown_field"), "Remove this field.", name);
-	else if (type != JSON_STRING && type != JSON_NULL)
+	else if (type != JSON_STRING && type != JSON_NULL && strcmp(*fields, "changes") != 0) /* the only list */
 		reload_job_refuse(edit->job, 400, SLICE("invalid_type"), "This field has to be a string.", name);
 	else
 		return true;

@@ -5,13 +5,16 @@
 #include "proto/json/json.h"
 #include "route/settings/price_update.h"
 #include "tools/tollgate/editor/editor.h"
+#include "tools/tollgate/editor/yaml_patch.h"
 
-enum { EDIT_FILE_BYTES_MAX = 1 << 20 };
+enum { EDIT_FILE_BYTES_MAX = STARTER_EDITED_BYTES_MAX };
 
 struct config_file {
 	const char *source;    /* "file", "litellm" or "environment" */
 	char path[PATH_MAX];   /* with links resolved */
 	struct slice text;     /* NULL data: the file cannot be shown */
+	struct slice fixed;    /* what the options add to the text of a gateway without a file; otherwise empty */
+	bool exists;           /* otherwise `text` is the starter's, and the first change makes the file */
 	const char *read_only; /* why, in a sentence; NULL: it can be written */
 };
 
@@ -43,6 +46,7 @@ int edit_sync_folder(const char *folder);                                       
 void config_file_open(struct edit *edit);
 struct slice config_version(struct edit *edit, struct slice text);
 bool config_file_is_writable(struct edit *edit);
+bool config_file_has_version(struct edit *edit); /* the one that the body names */
 void config_file_refuse_changed(struct edit *edit);
 
 /* Makes `text` both the running configuration and the file's content, or neither. */
@@ -53,9 +57,17 @@ int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 
 struct slice history_find(struct edit *edit);                              /* the version that the path names */
 void history_list(struct edit *edit);
 
-/* file_change.c */
+/* file_change.c. The second gives a wildcard's model an entry of its own; false: see patch->problem. */
+struct yaml_patch edit_patch(struct edit *edit);
+bool edit_declare_model(struct edit *edit, struct yaml_patch *patch, const struct snapshot *snapshot,
+	const struct model_settings *model, struct text *undo);
 void file_change_plan(struct edit *edit);
 void file_change_make(struct edit *edit);
+
+/* patch.c. The first encrypts what is secret of a value for that path; false: the end of a sentence follows. */
+bool edit_encrypt(struct edit *edit, struct slice path, struct config_node *value);
+#define EDIT_NOT_ENCRYPTED " cannot be encrypted, since the gateway cannot read data_dir/kek"
+void config_patch(struct edit *edit);
 
 /* prices.c */
 void prices_update(struct edit *edit);

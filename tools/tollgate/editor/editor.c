@@ -1,8 +1,10 @@
 /* Shows, checks and applies a configuration's text: see editor.h. */
 #include "tools/tollgate/editor/edit.h"
 
+#include "core/config_json.h"
 #include "core/json_write.h"
 #include "core/kconfig.h"
+#include "route/admin/recommendations/change.h"
 #include "route/settings/exposure.h"
 #include "route/settings/changes.h"
 #include "route/control/snapshot/tls.h"
@@ -52,10 +54,21 @@ struct slice edit_diff(struct edit *edit, struct slice text)
 	return diff_from_file(edit, hidden(edit, text));
 }
 
+/* As JSON, for forms. Variables stay as they are written. */
+static const char *print_document(struct edit *edit, struct slice shown)
+{
+	const struct config_node *root = shown.data ? change_parse(shown, &edit->memory) : NULL;
+	const char *json = root && root->kind == CONFIG_MAP ? config_print_json(root, &edit->memory) : NULL;
+
+	return json ? json : "null";
+}
+
 static void show(struct edit *edit)
 {
 	struct slice text = hidden(edit, edit->file.text);
-	struct text json = edit_text(edit, FRAME_BYTES + ESCAPED_BYTES * text.size);
+	const char *document = print_document(edit, text);
+	struct text json =
+		edit_text(edit, FRAME_BYTES + strlen(document) + ESCAPED_BYTES * (text.size + edit->file.fixed.size));
 	const char *reason = edit->file.read_only;
 
 	if (edit->file.text.data && !text.data)
@@ -65,6 +78,8 @@ static void show(struct edit *edit)
 	json_put_string(&json, "source", edit->file.source);
 	json_put_string(&json, "path", edit->editor->config->source.path);
 	json_put_text_or_null(&json, "text", text);
+	json_put_text(&json, "fixed_text", edit->file.fixed);
+	text_string(json_put(&json, "document"), document);
 	json_put_text_or_null(&json, "version", config_version(edit, edit->file.text));
 	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
 	text_json_or_null(&json, slice_of_string(reason));
@@ -147,10 +162,13 @@ static void review(struct edit *edit, struct slice text, struct text *changes)
 {
 	const struct settings *current = node_settings(edit->editor->node);
 	struct run_config *config = edit->editor->config;
+	struct text whole = edit_text(edit, text.size + edit->file.fixed.size);
 	struct settings *settings;
 
+	text_add(&whole, text);
+	text_add(&whole, edit->file.fixed);
 	config->lists.offline = true;
-	settings = configuration_parse(&config->source, text, on_error, on_warning, edit);
+	settings = configuration_parse(&config->source, text_slice(&whole), on_error, on_warning, edit);
 	config->lists.offline = false;
 	if (!settings)
 		return;
@@ -196,18 +214,16 @@ static bool begin_change(struct edit *edit, const char *const *fields)
 
 	for (; valid && *fields; fields++)
 		valid = edit_requires(edit, *fields);
-	if (!valid || slice_equal(edit_field(edit, "version"), config_version(edit, edit->file.text)))
-		return valid;
-	config_file_refuse_changed(edit);
-	return false;
+	return valid && config_file_has_version(edit);
 }
 
 static void report_error(void *context, unsigned line, unsigned column, const char *message)
 {
 	struct edit *edit = context;
+	const char *path = edit->editor->config->source.path;
 
 	reload_job_error(
-		edit->job, edit_print(edit, "%s:%u:%u: %s", edit->editor->config->source.path, line, column, message));
+		edit->job, edit_print(edit, "%s:%u:%u: %s", path ? path : edit->file.path, line, column, message));
 }
 
 bool edit_accepts(struct edit *edit, struct slice text)
@@ -259,6 +275,7 @@ void editor_serve(const struct editor *editor, struct reload_job *job)
 		[TASK_SHOW] = show,
 		[TASK_CHECK] = check,
 		[TASK_APPLY] = apply,
+		[TASK_PATCH] = config_patch,
 		[TASK_LIST_VERSIONS] = history_list,
 		[TASK_SHOW_VERSION] = show_version,
 		[TASK_RESTORE] = restore,

@@ -6,7 +6,6 @@
 
 #include "route/admin/recommendations/change.h"
 #include "route/routing/deployments/model_index.h"
-#include "tools/tollgate/editor/yaml_patch.h"
 
 #include <stdlib.h>
 
@@ -24,6 +23,11 @@ static const char *look_up(void *context, const char *name)
 {
 	(void)context;
 	return getenv(name);
+}
+
+struct yaml_patch edit_patch(struct edit *edit)
+{
+	return (struct yaml_patch){edit->file.text, &edit->memory, look_up, " cannot be edited"};
 }
 
 static bool has_member(const struct config_node *map, const char *name, const char *value, const char *fallback)
@@ -97,7 +101,8 @@ static void set_text(const struct config_node *map, const char *name, const char
 }
 
 /* Turns a copy of the wildcard's entry into the model's. Only the name at the provider may have a slash of its own. */
-static struct slice print_entry(struct job *job, const struct config_node *copy, const struct model_settings *model)
+static struct slice print_entry(struct edit *edit, struct yaml_patch *patch, const struct snapshot *snapshot,
+	const struct config_node *copy, const struct model_settings *model)
 {
 	const struct config_node *deployments = config_member(copy, "deployments");
 	const char *upstream = model->deployments[0].upstream_model;
@@ -108,28 +113,45 @@ static struct slice print_entry(struct job *job, const struct config_node *copy,
 	set_text(copy, "upstream_model", upstream);
 	for (unsigned i = 0; item && i < model->deployment_count; i++, item = item->next)
 		set_text(item->value, "upstream_model", model->deployments[i].upstream_model);
-	entry = yaml_print(&job->patch, copy, true);
+	entry = yaml_print(patch, copy, true);
 	if (entry.data && model->listed_context_window && !change_step(copy, SLICE("context_window")))
-		entry = slice_of_string(edit_print(job->edit, "%.*s, context_window: %u }", (int)entry.size - 2,
-			entry.data, model->listed_context_window));
+		entry = slice_of_string(edit_print(edit, "%.*s, context_window: %u }", (int)entry.size - 2, entry.data,
+			model->listed_context_window));
 	if (!entry.size || strcmp(upstream, model->id) == 0 || strcmp(upstream, model->slug) == 0 ||
-		model_index_find(job->snapshot->model_index, slice_of_string(upstream)) != model)
+		model_index_find(snapshot->model_index, slice_of_string(upstream)) != model)
 		return entry;
 	return slice_of_string(
-		edit_print(job->edit, "%.*s, aliases: [\"%s\"] }", (int)entry.size - 2, entry.data, upstream));
+		edit_print(edit, "%.*s, aliases: [\"%s\"] }", (int)entry.size - 2, entry.data, upstream));
 }
 
 /* The entry goes before the wildcard, so that a short name still finds this model first. */
-static bool declare_model(struct job *job, struct text *undo)
+bool edit_declare_model(struct edit *edit, struct yaml_patch *patch, const struct snapshot *snapshot,
+	const struct model_settings *model, struct text *undo)
 {
-	const struct model_settings *model =
-		model_index_find(job->snapshot->model_index, slice_of_string(job->change->id));
-	const struct config_node *models = config_member(yaml_read(&job->patch, false), "models");
+	const struct config_node *models = config_member(yaml_read(patch, false), "models");
 	const struct config_entry *item = models ? models->first : NULL;
 	struct yaml_setting entry = {SLICE("models"), .append = true};
 	const struct config_entry *copy;
 	unsigned index = 0;
 	struct slice step;
+
+	for (; item && !is_wildcard_of(item->value, model); item = item->next)
+		index++;
+	step = slice_of_string(edit_print(edit, "%u", index));
+	models = item ? config_member(yaml_read(patch, true), "models") : NULL;
+	copy = models ? change_step(models, step) : NULL;
+	entry.value = copy ? print_entry(edit, patch, snapshot, copy->value, model) : SLICE_NONE;
+	patch->problem = " is not written in the file";
+	if (!entry.value.data || !yaml_put_before(patch, &entry, step, undo))
+		return false;
+	text_add(undo, entry.value);
+	return true;
+}
+
+static bool declare_model(struct job *job, struct text *undo)
+{
+	const struct model_settings *model =
+		model_index_find(job->snapshot->model_index, slice_of_string(job->change->id));
 
 	if (!model || !model->from_wildcard)
 		return true;
@@ -137,23 +159,13 @@ static bool declare_model(struct job *job, struct text *undo)
 		job->patch.problem = " comes from a wildcard, and an entry of its own would let `auto` choose it";
 		return false;
 	}
-	for (; item && !is_wildcard_of(item->value, model); item = item->next)
-		index++;
-	step = slice_of_string(edit_print(job->edit, "%u", index));
-	models = item ? config_member(yaml_read(&job->patch, true), "models") : NULL;
-	copy = models ? change_step(models, step) : NULL;
-	entry.value = copy ? print_entry(job, copy->value, model) : SLICE_NONE;
-	job->patch.problem = " is not written in the file";
-	if (!entry.value.data || !yaml_put_before(&job->patch, &entry, step, undo))
-		return false;
-	text_add(undo, entry.value);
-	return true;
+	return edit_declare_model(job->edit, &job->patch, job->snapshot, model, undo);
 }
 
 /* An entry that has got other settings since then stays. */
 static void undeclare_model(struct job *job, struct slice undo)
 {
-	const struct yaml_setting entry = {SLICE("models"), slice_after(undo, 1), true};
+	const struct yaml_setting entry = {SLICE("models"), slice_after(undo, 1), .append = true};
 
 	if (undo.size)
 		(void)yaml_take_back(&job->patch, &entry, slice_of(undo.data, 1));
@@ -220,7 +232,7 @@ static void refuse(struct job *job)
 static struct slice write_text(struct edit *edit, struct text *undo)
 {
 	const struct file_change *order = reload_job_order(edit->job)->change;
-	struct job job = {edit, order->change, .patch = {edit->file.text, &edit->memory, look_up, " cannot be edited"}};
+	struct job job = {edit, order->change, .patch = edit_patch(edit)};
 	bool written;
 
 	if (!config_file_is_writable(edit))

@@ -3,12 +3,13 @@
 
 #include "route/settings/tables.h"
 #include "store/receipt_block.h"
+#include "tools/tollgate/config/encrypted.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <yaml.h>
 
-#define OPENING "<secret-"
+#define OPENING SECRETS_OPENING
 
 enum {
 	HASH_DIGITS = 24,
@@ -37,15 +38,9 @@ struct survey {
 
 /* ---- which values ---- */
 
-static bool is_variable(struct slice text)
-{
-	return slice_starts_with(text, SLICE("${")) && slice_ends_with(text, SLICE("}")) &&
-	       strcspn(text.data, ":}") == text.size - 1;
-}
-
 static void note_all(struct survey *survey, const struct config_node *node)
 {
-	if (node->kind == CONFIG_SCALAR && !config_is_null(node) && !is_variable(node->text))
+	if (node->kind == CONFIG_SCALAR && !config_is_null(node) && !secret_is_variable(node->text))
 		survey->places[survey->place_count++] = (uint64_t)node->line << 32 | node->column;
 	for (const struct config_entry *entry = node->first; entry; entry = entry->next)
 		note_all(survey, entry->value);

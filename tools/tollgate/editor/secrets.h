@@ -9,6 +9,8 @@
 #include "core/config_report.h"
 #include "tools/tollgate/config/shifts.h"
 
+#define SECRETS_OPENING "<secret-"
+
 enum { SECRETS_SALT_BYTES = 32 };
 
 struct secrets {

@@ -1,22 +1,14 @@
-/*
- * Setting up the first provider, whose `providers` and `models` replace those of the file. A gateway without a file
- * keeps them in data_dir, where the starter finds them.
- */
+/* Testing a provider, and setting up the first one, whose `providers` and `models` replace those of the file. */
 #include "tools/tollgate/editor/edit.h"
 
 #include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "tools/tollgate/litellm/services.h"
 
-#include <stdio.h>
-
-static void choose_file(struct edit *edit)
-{
-	if (edit->editor->config->source.path)
-		return;
-	snprintf(edit->file.path, sizeof(edit->file.path), "%s/" STARTER_SETUP_FILE, edit->editor->data_dir);
-	edit->file.read_only = NULL;
-}
+struct choice {
+	const struct service *service;
+	const char *key, *base; /* may be NULL */
+};
 
 static bool needs_base_url(const struct service *service)
 {
@@ -28,7 +20,6 @@ void setup_show(struct edit *edit)
 	struct text json = edit_text(edit, STARTER_BYTES);
 	unsigned count = 0;
 
-	choose_file(edit);
 	text_string(&json,
 		is_first_run(node_settings(edit->editor->node)) ? "{\"first_run\":true" : "{\"first_run\":false");
 	text_string(&json, edit->file.read_only ? ",\"writable\":false,\"reason\":" : ",\"writable\":true,\"reason\":");
@@ -40,6 +31,7 @@ void setup_show(struct edit *edit)
 		text_string(&json, count++ ? ",{\"name\":" : "{\"name\":");
 		text_json(&json, slice_of_string(service->names[0]));
 		text_string(&json, service->keyless ? ",\"needs_key\":false" : ",\"needs_key\":true");
+		json_put_string(&json, "kind", service->kind);
 		json_put_bool(&json, "needs_base_url", needs_base_url(service));
 		text_char(&json, '}');
 	}
@@ -62,11 +54,11 @@ static bool read_field(struct edit *edit, const char *name, bool required, const
 	return false;
 }
 
-/* Appends the sections that the body asks for. False: the job was refused. */
-static bool write_sections(struct edit *edit, struct text *yaml)
+/* False: the job was refused. */
+static bool read_choice(struct edit *edit, struct choice *choice)
 {
 	static const char *const fields[] = {"service", "api_key", "base_url", NULL};
-	const char *name, *key, *base;
+	const char *name;
 	const struct service *service;
 	bool valid = edit_read_body(edit, fields) && read_field(edit, "service", true, &name);
 
@@ -78,17 +70,23 @@ static bool write_sections(struct edit *edit, struct text *yaml)
 			SLICE("service"));
 		return false;
 	}
-	valid = read_field(edit, "api_key", !service->keyless, &key) &&
-		read_field(edit, "base_url", needs_base_url(service), &base);
-	if (valid)
-		starter_write_provider(service, base, key, yaml);
-	if (valid && yaml->full)
+	choice->service = service;
+	return read_field(edit, "api_key", !service->keyless, &choice->key) &&
+	       read_field(edit, "base_url", needs_base_url(service), &choice->base);
+}
+
+/* False: the job was refused. */
+static bool write_sections(struct edit *edit, const struct choice *choice, struct text *yaml)
+{
+	starter_write_provider(choice->service, choice->base, choice->key, yaml);
+	if (yaml->full)
 		edit_answer(edit, yaml);
-	return valid && !yaml->full;
+	return !yaml->full;
 }
 
 struct trial {
 	struct edit *edit;
+	struct choice choice;
 	const char *error; /* the first error */
 };
 
@@ -106,11 +104,13 @@ static void answer_trial(const struct trial *trial, const struct settings *setti
 {
 	struct text json = edit_text(trial->edit, STARTER_BYTES);
 	bool ok = !trial->error;
+	char url[PATH_MAX];
 
 	text_string(&json, ok ? "{\"ok\":true,\"error\":" : "{\"ok\":false,\"error\":");
 	text_json_or_null(&json, slice_of_string(trial->error));
 	json_put_bool(&json, "verified", ok && settings->providers->kind->list_path);
 	json_put_string(&json, "model", ok && settings->model_count ? starter_example_model(settings) : NULL);
+	json_put_string(&json, "base_url", starter_base_url(trial->choice.service, trial->choice.base, url));
 	json_put_u64(&json, "model_count", ok ? settings->model_count : 0);
 	text_literal(&json, "}\n");
 	edit_answer(trial->edit, &json);
@@ -126,7 +126,7 @@ void setup_test(struct edit *edit)
 	struct settings *settings;
 
 	text_literal(&yaml, "admin: { master_key: these-settings-are-never-served }\n");
-	if (!write_sections(edit, &yaml))
+	if (!read_choice(edit, &trial.choice) || !write_sections(edit, &trial.choice, &yaml))
 		return;
 	provider_lists_init(&lists, NULL, NULL);
 	settings = configuration_parse(&source, text_slice(&yaml), on_error, NULL, &trial);
@@ -215,17 +215,32 @@ static void replace_sections(struct edit *edit, const struct layout *layout, str
 		config_file_apply(edit, text_slice(&yaml));
 }
 
+/* False: the job was refused. */
+static bool encrypt_key(struct edit *edit, struct choice *choice)
+{
+	struct config_node key = {.kind = CONFIG_SCALAR, .text = slice_of_string(choice->key)};
+
+	if (choice->key && !edit_encrypt(edit, SLICE("providers 0 credentials 0 api_key"), &key)) {
+		reload_job_refuse(
+			edit->job, 409, SLICE("cannot_edit"), "The key" EDIT_NOT_ENCRYPTED ".", SLICE("api_key"));
+		return false;
+	}
+	choice->key = key.text.data;
+	return true;
+}
+
 void setup_save(struct edit *edit)
 {
 	const struct layout layout = layout_of(edit->file.text);
 	struct text sections = edit_text(edit, STARTER_BYTES);
+	struct choice choice;
 
-	choose_file(edit);
 	if (layout.flow && !edit->file.read_only)
 		edit->file.read_only = "The file is in JSON or flow style. Add the provider in its configuration.";
 	if (!is_first_run(node_settings(edit->editor->node)))
 		reload_job_refuse(edit->job, 409, SLICE("already_set_up"),
-			"This gateway has a provider. Add others in its configuration.", SLICE_NONE);
-	else if (config_file_is_writable(edit) && write_sections(edit, &sections))
+			"This gateway has a provider. Add others with PATCH /admin/config.", SLICE_NONE);
+	else if (config_file_is_writable(edit) && read_choice(edit, &choice) && encrypt_key(edit, &choice) &&
+		 write_sections(edit, &choice, &sections))
 		replace_sections(edit, &layout, text_slice(&sections));
 }

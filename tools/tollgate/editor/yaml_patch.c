@@ -10,7 +10,7 @@
 #include <ctype.h>
 #include <yaml.h>
 
-enum { STEPS_MAX = 8, INDENT_BYTES = 2, ESCAPED_BYTES = 6, FRAME_BYTES = 16 };
+enum { STEPS_MAX = YAML_STEPS_MAX, INDENT_BYTES = 2, ESCAPED_BYTES = 6, FRAME_BYTES = 16 };
 
 #define BYTE_ORDER_MARK SLICE("\xef\xbb\xbf")
 
@@ -375,7 +375,7 @@ static bool replace_value(
 
 	if (colon > old.size || old.data[colon - 1] != ':' || change_picks_item(trail->rest))
 		return fail(patch, UNEXPECTED);
-	if (slice_contains(old, SLICE("${")))
+	if (!setting->replaces_variable && slice_contains(old, SLICE("${")))
 		return fail(patch, " takes its value from a variable");
 	text_add(undo, old);
 	text_add(&new, gap > colon && !memchr(old.data, '\n', old.size) ? slice_of(old.data, gap) : SLICE(": "));
@@ -486,6 +486,31 @@ static bool remove_from_block(struct yaml_patch *patch, const struct config_entr
 	return splice(patch, start, after_spaces(patch->text, end), &(struct text){0});
 }
 
+static bool remove_entry(struct yaml_patch *patch, const struct trail *trail, unsigned level)
+{
+	return span_of(patch, trail->nodes[level]).flow ? remove_from_flow(patch, trail->entries[level])
+							: remove_from_block(patch, trail->entries[level]);
+}
+
+/* A block without its last entry reads as null. */
+bool yaml_remove(struct yaml_patch *patch, struct slice path)
+{
+	const char *space = memrchr(path.data, ' ', path.size);
+	struct trail trail;
+	unsigned level, count;
+
+	if (!follow(patch, path, &trail))
+		return false;
+	if (trail.rest.size)
+		return true;
+	level = trail.count - 1;
+	count = trail.nodes[level]->count;
+	if (!remove_entry(patch, &trail, level) ||
+		!follow(patch, slice_of(path.data, space ? (size_t)(space - path.data) : 0), &trail))
+		return false;
+	return trail.count < level || trail.nodes[level]->count == count - 1 || fail(patch, TOO_ODD);
+}
+
 /* The maps and lists that the edit made go with it, unless they have got other entries since. */
 bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting, struct slice undo)
 {
@@ -510,6 +535,5 @@ bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting
 		text_add(&new, old);
 		return replace(patch, after_name(patch, trail.entries[kept - 1]), &new);
 	}
-	return span_of(patch, trail.nodes[level]).flow ? remove_from_flow(patch, trail.entries[level])
-						       : remove_from_block(patch, trail.entries[level]);
+	return remove_entry(patch, &trail, level);
 }

@@ -8,6 +8,8 @@
 #include "core/config_tree.h"
 #include "core/text.h"
 
+enum { YAML_STEPS_MAX = 8 };
+
 struct yaml_patch {
 	struct slice text;
 	struct config_memory *memory;
@@ -19,6 +21,7 @@ struct yaml_setting {
 	struct slice path;
 	struct slice value; /* from yaml_print() */
 	bool append;
+	bool replaces_variable; /* otherwise a value that comes from a variable is left alone */
 };
 
 /* The tree of the present text; with `verbatim`, variables stay as they are written. NULL: see `problem`. */
@@ -33,6 +36,9 @@ bool yaml_put(struct yaml_patch *patch, const struct yaml_setting *setting, stru
 /* Adds an item to the list at setting->path, before the one that `step` picks. */
 bool yaml_put_before(
 	struct yaml_patch *patch, const struct yaml_setting *setting, struct slice step, struct text *undo);
+
+/* Removes a member or an item. One that is not there is no error. */
+bool yaml_remove(struct yaml_patch *patch, struct slice path);
 
 /* Fails if the setting no longer has its value. */
 bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting, struct slice undo);

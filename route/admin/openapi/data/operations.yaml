@@ -5,6 +5,7 @@ Operations:
     GET /readyz: { id: getReadiness, summary: Tell whether calls are served, answer: Readiness, error: Readiness | Error }
     GET /metrics: { id: getMetrics, summary: "Prometheus metrics; send telemetry.metrics_token as the bearer if it is set", media: [text/plain] }
     GET /openapi.json: { id: getOpenapi, summary: This description, answer: { openapi: string, paths: object, $others: any } }
+    GET /: { id: getRoot, summary: The dashboard's entrance, media: [text/html] }
     GET /ui: { id: getDashboard, summary: The dashboard, media: [text/html] }
     GET /ui/{id}: { id: getDashboardFile, summary: A page or a file of the dashboard, media: [text/*, image/*] }
     GET /admin/me:
@@ -117,7 +118,24 @@ Configuration:
     GET /admin/config:
       id: getConfig
       summary: Show the file
-      answer: { source: =file | =litellm | =environment, path: string | null, text: string | null, version: string | null, $with: Writable }
+      answer:
+        source: =file | =litellm | =environment
+        path: string | null
+        text: string | null
+        fixed_text: string -- What the options add to the text of a gateway without a file.
+        document: object | null -- The text as JSON.
+        version: string | null
+        $with: Writable
+    PATCH /admin/config:
+      id: patchConfig
+      summary: Change single settings of the file and serve it
+      body:
+        $with: BasedOn
+        changes:
+          - op: =set | =add | =remove | =declare
+            path: [string]
+            value?: any
+      answer: Reloaded
     PUT /admin/config: { id: putConfig, summary: Replace the file and serve it, body: { text: string, $with: BasedOn }, answer: Reloaded }
     POST /admin/config/check:
       id: checkConfig
@@ -139,12 +157,12 @@ Configuration:
     GET /admin/setup:
       id: getSetup
       summary: List the choices for a first provider
-      answer: { first_run: boolean, $with: Writable, services: [{ name: string, needs_key: boolean, needs_base_url: boolean }] }
+      answer: { first_run: boolean, $with: Writable, services: [{ name: string, kind: string, needs_key: boolean, needs_base_url: boolean }] }
     POST /admin/setup/test:
       id: testSetup
       summary: Ask a provider for its models
       body: FirstProvider
-      answer: { ok: boolean, error: string | null, verified: boolean -- The provider was asked., model: string | null, model_count: integer }
+      answer: { ok: boolean, error: string | null, verified: boolean -- The provider was asked., model: string | null, base_url: string | null, model_count: integer }
     POST /admin/setup: { id: setUp, summary: Save and serve the first provider, body: FirstProvider, answer: Reloaded }
 
   schemas:

@@ -30,6 +30,8 @@ Routing:
           - id: string
             aliases: [string]
             providers: [string]
+            fallback: [string]
+            from_wildcard: boolean
             price: Price | null
             context_window: integer | null
             max_output_tokens: integer | null
@@ -65,6 +67,7 @@ Routing:
       $with: [DeploymentName, Replicated]
       models: [string]
       state: =in_use | =disabled | =no_credential | =cooling | =breaker_open
+      rejected: boolean -- The provider has rejected the credential.
       breaker: =closed | =open | =half_open
       disabled: boolean
       cooling_ms: number | null

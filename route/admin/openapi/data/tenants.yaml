@@ -86,7 +86,7 @@ Tenants:
       $with: [KeySettings, Stored]
     NewKey: { secret: string -- It is shown only once., $with: Key }
     Team: { object: =team, $with: [TeamSettings, Stored] }
-    Workspace: { object: =workspace, $with: [WorkspaceSettings, Stored] }
+    Workspace: { object: =workspace, built_in: boolean -- It is `default` and nobody has set it up. PATCH changes it., $with: [WorkspaceSettings, Stored] }
     Token: { id: string, object: =token, secret_prefix: string | null, $with: [TokenSettings, Stored] }
     NewToken: { secret: string -- It is shown only once., $with: Token }
     Connection: { id: string, object: =connection, $with: [ConnectionSettings, Stored] }

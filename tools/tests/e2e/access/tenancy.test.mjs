@@ -41,6 +41,15 @@ async function ask(world, key, { model = "test/mock", count = 24, headers = {} }
 }
 
 const keys = {
+  async "a new name may be in any script, but may not change the direction of text"(world) {
+    const { id } = await made(world, "/admin/keys", { name: "\u05de\u05e4\u05ea\u05d7 \u2029\u202f\u2065\u206a." });
+    for (const control of "\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
+      for (const [method, target, more] of [["POST", "keys"], ["PATCH", `keys/${id}`], ["POST", "tokens", { role: "viewer" }], ["POST", "connections", { provider: "p", api_key: "k" }]]) {
+        const { status, body } = await admin(world, method, `/admin/${target}`, { name: `a${control}`, ...more });
+        assert.deepEqual([status, body.error.param], [400, "name"]);
+      }
+  },
+
   async "a key is made, used and shown without its secret"(world) {
     const key = await made(world, "/admin/keys", { name: "first" });
     assert.match(key.id, /^vk_[0-9A-HJKMNP-TV-Z]{26}$/);

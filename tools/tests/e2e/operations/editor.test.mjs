@@ -146,13 +146,71 @@ const editing = {
   },
 };
 
+const patchOf = (ask) => async (...changes) =>
+  ask("PATCH", "/admin/config", { version: (await ask("GET", "/admin/config")).json.version, changes: changes.map(([op, path, value]) => ({ op, path, value })) });
+
+const patching = {
+  "single settings are set, added and removed, and all other bytes stay": async (world) => {
+    const original = world.config(`region: north # a comment
+providers:
+  # the first
+  - name: a
+    kind: vllm
+    credentials:
+      - api_key: \${HOME}
+models: [{ id: m, provider: a }]
+`), patch = patchOf(world.ask);
+    await world.start(original);
+    assert.deepEqual((await show(world)).document.providers, [{ name: "a", kind: "vllm", credentials: [{ api_key: "${HOME}" }] }]);
+    const made = await patch(["add", ["providers"], { name: "b", kind: "vllm", credentials: [{ api_key: PROVIDER_KEY }] }],
+      ["add", ["models"], { id: "n", provider: "b", public_name: 'a: "b" # c' }], ["set", ["models", "id=m", "fallback"], ["n"]]);
+    assert.equal(made.json.audited, true, made.text);
+    assert.deepEqual((await world.ask("GET", "/admin/models")).json.data.map(({ id, fallback }) => [id, fallback]), [["m", ["n"]], ["n", []]]);
+    const shown = await show(world);
+    assert.equal(shown.document.models[1].public_name, 'a: "b" # c');
+    assert.doesNotMatch(JSON.stringify([shown, made.json]), new RegExp(`${PROVIDER_KEY}|encrypted:`));
+    await patch(["remove", ["models", "id=m", "fallback"]], ["remove", ["models", "1"]], ["remove", ["providers", "name=b"]], ["remove", ["cache", "absent"]]);
+    assert.equal(onDisk(world), original);
+    await patch(["set", ["providers", "0", "credentials", "0", "api_key"], PROVIDER_KEY]);
+    assert.equal(onDisk(world).replace(/"encrypted:[0-9a-f]+"/, "${HOME}"), original);
+    await patch(["set", ["providers", "0", "credentials", "0", "api_key"], "${PATH}"]);
+    assert.equal(onDisk(world).replace('"${PATH}"', "${HOME}"), original);
+  },
+
+  "a refused change changes nothing, also if others in its list were good": async (world) => {
+    await world.start();
+    const before = onDisk(world), { text, version } = await show(world), patch = patchOf(world.ask), good = ["set", ["region"], "south"];
+    for (const [change, expected] of [
+      [["set", ["regoin"], "a"], "400 invalid_configuration"], [["remove", ["admin"]], "400 invalid_configuration"],
+      [["move", ["region"]], "400 invalid_value"], [["set", [], 1], "400 invalid_value"], [["set", "region", 1], "400 invalid_value"],
+      [["set", ["a b"], 1], "400 invalid_value"], [["set", [["region"]], 1], "400 invalid_value"], [["set", Array(9).fill("a"), 1], "400 invalid_value"],
+      [["set", ["admin", "master_key"], text.match(/<secret-\w+>/)[0]], "400 invalid_value"],
+      [["set", ["region"]], "409 cannot_edit"], [["add", ["admin"], 1], "409 cannot_edit"], [["set", ["keys", "name=absent", "team"], "a"], "409 cannot_edit"],
+      [["declare", ["models", "id=absent"]], "409 cannot_edit"], [["declare", ["keys"]], "409 cannot_edit"],
+    ])
+      assert.equal(refusal(await patch(good, change)), expected, JSON.stringify(change));
+    for (const changes of [undefined, [], "a", [1], [[]], Array(65).fill({ op: "remove", path: ["a"] }), [{ op: "remove", path: ["a"], from: 1 }]])
+      assert.equal(refusal(await world.ask("PATCH", "/admin/config", { version, changes })), "400 invalid_value");
+    assert.equal(refusal(await world.ask("PATCH", "/admin/config", { version: "old", changes: [] })), "409 config_changed");
+    fs.chmodSync(world.file, 0o400);
+    assert.equal(refusal(await patch(good)), "409 config_read_only");
+    assert.equal(onDisk(world), before);
+    fs.chmodSync(world.file, 0o600);
+  },
+};
+
+const askAs = (user) => async (method, target, body) => {
+  const response = await fetch(user.base + target, { method, headers: { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json", connection: "close" }, body: JSON.stringify(body) });
+  return { status: response.status, json: await response.json() };
+};
+
 async function setUp(user, { base_url }, args) {
   const send = (target, body) => post(user, target, body, { key: MASTER_KEY }).then((answer) => answer.json());
   const get = async (target) => (await fetch(user.base + target, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
   const body = { service: "openai", api_key: PROVIDER_KEY, base_url };
   const gateway = await user.serve(args);
   assert.equal((await get("/admin/setup")).first_run, true);
-  assert.equal((await get("/admin/config")).writable, !args.includes("--no-config"));
+  assert.equal((await get("/admin/config")).writable, true);
   assert.match((await send("/admin/setup/test", { ...body, api_key: "wrong" })).error, /status 401/);
   assert.equal((await send("/admin/setup/test", { ...body, api_key: "${HOME}" })).error.param, "api_key");
   const { ok, verified, model } = await send("/admin/setup/test", body);
@@ -165,6 +223,7 @@ async function setUp(user, { base_url }, args) {
   assert.equal((await call())[0].message.content, "Hello.");
   await gateway.stop();
   assert.ok(!(gateway.stdout + gateway.stderr).includes(PROVIDER_KEY));
+  await user.shell(`! grep -r ${PROVIDER_KEY} .`);
   const again = await user.serve(args);
   assert.equal((await call())[0].message.content, "Hello.");
   await again.stop();
@@ -174,6 +233,34 @@ const firstRun = {
   "without a file": async (user, world) => {
     await setUp(user, world, ["--no-config", "--listen", user.address]);
     assert.ok((await user.tollgate("init -o -")).stdout.includes(world.base_url));
+  },
+  "without a file, a second provider joins that of the environment, and its key is encrypted": async (user, { base_url }) => {
+    const args = ["--no-config", "--listen", user.address], ask = askAs(user), patch = patchOf(ask);
+    const [first, second] = ["1", "2"].map((digit) => digit.repeat(32));
+    const env = { OPENAI_API_KEY: "rejected", OPENAI_BASE_URL: base_url, TOLLGATE_KEK: first };
+    const served = async () => (await post(user, "/v1/chat/completions", chat("gpt-4o-mini"), { key: user.read("tollgate-data/app.key"), headers: { connection: "close" } }))
+      .headers.get("x-gateway-decision");
+    const gateway = await user.serve(args, env);
+    const { text, fixed_text } = (await ask("GET", "/admin/config")).json;
+    assert.equal((await ask("POST", "/admin/config/check", { text: `regoin: a\n${text}` })).json.errors[0].line, 1);
+    assert.equal((await ask("POST", "/admin/what-if", { config: text + fixed_text })).status, 200);
+    await patch(["add", ["providers"], { name: "b", base_url, credentials: [{ api_key: PROVIDER_KEY }] }], ["add", ["models"], { id: "b/*", provider: "b" }]);
+    const mini = ["models", "id=openai/gpt-4o-mini"];
+    assert.equal((await patch(["declare", mini], ["declare", mini], ["set", [...mini, "fallback"], ["b/gpt-4o-mini"]])).status, 200);
+    assert.equal(await served(), "b/gpt-4o-mini");
+    assert.deepEqual((await ask("GET", "/admin/deployments")).json.data.filter((each) => each.attempts).map((each) => each.rejected), [true, false]);
+    await user.shell("tollgate backup copy -d tollgate-data; ls copy/*/config.yaml");
+    await gateway.stop();
+    await user.shell(`! grep -r ${PROVIDER_KEY} .`);
+
+    for (const [TOLLGATE_KEK, message] of [[second, /cannot be decrypted/], ["", /TOLLGATE_KEK is not set/]])
+      assert.match((await user.tollgate(`run ${args.join(" ")}`, { ...env, TOLLGATE_KEK })).stderr, message);
+    fs.chmodSync(user.at("tollgate-data/config.yaml"), 0o400);
+    const again = await user.serve(args, { ...env, TOLLGATE_KEK: second, TOLLGATE_KEK_PREVIOUS: first });
+    assert.equal(await served(), "b/gpt-4o-mini");
+    assert.equal(refusal(await patch(["remove", ["models"]])), "409 config_read_only");
+    await again.stop();
+    await user.shell(`tollgate init --listen ${user.address}; tollgate check`, env);
   },
   "a setup that cannot be read is an error": async (user) => {
     await user.shell("mkdir -p folder/setup.yaml link && ln -s absent link/setup.yaml");
@@ -200,4 +287,4 @@ async function openProvider(onRequest = () => {}) {
   return { base_url: `http://127.0.0.1:${provider.address().port}/v1`, env: { TOLLGATE_MASTER_KEY: MASTER_KEY }, close: () => provider.close() };
 }
 
-export const suites = [operatorSuite("editor", editing), userSuite("first provider", firstRun, () => openProvider())];
+export const suites = [operatorSuite("editor", { ...editing, ...patching }), userSuite("first provider", firstRun, () => openProvider())];

@@ -105,7 +105,7 @@ async function operations(call, world) {
   for (const target of ["me", "status", "alerts", "routing", "routing/shadow", "cache", "cache/semantic", "guardrails", "cluster", "audit", "audit?format=csv", "live"])
     await call("GET", `/admin/${target}`);
   await call("DELETE", "/admin/cache?workspace=default");
-  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/ui", "/ui/keys"]) await call("GET", target);
+  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/", "/ui", "/ui/keys"]) await call("GET", target);
 
   const leave = new AbortController();
   const stalled = post(world, "/v1/chat/completions", chat("stalled"), { signal: leave.signal }).catch(() => {});
@@ -131,6 +131,7 @@ async function configuration(call, world) {
   await call("PUT", "/admin/config", { text: empty, version });
   await call("GET", "/admin/setup");
   for (const target of ["setup/test", "setup"]) await call("POST", `/admin/${target}`, { service: "openai", api_key: "upstream-secret", base_url: `${world.mock.base}/v1` });
+  await call("PATCH", "/admin/config", { version: (await call("GET", "/admin/config")).version, changes: [{ op: "set", path: ["region"], value: "north" }] });
   const { data: [newest, { id }] } = await call("GET", "/admin/config/history");
   await call("GET", `/admin/config/history/${id}`);
   await call("POST", `/admin/config/history/${id}/restore`, { version: newest.version });

@@ -1,0 +1,139 @@
+/* See encrypted.h. */
+#include "tools/tollgate/config/encrypted.h"
+
+#include "core/hex.h"
+#include "core/text.h"
+#include "route/settings/tables.h"
+#include "store/sealed.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+struct walk {
+	void (*visit)(struct walk *walk, struct config_node *secret);
+	const char *data_dir;
+	struct config_memory *memory;
+	struct config_report *errors;
+	struct sealed *sealed; /* NULL until the first secret needs it */
+	char row[SEALED_KEY_BYTES];
+};
+
+static void visit_all(struct walk *walk, struct config_node *node)
+{
+	if (node->kind == CONFIG_SCALAR)
+		walk->visit(walk, node);
+	for (const struct config_entry *entry = node->first; entry; entry = entry->next)
+		visit_all(walk, entry->value);
+}
+
+static void visit_secrets(struct walk *walk, const struct schema *schema, const struct config_node *map)
+{
+	for (const struct config_entry *entry = map->first; entry && entry->key; entry = entry->next) {
+		const struct schema_field *field = schema_find(schema, entry->key->text);
+
+		if (field && field->secret)
+			visit_all(walk, entry->value);
+		else if (field && field->object && field->type == SCHEMA_OBJECT)
+			visit_secrets(walk, field->object, entry->value);
+		else if (field && field->object)
+			for (const struct config_entry *item = entry->value->first; item; item = item->next)
+				visit_secrets(walk, field->object, item->value);
+	}
+}
+
+static void run(struct walk *walk, const struct config_node *root)
+{
+	sealed_key(&(struct sealed_name){SEALED_CONFIGURATION, SLICE(""), SLICE("")}, walk->row);
+	visit_secrets(walk, &settings_schema, root);
+	if (walk->sealed)
+		sealed_close(walk->sealed);
+}
+
+/* Only the store makes the key's file, at its first start. */
+static bool open_key(struct walk *walk, const struct config_node *secret)
+{
+	const char *own = getenv("TOLLGATE_KEK");
+	char path[PATH_MAX + sizeof("/kek")], why[CONFIG_COMPLAINT_BYTES / 2];
+
+	if (walk->sealed)
+		return true;
+	snprintf(path, sizeof(path), "%s/kek", walk->data_dir);
+	if (!(own && *own) && access(path, R_OK) < 0)
+		snprintf(why, sizeof(why), "TOLLGATE_KEK is not set, and %.64s/kek cannot be read", walk->data_dir);
+	else if (sealed_open(&walk->sealed, NULL, walk->data_dir, own, getenv("TOLLGATE_KEK_PREVIOUS"), why,
+			 sizeof(why)) == 0)
+		return true;
+	config_complain(walk->errors, secret->line, secret->column, "an encrypted secret needs its key: %s", why);
+	return false;
+}
+
+static void encrypt_secret(struct walk *walk, struct config_node *secret)
+{
+	size_t size = secret->text.size + SEALED_OVERHEAD_BYTES, capacity = strlen(ENCRYPTED_PREFIX) + 2 * size;
+	struct text text = text_over(config_alloc(walk->memory, capacity + 1, 1), capacity);
+	char *bytes;
+
+	if (!text.data || config_is_null(secret) || secret_is_variable(secret->text) || !open_key(walk, secret))
+		return;
+	if (sealed_seal(walk->sealed, walk->row, secret->text, 0, &bytes) < 0) {
+		config_complain(walk->errors, secret->line, secret->column, "a secret cannot be encrypted");
+		return;
+	}
+	text_literal(&text, ENCRYPTED_PREFIX);
+	text_hex(&text, bytes, size);
+	free(bytes);
+	secret->text = text_slice(&text);
+	secret->plain = false;
+}
+
+/* NULL data: the text is an ordinary secret, or memory is out. */
+static struct slice encrypted_bytes(struct slice text, struct config_memory *memory)
+{
+	struct slice digits = slice_after(text, strlen(ENCRYPTED_PREFIX));
+	size_t size = digits.size / 2;
+	char *bytes;
+
+	if (!slice_starts_with(text, SLICE(ENCRYPTED_PREFIX)) || size < SEALED_OVERHEAD_BYTES)
+		return SLICE_NONE;
+	bytes = config_alloc(memory, size, 1);
+	for (size_t i = 0; bytes && i < size; i++) /* a wrong digit fails the decryption */
+		bytes[i] = (char)hex_number(digits.data + 2 * i, 2);
+	return bytes ? slice_of(bytes, size) : SLICE_NONE;
+}
+
+static void decrypt_secret(struct walk *walk, struct config_node *secret)
+{
+	struct slice bytes = encrypted_bytes(secret->text, walk->memory);
+	char *text = bytes.data ? config_alloc(walk->memory, bytes.size - SEALED_OVERHEAD_BYTES + 1, 1) : NULL;
+
+	if (!text || !open_key(walk, secret))
+		return;
+	if (sealed_unseal(walk->sealed, walk->row, bytes, text) < 0) {
+		config_complain(walk->errors, secret->line, secret->column,
+			"a secret cannot be decrypted (expected it unchanged, and its key in TOLLGATE_KEK, "
+			"TOLLGATE_KEK_PREVIOUS or %.64s/kek)",
+			walk->data_dir);
+		return;
+	}
+	secret->text = slice_of(text, bytes.size - SEALED_OVERHEAD_BYTES);
+	secret->plain = false;
+}
+
+void encrypted_write(
+	struct config_node *root, const char *data_dir, struct config_memory *memory, struct config_report *errors)
+{
+	run(&(struct walk){encrypt_secret, data_dir, memory, .errors = errors}, root);
+}
+
+void encrypted_read(void *unused, struct config_node *root, struct config_memory *memory, struct config_report *errors)
+{
+	const struct config_node *given = config_member(root, "data_dir");
+	const char *data_dir = !config_is_null(given) && given->kind == CONFIG_SCALAR
+				       ? given->text.data
+				       : schema_find(&settings_schema, SLICE("data_dir"))->fallback;
+
+	(void)unused;
+	run(&(struct walk){decrypt_secret, data_dir, memory, .errors = errors}, root);
+}

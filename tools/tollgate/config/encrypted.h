@@ -1,0 +1,27 @@
+/*
+ * Secrets that the admin API has written into a configuration. Each stands there as `encrypted:` and hexadecimal
+ * digits, under the key that also protects connections: see store/sealed.h. Only the values of secret fields are
+ * touched.
+ */
+#ifndef TOOLS_TOLLGATE_CONFIG_ENCRYPTED_H
+#define TOOLS_TOLLGATE_CONFIG_ENCRYPTED_H
+
+#include "core/config_tree.h"
+
+#define ENCRYPTED_PREFIX "encrypted:"
+
+/* Whether the text is ${NAME} and nothing else, and so no secret itself. */
+static inline bool secret_is_variable(struct slice text)
+{
+	return slice_starts_with(text, SLICE("${")) && slice_ends_with(text, SLICE("}")) &&
+	       strcspn(text.data, ":}") == text.size - 1;
+}
+
+/* Encrypts the texts in `root`, which has the shape of a configuration, except those that only name a variable. */
+void encrypted_write(
+	struct config_node *root, const char *data_dir, struct config_memory *memory, struct config_report *errors);
+
+/* For config_source.edit: decrypts with the key of the configuration's own data_dir. */
+void encrypted_read(void *unused, struct config_node *root, struct config_memory *memory, struct config_report *errors);
+
+#endif

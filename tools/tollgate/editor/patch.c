@@ -1,0 +1,194 @@
+/* PATCH /admin/config: changes single settings of the file, so that all its other bytes stay. */
+#include "tools/tollgate/editor/edit.h"
+
+#include "route/admin/recommendations/change.h"
+#include "route/control/snapshot/snapshot.h"
+#include "route/routing/deployments/model_index.h"
+#include "tools/tollgate/config/encrypted.h"
+
+enum { CHANGES_MAX = 64, PATH_BYTES = 1024 };
+
+struct request_change {
+	struct edit *edit;
+	struct yaml_patch *patch;
+	struct slice path; /* steps, with spaces between them */
+	struct config_node *value;
+};
+
+static bool fail(const struct request_change *change, const char *problem)
+{
+	change->patch->problem = problem;
+	return false;
+}
+
+static bool picks_item(struct slice step)
+{
+	uint64_t index;
+
+	return change_picks_item(step) || slice_decimal(step, 9, &index);
+}
+
+/* The value within the maps and lists that lead to it, so that the schema shows what of it is secret. */
+static struct config_node *nest(struct config_memory *memory, struct slice steps, struct config_node *value)
+{
+	struct config_node *nodes = steps.size ? config_alloc(memory, 2, sizeof(*nodes)) : NULL;
+	struct config_entry *entry = nodes ? config_alloc(memory, 1, sizeof(*entry)) : NULL;
+	struct slice step = slice_cut(&steps, ' ');
+
+	if (!entry)
+		return value;
+	nodes[1] = (struct config_node){.kind = CONFIG_SCALAR, .text = step};
+	*entry = (struct config_entry){.key = picks_item(step) ? NULL : &nodes[1], .value = nest(memory, steps, value)};
+	nodes[0] = (struct config_node){.kind = entry->key ? CONFIG_MAP : CONFIG_LIST, .count = 1, .first = entry};
+	return nodes;
+}
+
+bool edit_encrypt(struct edit *edit, struct slice path, struct config_node *value)
+{
+	encrypted_write(nest(&edit->memory, path, value), edit->editor->data_dir, &edit->memory, &edit->errors);
+	return !edit->errors.count && !edit->memory.failed;
+}
+
+static bool put(const struct request_change *change, bool append)
+{
+	struct edit *edit = change->edit;
+	const char *place = edit_print(edit, "%s%s", change->path.data, append ? " 0" : "");
+	struct yaml_setting setting = {change->path, .append = append, .replaces_variable = true};
+	struct text undo = edit_text(edit, 0); /* the history has the earlier text */
+
+	if (!change->value)
+		return fail(change, " needs a value");
+	if (!edit_encrypt(edit, slice_of_string(place), change->value))
+		return fail(change, EDIT_NOT_ENCRYPTED);
+	setting.value = yaml_print(change->patch, change->value, true);
+	return setting.value.data && yaml_put(change->patch, &setting, &undo);
+}
+
+static bool set(const struct request_change *change)
+{
+	return put(change, false);
+}
+
+static bool add(const struct request_change *change)
+{
+	return put(change, true);
+}
+
+static bool take_out(const struct request_change *change)
+{
+	return yaml_remove(change->patch, change->path);
+}
+
+/* `auto` passes over a wildcard's model whose quality is unknown. With an entry, a quality of 0 keeps it last. */
+static bool declare(const struct request_change *change)
+{
+	struct slice step = change->path, list = slice_cut(&step, ' '), id = step, name = slice_cut(&id, '=');
+	const struct config_node *models = config_member(yaml_read(change->patch, false), "models");
+	struct text undo = edit_text(change->edit, 0);
+	const struct model_settings *model;
+	struct snapshot *snapshot;
+	bool done;
+
+	if (!slice_equal(list, SLICE("models")) || !slice_equal(name, SLICE("id")) || !id.size)
+		return fail(change, " is no model (expected the path [\"models\", \"id=ID\"])");
+	if (models && change_step(models, step))
+		return true;
+	snapshot = node_borrow_config(change->edit->editor->node);
+	model = model_index_find(snapshot->model_index, id);
+	if (model && model->from_wildcard)
+		done = edit_declare_model(change->edit, change->patch, snapshot, model, &undo);
+	else
+		done = fail(change, " is no model of a wildcard");
+	if (done && model->by_name_only) {
+		const char *path = edit_print(change->edit, "models id=%s quality", model->id);
+
+		done = yaml_put(
+			change->patch, &(struct yaml_setting){slice_of_string(path), .value = SLICE("0")}, &undo);
+	}
+	snapshot_give(&snapshot);
+	return done;
+}
+
+static const struct operation {
+	const char *name;
+	bool (*make)(const struct request_change *change);
+} operations[] = {{"set", set}, {"add", add}, {"remove", take_out}, {"declare", declare}, {0}};
+
+static const struct operation *find_operation(const struct config_node *name)
+{
+	for (const struct operation *each = operations; name && each->name; each++)
+		if (slice_equal(name->text, slice_of_string(each->name)))
+			return each;
+	return NULL;
+}
+
+/* NULL data: it is no path. */
+static struct slice join_steps(struct edit *edit, const struct config_node *steps)
+{
+	struct text path = edit_text(edit, PATH_BYTES);
+
+	if (!steps || steps->kind != CONFIG_LIST || !steps->count || steps->count > YAML_STEPS_MAX)
+		return SLICE_NONE;
+	for (const struct config_entry *step = steps->first; step; step = step->next) {
+		if (!step->value->text.size || slice_contains(step->value->text, SLICE(" ")))
+			return SLICE_NONE;
+		text_add(&path, step->value->text);
+		text_string(&path, step->next ? " " : "");
+	}
+	return path.full ? SLICE_NONE : text_slice(&path);
+}
+
+static bool refuse_shape(struct edit *edit)
+{
+	reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+		"'changes' has to be a list of 1 to 64 objects, each with 'op' (set, add, remove or declare), 'path' (a "
+		"list of 1 to 8 names, indexes or NAME=VALUE, without spaces) and, for set and add, 'value'.",
+		SLICE("changes"));
+	return false;
+}
+
+/* False: the job was refused. */
+static bool make_change(struct edit *edit, struct yaml_patch *patch, const struct config_node *item)
+{
+	const struct operation *operation = find_operation(config_member(item, "op"));
+	const struct request_change change = {edit, patch, join_steps(edit, config_member(item, "path")),
+		(struct config_node *)config_member(item, "value")};
+
+	if (!operation || !change.path.data || item->count != (change.value ? 3 : 2))
+		return refuse_shape(edit);
+	if (operation->make(&change) && !edit->memory.failed)
+		return true;
+	if (edit->memory.failed)
+		reload_job_answer(edit->job, SLICE_NONE);
+	else
+		reload_job_refuse(edit->job, 409, SLICE("cannot_edit"),
+			edit_print(edit, "The setting '%s'%s.", change.path.data, patch->problem), SLICE("changes"));
+	return false;
+}
+
+void config_patch(struct edit *edit)
+{
+	static const char *const fields[] = {"version", "changes", NULL};
+	struct yaml_patch patch = edit_patch(edit);
+	const struct config_node *changes = NULL;
+	json_ref list;
+
+	if (!edit_read_body(edit, fields) || !config_file_is_writable(edit) || !config_file_has_version(edit))
+		return;
+	list = json_member(edit->body, 0, SLICE("changes"));
+	if (list != JSON_NONE && slice_contains(json_raw(edit->body, list), SLICE(SECRETS_OPENING))) {
+		reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
+		return;
+	}
+	if (list != JSON_NONE)
+		changes = change_parse(json_raw(edit->body, list), &edit->memory);
+	if (!changes || changes->kind != CONFIG_LIST || !changes->count || changes->count > CHANGES_MAX) {
+		refuse_shape(edit);
+		return;
+	}
+	for (const struct config_entry *item = changes->first; item; item = item->next)
+		if (!make_change(edit, &patch, item->value))
+			return;
+	config_file_apply(edit, patch.text);
+}
