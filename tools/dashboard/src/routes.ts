@@ -19,6 +19,7 @@ import { Providers } from "./pages/providers";
 import { Receipts } from "./pages/receipts";
 import { Recommendations } from "./pages/recommendations";
 import { Reference } from "./pages/reference";
+import { Routing } from "./pages/routing";
 import { Runs } from "./pages/runs";
 import { Setup } from "./pages/setup";
 import { Teams } from "./pages/teams";
@@ -54,6 +55,7 @@ export const MENU: Record<string, Route[]> = {
   Route: [
     { name: "providers", title: "Providers", view: Providers, key: "p", needs: "GET /admin/deployments" },
     { name: "models", title: "Models", view: Models, key: "m", needs: "GET /admin/models" },
+    { name: "routing", title: "Routing", view: Routing, key: "q", needs: "GET /admin/routing" },
     { name: "endpoints", title: "Endpoints", view: Endpoints, key: "e", needs: "GET /admin/projects" },
     { name: "mcp", title: "MCP servers", view: McpProjects, key: "x", needs: "GET /admin/projects" },
     { name: "http", title: "HTTP APIs", view: HttpProjects, key: "z", needs: "GET /admin/projects" },

@@ -11,7 +11,7 @@ import { Code, Money, ReceiptLink } from "./values";
 export const canCall = () => me.value?.client_listener.same_origin ?? false;
 
 export function requireClientKey() {
-  if (!clientKey.value) throw new Error("Give a client key first.");
+  if (!clientKey.value) throw new Error("Give a virtual key first.");
 }
 
 export function ClientKey({ workspace = "default" }: { workspace?: string }) {
@@ -33,7 +33,7 @@ export function ClientKey({ workspace = "default" }: { workspace?: string }) {
   return (
     <div class="inline-form">
       <Input
-        field={{ label: "Client key", kind: "secret", placeholder: "The key that pays for these calls" }}
+        field={{ label: "Virtual key", kind: "secret", placeholder: "The key that pays for these calls" }}
         text={clientKey.value}
         onText={(text) => (clientKey.value = text.trim())}
       />

@@ -1,11 +1,14 @@
 // The configuration as text: its editor, and differences between two versions.
 import { useLayoutEffect, useRef } from "preact/hooks";
+import type { Config } from "../lib/config";
 import { useGet } from "../lib/hooks";
 import { configDraft, may } from "../lib/session";
+import { Failure, Notice } from "./layout";
 
 interface ConfigFile {
   path: string | null;
   text: string | null;
+  fixed_text: string;
   version: string | null;
   writable: boolean;
   reason: string | null;
@@ -16,6 +19,20 @@ export function useConfigText() {
   const file = useGet<ConfigFile>(may("GET /admin/config") ? "/admin/config" : null);
   const { text, version = null } = configDraft.value ?? file.data ?? {};
   return { file, text: text ?? "", version, edit: (text: string) => void (configDraft.value = { text, version }) };
+}
+
+/** Why the configuration cannot be changed here, for the role that otherwise could. */
+export function Locked({ config: { file }, what = "Providers and models" }: { config: Config; what?: string }) {
+  return (
+    <div class="stack" aria-busy={file.loading}>
+      <Failure error={file.error} />
+      {file.data?.reason && (
+        <Notice>
+          {what} cannot be changed here. {file.data.reason}
+        </Notice>
+      )}
+    </div>
+  );
 }
 
 export function Editor({

@@ -1,11 +1,21 @@
 // The controls of lib/fields.ts, and forms made of them.
 import type { ComponentChildren } from "preact";
-import { useId, useState } from "preact/hooks";
-import { type Choice, type Edits, type Field, applyEdits, blames, fieldText } from "../lib/fields";
-import { words } from "../lib/format";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import {
+  type Choice,
+  type Edits,
+  type Field,
+  type Row,
+  applyEdits,
+  blames,
+  fieldText,
+  parseRows,
+  patchOf,
+} from "../lib/fields";
+import { sentence, words } from "../lib/format";
 import { useTask } from "../lib/hooks";
-import { type JsonObject, getPath } from "../lib/json";
-import { Failure } from "./layout";
+import { type JsonObject, getPath, leaves, printJson } from "../lib/json";
+import { Card, Failure } from "./layout";
 
 interface InputProps {
   field: Omit<Field, "path">;
@@ -45,14 +55,15 @@ function Control({ id, field, text, invalid, onText }: InputProps & { id: string
     case "either":
       return (
         <select {...common}>
-          <option value="">Either</option>
+          <option value="">{placeholder ?? "Either"}</option>
           <option value="true">Yes</option>
           <option value="false">No</option>
         </select>
       );
     case "select":
       return (
-        <select {...common}>
+        // Without a placeholder, an unset field shows its first choice, which has to be its default.
+        <select {...common} value={text || (placeholder ? "" : pair(choices[0] ?? "")[0])}>
           {placeholder && <option value="">{placeholder}</option>}
           {options}
           {text && !choices.some((choice) => pair(choice)[0] === text) && <option>{text}</option>}
@@ -102,16 +113,125 @@ function Checkboxes({ field, text, onText }: InputProps) {
   );
 }
 
+/** Choices in an order. */
+function Order({ field, text, invalid, onText }: InputProps) {
+  const id = useId();
+  const items = text.split("\n").filter(Boolean);
+  const set = (next: string[]) => onText(next.join("\n"));
+  const offered = field.choices?.map(pair).filter(([value]) => !items.includes(value));
+  // The button that was pressed may be gone afterwards.
+  const move = (next: string[]) => () => {
+    set(next);
+    document.getElementById(id)?.focus();
+  };
+  return (
+    <div class="field wide">
+      <label for={id}>{field.label}</label>
+      {items.length > 0 && (
+        <ol class="order">
+          {items.map((item, index) => (
+            <li key={item}>
+              <span>{item}</span>
+              {index > 0 && (
+                <button
+                  type="button"
+                  aria-label={`Move ${item} up`}
+                  onClick={move(items.toSpliced(index, 1).toSpliced(index - 1, 0, item))}
+                >
+                  Up
+                </button>
+              )}
+              <button type="button" aria-label={`Remove ${item}`} onClick={move(items.toSpliced(index, 1))}>
+                Remove
+              </button>
+            </li>
+          ))}
+        </ol>
+      )}
+      <select
+        id={id}
+        aria-invalid={invalid}
+        aria-describedby={field.hint && `${id}-hint`}
+        value=""
+        onChange={(event) => set([...items, event.currentTarget.value])}
+      >
+        <option value="">Add…</option>
+        {offered?.map(([value, label]) => (
+          <option key={value} value={value}>
+            {label}
+          </option>
+        ))}
+      </select>
+      {field.hint && <small id={`${id}-hint`}>{field.hint}</small>}
+    </div>
+  );
+}
+
+/** A list of maps. */
+function Rows({ field: { label, hint, item = "row", fields = [] }, text, onText }: InputProps) {
+  const rows = parseRows(text);
+  const set = (next: Row[]) => onText(printJson(next));
+  const others = ({ stored }: Row) =>
+    leaves(stored)
+      .filter(([path]) => !fields.some((field) => field.path === path))
+      .map(([path, value]) => `${path}: ${printJson(value)}`)
+      .join(", ");
+  return (
+    <fieldset class="rows wide">
+      <legend>{label}</legend>
+      {hint && <small>{hint}</small>}
+      {rows.map((row, index) => (
+        <Card
+          title={`${sentence(item)} ${index + 1}`}
+          about={others(row)}
+          actions={
+            <button type="button" onClick={() => set(rows.toSpliced(index, 1))}>
+              Remove
+            </button>
+          }
+        >
+          <Fields
+            fields={fields}
+            object={row.stored}
+            edits={row.edits}
+            onEdits={(edits) => set(rows.with(index, { ...row, edits }))}
+          />
+        </Card>
+      ))}
+      <div>
+        <button type="button" onClick={() => set([...rows, { stored: {}, edits: {} }])}>
+          Add a {item}
+        </button>
+      </div>
+    </fieldset>
+  );
+}
+
 export function Input(props: InputProps) {
   const id = useId();
   const { kind = "text", label, hint, wide } = props.field;
   if (kind === "set") return <Checkboxes {...props} />;
+  if (kind === "order") return <Order {...props} />;
+  if (kind === "rows") return <Rows {...props} />;
   return (
     <div class={`field ${kind} ${wide ? "wide" : ""}`}>
       <label for={id}>{label}</label>
       <Control id={id} {...props} />
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>
+  );
+}
+
+/** It unfolds when the browser or the gateway objects to one of its fields. */
+function Group({ title, blamed, children }: { title: string; blamed: boolean; children: ComponentChildren }) {
+  const ref = useRef<HTMLDetailsElement>(null);
+  const unfold = () => ref.current?.setAttribute("open", "");
+  useLayoutEffect(() => void (blamed && unfold()), [blamed]);
+  return (
+    <details ref={ref} class="group" onInvalidCapture={unfold}>
+      <summary>{title}</summary>
+      {children}
+    </details>
   );
 }
 
@@ -131,9 +251,9 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
     field.placeholder === "*" && !(field.path in edits) && getPath(object, field.path)
       ? { ...field, placeholder: "None" }
       : field;
-  return (
+  const inputs = (some: Field[]) => (
     <fieldset class="fields" disabled={disabled}>
-      {fields.map((field) => (
+      {some.map((field) => (
         <Input
           key={field.path}
           field={shown(field)}
@@ -143,6 +263,20 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
         />
       ))}
     </fieldset>
+  );
+  const groups = [...new Set(fields.flatMap(({ group }) => group ?? []))];
+  return (
+    <>
+      {inputs(fields.filter(({ group }) => !group))}
+      {groups.map((title) => {
+        const members = fields.filter(({ group }) => group === title);
+        return (
+          <Group key={title} title={title} blamed={members.some(({ path }) => blames(error, path))}>
+            {inputs(members)}
+          </Group>
+        );
+      })}
+    </>
   );
 }
 
@@ -165,7 +299,7 @@ export interface FormProps {
 export function Form({ fields = [], object, submit, danger, readOnly, buttons, onSubmit }: FormProps) {
   const [edits, setEdits] = useState<Edits>({});
   const task = useTask();
-  const send = () => onSubmit(applyEdits(fields, edits, object), applyEdits(fields, edits));
+  const send = () => onSubmit(applyEdits(fields, edits, object), patchOf(fields, edits, object));
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(send))}>
       <Fields fields={fields} object={object} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />

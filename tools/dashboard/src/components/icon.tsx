@@ -9,6 +9,7 @@ const STROKES: Record<string, string> = {
   "what-if": "M8 14V8L3 3m0 3V3h3M8 8l5-5m0 3V3h-3",
   providers: "M2 2h12v5H2zM2 9h12v5H2zM5 4.5h.1M5 11.5h.1",
   models: "M8 1.5 14 5v6l-6 3.5L2 11V5zM2 5l6 3 6-3M8 8v6",
+  routing: "M1.5 8H6l3-4.5h5M6 8l3 4.5h5M12 1.5l2 2-2 2M12 10.5l2 2-2 2",
   endpoints: "M2 8h8M7 5l3 3-3 3M10 2h4v12h-4",
   mcp: "M6 1.5v3M10 1.5v3M4 4.5h8V7a4 4 0 0 1-8 0zM8 11v3.5",
   http: "M8 14a6 6 0 1 0-.1 0M2 8h12M8 2q-5 6 0 12M8 2q5 6 0 12",

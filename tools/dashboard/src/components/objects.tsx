@@ -57,13 +57,13 @@ export function editColumn<T extends Stored>(kind: Kind, fields: Field[], more?:
   return (
     may(`DELETE /admin/${kind}s/{id}`) &&
     actionsColumn<T>((object) =>
-      object.declared ? (
+      object.declared && !object.built_in ? (
         <Declared />
       ) : (
         <>
           {more?.(object)}
           {fields.length > 0 && <Edit kind={kind} object={object} fields={fields} />}
-          <Delete name={object.name ?? object.id} path={`/admin/${kind}s/${object.id}`} />
+          {!object.built_in && <Delete name={object.name ?? object.id} path={`/admin/${kind}s/${object.id}`} />}
         </>
       ),
     )

@@ -11,12 +11,17 @@ export interface Field {
   path: string;
   label: string;
   kind?: keyof typeof KINDS;
-  choices?: Choice[]; // suggestions, unless the kind is select or set
+  choices?: Choice[]; // suggestions, unless the kind is select, set or order
   hint?: string;
   placeholder?: string;
   required?: boolean;
   wide?: boolean;
+  group?: string; // the fields of a group are folded under this title
+  fields?: Field[]; // of each row, if the kind is rows
+  item?: string; // what such a row is called
 }
+
+export const grouped = (group: string, fields: Field[]) => fields.map((field): Field => ({ ...field, group }));
 
 /** Of a key or a workspace. */
 export const PROMPT_CACHE_FIELD: Field = {
@@ -33,24 +38,43 @@ export const PROMPT_CACHE_FIELD: Field = {
 /** The texts that were edited, by path. */
 export type Edits = Record<string, string>;
 
+/** The text of the kind rows is a list of these as JSON. A stored row may have members without a field, which stay. */
+export interface Row {
+  stored: object;
+  edits: Edits;
+}
+
+export const parseRows = (text: string) => parseJson(text || "[]") as Row[];
+
 function expected(what: string): never {
   throw new Error(`expected ${what}`);
 }
 
-const kind = <T>(show: (value: T) => string, read: (text: string) => T) => ({
+const kind = <T>(show: (value: T) => string, read: (text: string, fields: unknown[]) => T) => ({
   show: show as (value: unknown) => string,
   read,
 });
 const trimmed = kind<string>(String, (text) => text.trim());
 const flag = kind<boolean>(String, (text) => text === "true");
-const list = kind<string[]>(
-  (items) => items.join(", "),
-  (text) =>
-    text
-      .split(",")
-      .map((item) => item.trim())
-      .filter(Boolean),
+const splitList = (text: string) =>
+  text
+    .split(",")
+    .map((item) => item.trim())
+    .filter(Boolean);
+const list = kind<string[]>((items) => items.join(", "), splitList);
+const lines = kind<string[]>(
+  (items) => items.join("\n"),
+  (text) => text.split("\n").filter(Boolean),
 );
+
+function readTag(item: string): [string, string] {
+  const [, name, value] = /^([^=]+)=(.*)$/.exec(item) ?? [];
+  return name && value !== undefined ? [name.trim(), value.trim()] : expected("NAME=VALUE, with commas between");
+}
+
+function readRows(text: string, fields: unknown[]): object[] {
+  return parseRows(text).map(({ stored, edits }) => applyEdits(fields as Field[], edits, stored));
+}
 
 function readHeader(line: string): [string, string] {
   const [, name, value] = /^([^:]+):(.*)$/.exec(line) ?? [];
@@ -64,9 +88,15 @@ const KINDS = {
   list,
   set: list,
   prose: kind<string>(String, String),
-  lines: kind<string[]>(
-    (items) => items.join("\n"),
-    (text) => text.split("\n").filter(Boolean),
+  lines,
+  order: lines,
+  rows: kind<object[]>((items) => printJson(items.map((stored) => ({ stored, edits: {} }))), readRows),
+  tags: kind<Record<string, string>>(
+    (tags) =>
+      Object.entries(tags)
+        .map((tag) => tag.join("="))
+        .join(", "),
+    (text) => Object.fromEntries(splitList(text).map(readTag)),
   ),
   headers: kind<Record<string, string>>(
     (headers) =>
@@ -101,7 +131,7 @@ export function fieldText(field: Field, object: unknown, edits: Edits): string {
 /** An emptied field is null, which restores the default. An emptied set is an empty list. */
 function readField(field: Field, text: string): unknown {
   try {
-    return text.trim() || field.kind === "set" ? KINDS[field.kind ?? "text"].read(text) : null;
+    return text.trim() || field.kind === "set" ? KINDS[field.kind ?? "text"].read(text, field.fields ?? []) : null;
   } catch (error) {
     throw new ApiError(`${field.label}: ${(error as Error).message}`, 0, field.path);
   }
@@ -113,6 +143,18 @@ export function applyEdits(fields: Field[], edits: Edits, base: object = {}): Js
     const text = edits[field.path];
     return text === undefined ? object : withPath(object, field.path, readField(field, text));
   }, base as JsonObject);
+}
+
+/** The edits as a merge patch of `object`, in which a tag that is gone has to be null. */
+export function patchOf(fields: Field[], edits: Edits, object?: object): JsonObject {
+  return fields.reduce(
+    (patch, { kind, path }) => {
+      const tags = kind === "tags" && getPath(patch, path);
+      const gone = tags ? Object.keys(getPath(object, path) ?? {}).map((name) => [name, null]) : [];
+      return tags ? withPath(patch, path, { ...Object.fromEntries(gone), ...tags }) : patch;
+    },
+    applyEdits(fields, edits),
+  );
 }
 
 /** Whether the error's `param` is that member, or lies inside it. */

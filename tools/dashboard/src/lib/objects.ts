@@ -7,6 +7,7 @@ export interface Stored {
   id: string;
   name?: string;
   declared: boolean;
+  built_in?: boolean;
 }
 
 export interface Bounded {
@@ -28,6 +29,8 @@ export interface Model {
   id: string;
   aliases: string[];
   providers: string[];
+  fallback: string[];
+  from_wildcard: boolean;
   price: { input: number; cached_input: number | null; output: number } | null;
   context_window: number | null;
   max_output_tokens: number | null;
@@ -39,6 +42,7 @@ export interface Deployment {
   deployment: string;
   models: string[];
   state: string;
+  rejected: boolean;
   breaker: string;
   disabled: boolean;
   in_flight: number;

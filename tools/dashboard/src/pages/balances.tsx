@@ -2,13 +2,14 @@ import { FormOpener } from "../components/actions";
 import { SilentMembers } from "../components/cluster";
 import { Filters } from "../components/filters";
 import { Card, Facts, Loaded, Page } from "../components/layout";
+import { Declared, Edit } from "../components/objects";
 import { ListTable, moneyColumn, textColumn } from "../components/table";
 import { Figures, Money, Time } from "../components/values";
 import { change, toast } from "../lib/api";
 import type { Field } from "../lib/fields";
 import { useGet, useList } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
-import { useWorkspaceField } from "../lib/objects";
+import { type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
 
@@ -30,13 +31,59 @@ interface Transaction {
 
 const FIELDS: Field[] = [
   { path: "amount_usd", label: "Amount (USD)", kind: "usd", required: true },
-  { path: "reference", label: "Reference", required: true, hint: "Each is booked only once." },
+  { path: "reference", label: "Reference", required: true, hint: "A reference counts only once." },
   { path: "note", label: "Note" },
 ];
 
-async function book(path: string, values: object) {
-  const { repeated } = await change<{ repeated: boolean }>("Booked", "POST", path, values);
-  if (repeated) toast.value = "This reference was booked before, so nothing was added";
+async function addCredit(path: string, values: object) {
+  const { repeated } = await change<{ repeated: boolean }>("Credited", "POST", path, values);
+  if (repeated) toast.value = "This reference was used before, so nothing was added";
+}
+
+interface Workspace extends Stored {
+  auto_reload: { threshold_usd: Nusd | null; amount_usd: Nusd | null; webhook_url: string | null } | null;
+}
+
+const RELOAD_FIELDS: Field[] = [
+  { path: "auto_reload.threshold_usd", label: "When the balance is below (USD)", kind: "usd" },
+  { path: "auto_reload.amount_usd", label: "Reload amount (USD)", kind: "usd" },
+  {
+    path: "auto_reload.webhook_url",
+    label: "Webhook URL",
+    wide: true,
+    hint: "The gateway asks it to charge, and credits the amount on a 2xx. Empty all three fields to turn this off.",
+  },
+];
+
+function AutoReload({ path }: { path: string }) {
+  const workspace = useGet<Workspace>(path);
+  const object = workspace.data;
+  const editable = object && may("PATCH /admin/workspaces/{id}");
+  const edit =
+    object?.declared && !object.built_in ? (
+      <Declared />
+    ) : (
+      object && <Edit kind="workspace" object={object} fields={RELOAD_FIELDS} />
+    );
+  return (
+    <Card title="Automatic reload" actions={editable && edit}>
+      <Loaded from={workspace}>
+        {({ auto_reload: reload }) =>
+          reload?.amount_usd ? (
+            <Facts
+              of={{
+                Below: <Money of={reload.threshold_usd} />,
+                Amount: <Money of={reload.amount_usd} />,
+                Webhook: reload.webhook_url,
+              }}
+            />
+          ) : (
+            <p class="muted">Off. Only deposits add to this balance.</p>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
 }
 
 export function Balances() {
@@ -51,8 +98,8 @@ export function Balances() {
         title={`${label} to ${workspace}`}
         primary={route === "deposits"}
         fields={FIELDS}
-        submit="Book"
-        onSubmit={(values) => book(`${path}/${route}`, values)}
+        submit={label}
+        onSubmit={(values) => addCredit(`${path}/${route}`, values)}
       />
     );
   return (
@@ -82,11 +129,12 @@ export function Balances() {
                 ))}
               </Card>
             )}
+            <AutoReload path={path} />
             <Card title="Ledger">
               <ListTable<Transaction>
                 label="Ledger"
                 list={ledger}
-                empty="Nothing has been booked."
+                empty="There is no transaction yet."
                 columns={[
                   { title: "Time (UTC)", cell: (each) => <Time of={each.created_at} /> },
                   textColumn("Type", (each) => each.type),

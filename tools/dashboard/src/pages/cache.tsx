@@ -33,13 +33,13 @@ interface Match {
 }
 
 const FIELDS: Field[] = [
-  { path: "cache_enabled", label: "Equal requests share an answer", kind: "flag" },
-  { path: "ttl_seconds", label: "Lifetime (seconds)", kind: "number" },
-  { path: "max_bytes", label: "Size on disk (bytes)", kind: "number" },
-  { path: "exclude_models", label: "Models never cached", kind: "list" },
-  { path: "semantic.enabled", label: "Similar requests do too", kind: "flag" },
-  { path: "semantic.similarity_threshold", label: "Least similarity", kind: "number" },
-  { path: "semantic.verify_percent", label: "Hits asked again (%)", kind: "number" },
+  { path: "cache_enabled", label: "Enable cache", kind: "flag" },
+  { path: "ttl_seconds", label: "TTL (seconds)", kind: "number" },
+  { path: "max_bytes", label: "Max size (bytes)", kind: "number" },
+  { path: "exclude_models", label: "Excluded models", kind: "list" },
+  { path: "semantic.enabled", label: "Semantic cache", kind: "flag" },
+  { path: "semantic.similarity_threshold", label: "Similarity threshold", kind: "number" },
+  { path: "semantic.verify_percent", label: "Verify hits (%)", kind: "number" },
 ];
 
 function Purge({ keys }: { keys: KeyPicker }) {
@@ -120,7 +120,7 @@ export function Cache() {
   return (
     <Page
       title="Cache"
-      about="Answers that need no provider. Counts are since this node's start."
+      about="Responses that need no provider. Counts are since this node's start."
       actions={may("DELETE /admin/cache") && <Purge keys={keys.all} />}
     >
       <OneNode what="The figures and the search cover" />

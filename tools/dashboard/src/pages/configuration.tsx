@@ -31,6 +31,9 @@ interface Version {
   current: boolean;
 }
 
+const WITHOUT_FILE =
+  " This gateway was started without a file, so it keeps this text in its data directory. Its options decide listen, data_dir, admin, keys, telemetry and log.";
+
 const located = ({ line, column, message }: Finding) => (line ? `Line ${line}, column ${column}: ${message}` : message);
 
 function Restore({
@@ -72,7 +75,7 @@ function History(file: { current: string | null; writable: boolean }) {
         columns={[
           { title: "Version", cell: ({ id }) => id },
           { title: "Time (UTC)", cell: ({ time }) => <Time of={time} /> },
-          textColumn("By", ({ actor }) => actor ?? "edited outside"),
+          textColumn("By", ({ actor }) => actor ?? "not through the API"),
           actionsColumn(({ id, current }) =>
             current ? (
               <Badge tone="good">current</Badge>
@@ -122,8 +125,8 @@ export function Configuration() {
             {current.reason && <Notice>{current.reason}</Notice>}
             {current.text !== null && (
               <Card
-                title={current.path ?? "File"}
-                about="Secrets appear as placeholders, and are put back."
+                title={current.path ?? "Providers, models and other sections"}
+                about={`Secrets appear as placeholders, and are put back.${current.path ? "" : WITHOUT_FILE}`}
                 actions={actions}
               >
                 {check?.errors.map((error) => (

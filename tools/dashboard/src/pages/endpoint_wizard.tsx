@@ -1,11 +1,18 @@
 import { useState } from "preact/hooks";
 import { Fields, submitting } from "../components/form";
-import { Card, Failure } from "../components/layout";
+import { Failure } from "../components/layout";
 import { ApiError, ask, change } from "../lib/api";
 import { type Edits, type Field, applyEdits, blames } from "../lib/fields";
-import { useTask } from "../lib/hooks";
-import { leaves, printJson } from "../lib/json";
-import { BUDGET_FIELDS, type Bounded, REQUEST_LIMIT_FIELDS, type Stored, useModelNames } from "../lib/objects";
+import { useList, useTask } from "../lib/hooks";
+import {
+  BUDGET_FIELDS,
+  type Bounded,
+  type Deployment,
+  REQUEST_LIMIT_FIELDS,
+  type Stored,
+  useModelNames,
+} from "../lib/objects";
+import { rulesField } from "../lib/policies";
 
 export interface Endpoint extends Bounded {
   slug: string;
@@ -30,14 +37,14 @@ interface Step {
 
 const SLUG: Field = { path: "slug", label: "Name in the path", required: true, placeholder: "summarize" };
 
-const steps = (models: string[], isNew: boolean): Step[] => [
+const steps = (models: string[], credentials: string[], isNew: boolean): Step[] => [
   {
     title: "Model",
     about: "With auto, the gateway chooses a model for each call.",
     fields: [
       ...(isNew ? [SLUG] : []),
       { path: "model", label: "Model", choices: models, placeholder: "auto" },
-      { path: "streaming_enabled", label: "Callers may ask for a stream", kind: "flag" },
+      { path: "streaming_enabled", label: "Enable streaming", kind: "flag" },
     ],
   },
   {
@@ -50,7 +57,7 @@ const steps = (models: string[], isNew: boolean): Step[] => [
   },
   {
     title: "Schemas",
-    about: "An input or an answer that misses its JSON Schema gets 422.",
+    about: "An input or a response that misses its JSON Schema gets 422.",
     fields: [
       {
         path: "input_schema",
@@ -65,10 +72,10 @@ const steps = (models: string[], isNew: boolean): Step[] => [
     title: "Sessions",
     about: "The gateway can keep the conversation, which callers name in X-Session-ID.",
     fields: [
-      { path: "sessions.enabled", label: "Keep sessions", kind: "flag" },
-      { path: "sessions.ttl_seconds", label: "Lifetime (seconds)", kind: "number", placeholder: "3600" },
-      { path: "sessions.max_messages", label: "Most messages", kind: "number", placeholder: "50" },
-      { path: "sessions.max_tokens", label: "Most tokens", kind: "number", placeholder: "8000" },
+      { path: "sessions.enabled", label: "Enable sessions", kind: "flag" },
+      { path: "sessions.ttl_seconds", label: "TTL (seconds)", kind: "number", placeholder: "3600" },
+      { path: "sessions.max_messages", label: "Max messages", kind: "number", placeholder: "50" },
+      { path: "sessions.max_tokens", label: "Max tokens", kind: "number", placeholder: "8000" },
     ],
   },
   {
@@ -78,8 +85,9 @@ const steps = (models: string[], isNew: boolean): Step[] => [
       {
         path: "failover",
         label: "Credentials",
-        kind: "lines",
-        hint: "One a line: provider/credential, or provider/credential:model",
+        kind: "order",
+        choices: credentials,
+        hint: "An entry without a model after a colon serves the endpoint's own model.",
       },
     ],
   },
@@ -88,83 +96,22 @@ const steps = (models: string[], isNew: boolean): Step[] => [
     about: "All callers share these, besides those of their keys.",
     fields: [
       ...REQUEST_LIMIT_FIELDS,
-      { path: "budget.max_tokens_per_request", label: "Tokens a request", kind: "number", placeholder: "No limit" },
+      { path: "budget.max_tokens_per_request", label: "Max tokens a request", kind: "number", placeholder: "No limit" },
       ...BUDGET_FIELDS,
     ],
   },
-  { title: "Rules", about: "The first rule whose conditions all hold chooses the model.", fields: [] },
-];
-
-const ruleFields = (models: string[]): Field[] => [
-  { path: "when.input_tokens.gte", label: "From input tokens", kind: "number" },
-  { path: "when.input_tokens.lt", label: "Below input tokens", kind: "number" },
-  { path: "when.monthly_spend_pct.gte", label: "From % of monthly budget", kind: "number" },
-  { path: "when.time_of_day", label: "Time of day (UTC)", placeholder: "22:00-06:00" },
   {
-    path: "when.bucket",
-    label: "Difficulty",
-    kind: "select",
-    choices: ["simple", "standard", "complex"],
-    placeholder: "Any",
+    title: "Rules",
+    about: "The first rule whose conditions all hold chooses the model.",
+    fields: [rulesField(models)],
   },
-  { path: "when.has_schema", label: "Has a schema", kind: "either" },
-  { path: "when.has_tools", label: "Has tools", kind: "either" },
-  { path: "when.has_images", label: "Has images", kind: "either" },
-  { path: "use.model", label: "Then use the model", choices: models, wide: true },
 ];
 
-interface Rule {
-  stored: object;
-  edits: Edits;
-}
-
-function Rules({
-  rules,
-  fields,
-  readOnly,
-  onRules,
-}: {
-  rules: Rule[];
-  fields: Field[];
-  readOnly?: boolean;
-  onRules: (rules: Rule[]) => void;
-}) {
-  // A stored rule may have members without a field here. They are kept.
-  const others = ({ stored }: Rule) =>
-    leaves(stored)
-      .filter(([path]) => !fields.some((field) => field.path === path))
-      .map(([path, value]) => `${path}: ${printJson(value)}`)
-      .join(", ");
-  return (
-    <>
-      {rules.map((rule, index) => (
-        <Card
-          title={`Rule ${index + 1}`}
-          about={others(rule)}
-          actions={
-            !readOnly && (
-              <button type="button" onClick={() => onRules(rules.toSpliced(index, 1))}>
-                Remove
-              </button>
-            )
-          }
-        >
-          <Fields
-            fields={fields}
-            object={rule.stored}
-            edits={rule.edits}
-            disabled={readOnly}
-            onEdits={(edits) => onRules(rules.with(index, { ...rule, edits }))}
-          />
-        </Card>
-      ))}
-      {!readOnly && (
-        <button type="button" onClick={() => onRules([...rules, { stored: {}, edits: {} }])}>
-          Add a rule
-        </button>
-      )}
-    </>
-  );
+/** Each credential, and then each with one of its models. Their names have no slash, but a model's may. */
+function useFailoverChoices() {
+  const names = useList<Deployment>("/admin/deployments").rows.map((each) => each.deployment);
+  const withModels = names.map((name) => name.replace(/^([^/]+\/[^/]+)\//, "$1:"));
+  return [...new Set(withModels.map((entry) => entry.replace(/:.*/, ""))), ...withModels];
 }
 
 export function Wizard({
@@ -180,11 +127,8 @@ export function Wizard({
 }) {
   const [at, setAt] = useState(0);
   const [edits, setEdits] = useState<Edits>({});
-  const [editedRules, setRules] = useState<Rule[]>();
-  const rules = editedRules ?? endpoint?.rules.map((stored) => ({ stored, edits: {} })) ?? [];
   const task = useTask();
-  const models = useModelNames();
-  const all = steps(models, !endpoint);
+  const all = steps(useModelNames(), useFailoverChoices(), !endpoint);
   const { about, fields = [] } = all[at] ?? {};
   const isLast = at === all.length - 1;
   const base = endpoint ?? { streaming_enabled: true };
@@ -202,7 +146,6 @@ export function Wizard({
     if (typeof slug !== "string" || /^\.+$/.test(slug)) throw new ApiError("The endpoint needs a name.", 0, "slug");
     if (!endpoint && endpoints.some((other) => other.slug === slug))
       throw new ApiError(`${project.id} already has an endpoint ${slug}.`, 0, "slug");
-    if (editedRules) body.rules = editedRules.map((rule) => applyEdits(ruleFields(models), rule.edits, rule.stored));
     await change(`Saved ${slug}`, "PUT", `/admin/projects/${project.id}/endpoints/${encodeURIComponent(slug)}`, body);
   }
 
@@ -234,7 +177,6 @@ export function Wizard({
         {about}
       </p>
       <Fields fields={fields} object={base} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />
-      {isLast && <Rules rules={rules} fields={ruleFields(models)} readOnly={readOnly} onRules={setRules} />}
       <Failure error={task.error} />
       <div class="row">
         <button type="button" disabled={!at} onClick={() => setAt(at - 1)}>

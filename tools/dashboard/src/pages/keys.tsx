@@ -6,10 +6,11 @@ import { Create, Declared, Edit, SecretDialog, boundsColumn, useMonthSpend } fro
 import { ListTable, actionsColumn } from "../components/table";
 import { Named, State } from "../components/values";
 import { change } from "../lib/api";
-import { type Field, PROMPT_CACHE_FIELD } from "../lib/fields";
+import { type Field, PROMPT_CACHE_FIELD, grouped } from "../lib/fields";
 import { day } from "../lib/format";
 import { useList } from "../lib/hooks";
 import { BUDGET_FIELDS, type Key, LIMIT_FIELDS, useIds, useWorkspaceField } from "../lib/objects";
+import { useTenantPolicyFields } from "../lib/policies";
 import { pageUrl, params, withQuery } from "../lib/router";
 import { may } from "../lib/session";
 
@@ -31,18 +32,24 @@ const MODELS: Field = {
   placeholder: "*",
   hint: "Names or globs, with commas between",
 };
-const ACCESS_FIELDS: Field[] = [
-  { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
-  { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
-  { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
+const SETTINGS: Field[] = [
+  { path: "environment", label: "Environment", kind: "select", choices: ["prod", "dev"], placeholder: "None" },
+  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+  { path: "tags", label: "Tags", kind: "tags", placeholder: "project=shop, owner=ada", wide: true },
   ...BUDGET_FIELDS,
   ...LIMIT_FIELDS,
-  { path: "runs.budget_usd", label: "USD a run", kind: "usd", placeholder: "No budget" },
-  { path: "runs.max_calls", label: "Calls a run", kind: "number", placeholder: "No limit" },
-  { path: "runs.max_minutes", label: "Minutes a run", kind: "number", placeholder: "No limit" },
-  { path: "runs.required", label: "Each call must name a run", kind: "flag" },
   PROMPT_CACHE_FIELD,
-  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+  ...grouped("Access", [
+    { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
+    { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
+    { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
+  ]),
+  ...grouped("Runs", [
+    { path: "runs.budget_usd", label: "USD a run", kind: "usd", placeholder: "No budget" },
+    { path: "runs.max_calls", label: "Calls a run", kind: "number", placeholder: "No limit" },
+    { path: "runs.max_minutes", label: "Minutes a run", kind: "number", placeholder: "No limit" },
+    { path: "runs.required", label: "Each call must name a run", kind: "flag" },
+  ]),
 ];
 
 function keyActions(key: Key, fields: Field[], setSecret: (secret: string) => void) {
@@ -64,7 +71,12 @@ function keyActions(key: Key, fields: Field[], setSecret: (secret: string) => vo
             onSubmit={rotate}
             object={{ overlap_seconds: 86400 }}
             fields={[
-              { path: "overlap_seconds", label: "Seconds that the old secret still works", kind: "number", wide: true },
+              {
+                path: "overlap_seconds",
+                label: "Grace period of the old secret (seconds)",
+                kind: "number",
+                wide: true,
+              },
             ]}
           />
         </>
@@ -89,7 +101,7 @@ export function Keys() {
   const spend = useMonthSpend("key");
   const workspace = useWorkspaceField();
   const team: Field = { path: "team", label: "Team", choices: useIds("/admin/teams") };
-  const access = [{ ...MODELS, choices: useIds("/admin/models") }, ...ACCESS_FIELDS];
+  const access = [{ ...MODELS, choices: useIds("/admin/models") }, ...SETTINGS, ...useTenantPolicyFields()];
   return (
     <Page
       title="Keys"
@@ -97,7 +109,7 @@ export function Keys() {
       actions={<Create kind="key" fields={[NAME, workspace, team, ...access]} defaults={{ scopes: SCOPES }} />}
     >
       <Filters fields={[workspace, team, STATUS].map((field) => ({ ...field, placeholder: "Any" }))} />
-      <Card title="Client keys" actions={<Search />}>
+      <Card title="Virtual keys" actions={<Search />}>
         {spend.notice}
         <ListTable<Key>
           label="Keys"

@@ -1,11 +1,14 @@
 import { useState } from "preact/hooks";
 import { Opener } from "../components/actions";
+import { OneNode } from "../components/cluster";
+import { Locked } from "../components/editor";
 import { Search, searchFinds } from "../components/filters";
 import { Form } from "../components/form";
 import { Card, Facts, Page } from "../components/layout";
 import { ListTable, Table, actionsColumn, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Named, State } from "../components/values";
 import { ask } from "../lib/api";
+import { useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
 import { compact, price, words } from "../lib/format";
 import { useList } from "../lib/hooks";
@@ -13,6 +16,7 @@ import type { JsonObject } from "../lib/json";
 import type { Nusd } from "../lib/money";
 import { type Key, type Model, useKeys, useModelNames } from "../lib/objects";
 import { withQuery } from "../lib/router";
+import { AddModel, ModelActions } from "./model_forms";
 
 type KeyName = Pick<Key, "name" | "workspace" | "team">;
 
@@ -104,16 +108,22 @@ function Access({ model }: { model: Model }) {
 
 export function Models() {
   const list = useList<Model>("/admin/models");
+  const config = useConfig();
   return (
     <Page
       title="Models"
       about="What clients can ask for."
       actions={
-        <Opener label="Where would this prompt go?" primary sheet>
-          {() => <DryRun />}
-        </Opener>
+        <>
+          <Opener label="Where would this prompt go?" sheet>
+            {() => <DryRun />}
+          </Opener>
+          {config.editable && <AddModel config={config} models={list.rows} />}
+        </>
       }
     >
+      {config.editable && <OneNode what="Each node has its own models. A change here reaches" />}
+      <Locked config={config} />
       <Card title="Catalog" about="Prices are for a million tokens." actions={<Search />}>
         <ListTable<Model>
           label="Models"
@@ -128,16 +138,20 @@ export function Models() {
               sortBy: ({ id }) => id,
             },
             textColumn("Providers", (model) => model.providers.join(", ")),
+            textColumn("Fallbacks", (model) => model.fallback.join(", ")),
             numberColumn("Input", (model) => model.price?.input, price),
             numberColumn("Cached", (model) => model.price?.cached_input, price),
             numberColumn("Output", (model) => model.price?.output, price),
             numberColumn("Context", (model) => model.context_window, compact),
-            numberColumn("Most output", (model) => model.max_output_tokens, compact),
+            numberColumn("Max output", (model) => model.max_output_tokens, compact),
             numberColumn("Quality", (model) => model.quality),
             actionsColumn((model) => (
-              <Opener label="Who may use it" title={`Who may use ${model.id}`}>
-                {() => <Access model={model} />}
-              </Opener>
+              <>
+                <Opener label="Keys" title={`Who may use ${model.id}`}>
+                  {() => <Access model={model} />}
+                </Opener>
+                {config.editable && <ModelActions config={config} models={list.rows} model={model} />}
+              </>
             )),
           ]}
         />

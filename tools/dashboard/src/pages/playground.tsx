@@ -15,7 +15,7 @@ const DEFAULTS = { stream: true };
 const PROMPT: Field = { path: "prompt", label: "Prompt", kind: "prose", required: true };
 const OPTIONS: Field[] = [
   { path: "system", label: "System prompt", kind: "prose" },
-  { path: "max_tokens", label: "Most tokens", kind: "number" },
+  { path: "max_tokens", label: "Max tokens", kind: "number" },
   { path: "temperature", label: "Temperature", kind: "number" },
   { path: "stream", label: "Stream", kind: "flag" },
   { path: "tools", label: "Tools", kind: "json" },

@@ -1,16 +1,20 @@
-import { Action, FormOpener } from "../components/actions";
+import { Action, FormOpener, Opener } from "../components/actions";
 import { OneNode } from "../components/cluster";
+import { Locked } from "../components/editor";
 import { Search, searchFinds } from "../components/filters";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Create, editColumn } from "../components/objects";
 import { type Column, ListTable, Table, actionsColumn, numberColumn, textColumn } from "../components/table";
-import { Named, State } from "../components/values";
+import { Badge, Named, State } from "../components/values";
 import { ask, change, toast } from "../lib/api";
+import { type ProviderEntry, useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
 import { count, duration, percent } from "../lib/format";
 import { type List, useGet, useList } from "../lib/hooks";
 import { type Deployment, type Stored, useWorkspaceField } from "../lib/objects";
+import { param } from "../lib/router";
 import { may } from "../lib/session";
+import { AddProvider, ProviderActions, credentialName } from "./provider_forms";
 
 interface Connection extends Stored {
   workspace: string;
@@ -21,20 +25,29 @@ interface Connection extends Stored {
 const detailOf = ({ models, token }: Deployment) =>
   token?.error ? `Its credential cannot be renewed: ${token.error}` : models.join(", ");
 
+function stateOf({ state, rejected, breaker, disabled }: Deployment) {
+  if (disabled) return state;
+  if (rejected) return "rejected";
+  return breaker === "half_open" ? breaker : state;
+}
+
+/** A rejection is not counted as a failure, so a share would mislead. */
+function failedShare(deployments: Deployment[]) {
+  const counted = deployments.filter((each) => !each.rejected);
+  const attempts = counted.reduce((total, each) => total + each.attempts, 0);
+  return attempts ? counted.reduce((total, each) => total + each.failures, 0) / attempts : null;
+}
+
 const COLUMNS: Column<Deployment>[] = [
   {
     title: "Deployment",
     cell: (each) => <Named name={each.deployment} detail={detailOf(each)} />,
     sortBy: (each) => each.deployment,
   },
-  {
-    title: "State",
-    cell: (each) => <State of={each.breaker === "half_open" && !each.disabled ? each.breaker : each.state} />,
-    sortBy: (each) => each.state,
-  },
+  { title: "State", cell: (each) => <State of={stateOf(each)} />, sortBy: (each) => each.state },
   numberColumn("In flight", (each) => each.in_flight),
   numberColumn("Attempts", (each) => each.attempts),
-  numberColumn("Failed", (each) => (each.attempts ? each.failures / each.attempts : null), percent),
+  numberColumn("Failed", (each) => failedShare([each]), percent),
   numberColumn("Trips", (each) => each.breaker_openings),
   numberColumn("Latency", (each) => each.ewma_ms.unary, duration),
   numberColumn("First token", (each) => each.ewma_ms.first_token, duration),
@@ -72,11 +85,11 @@ async function test({ id, provider }: Connection) {
 function Connections({ providers }: { providers: string[] }) {
   const list = useList<Connection>("/admin/connections");
   const name: Field = { path: "name", label: "Name", required: true };
-  const key: Field = { path: "api_key", label: "Provider's key", kind: "secret" };
-  const fields = [
+  const key: Field = { path: "api_key", label: "API key", kind: "secret" };
+  const fields: Field[] = [
     name,
     useWorkspaceField(),
-    { path: "provider", label: "Provider", choices: providers, required: true },
+    { path: "provider", label: "Provider", kind: "select", choices: providers, placeholder: "Choose", required: true },
     key,
   ];
   return (
@@ -106,39 +119,137 @@ function Connections({ providers }: { providers: string[] }) {
   );
 }
 
+function Deployments({ rows }: { rows: Deployment[] }) {
+  return (
+    <Table<Deployment>
+      label="Deployments"
+      rows={rows}
+      rowKey={(each) => each.deployment}
+      empty="No deployment matches."
+      columns={[...COLUMNS, may("POST /admin/deployments/disable") && actionsColumn(controls)]}
+    />
+  );
+}
+
+interface Provider {
+  name: string;
+  entry?: ProviderEntry; // only for the role that may read the configuration
+  deployments: Deployment[];
+}
+
+const partOf = ({ deployment }: Deployment, index: number) => deployment.split("/")[index] ?? "";
+const sum = ({ deployments }: Provider, of: (each: Deployment) => number) =>
+  deployments.reduce((total, each) => total + of(each), 0);
+
+/** The common state of deployments, or else "degraded". */
+function stateOfAll(deployments: Deployment[]) {
+  const [first = "unused", ...others] = new Set(deployments.map(stateOf));
+  return others.length ? "degraded" : first;
+}
+
+function Credentials({ entry, deployments }: Provider) {
+  const names = new Set([
+    ...(entry?.credentials ?? []).map(credentialName),
+    ...deployments.map((each) => partOf(each, 1)),
+  ]);
+  const badge = (name: string) => {
+    const uses = deployments.filter((each) => partOf(each, 1) === name);
+    if (!uses.length) return <Badge>{name}: unused</Badge>;
+    return uses.every((each) => each.rejected) ? <Badge tone="bad">{name}: rejected</Badge> : <Badge>{name}</Badge>;
+  };
+  return <div class="badges">{[...names].map(badge)}</div>;
+}
+
+function ModelsOf({ name, deployments }: Provider) {
+  const number = new Set(deployments.flatMap((each) => each.models)).size;
+  return (
+    <Opener label={`${count(number)} model${number === 1 ? "" : "s"}`} title={`Deployments of ${name}`} sheet>
+      {() => <Deployments rows={deployments} />}
+    </Opener>
+  );
+}
+
+const PROVIDER_COLUMNS: Column<Provider>[] = [
+  {
+    title: "Provider",
+    cell: ({ name, entry }) => (
+      <Named name={name} detail={entry && [entry.kind ?? "openai", entry.base_url].filter(Boolean).join(" · ")} />
+    ),
+    sortBy: ({ name }) => name,
+  },
+  {
+    title: "State",
+    cell: ({ entry, deployments }) => (
+      <State of={entry?.optional && !deployments.length ? "off" : stateOfAll(deployments)} />
+    ),
+  },
+  { title: "Credentials", cell: (provider) => <Credentials {...provider} /> },
+  numberColumn("In flight", (provider) => sum(provider, (each) => each.in_flight)),
+  numberColumn("Attempts", (provider) => sum(provider, (each) => each.attempts)),
+  numberColumn("Failed", ({ deployments }) => failedShare(deployments), percent),
+];
+
 export function Providers() {
   const deployments = useGet<List<Deployment>>("/admin/deployments", 5000);
+  const config = useConfig();
   const rows = deployments.data?.data ?? [];
-  const providers = [...new Set(rows.map((each) => each.deployment.replace(/\/.*/, "")))];
+  const names = [...new Set([...config.providers.map(({ name }) => name), ...rows.map((each) => partOf(each, 0))])];
+  const providers = names.map((name) => ({
+    name,
+    entry: config.providers.find((each) => each.name === name),
+    deployments: rows.filter((each) => partOf(each, 0) === name),
+  }));
   const inState = (state: string) => count(rows.filter((each) => each.state === state).length);
+  const finds = (each: Deployment) => searchFinds(each.deployment, each.models);
+  // A rejected credential takes all its deployments out, and its provider's row shows it.
+  const singled = rows.filter((each) => (param("q") ? finds(each) : each.state !== "in_use" && !each.rejected));
+  const actions = (provider: Provider) => (
+    <>
+      <ModelsOf {...provider} />
+      {config.editable && provider.entry && <ProviderActions config={config} provider={provider.entry} />}
+    </>
+  );
   return (
-    <Page title="Providers" about="A deployment is a provider, a credential and a model. Each has its own breaker.">
-      <OneNode what="Figures and breakers are those of" />
+    <Page
+      title="Providers"
+      about="The APIs that serve your models."
+      actions={config.editable && <AddProvider config={config} />}
+    >
+      <OneNode what="Providers, figures and breakers are those of" />
+      <Locked config={config} />
       <Loaded from={deployments}>
         {() => (
           <>
             <Facts
               tiles
               of={{
-                Providers: count(providers.length),
+                Providers: count(names.length),
                 "Deployments in use": inState("in_use"),
                 "Open breakers": inState("breaker_open"),
                 Disabled: inState("disabled"),
               }}
             />
-            <Card title="Deployments" about="Counts are since this node's start." actions={<Search />}>
-              <Table<Deployment>
-                label="Deployments"
-                rows={rows.filter((each) => searchFinds(each.deployment, each.models))}
-                rowKey={(each) => each.deployment}
-                empty="No deployment matches."
-                columns={[...COLUMNS, may("POST /admin/deployments/disable") && actionsColumn(controls)]}
+            <Card title="All providers" about="Counts are since this node's start." actions={<Search />}>
+              <Table<Provider>
+                label="Providers"
+                rows={providers.filter((each) => searchFinds(each.name) || each.deployments.some(finds))}
+                rowKey={({ name }) => name}
+                empty={names.length ? "No provider matches." : "There is no provider yet."}
+                columns={[...PROVIDER_COLUMNS, actionsColumn(actions)]}
               />
             </Card>
+            {singled.length > 0 && (
+              <Card
+                title={param("q") ? "Matching deployments" : "Deployments out of use"}
+                about="A deployment is a provider, a credential and a model. Each has its own breaker."
+              >
+                <Deployments rows={singled} />
+              </Card>
+            )}
           </>
         )}
       </Loaded>
-      <Connections providers={providers} />
+      <Connections providers={names} />
     </Page>
   );
 }

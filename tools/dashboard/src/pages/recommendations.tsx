@@ -54,6 +54,9 @@ const METRICS: Record<string, string> = {
   monthly_savings_usd: "saved in 30 days",
   latency_saved_ms: "less for each request",
   requests_rescued_percent: "of requests rescued",
+  spend_admitted_usd: "of spend that the budget would have refused",
+  models_closed: "fewer models open to the key",
+  keys_closed: "idle key disabled",
 };
 
 const pathOf = (id: string, verb: string) => `/admin/recommendations/${id}/${verb}`;

@@ -5,41 +5,19 @@ import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Code } from "../components/values";
 import { ask, change, signIn } from "../lib/api";
 import { asCurl } from "../lib/curl";
-import { type Edits, type Field, applyEdits } from "../lib/fields";
+import { type Edits, applyEdits } from "../lib/fields";
 import { count } from "../lib/format";
 import { useGet, useTask } from "../lib/hooks";
 import { clientKey, secret } from "../lib/session";
+import { type Service, type Trial, serviceFields } from "./provider_forms";
 
-interface Service {
-  name: string;
-  needs_key: boolean;
-  needs_base_url: boolean;
-}
+type Tested = Trial & { body: object };
 
-interface Trial {
-  ok: boolean;
-  error: string | null;
-  verified: boolean;
-  model: string | null;
-  model_count: number;
-  body: object; // what was tested
-}
-
-function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?: Trial) => void }) {
+function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?: Tested) => void }) {
   const [edits, setEdits] = useState<Edits>({ service: services[0]?.name ?? "" });
   const task = useTask();
   const service = services.find(({ name }) => name === edits.service);
-  const fields: Field[] = [
-    { path: "service", label: "Provider", kind: "select", choices: services.map(({ name }) => name) },
-    { path: "api_key", label: "Provider's key", kind: "secret", required: service?.needs_key, wide: true },
-    {
-      path: "base_url",
-      label: "Base URL",
-      required: service?.needs_base_url,
-      placeholder: service?.needs_base_url ? "" : "The provider's own",
-      wide: true,
-    },
-  ];
+  const fields = serviceFields(services, service);
 
   function edit(next: Edits) {
     setEdits(next);
@@ -71,7 +49,7 @@ function Provider({ services, onTrial }: { services: Service[]; onTrial: (trial?
 
 function FirstCall({ model }: { model: string }) {
   return (
-    <Card title="3. Make the first call" about="This command has a new client key, which cannot be shown again.">
+    <Card title="3. Make the first call" about="This command has a new virtual key, which cannot be shown again.">
       <Code
         text={asCurl(
           "/v1/chat/completions",
@@ -79,9 +57,10 @@ function FirstCall({ model }: { model: string }) {
           { key: clientKey.value },
         )}
       />
-      <div class="row">
-        <a href="/ui/live">Watch it arrive</a> or <a href="/ui/playground">try the playground</a>
-      </div>
+      <p>
+        <a href="/ui/live">Watch it arrive</a>, <a href="/ui/playground">try the playground</a>, or{" "}
+        <a href="/ui/providers">add another provider</a>.
+      </p>
     </Card>
   );
 }
@@ -90,7 +69,7 @@ export function Setup() {
   const setup = useGet<{ first_run: boolean; writable: boolean; reason: string | null; services: Service[] }>(
     "/admin/setup",
   );
-  const [trial, setTrial] = useState<Trial>();
+  const [trial, setTrial] = useState<Tested>();
   const [saved, setSaved] = useState(false);
   const [done, setDone] = useState(false);
 
@@ -105,7 +84,7 @@ export function Setup() {
   }
 
   return (
-    <Page title="Setup" about="Three steps from a provider's key to the first answer.">
+    <Page title="Setup" about="Three steps from a provider's key to the first response.">
       <OneNode what="Each node has its own file. The provider is saved on" />
       {done ? (
         <FirstCall model={trial?.model ?? "auto"} />
@@ -114,7 +93,7 @@ export function Setup() {
           {({ first_run, writable, reason, services }) =>
             !first_run ? (
               <Notice>
-                This gateway has a provider. Add more in its <a href="/ui/configuration">configuration</a>.
+                This gateway has a provider. Add more on the page <a href="/ui/providers">Providers</a>.
               </Notice>
             ) : (
               <>
@@ -134,7 +113,7 @@ export function Setup() {
                         This provider lists no models, so only a call will show whether the key works.
                       </Notice>
                     )}
-                    <Form submit="Save and create a client key" readOnly={!writable} onSubmit={save} />
+                    <Form submit="Save and create a virtual key" readOnly={!writable} onSubmit={save} />
                   </Card>
                 )}
               </>

@@ -174,7 +174,11 @@ export function WhatIf() {
 
   async function replay() {
     setReport(undefined);
-    const body = { config: text.trim() ? text : null, since: since && iso(since), until: until ? iso(until) : null };
+    const body = {
+      config: text.trim() ? text + (file.data?.fixed_text ?? "") : null,
+      since: since && iso(since),
+      until: until ? iso(until) : null,
+    };
     const { signal } = (running.current = new AbortController());
     setReport({ ...(await ask<Report>("POST", "/admin/what-if", { body, signal })), question });
   }

@@ -5,6 +5,7 @@ import { ListTable, textColumn } from "../components/table";
 import { type Field, PROMPT_CACHE_FIELD } from "../lib/fields";
 import { useList } from "../lib/hooks";
 import { BUDGET_FIELDS, type Bounded, LIMIT_FIELDS, type Stored } from "../lib/objects";
+import { useTenantPolicyFields } from "../lib/policies";
 import { pageUrl } from "../lib/router";
 
 interface Workspace extends Stored, Bounded {
@@ -19,20 +20,21 @@ const FIELDS: Field[] = [
   ...LIMIT_FIELDS,
   PROMPT_CACHE_FIELD,
   { path: "platform_fee_percent", label: "Platform fee (%)", kind: "number" },
-  { path: "allow_ips", label: "Addresses", kind: "list", placeholder: "Any" },
-  { path: "retention.receipts_days", label: "Days that receipts stay", kind: "number", placeholder: "90" },
+  { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
+  { path: "retention.receipts_days", label: "Retention (days)", kind: "number", placeholder: "90" },
   { path: "retention.store_prompts", label: "Store prompts", kind: "flag" },
-  { path: "retention.store_responses", label: "Store answers", kind: "flag" },
+  { path: "retention.store_responses", label: "Store responses", kind: "flag" },
 ];
 
 export function Workspaces() {
   const list = useList<Workspace>("/admin/workspaces");
   const spend = useMonthSpend("workspace");
+  const fields = [...FIELDS, ...useTenantPolicyFields()];
   return (
     <Page
       title="Workspaces"
       about="The tenants. Each owns its keys, teams, projects and balance."
-      actions={<Create kind="workspace" fields={[{ path: "id", label: "Name", required: true }, ...FIELDS]} />}
+      actions={<Create kind="workspace" fields={[{ path: "id", label: "Name", required: true }, ...fields]} />}
     >
       <Card title="All workspaces" actions={<Search />}>
         {spend.notice}
@@ -52,7 +54,7 @@ export function Workspaces() {
             textColumn("Residency", (workspace) => workspace.residency),
             boundsColumn,
             spend.column,
-            editColumn("workspace", FIELDS),
+            editColumn("workspace", fields),
           ]}
         />
       </Card>

@@ -3,15 +3,15 @@ import assert from "node:assert/strict";
 import { MASTER_KEY } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
-const COMMON_PAGES = "Live,Receipts,Runs,Cost,Recommendations,Providers,Models,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");
+const COMMON_PAGES = "Live,Receipts,Runs,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");
 const ADMIN_PAGES = ["What if", "Balances", "Admin tokens", "Audit"];
-const ADMIN_BUTTONS = ["New key", "Revoke", "New project", "New team", "New workspace", "New connection", "Reset", "Save", "Remove entries", "Edit", "Deposit", "Dismiss"];
+const ADMIN_BUTTONS = ["New key", "Revoke", "New project", "New team", "New workspace", "New connection", "Save", "Remove entries", "Edit", "Deposit", "Dismiss"];
 const ROLES = {
   viewer: { pages: [], buttons: [] },
   billing: { pages: ["Balances"], buttons: ["Deposit", "Edit"] },
   developer: { pages: [], buttons: ["New key", "Revoke", "New project", "Edit"] },
   admin: { pages: ADMIN_PAGES, buttons: ADMIN_BUTTONS },
-  owner: { pages: [...ADMIN_PAGES, "Configuration"], buttons: [...ADMIN_BUTTONS, "New token"] },
+  owner: { pages: [...ADMIN_PAGES, "Configuration"], buttons: [...ADMIN_BUTTONS, "New token", "Add provider", "Add model"] },
 };
 
 // A page that asked for more than the role may would leave a 403 in the console.

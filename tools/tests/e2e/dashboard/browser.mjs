@@ -89,6 +89,8 @@ export class Tab {
   async fill(values, within) {
     for (const [label, value] of Object.entries(values)) {
       const field = this.field(label, within);
+      const fold = field.locator("xpath=ancestor::details[not(@open)]/summary");
+      if (await fold.count()) await fold.click();
       if (typeof value === "boolean") await field.setChecked(value);
       else await (Array.isArray(value) ? field.selectOption(value) : field.fill(value));
     }

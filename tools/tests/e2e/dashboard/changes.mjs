@@ -78,11 +78,14 @@ export const changes = {
 
   async "a deployment is disabled and enabled, and a connection is tested"(tab, world) {
     await tab.open("providers");
+    await tab.row("north").getByRole("button", { name: /models$/ }).click();
     await tab.click("Disable", tab.row("north/large"));
     await tab.click("Disable");
+    await tab.inspect("deployments");
+    await tab.click("Close");
     assert.equal(await statusOf(world, KEY, chat("north/large")), 503);
     await tab.click("New connection");
-    await tab.submit({ Name: "own-key", Workspace: "research", Provider: "south", "Provider's key": "sk-own" }, "Create");
+    await tab.submit({ Name: "own-key", Workspace: "research", Provider: ["south"], "API key": "sk-own" }, "Create");
     await tab.click("Test");
     await tab.sees("south answered in");
     await tab.inspect("providers");
@@ -96,7 +99,7 @@ export const changes = {
     await tab.click("Output");
     const [dearest] = await tab.table("Models");
     assert.deepEqual([dearest.Input, dearest.Output, dearest.Context], ["$15.00", "$75.00", "400K"]);
-    await tab.click("Who may use it", tab.row("south/medium"));
+    await tab.click("Keys", tab.row("south/medium"));
     const names = (await tab.table("Keys")).map((row) => row.Key);
     assert.deepEqual([names.includes("web"), names.includes("lab")], [true, false]);
     await tab.press("Escape");
@@ -111,7 +114,7 @@ export const changes = {
   async "the cache is turned on, searched and emptied"(tab, world) {
     const ask = async () => (await call(world, KEY, saying("What does the bridge cost?"))).headers.get("x-gateway-cache");
     await tab.open("cache");
-    await tab.submit({ "Equal requests share an answer": true, "Similar requests do too": true }, "Save");
+    await tab.submit({ "Enable cache": true, "Semantic cache": true }, "Save");
     assert.equal(await ask(), "miss");
     await eventually(() => admin(world, "GET", "cache").then((cache) => cache.entries && cache.semantic_index.entries), "the entry is stored", 60000);
     assert.equal(await ask(), "hit");
@@ -123,7 +126,7 @@ export const changes = {
     await tab.click("Remove entries");
     await tab.submit({ "The text begins with": "What does the" }, "Remove");
     await tab.sees("Entries removed: 1");
-    await tab.submit({ "Equal requests share an answer": false, "Similar requests do too": false }, "Save");
+    await tab.submit({ "Enable cache": false, "Semantic cache": false }, "Save");
     assert.equal(await ask(), "bypass");
   },
 
@@ -144,15 +147,15 @@ export const changes = {
     await tab.submit({ "Input schema": "{" }, "Next");
     await tab.sees("Input schema: ");
     await tab.submit({ "Input schema": '{"type":"object","required":["item"]}' }, "Next");
-    await tab.submit({ "Keep sessions": true, "Most messages": "0" }, "Next");
-    await tab.submit({ Credentials: "south/primary" }, "Next");
+    await tab.submit({ "Enable sessions": true, "Max messages": "0" }, "Next");
+    await tab.submit({ Credentials: ["south/primary"] }, "Next");
     await tab.submit({ "Requests a minute": "60", "USD a day": "5" }, "Next");
     await tab.click("Add a rule");
     await tab.fill({ "From input tokens": "2000", "Has tools": ["No"], "Then use the model": "north/large" });
     await tab.inspect("wizard");
     tab.expectFailure("400.*/describe");
     await tab.click("Save endpoint");
-    await tab.submit({ "Most messages": "10" }, "Rules");
+    await tab.submit({ "Max messages": "10" }, "Rules");
     await tab.click("Save endpoint");
     const made = await admin(world, "GET", "projects/shop/endpoints/describe");
     const [{ when, use }] = made.rules;
@@ -164,7 +167,7 @@ export const changes = {
 
     await tab.click("Try", tab.row("describe"));
     assert.deepEqual(JSON.parse(await tab.field("Input").inputValue()), { item: "" });
-    await tab.submit({ "Client key": KEY, Input: '{"item":"a lamp"}' }, "Send");
+    await tab.submit({ "Virtual key": KEY, Input: '{"item":"a lamp"}' }, "Send");
     await tab.submit({ Input: '{"item":"a chair"}', "Continue this session": true }, "Send");
     assert.match(await world.mock.last(), /Be brief.*Describe a lamp.*Describe a chair/s);
     await tab.click("Close");

@@ -3,6 +3,7 @@ import { access } from "./access.mjs";
 import { browserSuite } from "./browser.mjs";
 import { changes } from "./changes.mjs";
 import { details } from "./details.mjs";
+import { editing } from "./editing.mjs";
 import { figures } from "./figures.mjs";
 import { runs } from "./runs.mjs";
 import { projects } from "./projects.mjs";
@@ -13,4 +14,4 @@ const AGENT = "  - { id: south/agent, provider: south, upstream_model: mock-tool
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}${ALLOW}$&`) });
 
-export const suites = Object.entries({ figures, changes, details, access, situations, runs, projects }).map(([name, tests]) => browserSuite(name, open, tests));
+export const suites = Object.entries({ figures, changes, editing, details, access, situations, runs, projects }).map(([name, tests]) => browserSuite(name, open, tests));

@@ -53,7 +53,7 @@ export const details = {
     const input = "a\x7f\x7f7 \x9b it's";
     await tab.open("endpoints");
     await tab.click("Try", tab.row("echo"));
-    await tab.submit({ "Client key": KEY, Input: '"the first turn"' }, "Send");
+    await tab.submit({ "Virtual key": KEY, Input: '"the first turn"' }, "Send");
     await tab.submit({ Input: JSON.stringify(input), "Continue this session": true }, "Send");
     assert.doesNotMatch(await tab.code(), /[^\n -~]/);
     await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: KEY });

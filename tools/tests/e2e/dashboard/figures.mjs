@@ -118,7 +118,7 @@ export const figures = {
     await tab.open("balances");
     for (const [button, amount] of [["Deposit", "123456789.123456789"], ["Refund", "0.000000005"]]) {
       await tab.click(button);
-      await tab.submit({ "Amount (USD)": amount, Reference: button }, "Book");
+      await tab.submit({ "Amount (USD)": amount, Reference: button }, button);
     }
     assert.equal(await tab.fact("Balance"), "$123,456,789.123456794");
     assert.equal((await admin(world, "GET", "workspaces/default/balance")).balance_usd, 123456789123456794n);

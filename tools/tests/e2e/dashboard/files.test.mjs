@@ -25,7 +25,7 @@ const tests = {
     await world.start();
     const assets = String((await get(world, "/ui/")).body).match(/\/ui\/assets\/[^"]+/g);
     assert.equal(assets.length, 3);
-    for (const path of ["/ui", "/ui/receipts?status=500", ...assets]) {
+    for (const path of ["/", "/ui", "/ui/receipts?status=500", ...assets]) {
       const plain = await get(world, path);
       assert.match(plain.headers["cache-control"], assets.includes(path) ? /immutable/ : /no-cache/);
       assert.match(plain.headers["content-security-policy"], /^default-src 'none';(?!.*(unsafe|[*:]))/);

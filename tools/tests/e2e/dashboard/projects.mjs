@@ -42,7 +42,7 @@ export const projects = {
     await tab.fill({ Tool: ["wiki_weather"] });
     await tab.sees(MARKUP);
     assert.deepEqual(JSON.parse(await tab.field("Arguments").inputValue()), { city: "" });
-    await tab.submit({ "Client key": KEY, Arguments: '{"city":"Tromsø"}' }, "Send");
+    await tab.submit({ "Virtual key": KEY, Arguments: '{"city":"Tromsø"}' }, "Send");
     assert.match(await tab.code(), /Rain in Tromsø/);
     assert.equal(wiki.requests.at(-1).headers.authorization, "Bearer hidden-token");
     await tab.inspect("mcp-test");
@@ -72,7 +72,7 @@ export const projects = {
 
     await tab.click("Test");
     assert.equal((await tab.table("State of the upstreams"))[0].Result, "200");
-    await tab.submit({ "Client key": KEY, Path: "/../../admin/keys" }, "Send");
+    await tab.submit({ "Virtual key": KEY, Path: "/../../admin/keys" }, "Send");
     await tab.sees("Path: expected one below /api/search/");
     await tab.submit({ Method: ["PUT"], Path: "/v1/find?q=toll", Body: JSON.stringify({ q: MARKUP }) }, "Send");
     assert.deepEqual(JSON.parse(await tab.code()), { q: MARKUP });

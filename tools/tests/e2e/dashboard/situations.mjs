@@ -1,32 +1,8 @@
 // Gateways in a special state. Most tests start their own.
 import assert from "node:assert/strict";
-import fs from "node:fs";
 import { openCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
-
-const within = (open, test) => async (tab, week) => {
-  tab.world = await open(week);
-  try {
-    await test(tab, tab.world);
-    await tab.page.goto("about:blank");
-  } finally {
-    await tab.world.close();
-  }
-};
-
-// The environment is emptied, so that no provider's key of the machine is taken up.
-async function firstRun({ build, mock }) {
-  const folder = temporaryFolder();
-  const address = `127.0.0.1:${await freePort()}`;
-  const args = ["-i", "-C", folder, `TOLLGATE_MASTER_KEY=${MASTER_KEY}`, `${build}/tollgate`, "run", "--no-config", "--listen", address];
-  const { child } = await start("env", args, { ready: /tollgate init/ });
-  async function close() {
-    child.kill("SIGTERM");
-    assert.equal((await child.ended).code, 0, child.output());
-    fs.rmSync(folder, { recursive: true });
-  }
-  return { build, mock, base: `http://${address}`, close };
-}
+import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, startGateway } from "../support/harness.mjs";
+import { emptyFolder, within } from "./editing.mjs";
 
 async function adminListener({ build }) {
   const address = `127.0.0.1:${await freePort()}`;
@@ -45,15 +21,15 @@ async function threeVoters({ build }) {
 }
 
 export const situations = {
-  "the first run: a provider's key is tested and saved, and the first curl works": within(firstRun, async (tab, { mock }) => {
+  "the first run: a provider's key is tested and saved, and the first curl works": within(emptyFolder, async (tab, { mock }) => {
     await tab.open("");
     assert.equal(await tab.title(), "Setup");
-    await tab.submit({ Provider: ["openai"], "Provider's key": "sk-first", "Base URL": `${mock.base}/nothing/here` }, "Test");
+    await tab.submit({ Provider: ["openai"], "API key": "sk-first", "Base URL": `${mock.base}/nothing/here` }, "Test");
     await tab.page.getByRole("alert").waitFor();
     await tab.submit({ "Base URL": `${mock.base}/v1` }, "Test");
     await tab.sees("The key works");
     await tab.inspect("setup");
-    await tab.click("Save and create a client key");
+    await tab.click("Save and create a virtual key");
     assert.match(JSON.parse((await run("sh", ["-c", await tab.code()])).stdout).model, /^openai\//);
     assert.equal(await tab.page.locator("nav").getByText("Setup").count(), 0);
   }),

@@ -1,0 +1,119 @@
+// The fields of routing and guardrails, which the gateway, workspaces, keys and endpoints share.
+import type { Field } from "./fields";
+import { useList } from "./hooks";
+import type { Model } from "./objects";
+
+const PRIORITIES = ["cost", "latency", "quality"];
+
+export const rulesField = (models: string[]): Field => ({
+  path: "rules",
+  label: "Rules",
+  kind: "rows",
+  item: "rule",
+  fields: [
+    { path: "when.input_tokens.gte", label: "From input tokens", kind: "number" },
+    { path: "when.input_tokens.lt", label: "Below input tokens", kind: "number" },
+    { path: "when.monthly_spend_pct.gte", label: "From % of monthly budget", kind: "number" },
+    { path: "when.time_of_day", label: "Time of day (UTC)", placeholder: "22:00-06:00" },
+    {
+      path: "when.bucket",
+      label: "Difficulty",
+      kind: "select",
+      choices: ["simple", "standard", "complex"],
+      placeholder: "Any",
+    },
+    { path: "when.has_schema", label: "Has a schema", kind: "either" },
+    { path: "when.has_tools", label: "Has tools", kind: "either" },
+    { path: "when.has_images", label: "Has images", kind: "either" },
+    { path: "use.model", label: "Then use the model", choices: models },
+    { path: "use.priority", label: "Then rank by", kind: "select", choices: PRIORITIES, placeholder: "The default" },
+  ],
+});
+
+/** The routing preferences, and the models that they offer. */
+export function useRoutingFields() {
+  const { rows } = useList<Model>("/admin/models");
+  const models = rows.map(({ id }) => id);
+  const providers = [...new Set(rows.flatMap((model) => model.providers))];
+  const fields: Field[] = [
+    { path: "default_model", label: "Default model", choices: ["auto", ...models] },
+    { path: "default_priority", label: "auto ranks by", kind: "select", choices: PRIORITIES },
+    { path: "quality_threshold", label: "Quality threshold (0 to 1)", kind: "number" },
+    { path: "max_latency_ms", label: "Max latency (ms)", kind: "number" },
+    { path: "allowed_providers", label: "Allowed providers", kind: "list", choices: providers, placeholder: "All" },
+    { path: "blocked_providers", label: "Blocked providers", kind: "list", choices: providers, placeholder: "None" },
+    { path: "allowed_models", label: "Allowed models", kind: "list", choices: models, placeholder: "All" },
+    { path: "blocked_models", label: "Blocked models", kind: "list", choices: models, placeholder: "None" },
+    { path: "fallback_enabled", label: "Enable fallbacks", kind: "flag" },
+    {
+      path: "fallback_chain",
+      label: "Fallback chain",
+      kind: "order",
+      choices: models,
+      hint: "These are tried in order, after a model's own fallbacks.",
+    },
+  ];
+  return { fields, models: rows };
+}
+
+export const GUARDRAIL_FIELDS: Field[] = [
+  { path: "pii_detection_enabled", label: "Detect PII in requests", kind: "flag" },
+  { path: "pii_responses", label: "Detect PII in responses", kind: "flag" },
+  { path: "pii_action", label: "Action on PII", kind: "select", choices: ["redact", "mask", "block", "flag"] },
+  { path: "allowed_tools", label: "Allowed tools", kind: "list", placeholder: "All" },
+  { path: "languages", label: "Allowed languages", kind: "list", placeholder: "All", hint: "Such as en, de" },
+  { path: "max_input_bytes", label: "Max request size (bytes)", kind: "number", placeholder: "No limit" },
+  {
+    path: "pii_types",
+    label: "PII types",
+    kind: "set",
+    choices: ["email", "phone", "ssn", "credit_card", "api_key", "iban", "ip_address", "mac_address"],
+  },
+  { path: "pii_allowed_values", label: "Allowed values", kind: "lines", hint: "One a line, such as *@example.com" },
+  { path: "deny_patterns", label: "Denied patterns", kind: "lines", hint: "One regular expression a line" },
+  {
+    path: "pii_custom",
+    label: "Custom PII types",
+    kind: "rows",
+    item: "type",
+    fields: [
+      { path: "name", label: "Type's name", required: true, placeholder: "staff_id" },
+      { path: "pattern", label: "Regular expression", required: true, placeholder: "E[0-9]{6}" },
+    ],
+  },
+  {
+    path: "hooks",
+    label: "Hooks",
+    kind: "rows",
+    item: "hook",
+    fields: [
+      { path: "url", label: "URL", required: true, wide: true },
+      { path: "when", label: "Checks", kind: "select", choices: ["request", "response", ["tool_call", "tool call"]] },
+      { path: "timeout_ms", label: "Timeout (ms)", kind: "number", placeholder: "2000" },
+      {
+        path: "on_failure",
+        label: "If it does not answer",
+        kind: "select",
+        choices: [
+          ["close", "Fail closed"],
+          ["open", "Fail open"],
+        ],
+      },
+    ],
+  },
+];
+
+/** A key or a workspace inherits what it leaves unset. */
+const inherited = (group: string, fields: Field[]) =>
+  fields.map((field): Field => ({
+    ...field,
+    group,
+    path: `${group.toLowerCase()}.${field.path}`,
+    kind: field.kind === "flag" ? "either" : field.kind,
+    placeholder: field.kind === "lines" ? undefined : "Inherited",
+  }));
+
+export const useTenantPolicyFields = () => [
+  ...inherited("Routing", useRoutingFields().fields),
+  ...inherited("Guardrails", GUARDRAIL_FIELDS),
+];

@@ -1,0 +1,203 @@
+// Setting a gateway up in the browser, with no YAML typed.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { KEY, MASTER_KEY, chat, freePort, post, run, start, temporaryFolder } from "../support/harness.mjs";
+import { admin, nusd } from "./browser.mjs";
+
+// The environment is emptied, so that no provider's key of the machine is taken up.
+export async function emptyFolder({ build, mock }) {
+  const folder = temporaryFolder();
+  const address = `127.0.0.1:${await freePort()}`;
+  const args = ["-i", "-C", folder, `TOLLGATE_MASTER_KEY=${MASTER_KEY}`, `${build}/tollgate`, "run", "--no-config", "--listen", address];
+  const serve = async () => (await start("env", args, { ready: /tollgate init/ })).child;
+  let child = await serve();
+  async function stop() {
+    child.kill("SIGTERM");
+    assert.equal((await child.ended).code, 0, child.output());
+  }
+  return {
+    build, mock, folder, base: `http://${address}`,
+    restart: () => stop().then(async () => (child = await serve())),
+    close: () => stop().then(() => fs.rmSync(folder, { recursive: true })),
+  };
+}
+
+export const within = (open, test) => async (tab, week) => {
+  tab.world = await open(week);
+  try {
+    await test(tab, tab.world);
+    await tab.page.goto("about:blank");
+  } finally {
+    await tab.world.close();
+  }
+};
+
+async function call(world, key, model) {
+  const response = await post(world, "/v1/chat/completions", chat(model), { key, headers: { connection: "close" } });
+  await response.text();
+  return `${response.status} ${response.headers.get("x-gateway-decision")}`;
+}
+
+async function addProvider(tab, values) {
+  await tab.click("Add provider");
+  await tab.submit(values, "Test and add");
+}
+
+async function addModel(tab, Name, provider, upstream) {
+  await tab.click("Add model");
+  await tab.submit({ Name, Provider: [provider], "Name at the provider": upstream, "Input (USD a million)": "1", "Output (USD a million)": "2" }, "Add");
+}
+
+const column = async (tab, table, title) => (await tab.table(table)).map((row) => row[title]);
+
+export const editing = {
+  "from an empty folder: two providers, a fallback, a key with a budget, and the cause of a failed call": within(emptyFolder, async (tab, world) => {
+    const url = `${world.mock.base}/v1`, typed = ["sk-typed-first", "sk-typed-second"];
+    await tab.page.goto(world.base);
+    await tab.signIn(MASTER_KEY);
+    assert.equal(await tab.title(), "Setup");
+    await tab.go("Providers");
+    await addProvider(tab, { Provider: ["openai"], "API key": typed[0], "Base URL": url });
+    // The simulator has no list of models for this API.
+    await addProvider(tab, { Provider: ["anthropic"], "API key": typed[1], "Base URL": world.mock.base });
+    await tab.sees("did not list its models");
+    await tab.inspect("provider-form");
+    await tab.click("Add anyway");
+    assert.deepEqual(await column(tab, "Providers", "Provider"), [`openaiopenai · ${url}`, `anthropicanthropic · ${url}`]);
+    assert.equal(await tab.page.locator("nav").getByText("Setup").count(), 0);
+
+    await tab.go("Models");
+    await addModel(tab, "shaky", "openai", "mock-status-500");
+    await addModel(tab, "steady", "anthropic", "mock");
+    await tab.go("Keys");
+    await tab.click("New key");
+    await tab.submit({ Name: "shop", "USD a month": "5" }, "Create");
+    const key = await tab.code();
+    await tab.click("Close");
+    assert.match(await call(world, key, "shaky"), /^502/);
+    await tab.top.getByRole("link", { name: "shop" }).click();
+    await tab.row("shaky").getByRole("link").first().click();
+    await tab.top.getByText(/upstream.error/).first().waitFor();
+    await tab.top.getByText("500").first().waitFor();
+    await tab.inspect("first-failure");
+    await tab.click("Close");
+
+    await tab.go("Models");
+    await tab.click("Edit", tab.row("shaky"));
+    await tab.fill({ Fallbacks: ["steady"] });
+    await tab.inspect("model-form");
+    await tab.click("Save");
+    await tab.page.goto("about:blank");
+    await world.restart();
+    assert.equal(await call(world, key, "shaky"), "200 steady");
+    assert.equal((await admin(world, "GET", "keys")).data.find(({ name }) => name === "shop").budget.monthly_usd, nusd("5"));
+    const stored = fs.readFileSync(`${world.folder}/tollgate-data/config.yaml`, "utf8");
+    assert.doesNotMatch(stored + JSON.stringify(await admin(world, "GET", "config")), /sk-typed/);
+
+    await tab.open("providers", null);
+    await tab.click("Delete", tab.row("anthropic"));
+    await tab.click("Delete");
+    assert.deepEqual((await admin(world, "GET", "models")).data.filter(({ from_wildcard }) => !from_wildcard).map(({ id, fallback }) => [id, fallback]), [["shaky", []]]);
+    await tab.go("Configuration");
+    await tab.inspect("configuration-without-file");
+    fs.chmodSync(`${world.folder}/tollgate-data/config.yaml`, 0o400);
+    for (const title of ["Providers", "Models"]) {
+      await tab.go(title);
+      await tab.sees(/cannot be changed here.*config\.yaml/);
+      assert.equal(await tab.top.getByRole("button", { name: /^(Add|Edit|Delete)/ }).count(), 0);
+    }
+    await tab.inspect("models-read-only");
+  }),
+
+  "a rejected credential shows, and is replaced; a wildcard's model gets a fallback": within(emptyFolder, async (tab, world) => {
+    const { secret } = await admin(world, "POST", "keys", { name: "k" });
+    await tab.open("providers");
+    await addProvider(tab, { Provider: ["compatible"], Name: "own", "API key": "sk-old", "Base URL": `${world.mock.base}/v1` });
+    await tab.go("Models");
+    await addModel(tab, "locked", "own", "mock-status-401");
+    const [first, second] = (await admin(world, "GET", "models")).data.filter((each) => each.from_wildcard).map(({ id }) => id);
+    await tab.click("Edit", tab.top.locator("tbody tr", { has: tab.page.getByText(first, { exact: true }) }));
+    await tab.fill({ Fallbacks: [second] });
+    await tab.fill({ Fallbacks: ["locked"] });
+    await tab.click("Move locked up");
+    await tab.click("Save");
+    assert.deepEqual((await admin(world, "GET", "models")).data.find(({ id }) => id === first).fallback, ["locked", second]);
+
+    assert.match(await call(world, secret, "locked"), /^502/);
+    await tab.go("Providers");
+    await tab.comesTo(async () => (await tab.table("Providers")).map((row) => [row.State, row.Credentials, row.Failed]), [["rejected", "default: rejected", "–"]]);
+    await tab.inspect("providers-rejected");
+    await tab.click("Credentials");
+    await tab.click("Add credential");
+    await tab.submit({ Name: "spare", "API key": "sk-spare", Weight: "0" }, "Add");
+    await tab.click("Edit", tab.row("default"));
+    await tab.submit({ "New API key": "sk-new" }, "Save");
+    await tab.inspect("credentials");
+    await tab.click("Delete", tab.row("spare"));
+    await tab.click("Delete");
+    assert.deepEqual(await column(tab, "Credentials", "Name"), ["default"]);
+    assert.match(await call(world, secret, first), /^200/);
+  }),
+
+  async "routing preferences of the gateway, a workspace and a key; a key's environment, tags and guardrails"(tab, world) {
+    await tab.open("routing");
+    await tab.submit({ "Fallback chain": ["north/small"], "Hedge after percentile": "90" }, "Save");
+    await tab.click("Add a rule");
+    await tab.fill({ "Has images": ["Yes"], "Then use the model": "north/large" });
+    await tab.click("Save", tab.card("Circuit breaker and rules"));
+    const { rules: [rule], hedge } = await admin(world, "GET", "routing");
+    assert.deepEqual([rule.when.has_images, rule.use.model, hedge.after_percentile], [true, "north/large", 90]);
+    assert.equal(await call(world, KEY, "south/down"), "200 north/small");
+    await tab.inspect("routing");
+
+    await tab.go("Keys");
+    await tab.click("New key");
+    await tab.fill({ Name: "tagged", Environment: ["dev"], Tags: "a=1, b=2", "Blocked providers": "south", "Denied patterns": "falcon" });
+    await tab.click("Add a type");
+    await tab.fill({ "Type's name": "staff", "Regular expression": "E[0-9]{6}" });
+    await tab.inspect("key-policies");
+    await tab.click("Create");
+    const secret = await tab.code();
+    await tab.click("Close");
+    assert.match(secret, /^llm_gw_dev_/);
+    assert.match(await call(world, secret, "north/small"), /^200/);
+    await tab.click("Edit", tab.row("tagged"));
+    await tab.submit({ Tags: "b=3", "Regular expression": "F[0-9]{6}" }, "Save");
+    const { tags, routing, guardrails } = (await admin(world, "GET", "keys")).data.find(({ name }) => name === "tagged");
+    assert.deepEqual([tags, routing.blocked_providers, guardrails.deny_patterns, guardrails.pii_custom], [{ b: "3" }, ["south"], ["falcon"], [{ name: "staff", pattern: "F[0-9]{6}" }]]);
+
+    await tab.go("Guardrails");
+    await tab.click("Add a hook");
+    await tab.submit({ URL: `${world.mock.base}/hook`, Checks: ["tool call"], "If it does not answer": ["Fail open"] }, "Save");
+    assert.deepEqual((await admin(world, "GET", "guardrails")).hooks.map(({ when, on_failure }) => [when, on_failure]), [["tool_call", "open"]]);
+    await tab.inspect("guardrails-hook");
+    await tab.click("Remove", tab.card("Hook 1"));
+    await tab.click("Save");
+    assert.deepEqual((await admin(world, "GET", "guardrails")).hooks, []);
+  },
+
+  async "a name from the file that reverses text is shown with a mark, also in a terminal"(tab, world) {
+    const { version } = await admin(world, "GET", "config");
+    await admin(world, "PATCH", "config", { version, changes: [{ op: "add", path: ["keys"], value: { name: "safe\u202egnp.exe", secret: "gw_virt_reversed" } }] });
+    await tab.open("keys");
+    await tab.sees("safe\ufffdgnp.exe");
+    const { stdout } = await run(`${world.build}/tollgate`, ["keys", "list"], { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
+    assert.match(stdout, /safe\?gnp\.exe/);
+  },
+
+  "the workspace default is edited, and its balance reloads": within(emptyFolder, async (tab, world) => {
+    await tab.open("workspaces");
+    await tab.click("Edit", tab.row("default"));
+    await tab.submit({ "USD a month": "75", "Store prompts": true, "Enable fallbacks": ["No"] }, "Save");
+    const { budget, retention, routing } = await admin(world, "GET", "workspaces/default");
+    assert.deepEqual([budget.monthly_usd, retention.store_prompts, routing.fallback_enabled], [nusd("75"), true, false]);
+    await tab.go("Balances");
+    await tab.click("Edit", tab.card("Automatic reload"));
+    await tab.submit({ "When the balance is below (USD)": "5", "Reload amount (USD)": "50", "Webhook URL": "https://billing.invalid/charge" }, "Save");
+    assert.equal(nusd(await tab.fact("Amount")), nusd("50"));
+    await tab.inspect("balances-reload");
+    await tab.click("Edit", tab.card("Automatic reload"));
+    await tab.submit({ "When the balance is below (USD)": "", "Reload amount (USD)": "", "Webhook URL": "" }, "Save");
+    await tab.sees("Off.");
+  }),
+};
