@@ -8,6 +8,7 @@
 enum use {
 	USE_LEADS,          /* the member contains objects that may hold references */
 	USE_NAMES,          /* any value of the member is a reference */
+	USE_FILES,          /* the same; it is the id of a file, or a list of them */
 	USE_NAMES_OR_LEADS, /* a string is a reference; an object may have one as its `id`, or hold some */
 	USE_CONTENTS,       /* the member contains Gemini's contents or parts */
 	USE_ADDRESS,        /* a reference unless it is a public URL */
@@ -58,8 +59,8 @@ static const struct member inner_members[] = {
 	{SLICE_INIT("skills"), USE_LEADS},
 	{SLICE_INIT("input_image_mask"), USE_LEADS},
 	{SLICE_INIT("google"), USE_LEADS},
-	{SLICE_INIT("file_id"), USE_NAMES},
-	{SLICE_INIT("file_ids"), USE_NAMES},
+	{SLICE_INIT("file_id"), USE_FILES},
+	{SLICE_INIT("file_ids"), USE_FILES},
 	{SLICE_INIT("vector_store_ids"), USE_NAMES},
 	{SLICE_INIT("container_id"), USE_NAMES},
 	{SLICE_INIT("skill_id"), USE_NAMES},
@@ -70,7 +71,13 @@ static const struct member inner_members[] = {
 	{.name = {0}},
 };
 
-static struct slice search(const struct json_parser *json, json_ref value, const struct member *members);
+struct walk {
+	const struct json_parser *json;
+	struct file_references *files; /* NULL: files are references like any other */
+	struct slice found;            /* among the tools */
+};
+
+static struct slice search(const struct walk *walk, json_ref value, const struct member *members);
 
 static bool is_empty(const struct json_parser *json, json_ref value)
 {
@@ -88,10 +95,41 @@ static bool is_item_reference(const struct json_parser *json, json_ref item)
 	return slice_equal(type, SLICE("item_reference"));
 }
 
-static struct slice search_member(
-	const struct json_parser *json, json_ref object, json_ref value, const struct member *member)
+static bool note_file(const struct walk *walk, json_ref id)
 {
+	struct file_references *files = walk->files;
+
+	if (json_type(walk->json, id) != JSON_STRING)
+		return false;
+	for (unsigned i = 0; i < files->count; i++)
+		if (slice_equal(files->ids[i], json_string(walk->json, id)))
+			return true;
+	if (files->count == FILE_REFERENCES_MAX)
+		return false;
+	files->ids[files->count++] = json_string(walk->json, id);
+	return true;
+}
+
+static bool note_files(const struct walk *walk, json_ref value, struct slice field)
+{
+	if (!walk->files)
+		return false;
+	walk->files->field = field;
+	if (json_type(walk->json, value) != JSON_ARRAY)
+		return note_file(walk, value);
+	for (json_ref id = json_first(walk->json, value); id != JSON_NONE; id = json_next(walk->json, id))
+		if (!note_file(walk, id))
+			return false;
+	return true;
+}
+
+static struct slice search_member(const struct walk *walk, json_ref object, json_ref value, const struct member *member)
+{
+	const struct json_parser *json = walk->json;
+
 	switch (member->use) {
+	case USE_FILES:
+		return is_empty(json, value) || note_files(walk, value, member->name) ? SLICE_NONE : member->name;
 	case USE_NAMES:
 		return is_empty(json, value) ? SLICE_NONE : member->name;
 	case USE_ITEM_ID:
@@ -101,13 +139,13 @@ static struct slice search_member(
 			return member->name;
 		break;
 	case USE_CONTENTS:
-		return search(json, value, gemini_members);
+		return search(walk, value, gemini_members);
 	case USE_ADDRESS:
 		return gemini_is_public_address(json_string(json, value)) ? SLICE_NONE : member->name;
 	case USE_LEADS:
 		break;
 	}
-	return search(json, value, inner_members);
+	return search(walk, value, inner_members);
 }
 
 static const struct member *member_named(const struct member *members, struct slice name)
@@ -122,8 +160,9 @@ static const struct member *member_named(const struct member *members, struct sl
 }
 
 /* The parser bounds the depth. */
-static struct slice search(const struct json_parser *json, json_ref value, const struct member *members)
+static struct slice search(const struct walk *walk, json_ref value, const struct member *members)
 {
+	const struct json_parser *json = walk->json;
 	enum json_type type = json_type(json, value);
 	struct slice found = SLICE_NONE;
 
@@ -134,36 +173,42 @@ static struct slice search(const struct json_parser *json, json_ref value, const
 		const struct member *member = type == JSON_OBJECT ? member_named(members, json_key(json, inner)) : NULL;
 
 		if (member)
-			found = search_member(json, value, inner, member);
+			found = search_member(walk, value, inner, member);
 		else if (type == JSON_ARRAY)
-			found = search(json, inner, members);
+			found = search(walk, inner, members);
 	}
 	return found;
 }
 
 static void search_tool(void *context, const struct json_parser *json, json_ref tool)
 {
-	struct slice *found = context;
+	struct walk *walk = context;
 
-	if (found->data)
+	if (walk->found.data)
 		return;
 	if (slice_equal(json_key(json, tool), SLICE("fileSearch")) ||
 		slice_equal(json_key(json, tool), SLICE("retrieval")))
-		*found = SLICE("tools"); /* these tools of Gemini's read the account's stores */
+		walk->found = SLICE("tools"); /* these tools of Gemini's read the account's stores */
 	else
-		*found = search(json, tool, inner_members);
+		walk->found = search(walk, tool, inner_members);
+}
+
+struct slice references_sift(const struct json_parser *json, bool image_edit, struct file_references *files)
+{
+	struct walk walk = {.json = json, .files = files};
+
+	walk.found = search(&walk, 0, image_edit ? image_edit_members : request_members);
+	if (!walk.found.data && !image_edit)
+		tools_walk(&(struct tool_walk){json, search_tool, &walk});
+	return walk.found;
 }
 
 struct slice references_find(const struct json_parser *json)
 {
-	struct slice found = search(json, 0, request_members);
-
-	if (!found.data)
-		tools_walk(&(struct tool_walk){json, search_tool, &found});
-	return found;
+	return references_sift(json, false, NULL);
 }
 
 struct slice references_find_in_image_edit(const struct json_parser *json)
 {
-	return search(json, 0, image_edit_members);
+	return references_sift(json, true, NULL);
 }

@@ -11,4 +11,15 @@
 struct slice references_find(const struct json_parser *json);
 struct slice references_find_in_image_edit(const struct json_parser *json);
 
+enum { FILE_REFERENCES_MAX = 64 };
+
+struct file_references { /* zeroed: none */
+	struct slice field; /* static: the name of one that has an id */
+	unsigned count;
+	struct slice ids[FILE_REFERENCES_MAX]; /* each once; they lie in the view */
+};
+
+/* As those two, but it passes over the ids of files that it can note in `files`. */
+struct slice references_sift(const struct json_parser *json, bool image_edit, struct file_references *files);
+
 #endif

@@ -82,6 +82,7 @@ static inline enum call_step call_offload(
 
 /* Returns `subject` with the limits and the budget of the call's user. NULL: out of memory. */
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject);
+enum call_step call_find_user(struct call *call, struct slice name); /* CALL_USER for a name that is known */
 /* As limit_user_bind(), for a replay, which has its limits to itself. */
 int call_bind_user(struct call *call, struct slice name);
 

@@ -84,7 +84,7 @@ int call_bind_user(struct call *call, struct slice name)
 				     request->worker->limits->book, NULL, request->workspace, user->name, &user->entry);
 }
 
-static enum call_step find_user(struct call *call, struct slice name)
+enum call_step call_find_user(struct call *call, struct slice name)
 {
 	struct request *request = call->request;
 	const struct worker *worker = request->worker;
@@ -112,7 +112,7 @@ enum call_step step_user(struct call *call)
 		return refuse_header(call, header.data);
 	if (!name.size && !request->workspace->users.required)
 		return CALL_NEXT;
-	return check_label(name) ? find_user(call, name) : refuse_header(call, header.data);
+	return check_label(name) ? call_find_user(call, name) : refuse_header(call, header.data);
 }
 
 enum call_step step_user_found(struct call *call)

@@ -2,6 +2,7 @@
  * (route/routing/deployments/plan.h). */
 #include "route/serve/model/internal.h"
 
+#include "route/serve/model/assets.h"
 #include "route/serve/model/prompt_cache.h"
 #include "route/serve/model/recall.h"
 #include "route/serve/model/sample.h"
@@ -172,7 +173,7 @@ static enum call_step add_with_fallbacks(struct model_call *call, const struct p
 	if (!model)
 		return CALL_REFUSE;
 	call->choice.named = model;
-	if (call->shadow)
+	if (call->shadow || (call->assets && call->assets->line))
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
@@ -230,15 +231,23 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
-static struct slice find_reference(const struct model_call *call)
+static struct slice find_any_reference(const struct payload *payload)
 {
-	const struct payload *payload = &call->payload;
-
-	if (tenant_workspace_count(call->request->snapshot->keys) < 2)
-		return SLICE_NONE;
 	if (payload_is_chat(payload) || api_traits[payload->api].counts)
 		return references_find(payload->json);
 	return payload->api == API_IMAGE_EDITS ? references_find_in_image_edit(payload->json) : SLICE_NONE;
+}
+
+static struct slice find_reference(struct model_call *call)
+{
+	const struct request *request = call->request;
+	bool has_assets = atomic_load_explicit(&request->worker->services->has_assets, memory_order_relaxed);
+	struct slice found;
+
+	if (!has_assets && tenant_workspace_count(request->snapshot->keys) < 2)
+		return SLICE_NONE;
+	found = find_any_reference(&call->payload);
+	return found.data && has_assets ? assets_sift_references(call) : found;
 }
 
 /* Whether another workspace can use the candidate's credential. */
@@ -265,7 +274,7 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	struct slice reference = call->body.survey.reference;
 
 	choose_dialect(call, candidate);
-	if (!can_serve(call, candidate))
+	if (!can_serve(call, candidate) || (call->assets && !assets_allow(call, candidate)))
 		return VERDICT_NO_CAPABILITY;
 	if (!reference.data || !is_shared(call->request, candidate))
 		return VERDICT_CHOSEN;
@@ -502,6 +511,8 @@ static enum call_step make_plan(struct call *base)
 	struct model_call *call = model_call_of(base);
 	const struct plan *plan = &call->plan;
 
+	if (assets_need_lookup(call))
+		return assets_look_up(call);
 	recall_note_request(call);
 	if (plan_candidates(call) == CALL_REFUSE)
 		return call_note_refusal(call, CALL_REFUSE);

@@ -19,6 +19,7 @@ call_step_function step_cache_store;                                       /* ca
 call_step_function step_guard, step_guard_woken;                           /* guard_request.c */
 call_step_function step_guard_answer, step_guard_answer_woken;             /* guard_answer.c */
 call_step_function step_plan;                                              /* plan.c */
+call_step_function step_assets_found;                                      /* assets.c */
 call_step_function step_price;                                             /* price.c */
 call_step_function step_attempt, step_attempt_ended;                       /* attempts.c */
 call_step_function step_settle, step_model_answer;                         /* answer.c */

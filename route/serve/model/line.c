@@ -1,0 +1,192 @@
+/* See line.h. */
+#include "route/serve/model/line.h"
+
+#include "route/metering/money/hourly.h"
+#include "route/serve/model/assets.h"
+#include "route/serve/model/guard.h"
+#include "route/serve/model/internal.h"
+#include "route/serve/model/output.h"
+#include "route/serve/model/side_calls.h"
+
+#include <assert.h>
+#include <errno.h>
+
+static enum call_step refuse(struct call *base, struct slice message, struct slice param)
+{
+	return call_refuse(base, api_error_of(400, SLICE("unsupported_feature"), message, param));
+}
+
+/* The gateway keeps earlier responses itself, and the provider would show any client's. */
+static enum call_step check_fields(struct call *base)
+{
+	struct payload *payload = &model_call_of(base)->payload;
+	const struct slice previous = SLICE("previous_response_id");
+
+	if (call_read(base) == CALL_REFUSE)
+		return CALL_REFUSE;
+	if (payload->stream)
+		return refuse(base, SLICE("A batch cannot stream."), SLICE("stream"));
+	if (payload_view(payload) < 0)
+		return call_refuse_memory(base);
+	if (chat_given(payload->json, json_member(payload->json, 0, previous)))
+		return refuse(base, SLICE("A batch cannot continue a response. Send the whole input."), previous);
+	return CALL_NEXT;
+}
+
+static enum call_step read_line(struct call *base)
+{
+	return call_offload(base, model_call_of(base)->payload.body.size, check_fields, NULL);
+}
+
+/* Results pass from the provider to the client unread. */
+static bool guards_response(const struct model_call *call)
+{
+	const struct guard_policy *policy = guard_watches_answer(call) ? &call->base.guard->guard.policy : NULL;
+
+	return policy &&
+	       (policy->searches_answers || policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL));
+}
+
+static enum call_step price_line(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct candidate *candidate = &call->plan.candidates[0];
+
+	if (guards_response(call))
+		return refuse(base,
+			SLICE("The guardrails of this API key check responses, which they cannot do for a batch."),
+			SLICE_NONE);
+	if (candidate->model->hosted || hourly_applies(candidate->provider, candidate->model))
+		return refuse(
+			base, SLICE("A model that is hosted or priced by the hour takes no batches."), SLICE("model"));
+	call->plan.candidate_count = 1;
+	return step_price(base);
+}
+
+/* Nothing can stop a batch midway, so all that a line may write is reserved. Where that is not known, it is capped. */
+static int64_t bound_nusd(struct model_call *call, const struct candidate *candidate)
+{
+	struct model_settings model = *candidate->model;
+	uint64_t tokens = call->budget.least_tokens;
+
+	model.price = price_of_batch(&model.price, call->request->received_wall_ns);
+	if (call->budget.open_ended) {
+		if (model.max_output_tokens || model.defaults.max_tokens)
+			tokens = output_paid_tokens(call, &model, BUDGET_REQUEST_MAX_NUSD);
+		output_limit(call, candidate, tokens);
+		return price_most_nusd(call, &model, call->budget.prompt_tokens, tokens * call->budget.answer_count) +
+		       (call->body.side.growing ? side_extra_nusd(call, tokens) : 0);
+	}
+	return price_most_nusd(call, &model, call->budget.prompt_tokens, call->budget.output_tokens);
+}
+
+static enum call_step write_body(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct attempt *attempt = &call->first_attempt;
+	int err = attempt_write_body(attempt);
+
+	if (err)
+		return err == -EINVAL ? call_refuse(base, api_error_invalid(&call->payload.problem))
+				      : call_refuse_memory(base);
+	if (attempt->translates)
+		return refuse(base,
+			SLICE("This request has to be adapted to its model in a way that its response would have to "
+			      "undo, and the results of a batch are not edited."),
+			SLICE_NONE);
+	return CALL_NEXT;
+}
+
+static enum call_step write_line(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct candidate *candidate = &call->plan.candidates[0];
+	struct line *line = call->assets->line;
+
+	line->option = candidate->option;
+	line->most_nusd = base->limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
+	attempt_init(&call->first_attempt, &call->shard->attempts, &call->payload, candidate,
+		&(struct attempt_options){.output_cap_tokens = call->budget.output_cap_tokens});
+	return call_offload(base, call->payload.body.size, write_body, NULL);
+}
+
+static void tell(struct letter *letter)
+{
+	struct line *line = container_of(letter, struct line, letter);
+
+	line->busy = false;
+	line->done(line);
+}
+
+/* The line's owner may free the call, so it hears of the end when the driver has returned. */
+static enum call_step finish(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct line *line = call->assets->line;
+	struct shard *shard = call->request->worker->shard;
+
+	line->error = base->step == CALL_REFUSE ? &base->error : NULL;
+	if (!line->error) {
+		line->body = call->first_attempt.body;
+		line->body_count = call->first_attempt.http.body_count;
+	}
+	if (base->guard)
+		call_count_guardrails(base);
+	line->busy = line->started;
+	line->letter.open = tell;
+	if (line->busy)
+		shard_post(shard, &line->letter, shard);
+	return CALL_DONE;
+}
+
+/* clang-format off */
+static const struct call_step_row steps[CALL_DONE] = {
+	[CALL_READ]    = {read_line,  NULL,              TO(REFUSE)},
+	[CALL_GUARD]   = {step_guard, step_guard_woken,  TO(REFUSE)},
+	[CALL_PLAN]    = {step_plan,  step_assets_found, TO(REFUSE)},
+	[CALL_PRICE]   = {price_line, NULL,              TO(REFUSE)},
+	[CALL_ATTEMPT] = {write_line, NULL,              TO(REFUSE)},
+	[CALL_SETTLE]  = {finish,     NULL,              TO(DONE)},
+	[CALL_REFUSE]  = {finish,     NULL,              TO(DONE)},
+};
+/* clang-format on */
+
+bool line_start(struct line *line, const struct call *batch, struct slice body)
+{
+	static const struct call_kind kind = {.steps = steps, .offload = model_offload};
+	static const struct request_events events = {.freed = model_call_free};
+	struct request *request = request_open_internal(batch->request, body);
+	struct call_assets *assets = request ? arena_zalloc(&request->arena, sizeof(*assets)) : NULL;
+	struct model_call *call = assets ? model_call_make(request, line->api) : NULL;
+
+	assert(!line->call);
+	if (!call) {
+		if (request)
+			request_release(request);
+		return false;
+	}
+	request->events = &events;
+	assets->line = line;
+	if (line->option)
+		assets->credential = facts_name(slice_of_string(line->option->of->credential->name));
+	call->assets = assets;
+	call->base.kind = &kind;
+	call->base.user = batch->user;
+	call->base.receipt.user = batch->receipt.user;
+	call->base.tags_header = batch->tags_header;
+	call->payload.body = request->http->body;
+	line->call = call;
+	line->started = false;
+	line->busy = true;
+	call_start(&call->base, CALL_READ);
+	line->started = true;
+	return true;
+}
+
+void line_end(struct line *line)
+{
+	assert(!line->busy);
+	if (line->call)
+		request_release(line->call->request);
+	line->call = NULL;
+}

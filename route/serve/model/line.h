@@ -1,0 +1,33 @@
+/*
+ * One line of a batch. It is read, guarded, planned, priced and written as the model call that it stands for, by the
+ * same steps. It is not sent, reserves nothing and leaves no receipt: its batch does all that.
+ */
+#ifndef ROUTE_SERVE_MODEL_LINE_H
+#define ROUTE_SERVE_MODEL_LINE_H
+
+#include "route/routing/deployments/deployments.h"
+#include "route/serve/call/call.h"
+
+struct line {
+	const struct dialect *dialect; /* the provider_kind's batch_dialect */
+	enum api api;
+	void (*done)(struct line *line);
+	/* In: the credential of the earlier lines; NULL: there are none. Out: what serves this one. */
+	const struct deployment_option *option;
+	/* Out, until line_end(). */
+	const struct api_error *error; /* NULL: the line passed */
+	const struct iovec *body;
+	unsigned body_count;
+	int64_t most_nusd; /* at the batch price; -1 without a budget */
+	/* Its own. */
+	struct model_call *call;
+	bool busy, started;
+	struct letter letter;
+};
+
+/* Copies `body`. False: out of memory. If the line is `busy` afterwards, done() follows. */
+bool line_start(struct line *line, const struct call *batch, struct slice body);
+
+void line_end(struct line *line); /* may be repeated; not while it is busy */
+
+#endif
