@@ -126,16 +126,18 @@ static int make_schema(struct commit *commit, const char *node, char *why, size_
 
 static int load_counters(struct commit *commit)
 {
-	static const uint8_t runs[] = {COUNTER_RUN | COUNTER_OF_DAY, 0}, after_runs[] = {COUNTER_RUN | COUNTER_OF_DAY, 1};
 	struct kv_walk *walk = kv_walk_open(commit->kv, KV_COUNTERS);
 	int rc = walk ? 0 : -EIO;
 
 	if (!walk)
 		return rc;
 	for (kv_walk_seek(walk, SLICE("")); rc == 0 && kv_walk_valid(walk);) {
-		rc = counters_load(commit->counters, kv_walk_key(walk), kv_walk_value(walk));
-		if (slice_starts_with(kv_walk_key(walk), slice_of(runs, 2))) /* there may be millions, and none is loaded */
-			kv_walk_seek(walk, slice_of(after_runs, 2));
+		struct slice key = kv_walk_key(walk);
+
+		rc = counters_load(commit->counters, key, kv_walk_value(walk));
+		/* There may be millions of these, and none is loaded. */
+		if (rc == 0 && key.data[1] == 0 && counter_has_days_alone((uint8_t)key.data[0] ^ COUNTER_OF_DAY))
+			kv_walk_seek(walk, slice_of((const char[]){key.data[0], 1}, 2));
 		else
 			kv_walk_next(walk);
 	}

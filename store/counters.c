@@ -98,7 +98,7 @@ static void count_entry(struct table *table, struct slice key)
 {
 	table->count++;
 	table->error_code_count += dimension_of(key) == COUNTER_ERROR_CODE;
-	table->run_count += dimension_of(key) == COUNTER_RUN;
+	table->run_count += counter_has_days_alone(dimension_of(key));
 	if (dimension_of(key) != COUNTER_TAG)
 		return;
 	table->tag_count++;
@@ -288,7 +288,7 @@ static bool may_leave(const struct counters *counters, const struct entry *entry
 	if (day_of(entry) == UINT32_MAX)
 		return false;
 	return day_of(entry) < counters->newest_day - (DAYS_KEPT - 1) ||
-	       dimension_of(slice_of(entry->key, entry->key_bytes)) == COUNTER_RUN;
+	       counter_has_days_alone(dimension_of(slice_of(entry->key, entry->key_bytes)));
 }
 
 /* Runs, and days that are over, leave memory once they are written; a later call of theirs fetches its row again. */

@@ -16,7 +16,7 @@
  * Tags come from clients, and some error codes from providers. They must not make memory grow: when a bound is reached, new ones add to their dimension's
  * rest. The tables grow for all other names, which operators make and budgets depend on.
  * Days that are over leave memory once their rows are written; a call that ends late fetches its row again. Runs
- * leave it in the same way whenever there are many, so their number has no bound.
+ * and accounts leave it in the same way whenever there are many, so their number has no bound.
  */
 #ifndef STORE_COUNTERS_H
 #define STORE_COUNTERS_H
@@ -42,9 +42,15 @@ enum counter_dimension {
 	COUNTER_TAG_OVERLAP, /* of a workspace: each call once for every tag but its first */
 	COUNTER_ERROR_CODE,  /* of calls that failed */
 	COUNTER_RUN,         /* of a key; it has rows of days alone */
+	COUNTER_ACCOUNT,     /* likewise: of a name in receipt.accounts, and of that name with the quarter of the day (u8) */
 	COUNTER_DIMENSIONS,
 };
 enum { COUNTER_OF_DAY = 0x80 };
+
+static inline bool counter_has_days_alone(unsigned dimension)
+{
+	return dimension == COUNTER_RUN || dimension == COUNTER_ACCOUNT;
+}
 
 const char *counter_dimension_name(enum counter_dimension dimension); /* "total", "day", "workspace" ... */
 bool counter_dimension_find(struct slice name, enum counter_dimension *dimension); /* among those that spend shows */

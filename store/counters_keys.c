@@ -3,20 +3,21 @@
 
 #include "core/pack.h"
 
-enum { SECONDS_PER_DAY = 86400 };
+enum { SECONDS_PER_DAY = 86400, SECONDS_PER_QUARTER = 900, ACCOUNT_NAME_BYTES = 8 };
 
 const char *counter_dimension_name(enum counter_dimension dimension)
 {
 	static const char *const names[COUNTER_DIMENSIONS] = {"?", "total", "day", "workspace", "team", "key",
 		"provider", "model", "tag", "endpoint", "project", "hosted", "free", "user", "tag overlap",
-		"error_code", "run"};
+		"error_code", "run", "account"};
 
 	return dimension < COUNTER_DIMENSIONS ? names[dimension] : names[0];
 }
 
 bool counter_dimension_find(struct slice name, enum counter_dimension *dimension)
 {
-	const unsigned internal = 1u << COUNTER_HOSTED | 1u << COUNTER_FREE | 1u << COUNTER_TAG_OVERLAP;
+	const unsigned internal =
+		1u << COUNTER_HOSTED | 1u << COUNTER_FREE | 1u << COUNTER_TAG_OVERLAP | 1u << COUNTER_ACCOUNT;
 
 	for (unsigned d = COUNTER_DAY; d < COUNTER_DIMENSIONS; d++) {
 		if (internal >> d & 1 || !slice_equal(name, slice_of_string(counter_dimension_name(d))))
@@ -101,7 +102,7 @@ static void add(struct counters *counters, unsigned dimension, const struct slic
 	char key[COUNTER_KEY_BYTES_MAX];
 	struct slice name = print_name(key, dimension, parts, part_count);
 
-	if (dimension != COUNTER_RUN)
+	if (!counter_has_days_alone(dimension))
 		counters_add_to(counters, name, addend);
 	key[0] = (char)(dimension | COUNTER_OF_DAY);
 	key[1] = 0;
@@ -136,6 +137,19 @@ static void add_free(struct counters *counters, const struct receipt *receipt)
 	add(counters, COUNTER_FREE, name, 2, &(struct addend){.receipt = &tokens});
 }
 
+static void add_accounts(struct counters *counters, const struct addend *addend)
+{
+	uint8_t quarter = (uint8_t)(addend->receipt->wall_ns / 1000000000 % SECONDS_PER_DAY / SECONDS_PER_QUARTER);
+
+	for (struct slice rest = addend->receipt->accounts; rest.size >= ACCOUNT_NAME_BYTES;
+		rest = slice_after(rest, ACCOUNT_NAME_BYTES)) {
+		const struct slice name[2] = {slice_of(rest.data, ACCOUNT_NAME_BYTES), slice_of(&quarter, 1)};
+
+		add(counters, COUNTER_ACCOUNT, name, 1, addend);
+		add(counters, COUNTER_ACCOUNT, name, 2, addend);
+	}
+}
+
 void counters_add(struct counters *counters, const struct receipt *receipt)
 {
 	uint32_t day = htobe32(receipt_day(receipt));
@@ -166,6 +180,8 @@ void counters_add(struct counters *counters, const struct receipt *receipt)
 	add_endpoint(counters, addend);
 	if (receipt->hosted)
 		add(counters, COUNTER_HOSTED, &receipt->workspace, 1, addend);
+	if (receipt->accounts.size)
+		add_accounts(counters, addend);
 	if (receipt->free_tokens)
 		add_free(counters, receipt);
 	for (unsigned i = 0; i < receipt->tag_count; i++) {

@@ -40,7 +40,7 @@ enum receipt_verdict {
 /* The source of the price that a cost was computed from. */
 enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 19456 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 19968 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
 
 struct receipt_candidate {
@@ -121,6 +121,7 @@ struct receipt {
 	struct slice
 		client_certificate; /* the client's verified identity (tls/identity.h); NULL data if not requested */
 	struct slice facts; /* what its decisions read, coded by route/routing/facts/facts.h; NULL data if not kept */
+	struct slice accounts; /* u64 names of the budgets that are counted by a zone or by model (counters.h) */
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;
 	/* The large lists come last, this one first: callers clear a receipt only up to it. */
@@ -234,7 +235,8 @@ struct receipt {
 		"The cost of a shadow request, or of attempts that routing made in vain.") \
 	FIELD(8, i64, r->prompt_cache_savings_nusd, 71, "cost.prompt_cache_savings_usd", usd, \
 		"What `prompt_cache` saved in reads of the provider's cache, less what writes added; may be negative.") \
-	FIELD(8, text, r->run, 16, "run", text, "The name of the agent's run that the call belongs to.")
+	FIELD(8, text, r->run, 16, "run", text, "The name of the agent's run that the call belongs to.") \
+	STORED(8, long_text, r->accounts)
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \

@@ -12,6 +12,7 @@ enum record_table {
 	RECORDS_AUDIT = 'a',
 	RECORDS_ASSETS = 'A', /* route/content/assets/asset.h */
 	RECORDS_JOBS = 'B',   /* route/serve/batches/job_record.h */
+	RECORDS_BUDGETS = 'b', /* route/metering/limits/budget_states.h */
 	RECORDS_CONNECTIONS = 'c',
 	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_RETENTION = 'e', /* route/control/tenancy/retention.h */

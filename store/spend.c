@@ -77,6 +77,15 @@ static bool in_days(const struct store_query *query, struct slice day)
 	return number >= query->from_day && number <= query->to_day;
 }
 
+/* Whether a name is of the one tag that a statement asks for, or none is asked for. */
+static bool is_of_tag(const struct store_query *query, struct slice name)
+{
+	if (!query->spend_export || !query->spend_export->tag.data)
+		return true;
+	slice_cut(&name, '\0');
+	return name.data && slice_equal(slice_cut(&name, '\0'), query->spend_export->tag);
+}
+
 /* A row's name, when it is one of those asked for: *past says that none comes any more. */
 static bool name_of(const struct store_query *query, bool of_days, struct slice key, struct slice *name, bool *past)
 {
@@ -95,7 +104,7 @@ static bool name_of(const struct store_query *query, bool of_days, struct slice 
 	if (!in_days(query, *name))
 		return false;
 	*name = slice_after(*name, DAY_BYTES);
-	return true;
+	return is_of_tag(query, *name);
 }
 
 /* Whether the all-time totals answer the query. */
@@ -261,6 +270,83 @@ static int gather_all_time(struct kv_walk *walk, const struct store_query *query
 	return rc < 0 ? rc : keep_first(rows, query->limit);
 }
 
+/* ---- a statement ---- */
+
+/* Only a call with two values of one tag is in two rows. Its amounts then come off the rest, which keeps their sum. */
+static void subtract(struct counter *rest, const struct counter *part)
+{
+	rest->receipts -= MIN(rest->receipts, part->receipts);
+	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
+	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
+	rest->spend_nusd -= part->spend_nusd;
+	savings_subtract(&rest->savings, &part->savings);
+}
+
+/* Appends one workspace's rows, which begin at all->list[*next], and what these leave of its total. */
+static int add_workspace(const struct store_query *query, struct slice workspace, struct counter rest,
+	const struct rows *all, size_t *next, struct rows *rows)
+{
+	const struct spend_export *state = query->spend_export;
+	char memory[COUNTER_KEY_BYTES_MAX];
+	struct text name = text_over(memory, sizeof(memory));
+	int rc = 0;
+
+	text_add(&name, workspace);
+	text_char(&name, '\0');
+	if (query->dimension == COUNTER_TAG) {
+		text_add(&name, state->tag);
+		text_char(&name, '\0');
+	}
+	for (; rc == 0 && *next < all->count; ++*next) {
+		const struct row *row = &all->list[*next];
+		struct slice own = row_name(all, row);
+
+		if (!slice_starts_with(own, text_slice(&name)) && slice_compare(own, text_slice(&name)) > 0)
+			break;
+		if (!slice_starts_with(own, text_slice(&name)))
+			continue;
+		subtract(&rest, &row->counter);
+		rc = append_row(rows, own, row->counter);
+	}
+	return rc == 0 && (rest.receipts || rest.spend_nusd) ? append_row(rows, text_slice(&name), rest) : rc;
+}
+
+static void drop_sent(const struct spend_export *state, struct rows *rows)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < rows->count; i++)
+		if (slice_compare(row_name(rows, &rows->list[i]), slice_of(state->last, state->last_bytes)) > 0)
+			rows->list[count++] = rows->list[i];
+	rows->count = count;
+}
+
+/*
+ * The rows of teams, or of one tag's values, and for each workspace a row with an empty name: the calls without one.
+ * The workspaces are read last, so that new calls can only raise that row.
+ */
+static int gather_statement(struct kv *kv, const struct store_query *query, struct rows *rows)
+{
+	const struct store_query by_workspace = {
+		.dimension = COUNTER_WORKSPACE, .from_day = query->from_day, .to_day = query->to_day};
+	struct rows all = {0}, workspaces = {0};
+	int rc = gather(kv, query, &all);
+	size_t next = 0;
+
+	if (rc == 0)
+		rc = gather(kv, &by_workspace, &workspaces);
+	merge(&all);
+	merge(&workspaces);
+	for (size_t i = 0; rc == 0 && i < workspaces.count; i++)
+		rc = add_workspace(
+			query, row_name(&workspaces, &workspaces.list[i]), workspaces.list[i].counter, &all, &next, rows);
+	rows_fini(&all);
+	rows_fini(&workspaces);
+	if (query->cursor)
+		drop_sent(query->spend_export, rows);
+	return rc < 0 ? rc : keep_first(rows, query->limit);
+}
+
 static int gather_piece(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
 	bool daily = query->spend_export->daily;
@@ -367,7 +453,7 @@ static int answer_page(struct kv *kv, struct store_query *query, struct rows *ro
 
 static int answer_piece(struct kv *kv, struct store_query *query, struct rows *rows)
 {
-	int rc = gather_piece(kv, query, rows);
+	int rc = query->spend_export->is_statement ? gather_statement(kv, query, rows) : gather_piece(kv, query, rows);
 	size_t bytes = json_bytes(rows, 0, rows->count) + rows->count * CSV_NAME_BYTES_MAX;
 	struct slice name = SLICE("");
 	struct text text;

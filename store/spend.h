@@ -8,6 +8,9 @@
 /* An export goes by name, `limit` rows a query, so that new spend cannot move a row from one piece to another. */
 struct spend_export {
 	bool daily; /* a row for each day and name, by day */
+	/* A statement's rows add up to all spend: see gather_statement(). One by tag has the values of one tag. */
+	bool is_statement;
+	struct slice tag;
 	size_t last_bytes;
 	char last[COUNTER_KEY_BYTES_MAX]; /* the name at which the piece before ended, if the query has a cursor */
 };

@@ -198,7 +198,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	token_metrics_print(request->settings, request_now_ns(request), text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
-	limit_gauges_print(request->snapshot->limits, (uint32_t)(request->received_wall_ns / NS_PER_DAY), text);
+	limit_gauges_print(request->snapshot->limits, budget_moment(request->received_wall_ns), text);
 	tenancy_metrics_print(metrics_member(shards, offsetof(struct gateway_shard, tenancy.metrics)), text);
 	print_plain(metrics_member(shards, offsetof(struct gateway_shard, metrics)), text);
 	print_store(gateway, text);

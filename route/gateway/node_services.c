@@ -14,6 +14,7 @@
 #include "route/admin/recommendations/weekly.h"
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/cluster.h"
+#include "route/metering/limits/reset.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/courier.h"
 #include "route/outputs/notify/watch.h"
@@ -245,6 +246,11 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 		!node->gateway.services.runs || !node->gateway.services.cache_versions) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
+	}
+	rc = limit_book_load(node->gateway.limits, node->gateway.services.store);
+	if (rc < 0) {
+		snprintf(why, why_bytes, "the budgets' resets and time zones cannot be read: %s", strerror(-rc));
+		return rc;
 	}
 	meters_restore(&node->gateway, node->options.inherits_accounts);
 	rc = open_threads(node, why, why_bytes);

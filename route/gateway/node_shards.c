@@ -6,6 +6,7 @@
 #include "route/cluster/members.h"
 #include "route/metering/limits/bind.h"
 #include "route/metering/limits/recount.h"
+#include "route/metering/limits/reset.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/watch.h"
 #include "route/admin/recommendations/weekly.h"
@@ -81,6 +82,7 @@ static void run_tick(void *context, struct shard *shard, struct settings_ref *cu
 	if (atomic_load(&gateway->retired))
 		return;
 	limit_recount(gateway->limits, current->settings, gateway->services.store, snapshot_of(current)->limits);
+	limit_book_store(gateway->limits, gateway->services.store, shard);
 	if (gateway->services.weekly)
 		weekly_tick(gateway->services.weekly, shard, snapshot_of(current));
 }

@@ -1,4 +1,5 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
+#include "core/zone.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
@@ -28,17 +29,73 @@ static const struct schema_field limit_fields[] = {
 };
 const struct schema limit_schema = SCHEMA(limit_fields);
 
+#define ROWS_WINDOWS(s)                                                                                                \
+	ROW_USD("daily_usd", s, daily_nusd, "The maximum spend in a day. Unset: no limit."),                           \
+		ROW_USD("weekly_usd", s, weekly_nusd, "The maximum spend in a week from Monday. Unset: no limit."),    \
+		ROW_USD("monthly_usd", s, monthly_nusd, "The maximum spend in a calendar month. Unset: no limit.")
+
+static const struct schema_field model_budget_fields[] = {
+	{.name = "match",
+		.type = SCHEMA_STRING,
+		MEMBER(struct model_budget_settings, match),
+		.check = check_label,
+		.expected = EXPECTED_LABEL,
+		.required = true,
+		.meaning = "A name or a glob of models. All that it matches share the amounts."},
+	ROWS_WINDOWS(struct model_budget_settings),
+};
+static const struct schema model_budget_schema = SCHEMA(model_budget_fields);
+
+/* The database's other files, such as `localtime` and `right/UTC`, begin with a small letter. */
+static bool check_time_zone(struct slice name)
+{
+	struct zone zone;
+
+	return name.size && name.data[0] >= 'A' && name.data[0] <= 'Z' && zone_load(name, &zone) == 0;
+}
+
 static const struct schema_field budget_fields[] = {
-	ROW_USD("daily_usd", struct budget_settings, daily_nusd, "The maximum spend in a day (UTC). Unset: no limit."),
-	ROW_USD("weekly_usd", struct budget_settings, weekly_nusd,
-		"The maximum spend in a week from Monday (UTC). Unset: no limit."),
-	ROW_USD("monthly_usd", struct budget_settings, monthly_nusd,
-		"The maximum spend in a calendar month (UTC). Unset: no limit."),
+	ROWS_WINDOWS(struct budget_settings),
 	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
 		"The maximum cost of one request. Unset: no limit."),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
+	{.name = "time_zone",
+		.type = SCHEMA_STRING,
+		MEMBER(struct budget_settings, time_zone),
+		.check = check_time_zone,
+		.expected = "a zone that /usr/share/zoneinfo has, such as Europe/Berlin",
+		.meaning = "The [time zone](../budgets.md#time-zones) of its days, weeks and months. Unset: UTC."},
+	{.name = "models",
+		.restricts = true,
+		.type = SCHEMA_LIST,
+		MEMBER(struct budget_settings, models),
+		.count_offset = offsetof(struct budget_settings, model_count),
+		.item_size = sizeof(struct model_budget_settings),
+		.object = &model_budget_schema,
+		.max = MODEL_BUDGETS_MAX,
+		.expected = "a list of at most 16 maps { match, monthly_usd }",
+		.meaning = "[Bounds on some models](../budgets.md#bounds-by-model). For keys, teams and workspaces."},
 };
 const struct schema budget_schema = SCHEMA(budget_fields);
+
+static void check_model_budgets(
+	struct schema_walk *walk, const struct config_node *list, const struct budget_settings *budget)
+{
+	for (unsigned i = 0; i < budget->model_count; i++) {
+		const struct model_budget_settings *bound = &budget->models[i];
+
+		if (!bound->match)
+			continue;
+		if (bound->daily_nusd < 0 && bound->weekly_nusd < 0 && bound->monthly_nusd < 0)
+			config_complain(walk->errors, list->line, list->column,
+				"entry %u of models has no amount (expected daily_usd, weekly_usd or monthly_usd)", i + 1);
+		for (unsigned k = 0; k < i; k++)
+			if (budget->models[k].match && strcmp(budget->models[k].match, bound->match) == 0)
+				config_complain(walk->errors, list->line, list->column,
+					"entries %u and %u of models have the same match (expected one entry for each)",
+					k + 1, i + 1);
+	}
+}
 
 static void finish_budget(struct schema_walk *walk, const struct config_node *node, void *target)
 {
@@ -46,6 +103,19 @@ static void finish_budget(struct schema_walk *walk, const struct config_node *no
 
 	budget->reserve_output_set =
 		reserve_output_is_set(walk, node, budget->reserve_output_tokens, budget->reserve_output_set);
+	if (budget->model_count)
+		check_model_budgets(walk, config_member(node, "models"), budget);
+}
+
+static void finish_budget_of_all_models(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	const struct config_node *list = config_member(node, "models");
+	const struct budget_settings *budget = target;
+
+	if (budget->model_count)
+		config_complain(walk->errors, list->line, list->column,
+			"the budget of a tag or a user cannot have models (expected them at a key, a team or a workspace)");
+	finish_budget(walk, node, target);
 }
 
 #define ROW_LIMITS(s, says)                                                                                            \
@@ -53,10 +123,11 @@ static void finish_budget(struct schema_walk *walk, const struct config_node *no
 		.name = "limits", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, limits),             \
 		.object = &limit_schema, .meaning = (says)                                                             \
 	}
-#define ROW_BUDGET(s, says)                                                                                            \
+#define ROW_BUDGET(s, says) ROW_BUDGET_WITH(finish_budget, s, says)
+#define ROW_BUDGET_WITH(finisher, s, says)                                                                             \
 	{                                                                                                              \
 		.name = "budget", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, budget),             \
-		.object = &budget_schema, .finish = finish_budget, .meaning = (says)                                                            \
+		.object = &budget_schema, .finish = (finisher), .meaning = (says)                                      \
 	}
 #define ROW_NAME(n, s, m, d, says)                                                                                     \
 	{                                                                                                              \
@@ -135,7 +206,7 @@ static const struct schema_field tag_budget_fields[] = {
 		.expected = EXPECTED_TAG,
 		.required = true,
 		.meaning = "The tag, from the key or from `X-Gateway-Tags`."},
-	ROW_BUDGET(struct tag_budget_settings, "The budget of all requests with this tag."),
+	ROW_BUDGET_WITH(finish_budget_of_all_models, struct tag_budget_settings, "The budget of all requests with this tag."),
 };
 static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
 
@@ -161,7 +232,7 @@ static const struct schema_field user_fields[] = {
 		"Whether a request that names no user is rejected."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",
 		"The maximum number of users since the gateway started. Requests from further users are rejected."),
-	ROW_BUDGET(struct user_settings, "The budget of each user."),
+	ROW_BUDGET_WITH(finish_budget_of_all_models, struct user_settings, "The budget of each user."),
 	ROW_LIMITS(struct user_settings, "The limits of each user."),
 };
 static const struct schema user_schema = SCHEMA(user_fields);

@@ -16,10 +16,20 @@ struct limit_settings {
 	bool smooth;
 };
 
+struct model_budget_settings { /* -1: none */
+	char *match;
+	int64_t daily_nusd, weekly_nusd, monthly_nusd;
+};
+
+enum { MODEL_BUDGETS_MAX = 16 };
+
 struct budget_settings { /* -1: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
+	unsigned model_count;
+	struct model_budget_settings *models;
+	char *time_zone; /* NULL: UTC */
 };
 
 enum { RESERVE_OUTPUT_TOKENS_DEFAULT = 1024 };
@@ -122,7 +132,7 @@ struct key_settings {
 	char *name, *workspace, *team, *environment;
 	uint8_t secret_sha256[32]; /* of a declared key without a secret: a digest that no secret has */
 	char *certificate_name;    /* NULL: no client certificate stands for it */
-	char id[3 + 26 + 1]; /* vk_ + ULID; for a declared key, a hash of its workspace and name */
+	char id[3 + 26 + 1];       /* vk_ + ULID; for a declared key, a hash of its workspace and name */
 	struct strings models, endpoints, allow_ips;
 	uint32_t scopes; /* enum key_scope */
 	struct limit_settings limits;

@@ -1,11 +1,13 @@
-/* What was spent, by key, team, workspace and so on: summed over days (spend), or day by day (usage). */
+/* What was spent, by key, team, workspace and so on: summed over days (spend), day by day (usage), or in a
+ * month (statement). */
 #include "route/admin/api/rows.h"
 
+#include "core/civil.h"
 #include "store/spend.h"
 
 #include <sys/param.h>
 
-enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000 };
+enum { ROWS_DEFAULT = 100, ROWS_MAX = 1000, TAG_BYTES_MAX = 140 /* as much as a receipt keeps */ };
 #define DAY_NS (UINT64_C(86400) * 1000000000)
 
 static bool read_day(struct slice value, uint32_t *day)
@@ -106,7 +108,70 @@ static void admin_usage(struct request *request)
 		export_rows(request, &query, true);
 }
 
+static bool read_month(struct slice value, struct store_query *query)
+{
+	uint64_t year, month;
+
+	if (value.size != strlen("2026-01") || value.data[4] != '-' || !slice_decimal(slice_of(value.data, 4), 4, &year) ||
+		!slice_decimal(slice_after(value, 5), 2, &month) || year < 1970 || month < 1 || month > 12)
+		return false;
+	query->from_day = (uint32_t)civil_days((int64_t)year, (int64_t)month, 1);
+	query->to_day = (uint32_t)civil_days((int64_t)(year + month / 12), (int64_t)(month % 12 + 1), 1) - 1;
+	return true;
+}
+
+static bool set_statement_parameter(struct store_query *query, struct slice name, struct slice value)
+{
+	const unsigned offered = 1u << COUNTER_TEAM | 1u << COUNTER_TAG | 1u << COUNTER_KEY | 1u << COUNTER_WORKSPACE;
+
+	if (slice_equal(name, SLICE("month")))
+		return read_month(value, query);
+	if (slice_equal(name, SLICE("by")))
+		return counter_dimension_find(value, &query->dimension) && offered >> query->dimension & 1;
+	if (slice_equal(name, SLICE("format")))
+		return admin_read_format(value, &query->format) && query->format != STORE_FORMAT_JSON;
+	query->spend_export->tag = value;
+	return slice_equal(name, SLICE("tag")) && value.size && value.size <= TAG_BYTES_MAX;
+}
+
+/* Returns the parameter that is wrong or missing; NULL data: none is. */
+static struct slice read_statement(struct request *request, struct store_query *query)
+{
+	struct slice rest = request->http->head.query, name, value;
+
+	while (request_next_parameter(request, &rest, &name, &value))
+		if (!set_statement_parameter(query, name, value))
+			return name;
+	if (!query->to_day)
+		return SLICE("month");
+	return (query->dimension == COUNTER_TAG) == (query->spend_export->tag.data != NULL) ? SLICE_NONE : SLICE("tag");
+}
+
+/* Every call has one key and one workspace, so those statements are plain exports. */
+static void admin_statement(struct request *request)
+{
+	struct spend_export *export = arena_zalloc(&request->arena, sizeof(*export));
+	struct store_query query = {
+		.kind = STORE_QUERY_SPEND, .format = STORE_FORMAT_CSV, .dimension = COUNTER_TEAM, .spend_export = export};
+	struct slice wrong = export ? read_statement(request, &query) : SLICE_NONE;
+
+	if (wrong.data) {
+		request_refuse_invalid(request, SLICE("invalid_query"),
+			SLICE("Parameters are month (such as 2026-01; it is required), by (team, tag, key or workspace), with "
+			      "by=tag the tag's name in tag, and format (csv or jsonl)."),
+			wrong);
+		return;
+	}
+	if (!export || (export->tag.data && !(export->tag = arena_copy(&request->arena, export->tag)).data)) {
+		request_refuse_memory(request);
+		return;
+	}
+	export->is_statement = query.dimension == COUNTER_TEAM || query.dimension == COUNTER_TAG;
+	admin_send_rows(request, &query, ROWS_ALL);
+}
+
 const struct route admin_spend_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/statement", ACTION_VIEW_SPEND, admin_statement)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/spend", ACTION_VIEW_SPEND, admin_spend)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/usage", ACTION_VIEW_SPEND, admin_usage)},
 	{0},

@@ -146,6 +146,16 @@ static void plan_usage(struct fanout *fanout)
 		plan_export(fanout, true);
 }
 
+static void plan_statement(struct fanout *fanout)
+{
+	if (!fanout->has_format)
+		fanout->format = STORE_FORMAT_CSV;
+	if (!fanout->by.data)
+		fanout->by = SLICE("team");
+	if (fanout->format != STORE_FORMAT_JSON)
+		plan_export(fanout, false);
+}
+
 static void plan_breakdown(struct fanout *fanout)
 {
 	limit_page(fanout, BREAKDOWN_ROWS_DEFAULT, BREAKDOWN_ROWS_MAX);
@@ -193,6 +203,7 @@ static const struct {
 	{HTTP_GET, SLICE_INIT("/admin/receipts/latency"), plan_latency},
 	{HTTP_GET, SLICE_INIT("/admin/spend"), plan_spend},
 	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), plan_breakdown},
+	{HTTP_GET, SLICE_INIT("/admin/statement"), plan_statement},
 	{HTTP_GET, SLICE_INIT("/admin/usage"), plan_usage},
 	{HTTP_GET, SLICE_INIT("/admin/audit"), plan_audit},
 	{HTTP_GET, SLICE_INIT("/admin/live"), plan_live},

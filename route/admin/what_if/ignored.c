@@ -39,6 +39,8 @@ static const struct {
 	{"A call that was refused before routing stays refused.", GLOBS("keys.endpoints", "*.users.max")},
 	{"Tool and HTTP calls stay as they were.",
 		GLOBS("projects.kind", "projects.max_streams", "projects.servers*", "projects.routes*")},
+	{"A replay counts budgets in UTC, and without their bounds by model.",
+		GLOBS("*budget.time_zone", "*budget.models*")},
 	{"Runs stop where they did.", GLOBS("keys.runs.*")},
 	{"A call also keeps the tags that it had.", GLOBS("keys.tags")},
 	{"An optional provider that needs a variable is on only if it is so now.", GLOBS("providers.optional")},

@@ -34,8 +34,11 @@ static unsigned reached_marks(const struct escrow_account *account)
 	int64_t used = escrow_spent(account) - escrow_lost(account);
 	bool refused = account->alert.refused && terms->limit <= account->alert.refused_limit;
 	unsigned marks = refused || used >= terms->limit ? BUDGET_FULL : 0;
+	int64_t forgiven = escrow_min(terms->meter.forgiven, terms->limit);
 
-	return (__int128)used * 100 >= (__int128)terms->limit * terms->alert_percent ? marks | BUDGET_NEAR : marks;
+	if ((__int128)(used - forgiven) * 100 >= (__int128)(terms->limit - forgiven) * terms->alert_percent)
+		marks |= BUDGET_NEAR;
+	return marks;
 }
 
 static void report(struct escrow_account *account, enum budget_mark mark)

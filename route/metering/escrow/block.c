@@ -94,6 +94,7 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 	if (terms->scope_id) {
 		account->terms.scope_id = terms->scope_id;
 		account->terms.place = terms->place;
+		account->terms.calendar = terms->calendar;
 		account->terms.alert_percent = terms->alert_percent;
 	}
 	if (!share->attached)

@@ -1,5 +1,6 @@
 /* The borrower's side. An account has one BORROW under way, for all calls that wait, and repeats it until answered. */
 #include "route/metering/escrow/internal.h"
+#include "route/metering/money/calendar.h"
 
 enum { PEERS_ASKED = 3, PRELEND_MS = 60000 };
 #define AHEAD_PAUSE_NS NS_PER_S
@@ -167,12 +168,23 @@ static bool should_ask_ahead(const struct escrow_account *account)
 	       escrow_runs_low(account);
 }
 
+static uint64_t end_ms_of(const struct escrow_terms *terms)
+{
+	const struct budget_calendar *calendar = terms->calendar ? *terms->calendar : NULL;
+	uint32_t end_day = escrow_end_day(&terms->id);
+
+	if (!calendar)
+		return end_day * ESCROW_DAY_MS;
+	return budget_start_quarter(calendar, (enum budget_window)terms->id.kind, end_day) *
+	       (BUDGET_QUARTER_NS / NS_PER_MS);
+}
+
 /* An account that is in use shortly before its window ends borrows for the next, so that midnight delays no call. */
 static void prepare_next_window(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
 	struct escrow_id id = {account->terms.id.name, escrow_end_day(&account->terms.id), account->terms.id.kind};
-	uint64_t end_ms = id.first_day * ESCROW_DAY_MS, now_ms = gossip_time_ms(escrow->gossip);
+	uint64_t end_ms = end_ms_of(&account->terms), now_ms = gossip_time_ms(escrow->gossip);
 	struct escrow_account *next;
 
 	if (account->prelent || now_ms >= end_ms || end_ms - now_ms > PRELEND_MS)
@@ -181,7 +193,8 @@ static void prepare_next_window(struct escrow_account *account)
 	next = escrow_account_open(escrow, &id, account->terms.workspace);
 	if (!next || next->terms.meter.share)
 		return;
-	next->terms.limit = account->terms.limit;
+	next->terms.limit =
+		account->terms.limit - escrow_min(account->terms.meter.forgiven, escrow_max(account->terms.limit, 0));
 	next->last_amount = account->last_amount;
 	next->used_ns = escrow->now_ns + (end_ms - now_ms) * NS_PER_MS;
 	escrow_account_wake(next);

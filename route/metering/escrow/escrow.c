@@ -275,6 +275,16 @@ bool escrow_notify(struct escrow *escrow, const struct escrow_notice *notice)
 	return true;
 }
 
+static void note_zone(struct escrow *escrow, uint64_t id)
+{
+	struct escrow_workspace *workspace = escrow_workspace_of(escrow, id);
+
+	if (workspace)
+		workspace->has_zone = true;
+	else
+		escrow->broken = true;
+}
+
 static void take_notices(struct escrow *escrow)
 {
 	struct list *first;
@@ -284,6 +294,8 @@ static void take_notices(struct escrow *escrow)
 		const struct escrow_terms *terms = &queued->notice.terms;
 		struct escrow_account *account = NULL;
 
+		if (queued->notice.has_zone)
+			note_zone(escrow, terms->workspace);
 		if (!queued->notice.unused)
 			account = escrow_account_open(escrow, &terms->id, terms->workspace);
 		if (!queued->notice.refused)

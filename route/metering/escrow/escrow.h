@@ -41,6 +41,7 @@ struct escrow_terms {
 	const char *scope_id;
 	enum budget_place place;
 	uint32_t alert_percent;
+	const budget_calendar_slot *calendar; /* for asking ahead; it outlives the escrow. NULL: UTC */
 };
 
 /* A budget has reached a mark; or a balance has fallen, or refused a call. */
@@ -133,6 +134,7 @@ enum { ESCROW_STANDING_MAX = 4096 }; /* accounts with a standing share: so many 
 struct escrow_notice {
 	struct escrow_terms terms;
 	bool refused;
+	bool has_zone;                 /* some budget of the workspace does */
 	bool unused;                   /* only the standing share follows the limit: there is no spend to count */
 	const _Atomic int64_t *credit; /* a balance's limit, which rises without a notice; it outlives the escrow */
 	uint8_t told;                  /* enum budget_mark: the marks that need no alert any more */

@@ -27,6 +27,7 @@ struct escrow_workspace {
 	struct escrow_term term;
 	uint64_t consent; /* the node that this one has accepted as the first home */
 	bool giving;      /* this node has named the holder, which has not accepted yet */
+	bool has_zone;    /* some of its windows may begin before UTC's */
 	uint64_t asked_ns, moved_ns;
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
 	unsigned standing_keys, standing_users; /* its places in the two parts of the table of standing shares */

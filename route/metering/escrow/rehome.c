@@ -55,6 +55,8 @@ static void forfeit(void *context, const struct gossip_record *record)
 			&(struct escrow_entry){.node = lost->node, .forfeited = escrow_version(lost)});
 }
 
+enum { ZONE_AHEAD_MAX_MS = 14 * 3600 * 1000 }; /* Pacific/Kiritimati */
+
 static void take_over(struct escrow *escrow, struct escrow_workspace *workspace, const struct escrow_rehome *rehome)
 {
 	struct escrow_term term = workspace->term;
@@ -66,8 +68,10 @@ static void take_over(struct escrow *escrow, struct escrow_workspace *workspace,
 	if (!term.owner || term.owner == rehome->lost)
 		term.owner = rehome->to;
 	if (!rehome->forfeit && !term.guarded) {
+		uint64_t ahead_ms = AHEAD_MS + (workspace->has_zone ? ZONE_AHEAD_MAX_MS : 0);
+
 		term.lost = rehome->lost;
-		term.frozen_day = (uint32_t)((gossip_time_ms(escrow->gossip) + AHEAD_MS) / ESCROW_DAY_MS);
+		term.frozen_day = (uint32_t)((gossip_time_ms(escrow->gossip) + ahead_ms) / ESCROW_DAY_MS);
 	}
 	escrow_name_home(escrow, workspace, term);
 }

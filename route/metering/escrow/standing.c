@@ -26,7 +26,8 @@ struct standing {
 	struct escrow_workspace *workspace;
 	int64_t limit;
 	const _Atomic int64_t *credit;
-	bool configured; /* the limit is from this node's configuration */
+	const budget_calendar_slot *calendar; /* NULL: UTC, or not known */
+	bool configured;                      /* the limit is from this node's configuration */
 	struct escrow_standing_part *part;
 	struct list age, turn;
 	uint64_t used_ns;           /* at any node; 0: not yet */
@@ -45,11 +46,22 @@ bool escrow_stands(const struct escrow *escrow, const struct escrow_id *id)
 	return escrow->phase < ESCROW_STOPPING && find(escrow, id);
 }
 
+/* A limit that is not from the configuration was seen in use, so it has what was forgiven already. */
+static int64_t limit_in(const struct escrow *escrow, const struct standing *standing, const struct escrow_id *id)
+{
+	struct escrow_meter meter;
+
+	if (standing->configured && id->kind < ESCROW_BALANCE &&
+		escrow->host.find_meter(escrow->host.context, id, &meter))
+		return add_nusd(standing->limit, meter.forgiven);
+	return standing->limit;
+}
+
 int64_t escrow_standing_limit(const struct escrow *escrow, const struct escrow_id *id, int64_t otherwise)
 {
 	const struct standing *standing = find(escrow, id);
 
-	return standing ? standing->limit : otherwise;
+	return standing ? limit_in(escrow, standing, id) : otherwise;
 }
 
 /* ---- shares ---- */
@@ -80,18 +92,27 @@ static bool visit_window(struct escrow *escrow, const struct standing *standing,
 	if (!may_borrow || account->claim_count)
 		return false;
 	if (standing->configured || !account->used_ns)
-		account->terms.limit = standing->limit;
+		account->terms.limit = limit_in(escrow, standing, &id);
 	if (!lacks_share(account))
 		return false;
 	escrow_begin_borrow(account);
 	return true;
 }
 
+static uint32_t day_at(const struct standing *standing, uint64_t time_ms)
+{
+	const struct budget_calendar *calendar = standing->calendar ? *standing->calendar : NULL;
+	uint32_t moment = budget_moment(time_ms * NS_PER_MS);
+
+	return calendar ? budget_calendar_day(calendar, (enum budget_window)standing->id.kind, moment)
+			: budget_utc_day(moment);
+}
+
 /* Visits the current window, and the next one shortly before it begins. */
 static bool visit(struct escrow *escrow, const struct standing *standing, bool may_borrow)
 {
-	uint32_t today = escrow_today(escrow);
-	uint32_t soon = (uint32_t)((gossip_time_ms(escrow->gossip) + AHEAD_MS) / ESCROW_DAY_MS);
+	uint32_t today = day_at(standing, gossip_time_ms(escrow->gossip));
+	uint32_t soon = day_at(standing, gossip_time_ms(escrow->gossip) + AHEAD_MS);
 	bool asked = visit_window(escrow, standing, today, may_borrow);
 
 	return (soon != today && visit_window(escrow, standing, soon, may_borrow)) || asked;
@@ -241,7 +262,8 @@ void escrow_configure_share(struct escrow *escrow, const struct escrow_notice *n
 	if (standing->part != part && part->count < ESCROW_STANDING_MAX)
 		join_part(standing, part);
 	standing->configured = true;
-	standing->limit = terms->limit;
+	standing->limit = terms->limit - terms->meter.forgiven;
+	standing->calendar = terms->calendar;
 	standing->credit = notice->credit;
 	standing->look_ns = 0;
 }
@@ -272,6 +294,8 @@ void escrow_note_use(struct escrow *escrow, const struct escrow_terms *terms)
 		return;
 	if (!standing->configured)
 		standing->limit = terms->limit;
+	if (terms->calendar)
+		standing->calendar = terms->calendar;
 	standing->used_ns = escrow->now_ns;
 	join_part(standing, standing->part);
 }

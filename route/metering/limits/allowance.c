@@ -40,9 +40,9 @@ const struct allowance *limit_allowance_of(const struct limit_subject *subject, 
 }
 
 /* On the owner's shard. Of what is wanted as much as is left is free, and the rest's part of the price is to be had. */
-void limit_allowance_draw(const struct allowance *allowance, uint32_t day, uint64_t *tokens, int64_t *nusd)
+void limit_allowance_draw(const struct allowance *allowance, uint32_t moment, uint64_t *tokens, int64_t *nusd)
 {
-	uint64_t left = allowance_left(allowance, day), wanted = *tokens;
+	uint64_t left = allowance_left(allowance, moment), wanted = *tokens;
 
 	*tokens = left < wanted ? left : wanted;
 	*nusd = allowance_rest_nusd(*nusd, wanted, *tokens);

@@ -108,6 +108,7 @@ static struct budget_settings tightest_of(const struct workspace_settings *works
 		tighten(&budget.weekly_nusd, other->weekly_nusd);
 		tighten(&budget.monthly_nusd, other->monthly_nusd);
 		tighten(&budget.per_request_nusd, other->per_request_nusd);
+		budget.time_zone = budget.time_zone ? budget.time_zone : other->time_zone;
 	}
 	return budget;
 }

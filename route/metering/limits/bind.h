@@ -4,7 +4,10 @@
 
 #include "route/metering/limits/accounts.h"
 #include "route/metering/limits/book.h"
+#include "route/metering/limits/budget_states.h"
 #include "route/metering/limits/history.h"
+
+#include <sys/param.h>
 
 enum { NAME_BYTES_MAX = 512, LIMIT_USER_SLOTS = 1 << 17 };
 
@@ -17,6 +20,7 @@ struct limit_entry {
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
 	uint32_t user_count;               /* of a workspace, in its user without a name */
 	enum budget_place budget_place;
+	budget_calendar_slot calendar; /* of its budget and that one's bounds; of all users in the one without a name */
 	struct {
 		struct list link;
 		uint64_t until_ns;  /* monotonic; 0: it is not in the book's list */
@@ -46,6 +50,7 @@ struct limit_book {
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
 	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
 	struct trie entries;
+	struct budget_states states;
 	struct {
 		struct list entries;
 		unsigned count;
@@ -98,9 +103,19 @@ bool limit_bind_caller(struct limit_binding *binding); /* the subject has its wo
 bool limit_key_has_own(
 	const struct limit_book *book, const struct key_settings *key, const struct workspace_settings *workspace);
 
-/* What the committed receipts of a budget in the workspace of binding->key come to. */
-int64_t limit_spend_nusd(
-	const struct limit_binding *binding, enum budget_place place, const char *id, uint32_t from_day, uint32_t day);
+/* The entry's budget gets these limits, and a meter if it has none. `match` is a bound's. False: memory is out. */
+bool limit_bind_meter(const struct limit_binding *binding, struct limit_entry *entry, struct budget_scope *scope,
+	const budget_calendar_slot *calendar, const char *match);
+
+/* What the committed receipts of a budget in the workspace of binding->key come to, in the window of `moment`. */
+int64_t limit_spend_nusd(const struct limit_binding *binding, const struct limit_entry *entry,
+	enum budget_window window, uint32_t moment);
+/* Whether it has receipts in those days that do not name its account. Those of a user are the whole workspace's. */
+bool limit_has_unmarked_spend(const struct limit_binding *binding, const struct limit_entry *entry,
+	enum budget_place place, uint32_t from_day, uint32_t day);
+
+/* bind_models.c: gives each bound by model a meter, in the list of the parent's. False: memory is out. */
+bool limit_bind_models(const struct limit_binding *binding, const struct budget_scope *parent);
 
 /* bind.c: these fill in a workspace's parts, and point binding->subject to them if there are any. */
 bool limit_bind_balance(struct limit_binding *binding, struct limit_balance *balance);

@@ -55,7 +55,7 @@ static int64_t tag_spend_nusd(const struct limit_binding *b, const char *tag, ui
 		b->store, COUNTER_TAG, slice_of_string(b->key->workspace), text_slice(&name), from_day, day);
 }
 
-int64_t limit_spend_nusd(
+static int64_t scope_spend_nusd(
 	const struct limit_binding *b, enum budget_place place, const char *id, uint32_t from_day, uint32_t day)
 {
 	struct slice workspace = slice_of_string(b->key->workspace);
@@ -81,42 +81,89 @@ int64_t limit_spend_nusd(
 	return 0;
 }
 
+static int64_t account_spend_nusd(const struct limit_binding *b, uint64_t name, uint32_t from_day, uint32_t day)
+{
+	name = htole64(name);
+	return store_spend_nusd(b->store, COUNTER_ACCOUNT, slice_of(&name, sizeof(name)), SLICE(""), from_day, day);
+}
+
+/* What was spent on the UTC day of `quarter`, before it. */
+static int64_t spend_before_nusd(const struct limit_binding *b, uint64_t name, uint32_t quarter)
+{
+	uint32_t day = quarter / BUDGET_QUARTERS_A_DAY;
+	uint8_t count = (uint8_t)(quarter % BUDGET_QUARTERS_A_DAY);
+	int64_t nusd = 0;
+
+	if (!count || !account_spend_nusd(b, name, day, day))
+		return 0;
+	name = htole64(name);
+	for (uint8_t i = 0; i < count; i++)
+		nusd = add_nusd(nusd, store_spend_nusd(b->store, COUNTER_ACCOUNT, slice_of(&name, sizeof(name)),
+					      slice_of(&i, 1), day, day));
+	return nusd;
+}
+
+int64_t limit_spend_nusd(
+	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
+{
+	const struct budget_meter *meter = entry->budget;
+	uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
+	uint32_t from_day = start / BUDGET_QUARTERS_A_DAY, day = budget_utc_day(moment);
+	int64_t nusd = meter->match ? account_spend_nusd(b, entry->hash, from_day, day)
+				    : scope_spend_nusd(b, entry->budget_place, meter->id, from_day, day);
+
+	return nusd - spend_before_nusd(b, entry->hash, start);
+}
+
+bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_entry *entry, enum budget_place place,
+	uint32_t from_day, uint32_t day)
+{
+	return scope_spend_nusd(b, place == BUDGET_USER ? BUDGET_WORKSPACE : place, limit_entry_id(entry), from_day, day) >
+	       account_spend_nusd(b, entry->hash, from_day, day);
+}
+
 /* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
 static int64_t bring_back_lost(
-	struct budget_meter *meter, enum account_state found, struct reservation *kept, uint32_t day)
+	struct budget_meter *meter, enum account_state found, struct reservation *kept, uint32_t moment)
 {
-	uint32_t month = budget_period(BUDGET_MONTHLY, day);
+	uint32_t month = budget_period(BUDGET_MONTHLY, budget_day(meter, BUDGET_MONTHLY, moment));
 
 	if (found == ACCOUNT_NEW)
-		return budget_keep(meter, kept, day);
+		return budget_keep(meter, kept, moment);
 	meter->kept = kept;
 	return kept->lost[BUDGET_MONTHLY].period == month ? kept->lost[BUDGET_MONTHLY].nusd : 0;
 }
 
-/* `id` lives as long as the meter. */
-static struct budget_meter *make_budget(
-	const struct limit_binding *b, enum budget_place place, const char *id, uint64_t name)
+static bool make_budget(
+	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match)
 {
 	enum account_state found;
-	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, name, &found);
+	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, entry->hash, &found);
 	struct budget_meter *meter = accounts ? calloc(1, sizeof(*meter)) : NULL;
-	uint32_t day = (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS);
+	uint32_t moment = budget_moment(clock_wall_ns());
 	struct reservation *kept;
 
 	if (!meter)
-		return NULL;
+		return false;
+	entry->budget = meter;
 	meter->accounts = accounts;
-	meter->id = id;
+	meter->id = limit_entry_id(entry);
+	meter->match = match;
+	meter->calendar = calendar;
 	meter->shares = b->book->cluster ? limit_accounts_shares(&b->book->accounts, accounts) : NULL;
 	if (!b->store)
-		return meter;
+		return true;
+	budget_states_restore(b->book, entry->hash, accounts);
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
-		budget_bring_back(meter, window, day, limit_spend_nusd(b, place, id, budget_first_day(window, day), day));
+		budget_bring_back(meter, window, moment, limit_spend_nusd(b, entry, window, moment));
 	/* There are few slots, and clients must not use them up by naming users. */
-	kept = place == BUDGET_USER ? NULL : store_reservation(b->store, name, day);
-	if (kept)
-		b->book->lost_nusd[place] += bring_back_lost(meter, found, kept, day);
-	return meter;
+	kept = entry->budget_place == BUDGET_USER ? NULL : store_reservation(b->store, entry->hash, budget_utc_day(moment));
+	if (kept) {
+		int64_t lost_nusd = bring_back_lost(meter, found, kept, moment);
+
+		b->book->lost_nusd[entry->budget_place] += match ? 0 : lost_nusd; /* a bound's is its parent's too */
+	}
+	return true;
 }
 
 /* What was reached before the start was told before it. */
@@ -127,7 +174,7 @@ static void take_for_told(const struct limit_binding *b, const struct budget_sco
 	const struct budget_account *account;
 
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		budget_reached(scope, window, (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS), percent, false, &account);
+		budget_reached(scope, window, budget_moment(clock_wall_ns()), percent, false, &account);
 }
 
 static void note_per_request(struct limit_subject *subject, enum budget_place place, int64_t nusd)
@@ -153,40 +200,60 @@ static bool may_miss_calls(const struct limit_binding *b, enum budget_place plac
 	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
 }
 
+bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, struct budget_scope *scope,
+	const budget_calendar_slot *calendar, const char *match)
+{
+	bool is_new = !entry->budget;
+
+	entry->budget_place = scope->place;
+	if (is_new && !make_budget(b, entry, calendar, match))
+		return false;
+	scope->meter = entry->budget;
+	if (is_new && may_miss_calls(b, scope->place))
+		limit_recount_add(b->book, b->settings, entry);
+	if (is_new)
+		take_for_told(b, scope);
+	return !CONFIG(CLUSTER) || !b->book->cluster || limit_notify_budget(b, scope, is_new);
+}
+
+/* The users of a workspace share one calendar, which is bound with the workspace. */
+static const budget_calendar_slot *bind_calendar(
+	const struct limit_binding *b, struct limit_entry *entry, enum budget_place place, const char *zone_name)
+{
+	if (place == BUDGET_USER)
+		return &limit_entry_find(b->book, LIMIT_USER, b->key->workspace, "")->calendar;
+	return budget_states_bind_zone(b, entry, place, zone_name, entry->budget != NULL) ? &entry->calendar : NULL;
+}
+
 bool limit_bind_budget(
 	struct limit_binding *b, enum budget_place place, const char *id, const struct budget_settings *budget)
 {
 	static const enum limit_place places[BUDGET_PLACES] = {
 		LIMIT_KEY, LIMIT_TEAM, LIMIT_PLAN, LIMIT_ENDPOINT, LIMIT_TAG, LIMIT_USER};
 	struct limit_subject *subject = b->subject;
+	struct budget_scope *scope = &subject->budgets[subject->budget_count];
 	/* A user is bound once, so its spend is counted for a budget that may come later. */
-	bool limits = budget && (budget_limits(budget) || place == BUDGET_USER), is_new;
+	bool limits = budget && (budget_limits(budget) || place == BUDGET_USER), counts;
+	const budget_calendar_slot *calendar;
 	struct limit_entry *entry;
 
-	if (budget && (limits || budget->per_request_nusd >= 0))
-		note_budget(subject, place, budget);
 	if (!budget)
 		return true;
-	entry = limits ? limit_entry_of(b->book, b->store, places[place], b->key->workspace, id)
+	if (limits || budget->per_request_nusd >= 0)
+		note_budget(subject, place, budget);
+	counts = limits || budget->model_count;
+	entry = counts ? limit_entry_of(b->book, b->store, places[place], b->key->workspace, id)
 		       : limit_entry_find(b->book, places[place], b->key->workspace, id);
-	if (!entry)
-		return !limits;
-	is_new = limits && !entry->budget;
-	if (is_new)
-		entry->budget = make_budget(b, place, limit_entry_id(entry), entry->hash);
-	if (!entry->budget)
-		return !limits;
-	entry->budget_place = place;
-	if (is_new && may_miss_calls(b, place))
-		limit_recount_add(b->book, b->settings, entry);
-	subject->budgets[subject->budget_count] = (struct budget_scope){.meter = entry->budget,
-		.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
+	if (!entry || (!counts && !entry->budget))
+		return !counts;
+	*scope = (struct budget_scope){.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
 		.place = place,
-		.name = place == BUDGET_TAG ? entry->budget->id : NULL};
-	if (is_new)
-		take_for_told(b, &subject->budgets[subject->budget_count]);
-	if (CONFIG(CLUSTER) && b->book->cluster && !limit_notify_budget(b, &subject->budgets[subject->budget_count], is_new))
+		.name = place == BUDGET_TAG ? limit_entry_id(entry) : NULL,
+		.settings = budget->model_count && b->store ? budget : NULL}; /* a replay has no bounds by model */
+	calendar = bind_calendar(b, entry, place, budget->time_zone);
+	if (!calendar || !limit_bind_meter(b, entry, scope, calendar, NULL) || !limit_bind_models(b, scope))
 		return false;
+	subject->bounds_models |= scope->settings != NULL;
 	subject->budget_count++;
 	return true;
 }
@@ -230,7 +297,7 @@ bool limit_key_has_own(
 	const struct limit_entry *entry;
 
 	if (limit_settings_any(&key->limits) || budget_limits(&key->budget) || key->budget.per_request_nusd >= 0 ||
-		own_tags(key, workspace))
+		key->budget.model_count || own_tags(key, workspace))
 		return true;
 	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
 	return entry && entry->budget; /* which goes on counting, since the budget may come back */

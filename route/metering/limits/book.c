@@ -24,6 +24,7 @@ struct limit_book *limit_book_open(unsigned shard_count)
 		return NULL;
 	book->shard_count = shard_count;
 	list_init(&book->recounts.entries);
+	budget_states_init(&book->states);
 	book->recounts.time = (struct limit_time){clock_monotonic_ns(), clock_wall_ns()};
 	return book;
 }
@@ -43,6 +44,7 @@ void limit_book_close(struct limit_book *book)
 	free_addresses(book);
 	trie_fini(&book->entries);
 	limit_history_fini(&book->history);
+	budget_states_fini(&book->states);
 	limit_accounts_fini(&book->accounts);
 	free(book);
 }

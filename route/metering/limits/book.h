@@ -54,7 +54,7 @@ struct allowance_meter *limit_book_allowance(
 unsigned limit_allowances_each(const struct settings *settings);
 bool limit_bind_allowances(struct limit_book *book, const struct settings *settings, const struct store *store,
 	struct limit_balance *balance);
-void limit_allowance_draw(const struct allowance *allowance, uint32_t day, uint64_t *tokens, int64_t *nusd);
+void limit_allowance_draw(const struct allowance *allowance, uint32_t moment, uint64_t *tokens, int64_t *nusd);
 
 static inline struct limit_shard *limit_owner(const struct limit_shard *own, unsigned owner)
 {

@@ -170,19 +170,17 @@ static bool is_offered(struct limit_book *book, const struct escrow_terms *terms
 
 bool limit_notify_budget(const struct limit_binding *b, const struct budget_scope *scope, bool is_new)
 {
-	uint32_t day = current_day();
+	uint32_t moment = budget_moment(clock_wall_ns());
 
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		uint32_t period = budget_period(window, day);
+		uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
 		const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
-		struct escrow_notice notice = {.terms = {.limit = scope->limits_nusd[window],
-						       .scope_id = scope->meter->id,
-						       .place = scope->place}};
+		struct escrow_notice notice = {.terms = {.limit = scope->limits_nusd[window], .place = scope->place}};
 
 		if (!is_new && scope->meter->notified_nusd[window] == notice.terms.limit)
 			continue;
 		notice.told = is_new ? account->told : 0;
-		limit_terms_find(b->book, scope->meter->accounts, (enum escrow_kind)window, day, &notice.terms);
+		limit_terms_of_budget(b->book, scope->meter, window, moment, &notice.terms);
 		notice.unused = account->period != period || !is_news(&notice.terms, is_new);
 		if ((!notice.unused || is_offered(b->book, &notice.terms, is_new)) &&
 			!notify(b->book, b->workspace, &notice, NULL))
@@ -194,16 +192,21 @@ bool limit_notify_budget(const struct limit_binding *b, const struct budget_scop
 
 /* If memory runs out, the escrow learns the same from the account's next call. */
 void limit_notify_spend(
-	const struct limit_binding *b, const struct budget_meter *meter, enum budget_place place, uint32_t day)
+	const struct limit_binding *b, const struct budget_meter *meter, enum budget_place place, uint32_t moment)
 {
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		struct escrow_notice notice = {
-			.terms = {.limit = meter->notified_nusd[window], .scope_id = meter->id, .place = place}};
+		struct escrow_notice notice = {.terms = {.limit = meter->notified_nusd[window], .place = place}};
 
-		limit_terms_find(b->book, meter->accounts, (enum escrow_kind)window, day, &notice.terms);
+		limit_terms_of_budget(b->book, meter, window, moment, &notice.terms);
 		if (notice.terms.limit >= 0)
 			notify(b->book, b->workspace, &notice, NULL);
 	}
+}
+
+bool limit_notify_zone(const struct limit_binding *b)
+{
+	return notify(b->book, b->workspace,
+		&(struct escrow_notice){.terms.limit = -1, .unused = true, .has_zone = true}, NULL);
 }
 
 static bool notify_balance(const struct limit_binding *b, const struct limit_balance *balance)
@@ -254,12 +257,12 @@ bool limit_notify_workspace(const struct limit_binding *b)
 }
 
 /* This allocates on a shard, as an alert does: once in a budget's window, and once a second for a balance. */
-void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
+void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t moment,
 	const struct budget_refusal *refusal)
 {
 	struct limit_book *book = owner->book;
 	struct escrow_notice notice = {.refused = true,
-		.terms = {.limit = refusal->limit_nusd,
+		.terms = {.limit = refusal->limit_nusd - refusal->forgiven_nusd,
 			.scope_id = refusal->meter ? refusal->meter->id : "",
 			.place = refusal->place}};
 	struct escrow_terms *terms = &notice.terms;
@@ -267,9 +270,9 @@ void limit_rights_refused(struct limit_shard *owner, const struct limit_subject 
 	if (refusal->cause != BUDGET_SPENT)
 		return;
 	if (refusal->meter)
-		limit_terms_find(book, refusal->meter->accounts, (enum escrow_kind)refusal->window, day, terms);
+		limit_terms_of_budget(book, refusal->meter, refusal->window, moment, terms);
 	else
-		limit_terms_find(book, subject->balance->meter, ESCROW_BALANCE, day, terms);
+		limit_terms_find(book, subject->balance->meter, ESCROW_BALANCE, 0, terms);
 	if (terms->meter.share->first_day != terms->id.first_day ||
 		!atomic_exchange(&terms->meter.share->refused, true))
 		notify(book, subject->workspace, &notice, owner->shard);
@@ -298,11 +301,16 @@ static void on_alert(void *context, const char *workspace, const struct escrow_a
 	struct limit_book *book = context;
 	struct limit_shard *owner = book->shards[limit_owner_of_workspace(book, workspace)];
 	struct alert *alert = owner ? calloc(1, sizeof(*alert) + content->scope_id.size + 1) : NULL;
+	struct escrow_meter meter;
 
 	if (!alert)
 		return;
 	*alert = (struct alert){
 		.message.open = alert_at_owner, .owner = owner, .workspace = workspace, .alert = *content};
+	if (find_meter(book, &content->id, &meter) && meter.forgiven <= content->limit_nusd) {
+		alert->alert.limit_nusd -= meter.forgiven;
+		alert->alert.used_nusd -= MIN(meter.forgiven, content->used_nusd);
+	}
 	alert->alert.scope_id.data = memcpy(alert->scope_id, content->scope_id.data, content->scope_id.size);
 	shard_post(owner->shard, &alert->message, cluster_thread(book->cluster));
 }
@@ -315,9 +323,11 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 	book->accounts.with_shares = true;
 	book->escrow =
 		escrow_service_open(&(struct escrow_service_options){cluster, store, book, find_meter, on_alert});
-	if (book->escrow)
-		cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
-	return book->escrow != NULL;
+	if (!book->escrow)
+		return false;
+	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
+	budget_gossip_open(book);
+	return true;
 }
 
 struct escrow_service *limit_book_escrow(const struct limit_book *book)

@@ -8,26 +8,26 @@ enum { SERIES_MAX = 1000, OWNERS_MAX = 10000 };
 
 struct gauge {
 	const char *name, *help;
-	int64_t (*value_nusd)(const struct budget_scope *scope, enum budget_window window, uint32_t day);
+	int64_t (*value_nusd)(const struct budget_scope *scope, enum budget_window window, uint32_t moment);
 };
 
 struct printing {
 	const struct gauge *gauge;
 	struct text *text;
-	uint32_t day;
+	uint32_t moment;
 	unsigned series, owners;
 	bool truncated;
 };
 
-static int64_t limit_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+static int64_t limit_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
-	(void)day;
+	(void)moment;
 	return scope->limits_nusd[window];
 }
 
-static int64_t spent_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+static int64_t spent_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
-	return budget_spent_nusd(scope->meter, window, day);
+	return budget_spent_nusd(scope->meter, window, moment);
 }
 
 /* Ids need no escapes. */
@@ -52,7 +52,7 @@ static void print_scope(struct printing *printing, const struct budget_scope *sc
 		text_literal(text, "\",window=\"");
 		text_string(text, budget_window_name(window));
 		text_literal(text, "\"} ");
-		text_usd(text, printing->gauge->value_nusd(scope, window, printing->day));
+		text_usd(text, printing->gauge->value_nusd(scope, window, printing->moment));
 		text_char(text, '\n');
 	}
 }
@@ -76,15 +76,16 @@ static void print_owners(
 	}
 }
 
-void limit_gauges_print(const struct limit_table *table, uint32_t day, struct text *text)
+void limit_gauges_print(const struct limit_table *table, uint32_t moment, struct text *text)
 {
 	static const struct gauge gauges[] = {
 		{"tollgate_budget_limit_usd", "The budget of a workspace or a team.", limit_nusd},
-		{"tollgate_budget_spent_usd", "What is spent of it in the current window.", spent_nusd}};
+		{"tollgate_budget_spent_usd", "What is spent of it in the current window.", spent_nusd},
+		{"tollgate_budget_remaining_usd", "What is left of it for further requests.", budget_remaining_nusd}};
 	struct printing printing;
 
 	for (size_t i = 0; i < sizeof(gauges) / sizeof(gauges[0]); i++) {
-		printing = (struct printing){.gauge = &gauges[i], .text = text, .day = day};
+		printing = (struct printing){.gauge = &gauges[i], .text = text, .moment = moment};
 		metrics_print_head(text, gauges[i].name, METRICS_GAUGE, gauges[i].help);
 		print_owners(&printing, &table->subjects, LIMIT_WORKSPACE, BUDGET_WORKSPACE);
 		print_owners(&printing, &table->subjects, LIMIT_TEAM, BUDGET_TEAM);

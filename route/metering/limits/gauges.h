@@ -5,6 +5,6 @@
 #include "core/text.h"
 #include "route/metering/limits/table.h"
 
-void limit_gauges_print(const struct limit_table *table, uint32_t day, struct text *text); /* any thread */
+void limit_gauges_print(const struct limit_table *table, uint32_t moment, struct text *text); /* any thread */
 
 #endif

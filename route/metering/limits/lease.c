@@ -38,7 +38,7 @@ static uint64_t less(uint64_t a, uint64_t b)
 static bool has_enough(const struct limit_lease *lease, const struct limit_ask *ask)
 {
 	return lease->requests && (!lease->tokens_view.limit || lease->tokens >= ask->tokens) &&
-	       (ask->nusd == 0 || (lease->budget_day == ask->day && lease->nusd >= ask->nusd));
+	       (ask->nusd == 0 || (lease->budget_moment == ask->moment && lease->nusd >= ask->nusd));
 }
 
 bool limit_lease_take(
@@ -72,7 +72,7 @@ void limit_lease_receive(struct limit_lease *lease, const struct limit_ask *ask,
 	lease->requests = answer->lease_requests;
 	lease->tokens = answer->tokens.limit ? answer->lease_tokens : 0;
 	lease->nusd = answer->lease_nusd;
-	lease->budget_day = ask->day;
+	lease->budget_moment = ask->moment;
 	lease->until_ns = answer->lease_until_ns;
 	lease->debited_ns = answer->debited_ns;
 	lease->day = answer->day;
@@ -87,7 +87,7 @@ bool limit_lease_end(struct limit_lease *lease, struct limit_return *back)
 		.requests = lease->requests,
 		.tokens = lease->tokens,
 		.reserved_nusd = lease->nusd,
-		.budget_day = lease->budget_day};
+		.budget_moment = lease->budget_moment};
 	lease->requests = 0;
 	lease->tokens = 0;
 	lease->nusd = 0;

@@ -12,7 +12,7 @@ struct limit_lease {       /* zero-initialised */
 	uint32_t requests; /* left; 0: there is none */
 	uint64_t tokens;
 	int64_t nusd;
-	uint32_t budget_day; /* in whose accounts that is reserved */
+	uint32_t budget_moment; /* in whose accounts that is reserved */
 	uint64_t until_ns, debited_ns, day;
 	struct limit_view requests_view, tokens_view;
 	bool asked;      /* one is on its way */

@@ -71,28 +71,36 @@ static void find_meter(struct limit_request *request, struct limit_shard *owner)
 /* As for limits: of the least that is left a 4 * shards-th may be lent. */
 static void bound_lease(const struct limit_subject *subject, unsigned shards, struct limit_ask *ask)
 {
-	int64_t left = budget_left(subject->budgets, subject->budget_count, ask->day);
+	int64_t left = budget_left(subject->budgets, subject->budget_count, ask->moment);
 	int64_t requests = ask->nusd ? (left - ask->nusd) / (4 * (int64_t)shards) / ask->nusd : INT64_MAX;
 
 	if (requests < (int64_t)ask->lease)
 		ask->lease = requests > 0 ? (uint32_t)requests : 0;
 }
 
+/* Candidates differ in the bounds of their models. A request keeps the subject of the one that is chosen. */
+static const struct limit_subject *hold_against(struct limit_request *request, const struct limit_price *price)
+{
+	if (price->subject)
+		request->subject = price->subject;
+	return request->subject;
+}
+
 /* The first candidate that every account has room for; the refusal of the first of all, when none has. */
 static bool choose_price(struct limit_request *request, struct budget_refusal *refusal, unsigned *chosen)
 {
-	const struct limit_subject *subject = request->subject;
 	struct limit_ask *ask = &request->ask;
 	struct budget_refusal other;
 
 	for (unsigned i = 0; i < ask->price_count; i++) {
 		const struct limit_price *price = &ask->prices[i];
+		const struct limit_subject *subject = hold_against(request, price);
 		uint64_t free_tokens = price->tokens;
 		int64_t nusd = price->nusd;
 
 		if (price->allowance)
-			limit_allowance_draw(price->allowance, ask->day, &free_tokens, &nusd);
-		if (!budget_fits(subject->budgets, limit_budget_count(subject, price->hosted), ask->day, nusd,
+			limit_allowance_draw(price->allowance, ask->moment, &free_tokens, &nusd);
+		if (!budget_fits(subject->budgets, limit_budget_count(subject, price->hosted), ask->moment, nusd,
 			    i ? &other : refusal))
 			continue;
 		ask->nusd = nusd;
@@ -111,10 +119,12 @@ static void refuse_over_budget(struct limit_request *request, struct limit_shard
 
 	answer->admitted = false;
 	answer->over_budget = true;
+	if (request->ask.price_count)
+		hold_against(request, &request->ask.prices[0]);
 	if (CONFIG(CLUSTER) && owner->clustered)
-		limit_rights_refused(owner, request->subject, request->ask.day, &answer->budget);
+		limit_rights_refused(owner, request->subject, request->ask.moment, &answer->budget);
 	else
-		owner->hooks->budgets_changed(owner, request->subject, request->ask.day, &answer->budget);
+		owner->hooks->budgets_changed(owner, request->subject, request->ask.moment, &answer->budget);
 	answer->lease_requests = 0;
 }
 
@@ -136,7 +146,7 @@ static void admit(struct limit_request *request, struct limit_shard *owner, unsi
 	if (ask.lease && subject->budget_count)
 		bound_lease(subject, owner->shard_count, &ask);
 	claimed_nusd = count ? ask.nusd * (1 + (int64_t)ask.lease) : 0;
-	if (count && !budget_claim(subject->budgets, count, ask.day, claimed_nusd, &answer->budget)) {
+	if (count && !budget_claim(subject->budgets, count, ask.moment, claimed_nusd, &answer->budget)) {
 		refuse_over_budget(request, owner);
 		return;
 	}
@@ -144,13 +154,13 @@ static void admit(struct limit_request *request, struct limit_shard *owner, unsi
 		answer);
 	answer->chosen = chosen;
 	if (answer->admitted && ask.allowance)
-		allowance_reserve(ask.allowance, ask.day, ask.allowance_tokens);
+		allowance_reserve(ask.allowance, ask.moment, ask.allowance_tokens);
 	if (!count)
 		return;
 	answer->lease_nusd = answer->admitted ? ask.nusd * (int64_t)answer->lease_requests : 0;
 	kept_nusd = answer->admitted ? ask.nusd + answer->lease_nusd : 0;
 	if (kept_nusd < claimed_nusd)
-		budget_settle(subject->budgets, count, ask.day, claimed_nusd - kept_nusd, 0);
+		budget_settle(subject->budgets, count, ask.moment, claimed_nusd - kept_nusd, 0);
 	assert(kept_nusd <= claimed_nusd); /* the request and its lease get only money that is reserved */
 }
 
@@ -169,6 +179,7 @@ static int take_rights(struct limit_request *request)
 	const struct limit_price *price = &request->ask.prices[request->answer.chosen];
 	struct limit_rights *rights = &request->rights;
 
+	rights->subject = hold_against(request, price);
 	rights->nusd = price->nusd;
 	rights->balance_nusd = price->hosted ? price->nusd : 0;
 	rights->allowance = price->allowance;
@@ -217,7 +228,7 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 	unsigned chosen = 0;
 
 	if (CONFIG(CLUSTER) && owner->clustered && request->ask.price_count) {
-		limit_rights_init(&request->rights, owner, request->subject, request->ask.day, on_rights);
+		limit_rights_init(&request->rights, owner, request->subject, request->ask.moment, on_rights);
 		return take_rights(request) && use_rights(request);
 	}
 	if (choose_price(request, &request->answer.budget, &chosen))
@@ -396,13 +407,13 @@ static void settle_money(
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
 	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
-	budget_settle(subject->budgets, subject->budget_count, back->budget_day, back->reserved_nusd, back->used_nusd);
+	budget_settle(subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
-		budget_settle(balance, 1, back->budget_day, back->balance_reserved_nusd, back->balance_used_nusd);
+		budget_settle(balance, 1, back->budget_moment, back->balance_reserved_nusd, back->balance_used_nusd);
 	if (back->allowance)
-		allowance_settle(back->allowance, back->budget_day, back->free_reserved_tokens, back->free_used_tokens);
+		allowance_settle(back->allowance, back->budget_moment, back->free_reserved_tokens, back->free_used_tokens);
 	if ((back->used_nusd || back->balance_used_nusd) && !owner->clustered)
-		owner->hooks->budgets_changed(owner, subject, back->budget_day, NULL);
+		owner->hooks->budgets_changed(owner, subject, back->budget_moment, NULL);
 }
 
 void limit_settle_at(struct limit_shard *owner, const struct limit_subject *subject, struct limit_meter *meter,
@@ -455,7 +466,7 @@ static struct limit_return return_of(const struct limit_request *request, const 
 		.ended = subject->counts_concurrency,
 		.reserved_nusd = limit_budget_count(subject, request->ask.hosted) ? request->ask.nusd : 0,
 		.used_nusd = subject->budget_count && !use->undone ? use->nusd : 0,
-		.budget_day = request->ask.day,
+		.budget_moment = request->ask.moment,
 		.hosted = request->ask.hosted,
 		.balance_reserved_nusd = limit_ask_balance_nusd(&request->ask),
 		.balance_used_nusd = use->hosted && !use->undone ? use->nusd : 0,

@@ -24,8 +24,8 @@ struct limit_book;
 struct limit_debtor;
 struct store;
 
-/* All that may hold one request, its tags among them. */
-enum { LIMIT_BUDGETS_MAX = BUDGET_PLACES + TAG_BUDGETS_MAX };
+/* All that may hold one request, its tags among them. Bounds by model have the places that are left, at least three. */
+enum { LIMIT_BUDGETS_MAX = BUDGET_PLACES + TAG_BUDGETS_MAX + 3 };
 
 /* What the requests of a key, of any address, or with one credential are held against. */
 struct limit_subject {
@@ -50,6 +50,7 @@ struct limit_subject {
 	/* The budgets of its workspace's tags, in the settings' order, and which of them hold all its requests. */
 	const struct limit_subject *tags;
 	uint32_t own_tags;
+	bool bounds_models; /* some of its budgets do */
 };
 
 /* A workspace's balance, and whose it is. */
@@ -83,6 +84,17 @@ bool limit_subject_join(struct limit_subject *joined, const struct limit_subject
 
 /* Adds to a subject what such a one has, and nobody else's requests are held against it from then on. */
 void limit_subject_add(struct limit_subject *subject, const struct limit_subject *more);
+
+/* The subject with those of its bounds by model whose `match` covers a model. False: they find no room. */
+typedef bool limit_covers(const void *context, const char *match);
+bool limit_subject_bound(
+	struct limit_subject *joined, const struct limit_subject *subject, limit_covers *covers, const void *context);
+
+struct budget_scope limit_model_bound(const struct budget_scope *parent, unsigned index); /* of parent->settings */
+bool limit_subjects_differ(const struct limit_subject *a, const struct limit_subject *b); /* in their budgets */
+
+/* For receipt.accounts: names the budgets that the store cannot count by their scope and UTC's days alone. */
+struct slice limit_subject_accounts(const struct limit_subject *subject, uint64_t names[static LIMIT_BUDGETS_MAX]);
 
 /* A request on its way past its limits; embedded in its call. */
 struct limit_request {
@@ -137,7 +149,7 @@ struct limit_extension {
 	const struct limit_subject *subject;
 	struct limit_shard *shard;
 	int64_t nusd, balance_nusd; /* of its budgets; of the balance */
-	uint32_t day;
+	uint32_t moment;
 	bool granted;
 	const struct allowance *allowance; /* of so many tokens what is left is free; NULL: nothing is */
 	uint64_t allowance_tokens;         /* of which so many were granted */

@@ -56,13 +56,14 @@ struct limit_price {
 	bool hosted;
 	const struct allowance *allowance; /* of so many tokens what is left is free; NULL: nothing */
 	uint64_t tokens;
+	const struct limit_subject *subject; /* with the bounds of its model; NULL in all prices: the request's own */
 };
 
 struct limit_ask {
 	uint64_t tokens; /* reserved for this request */
 	uint32_t lease;  /* how many requests like it the asker would like to admit by itself */
 	int64_t nusd;    /* what it costs at most; the first price, then the one that was chosen */
-	uint32_t day;    /* since 1970, UTC: whose budgets it is held against */
+	uint32_t moment; /* budget_moment(): in whose windows it is held against budgets */
 	bool hosted;     /* and against the workspace's balance; likewise */
 	int64_t unhosted_nusd; /* the part of `nusd` that the balance does not hold */
 	/* Of its candidates, in the order of trying: the first that fits is reserved. 0: nothing costs anything. */
@@ -129,7 +130,7 @@ struct limit_return {
 	bool ended;                        /* one request in flight less */
 	int64_t reserved_nusd;             /* not reserved any more */
 	int64_t used_nusd;                 /* spent, whatever had been reserved */
-	uint32_t budget_day;               /* ask.day */
+	uint32_t budget_moment;               /* ask.moment */
 	bool hosted;                       /* ask.hosted */
 	int64_t balance_reserved_nusd;     /* of reserved_nusd, what the balance held */
 	int64_t balance_used_nusd;         /* of used_nusd, what the balance pays */

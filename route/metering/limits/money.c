@@ -32,7 +32,7 @@ static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t 
 static uint64_t free_portion(const struct limit_extension *extension)
 {
 	const struct portion_ask ask = {extension->portion, (int64_t)extension->priced_tokens, 0};
-	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->day) : 0;
+	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->moment) : 0;
 
 	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
 }
@@ -49,7 +49,7 @@ static void take_portion(struct limit_extension *extension)
 	ask.wanted = allowance_rest_nusd(extension->price_nusd, extension->priced_tokens, free_tokens) +
 		     extension->counted_nusd;
 	nusd = portion_of_budgets(
-		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->day, &ask);
+		subject->budgets, limit_budget_count(subject, extension->balance_nusd > 0), extension->moment, &ask);
 	if (nusd < ask.wanted && free_tokens < extension->priced_tokens)
 		keep_tokens(extension, free_tokens + tokens_paid_by(extension, nusd - extension->counted_nusd));
 }
@@ -81,19 +81,19 @@ static void reserve(struct limit_extension *extension)
 	if (extension->allowance && balances)
 		extension->balance_nusd = extension->nusd;
 	extension->granted =
-		budget_fits(subject->budgets, subject->budget_count, extension->day, extension->nusd, &refusal) &&
-		budget_fits(balance, balances, extension->day, extension->balance_nusd, &refusal);
+		budget_fits(subject->budgets, subject->budget_count, extension->moment, extension->nusd, &refusal) &&
+		budget_fits(balance, balances, extension->moment, extension->balance_nusd, &refusal);
 	if (!extension->granted)
 		return;
 	extension->granted =
-		budget_claim(subject->budgets, subject->budget_count, extension->day, extension->nusd, &refusal);
+		budget_claim(subject->budgets, subject->budget_count, extension->moment, extension->nusd, &refusal);
 	if (!extension->granted)
 		return;
-	extension->granted = budget_claim(balance, balances, extension->day, extension->balance_nusd, &refusal);
+	extension->granted = budget_claim(balance, balances, extension->moment, extension->balance_nusd, &refusal);
 	if (!extension->granted)
-		budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
+		budget_settle(subject->budgets, subject->budget_count, extension->moment, extension->nusd, 0);
 	else if (extension->allowance)
-		allowance_reserve(extension->allowance, extension->day, extension->allowance_tokens);
+		allowance_reserve(extension->allowance, extension->moment, extension->allowance_tokens);
 }
 
 static void shrink(struct limit_extension *extension)
@@ -102,11 +102,11 @@ static void shrink(struct limit_extension *extension)
 
 	assert(extension->granted); /* only a reservation is given back, and only once */
 	extension->granted = false;
-	budget_settle(subject->budgets, subject->budget_count, extension->day, extension->nusd, 0);
+	budget_settle(subject->budgets, subject->budget_count, extension->moment, extension->nusd, 0);
 	if (subject->has_balance)
-		budget_settle(&subject->budgets[subject->budget_count], 1, extension->day, extension->balance_nusd, 0);
+		budget_settle(&subject->budgets[subject->budget_count], 1, extension->moment, extension->balance_nusd, 0);
 	if (extension->allowance)
-		allowance_settle(extension->allowance, extension->day, extension->allowance_tokens, 0);
+		allowance_settle(extension->allowance, extension->moment, extension->allowance_tokens, 0);
 }
 
 static void on_extension_reply(struct letter *message)
@@ -179,12 +179,12 @@ static bool extend(struct limit_extension *extension)
 			return true;
 	}
 	if (CONFIG(CLUSTER) && owner->clustered) {
-		limit_rights_init(&extension->rights, owner, extension->subject, extension->day, on_rights);
+		limit_rights_init(&extension->rights, owner, extension->subject, extension->moment, on_rights);
 		return take_rights(extension) && conclude(extension);
 	}
 	if (extension->allowance)
 		limit_allowance_draw(
-			extension->allowance, extension->day, &extension->allowance_tokens, &extension->nusd);
+			extension->allowance, extension->moment, &extension->allowance_tokens, &extension->nusd);
 	reserve(extension);
 	return true;
 }

@@ -23,7 +23,7 @@ static bool is_gathered(const struct limit_owed *owed, const struct limit_return
 {
 	if (back->requests || back->ended || back->hosted || back->balance_used_nusd || back->allowance)
 		return false;
-	return owed->count == 0 || owed->budget_day == back->budget_day;
+	return owed->count == 0 || owed->budget_moment == back->budget_moment;
 }
 
 bool limit_owed_add(struct limit_owed *owed, const struct limit_return *back)
@@ -40,7 +40,7 @@ bool limit_owed_add(struct limit_owed *owed, const struct limit_return *back)
 		second->tokens += back->tokens;
 	}
 	owed->count++;
-	owed->budget_day = back->budget_day;
+	owed->budget_moment = back->budget_moment;
 	owed->excess_tokens += back->excess_tokens;
 	owed->reserved_nusd += back->reserved_nusd;
 	owed->used_nusd = add_nusd(owed->used_nusd, back->used_nusd);
@@ -57,6 +57,6 @@ unsigned limit_owed_parts(const struct limit_owed *owed, struct limit_return par
 	parts[0].excess_tokens = owed->excess_tokens;
 	parts[0].reserved_nusd = owed->reserved_nusd;
 	parts[0].used_nusd = owed->used_nusd;
-	parts[0].budget_day = owed->budget_day;
+	parts[0].budget_moment = owed->budget_moment;
 	return owed->seconds ? owed->seconds : 1;
 }

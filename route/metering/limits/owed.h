@@ -13,7 +13,7 @@ enum { LIMIT_OWED_SECONDS = 4 };
 struct limit_owed {     /* zero-initialised: nothing */
 	unsigned count; /* of requests */
 	unsigned seconds;
-	uint32_t budget_day;
+	uint32_t budget_moment;
 	struct limit_owed_second {
 		uint64_t debited_ns, day, tokens;
 	} unused[LIMIT_OWED_SECONDS];

@@ -54,7 +54,7 @@ static void follow_clock(struct limit_book *book, const struct settings *setting
 /* A total in the store that grows whenever the budget's spend does. */
 static int64_t total_nusd_of(const struct store *store, const struct limit_entry *entry)
 {
-	if (entry->budget_place == BUDGET_KEY)
+	if (entry->budget_place == BUDGET_KEY && !entry->budget->match)
 		return store_total_nusd(store, COUNTER_KEY, slice_of_string(entry->budget->id), SLICE(""));
 	return store_total_nusd(store, COUNTER_WORKSPACE, slice_of_string(limit_entry_workspace(entry)), SLICE(""));
 }
@@ -63,8 +63,9 @@ static int64_t total_nusd_of(const struct store *store, const struct limit_entry
  * In a cluster, a call may attach an empty account before it is recounted. The escrow then counts the node's earlier
  * spend from its own record, so the meter must not count it again.
  */
-static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day)
+static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
+	uint32_t day = budget_day(meter, window, moment);
 	const struct escrow_share *share =
 		meter->shares ? &meter->shares[2 * window + (budget_period(window, day) & 1)] : NULL;
 
@@ -75,20 +76,20 @@ static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum bud
 static bool recount(struct limit_binding *b, const struct limit_table *table, const struct limit_entry *entry)
 {
 	const struct key_settings anybody = {.workspace = (char *)(uintptr_t)limit_entry_workspace(entry)};
-	uint32_t day = (uint32_t)(b->book->recounts.time.wall_ns / LIMIT_DAY_NS);
+	uint32_t moment = budget_moment(b->book->recounts.time.wall_ns);
 	struct budget_meter *meter = entry->budget;
 	bool raised = false;
 
 	b->key = &anybody;
 	b->workspace = limit_subject_of(table, &anybody)->workspace;
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		int64_t nusd = limit_spend_nusd(b, entry->budget_place, meter->id, budget_first_day(window, day), day);
+		int64_t nusd = limit_spend_nusd(b, entry, window, moment);
 
-		raised |= budget_catch_up(meter, window, day, nusd - counted_by_escrow_nusd(meter, window, day));
+		raised |= budget_catch_up(meter, window, moment, nusd - counted_by_escrow_nusd(meter, window, moment));
 	}
 	b->key = NULL;
 	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace)
-		limit_notify_spend(b, meter, entry->budget_place, day);
+		limit_notify_spend(b, meter, entry->budget_place, moment);
 	return budget_meter_reserved(meter) == 0;
 }
 

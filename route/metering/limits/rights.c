@@ -9,7 +9,8 @@
 static void set_claim(const struct limit_rights *rights, struct escrow_claim *claim, void *memory,
 	enum escrow_kind kind, int64_t limit)
 {
-	limit_terms_find(rights->owner->book, memory, kind, rights->day, &claim->terms);
+	limit_terms_find(rights->owner->book, memory, kind, budget_utc_day(rights->moment), &claim->terms);
+	claim->terms.calendar = NULL;
 	claim->terms.limit = limit;
 	claim->terms.place = BUDGET_BALANCE;
 	claim->terms.scope_id = "";
@@ -31,10 +32,9 @@ unsigned limit_rights_claims(const struct limit_rights *rights, struct escrow_cl
 		for (enum budget_window window = 0; rights->nusd && window < BUDGET_WINDOWS; window++) {
 			if (scope->limits_nusd[window] < 0)
 				continue;
-			set_claim(rights, claim, scope->meter->accounts, (enum escrow_kind)window,
-				scope->limits_nusd[window]);
+			claim->terms.limit = scope->limits_nusd[window];
+			limit_terms_of_budget(rights->owner->book, scope->meter, window, rights->moment, &claim->terms);
 			claim->terms.place = scope->place;
-			claim->terms.scope_id = scope->meter->id;
 			claim++->amount = rights->nusd * (1 + (int64_t)rights->lease);
 		}
 	}
@@ -113,7 +113,8 @@ static void describe(
 		.used_nusd = spent - lost,
 		.reserved_nusd = *terms->meter.reserved,
 		.lost_nusd = lost,
-		.cause = cause_of(rights)};
+		.cause = cause_of(rights),
+		.forgiven_nusd = terms->meter.forgiven};
 	if (refusal->cause == BUDGET_SPENT && room_in(terms) > rights->spare) /* the rest is reserved at other nodes */
 		refusal->reserved_nusd += room_in(terms) - rights->spare;
 	for (unsigned i = 0; i < subject->budget_count; i++) {
@@ -180,7 +181,7 @@ static int take_money(struct limit_rights *rights)
 	if (rights->granted)
 		return 1;
 	rights->lease = 0;
-	budget_left(subject->budgets, subject->budget_count, rights->day); /* begins a new window's accounts */
+	budget_left(subject->budgets, subject->budget_count, rights->moment); /* begins a new window's accounts */
 	count = limit_rights_claims(rights, claims);
 	for (rights->refused = 0; rights->refused < count; rights->refused++) {
 		rights->verdict = ESCROW_EXHAUSTED;
@@ -220,7 +221,7 @@ int limit_rights_take(struct limit_rights *rights)
 	rights->wanted_tokens = rights->tokens;
 	rights->free_verdict = ESCROW_GRANTED;
 	if (rights->drawing)
-		return take_tokens(rights, allowance_left(rights->allowance, rights->day));
+		return take_tokens(rights, allowance_left(rights->allowance, rights->moment));
 	rights->tokens = 0;
 	return take_money(rights);
 }

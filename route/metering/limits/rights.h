@@ -13,7 +13,7 @@ struct limit_rights {
 	struct limit_shard *owner;
 	const struct limit_subject *subject;
 	void (*done)(struct limit_rights *rights); /* when take() returned 0 */
-	uint32_t day;
+	uint32_t moment;
 	/* In: the most that is wanted. Out: what is promised. Free tokens lower both amounts. */
 	uint32_t lease; /* further calls of the same price, as many as need no borrowing */
 	int64_t nusd, balance_nusd;
@@ -35,11 +35,11 @@ struct limit_rights {
 };
 
 static inline void limit_rights_init(struct limit_rights *rights, struct limit_shard *owner,
-	const struct limit_subject *subject, uint32_t day, void (*done)(struct limit_rights *rights))
+	const struct limit_subject *subject, uint32_t moment, void (*done)(struct limit_rights *rights))
 {
 	rights->owner = owner;
 	rights->subject = subject;
-	rights->day = day;
+	rights->moment = moment;
 	rights->done = done;
 	rights->begun_ns = 0;
 	rights->is_fallback = false;
@@ -50,7 +50,7 @@ int limit_rights_take(struct limit_rights *rights);
 void limit_rights_end(struct limit_rights *rights); /* ends the promises of granted rights */
 
 /* Reports a refusal to the workspace's home, which sends alerts and reloads balances. */
-void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t day,
+void limit_rights_refused(struct limit_shard *owner, const struct limit_subject *subject, uint32_t moment,
 	const struct budget_refusal *refusal);
 
 #endif

@@ -16,7 +16,7 @@ static void lease_back_at_owner(struct letter *message)
 
 	limit_give_back(debtor->scopes, debtor->scope_count, &time, &debtor->back);
 	for (unsigned i = 0; i < debtor->budget_count; i++)
-		budget_settle(&(struct budget_scope){.meter = debtor->budgets[i]}, 1, debtor->back.budget_day,
+		budget_settle(&(struct budget_scope){.meter = debtor->budgets[i]}, 1, debtor->back.budget_moment,
 			debtor->back.reserved_nusd, 0);
 	message->open = on_lease_back_reply;
 	shard_post(debtor->shard->shard, message, owner->shard);

@@ -62,6 +62,19 @@ static bool bind_subject(struct limit_table *table, struct limit_binding *b, enu
 	return false;
 }
 
+/* A workspace that has neither users nor a zone for them gets no entry. */
+static bool bind_users(const struct limit_binding *b)
+{
+	const struct user_settings *users = &b->workspace->users;
+	struct limit_entry *all = limit_entry_find(b->book, LIMIT_USER, b->workspace->id, "");
+
+	if (!all && !users->header && !users->budget.time_zone)
+		return true;
+	if (!all)
+		all = limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "");
+	return all && budget_states_bind_zone(b, all, BUDGET_USER, users->budget.time_zone, all->user_count > 0);
+}
+
 bool limit_bind_workspace(const struct limit_binder *binder, const struct workspace_settings *workspace)
 {
 	struct group *group = calloc(1, sizeof(*group) + workspace->tag_budget_count * sizeof(group->tags[0]) +
@@ -75,7 +88,7 @@ bool limit_bind_workspace(const struct limit_binder *binder, const struct worksp
 	b.subject = &group->subject;
 	b.key = &group->anybody;
 	b.workspace = workspace;
-	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) &&
+	if (limit_bind_balance(&b, &group->balance) && limit_bind_tags(&b, group->tags) && bind_users(&b) &&
 		(!CONFIG(CLUSTER) || !b.book->cluster || limit_notify_workspace(&b)))
 		return bind_subject(binder->table, &b, LIMIT_WORKSPACE, "");
 	free(group);

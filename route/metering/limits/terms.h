@@ -19,7 +19,7 @@ static inline void limit_terms_find(
 	if (kind == ESCROW_BALANCE) {
 		struct balance_meter *balance = memory;
 
-		terms->meter = (struct escrow_meter){shares, &balance->used_nusd, &balance->reserved_nusd, 0};
+		terms->meter = (struct escrow_meter){shares, &balance->used_nusd, &balance->reserved_nusd, 0, 0};
 		return;
 	}
 	slot = budget_period(window, day) & 1;
@@ -29,13 +29,25 @@ static inline void limit_terms_find(
 
 		terms->meter =
 			(struct escrow_meter){&shares[slot], (_Atomic int64_t *)&meter->accounts[slot].used_tokens,
-				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, 0};
+				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, 0, 0};
 	} else {
 		struct budget_account *account = &((struct budget_accounts *)memory)->of[window][slot];
 
-		terms->meter = (struct escrow_meter){
-			&shares[2 * window + slot], &account->used_nusd, &account->reserved_nusd, account->lost_nusd};
+		terms->meter =
+			(struct escrow_meter){&shares[2 * window + slot], &account->used_nusd, &account->reserved_nusd,
+				account->lost_nusd, budget_forgiven_nusd(memory, window, budget_period(window, day))};
 	}
+}
+
+/* The same for a budget, whose limit, unless it is -1, rises by what was forgiven. */
+static inline void limit_terms_of_budget(const struct limit_book *book, const struct budget_meter *meter,
+	enum budget_window window, uint32_t moment, struct escrow_terms *terms)
+{
+	limit_terms_find(book, meter->accounts, (enum escrow_kind)window, budget_day(meter, window, moment), terms);
+	terms->scope_id = meter->id;
+	terms->calendar = meter->calendar;
+	if (terms->limit >= 0)
+		terms->limit = add_nusd(terms->limit, terms->meter.forgiven);
 }
 
 static inline int64_t limit_terms_elsewhere(const struct escrow_terms *terms)
@@ -60,8 +72,9 @@ void limit_rights_answered(struct letter *message);
 /* cluster.c. False: out of memory. */
 void limit_rights_borrow(struct letter *message); /* on the cluster's thread */
 bool limit_notify_budget(const struct limit_binding *binding, const struct budget_scope *scope, bool is_new);
-void limit_notify_spend(
-	const struct limit_binding *binding, const struct budget_meter *meter, enum budget_place place, uint32_t day);
+void limit_notify_spend(const struct limit_binding *binding, const struct budget_meter *meter, enum budget_place place,
+	uint32_t moment);
+bool limit_notify_zone(const struct limit_binding *binding);
 bool limit_notify_workspace(const struct limit_binding *binding);
 
 #endif

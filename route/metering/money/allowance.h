@@ -24,12 +24,12 @@ struct allowance {
 	struct allowance_meter *meter;
 };
 
-uint64_t allowance_left(const struct allowance *allowance, uint32_t day);
-void allowance_reserve(const struct allowance *allowance, uint32_t day, uint64_t tokens);
-void allowance_settle(const struct allowance *allowance, uint32_t day, uint64_t reserved_tokens, uint64_t used_tokens);
+uint64_t allowance_left(const struct allowance *allowance, uint32_t moment);
+void allowance_reserve(const struct allowance *allowance, uint32_t moment, uint64_t tokens);
+void allowance_settle(const struct allowance *allowance, uint32_t moment, uint64_t reserved_tokens, uint64_t used_tokens);
 
-/* At least so much was used in the month of `day` before the start. */
-void allowance_bring_back(struct allowance_meter *meter, uint32_t day, uint64_t used_tokens);
+/* At least so much was used in the month of `moment` before the start. */
+void allowance_bring_back(struct allowance_meter *meter, uint32_t moment, uint64_t used_tokens);
 
 /* In both months; 0 when nothing is under way. */
 uint64_t allowance_reserved(const struct allowance_meter *meter);

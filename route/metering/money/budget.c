@@ -2,10 +2,12 @@
 #include "route/metering/money/budget.h"
 
 #include "core/civil.h"
-#include "core/clock.h"
+#include "core/json_write.h"
+#include "route/metering/money/calendar.h"
 #include "store/receipt.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 enum {
 	DAYS_TO_MONDAY = 3, /* 1970-01-01 was a Thursday */
@@ -66,6 +68,13 @@ uint32_t budget_first_day(enum budget_window window, uint32_t day)
 	return before < day ? day - before : 0;
 }
 
+uint32_t budget_next_day(enum budget_window window, uint32_t day)
+{
+	static const uint32_t longest_days[BUDGET_WINDOWS] = {1, DAYS_A_WEEK, 31};
+
+	return budget_first_day(window, budget_first_day(window, day) + longest_days[window]);
+}
+
 bool budget_is_future(enum budget_window window, uint32_t period)
 {
 	return period > budget_period(window, (uint32_t)(clock_wall_ns() / NS_PER_DAY)) + 1;
@@ -96,10 +105,15 @@ static void add_to(_Atomic int64_t *sum_nusd, int64_t nusd)
 		atomic_store(sum_nusd, INT64_MAX);
 }
 
-/* That of the day's window; it begins at nothing. A late call does not open an old one again. */
-static struct budget_account *account_of(struct budget_meter *meter, enum budget_window window, uint32_t day)
+static uint32_t period_at(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = budget_period(window, day);
+	return budget_period(window, budget_day(meter, window, moment));
+}
+
+/* That of the moment's window; it begins at nothing. A late call does not open an old one again. */
+static struct budget_account *account_of(struct budget_meter *meter, enum budget_window window, uint32_t moment)
+{
+	uint32_t period = period_at(meter, window, moment);
 	struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 	if (account->period != period)
@@ -176,7 +190,7 @@ static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct 
 /* ---- the decision over all scopes ---- */
 
 bool budget_fits(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal)
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
 {
 	for (unsigned i = 0; i < count; i++) {
 		if (scopes[i].balance && !balance_fits(&scopes[i], nusd, refusal))
@@ -187,19 +201,20 @@ bool budget_fits(
 
 			if (limit < 0)
 				continue;
-			account = account_of(scopes[i].meter, window, day);
+			account = account_of(scopes[i].meter, window, moment);
+			limit = budget_ceiling_nusd(&scopes[i], window, account->period);
 			if (left_in(account, limit) >= nusd)
 				continue;
 			*refusal = (struct budget_refusal){scopes[i].place, window, limit, account->used_nusd,
 				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name,
-				BUDGET_SPENT};
+				BUDGET_SPENT, limit - scopes[i].limits_nusd[window]};
 			return false;
 		}
 	}
 	return true;
 }
 
-int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t day)
+int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t moment)
 {
 	int64_t left = INT64_MAX;
 
@@ -207,11 +222,13 @@ int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t 
 		if (scopes[i].balance && left_of(scopes[i].balance) < left)
 			left = left_of(scopes[i].balance);
 		for (enum budget_window window = 0; !scopes[i].balance && window < BUDGET_WINDOWS; window++) {
-			int64_t limit = scopes[i].limits_nusd[window], own;
+			const struct budget_account *account;
+			int64_t own;
 
-			if (limit < 0)
+			if (scopes[i].limits_nusd[window] < 0)
 				continue;
-			own = left_in(account_of(scopes[i].meter, window, day), limit);
+			account = account_of(scopes[i].meter, window, moment);
+			own = left_in(account, budget_ceiling_nusd(&scopes[i], window, account->period));
 			left = own < left ? own : left;
 		}
 	}
@@ -220,9 +237,10 @@ int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t 
 
 /* The day's accounts say what is under way. A day that begins takes the place of the one before last, of which nothing
  * is. */
-static void keep(const struct budget_meter *meter, uint32_t day)
+static void keep(const struct budget_meter *meter, uint32_t moment)
 {
 	struct reservation *kept = meter->kept;
+	uint32_t day = budget_day(meter, BUDGET_DAILY, moment);
 	const struct budget_account *account = &meter->accounts->of[BUDGET_DAILY][day & 1];
 	int64_t nusd;
 
@@ -248,27 +266,27 @@ static void lose(struct reservation *kept, enum budget_window window, uint32_t p
 		kept->lost[window].nusd = add_nusd(kept->lost[window].nusd, nusd);
 }
 
-int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t day)
+int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment)
 {
 	for (unsigned i = 0; i < 2; i++) {
 		uint32_t of_day = atomic_load_explicit(&kept->under_way[i].day, memory_order_relaxed);
 		int64_t nusd = atomic_load_explicit(&kept->under_way[i].nusd, memory_order_relaxed);
 
 		if (budget_is_future(BUDGET_DAILY, of_day))
-			of_day = day;
+			of_day = budget_day(meter, BUDGET_DAILY, moment);
 		/* A death in between counts it once more rather than not at all. */
 		for (enum budget_window window = 0; nusd > 0 && window < BUDGET_WINDOWS; window++)
 			lose(kept, window, budget_period(window, of_day), nusd);
 		atomic_store_explicit(&kept->under_way[i].nusd, 0, memory_order_relaxed);
 	}
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		if (kept->lost[window].period == budget_period(window, day))
-			account_of(meter, window, day)->lost_nusd = kept->lost[window].nusd;
+		if (kept->lost[window].period == period_at(meter, window, moment))
+			account_of(meter, window, moment)->lost_nusd = kept->lost[window].nusd;
 	meter->kept = kept;
-	return meter->accounts->of[BUDGET_MONTHLY][budget_period(BUDGET_MONTHLY, day) & 1].lost_nusd;
+	return meter->accounts->of[BUDGET_MONTHLY][period_at(meter, BUDGET_MONTHLY, moment) & 1].lost_nusd;
 }
 
-bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd)
+bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
 {
 	bool within = true;
 
@@ -281,27 +299,27 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 			within &= taken_of(balance) <= balance->credit_nusd;
 		}
 		for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++) {
-			struct budget_account *account = account_of(scopes[i].meter, window, day);
+			struct budget_account *account = account_of(scopes[i].meter, window, moment);
 			int64_t limit = scopes[i].limits_nusd[window];
 
 			add_to(&account->reserved_nusd, nusd);
-			within &= limit < 0 || taken_in(account) <= limit;
+			within &= limit < 0 || taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
 		}
 		if (!balance)
-			keep(scopes[i].meter, day);
+			keep(scopes[i].meter, moment);
 	}
 	return within;
 }
 
 /* Each process adds before it looks, so of two that race at least one sees both amounts. */
 bool budget_claim(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal)
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal)
 {
-	if (budget_reserve(scopes, count, day, nusd) || nusd == 0)
+	if (budget_reserve(scopes, count, moment, nusd) || nusd == 0)
 		return true;
-	if (budget_fits(scopes, count, day, 1, refusal)) /* the other has withdrawn meanwhile */
+	if (budget_fits(scopes, count, moment, 1, refusal)) /* the other has withdrawn meanwhile */
 		return true;
-	budget_settle(scopes, count, day, nusd, 0);
+	budget_settle(scopes, count, moment, nusd, 0);
 	refusal->reserved_nusd -= nusd;
 	return false;
 }
@@ -316,7 +334,7 @@ static void book(_Atomic int64_t *reserved_nusd, _Atomic int64_t *used_nusd, int
 }
 
 void budget_settle(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t reserved_nusd, int64_t used_nusd)
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t reserved_nusd, int64_t used_nusd)
 {
 	assert(reserved_nusd >= 0 && used_nusd >= 0);
 	for (unsigned i = 0; i < count; i++) {
@@ -325,12 +343,12 @@ void budget_settle(
 		if (balance)
 			book(&balance->reserved_nusd, &balance->used_nusd, reserved_nusd, used_nusd);
 		for (enum budget_window window = 0; !balance && window < BUDGET_WINDOWS; window++) {
-			struct budget_account *account = account_of(scopes[i].meter, window, day);
+			struct budget_account *account = account_of(scopes[i].meter, window, moment);
 
 			book(&account->reserved_nusd, &account->used_nusd, reserved_nusd, used_nusd);
 		}
 		if (!balance)
-			keep(scopes[i].meter, day);
+			keep(scopes[i].meter, moment);
 		if (!balance)
 			publish_month(scopes[i].meter);
 	}
@@ -363,18 +381,20 @@ static unsigned new_marks(int64_t next_alert_nusd[static BUDGET_MARKS], unsigned
 	return reached;
 }
 
-unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t day, uint32_t percent,
+unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t moment, uint32_t percent,
 	bool refused, const struct budget_account **account)
 {
-	struct budget_account *own = account_of(scope->meter, window, day);
+	struct budget_account *own = account_of(scope->meter, window, moment);
+	int64_t forgiven_nusd = budget_forgiven_nusd(scope->meter->accounts, window, own->period);
 	int64_t limit = scope->limits_nusd[window];
 	unsigned reached = 0;
 
 	*account = own;
 	if (limit < 0)
 		return 0;
-	if ((__int128)own->used_nusd * 100 >= (__int128)limit * percent)
+	if ((__int128)(own->used_nusd - forgiven_nusd) * 100 >= (__int128)limit * percent)
 		reached |= BUDGET_NEAR;
+	limit = add_nusd(limit, forgiven_nusd); /* so each mark is told again after a reset */
 	if (refused || own->used_nusd >= limit)
 		reached |= BUDGET_FULL;
 	if (!reached && !own->told)
@@ -386,9 +406,9 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
 	return reached;
 }
 
-void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd)
+void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t used_nusd)
 {
-	struct budget_account *account = account_of(meter, window, day);
+	struct budget_account *account = account_of(meter, window, moment);
 	int64_t missing_nusd = used_nusd - account->used_nusd;
 
 	if (missing_nusd > 0)
@@ -396,9 +416,9 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
 	publish_month(meter);
 }
 
-bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t receipts_nusd)
+bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd)
 {
-	struct budget_account *account = account_of(meter, window, day);
+	struct budget_account *account = account_of(meter, window, moment);
 	int64_t missing_nusd = receipts_nusd - account->reserved_nusd; /* first: see book() */
 
 	missing_nusd -= account->used_nusd;
@@ -410,13 +430,58 @@ bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint
 	return missing_nusd > 0;
 }
 
-int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day)
+int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = budget_period(window, day);
+	uint32_t period = period_at(meter, window, moment);
 	const struct budget_account *account = &meter->accounts->of[window][period & 1];
 
 	return add_nusd(
 		account->period == period ? account->used_nusd : 0, budget_used_elsewhere_nusd(meter, window, period));
+}
+
+int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
+{
+	int64_t forgiven_nusd = budget_forgiven_nusd(meter->accounts, window, period_at(meter, window, moment));
+
+	return MAX(budget_booked_nusd(meter, window, moment) - forgiven_nusd, 0);
+}
+
+void budget_forgive(struct budget_accounts *accounts, enum budget_window window, uint32_t period, int64_t nusd)
+{
+	if (accounts->forgiven_period[window] != period) {
+		accounts->forgiven_nusd[window] = 0;
+		accounts->forgiven_period[window] = (uint16_t)period;
+	}
+	accounts->forgiven_nusd[window] = MAX(nusd, accounts->forgiven_nusd[window]);
+}
+
+int64_t budget_remaining_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
+{
+	const struct budget_meter *meter = scope->meter;
+	uint32_t period = period_at(meter, window, moment);
+	const struct budget_account *account = &meter->accounts->of[window][period & 1];
+	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+	int64_t taken = account->period == period ? taken_in(account) : 0;
+
+	if (share && budget_period(window, share->first_day) == period)
+		taken = add_nusd(taken, share->elsewhere);
+	return MIN(MAX(budget_ceiling_nusd(scope, window, period) - MAX(taken, 0), 0), scope->limits_nusd[window]);
+}
+
+void budget_print_window(
+	const struct budget_scope *scope, enum budget_window window, uint32_t moment, struct text *json)
+{
+	const struct budget_meter *meter = scope->meter;
+	struct budget_span span = budget_span_at(budget_calendar_of(meter), window, moment);
+	uint32_t period = budget_period(window, span.first_day);
+	const struct budget_account *account = &meter->accounts->of[window][period & 1];
+
+	json_put_string(json, "window", budget_window_name(window));
+	json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
+	json_put_usd(json, "spent_usd", budget_spent_nusd(meter, window, moment));
+	json_put_usd(json, "reserved_usd", account->period == period ? account->reserved_nusd : 0);
+	json_put_time(json, "starts_at", span.start * BUDGET_QUARTER_NS);
+	json_put_time(json, "resets_at", span.end * BUDGET_QUARTER_NS);
 }
 
 int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
@@ -440,12 +505,12 @@ static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 		used = add_nusd(used, account->used_nusd);
 	else if (!used)
 		return 0; /* nothing was spent in it so far */
+	used = MAX(used - budget_forgiven_nusd(meter->accounts, BUDGET_MONTHLY, month), 0);
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;
 }
 
-int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t day)
+int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t moment)
 {
-	uint32_t month = budget_period(BUDGET_MONTHLY, day);
 	int64_t most = -1;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -453,7 +518,7 @@ int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, 
 
 		if (scopes[i].balance || scopes[i].limits_nusd[BUDGET_MONTHLY] < 0)
 			continue;
-		percent = month_percent(&scopes[i], month);
+		percent = month_percent(&scopes[i], period_at(scopes[i].meter, BUDGET_MONTHLY, moment));
 		most = percent > most ? percent : most;
 	}
 	return most;

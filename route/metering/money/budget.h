@@ -1,5 +1,5 @@
 /*
- * Budgets: what a key, a team and a workspace may spend in a UTC day, week (from Monday) and month. Before a call its
+ * Budgets: what a key, a team and a workspace may spend in a day, week (from Monday) and month. Before a call its
  * worst case is reserved in all accounts at once, or in none; afterwards what it came to takes the reservation's place,
  * so that calls that run at the same time never overspend together. Pure; of a process only one shard, the scope's
  * owner, touches its accounts. Amounts are atomic because retired processes share them (route/metering/limits/accounts.h).
@@ -10,6 +10,7 @@
 #ifndef ROUTE_METERING_MONEY_BUDGET_H
 #define ROUTE_METERING_MONEY_BUDGET_H
 
+#include "core/clock.h"
 #include "route/metering/money/share.h"
 #include "route/settings/settings.h"
 #include "store/reservations.h"
@@ -47,12 +48,21 @@ struct budget_accounts { /* zeroed: nothing was spent */
 	/* What the latest month's account says, for all shards to read. */
 	_Atomic uint32_t month;
 	_Atomic int64_t month_used_nusd;
+	/* What resets have forgiven in one period of each window (route/metering/limits/reset.h). */
+	_Atomic int64_t forgiven_nusd[BUDGET_WINDOWS];
+	_Atomic uint16_t forgiven_period[BUDGET_WINDOWS];
 };
+
+struct budget_calendar; /* calendar.h */
+typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds NULL for UTC */
 
 struct budget_meter {
 	struct budget_accounts *accounts;
 	struct reservation *kept;              /* what is reserved, where a death does not lose it; NULL: nowhere */
 	const char *id;                        /* of its scope; empty for a workspace */
+	struct budget_meter *_Atomic bounds;   /* the next in the list of its scope's bounds by model, which only grows */
+	const char *match;                     /* the models that it counts; NULL: all */
+	const budget_calendar_slot *calendar;  /* NULL: UTC */
 	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
 	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
 	int64_t next_alert_nusd[BUDGET_WINDOWS][BUDGET_MARKS]; /* from this limit on, a told mark is news; 0: unknown */
@@ -73,15 +83,71 @@ struct budget_scope {
 	enum budget_place place;
 	const char *name;              /* of a user, or a tag's "name=value"; for as long as the meter lives */
 	struct balance_meter *balance; /* of BUDGET_BALANCE, instead of a meter and its limits */
+	const struct budget_settings *settings; /* for its bounds by model; NULL: it has none */
 };
 
 const char *budget_window_name(enum budget_window window);
 const char *budget_scope_name(enum budget_place place); /* in alerts and metrics */
 const char *budget_place_name(enum budget_place place); /* as a message names it */
 
-/* The number of the window that a day (since 1970, UTC) lies in, and that window's first day. */
+/*
+ * A moment is a quarter of an hour, which is fine enough for every zone's midnight: the day since 1970 (UTC), with the
+ * quarter of that day in the top byte. So a day's number is its first moment.
+ */
+enum { BUDGET_QUARTERS_A_DAY = 96, BUDGET_DAY_BITS = 24 };
+#define BUDGET_QUARTER_NS (NS_PER_DAY / BUDGET_QUARTERS_A_DAY)
+
+static inline uint32_t budget_moment(uint64_t wall_ns)
+{
+	return (uint32_t)(wall_ns / NS_PER_DAY | wall_ns % NS_PER_DAY / BUDGET_QUARTER_NS << BUDGET_DAY_BITS);
+}
+
+static inline uint32_t budget_utc_day(uint32_t moment)
+{
+	return moment & ((1u << BUDGET_DAY_BITS) - 1);
+}
+
+static inline uint32_t budget_quarter(uint32_t moment) /* since 1970 */
+{
+	return budget_utc_day(moment) * BUDGET_QUARTERS_A_DAY + (moment >> BUDGET_DAY_BITS);
+}
+
+static inline const struct budget_calendar *budget_calendar_of(const struct budget_meter *meter)
+{
+	return meter->calendar ? atomic_load_explicit(meter->calendar, memory_order_acquire) : NULL;
+}
+
+uint32_t budget_calendar_day(const struct budget_calendar *calendar, enum budget_window window, uint32_t moment);
+
+/* A day, in the meter's zone, of the window that the moment lies in. */
+static inline uint32_t budget_day(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
+{
+	const struct budget_calendar *calendar = budget_calendar_of(meter);
+
+	return calendar ? budget_calendar_day(calendar, window, moment) : budget_utc_day(moment);
+}
+
+/* The number of the window that a day (since 1970) lies in, that window's first day, and the next one's. */
 uint32_t budget_period(enum budget_window window, uint32_t day);
 uint32_t budget_first_day(enum budget_window window, uint32_t day);
+uint32_t budget_next_day(enum budget_window window, uint32_t day);
+
+/* Any thread. The period is read twice, so that no other period's amount is taken. */
+static inline int64_t budget_forgiven_nusd(
+	const struct budget_accounts *accounts, enum budget_window window, uint32_t period)
+{
+	int64_t nusd = accounts->forgiven_period[window] == period ? accounts->forgiven_nusd[window] : 0;
+
+	return nusd && accounts->forgiven_period[window] == period ? nusd : 0;
+}
+
+void budget_forgive(struct budget_accounts *accounts, enum budget_window window, uint32_t period, int64_t nusd);
+
+/* The most that the period's account may come to: the limit, and what was forgiven. The window must be limited. */
+static inline int64_t budget_ceiling_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t period)
+{
+	return add_nusd(scope->limits_nusd[window], budget_forgiven_nusd(scope->meter->accounts, window, period));
+}
 
 /* Whether only a clock that was wrong can have begun that period. It reads the clock. */
 bool budget_is_future(enum budget_window window, uint32_t period);
@@ -96,65 +162,75 @@ struct budget_refusal {
 	const struct budget_meter *meter; /* NULL: of a balance */
 	const char *name;                 /* its scope's */
 	enum budget_cause cause;
+	int64_t forgiven_nusd; /* a part of both limit_nusd and used_nusd */
 };
 
 /* Whether so much more fits into every account; else *refusal. Changes nothing. */
 bool budget_fits(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal);
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal);
 
 /* The least that is left in any of them; INT64_MAX: nothing is limited. */
-int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t day);
+int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t moment);
 
 /* Reserves in any case. False: an account is now over its limit. */
-bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd);
+bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
 
 /* Reserves what budget_fits() allowed. False, with nothing reserved: another process has taken the room since. */
 bool budget_claim(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t nusd, struct budget_refusal *refusal);
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd, struct budget_refusal *refusal);
 
 /* Takes a reservation back, or a part of it, and books what was spent. */
 void budget_settle(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, int64_t reserved_nusd, int64_t used_nusd);
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t reserved_nusd, int64_t used_nusd);
 
 /*
  * Which marks (enum budget_mark) were reached since it was last asked: so many percent, and all of it, or that a call
  * was refused for want of room. Each is told once in a window, and again under a higher limit.
  */
-unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t day, uint32_t percent,
+unsigned budget_reached(const struct budget_scope *scope, enum budget_window window, uint32_t moment, uint32_t percent,
 	bool refused, const struct budget_account **account);
 
 /*
  * Which part of the tightest monthly budget is spent, in percent, rounded down; what is reserved does not count. -1: no
  * month is limited. For every shard, not the accounts' own alone.
  */
-int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t day);
+int64_t budget_month_percent(const struct budget_scope *scopes, unsigned count, uint32_t moment);
 
 /* What the receipts of a cluster's other nodes add to an account, some seconds late. Any thread. */
 int64_t budget_used_elsewhere_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period);
 
-/* What is spent in the window of `day`, on all nodes. Any thread. */
-int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t day);
+/* What is spent in the window of `moment` on all nodes: all of it, and what counts since the last reset. Any thread. */
+int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment);
 
 /*
  * Raises an account that is in use to what its receipts come to. Some of those may be of calls that have not settled
  * yet, so what is reserved is left out. False: nothing was missing. Any thread.
  */
-bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t receipts_nusd);
+bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd);
 
-/* At least so much was spent before the start, in the window of `day`. */
-void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t day, int64_t used_nusd);
+/* At least so much was spent before the start, in the window of `moment`. */
+void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t used_nusd);
 
 /*
  * Keeps what is reserved from now on there as well, and counts what an earlier process left there as lost, in the
- * windows that it belongs to. Returns how much of it is in the month of `day`.
+ * windows that it belongs to. Returns how much of it is in the month of `moment`.
  */
-int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t day);
+int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment);
 
 /* Over both periods of the daily accounts; 0 when nothing is under way. */
 int64_t budget_meter_reserved(const struct budget_meter *meter);
 
 /* A later sum takes the place of an earlier one, in whatever order and from whatever thread they come. */
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd);
+
+/* What further calls could reserve of a limited window. Any thread. */
+int64_t budget_remaining_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment);
+
+/* Appends that window as members of a JSON object, from "window" to "resets_at". Any thread. */
+struct text;
+void budget_print_window(
+	const struct budget_scope *scope, enum budget_window window, uint32_t moment, struct text *json);
 
 /* Whether a budget of these settings limits a window. */
 bool budget_limits(const struct budget_settings *budget);

@@ -30,19 +30,20 @@ static struct portion_room room_of(int64_t limit_nusd, int64_t spent_nusd, int64
 }
 
 /* Unlike budget_left(), it begins no period: an account of an earlier or a void one counts as empty. */
-static struct portion_room window_room(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+static struct portion_room window_room(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
-	uint32_t period = budget_period(window, day);
+	uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
 	const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
 	int64_t spent_nusd = budget_used_elsewhere_nusd(scope->meter, window, period);
+	int64_t ceiling_nusd = budget_ceiling_nusd(scope, window, period);
 
 	if (account->period != period && (account->period < period || budget_is_future(window, account->period)))
-		return room_of(scope->limits_nusd[window], spent_nusd, 0);
+		return room_of(ceiling_nusd, spent_nusd, 0);
 	spent_nusd = add_nusd(spent_nusd, add_nusd(account->used_nusd, account->lost_nusd));
-	return room_of(scope->limits_nusd[window], spent_nusd, account->reserved_nusd);
+	return room_of(ceiling_nusd, spent_nusd, account->reserved_nusd);
 }
 
-static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t day, const struct portion_ask *ask)
+static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t moment, const struct portion_ask *ask)
 {
 	const struct balance_meter *balance = scope->balance;
 	int64_t least = ask->wanted;
@@ -50,7 +51,8 @@ static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t day, 
 	if (balance)
 		return portion_of(room_of(balance->credit_nusd, balance->used_nusd, balance->reserved_nusd), ask);
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		int64_t own = scope->limits_nusd[window] < 0 ? least : portion_of(window_room(scope, window, day), ask);
+		int64_t own =
+			scope->limits_nusd[window] < 0 ? least : portion_of(window_room(scope, window, moment), ask);
 
 		least = MIN(least, own);
 	}
@@ -58,12 +60,12 @@ static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t day, 
 }
 
 int64_t portion_of_budgets(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, const struct portion_ask *ask)
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask)
 {
 	int64_t least = ask->wanted;
 
 	for (unsigned i = 0; i < count; i++) {
-		int64_t own = portion_of_scope(&scopes[i], day, ask);
+		int64_t own = portion_of_scope(&scopes[i], moment, ask);
 
 		least = MIN(least, own);
 	}

@@ -32,6 +32,6 @@ int64_t portion_of(struct portion_room room, const struct portion_ask *ask);
 
 /* The smallest portion that any of the accounts gives. */
 int64_t portion_of_budgets(
-	const struct budget_scope *scopes, unsigned count, uint32_t day, const struct portion_ask *ask);
+	const struct budget_scope *scopes, unsigned count, uint32_t moment, const struct portion_ask *ask);
 
 #endif

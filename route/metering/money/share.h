@@ -41,6 +41,7 @@ struct escrow_meter {
 	struct escrow_share *share;
 	const _Atomic int64_t *used, *reserved;
 	int64_t lost;
+	int64_t forgiven; /* by resets; a part of this window's limit, and of no other's */
 };
 
 /* An amount moves from promised to reserved to used. Read in that order, it may count twice, but is never missed. */

@@ -23,7 +23,7 @@ struct report {
 
 static const char *scope_id(const struct report *r)
 {
-	return r->scope->place == BUDGET_WORKSPACE ? r->workspace->id : r->id;
+	return r->id[0] ? r->id : r->workspace->id;
 }
 
 static void print_day(struct text *json, uint32_t day)
@@ -46,7 +46,7 @@ void alert_begin_text(struct text *json, const char *what, const char *workspace
 		text_string(json, kind);
 		text_char(json, ' ');
 		for (size_t i = 0; i < TEXT_ID_BYTES_MAX && id[i]; i++)
-			text_char(json, isalnum((unsigned char)id[i]) || strchr("_-.=/", id[i]) ? id[i] : '?');
+			text_char(json, isalnum((unsigned char)id[i]) || strchr("_-.=/:*", id[i]) ? id[i] : '?');
 	}
 	text_char(json, ')');
 }
@@ -59,7 +59,7 @@ static const char *what_of(const struct report *r)
 static void print_text(const struct report *r, struct text *json)
 {
 	alert_begin_text(json, what_of(r), r->workspace->id, budget_scope_name(r->scope->place),
-		r->scope->place == BUDGET_WORKSPACE ? NULL : r->id);
+		r->id[0] ? r->id : NULL);
 	text_literal(json, ": ");
 	text_usd(json, r->account->used_nusd);
 	text_literal(json, " of ");
@@ -127,21 +127,26 @@ static void tell(struct webhook_shard *own, const struct report *report)
 }
 
 static void alert_budget(struct webhook_shard *own, const struct limit_subject *subject,
-	const struct budget_scope *scope, uint32_t day, const struct budget_refusal *refusal)
+	const struct budget_scope *scope, uint32_t moment, const struct budget_refusal *refusal)
 {
 	for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
 		bool refused = refusal && refusal->meter == scope->meter && refusal->window == window;
 		const struct budget_account *account;
+		struct budget_account since_reset;
 		struct report report;
 		unsigned reached;
 
 		if (scope->limits_nusd[window] < 0)
 			continue;
 		reached = budget_reached(
-			scope, window, day, subject->workspace->alert_threshold_percent, refused, &account);
+			scope, window, moment, subject->workspace->alert_threshold_percent, refused, &account);
 		if (!reached)
 			continue;
-		report = (struct report){subject->workspace, scope->meter->id, scope, window, day, account, false};
+		since_reset = (struct budget_account){.reserved_nusd = account->reserved_nusd,
+			.used_nusd = budget_spent_nusd(scope->meter, window, moment),
+			.lost_nusd = account->lost_nusd};
+		report = (struct report){subject->workspace, scope->meter->id, scope, window,
+			budget_day(scope->meter, window, moment), &since_reset, false};
 		if (reached & BUDGET_NEAR)
 			tell(own, &report);
 		report.full = true;
@@ -150,13 +155,13 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 	}
 }
 
-void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t day,
+void alert_budgets(struct webhook_shard *own, const struct limit_subject *subject, uint32_t moment,
 	const struct budget_refusal *refusal)
 {
 	if (!subject->workspace)
 		return;
 	for (unsigned i = 0; i < subject->budget_count; i++)
-		alert_budget(own, subject, &subject->budgets[i], day, refusal);
+		alert_budget(own, subject, &subject->budgets[i], moment, refusal);
 	if (subject->has_balance && !own->retired)
 		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance, 0);
 }

@@ -39,7 +39,7 @@ static bool allows(const struct model_index *index, const struct strings *list, 
 	return glob_match_any(list, slice_of_string(model->id)) || allows_by_other_name(index, list, model);
 }
 
-static bool entry_blocks(const struct model_index *index, const char *entry, const struct model_settings *model)
+bool list_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model)
 {
 	return glob_match(entry, slice_of_string(model->id)) || model_index_entry_covers(index, entry, model);
 }
@@ -48,7 +48,7 @@ static bool passes_lists(const struct model_index *index, const struct strings *
 	const struct model_settings *model)
 {
 	for (unsigned i = 0; i < blocked->count; i++)
-		if (entry_blocks(index, blocked->list[i], model))
+		if (list_entry_covers(index, blocked->list[i], model))
 			return false;
 	return !allowed->count || allows(index, allowed, model);
 }
@@ -80,7 +80,7 @@ bool list_entry_is_idle(const struct model_index *index, const char *entry)
 	if (strcmp(entry, "*") == 0 || model_index_find(index, slice_of_string(entry)))
 		return false;
 	for (unsigned i = 0; i < settings->model_count; i++)
-		if (entry_blocks(index, entry, &settings->models[i]))
+		if (list_entry_covers(index, entry, &settings->models[i]))
 			return false;
 	return true;
 }

@@ -18,6 +18,9 @@ bool key_allows_endpoint(const struct key_settings *key, struct slice name); /* 
 bool lists_allow_model(const struct model_index *index, const struct routing_features *routing,
 	const struct workspace_settings *workspace, const struct key_settings *key, const struct model_settings *model);
 
+/* Whether an entry of a list that restricts, such as blocked_models, takes in the model by any of its names. */
+bool list_entry_covers(const struct model_index *index, const char *entry, const struct model_settings *model);
+
 /* Whether an entry of such a list matches no model, which is probably a typing error. */
 bool list_entry_is_idle(const struct model_index *index, const char *entry);
 

@@ -1,6 +1,8 @@
 /* The errors for when a limit is reached, or a budget or a balance has no room. */
 #include "route/serve/call/shared.h"
 
+#include <sys/param.h>
+
 #include "core/clock.h"
 
 enum {
@@ -102,16 +104,16 @@ static void print_usd(struct text *message, const char *before, int64_t nusd)
 static bool fits_later(const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
-	const struct limit_subject *subject = limit->subject;
 	int64_t unspent_nusd = refusal->limit_nusd - add_nusd(refusal->used_nusd, refusal->lost_nusd);
 
 	for (unsigned i = 0; refusal->reserved_nusd > 0 && i < limit->ask.price_count; i++) {
 		const struct limit_price *price = &limit->ask.prices[i];
+		const struct limit_subject *subject = price->subject ? price->subject : limit->subject;
 		const struct portion_ask ask = {.portion = PORTION_UNSPENT, .wanted = price->nusd};
 		unsigned count = subject->budget_count + (price->hosted && subject->has_balance);
 
 		if (price->nusd <= unspent_nusd &&
-			portion_of_budgets(subject->budgets, count, limit->ask.day, &ask) == price->nusd)
+			portion_of_budgets(subject->budgets, count, limit->ask.moment, &ask) == price->nusd)
 			return true;
 	}
 	return false;
@@ -176,9 +178,13 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 		text_char(&message, ' ');
 		text_string(&message, refusal->name);
 	}
+	if (refusal->meter && refusal->meter->match) {
+		text_literal(&message, " for the models ");
+		text_string(&message, refusal->meter->match);
+	}
 	print_usd(&message, " has no room for this request, which may cost up to ", limit->ask.nusd);
-	print_usd(&message, ": of ", refusal->limit_nusd);
-	print_usd(&message, ", ", refusal->used_nusd);
+	print_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
+	print_usd(&message, ", ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
 	print_usd(&message, " are spent and ", refusal->reserved_nusd);
 	text_literal(&message, " are reserved for requests in flight");
 	if (refusal->lost_nusd) {

@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/metering/quota/quota.h"
 #include "route/control/tenancy/lockout.h"
+#include "route/routing/deployments/allowed.h"
 
 #include <errno.h>
 
@@ -50,6 +51,30 @@ const struct limit_subject *limits_subject(struct call *call)
 	if (subject)
 		subject = with_tags(call, subject);
 	return subject && call->user ? call_with_user(call, subject) : subject;
+}
+
+struct covered {
+	const struct model_index *index;
+	const struct model_settings *model;
+};
+
+static bool covers(const void *context, const char *match)
+{
+	const struct covered *covered = context;
+
+	return list_entry_covers(covered->index, match, covered->model);
+}
+
+const struct limit_subject *call_subject_for_model(
+	struct call *call, const struct limit_subject *subject, const struct model_settings *model)
+{
+	const struct covered covered = {call->request->snapshot->model_index, model};
+	struct limit_subject *joined;
+
+	if (!subject->bounds_models)
+		return subject;
+	joined = arena_alloc(&call->request->arena, sizeof(*joined));
+	return joined && limit_subject_bound(joined, subject, covers, &covered) ? joined : NULL;
 }
 
 /* A run has no account among the subject's, but its budget needs a price for every call. */
@@ -182,7 +207,7 @@ int limits_ask(struct call *call, struct limit_request *limit, struct quota_clai
 	struct quota *quota = request->worker->services->quota;
 	int result;
 
-	ask.day = call_day(call);
+	ask.moment = call_moment(call);
 	if (limit->subject->counts_tokens && call->kind->tokens && !call->limits.only_counted)
 		ask.tokens = call->kind->tokens(call, limit);
 	if (CONFIG(CLUSTER) && quota && claim && limit->subject->scope_count) {

@@ -97,14 +97,19 @@ static void stored(struct store_ticket *ticket, int result)
 static bool append(struct call *call)
 {
 	const struct worker *worker = call->request->worker;
+	const struct limit_request *key = &call->limits.key;
+	uint64_t accounts[LIMIT_BUDGETS_MAX];
 	int result;
 
+	if (key->admitted && key->subject->budget_count && call->charge.cost.total_nusd)
+		call->receipt.accounts = limit_subject_accounts(key->subject, accounts);
 	fill_caller(call, &call->receipt);
 	fill_outcome(call, &call->receipt);
 	if (call->kind->fill_receipt)
 		call->kind->fill_receipt(call);
 	call->ticket = (struct store_ticket){.shard = worker->shard, .done = stored};
 	result = store_append(worker->services->store, worker->shard, &call->receipt, &call->ticket);
+	call->receipt.accounts = SLICE_NONE;
 	call->receipt_lost = result < 0;
 	if (result == 0)
 		request_hold(call->request);

@@ -10,6 +10,11 @@ static inline uint32_t call_day(const struct call *call)
 	return (uint32_t)(call->request->received_wall_ns / LIMIT_DAY_NS);
 }
 
+static inline uint32_t call_moment(const struct call *call)
+{
+	return budget_moment(call->request->received_wall_ns);
+}
+
 static inline uint32_t call_fee_ppm(const struct call *call)
 {
 	return call->request->workspace ? call->request->workspace->platform_fee_ppm : 0;
@@ -119,6 +124,10 @@ void call_run_settle(struct call *call); /* may be repeated */
 
 /* The limits of the call's key, endpoint, tags and user together. NULL: out of memory. */
 const struct limit_subject *limits_subject(struct call *call);
+
+/* `subject` with those of its bounds by model that cover this one. NULL: out of memory, or too many cover it. */
+const struct limit_subject *call_subject_for_model(
+	struct call *call, const struct limit_subject *subject, const struct model_settings *model);
 
 /* The whole of CALL_PRICE for a call with one price: finds its limits, and holds the price to every budget. */
 enum call_step limits_set_price(struct call *call, int64_t most_nusd);

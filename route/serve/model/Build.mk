@@ -1,7 +1,7 @@
 # The table of steps, and the ways in.
 obj-y += shard.o client.o explain.o metrics.o steps.o
 # The steps, and what they share.
-obj-y += answer.o attempts.o auto.o bill.o budget.o choice.o cost.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
+obj-y += answer.o attempts.o auto.o bill.o bounds.o budget.o choice.o cost.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
 obj-y += keep.o limits.o output.o plan.o plan_refusal.o price.o read.o receipt.o client_stream.o shadow.o
 obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
 obj-y += guard_answer.o guard_request.o

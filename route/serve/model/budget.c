@@ -85,7 +85,7 @@ static enum admission ask_budgets(struct model_call *call)
 
 	extension->subject = call->base.limits.key.subject;
 	extension->shard = call->request->worker->limits;
-	extension->day = call_day(&call->base);
+	extension->moment = call_moment(&call->base);
 	extension->price_nusd = extension->nusd;
 	extension->decided = decided;
 	extension->returned = returned;
@@ -190,11 +190,14 @@ static bool needs_more(const struct model_call *call, const struct candidate *ca
 	return more->nusd || more->balance_nusd;
 }
 
-/* A receipt has one payer and free tokens of one model, so an earlier charge restricts later attempts. */
+/* A receipt has one payer, one set of bounds and free tokens of one model, so an earlier charge restricts later
+ * attempts. */
 static bool changes_payer(const struct model_call *call, const struct candidate *candidate)
 {
 	const struct charge *earlier = &call->bill.earlier;
 
+	if (bounds_differ(call, candidate) && (earlier->cost.total_nusd || earlier->free_tokens))
+		return true;
 	if (earlier->free_tokens)
 		return !bill_allowance(call, candidate->model);
 	return earlier->cost.total_nusd &&
@@ -207,6 +210,8 @@ static enum admission reserve_least(struct model_call *call, const struct candid
 	enum admission admission = ADMISSION_REFUSED;
 	bool may_pay = !changes_payer(call, candidate) && allowed_nusd(call, candidate) >= 0;
 
+	if (may_pay && bounds_differ(call, candidate))
+		may_pay = bounds_move(call, candidate);
 	if (may_pay && !needs_more(call, candidate, &call->limits.extension))
 		return ADMITTED;
 	if (may_pay && budget->asked_for != candidate)

@@ -76,6 +76,7 @@ struct call_budget {
 	uint32_t price_extras; /* enum price_extra */
 	bool open_ended;       /* the answer may be longer than the least */
 	bool reasoning_asked;
+	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool extending;                      /* the owner shard's reply is awaited */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
 	const struct candidate *widened_for; /* the last one to ask for more than the least output */
@@ -132,7 +133,7 @@ struct model_call {
 	struct call_cache *cache;
 	struct session *session;
 	struct call_semantic *semantic;
-	struct shadow *shadow; /* set if this call is a shadow */
+	struct shadow *shadow;      /* set if this call is a shadow */
 	struct call_assets *assets; /* the files that it names, or its batch: assets.h */
 	struct call_choice choice;
 	struct call_prompt_cache prompt_cache;

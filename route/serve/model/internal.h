@@ -172,4 +172,11 @@ void model_end_with_error(struct call *base);
 void call_count_usage(const struct model_call *call);
 void call_count_and_log(struct model_call *call);
 
+/* ---- bounds.c ---- */
+
+bool bounds_find(struct model_call *call); /* sets budget.bounded and each candidate's subject; false: out of memory */
+bool bounds_differ(const struct model_call *call, const struct candidate *candidate); /* from those reserved in */
+/* Gives back all that is reserved, and holds the call against the candidate's subject. False: out of memory. */
+bool bounds_move(struct model_call *call, const struct candidate *candidate);
+
 #endif

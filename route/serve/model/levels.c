@@ -94,9 +94,10 @@ struct tightest {
 };
 
 /* Only the owner shard may call budget_left(), since that may begin a new period. */
-static int64_t left_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t day)
+static int64_t left_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t moment)
 {
-	const struct budget_account *account = &scope->meter->accounts->of[window][budget_period(window, day) & 1];
+	uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
+	const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
 	int64_t taken_nusd = add_nusd(account->used_nusd, account->reserved_nusd);
 
 	return taken_nusd < scope->limits_nusd[window] ? scope->limits_nusd[window] - taken_nusd : 0;
@@ -112,7 +113,7 @@ static struct tightest find_tightest(const struct limit_request *key)
 
 		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 			int64_t left =
-				scope->limits_nusd[window] < 0 ? INT64_MAX : left_nusd(scope, window, key->ask.day);
+				scope->limits_nusd[window] < 0 ? INT64_MAX : left_nusd(scope, window, key->ask.moment);
 
 			if (refusal && refusal->meter == scope->meter && refusal->window == window)
 				return (struct tightest){scope, window, 0};
@@ -283,7 +284,7 @@ int64_t levels_month_percent(struct model_call *call)
 
 	for (unsigned i = 0; i < subject->budget_count; i++) {
 		const struct budget_scope *scope = &subject->budgets[i];
-		int64_t percent = budget_month_percent(scope, 1, call_day(&call->base)),
+		int64_t percent = budget_month_percent(scope, 1, call_moment(&call->base)),
 			limit = scope->limits_nusd[BUDGET_MONTHLY];
 
 		if (percent >= 0)

@@ -36,8 +36,9 @@ static inline uint64_t level_turn(unsigned index)
 
 static inline uint64_t level_budget_line(unsigned measure, const struct budget_scope *scope)
 {
-	return level_line(
-		measure, scope->place, scope->place == BUDGET_TAG ? facts_name(slice_of_string(scope->name)) : 0);
+	const char *name = scope->place == BUDGET_TAG ? scope->name : scope->meter->match;
+
+	return level_line(measure, scope->place, name ? facts_name(slice_of_string(name)) : 0);
 }
 
 static inline uint64_t level_allowance_line(const struct allowance *allowance)

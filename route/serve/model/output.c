@@ -181,7 +181,7 @@ int64_t output_ample_nusd(const struct model_call *call, const struct candidate 
 	ask.wanted = candidate->most_nusd + extra_nusd;
 	if (subject->per_request_nusd >= 0 && ask.wanted > subject->per_request_nusd)
 		return 0;
-	return portion_of_budgets(subject->budgets, subject->budget_count, call_day(&call->base), &ask) == ask.wanted
+	return portion_of_budgets(subject->budgets, subject->budget_count, call_moment(&call->base), &ask) == ask.wanted
 		       ? extra_nusd
 		       : 0;
 }

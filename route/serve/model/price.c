@@ -129,7 +129,7 @@ struct pricing {
 static enum receipt_verdict price_candidate(
 	struct model_call *call, struct pricing *pricing, struct candidate *candidate)
 {
-	const struct limit_subject *subject = call->base.limits.key.subject;
+	const struct limit_subject *subject = call->budget.bounded ? candidate->subject : call->base.limits.key.subject;
 	const struct model_settings *model = candidate->model;
 	bool hourly = hourly_applies(candidate->provider, model);
 	uint64_t prompt_tokens;
@@ -213,7 +213,10 @@ static enum call_step list_prices(struct model_call *call)
 			.allowance = call->body.side.nusd || call->body.side.growing
 					     ? NULL
 					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
-			.tokens = call->budget.prompt_tokens + call->budget.output_tokens};
+			.tokens = call->budget.prompt_tokens + call->budget.output_tokens,
+			.subject = call->budget.bounded ? plan->candidates[i].subject : NULL};
+	if (call->budget.bounded)
+		limit->subject = prices[0].subject;
 	prices[0].nusd += output_ample_nusd(call, &plan->candidates[0]);
 	limit->ask.prices = prices;
 	limit->ask.price_count = plan->candidate_count;
@@ -280,7 +283,7 @@ static bool counts_money(const struct model_call *call)
 	for (unsigned i = 0; subject->has_balance && i < call->plan.candidate_count; i++)
 		if (call->plan.candidates[i].model->hosted)
 			return true;
-	return subject->has_budget;
+	return subject->has_budget || call->budget.bounded;
 }
 
 static enum call_step measure_payload(struct call *base)
@@ -307,6 +310,8 @@ enum call_step step_price(struct call *base)
 		facts_mark(&call->facts, FACT_CACHED);
 		return CALL_NEXT;
 	}
+	if (base->limits.key.subject->bounds_models && !bounds_find(call))
+		return call_refuse_memory(base);
 	if (!any_limit_counts_tokens(call) && !counts_money(call))
 		return CALL_NEXT;
 	return call_offload(base, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);

@@ -57,7 +57,7 @@ static bool charge_bars_fallback(const struct model_call *call, const struct can
 	for (unsigned i = call->attempts.next_candidate; i < call->plan.candidate_count; i++) {
 		const struct candidate *next = &call->plan.candidates[i];
 
-		if (price_is_hosted(call, next) != price_is_hosted(call, failed) ||
+		if (price_is_hosted(call, next) != price_is_hosted(call, failed) || bounds_differ(call, next) ||
 			(allowance && !bill_allowance(call, next->model)))
 			return true;
 	}

@@ -18,6 +18,7 @@ const LONG = [...ALONE, ...[
   "mcp/sdks",
   // These are slow.
   "mcp/lists", "mcp/subscriptions",
+  "metering/budget_zones", "metering/statements", "operations/local_gateway",
   "cluster/standing",
   "access/names",
   "cluster/voters",

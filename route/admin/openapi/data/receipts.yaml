@@ -88,6 +88,17 @@ Money:
       query: [SpendQuery, { limit?: integer, format?: =csv | =jsonl }]
       lines: SpendRow
       media: [text/csv]
+    GET /admin/statement:
+      id: exportStatement
+      summary: Export a month's spend, in rows that add up to all of it
+      query:
+        month: string -- Such as 2026-01, in UTC.
+        by?: =team | =tag | =key | =workspace
+        tag?: string -- The tag's name, with by=tag.
+        format?: =csv | =jsonl
+        $with: OfNode
+      lines: SpendRow
+      media: [text/csv]
     GET /admin/spend/breakdown:
       id: getBreakdown
       summary: Sum kept receipts by two dimensions
@@ -105,6 +116,16 @@ Money:
       summary: Show each budget's current window
       query: { cursor?: string }
       answer: { data: [BudgetState], $with: Page }
+    POST /admin/budgets/reset:
+      id: resetBudget
+      summary: Start a budget's current window anew
+      body:
+        scope: =workspace | =tag | =team | =endpoint | =key
+        id: string
+        window: =daily | =weekly | =monthly
+        workspace?: string | null -- Needed for a tag that several workspaces have.
+        match?: string | null -- Of a bound by model.
+      answer: BudgetState
     GET /admin/alerts:
       id: listAlerts
       summary: Show each workspace's alerts
@@ -159,6 +180,8 @@ Money:
       id: string
       name: string | null -- Of a key.
       workspace: string
+      match: string | null -- The models of a bound by model.
+      time_zone: string -- As it is set. A new one applies from the next window.
       window: =daily | =weekly | =monthly
       limit_usd: number
       spent_usd: number

@@ -278,7 +278,7 @@ static void test_states(void **state)
 /* Money goes with the requests: of the day it was reserved in, and no more than there is. */
 static void test_money(void **state)
 {
-	const struct limit_ask ask = {.lease = 5, .nusd = 100, .day = 7};
+	const struct limit_ask ask = {.lease = 5, .nusd = 100, .moment = 7};
 	const struct limit_answer answer = {
 		.admitted = true, .lease_requests = 5, .lease_nusd = 500, .lease_until_ns = NS_PER_S};
 	struct limit_lease lease = {0};
@@ -287,13 +287,13 @@ static void test_money(void **state)
 
 	(void)state;
 	limit_lease_receive(&lease, &ask, &answer);
-	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 100, .day = 8}, &own));
-	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 501, .day = 7}, &own));
-	assert_true(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 450, .day = 7}, &own));
-	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 100, .day = 7}, &own));
-	assert_true(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 0, .day = 8}, &own));
+	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 100, .moment = 8}, &own));
+	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 501, .moment = 7}, &own));
+	assert_true(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 450, .moment = 7}, &own));
+	assert_false(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 100, .moment = 7}, &own));
+	assert_true(limit_lease_take(&lease, 1, &(struct limit_ask){.nusd = 0, .moment = 8}, &own));
 	assert_true(limit_lease_end(&lease, &back));
-	assert_true(back.requests == 3 && back.reserved_nusd == 50 && back.used_nusd == 0 && back.budget_day == 7);
+	assert_true(back.requests == 3 && back.reserved_nusd == 50 && back.used_nusd == 0 && back.budget_moment == 7);
 	assert_false(limit_lease_end(&lease, &back));
 }
 

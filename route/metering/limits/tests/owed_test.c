@@ -36,7 +36,7 @@ static void settle(struct side *side, uint64_t now_ns, const struct limit_return
 	const struct limit_time time = {now_ns, now_ns};
 
 	limit_give_back(&side->scope, 1, &time, back);
-	budget_settle(&side->money, 1, back->budget_day, back->reserved_nusd, back->used_nusd);
+	budget_settle(&side->money, 1, back->budget_moment, back->reserved_nusd, back->used_nusd);
 }
 
 static void admit(struct side *side, uint64_t now_ns, int64_t nusd)
@@ -75,7 +75,7 @@ static void test_same(void **state)
 		side_init(&gathered);
 		for (unsigned i = 0; i < calls; i++) {
 			int64_t nusd = (int64_t)rand_below(&rand, 5000);
-			struct limit_return back = {.budget_day = DAY, .day = DAY, .reserved_nusd = nusd};
+			struct limit_return back = {.budget_moment = DAY, .day = DAY, .reserved_nusd = nusd};
 
 			at_ns += rand_below(&rand, NS_PER_S / 4);
 			admit(&one_by_one, at_ns, nusd);
@@ -103,14 +103,14 @@ static void test_apart(void **state)
 		struct limit_return back;
 		bool gathered;
 	} rows[] = {
-		{"money", {.budget_day = DAY, .used_nusd = 1}, true},
-		{"another day's", {.budget_day = DAY + 1, .used_nusd = 1}, false},
-		{"undone", {.budget_day = DAY, .requests = 1}, false},
-		{"a place", {.budget_day = DAY, .ended = true}, false},
-		{"a balance's", {.budget_day = DAY, .hosted = true}, false},
-		{"paid by a balance", {.budget_day = DAY, .balance_used_nusd = 1}, false},
-		{"a second that is there", {.budget_day = DAY, .debited_ns = START_NS, .tokens = 1}, true},
-		{"one second too many", {.budget_day = DAY, .debited_ns = START_NS - NS_PER_S, .tokens = 1}, false},
+		{"money", {.budget_moment = DAY, .used_nusd = 1}, true},
+		{"another day's", {.budget_moment = DAY + 1, .used_nusd = 1}, false},
+		{"undone", {.budget_moment = DAY, .requests = 1}, false},
+		{"a place", {.budget_moment = DAY, .ended = true}, false},
+		{"a balance's", {.budget_moment = DAY, .hosted = true}, false},
+		{"paid by a balance", {.budget_moment = DAY, .balance_used_nusd = 1}, false},
+		{"a second that is there", {.budget_moment = DAY, .debited_ns = START_NS, .tokens = 1}, true},
+		{"one second too many", {.budget_moment = DAY, .debited_ns = START_NS - NS_PER_S, .tokens = 1}, false},
 	};
 
 	(void)state;
@@ -119,7 +119,7 @@ static void test_apart(void **state)
 
 		for (unsigned s = 0; s < LIMIT_OWED_SECONDS; s++) {
 			struct limit_return back = {
-				.budget_day = DAY, .debited_ns = START_NS + s * NS_PER_S, .tokens = 1, .used_nusd = 1};
+				.budget_moment = DAY, .debited_ns = START_NS + s * NS_PER_S, .tokens = 1, .used_nusd = 1};
 
 			assert_true(limit_owed_add(&owed, &back));
 		}
@@ -134,7 +134,7 @@ static void test_apart(void **state)
 /* A provider's usage can price a call at the largest amount. A sum that wrapped would be a refund. */
 static void test_saturates(void **state)
 {
-	const struct limit_return back = {.budget_day = DAY, .used_nusd = INT64_MAX};
+	const struct limit_return back = {.budget_moment = DAY, .used_nusd = INT64_MAX};
 	struct limit_owed owed = {0};
 
 	(void)state;

@@ -136,7 +136,7 @@ SPEC(a_negative_extension_reserves_nothing)
 	chat("rich", CHAT("solo"));
 	owner_replies();
 	extension.subject = current_call()->base.limits.key.subject;
-	extension.day = call_day(&current_call()->base);
+	extension.moment = call_moment(&current_call()->base);
 	assert_int_equal(limit_extension_start(&extension), 0);
 	owner_replies();
 	assert_true(extension.granted);

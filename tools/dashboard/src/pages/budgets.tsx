@@ -4,12 +4,13 @@ import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { ListTable, actionsColumn, moneyColumn, textColumn } from "../components/table";
 import { Badge, Bar, Named } from "../components/values";
-import { change } from "../lib/api";
+import { change, download } from "../lib/api";
 import type { Field } from "../lib/fields";
 import { runsOutMs } from "../lib/forecast";
 import { dateTime, day, percent } from "../lib/format";
 import { useList } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
+import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
 
 interface Budget {
@@ -17,6 +18,8 @@ interface Budget {
   id: string;
   name: string | null;
   workspace: string;
+  match: string | null;
+  time_zone: string;
   window: string;
   limit_usd: Nusd;
   spent_usd: Nusd;
@@ -45,6 +48,61 @@ function outlook(budget: Budget) {
   return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)}` } as const;
 }
 
+/** A gateway may know a zone that this browser does not. */
+function endOf({ resets_at, time_zone }: Budget) {
+  if (time_zone === "UTC") return day(resets_at);
+  try {
+    const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
+    return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
+  } catch {
+    return day(resets_at);
+  }
+}
+
+function detailOf({ scope, workspace, match }: Budget) {
+  const owner = scope === "workspace" ? scope : `${scope} in ${workspace}`;
+  return match === null ? owner : `${owner}, models ${match}`;
+}
+
+function resetBudget({ scope, id, name, workspace, match, window }: Budget) {
+  return (
+    <FormOpener
+      label="Reset"
+      title={`Reset the ${window} budget of ${name ?? id}?`}
+      submit="Reset"
+      danger
+      onSubmit={() => change("Reset", "POST", "/admin/budgets/reset", { scope, id, workspace, match, window })}
+    >
+      The whole amount can be spent again until the window ends. Receipts and statements stay as they are.
+    </FormOpener>
+  );
+}
+
+const STATEMENT_FIELDS: Field[] = [
+  { path: "month", label: "Month (UTC)", required: true, hint: "Such as 2026-01" },
+  { path: "by", label: "Group by", kind: "select", required: true, choices: ["team", "tag", "key", "workspace"] },
+  { path: "tag", label: "Tag name", hint: "Only when grouped by tag" },
+];
+
+function Statement() {
+  const now = new Date();
+  const month = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - 1)).toISOString().slice(0, 7);
+  return (
+    <FormOpener
+      label="Statement"
+      title="A month's statement"
+      fields={STATEMENT_FIELDS}
+      object={{ month, by: "team" }}
+      submit="Export CSV"
+      onSubmit={(values) => {
+        const { month, by, tag } = values as { month: string; by: string; tag?: string };
+        const query = by === "tag" ? { month, by, tag: tag ?? "" } : { month, by };
+        return download(withQuery("/admin/statement", query), `statement-${month}-by-${by}.csv`);
+      }}
+    />
+  );
+}
+
 function editAlert(alert: Alert) {
   const { workspace } = alert;
   return (
@@ -63,27 +121,26 @@ export function Budgets() {
   const budgets = useList<Budget>("/admin/budgets");
   const alerts = useList<Alert>("/admin/alerts");
   return (
-    <Page title="Budgets" about="Set a budget on its key, team, workspace or endpoint. Windows are UTC.">
+    <Page
+      title="Budgets"
+      about="Set a budget on its key, team, workspace or endpoint. Windows are UTC unless it has a time zone."
+      actions={<Statement />}
+    >
       <SilentMembers />
       <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>
         <ListTable<Budget>
           label="Budgets"
           list={budgets}
-          filter={(each) => searchFinds(each.name, each.id, each.scope, each.workspace)}
+          filter={(each) => searchFinds(each.name, each.id, each.scope, each.workspace, each.match)}
           empty="No budget here."
           columns={[
             {
               title: "Budget",
-              cell: (each) => (
-                <Named
-                  name={each.name ?? each.id}
-                  detail={each.scope === "workspace" ? each.scope : `${each.scope} in ${each.workspace}`}
-                />
-              ),
+              cell: (each) => <Named name={each.name ?? each.id} detail={detailOf(each)} />,
             },
             {
               title: "Window",
-              cell: (each) => <Named name={each.window} detail={<time>until {day(each.resets_at)}</time>} />,
+              cell: (each) => <Named name={each.window} detail={<time>until {endOf(each)}</time>} />,
             },
             {
               title: "Used",
@@ -98,6 +155,7 @@ export function Budgets() {
             moneyColumn("Spent", (each) => each.spent_usd),
             moneyColumn("Limit", (each) => each.limit_usd),
             { title: "Outlook", cell: (each) => <Badge tone={outlook(each).tone}>{outlook(each).text}</Badge> },
+            may("POST /admin/budgets/reset") && actionsColumn(resetBudget),
           ]}
         />
       </Card>

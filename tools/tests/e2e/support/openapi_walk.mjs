@@ -59,7 +59,7 @@ async function receipts(call) {
   }
   for (const by of ["workspace", "team", "key", "user", "project", "endpoint", "model", "provider", "tag", "day"]) await call("GET", `/admin/spend?by=${by}`);
   for (const target of ["receipts?limit=300", "receipts?format=csv", "receipts?format=jsonl&limit=5", "receipts/stream?cursor=1&limit=5", "receipts/histogram",
-    "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "models",
+    "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "statement?month=2026-01", "models",
     "receipts/latency?by=key&then=day&buckets=true", "keys?search=e", "models/keys?model=media"]) await call("GET", `/admin/${target}`);
 }
 
@@ -78,6 +78,7 @@ async function tenants(call) {
     if (change) await call("PATCH", at[kind], change);
     for (const target of [at[kind], `/admin/${kind}?limit=50`]) await call("GET", target);
   }
+  await call("POST", "/admin/budgets/reset", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
   await call("POST", `${at.connections}/test`);
   for (const project of ["tools", "api"]) await call("POST", `/admin/projects/${project}/test`, {});

@@ -1,0 +1,240 @@
+/*
+ * Shares resets and fixed windows (budget_states.h) with the other nodes, as durable records under the store's ids.
+ * On the cluster's thread.
+ *
+ *   reset: varints of the first day, the round, the total and the node's own part        calendar: the fixed windows
+ *
+ * The node that is asked knows the others' spend some seconds late. So each node answers a new round with its own spend
+ * at that moment. The sum of these is forgiven, or the asker's total while answers are missing.
+ */
+#include "route/cluster/cluster.h"
+#include "route/metering/limits/terms.h"
+
+enum { CLASS_BUDGET = 11, KEPT_DAYS = 3, DAY_S = 86400, SHARED_A_TICK = 64 };
+
+#define CONFIRM_NS NS_PER_S
+
+struct shared_reset {
+	uint32_t first_day;
+	uint64_t round; /* 0: it asks for no parts */
+	int64_t total_nusd, own_nusd;
+};
+
+static struct shared_reset read_reset(const struct gossip_record *record)
+{
+	struct unpacker reader = unpacker_over(record ? record->value : SLICE(""));
+	uint64_t first_day = unpack_varint(&reader), round = unpack_varint(&reader);
+	uint64_t total = unpack_varint(&reader), own = unpack_varint(&reader);
+
+	if (reader.bad || first_day > UINT16_MAX || total > INT64_MAX || own > INT64_MAX)
+		return (struct shared_reset){0};
+	return (struct shared_reset){(uint32_t)first_day, round, (int64_t)total, (int64_t)own};
+}
+
+/* All nodes' records of the latest window; `own_nusd` is the sum of the latest round's parts. */
+static struct shared_reset merged_reset(const struct gossip *gossip, struct slice id, enum budget_window window)
+{
+	struct shared_reset all = {0};
+
+	for (const struct gossip_record *at = gossip_first(gossip, CLASS_BUDGET, id); at; at = gossip_next(at)) {
+		struct shared_reset one = read_reset(at);
+
+		if (one.first_day < all.first_day || budget_is_future(window, budget_period(window, one.first_day)))
+			continue;
+		if (one.first_day > all.first_day)
+			all = (struct shared_reset){.first_day = one.first_day};
+		if (one.round > all.round) {
+			all.round = one.round;
+			all.own_nusd = 0;
+		}
+		if (one.round == all.round)
+			all.own_nusd = add_nusd(all.own_nusd, one.own_nusd);
+		all.total_nusd = MAX(all.total_nusd, one.total_nusd);
+	}
+	return all;
+}
+
+/* Returns the write's seq; 0: out of memory. */
+static uint64_t write_record(struct limit_book *book, struct slice id, struct slice value, uint32_t end_day)
+{
+	const struct gossip_record record = {.class = CLASS_BUDGET,
+		.urgent = true,
+		.expires_s = (end_day + KEPT_DAYS) * DAY_S,
+		.id = id,
+		.value = value};
+	uint64_t seq = 0;
+
+	return gossip_write(cluster_gossip(book->cluster), &record, &seq) == 0 ? seq : 0;
+}
+
+/* What this node has booked in that window, less what a restore has brought it of another node's receipts. */
+static int64_t own_part_nusd(const struct limit_book *book, const struct budget_reset *reset)
+{
+	struct budget_accounts *accounts = limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, reset->name);
+	uint32_t period = budget_period(reset->window, reset->first_day);
+	struct escrow_terms terms;
+
+	if (!accounts || accounts->of[reset->window][period & 1].period != period)
+		return 0;
+	limit_terms_find(book, accounts, (enum escrow_kind)reset->window, reset->first_day, &terms);
+	if (terms.meter.share->first_day != reset->first_day || !terms.meter.share->attached)
+		return cluster_restored_from(book->cluster) ? 0 : *terms.meter.used;
+	return MAX(*terms.meter.used + MIN(terms.meter.share->offset, 0), 0);
+}
+
+static uint64_t write_reset(struct limit_book *book, const struct budget_reset *reset, uint64_t round)
+{
+	char id[BUDGET_RECORD_ID_BYTES], bytes[4 * PACK_VARINT_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+
+	pack_varint(&value, reset->first_day);
+	pack_varint(&value, round);
+	pack_varint(&value, (uint64_t)reset->nusd);
+	pack_varint(&value, round ? (uint64_t)own_part_nusd(book, reset) : 0);
+	return write_record(book, budget_record_id(id, reset->name, reset->window), packed(&value),
+		budget_next_day(reset->window, reset->first_day));
+}
+
+static void follow_reset(struct limit_book *book, struct slice id, uint64_t name, enum budget_window window)
+{
+	const struct gossip *gossip = cluster_gossip(book->cluster);
+	struct shared_reset all = merged_reset(gossip, id, window);
+	struct shared_reset own = read_reset(gossip_get(gossip, CLASS_BUDGET, id, cluster_self(book->cluster)->id));
+	struct budget_reset reset = {name, window, all.first_day, MAX(all.total_nusd, all.own_nusd), NULL};
+
+	if (all.round && (own.first_day != all.first_day || own.round < all.round) && cluster_speaks(book->cluster) &&
+		write_reset(book, &reset, all.round))
+		reset.nusd = MAX(reset.nusd, merged_reset(gossip, id, window).own_nusd);
+	budget_states_take_reset(book, &reset); /* without memory, the next start takes it */
+}
+
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct unpacker reader = unpacker_over(record->value);
+	struct budget_span spans[BUDGET_WINDOWS];
+	char id[BUDGET_RECORD_ID_BYTES]; /* a write may move the record */
+	uint64_t name;
+	unsigned part;
+
+	(void)before;
+	if (!budget_record_id_read(record->id, &name, &part))
+		return;
+	if (part != BUDGET_PART_CALENDAR)
+		follow_reset(context, budget_record_id(id, name, part), name, part);
+	else if (budget_spans_read(&reader, spans))
+		budget_states_take_spans(context, name, spans);
+}
+
+/* ---- what this node has decided ---- */
+
+static void share_spans(struct limit_book *book, const struct budget_state *state, uint32_t today)
+{
+	const struct budget_span *fixed = state->calendar.fixed;
+	char id_bytes[BUDGET_RECORD_ID_BYTES], bytes[BUDGET_STATE_BYTES];
+	struct slice id = budget_record_id(id_bytes, state->name, BUDGET_PART_CALENDAR);
+	const struct gossip_record *own =
+		gossip_get(cluster_gossip(book->cluster), CLASS_BUDGET, id, cluster_self(book->cluster)->id);
+	struct packer value = PACKER(bytes);
+	uint32_t end_day = 0;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) /* it sets the next one's start too */
+		end_day = MAX(end_day, budget_next_day(window, budget_next_day(window, fixed[window].first_day)));
+	budget_spans_write(&value, fixed);
+	if (end_day >= today && !(own && slice_equal(own->value, packed(&value))))
+		write_record(book, id, packed(&value), end_day);
+}
+
+static void share(struct limit_book *book, const struct budget_state *state)
+{
+	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
+
+	share_spans(book, state, today);
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		const struct budget_reset *reset = &state->resets[window];
+		char id[BUDGET_RECORD_ID_BYTES];
+		struct shared_reset all =
+			merged_reset(cluster_gossip(book->cluster), budget_record_id(id, state->name, window), window);
+
+		if (reset->nusd && budget_next_day(window, reset->first_day) >= today &&
+			(all.first_day < reset->first_day ||
+				(all.first_day == reset->first_day && MAX(all.total_nusd, all.own_nusd) < reset->nusd)))
+			write_reset(book, reset, all.first_day == reset->first_day ? all.round : 0);
+	}
+}
+
+static bool take_unshared(struct budget_states *states, struct budget_state *copy)
+{
+	struct list *first;
+
+	pthread_mutex_lock(&states->lock);
+	first = list_take_first(&states->unshared);
+	if (first)
+		*copy = *container_of(first, struct budget_state, unshared);
+	pthread_mutex_unlock(&states->lock);
+	return first != NULL;
+}
+
+static bool is_confirmed(struct limit_book *book, uint64_t seq)
+{
+	const struct gossip *gossip = cluster_gossip(book->cluster);
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (gossip_is_live(member) && !gossip_confirmed(gossip, member->is.id, seq))
+			return false;
+	}
+	return true;
+}
+
+static void answer_resets(struct limit_book *book, bool all)
+{
+	while (!list_empty(&book->states.resets)) {
+		struct limit_reset *reset = container_of(book->states.resets.next, struct limit_reset, link);
+
+		if (!all && shard_now_ns(reset->thread) < reset->deadline_ns && !is_confirmed(book, reset->seq))
+			return;
+		list_remove(&reset->link);
+		limit_reset_reply(reset);
+	}
+}
+
+void budget_gossip_reset(struct limit_reset *reset)
+{
+	struct limit_book *book = reset->book;
+	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.window);
+
+	if (!cluster_speaks(book->cluster)) { /* the next process shares what the store has */
+		limit_reset_reply(reset);
+		return;
+	}
+	reset->seq = write_reset(book, &reset->forgiven, all.round + 1);
+	reset->applied &= reset->seq != 0;
+	reset->deadline_ns = shard_now_ns(reset->thread) + CONFIRM_NS;
+	list_append(&book->states.resets, &reset->link);
+}
+
+static void on_tick(void *context)
+{
+	struct limit_book *book = context;
+	struct budget_state state;
+
+	for (unsigned i = 0; i < SHARED_A_TICK && take_unshared(&book->states, &state); i++)
+		share(book, &state);
+	answer_resets(book, false);
+}
+
+static bool on_stop(void *context, enum cluster_stop why)
+{
+	(void)why;
+	answer_resets(context, true);
+	return true;
+}
+
+void budget_gossip_open(struct limit_book *book)
+{
+	gossip_register(cluster_gossip(book->cluster),
+		&(struct gossip_class){
+			.class = CLASS_BUDGET, .kind = GOSSIP_DURABLE, .context = book, .changed = on_record});
+	cluster_add_user(book->cluster, &(struct cluster_user){.context = book, .tick = on_tick, .stop = on_stop});
+}

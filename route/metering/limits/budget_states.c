@@ -1,0 +1,385 @@
+/* See budget_states.h. */
+#include "core/hex.h"
+#include "core/kconfig.h"
+#include "core/text.h"
+#include "route/metering/limits/terms.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+enum { QUARTER_MAX = UINT16_MAX * BUDGET_QUARTERS_A_DAY };
+
+static const char part_letters[] = "012z";
+
+struct published_calendar {
+	struct published_calendar *next;
+	struct budget_calendar calendar;
+};
+
+void budget_states_init(struct budget_states *states)
+{
+	pthread_mutex_init(&states->lock, NULL);
+	list_init(&states->unstored);
+	list_init(&states->unshared);
+	list_init(&states->resets);
+}
+
+void budget_states_fini(struct budget_states *states)
+{
+	for (struct published_calendar *at = states->published, *next; at; at = next) {
+		next = at->next;
+		free(at);
+	}
+	trie_fini(&states->states);
+	trie_fini(&states->zones);
+	pthread_mutex_destroy(&states->lock);
+}
+
+/* ---- formats ---- */
+
+struct slice budget_record_id(char id[static BUDGET_RECORD_ID_BYTES], uint64_t name, unsigned part)
+{
+	struct text text = text_over(id, BUDGET_RECORD_ID_BYTES);
+
+	name = htobe64(name);
+	text_hex(&text, (const uint8_t *)&name, sizeof(name));
+	text_char(&text, part_letters[part]);
+	return text_slice(&text);
+}
+
+bool budget_record_id_read(struct slice id, uint64_t *name, unsigned *part)
+{
+	const char *letter = id.size == BUDGET_RECORD_ID_BYTES
+				     ? memchr(part_letters, id.data[id.size - 1], sizeof(part_letters) - 1)
+				     : NULL;
+
+	if (!letter)
+		return false;
+	*name = 0;
+	for (size_t i = 0; i + 1 < id.size; i++) {
+		if (hex_digit(id.data[i]) < 0)
+			return false;
+		*name = *name << 4 | (unsigned)hex_digit(id.data[i]);
+	}
+	*part = (unsigned)(letter - part_letters);
+	return true;
+}
+
+void budget_spans_write(struct packer *writer, const struct budget_span spans[static BUDGET_WINDOWS])
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		pack_varint(writer, spans[window].first_day);
+		pack_varint(writer, spans[window].start);
+		pack_varint(writer, spans[window].end);
+	}
+}
+
+bool budget_spans_read(struct unpacker *reader, struct budget_span spans[static BUDGET_WINDOWS])
+{
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint64_t first_day = unpack_varint(reader), start = unpack_varint(reader), end = unpack_varint(reader);
+
+		if (first_day > UINT16_MAX || start > end || end > QUARTER_MAX || !first_day != !end)
+			return false;
+		spans[window] = (struct budget_span){(uint32_t)first_day, (uint32_t)start, (uint32_t)end};
+	}
+	return !reader->bad;
+}
+
+/* ---- the table; the caller holds the lock ---- */
+
+static struct budget_state *find(const struct budget_states *states, uint64_t name)
+{
+	return trie_get(&states->states, slice_of(&name, sizeof(name)));
+}
+
+/* NULL: out of memory. */
+static struct budget_state *state_of(struct budget_states *states, uint64_t name)
+{
+	struct budget_state *state = find(states, name);
+
+	if (state || !(state = calloc(1, sizeof(*state))))
+		return state;
+	state->name = name;
+	list_init(&state->unstored);
+	list_init(&state->unshared);
+	return trie_put(&states->states, slice_of(&name, sizeof(name)), state, free) ? state : NULL;
+}
+
+static void enlist(struct list *list, struct list *link)
+{
+	if (list_empty(link))
+		list_append(list, link);
+}
+
+static bool publish(struct budget_states *states, struct budget_state *state)
+{
+	struct published_calendar *published = malloc(sizeof(*published));
+
+	if (!published)
+		return false;
+	*published = (struct published_calendar){states->published, state->calendar};
+	states->published = published;
+	*state->slot = &published->calendar;
+	return true;
+}
+
+/* Only a clock that was wrong can have left it, and it would hold all calls in one window until then. */
+static bool is_void(enum budget_window window, uint32_t first_day)
+{
+	return budget_is_future(window, budget_period(window, first_day));
+}
+
+static bool merge_spans(struct budget_state *state, const struct budget_span spans[static BUDGET_WINDOWS])
+{
+	bool changed = false;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		if (!is_void(window, spans[window].first_day))
+			changed |= budget_span_merge(&state->calendar.fixed[window], &spans[window]);
+	return changed;
+}
+
+/* ---- resets ---- */
+
+static void forgive(struct budget_accounts *accounts, const struct budget_reset *reset)
+{
+	if (accounts && reset->nusd)
+		budget_forgive(accounts, reset->window, budget_period(reset->window, reset->first_day), reset->nusd);
+}
+
+bool budget_states_take_reset(struct limit_book *book, const struct budget_reset *reset)
+{
+	struct budget_state *state;
+	struct budget_reset *known;
+
+	if (is_void(reset->window, reset->first_day))
+		return true;
+	pthread_mutex_lock(&book->states.lock);
+	state = state_of(&book->states, reset->name);
+	known = state ? &state->resets[reset->window] : NULL;
+	if (known && (reset->first_day > known->first_day || is_void(known->window, known->first_day) ||
+			     (reset->first_day == known->first_day && reset->nusd > known->nusd))) {
+		*known = *reset;
+		forgive(reset->accounts ? reset->accounts
+					: limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, reset->name),
+			reset);
+	}
+	pthread_mutex_unlock(&book->states.lock);
+	return state != NULL;
+}
+
+void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_accounts *accounts)
+{
+	const struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	state = find(&book->states, name);
+	for (enum budget_window window = 0; state && window < BUDGET_WINDOWS; window++)
+		forgive(accounts, &state->resets[window]);
+	pthread_mutex_unlock(&book->states.lock);
+}
+
+/* ---- calendars ---- */
+
+bool budget_states_take_spans(
+	struct limit_book *book, uint64_t name, const struct budget_span spans[static BUDGET_WINDOWS])
+{
+	struct budget_states *states = &book->states;
+	struct budget_state *state;
+	bool good;
+
+	pthread_mutex_lock(&states->lock);
+	state = state_of(states, name);
+	good = state && (!merge_spans(state, spans) || !state->slot || publish(states, state));
+	pthread_mutex_unlock(&states->lock);
+	return good;
+}
+
+/* A zone is read once, and outlives the configurations that name it. */
+static bool find_zone(struct budget_states *states, const char *name, const struct zone **found)
+{
+	struct zone *zone;
+
+	*found = name[0] ? trie_get(&states->zones, slice_of_string(name)) : NULL;
+	if (*found || !name[0])
+		return true;
+	zone = malloc(sizeof(*zone));
+	if (!zone || zone_load(slice_of_string(name), zone) < 0) {
+		free(zone);
+		return false;
+	}
+	*found = zone;
+	return trie_put(&states->zones, slice_of_string(name), zone, free);
+}
+
+struct zone_change_of_budget {
+	const struct limit_binding *binding;
+	struct limit_entry *entry;
+	enum budget_place place;
+	const char *zone_name;
+	bool in_use;
+};
+
+/* A budget that is new here begins in its zone at once, unless the store knows its spend by UTC's days alone. */
+static bool keeps_window(const struct zone_change_of_budget *change, const struct budget_state *state,
+	const struct budget_calendar *after, enum budget_window window, uint32_t moment)
+{
+	uint32_t from_day =
+		MIN(budget_span_at(NULL, window, moment).start, budget_span_at(after, window, moment).start) /
+		BUDGET_QUARTERS_A_DAY;
+
+	return change->in_use || state->has_calendar ||
+	       limit_has_unmarked_spend(
+		       change->binding, change->entry, change->place, from_day, budget_utc_day(moment));
+}
+
+static bool change_zone(
+	struct budget_states *states, struct budget_state *state, const struct zone_change_of_budget *change)
+{
+	uint32_t moment = budget_moment(clock_wall_ns());
+	struct budget_calendar after = state->calendar;
+	struct budget_span kept[BUDGET_WINDOWS] = {0};
+
+	if (!find_zone(states, change->zone_name, &after.zone))
+		return false;
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		if (keeps_window(change, state, &after, window, moment))
+			kept[window] = budget_span_at(&state->calendar, window, moment);
+	if (merge_spans(state, kept))
+		enlist(&states->unshared, &state->unshared);
+	enlist(&states->unstored, &state->unstored);
+	state->calendar.zone = after.zone;
+	state->has_calendar = true;
+	memcpy(state->zone_name, change->zone_name, strlen(change->zone_name) + 1);
+	return true;
+}
+
+static bool bind_zone(struct budget_states *states, const struct zone_change_of_budget *change)
+{
+	struct limit_entry *entry = change->entry;
+	struct budget_state *state = find(states, entry->hash);
+	bool changes = strcmp(state ? state->zone_name : "", change->zone_name) != 0;
+
+	if (!changes && (!state || !state->has_calendar || entry->calendar))
+		return true;
+	state = state_of(states, entry->hash);
+	/* A zone that the database has lost since is no reason to refuse another. */
+	if (!state || (!find_zone(states, state->zone_name, &state->calendar.zone) && !changes) ||
+		(changes && !change_zone(states, state, change)))
+		return false;
+	state->slot = &entry->calendar;
+	return publish(states, state);
+}
+
+bool budget_states_bind_zone(const struct limit_binding *b, struct limit_entry *entry, enum budget_place place,
+	const char *zone_name, bool in_use)
+{
+	const struct zone_change_of_budget change = {b, entry, place, zone_name ? zone_name : "", in_use};
+	bool had_calendar = entry->calendar != NULL, good;
+
+	if (!b->store) /* a replay, which counts in UTC */
+		return true;
+	pthread_mutex_lock(&b->book->states.lock);
+	good = bind_zone(&b->book->states, &change);
+	pthread_mutex_unlock(&b->book->states.lock);
+	if (CONFIG(CLUSTER) && good && b->book->cluster && entry->calendar && !had_calendar)
+		return limit_notify_zone(b);
+	return good;
+}
+
+/* ---- the store ---- */
+
+struct loading {
+	struct limit_book *book;
+	int result;
+};
+
+static bool read_part(struct limit_book *book, struct budget_state *state, unsigned part, struct slice value)
+{
+	struct unpacker reader = unpacker_over(value);
+	struct budget_span spans[BUDGET_WINDOWS];
+	uint64_t first_day, nusd;
+
+	enlist(&book->states.unshared, &state->unshared); /* a crash may have kept it from the other nodes */
+	if (part == BUDGET_PART_CALENDAR) {
+		if (!budget_spans_read(&reader, spans) || reader.end - reader.at > ZONE_NAME_BYTES_MAX)
+			return false;
+		memcpy(state->zone_name, reader.at, (size_t)(reader.end - reader.at));
+		state->has_calendar = true;
+		merge_spans(state, spans);
+		return true;
+	}
+	first_day = unpack_varint(&reader);
+	nusd = unpack_varint(&reader);
+	return !reader.bad && first_day <= UINT16_MAX && nusd <= INT64_MAX &&
+	       budget_states_take_reset(
+		       book, &(struct budget_reset){state->name, part, (uint32_t)first_day, (int64_t)nusd, NULL});
+}
+
+static bool load_record(void *context, struct slice id, struct slice value)
+{
+	struct loading *loading = context;
+	struct budget_state *state;
+	uint64_t name;
+	unsigned part;
+
+	if (!budget_record_id_read(id, &name, &part))
+		loading->result = -EBADMSG;
+	else if (!(state = state_of(&loading->book->states, name)))
+		loading->result = -ENOMEM;
+	else
+		loading->result = read_part(loading->book, state, part, value) ? 0 : -EBADMSG;
+	return loading->result == 0;
+}
+
+int limit_book_load(struct limit_book *book, const struct store *store)
+{
+	struct loading loading = {book, 0};
+	int rc = records_read(store, RECORDS_BUDGETS, SLICE_NONE, false, load_record, &loading);
+
+	return rc < 0 ? rc : loading.result;
+}
+
+static void on_stored(struct records_write *write)
+{
+	struct budget_states *states = container_of(write, struct budget_states, write);
+	uint64_t name;
+	unsigned part;
+
+	states->writing = false;
+	pthread_mutex_lock(&states->lock);
+	for (unsigned i = 0; write->result < 0 && i < write->count; i++)
+		if (budget_record_id_read(write->records[i].id, &name, &part))
+			enlist(&states->unstored, &find(states, name)->unstored);
+	pthread_mutex_unlock(&states->lock);
+}
+
+/* If a crash comes first, the next start finds the earlier zone here, and makes the change again. */
+void limit_book_store(struct limit_book *book, struct store *store, struct shard *thread)
+{
+	struct budget_states *states = &book->states;
+	unsigned count = 0;
+
+	if (states->writing)
+		return;
+	pthread_mutex_lock(&states->lock);
+	for (; count < BUDGET_STATES_A_WRITE && !list_empty(&states->unstored); count++) {
+		struct budget_state *state = container_of(states->unstored.next, struct budget_state, unstored);
+		struct packer value = packer_over(states->bytes[count] + BUDGET_RECORD_ID_BYTES, BUDGET_STATE_BYTES);
+
+		list_remove(&state->unstored);
+		budget_spans_write(&value, state->calendar.fixed);
+		pack_slice(&value, slice_of_string(state->zone_name));
+		states->records[count] = (struct record){.table = RECORDS_BUDGETS,
+			.id = budget_record_id(states->bytes[count], state->name, BUDGET_PART_CALENDAR),
+			.value = packed(&value)};
+	}
+	pthread_mutex_unlock(&states->lock);
+	if (!count)
+		return;
+	states->writing = true;
+	states->write =
+		(struct records_write){.shard = thread, .done = on_stored, .records = states->records, .count = count};
+	records_write_start(store, &states->write);
+}

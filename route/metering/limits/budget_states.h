@@ -1,0 +1,78 @@
+/*
+ * What is known of a budget besides its settings and its receipts: the zone that it had last with the windows that a
+ * change of zone has fixed (money/calendar.h), and what resets have forgiven. Each part merges by a maximum, so nodes
+ * agree in whatever order they hear of it. The store has them all (RECORDS_BUDGETS), and budget_gossip.c shares them.
+ *
+ *   id:    the hash of the budget's name as 16 hex digits, then the part: '0' + window for a reset, 'z' for the
+ * calendar reset: varint first day, varint nano-USD          calendar: for each window three varints, then the zone's
+ * name
+ *
+ * The threads of the tenancy and the cluster share the table under a lock. Shards see only what it puts into accounts
+ * and calendars. Private to route/metering/limits.
+ */
+#ifndef ROUTE_METERING_LIMITS_BUDGET_STATES_H
+#define ROUTE_METERING_LIMITS_BUDGET_STATES_H
+
+#include "core/pack.h"
+#include "core/trie.h"
+#include "route/metering/limits/reset.h"
+#include "route/metering/money/calendar.h"
+
+#include <pthread.h>
+
+enum { BUDGET_PART_CALENDAR = BUDGET_WINDOWS, BUDGET_STATES_A_WRITE = 256, BUDGET_STATE_BYTES = 128 };
+
+struct budget_state {
+	uint64_t name;
+	struct budget_reset resets[BUDGET_WINDOWS];
+	char zone_name[ZONE_NAME_BYTES_MAX + 1]; /* empty: UTC */
+	bool has_calendar;                       /* this node has bound it with a zone, at some time */
+	struct budget_calendar calendar;
+	budget_calendar_slot *slot; /* where meters read it; NULL: it is not bound */
+	struct list unstored, unshared;
+};
+
+struct budget_states {
+	pthread_mutex_t lock;
+	struct trie states, zones;
+	struct list unstored, unshared;
+	struct published_calendar *published; /* a shard may read any of them until the end */
+	struct list resets;                   /* the cluster's thread's: those that wait for other nodes */
+	bool writing;
+	struct records_write write;
+	struct record records[BUDGET_STATES_A_WRITE];
+	char bytes[BUDGET_STATES_A_WRITE][BUDGET_RECORD_ID_BYTES + BUDGET_STATE_BYTES];
+};
+
+struct limit_binding;
+struct limit_entry;
+
+void budget_states_init(struct budget_states *states);
+void budget_states_fini(struct budget_states *states);
+
+struct slice budget_record_id(char id[static BUDGET_RECORD_ID_BYTES], uint64_t name, unsigned part);
+bool budget_record_id_read(struct slice id, uint64_t *name, unsigned *part);
+void budget_spans_write(struct packer *writer, const struct budget_span spans[static BUDGET_WINDOWS]);
+bool budget_spans_read(struct unpacker *reader, struct budget_span spans[static BUDGET_WINDOWS]);
+
+/* These merge, and apply the result. False: out of memory. */
+bool budget_states_take_reset(struct limit_book *book, const struct budget_reset *reset);
+bool budget_states_take_spans(
+	struct limit_book *book, uint64_t name, const struct budget_span spans[static BUDGET_WINDOWS]);
+
+/* Gives a new meter what was forgiven before. */
+void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_accounts *accounts);
+
+/*
+ * Sets entry->calendar for that zone, which is NULL for UTC. `in_use`: calls have been held against its windows in this
+ * process. False: out of memory, or the zone's file has gone.
+ */
+bool budget_states_bind_zone(const struct limit_binding *binding, struct limit_entry *entry, enum budget_place place,
+	const char *zone_name, bool in_use);
+
+/* budget_gossip.c */
+void budget_gossip_open(struct limit_book *book);
+void budget_gossip_reset(struct limit_reset *reset); /* on the cluster's thread; it ends with limit_reset_reply() */
+void limit_reset_reply(struct limit_reset *reset);
+
+#endif

@@ -1,0 +1,53 @@
+/*
+ * A reset starts a budget's window anew. It forgives what was spent until then: the account goes on counting, and its
+ * limit is that much higher for the rest of the window. So receipts, reservations of calls in flight and a cluster's
+ * rights all stay as they are.
+ */
+#ifndef ROUTE_METERING_LIMITS_RESET_H
+#define ROUTE_METERING_LIMITS_RESET_H
+
+#include "route/metering/money/budget.h"
+#include "store/records.h"
+
+struct limit_book;
+
+enum { BUDGET_RECORD_ID_BYTES = 17 };
+
+struct budget_reset {
+	uint64_t name; /* of the account */
+	enum budget_window window;
+	uint32_t first_day;
+	int64_t nusd;                     /* all that is forgiven in this window, by earlier resets too */
+	struct budget_accounts *accounts; /* NULL: they are looked up by name */
+};
+
+/* Embedded in who waits for it. */
+struct limit_reset {
+	struct budget_reset forgiven;
+	struct record record; /* to be durable before limit_reset_start() */
+	void (*done)(struct limit_reset *reset);
+	bool applied; /* false: out of memory, so only a restart applies it */
+	/* The rest is private. */
+	struct letter message;
+	struct limit_book *book;
+	struct shard *shard, *thread;
+	struct list link;
+	uint64_t seq, deadline_ns;
+	char id[BUDGET_RECORD_ID_BYTES], value[20];
+};
+
+/* Fills in `forgiven` and `record`, for the window of `moment`. Any thread. */
+void limit_reset_prepare(
+	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+
+/* done() runs on `shard` once the reset holds here, and a cluster's other nodes have it or have had a second. */
+void limit_reset_start(
+	struct limit_reset *reset, struct limit_book *book, struct shard *shard, struct shard *tenancy_thread);
+
+/* Reads the resets and calendars, before anything is bound. 0, -EIO, -EBADMSG or -ENOMEM. */
+int limit_book_load(struct limit_book *book, const struct store *store);
+
+/* Stores some calendars that have changed. For the thread that binds, several times a second. */
+void limit_book_store(struct limit_book *book, struct store *store, struct shard *thread);
+
+#endif

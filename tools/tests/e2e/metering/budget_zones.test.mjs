@@ -1,0 +1,243 @@
+// Budgets in time zones, bounds by model and resets: on one node and on a cluster, across crashes.
+import assert from "node:assert/strict";
+import { ownClock } from "../../faults/host.mjs";
+import { call, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
+import { MASTER_KEY, eventually } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
+
+const MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS;
+
+// The bounds of the local day or month around a time, by Intl, which has its own copy of the zones.
+function boundsByIntl(timeZone, window, atMs) {
+  const format = new Intl.DateTimeFormat("en", { timeZone, year: "numeric", month: "numeric", ...(window === "daily" && { day: "numeric" }) });
+  const name = format.format(atMs);
+  let start = atMs - atMs % (15 * MINUTE_MS), end = start;
+  while (format.format(start - 1) === name) start -= 15 * MINUTE_MS;
+  while (format.format(end) === name) end += 15 * MINUTE_MS;
+  return [start, end];
+}
+
+const rowsOf = async (node, id) => (await node.admin("GET", "/admin/budgets")).body.data.filter((row) => row.id === id);
+const boundsOf = (row) => [Date.parse(row.starts_at), Date.parse(row.resets_at)];
+const reset = (node, body) => node.admin("POST", "/admin/budgets/reset", body);
+
+async function makeKey(node, budget) {
+  const made = await node.admin("POST", "/admin/keys", { name: "app", budget });
+  assert.equal(made.status, 201, JSON.stringify(made.body));
+  return made.body;
+}
+
+async function crash(node) {
+  await node.kill();
+  await node.start();
+}
+
+// The body gets goTo(), which sets the clock of all nodes.
+function withClock(build, options, firstMs, body) {
+  const clock = ownClock(), set = (atMs) => clock.set(Math.round((atMs - Date.now()) / 1000));
+  assert.ok(clock.env, clock.why);
+  set(firstMs);
+  return withMoney(build, { ...options, env: clock.env }, (cluster, provider) => body(cluster, provider, async (atMs) => {
+    set(atMs);
+    for (const node of cluster.nodes)
+      await until("the clock has stepped", async () => Math.abs(Date.parse((await fetch(`${node.base}/healthz`)).headers.get("date")) - atMs) < 10 * MINUTE_MS);
+  })).finally(clock.close);
+}
+
+// A call of 100 tokens costs 0.001 USD. Each time is in a day on which the clocks change.
+const CHANGES = [
+  ["Europe/Berlin", "2031-03-30T12:00Z", 23], ["Australia/Lord_Howe", "2031-04-06T02:00Z", 24.5],
+  ["America/Santiago", "2031-09-07T15:00Z", 23], ["Australia/Lord_Howe", "2031-10-05T02:00Z", 23.5],
+  ["Europe/Berlin", "2031-10-26T12:00Z", 25], ["America/Havana", "2031-11-02T17:00Z", 25],
+];
+
+function holdsOverChanges(build, nodeCount, changes) {
+  return withClock(build, nodeCount === 1 ? ALONE : { nodes: nodeCount }, Date.parse("2031-03-01T12:00Z"), async ({ nodes }, provider, goTo) => {
+    for (const [zone, time, hours] of changes) {
+      const [start, end] = boundsByIntl(zone, "daily", Date.parse(time));
+      const takes = async (key) => {
+        await until("a call is served", async () => (await call(nodes[0], key.secret, 100)).ok);
+        return 100 + await useUp(nodes, key.secret, 100);
+      };
+      assert.equal((end - start) / HOUR_MS, hours, zone);
+      await goTo(start - 12 * MINUTE_MS);
+      const key = await makeKey(nodes[0], { daily_usd: 0.005, monthly_usd: 1, time_zone: zone });
+      assert.equal(await takes(key), 500, `the day before in ${zone}`);
+      await goTo(start + MINUTE_MS);
+      await until("a call is served", async () => (await call(nodes[0], key.secret, 200)).ok);
+      await goTo(end - 12 * MINUTE_MS);
+      if (nodeCount === 1) await crash(nodes[0]);
+      for (const node of nodes) {
+        const [daily, monthly] = await rowsOf(node, key.id);
+        assert.deepEqual(boundsOf(daily), [start, end], zone);
+        assert.deepEqual(boundsOf(monthly), boundsByIntl(zone, "monthly", start), zone);
+      }
+      assert.equal(tokensOf((await rowsOf(nodes[0], key.id))[0].spent_usd), 200, `${zone} counts the day alone`);
+      assert.equal(await takes(key), 300, `the rest of the day in ${zone}`);
+      await goTo(end + MINUTE_MS);
+      assert.equal(await takes(key), 500, `the day after in ${zone}`);
+    }
+  });
+}
+
+// Without a cluster a crash leaves nothing unaccounted, so amounts stay exact.
+const ALONE = { nodes: 1, cluster: { enabled: false } };
+
+const inTime = {
+  "a day's budget holds over each change of the clocks, and over a crash": ({ build }) => holdsOverChanges(build, 1, CHANGES),
+  "it does on three nodes too": ({ build }) => holdsOverChanges(build, 3, CHANGES),
+
+  "a new zone applies from the next window, on every node and after a restart": ({ build }) =>
+    withClock(build, { nodes: 2 }, Date.parse("2031-06-10T23:20Z"), async (cluster, provider, goTo) => {
+      const { nodes } = cluster, key = await makeKey(nodes[0], { daily_usd: 0.003 });
+      const expectBounds = async (...times) => {
+        for (const node of nodes)
+          await until(`${node.name} has ${times}`, async () => `${boundsOf((await rowsOf(node, key.id))[0] ?? {})}` === `${times.map(Date.parse)}`);
+      };
+      assert.equal(await useUp(nodes, key.secret, 100), 300);
+      await nodes[0].admin("PATCH", `/admin/keys/${key.id}`, { budget: { time_zone: "Europe/Berlin" } }); // where it is June 11
+      await cluster.add();
+      await nodes[2].start();
+      await cluster.joined();
+      await nodes[1].stop();
+      await nodes[1].start();
+      await cluster.joined();
+      await expectBounds("2031-06-10T00:00Z", "2031-06-11T00:00Z");
+      assert.equal(await useUp(nodes, key.secret, 100), 0);
+      await goTo(Date.parse("2031-06-11T00:01Z"));
+      await expectBounds("2031-06-11T00:00Z", "2031-06-11T22:00Z");
+      await goTo(Date.parse("2031-06-11T22:01Z"));
+      await expectBounds("2031-06-11T22:00Z", "2031-06-12T22:00Z");
+    }),
+
+  "a reset keeps calls in flight, and survives a crash": ({ build }) =>
+    withClock(build, ALONE, Date.parse("2031-06-10T12:00Z"), async ({ nodes: [node] }, provider, goTo) => {
+      const key = await makeKey(node, { daily_usd: 0.005, monthly_usd: 1 }), row = { scope: "key", id: key.id, window: "daily" };
+      await served(node, key.secret, 300);
+      provider.holdFrom = 0;
+      const running = served(node, key.secret, 200);
+      await until("the provider has the call", () => provider.held.length === 1);
+      const { body } = await reset(node, row);
+      assert.deepEqual([body.spent_usd, body.reserved_usd, body.limit_usd], [0, 0.002, 0.005]);
+      provider.release();
+      await running;
+      await crash(node);
+      assert.deepEqual((await rowsOf(node, key.id)).map(({ spent_usd }) => tokensOf(spent_usd)), [200, 500]);
+      assert.equal(await useUp([node], key.secret, 100), 300);
+      assert.match((await call(node, key.secret, 100)).text, /of 0\.005 USD, 0\.005 USD are spent/);
+      const [record] = (await node.admin("GET", "/admin/audit?action=budget.reset")).body.data;
+      assert.deepEqual([record.object, record.before.spent_usd, record.before.window], [key.id, 0.003, "daily"]);
+      await goTo(Date.parse("2031-06-11T12:00Z"));
+      assert.equal(await useUp([node], key.secret, 100), 500, "the next day has the plain budget");
+    }),
+
+  "a reset frees the whole budget on every node, and no more": ({ build }) =>
+    withClock(build, { nodes: 3 }, Date.parse("2031-06-10T12:00Z"), async (cluster) => {
+      const { nodes } = cluster, key = await makeKey(nodes[0], { monthly_usd: 0.01, models: [{ match: "*reader", monthly_usd: 1 }] });
+      const row = { scope: "key", id: key.id, window: "monthly" };
+      assert.equal(await useUp(nodes, key.secret, 100), 1000);
+      assert.equal((await reset(nodes[1], row)).status, 200);
+      for (const node of nodes) await served(node, key.secret, 100);
+      assert.equal((await reset(nodes[2], row)).status, 200); // before it has heard of the others' calls
+      await nodes[1].stop();
+      await nodes[1].start();
+      await cluster.joined();
+      assert.equal(await useUp(nodes, key.secret, 100), 1000);
+      for (const node of nodes) await until("it shows the spend", async () => (await rowsOf(node, key.id))[0].spent_usd === 0.01);
+    }),
+
+  "a bound by model holds on a cluster, and over a restart": ({ build }) =>
+    withClock(build, { nodes: 2 }, Date.parse("2031-06-10T12:00Z"), async (cluster) => {
+      const { nodes } = cluster, key = await makeKey(nodes[0], { models: [{ match: "till/own", monthly_usd: 0.005 }] });
+      for (const node of nodes) await served(node, key.secret, 100);
+      for (const node of nodes) await served(node, key.secret, 100, { model: "till/reader" });
+      await nodes[1].stop();
+      await nodes[1].start();
+      await cluster.joined();
+      assert.equal(await useUp(nodes, key.secret, 100), 300);
+      await served(nodes[1], key.secret, 100, { model: "till/reader" });
+    }),
+};
+
+// One token of output, which is all that the provider reports, costs 0.1 USD at `big` and 0.01 USD at `small`.
+const YAML = `providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
+models:
+  - { id: own/big, provider: own, upstream_model: big, aliases: [best], price: { input: 0, output: 100000 } }
+  - { id: own/small, provider: own, upstream_model: small, price: { input: 0, output: 10000 } }
+  - { id: own/down, provider: own, upstream_model: down, price: { input: 0, output: 10000 }, fallback: [own/big] }
+  - { id: own/big-first, provider: own, upstream_model: big, price: { input: 0, output: 100000 }, fallback: [own/small] }
+  - { id: own/unpriced, provider: own }
+workspaces:
+  - { id: default, budget: { monthly_usd: 100 }, tag_budgets: [{ tag: "job=a", budget: { monthly_usd: 1 } }] }
+  - { id: plain, tag_budgets: [{ tag: "job=a", budget: { monthly_usd: 1 } }] }
+teams: [{ id: search, workspace: plain, budget: { models: [{ match: "own/big*", monthly_usd: 0.1 }] } }]
+`;
+
+async function keyWith(world, fields) {
+  await world.answer(({ body }) => body.model === "down" && [500, { error: { message: "down" } }]);
+  const made = await world.admin("POST", "/keys", { name: "app", workspace: "plain", ...fields });
+  assert.equal(made.status, 201, made.text);
+  const { id, secret } = made.json;
+  const ask = (model) => world.ask("/v1/chat/completions", { model, max_tokens: 1, messages: [{ role: "user", content: "Hi" }] }, { key: secret });
+  const rows = async () => (await world.admin("GET", "/budgets")).json.data.filter((row) => row.id === id)
+    .map(({ match, spent_usd, reserved_usd }) => [match, spent_usd, reserved_usd]);
+  const statuses = async (...models) => {
+    const all = [];
+    for (const model of models) all.push((await ask(model)).status);
+    return all;
+  };
+  return { id, ask, rows, statuses };
+}
+
+const bounds = {
+  async "a bound holds by each of a model's names, and leaves other models alone"(world) {
+    const key = await keyWith(world, { budget: { models: [{ match: "best", monthly_usd: 0.25 }] } });
+    assert.deepEqual(await key.statuses("own/big", "big", "best", "own/small", "own/unpriced"), [200, 200, 402, 200, 200]);
+    const { error } = await key.ask("own/big");
+    assert.deepEqual([error.code, error.kind], ["budget_exceeded", "monthly"]);
+    assert.match(error.message, /budget of this API key for the models best has no room/);
+    const answer = await world.admin("POST", "/budgets/reset", { scope: "key", id: key.id, window: "monthly", match: "best" });
+    assert.equal(answer.status, 200, answer.text);
+    assert.deepEqual(await key.statuses("best", "best", "best"), [200, 200, 402]);
+  },
+
+  async "a fallback is held to its own bounds, and the failed model's get their money back"(world) {
+    const key = await keyWith(world, { budget: { monthly_usd: 5, models: [{ match: "own/big", monthly_usd: 0.1 }, { match: "own/down", monthly_usd: 1 }] } });
+    assert.equal((await key.ask("own/down")).status, 200);
+    assert.notEqual((await key.ask("own/down")).status, 200);
+    assert.equal(world.calls.filter(({ body }) => body.model === "big").length, 1);
+    assert.deepEqual(await key.rows(), [[null, 0.1, 0], ["own/big", 0.1, 0], ["own/down", 0, 0]]);
+  },
+
+  async "a model whose bound is spent falls back, and every bound that matches holds"(world) {
+    const key = await keyWith(world, { team: "search", budget: { models: [{ match: "*", monthly_usd: 0.12 }] } });
+    assert.deepEqual(await key.statuses("own/big-first", "own/big-first", "own/big-first", "own/big-first"), [200, 200, 200, 402]);
+    assert.deepEqual(world.calls.map(({ body }) => body.model), ["big", "small", "small"]);
+  },
+
+  async "wrong budgets and wrong resets are refused"(world) {
+    const twice = { match: "a", monthly_usd: 1 };
+    for (const [budget, words] of [[{ time_zone: "Mars/Olympus" }, /Europe\/Berlin/], [{ time_zone: "localtime" }, /time_zone/],
+      [{ models: [{ match: "a" }] }, /no amount/], [{ models: [twice, twice] }, /same match/]])
+      assert.match((await world.admin("POST", "/keys", { name: "x", budget })).error.message, words);
+    assert.match((await world.admin("POST", "/workspaces", { id: "x", users: { budget: { models: [twice] } } })).error.message, /cannot have models/);
+    const row = { scope: "workspace", id: "default", window: "monthly" }, tag = { ...row, scope: "tag", id: "job=a" };
+    for (const [body, status] of [[row, 200], [{ ...row, window: "daily" }, 404], [{ ...row, id: "nobody" }, 404], [{ ...row, match: "a" }, 404],
+      [{ ...row, scope: "user" }, 400], [{ ...row, window: "yearly" }, 400], [{ ...row, id: 7 }, 400], [{ ...row, more: "x" }, 400], [[], 400],
+      [tag, 400], [{ ...tag, workspace: "plain" }, 200], [{ scope: "team", id: "search", window: "monthly" }, 404]])
+      assert.equal((await world.admin("POST", "/budgets/reset", body)).status, status, JSON.stringify(body));
+    const { secret } = (await world.admin("POST", "/tokens", { name: "dev", role: "developer" })).json;
+    assert.equal((await world.ask("/admin/budgets/reset", row, { key: secret })).status, 403);
+  },
+
+  async "/metrics says what a workspace has left"(world) {
+    await (await keyWith(world, { workspace: "default" })).ask("own/big");
+    await eventually(async () => (await world.ask("/metrics", undefined, { method: "GET", key: MASTER_KEY })).text
+      .includes('tollgate_budget_remaining_usd{scope="workspace",id="default",workspace="default",window="monthly"} 99.9\n'), "the gauge");
+  },
+};
+
+export const suites = [
+  { name: "bounds by model", open: (build) => openScripted(build, YAML), tests: bounds },
+  { name: "zones and resets", open: (build) => ({ build, close() {} }), tests: inTime },
+];
