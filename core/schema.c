@@ -4,6 +4,7 @@
 #include "core/config_json.h"
 
 #include "core/nearest.h"
+#include "core/text.h"
 #include "core/schema_value.h"
 
 #include <assert.h>
@@ -18,6 +19,25 @@ static void store_count(const struct schema_field *field, void *base, unsigned c
 	*(unsigned *)at(base, field->count_offset) = count;
 }
 
+enum { FIELD_LIST_BYTES = 360 }; /* leaves room in a complaint */
+
+static const char *list_fields(const struct schema *schema, char zeroed[static FIELD_LIST_BYTES])
+{
+	struct text list = text_over(zeroed, FIELD_LIST_BYTES - 1);
+
+	for (unsigned i = 0; i < schema->count; i++) {
+		if (schema->fields[i].refusal)
+			continue;
+		text_string(&list, list.size ? ", " : "");
+		if (list.size + strlen(schema->fields[i].name) + sizeof(", ...") > FIELD_LIST_BYTES) {
+			text_literal(&list, "...");
+			break;
+		}
+		text_string(&list, schema->fields[i].name);
+	}
+	return zeroed;
+}
+
 static void complain_of_unknown(struct schema_walk *walk, const struct schema *schema, const struct config_node *key)
 {
 	struct nearest nearest;
@@ -30,8 +50,8 @@ static void complain_of_unknown(struct schema_walk *walk, const struct schema *s
 		config_complain(walk->errors, key->line, key->column, "unknown field \"%.64s\" (did you mean \"%s\"?)",
 			key->text.data, nearest.best);
 	else
-		config_complain(walk->errors, key->line, key->column,
-			"unknown field \"%.64s\" (expected one of the documented ones)", key->text.data);
+		config_complain(walk->errors, key->line, key->column, "unknown field \"%.64s\" (expected one of %s)",
+			key->text.data, list_fields(schema, (char[FIELD_LIST_BYTES]){0}));
 }
 
 const struct schema_field *schema_find(const struct schema *schema, struct slice name)

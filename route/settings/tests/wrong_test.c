@@ -55,7 +55,7 @@ static const struct wrong wrong_parts[] = {
 	{"shards: ${TOLLGATE_TEST_UNSET:-many}", "1:9: shards: \"many\" is invalid (expected a whole number 0..256)"},
 	/* Names of fields. */
 	{"regoin: a", "1:1: unknown field \"regoin\" (did you mean \"region\"?)"},
-	{"zzzzz: a", "1:1: unknown field \"zzzzz\" (expected one of the documented ones)"},
+	{"zzzzz: a", "1:1: unknown field \"zzzzz\" (expected one of listen, admin, data_dir, "},
 	{"http: { max_header: 5 }", "1:9: unknown field \"max_header\" (did you mean \"max_headers\"?)"},
 	{"http:\n  keepalive: 5", "2:3: unknown field \"keepalive\" (did you mean \"keepalive_ms\"?)"},
 	/* Types and ranges. */

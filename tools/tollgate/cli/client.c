@@ -1,5 +1,6 @@
 #include "tools/tollgate/cli/client.h"
 
+#include "tools/tollgate/cli/local_gateway.h"
 #include "tools/tollgate/cli/outline.h"
 #include "tools/tollgate/cli/terminal.h"
 
@@ -9,6 +10,9 @@
 #include <time.h>
 
 enum { DOCUMENT_BYTES_MAX = HTTP_GET_BYTES_MAX, STREAM_SILENCE_S = 300 /* a filter may not match for long */ };
+enum { PROBE_TIMEOUT_S = 1, LOCAL_TIMEOUT_S = 30 /* a gateway that reloads answers afterwards */ };
+
+#define DEFAULT_URL "http://127.0.0.1:8080"
 
 bool client_fail(struct client *client, const char *format, ...)
 {
@@ -46,11 +50,44 @@ static const char *option_or_variable(const struct arguments *arguments, const c
 	return given ? given : inherited && *inherited ? inherited : NULL;
 }
 
+/* NULL: there is none. It is asked once in a command's life. */
+static const struct local_gateway *local_gateway(unsigned timeout_s)
+{
+	static struct local_gateway gateway;
+	static bool asked, found;
+
+	if (!asked)
+		found = local_gateway_find(&gateway, timeout_s);
+	asked = true;
+	return found ? &gateway : NULL;
+}
+
 const char *client_url(const struct arguments *arguments)
 {
 	const char *url = option_or_variable(arguments, "url", "TOLLGATE_URL");
+	const struct local_gateway *local = url ? NULL : local_gateway(PROBE_TIMEOUT_S);
 
-	return url ? url : "http://127.0.0.1:8080";
+	return url ? url : local ? local->url : DEFAULT_URL;
+}
+
+static bool is_url_of(const struct local_gateway *local, const char *url)
+{
+	size_t size = strlen(local->url);
+
+	return strncmp(url, local->url, size) == 0 && (!url[size] || strcmp(url + size, "/") == 0);
+}
+
+/* The folder's key goes to the folder's gateway alone, and another user's gateway gets no key but its own. */
+static void complete_access(const char **url, const char **key)
+{
+	const struct local_gateway *local = *url && *key ? NULL : local_gateway(LOCAL_TIMEOUT_S);
+
+	if (local && !*url && (!*key || local->is_trusted))
+		*url = local->url;
+	if (!*url)
+		*url = DEFAULT_URL;
+	if (local && !*key && is_url_of(local, *url))
+		*key = local->master_key;
 }
 
 struct http_trust client_trust(const struct arguments *arguments)
@@ -62,12 +99,14 @@ struct http_trust client_trust(const struct arguments *arguments)
 bool client_open(struct client *client, const struct arguments *arguments)
 {
 	const char *key = option_or_variable(arguments, "admin-key", "TOLLGATE_MASTER_KEY");
+	const char *url = option_or_variable(arguments, "url", "TOLLGATE_URL");
 
-	*client = (struct client){.url = client_url(arguments),
-		.trust = client_trust(arguments),
-		.json = argument(arguments, "json") != NULL};
+	complete_access(&url, &key);
+	*client = (struct client){
+		.url = url, .trust = client_trust(arguments), .json = argument(arguments, "json") != NULL};
 	if (!key || !*key)
-		return client_fail(client, "no key: set TOLLGATE_MASTER_KEY or give --admin-key");
+		return client_fail(client,
+			"no key: set TOLLGATE_MASTER_KEY or give --admin-key, or run this in the folder of the running gateway");
 	if (!take_key(client, key))
 		return false;
 	client->parser = json_parser_open(DOCUMENT_BYTES_MAX);
@@ -275,22 +314,33 @@ bool client_add_query(char *path, size_t capacity, const char *name, const char 
 	return true;
 }
 
-static bool read_age(const char *text, char memory[static CLIENT_TIME_BYTES], const char **since)
+int client_read_duration(const char *text, long *duration_s)
 {
 	static const char units[] = "smhd";
 	static const long seconds[] = {1, 60, 3600, 86400};
 	char *end;
 	const char *unit;
-	long age;
+	long count;
+
+	errno = 0;
+	count = strtol(text, &end, 10);
+	if (end == text || !*end || end[1] || !(unit = strchr(units, *end)))
+		return 0;
+	if (errno || count < 0 || count > 100L * 365 * 86400 / seconds[unit - units])
+		return -1;
+	*duration_s = count * seconds[unit - units];
+	return 1;
+}
+
+static bool read_age(const char *text, char memory[static CLIENT_TIME_BYTES], const char **since)
+{
+	long age_s;
+	int result = client_read_duration(text, &age_s);
 
 	*since = text;
-	errno = 0;
-	age = strtol(text, &end, 10);
-	if (end == text || !*end || end[1] || !(unit = strchr(units, *end)))
-		return *text != '\0';
-	if (errno || age < 0 || age > 100L * 365 * 86400 / seconds[unit - units])
-		return false;
-	snprintf(memory, CLIENT_TIME_BYTES, "%lld", (long long)time(NULL) - age * seconds[unit - units]);
+	if (result <= 0)
+		return result == 0 && *text;
+	snprintf(memory, CLIENT_TIME_BYTES, "%lld", (long long)time(NULL) - age_s);
 	*since = memory;
 	return true;
 }

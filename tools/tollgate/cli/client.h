@@ -23,7 +23,7 @@ struct client {
 	struct http_answer answer;  /* the last response */
 };
 
-/* The gateway that --url or TOLLGATE_URL names, and the trust of --ca and --insecure. */
+/* The gateway that --url or TOLLGATE_URL names, or else that of the folder; and the trust of --ca and --insecure. */
 const char *client_url(const struct arguments *arguments);
 struct http_trust client_trust(const struct arguments *arguments);
 
@@ -73,6 +73,9 @@ void client_show(const struct client *client, json_ref value);
  */
 bool client_read_time(const struct arguments *arguments, const char *option, char memory[static CLIENT_TIME_BYTES],
 	const char **value);
+
+/* Reads "15m" or "30d". Returns 1, 0 if the text has another form, or -1 if it is negative or beyond 100 years. */
+int client_read_duration(const char *text, long *duration_s);
 
 /* Whether `text` is safe to use as an id in a URL path. */
 bool client_is_id(const char *text);

@@ -13,8 +13,10 @@
 enum { FIRST_LONG_CODE = 256, WORDS_BYTES = 512 };
 
 static const struct command_option gateway_options[] = {
-	{"url", "URL", .help = "the gateway to ask (default: $TOLLGATE_URL, else http://127.0.0.1:8080)"},
-	{"admin-key", "KEY", .help = "master key or admin token (default: $TOLLGATE_MASTER_KEY)"},
+	{"url", "URL",
+		.help = "the gateway to ask (default: $TOLLGATE_URL, else this folder's, else http://127.0.0.1:8080)"},
+	{"admin-key", "KEY",
+		.help = "master key or admin token (default: $TOLLGATE_MASTER_KEY, else that of this folder's gateway)"},
 	{"ca", "FILE", .help = "CA certificates for https, as PEM (default: the system's)"},
 	{"insecure", .help = "trust any certificate"},
 	{"json", .help = "print JSON"},
@@ -244,6 +246,21 @@ static int read_operands(struct arguments *arguments, char **words)
 	return CLI_DONE;
 }
 
+static int give_operand(struct arguments *arguments)
+{
+	const struct command_option *option;
+
+	for (unsigned i = 0; arguments->operand && (option = command_option(arguments->command, i)); i++) {
+		if (!option->is_operand)
+			continue;
+		if (argument(arguments, option->name) || arguments->count == ARGUMENTS_MAX)
+			return usage_error(arguments, "unexpected argument \"%s\" (see `tollgate help %s`)",
+				arguments->operand, arguments->command->name);
+		arguments->given[arguments->count++] = (struct argument){option, arguments->operand};
+	}
+	return CLI_DONE;
+}
+
 static int check_option(const struct arguments *arguments, const struct command_option *option)
 {
 	const char *value = argument(arguments, option->name);
@@ -275,6 +292,8 @@ int arguments_read(struct arguments *arguments, const struct command *command, i
 	if (status != CLI_DONE || argument(arguments, "help"))
 		return status;
 	status = read_operands(arguments, argv + optind);
+	if (status == CLI_DONE)
+		status = give_operand(arguments);
 	for (unsigned i = 0; status == CLI_DONE && (option = command_option(command, i)); i++)
 		status = check_option(arguments, option);
 	return status;

@@ -20,6 +20,7 @@ struct command_option {
 	const char *needs;    /* an option that must be given too */
 	const char *excludes; /* words: other options */
 	bool required;
+	bool is_operand; /* the command's operand is another way to give it */
 };
 
 struct command_verb {

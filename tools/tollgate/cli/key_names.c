@@ -92,3 +92,21 @@ bool key_id_of(struct client *client, const char *word, char id[static KEY_NAMES
 	fprintf(stderr, "tollgate: %u keys are called \"%s\" (give an id from `tollgate keys list`)\n", all, word);
 	return false;
 }
+
+bool key_name_is_taken(struct client *client, const char *name)
+{
+	const struct client_filter filters[] = {{"search", name}, {0}};
+	char cursor[CLIENT_CURSOR_BYTES] = "";
+	bool is_taken = false;
+
+	client->quiet = true;
+	while (client_get_page(client, "/admin/keys?limit=1000", filters, cursor)) {
+		for (json_ref key = client_first_row(client); key != JSON_NONE; key = json_next(client->parser, key))
+			is_taken |= slice_equal(client_text(client, key, "name"), slice_of_string(name)) &&
+				    !slice_equal(client_text(client, key, "status"), SLICE("revoked"));
+		if (is_taken || !*cursor)
+			break;
+	}
+	client->quiet = false;
+	return is_taken;
+}

@@ -28,6 +28,9 @@ enum message_type {
 	/* From retired processes. */
 	MESSAGE_KEPT,
 	MESSAGE_KEYS,
+	/* From the commands of a gateway's folder, of any version. */
+	MESSAGE_ACCESS,  /* the answer is the admin API's URL, a NUL, and the master key */
+	MESSAGE_STARTER, /* the body is `init`'s --listen, if any; the answer is the file that it writes */
 };
 
 struct message {

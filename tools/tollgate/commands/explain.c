@@ -167,7 +167,8 @@ static int explain_receipt(const struct arguments *arguments)
 }
 
 static const struct command_option options[] = {
-	{"receipt", "ID", "the receipt's request id (req_...)", .required = true},
+	{"receipt", "ID", "the receipt's request id (req_...), which can also stand alone", .required = true,
+		.is_operand = true},
 	{0},
 };
 
@@ -176,6 +177,7 @@ const struct command command_explain = {
 	.summary = "explain how a request was routed",
 	.description = "Explains a decision from its receipt: each candidate with its verdict and the figures that "
 		       "ranked it, and whether the same figures rank them in the same order again.",
+	.operand = "[ID]",
 	.options = options,
 	.asks_gateway = true,
 	.run = explain_receipt,

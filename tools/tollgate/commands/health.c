@@ -24,7 +24,7 @@ static int check_health(const struct arguments *arguments)
 }
 
 static const struct command_option options[] = {
-	{"url", "URL", .help = "the gateway (default: TOLLGATE_URL, or http://127.0.0.1:8080)"},
+	{"url", "URL", .help = "the gateway (default: TOLLGATE_URL, this folder's, or http://127.0.0.1:8080)"},
 	{"ca", "FILE", .help = "the CA certificates that an https gateway is verified with"},
 	{"insecure", .help = "accept any certificate"},
 	{0},

@@ -1,10 +1,10 @@
-/* `tollgate keys`: manages virtual keys through the admin API. Options become the members of a JSON body. */
-#include "core/text.h"
+/* `tollgate keys`: manages virtual keys through the admin API. */
+#include "route/settings/text.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/cli/key_names.h"
-#include "tools/tollgate/cli/table.h"
-
-enum { BODY_BYTES = 65536 };
+#include "tools/tollgate/cli/listing.h"
+#include "tools/tollgate/commands/key_usage.h"
+#include "tools/tollgate/commands/tenant_body.h"
 
 static const struct command_verb verbs[] = {
 	{"create", NULL, "create a key; needs --name"},
@@ -30,7 +30,7 @@ static const struct command_option options[] = {
 	{"allow-ip", "NETWORK", "allowed client addresses, once for each: 10.0.0.0/8, 2001:db8::/32",
 		.verbs = "create update"},
 	{"tag", "NAME=VALUE", "a tag for its requests, once for each", .verbs = "create update"},
-	{"expires", "TIME", "2026-01-31T12:00:00Z, or null", .verbs = "create update"},
+	{"expires", "TIME", "2026-01-31T12:00:00Z, or 12h, 30d from now, or null", .verbs = "create update"},
 	{"rpm", "N", "requests a minute", .verbs = "create update"},
 	{"rph", "N", "requests an hour", .verbs = "create update"},
 	{"rpd", "N", "requests a day", .verbs = "create update"},
@@ -40,6 +40,7 @@ static const struct command_option options[] = {
 	{"weekly-usd", "X", "budget per week", .verbs = "create update"},
 	{"monthly-usd", "X", "budget per month", .verbs = "create update"},
 	{"per-request-usd", "X", "budget per request", .verbs = "create update"},
+	{"time-zone", "ZONE", "of the budget's days: Europe/Berlin, or null for UTC", .verbs = "create update"},
 	{"run-budget-usd", "X", "budget of each run", .verbs = "create update"},
 	{"run-max-calls", "N", "calls of each run", .verbs = "create update"},
 	{"run-max-minutes", "X", "minutes of each run", .verbs = "create update"},
@@ -51,157 +52,30 @@ static const struct command_option options[] = {
 };
 
 static const struct column columns[] = {
-	{"ID", "id", COLUMN_WHOLE, 29, 2},
+	{"ID", "id", COLUMN_WHOLE, 29, 4},
 	{"STATUS", "status", COLUMN_STATE, 8, 0},
-	{"WORKSPACE", "workspace", COLUMN_NAME, 12, 1},
-	{"TEAM", "team", COLUMN_NAME, 10, 1},
-	{"SECRET", "secret_prefix", COLUMN_WHOLE, 18, 3},
+	{"WORKSPACE", "workspace", COLUMN_NAME, 12, 3},
+	{"TEAM", "team", COLUMN_NAME, 10, 3},
+	{"SECRET", "secret_prefix", COLUMN_WHOLE, 18, 5},
+	{"BUDGET", NULL, COLUMN_NUMBER, 0, 1}, /* in the order of enum key_figure */
+	{"SPENT", NULL, COLUMN_NUMBER, 0, 1},
+	{"LAST USE", NULL, COLUMN_WHOLE, 0, 2},
 	{"NAME", "name", COLUMN_NAME, 1, 0},
 	{0},
 };
+enum { FIRST_FIGURE_COLUMN = 5 };
 
-/* How an option's values become JSON. */
-enum form { FORM_TEXT, FORM_TEXT_OR_NULL, FORM_PLAIN, FORM_LIST, FORM_PAIRS };
-
-static const struct member {
-	const char *option, *part, *name; /* part NULL: a member of the body itself */
-	enum form form;
-} members[] = {
-	{"name", NULL, "name", FORM_TEXT},
-	{"workspace", NULL, "workspace", FORM_TEXT},
-	{"team", NULL, "team", FORM_TEXT_OR_NULL},
-	{"environment", NULL, "environment", FORM_TEXT},
-	{"expires", NULL, "expires_at", FORM_TEXT_OR_NULL},
-	{"disabled", NULL, "disabled", FORM_PLAIN},
-	{"overlap", NULL, "overlap_seconds", FORM_PLAIN},
-	{"model", NULL, "models", FORM_LIST},
-	{"endpoint", NULL, "endpoints", FORM_LIST},
-	{"scope", NULL, "scopes", FORM_LIST},
-	{"allow-ip", NULL, "allow_ips", FORM_LIST},
-	{"tag", NULL, "tags", FORM_PAIRS},
-	{"rpm", "limits", "rpm", FORM_PLAIN},
-	{"rph", "limits", "rph", FORM_PLAIN},
-	{"rpd", "limits", "rpd", FORM_PLAIN},
-	{"tpm", "limits", "tpm", FORM_PLAIN},
-	{"concurrency", "limits", "concurrency", FORM_PLAIN},
-	{"daily-usd", "budget", "daily_usd", FORM_PLAIN},
-	{"weekly-usd", "budget", "weekly_usd", FORM_PLAIN},
-	{"monthly-usd", "budget", "monthly_usd", FORM_PLAIN},
-	{"per-request-usd", "budget", "per_request_usd", FORM_PLAIN},
-	{"run-budget-usd", "runs", "budget_usd", FORM_PLAIN},
-	{"run-max-calls", "runs", "max_calls", FORM_PLAIN},
-	{"run-max-minutes", "runs", "max_minutes", FORM_PLAIN},
-	{"run-required", "runs", "required", FORM_PLAIN},
-};
-enum { MEMBERS = sizeof(members) / sizeof(members[0]) };
-
-/* Numbers, true, false and null are sent as they are, anything else as a string, so that the gateway validates it. */
-static bool is_plain(const char *text)
+static void print_figure(void *context, const struct client *client, json_ref key, unsigned column, struct text *cell)
 {
-	size_t digits = strspn(text, "0123456789");
+	const struct key_usage *usage = context;
+	const char *text = trie_get(&usage->texts[column - FIRST_FIGURE_COLUMN], client_text(client, key, "id"));
 
-	if (text[digits] == '.' && digits)
-		digits += 1 + strspn(text + digits + 1, "0123456789");
-	return (*text && !text[digits] && text[digits - 1] != '.' && (*text != '0' || !text[1] || text[1] == '.')) ||
-	       strcmp(text, "true") == 0 || strcmp(text, "false") == 0 || strcmp(text, "null") == 0;
+	text_string(cell, text ? text : "");
 }
 
-static void add_value(struct text *json, enum form form, const char *text)
+static bool is_for_people(const struct client *client)
 {
-	const char *equals = strchr(text, '=');
-
-	if (form == FORM_PAIRS) {
-		text_json(json, slice_of(text, equals ? (size_t)(equals - text) : strlen(text)));
-		text_char(json, ':');
-		text_json(json, slice_of_string(equals ? equals + 1 : ""));
-	} else if ((form == FORM_PLAIN && is_plain(text)) || (form == FORM_TEXT_OR_NULL && strcmp(text, "null") == 0)) {
-		text_string(json, text);
-	} else {
-		text_json(json, slice_of_string(text));
-	}
-}
-
-/* Writes all values of one member. For a form that takes a single value, the last one counts. */
-static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
-{
-	enum form form = members[member].form;
-	bool many = form == FORM_LIST || form == FORM_PAIRS, first = true;
-	const char *last = "";
-
-	text_json(json, slice_of_string(members[member].name));
-	text_char(json, ':');
-	if (many)
-		text_char(json, form == FORM_LIST ? '[' : '{');
-	for (unsigned i = 0; i < arguments->count; i++) {
-		if (strcmp(arguments->given[i].option->name, members[member].option) != 0)
-			continue;
-		last = arguments->given[i].value;
-		if (!many)
-			continue;
-		if (!first)
-			text_char(json, ',');
-		first = false;
-		add_value(json, form, last);
-	}
-	if (many)
-		text_char(json, form == FORM_LIST ? ']' : '}');
-	else
-		add_value(json, form, last);
-}
-
-/* Members of a part are adjacent in the table. */
-static bool print_body(const struct arguments *arguments, struct text *json)
-{
-	const char *part = NULL;
-	bool first = true;
-
-	text_char(json, '{');
-	for (unsigned m = 0; m < MEMBERS; m++) {
-		if (!argument(arguments, members[m].option))
-			continue;
-		if (part && (!members[m].part || strcmp(members[m].part, part) != 0)) {
-			text_char(json, '}');
-			part = NULL;
-		}
-		if (!first)
-			text_char(json, ',');
-		first = false;
-		if (members[m].part && !part) {
-			part = members[m].part;
-			text_json(json, slice_of_string(part));
-			text_literal(json, ":{");
-		}
-		add_member(arguments, m, json);
-	}
-	text_string(json, part ? "}}" : "}");
-	text_char(json, '\0');
-	if (json->full)
-		fputs("tollgate: the options are too long for one key\n", stderr);
-	return !json->full;
-}
-
-static int ask(struct client *client, const struct arguments *arguments, const char *method, const char *path)
-{
-	char memory[BODY_BYTES];
-	struct text json = text_over(memory, sizeof(memory));
-
-	if (!print_body(arguments, &json))
-		return CLI_FAILED;
-	if (!client_ask(client, method, path, words_contain("POST PATCH", method) ? json.data : NULL))
-		return CLI_FAILED;
-	client_show(client, 0);
-	return CLI_DONE;
-}
-
-static void add_page(const struct client *client, struct table *table)
-{
-	for (json_ref key = client_first_row(client); key != JSON_NONE; key = json_next(client->parser, key)) {
-		if (client->json)
-			client_show(client, key);
-		else
-			for (const struct column *column = columns; column->head; column++)
-				table_add(table, client_text(client, key, column->path));
-	}
+	return !client->json && terminal_of(stdout).width;
 }
 
 static int list(struct client *client, const struct arguments *arguments)
@@ -212,20 +86,69 @@ static int list(struct client *client, const struct arguments *arguments)
 		{"status", argument(arguments, "status")},
 		{0},
 	};
-	char cursor[CLIENT_CURSOR_BYTES] = "";
-	struct table table;
+	struct key_usage usage = {0};
 	bool good;
 
-	table_init(&table, columns, terminal_of(stdout));
-	do {
-		good = client_get_page(client, "/admin/keys?limit=1000", filters, cursor);
-		if (good)
-			add_page(client, &table);
-	} while (good && *cursor);
-	if (good && !client->json)
-		good = table_print(&table, stdout);
-	table_fini(&table);
+	client->quiet = true; /* a gateway that is down or refuses the key says so again below */
+	if (is_for_people(client))
+		key_usage_load(&usage, client);
+	client->quiet = false;
+	good = listing_print(
+		client, &(struct listing){"/admin/keys?limit=1000", filters, columns, print_figure, &usage});
+	key_usage_fini(&usage);
 	return good ? CLI_DONE : CLI_FAILED;
+}
+
+static void print_line(const struct client *client, const char *member)
+{
+	printf("%s: ", member);
+	terminal_print(client_text(client, 0, member), stdout);
+	putchar('\n');
+}
+
+/* The gateway's own list names a model that the key may use. An address for the admin API alone has none. */
+static void print_first_call(struct client *client)
+{
+	struct slice secret = client_text(client, 0, "secret"), model;
+
+	snprintf(client->bearer, sizeof(client->bearer), "%.*s", (int)secret.size, secret.data);
+	client->quiet = true;
+	if (!client_get(client, "/v1/models") || client_find(client, 0, "data") == JSON_NONE)
+		return;
+	model = client_text(client, client_first_row(client), "id");
+	if (client_first_row(client) == JSON_NONE || !check_model_id(model) || !client_is_id(client->bearer))
+		return;
+	printf("\n  curl %s/v1/chat/completions \\\n    -H 'Authorization: Bearer %s' \\\n"
+	       "    --json '{\"model\":\"%.*s\",\"messages\":[{\"role\":\"user\",\"content\":\"Hello\"}]}'\n",
+		client->url, client->bearer, (int)model.size, model.data);
+}
+
+static int ask(struct client *client, const struct arguments *arguments, const char *method, const char *path)
+{
+	if (!tenant_ask(client, arguments, method, path, NULL))
+		return CLI_FAILED;
+	if (!is_for_people(client) || client_find(client, 0, "secret") == JSON_NONE) {
+		client_show(client, 0);
+		return CLI_DONE;
+	}
+	print_line(client, "id");
+	print_line(client, "name");
+	if (client_find(client, 0, "expires_at") != JSON_NONE)
+		print_line(client, "expires_at");
+	print_line(client, "secret");
+	puts("\nThe secret is shown only now. `tollgate keys show` prints the key's settings.");
+	print_first_call(client);
+	return CLI_DONE;
+}
+
+static int create(struct client *client, const struct arguments *arguments)
+{
+	bool is_taken = key_name_is_taken(client, argument(arguments, "name"));
+	int status = ask(client, arguments, "POST", "/admin/keys");
+
+	if (status == CLI_DONE && is_taken)
+		fputs("tollgate: warning: another key has this name too, so commands need the id of either\n", stderr);
+	return status;
 }
 
 static bool is(const struct arguments *arguments, const char *verb)
@@ -240,7 +163,7 @@ static int run_verb(struct client *client, const struct arguments *arguments)
 	if (is(arguments, "list"))
 		return list(client, arguments);
 	if (is(arguments, "create"))
-		return ask(client, arguments, "POST", "/admin/keys");
+		return create(client, arguments);
 	if (!key_id_of(client, arguments->operand, id))
 		return CLI_FAILED;
 	if (!client_is_id(id))
@@ -253,14 +176,6 @@ static int run_verb(struct client *client, const struct arguments *arguments)
 	return ask(client, arguments, is(arguments, "update") ? "PATCH" : "POST", path);
 }
 
-static bool changes_anything(const struct arguments *arguments)
-{
-	for (unsigned i = 0; i < MEMBERS; i++)
-		if (argument(arguments, members[i].option))
-			return true;
-	return false;
-}
-
 static int manage_keys(const struct arguments *arguments)
 {
 	struct client client;
@@ -268,7 +183,7 @@ static int manage_keys(const struct arguments *arguments)
 
 	if (is(arguments, "create") && !argument(arguments, "name"))
 		return usage_error(arguments, "create needs --name");
-	if (is(arguments, "update") && !changes_anything(arguments))
+	if (is(arguments, "update") && !tenant_options_given(arguments))
 		return usage_error(arguments, "update needs something to change (see `tollgate help keys`)");
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;
@@ -283,7 +198,9 @@ const struct command command_keys = {
 	.description =
 		"Creates and changes virtual keys. KEY is a name or an id. A secret is printed once, by create and "
 		"rotate; it cannot be shown again.\n"
-		"A limit of 0 removes the key's own limit, and a budget of null its budget.",
+		"A limit of 0 removes the key's own limit, and a budget of null its budget.\n"
+		"On a terminal, list adds each key's budget, what it has spent of that or else in this month, and the last "
+		"day of the past 90 on which it was used.",
 	.examples = "tollgate keys create --name app --model 'openai/*' --monthly-usd 50\ntollgate keys rotate app "
 		    "--overlap 3600",
 	.verbs = verbs,

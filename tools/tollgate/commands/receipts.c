@@ -315,8 +315,9 @@ static int show_receipts(const struct arguments *arguments)
 }
 
 static const struct command_option options[] = {
-	{"id", "ID", "one complete receipt, by its request id (req_...)",
-		.excludes = "key model user run since until fallback cache status error-code node follow format"},
+	{"id", "ID", "one complete receipt, by its request id (req_...), which can also stand alone",
+		.excludes = "key model user run since until fallback cache status error-code node follow format",
+		.is_operand = true},
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
@@ -340,6 +341,7 @@ const struct command command_receipts = {
 	.description = "Prints receipts, newest first: the last 50, or all since a time. With --json each receipt is a "
 		       "line of its own.",
 	.examples = "tollgate receipts --key app --since 15m\ntollgate receipts --follow --json",
+	.operand = "[ID]",
 	.options = options,
 	.asks_gateway = true,
 	.run = show_receipts,

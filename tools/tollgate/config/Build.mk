@@ -2,3 +2,4 @@ tollgate-y += configuration.o data_dir.o data_dir_option.o demo.o host.o init.o 
 tollgate-y += encrypted.o list_signin.o
 test-y += host_test
 host_test-y := host.o
+tollgate-y += listener_url.o

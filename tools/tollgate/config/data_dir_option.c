@@ -1,11 +1,13 @@
 #include "tools/tollgate/config/data_dir_option.h"
 
+#include "tools/tollgate/cli/local_gateway.h"
 #include "tools/tollgate/config/configuration.h"
 
 #include <stdio.h>
 
 const struct command_option data_dir_options[] = {
-	{"data-dir", "DIR", "the data directory", .letter = 'd', .excludes = "config"},
+	{"data-dir", "DIR", "the data directory (default: that of this folder's gateway)", .letter = 'd',
+		.excludes = "config"},
 	{"config", "FILE", "take data_dir from this configuration, whose variables have to be set", .letter = 'c'},
 	{0},
 };
@@ -18,8 +20,11 @@ int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX
 	int bytes;
 
 	configuration_fini(&configuration);
+	if (!given && !path)
+		return local_data_dir(data_dir) ? CLI_DONE
+						: usage_error(arguments, "name the gateway with -d DIR or -c FILE");
 	if (!given && !settings)
-		return path ? CLI_FAILED : usage_error(arguments, "name the gateway with -d DIR or -c FILE");
+		return CLI_FAILED;
 	bytes = snprintf(data_dir, PATH_MAX, "%s", settings ? settings->data_dir : given);
 	if (settings)
 		settings_free(settings);

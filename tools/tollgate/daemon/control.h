@@ -17,6 +17,7 @@
 struct control {
 	struct run_config *config;
 	struct gateway *gateway; /* NULL until it serves */
+	const struct node *node; /* likewise */
 	char *data_dir;          /* as at the start */
 	unsigned shard_count, activated_count;
 	bool takes_over, inherits_accounts;
@@ -91,6 +92,9 @@ int retired_forward_kept(void *control, struct store_sealed *asked);
 void retired_answer_kept(struct control *control, struct control_request *request);
 void retired_check_keys(struct control *control);
 void retired_answer_keys(struct control *control, struct control_request *request);
+
+/* describe.c */
+void describe_access(struct control *control, struct control_request *request);
 
 /* checkpoint.c */
 void checkpoint_begin(struct control *control, struct control_request *request);

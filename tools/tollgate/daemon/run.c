@@ -422,6 +422,7 @@ static int run_gateway(const struct arguments *arguments)
 		editor_init(&run.editor, &run.config, run.node);
 		run_config_review(&run.config, run.node);
 		restrict_system_calls(&run);
+		run.control.node = run.node;
 		control_ready(&run.control, node_gateway(run.node));
 		say_ready(&run);
 		configuration_welcome(&run.config.source, node_settings(run.node));

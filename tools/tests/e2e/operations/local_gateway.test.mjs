@@ -1,0 +1,110 @@
+// Commands in the folder of a running gateway, from a terminal that has none of its variables.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import fs from "node:fs";
+import http from "node:http";
+import { KEY, MASTER_KEY, chat, post } from "../support/harness.mjs";
+import { chatAnswer } from "../support/own_provider.mjs";
+import { userSuite } from "../support/user.mjs";
+
+const file = (user, more = "") => `listen: [{ address: "${user.address}" }]
+data_dir: store
+admin: { master_key: "\${ITS_KEY}" }
+providers: [{ name: demo, kind: openai_compatible, base_url: "\${TOLLGATE_DEMO_URL}" }]
+models: [{ id: demo, provider: demo, aliases: [a, b], price: { input: 1000, output: 2000 } }]
+keys: [{ name: app, secret: ${KEY} }]\n${more}`;
+
+function serve(user) {
+  user.write("tollgate.yaml", file(user));
+  return user.serve([], { ITS_KEY: MASTER_KEY });
+}
+
+// A server that notes the keys that it is sent, and answers as a provider with one model.
+async function withListener(body) {
+  const keys = [], server = http.createServer((request, response) => {
+    keys.push(request.headers.authorization);
+    const answer = request.url.endsWith("/models") ? { data: [{ id: "gpt-4o-mini" }] } : chatAnswer("Hello");
+    request.resume().on("end", () => response.setHeader("content-type", "application/json").end(JSON.stringify(answer)));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    await body(`http://127.0.0.1:${server.address().port}`, keys);
+  } finally {
+    server.closeAllConnections();
+    server.close();
+  }
+}
+
+const screenOf = async (user, words) => (await user.terminal(`tollgate ${words}`, { size: [160, 24] }).ended).screen;
+
+const tests = {
+  async "commands find the address, the key and the data directory"(user) {
+    const gateway = await serve(user);
+    await gateway.until(new RegExp(`Serving 1 model of demo on ${user.base}`));
+    const id = (await post(user, "/v1/chat/completions", chat("demo"))).headers.get("x-request-id");
+    assert.match(await user.shell("tollgate health; tollgate spend; tollgate models"), /^ready.*\ntotal +1 .*\ndemo +1000 +2000 .* a,b\n$/s);
+    assert.equal(await user.shell(`tollgate receipts ${id}; tollgate explain ${id}`), await user.shell(`tollgate receipts --id ${id}; tollgate explain --receipt ${id}`));
+    assert.equal((await user.tollgate(`receipts ${id} --follow`)).code, 2);
+    assert.match(await user.shell(`tollgate statement $(date -u +%Y-%m); tollgate statement $(date -u -d '1 hour ago' +%Y-%m)`), /^workspace,team,requests.*\n"default","",1,/s);
+    await user.shell("tollgate backup copy");
+    assert.ok(fs.existsSync(user.at("copy")));
+    await gateway.stop();
+    assert.match((await user.tollgate("status")).stderr, /no key/);
+  },
+
+  "the folder's key goes to no other address": (user) => withListener(async (other, keys) => {
+    const gateway = await serve(user);
+    for (const [words, env] of [[`status --url ${other}`], ["status", { TOLLGATE_URL: other }], [`status --url ${user.base}@${other.slice(7)}`]])
+      assert.match((await user.tollgate(words, env)).stderr, /no key/, words);
+    user.write("tollgate.yaml", file(user).replace(user.address, other.slice(7)));
+    await user.shell(`tollgate status; tollgate status --url ${user.base}/`);
+    assert.deepEqual(keys, []);
+    await gateway.stop();
+  }),
+
+  async "reload says what has changed, or what is wrong"(user) {
+    const gateway = await serve(user);
+    user.write("tollgate.yaml", file(user, "teams: [{ id: search }]\n"));
+    assert.match(await user.shell("tollgate reload"), /^added teams.*\nReloaded, with 1 change\.\n$/);
+    user.write("tollgate.yaml", file(user, "teams: [{ id: search, zzzzz: 1 }]\n"));
+    const { code, stderr } = await user.tollgate("reload");
+    assert.deepEqual([code, /"zzzzz" \(expected one of id, workspace, budget, limits\)/.test(stderr)], [1, true], stderr);
+    await gateway.stop();
+  },
+
+  async "keys and teams are short on a terminal, and whole in a pipe"(user) {
+    const gateway = await serve(user);
+    await user.shell("tollgate teams create search --monthly-usd 500 --time-zone Asia/Tokyo; tollgate teams update search --daily-usd 20");
+    assert.match(await user.shell("tollgate teams"), /\nsearch +default +20 +- +500\n$/);
+    const created = await screenOf(user, "keys create --name shop --team search --weekly-usd 50 --expires 30d");
+    const days = (Date.parse(created.match(/^expires_at: (\S+)/m)[1]) - Date.now()) / 86400000;
+    assert.ok(created.trim().split("\n").length <= 10 && /^secret: gw_virt_/m.test(created) && Math.round(days) === 30, created);
+    assert.match(await user.shell(created.slice(created.indexOf("curl"))), /Hello from the demo/);
+    assert.match(await screenOf(user, "keys list"), /BUDGET +SPENT +LAST USE +NAME.* 50 weekly +0\.0\d +\d{4}-\d\d-\d\d +shop/s);
+    assert.match(await user.shell("tollgate keys list"), /^ID +STATUS +WORKSPACE +TEAM +SECRET +NAME\n/);
+    const again = await user.tollgate("keys create --name shop");
+    assert.deepEqual([again.code, /another key has this name/.test(again.stderr), /^status: active$/m.test(again.stdout)], [0, true, true]);
+    assert.equal((await user.tollgate("keys create --name sho")).stderr, "");
+    await gateway.stop();
+  },
+
+  "init in a second terminal writes what is served, and the file starts in both": (user) => withListener(async (provider, keys) => {
+    const first = { OPENAI_API_KEY: "the-real-key", OPENAI_BASE_URL: `${provider}/v1` };
+    const gateway = await user.serve(["--listen", user.address, "--no-config"], first);
+    await gateway.until(/tollgate init.*\n/);
+    const key = user.read("tollgate-data/app.key");
+    const second = { OPENAI_API_KEY: key, OPENAI_BASE_URL: `${user.base}/v1`, TOLLGATE_MASTER_KEY: user.read("tollgate-data/master.key") };
+    assert.match(await user.shell("tollgate models"), /^MODEL.*\nopenai\/gpt-4o-mini .*\n$/, "the provider's list, and not the catalog's");
+    await user.shell("tollgate init", second);
+    assert.doesNotMatch(user.read("tollgate.yaml"), /the-real-key|kind: openai_compatible|\$\{TOLLGATE_/);
+    await gateway.stop();
+    for (const env of [first, second]) {
+      const again = await user.serve([], env);
+      assert.equal((await post(user, "/v1/chat/completions", chat("gpt-4o"), { key })).status, 200);
+      assert.equal(keys.at(-1), "Bearer the-real-key");
+      await again.stop();
+    }
+  }),
+};
+
+export const suites = [userSuite("the gateway of the folder", tests)];

@@ -1,0 +1,57 @@
+/* See listing.h. */
+#include "tools/tollgate/cli/listing.h"
+
+enum { CELL_BYTES = 1024 };
+
+static struct slice value_at(const struct client *client, json_ref row, const char *path, struct text *cell)
+{
+	const struct json_parser *parser = client->parser;
+	json_ref value = client_find(client, row, path);
+
+	if (value == JSON_NONE || json_type(parser, value) != JSON_ARRAY)
+		return client_text(client, row, path);
+	for (json_ref item = json_first(parser, value); item != JSON_NONE; item = json_next(parser, item)) {
+		text_string(cell, cell->size ? "," : "");
+		text_add(cell,
+			json_type(parser, item) == JSON_STRING ? json_string(parser, item) : json_raw(parser, item));
+	}
+	return cell->size ? text_slice(cell) : SLICE("-");
+}
+
+static void add_row(const struct client *client, const struct listing *listing, json_ref row, struct table *table)
+{
+	for (unsigned i = 0; listing->columns[i].head; i++) {
+		char memory[CELL_BYTES];
+		struct text cell = text_over(memory, sizeof(memory));
+
+		if (listing->columns[i].path) {
+			table_add(table, value_at(client, row, listing->columns[i].path, &cell));
+			continue;
+		}
+		listing->cell(listing->context, client, row, i, &cell);
+		table_add(table, cell.size ? text_slice(&cell) : SLICE("-"));
+	}
+}
+
+bool listing_print(struct client *client, const struct listing *listing)
+{
+	char cursor[CLIENT_CURSOR_BYTES] = "";
+	struct table table;
+	bool good;
+
+	table_init(&table, listing->columns, terminal_of(stdout));
+	do {
+		good = client_get_page(client, listing->path, listing->filters, cursor);
+		for (json_ref row = good ? client_first_row(client) : JSON_NONE; row != JSON_NONE;
+			row = json_next(client->parser, row)) {
+			if (client->json)
+				client_show(client, row);
+			else
+				add_row(client, listing, row, &table);
+		}
+	} while (good && *cursor);
+	if (good && !client->json)
+		good = table_print(&table, stdout);
+	table_fini(&table);
+	return good;
+}

@@ -1,0 +1,20 @@
+/* Prints all pages of a list of the admin API: as a table, or with --json as a line for each row. */
+#ifndef TOOLS_TOLLGATE_CLI_LISTING_H
+#define TOOLS_TOLLGATE_CLI_LISTING_H
+
+#include "core/text.h"
+#include "tools/tollgate/cli/client.h"
+#include "tools/tollgate/cli/table.h"
+
+struct listing {
+	const char *path;
+	const struct client_filter *filters;
+	const struct column *columns; /* a list of texts is shown with commas between them */
+	/* Writes the cell of a column without a path. */
+	void (*cell)(void *context, const struct client *client, json_ref row, unsigned column, struct text *cell);
+	void *context;
+};
+
+bool listing_print(struct client *client, const struct listing *listing); /* false after a line on stderr */
+
+#endif

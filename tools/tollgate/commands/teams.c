@@ -1,0 +1,90 @@
+/* `tollgate teams`: manages teams through the admin API. */
+#include "route/settings/text.h"
+#include "tools/tollgate/cli/commands.h"
+#include "tools/tollgate/cli/listing.h"
+#include "tools/tollgate/commands/tenant_body.h"
+
+static const struct command_verb verbs[] = {
+	{"list", NULL, "list teams; --workspace filters them"},
+	{"create", "TEAM", "create a team"},
+	{"show", "TEAM", "print a team"},
+	{"update", "TEAM", "change a team"},
+	{"delete", "TEAM", "delete a team that has no keys"},
+	{0},
+};
+
+static const struct command_option options[] = {
+	{"workspace", "ID", "its workspace (default: default)", .verbs = "create list"},
+	{"rpm", "N", "requests a minute", .verbs = "create update"},
+	{"rph", "N", "requests an hour", .verbs = "create update"},
+	{"rpd", "N", "requests a day", .verbs = "create update"},
+	{"tpm", "N", "tokens a minute", .verbs = "create update"},
+	{"concurrency", "N", "concurrent requests", .verbs = "create update"},
+	{"daily-usd", "X", "budget per day", .verbs = "create update"},
+	{"weekly-usd", "X", "budget per week", .verbs = "create update"},
+	{"monthly-usd", "X", "budget per month", .verbs = "create update"},
+	{"per-request-usd", "X", "budget per request", .verbs = "create update"},
+	{"time-zone", "ZONE", "of the budget's days: Europe/Berlin, or null for UTC", .verbs = "create update"},
+	{0},
+};
+
+static const struct column columns[] = {
+	{"TEAM", "id", COLUMN_NAME, 20, 0},
+	{"WORKSPACE", "workspace", COLUMN_NAME, 16, 1},
+	{"DAILY", "budget.daily_usd", COLUMN_NUMBER, 10, 2},
+	{"WEEKLY", "budget.weekly_usd", COLUMN_NUMBER, 10, 2},
+	{"MONTHLY", "budget.monthly_usd", COLUMN_NUMBER, 10, 0},
+	{0},
+};
+
+static bool is(const struct arguments *arguments, const char *verb)
+{
+	return strcmp(arguments->verb, verb) == 0;
+}
+
+static bool run_verb(struct client *client, const struct arguments *arguments)
+{
+	const struct client_filter filters[] = {{"workspace", argument(arguments, "workspace")}, {0}};
+	const char *method = is(arguments, "show") ? "GET" : is(arguments, "update") ? "PATCH" : "DELETE";
+	char path[CLIENT_PATH_BYTES];
+
+	if (is(arguments, "list"))
+		return listing_print(client,
+			&(struct listing){.path = "/admin/teams?limit=1000", .filters = filters, .columns = columns});
+	snprintf(path, sizeof(path), "/admin/teams/%s", arguments->operand);
+	if (is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)
+				    : !tenant_ask(client, arguments, method, path, NULL))
+		return false;
+	client_show(client, 0);
+	return true;
+}
+
+static int manage_teams(const struct arguments *arguments)
+{
+	struct client client;
+	bool good;
+
+	if (arguments->operand && !check_name(slice_of_string(arguments->operand)))
+		return usage_error(
+			arguments, "a team cannot be called \"%s\" (expected " EXPECTED_NAME ")", arguments->operand);
+	if (is(arguments, "update") && !tenant_options_given(arguments))
+		return usage_error(arguments, "update needs something to change (see `tollgate help teams`)");
+	if (!client_open(&client, arguments))
+		return CLI_USAGE;
+	good = run_verb(&client, arguments);
+	client_close(&client);
+	return good ? CLI_DONE : CLI_FAILED;
+}
+
+const struct command command_teams = {
+	.name = "teams",
+	.summary = "list, create, show, update and delete teams",
+	.description =
+		"Lists and changes teams, whose keys share limits and a budget. Without a subcommand it lists them.",
+	.examples = "tollgate teams create search --monthly-usd 500 --time-zone Europe/Berlin",
+	.verbs = verbs,
+	.default_verb = "list",
+	.options = options,
+	.asks_gateway = true,
+	.run = manage_teams,
+};

@@ -1,0 +1,155 @@
+/* See tenant_body.h. */
+#include "tools/tollgate/commands/tenant_body.h"
+
+#include "core/clock.h"
+#include "core/json_write.h"
+#include "core/text.h"
+
+enum { BODY_BYTES = 65536 };
+
+/* How an option's values become JSON. */
+enum form { FORM_TEXT, FORM_TEXT_OR_NULL, FORM_TIME, FORM_PLAIN, FORM_LIST, FORM_PAIRS };
+
+static const struct member {
+	const char *option, *part, *name; /* part NULL: a member of the body itself */
+	enum form form;
+} members[] = {
+	{"name", NULL, "name", FORM_TEXT},
+	{"workspace", NULL, "workspace", FORM_TEXT},
+	{"team", NULL, "team", FORM_TEXT_OR_NULL},
+	{"environment", NULL, "environment", FORM_TEXT},
+	{"expires", NULL, "expires_at", FORM_TIME},
+	{"disabled", NULL, "disabled", FORM_PLAIN},
+	{"overlap", NULL, "overlap_seconds", FORM_PLAIN},
+	{"model", NULL, "models", FORM_LIST},
+	{"endpoint", NULL, "endpoints", FORM_LIST},
+	{"scope", NULL, "scopes", FORM_LIST},
+	{"allow-ip", NULL, "allow_ips", FORM_LIST},
+	{"tag", NULL, "tags", FORM_PAIRS},
+	{"rpm", "limits", "rpm", FORM_PLAIN},
+	{"rph", "limits", "rph", FORM_PLAIN},
+	{"rpd", "limits", "rpd", FORM_PLAIN},
+	{"tpm", "limits", "tpm", FORM_PLAIN},
+	{"concurrency", "limits", "concurrency", FORM_PLAIN},
+	{"daily-usd", "budget", "daily_usd", FORM_PLAIN},
+	{"weekly-usd", "budget", "weekly_usd", FORM_PLAIN},
+	{"monthly-usd", "budget", "monthly_usd", FORM_PLAIN},
+	{"per-request-usd", "budget", "per_request_usd", FORM_PLAIN},
+	{"time-zone", "budget", "time_zone", FORM_TEXT_OR_NULL},
+	{"run-budget-usd", "runs", "budget_usd", FORM_PLAIN},
+	{"run-max-calls", "runs", "max_calls", FORM_PLAIN},
+	{"run-max-minutes", "runs", "max_minutes", FORM_PLAIN},
+	{"run-required", "runs", "required", FORM_PLAIN},
+};
+enum { MEMBERS = sizeof(members) / sizeof(members[0]) };
+
+/* Numbers, true, false and null are sent as they are, anything else as a string, so that the gateway validates it. */
+static bool is_plain(const char *text)
+{
+	size_t digits = strspn(text, "0123456789");
+
+	if (text[digits] == '.' && digits)
+		digits += 1 + strspn(text + digits + 1, "0123456789");
+	return (*text && !text[digits] && text[digits - 1] != '.' && (*text != '0' || !text[1] || text[1] == '.')) ||
+	       strcmp(text, "true") == 0 || strcmp(text, "false") == 0 || strcmp(text, "null") == 0;
+}
+
+static void add_value(struct text *json, enum form form, const char *text)
+{
+	const char *equals = strchr(text, '=');
+	bool may_be_null = form == FORM_TEXT_OR_NULL || form == FORM_TIME;
+	long from_now_s;
+
+	if (form == FORM_PAIRS) {
+		text_json(json, slice_of(text, equals ? (size_t)(equals - text) : strlen(text)));
+		text_char(json, ':');
+		text_json(json, slice_of_string(equals ? equals + 1 : ""));
+	} else if ((form == FORM_PLAIN && is_plain(text)) || (may_be_null && strcmp(text, "null") == 0)) {
+		text_string(json, text);
+	} else if (form == FORM_TIME && client_read_duration(text, &from_now_s) > 0) {
+		text_char(json, '"');
+		text_rfc3339(json, (clock_wall_ns() / NS_PER_S + (uint64_t)from_now_s) * NS_PER_S);
+		text_char(json, '"');
+	} else {
+		text_json(json, slice_of_string(text));
+	}
+}
+
+/* Writes all values of one member. For a form that takes a single value, the last one counts. */
+static void add_member(const struct arguments *arguments, unsigned member, struct text *json)
+{
+	enum form form = members[member].form;
+	bool many = form == FORM_LIST || form == FORM_PAIRS, first = true;
+	const char *last = "";
+
+	text_json(json, slice_of_string(members[member].name));
+	text_char(json, ':');
+	if (many)
+		text_char(json, form == FORM_LIST ? '[' : '{');
+	for (unsigned i = 0; i < arguments->count; i++) {
+		if (strcmp(arguments->given[i].option->name, members[member].option) != 0)
+			continue;
+		last = arguments->given[i].value;
+		if (!many)
+			continue;
+		if (!first)
+			text_char(json, ',');
+		first = false;
+		add_value(json, form, last);
+	}
+	if (many)
+		text_char(json, form == FORM_LIST ? ']' : '}');
+	else
+		add_value(json, form, last);
+}
+
+/* Members of a part are adjacent in the table. */
+static bool print_body(const struct arguments *arguments, const char *id, struct text *json)
+{
+	const char *part = NULL;
+	bool first = !id;
+
+	text_char(json, '{');
+	if (id)
+		json_put_string(json, "id", id);
+	for (unsigned m = 0; m < MEMBERS; m++) {
+		if (!argument(arguments, members[m].option))
+			continue;
+		if (part && (!members[m].part || strcmp(members[m].part, part) != 0)) {
+			text_char(json, '}');
+			part = NULL;
+		}
+		if (!first)
+			text_char(json, ',');
+		first = false;
+		if (members[m].part && !part) {
+			part = members[m].part;
+			text_json(json, slice_of_string(part));
+			text_literal(json, ":{");
+		}
+		add_member(arguments, m, json);
+	}
+	text_string(json, part ? "}}" : "}");
+	text_char(json, '\0');
+	if (json->full)
+		fputs("tollgate: the options are too long\n", stderr);
+	return !json->full;
+}
+
+bool tenant_ask(
+	struct client *client, const struct arguments *arguments, const char *method, const char *path, const char *id)
+{
+	char memory[BODY_BYTES];
+	struct text json = text_over(memory, sizeof(memory));
+
+	return print_body(arguments, id, &json) &&
+	       client_ask(client, method, path, words_contain("POST PATCH", method) ? json.data : NULL);
+}
+
+bool tenant_options_given(const struct arguments *arguments)
+{
+	for (unsigned i = 0; i < MEMBERS; i++)
+		if (argument(arguments, members[i].option))
+			return true;
+	return false;
+}
