@@ -11,6 +11,7 @@ import { Cost } from "./pages/cost";
 import { Endpoints } from "./pages/endpoints";
 import { Guardrails } from "./pages/guardrails";
 import { Keys } from "./pages/keys";
+import { Latency } from "./pages/latency";
 import { Live } from "./pages/live";
 import { Models } from "./pages/models";
 import { Playground } from "./pages/playground";
@@ -40,8 +41,9 @@ export const SETUP: Route = { name: "setup", title: "Setup", view: Setup, needs:
 export const MENU: Record<string, Route[]> = {
   Observe: [
     { name: "live", title: "Live", view: Live, key: "l", needs: "GET /admin/live" },
-    { name: "receipts", title: "Receipts", view: Receipts, key: "r", needs: "GET /admin/receipts" },
+    { name: "receipts", title: "Requests", view: Receipts, key: "r", needs: "GET /admin/receipts" },
     { name: "runs", title: "Runs", view: Runs, key: "j", needs: "GET /admin/receipts" },
+    { name: "latency", title: "Latency", view: Latency, key: "v", needs: "GET /admin/receipts/latency" },
     { name: "cost", title: "Cost", view: Cost, key: "c", needs: "GET /admin/spend/breakdown" },
     {
       name: "recommendations",

@@ -1,9 +1,10 @@
 // A chart over time, with the table behind it.
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { DAY_MS, dateTime, day } from "../lib/format";
 import { type Nusd, approximateUsd } from "../lib/money";
 import { theme } from "../lib/theme";
+import { fromClock, inUtc, toClock, zoned } from "../lib/zone";
 import { Card } from "./layout";
 import { PLOT_HEIGHT, type Plotted, plotData, plotOptions } from "./plot";
 import { type Column, Table, textColumn } from "./table";
@@ -52,7 +53,14 @@ export interface ChartProps extends Omit<Plotted, "series"> {
   series: { label: string; color?: string; values: Value[] }[];
 }
 
-export function Chart({ title, about, series, ...rest }: ChartProps) {
+export function Chart({ title, about, series, timesMs, marksMs, onSelect, ...style }: ChartProps) {
+  // The plot gets clock times, so that its ticks fall on the zone's hours and days.
+  const rest = {
+    ...style,
+    timesMs: useMemo(() => timesMs.map(toClock), [timesMs, inUtc.value]),
+    marksMs: marksMs?.map(toClock),
+    onSelect: onSelect && ((fromMs: number, toMs: number) => onSelect(fromClock(fromMs), fromClock(toMs))),
+  };
   const [asTable, setAsTable] = useState(false);
   const [cursor, setCursor] = useState<number | null>(null);
   const time = (at: number) => ((rest.barMs ?? 0) >= DAY_MS ? day : dateTime)(rest.timesMs[at] ?? 0);
@@ -82,7 +90,7 @@ export function Chart({ title, about, series, ...rest }: ChartProps) {
           <Table
             label={title}
             rows={[...rest.timesMs.keys()].reverse()}
-            columns={[textColumn("Time (UTC)", time), ...columns]}
+            columns={[textColumn(zoned("Time"), time), ...columns]}
           />
         </div>
       ) : (

@@ -1,10 +1,62 @@
 // Controls whose values are in the address.
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
-import { revision } from "../lib/api";
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Edits, Field } from "../lib/fields";
-import { DAY_MS, HOUR_MS, day, iso } from "../lib/format";
-import { navigate, param, params, setParams, urlWith } from "../lib/router";
+import { iso } from "../lib/format";
+import { useList } from "../lib/hooks";
+import { isId, nameOf } from "../lib/names";
+import type { Key } from "../lib/objects";
+import { RECENT, boundMs, isMonth, monthClockMs, rangeName, useRange } from "../lib/ranges";
+import { navigate, param, params, setParams, urlWith, withQuery } from "../lib/router";
+import { chooseUtc, fromClock, inUtc, localZone, toClock, zoned, zonedDateTime } from "../lib/zone";
+import { FormOpener } from "./actions";
 import { Input, submitting } from "./form";
+
+const TYPING_PAUSE_MS = 200;
+const SUGGESTIONS = 20;
+const MONTHS = 24;
+
+/** The text once the typing pauses. */
+function usePaused(text: string): string {
+  const [paused, setPaused] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setPaused(text), TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return paused;
+}
+
+/** Shows the key's name, and suggests what the gateway finds. A text that fits one key chooses it. */
+function KeyFilter() {
+  const [edit, setEdit] = useState<{ text: string; entered?: boolean }>();
+  const text = edit?.text.trim() ?? "";
+  const search = usePaused(text);
+  const found = useList<Key>(edit ? withQuery("/admin/keys", { search, limit: SUGGESTIONS }) : null, SUGGESTIONS);
+  const searching = Boolean(edit) && (search !== text || found.loading);
+  const named = found.rows.filter(({ name }) => name === text);
+  const fitting = searching ? [] : named.length ? named : found.rows;
+  const chosen = !text || isId(text) ? text : fitting.length === 1 ? fitting[0]?.id : undefined;
+  useLayoutEffect(() => {
+    if (!edit?.entered || chosen === undefined) return;
+    setEdit(undefined);
+    setParams({ key: chosen });
+  }, [edit, chosen]);
+  useLayoutEffect(() => setEdit(undefined), [param("key")]);
+  const problem = fitting.length ? "Several keys match. Choose one." : "No key matches.";
+  return (
+    <div class="field" aria-busy={searching} onChange={() => setEdit((old) => old && { ...old, entered: true })}>
+      <Input
+        field={{
+          label: "Key",
+          placeholder: "Any",
+          choices: found.rows.map(({ id, name, workspace }) => [id, `${name} · ${workspace}`]),
+          hint: found.error?.message ?? (edit?.entered && !searching ? problem : undefined),
+        }}
+        text={edit?.text ?? nameOf(param("key"))}
+        onText={(text) => setEdit({ text })}
+      />
+    </div>
+  );
+}
 
 /** A choice applies at once, and a text with Enter or when it loses the focus. */
 export function Filters({ fields, more = [], defaults = {} }: { fields: Field[]; more?: Field[]; defaults?: Edits }) {
@@ -16,16 +68,20 @@ export function Filters({ fields, more = [], defaults = {} }: { fields: Field[];
   const clear = () => setParams(Object.fromEntries(Object.keys(applied).map((name) => [name, null])));
   return (
     <form class="filters" role="search" aria-label="Filters" onSubmit={submitting(apply)} onChange={apply}>
-      {[...fields, ...more.filter(({ path }) => expanded || applied[path])].map(({ path, ...field }) => (
-        <Input
-          key={path}
-          field={field}
-          text={edits[path] ?? (applied[path] || defaults[path] || "")}
-          onText={(text) =>
-            field.kind === "select" ? setParams({ [path]: text }) : setEdits({ ...edits, [path]: text })
-          }
-        />
-      ))}
+      {[...fields, ...more.filter(({ path }) => expanded || applied[path])].map(({ path, ...field }) =>
+        path === "key" ? (
+          <KeyFilter key={path} />
+        ) : (
+          <Input
+            key={path}
+            field={field}
+            text={edits[path] ?? (applied[path] || defaults[path] || "")}
+            onText={(text) =>
+              field.kind === "select" ? setParams({ [path]: text }) : setEdits({ ...edits, [path]: text })
+            }
+          />
+        ),
+      )}
       <div class="row">
         <button hidden>Apply</button>
         {more.length > 0 && (
@@ -57,38 +113,89 @@ export function Search() {
   );
 }
 
+/** For a search that the gateway makes. `typing` is true until it has caught up with the field. */
+export function useSearch() {
+  const search = usePaused(param("q"));
+  return { search, typing: search !== param("q") };
+}
+
 export const searchFinds = (...texts: unknown[]) => texts.join(" ").toLowerCase().includes(param("q").toLowerCase());
 
-// Days are whole UTC days with today, so that sums equal those of /admin/spend.
-const days = (number: number) => () => day(Date.now() - (number - 1) * DAY_MS);
-const RANGES = new Map([
-  ["1h", () => iso(Date.now() - HOUR_MS)],
-  ["24h", () => iso(Date.now() - DAY_MS)],
-  ["7d", days(7)],
-  ["30d", days(30)],
-  ["90d", days(90)],
-]);
+const choose = (range: string) => setParams({ range, since: null, until: null });
 
-const rangeName = () => (RANGES.has(param("range")) ? param("range") : "7d");
+function MonthPicker() {
+  const chosen = !param("since") && isMonth(rangeName()) ? rangeName() : "";
+  const recent = Array.from({ length: MONTHS }, (_, ago) => iso(monthClockMs(toClock(Date.now()), -ago)).slice(0, 7));
+  const title = (month: string) =>
+    new Date(month).toLocaleDateString("en-US", { month: "short", year: "numeric", timeZone: "UTC" });
+  return (
+    <select aria-label="Month" value={chosen} onChange={(event) => choose(event.currentTarget.value)}>
+      <option value="">Month</option>
+      {[...new Set([...recent, chosen])].filter(Boolean).map((month) => (
+        <option key={month} value={month}>
+          {title(month)}
+        </option>
+      ))}
+    </select>
+  );
+}
 
-/** A relative range stands still until it is chosen again or the page is refreshed. */
-export function useRange() {
-  const start = useMemo(() => RANGES.get(rangeName())?.(), [rangeName(), revision.value]);
-  return { since: param("since") || start, until: param("until") };
+/** The form's times are clock times, which its fields take for UTC. */
+function FreeRange() {
+  const range = useRange();
+  const [sinceMs, untilMs] = [boundMs(range.since), boundMs(range.until)];
+  const clock = (ms: number) => (ms ? iso(toClock(ms)) : null);
+  const time = (clock: unknown) => (typeof clock === "string" ? iso(fromClock(Date.parse(clock))) : null);
+  const shown = (ms: number) => (ms ? zonedDateTime(ms).slice(0, 16) : "now");
+
+  function apply(values: Record<string, unknown>) {
+    const [since, until] = [time(values.since), time(values.until)];
+    if (since && until && since >= until) throw new Error("The range has to begin before it ends.");
+    setParams({ range: null, since, until });
+  }
+
+  return (
+    <FormOpener
+      label={param("since") && sinceMs ? `${shown(sinceMs)} to ${shown(untilMs)}` : "Custom"}
+      title="Custom range"
+      object={{ since: clock(sinceMs), until: clock(untilMs) }}
+      fields={[
+        { path: "since", label: zoned("From"), kind: "time", required: true },
+        { path: "until", label: zoned("Before"), kind: "time", hint: "Leave it empty for now." },
+      ]}
+      submit="Apply"
+      onSubmit={apply}
+    />
+  );
+}
+
+export function ZoneSwitch() {
+  if (localZone === "UTC") return null;
+  return (
+    <button
+      type="button"
+      title={`Show times in UTC, and not in ${localZone}`}
+      aria-pressed={inUtc.value}
+      onClick={() => chooseUtc(!inUtc.value)}
+    >
+      Use UTC
+    </button>
+  );
 }
 
 export function RangePicker() {
   return (
-    <div class="segments" role="group" aria-label="Time range">
-      {[...RANGES.keys()].map((range) => (
-        <button
-          type="button"
-          aria-pressed={!param("since") && range === rangeName()}
-          onClick={() => setParams({ range, since: null, until: null })}
-        >
-          {range}
-        </button>
-      ))}
-    </div>
+    <>
+      <div class="segments" role="group" aria-label="Time range">
+        {[...RECENT.keys()].map((range) => (
+          <button type="button" aria-pressed={!param("since") && range === rangeName()} onClick={() => choose(range)}>
+            {range}
+          </button>
+        ))}
+      </div>
+      <MonthPicker />
+      <FreeRange />
+      <ZoneSwitch />
+    </>
   );
 }

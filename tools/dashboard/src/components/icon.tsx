@@ -4,6 +4,7 @@ const STROKES: Record<string, string> = {
   live: "M1 8h3l2-5 4 10 2-5h3",
   receipts: "M3 2h10v12l-2.5-1.5L8 14l-2.5-1.5L3 14zM6 6h4M6 9h4",
   runs: "M2 3.5h5M5 8h6M9 12.5h5",
+  latency: "M8 14.5a5.5 5.5 0 1 0-.1 0M8 9l2.5-2.5M6 1.5h4",
   cost: "M3 14V9M8 14V2M13 14V6",
   recommendations: "M6 14h4M6 11.5V10a4.2 4.2 0 1 1 4 0v1.5z",
   "what-if": "M8 14V8L3 3m0 3V3h3M8 8l5-5m0 3V3h-3",

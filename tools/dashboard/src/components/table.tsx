@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { NONE, count } from "../lib/format";
 import type { ListResource } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
+import { namesLoading } from "../lib/names";
 import { Loaded } from "./layout";
 import { Money } from "./values";
 
@@ -67,7 +68,7 @@ export function Table<T>({ label, columns, rows, rowKey, empty = "Nothing yet." 
   }
 
   return (
-    <div class="table" tabIndex={0}>
+    <div class="table" tabIndex={0} aria-busy={namesLoading.value > 0}>
       <table aria-label={label}>
         <thead>
           <tr>{shown.map(head)}</tr>

@@ -3,23 +3,25 @@ import type { ComponentChildren } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { NONE, bytes, count, dateTime, duration, sentence, words } from "../lib/format";
 import { leaves, printJson } from "../lib/json";
-import { type Nusd, usdParts } from "../lib/money";
+import { type Nusd, exactUsd, shortUsd } from "../lib/money";
 import { pageUrl } from "../lib/router";
+import { zonedDateTime } from "../lib/zone";
 import { Facts, type Tone } from "./layout";
 
-/** Shows every digit, and the ones that seldom matter smaller. */
 export function Money({ of }: { of: Nusd | null | undefined }) {
   if (of == null) return <>{NONE}</>;
-  const [lead, rest] = usdParts(of);
   return (
-    <span class="money">
-      {lead}
-      <small>{rest}</small>
+    <span class="money" title={exactUsd(of)}>
+      {shortUsd(of)}
     </span>
   );
 }
 
-export const Time = ({ of }: { of: string }) => <time dateTime={of}>{dateTime(of)}</time>;
+export const Time = ({ of }: { of: string }) => (
+  <time dateTime={of} title={`${dateTime(of)} UTC`}>
+    {zonedDateTime(of)}
+  </time>
+);
 
 export const Badge = ({ tone = "plain", children }: { tone?: Tone; children: ComponentChildren }) => (
   <span class={`badge ${tone}`}>{children}</span>

@@ -1,4 +1,4 @@
-// Numbers and times for people. Times are UTC, like the gateway's days and budget windows.
+// Numbers and times for people. The times here are UTC; zone.ts has the user's.
 export const NONE = "–";
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;

@@ -37,10 +37,13 @@ function useLoad<T>(
   return state?.path === path ? { ...state, loading: state.stamp !== stamp } : { loading: path !== null };
 }
 
-/** A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then. */
-export function useGet<T>(path: string | null, pauseMs = 0): Resource<T> {
+/**
+ * A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then.
+ * A `key` is sent in place of the session's secret.
+ */
+export function useGet<T>(path: string | null, pauseMs = 0, key?: string): Resource<T> {
   const [round, setRound] = useState(0);
-  const resource = useLoad(path, (target, signal) => ask<T>("GET", target, { signal }), round);
+  const resource = useLoad(path, (target, signal) => ask<T>("GET", target, { signal, key }), round);
   useEffect(() => {
     if (!pauseMs || resource.loading) return;
     const timer = setInterval(() => document.hidden || setRound(round + 1), pauseMs);

@@ -2,6 +2,7 @@
 export type Nusd = bigint;
 
 const NUSD_PER_USD = 1_000_000_000n;
+const NUSD_PER_CENT = NUSD_PER_USD / 100n;
 
 export function parseUsd(text: string): Nusd | undefined {
   const [, whole, fraction = ""] = /^(-?\d+)(?:\.(\d{1,9}))?$/.exec(text) ?? [];
@@ -23,12 +24,18 @@ export function decimalUsd(amount: Nusd): string {
   return `${sign}${whole}.${fraction}`.replace(/\.?0*$/, "");
 }
 
-/** The exact amount in two parts: cents or three significant digits, and the rest. */
-export function usdParts(amount: Nusd): [string, string] {
+/** Every digit that the amount has, and at least its cents: $1,234.567. */
+export function exactUsd(amount: Nusd): string {
   const { sign, whole, fraction } = split(amount);
-  const digits = fraction.endsWith("0000000") ? fraction.slice(0, 2) : fraction;
-  const lead = whole ? 2 : digits.search(/[1-9]/) + 3;
-  return [`${sign}$${whole.toLocaleString("en-US")}.${digits.slice(0, lead)}`, digits.slice(lead)];
+  return `${sign}$${whole.toLocaleString("en-US")}.${fraction.replace(/0{1,7}$/, "")}`;
+}
+
+/** Rounded to cents. Less than a cent keeps two significant digits, so that it does not look like nothing. */
+export function shortUsd(amount: Nusd): string {
+  const size = amount < 0n ? -amount : amount;
+  const unit = size >= NUSD_PER_CENT ? NUSD_PER_CENT : 10n ** BigInt(Math.max(String(size).length - 2, 0));
+  const rounded = ((size + unit / 2n) / unit) * unit;
+  return exactUsd(amount < 0n ? -rounded : rounded);
 }
 
 export const sumUsd = (amounts: Nusd[]): Nusd => amounts.reduce((sum, amount) => sum + amount, 0n);

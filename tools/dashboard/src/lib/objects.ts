@@ -145,10 +145,9 @@ export const LIMIT_FIELDS: Field[] = [
 
 export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
 
-/** Knows the first thousand keys by name. Others go by their id. */
+/** Offers the first thousand keys by name. Others go by their id. */
 export function useKeys() {
   const { rows, more, error } = useList<Key>("/admin/keys?limit=1000");
-  const names = new Map(rows.map((key) => [key.id, key.name]));
   const gap = error
     ? `The keys could not be loaded: ${error.message}`
     : more && "Only the first 1,000 keys are listed.";
@@ -157,11 +156,7 @@ export function useKeys() {
     choices: keys.map((key): Choice => [key.id, key.name]),
     hint: gap && `Type a key's id. ${gap}`,
   });
-  return {
-    name: (id: string | null) => id && (names.get(id) ?? id),
-    all: picker(rows),
-    active: picker(rows.filter((key) => key.status === "active")),
-  };
+  return { all: picker(rows), active: picker(rows.filter((key) => key.status === "active")) };
 }
 
 export const useIds = (path: string) => useList<{ id: string }>(path).rows.map(({ id }) => id);

@@ -1,6 +1,8 @@
 // The filters that receipts, their histogram and the breakdown of spend all take.
 import type { Field } from "./fields";
-import { type KeyPicker, useIds } from "./objects";
+import { words } from "./format";
+import { nameOf } from "./names";
+import { useIds } from "./objects";
 import { params } from "./router";
 
 const USUAL_ERROR_CODES = [
@@ -20,10 +22,14 @@ const USUAL_ERROR_CODES = [
   "client_closed_request",
 ];
 
-export function useReceiptFilters(keys: KeyPicker) {
+export const groupLabel = (dimension: string, name: string | null) =>
+  (dimension === "key" ? nameOf(name) : name) ?? `No ${words(dimension)}`;
+
+/** The filters of `shown` are the `fields`, and the others are `more`. */
+export function useReceiptFilters(shown: string[]) {
   const filters: Field[] = [
     { path: "model", label: "Model", choices: useIds("/admin/models") },
-    { path: "key", label: "Key", ...keys },
+    { path: "key", label: "Key" },
     { path: "status", label: "Status", kind: "select", choices: ["2xx", "4xx", "5xx", "402", "422", "429", "499"] },
     { path: "error_code", label: "Error", choices: USUAL_ERROR_CODES },
     { path: "cache", label: "Cache", kind: "select", choices: ["hit", "semantic", "shared", "miss", "bypass"] },
@@ -47,11 +53,11 @@ export function useReceiptFilters(keys: KeyPicker) {
     { path: "tag", label: "Tag", placeholder: "name=value" },
     { path: "min_latency_ms", label: "At least (ms)", kind: "number" },
     { path: "min_cost_usd", label: "At least (USD)", kind: "usd" },
-    { path: "since", label: "Since", placeholder: "YYYY-MM-DD" },
-    { path: "until", label: "Before", placeholder: "YYYY-MM-DD" },
   ];
+  const all = filters.map((field): Field => ({ placeholder: "Any", ...field }));
   return {
-    fields: filters.map((field): Field => ({ placeholder: "Any", ...field })),
+    fields: all.filter(({ path }) => shown.includes(path)),
+    more: all.filter(({ path }) => !shown.includes(path)),
     query: params(filters.map(({ path }) => path)),
   };
 }

@@ -4,7 +4,7 @@ import { type Nusd, sumUsd } from "./money";
 
 export const PERCENTILES = ["p50", "p95", "p99"] as const;
 
-type Percentiles = Record<(typeof PERCENTILES)[number], number> | null;
+export type Percentiles = Record<(typeof PERCENTILES)[number], number> | null;
 
 export interface Sample {
   node?: string;
@@ -13,8 +13,8 @@ export interface Sample {
   requests: number;
   errors: number;
   in_flight: number;
-  latency_ms: Percentiles;
-  ttft_ms: Percentiles;
+  /** Of the last 30 to 40 seconds. A node of an older version has none. */
+  recent?: Record<"latency_ms" | "ttft_ms", Percentiles>;
   prompt_tokens: number;
   completion_tokens: number;
   spend_usd: Nusd;
@@ -52,8 +52,10 @@ export function sumOverNodes(samples: Sample[]): Sample[] {
       requests: sum(group, (each) => each.requests),
       errors: sum(group, (each) => each.errors),
       in_flight: sum(current, (each) => each.in_flight),
-      latency_ms: highest(group.map((each) => each.latency_ms)),
-      ttft_ms: highest(group.map((each) => each.ttft_ms)),
+      recent: {
+        latency_ms: highest(current.map((each) => each.recent?.latency_ms ?? null)),
+        ttft_ms: highest(current.map((each) => each.recent?.ttft_ms ?? null)),
+      },
       prompt_tokens: sum(group, (each) => each.prompt_tokens),
       completion_tokens: sum(group, (each) => each.completion_tokens),
       spend_usd: sumUsd(group.map((each) => each.spend_usd)),

@@ -1,12 +1,14 @@
 import { ExportCsv, Opener } from "../components/actions";
-import { Filters } from "../components/filters";
+import { Filters, ZoneSwitch } from "../components/filters";
 import { Card, Facts, Page } from "../components/layout";
 import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
 import { Named, Time } from "../components/values";
 import { sentence, words } from "../lib/format";
 import { useList } from "../lib/hooks";
-import { leaves, printJson } from "../lib/json";
+import { getPath, leaves, printJson } from "../lib/json";
+import { isId, nameOf } from "../lib/names";
 import { params, withQuery } from "../lib/router";
+import { zoned } from "../lib/zone";
 
 interface Entry {
   id: string;
@@ -22,6 +24,13 @@ interface Entry {
 }
 
 const FILTERS = ["action", "object", "workspace"];
+
+/** What was deleted has its name only in the record. */
+function objectCell({ object, before, after }: Entry) {
+  if (!object || !isId(object)) return object;
+  const name = nameOf(object) === object ? getPath(before ?? after, "name") : nameOf(object);
+  return typeof name === "string" ? <Named name={name} detail={object} /> : object;
+}
 
 function Details({ entry }: { entry: Entry }) {
   const printed = (state: unknown) => new Map(leaves(state).map(([path, value]) => [path, printJson(value)]));
@@ -51,7 +60,7 @@ export function Audit() {
   const path = withQuery("/admin/audit", params(FILTERS));
   const list = useList<Entry>(path);
   return (
-    <Page title="Audit" about="Who changed what, when and from where.">
+    <Page title="Audit" about="Who changed what, when and from where." actions={<ZoneSwitch />}>
       <Filters fields={FILTERS.map((name) => ({ path: name, label: sentence(name), placeholder: "Any" }))} />
       <Card title="Records" actions={<ExportCsv path={path} name="audit" />}>
         <ListTable<Entry>
@@ -60,13 +69,13 @@ export function Audit() {
           rowKey={({ id }) => id}
           empty="No record matches."
           columns={[
-            { title: "Time (UTC)", cell: (entry) => <Time of={entry.timestamp} /> },
+            { title: zoned("Time"), cell: (entry) => <Time of={entry.timestamp} /> },
             {
               title: "Who",
               cell: ({ actor, address }) => <Named name={actor.name ?? words(actor.kind)} detail={address} />,
             },
             textColumn("What", (entry) => entry.action),
-            textColumn("Object", (entry) => entry.object),
+            { title: "Object", cell: objectCell, sortBy: (entry) => nameOf(entry.object) ?? "" },
             textColumn("Workspace", (entry) => entry.workspace),
             actionsColumn((entry) => (
               <Opener label="Details" title={entry.action} sheet>

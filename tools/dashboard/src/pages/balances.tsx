@@ -12,6 +12,7 @@ import type { Nusd } from "../lib/money";
 import { type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
+import { zoned } from "../lib/zone";
 
 interface Balance {
   balance_usd: Nusd;
@@ -136,7 +137,7 @@ export function Balances() {
                 list={ledger}
                 empty="There is no transaction yet."
                 columns={[
-                  { title: "Time (UTC)", cell: (each) => <Time of={each.created_at} /> },
+                  { title: zoned("Time"), cell: (each) => <Time of={each.created_at} /> },
                   textColumn("Type", (each) => each.type),
                   textColumn("Reference", (each) => each.reference),
                   textColumn("Note", (each) => each.note),

@@ -9,6 +9,7 @@ import { Badge, Time } from "../components/values";
 import { ask, change, refresh } from "../lib/api";
 import { useGet, useList } from "../lib/hooks";
 import { configDraft } from "../lib/session";
+import { zoned } from "../lib/zone";
 
 interface Finding {
   line: number;
@@ -74,7 +75,7 @@ function History(file: { current: string | null; writable: boolean }) {
         empty="Versions appear here once the file has changed."
         columns={[
           { title: "Version", cell: ({ id }) => id },
-          { title: "Time (UTC)", cell: ({ time }) => <Time of={time} /> },
+          { title: zoned("Time"), cell: ({ time }) => <Time of={time} /> },
           textColumn("By", ({ actor }) => actor ?? "not through the API"),
           actionsColumn(({ id, current }) =>
             current ? (

@@ -1,17 +1,19 @@
 import { ExportCsv } from "../components/actions";
 import { Chart } from "../components/chart";
-import { Filters, RangePicker, useRange } from "../components/filters";
+import { Filters, RangePicker } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
 import { Bar, Money } from "../components/values";
 import type { Field } from "../lib/fields";
 import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
-import { DAY_MS, HOUR_MS, compact, count, day, iso, percent, roundedUsd, sentence } from "../lib/format";
+import { DAY_MS, compact, count, day, iso, percent, roundedUsd, sentence } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { type Nusd, approximateUsd } from "../lib/money";
-import { type Savings, type Spend, useKeys } from "../lib/objects";
-import { useReceiptFilters } from "../lib/receipt_filters";
+import type { Savings, Spend } from "../lib/objects";
+import { STEPS_MS, boundMs, everyStep, inZone, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
+import { groupLabel, useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
+import { fromClock, zoneName } from "../lib/zone";
 
 const DIMENSIONS =
   "model provider key team workspace user run project endpoint tag api status error_code cache fallback day hour".split(
@@ -21,7 +23,7 @@ const GROUPING: Field[] = [
   { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS },
   { path: "then", label: "Then by", kind: "select", choices: DIMENSIONS, placeholder: "Nothing" },
 ];
-const STEPS_MS: Record<string, number> = { day: DAY_MS, hour: HOUR_MS };
+const PATH = "/admin/spend/breakdown";
 const ROWS_MAX = 65_536;
 const NAMED_SERIES = 5;
 
@@ -40,36 +42,26 @@ interface View {
   by: string;
   then: string;
   query: Query;
-  label: (dimension: string, name: string | null) => string;
 }
-
-const breakdownPath = (query: Query) => withQuery("/admin/spend/breakdown", query);
-/** Takes a day or an hour: 2026-01-31 or 2026-01-31T09. */
-const startMs = (name: string | null) => Date.parse(name?.includes("T") ? `${name}:00Z` : (name ?? ""));
 
 function Forecast({ query }: View) {
   const nowMs = Date.now();
   const since = day(Math.min(new Date(nowMs).setUTCDate(1), nowMs - FORECAST_BASIS_MS));
-  const hours = useGet<Breakdown>(breakdownPath({ ...query, by: "hour", since, until: null }));
-  const spent = hours.data?.data.map((row) => ({ startMs: startMs(row.name), usd: approximateUsd(row.spend_usd) }));
+  const hours = useGet<Breakdown>(withQuery(PATH, { ...query, by: "hour", since, until: null }));
+  const spent = hours.data?.data.map((row) => ({ startMs: stepClockMs(row.name), usd: approximateUsd(row.spend_usd) }));
   return (
     <span
       aria-busy={hours.loading}
-      title={hours.error?.message ?? "The month so far, and its rest at the last week's rate"}
+      title={hours.error?.message ?? "The month so far in UTC, and its rest at the last week's rate"}
     >
       {roundedUsd(monthEndUsd(spent ?? [], nowMs))}
     </span>
   );
 }
 
-/** One series for each of the dearest names, and one for the rest. */
+/** One series for each of the most expensive names, and one for the rest. */
 function stack(rows: Row[], stepMs: number, label: (name: string | null) => string) {
-  const starts = [...new Set(rows.map((row) => startMs(row.name)))];
-  const firstMs = Math.min(...starts);
-  const timesMs = Array.from(
-    { length: (Math.max(...starts) - firstMs) / stepMs + 1 },
-    (_, at) => firstMs + at * stepMs,
-  );
+  const clocksMs = everyStep(rows, stepMs);
   const totals = new Map<string | null, Nusd>();
   const paid = rows.filter((row) => row.spend_usd);
   for (const row of paid) totals.set(row.then, (totals.get(row.then) ?? 0n) + row.spend_usd);
@@ -78,30 +70,30 @@ function stack(rows: Row[], stepMs: number, label: (name: string | null) => stri
     .slice(0, NAMED_SERIES)
     .map(([name]) => name);
   const labels = names.map(label).concat(totals.size > names.length ? ["All others"] : []);
-  const series = labels.map((label) => ({ label, values: timesMs.map(() => 0n) }));
+  const series = labels.map((label) => ({ label, values: clocksMs.map(() => 0n) }));
   for (const row of paid) {
     const values = (series[names.indexOf(row.then)] ?? series.at(-1))?.values ?? [];
-    const at = (startMs(row.name) - firstMs) / stepMs;
+    const at = (stepClockMs(row.name) - (clocksMs[0] ?? 0)) / stepMs;
     values[at] = (values[at] ?? 0n) + row.spend_usd;
   }
-  return { timesMs, series };
+  return { timesMs: clocksMs.map(fromClock), series };
 }
 
-function Timeline({ by, then, query, label }: View) {
-  const step = [by, then].find((dimension) => dimension in STEPS_MS) ?? (param("range").endsWith("h") ? "hour" : "day");
+function Timeline({ by, then, query }: View) {
+  const step = [by, then].find((dimension) => dimension in STEPS_MS) ?? (spanMs(query) <= 2 * DAY_MS ? "hour" : "day");
   const stepMs = STEPS_MS[step] ?? DAY_MS;
   const split = [by, then].find((dimension) => !(dimension in STEPS_MS));
-  const timeline = useGet<Breakdown>(breakdownPath({ ...query, by: step, then: split, limit: ROWS_MAX }));
+  const timeline = useZoned<Breakdown>(PATH, { ...query, by: step, then: split, limit: ROWS_MAX });
   return (
     <Loaded from={timeline}>
       {({ data, has_more }) =>
         data.some((row) => row.spend_usd) && (
           <Chart
             title={`Spend by ${step}`}
-            about={has_more ? `Only the dearest ${count(ROWS_MAX)} parts are drawn.` : undefined}
+            about={has_more ? `Only the most expensive ${count(ROWS_MAX)} parts are drawn.` : undefined}
             barMs={stepMs}
             format={roundedUsd}
-            {...stack(data, stepMs, (name) => (split ? label(split, name) : "Spend"))}
+            {...stack(data, stepMs, (name) => (split ? groupLabel(split, name) : "Spend"))}
           />
         )
       }
@@ -113,21 +105,21 @@ function Timeline({ by, then, query, label }: View) {
 function narrowed(query: Query, dimension: string, name: string | null): Query {
   const stepMs = STEPS_MS[dimension];
   if (!stepMs) return { ...query, [dimension]: name };
-  const boundMs = (bound: Query[string]) => Number(bound) * 1000 || Date.parse(String(bound));
+  const [startMs, endMs] = [fromClock(stepClockMs(name)), fromClock(stepClockMs(name) + stepMs)];
   return {
     ...query,
-    since: boundMs(query.since) > startMs(name) ? query.since : iso(startMs(name)),
-    until: boundMs(query.until) < startMs(name) + stepMs ? query.until : iso(startMs(name) + stepMs),
+    since: boundMs(query.since) > startMs ? query.since : iso(startMs),
+    until: boundMs(query.until) < endMs ? query.until : iso(endMs),
   };
 }
 
-function Rows({ by, then, query, label, data, total, has_more }: View & Breakdown) {
+function Rows({ by, then, query, data, total, has_more }: View & Breakdown) {
   const share = (row: Row) => Number(row.spend_usd) / Number(total.spend_usd);
   const nameColumn = (dimension: string, member: "name" | "then"): Column<Row> => ({
     title: sentence(dimension),
-    sortBy: (row) => label(dimension, row[member]),
+    sortBy: (row) => groupLabel(dimension, row[member]),
     cell(row) {
-      const text = label(dimension, row[member]);
+      const text = groupLabel(dimension, row[member]);
       if (row.name === null || row[member] === null) return text;
       return <a href={pageUrl("receipts", narrowed(narrowed(query, by, row.name), dimension, row[member]))}>{text}</a>;
     },
@@ -136,11 +128,11 @@ function Rows({ by, then, query, label, data, total, has_more }: View & Breakdow
     <Card
       title="Breakdown"
       about={[by, then].includes("tag") && "A call counts for each of its tags, and once in the total."}
-      actions={<ExportCsv path={breakdownPath({ ...query, by, then, limit: ROWS_MAX })} name="spend" />}
+      actions={<ExportCsv path={withQuery(PATH, inZone({ ...query, by, then, limit: ROWS_MAX }))} name="spend" />}
     >
       {has_more && (
         <Notice>
-          These are the dearest {count(data.length)} rows. The export has up to {count(ROWS_MAX)}.
+          These are the most expensive {count(data.length)} rows. The export has up to {count(ROWS_MAX)}.
         </Notice>
       )}
       <Table<Row>
@@ -187,21 +179,19 @@ function SavingsParts({ of }: { of: Savings }) {
 }
 
 export function Cost() {
-  const keys = useKeys();
-  const filters = useReceiptFilters(keys.all);
+  const filters = useReceiptFilters(["model", "key"]);
   const query = { ...filters.query, ...useRange() };
   const by = param("by") || "model";
   const then = param("then") === by ? "" : param("then");
-  const view: View = {
-    by,
-    then,
-    query,
-    label: (dimension, name) => (dimension === "key" ? keys.name(name) : name) ?? `No ${dimension.replace("_", " ")}`,
-  };
-  const breakdown = useGet<Breakdown>(breakdownPath({ ...query, by, then }));
+  const view: View = { by, then, query };
+  const breakdown = useZoned<Breakdown>(PATH, { ...query, by, then });
   return (
-    <Page title="Cost" about="Sums of the kept receipts, to the nano-USD. Days are UTC." actions={<RangePicker />}>
-      <Filters fields={[...GROUPING, ...filters.fields.slice(0, 2)]} more={filters.fields.slice(2)} defaults={{ by }} />
+    <Page
+      title="Cost"
+      about={`Sums of the stored receipts. Days are in ${zoneName() ?? "UTC"}.`}
+      actions={<RangePicker />}
+    >
+      <Filters fields={[...GROUPING, ...filters.fields]} more={filters.more} defaults={{ by }} />
       <Loaded from={breakdown}>
         {(found) => (
           <>

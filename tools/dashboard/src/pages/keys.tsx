@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Action, FormOpener } from "../components/actions";
-import { Filters, Search, searchFinds } from "../components/filters";
+import { Filters, Search, useSearch } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { Create, Declared, Edit, SecretDialog, boundsColumn, useMonthSpend } from "../components/objects";
 import { ListTable, actionsColumn } from "../components/table";
@@ -52,6 +52,9 @@ const SETTINGS: Field[] = [
   ]),
 ];
 
+/** A search shows its result once it has this many keys, or has seen all. */
+const FOUND_ROWS = 20;
+
 function keyActions(key: Key, fields: Field[], setSecret: (secret: string) => void) {
   const path = `/admin/keys/${key.id}`;
   const toggle = key.disabled ? "Enable" : "Disable";
@@ -96,7 +99,9 @@ function keyActions(key: Key, fields: Field[], setSecret: (secret: string) => vo
 }
 
 export function Keys() {
-  const list = useList<Key>(withQuery("/admin/keys?limit=500", params(["workspace", "team", "status"])), 500);
+  const { search, typing } = useSearch();
+  const query = { ...params(["workspace", "team", "status"]), search };
+  const list = useList<Key>(withQuery("/admin/keys?limit=500", query), search ? FOUND_ROWS : 500);
   const [secret, setSecret] = useState<string>();
   const spend = useMonthSpend("key");
   const workspace = useWorkspaceField();
@@ -113,9 +118,8 @@ export function Keys() {
         {spend.notice}
         <ListTable<Key>
           label="Keys"
-          list={list}
+          list={{ ...list, loading: list.loading || typing }}
           rowKey={({ id }) => id}
-          filter={(key) => searchFinds(key.name, key.id, key.secret_prefix)}
           empty="No key matches."
           columns={[
             {

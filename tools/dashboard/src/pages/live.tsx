@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { Chart } from "../components/chart";
 import { SilentMembers } from "../components/cluster";
+import { ZoneSwitch } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { Table, numberColumn, textColumn } from "../components/table";
 import { Badge, Money, Time } from "../components/values";
@@ -9,11 +10,13 @@ import { HOUR_MS, compact, count, duration, percent, roundedUsd, sum } from "../
 import { type List, useGet } from "../lib/hooks";
 import { parseJson } from "../lib/json";
 import { approximateUsd, sumUsd } from "../lib/money";
+import { nameOf } from "../lib/names";
 import { PERCENTILES, type Sample, sumOverNodes, timeMs } from "../lib/samples";
 import { me } from "../lib/session";
+import { zoned } from "../lib/zone";
 
 const WINDOW_MS = 15 * 60_000;
-const RATE_SAMPLES = 10;
+const RATE_SAMPLES = 30;
 const CHANGES_KEPT = 100;
 
 interface Change {
@@ -89,7 +92,7 @@ function Charts({ samples, changes }: Feed) {
     values: recent.map((group) => (sum(group, of) * perMs) / sum(group, (sample) => sample.interval_ms)),
   });
   const percentiles = (member: "latency_ms" | "ttft_ms") =>
-    PERCENTILES.map((label) => ({ label, values: samples.map((sample) => sample[member]?.[label] ?? null) }));
+    PERCENTILES.map((label) => ({ label, values: samples.map((sample) => sample.recent?.[member]?.[label] ?? null) }));
   return (
     <div class="columns">
       <Chart
@@ -134,10 +137,10 @@ function Changes({ changes }: Feed) {
           rows={changes.toReversed()}
           empty="Nothing has changed."
           columns={[
-            { title: "Time (UTC)", cell: ({ time }) => <Time of={time} /> },
+            { title: zoned("Time"), cell: ({ time }) => <Time of={time} /> },
             ...(changes.some(({ node }) => node) ? [textColumn<Change>("Node", (change) => change.node)] : []),
             textColumn("Action", (change) => change.action),
-            textColumn("Object", (change) => change.object),
+            textColumn("Object", (change) => nameOf(change.object)),
           ]}
         />
       </div>
@@ -201,7 +204,7 @@ export function Live() {
   return (
     <Page
       title="Live"
-      about={`The last ${duration(sum(shown.samples, (each) => each.interval_ms))} of ${subject}. Rates are means of ten seconds.${summed ? " A percentile is the highest of theirs." : ""}`}
+      about={`Last 15 minutes of ${subject}. Each point covers about 30 seconds.${summed ? " A percentile is the highest of theirs." : ""}`}
       actions={
         <>
           {feed.broken || !feed.samples.length ? (
@@ -217,6 +220,7 @@ export function Live() {
               ))}
             </select>
           )}
+          <ZoneSwitch />
           <button aria-pressed={Boolean(paused)} onClick={() => setPaused(paused ? undefined : feed)}>
             Pause
           </button>

@@ -9,9 +9,11 @@ import { count, duration, sentence, sum, words } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { isObject, printJson } from "../lib/json";
 import type { Nusd } from "../lib/money";
+import { nameOf } from "../lib/names";
 import type { Receipt } from "../lib/objects";
 import { pageUrl, setParams } from "../lib/router";
 import { may } from "../lib/session";
+import { zoned } from "../lib/zone";
 
 type Span = Receipt["fallback"]["attempts"][number] & { startMs: number; served: boolean };
 
@@ -39,7 +41,7 @@ const callsModel = ({ api }: Receipt) => api !== "mcp.tool" && api !== "http";
 
 const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
 
-function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | null }) {
+function Summary({ receipt }: { receipt: Receipt }) {
   const { execution, cost, cache, error } = receipt;
   const { tokens } = execution;
   const isModel = callsModel(receipt);
@@ -65,14 +67,14 @@ function Summary({ receipt, keyName }: { receipt: Receipt; keyName: string | nul
           ),
           Error: error && [error.code, error.kind].filter(Boolean).join(", "),
           "Refused by": error?.scope,
-          "Time (UTC)": <Time of={receipt.timestamp} />,
+          [zoned("Time")]: <Time of={receipt.timestamp} />,
           API: isModel ? (receipt.endpoint ?? receipt.api) : receipt.api,
           Tool: receipt.api === "mcp.tool" && receipt.endpoint,
           Route: receipt.api === "http" && receipt.endpoint,
           "Asked for": receipt.routing.requested_model,
           "Served by": isModel ? receipt.routing.winner : execution.provider,
-          Credential: execution.credential,
-          Key: keyName,
+          Credential: nameOf(execution.credential),
+          Key: nameOf(receipt.key_id),
           Workspace: receipt.workspace,
           Team: receipt.team,
           User: receipt.user,
@@ -231,7 +233,7 @@ function AsCurl({ receipt }: { receipt: Receipt }) {
   );
 }
 
-export function ReceiptDetail({ id, keyName }: { id: string; keyName: (id: string | null) => string | null }) {
+export function ReceiptDetail({ id }: { id: string }) {
   // The id comes from the address, and must not name another route.
   const wellFormed = /^req_\w+$/.test(id);
   const found = useGet<Receipt>(wellFormed ? `/admin/receipts/${id}` : null);
@@ -241,7 +243,7 @@ export function ReceiptDetail({ id, keyName }: { id: string; keyName: (id: strin
       <Loaded from={found}>
         {(receipt) => (
           <>
-            <Summary receipt={receipt} keyName={keyName(receipt.key_id)} />
+            <Summary receipt={receipt} />
             <Waterfall receipt={receipt} />
             {callsModel(receipt) && <Candidates receipt={receipt} />}
             {callsModel(receipt) && <AsCurl receipt={receipt} />}

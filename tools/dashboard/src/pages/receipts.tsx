@@ -1,15 +1,19 @@
 import { ExportCsv, FormOpener } from "../components/actions";
+import { Cause } from "../components/cause";
 import { Chart } from "../components/chart";
-import { Filters, RangePicker, useRange } from "../components/filters";
+import { Filters, RangePicker } from "../components/filters";
 import { Card, Loaded, Page } from "../components/layout";
 import { ListTable, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Badge, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
 import { count, duration, iso, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
-import { type Receipt, useKeys } from "../lib/objects";
+import { nameOf } from "../lib/names";
+import type { Receipt } from "../lib/objects";
+import { useRange } from "../lib/ranges";
 import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, param, setParams, urlWith, withQuery } from "../lib/router";
+import { zoned } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 50;
@@ -22,7 +26,7 @@ function Histogram({ query }: { query: Query }) {
     <Loaded from={histogram}>
       {({ step_seconds, data }) => (
         <Chart
-          title="Requests"
+          title="Over time"
           about={`${count(sum(data, (bar) => bar.requests))} in all. A bar is ${duration(step_seconds * 1000)}; drag to zoom in.`}
           timesMs={data.map((bar) => Date.parse(bar.time))}
           barMs={step_seconds * 1000}
@@ -49,15 +53,14 @@ function outcome({ status, cache, fallback }: Receipt) {
 }
 
 export function Receipts() {
-  const keys = useKeys();
-  const filters = useReceiptFilters(keys.all);
+  const filters = useReceiptFilters(["model", "key", "status", "error_code", "cache", "fallback"]);
   const query = { ...filters.query, ...useRange() };
   const path = withQuery("/admin/receipts", query);
   const list = useList<Receipt>(withQuery(path, { limit: PAGE_ROWS }), PAGE_ROWS);
   return (
     <Page
-      title="Receipts"
-      about="Every call: who made it, where it went, and what it cost."
+      title="Requests"
+      about="Who sent each, where it went, and what it cost."
       actions={
         <>
           <RangePicker />
@@ -65,10 +68,10 @@ export function Receipts() {
         </>
       }
     >
-      <Filters fields={filters.fields.slice(0, 6)} more={filters.fields.slice(6)} />
+      <Filters fields={filters.fields} more={filters.more} />
       <Histogram query={query} />
       <Card
-        title="Calls"
+        title="Receipts"
         actions={
           <>
             <FormOpener
@@ -84,10 +87,10 @@ export function Receipts() {
         <ListTable<Receipt>
           label="Receipts"
           list={list}
-          empty="No call matches. Try a longer range or fewer filters."
+          empty="No request matches. Try a longer range or fewer filters."
           columns={[
             {
-              title: "Time (UTC)",
+              title: zoned("Time"),
               cell: (each) => (
                 <a href={urlWith({ id: each.request_id })}>
                   <Time of={each.timestamp} />
@@ -96,16 +99,20 @@ export function Receipts() {
               sortBy: (each) => each.timestamp,
             },
             { title: "Status", cell: outcome },
-            textColumn("Error", (each) => each.error?.code ?? null),
+            {
+              title: "Error",
+              cell: ({ error }) => error && <Cause of={error} />,
+              sortBy: (each) => each.error?.code ?? "",
+            },
             textColumn("Model", (each) => each.execution.model ?? each.routing.requested_model ?? each.endpoint),
-            textColumn("Key", (each) => keys.name(each.key_id)),
+            textColumn("Key", (each) => nameOf(each.key_id)),
             numberColumn("Tokens", (each) => each.execution.tokens.total),
             numberColumn("Latency", (each) => each.execution.latency_ms, duration),
             moneyColumn("Cost", (each) => each.cost.total_usd),
           ]}
         />
       </Card>
-      {param("id") && <ReceiptDetail key={param("id")} id={param("id")} keyName={keys.name} />}
+      {param("id") && <ReceiptDetail key={param("id")} id={param("id")} />}
     </Page>
   );
 }

@@ -13,6 +13,7 @@ import { type JsonObject, printJson } from "../lib/json";
 import { type Nusd, approximateUsd } from "../lib/money";
 import { param, setParams } from "../lib/router";
 import { may, openRecommendations } from "../lib/session";
+import { zoned } from "../lib/zone";
 
 interface Impact {
   metric: string;
@@ -210,7 +211,7 @@ function Item(item: ItemProps) {
                 <Effect {...outcome} />, from {count(outcome.requests)} requests
               </>
             )),
-          "Decided (UTC)": decided_at && <Time of={decided_at} />,
+          [zoned("Decided")]: decided_at && <Time of={decided_at} />,
         }}
       />
       <h3>{decided_at ? "Evidence at the decision" : "Evidence"}</h3>

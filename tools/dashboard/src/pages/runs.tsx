@@ -1,14 +1,17 @@
 import { ExportCsv } from "../components/actions";
-import { RangePicker, Search, searchFinds, useRange } from "../components/filters";
+import { RangePicker, Search, searchFinds } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { ListTable, Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Bar, Money, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
-import { compact, count, duration, sum } from "../lib/format";
+import { compact, count, day, duration, sum } from "../lib/format";
 import { useList } from "../lib/hooks";
 import { type Nusd, sumUsd } from "../lib/money";
-import { type Receipt, type Spend, useKeys } from "../lib/objects";
+import { nameOf } from "../lib/names";
+import type { Receipt, Spend } from "../lib/objects";
+import { boundMs, useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
+import { inUtc, toClock } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 1000;
@@ -24,8 +27,6 @@ interface Call extends Receipt {
   sum_usd: Nusd;
 }
 
-type KeyName = (id: string | null) => string | null;
-
 function inOrder(receipts: Receipt[]): Call[] {
   const sorted = receipts.toSorted((a, b) => a.timestamp.localeCompare(b.timestamp));
   const firstMs = Date.parse(sorted[0]?.timestamp ?? "");
@@ -37,7 +38,7 @@ function inOrder(receipts: Receipt[]): Call[] {
   }));
 }
 
-function Timeline({ calls, keyName }: { calls: Call[]; keyName: KeyName }) {
+function Timeline({ calls }: { calls: Call[] }) {
   const lengthMs = calls.reduce((most, call) => Math.max(most, call.startMs + call.execution.latency_ms), 1);
   const stop = calls.findLast(({ error }) => error?.code === "run_exceeded");
   const bar = ({ startMs, execution, status }: Call) => (
@@ -74,8 +75,8 @@ function Timeline({ calls, keyName }: { calls: Call[]; keyName: KeyName }) {
         about={
           calls[0] && (
             <>
-              From <Time of={calls[0].timestamp} /> UTC, with the key{" "}
-              {[...new Set(calls.map((call) => keyName(call.key_id)))].join(", ")}.
+              From <Time of={calls[0].timestamp} /> {inUtc.value ? "UTC" : "local time"}, with the key{" "}
+              {[...new Set(calls.map((call) => nameOf(call.key_id)))].join(", ")}.
             </>
           )
         }
@@ -99,7 +100,7 @@ function Timeline({ calls, keyName }: { calls: Call[]; keyName: KeyName }) {
   );
 }
 
-function OneRun({ run, keyName }: { run: string; keyName: KeyName }) {
+function OneRun({ run }: { run: string }) {
   const path = withQuery("/admin/receipts", { run, key: param("key") });
   const list = useList<Receipt>(withQuery(path, { limit: PAGE_ROWS }), PAGE_ROWS);
   return (
@@ -122,15 +123,17 @@ function OneRun({ run, keyName }: { run: string; keyName: KeyName }) {
           </button>
         </Notice>
       )}
-      <Loaded from={list}>{({ data }) => <Timeline calls={inOrder(data)} keyName={keyName} />}</Loaded>
-      {param("id") && <ReceiptDetail key={param("id")} id={param("id")} keyName={keyName} />}
+      <Loaded from={list}>{({ data }) => <Timeline calls={inOrder(data)} />}</Loaded>
+      {param("id") && <ReceiptDetail key={param("id")} id={param("id")} />}
     </Page>
   );
 }
 
-function AllRuns({ keyName }: { keyName: KeyName }) {
+function AllRuns() {
   const { since, until } = useRange();
-  const path = withQuery("/admin/spend", { by: "run", from: since, to: until });
+  // The gateway sums runs by UTC days, so it gets the dates that the range has in the zone.
+  const date = (ms: number) => (ms ? day(toClock(ms)) : null);
+  const path = withQuery("/admin/spend", { by: "run", from: date(boundMs(since)), to: date(boundMs(until) - 1) });
   const list = useList<Run>(path);
   return (
     <Page
@@ -139,7 +142,7 @@ function AllRuns({ keyName }: { keyName: KeyName }) {
       actions={<RangePicker />}
     >
       <Card
-        title="The dearest runs"
+        title="The most expensive runs"
         actions={
           <>
             <Search />
@@ -150,7 +153,7 @@ function AllRuns({ keyName }: { keyName: KeyName }) {
         <ListTable<Run>
           label="Runs"
           list={list}
-          filter={({ run, key }) => searchFinds(run, keyName(key))}
+          filter={({ run, key }) => searchFinds(run, nameOf(key))}
           empty="No run matches. A call names its run in X-Gateway-Run. Claude Code, Codex and opencode need no setting."
           columns={[
             {
@@ -162,7 +165,7 @@ function AllRuns({ keyName }: { keyName: KeyName }) {
                 </a>
               ),
             },
-            textColumn("Key", ({ key }) => keyName(key)),
+            textColumn("Key", ({ key }) => nameOf(key)),
             numberColumn("Calls", (row) => row.requests),
             numberColumn("Tokens in", (row) => row.prompt_tokens),
             numberColumn("Tokens out", (row) => row.completion_tokens),
@@ -175,6 +178,5 @@ function AllRuns({ keyName }: { keyName: KeyName }) {
 }
 
 export function Runs() {
-  const keys = useKeys();
-  return param("run") ? <OneRun run={param("run")} keyName={keys.name} /> : <AllRuns keyName={keys.name} />;
+  return param("run") ? <OneRun run={param("run")} /> : <AllRuns />;
 }

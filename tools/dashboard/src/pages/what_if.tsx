@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { type Coverage, CoverageNote } from "../components/coverage";
 import { Editor, useConfigText } from "../components/editor";
-import { RangePicker, useRange } from "../components/filters";
+import { RangePicker } from "../components/filters";
 import { Form } from "../components/form";
 import { Card, Facts, Failure, Notice, Page } from "../components/layout";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
@@ -10,6 +10,8 @@ import { ask } from "../lib/api";
 import { count, iso } from "../lib/format";
 import { getPath } from "../lib/json";
 import type { Nusd } from "../lib/money";
+import { useRange } from "../lib/ranges";
+import { zoned } from "../lib/zone";
 
 type Pair<T> = Record<"past" | "what_if", T>;
 type ModelSums = Pair<{ requests: number; spend_usd: Nusd }> & { model: string };
@@ -144,7 +146,7 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
             empty="In the replay, every call went the same way at the same cost."
             columns={[
               {
-                title: "Time (UTC)",
+                title: zoned("Time"),
                 cell: (row) => (
                   <ReceiptLink id={row.request_id}>
                     <Time of={row.timestamp} />

@@ -34,6 +34,15 @@ export async function admin({ base }, method, target, body) {
   return target.includes("format=jsonl") ? text.split("\n").filter(Boolean).map(parse) : parse(text);
 }
 
+// Runs in the page. An amount counts with the exact figure of its title.
+function exactTexts(elements) {
+  return [elements].flat().map((element) => {
+    const copy = element.cloneNode(true);
+    for (const amount of copy.querySelectorAll(".money")) amount.textContent = amount.title;
+    return copy.textContent;
+  });
+}
+
 export class Tab {
   problems = [];
   expected = [];
@@ -58,7 +67,8 @@ export class Tab {
   card = (name) => this.top.locator(`section[aria-label=${JSON.stringify(name)}]`);
   row = (text) => this.top.locator("tbody tr", { hasText: text });
   field = (label, within = this.top) => within.getByLabel(label, { exact: true }).and(within.locator("input, select, textarea"));
-  fact = (label, within = this.top) => within.locator(`dt:text-is("${label}") + dd`).textContent();
+  fact = (label, within = this.top) => within.locator(`dt:text-is("${label}") + dd`).evaluate(exactTexts).then(([text]) => text);
+  texts = (locator) => locator.evaluateAll(exactTexts);
   code = (within = this.top) => within.locator(".code pre").first().textContent();
   title = () => this.page.locator("h1").textContent();
 
@@ -104,7 +114,9 @@ export class Tab {
 
   // The rows, as texts by the titles of their columns.
   table(label) {
-    return this.top.locator(`table[aria-label="${label}"]`).evaluate((table) => {
+    return this.top.locator(`table[aria-label="${label}"]`).evaluate((shown) => {
+      const table = shown.cloneNode(true);
+      for (const amount of table.querySelectorAll(".money")) amount.textContent = amount.title;
       const [titles, ...rows] = [...table.rows].map((row) => [...row.cells].map((cell) => cell.textContent.trim()));
       return rows.map((cells) => Object.fromEntries(cells.map((text, index) => [titles[index], text])));
     });

@@ -63,7 +63,7 @@ export const changes = {
     for (const [kind, title, spender] of [["team", "Teams", "search"], ["workspace", "Workspaces", "research"]]) {
       const [request] = await Promise.all([tab.page.waitForRequest(/admin\/spend/), tab.go(title)]);
       const { data } = await admin(world, "GET", `spend${new URL(request.url()).search}`);
-      assert.equal(nusd(await tab.row(spender).locator("td > .money").textContent()), data.find((row) => row[kind] === spender)?.spend_usd ?? 0n);
+      assert.equal(nusd(await tab.row(spender).locator("td > .money").getAttribute("title")), data.find((row) => row[kind] === spender)?.spend_usd ?? 0n);
       await tab.click(`New ${kind}`);
       await tab.submit({ Name: "growth" }, "Create");
       await tab.click("Edit", tab.row("growth"));

@@ -5,6 +5,7 @@ import { changes } from "./changes.mjs";
 import { details } from "./details.mjs";
 import { editing } from "./editing.mjs";
 import { figures } from "./figures.mjs";
+import { reading } from "./reading.mjs";
 import { runs } from "./runs.mjs";
 import { projects } from "./projects.mjs";
 import { situations } from "./situations.mjs";
@@ -14,4 +15,4 @@ const AGENT = "  - { id: south/agent, provider: south, upstream_model: mock-tool
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}${ALLOW}$&`) });
 
-export const suites = Object.entries({ figures, changes, editing, details, access, situations, runs, projects }).map(([name, tests]) => browserSuite(name, open, tests));
+export const suites = Object.entries({ figures, reading, changes, editing, details, access, situations, runs, projects }).map(([name, tests]) => browserSuite(name, open, tests));

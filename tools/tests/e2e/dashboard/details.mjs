@@ -80,7 +80,8 @@ export const details = {
   async "a choice of keys says when it could not be loaded"(tab) {
     tab.expectFailure("admin/keys");
     await tab.page.route("**/admin/keys?*", (route) => route.abort());
-    await tab.open("receipts");
+    await tab.open("models");
+    await tab.click("Where would this prompt go?");
     assert.equal(await tab.top.getByText("The keys could not be loaded").count(), 1);
   },
 
@@ -90,10 +91,9 @@ export const details = {
     await admin(world, "PUT", "config", { text: text.replace(/^keys:\n/m, `$&${more}`), version });
     const { next_cursor } = await admin(world, "GET", "keys?limit=1000");
     const [{ id }] = (await admin(world, "GET", `keys?cursor=${next_cursor}`)).data;
-    await tab.open("receipts");
+    await tab.open("models");
+    await tab.click("Where would this prompt go?");
     assert.equal(await tab.top.getByText("Only the first 1,000 keys").count(), 1);
     await tab.fill({ Key: id });
-    await tab.press("Enter");
-    await tab.comesTo(() => new URL(tab.page.url()).searchParams.get("key"), id);
   },
 };

@@ -6,6 +6,7 @@ import { admin, nusd } from "./browser.mjs";
 const receiptsOf = (world, filter = "") => admin(world, "GET", `receipts?format=jsonl${filter}`);
 const costOf = (receipts) => receipts.reduce((sum, receipt) => sum + receipt.cost.total_usd, 0n);
 const costsBy = (receipts, name) => new Map([...Map.groupBy(receipts, name)].map(([key, group]) => [key, costOf(group)]));
+const local = (timestamp) => new Date(Date.parse(timestamp) + 5.5 * 3600e3).toISOString(); // in the browser's zone
 const number = (value) => value.toLocaleString("en-US");
 
 export const figures = {
@@ -41,7 +42,7 @@ export const figures = {
     const saved = receipts.reduce((sum, { cost }) => sum + cost.savings_usd, 0n);
     assert.ok(saved > 0n);
     assert.equal(nusd(await tab.fact("Saved")), saved);
-    for (const amounts of [(await tab.table("Breakdown")).map((row) => row.Saved), await tab.card("Savings").locator("dd").allTextContents()])
+    for (const amounts of [(await tab.table("Breakdown")).map((row) => row.Saved), await tab.texts(tab.card("Savings").locator("dd"))])
       assert.equal(amounts.reduce((sum, amount) => sum + nusd(amount), 0n), saved);
     assert.match(await tab.fact("Forecast for this month"), /^\$[\d,]+\.\d\d$/);
 
@@ -55,8 +56,8 @@ export const figures = {
     const days = await tab.table("Spend by day");
     assert.ok("All others" in days[0]);
     assert.deepEqual(
-      new Map(days.map(({ "Time (UTC)": day, ...parts }) => [day, Object.values(parts).reduce((sum, part) => sum + nusd(part), 0n)])),
-      costsBy(receipts, ({ timestamp }) => timestamp.slice(0, 10)),
+      new Map(days.map(({ "Time (local)": day, ...parts }) => [day, Object.values(parts).reduce((sum, part) => sum + nusd(part), 0n)])),
+      costsBy(receipts, ({ timestamp }) => local(timestamp).slice(0, 10)),
     );
     await tab.row("user-3").getByText("support").click();
     await tab.sees(`${number(receipts.filter(({ user, team }) => user === "user-3" && team === "support").length)} in all`);
@@ -73,8 +74,8 @@ export const figures = {
     await tab.click("Load more");
     const wanted = (await receiptsOf(world)).filter(({ status, execution }) => status === 200 && execution.model === "south/medium");
     assert.deepEqual(
-      (await tab.table("Receipts")).map((row) => [row["Time (UTC)"].replace(" ", "T"), nusd(row.Cost)]),
-      wanted.slice(0, 100).map(({ timestamp, cost }) => [timestamp.slice(0, 19), cost.total_usd]),
+      (await tab.table("Receipts")).map((row) => [row["Time (local)"].replace(" ", "T"), nusd(row.Cost)]),
+      wanted.slice(0, 100).map(({ timestamp, cost }) => [local(timestamp).slice(0, 19), cost.total_usd]),
     );
     await tab.sees(`${number(wanted.length)} in all`);
     assert.equal((await tab.exportCsv()).trim().split("\n").length, wanted.length + 1);

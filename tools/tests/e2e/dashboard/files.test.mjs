@@ -7,7 +7,7 @@ import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import { problems } from "../../../dashboard/checks.mjs";
 import { monthEndUsd, runsOutMs } from "../../../dashboard/src/lib/forecast.ts";
 import { DAY_MS, duration, roundedUsd } from "../../../dashboard/src/lib/format.ts";
-import { decimalUsd, parseUsd, usdParts } from "../../../dashboard/src/lib/money.ts";
+import { decimalUsd, exactUsd, parseUsd, shortUsd } from "../../../dashboard/src/lib/money.ts";
 import { freePort } from "../support/harness.mjs";
 import { operatorSuite } from "../support/operator.mjs";
 
@@ -57,9 +57,10 @@ const tests = {
     ]) assert.match(problems([{ name, plain, brotli }]).join(), problem);
   },
 
-  "amounts keep every digit, and no number has an exponent"() {
-    for (const [text, shown] of [["0", "$0.00|"], ["100", "$100.00|"], ["0.5", "$0.50|"], ["-0.000000001", "-$0.000000001|"], ["0.00123456", "$0.00123|4560"], ["999999999.999999999", "$999,999,999.99|9999999"]])
-      assert.deepEqual([decimalUsd(parseUsd(text)), usdParts(parseUsd(text)).join("|")], [text, shown]);
+  "amounts are rounded to cents but never to nothing, keep every digit, and no number has an exponent"() {
+    for (const [text, shown, exact = shown] of [["0", "$0.00"], ["100", "$100.00"], ["0.5", "$0.50"], ["-0.000000001", "-$0.000000001"], ["0.00125", "$0.0013", "$0.00125"],
+      ["0.00999", "$0.01", "$0.00999"], ["27.14607861", "$27.15", "$27.14607861"], ["-1.004999999", "-$1.00", "-$1.004999999"], ["999999999.999999999", "$1,000,000,000.00", "$999,999,999.999999999"]])
+      assert.deepEqual([decimalUsd, shortUsd, exactUsd].map((print) => print(parseUsd(text))), [text, shown, exact]);
     for (const text of ["", "1e3", "1,5", "0.0000000001"]) assert.equal(parseUsd(text), undefined);
     assert.deepEqual([roundedUsd(2e-7), ...[0, 0.042, 1234, -90000].map(duration)], ["$0.0000002", "0 ms", "42 µs", "1.23 s", "-1.5 min"]);
   },

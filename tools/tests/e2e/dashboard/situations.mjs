@@ -78,7 +78,7 @@ export const situations = {
     await tab.click("Revoke");
     await tab.sees("Revoked narrow, but these nodes have not confirmed it: n2.");
     await tab.inspect("cluster-incomplete");
-    for (const title of ["Receipts", "Cost", "Audit"]) {
+    for (const title of ["Requests", "Latency", "Cost", "Audit"]) {
       await tab.go(title);
       await tab.sees("These nodes did not answer: n2.");
     }
