@@ -182,11 +182,11 @@ static struct text meaning(struct room *room, const struct chat_dialect *dialect
 
 /*
  * Requests in a dialect that providers alone speak are not read back: its row has OpenAI's reader, and ids and parts
- * are written otherwise.
+ * are written otherwise. Gemini's are in gemini_fuzz.c.
  */
 static bool is_clients(const struct chat_dialect *dialect)
 {
-	return dialect->read_request && dialect != &chat_mistral && dialect != &chat_cohere;
+	return dialect->read_request && dialect != &chat_mistral && dialect != &chat_cohere && dialect != &chat_gemini;
 }
 
 static struct chat_target target_of(unsigned choices)

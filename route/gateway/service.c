@@ -96,6 +96,10 @@ struct route_match service_find_route(enum http_method method, struct slice path
 	for (size_t i = 0; rooms[i]; i++)
 		if (route_find(rooms[i], method, path, &match))
 			return match;
+	/* Google's newer libraries call under /v1 what the older ones call under /v1beta. */
+	if (slice_starts_with(path, SLICE("/v1/models/")) &&
+		route_find_below(model_call_routes, SLICE("/v1beta"), method, slice_after(path, strlen("/v1")), &match))
+		return match;
 	return match.allowed ? match : find_by_other_spelling(method, path);
 }
 
@@ -176,7 +180,17 @@ static void begin_page(struct request *request)
 static void choose_dialect(struct request *request)
 {
 	if (request->route->begin)
-		request->dialect = dialect_of_api(request->route->subject);
+		request->dialect = request->route->dialect ? request->route->dialect : dialect_of_api(request->route->subject);
+}
+
+/* Gemini's API shares /v1/models with OpenAI's. The key's header tells their clients apart. */
+static void choose_page_dialect(struct request *request)
+{
+	struct slice path = request->http->head.path;
+
+	if (slice_starts_with(path, SLICE("/v1beta/")) ||
+		(slice_starts_with(path, SLICE("/v1/")) && request_header(request, SLICE("x-goog-api-key")).data))
+		request->dialect = &dialect_gemini;
 }
 
 static void refuse_stale(struct request *request)
@@ -262,6 +276,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->on_admin_listener = door == DOOR_ADMIN;
 	request->argument = match.argument;
 	request->deployment = match.deployment;
+	if (!match.route || !match.route->begin)
+		choose_page_dialect(request);
 	if (!match.route)
 		refuse_path(request, match.allowed);
 	else

@@ -9,7 +9,8 @@ struct writing {
 	const struct json_parser *p;
 	struct arena *arena;
 	struct text *out;
-	bool no_memory;
+	struct api_problem *problem;
+	int err;
 };
 
 typedef void write_value(struct writing *w, json_ref value);
@@ -53,12 +54,12 @@ static void write_raw(struct writing *w, json_ref value)
 	text_add(w->out, json_raw(w->p, value));
 }
 
-/* `members` ends with a row of zeros. What has no row may be the user's own data, and is copied. */
-static write_value *writer_of(const struct member *members, struct slice name)
+/* A table ends with a row that has no name. It is for all other members. */
+static const struct member *row_of(const struct member *rows, struct slice name)
 {
-	while (members->write && !slice_equal(members->name, name))
-		members++;
-	return members->write ? members->write : write_raw;
+	while (rows->name.size && !slice_equal(rows->name, name))
+		rows++;
+	return rows;
 }
 
 /* Google reads a lone value as a list of one. */
@@ -67,7 +68,7 @@ static void write_list(struct writing *w, json_ref value, write_value *write)
 	bool listed = json_type(w->p, value) == JSON_ARRAY;
 
 	text_char(w->out, '[');
-	for (json_ref v = listed ? json_first(w->p, value) : value; v != JSON_NONE;
+	for (json_ref v = listed ? json_first(w->p, value) : value; v != JSON_NONE && !w->err;
 		v = listed ? json_next(w->p, v) : JSON_NONE) {
 		gemini_separate(w->out);
 		write(w, v);
@@ -126,7 +127,7 @@ static void write_schema(struct writing *w, json_ref schema)
 		{SLICE_INIT("minItems"), write_count}, {SLICE_INIT("maxItems"), write_count},
 		{SLICE_INIT("minLength"), write_count}, {SLICE_INIT("maxLength"), write_count},
 		{SLICE_INIT("minProperties"), write_count}, {SLICE_INIT("maxProperties"), write_count},
-		{.write = NULL}};
+		{.write = write_raw}};
 	char memory[GEMINI_NAME_BYTES];
 
 	if (json_type(w->p, schema) != JSON_OBJECT) {
@@ -138,7 +139,7 @@ static void write_schema(struct writing *w, json_ref schema)
 		struct slice name = gemini_name_of(w->p, m, memory);
 
 		gemini_write_key(w->out, name);
-		writer_of(keywords, name)(w, m);
+		row_of(keywords, name)->write(w, m);
 	}
 	text_char(w->out, '}');
 }
@@ -169,9 +170,10 @@ static void write_thoughts(struct writing *w, struct slice signature)
 	struct gemini_thought thought;
 	struct slice list;
 
-	w->no_memory |= !memory;
-	if (!memory)
+	if (!memory) {
+		w->err = -ENOMEM;
 		return;
+	}
 	list = gemini_unpack_thoughts(signature, memory);
 	gemini_write_key(w->out, SLICE("thinking_blocks"));
 	text_char(w->out, '[');
@@ -196,7 +198,7 @@ static void write_objects(struct writing *w, json_ref value)
 	write_list(w, value, write_object);
 }
 
-/* The objects that the gateway looks into. The most frequent first. */
+/* What the gateway looks into, the most frequent first. The others may hold the user's own data, and are copied. */
 static const struct member members[] = {
 	{SLICE_INIT("text"), write_raw},
 	{SLICE_INIT("role"), write_raw},
@@ -218,13 +220,14 @@ static const struct member members[] = {
 	{SLICE_INIT("generationConfig"), write_object},
 	{SLICE_INIT("thinkingConfig"), write_object},
 	{SLICE_INIT("responseSchema"), write_schema},
-	{.write = NULL},
+	{.write = write_raw},
 };
 
 static void write_member(struct writing *w, json_ref value)
 {
 	char memory[GEMINI_NAME_BYTES];
 	struct slice name = gemini_name_of(w->p, value, memory);
+	const struct member *row = row_of(members, name);
 
 	if (json_type(w->p, value) == JSON_NULL)
 		return;
@@ -233,17 +236,21 @@ static void write_member(struct writing *w, json_ref value)
 		return;
 	}
 	gemini_write_key(w->out, name);
-	writer_of(members, name)(w, value);
+	row->write(w, value);
+	if (w->err == -EINVAL && !w->problem->param.size)
+		w->problem->param = row->name;
 }
 
+/* A list in its place is refused. Google might read it, while the gateway would not see what it holds. */
 static void write_object(struct writing *w, json_ref object)
 {
 	if (json_type(w->p, object) != JSON_OBJECT) {
-		write_raw(w, object);
+		w->err = chat_refuse(w->problem, SLICE("invalid_type"),
+			SLICE("The field that 'param' names has a value that is no object."), SLICE_NONE);
 		return;
 	}
 	text_char(w->out, '{');
-	for (json_ref m = json_first(w->p, object); m != JSON_NONE; m = json_next(w->p, m))
+	for (json_ref m = json_first(w->p, object); m != JSON_NONE && !w->err; m = json_next(w->p, m))
 		write_member(w, m);
 	text_char(w->out, '}');
 }
@@ -267,7 +274,7 @@ static void write_request(struct writing *w, enum gemini_method method)
 	json_ref request = method == GEMINI_COUNT ? find_counted(w->p) : 0;
 
 	text_string(w->out, method == GEMINI_STREAM ? ",\"stream\":true" : "");
-	for (json_ref m = json_first(w->p, request); m != JSON_NONE; m = json_next(w->p, m))
+	for (json_ref m = json_first(w->p, request); m != JSON_NONE && !w->err; m = json_next(w->p, m))
 		if (!slice_equal(json_key(w->p, m), SLICE("model")) && !slice_equal(json_key(w->p, m), SLICE("stream")))
 			write_member(w, m);
 }
@@ -275,8 +282,7 @@ static void write_request(struct writing *w, enum gemini_method method)
 int gemini_write_normal(const struct json_parser *p, const struct gemini_call *call, struct arena *arena,
 	struct text *out, struct api_problem *problem)
 {
-	struct writing w = {p, arena, out, false};
-	int err = 0;
+	struct writing w = {p, arena, out, problem, 0};
 
 	if (json_type(p, 0) != JSON_OBJECT)
 		return chat_refuse(
@@ -284,9 +290,9 @@ int gemini_write_normal(const struct json_parser *p, const struct gemini_call *c
 	text_literal(out, "{\"model\":");
 	text_json(out, call->model);
 	if (call->method == GEMINI_EMBED || call->method == GEMINI_EMBED_BATCH)
-		err = gemini_write_inputs(p, call->method, out, problem);
+		w.err = gemini_write_inputs(p, call->method, out, problem);
 	else
 		write_request(&w, call->method);
 	text_char(out, '}');
-	return w.no_memory ? -ENOMEM : err;
+	return w.err;
 }

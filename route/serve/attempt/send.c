@@ -115,7 +115,7 @@ static uint64_t output_cap_tokens(const struct attempt *attempt)
 static bool passes_to_gemini(const struct attempt *attempt)
 {
 	return attempt->request->dialect == &dialect_gemini && attempt->candidate->dialect->chat == &chat_gemini &&
-	       attempt->payload->api != API_EMBEDDINGS;
+	       attempt->payload->api != API_EMBEDDINGS && !attempt->options.continues;
 }
 
 static int write_for_gemini(

@@ -83,7 +83,7 @@ def use_llama_index(model: str) -> Uses:
 
 
 def use_google(model: str) -> Uses:
-    """The gateway serves no Gemini API: this holds the simulator to Google's own client."""
+    """This holds the simulator to Google's own client. ask_gemini.py calls the gateway with it."""
     client = genai.Client(api_key="simulated", http_options={"base_url": SIMULATOR})
     models = client.models
     yield "words", "chat", models.generate_content(model=model, contents=HELLO).text

@@ -23,6 +23,10 @@ const OPENCODE = {
 const CODEX = { heading: "Codex", settingsFile: ".codex/config.toml", shell: (cmd) => ({ tool: "exec_command", input: { cmd } }) };
 // For its newest models Codex has its tools in `additional_tools`, and the model calls them from JavaScript.
 const CODEX_6 = { ...CODEX, shell: (cmd) => ({ tool: "*exec", input: `text(await tools.exec_command(${JSON.stringify({ cmd })}))` }) };
+const GEMINI_CLI = {
+  heading: "Gemini CLI", settingsFile: ".gemini/settings.json",
+  shell: (command) => ({ tool: "run_shell_command", input: { command } }),
+};
 const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider" });
 
 // A step answers only once the result of the one before has reached the provider. The model sees the address masked.
@@ -151,7 +155,10 @@ const cases = [
   ...each([LOCAL, ANTHROPIC, OPENAI, GEMINI], "opencode by chat completions with",
     (build, target) => finishes(build, { ...OPENCODE, dropsSignatures: true }, chosen(target, "tollgate-chat/"))),
 
-  ...[CLAUDE, CODEX_6, OPENCODE].map((agent) => [`${agent.heading} loops up to its run's calls`, (build) => isStopped(build, agent, "--run-max-calls 3", "max_calls")]),
+  ["Gemini CLI with its configured model", (build) => finishes(build, GEMINI_CLI, GEMINI)],
+  ...each([ANTHROPIC, OPENAI, LOCAL], "Gemini CLI with", (build, target) => finishes(build, GEMINI_CLI, chosen(target))),
+
+  ...[CLAUDE, CODEX_6, OPENCODE, GEMINI_CLI].map((agent) => [`${agent.heading} loops up to its run's calls`, (build) => isStopped(build, agent, "--run-max-calls 3", "max_calls")]),
   ...[CLAUDE, CODEX_6, OPENCODE].map((agent) => [`${agent.heading} loops up to its run's budget`, (build) => isStopped(build, agent, "--tpm 0 --run-budget-usd 0.8", "budget_usd")]),
 ];
 

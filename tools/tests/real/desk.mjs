@@ -40,7 +40,7 @@ async function runAgent(build, home, { heading, settingsFile, options, files, bo
   for (const [name, text] of Object.entries(files)) write(`${work}/${name}`, text);
   const bounds = boundsRuns ? `${section("Stop a loop").sh.trim()} ${boundsRuns} >/dev/null\n` : "";
   const commands = `cd ${work}\ngit init -q\n${section("The gateway").sh}${bounds}unset TOLLGATE_MASTER_KEY\n${sh.trim()} ${options}`;
-  const env = { HOME: home, PATH: `${build}:${build}/real/agents/bin:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
+  const env = { HOME: home, PATH: `${build}:${build}/real/agents/bin:${path.dirname(process.execPath)}:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
   const result = await run("timeout", ["--signal=KILL", AGENT_TIMEOUT_S, "bash", "-ec", commands], env);
   const names = fs.readdirSync(work).filter((name) => name !== ".git");
   return { ...result, files: Object.fromEntries(names.map((name) => [name, fs.readFileSync(`${work}/${name}`, "utf8")])) };
