@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/admin/recommendations/weekly.h"
 #include "route/identity/report.h"
+#include "route/oidc/issuer.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/cluster/status.h"
 #include "route/gateway/shard.h"
@@ -196,6 +197,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	if (CONFIG(HTTP_GATEWAY))
 		proxy_metrics_print(request->snapshot, text);
 	token_metrics_print(request->settings, request_now_ns(request), text);
+	issuers_print_metrics(&request->settings->access.callers, text);
 	limit_metrics_print(
 		metrics_member(shards, offsetof(struct gateway_shard, limits.metrics)), gateway->limits, text);
 	limit_gauges_print(request->snapshot->limits, budget_moment(request->received_wall_ns), text);

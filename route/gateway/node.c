@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "route/cluster/lifecycle.h"
 #include "route/content/semantic/semantic.h"
+#include "route/gateway/issuers.h"
 #include "route/gateway/renewals.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/control/snapshot/tls.h"
@@ -133,7 +134,8 @@ int node_use_config(struct node *node, struct snapshot *config, char *why, size_
 		snapshot_give(&config);
 		return -ENOMEM;
 	}
-	if (!renewals_bind(node->gateway.renewals, config->settings)) {
+	if (!renewals_bind(node->gateway.renewals, config->settings) ||
+		(CONFIG(TLS) && !issuers_bind(node->gateway.issuers, &config->settings->access.callers))) {
 		snprintf(why, why_bytes, "out of memory");
 		snapshot_give(&config);
 		return -ENOMEM;

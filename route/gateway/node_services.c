@@ -7,6 +7,7 @@
 #include "route/content/cache/storage.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
+#include "route/gateway/issuers.h"
 #include "route/gateway/meters.h"
 #include "route/gateway/renewals.h"
 #include "route/gateway/service.h"
@@ -42,6 +43,7 @@ static bool senders_drained(void *context)
 	struct gateway *gateway = context;
 
 	return gateway_shards_drained(gateway) && (!gateway->renewals || renewals_stop(gateway->renewals)) &&
+	       (!CONFIG(TLS) || !gateway->issuers || issuers_stop(gateway->issuers)) &&
 	       (!gateway->exporter || exporter_flush(gateway->exporter));
 }
 
@@ -108,6 +110,20 @@ static int open_renewals(struct node *node, char *why, size_t why_bytes)
 	return -ENOMEM;
 }
 
+/* Likewise. */
+static int open_issuers(struct node *node, char *why, size_t why_bytes)
+{
+	struct gateway *gateway = &node->gateway;
+
+	if (!CONFIG(TLS))
+		return 0;
+	gateway->issuers = issuers_open(gateway->services.courier, gateway->services.store);
+	if (gateway->issuers && issuers_bind(gateway->issuers, &node->config->settings->access.callers))
+		return 0;
+	snprintf(why, why_bytes, "out of memory");
+	return -ENOMEM;
+}
+
 static int open_threads(struct node *node, char *why, size_t why_bytes)
 {
 	struct gateway *gateway = &node->gateway;
@@ -160,7 +176,9 @@ static int open_threads(struct node *node, char *why, size_t why_bytes)
 	rc = sinks_open(&gateway->services.sinks, gateway->services.store, &courier, why, why_bytes);
 	if (rc == 0)
 		rc = open_telemetry(node, why, why_bytes);
-	return rc < 0 ? rc : open_renewals(node, why, why_bytes);
+	if (rc == 0)
+		rc = open_renewals(node, why, why_bytes);
+	return rc < 0 ? rc : open_issuers(node, why, why_bytes);
 }
 
 static bool disable(void *context, struct slice id, struct slice name)
@@ -319,6 +337,8 @@ void node_close(struct node *node)
 	tenancy_close(node->gateway.services.tenancy);
 	snapshot_give(&node->config);
 	renewals_close(node->gateway.renewals);
+	if (CONFIG(TLS))
+		issuers_close(node->gateway.issuers);
 	deployments_close(node->gateway.deployments);
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);

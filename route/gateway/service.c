@@ -252,6 +252,8 @@ static void resume(struct request *request)
 	request->settings = request->snapshot->settings;
 	shard_snapshot_give(old);
 	begin(request);
+	if (request->waits)
+		return;
 	if (!request->body_came_early)
 		http_resume_body(request->http);
 	else if (!http_answered(request->http))

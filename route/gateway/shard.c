@@ -8,6 +8,7 @@
 #include "route/control/snapshot/tls.h"
 #include "route/gateway/service.h"
 #include "route/metering/quota/quota.h"
+#include "route/serve/request/token.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/mcp_servers/servers.h"
 #include "route/serve/residency/residency.h"
@@ -419,6 +420,8 @@ static void free_all(struct gateway_shard *gs)
 	if (CONFIG(TLS))
 		tls_worker_close(gs->tls);
 	key_cache_wipe(&gs->tenancy.keys);
+	if (CONFIG(TLS))
+		token_cache_close(gs->tenancy.tokens);
 	if (gs->calls.worker.json)
 		json_parser_close(gs->calls.worker.json);
 	free(gs);

@@ -22,8 +22,8 @@ struct person {
 };
 
 /* `claims` views a token's claims, whose signature is the caller's to check. */
-enum token_fault person_read(
-	const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns, struct person *person);
+enum token_fault person_read(const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns,
+	struct person *person);
 
 /* Whether the token's audience covers a request for this path. */
 bool person_may_ask(const struct person *person, struct slice path);

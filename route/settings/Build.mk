@@ -7,5 +7,5 @@ obj-y += defaults.o fields.o headers.o identity.o optional.o
 obj-y += guardrails.o sections.o sinks.o
 test-y += catalog_test settings_test wrong_test
 test-y += proxy_test safety_test webhook_rule_test
-obj-y += otlp.o
+obj-y += callers.o otlp.o
 obj-y += projects.o table_projects.o

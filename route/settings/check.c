@@ -4,6 +4,7 @@
 #include "core/text.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/settings/rule_conditions.h"
+#include "route/settings/callers.h"
 #include "route/settings/declared.h"
 #include "route/settings/identity.h"
 #include "route/settings/sinks.h"
@@ -331,7 +332,7 @@ static bool check_key_secret(struct settings_load *load, const struct key_settin
 	if (plain && digest)
 		settings_error(
 			load, node, "secret_sha256", "secret and secret_sha256 are both given (expected one of them)");
-	else if (!plain && !digest)
+	else if (!plain && !digest && memcmp(key->secret_sha256, none, sizeof(none)) == 0)
 		settings_error(load, node, NULL,
 			"this key has neither \"secret\" nor \"secret_sha256\" (expected one of them)");
 	return plain != digest && memcmp(key->secret_sha256, none, sizeof(none)) != 0;
@@ -441,6 +442,7 @@ void settings_check(struct settings_load *load)
 	check_models(load, &providers, &models);
 	check_workspaces(load, &workspaces);
 	check_teams(load, &workspaces, &teams);
+	settings_check_callers(load);
 	check_keys(load, &workspaces, &teams);
 	check_routing(load, &providers, &models);
 	check_rest(load, &models, &workspaces);

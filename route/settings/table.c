@@ -1,6 +1,7 @@
 /* Tables: the root, and what concerns this node: listeners, administration, log, HTTP. */
 #include "core/kconfig.h"
 #include "proto/http/http.h"
+#include "route/settings/callers.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/projects.h"
 #include "route/settings/proxy.h"
@@ -296,6 +297,7 @@ static const struct schema_field root_fields[] = {
 		"Groups of keys that share limits and a budget."),
 	ROW_ITEMS("keys", SCHEMA_LIST, struct settings, keys, key_count, key_schema,
 		"The virtual keys that clients authenticate with. The admin API can add more."),
+	ROW_PART("identity", callers_schema, "Lets callers [sign in](sign-in.md) with a token in place of a key."),
 	ROW_PART("routing", routing_schema, "How a model is chosen, and what happens when it fails."),
 	ROW_PART("cache", cache_schema, "The response cache."),
 	{.name = "guardrails",

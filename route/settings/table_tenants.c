@@ -1,5 +1,6 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
 #include "core/zone.h"
+#include "route/settings/callers.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
@@ -316,7 +317,7 @@ static const struct schema run_schema = SCHEMA(run_fields);
 
 /* Secrets are first and what an operator switches is last: a declared key has no switch, and the admin API makes
  * secrets. */
-enum { KEY_SECRET_FIELDS = 2, KEY_SWITCH_FIELDS = 1 };
+enum { KEY_SECRET_FIELDS = 3, KEY_SWITCH_FIELDS = 1 };
 static const struct schema_field key_fields[] = {
 	{.name = "secret",
 		.type = SCHEMA_PARSED,
@@ -324,7 +325,7 @@ static const struct schema_field key_fields[] = {
 		.parse = parse_secret,
 		.expected = EXPECTED_SECRET,
 		.secret = true,
-		.meaning = "What the client sends. Either this or `secret_sha256` is required."},
+		.meaning = "What the client sends. A key needs this or `secret_sha256`, unless an issuer or a certificate stands for it."},
 	{.name = "secret_sha256",
 		.type = SCHEMA_PARSED,
 		MEMBER(struct key_settings, secret_sha256),
@@ -332,6 +333,8 @@ static const struct schema_field key_fields[] = {
 		.expected = EXPECTED_SHA256,
 		.secret = true,
 		.meaning = "The SHA-256 of the secret."},
+	ROW_PART("client_certificate", certificate_schema,
+		"A verified [client certificate](sign-in.md#client-certificates) that acts as this key."),
 	{.name = "name",
 		.type = SCHEMA_STRING,
 		MEMBER(struct key_settings, name),

@@ -116,6 +116,8 @@ static void open_source(struct source *source)
 		text_u64(&query, source->position);
 	}
 	message.texts[PART_QUERY] = text_slice(&query);
+	if (request->person)
+		message.texts[PART_PERSON] = slice_of(request->person->user, strlen(request->person->user) + 1);
 	if (request->key) {
 		message.texts[PART_WORKSPACE] = slice_of_string(request->key->workspace);
 		message.texts[PART_CALLER_ID] = slice_of_string(request->key->id);

@@ -175,6 +175,16 @@ static bool set_admin(struct request *request, const struct slice *texts)
 	return role_may(token->role, request->route->permission);
 }
 
+static bool set_person(struct request *request, struct slice user)
+{
+	struct person person = {.issuer = NULL};
+
+	if (user.size > sizeof(person.user) || user.data[user.size - 1])
+		return false;
+	memcpy(person.user, user.data, user.size);
+	return request_set_person(request, &person);
+}
+
 static bool fill_request(struct request *request, struct slice *texts)
 {
 	struct http_head *head = &request->http->head;
@@ -196,6 +206,8 @@ static bool fill_request(struct request *request, struct slice *texts)
 	request->route = match.route;
 	request->argument = match.argument;
 	request->client_certificate = texts[PART_CERTIFICATE].size ? texts[PART_CERTIFICATE] : SLICE_NONE;
+	if (texts[PART_PERSON].size && !set_person(request, texts[PART_PERSON]))
+		return false;
 	return match.route->access == ACCESS_KEY ? set_key(request, texts) : set_admin(request, texts);
 }
 

@@ -9,7 +9,7 @@ enum { VARINT_BYTES_MAX = 10, MEDIA_TYPE_BYTES_MAX = 100 };
 
 char *part_message_encode(const struct part_message *message, size_t *size)
 {
-	unsigned count = message->verb == PART_OPEN ? PART_TEXTS : 0;
+	unsigned count = message->verb == PART_OPEN ? PART_TEXTS - !message->texts[PART_PERSON].size : 0;
 	size_t bytes = PART_HEAD_BYTES;
 	struct packer out;
 	char *memory;
@@ -39,7 +39,8 @@ bool part_message_decode(struct slice bytes, struct part_message *message)
 	message->verb = unpack_u8(&in);
 	message->session = unpack_u64(&in);
 	for (unsigned i = 0; message->verb == PART_OPEN && i < PART_TEXTS; i++)
-		message->texts[i] = unpack_string(&in);
+		if (i != PART_PERSON || in.at != in.end)
+			message->texts[i] = unpack_string(&in);
 	return !in.bad && message->verb >= PART_OPEN && message->verb <= PART_CLOSE;
 }
 

@@ -22,6 +22,7 @@ enum part_text {
 	PART_ROLE,      /* if the caller is an admin */
 	PART_CALLER_ID, /* empty for the master key */
 	PART_CALLER_NAME,
+	PART_PERSON, /* the end user, with a final NUL. Without a person it is left out, as older nodes do. */
 	PART_TEXTS
 };
 

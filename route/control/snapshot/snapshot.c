@@ -4,6 +4,7 @@
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/identity/slot.h"
 #include "route/metering/limits/limits.h"
+#include "route/oidc/issuer.h"
 #include "route/control/snapshot/backends.h"
 #include "route/control/snapshot/deployments.h"
 #include "route/control/snapshot/tls.h"
@@ -15,6 +16,7 @@
 static void free_own(struct snapshot *snapshot)
 {
 	token_slots_give(snapshot->settings);
+	issuers_give(&snapshot->settings->access.callers);
 	deployment_view_free(snapshot->deployments);
 	if (snapshot->model_index)
 		model_index_free(snapshot->model_index);

@@ -240,6 +240,17 @@ static int make_upstream_clients(struct snapshot_tls *tls, const struct settings
 	return rc;
 }
 
+/* Only so that a wrong file is an error at once: an issuer's connections outlive the snapshot. */
+static int check_issuer_cas(struct snapshot_tls *tls, const struct caller_settings *callers, char *why, size_t why_bytes)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; i < callers->issuer_count && !rc; i++)
+		if (callers->issuers[i].tls_ca)
+			rc = add_hook_client(tls, callers->issuers[i].tls_ca, callers->issuers[i].url, why, why_bytes);
+	return rc;
+}
+
 int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings, const struct tls_tickets *tickets,
 	char *why, size_t why_bytes)
 {
@@ -263,6 +274,8 @@ int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings
 		rc = make_hook_clients(tls, settings, why, why_bytes);
 	if (!rc)
 		rc = make_upstream_clients(tls, settings, why, why_bytes);
+	if (!rc)
+		rc = check_issuer_cas(tls, &settings->access.callers, why, why_bytes);
 	if (rc)
 		snapshot_tls_free(tls);
 	else

@@ -32,6 +32,8 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 	text_literal(json, ",\"actor\":{\"kind\":");
 	if (actor->anonymous)
 		text_literal(json, "\"anonymous\"");
+	else if (actor->is_person)
+		text_literal(json, "\"person\"");
 	else
 		text_add(json, actor->id.data ? SLICE("\"token\"") : SLICE("\"master_key\""));
 	json_put_text_or_null(json, "id", actor->id);

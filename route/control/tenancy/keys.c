@@ -6,6 +6,7 @@
 
 #include "proto/http/http.h"
 
+#include <stdlib.h>
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
 #define XXH_INLINE_ALL
@@ -79,6 +80,46 @@ struct caller key_find(const struct tenant_index *index, const struct limit_tabl
 const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id)
 {
 	return tenant_index_item(index, TENANT_KEY, id);
+}
+
+struct caller caller_of_key_id(const struct tenant_index *index, const struct limit_table *limits, const char *id)
+{
+	const struct key_settings *key = id ? key_find_by_id(index, slice_of_string(id)) : NULL;
+
+	return (struct caller){key, key ? limit_subject_of(limits, key) : NULL};
+}
+
+/* Takes the next KIND="VALUE" off a certificate's line, and returns KIND. A backslash keeps a quote inside the value. */
+static struct slice take_element(struct slice *line, struct slice *value)
+{
+	struct slice kind = slice_cut(line, '"');
+	size_t end = 0;
+
+	while (end < line->size && line->data[end] != '"')
+		end += line->data[end] == '\\' && end + 1 < line->size ? 2 : 1;
+	*value = slice_of(line->data, end);
+	*line = slice_after(*line, end + 1);
+	return kind;
+}
+
+static int compare_certificate(const void *name, const void *row)
+{
+	return slice_compare(*(const struct slice *)name, slice_of_string(((const struct certificate_key *)row)->name));
+}
+
+const char *key_id_of_certificate(const struct caller_settings *callers, struct slice certificate)
+{
+	while (callers->certificate_count && certificate.size) {
+		struct slice name, kind = take_element(&certificate, &name);
+		const struct certificate_key *found;
+
+		if (!slice_ends_with(kind, SLICE(";URI=")) && !slice_ends_with(kind, SLICE(";DNS=")))
+			continue;
+		found = bsearch(&name, callers->certificates, callers->certificate_count, sizeof(*found), compare_certificate);
+		if (found)
+			return found->key_id;
+	}
+	return NULL;
 }
 
 bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret)

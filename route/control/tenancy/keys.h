@@ -36,8 +36,12 @@ struct key_cache { /* zero-initialised; one a shard; wiped on close */
 struct caller key_find(const struct tenant_index *index, const struct limit_table *limits, struct key_cache *cache,
 	struct slice secret, uint64_t wall_ns);
 const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id);              /* or NULL */
+struct caller caller_of_key_id(const struct tenant_index *index, const struct limit_table *limits, const char *id);
 const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
 void key_cache_wipe(struct key_cache *cache);
+
+/* The id of the key that a verified certificate (tls/identity.h) stands for, or NULL. Its first name with a key counts. */
+const char *key_id_of_certificate(const struct caller_settings *callers, struct slice certificate);
 
 /* Whether it is or was the secret of a key or an admin token, or the master key. */
 bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret);

@@ -81,6 +81,7 @@ static struct http_origin *find_origin(const struct post *post, const struct htt
 	const struct url_parts *url = &post->url;
 	char memory[sizeof("guarded ") + RESOLVE_NAME_MAX];
 	struct text name = text_over(memory, sizeof(memory));
+	struct slice server_name = post->server_name.data ? post->server_name : url->host;
 	struct http_origin *origin;
 
 	text_string(&name, post->allow ? "guarded " : "");
@@ -89,8 +90,9 @@ static struct http_origin *find_origin(const struct post *post, const struct htt
 		post->courier->client, text_slice(&name), url->port, url->https ? post->trust : SLICE_NONE, proxy);
 	if (!origin || !url->https)
 		return origin;
-	return post->issuers && http_origin_set_tls(origin, post->courier->tls, post->issuers, url->host) == 0 ? origin
-													       : NULL;
+	return post->issuers && http_origin_set_tls(origin, post->courier->tls, post->issuers, server_name) == 0
+		       ? origin
+		       : NULL;
 }
 
 static void resolve(struct post *post, struct slice host, uint16_t port, void (*done)(struct resolve_query *query))

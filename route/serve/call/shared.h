@@ -23,7 +23,7 @@ static inline uint32_t call_fee_ppm(const struct call *call)
 /* Whether the call's workspace tells end users apart. Such a call may wait before its body is read. */
 static inline bool call_names_users(const struct call *call)
 {
-	return call->request->workspace && call->request->workspace->users.header;
+	return call->request->workspace && (call->request->workspace->users.header || call->request->person);
 }
 
 static inline bool call_has_guardrails(const struct call *call)

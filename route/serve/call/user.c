@@ -1,4 +1,4 @@
-/* The step that finds the end user whom a workspace's `users.header` names. */
+/* The step that finds the end user whom a token or a workspace's `users.header` names. */
 #include "route/serve/call/shared.h"
 
 #include "route/metering/limits/user.h"
@@ -106,6 +106,8 @@ enum call_step step_user(struct call *call)
 
 	if (!call_names_users(call))
 		return CALL_NEXT;
+	if (request->person)
+		return find_user(call, slice_of_string(request->person->user));
 	header = slice_of_string(request->workspace->users.header);
 	name = request_header(request, header);
 	if (is_repeated(&request->http->head, header))

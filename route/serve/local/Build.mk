@@ -1,1 +1,1 @@
-obj-y += balance.o dashboard.o health.o models.o pages.o query.o responses.o
+obj-y += balance.o dashboard.o health.o models.o pages.o query.o responses.o sign_in.o

@@ -2,16 +2,18 @@
 #include "route/serve/local/dashboard.h"
 
 #include "route/serve/local/pages.h"
+#include "route/serve/local/sign_in.h"
 
 #define INDEX SLICE("index.html")
 
-static const char common_headers[] =
-	"Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
-	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-	"require-trusted-types-for 'script'\r\n"
-	"X-Content-Type-Options: nosniff\r\n"
-	"Referrer-Policy: no-referrer\r\n"
-	"Vary: Accept-Encoding\r\n";
+/* The origins of issuers come between these two. */
+static const char policy_begin[] = "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+				   "img-src 'self'; connect-src 'self'";
+static const char common_headers[] = "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+				     "require-trusted-types-for 'script'\r\n"
+				     "X-Content-Type-Options: nosniff\r\n"
+				     "Referrer-Policy: no-referrer\r\n"
+				     "Vary: Accept-Encoding\r\n";
 
 static struct slice trim(struct slice text, const char *characters)
 {
@@ -51,6 +53,8 @@ static void send_file(struct request *request, const struct dashboard_file *file
 	struct response response;
 
 	response_init(&response, request, unchanged ? 304 : 200, file->media_type);
+	text_string(&response.headers, policy_begin);
+	sign_in_print_origins(&request->settings->access.callers, &response.headers);
 	text_string(&response.headers, common_headers);
 	/* The tag is weak because the three codings share it. */
 	header_add(&response.headers, SLICE("ETag: W/"), file->etag);

@@ -1,6 +1,8 @@
 /* The routes of the clients' pages, and the refusal that pages share. */
 #include "route/serve/local/pages.h"
 
+#include "route/serve/local/sign_in.h"
+
 const struct route *const page_routes[] = {
 	page_health_routes,
 	page_models_routes,
@@ -8,6 +10,7 @@ const struct route *const page_routes[] = {
 	page_responses_routes,
 	page_balance_routes,
 	page_dashboard_routes,
+	page_sign_in_routes,
 	NULL,
 };
 

@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "route/outputs/cluster_hints/cluster_hints.h"
 #include "route/serve/request/route.h"
+#include "route/serve/request/token.h"
 #include "route/control/tenancy/client_address.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
@@ -179,6 +180,22 @@ static bool check_fresh(const struct request *request, struct api_error *refusal
 	return false;
 }
 
+/* Nobody can guess a signature, so only what is no token at all counts towards a lockout. */
+static bool is_bad_token(const struct request *request)
+{
+	return CONFIG(TLS) && request->token_fault && request->token_fault != TOKEN_MALFORMED;
+}
+
+static bool refuse_token(struct request *request, struct api_error *refusal)
+{
+	if (CONFIG(TLS))
+		*refusal = token_refusal(request->token_fault);
+	if (refusal->status == 401)
+		audit(request, request->route->access == ACCESS_KEY ? AUTH_WRONG_KEY : AUTH_WRONG_ADMIN_KEY,
+			refusal->code, NULL);
+	return false;
+}
+
 static bool refuse_keyless(struct request *request, struct api_error *refusal)
 {
 	struct slice secret = key_presented(&request->http->head);
@@ -186,7 +203,16 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"),
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
-	return refuse_unknown(request, secret, SLICE("This API key is not known here. Check it for typos."), refusal);
+	if (is_bad_token(request))
+		return refuse_token(request, refusal);
+	if (request->person)
+		return refuse(refusal, 403, SLICE("key_missing"),
+			SLICE("This token is valid, but it is mapped to no API key here. Ask the gateway's operator."));
+	/* One text for all, so that this listener tells nobody whether a guess is the master key. */
+	return refuse_unknown(request, secret,
+		SLICE("This API key is not known here. Check it for typos. This path needs a client key, not the master "
+		      "key or an admin token: 'tollgate keys create' makes one."),
+		refusal);
 }
 
 static bool authenticate_key(struct request *request, struct api_error *refusal)
@@ -231,6 +257,33 @@ static bool check_admin(
 	return true;
 }
 
+/* To the admin API, a person is an admin token that lives as long as the request. */
+static bool authenticate_person(struct request *request, struct api_error *refusal)
+{
+	const struct person *person = request->person;
+	struct admin_token_settings *token;
+
+	if (!check_admin(request, NULL, refusal)) {
+		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
+		return false;
+	}
+	if (!person->has_role)
+		return refuse(refusal, 403, SLICE("role_missing"),
+			SLICE("This token is valid, but it is mapped to no admin role here. Ask the gateway's operator."));
+	if (!role_may(person->role, request->route->permission))
+		return refuse(
+			refusal, 403, SLICE("role_missing"), SLICE("Your role does not allow this. Ask an owner."));
+	token = arena_alloc(&request->arena, sizeof(*token));
+	if (!token) {
+		*refusal = api_error_no_memory();
+		return false;
+	}
+	*token = (struct admin_token_settings){
+		.name = (char *)(uintptr_t)person->name, .role = person->role, .id = "person"};
+	request->admin_token = token;
+	return true;
+}
+
 static bool authenticate_admin(struct request *request, struct slice secret, struct api_error *refusal)
 {
 	const struct slice wanted = SLICE("Send the master key or an admin token as 'Authorization: Bearer KEY'.");
@@ -239,9 +292,12 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 
 	if (!secret.data)
 		return refuse(refusal, 401, SLICE("invalid_api_key"), wanted);
+	if (request->person)
+		return authenticate_person(request, refusal);
 	token = admin_token_find(settings, secret);
 	if (!token && !same_secret(secret, slice_of_string(settings->admin.master_key)))
-		return refuse_unknown(request, secret, wanted, refusal);
+		return is_bad_token(request) ? refuse_token(request, refusal)
+					     : refuse_unknown(request, secret, wanted, refusal);
 	if (!check_admin(request, token, refusal)) {
 		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
 		return false;
@@ -270,6 +326,9 @@ bool request_admin_stands(const struct request *request, const struct settings *
 		return true;
 	if (!address_allowed(&current->admin.allow_ips, request->client))
 		return false;
+	if (request->person) /* another configuration may give another role */
+		return current->access.callers.id == request->settings->access.callers.id &&
+		       request->person->expires_at_ns > shard_wall_ns(request->worker->shard);
 	if (!token)
 		return same_secret(secret, slice_of_string(current->admin.master_key));
 	return !token->expires_at_ns || token->expires_at_ns > shard_wall_ns(request->worker->shard);
@@ -293,7 +352,8 @@ void request_actor(const struct request *request, struct tenancy_actor *actor)
 	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
 
 	actor->role = request_role(request);
-	actor->id = slice_of_string(token ? token->id : NULL);
+	actor->is_person = token && request->person;
+	actor->id = slice_of_string(actor->is_person ? request->person->user : token ? token->id : NULL);
 	actor->name = slice_of_string(token ? token->name : NULL);
 	actor->request_id = request_id(request);
 	actor->client_certificate = request->client_certificate;

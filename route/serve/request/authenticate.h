@@ -1,7 +1,7 @@
 /*
- * Who calls: the bearer of an API key, of an admin token, or of the master key. Every route authenticates in two
- * halves. request_identify() resolves the credential, which may take time; request_authenticate() then judges the
- * result. A new kind of credential needs only the first half, where it sets request->caller.
+ * Who calls: the bearer of an API key, an admin token, the master key, an issuer's token or a client certificate. Every
+ * route authenticates in two halves. request_identify() resolves the credential, which may take time;
+ * request_authenticate() then judges the result.
  */
 #ifndef ROUTE_SERVE_REQUEST_AUTHENTICATE_H
 #define ROUTE_SERVE_REQUEST_AUTHENTICATE_H
@@ -17,7 +17,8 @@ enum identity {
 
 /*
  * Call when the head is there. After IDENTITY_WAITS, `resume` runs in a later turn, unless the client has left. It must
- * give the request the current snapshot and identify it again. A request waits at most once.
+ * give the request the current snapshot and identify it again. It may then wait again, but at most once
+ * for its cluster.
  */
 typedef void request_resume(struct request *request);
 enum identity request_identify(struct request *request, request_resume *resume);

@@ -2,7 +2,7 @@
  * Resolves a request's credential to a key: see authenticate.h. In a cluster a request waits until this node can judge
  * its secret. After a start any secret may have been revoked, so the node catches up first. An unknown secret may be
  * new, so the node asks the other members. Requests with one secret share that lookup, and the shard's few slots bound
- * how often it asks.
+ * how often it asks. A new token of an issuer waits for the check of its signature.
  */
 #include "route/serve/request/authenticate.h"
 
@@ -11,6 +11,7 @@
 #include "route/serve/request/offload.h"
 #include "route/serve/request/page_events.h"
 #include "route/serve/request/route.h"
+#include "route/serve/request/token.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/control/tenancy/shard.h"
@@ -41,24 +42,29 @@ static void bound_body(struct request *request, struct slice piece)
 		http_pause_body(request->http);
 }
 
-/* The waiter holds the request until end_wait(). NULL: out of memory. */
-static struct waiter *begin_wait(struct request *request, request_resume *resume)
+/* NULL: out of memory. */
+static struct waiter *make_waiter(struct request *request, request_resume *resume)
+{
+	struct waiter *waiter = arena_alloc(&request->arena, sizeof(*waiter));
+
+	if (waiter)
+		*waiter = (struct waiter){.request = request, .resume = resume};
+	return waiter;
+}
+
+/* Holds the request until end_wait(). */
+static void begin_wait(struct request *request)
 {
 	static const struct request_events events = {
 		.body = bound_body, .broken = page_broken, .done = page_done, .freed = page_freed};
-	struct waiter *waiter = arena_alloc(&request->arena, sizeof(*waiter));
 
-	if (!waiter)
-		return NULL;
-	*waiter = (struct waiter){.request = request, .resume = resume};
 	if (request->route->begin)
 		request->http->metered = true;
 	else
 		request->http->body_max_bytes = request->route->body_bytes_max;
 	request->events = &events;
-	request->waits = request->has_waited = true;
+	request->waits = true;
 	request_hold(request);
-	return waiter;
 }
 
 static void end_wait(const struct waiter *waiter)
@@ -89,10 +95,12 @@ static void on_poll(struct timer *timer)
 
 static enum identity wait_for_catch_up(struct request *request, request_resume *resume)
 {
-	struct waiter *waiter = request->has_waited ? NULL : begin_wait(request, resume);
+	struct waiter *waiter = request->has_waited ? NULL : make_waiter(request, resume);
 
 	if (!waiter)
 		return IDENTITY_STALE;
+	begin_wait(request);
+	request->has_waited = true;
 	waiter->deadline_ns = request_now_ns(request) + CATCH_UP_WAIT_NS;
 	timer_init(&waiter->poll, on_poll);
 	timer_arm(request_timers(request), &waiter->poll, request_now_ns(request) + CATCH_UP_POLL_NS);
@@ -147,9 +155,11 @@ static bool wait_for_lookup(struct request *request, const uint8_t *sha256, requ
 		return false;
 	if (!slot)
 		slot = find_free_slot(request);
-	waiter = slot ? begin_wait(request, resume) : NULL;
+	waiter = slot ? make_waiter(request, resume) : NULL;
 	if (!waiter)
 		return false;
+	begin_wait(request);
+	request->has_waited = true;
 	if (slot->until_ns != LOOKUP_UNDER_WAY)
 		start_lookup(waiter, slot, sha256);
 	list_append(&slot->waiters, &waiter->link);
@@ -171,13 +181,68 @@ static enum identity ask_cluster(struct request *request, struct slice secret, r
 	return wait_for_lookup(request, sha256, resume) ? IDENTITY_WAITS : IDENTITY_SETTLED;
 }
 
+/* ---- callers without a secret ---- */
+
+static bool is_behind(const struct request *request)
+{
+	return CONFIG(CLUSTER) && request->worker->services->cluster &&
+	       replicator_is_behind(request->worker->services->tenancy);
+}
+
+static void on_verified(void *waiter)
+{
+	end_wait(waiter);
+}
+
+static enum identity verify_token(struct request *request, struct slice token, request_resume *resume)
+{
+	struct waiter *waiter = make_waiter(request, resume);
+
+	if (!waiter)
+		request->token_fault = TOKEN_BUSY;
+	if (!waiter || !token_verify(request, token, on_verified, waiter))
+		return IDENTITY_SETTLED;
+	begin_wait(request);
+	return IDENTITY_WAITS;
+}
+
+/* Only the file gives roles, so an admin need not wait for the cluster, as the master key does not. */
+static enum identity identify_token(struct request *request, struct slice secret, request_resume *resume)
+{
+	const struct snapshot *snapshot = request->snapshot;
+
+	if (request->route->access == ACCESS_KEY && is_behind(request))
+		return wait_for_catch_up(request, resume);
+	if (request->token_fault || token_recall(request, secret))
+		return IDENTITY_SETTLED;
+	if (secret.size <= KEY_SECRET_BYTES_MAX)
+		request->caller = key_find(snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret,
+			request->received_wall_ns);
+	return request->caller.key ? IDENTITY_SETTLED : verify_token(request, secret, resume);
+}
+
+/* A browser shows its certificate unasked, also for another site's page. Such a request has an Origin. */
+static enum identity identify_certificate(struct request *request, request_resume *resume)
+{
+	const char *id = key_id_of_certificate(&request->settings->access.callers, request->client_certificate);
+
+	if (!id || request->route->access != ACCESS_KEY || request_header(request, SLICE("origin")).data ||
+		slice_equal(request_header(request, SLICE("sec-fetch-site")), SLICE("cross-site")))
+		return IDENTITY_SETTLED;
+	request->caller = caller_of_key_id(request->snapshot->keys, request->snapshot->limits, id);
+	return is_behind(request) ? wait_for_catch_up(request, resume) : IDENTITY_SETTLED;
+}
+
 enum identity request_identify(struct request *request, request_resume *resume)
 {
 	const struct snapshot *snapshot = request->snapshot;
 	struct slice secret = request->route->access == ACCESS_OPEN ? SLICE_NONE : key_presented(&request->http->head);
 
+	request->caller = (struct caller){0};
 	if (!secret.data)
-		return IDENTITY_SETTLED;
+		return identify_certificate(request, resume);
+	if (CONFIG(TLS) && request->settings->access.callers.issuer_count && token_has_form(secret))
+		return identify_token(request, secret, resume);
 	request->caller = key_find(
 		snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret, request->received_wall_ns);
 	if (CONFIG(CLUSTER) && request->worker->services->cluster)

@@ -86,7 +86,8 @@ struct request *request_open_internal(const struct request *on_behalf_of, struct
 		return NULL;
 	request->http = arena_zalloc(&request->arena, sizeof(*request->http));
 	body = arena_copy_padded(&request->arena, body);
-	if (!request->http || !body.data || (on_behalf_of->person && !request_set_person(request, on_behalf_of->person))) {
+	if (!request->http || !body.data ||
+		(on_behalf_of->person && !request_set_person(request, on_behalf_of->person))) {
 		request_release(request);
 		return NULL;
 	}

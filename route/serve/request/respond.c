@@ -2,6 +2,7 @@
 #include "route/serve/request/respond.h"
 
 #include "route/serve/request/capture.h"
+#include "route/serve/request/challenge.h"
 
 #include <assert.h>
 
@@ -50,7 +51,7 @@ void response_init_error(struct response *response, struct request *request, con
 	if (error->retry_after_s)
 		header_add_number(&response->headers, SLICE("Retry-After: "), error->retry_after_s);
 	if (error->status == 401) /* RFC 9110 section 15.5.2 */
-		text_literal(&response->headers, "WWW-Authenticate: Bearer realm=\"tollgate\"\r\n");
+		challenge_print(request, &response->headers);
 	text_add(&response->headers, error->headers);
 	if (error->final)
 		text_literal(&response->headers, "x-should-retry: false\r\n");

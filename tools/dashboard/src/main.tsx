@@ -9,13 +9,20 @@ import { render } from "preact";
 import { App } from "./app";
 import { signIn, toast } from "./lib/api";
 import { browserKeepsDigits } from "./lib/json";
-import { followLink } from "./lib/router";
-import { secret, signOut } from "./lib/session";
+import { freshSecret, returnFromIssuer } from "./lib/oidc";
+import { followLink, navigate } from "./lib/router";
+import { holder, signOut } from "./lib/session";
 
 const root = document.getElementById("app") as HTMLElement;
 
+async function resumeSession() {
+  const bearer = (await returnFromIssuer()) ?? (await freshSecret());
+  if (bearer) await signIn(bearer);
+  if (holder.value) navigate("/ui/me", "replaceState");
+}
+
 if (browserKeepsDigits) {
-  if (secret.value) await signIn(secret.value).catch((error: Error) => signOut(error.message));
+  await resumeSession().catch((error: Error) => signOut(error.message));
   addEventListener("click", followLink);
   for (const input of ["pointerdown", "keydown"]) addEventListener(input, () => (toast.value = ""));
   render(<App />, root);

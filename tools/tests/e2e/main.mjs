@@ -17,6 +17,7 @@ const LONG = [...ALONE, ...[
   "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
   "mcp/sdks",
   // These are slow.
+  "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
   "cluster/standing",

@@ -8,6 +8,23 @@ Operations:
     GET /: { id: getRoot, summary: The dashboard's entrance, media: [text/html] }
     GET /ui: { id: getDashboard, summary: The dashboard, media: [text/html] }
     GET /ui/{id}: { id: getDashboardFile, summary: A page or a file of the dashboard, media: [text/*, image/*] }
+    GET /.well-known/oauth-protected-resource/mcp/{id}:
+      id: getResourceMetadata
+      summary: Tell an MCP client where it gets a token (RFC 9728)
+      answer: { resource: string, authorization_servers: [string], scopes_supported?: [string], bearer_methods_supported: [string] }
+    GET /admin/issuers:
+      id: listIssuers
+      summary: List the issuers at which the dashboard signs in
+      answer:
+        data:
+          - issuer: string
+            client_id: string
+            audience: [string]
+            scopes: [string]
+            authorization_endpoint: string | null -- Null until the gateway has reached the issuer.
+            token_endpoint: string | null
+            end_session_endpoint: string | null
+            parameters: { $others: string }
     GET /admin/me:
       id: getMe
       summary: Show who calls and what they may do
@@ -102,7 +119,7 @@ Operations:
       id: string
       timestamp: time
       node?: string
-      actor: { kind: =master_key | =token | =anonymous, id: string | null, name: string | null, role: Role | null, client_certificate?: string }
+      actor: { kind: =master_key | =token | =person | =anonymous, id: string | null, name: string | null, role: Role | null, client_certificate?: string }
       address: string
       request_id: string | null
       action: string

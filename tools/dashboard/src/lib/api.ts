@@ -1,13 +1,15 @@
 // Calls to the gateway.
 import { batch, effect, signal } from "@preact/signals";
 import { getPath, parseJson, printJson } from "./json";
-import { type Me, me, secret, signOut } from "./session";
+import { freshSecret } from "./oidc";
+import { type Me, holder, me, secret, signOut } from "./session";
 
 export class ApiError extends Error {
   constructor(
     message: string,
     readonly status = 0,
     readonly param: string | null = null,
+    readonly code = "",
   ) {
     super(message);
   }
@@ -39,11 +41,16 @@ async function refusal(response: Response): Promise<ApiError> {
   const error = getPath(body, "error") as { code?: string; message?: string; param?: string } | undefined;
   // The gateway's own message is about an HTTP header.
   if (error?.code === "invalid_api_key") return new ApiError("The gateway does not accept this key here.", 401);
-  return new ApiError(error?.message ?? `The answer has the status ${response.status}.`, response.status, error?.param);
+  return new ApiError(
+    error?.message ?? `The answer has the status ${response.status}.`,
+    response.status,
+    error?.param,
+    error?.code,
+  );
 }
 
 export async function send(method: string, path: string, { body, key, headers, signal }: Options = {}) {
-  const bearer = key ?? secret.peek();
+  const bearer = key ?? (await freshSecret());
   if (/[^ -~]/.test(bearer)) throw new ApiError("A key has only printable ASCII characters.");
   const response = await fetch(path, {
     method,
@@ -94,10 +101,16 @@ export async function download(path: string, name: string) {
   if (missing) warn(`${name} lacks the rows of these nodes, which did not answer: ${missing}.`);
 }
 
+/** A valid token without an admin role may still stand for a key. */
 export async function signIn(key: string) {
-  const answer = await ask<Me>("GET", "/admin/me", { key });
+  const answer = await ask<Me>("GET", "/admin/me", { key }).catch(async (error: ApiError) => {
+    if (error.code !== "role_missing") throw error;
+    await send("GET", "/v1/me", { key }).catch(() => Promise.reject(error));
+    return undefined;
+  });
   batch(() => {
     secret.value = key;
     me.value = answer;
+    holder.value = !answer;
   });
 }

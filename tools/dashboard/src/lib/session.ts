@@ -15,6 +15,8 @@ const STORED_SECRET = "tollgate.secret";
 
 export const secret = signal(sessionStorage.getItem(STORED_SECRET) ?? "");
 export const me = signal<Me>();
+/** The secret has no admin role, but it is accepted as a client's. */
+export const holder = signal(false);
 export const clientKey = signal("");
 export const signOutReason = signal("");
 /** For the menu: as the gateway last counted them, or as their page has just listed them. */
@@ -26,6 +28,14 @@ effect(() =>
   secret.value ? sessionStorage.setItem(STORED_SECRET, secret.value) : sessionStorage.removeItem(STORED_SECRET),
 );
 
+/** A value that lasts as long as the tab. */
+export function stored<T>(name: string) {
+  const key = `tollgate.${name}`;
+  const value = signal((JSON.parse(sessionStorage.getItem(key) ?? "null") ?? undefined) as T | undefined);
+  value.subscribe((now) => (now ? sessionStorage.setItem(key, JSON.stringify(now)) : sessionStorage.removeItem(key)));
+  return value;
+}
+
 /** Takes a route as docs/reference/api.md writes it: "PATCH /admin/keys/{id}". */
 export const may = (route: string) => me.value?.may.includes(route) ?? false;
 
@@ -33,6 +43,7 @@ export function signOut(reason = "") {
   batch(() => {
     secret.value = clientKey.value = "";
     me.value = configDraft.value = undefined;
+    holder.value = false;
     signOutReason.value = reason;
   });
 }

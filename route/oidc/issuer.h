@@ -1,0 +1,47 @@
+/*
+ * What all threads see of one issuer. Its keys belong to one thread, the keeper, so a shard that meets a new token
+ * sends its signature there. An issuer outlives reloads, and lives as long as its node.
+ */
+#ifndef ROUTE_OIDC_ISSUER_H
+#define ROUTE_OIDC_ISSUER_H
+
+#include "core/metrics_print.h"
+#include "core/shard.h"
+#include "route/oidc/discovery.h"
+#include "route/oidc/jwt.h"
+#include "route/types/callers.h"
+
+struct issuer {
+	_Atomic uint64_t generation; /* counts the different sets of keys; 0: there is none yet */
+	atomic_uint users;           /* configurations that name it */
+	atomic_bool failing;         /* the latest fetch of its keys failed */
+	metric fetches;
+	struct shard *keeper;
+	void (*check)(struct letter *letter); /* opens a signature_check on the keeper's thread */
+	pthread_mutex_t lock;                 /* of `discovery`, which the keeper alone writes */
+	struct discovery discovery;
+};
+
+/* It is embedded in its owner, and the keeper's until done() runs on `shard`. */
+struct signature_check {
+	struct letter letter;
+	struct shard *shard;
+	void (*done)(struct letter *letter);
+	struct issuer *issuer;
+	struct jwt jwt;
+	bool suspect; /* its sender's address has just sent several forged tokens */
+	/* The reply. */
+	enum token_fault fault;
+	uint64_t generation; /* of the keys that decided */
+	struct list link;    /* the keeper's own */
+};
+
+void signature_check_start(struct signature_check *check);
+
+/* It takes a lock, so it is not for calls. */
+void issuer_discovery(struct issuer *issuer, struct discovery *copy);
+
+void issuers_give(const struct caller_settings *callers); /* when their configuration ends */
+void issuers_print_metrics(const struct caller_settings *callers, struct text *text);
+
+#endif

@@ -1,0 +1,241 @@
+/* See person.h. */
+#include "route/oidc/person.h"
+
+#include "core/clock.h"
+#include "core/text.h"
+#include "route/oidc/jwt.h"
+#include "route/settings/text.h"
+
+#include <wolfssl/options.h>
+#include <wolfssl/wolfcrypt/hash.h>
+
+enum { SUBJECT_BYTES_MAX = 1024, ISSUER_BYTES_MAX = 1024 };
+
+#define DIGEST_PREFIX "sha256:"
+#define TIME_MAX_S 1e10 /* in the year 2286, and nanoseconds still fit */
+
+/* ---- claims and rules ---- */
+
+/* A name with dots is first a claim's own, as a URL is, and else a path: realm_access.roles. */
+static json_ref find_claim(const struct json_parser *json, struct slice name)
+{
+	json_ref claim = json_member(json, 0, name);
+
+	if (claim != JSON_NONE)
+		return claim;
+	for (claim = 0; name.size && claim != JSON_NONE;)
+		claim = json_member(json, claim, slice_cut(&name, '.'));
+	return claim;
+}
+
+static bool scalar_is(const struct json_parser *json, json_ref value, struct slice wanted)
+{
+	enum json_type type = json_type(json, value);
+
+	if (type == JSON_STRING)
+		return slice_equal(json_string(json, value), wanted);
+	return (type == JSON_TRUE || type == JSON_FALSE || type == JSON_INTEGER) &&
+	       slice_equal(json_raw(json, value), wanted);
+}
+
+static bool is_or_lists(const struct json_parser *json, json_ref claim, struct slice wanted)
+{
+	if (!json_is(json, claim, JSON_ARRAY))
+		return claim != JSON_NONE && scalar_is(json, claim, wanted);
+	for (json_ref item = json_first(json, claim); item != JSON_NONE; item = json_next(json, item))
+		if (scalar_is(json, item, wanted))
+			return true;
+	return false;
+}
+
+static bool has_word(struct slice words, struct slice wanted)
+{
+	while (words.size)
+		if (slice_equal(slice_cut(&words, ' '), wanted))
+			return true;
+	return false;
+}
+
+static bool rule_matches(const struct claim_rule *rule, const struct json_parser *json)
+{
+	struct slice name = slice_of_string(rule->claim), value = slice_of_string(rule->value);
+	bool is_scope = slice_equal(name, SLICE("scope")) || slice_equal(name, SLICE("scp"));
+
+	return !rule->claim || is_or_lists(json, find_claim(json, name), value) ||
+	       (is_scope && has_word(jwt_member_text(json, 0, name), value));
+}
+
+static const struct claim_rule *first_match(
+	const struct claim_rule *rules, unsigned count, const struct json_parser *json)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (rule_matches(&rules[i], json))
+			return &rules[i];
+	return NULL;
+}
+
+/* ---- the audience ---- */
+
+/* "/mcp/ID" if the audience is the URL of an MCP project; else empty. */
+static struct slice project_path(const char *audience)
+{
+	const struct slice folder = SLICE("/mcp");
+	struct url_parts url;
+	const char *last;
+
+	if (!url_split(slice_of_string(audience), &url) || !url.path.size)
+		return SLICE_NONE;
+	last = strrchr(url.path.data, '/');
+	if (!last || !slice_ends_with(slice_of(url.path.data, (size_t)(last - url.path.data)), folder))
+		return SLICE_NONE;
+	return slice_of_string(last - folder.size);
+}
+
+static bool read_audience(const struct json_parser *json, struct person *person)
+{
+	const struct strings *audiences = &person->issuer->audiences;
+	json_ref claim = json_member(json, 0, SLICE("aud"));
+
+	for (unsigned i = 0; i < audiences->count; i++) {
+		if (!is_or_lists(json, claim, slice_of_string(audiences->list[i])))
+			continue;
+		if (!project_path(audiences->list[i]).size) {
+			person->projects = 0;
+			return true;
+		}
+		person->projects |= UINT64_C(1) << i;
+	}
+	return person->projects != 0;
+}
+
+bool person_may_ask(const struct person *person, struct slice path)
+{
+	if (!person->projects)
+		return true;
+	for (unsigned i = 0; i < person->issuer->audiences.count; i++)
+		if (person->projects >> i & 1 && slice_equal(project_path(person->issuer->audiences.list[i]), path))
+			return true;
+	return false;
+}
+
+/* ---- times ---- */
+
+static bool read_date(const struct json_parser *json, json_ref claim, uint64_t *wall_ns)
+{
+	double seconds;
+
+	if (claim == JSON_NONE || !json_number(json, claim, &seconds))
+		return false;
+	*wall_ns = (uint64_t)(seconds < 0 ? 0 : seconds > TIME_MAX_S ? TIME_MAX_S : seconds) * NS_PER_S;
+	return true;
+}
+
+static enum token_fault read_times(const struct json_parser *json, uint64_t wall_ns, struct person *person)
+{
+	json_ref not_before = json_member(json, 0, SLICE("nbf"));
+	uint64_t skew_ns = person->issuer->clock_skew_ns, begins_ns = 0;
+
+	if (!read_date(json, json_member(json, 0, SLICE("exp")), &person->expires_at_ns) ||
+		(not_before != JSON_NONE && !read_date(json, not_before, &begins_ns)))
+		return TOKEN_CLAIMS;
+	person->expires_at_ns += skew_ns;
+	if (person->expires_at_ns <= wall_ns)
+		return TOKEN_EXPIRED;
+	return begins_ns > wall_ns + skew_ns ? TOKEN_EARLY : TOKEN_GOOD;
+}
+
+/* ---- names ---- */
+
+/* Whether somebody else could get this name: as a digest, or under another issuer's longer prefix. */
+static bool is_taken(const struct caller_settings *callers, const struct issuer_settings *own, struct slice user)
+{
+	for (unsigned i = 0; i < callers->issuer_count; i++) {
+		struct slice prefix = slice_of_string(callers->issuers[i].user_prefix);
+
+		if (prefix.size > strlen(own->user_prefix) && slice_starts_with(user, prefix))
+			return true;
+	}
+	return slice_starts_with(user, SLICE(DIGEST_PREFIX));
+}
+
+static bool print_digest(const char *issuer, struct slice subject, struct text *user)
+{
+	char memory[ISSUER_BYTES_MAX + 1 + SUBJECT_BYTES_MAX];
+	struct text both = text_over(memory, sizeof(memory));
+	uint8_t digest[WC_SHA256_DIGEST_SIZE];
+
+	text_string(&both, issuer);
+	text_char(&both, '#');
+	text_add(&both, subject);
+	if (both.full || wc_Sha256Hash((const byte *)memory, (word32)both.size, digest) != 0)
+		return false;
+	text_literal(user, DIGEST_PREFIX);
+	text_hex(user, digest, sizeof(digest));
+	return true;
+}
+
+static bool read_user(const struct caller_settings *callers, const struct json_parser *json, struct person *person)
+{
+	struct slice subject = jwt_member_text(json, 0, SLICE("sub"));
+	struct text user = text_over(person->user, sizeof(person->user) - 1);
+
+	if (!subject.size || subject.size > SUBJECT_BYTES_MAX)
+		return false;
+	text_string(&user, person->issuer->user_prefix);
+	text_add(&user, subject);
+	if (user.full || !check_label(text_slice(&user)) || is_taken(callers, person->issuer, text_slice(&user))) {
+		user = text_over(person->user, sizeof(person->user) - 1);
+		if (!print_digest(person->issuer->url, subject, &user))
+			return false;
+	}
+	person->user[user.size] = '\0';
+	return true;
+}
+
+static void read_name(const struct json_parser *json, struct person *person)
+{
+	static const struct slice claims[] = {
+		SLICE_INIT("email"), SLICE_INIT("preferred_username"), SLICE_INIT("name")};
+
+	for (size_t i = 0; i < sizeof(claims) / sizeof(claims[0]); i++) {
+		struct slice name = jwt_member_text(json, 0, claims[i]);
+
+		if (name.size < sizeof(person->name) && check_label(name)) {
+			memcpy(person->name, name.data, name.size);
+			return;
+		}
+	}
+	memcpy(person->name, person->user, sizeof(person->name));
+}
+
+static void map_claims(const struct json_parser *json, struct person *person)
+{
+	const struct claim_rule *key = first_match(person->issuer->keys, person->issuer->key_count, json);
+	const struct claim_rule *role = first_match(person->issuer->roles, person->issuer->role_count, json);
+
+	person->key_id = key ? key->key_id : NULL;
+	person->has_role = role != NULL;
+	person->role = role ? role->role : ROLE_VIEWER;
+}
+
+enum token_fault person_read(const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns,
+	struct person *person)
+{
+	struct slice issuer = jwt_member_text(claims, 0, SLICE("iss"));
+
+	*person = (struct person){.issuer = NULL};
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		if (slice_equal(issuer, slice_of_string(callers->issuers[i].url)))
+			person->issuer = &callers->issuers[i];
+	if (!person->issuer)
+		return TOKEN_ISSUER;
+	if (!read_audience(claims, person))
+		return TOKEN_AUDIENCE;
+	if (json_member(claims, 0, SLICE("cnf")) != JSON_NONE) /* it counts only with a proof (RFC 7800) */
+		return TOKEN_UNSUPPORTED;
+	if (!read_user(callers, claims, person))
+		return TOKEN_CLAIMS;
+	read_name(claims, person);
+	map_claims(claims, person);
+	return read_times(claims, wall_ns, person);
+}

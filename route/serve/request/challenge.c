@@ -1,0 +1,54 @@
+/* See challenge.h. The client's own headers name the origin: they change nothing but the response to that client. */
+#include "route/serve/request/challenge.h"
+
+#include "route/serve/request/route.h"
+#include "route/settings/text.h"
+
+enum { ORIGIN_BYTES_MAX = 280 };
+
+const struct issuer_settings *challenge_issuer(const struct caller_settings *callers)
+{
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		if (callers->issuers[i].key_count)
+			return &callers->issuers[i];
+	return NULL;
+}
+
+void challenge_print_origin(const struct request *request, struct text *text)
+{
+	struct slice forwarded = request_header(request, SLICE("x-forwarded-proto"));
+	bool https = request->http->over_tls || slice_equal_nocase(slice_cut(&forwarded, ','), SLICE("https"));
+
+	text_string(text, https ? "https://" : "http://");
+	text_add(text, request_header(request, SLICE("host")));
+}
+
+bool challenge_has_metadata(const struct request *request)
+{
+	char memory[ORIGIN_BYTES_MAX];
+	struct text origin = text_over(memory, sizeof(memory));
+	struct url_parts url;
+
+	if (!challenge_issuer(&request->settings->access.callers) || !check_name(request->argument))
+		return false;
+	challenge_print_origin(request, &origin);
+	return !origin.full && url_split(text_slice(&origin), &url) && !url.path.size;
+}
+
+void challenge_print(const struct request *request, struct text *headers)
+{
+	bool is_mcp =
+		!request->gone && request->route && request->route->begin && request->route->subject == API_MCP_TOOL;
+
+	text_literal(headers, "WWW-Authenticate: Bearer realm=\"tollgate\"");
+	if (request->token_fault)
+		text_literal(headers, ", error=\"invalid_token\"");
+	if (is_mcp && challenge_has_metadata(request)) {
+		text_literal(headers, ", resource_metadata=\"");
+		challenge_print_origin(request, headers);
+		text_literal(headers, CHALLENGE_METADATA_PATH);
+		text_add(headers, request->argument);
+		text_char(headers, '"');
+	}
+	text_literal(headers, "\r\n");
+}

@@ -1,0 +1,273 @@
+/* See token.h. Only verified tokens enter the cache, so forged ones evict nobody. */
+#include "route/serve/request/token.h"
+
+#include "core/clock.h"
+#include "route/control/tenancy/lockout.h"
+#include "route/control/tenancy/shard.h"
+#include "route/oidc/issuer.h"
+#include "tls/secret_heap.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum {
+	SETS = 2048,
+	WAYS = 4,
+	CACHE_BYTES_MAX = 16 << 20,
+	HASHED_BYTES = 32, /* of the signature's end */
+	CHECKS_MAX = 2048, /* under way, of one shard */
+	SUSPECT_CHECKS_MAX = 512,
+	FORGERIES_OF_SUSPECT = 3,
+};
+
+#define SUSPICION_NS (10 * NS_PER_S)
+
+/* It lies in the secret heap. */
+struct entry {
+	uint64_t settings_id, generation; /* under which it was verified; `person` points into those settings */
+	uint64_t index_id;                /* of the index that `caller` points into */
+	struct caller caller;
+	struct person person;
+	size_t token_bytes;
+	char token[];
+};
+
+struct token_cache {
+	uint64_t seed;
+	size_t bytes, bytes_max;
+	unsigned checks, hand;
+	struct json_parser *json;
+	struct way {
+		uint64_t hash, used_ns; /* 0: empty */
+		struct entry *entry;
+	} ways[SETS * WAYS];
+};
+
+struct verification {
+	struct signature_check check;
+	struct request *request;
+	struct slice token;
+	struct person person;
+	uint64_t address; /* by which forgeries are counted */
+	void (*done)(void *user);
+	void *user;
+};
+
+/* ---- the cache ---- */
+
+static uint64_t hash_of(const struct token_cache *cache, struct slice token)
+{
+	size_t bytes = MIN(token.size, HASHED_BYTES);
+
+	return XXH3_64bits_withSeed(token.data + token.size - bytes, bytes, cache->seed) | 1;
+}
+
+static struct way *set_of(struct token_cache *cache, uint64_t hash)
+{
+	return &cache->ways[(hash >> 32) % SETS * WAYS];
+}
+
+/* Only somebody who knows the end of the signature gets as far as the comparison, so its time tells nothing. */
+static struct way *find(struct token_cache *cache, struct slice token)
+{
+	uint64_t hash = hash_of(cache, token);
+
+	for (struct way *way = set_of(cache, hash), *end = way + WAYS; way < end; way++)
+		if (way->hash == hash && slice_equal(token, slice_of(way->entry->token, way->entry->token_bytes)))
+			return way;
+	return NULL;
+}
+
+static void evict(struct token_cache *cache, struct way *way)
+{
+	if (way->entry)
+		cache->bytes -= sizeof(*way->entry) + way->entry->token_bytes;
+	secret_heap_give(way->entry);
+	*way = (struct way){0};
+}
+
+static struct way *least_used(struct way *set)
+{
+	struct way *least = set;
+
+	for (struct way *way = set + 1; way < set + WAYS; way++)
+		if (way->used_ns < least->used_ns)
+			least = way;
+	return least;
+}
+
+static bool remember(struct token_cache *cache, const struct verification *verified)
+{
+	const struct request *request = verified->request;
+	struct slice token = verified->token;
+	size_t bytes = sizeof(struct entry) + token.size;
+	uint64_t hash = hash_of(cache, token);
+	struct way *way = find(cache, token);
+	struct entry *entry = secret_heap_take(bytes);
+
+	if (!entry)
+		return false;
+	*entry = (struct entry){.settings_id = request->settings->access.callers.id,
+		.generation = verified->check.generation,
+		.person = verified->person,
+		.token_bytes = token.size};
+	memcpy(entry->token, token.data, token.size);
+	if (!way)
+		way = least_used(set_of(cache, hash));
+	evict(cache, way);
+	while (cache->bytes && cache->bytes + bytes > cache->bytes_max)
+		evict(cache, &cache->ways[cache->hand++ % (SETS * WAYS)]);
+	cache->bytes += bytes;
+	*way = (struct way){hash, request_now_ns(request), entry};
+	return true;
+}
+
+bool token_recall(struct request *request, struct slice token)
+{
+	struct token_cache *cache = request->worker->tenancy->tokens;
+	const struct snapshot *snapshot = request->snapshot;
+	struct way *way = cache ? find(cache, token) : NULL;
+	struct entry *entry = way ? way->entry : NULL;
+
+	if (!entry || entry->settings_id != request->settings->access.callers.id ||
+		entry->person.expires_at_ns <= request->received_wall_ns ||
+		entry->generation !=
+			atomic_load_explicit(&entry->person.issuer->state->generation, memory_order_relaxed))
+		return false;
+	way->used_ns = request_now_ns(request);
+	if (entry->index_id != snapshot->keys->id) {
+		entry->index_id = snapshot->keys->id;
+		entry->caller = caller_of_key_id(snapshot->keys, snapshot->limits, entry->person.key_id);
+	}
+	if (!person_may_ask(&entry->person, request->http->head.path))
+		request->token_fault = TOKEN_AUDIENCE;
+	else if (!request_set_person(request, &entry->person))
+		request->token_fault = TOKEN_BUSY;
+	else
+		request->caller = entry->caller;
+	return true;
+}
+
+/* NULL: out of memory. */
+static struct token_cache *open_cache(struct shard *shard)
+{
+	struct token_cache *cache = calloc(1, sizeof(*cache));
+
+	if (!cache)
+		return NULL;
+	rand_system(&cache->seed, sizeof(cache->seed));
+	cache->bytes_max = CACHE_BYTES_MAX >> shard->memory_shift;
+	cache->json = json_parser_open(JWT_BYTES_MAX);
+	if (cache->json)
+		return cache;
+	free(cache);
+	return NULL;
+}
+
+void token_cache_close(struct token_cache *cache)
+{
+	if (!cache)
+		return;
+	for (unsigned i = 0; i < SETS * WAYS; i++)
+		evict(cache, &cache->ways[i]);
+	json_parser_close(cache->json);
+	free(cache);
+}
+
+/* ---- a new token ---- */
+
+static void on_checked(struct letter *letter)
+{
+	static const struct lockout_settings rules = {FORGERIES_OF_SUSPECT, SUSPICION_NS, SUSPICION_NS};
+	struct verification *verification = container_of(letter, struct verification, check.letter);
+	struct request *request = verification->request;
+	struct token_cache *cache = request->worker->tenancy->tokens;
+
+	cache->checks--;
+	request->token_fault = verification->check.fault;
+	if (request->token_fault)
+		lockout_fail(
+			request->worker->services->lockout, &rules, verification->address, request_now_ns(request));
+	else if (!remember(cache, verification))
+		request->token_fault = TOKEN_BUSY;
+	verification->done(verification->user);
+}
+
+/* The token is copied, since the client may leave while its signature is checked. */
+static enum token_fault read_token(struct token_cache *cache, struct slice token, struct verification *verification)
+{
+	struct request *request = verification->request;
+	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
+	enum token_fault fault;
+
+	verification->token = arena_copy(&request->arena, token);
+	if (!memory || !verification->token.data)
+		return TOKEN_BUSY;
+	fault = jwt_read(verification->token, cache->json, memory, &verification->check.jwt);
+	return fault ? fault
+		     : person_read(&request->settings->access.callers, cache->json, request->received_wall_ns,
+			       &verification->person);
+}
+
+/* Forgeries are counted in the lockout's table, under an id of their own: a suspect is served last, and not refused. */
+static enum token_fault start_check(struct token_cache *cache, struct verification *verification)
+{
+	const struct request *request = verification->request;
+	const struct lockout *lockout = request->worker->services->lockout;
+	struct signature_check *check = &verification->check;
+
+	verification->address = lockout_id_of_address(lockout, request->client) ^ UINT64_C(1) << 63;
+	check->suspect = lockout_left_ns(lockout, verification->address, request_now_ns(request)) > 0;
+	if (cache->checks >= (check->suspect ? SUSPECT_CHECKS_MAX : CHECKS_MAX))
+		return TOKEN_BUSY;
+	cache->checks++;
+	check->shard = request->worker->shard;
+	check->done = on_checked;
+	check->issuer = verification->person.issuer->state;
+	signature_check_start(check);
+	return TOKEN_GOOD;
+}
+
+bool token_verify(struct request *request, struct slice token, void (*done)(void *user), void *user)
+{
+	struct token_cache **cache = &request->worker->tenancy->tokens;
+	struct verification *verification = arena_alloc(&request->arena, sizeof(*verification));
+
+	if (!*cache)
+		*cache = open_cache(request->worker->shard);
+	request->token_fault = TOKEN_BUSY;
+	if (!*cache || !verification)
+		return false;
+	*verification = (struct verification){.request = request, .done = done, .user = user};
+	request->token_fault = read_token(*cache, token, verification);
+	if (!request->token_fault)
+		request->token_fault = start_check(*cache, verification);
+	return !request->token_fault;
+}
+
+struct api_error token_refusal(enum token_fault fault)
+{
+	static const char *const messages[TOKEN_FAULTS] = {
+		[TOKEN_ALGORITHM] = "This token's algorithm is not accepted. RSA, ECDSA and Ed25519 signatures are.",
+		[TOKEN_UNSUPPORTED] = "This token is not a plain access token: see its 'typ', 'crit' and 'cnf'.",
+		[TOKEN_ISSUER] = "This token's issuer is not in the gateway's identity.issuers.",
+		[TOKEN_AUDIENCE] = "This token was made for another audience.",
+		[TOKEN_CLAIMS] = "This token needs a text in 'sub' and a number in 'exp', and in 'nbf' if it has that.",
+		[TOKEN_EXPIRED] = "This token has expired. Sign in again.",
+		[TOKEN_EARLY] = "This token is not valid yet. Check the clocks.",
+		[TOKEN_SIGNATURE] = "This token's signature is wrong.",
+		[TOKEN_UNKNOWN_KEY] = "This token is not signed by a key that its issuer publishes.",
+		[TOKEN_ISSUER_DOWN] = "The key of this token cannot be fetched from its issuer. Try again in a moment.",
+		[TOKEN_BUSY] = "The gateway cannot check more tokens at the moment. Try again.",
+	};
+	struct slice message = slice_of_string(messages[fault]);
+
+	if (fault == TOKEN_ISSUER_DOWN)
+		return api_error_overloaded(SLICE("issuer_unavailable"), message);
+	if (fault == TOKEN_BUSY)
+		return api_error_overloaded(SLICE("gateway_overloaded"), message);
+	return api_error_of(
+		401, fault == TOKEN_EXPIRED ? SLICE("expired_token") : SLICE("invalid_token"), message, SLICE_NONE);
+}

@@ -1,0 +1,329 @@
+/* See callers.h. */
+#include "route/settings/callers.h"
+
+#include "core/rand.h"
+#include "core/text.h"
+#include "route/settings/declared.h"
+#include "route/settings/tables.h"
+
+enum { RULES_MAX = 1024, PREFIX_BYTES_MAX = 64, CERTIFICATE_NAME_BYTES_MAX = 160 };
+
+/* ---- tables ---- */
+
+/* What OAuth allows in a scope (RFC 6749 section 3.3). It needs no escape in a header or a certificate's line. */
+static bool check_word(struct slice text)
+{
+	return check_secret(text) && !memchr(text.data, '"', text.size) && !memchr(text.data, '\\', text.size);
+}
+
+static bool check_certificate_name(struct slice text)
+{
+	return text.size <= CERTIFICATE_NAME_BYTES_MAX && check_word(text);
+}
+
+static bool check_prefix(struct slice text)
+{
+	return !text.size || (text.size <= PREFIX_BYTES_MAX && check_secret(text));
+}
+
+#define ROW_MATCH(n, m, says)                                                                                          \
+	{                                                                                                              \
+		.name = (n), .type = SCHEMA_STRING, MEMBER(struct claim_rule, m), .min = 1, .max = 1024,               \
+		.restricts = true, .meaning = (says)                                                                   \
+	}
+#define ROWS_MATCH                                                                                                     \
+	ROW_MATCH(                                                                                                     \
+		"claim", claim, "A claim's name, or a path such as `realm_access.roles`. Unset: everybody matches."),  \
+		ROW_MATCH("value", value, "What the claim has to be, or to list.")
+
+static const struct schema_field key_rule_fields[] = {
+	ROWS_MATCH,
+	{.name = "key",
+		.type = SCHEMA_STRING,
+		MEMBER(struct claim_rule, key),
+		.required = true,
+		.check = check_label,
+		.expected = EXPECTED_LABEL,
+		.meaning = "The name of a key in this file, or the id of one from the admin API."},
+	ROW_TEXT("workspace", struct claim_rule, workspace, "The key's workspace, where several keys have that name."),
+};
+static const struct schema key_rule_schema = SCHEMA(key_rule_fields);
+
+static const struct schema_field role_rule_fields[] = {
+	ROWS_MATCH,
+	{.name = "role",
+		.type = SCHEMA_ENUM,
+		MEMBER(struct claim_rule, role),
+		.names = admin_role_names,
+		.required = true,
+		.meaning = "The role in the admin API and the dashboard."},
+};
+static const struct schema role_rule_schema = SCHEMA(role_rule_fields);
+
+static const struct schema_field issuer_tls_fields[] = {
+	ROW_TEXT("ca", struct issuer_settings, tls_ca,
+		"PEM file of trusted CA certificates. Unset: the system's store."),
+	{.name = "server_name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, tls_server_name),
+		.in_head = true,
+		.min = 1,
+		.max = 255,
+		.meaning = "The name that the certificate must have. Unset: the URL's host."},
+	ROW_BOOL("insecure", struct issuer_settings, tls_insecure, "false", "Whether to accept any certificate."),
+};
+static const struct schema issuer_tls_schema = SCHEMA(issuer_tls_fields);
+
+static const struct schema_field issuer_fields[] = {
+	{.name = "issuer",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, url),
+		.max = 512,
+		.required = true,
+		.check = check_base_url,
+		.expected = EXPECTED_BASE_URL,
+		.meaning = "The issuer's URL, exactly as its tokens have it in `iss`."},
+	{.name = "audience",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct issuer_settings, audiences),
+		.min = 1,
+		.max = 1024,
+		.required = true,
+		.one_or_list = true,
+		.meaning = "A token's `aud` must name one of these. A single one needs no list."},
+	{.name = "jwks_url",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, jwks_url),
+		.max = 1000,
+		.check = check_url,
+		.expected = EXPECTED_URL,
+		.meaning = "Where its public keys are. Unset: discovery says so."},
+	ROW_RESTRICTING_PART("tls", issuer_tls_schema, "How its certificate is checked."),
+	ROW_ITEMS("keys", SCHEMA_LIST, struct issuer_settings, keys, key_count, key_rule_schema,
+		"Which key a token acts as. The first match counts."),
+	ROW_ITEMS("roles", SCHEMA_LIST, struct issuer_settings, roles, role_count, role_rule_schema,
+		"Which admin role a token has. The first match counts."),
+	{.name = "user_prefix",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, user_prefix),
+		.check = check_prefix,
+		.expected = "up to 64 printable ASCII characters without spaces",
+		.meaning =
+			"Stands before `sub` in the end user's name. Unset: nothing for the first issuer, and `ISSUER#` "
+			"for the others."},
+	ROW_MS("clock_skew_ms", struct issuer_settings, clock_skew_ns, 0, "60000",
+		"How long a token also counts after its `exp`, and before its `nbf`."),
+	ROW_TEXT("client_id", struct issuer_settings, client_id,
+		"The dashboard's id at the issuer, as a public client. Unset: the dashboard offers no sign-in there."),
+	{.name = "scopes",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct issuer_settings, scopes),
+		.check = check_word,
+		.expected = "a scope without spaces or quotes",
+		.fallback = "openid profile email",
+		.meaning = "The scopes that the dashboard and MCP clients ask for."},
+	{.name = "parameters",
+		.type = SCHEMA_PAIRS,
+		MEMBER(struct issuer_settings, parameters),
+		.count_offset = offsetof(struct issuer_settings, parameter_count),
+		.meaning =
+			"More parameters for the dashboard's sign-in, such as `resource` or `audience`. They are public."},
+};
+static const struct schema issuer_schema = SCHEMA(issuer_fields);
+
+static const struct schema_field callers_fields[] = {
+	{.name = "issuers",
+		.type = SCHEMA_LIST,
+		MEMBER(struct settings, access.callers.issuers),
+		.count_offset = offsetof(struct settings, access.callers.issuer_count),
+		.item_size = sizeof(struct issuer_settings),
+		.max = ISSUERS_MAX,
+		.object = &issuer_schema,
+		SCHEMA_NEEDS(TLS),
+		.meaning = "The OIDC issuers whose tokens are accepted, at most 16."},
+};
+const struct schema callers_schema = SCHEMA(callers_fields);
+
+static const struct schema_field certificate_fields[] = {
+	{.name = "name",
+		.type = SCHEMA_STRING,
+		MEMBER(struct key_settings, certificate_name),
+		.check = check_certificate_name,
+		.expected = "a URI or DNS name of up to 160 characters, without spaces or quotes",
+		.meaning = "A URI or DNS name among the certificate's alternative names."},
+};
+const struct schema certificate_schema = SCHEMA(certificate_fields);
+
+/* ---- checks ---- */
+
+/* Each walks the nodes of a list beside its items. After a wrong list there are none. */
+static const struct config_entry *first_entry(const struct config_node *node, const char *name)
+{
+	const struct config_node *list = config_member(node, name);
+
+	return list ? list->first : NULL;
+}
+
+static const struct config_node *take_node(const struct config_entry **entry)
+{
+	const struct config_node *node = *entry ? (*entry)->value : NULL;
+
+	*entry = *entry ? (*entry)->next : NULL;
+	return node;
+}
+
+/* Revocations and the index tell keys apart by their digests. No secret is known whose SHA-256 spells an id. */
+static void excuse_secret(struct key_settings *key)
+{
+	static const uint8_t none[sizeof(key->secret_sha256)];
+
+	_Static_assert(sizeof(key->id) <= sizeof(none), "an id fits in a digest");
+	if (memcmp(key->secret_sha256, none, sizeof(none)) == 0)
+		memcpy(key->secret_sha256, key->id, sizeof(key->id));
+}
+
+static void find_key(struct settings_load *load, struct claim_rule *rule, const struct config_node *node)
+{
+	struct key_settings *keys = load->settings->keys;
+	unsigned found = 0;
+
+	for (unsigned i = 0; i < load->settings->key_count; i++) {
+		if (!keys[i].id[0] || strcmp(keys[i].name, rule->key) != 0 ||
+			(rule->workspace && strcmp(keys[i].workspace, rule->workspace) != 0))
+			continue;
+		excuse_secret(&keys[i]);
+		rule->key_id = keys[i].id;
+		found++;
+	}
+	if (found > 1)
+		settings_error(load, node, "key", "%u keys are named \"%s\" (expected \"workspace\" beside it)", found,
+			rule->key);
+	else if (!found && strncmp(rule->key, "vk_", 3) == 0 && strlen(rule->key) == sizeof(keys->id) - 1)
+		rule->key_id = rule->key;
+	else if (!found)
+		settings_error(load, node, "key",
+			"there is no key \"%s\"%s (expected the name of one that is declared here, or an id)",
+			rule->key, rule->workspace ? " in that workspace" : "");
+}
+
+static void check_rules(struct settings_load *load, struct claim_rule *rules, unsigned count,
+	const struct config_node *issuer, const char *name)
+{
+	const struct config_entry *entry = first_entry(issuer, name);
+
+	if (count > RULES_MAX) {
+		settings_error(load, issuer, name, "there are %u rules (expected at most %u)", count, RULES_MAX);
+		return;
+	}
+	for (unsigned i = 0; i < count; i++) {
+		const struct config_node *node = take_node(&entry);
+		bool has_claim = config_member(node, "claim"), has_value = config_member(node, "value");
+
+		if (has_claim != !!rules[i].claim || has_value != has_claim || has_value != !!rules[i].value)
+			settings_error(
+				load, node, NULL, "\"claim\" and \"value\" go together (expected both, or neither)");
+		else if (!has_claim && i + 1 < count)
+			settings_warning(
+				load, node, NULL, "this rule matches everybody, so those after it are never used");
+		if (rules[i].key)
+			find_key(load, &rules[i], node);
+	}
+}
+
+static char *default_prefix(struct settings_load *load, const struct issuer_settings *issuer)
+{
+	size_t bytes = strlen(issuer->url) + sizeof("#");
+	char *prefix = config_alloc(load->walk.memory, bytes, 1);
+	struct text text = text_over(prefix, prefix ? bytes : 0);
+
+	if (issuer != load->settings->access.callers.issuers) {
+		text_string(&text, issuer->url);
+		text_char(&text, '#');
+	}
+	return prefix;
+}
+
+static bool is_exposed(const char *url)
+{
+	struct url_parts parts;
+
+	return url && url_split(slice_of_string(url), &parts) && !parts.https &&
+	       !slice_equal(parts.host, SLICE("localhost")) && !slice_equal(parts.host, SLICE("127.0.0.1")) &&
+	       !slice_equal(parts.host, SLICE("::1"));
+}
+
+static void check_issuer(struct settings_load *load, struct issuer_settings *issuer, const struct config_node *node)
+{
+	const struct config_node *audience = config_member(node, "audience");
+
+	if (audience && audience->kind == CONFIG_LIST &&
+		(!issuer->audiences.count || issuer->audiences.count > AUDIENCES_MAX))
+		settings_error(load, node, "audience", "there are %u audiences (expected 1..%u)",
+			issuer->audiences.count, AUDIENCES_MAX);
+	if (issuer->tls_insecure || is_exposed(issuer->jwks_url ? issuer->jwks_url : issuer->url))
+		settings_warning(load, node, NULL,
+			"this issuer's keys come without verified TLS: whoever replaces them on the way can forge tokens");
+	check_rules(load, issuer->keys, issuer->key_count, node, "keys");
+	check_rules(load, issuer->roles, issuer->role_count, node, "roles");
+	if (!issuer->user_prefix && issuer->url)
+		issuer->user_prefix = default_prefix(load, issuer);
+}
+
+static void check_issuers(struct settings_load *load, struct caller_settings *callers)
+{
+	const struct config_entry *entry = first_entry(config_member(load->root, "identity"), "issuers");
+	struct declared urls = declared_make(load, "an issuer with this URL", callers->issuer_count);
+	struct declared prefixes = declared_make(load, "an issuer with this user_prefix", callers->issuer_count);
+
+	for (unsigned i = 0; i < callers->issuer_count; i++) {
+		const struct config_node *node = take_node(&entry);
+
+		check_issuer(load, &callers->issuers[i], node);
+		declared_add(&urls, callers->issuers[i].url, node, "issuer");
+		declared_add(&prefixes, callers->issuers[i].user_prefix, node, "user_prefix");
+	}
+	declared_check_unique(load, &urls, false);
+	declared_check_unique(load, &prefixes, false);
+}
+
+static bool asks_for_certificates(const struct settings *settings)
+{
+	for (unsigned i = 0; i < settings->listener_count; i++)
+		if (settings->listeners[i].tls_client_ca)
+			return true;
+	return false;
+}
+
+static void list_certificates(struct settings_load *load, struct caller_settings *callers)
+{
+	struct settings *settings = load->settings;
+	const struct config_entry *entry = settings_entries(load, "keys");
+	struct declared names = declared_make(load, "a key with this certificate", settings->key_count);
+
+	for (unsigned i = 0; i < settings->key_count; i++)
+		declared_add(&names, settings->keys[i].certificate_name, take_node(&entry), "client_certificate");
+	declared_check_unique(load, &names, false);
+	if (!names.count)
+		return;
+	if (!asks_for_certificates(settings))
+		settings_warning(load, names.list[0].node, NULL,
+			"no listener asks for client certificates (expected tls.client_ca on one)");
+	callers->certificates = config_alloc(load->walk.memory, names.count, sizeof(*callers->certificates));
+	for (unsigned i = 0; callers->certificates && i < names.count; i++) {
+		struct key_settings *key = &settings->keys[names.list[i].index];
+
+		excuse_secret(key);
+		callers->certificates[callers->certificate_count++] =
+			(struct certificate_key){names.list[i].name, key->id};
+	}
+}
+
+void settings_check_callers(struct settings_load *load)
+{
+	struct caller_settings *callers = &load->settings->access.callers;
+
+	if (callers->issuer_count)
+		rand_system(&callers->id, sizeof(callers->id));
+	check_issuers(load, callers);
+	list_certificates(load, callers);
+}

@@ -1,0 +1,379 @@
+// Callers without a secret: tokens of an issuer, and client certificates.
+import assert from "node:assert/strict";
+import crypto from "node:crypto";
+import fs from "node:fs";
+import https from "node:https";
+import { SignJWT, UnsecuredJWT } from "jose";
+import { issue } from "../support/certificates.mjs";
+import { withCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../support/harness.mjs";
+import { admin, openProjects, read, send } from "../support/http_project.mjs";
+import { makeKey, nowS, startIssuer } from "../support/issuers.mjs";
+import { startMcpServer, tool } from "../support/mcp_server.mjs";
+
+const JSON_TYPE = { "content-type": "application/json" };
+const CHAT = "/v1/chat/completions";
+const encode = (value) => Buffer.from(typeof value === "string" ? value : JSON.stringify(value)).toString("base64url");
+const post = (node, path, body, key, { headers, ...more } = {}) => send(node, "POST", path, { key, body: JSON.stringify(body), headers: { ...JSON_TYPE, ...headers }, ...more });
+const ask = (node, key, options) => post(node, CHAT, chat("m"), key, options);
+const outcome = ({ status, code }) => (code ? `${status} ${code}` : `${status}`);
+const receipt = async (node, { id }) => (await admin(node, "GET", `/admin/receipts/${id}`)).json;
+const metric = async (node, name) => Number(`${(await send(node, "GET", "/metrics")).body}`.match(new RegExp(`^${name}\\S* (\\d+)`, "m"))[1]);
+const keyId = async (node, name) => (await admin(node, "GET", "/admin/keys")).json.data.find((key) => key.name === name).id;
+
+const models = (mock) => ({
+  providers: [{ name: "mock", kind: "openai_compatible", region: "eu", base_url: `${mock.base}/v1`, credentials: [{ api_key: "upstream" }] }],
+  models: [{ id: "test/m", aliases: ["m"], provider: "mock", upstream_model: "mock", price: { input: 1, output: 1 } }],
+});
+const RULES = {
+  keys: [{ claim: "groups", value: "engineering", key: "staff" }, { claim: "realm.roles", value: "metered", key: "metered" },
+    { claim: "scope", value: "llm", key: "demo" }, { claim: "https://example.com/spare", value: true, key: "spare" }],
+  roles: [{ claim: "groups", value: "platform", role: "admin" }, { claim: "groups", value: "finance", role: "viewer" }],
+};
+
+function suite(name, tests, settingsOf = () => ({})) {
+  const open = (build) => openProjects(build, async (world) => {
+    const [mock, issuer, other, server] = await Promise.all([startMock(build), startIssuer(), startIssuer(), startMcpServer({ tools: [tool("add")] })]);
+    world.closers.push({ close: mock.stop }, issuer, other, server);
+    const first = { issuer: issuer.url, audience: ["tollgate", `http://127.0.0.1:${world.port}/mcp/tools`], ...RULES };
+    Object.assign(world, { build, mock, issuer, other, server, first });
+    return {
+      ...models(mock),
+      identity: { issuers: [first, { issuer: other.url, audience: "tollgate", ...RULES }] },
+      workspaces: [{ id: "metered", users: { header: "x-user", limits: { rpd: 1000 }, budget: { monthly_usd: 0.01 } } }],
+      keys: [{ name: "demo", secret: KEY }, { name: "dotted", secret: "ey.looks.like-a-token" }, { name: "staff" }, { name: "spare" }, { name: "metered", workspace: "metered" }],
+      projects: [{ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] }, { id: "web", kind: "http", routes: [{ name: "all", path: "/**", upstreams: [world.a.url] }] }],
+      ...(await settingsOf(world)),
+    };
+  });
+  return { name: `tokens, ${name}`, open, tests };
+}
+
+const INITIALIZE = { jsonrpc: "2.0", id: 1, method: "initialize", params: { protocolVersion: "2025-11-25", capabilities: {}, clientInfo: { name: "test", version: "1" } } };
+
+const use = {
+  async "a token acts as its key, wherever a key does, and its sub is the end user"(world) {
+    const token = await world.issuer.token(), staff = await keyId(world, "staff");
+    const answers = [
+      await post(world, CHAT, chat("m", { user: "somebody else" }), token),
+      await post(world, "/v1/messages", chat("m", { max_tokens: 9 }), null, { headers: { "x-api-key": token } }),
+      await post(world, "/v1/responses", { model: "m", input: "Hello." }, token),
+      await post(world, "/openai/deployments/m/chat/completions", chat("m"), null, { headers: { "api-key": token } }),
+      await post(world, "/api/web/echo", {}, token),
+    ];
+    for (const answer of answers) {
+      assert.equal(answer.status, 200, `${answer.body}`);
+      const { key_id, user } = await receipt(world, answer);
+      assert.deepEqual([key_id, user], [staff, "ada"]);
+    }
+    assert.equal(world.a.seen[0].headers.authorization, undefined);
+    assert.equal((await send(world, "GET", "/v1/models", { key: token })).json.data[0].id, "test/m");
+    assert.equal((await post(world, "/mcp/tools", INITIALIZE, token)).status, 200);
+    assert.ok(!world.gateway.child.output().includes(token.slice(-20)));
+  },
+
+  async "a new token may come with a large body, and many at once"(world) {
+    const body = { model: "m", messages: [{ role: "user", content: "long ".repeat(200000) }] };
+    for (const headers of [{}, { "transfer-encoding": "chunked" }]) assert.equal((await post(world, CHAT, body, await world.issuer.token(), { headers })).status, 200);
+    const token = await world.issuer.token({ padding: "x".repeat(11000) });
+    assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask(world, token).then(outcome)))), new Set(["200"]));
+  },
+
+  async "the first matching rule gives the key"(world) {
+    for (const [name, claims] of [
+      ["staff", { groups: "engineering", scope: "llm" }], ["metered", { groups: [], realm: { roles: ["a", "metered"] } }],
+      ["demo", { groups: undefined, scope: "openid llm" }], ["spare", { groups: null, "https://example.com/spare": true }],
+    ]) assert.equal((await receipt(world, await ask(world, await world.issuer.token(claims)))).key_id, await keyId(world, name));
+    for (const claims of [{ groups: ["engineering-2"] }, { groups: "sales engineering" }, { groups: { engineering: true } }, { groups: [], scope: "llms" }])
+      assert.equal(outcome(await ask(world, await world.issuer.token(claims))), "403 key_missing");
+  },
+
+  async "each person has a budget, whatever a header says, and equal subs of two issuers stay apart"(world) {
+    const tokenOf = (issuer, sub) => issuer.token({ sub, groups: [], realm: { roles: ["metered"] } });
+    const spend = async (token) => post(world, CHAT, { model: "m", max_tokens: 9, messages: [{ role: "user", content: "word ".repeat(800) }] }, token, { headers: { "x-user": crypto.randomUUID() } });
+    const grace = await tokenOf(world.issuer, "grace");
+    assert.equal((await spend(grace)).status, 200);
+    await eventually(async () => (await spend(grace)).code === "budget_exceeded", "the budget ends");
+    assert.equal((await spend(await tokenOf(world.issuer, "grace"))).status, 402);
+    const users = [];
+    for (const [issuer, sub] of [[world.issuer, "alan"], [world.other, "grace"], [world.issuer, `${world.other.url}#grace`], [world.issuer, "x".repeat(255)], [world.issuer, "a\0b"]]) {
+      const answer = await spend(await tokenOf(issuer, sub));
+      assert.equal(answer.status, 200);
+      users.push((await receipt(world, answer)).user);
+    }
+    assert.deepEqual(users.map((user) => user.replace(/^sha256:\w{64}$/, "digest")), ["alan", `${world.other.url}#grace`, "digest", "digest", "digest"]);
+    assert.equal(new Set(users).size, 5);
+  },
+
+  async "people who share a key do not share stored responses or idempotency keys"(world) {
+    const [ada, alan] = await Promise.all(["ada", "alan"].map((sub) => world.issuer.token({ sub })));
+    const respond = async (token) => (await post(world, "/v1/responses", { model: "m", input: "Hello." }, token, { headers: { "idempotency-key": "1" } })).json.id;
+    const id = await respond(ada);
+    assert.equal(await respond(await world.issuer.token()), id);
+    assert.notEqual(await respond(alan), id);
+    assert.deepEqual(await Promise.all([ada, alan].map(async (key) => (await send(world, "GET", `/v1/responses/${id}`, { key })).status)), [200, 404]);
+  },
+
+  async "a token follows its key's state, and keys without a secret are revoked one by one"(world) {
+    const token = await world.issuer.token({ groups: [], "https://example.com/spare": true }), path = `/admin/keys/${await keyId(world, "spare")}`;
+    for (const [method, body, wanted] of [["PATCH", { disabled: true }, "401 disabled_api_key"], ["PATCH", { disabled: false }, "200"], ["DELETE", undefined, "401 revoked_api_key"]]) {
+      await admin(world, method, path, body);
+      assert.equal(outcome(await ask(world, token)), wanted);
+    }
+    assert.equal(outcome(await ask(world, await world.issuer.token())), "200");
+    assert.equal(outcome(await ask(world, await keyId(world, "staff"))), "401 invalid_api_key");
+  },
+
+  async "claims give roles, and the audit log names the person"(world) {
+    const as = (groups) => world.issuer.token({ groups, email: "ada@example.com" });
+    const create = async (groups) => post(world, "/admin/keys", { name: "by a person" }, await as(groups));
+    assert.deepEqual([outcome(await create(["engineering"])), outcome(await create(["finance"]))], ["403 role_missing", "403 role_missing"]);
+    const { json: me } = await send(world, "GET", "/admin/me", { key: await as(["finance"]) });
+    assert.deepEqual([me.name, me.role], ["ada@example.com", "viewer"]);
+    const { json: key } = await create(["finance", "platform"]);
+    const record = (await admin(world, "GET", "/admin/audit")).json.data.find((row) => JSON.stringify(row).includes(key.id));
+    assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin" });
+  },
+
+  async "a rule may name a key of the admin API, and a reload applies to tokens that were seen"(world) {
+    const { json: key } = await admin(world, "POST", "/admin/keys", { name: "made" }), token = await world.issuer.token();
+    const rules = (keys) => world.reload({ identity: { issuers: [{ ...world.first, keys: [...keys, ...RULES.keys] }] } });
+    assert.equal((await ask(world, token)).status, 200);
+    await rules([{ claim: "sub", value: "ada", key: key.id }]);
+    assert.equal((await receipt(world, await ask(world, token))).key_id, key.id);
+    await world.reload({ identity: { issuers: [{ issuer: world.other.url, audience: "tollgate", ...RULES }] } });
+    assert.equal(outcome(await ask(world, token)), "401 invalid_token");
+    await world.reload();
+  },
+
+  async "an MCP project names its issuer, and a token for it works nowhere else"(world) {
+    const origin = `http://127.0.0.1:${world.port}`, path = "/.well-known/oauth-protected-resource/mcp/tools";
+    const challenge = async (key, headers) => (await post(world, "/mcp/tools", INITIALIZE, key, { headers })).headers["www-authenticate"];
+    assert.equal(await challenge(null), `Bearer realm="tollgate", resource_metadata="${origin}${path}"`);
+    assert.match(await challenge(await world.issuer.token({ exp: 1 })), /error="invalid_token", resource_metadata=/);
+    assert.match(await challenge(null, { host: "gateway.example", "x-forwarded-proto": "https" }), /"https:\/\/gateway.example\/.well/);
+    assert.equal(await challenge(null, { host: "a".repeat(300) }), 'Bearer realm="tollgate"');
+    assert.deepEqual((await send(world, "GET", path, { key: null })).json, { resource: `${origin}/mcp/tools`,
+      authorization_servers: [world.issuer.url, world.other.url], scopes_supported: ["openid", "profile", "email"], bearer_methods_supported: ["header"] });
+    const token = await world.issuer.token({ aud: `${origin}/mcp/tools`, groups: ["engineering", "platform"] });
+    assert.equal((await post(world, "/mcp/tools", INITIALIZE, token)).status, 200);
+    for (const elsewhere of ["/mcp/other", CHAT, "/admin/keys"]) assert.equal((await post(world, elsewhere, INITIALIZE, token)).status, 401);
+  },
+
+  async "a key that looks like a token is a key, and the master key is told to get one"(world) {
+    assert.equal(outcome(await ask(world, "ey.looks.like-a-token")), "200");
+    assert.match((await ask(world, MASTER_KEY)).json.error.message, /needs a client key/);
+  },
+};
+
+const refusals = {
+  async "every algorithm verifies, and refuses a changed token"(world) {
+    const algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"];
+    const keys = await Promise.all(algorithms.map((alg) => makeKey(alg)));
+    world.issuer.keys.push(...keys);
+    for (const key of keys) {
+      const token = await world.issuer.token({}, { key }), [header, , signature] = token.split(".");
+      assert.equal(outcome(await ask(world, token)), "200", key.alg);
+      assert.equal(outcome(await ask(world, await world.issuer.token({}, { key, header: { kid: undefined, typ: "application/AT+JWT" } }))), "200", key.alg);
+      assert.equal(outcome(await ask(world, `${header}.${encode(world.issuer.claimsOf())}.${signature}`)), "401 invalid_token", key.alg);
+    }
+  },
+
+  async "bad tokens are refused, each for its own reason"(world) {
+    const { issuer } = world, [ec] = issuer.keys, stranger = await makeKey();
+    const [rsa, forEncryption] = await Promise.all([makeKey("RS256", { alg: "RS256" }), makeKey("ES256", { use: "enc" })]);
+    const weak = crypto.generateKeyPairSync("rsa", { modulusLength: 1024 });
+    issuer.keys.push(rsa, forEncryption, { jwk: { ...weak.publicKey.export({ format: "jwk" }), kid: "weak" } }, { jwk: { kty: "oct", k: encode("secret"), kid: "oct" } });
+    await world.reload();
+    await eventually(async () => (await ask(world, await issuer.token({}, { key: rsa }))).status === 200, "the keys are fetched");
+
+    const good = await issuer.token(), [header, claims, signature] = good.split("."), text = JSON.stringify(issuer.claimsOf());
+    const signed = (head, body, key = ec.privateKey, options = { dsaEncoding: "ieee-p1363" }) => {
+      const parts = `${encode(head)}.${encode(body)}`;
+      return `${parts}.${crypto.sign("sha256", Buffer.from(parts), { key: key instanceof crypto.KeyObject ? key : crypto.KeyObject.from(key), ...options }).toString("base64url")}`;
+    };
+    const es = { alg: "ES256", kid: ec.kid }, hmac = (kid, secret) => new SignJWT(issuer.claimsOf()).setProtectedHeader({ alg: "HS256", kid }).sign(Buffer.from(secret));
+    const table = {
+      "has expired": [issuer.token({ exp: nowS() - 61 }), issuer.token({ exp: -1 })],
+      "not valid yet": [issuer.token({ nbf: nowS() + 3000 })],
+      "another audience": [{ aud: "tollgate-dashboard" }, { aud: ["a", "b"] }, { aud: undefined }, { aud: "Tollgate" }, { aud: [["tollgate"]] }].map((each) => issuer.token(each)),
+      "issuer is not": [{ iss: `${issuer.url}/` }, { iss: "https://id.example" }, { iss: undefined }, { iss: [issuer.url] }].map((each) => issuer.token(each)),
+      "needs a text": [{ exp: undefined }, { exp: `${nowS() + 99}` }, { sub: undefined }, { sub: "" }, { sub: 7 }, { nbf: "0" }].map((each) => signed(es, issuer.claimsOf(each))),
+      algorithm: [new UnsecuredJWT(issuer.claimsOf()).encode(), `${encode({ alg: "None" })}.${claims}.${signature}`, hmac(rsa.kid, JSON.stringify(rsa.jwk)), hmac("oct", "secret"), signed({ kid: ec.kid }, text)],
+      "plain access token": [issuer.token({}, { header: { crit: ["new"], new: 1 }, crit: { new: true } }), issuer.token({}, { header: { typ: "logout+jwt" } }), issuer.token({ cnf: { jkt: "a" } })],
+      "signature is wrong": [issuer.token({}, { key: { ...stranger, kid: ec.kid }, header: { jwk: stranger.jwk } }), `${header}.${claims}.${Buffer.alloc(64).toString("base64url")}`,
+        `${header}.${claims}.${signature.slice(0, 80)}`, signed(es, text, ec.privateKey, {}), signed({ alg: "ES256", kid: rsa.kid }, text),
+        signed({ alg: "PS256", kid: rsa.kid }, text, rsa.privateKey, { padding: crypto.constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 })],
+      "issuer publishes": [issuer.token({}, { key: stranger, header: { jku: `${world.a.url}/keys`, x5u: `${world.a.url}/chain` } }), issuer.token({}, { key: forEncryption }),
+        issuer.token({}, { key: world.other.keys[0] }), signed({ alg: "RS256", kid: "weak" }, text, weak.privateKey, {}), issuer.token({}, { key: stranger, header: { kid: undefined } })],
+      "not known here": [`${header}.${claims}`, `${header}.${claims}.`, `${good}.`, `${good}==`, `${good.slice(0, -1)}B`, signed(es, "[]"), signed({ ...es, kid: 1 }, text),
+        signed(es, text.replace("{", '{"s\\u0075b":"root",')), issuer.token({ padding: "x".repeat(13000) })],
+    };
+    for (const accepted of [good, signed(es, text), await issuer.token({ exp: nowS() + 600.5, nbf: nowS() + 30, aud: ["a", "tollgate"] })]) assert.equal(outcome(await ask(world, accepted)), "200");
+    for (const [reason, tokens] of Object.entries(table)) {
+      for (const [n, token] of (await Promise.all(tokens)).entries()) {
+        for (const answer of [await ask(world, token), await send(world, "GET", "/admin/me", { key: token })]) assert.equal(answer.status, 401, `${reason} ${n}: ${answer.body}`);
+        assert.match((await ask(world, token)).json.error.message, new RegExp(reason), `${reason} ${n}`);
+      }
+    }
+    assert.deepEqual(world.a.seen, []);
+  },
+
+  async "a token that was seen ends when it expires"(world) {
+    await world.reload({ identity: { issuers: [{ ...world.first, clock_skew_ms: 0 }] } });
+    const token = await eventually(async () => {
+      const brief = await world.issuer.token({ exp: nowS() + 2 });
+      return (await ask(world, brief)).status === 200 && brief;
+    }, "a brief token is used in time", 60000);
+    await eventually(async () => (await ask(world, token)).code === "expired_token", "it expires");
+  },
+
+  async "wrong settings are named"(world) {
+    const issuer = { issuer: "https://id.example", audience: "a" }, file = `${world.folder}/wrong.yaml`;
+    for (const [message, issuers, keys = []] of [
+      [/no key "nobody"/, [{ ...issuer, keys: [{ key: "nobody" }] }]],
+      [/neither "secret"/, [issuer], [{ name: "unnamed" }]],
+      [/2 keys are named/, [{ ...issuer, keys: [{ key: "a" }] }], [{ name: "a" }, { name: "a", workspace: "w" }]],
+      [/go together/, [{ ...issuer, roles: [{ value: "a", role: "owner" }] }]],
+      [/go together/, [{ ...issuer, roles: [{ claim: null, value: null, role: "owner" }] }]],
+      [/"audience" is missing/, [{ issuer: issuer.issuer }]],
+      [/0 audiences/, [{ ...issuer, audience: [] }]],
+      [/this URL is already/, [issuer, issuer]],
+      [/this user_prefix is already/, [issuer, { ...issuer, issuer: "https://b.example", user_prefix: "" }]],
+      [/no-such.pem/, [{ ...issuer, tls: { ca: "no-such.pem" } }]],
+      [/this certificate is already/, [], ["a", "b"].map((name) => ({ name, client_certificate: { name: "app" } }))],
+    ]) {
+      fs.writeFileSync(file, JSON.stringify({ admin: { master_key: MASTER_KEY }, workspaces: [{ id: "w" }], identity: { issuers }, keys }, null, 1));
+      const { code, stdout } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
+      assert.notEqual(code, 0, `${message}`);
+      assert.match(stdout, message);
+    }
+  },
+};
+
+const issuers = {
+  async "rotations in a row lose no call, and a withdrawn key ends its tokens"(world) {
+    const { issuer } = world, first = await issuer.token();
+    for (let n = 0; n < 3; n++) {
+      assert.equal(outcome(await ask(world, first)), "200");
+      issuer.keys.unshift(await makeKey());
+      assert.deepEqual(await Promise.all([1, 2, 3].map(async () => outcome(await ask(world, await issuer.token())))), ["200", "200", "200"]);
+    }
+    issuer.keys = [await makeKey()];
+    assert.equal(outcome(await ask(world, await issuer.token())), "200");
+    assert.equal(outcome(await ask(world, first, { localAddress: "127.0.0.4" })), "401 invalid_token");
+  },
+
+  async "a flood of unknown keys reaches the issuer once a second, and a rotation meanwhile loses no call"(world) {
+    const { issuer } = world, stranger = await makeKey(), before = issuer.asked.length, began = performance.now();
+    let refused = 0, rotated = false;
+    const flood = Promise.all(Array.from({ length: 16 }, async () => {
+      for (; refused < 500 || !rotated; refused++)
+        assert.equal((await ask(world, await issuer.token({}, { key: { ...stranger, kid: crypto.randomUUID() } }), { localAddress: "127.0.0.2" })).status, 401);
+    }));
+    await eventually(() => refused > 100, "the flood runs", 60000);
+    const sameAddress = await ask(world, await issuer.token(), { localAddress: "127.0.0.2" });
+    issuer.keys.unshift(await makeKey());
+    const newKey = await ask(world, await issuer.token()).finally(() => (rotated = true));
+    await flood;
+    assert.deepEqual([outcome(sameAddress), outcome(newKey)], ["200", "200"]);
+    const fetches = issuer.asked.slice(before).filter((path) => path === "/keys").length;
+    assert.ok(fetches <= 2 + (performance.now() - began) / 1000, `${fetches} fetches`);
+  },
+
+  async "the keys outlast an issuer that fails or is down, a reload and a restart"(world) {
+    const { issuer } = world, unpublished = await makeKey();
+    const serves = async () => assert.equal(outcome(await ask(world, await issuer.token())), "200");
+    const unknown = async (n) => outcome(await ask(world, await issuer.token({}, { key: unpublished }), { localAddress: `127.0.1.${n}` }));
+    for (const [n, [status, body]] of [[500, "{}"], [200, "<html>"], [200, '{"keys":[]}']].entries()) {
+      issuer.answer = (response) => response.writeHead(status).end(body);
+      assert.equal(await unknown(n + 1), "503 issuer_unavailable");
+      await serves();
+    }
+    assert.equal(await metric(world, "tollgate_issuer_failing"), 1);
+    assert.match(world.gateway.child.output(), /an issuer cannot be used.*status is 500/);
+    issuer.answer = null;
+    await issuer.close();
+    for (const step of [serves, world.reload, serves, world.restart, serves]) await step();
+    assert.equal(await unknown(9), "503 issuer_unavailable");
+    issuer.keys.push(unpublished);
+    await issuer.listen();
+    assert.equal(await unknown(10), "200");
+    assert.equal(await metric(world, "tollgate_issuer_failing"), 0);
+  },
+
+  async "an issuer that never responds delays no known key, and does not keep the gateway from stopping"(world) {
+    const { issuer } = world, before = issuer.asked.length;
+    issuer.answer = () => {};
+    const waiting = ask(world, await issuer.token({}, { key: await makeKey() }), { signal: AbortSignal.timeout(100) }).catch(() => "left");
+    await eventually(() => issuer.asked.length > before, "the issuer is asked");
+    assert.deepEqual([outcome(await ask(world, await issuer.token())), await waiting], ["200", "left"]);
+    await world.restart();
+    await world.restart();
+    issuer.answer = null;
+  },
+
+  async "discovery must name the issuer, jwks_url replaces it, and TLS is verified"(world) {
+    issue(world.folder, "id", { names: "DNS:id.example" });
+    const secure = await startIssuer({ tls: { cert: fs.readFileSync(`${world.folder}/id.pem`), key: fs.readFileSync(`${world.folder}/id.key`) } });
+    world.closers.push(secure);
+    const tls = { ca: `${world.folder}/issuer.pem`, server_name: "id.example" };
+    const under = async (settings) => {
+      await world.reload({ identity: { issuers: [{ issuer: secure.url, audience: "tollgate", ...RULES, ...settings }] } });
+      return (await ask(world, await secure.token())).status;
+    };
+    assert.deepEqual([await under({}), await under({ tls: { ca: tls.ca } })], [503, 503]);
+    for (const wrong of [{ issuer: "https://id.example" }, { jwks_uri: `${world.a.url}/keys` }]) {
+      secure.discovery = { issuer: secure.url, jwks_uri: `${secure.url}/keys`, ...wrong };
+      assert.equal(await under({ tls }), 503);
+    }
+    assert.deepEqual([await under({ tls, jwks_url: `${secure.url}/keys` }), world.a.seen], [200, []]);
+  },
+};
+
+async function withCertificates(world) {
+  issue(world.folder, "gateway", { names: "IP:127.0.0.1" });
+  world.tlsPort = await freePort();
+  const tls = { cert: `${world.folder}/gateway.pem`, key: `${world.folder}/gateway.key`, client_ca: `${world.folder}/issuer.pem` };
+  return {
+    listen: [{ address: `127.0.0.1:${world.port}` }, { address: `127.0.0.1:${world.tlsPort}`, tls }],
+    identity: { issuers: [{ issuer: world.issuer.url, audience: "tollgate", keys: [{ key: "staff" }] }] },
+    keys: [{ name: "demo", secret: KEY }, { name: "staff" }, { name: "batch", client_certificate: { name: "spiffe://example/batch" } }, { name: "app", client_certificate: { name: "app.example" } }],
+  };
+}
+
+const certificates = {
+  async "a certificate's URI or DNS name is a key, unless a credential is sent or a browser asks"(world) {
+    const names = { batch: "DNS:other.example,URI:spiffe://example/batch", app: "DNS:app.example", longer: "URI:spiffe://example/batch/2", mail: "email:app.example",
+      "app.example": "DNS:subject.example", "a;DNS=\"app.example\"": "DNS:quoted.example" };
+    for (const [name, each] of Object.entries(names)) issue(world.folder, name, { names: each });
+    const file = (name) => fs.readFileSync(`${world.folder}/${name}`);
+    const call = (name, headers, path = CHAT) => read(https.request({ host: "127.0.0.1", port: world.tlsPort, method: "POST", path, agent: false,
+      ca: file("issuer.pem"), cert: file(`${name}.pem`), key: file(`${name}.key`), headers: { ...JSON_TYPE, ...headers } }).end(JSON.stringify(chat("m"))));
+    const bearer = (key) => ({ authorization: `Bearer ${key}` });
+    for (const [name, headers, key] of [["batch", {}, "batch"], ["app", {}, "app"], ["batch", bearer(KEY), "demo"], ["batch", bearer(await world.issuer.token()), "staff"]])
+      assert.equal((await receipt(world, await call(name, headers))).key_id, await keyId(world, key));
+    for (const name of Object.keys(names).slice(2)) assert.equal((await call(name)).status, 401, name);
+    for (const headers of [bearer("wrong"), { origin: "https://site.example" }, { "sec-fetch-site": "cross-site" }]) assert.equal((await call("batch", headers)).status, 401);
+    assert.equal((await call("batch", {}, "/admin/keys")).status, 401);
+    await admin(world, "DELETE", `/admin/keys/${await keyId(world, "batch")}`);
+    assert.deepEqual([outcome(await call("batch")), outcome(await call("app"))], ["401 revoked_api_key", "200"]);
+  },
+};
+
+const cluster = {
+  async "a token is forwarded to its region, and its role works on all nodes"({ build, issuer }) {
+    const config = (node) => Object.entries({ listen: [{ address: `127.0.0.1:${node.port}` }], admin: { master_key: MASTER_KEY }, data_dir: node.store, shards: 1, ...models(node.mock),
+      identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", keys: [{ key: "staff" }], roles: RULES.roles }] },
+      workspaces: [{ id: "europe", residency: "eu", users: { budget: { monthly_usd: 10 } } }], keys: [{ name: "staff", workspace: "europe" }],
+    }).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join("");
+    await withCluster(build, { nodes: [{ region: "us-east" }, { region: "eu-west" }], config }, async ({ nodes: [us] }) => {
+      const key = await issuer.token({ groups: ["platform"] }), answer = await ask(us, key);
+      assert.equal(answer.status, 200, `${answer.body}`);
+      const { json } = await send(us, "GET", `/admin/receipts/${answer.id}`, { key });
+      assert.deepEqual([json.node, json.user], ["n2", "ada"]);
+    });
+  },
+};
+
+export const suites = [suite("use", use), suite("refusals", refusals, () => ({ lockout: { failures: 0 } })), suite("issuers", issuers), suite("certificates", certificates, withCertificates), suite("cluster", cluster)];
