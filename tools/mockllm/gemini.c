@@ -273,7 +273,8 @@ static bool check_schema(struct mock_connection *c, const struct json_parser *p,
 static bool check_tools(struct mock_connection *c, const struct json_parser *p)
 {
 	static const char *const tool_names[] = {"functionDeclarations", NULL};
-	static const char *const known[] = {"name", "description", "parameters", "parametersJsonSchema", NULL};
+	static const char *const known[] = {
+		"name", "description", "parameters", "parametersJsonSchema", "response", "responseJsonSchema", NULL};
 	json_ref tools = member(p, 0, "tools");
 
 	for (json_ref tool = mock_first(p, tools); tool != JSON_NONE; tool = json_next(p, tool)) {

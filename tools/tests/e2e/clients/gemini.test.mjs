@@ -69,7 +69,7 @@ const tests = {
     for (const streams of [false, true]) {
       const chat = google(world).chats.create({ model, config: { tools: TOOLS } });
       const calls = await turn(chat, "Weather? [mock-tool-parallel]", streams);
-      assert.deepEqual(calls.map(({ name }) => name), ["weather", "weather"]);
+      assert.deepEqual(calls.map(({ name }) => name), ["weather", "get_time"]);
       assert.equal(calls[0].args.city, "Bern");
       await turn(chat, results(calls), streams);
       assert.equal(JSON.stringify(await sent(world)).match(/sunny/g).length, 2);

@@ -8,7 +8,7 @@ const THINKERS = {
   bedrock: ["us.anthropic.claude-haiku-4-5-20251001-v1:0"], vertex: ["gemini-3.1-pro-preview"],
 };
 const EMBEDDERS = {
-  openai: ["text-embedding-3-small"], openai_compatible: ["mock-embed"], azure: ["text-embedding-3-small"], together: ["mock-embed"],
+  openai: ["text-embedding-3-small"], openai_compatible: ["mock-embed"], together: ["mock-embed"],
   gemini: ["gemini-embedding-001"], mistral: ["mock-embed"], cohere: ["embed-v4.0"], bedrock: ["amazon.titan-embed-text-v2:0"],
   vertex: ["gemini-embedding-2", "text-embedding-005"],
 };
