@@ -179,6 +179,20 @@ SPEC(children_keep_what_they_inherit)
 	assert_int_equal(vault_counts(vault).rows, 0);
 }
 
+SPEC(a_replacement_holds_to_the_row_that_was_read)
+{
+	uint64_t read;
+
+	put("a1", "");
+	read = serial_of("a1");
+	assert_int_equal(put_behind("a1", "", read), 0);
+	assert_int_equal(put_behind("a1", "", read), -ESTALE);
+	read = serial_of("a1");
+	assert_int_equal(vault_counts(vault).rows, 1);
+	assert_int_equal(remove_row("a1"), 0);
+	assert_int_equal(put_behind("a1", "", read), -ESTALE);
+}
+
 SPEC(a_link_holds_to_the_row_that_was_read)
 {
 	uint64_t read;

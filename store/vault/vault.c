@@ -208,6 +208,17 @@ static int find_replaced(struct vault *vault, const struct entry *entry, struct 
 	return rc == -ENOENT ? 0 : rc;
 }
 
+static int check_link(struct vault *vault, const struct vault_link *link, struct entry *entry, struct entry *parent)
+{
+	struct entry present;
+	int rc;
+
+	if (link->parent_id.size)
+		return link_to_parent(vault, link, entry, parent);
+	rc = read_named(vault, entry->key, &present);
+	return rc == -ENOENT || (rc == 0 && present.serial != link->parent_serial) ? -ESTALE : rc;
+}
+
 static int check_bounds(struct vault *vault, const struct vault_row *row, const struct entry *entry)
 {
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++)
@@ -251,7 +262,7 @@ static int evict(struct vault *vault, const struct entry *newest, enum vault_acc
 static int put(struct vault *vault, const struct vault_row *row, uint64_t now_s)
 {
 	struct entry entry = entry_for(vault, row, now_s), parent, replaced;
-	int rc = row->link.parent_serial ? link_to_parent(vault, &row->link, &entry, &parent) : 0;
+	int rc = row->link.parent_serial ? check_link(vault, &row->link, &entry, &parent) : 0;
 
 	if (rc == 0)
 		rc = check_bounds(vault, row, &entry);

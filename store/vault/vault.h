@@ -22,7 +22,10 @@ struct vault_quota {
 	uint64_t bytes_max;   /* 0: no bound */
 };
 
-/* The parent has the same purpose and owner as its child. */
+/*
+ * The parent has the same purpose and owner as its child. With a serial and an empty parent_id there is no parent: the
+ * row is stored only in place of the row of its own name that has this serial.
+ */
 struct vault_link {
 	struct slice parent_id;
 	uint64_t parent_serial; /* as vault_get() returned it; 0 if there is no parent */
@@ -68,7 +71,7 @@ int vault_recover(struct vault *vault, uint64_t now_s);
 /*
  * Stores a row, replacing any of that name. Returns -EDQUOT if the row and its ancestors exceed a quota, -ENOSPC at the
  * disk reserve, -E2BIG or -ENOMEM. Returns -ESTALE if a linked row's parent is gone or its name is taken; the row can
- * then be stored without its link.
+ * then be stored without its link. Also -ESTALE if the row that it was to replace has changed or is gone.
  */
 int vault_put(struct vault *vault, const struct vault_row *row, uint64_t now_s);
 

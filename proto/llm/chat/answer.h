@@ -59,6 +59,7 @@ struct chat_frame {
 	struct slice previous_id;             /* the answer that the conversation continues; NULL data: none */
 	bool kept;                            /* the gateway keeps the conversation */
 	bool compacts;                        /* as struct chat has it */
+	bool background;                      /* the response goes on without its client */
 };
 
 /* Streams: a reader takes a provider's events apart, a writer puts the client's together. */

@@ -197,7 +197,7 @@ void responses_open_object(struct text *t, const struct chat_frame *frame, const
 	text_u64(t, frame->created_s);
 	text_literal(t, ",\"status\":\"");
 	text_string(t, object->status);
-	text_literal(t, "\",\"background\":false,\"error\":");
+	text_string(t, frame->background ? "\",\"background\":true,\"error\":" : "\",\"background\":false,\"error\":");
 	text_add(t, object->error.data ? object->error : SLICE("null"));
 	text_literal(t, ",\"incomplete_details\":");
 	write_reason(t, object);

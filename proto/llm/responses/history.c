@@ -2,7 +2,18 @@
  * Conversations that the gateway keeps for `previous_response_id`: one JSON document for each answer, with what it was
  * an answer to. {"input":[items],"response":{...}}
  */
-#include "proto/llm/responses/responses.h"
+#include "proto/llm/responses/conversation.h"
+
+static int read_background(const struct json_parser *p, struct responses_conversation *c, struct api_problem *problem)
+{
+	json_ref value = json_member(p, 0, SLICE("background"));
+
+	c->background = json_is(p, value, JSON_TRUE) ? value : JSON_NONE;
+	if (!chat_given(p, value) || json_type(p, value) == JSON_TRUE || json_type(p, value) == JSON_FALSE)
+		return 0;
+	return chat_refuse(problem, SLICE("invalid_type"), SLICE("'background' has to be true or false."),
+		SLICE("background"));
+}
 
 int responses_read_conversation(
 	const struct json_parser *p, struct responses_conversation *c, struct api_problem *problem)
@@ -19,6 +30,11 @@ int responses_read_conversation(
 	input = json_member(p, 0, SLICE("input"));
 	if (chat_given(p, input))
 		c->input = json_raw(p, input);
+	if (read_background(p, c, problem))
+		return -EINVAL;
+	c->conversation = json_member(p, 0, SLICE("conversation"));
+	c->conversation_id = json_is(p, c->conversation, JSON_STRING) ? json_string(p, c->conversation)
+								      : chat_member_text(p, c->conversation, SLICE("id"));
 	previous = json_member(p, 0, SLICE("previous_response_id"));
 	if (!chat_given(p, previous))
 		return 0;
@@ -28,7 +44,7 @@ int responses_read_conversation(
 			SLICE("'previous_response_id' has to be the id of an earlier response."),
 			SLICE("previous_response_id"));
 	c->previous_id = json_string(p, previous);
-	if (chat_given(p, json_member(p, 0, SLICE("conversation"))))
+	if (chat_given(p, c->conversation))
 		return chat_refuse(problem, SLICE("invalid_value"),
 			SLICE("Send 'previous_response_id' or 'conversation', not both."), SLICE("conversation"));
 	return 0;
@@ -64,16 +80,25 @@ static void add_input(struct text *items, struct slice input)
 	text_char(items, '}');
 }
 
+void responses_write_input(struct slice input, struct text *list)
+{
+	struct text items;
+
+	text_char(list, '[');
+	if (list->full)
+		return;
+	items = text_over(list->data + list->size, list->capacity - list->size);
+	add_input(&items, input);
+	list->size += items.size;
+	list->full |= items.full;
+	text_char(list, ']');
+}
+
 void responses_write_kept(struct slice input, struct slice object, struct text *document)
 {
-	struct text items = text_over(
-		document->data + sizeof("{\"input\":[") - 1, document->capacity - (sizeof("{\"input\":[") - 1));
-
-	text_literal(document, "{\"input\":[");
-	add_input(&items, input);
-	document->size += items.size;
-	document->full |= items.full;
-	text_literal(document, "],\"response\":");
+	text_literal(document, "{\"input\":");
+	responses_write_input(input, document);
+	text_literal(document, ",\"response\":");
 	text_add(document, object);
 	text_char(document, '}');
 }
@@ -150,6 +175,19 @@ static void add_output(const struct json_parser *p, json_ref item, bool by_id, s
 	}
 }
 
+void responses_list_output(const struct json_parser *p, json_ref response, struct responses_items *list)
+{
+	bool by_id = has_stored_reasoning(p, response);
+
+	for (json_ref v = chat_first(p, json_member(p, response, SLICE("output"))); v != JSON_NONE; v = json_next(p, v)) {
+		size_t before = list->items.size;
+
+		add_output(p, v, by_id, &list->items);
+		if (list->items.size > before)
+			responses_list_id(p, v, chat_member_text(p, v, SLICE("id")), list);
+	}
+}
+
 static bool is_of_type(const struct json_parser *p, json_ref item, const char *type)
 {
 	return slice_equal(chat_member_text(p, item, SLICE("type")), slice_of_string(type));
@@ -164,7 +202,7 @@ static bool has_item(const struct json_parser *p, json_ref list, const char *typ
 }
 
 /* A summary stands for the model's turns and the tools' results. Tools and what others said stay, as Codex keeps them. */
-static bool outlasts_summary(const struct json_parser *p, json_ref item)
+bool responses_outlasts_summary(const struct json_parser *p, json_ref item)
 {
 	struct slice role = chat_member_text(p, item, SLICE("role"));
 
@@ -175,7 +213,7 @@ static bool outlasts_summary(const struct json_parser *p, json_ref item)
 static void add_compacted_input(const struct json_parser *p, json_ref input, bool summarised, struct text *items)
 {
 	for (json_ref v = json_first(p, input); v != JSON_NONE; v = json_next(p, v)) {
-		if (summarised ? !outlasts_summary(p, v) : is_of_type(p, v, "compaction_trigger"))
+		if (summarised ? !responses_outlasts_summary(p, v) : is_of_type(p, v, "compaction_trigger"))
 			continue;
 		separate(items);
 		text_add(items, json_raw(p, v));
@@ -211,7 +249,7 @@ void responses_continue(const struct json_parser *p, const struct responses_conv
 	input->full |= joined.full;
 	text_char(input, ']');
 	json_replace(edits, p, json_member(p, 0, SLICE("input")), text_slice(input));
-	json_remove(edits, p, 0, c->previous);
+	json_remove(edits, p, 0, c->previous != JSON_NONE ? c->previous : c->conversation);
 }
 
 /* ---- items by their ids ---------------------------------------------------------------------------------------- */
@@ -242,15 +280,21 @@ bool responses_made_id(struct slice id)
 	return response_of(id).data;
 }
 
-struct slice responses_referred(const struct json_parser *p)
+struct slice responses_referred(const struct json_parser *p, bool *has_sealed)
 {
 	json_ref input = json_member(p, 0, SLICE("input"));
 	bool list = input != JSON_NONE && json_type(p, input) == JSON_ARRAY;
 
+	*has_sealed = false;
 	for (json_ref v = list ? json_first(p, input) : JSON_NONE; v != JSON_NONE; v = json_next(p, v)) {
-		struct slice response = response_of(chat_member_text(p, v, SLICE("id")));
+		struct slice type = chat_member_text(p, v, SLICE("type")), response;
 
-		if (response.data && is_reference(p, v))
+		if (slice_equal(type, SLICE("compaction")))
+			*has_sealed |= responses_sealed_summary(p, v).data != NULL;
+		if (!slice_equal(type, SLICE("item_reference")))
+			continue;
+		response = response_of(chat_member_text(p, v, SLICE("id")));
+		if (response.data)
 			return response;
 	}
 	return slice_of(NULL, 0);

@@ -8,16 +8,7 @@
 
 int responses_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
-	int err = openai_read_request(p, API_RESPONSES, request, problem);
-
-	if (err)
-		return err;
-	/* Its answer comes without usage and is fetched later, past all that counts it. */
-	if (chat_is_true(p, json_member(p, 0, SLICE("background"))))
-		return chat_refuse(problem, SLICE("unsupported_feature"),
-			SLICE("This gateway has no background mode. Leave it out, and stream long responses."),
-			SLICE("background"));
-	return 0;
+	return openai_read_request(p, API_RESPONSES, request, problem);
 }
 
 /* In place where the request says it; else with the other members that it lacks, by one insertion. */

@@ -50,7 +50,9 @@ struct responses_conversation {
 	bool store;               /* the answer is kept, as it is unless the request says no */
 	struct slice previous_id; /* NULL data: a new conversation */
 	struct slice input;       /* JSON */
-	json_ref previous, store_value;
+	struct slice conversation_id; /* NULL data: it names none */
+	json_ref previous, conversation, store_value;
+	json_ref background; /* JSON_NONE unless it is true */
 };
 /* 0; -EINVAL with *problem. */
 int responses_read_conversation(
@@ -69,9 +71,9 @@ void responses_continue(const struct json_parser *p, const struct responses_conv
 
 /*
  * Items that a request's input has by the ids that this gateway gave them. The id of the response that the first of
- * them is of, without "resp_"; NULL data: there is none.
+ * them is of, without "resp_"; NULL data: there is none. *has_sealed: a sealed summary comes before that.
  */
-struct slice responses_referred(const struct json_parser *p);
+struct slice responses_referred(const struct json_parser *p, bool *has_sealed);
 
 struct responses_kept_item {
 	struct slice id;   /* quoted, of the kept document */

@@ -227,3 +227,19 @@ struct slice guard_counts(struct guard *guard)
 	}
 	return counts;
 }
+
+const struct patterns *guard_find_unready(const struct guard_policy *policy)
+{
+	bool searches = policy->searches_requests || policy->searches_answers;
+
+	for (unsigned i = 0; i < policy->level_count; i++) {
+		const struct patterns *denied = policy->levels[i]->deny_patterns.compiled;
+
+		if (denied && denied->state != PATTERNS_READY)
+			return denied;
+	}
+	for (unsigned i = 0; searches && i < policy->rules.custom_count; i++)
+		if (policy->rules.custom[i] && policy->rules.custom[i]->state != PATTERNS_READY)
+			return policy->rules.custom[i];
+	return NULL;
+}

@@ -57,6 +57,9 @@ struct guard { /* Set the first four members and zero the rest. */
 /* levels[0] is the gateway's; the others may be NULL. The levels must outlive the guard. */
 void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed);
 
+/* Returns a pattern set that the policy needs and that is not READY, or NULL. */
+const struct patterns *guard_find_unready(const struct guard_policy *policy);
+
 /* Only the first refusal is kept. The message joins `before`, `name` and `after`. */
 void guard_block(struct guard *guard, const char *kind, const char *before, struct slice name, const char *after);
 void guard_refuse(struct guard *guard, struct api_error error);

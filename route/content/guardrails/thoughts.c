@@ -1,87 +1,44 @@
-/* See thoughts.h. After the mark come, in base64: a nonce, a tag, and the encrypted signature, NUL and thought. */
+/* See thoughts.h. What is sealed after the mark is the signature, a NUL and the thought. */
 #include "route/content/guardrails/thoughts.h"
 
 #include "core/search.h"
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/gemini/thoughts.h"
 #include "proto/llm/responses/responses.h"
+#include "route/content/guardrails/seal.h"
 
-#include <wolfssl/options.h>
+#include <errno.h>
 
-#include <wolfssl/wolfcrypt/chacha20_poly1305.h>
-#include <wolfssl/wolfcrypt/coding.h>
-#include <wolfssl/wolfcrypt/hmac.h>
-
-enum { KEY_BYTES = 32, NONCE_BYTES = 12, TAG_BYTES = 16, HEAD_BYTES = NONCE_BYTES + TAG_BYTES };
 enum { DECIDED_BYTES_MAX = 4096 }; /* a thought that takes more work to search is simply encrypted */
 
 /* ---- encryption ---- */
 
-struct keys {
-	byte cipher[KEY_BYTES], nonce[KEY_BYTES];
-};
-
-static bool derive_keys(const struct guard *guard, struct keys *keys)
+static struct seal seal_of(const struct guard *guard)
 {
-	static const byte purpose[] = "sealed thought";
-
-	return wc_HKDF(WC_SHA256, (const byte *)guard->master_key, (word32)strlen(guard->master_key), purpose,
-		       sizeof(purpose), (const byte *)guard->workspace, (word32)strlen(guard->workspace), (byte *)keys,
-		       sizeof(*keys)) == 0;
-}
-
-/* The nonce is a keyed hash of the text, so that a thought repeated in a stream gets the same ciphertext. */
-static bool encrypt(const struct guard *guard, struct slice plain, byte *sealed)
-{
-	const byte *text = (const byte *)plain.data;
-	struct keys keys;
-	bool good = derive_keys(guard, &keys) &&
-		    wc_HKDF(WC_SHA256, text, (word32)plain.size, keys.nonce, KEY_BYTES, NULL, 0, sealed, NONCE_BYTES) ==
-			    0 &&
-		    wc_ChaCha20Poly1305_Encrypt(keys.cipher, sealed, NULL, 0, text, (word32)plain.size,
-			    sealed + HEAD_BYTES, sealed + NONCE_BYTES) == 0;
-
-	explicit_bzero(&keys, sizeof(keys));
-	return good;
+	return (struct seal){guard->master_key, guard->workspace, "sealed thought"};
 }
 
 /* NULL data: the guard has refused the call. */
 static struct slice seal(struct guard *guard, struct slice signature, struct slice thought)
 {
-	const size_t plain_bytes = signature.size + 1 + thought.size, mark_bytes = SEALED_THOUGHT_MARK.size;
-	word32 code_bytes = (word32)((HEAD_BYTES + plain_bytes + 2) / 3 * 4 + 1);
-	byte *sealed = guard_alloc(guard, HEAD_BYTES + plain_bytes), *out = guard_alloc(guard, mark_bytes + code_bytes);
-	struct text plain;
+	const struct iovec plain[] = {iovec_of(signature), iovec_of(slice_of("", 1)), iovec_of(thought)};
+	const struct seal own = seal_of(guard);
+	struct slice sealed = seal_text(&own, guard->arena, SEALED_THOUGHT_MARK, plain, sizeof(plain) / sizeof(*plain));
 
-	if (!sealed || !out)
-		return SLICE_NONE;
-	plain = text_over((char *)sealed + HEAD_BYTES, plain_bytes);
-	text_add(&plain, signature);
-	text_char(&plain, '\0');
-	text_add(&plain, thought);
-	memcpy(out, SEALED_THOUGHT_MARK.data, mark_bytes);
-	if (encrypt(guard, text_slice(&plain), sealed) &&
-		Base64_Encode_NoNl(sealed, (word32)(HEAD_BYTES + plain_bytes), out + mark_bytes, &code_bytes) == 0)
-		return slice_of(out, mark_bytes + code_bytes);
-	guard_refuse(guard, api_error_no_memory());
-	return SLICE_NONE;
+	if (!sealed.data)
+		guard_refuse(guard, api_error_no_memory());
+	return sealed;
 }
 
 /* NULL data: `code` was altered, or belongs to another workspace or master key. */
 static struct slice unseal(struct guard *guard, struct slice code)
 {
-	word32 size = (word32)code.size;
-	byte *sealed = guard_alloc(guard, size + 1);
-	struct keys keys;
-	bool good;
+	const struct seal own = seal_of(guard);
+	struct slice plain = SLICE_NONE;
 
-	if (!sealed || Base64_Decode((const byte *)code.data, size, sealed, &size) != 0 || size <= HEAD_BYTES)
-		return SLICE_NONE;
-	good = derive_keys(guard, &keys) &&
-	       wc_ChaCha20Poly1305_Decrypt(keys.cipher, sealed, NULL, 0, sealed + HEAD_BYTES, size - HEAD_BYTES,
-		       sealed + NONCE_BYTES, sealed + HEAD_BYTES) == 0;
-	explicit_bzero(&keys, sizeof(keys));
-	return good ? slice_of(sealed + HEAD_BYTES, size - HEAD_BYTES) : SLICE_NONE;
+	if (seal_open(&own, guard->arena, code, &plain) == -ENOMEM)
+		guard_refuse(guard, api_error_no_memory());
+	return plain;
 }
 
 /* ---- where the dialects have a thought ---- */

@@ -1,11 +1,12 @@
 #include "route/content/kept/conversation.h"
 
 #include "proto/json/arena.h"
-#include "proto/llm/responses/responses.h"
+#include "route/content/kept/background.h"
+#include "route/content/kept/compaction.h"
 
 #include <errno.h>
 
-enum { LOOKUPS_MAX = 64, ITEMS_MAX = 256, TTL_DEFAULT_S = 86400 };
+enum { LOOKUPS_MAX = 64, ITEMS_MAX = 256 };
 
 static enum kept_progress want(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
@@ -18,7 +19,7 @@ static enum kept_progress want(struct conversation *conversation, struct slice i
 void conversation_ask(struct conversation *conversation, kept_done *done)
 {
 	conversation->wants_row = false;
-	if (conversation->lookups)
+	if (conversation->wanted != WANTS_PREVIOUS)
 		kept_get(&conversation->kept, done);
 	else
 		kept_get_chain(&conversation->kept, done);
@@ -29,11 +30,8 @@ static enum kept_progress want_previous(struct conversation *conversation, struc
 	const struct kept_scope *scope = &conversation->kept.scope;
 
 	if (!kept_allows_conversations(scope->workspace))
-		return kept_refuse(
-			refusal, api_error_of(400, SLICE("conversation_store"),
-					 SLICE("This workspace stores no conversations ('retention.conversation_store' "
-					       "is false). Send all of it in 'input'."),
-					 SLICE("previous_response_id")));
+		return kept_refuse(refusal, conversation_error_not_stored(SLICE("previous_response_id")));
+	conversation->wanted = WANTS_PREVIOUS;
 	conversation->previous_id = arena_copy(scope->arena, id);
 	conversation->previous_json = arena_quote(scope->arena, id);
 	if (!conversation->previous_json.data)
@@ -41,20 +39,143 @@ static enum kept_progress want_previous(struct conversation *conversation, struc
 	return want(conversation, conversation->previous_id, refusal);
 }
 
-/* A reference that is not looked up here stays in the request, for the provider or the translation to handle. */
-static enum kept_progress want_items(struct conversation *conversation, struct api_error *refusal)
+static enum kept_progress want_items(
+	struct conversation *conversation, struct slice referred, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
-	struct slice prefix = SLICE("resp_"), referred = responses_referred(scope->json);
+	struct slice prefix = SLICE("resp_");
 	struct text id;
 
-	if (!referred.data || !kept_allows_conversations(scope->workspace) || conversation->lookups == LOOKUPS_MAX)
-		return KEPT_READY;
+	conversation->wanted = WANTS_ITEMS;
 	conversation->lookups++;
 	id = arena_text(scope->arena, prefix.size + referred.size);
 	text_add(&id, prefix);
 	text_add(&id, referred);
 	return want(conversation, text_or(&id, SLICE_NONE), refusal);
+}
+
+static struct slice join(struct arena *arena, struct slice before, struct slice middle, struct slice after)
+{
+	return arena_join_padded(arena, (const struct iovec[]){iovec_of(before), iovec_of(middle), iovec_of(after)}, 3);
+}
+
+static enum kept_progress want_object(struct conversation *conversation, struct slice id, struct api_error *refusal)
+{
+	struct arena *arena = conversation->kept.scope.arena;
+	struct named_conversation *named = arena_alloc(arena, sizeof(*named));
+
+	if (!kept_allows_conversations(conversation->kept.scope.workspace))
+		return kept_refuse(refusal, conversation_error_not_stored(SLICE("conversation")));
+	if (!named)
+		return kept_refuse(refusal, api_error_no_memory());
+	*named = (struct named_conversation){.id = arena_copy(arena, id),
+		.echo = join(arena, SLICE(",\"conversation\":{\"id\":\""), id, SLICE("\"}"))};
+	if (!named->id.data || !named->echo.data || !conversation_object_name(&conversation->kept, id))
+		return kept_refuse(refusal, api_error_no_memory());
+	conversation->named = conversation->api == API_RESPONSES ? named : NULL;
+	conversation->wanted = WANTS_OBJECT;
+	conversation->wants_row = true;
+	return KEPT_READY;
+}
+
+static void set_member(const struct json_parser *json, json_ref object, struct slice name, struct slice member,
+	struct json_edits *edits)
+{
+	json_ref old = json_member(json, object, name);
+
+	if (old != JSON_NONE)
+		json_remove(edits, json, object, old);
+	json_insert(edits, json, object, member);
+}
+
+static enum kept_progress rewrite(
+	struct conversation *conversation, struct json_edits *edits, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+
+	conversation->rewritten = json_edited_copy(edits, json_document(scope->json), scope->arena);
+	return conversation->rewritten.data ? KEPT_READY : kept_refuse(refusal, api_error_no_memory());
+}
+
+static enum kept_progress refuse_background(struct api_error *refusal, struct slice message)
+{
+	return kept_refuse(refusal, api_error_of(400, SLICE("unsupported_feature"), message, SLICE("background")));
+}
+
+/* The provider gets a stream, since hanging up stops that. Its own background mode would bill past the gateway. */
+static enum kept_progress take_background(struct conversation *conversation, json_ref member, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct json_edits edits;
+
+	if (conversation->api != API_RESPONSES || !conversation->may_detach)
+		return refuse_background(
+			refusal, SLICE("Only POST /v1/responses runs in the background. Leave it out."));
+	if (!conversation->store)
+		return refuse_background(
+			refusal, SLICE("A response in the background has to be stored, but 'store' or the "
+				       "workspace's 'retention.conversation_store' is false."));
+	conversation->background = true;
+	conversation->client_streams = chat_is_true(scope->json, json_member(scope->json, 0, SLICE("stream")));
+	conversation->background_id = join(scope->arena, SLICE("\"resp_"), conversation->request_id, SLICE("\""));
+	if (!conversation->background_id.data)
+		return kept_refuse(refusal, api_error_no_memory());
+	json_edits_init(&edits);
+	json_remove(&edits, scope->json, 0, member);
+	set_member(scope->json, 0, SLICE("stream"), SLICE("\"stream\":true"), &edits);
+	return rewrite(conversation, &edits, refusal);
+}
+
+static enum kept_progress add_empty_input(struct conversation *conversation, struct api_error *refusal)
+{
+	struct json_edits edits;
+
+	json_edits_init(&edits);
+	set_member(conversation->kept.scope.json, 0, SLICE("input"), SLICE("\"input\":[]"), &edits);
+	return rewrite(conversation, &edits, refusal);
+}
+
+static enum kept_progress open_summaries(struct conversation *conversation, struct api_error *refusal)
+{
+	struct slice body = json_document(conversation->kept.scope.json);
+	int err = compaction_open(conversation, &body);
+
+	if (err == -ENOMEM)
+		return kept_refuse(refusal, api_error_no_memory());
+	if (err)
+		return kept_refuse(refusal,
+			api_error_of(400, SLICE("invalid_encrypted_content"),
+				SLICE("A compaction item was altered, or was made for another workspace or under another master key. "
+				      "Send the conversation itself."),
+				SLICE("input")));
+	conversation->rewritten = body;
+	return KEPT_READY;
+}
+
+/*
+ * A reference that is not looked up here stays in the request, for the provider or the translation to handle. A
+ * conversation comes last, so that the items that it adds stay the first of the input.
+ */
+static enum kept_progress find_next(
+	struct conversation *conversation, const struct responses_conversation *asked, struct api_error *refusal)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	bool names_object = asked->conversation_id.data && conversation_object_is_own(asked->conversation_id),
+	     has_sealed;
+	struct slice referred;
+
+	if (asked->background != JSON_NONE)
+		return take_background(conversation, asked->background, refusal);
+	if (!asked->input.data && (asked->previous_id.data || names_object))
+		return add_empty_input(conversation, refusal);
+	if (asked->previous_id.data)
+		return want_previous(conversation, asked->previous_id, refusal);
+	referred = responses_referred(scope->json, &has_sealed);
+	if (has_sealed)
+		return open_summaries(conversation, refusal);
+	if (referred.data && kept_allows_conversations(scope->workspace) && conversation->lookups < LOOKUPS_MAX)
+		return want_items(conversation, referred, refusal);
+	return names_object ? want_object(conversation, asked->conversation_id, refusal) : KEPT_READY;
 }
 
 enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
@@ -65,15 +186,15 @@ enum kept_progress conversation_read(struct conversation *conversation, struct a
 
 	if (responses_read_conversation(scope->json, &asked, &problem))
 		return kept_refuse(refusal, api_error_invalid(&problem));
-	conversation->store = asked.store && kept_allows_conversations(scope->workspace);
+	conversation->rewritten = SLICE_NONE;
+	conversation->store =
+		asked.store && conversation->api == API_RESPONSES && kept_allows_conversations(scope->workspace);
 	conversation->input = asked.input;
 	if (conversation->store && !store_keeps_content(scope->store))
 		return kept_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
 						    SLICE("The gateway cannot store conversations at the moment. Set "
 							  "'store' to false to skip that.")));
-	if (asked.previous_id.data)
-		return want_previous(conversation, asked.previous_id, refusal);
-	return want_items(conversation, refusal);
+	return find_next(conversation, &asked, refusal);
 }
 
 static struct slice without_brackets(struct slice list)
@@ -180,14 +301,58 @@ static int merge_items(const struct kept *kept, struct slice body, struct json_e
 	return 0;
 }
 
+/* Puts a conversation's items in front of the request's input. The view holds the row. */
+static int merge_object(
+	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice *merged)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct responses_conversation asked;
+	struct responses_stored stored;
+	struct api_problem problem;
+	struct json_error error;
+	struct text input;
+	int err = responses_read_stored(scope->json, &stored);
+
+	if (!err && conversation->named)
+		conversation->named->known_count = json_count(scope->json, json_member(scope->json, 0, SLICE("items")));
+	if (!err)
+		err = json_parse(scope->json, body, &error);
+	if (!err)
+		err = responses_read_conversation(scope->json, &asked, &problem);
+	if (err)
+		return err;
+	input = arena_text(scope->arena, stored.items.size + asked.input.size + RESPONSES_KEPT_FRAME_BYTES);
+	if (input.full)
+		return -ENOMEM;
+	responses_continue(scope->json, &asked, stored.items, &input, edits);
+	*merged = input.full ? SLICE_NONE : json_edited_copy(edits, body, scope->arena);
+	return 0;
+}
+
+static int merge_row(
+	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice *merged)
+{
+	if (conversation->wanted == WANTS_OBJECT)
+		return merge_object(conversation, body, edits, merged);
+	if (conversation->wanted == WANTS_ITEMS)
+		return merge_items(&conversation->kept, body, edits, merged);
+	if (background_state_of(conversation->kept.found) != BACKGROUND_COMPLETE)
+		return -EINPROGRESS;
+	return merge_previous(conversation, body, edits, merged);
+}
+
 static struct api_error error_of(const struct conversation *conversation, int err)
 {
-	if (err == -ENOMEM)
-		return api_error_no_memory();
+	if (err == -ENOMEM || conversation->wanted == WANTS_OBJECT)
+		return conversation_object_error(err);
+	if (err == -EINPROGRESS)
+		return api_error_of(400, SLICE("response_not_completed"),
+			SLICE("This response still runs in the background, or has failed or was cancelled."),
+			SLICE("previous_response_id"));
 	if (err != -ENOENT)
 		return api_error_overloaded(SLICE("store_failed"),
 			SLICE("The conversation could not be read. Send the whole of it in 'input'."));
-	if (conversation->lookups)
+	if (conversation->wanted == WANTS_ITEMS)
 		return api_error_of(404, SLICE("item_not_found"),
 			SLICE("The item of an 'item_reference' is unknown or has expired. Send the item itself."),
 			SLICE("input"));
@@ -208,8 +373,7 @@ enum kept_progress conversation_merge(struct conversation *conversation, struct 
 	if (!err)
 		err = json_parse(kept->scope.json, kept->found, &error);
 	if (!err)
-		err = conversation->lookups ? merge_items(kept, *body, &edits, &merged)
-					    : merge_previous(conversation, *body, &edits, &merged);
+		err = merge_row(conversation, *body, &edits, &merged);
 	if (err)
 		return kept_refuse(refusal, error_of(conversation, err));
 	if (!merged.data)
@@ -218,16 +382,29 @@ enum kept_progress conversation_merge(struct conversation *conversation, struct 
 	return KEPT_READY;
 }
 
+static void replace_member(const struct json_parser *json, json_ref object, struct slice name, struct slice value,
+	struct json_edits *edits)
+{
+	json_ref old = json_member(json, object, name);
+
+	if (old != JSON_NONE)
+		json_replace(edits, json, old, value);
+}
+
 void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits)
 {
 	const struct json_parser *json = conversation->kept.scope.json;
-	json_ref value;
 
-	if (!conversation->previous_json.data || response == JSON_NONE)
+	if (!json_is(json, response, JSON_OBJECT))
 		return;
-	value = json_member(json, response, SLICE("previous_response_id"));
-	if (value != JSON_NONE)
-		json_replace(edits, json, value, conversation->previous_json);
+	if (conversation->previous_json.data)
+		replace_member(json, response, SLICE("previous_response_id"), conversation->previous_json, edits);
+	if (conversation->named)
+		set_member(json, response, SLICE("conversation"), slice_after(conversation->named->echo, 1), edits);
+	if (conversation->background) {
+		replace_member(json, response, SLICE("id"), conversation->background_id, edits);
+		replace_member(json, response, SLICE("background"), SLICE("true"), edits);
+	}
 }
 
 /* Returns the input after the history, as a list. NULL data: the input does not begin with exactly that history. */
@@ -280,8 +457,8 @@ void conversation_keep(struct conversation *conversation, kept_done *done)
 	const struct workspace_settings *workspace = conversation->kept.scope.workspace;
 
 	conversation->kept.owner = conversation->link_owner;
-	kept_put_linked(&conversation->kept, conversation->row, workspace ? workspace->responses_ttl_s : TTL_DEFAULT_S,
-		conversation->link, done);
+	kept_put_linked(
+		&conversation->kept, conversation->row, kept_responses_ttl_s(workspace), conversation->link, done);
 }
 
 static int write_turn(struct conversation *conversation, json_ref response)
@@ -306,15 +483,69 @@ int conversation_write_answer(struct conversation *conversation, const struct io
 	return err ? err : write_turn(conversation, 0);
 }
 
-int conversation_write_event(struct conversation *conversation, struct slice event)
+static int parse_event(const struct kept_scope *scope, struct slice event)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
 	const struct slice lead = SLICE("\ndata: ");
 	const char *at = memmem(event.data, event.size, lead.data, lead.size);
-	int err;
 
 	if (!at)
 		return -EPROTO;
-	err = json_parse_copy(scope->json, scope->arena, slice_after(event, (size_t)(at - event.data) + lead.size));
+	return json_parse_copy(scope->json, scope->arena, slice_after(event, (size_t)(at - event.data) + lead.size));
+}
+
+int conversation_write_event(struct conversation *conversation, struct slice event)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	int err = parse_event(scope, event);
+
 	return err ? err : write_turn(conversation, json_member(scope->json, 0, SLICE("response")));
+}
+
+int conversation_view_input(const struct conversation *conversation)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	size_t capacity = conversation->input.size + RESPONSES_KEPT_FRAME_BYTES;
+	struct text list = text_over(arena_zalloc(scope->arena, capacity + BUFFER_PADDING_BYTES), capacity);
+	struct json_error error;
+
+	if (!list.data)
+		return -ENOMEM;
+	responses_write_input(conversation->input, &list);
+	return json_parse(scope->json, text_slice(&list), &error);
+}
+
+/* Makes room for the whole turn, and lists the input that is new. */
+static int list_input(struct conversation *conversation, size_t response_bytes)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct named_conversation *named = conversation->named;
+	int err = conversation_view_input(conversation);
+	size_t bytes = response_bytes, count = 0;
+	json_ref first;
+
+	if (err)
+		return err;
+	first = json_first(scope->json, 0);
+	for (uint32_t i = 0; i < named->known_count && first != JSON_NONE; i++)
+		first = json_next(scope->json, first);
+	for (json_ref v = first; v != JSON_NONE; v = json_next(scope->json, v), count++)
+		bytes += json_raw(scope->json, v).size;
+	if (!conversation_object_open_list(scope->arena, conversation->request_id, bytes, count, &named->added))
+		return -ENOMEM;
+	responses_list_input(scope->json, first, &named->added);
+	return 0;
+}
+
+int conversation_list_turn(struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	int err = list_input(conversation, iovec_bytes(pieces, count));
+
+	if (!err)
+		err = is_event ? parse_event(scope, slice_of(pieces->iov_base, pieces->iov_len))
+			       : json_parse_pieces(scope->json, scope->arena, pieces, count);
+	if (!err)
+		responses_list_output(scope->json, is_event ? json_member(scope->json, 0, SLICE("response")) : 0,
+			&conversation->named->added);
+	return err;
 }

@@ -1,7 +1,8 @@
 /*
- * Conversations of the Responses API. `previous_response_id` and item references are resolved before routing, so that
- * any provider can continue. A response is stored before the client gets it, so that it can be continued at once. A
- * conversation belongs to the key that created it. proto/llm/responses defines the row's format.
+ * Conversations of the Responses API. `previous_response_id`, `conversation`, item references and sealed summaries are
+ * resolved before routing, one after another, so that any provider can continue. A response is stored before the client
+ * gets it, so that it can be continued at once. A conversation belongs to the key that created it. proto/llm/responses
+ * defines the row's format.
  *
  * A turn's row holds only what is new: the previous response, its own input and its own response. It inherits the rest,
  * which is the input of the earlier rows.
@@ -9,10 +10,31 @@
 #ifndef ROUTE_CONTENT_KEPT_CONVERSATION_H
 #define ROUTE_CONTENT_KEPT_CONVERSATION_H
 
-#include "route/content/kept/kept.h"
+#include "route/content/kept/conversation_object.h"
 
-struct conversation { /* Set kept.scope and zero the rest. */
+enum conversation_wanted { WANTS_PREVIOUS, WANTS_ITEMS, WANTS_OBJECT };
+
+/* The object of /v1/conversations that a request names. */
+struct named_conversation {
+	struct slice id;
+	struct slice echo;            /* `,"conversation":{...}`, for the response */
+	uint32_t known_count;         /* the items at the beginning of the input that came from it */
+	struct responses_items added; /* the turn's own */
+	unsigned tries;               /* to add them */
+};
+
+struct conversation { /* Set kept.scope, `api`, master_key, request_id and may_detach, and zero the rest. */
 	struct kept kept;
+	enum api api;
+	const char *master_key;
+	struct slice request_id; /* without its prefix */
+	bool may_detach;         /* The request has a client of its own, so `background` is possible. */
+	bool background,
+		client_streams;     /* A response in the background is streamed, whether or not its client asked. */
+	struct slice background_id; /* quoted: it is given out before a provider names one */
+	struct named_conversation *named; /* NULL: none */
+	enum conversation_wanted wanted;
+	struct slice rewritten;                  /* the request to read instead of this one; NULL data: none */
 	bool store;                              /* The response is to be stored. */
 	struct slice previous_id, previous_json; /* plain and quoted; NULL data: no previous response */
 	struct slice input;                      /* points into the request's body */
@@ -28,18 +50,31 @@ struct conversation { /* Set kept.scope and zero the rest. */
 void conversation_ask(struct conversation *conversation, kept_done *done);  /* reads the wanted row */
 void conversation_keep(struct conversation *conversation, kept_done *done); /* stores the prepared row */
 
-/* Finds the request's next reference, and sets wants_row. The view holds the request. */
+/* Whether `input` is read when the response is there. */
+static inline bool conversation_needs_input(const struct conversation *conversation)
+{
+	return conversation->store || conversation->named || conversation->api == API_COMPACT;
+}
+
+/* Parses a copy of `input` as an array. 0 or -errno. */
+int conversation_view_input(const struct conversation *conversation);
+
+/* Finds the request's next reference, and sets wants_row or `rewritten`. The view holds the request. */
 enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal);
 
 /* After done(): sets *body to the request with the reference replaced by what was found. Overwrites the view. */
 enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal);
 
-/* Restores the id that was not sent to the provider. The view holds the response; `response` may be JSON_NONE. */
+/* Restores what was not sent to the provider. The view holds the response; `response` may be JSON_NONE. */
 void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits);
 
 /* Prepare the row for a whole response, or for the one in a stream's last event. Overwrite the view. 0 or -errno. */
 int conversation_write_answer(struct conversation *conversation, const struct iovec *pieces, unsigned count);
 int conversation_write_event(struct conversation *conversation, struct slice event);
+
+/* Lists the turn's items in named->added, from a whole response or a stream's last event. As above. */
+int conversation_list_turn(
+	struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event);
 
 /* After done(): whether the row was refused because of its link, and must be written again with its whole history. */
 bool conversation_needs_whole(const struct conversation *conversation);

@@ -157,6 +157,12 @@ void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *
 	kept_put_linked(kept, value, ttl_s, (struct vault_link){.parent_serial = 0}, done);
 }
 
+void kept_replace(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done)
+{
+	assert(kept->serial);
+	kept_put_linked(kept, value, ttl_s, (struct vault_link){.parent_serial = kept->serial}, done);
+}
+
 void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done)
 {
 	start(kept,

@@ -58,6 +58,8 @@ void kept_put(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *
 void kept_claim(struct kept *kept, struct slice value, uint32_t ttl_s, vault_replaces *replaces, kept_done *done);
 void kept_get_chain(struct kept *kept, kept_done *done); /* also reads the inherited bytes: store/vault/vault.h */
 void kept_put_linked(struct kept *kept, struct slice value, uint32_t ttl_s, struct vault_link link, kept_done *done);
+/* Replaces the row that was found last, on its node. -ESTALE: it has changed since, or is gone. */
+void kept_replace(struct kept *kept, struct slice value, uint32_t ttl_s, kept_done *done);
 void kept_remove(struct kept *kept, kept_done *done);
 /* Asks only the other nodes of the region. False: done() does not follow, and `result` is set. */
 bool kept_get_nearby(struct kept *kept, kept_done *done);
@@ -65,6 +67,13 @@ bool kept_get_nearby(struct kept *kept, kept_done *done);
 static inline bool kept_allows_conversations(const struct workspace_settings *workspace)
 {
 	return !workspace || workspace->conversation_store;
+}
+
+static inline uint32_t kept_responses_ttl_s(const struct workspace_settings *workspace)
+{
+	enum { DEFAULT_S = 86400 };
+
+	return workspace ? workspace->responses_ttl_s : DEFAULT_S;
 }
 
 static inline enum kept_progress kept_refuse(struct api_error *refusal, struct api_error error)

@@ -2,6 +2,7 @@
 
 #include "core/clock.h"
 #include "route/cluster/cluster.h"
+#include "route/content/kept/background.h"
 #include "route/content/kept/idempotency.h"
 #include "route/content/kept/wire.h"
 
@@ -68,7 +69,7 @@ static void conclude(const struct search *search)
 
 	if (kept->result == -ENOENT && search->peers.some_dead && search->peers.reach != PEERS_REGION)
 		kept->result = -EHOSTUNREACH;
-	if (kept->result < 0 && kept->sealed.row.link.parent_serial)
+	if (kept->result < 0 && kept->sealed.row.link.parent_serial && kept->sealed.row.link.parent_id.size)
 		kept->result = -ESTALE;
 }
 
@@ -208,6 +209,9 @@ static void on_performed(struct store_sealed *sealed)
 	if (row.data && sealed->row.name.purpose == SEALED_IDEMPOTENCY &&
 		idempotency_is_abandoned(row, service->started_wall_ns, store_oldest_start_ns(service->store)))
 		sealed->result = -ENOENT;
+	if (row.data && sealed->row.name.purpose == SEALED_RESPONSE && !sealed->found.inherited_size)
+		background_mark_if_lost(
+			sealed->found.bytes, row.size, service->started_wall_ns, store_oldest_start_ns(service->store));
 	if (row.data && sealed->result == 0)
 		reply_row(served);
 	else

@@ -247,6 +247,21 @@ void payload_close_parser(struct payload *payload)
 	request_close_parser(payload->request);
 }
 
+/* Adds what the body of a request to the Responses API does not say, or says no more. */
+static int complete_response_chat(struct payload *payload)
+{
+	const struct named_conversation *named = payload->conversation->named;
+	struct chat *chat = payload->chat;
+
+	if (payload->api == API_COMPACT)
+		return responses_ask_for_summary(chat, &payload->problem);
+	if (!named)
+		return 0;
+	chat->echo =
+		arena_join_padded(chat->arena, (const struct iovec[]){iovec_of(chat->echo), iovec_of(named->echo)}, 2);
+	return chat->echo.data ? 0 : -ENOMEM;
+}
+
 static int read_chat(struct payload *payload)
 {
 	struct request *request = payload->request;
@@ -258,7 +273,7 @@ static int read_chat(struct payload *payload)
 		return -ENOMEM;
 	chat_init(payload->chat, &request->arena);
 	err = request->dialect->chat->read_request(payload->json, payload->chat, &payload->problem);
-	return err || payload->api != API_COMPACT ? err : responses_ask_for_summary(payload->chat, &payload->problem);
+	return err || !payload->conversation ? err : complete_response_chat(payload);
 }
 
 const struct chat *payload_chat(struct payload *payload)
@@ -300,4 +315,5 @@ void payload_frame(const struct payload *payload, struct chat_frame *frame)
 		return;
 	frame->previous_id = payload->conversation->previous_id;
 	frame->kept = payload->conversation->store;
+	frame->background = payload->conversation->background;
 }

@@ -15,23 +15,6 @@ struct patterns_wait {
 	call_step_function *then;
 };
 
-/* Returns a pattern set that the call needs and that is not READY, or NULL. */
-static const struct patterns *find_unready(const struct guard_policy *policy)
-{
-	bool searches = policy->searches_requests || policy->searches_answers;
-
-	for (unsigned i = 0; i < policy->level_count; i++) {
-		const struct patterns *denied = policy->levels[i]->deny_patterns.compiled;
-
-		if (denied && denied->state != PATTERNS_READY)
-			return denied;
-	}
-	for (unsigned i = 0; searches && i < policy->rules.custom_count; i++)
-		if (policy->rules.custom[i] && policy->rules.custom[i]->state != PATTERNS_READY)
-			return policy->rules.custom[i];
-	return NULL;
-}
-
 static void on_patterns_timer(struct timer *timer)
 {
 	struct call *call = container_of(timer, struct patterns_wait, timer)->call;
@@ -68,7 +51,7 @@ static enum call_step wait_for_patterns(struct call *call, const struct patterns
 
 static enum call_step go_on_when_ready(struct call *call, call_step_function *then)
 {
-	const struct patterns *unready = find_unready(&call->guard->guard.policy);
+	const struct patterns *unready = guard_find_unready(&call->guard->guard.policy);
 
 	if (unready)
 		return wait_for_patterns(call, unready, then);

@@ -8,6 +8,7 @@ const struct route *const page_routes[] = {
 	page_models_routes,
 	page_receipts_routes,
 	page_responses_routes,
+	page_conversations_routes,
 	page_balance_routes,
 	page_dashboard_routes,
 	page_sign_in_routes,

@@ -1,12 +1,13 @@
-/* The routes for a kept response: fetch it, list its input, or delete it. */
+/* The routes for a kept response: fetch it, list its input, cancel it, or delete it. */
 #include "route/serve/local/pages.h"
 
+#include "route/content/kept/background.h"
 #include "route/serve/request/offload.h"
 
 #include <errno.h>
 
-enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128 };
-enum verb { SHOW, LIST_INPUT, REMOVE };
+enum { ID_BYTES_MAX = 128, FRAME_BYTES = 128, CANCEL_BODY_BYTES_MAX = 1024 };
+enum verb { SHOW, LIST_INPUT, CANCEL, REMOVE };
 
 struct page {
 	struct request *request;
@@ -98,6 +99,65 @@ static void answer_removed(struct request *request)
 	request_answer_json(request, &json);
 }
 
+/* ---- responses in the background ---- */
+
+static kept_done replied;
+
+/* The row is read again: it is cancelled now, unless the response ended first. */
+static void on_cancelled(struct kept *kept)
+{
+	if (kept->result == 0 || kept->result == -ESTALE)
+		kept_get(kept, replied);
+	else
+		replied(kept);
+}
+
+static enum background_state state_of(const struct request *request, const struct kept *kept)
+{
+	const struct services *services = request->worker->services;
+
+	if (!kept->owner) /* another node has marked its own row */
+		background_mark_if_lost((char *)(uintptr_t)kept->found.data, kept->found.size,
+			services->started_wall_ns, store_oldest_start_ns(services->store));
+	return background_state_of(kept->found);
+}
+
+static void answer_unfinished(struct request *request, struct kept *kept, enum background_state state)
+{
+	static const struct api_error lost = {
+		.message = SLICE_INIT("The gateway stopped before this response was complete.")};
+	bool cancels = request->route->verb == CANCEL && state == BACKGROUND_RUNNING;
+
+	if (cancels || state == BACKGROUND_LOST)
+		kept->found = background_stopped_row(
+			&request->arena, request->worker->json, kept->found, cancels ? NULL : &lost);
+	if (!kept->found.data)
+		request_refuse_memory(request);
+	else if (cancels)
+		kept_replace(kept, kept->found, kept_responses_ttl_s(request->workspace), on_cancelled);
+	else
+		answer_found(request, kept);
+}
+
+static void answer_row(struct request *request, struct kept *kept)
+{
+	enum background_state state = state_of(request, kept);
+
+	if (state == BACKGROUND_COMPLETE && request->route->verb == CANCEL)
+		request_refuse_invalid(request, SLICE("response_not_cancellable"),
+			SLICE("This response is complete. Only one that runs in the background can be cancelled."),
+			SLICE_NONE);
+	else if (state == BACKGROUND_COMPLETE)
+		answer_found(request, kept);
+	else if (request->route->verb == LIST_INPUT)
+		request_refuse_invalid(request, SLICE("response_not_completed"),
+			SLICE("The input of a response in the background is stored when it is complete."), SLICE_NONE);
+	else
+		answer_unfinished(request, kept, state);
+}
+
+/* ---- the routes ---- */
+
 static void replied(struct kept *kept)
 {
 	struct request *request = kept->scope.user;
@@ -112,7 +172,7 @@ static void replied(struct kept *kept)
 	else if (request->route->verb == REMOVE)
 		answer_removed(request);
 	else
-		answer_found(request, kept);
+		answer_row(request, kept);
 }
 
 static void ask(struct request *request)
@@ -147,6 +207,8 @@ static void show(struct request *request)
 const struct route page_responses_routes[] = {
 	{HTTP_GET, SLICE_INIT("/v1/responses/*/input_items"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show,
 		.verb = LIST_INPUT},
+	{HTTP_POST, SLICE_INIT("/v1/responses/*/cancel"), ACCESS_KEY, SCOPE_RESPONSES, CANCEL_BODY_BYTES_MAX,
+		.handle = ask, .verb = CANCEL},
 	{HTTP_GET, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = show, .verb = SHOW},
 	{HTTP_DELETE, SLICE_INIT("/v1/responses/**"), ACCESS_KEY, SCOPE_RESPONSES, .handle = ask, .verb = REMOVE},
 	{0},

@@ -14,3 +14,4 @@ steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/cache.o 
 steps_test-y += tests/guardrails.o tests/memo.o tests/semantic.o tests/users.o
 $B/route/serve/model/tests/steps_test: $B/route/serve/attempt/tests/models.o $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o
 obj-y += assets.o line.o prompt_cache.o
+obj-y += background.o keep_conversation.o

@@ -1,4 +1,5 @@
 /* The step that prepares a model's response, and what a model call adds to the shared final steps. */
+#include "route/serve/model/background.h"
 #include "route/serve/model/cache.h"
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
@@ -102,6 +103,8 @@ enum call_step step_model_answer(struct call *base)
 	struct model_call *call = model_call_of(base);
 
 	client_stream_stop_timers(call);
+	if (call->background)
+		return background_end(call);
 	if (call->body.usage_wait)
 		unfinished_end(call);
 	return step_answer(base);

@@ -179,6 +179,8 @@ static bool is_cacheable(const struct model_call *call)
 {
 	if (!kept_allows_conversations(call->request->workspace))
 		return false;
+	if (call->payload.conversation && call->payload.conversation->background)
+		return false;
 	return api_traits[call->payload.api].cached && !(call->shadow && payload_wants_text(&call->payload));
 }
 

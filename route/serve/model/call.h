@@ -132,6 +132,7 @@ struct model_call {
 	struct kept *session_map; /* the placeholders of a session */
 	struct call_cache *cache;
 	struct session *session;
+	struct background *background;
 	struct call_semantic *semantic;
 	struct shadow *shadow;      /* set if this call is a shadow */
 	struct call_assets *assets; /* the files that it names, or its batch: assets.h */

@@ -94,7 +94,7 @@ static void redact_kept_turn(struct model_call *call)
 
 	if (call->session)
 		redact_turn(&call->base.guard->guard, &call->session->said);
-	else if (conversation && conversation->store && conversation->input.size)
+	else if (conversation && conversation_needs_input(conversation) && conversation->input.size)
 		redact_turn(&call->base.guard->guard, &conversation->input);
 }
 
@@ -103,7 +103,7 @@ static void detach_kept_turn(struct model_call *call)
 {
 	struct conversation *conversation = call->payload.conversation;
 
-	if (conversation && conversation->store && conversation->input.size)
+	if (conversation && conversation_needs_input(conversation) && conversation->input.size)
 		conversation->input = copy_or_refuse(&call->base.guard->guard, conversation->input);
 }
 

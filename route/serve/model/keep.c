@@ -2,7 +2,7 @@
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
-#include "route/content/kept/conversation.h"
+#include "route/content/kept/compaction.h"
 #include "route/content/kept/session.h"
 
 #include <assert.h>
@@ -39,6 +39,10 @@ static enum call_step ask_for_reference(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
+	if (call->payload.conversation->rewritten.data) {
+		call->payload.body = call->payload.conversation->rewritten;
+		return CALL_READ;
+	}
 	if (!call->payload.conversation->wants_row)
 		return CALL_NEXT;
 	conversation_ask(call->payload.conversation, call_kept_waker(base));
@@ -50,7 +54,7 @@ enum call_step step_expand_references(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct payload *payload = &call->payload;
 
-	if (payload->api != API_RESPONSES)
+	if (call->request->dialect != &dialect_responses)
 		return CALL_NEXT;
 	if (!payload->conversation)
 		payload->conversation = arena_zalloc(&call->request->arena, sizeof(*payload->conversation));
@@ -58,6 +62,10 @@ enum call_step step_expand_references(struct call *base)
 		return call_refuse_memory(base);
 	payload->conversation->kept.scope = request_kept_scope(call->request);
 	payload->conversation->kept.scope.json = payload->json;
+	payload->conversation->api = payload->api;
+	payload->conversation->master_key = call->request->settings->admin.master_key;
+	payload->conversation->request_id = slice_after(request_id(call->request), REQUEST_ID_BYTES - ULID_TEXT_BYTES);
+	payload->conversation->may_detach = !call->request->internal;
 	return call_offload(base, payload->body.size, find_reference, ask_for_reference);
 }
 
@@ -184,6 +192,25 @@ static enum call_step reshape_vectors(struct call *base)
 											       : call_fail(base, error);
 }
 
+/* A client would replace its history with a summary that lacks its end. */
+static enum call_step write_compaction(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct slice result = SLICE_NONE;
+	int err = compaction_write(call->payload.conversation, base->response.body, base->response.body_count, &result);
+
+	if (err == -EMSGSIZE)
+		return call_fail(base,
+			(struct api_error){.status = 502,
+				.code = SLICE("summary_incomplete"),
+				.message = SLICE(
+					"The summary was cut short by a limit of the model or of a budget, or by a filter."),
+				.final = true});
+	if (!err && result.data)
+		response_set_body(&base->response, call->request, result);
+	return err || base->response.headers.full ? call_fail(base, api_error_no_memory()) : CALL_NEXT;
+}
+
 enum call_step step_keep_turn(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -191,8 +218,10 @@ enum call_step step_keep_turn(struct call *base)
 
 	if (call->session)
 		return call_offload(base, turn_bytes(call), write_session, keep_session);
-	if (conversation && conversation->store)
+	if (conversation && conversation->store && !call->background)
 		return call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
+	if (call->payload.api == API_COMPACT)
+		return call_offload(base, turn_bytes(call), write_compaction, NULL);
 	if (call->payload.api == API_EMBEDDINGS && call->request->dialect == &dialect_gemini)
 		return call_offload(base, answer_bytes(call), reshape_vectors, NULL);
 	return CALL_NEXT;

@@ -54,6 +54,15 @@ bool output_may_lower_limit(const struct payload *payload)
 	       payload->counts.output_tokens > BUDGET_STEP_TOKENS;
 }
 
+/* A provider's own compaction takes no limit. */
+static bool refuses_cap(const struct model_call *call)
+{
+	for (unsigned i = 0; call->payload.api == API_COMPACT && i < call->plan.candidate_count; i++)
+		if (!dialect_translates(call->request->dialect, call->plan.candidates[i].dialect))
+			return true;
+	return false;
+}
+
 void output_bound(struct model_call *call)
 {
 	struct call_budget *budget = &call->budget;
@@ -63,6 +72,8 @@ void output_bound(struct model_call *call)
 	if (payload->counts.output_bounded) {
 		budget->open_ended = output_may_lower_limit(payload);
 		budget->least_tokens = budget->open_ended ? BUDGET_STEP_TOKENS : payload->counts.output_tokens;
+	} else if (refuses_cap(call)) {
+		budget->least_tokens = UNKNOWN_OUTPUT_TOKENS; /* the price counts no more than the model can write */
 	} else {
 		bound_unlimited(call);
 	}

@@ -191,8 +191,8 @@ static void choose_dialect(struct model_call *call, struct candidate *candidate)
 {
 	const struct payload *payload = &call->payload;
 
-	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) && payload->api != API_RESPONSES &&
-		recall_chat(call))
+	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) &&
+		payload->request->dialect != &dialect_responses && recall_chat(call))
 		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
 }
 

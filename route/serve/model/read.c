@@ -106,7 +106,8 @@ static bool is_kept(const struct model_call *call)
 	const struct workspace_settings *workspace = call->request->workspace;
 	const struct conversation *conversation = call->payload.conversation;
 
-	return call->session || (conversation && conversation->store) || (workspace && workspace->store_prompts);
+	return call->session || (conversation && conversation_needs_input(conversation)) ||
+	       (workspace && workspace->store_prompts);
 }
 
 static void forget_body(struct timer *timer)

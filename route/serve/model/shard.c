@@ -3,7 +3,8 @@
 
 #include "route/routing/auto/analysis.h"
 #include "route/content/cache/shard.h"
-#include "route/serve/model/call.h"
+#include "route/serve/model/background.h"
+#include "route/serve/model/unfinished.h"
 #include "route/content/memo/memo.h"
 
 #include <assert.h>
@@ -14,6 +15,7 @@ int model_shard_init(struct model_shard *shard, struct call_shard *calls)
 	calls->models = shard;
 	shard->kind = &model_call_kind;
 	list_init(&shard->usage_waits);
+	list_init(&shard->backgrounds);
 	shard->terms = analysis_terms_make();
 	shard->cache = cache_shard_open();
 	shard->memo = memo_open();
@@ -27,6 +29,13 @@ void model_shard_fini(struct model_shard *shard)
 	memo_close(shard->memo);
 	analysis_terms_free(shard->terms);
 	spares_fini(&shard->spare_calls);
+}
+
+void model_shard_abort(struct model_shard *shard)
+{
+	shard->aborting = true;
+	unfinished_abort(shard);
+	background_abort(shard);
 }
 
 struct model_call *model_call_make(struct request *request, enum api api)

@@ -29,6 +29,7 @@ struct model_shard {
 	struct model_metrics metrics;
 	struct attempt_shard attempts;
 	struct list usage_waits; /* calls whose clients have left: unfinished.c */
+	struct list backgrounds; /* background.c */
 	bool aborting;
 	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
 };
@@ -40,7 +41,7 @@ extern const struct route *const model_call_routes[];
 int model_shard_init(struct model_shard *shard, struct call_shard *calls);
 void model_shard_fini(struct model_shard *shard);
 
-/* Call before the server is aborted. Ends the waits of calls whose clients have left. */
+/* Call before the server is aborted. Ends the calls that have no client. */
 void model_shard_abort(struct model_shard *shard);
 
 /* Responds with the plan that request->key would get for this body. No provider is called, and nothing is counted. */

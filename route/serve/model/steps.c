@@ -1,6 +1,7 @@
 /* The life of a model call, from top to bottom. route/serve/call/call.c drives it. */
 #include "route/serve/model/steps.h"
 
+#include "route/serve/model/background.h"
 #include "route/serve/model/cache.h"
 #include "route/serve/model/internal.h"
 
@@ -35,6 +36,8 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
+	/* A response in the background is stored as running, and its client gets its id. */
+	[CALL_BACKGROUND] = {step_background, step_background_stored, TO(REFUSE)},
 	/* A miss follows an equal call in flight, or leads later ones. */
 	[CALL_SHARE] = {step_share, step_shared, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */
@@ -51,13 +54,17 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_GUARD_ANSWER] = {step_guard_answer, step_guard_answer_woken, TO(FAIL)},
 	[CALL_CHECK_OUTPUT] = {step_check_output, NULL, TO(FAIL)},
 	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
-	/* The turn of a conversation or a session is stored. Vectors for a Gemini client take their last shape. */
+	/* The turn of a conversation or a session is stored. Compactions, and vectors for Gemini, take their last
+	   shape. */
 	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
+	/* The turn is added to the object of /v1/conversations that it names. */
+	[CALL_EXTEND_CONVERSATION] = {step_extend_conversation, step_conversation_replied, TO(FAIL)},
 	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */
 	[CALL_KEEP_REPLAY] = {step_model_keep_replay, step_go_on, 0},
 	/* The receipt becomes as durable as promised, and reservations are settled. */
 	[CALL_RECEIPT] = {step_model_receipt, step_go_on, 0},
-	[CALL_ANSWER] = {step_model_answer, NULL, 0},
+	/* Only a response in the background waits here, for its result to be stored. */
+	[CALL_ANSWER] = {step_model_answer, step_model_answer, 0},
 	/* A share of simple requests is sent to a better model too. */
 	[CALL_SHADOW] = {step_shadow, NULL, TO(DONE)},
 
@@ -87,6 +94,8 @@ static bool can_be_cut(const struct call *base)
 
 static bool outlives_client(struct call *base)
 {
+	if (model_call_of(base)->background)
+		return background_outlives_client(model_call_of(base));
 	return model_call_of(base)->cache && cache_outlives_client(model_call_of(base));
 }
 

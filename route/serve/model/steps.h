@@ -9,6 +9,8 @@ extern const struct call_step_row model_call_steps[CALL_DONE];
 call_step_function step_model_received, step_read;                         /* read.c */
 call_step_function step_expand_references, step_references_expanded;       /* keep.c */
 call_step_function step_keep_turn, step_turn_kept, step_model_keep_replay; /* keep.c */
+call_step_function step_extend_conversation, step_conversation_replied;    /* keep_conversation.c */
+call_step_function step_background, step_background_stored;                /* background.c */
 call_step_function step_endpoint, step_session_found;                      /* endpoint.c */
 call_step_function step_check_output;                                      /* endpoint_schema.c */
 call_step_function step_cache_key, step_cache_find, step_cache_found;      /* cache_find.c */

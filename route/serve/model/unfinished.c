@@ -108,9 +108,8 @@ void unfinished_end(struct model_call *call)
 	end_wait_soon(call->body.usage_wait);
 }
 
-void model_shard_abort(struct model_shard *shard)
+void unfinished_abort(struct model_shard *shard)
 {
-	shard->aborting = true;
 	for (struct list *link = shard->usage_waits.next; link != &shard->usage_waits; link = link->next)
 		end_wait_soon(container_of(link, struct usage_wait, link));
 }
@@ -119,7 +118,7 @@ void model_shard_abort(struct model_shard *shard)
  * Hanging up stops a stream, and so saves its owner money. But the operator pays for a hosted model, and only the usage
  * reports reasoning tokens. Speech is priced by its request, and batches of embeddings would buy more.
  */
-static bool is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
+bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {
 	const struct payload *payload = &call->payload;
 	const struct candidate *candidate = attempt->candidate;
@@ -157,7 +156,7 @@ bool unfinished_await_usage(struct model_call *call)
 
 	if (call->body.usage_wait) /* a keep-alive or content has overwritten the status */
 		call->request->status = STATUS_CLIENT_GONE;
-	if (!attempt || call->request->internal || call->shard->aborting || !is_worth_waiting(call, attempt))
+	if (!attempt || call->request->internal || call->shard->aborting || !unfinished_is_worth_waiting(call, attempt))
 		return false;
 	if (!call->body.usage_wait && !begin_wait(call))
 		return false;

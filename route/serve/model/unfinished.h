@@ -27,4 +27,9 @@ bool unfinished_keeps_replay(const struct model_call *call);
 /* Call at the end of a call that has waited. */
 void unfinished_end(struct model_call *call);
 
+/* Whether an attempt that nobody wants any more has to run to its end, for its usage. */
+bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt);
+
+void unfinished_abort(struct model_shard *shard); /* ends the waits */
+
 #endif

@@ -68,7 +68,6 @@ static void requests_are_refused(void **state)
 		{"{\"model\":\"a\",\"prompt\":{\"id\":\"p\"},\"previous_response_id\":\"r\"}",
 			"missing_required_parameter", "input"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"stream\":\"yes\"}", "invalid_type", "stream"},
-		{"{\"model\":\"a\",\"input\":\"x\",\"background\":true}", "unsupported_feature", "background"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"store\":1}", "invalid_type", "store"},
 		{"{\"model\":\"a\",\"input\":\"x\",\"previous_response_id\":5}", "invalid_type",
 			"previous_response_id"},
@@ -343,7 +342,7 @@ static void items_are_put_where_they_are_referred_to(void **state)
 		unsigned count;
 
 		parse(f, slice_of_string(table[i].request));
-		referred = responses_referred(f->parser);
+		referred = responses_referred(f->parser, &(bool){false});
 		assert_int_equal(referred.data != NULL, table[i].response != NULL);
 		if (!table[i].response)
 			continue;

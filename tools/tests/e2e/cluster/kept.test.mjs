@@ -91,6 +91,28 @@ const tests = {
     for (const node of nodes) assert.equal((await stored(node, id)).status, 404);
   },
 
+  async "a conversation grows from every node at once"({ nodes }) {
+    const { id } = (await ask(nodes[0], "app", {}, {}, "/v1/conversations")).json, items = `/v1/conversations/${id}/items`;
+    await Promise.all(nodes.flatMap((node) => [ask(node, "app", { model: "m", input: "turn", conversation: id }, {}, "/v1/responses"),
+      ask(node, "app", { items: [{ role: "user", content: "item" }] }, {}, items)]));
+    for (const node of nodes) assert.equal((await call(node.base, items, undefined, { key: secretOf("app"), method: "GET" })).json.data.length, 9);
+  },
+
+  async "any node polls and cancels a response in the background, and learns that it was lost"({ cluster, nodes, seen }) {
+    const begin = async () => {
+      const before = seen.length, { id } = (await ask(nodes[2], "app", { model: "m", input: "Hold.", background: true }, {}, "/v1/responses")).json;
+      while (seen.length === before) assert.equal((await stored(nodes[0], id)).json.status, "in_progress");
+      return id;
+    };
+    assert.equal((await stored(nodes[1], `${await begin()}/cancel`, "POST")).json.status, "cancelled");
+    await seen.at(-1).closed;
+    const id = await begin();
+    await nodes[2].kill();
+    await nodes[2].start();
+    await cluster.joined();
+    assert.equal((await stored(nodes[0], id)).json.status, "failed");
+  },
+
   async "while an owner is down its session gets 503; afterwards it is back, and the owner's claims are free"({ cluster, nodes, seen, hold }) {
     const session = (await talk(nodes[2], "before")).headers["x-session-id"], claim = { "idempotency-key": "held" };
     await hold(nodes[2], "app", {}, claim);

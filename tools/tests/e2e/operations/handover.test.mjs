@@ -135,6 +135,18 @@ const upgrades = {
     assert.deepEqual(world.provider.last.messages.map(({ content }) => content), ["one", "one", "hold", "Well", "three"]);
   },
 
+  async "a response in the background ends in its old process"(world) {
+    await world.start();
+    const { id } = (await world.call("/v1/responses", { model: "m", input: "hold", background: true })).json, pid = world.pid;
+    const status = async () => (await world.call(`/v1/responses/${id}`, undefined, { method: "GET" })).json.status;
+    const gate = await until(() => world.provider.gates.pop(), "the provider's gate");
+    await world.upgrade();
+    assert.equal(await status(), "in_progress");
+    gate();
+    await ended(pid);
+    assert.equal(await status(), "completed");
+  },
+
   async "an old stream outlasts drain_timeout_ms, and a stop of the gateway reaches it"(world) {
     const first = await world.start({ more: "drain_timeout_ms: 0" }), stream = await world.hold(), cut = await world.hold();
     world.configure();

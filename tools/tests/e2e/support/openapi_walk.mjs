@@ -35,9 +35,21 @@ async function models(call) {
   await call("POST", "/v1/moderations", { model: "media", input: "a" });
   const { id } = await call("POST", "/v1/responses", { model: MODEL, input: "Hello" });
   for (const target of [`responses/${id}`, `responses/${id}/input_items`, "balance"]) await call("GET", `/v1/${target}`);
+  for (const verb of ["compact", "input_tokens"]) await call("POST", `/v1/responses/${verb}`, { model: MODEL, previous_response_id: id, input: "More" });
   await call("DELETE", `/v1/responses/${id}`);
+  await conversations(call);
   for (const headers of [{}, { "anthropic-version": "2023-06-01" }])
     for (const target of ["models", "models/north%2Fsmall"]) await call("GET", `/v1/${target}`, undefined, { headers });
+}
+
+async function conversations(call) {
+  const items = [{ role: "user", content: "Hello" }], { id } = await call("POST", "/v1/conversations", { items }), path = `/v1/conversations/${id}`;
+  const { first_id } = await call("POST", `${path}/items`, { items });
+  await call("POST", path, { metadata: { a: "b" } });
+  for (const target of [path, `${path}/items?limit=1`, `${path}/items/${first_id}`]) await call("GET", target);
+  for (const target of [`${path}/items/${first_id}`, path]) await call("DELETE", target);
+  const failing = await call("POST", "/v1/responses", { model: "south/down", input: "Hello", background: true });
+  await call("POST", `/v1/responses/${failing.id}/cancel`);
 }
 
 async function media(call) {
@@ -45,6 +57,9 @@ async function media(call) {
   form.set("model", "media");
   form.set("file", new Blob(["sound"]), "a.mp3");
   await call("POST", "/v1/audio/transcriptions", form, { key });
+  await call("POST", "/v1/audio/translations", form, { key });
+  await call("POST", "/v1/images/edits", { model: "media", prompt: "A gate", images: [{ image_url: "https://a.invalid/a.png" }] }, { key });
+  await call("POST", "/v1/rerank", { model: "media", query: "gate", documents: ["A gate"] }, { key });
   await call("POST", "/v1/audio/speech", { model: "media", input: "Hello", voice: "alloy" }, { key });
   await call("POST", "/v1/images/generations", { model: "media", prompt: "A gate" }, { key });
 }

@@ -1,174 +1,191 @@
-// A property: a conversation drawn at random goes through any dialect to any strict provider and back. It is never refused, and nothing is lost
-// that X-Gateway-Dropped does not name. Each has a drawn history and three calls; answers go back as they came, the last time to another model.
-//
-// CONVERSATION_SEEDS=FIRST-LAST draws others. A seed makes one conversation for each dialect and model; a single seed prints the bodies that fail.
+// Compaction, token counts and /v1/conversations, with OpenAI's client, over every kind of provider.
 import assert from "node:assert/strict";
-import { hash } from "node:crypto";
-import { DIALECTS, ask } from "../support/dialects.mjs";
-import { REAL_MODELS, checkEach, idsOf, openProviders } from "../support/providers.mjs";
+import OpenAI from "openai";
+import { KEY, MASTER_KEY, eventually, post } from "../support/harness.mjs";
+import { USUAL_MODELS, checkEach, idsOf, openProviders } from "../support/providers.mjs";
 
-const [FIRST_SEED, LAST_SEED = FIRST_SEED] = (process.env.CONVERSATION_SEEDS ?? "1-4").split("-").map(Number);
-const MODELS = idsOf(REAL_MODELS);
+const MODELS = { ...USUAL_MODELS, "azure-v1": ["gpt-5.4"], vertex: ["gemini-2.5-flash", "claude-opus-5-5"] };
+const ALL = idsOf(MODELS), OPENAI = "openai/gpt-4o", CLAUDE = "anthropic/claude-haiku-4-5", NATIVE = [OPENAI, "azure-v1/gpt-5.4"];
+const client = (world, apiKey = KEY) => new OpenAI({ apiKey, baseURL: `${world.base}/v1`, maxRetries: 0 });
+const refusal = (promise) => promise.then(() => assert.fail("it was not refused"), (error) => [error.status, error.code]);
+const receiptOf = (world, response) => eventually(async () => {
+  const answer = await fetch(`${world.base}/admin/receipts/${response.headers.get("x-request-id")}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
+  return answer.ok && answer.json();
+}, "the receipt");
+const user = (content) => ({ role: "user", content });
+const HISTORY = [user("Find the toll."), { type: "function_call", call_id: "call_1", name: "look", arguments: "{}" },
+  { type: "function_call_output", call_id: "call_1", output: "a long tariff" }, { role: "assistant", content: "Two coins." }];
 
-// A feature that a model lacks is rightly refused, so it is not drawn for that model.
-const BLIND = /^(groq|together|cohere)\/|deepseek/;
-const NEVER_FORCED = /opus-5-5/;
+async function textsOf(openai, id, query) {
+  const texts = [];
+  for await (const item of openai.conversations.items.list(id, { order: "asc", ...query })) texts.push(item.content?.[0].text ?? item.type);
+  return texts;
+}
 
-const LONG_NAME = "mcp__calendar-of-the-whole-company__find_free_rooms_for_meetings_in_building_";
-const NAMES = ["weather", "get-time", "21st_builder", "files.read", "files_read", "größe", `${LONG_NAME}a`, `${LONG_NAME}b`];
-const ID_PREFIXES = ["call_", "toolu_01", "functions.weather:", "a|b ", "x".repeat(45), "x".repeat(90), ""];
-const ODD_TEXTS = ["", " ", "\n", ' "quoted" \\', " 東京 😀"];
-const PROPERTIES = [
-  { type: "string" },
-  { type: "integer", minimum: 1701, maximum: 1702 },
-  { type: "string", maxLength: 1703 },
-  { type: "array", items: { type: "number", multipleOf: 1704 }, minItems: 1705 },
-  { anyOf: [{ type: "null" }, { type: "object", properties: { minimum: { type: "integer", exclusiveMinimum: 1706 } } }] },
-  { $ref: "#/definitions/unit", description: "At least 1707." },
-];
+const compaction = {
+  async "every provider compacts, is billed for it, and goes on from the result"(world) {
+    await checkEach(ALL, async (model) => {
+      const { data, response } = await client(world).responses.compact({ model, input: HISTORY, instructions: "Be brief." }).withResponse();
+      assert.equal(data.object, "response.compaction");
+      assert.deepEqual(data.output.map((item) => item.role ?? item.type), ["user", "compaction"]);
+      assert.match(data.output[1].encrypted_content, NATIVE.includes(model) ? /^gAAAA/ : /^tollgate1\.sealed-summary\.[\w+/=]+$/);
+      const { api, cost } = await receiptOf(world, response);
+      assert.deepEqual([api, cost.total_usd], ["responses.compact", (data.usage.input_tokens + 2 * data.usage.output_tokens) / 1e6]);
+      await client(world).responses.create({ model, input: [...data.output, user("And bicycles?")] });
+    });
+  },
 
-// What shows that an option reached the provider, and the names under which it may be dropped.
-const TRACES = {
-  temperature: [/0\.37/, /temperature/],
-  top_p: [/0\.83/, /top_p/],
-  presence_penalty: [/0\.41/, /presence_penalty/],
-  seed: [/424242/, /seed/],
-  stop: [/HALT/, /stop/],
-  user: [/"(user|user_id|safety_identifier)":/, /user|metadata/],
-  effort: [/effort"|"thinking":\{|thinkingConfig/, /effort|reasoning|thinking|output_config/],
-  thinking: [/effort"|"thinking":\{|thinkingConfig/, /effort|thinking/],
+  async "a summary of the gateway's reaches any provider as text, and can be compacted and counted again"(world) {
+    const { output } = await client(world).responses.compact({ model: CLAUDE, input: HISTORY });
+    const uses = [...ALL.map((model) => ["create", model]), ["compact", OPENAI], ["compact", CLAUDE]];
+    await checkEach(uses, async ([verb, model]) => {
+      await client(world).responses[verb]({ model, input: [...output, user("And bicycles?")] });
+      assert.match(await world.mock.last(), /replaced by the summary that follows.*(\w{5} ){25}/s);
+      assert.doesNotMatch(await world.mock.last(), /tollgate1/);
+    });
+    await client(world).responses.inputTokens.count({ model: OPENAI, input: output });
+    assert.match(await world.mock.last(), /replaced by the summary/);
+  },
+
+  async "a summary opens only unaltered, and in its own workspace"(world) {
+    const { output: [, item] } = await client(world).responses.compact({ model: CLAUDE, input: HISTORY });
+    const use = (key, encrypted_content) => client(world, key).responses.create({ model: CLAUDE, input: [{ ...item, encrypted_content }] });
+    const code = item.encrypted_content, altered = code.slice(0, 70) + (code[70] === "A" ? "B" : "A") + code.slice(71);
+    await use("colleague-key", code);
+    for (const [key, content] of [["neighbour-key", code], [KEY, altered], [KEY, code.slice(0, 40)], [KEY, "tollgate1.sealed-summary."]])
+      assert.deepEqual(await refusal(use(key, content)), [400, "invalid_encrypted_content"]);
+  },
+
+  async "a stored response is compacted by its id, and guardrails hold"(world) {
+    const masked = client(world, "masked-key");
+    const { id } = await masked.responses.create({ model: CLAUDE, input: "Write to ada@example.org" });
+    for (const model of [CLAUDE, OPENAI]) {
+      const { output } = await masked.responses.compact({ model, previous_response_id: id });
+      assert.match(await world.mock.last(), /Write to <EMAIL_1>/);
+      assert.match(JSON.stringify(output[0]), /Write to ada@example.org/);
+    }
+  },
+
+  async "a summary that is cut short is withheld, and a budget reserves for one that nothing caps"(world) {
+    const cut = await post(world, "/v1/responses/compact", { model: "terse", input: HISTORY });
+    assert.deepEqual([cut.status, (await cut.json()).error.code], [502, "summary_incomplete"]);
+    assert.ok((await receiptOf(world, cut)).cost.total_usd > 0);
+    const modest = client(world, "modest-key"); // gpt-4o may write 16,384 tokens, which cost 0.033 USD here
+    assert.equal((await refusal(modest.responses.compact({ model: OPENAI, input: HISTORY })))[0], 402);
+    await modest.responses.compact({ model: CLAUDE, input: HISTORY });
+    await client(world, "rich-key").responses.compact({ model: OPENAI, input: HISTORY });
+  },
+
+  async "OpenAI counts tokens itself, and for the others they are estimated"(world) {
+    await checkEach(ALL, async (model) => {
+      const { data, response } = await client(world).responses.inputTokens.count({ model, input: "word ".repeat(800) }).withResponse();
+      assert.deepEqual([data.object, data["x-llm-gateway"].estimated], ["response.input_tokens", model === OPENAI ? undefined : true]);
+      assert.ok(data.input_tokens > 1000 && data.input_tokens < 1030, data.input_tokens);
+      if (model === OPENAI) assert.equal((await receiptOf(world, response)).cost.total_usd, 0);
+    });
+  },
 };
 
-class Conversation {
-  history = [];
-  ordered = []; // marks that must reach the provider in this order
-  anywhere = []; // marks that may move: of system messages and images
-  thoughts = []; // of the answers so far
-  #cacheMarks = 0; // Anthropic takes four
-  #draws = 0;
+const conversations = {
+  async "a conversation and its items are made, read, changed and deleted"(world) {
+    const openai = client(world), { items } = openai.conversations;
+    const made = await openai.conversations.create({ items: [user("one")], metadata: { topic: "tolls" } }), { id } = made;
+    assert.deepEqual(await openai.conversations.retrieve(id), made);
+    assert.deepEqual(await openai.conversations.update(id, { metadata: { topic: "fees" } }), { ...made, metadata: { topic: "fees" } });
+    const { data } = await items.create(id, { items: HISTORY });
+    assert.deepEqual(data[0], { id: data[0].id, type: "message", status: "completed", role: "user", content: [{ type: "input_text", text: "Find the toll." }] });
+    assert.deepEqual(await items.retrieve(data[1].id, { conversation_id: id }), data[1]);
+    const texts = ["one", "Find the toll.", "function_call", "function_call_output", "Two coins."];
+    assert.deepEqual(await textsOf(openai, id, { limit: 2 }), texts);
+    assert.deepEqual(await textsOf(openai, id, { limit: 2, order: undefined }), texts.toReversed());
+    assert.equal((await items.delete(data[0].id, { conversation_id: id })).object, "conversation");
+    assert.deepEqual(await textsOf(openai, id), texts.toSpliced(1, 1));
+    assert.deepEqual(await refusal(items.retrieve(data[0].id, { conversation_id: id })), [404, "item_not_found"]);
+    assert.deepEqual(await openai.conversations.delete(id), { id, object: "conversation.deleted", deleted: true });
+    assert.deepEqual(await refusal(openai.conversations.retrieve(id)), [404, "conversation_not_found"]);
+  },
 
-  constructor(seed, dialect, model) {
-    this.seed = `${seed} ${dialect} ${model}`;
-    this.dialect = DIALECTS[dialect];
-    this.models = [model, model, this.pick(MODELS)];
-    this.sees = !this.models.some((each) => BLIND.test(each));
-    this.system = this.maybe(2, () => this.mark(this.anywhere));
-    this.tools = this.below(4) ? [...new Set(this.some(4, () => this.pick(NAMES)))].map((name) => this.tool(name)) : undefined;
-    this.say("user", this.parts());
-    this.some(3, () => this.exchange());
-  }
-
-  below = (bound) => hash("sha256", `${this.seed} ${this.#draws++}`, "buffer").readUInt32BE() % bound;
-  pick = (list) => list[this.below(list.length)];
-  maybe = (odds, draw) => (this.below(odds) ? undefined : draw());
-  some = (most, draw) => Array.from({ length: 1 + this.below(most) }, draw);
-  say = (role, parts) => this.history.push(...this.dialect.say(role, parts));
-
-  // A mark is valid base64, so it also serves as an image.
-  mark(list = this.ordered) {
-    list.push(`Mark${String(this.#draws++).padStart(4, "0")}`);
-    return list.at(-1);
-  }
-
-  text = () => ({ text: this.mark() + this.pick(ODD_TEXTS), cache: this.maybe(6, () => this.#cacheMarks++ < 4) });
-  image = () => ({ image: this.mark(this.anywhere), type: this.pick(["image/png", "image/jpeg", "image/jpg", "image/JPEG"]) });
-  parts = () => this.some(3, () => (this.sees && this.maybe(4, this.image)) || this.text());
-
-  schema() {
-    const other = this.pick(PROPERTIES), definitions = other.$ref && { unit: { type: "string", enum: ["C", "F"] } };
-    return { type: "object", properties: { city: { type: "string" }, other }, required: ["city"], definitions };
-  }
-
-  tool = (name) => ({ name, description: this.mark([]), schema: this.below(4) ? this.schema() : { type: "object" } });
-
-  answerCalls(calls) {
-    const takesImages = this.sees && this.dialect !== DIALECTS.chat;
-    const parts = () => (takesImages && !this.below(6) ? [this.text(), this.image()] : [this.text()]);
-    this.history.push(...this.dialect.answer(calls.map(({ id }) => ({ id, parts: parts() }))));
-  }
-
-  exchange() {
-    if (this.tools && this.below(2)) {
-      const prefix = this.pick(ID_PREFIXES);
-      const calls = this.some(3, (_, i) => ({ id: prefix + i, name: this.pick(this.tools).name, input: { city: this.mark() } }));
-      this.history.push(...this.dialect.call(calls));
-      this.answerCalls(calls);
-      this.maybe(2, () => this.say("user", this.parts()));
-    } else {
-      this.say("assistant", [this.below(5) ? this.text() : { text: "\n\n" }]);
-      this.some(2, () => this.say("user", this.parts()));
+  async "each provider reads the turns of all before it, and adds its own"(world) {
+    const openai = client(world, "rich-key"), { id } = await openai.conversations.create();
+    for (const [turn, model] of ALL.entries()) {
+      const asked = { model, conversation: turn % 3 ? id : { id }, input: `Turn ${turn}.`, store: turn % 4 > 0 };
+      const response = turn % 2 ? await openai.responses.create(asked) : await openai.responses.stream(asked).finalResponse();
+      assert.deepEqual(response.conversation, { id }, model);
+      const sent = await world.mock.last();
+      assert.deepEqual([sent.match(/Turn \d+/g).length, sent.includes(id)], [turn + 1, false], model);
+      assert.deepEqual((await textsOf(openai, id, { limit: 100 })).slice(2 * turn), [asked.input, response.output_text], model);
     }
-    this.maybe(4, () => this.say("system", [{ text: this.mark(this.anywhere) }]));
-  }
+  },
 
-  options(model, calls) {
-    const isChat = this.dialect === DIALECTS.chat, isMessages = this.dialect === DIALECTS.messages;
-    const rarely = (values, allowed = true) => (allowed ? this.maybe(3, () => this.pick(values)) : undefined);
-    return {
-      model, system: this.system, tools: this.tools, stream: this.pick([false, true]),
-      force: rarely([true, this.tools?.[0].name], calls === 1 && !NEVER_FORCED.test(model)),
-      schema: rarely([this.schema()], !calls),
-      limit: rarely([3000, 200000]),
-      temperature: rarely([0.37]), top_p: rarely([0.83]), seed: rarely([424242], isChat), presence_penalty: rarely([0.41], isChat),
-      stop: rarely([["HALT"]], isChat || isMessages),
-      user: rarely(["jane", "jane@example.com", `user_${"a".repeat(150)}`]),
-      effort: rarely(["low", "medium", "high", "xhigh", ...(isMessages ? ["max"] : ["none", "minimal"])]),
-      thinking: rarely([{ type: "adaptive" }, { type: "enabled", budget_tokens: 2048 }], isMessages),
-    };
-  }
-}
-
-function assertNothingLost(conversation, options, { sent, dropped }) {
-  const marks = sent.match(/Mark\d{4}/g);
-  assert.equal(marks.filter((mark) => conversation.ordered.includes(mark)).join(), conversation.ordered.join(), "a text is lost, doubled or moved");
-  for (const mark of conversation.anywhere) assert.ok(marks.includes(mark), "an image or a system message is lost");
-  // Cohere cannot name a forced tool, so it is offered that one alone.
-  const offered = (options.tools ?? []).filter(({ name }) => !options.model.startsWith("cohere/") || [undefined, true, name].includes(options.force));
-  for (const { name, description } of offered) assert.ok(marks.includes(description), `the tool ${name} is lost`);
-  for (const thought of conversation.thoughts) assert.ok(sent.includes(thought) || /thinking|reasoning/.test(dropped), "a thought is lost and not named");
-  for (const [option, [trace, name]] of Object.entries(TRACES))
-    if (options[option] && options[option] !== "none") assert.ok(trace.test(sent) || name.test(dropped), `${option} is lost and not named`);
-  if (options.limit) assert.ok(sent.includes(`:${options.limit}`) || /max_\w*tokens/.test(dropped), "the limit is changed and not named");
-  for (const [member, keyword, value] of JSON.stringify([offered, options.schema]).matchAll(/"(\w+)":(170\d)/g))
-    assert.ok(sent.replaceAll("\\", "").includes(member) || (dropped.includes(keyword) && sent.includes(value)), `${keyword} is not kept, nor named and described`);
-}
-
-function assertAnswer(options, callCount, { text, calls, called }) {
-  assert.equal(calls.map(({ name }) => name).join(), (options.tools ?? []).slice(0, callCount).map(({ name }) => name).join(), "other tools are called");
-  assert.equal(new Set(calls.map(({ id }) => id)).size, callCount, "calls share an id");
-  assert.equal(called, callCount > 0, "the finish reason is wrong");
-  if (callCount) assert.deepEqual(calls[0].input, { city: "Bern" });
-  else if (options.schema) assert.deepEqual(JSON.parse(text), { city: "Bern" });
-  else assert.match(text, /^(\w{5} ){26}$/);
-}
-
-async function takeTurn(world, conversation, model) {
-  const callCount = Math.min(conversation.below(3), conversation.tools?.length ?? 0);
-  const options = conversation.options(model, callCount);
-  const behaviour = [options.schema ? "-json" : "", "-tool", "-tool-parallel"][callCount] + conversation.pick(["", "-thinking"]) +
-    conversation.pick(["", "", "-crlf", "-frames", "-multiline", "-gzip"]);
-  conversation.say("user", [{ text: `${conversation.mark()} [mock${behaviour}]` }]);
-  try {
-    const before = (await world.mock.stats()).requests;
-    const answer = await ask(world, conversation.dialect, conversation.history, options);
-    assert.equal((await world.mock.stats()).requests - before, 1, "the provider refused a first attempt");
-    assertNothingLost(conversation, options, answer);
-    assertAnswer(options, callCount, answer);
-    conversation.history.push(...answer.turn);
-    if (answer.thought) conversation.thoughts.push(answer.thought);
-    if (callCount) conversation.answerCalls(answer.calls);
-  } catch (cause) {
-    const bodies = `\nasked: ${JSON.stringify(conversation.dialect.body(conversation.history, options))}\nsent: ${await world.mock.last()}`;
-    throw new Error(`at ${model}: ${cause.message}${FIRST_SEED === LAST_SEED ? bodies : ""}`, { cause });
-  }
-}
-
-const tests = {};
-for (let seed = FIRST_SEED; seed <= LAST_SEED; seed++)
-  for (const dialect of Object.keys(DIALECTS))
-    tests[`seed ${seed}, from ${dialect} to every model and back`] = (world) => checkEach(MODELS, async (first) => {
-      const conversation = new Conversation(seed, dialect, first);
-      for (const model of conversation.models) await takeTurn(world, conversation, model);
+  async "a tool loop goes on in a conversation, with or without new input"(world) {
+    await checkEach([OPENAI, CLAUDE, "gemini/gemini-2.5-flash"], async (model) => {
+      const openai = client(world), { id: conversation } = await openai.conversations.create({ items: [user("Look. [mock-tool]")] });
+      const tools = [{ type: "function", name: "weather", parameters: { type: "object", properties: { city: { type: "string" } } } }];
+      const { call_id } = (await openai.responses.create({ model, conversation, tools })).output.at(-1);
+      await openai.responses.create({ model, conversation, tools, input: [{ type: "function_call_output", call_id, output: "sunny" }] });
+      assert.match(await world.mock.last(), /Bern.*sunny/s);
+      assert.ok((await openai.responses.inputTokens.count({ model, conversation })).input_tokens > 30);
     });
+  },
 
-export const suites = [{ name: "conversations", open: (build) => openProviders(build, REAL_MODELS), tests }];
+  async "changes at the same time are all kept, also in a large conversation"(world) {
+    for (const first of ["small", "large ".repeat(60_000)]) {
+      const openai = client(world), { id } = await openai.conversations.create({ items: [user(first)] });
+      const texts = Array.from({ length: 12 }, (_, i) => `Turn ${i}`);
+      await Promise.all(texts.map((text, i) => (i % 2 ? openai.conversations.items.create(id, { items: [user(text)] })
+        : openai.responses.create({ model: CLAUDE, conversation: id, input: text }))));
+      const kept = await textsOf(openai, id, { limit: 100 });
+      assert.deepEqual([kept.length, kept.filter((text) => text.startsWith("Turn ")).sort()], [19, texts.sort()]);
+    }
+  },
+
+  async "a conversation belongs to its key, in a workspace that stores them"(world) {
+    const { id } = await client(world).conversations.create({ items: [user("secret")] });
+    for (const other of [client(world, "colleague-key"), client(world, "neighbour-key")])
+      for (const use of [() => other.conversations.retrieve(id), () => other.conversations.delete(id), () => other.conversations.items.list(id),
+        () => other.conversations.items.create(id, { items: [user("a")] }), () => other.responses.create({ model: OPENAI, conversation: id, input: "a" })])
+        assert.deepEqual(await refusal(use()), [404, "conversation_not_found"]);
+    assert.deepEqual(await refusal(client(world).responses.delete(id)), [404, "response_not_found"]);
+    assert.deepEqual(await refusal(client(world, "forgetful-key").conversations.create()), [400, "conversation_store"]);
+    assert.deepEqual(await refusal(client(world, "chat-key").conversations.create()), [403, "scope_missing"]);
+  },
+
+  async "guardrails hold for turns and for items that are added directly"(world) {
+    for (const [key, stored, sent] of [["redacted-key", "To [REDACTED_EMAIL]", "To [REDACTED_EMAIL]"], ["masked-key", "To ada@example.org", "To <EMAIL_1>"]]) {
+      const openai = client(world, key), { id } = await openai.conversations.create({ items: [user("To ada@example.org")] });
+      await openai.responses.create({ model: CLAUDE, conversation: id, input: "To ada@example.org" });
+      assert.equal((await world.mock.last()).split(sent).length, 3);
+      assert.deepEqual((await textsOf(openai, id)).slice(0, 2), [stored, stored]);
+    }
+    assert.deepEqual(await refusal(client(world, "redacted-key").conversations.create({ items: [user("a".repeat(2000))] })), [422, "guardrail_blocked"]);
+  },
+
+  async "what is wrong is told by name, and changes nothing"(world) {
+    const { id } = await client(world).conversations.create();
+    for (const [path, body, param] of [["/items", {}, "items"], ["/items", { items: Array(21).fill(user("a")) }, "items"], ["/items", { items: [user("a"), 1] }, "items"],
+      ["/items", { items: [{ type: "item_reference", id: "a" }] }, "items"], ["/items", "[", null], ["/items", '{"items":[],"items":[]}', null],
+      ["", {}, "metadata"], ["", { metadata: { a: 1 } }, "metadata"], ["", { metadata: { a: "a".repeat(513) } }, "metadata"]]) {
+      const response = await post(world, `/v1/conversations/${id}${path}`, body);
+      assert.deepEqual([response.status, (await response.json()).error.param], [400, param], JSON.stringify(body));
+    }
+    for (const query of [{ limit: 0 }, { limit: 101 }, { order: "up" }]) assert.deepEqual(await refusal(textsOf(client(world), id, query)), [400, "invalid_query"]);
+    assert.deepEqual(await textsOf(client(world), id), []);
+  },
+};
+
+const open = (build) => openProviders(build, MODELS, {
+  shards: 2,
+  extraModels: "  - { id: terse, provider: anthropic, upstream_model: mock, max_output_tokens: 5, price: { input: 1, output: 2 } }\n",
+  extra: `  - { name: colleague, secret: colleague-key }
+  - { name: neighbour, secret: neighbour-key, workspace: other }
+  - { name: forgetful, secret: forgetful-key, workspace: forgetful }
+  - { name: chats, secret: chat-key, scopes: [chat] }
+  - { name: modest, secret: modest-key, budget: { daily_usd: 0.02 } }
+  - { name: rich, secret: rich-key, budget: { daily_usd: 100 } }
+  - { name: masked, secret: masked-key, guardrails: { pii_detection_enabled: true, pii_action: mask } }
+  - { name: redacted, secret: redacted-key, guardrails: { pii_detection_enabled: true, max_input_bytes: 1000 } }
+workspaces: [{ id: default }, { id: other }, { id: forgetful, retention: { conversation_store: false } }]
+`,
+});
+
+export const suites = [{ name: "conversations", open, tests: { ...compaction, ...conversations } }];

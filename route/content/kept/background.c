@@ -1,0 +1,76 @@
+#include "route/content/kept/background.h"
+
+#include "core/hex.h"
+
+#define RUNNING_LEAD "{\"process\":\""
+#define STOPPED_LEAD "{\"response\":"
+#define NO_PROCESS "0000000000000000"
+
+enum { PROCESS_DIGITS = sizeof(NO_PROCESS) - 1, FRAME_BYTES = 64 };
+
+enum background_state background_state_of(struct slice row)
+{
+	if (slice_starts_with(row, SLICE(RUNNING_LEAD NO_PROCESS)))
+		return BACKGROUND_LOST;
+	if (slice_starts_with(row, SLICE(RUNNING_LEAD)))
+		return BACKGROUND_RUNNING;
+	return slice_starts_with(row, SLICE(STOPPED_LEAD)) ? BACKGROUND_STOPPED : BACKGROUND_COMPLETE;
+}
+
+/* During an upgrade the row's process may be an older one that still runs, or a newer one. */
+void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, uint64_t oldest_ns)
+{
+	const size_t at = strlen(RUNNING_LEAD);
+	uint64_t process_ns = 0;
+
+	if (size < at + PROCESS_DIGITS || background_state_of(slice_of(row, size)) != BACKGROUND_RUNNING)
+		return;
+	for (size_t i = 0; i < PROCESS_DIGITS; i++)
+		process_ns = process_ns << 4 | ((uint64_t)hex_number(row + at + i, 1) & 15);
+	if (process_ns < (oldest_ns && oldest_ns < own_ns ? oldest_ns : own_ns))
+		memset(row + at, '0', PROCESS_DIGITS);
+}
+
+struct slice background_running_row(struct arena *arena, struct slice response, uint64_t process_ns)
+{
+	char memory[FRAME_BYTES];
+	struct text lead = text_over(memory, sizeof(memory));
+	uint64_t big_endian = __builtin_bswap64(process_ns);
+
+	text_literal(&lead, RUNNING_LEAD);
+	text_hex(&lead, &big_endian, sizeof(big_endian));
+	text_literal(&lead, "\",\"response\":");
+	return arena_join_padded(arena,
+		(const struct iovec[]){iovec_of(text_slice(&lead)), iovec_of(response), iovec_of(SLICE("}"))}, 3);
+}
+
+static struct slice write_error(struct arena *arena, const struct api_error *error)
+{
+	struct text json = arena_text(arena, 6 * (error->code.size + error->message.size) + FRAME_BYTES);
+
+	text_literal(&json, "{\"code\":");
+	text_json(&json, error->code.size ? error->code : SLICE("server_error"));
+	text_literal(&json, ",\"message\":");
+	text_json(&json, error->message);
+	text_char(&json, '}');
+	return text_or(&json, SLICE_NONE);
+}
+
+struct slice background_stopped_row(
+	struct arena *arena, struct json_parser *json, struct slice row, const struct api_error *error)
+{
+	struct slice error_json = error ? write_error(arena, error) : SLICE("null");
+	struct json_error problem;
+	struct json_edits edits;
+	json_ref response;
+
+	if (!error_json.data || json_parse(json, row, &problem) < 0)
+		return SLICE_NONE;
+	response = json_member(json, 0, SLICE("response"));
+	json_edits_init(&edits);
+	json_remove(&edits, json, 0, json_member(json, 0, SLICE("process")));
+	json_replace(&edits, json, json_member(json, response, SLICE("status")),
+		error ? SLICE("\"failed\"") : SLICE("\"cancelled\""));
+	json_replace(&edits, json, json_member(json, response, SLICE("error")), error_json);
+	return json_edited_copy(&edits, row, arena);
+}

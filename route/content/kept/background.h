@@ -1,0 +1,28 @@
+/*
+ * The row of a response that runs in the background. It is all that the call and those who poll or cancel it share, so
+ * they may be on different shards, processes or nodes. Each change replaces the row that was read: the first one wins.
+ *
+ *   running   {"process":"START","response":{...}}    START is when its process began, or zeros if that has ended
+ *   stopped   {"response":{...}}                      it failed or was cancelled
+ *   complete  as any stored response
+ */
+#ifndef ROUTE_CONTENT_KEPT_BACKGROUND_H
+#define ROUTE_CONTENT_KEPT_BACKGROUND_H
+
+#include "proto/json/arena.h"
+#include "route/providers/dialects/api_error.h"
+
+enum background_state { BACKGROUND_RUNNING, BACKGROUND_LOST, BACKGROUND_STOPPED, BACKGROUND_COMPLETE };
+
+enum background_state background_state_of(struct slice row);
+
+/* On the row's own node. The times are those of this process and of store_oldest_start_ns(). */
+void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, uint64_t oldest_ns);
+
+/* These return a padded row, with NULL data if out of memory. */
+struct slice background_running_row(struct arena *arena, struct slice response, uint64_t process_ns);
+/* From a row that is running or lost. `error` is NULL for a cancellation. Overwrites the view. */
+struct slice background_stopped_row(
+	struct arena *arena, struct json_parser *json, struct slice row, const struct api_error *error);
+
+#endif

@@ -1,0 +1,115 @@
+#include "route/content/kept/compaction.h"
+
+#include "proto/json/arena.h"
+#include "route/content/guardrails/seal.h"
+
+#include <errno.h>
+
+/* What is sealed is the item's whole `encrypted_content`, as JSON. */
+static struct seal seal_of(const struct conversation *conversation)
+{
+	return (struct seal){conversation->master_key, conversation->kept.scope.key->workspace, "sealed summary"};
+}
+
+/* The view holds the input. */
+static void write_kept_items(const struct json_parser *json, struct slice request_id, struct text *out)
+{
+	char memory[RESPONSES_ITEM_FRAME_BYTES];
+	uint32_t place = 0;
+
+	for (json_ref v = json_first(json, 0); v != JSON_NONE; v = json_next(json, v)) {
+		struct text id = text_over(memory, sizeof(memory));
+
+		if (!responses_outlasts_summary(json, v))
+			continue;
+		text_literal(&id, "\"msg_");
+		text_add(&id, request_id);
+		text_u64(&id, ++place);
+		text_char(&id, '"');
+		if (json_member(json, v, SLICE("content")) != JSON_NONE)
+			responses_show_item(json, v, text_slice(&id), out);
+		else
+			text_add(out, json_raw(json, v));
+		text_char(out, ',');
+	}
+}
+
+/* The view holds the response. Returns all of the result that follows the kept items; NULL data: out of memory. */
+static struct slice write_end(const struct conversation *conversation)
+{
+	static const struct slice repeated[] = {SLICE_INIT("id"), SLICE_INIT("created_at"), SLICE_INIT("model"),
+		SLICE_INIT("usage"), SLICE_INIT("x-llm-gateway")};
+	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct seal seal = seal_of(conversation);
+	json_ref item = chat_first(scope->json, json_member(scope->json, 0, SLICE("output")));
+	const struct iovec summary = iovec_of(chat_member_json(scope->json, item, SLICE("encrypted_content")));
+	struct slice sealed = seal_text(&seal, scope->arena, RESPONSES_SEALED_MARK, &summary, 1);
+	struct text end =
+		arena_text(scope->arena, sealed.size + json_document(scope->json).size + RESPONSES_ITEM_FRAME_BYTES);
+
+	text_literal(&end, "{\"type\":\"compaction\"");
+	chat_write_json(&end, SLICE("id"), chat_member_json(scope->json, item, SLICE("id")));
+	chat_write_text(&end, SLICE("encrypted_content"), sealed);
+	text_literal(&end, "}]");
+	for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++)
+		chat_write_json(&end, repeated[i], chat_member_json(scope->json, 0, repeated[i]));
+	text_char(&end, '}');
+	return sealed.data ? text_or(&end, SLICE_NONE) : SLICE_NONE;
+}
+
+int compaction_write(
+	const struct conversation *conversation, const struct iovec *response, unsigned count, struct slice *result)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	struct slice end;
+	struct text out;
+
+	if (json_parse_pieces(scope->json, scope->arena, response, count) < 0)
+		return -ENOMEM;
+	if (!slice_equal(chat_member_text(scope->json, 0, SLICE("object")), SLICE("response")))
+		return 0;
+	if (!slice_equal(chat_member_text(scope->json, 0, SLICE("status")), SLICE("completed")))
+		return -EMSGSIZE;
+	end = write_end(conversation);
+	if (!end.data || conversation_view_input(conversation) < 0)
+		return -ENOMEM;
+	out = arena_text(scope->arena, json_document(scope->json).size + end.size +
+					       (json_count(scope->json, 0) + 1) * (size_t)RESPONSES_ITEM_FRAME_BYTES);
+	text_literal(&out, "{\"object\":\"response.compaction\",\"output\":[");
+	write_kept_items(scope->json, conversation->request_id, &out);
+	text_add(&out, end);
+	*result = text_slice(&out);
+	return out.full ? -ENOMEM : 0;
+}
+
+/* An opened summary is shorter than a sealed one. */
+int compaction_open(const struct conversation *conversation, struct slice *body)
+{
+	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct json_parser *json = scope->json;
+	const struct seal seal = seal_of(conversation);
+	char *memory = arena_zalloc(scope->arena, body->size + BUFFER_PADDING_BYTES);
+	struct text out = text_over(memory, body->size);
+	size_t copied_bytes = 0;
+
+	if (!memory)
+		return -ENOMEM;
+	for (json_ref v = json_first(json, json_member(json, 0, SLICE("input"))); v != JSON_NONE;
+		v = json_next(json, v)) {
+		struct slice code = responses_sealed_summary(json, v), plain, old;
+		int err;
+
+		if (!code.data)
+			continue;
+		err = seal_open(&seal, scope->arena, code, &plain);
+		if (err)
+			return err;
+		old = chat_member_json(json, v, SLICE("encrypted_content"));
+		text_add(&out, slice_of(body->data + copied_bytes, (size_t)(old.data - body->data) - copied_bytes));
+		text_add(&out, plain);
+		copied_bytes = (size_t)(old.data - body->data) + old.size;
+	}
+	text_add(&out, slice_after(*body, copied_bytes));
+	*body = text_slice(&out);
+	return 0;
+}
