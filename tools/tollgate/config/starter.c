@@ -26,16 +26,17 @@ const struct starter_key_kind starter_keys[STARTER_KEYS] = {
 	[STARTER_APP_KEY] = {APP_KEY_VARIABLE, "${" APP_KEY_VARIABLE "}", "app.key", APP_KEY_PREFIX},
 };
 
-static const char demo[] = "providers:\n"
-			   "  # The built-in demo. Replace it with a real provider:\n"
-			   "  # - { name: openai, kind: openai, credentials: [{ api_key: \"${OPENAI_API_KEY}\" }] }\n"
-			   "  - { name: demo, kind: openai_compatible, base_url: \"${" DEMO_URL_VARIABLE "}\" }\n"
-			   "\nmodels:\n"
-			   "  # - { id: \"openai/*\", provider: openai }\n"
-			   "  - id: demo\n"
-			   "    provider: demo\n"
-			   "    price: { input: 0, output: 0 }\n"
-			   "    capabilities: [chat, streaming, tools, parallel_tools, vision, sampling]\n";
+static const char demo[] =
+	"providers:\n"
+	"  # A provider with its key in the environment looks like this:\n"
+	"  # - { name: openai, kind: openai, credentials: [{ api_key: \"${OPENAI_API_KEY}\" }] }\n"
+	"  - { name: demo, kind: openai_compatible, base_url: \"${" DEMO_URL_VARIABLE "}\" } # built in\n"
+	"\nmodels:\n"
+	"  # - { id: \"openai/*\", provider: openai }\n"
+	"  - id: demo\n"
+	"    provider: demo\n"
+	"    price: { input: 0, output: 0 }\n"
+	"    capabilities: [chat, streaming, tools, parallel_tools, vision, sampling]\n";
 
 /* Each "%" is replaced by the next string, and each "@" by that string in quotes. */
 static void add(struct text *yaml, const char *pattern, ...)

@@ -1,8 +1,9 @@
 // Adding and changing models and their fallbacks.
 import { FormOpener } from "../components/actions";
+import { ApiError } from "../lib/api";
 import { type Config, changesOf, declareModels, dropFallbacks, modelPath, pruned } from "../lib/config";
 import type { Field } from "../lib/fields";
-import type { JsonObject } from "../lib/json";
+import { type JsonObject, getPath } from "../lib/json";
 import type { Model } from "../lib/objects";
 
 interface Props {
@@ -21,12 +22,20 @@ const modelFields = (others: Model[]): Field[] => [
     hint: "These are tried in order when this model fails.",
   },
   { path: "price.input", label: "Input (USD a million)", kind: "number", placeholder: CATALOG },
-  { path: "price.cached_input", label: "Cached (USD a million)", kind: "number", placeholder: CATALOG },
+  { path: "price.cached_input", label: "Cached (USD a million)", kind: "number" },
   { path: "price.output", label: "Output (USD a million)", kind: "number", placeholder: CATALOG },
   { path: "context_window", label: "Context window", kind: "number", placeholder: CATALOG },
   { path: "max_output_tokens", label: "Max output tokens", kind: "number", placeholder: CATALOG },
   { path: "quality", label: "Quality (0 to 1)", kind: "number", placeholder: CATALOG },
 ];
+
+/** A price replaces the catalog's as a whole, so a part that is left out would be free. */
+function checkPrice(values: JsonObject, patch: JsonObject) {
+  const price = patch.price && pruned(values.price);
+  const missing = price && ["input", "output"].find((part) => getPath(price, part) === undefined);
+  if (missing)
+    throw new ApiError("Give both the input and the output price, or no price at all.", 0, `price.${missing}`);
+}
 
 export function AddModel({ config, models }: Props) {
   const fields: Field[] = [
@@ -42,28 +51,25 @@ export function AddModel({ config, models }: Props) {
     { path: "upstream_model", label: "Name at the provider", placeholder: "The same" },
     ...modelFields(models),
   ];
-  const add = (values: JsonObject) =>
-    config.save("Added the model", [
+  function add(values: JsonObject) {
+    checkPrice(values, values);
+    return config.save("Added the model", [
       ...declareModels(models, values.fallback),
       { op: "add", path: ["models"], value: pruned(values) },
     ]);
+  }
   return <FormOpener label="Add model" primary fields={fields} submit="Add" onSubmit={add} />;
 }
 
 export function ModelActions({ config, models, model }: Props & { model: Model }) {
   const { id } = model;
   const entry = config.models.find((each) => each.id === id);
-  const save = (values: JsonObject, patch: JsonObject) =>
-    config.save(
-      `Saved ${id}`,
-      Object.keys(patch).length
-        ? [
-            ...declareModels(models, [id]),
-            ...declareModels(models, patch.fallback),
-            ...changesOf(modelPath(id), values, patch),
-          ]
-        : [],
-    );
+  function save(values: JsonObject, patch: JsonObject) {
+    const changes = changesOf(modelPath(id), values, patch);
+    const declared = [...declareModels(models, [id]), ...declareModels(models, patch.fallback)];
+    checkPrice(values, patch);
+    return config.save(`Saved ${id}`, changes.length ? [...declared, ...changes] : []);
+  }
   const remove = () =>
     config.save(`Deleted ${id}`, [...dropFallbacks(config.models, [model]), { op: "remove", path: modelPath(id) }]);
   return (

@@ -106,6 +106,9 @@ function Access({ model }: { model: Model }) {
   );
 }
 
+/** One wildcard can bring hundreds of models. */
+const ownFirst = (models: Model[]) => models.toSorted((a, b) => Number(a.from_wildcard) - Number(b.from_wildcard));
+
 export function Models() {
   const list = useList<Model>("/admin/models");
   const config = useConfig();
@@ -127,7 +130,7 @@ export function Models() {
       <Card title="Catalog" about="Prices are for a million tokens." actions={<Search />}>
         <ListTable<Model>
           label="Models"
-          list={list}
+          list={{ ...list, data: list.data && { ...list.data, data: ownFirst(list.rows) } }}
           rowKey={({ id }) => id}
           filter={(model) => searchFinds(model.id, model.aliases, model.providers, model.capabilities)}
           empty="No model matches."

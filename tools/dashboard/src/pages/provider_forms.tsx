@@ -74,7 +74,7 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
 
   async function add() {
     const { name: typed, region, all, ...body } = applyEdits(fields, edits);
-    const name = String(typed ?? service?.name);
+    const name = typeof typed === "string" ? typed : (service?.name ?? "");
     if (config.providers.some((each) => each.name === name))
       throw new ApiError(`There is already a provider named ${name}. Choose another name.`, 0, "name");
     const trial = await ask<Trial>("POST", "/admin/setup/test", { body });

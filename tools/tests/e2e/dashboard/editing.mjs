@@ -120,7 +120,9 @@ export const editing = {
     await tab.fill({ Fallbacks: [second] });
     await tab.fill({ Fallbacks: ["locked"] });
     await tab.click("Move locked up");
-    await tab.click("Save");
+    await tab.submit({ "Input (USD a million)": "1" }, "Save");
+    assert.equal(await tab.field("Output (USD a million)").getAttribute("aria-invalid"), "true");
+    await tab.submit({ "Input (USD a million)": "" }, "Save");
     assert.deepEqual((await admin(world, "GET", "models")).data.find(({ id }) => id === first).fallback, ["locked", second]);
 
     assert.match(await call(world, secret, "locked"), /^502/);
