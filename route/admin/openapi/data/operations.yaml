@@ -5,7 +5,6 @@ Operations:
     GET /readyz: { id: getReadiness, summary: Tell whether calls are served, answer: Readiness, error: Readiness | Error }
     GET /metrics: { id: getMetrics, summary: "Prometheus metrics; send telemetry.metrics_token as the bearer if it is set", media: [text/plain] }
     GET /openapi.json: { id: getOpenapi, summary: This description, answer: { openapi: string, paths: object, $others: any } }
-    GET /: { id: getRoot, summary: The dashboard's entrance, media: [text/html] }
     GET /ui: { id: getDashboard, summary: The dashboard, media: [text/html] }
     GET /ui/{id}: { id: getDashboardFile, summary: A page or a file of the dashboard, media: [text/*, image/*] }
     GET /.well-known/oauth-protected-resource/mcp/{id}:

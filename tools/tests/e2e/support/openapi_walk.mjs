@@ -121,7 +121,7 @@ async function operations(call, world) {
   for (const target of ["me", "status", "alerts", "routing", "routing/shadow", "cache", "cache/semantic", "guardrails", "cluster", "audit", "audit?format=csv", "live"])
     await call("GET", `/admin/${target}`);
   await call("DELETE", "/admin/cache?workspace=default");
-  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/", "/ui", "/ui/keys"]) await call("GET", target);
+  for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/ui", "/ui/keys"]) await call("GET", target);
 
   const leave = new AbortController();
   const stalled = post(world, "/v1/chat/completions", chat("stalled"), { signal: leave.signal }).catch(() => {});
