@@ -40,6 +40,7 @@ async function models(call) {
   await conversations(call);
   for (const headers of [{}, { "anthropic-version": "2023-06-01" }])
     for (const target of ["models", "models/north%2Fsmall"]) await call("GET", `/v1/${target}`, undefined, { headers });
+  await gemini(call);
 }
 
 async function conversations(call) {
@@ -50,6 +51,15 @@ async function conversations(call) {
   for (const target of [`${path}/items/${first_id}`, path]) await call("DELETE", target);
   const failing = await call("POST", "/v1/responses", { model: "south/down", input: "Hello", background: true });
   await call("POST", `/v1/responses/${failing.id}/cancel`);
+}
+
+async function gemini(call) {
+  const content = { parts: [{ text: "Hello" }] }, request = { contents: [content], tools: [{ functionDeclarations: [{ name: "weather" }] }] };
+  for (const method of ["generateContent", "streamGenerateContent?alt=sse", "countTokens"]) await call("POST", `/v1beta/models/tool:${method}`, request);
+  await call("POST", "/v1beta/models/none:generateContent", request, { status: 404 });
+  await call("POST", "/v1beta/models/media:embedContent", { content });
+  await call("POST", "/v1beta/models/media:batchEmbedContents", { requests: [{ content }] });
+  for (const target of ["models?pageSize=1", "models/north%2Fsmall"]) await call("GET", `/v1beta/${target}`);
 }
 
 async function media(call) {
