@@ -107,7 +107,7 @@ enum call_step step_user(struct call *call)
 	if (!call_names_users(call))
 		return CALL_NEXT;
 	if (request->person)
-		return find_user(call, slice_of_string(request->person->user));
+		return call_find_user(call, slice_of_string(request->person->user));
 	header = slice_of_string(request->workspace->users.header);
 	name = request_header(request, header);
 	if (is_repeated(&request->http->head, header))
