@@ -13,7 +13,7 @@
 # `make test-long` runs with a number of inputs, replays the corpora under gcc and, with clang, fuzzes each target.
 #
 # A new target is a file here, a line below and at least one input in its corpus.
-fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o
+fuzz-y += http_request_fuzz.o http_response_fuzz.o chunked_fuzz.o sse_fuzz.o websocket_fuzz.o
 fuzz-y += escrow_fuzz.o mcp_fuzz.o mcp_list_fuzz.o mcp_state_fuzz.o
 fuzz-y += http_path_fuzz.o multipart_fuzz.o proxy_fuzz.o
 fuzz-y += gossip_fuzz.o quota_fuzz.o runs_fuzz.o

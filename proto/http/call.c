@@ -308,6 +308,11 @@ void http_call_push(struct http_call *call)
 		http_connection_send_more(call->connection);
 }
 
+bool http_call_is_sending(const struct http_call *call)
+{
+	return call->connection && stream_sending(&call->connection->stream);
+}
+
 void http_call_set_idle(struct http_call *call, uint64_t idle_ns)
 {
 	call->timeouts.idle_ns = idle_ns;

@@ -73,6 +73,11 @@ struct http_call {
 	unsigned body_count;
 	struct http_upload *upload; /* NULL: that is all */
 	bool head_request;          /* the answer has no body */
+	/*
+	 * It asks for another protocol. After a 101, on_data gets what the peer sends until on_end. on_head may then set an
+	 * `upload` for the other direction, and on_room follows each send.
+	 */
+	bool upgrade;
 	bool once;                  /* it may have an effect, so it is never sent again */
 	struct slice tunnel_to;     /* the address that a proxy is to connect to; empty: the origin's host */
 	struct http_timeouts timeouts;
@@ -139,6 +144,8 @@ void http_call_pause(struct http_call *call);  /* no on_data until resume; idle_
 void http_call_resume(struct http_call *call);
 void http_call_set_idle(struct http_call *call, uint64_t idle_ns); /* of one that runs */
 void http_call_push(struct http_call *call);                       /* more was given to its upload */
+
+bool http_call_is_sending(const struct http_call *call); /* else `sending` of its upload is the caller's again */
 
 /* "connect timeout", for messages and receipts. */
 const char *http_failure_name(enum http_failure failure);

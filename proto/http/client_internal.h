@@ -87,6 +87,7 @@ struct http_connection {
 	bool answered;  /* a byte of an answer came */
 	bool interim;   /* the head that was reported last was 1xx */
 	bool head_done; /* the final head was delivered */
+	bool upgraded;  /* it was 101, and the parser has no more to do */
 };
 
 /* client.c */

@@ -178,7 +178,7 @@ int http_connection_send(struct http_connection *c)
 		return rc;
 	c->state = CONNECTION_BUSY;
 	call->handed_over = true;
-	c->answered = c->interim = c->head_done = false;
+	c->answered = c->interim = c->head_done = c->upgraded = false;
 	c->interim_count = 0;
 	c->send_error = 0;
 	http_parser_begin(c->parser, call->head, call->head_request);
@@ -223,7 +223,7 @@ static void go_on_sending(struct http_connection *c)
 		http_connection_send_more(c);
 	else
 		http_call_watch(call);
-	if (waited)
+	if (waited || c->upgraded)
 		call->handler->on_room(call);
 }
 
@@ -292,8 +292,10 @@ static bool take_head(struct http_connection *c, struct buffer *buffer)
 	struct http_call *call = c->call;
 	uint16_t status = call->head->status;
 
-	if (status < 200) {
-		/* 101 would change the protocol, which we never ask for (RFC 9110, 15.2.2). */
+	if (status == 101 && call->upgrade) {
+		c->upgraded = true;
+	} else if (status < 200) {
+		/* A server may change the protocol only when asked to (RFC 9110, 15.2.2). */
 		if (status == 101 || ++c->interim_count > HTTP_INTERIM_HEADS_MAX) {
 			http_call_fail(call, HTTP_FAILURE_PROTOCOL, 0, SLICE("unexpected 1xx answer"));
 			return false;
@@ -357,6 +359,11 @@ static void take_bytes(struct http_connection *c, struct slice bytes, struct buf
 			c->held = bytes;
 			return;
 		}
+		if (c->upgraded) {
+			if (bytes.size)
+				call->handler->on_data(call, bytes, buffer);
+			return;
+		}
 		switch (http_parser_next(c->parser, &bytes, &piece)) {
 		case HTTP_PARSED_MORE:
 			return;
@@ -415,7 +422,7 @@ static void on_received(struct stream *stream, struct slice data, struct buffer 
 	}
 	if (!buffer) {
 		/* An answer may be framed by the connection's end (RFC 9112, 6.3, rule 8). */
-		if (c->head_done && http_parser_finish(c->parser))
+		if (c->upgraded || (c->head_done && http_parser_finish(c->parser)))
 			http_call_complete(c, false);
 		else
 			http_call_lost(c, 0);

@@ -78,6 +78,22 @@ struct slice http_header(const struct http_head *head, struct slice name)
 	return slice_of(NULL, 0);
 }
 
+struct slice http_find_token(const struct http_head *head, struct slice name, struct slice wanted,
+	bool (*matches)(struct slice token, struct slice wanted))
+{
+	for (unsigned i = 0; i < head->header_count; i++) {
+		struct slice list = slice_equal_nocase(head->headers[i].name, name) ? head->headers[i].value : SLICE_NONE;
+
+		while (list.size) {
+			struct slice token = slice_trim(slice_cut(&list, ','));
+
+			if (matches(token, wanted))
+				return token;
+		}
+	}
+	return SLICE_NONE;
+}
+
 bool http_has_media_type(const struct http_head *head, struct slice wanted)
 {
 	struct slice type = http_header(head, SLICE("content-type"));

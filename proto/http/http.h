@@ -39,6 +39,10 @@ struct http_limits {
 /* The first header of that name, ASCII case ignored; .data is NULL when there is none. */
 struct slice http_header(const struct http_head *head, struct slice name);
 
+/* The first element of the comma-separated lists in the headers of that name that `matches` what is wanted. */
+struct slice http_find_token(const struct http_head *head, struct slice name, struct slice wanted,
+	bool (*matches)(struct slice token, struct slice wanted));
+
 /* Whether Content-Type is that one, with or without parameters. */
 bool http_has_media_type(const struct http_head *head, struct slice wanted);
 

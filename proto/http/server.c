@@ -148,6 +148,7 @@ void http_server_retire(struct http_server *server)
 	assert(server->successor);
 	server->retired = true;
 	cancel_accepts(server);
+	http_tell_wind_down(server);
 }
 
 /* `fresh`: also those that were opened for a request which has not come yet. */
@@ -168,6 +169,7 @@ void http_server_wind_down(struct http_server *server)
 		return;
 	server->last_answers = server->winding_down = true;
 	close_idle(server, false);
+	http_tell_wind_down(server);
 }
 
 void http_server_drain(struct http_server *server)

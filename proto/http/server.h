@@ -57,6 +57,7 @@ struct http_service {
 	 * and then calls http_end(). */
 	void (*on_gone)(void *context, struct http_request *request);
 	void (*on_done)(void *context, struct http_request *request);
+	void (*on_wind_down)(void *context, struct http_request *request); /* server_upgrade.h; may be NULL */
 	/*
 	 * Renders a body for an error that the server found itself (400, 408, 413, 417, 429, 431, 501, 503, 505).
 	 * `code` is a stable word such as "request_line_invalid", `message` a sentence. Writes JSON and extra header

@@ -110,6 +110,8 @@ void http_exchange_turn_end(struct turn_hook *hook)
 
 	if (can_send(x))
 		flush(x);
+	else if (x->inner)
+		http_inner_turn_end(x);
 	else if (!x->connection && x->ended)
 		http_exchange_release(x);
 }
@@ -149,6 +151,13 @@ static bool status_has_body(unsigned status)
 	return status >= 200 && status != 204 && status != 304;
 }
 
+static bool begin_inner(struct http_exchange *x)
+{
+	x->framing = FRAMING_TO_END;
+	ask_turn_end(x);
+	return !x->request.gone;
+}
+
 /* Decides how the answer is framed and whether the connection lives on; false when there is nobody to answer. */
 static bool begin(struct http_exchange *x, unsigned status, bool known_length)
 {
@@ -160,7 +169,7 @@ static bool begin(struct http_exchange *x, unsigned status, bool known_length)
 	assert(status >= 200 && status <= 599);
 	x->answered = true;
 	if (!can_send(x) || x->request.gone)
-		return false;
+		return x->inner && begin_inner(x);
 	whole = c->phase == PHASE_SERVING || (c->phase == PHASE_BODY && x->in_hand);
 	x->keep_alive = whole && head->keep_alive && !x->server->last_answers && !c->origin;
 	if (!status_has_body(status))
@@ -181,9 +190,14 @@ static void write_head(struct http_exchange *x, unsigned status, struct slice he
 {
 	struct slice reason = http_reason(status);
 	size_t most = 256 + reason.size + headers.size;
-	char *memory = output_reserve(&x->server->output_pool, &x->output, most);
+	char *memory;
 	struct text t;
 
+	if (x->inner) {
+		http_inner_write_head(x, status, headers);
+		return;
+	}
+	memory = output_reserve(&x->server->output_pool, &x->output, most);
 	if (!memory)
 		return;
 	t = text_over(memory, most);
@@ -290,7 +304,7 @@ static void write_chunk(struct output_pool *pool, struct output *output, struct 
 static inline bool write_body(struct http_exchange *x, struct slice bytes, void (*ask_send)(struct http_exchange *x))
 {
 	assert(x->answered && !x->ended);
-	if (!can_send(x) || x->request.gone || !body_wanted(x) || !bytes.size)
+	if ((!can_send(x) && !x->inner) || x->request.gone || !body_wanted(x) || !bytes.size)
 		return true;
 	if (x->framing == FRAMING_CHUNKED)
 		write_chunk(&x->server->output_pool, &x->output, bytes);

@@ -31,7 +31,7 @@ void connection_set_deadline(struct connection *c, uint64_t timeout_ns)
 }
 
 /* The service learns that nobody reads its answer; it ends the exchange when it has stopped its work. */
-static void tell_gone(struct http_exchange *x)
+void http_exchange_tell_gone(struct http_exchange *x)
 {
 	x->request.gone = true;
 	if (x->ended)
@@ -59,7 +59,7 @@ void connection_lose(struct connection *c, bool reset)
 	stream_close(&c->stream, reset);
 	if (c->exchange) {
 		give_held(c->exchange);
-		tell_gone(c->exchange);
+		http_exchange_tell_gone(c->exchange);
 	}
 }
 
@@ -71,11 +71,16 @@ static void resume(struct connection *c)
 	stream_resume(&c->stream);
 }
 
+static bool passes_bytes(const struct connection *c)
+{
+	return c && (c->phase == PHASE_BODY || (c->phase == PHASE_SERVING && c->exchange->upgraded));
+}
+
 void http_pause_body(struct http_request *request)
 {
 	struct connection *c = exchange_of(request)->connection;
 
-	if (!c || c->phase != PHASE_BODY || c->paused)
+	if (!passes_bytes(c) || c->paused)
 		return;
 	c->paused = true;
 	if (!stream_sending(&c->stream)) /* a write that stalls keeps its deadline */
@@ -87,9 +92,10 @@ void http_resume_body(struct http_request *request)
 {
 	struct connection *c = exchange_of(request)->connection;
 
-	if (!c || c->phase != PHASE_BODY || !c->paused)
+	if (!passes_bytes(c) || !c->paused)
 		return;
-	connection_set_deadline(c, c->server->options.body_timeout_ns);
+	if (c->phase == PHASE_BODY)
+		connection_set_deadline(c, c->server->options.body_timeout_ns);
 	resume(c);
 }
 
@@ -147,6 +153,12 @@ static void hold(struct connection *c, struct slice data, struct buffer *buffer)
 	stream_pause(&c->stream);
 }
 
+static void pass_on(struct http_exchange *x, struct slice data)
+{
+	if (!x->ended)
+		x->server->service->on_body(x->server->context, &x->request, data);
+}
+
 /* What is too much to drop stays where it is: a reset now might overtake the answer, and comes when lingering ends. */
 static void drop(struct connection *c, size_t bytes)
 {
@@ -186,7 +198,9 @@ void connection_receive(struct connection *c, struct slice data, struct buffer *
 		http_exchange_parse(c, &data, buffer);
 	if (!data.size)
 		return;
-	if (c->phase == PHASE_SERVING)
+	if (c->phase == PHASE_SERVING && c->exchange->upgraded)
+		pass_on(c->exchange, data);
+	else if (c->phase == PHASE_SERVING)
 		hold(c, data, buffer);
 	else if (c->phase == PHASE_DROPPING || c->phase == PHASE_LINGER)
 		drop(c, data.size);
@@ -255,9 +269,11 @@ static void on_closed(struct stream *stream)
 
 struct slice http_client_certificate(const struct http_request *request)
 {
-	const struct connection *c = exchange_of(request)->connection;
+	const struct http_exchange *x = exchange_of(request);
 
-	return c ? connection_certificate(c) : slice_of(NULL, 0);
+	if (x->connection)
+		return connection_certificate(x->connection);
+	return x->inner ? http_client_certificate(x->inner->outer) : slice_of(NULL, 0);
 }
 
 static const struct stream_handler stream_handler = {

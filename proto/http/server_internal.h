@@ -7,6 +7,7 @@
  *   server_request.c     one request: head, body, handing over to the service
  *   server_answer.c      what the service calls to answer, and what is sent
  *   server_relay.c       requests that go on to the next process
+ *   server_upgrade.c     connections that change their protocol, and the requests inside them
  */
 #ifndef PROTO_HTTP_SERVER_INTERNAL_H
 #define PROTO_HTTP_SERVER_INTERNAL_H
@@ -15,6 +16,7 @@
 #include "proto/http/server.h"
 #include "proto/http/server_output.h"
 #include "proto/http/server_peers.h"
+#include "proto/http/server_upgrade.h"
 #include "tls/stream.h"
 
 enum phase {
@@ -51,6 +53,7 @@ struct http_exchange {
 	struct http_request request;
 	struct http_server *server;
 	struct connection *connection; /* NULL once it is closed */
+	struct http_inner *inner;      /* NULL: it is no inner request */
 	struct http_exchange *next_free;
 	struct http_parser *parser;
 	struct buffer *buffer; /* head and body lie in it; NULL when they lie in our memory */
@@ -69,6 +72,7 @@ struct http_exchange {
 	bool continued; /* 100 Continue was sent, or is not wanted any more */
 	bool held_back; /* http_write() said false: on_drained is due */
 	bool unhurried; /* `hook` waits in server->batch */
+	bool upgraded;  /* in PHASE_SERVING: what comes goes to the service, and is not held */
 	struct output output;
 	struct turn_hook hook; /* sends what the turn wrote; finishes what is gone */
 };
@@ -143,6 +147,7 @@ void connection_set_deadline(struct connection *c, uint64_t timeout_ns); /* from
 void connection_lose(struct connection *c, bool reset); /* closes at once; tells the service when it is in mid-answer */
 void connection_linger(struct connection *c);
 void connection_next(struct connection *c); /* the answer has left: done with it, and on to the next request */
+void http_exchange_tell_gone(struct http_exchange *x);
 
 /* server_relay.c */
 void http_relay_start(struct connection *c); /* of an idle one */
@@ -155,6 +160,8 @@ struct slice connection_certificate(const struct connection *c);
 /* server_request.c */
 struct http_exchange *http_exchange_take(struct connection *c); /* NULL when memory is out */
 void http_exchange_release(struct http_exchange *x);            /* on_done, then back to the free list */
+struct http_exchange *http_exchange_take_bare(struct http_server *server); /* without a connection or a head */
+bool http_exchange_keep_head(struct http_exchange *x); /* frees its receive buffer; false: out of memory */
 void http_exchange_parse(struct connection *c, struct slice *data, struct buffer *buffer);
 
 /* server_answer.c */
@@ -163,5 +170,11 @@ void http_send_batch(struct timer *timer);
 void http_exchange_fail(struct http_exchange *x, unsigned status, struct slice code, struct slice message);
 void http_exchange_continue(struct http_exchange *x); /* sends 100 Continue */
 void http_exchange_sent(struct http_exchange *x);
+
+/* server_upgrade.c */
+void http_tell_wind_down(struct http_server *server);
+void http_inner_write_head(struct http_exchange *x, unsigned status, struct slice headers);
+void http_inner_turn_end(struct http_exchange *x);
+void http_inner_released(struct http_inner *inner, bool broken);
 
 #endif

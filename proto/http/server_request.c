@@ -27,9 +27,8 @@ static struct http_exchange *exchange_new(struct http_server *server)
 	return x;
 }
 
-struct http_exchange *http_exchange_take(struct connection *c)
+static inline struct http_exchange *take(struct http_server *server, struct connection *c)
 {
-	struct http_server *server = c->server;
 	struct http_exchange *x = server->free_exchanges;
 
 	if (x) {
@@ -42,20 +41,36 @@ struct http_exchange *http_exchange_take(struct connection *c)
 	}
 	server->exchange_count++;
 	x->connection = c;
+	x->inner = NULL;
 	x->buffer = NULL;
 	x->body = NULL;
 	x->body_bytes = x->body_capacity = 0;
 	x->held_count = 0;
 	x->framing = FRAMING_NONE;
 	x->in_hand = x->introduced = x->answered = x->ended = x->broken = x->continued = x->held_back = false;
-	x->keep_alive = x->unhurried = false;
+	x->keep_alive = x->unhurried = x->upgraded = false;
 	output_init(&x->output);
 	x->request.body = slice_of(NULL, 0);
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
 	x->request.proxied = false;
-	x->request.over_tls = c->stream.layer != NULL;
 	x->request.user = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
+	return x;
+}
+
+struct http_exchange *http_exchange_take_bare(struct http_server *server)
+{
+	return take(server, NULL);
+}
+
+struct http_exchange *http_exchange_take(struct connection *c)
+{
+	struct http_server *server = c->server;
+	struct http_exchange *x = take(server, c);
+
+	if (!x)
+		return NULL;
+	x->request.over_tls = c->stream.layer != NULL;
 	peer_print(&c->peer, &x->request.peer);
 	http_parser_limit(x->parser, &server->options.limits);
 	http_parser_begin(x->parser, &x->request.head, false);
@@ -69,6 +84,15 @@ static void give_buffer(struct http_exchange *x)
 		return;
 	x->server->borrowed_count--;
 	buffer_give(&x->buffer);
+}
+
+bool http_exchange_keep_head(struct http_exchange *x)
+{
+	if (!http_parser_keep_head(x->parser))
+		return false;
+	x->request.body = SLICE("");
+	give_buffer(x);
+	return true;
 }
 
 static struct large_pool *large_blocks(struct http_exchange *x)
@@ -123,6 +147,8 @@ void http_exchange_release(struct http_exchange *x)
 	give_body(x);
 	for (unsigned i = 0; i < x->held_count; i++)
 		buffer_give(&x->held[i].buffer);
+	if (x->inner)
+		http_inner_released(x->inner, x->broken);
 	server->exchange_count--;
 	if (server->free_exchange_count >= EXCHANGES_KEPT) {
 		http_parser_close(x->parser);

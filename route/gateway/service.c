@@ -8,8 +8,11 @@
 #include "route/admin/openapi/openapi.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/proxy/proxy.h"
+#include "route/serve/realtime/realtime.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/residency/residency.h"
+#include "route/serve/socket/client.h"
+#include "route/serve/socket/responses.h"
 
 static void page_openapi(struct request *request);
 
@@ -18,7 +21,7 @@ static const struct route own_routes[] = {
 	{0},
 };
 static const struct route *const own_tables[] = {own_routes, NULL};
-static route_rooms rooms = {model_call_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
+static route_rooms rooms = {model_call_routes, responses_socket_routes, realtime_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
 
 static void page_openapi(struct request *request)
 {
@@ -154,11 +157,6 @@ static void refuse_path(struct request *request, unsigned allowed)
 		error = api_error_of(405, SLICE("method_not_allowed"), print_methods(allowed, &allow), SLICE_NONE);
 		error.headers = text_slice(&allow);
 	}
-	/* Codex tries WebSocket first, and falls back to HTTP at once on this status. */
-	if (slice_equal(request->http->head.path, SLICE("/v1/responses")) &&
-		slice_equal_nocase(request_header(request, SLICE("upgrade")), SLICE("websocket")))
-		error = api_error_of(426, SLICE("websocket_not_supported"),
-			SLICE("This gateway does not speak WebSocket. Send POST /v1/responses over HTTP."), SLICE_NONE);
 	request_refuse(request, &error);
 }
 
@@ -341,6 +339,12 @@ static void on_done(void *context, struct http_request *http)
 		request_done(http->user);
 }
 
+static void on_wind_down(void *context, struct http_request *http)
+{
+	(void)context;
+	client_socket_wind_down(http->user);
+}
+
 /* A request whose head is known keeps its id, and a call leaves the receipt of what its client is told. */
 static struct ulid note_server_error(struct worker *worker, struct request *request, unsigned status, struct slice code)
 {
@@ -382,6 +386,7 @@ const struct http_service gateway_service = {
 	.on_drained = on_drained,
 	.on_gone = on_gone,
 	.on_done = on_done,
+	.on_wind_down = on_wind_down,
 	.write_error = write_error,
 };
 

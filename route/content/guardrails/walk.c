@@ -86,6 +86,7 @@ static const struct member {
 	MEMBER("file_url", MEMBER_NO_TEXT),
 	MEMBER("document_url", MEMBER_NO_TEXT),
 	MEMBER("input_audio", MEMBER_NO_TEXT | MEMBER_PARTS),
+	PLACED("audio", MEMBER_MOSTLY_CODE, "input_audio", "output_audio"),
 	MEMBER("server_url", MEMBER_NO_TEXT),
 	MEMBER("file_data", MEMBER_NO_TEXT),
 	MEMBER("b64_json", MEMBER_NO_TEXT),

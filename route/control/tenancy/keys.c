@@ -166,5 +166,10 @@ struct slice key_presented(const struct http_head *head)
 	value = http_header(head, SLICE("x-api-key"));
 	if (!value.data)
 		value = http_header(head, SLICE("x-goog-api-key"));
-	return value.data ? value : http_header(head, SLICE("api-key"));
+	if (!value.data)
+		value = http_header(head, SLICE("api-key"));
+	if (value.data)
+		return value;
+	value = http_find_token(head, SLICE("sec-websocket-protocol"), KEY_SUBPROTOCOL, slice_starts_with);
+	return value.data ? slice_after(value, KEY_SUBPROTOCOL.size) : value;
 }

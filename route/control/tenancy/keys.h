@@ -47,7 +47,10 @@ const char *key_id_of_certificate(const struct caller_settings *callers, struct 
 bool secret_is_known(const struct tenant_index *index, const struct settings *settings, struct slice secret);
 bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]); /* false: it could not be hashed */
 
-/* The secret in "Authorization: Bearer", x-api-key, x-goog-api-key or api-key; NULL data when there is none. */
+/* A browser cannot add headers to a WebSocket's handshake, so it offers its key as a subprotocol with this prefix. */
+#define KEY_SUBPROTOCOL SLICE("openai-insecure-api-key.")
+
+/* The secret in "Authorization: Bearer", x-api-key, x-goog-api-key, api-key or a subprotocol; NULL data: none. */
 struct http_head;
 struct slice key_presented(const struct http_head *head);
 

@@ -27,6 +27,12 @@ struct body_shard {
 	struct tally by_workspace, by_address;
 };
 
+/* Bytes of the conversations that WebSockets hold: route/serve/socket/history.c. */
+struct history_shard {
+	uint64_t bytes;
+	struct tally by_workspace;
+};
+
 struct revocation {
 	struct list calls;              /* those that have a key and a client */
 	const struct snapshot *current; /* NULL: the keys have never changed */
@@ -40,6 +46,7 @@ struct call_shard {
 	struct refusal_slot refusals[REFUSAL_SLOTS];
 	struct revocation revocation;
 	struct body_shard bodies;
+	struct history_shard histories;
 	struct overload overload;
 	struct guard_tools *guard_tools;
 	struct guard_tools *offload_guard_tools; /* only the offload thread uses these */

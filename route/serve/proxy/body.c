@@ -100,10 +100,26 @@ static void push(struct proxy_call *call)
 		http_pause_body(call->base.request->http);
 }
 
+static void pass_frames(struct proxy_call *call, struct slice bytes)
+{
+	if (!call_is_open(&call->base))
+		return;
+	if (!reserve(call, bytes.size)) {
+		proxy_stop(call);
+		return;
+	}
+	http_upload_add(&call->body.upload, bytes);
+	push(call);
+}
+
 void proxy_body_piece(struct request *request, struct slice piece)
 {
 	struct proxy_call *call = request->handler;
 
+	if (call->websocket) { /* its handshake has no body */
+		pass_frames(call, piece);
+		return;
+	}
 	if (!request->http->passing)
 		piece = request->http->body;
 	request->http->passing = true;

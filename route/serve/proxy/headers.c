@@ -2,10 +2,11 @@
 #include "route/serve/proxy/internal.h"
 
 #include "route/control/tenancy/client_address.h"
+#include "route/control/tenancy/keys.h"
 #include "route/serve/call/trace.h"
 #include "route/settings/networks.h"
 
-enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 384, OWN_RESPONSE_BYTES = 896 };
+enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 944 };
 
 /* A list ends with an empty name. A name that ends with "-" is a prefix. */
 static const struct slice of_one_hop[] = {SLICE_INIT("connection"), SLICE_INIT("keep-alive"), SLICE_INIT("proxy-"),
@@ -142,6 +143,24 @@ static void add_trace(struct request *request, struct text *text)
 	text_literal(text, "\r\n");
 }
 
+/* A browser sends its key as one of the subprotocols. */
+static void add_subprotocols(struct slice list, struct text *text)
+{
+	const char *before = "Sec-WebSocket-Protocol: ";
+	size_t size = text->size;
+
+	while (list.size) {
+		struct slice name = slice_trim(slice_cut(&list, ','));
+
+		if (slice_starts_with(name, KEY_SUBPROTOCOL))
+			continue;
+		text_string(text, before);
+		text_add(text, name);
+		before = ",";
+	}
+	text_string(text, text->size > size ? "\r\n" : "");
+}
+
 static void add_callers_headers(const struct proxy_call *call, struct text *text)
 {
 	const struct http_head *head = proxy_request_head(call);
@@ -157,6 +176,8 @@ static void add_callers_headers(const struct proxy_call *call, struct text *text
 		if (head->method == HTTP_OPTIONS && is_named(header->name, SLICE("max-forwards")) &&
 			slice_decimal(header->value, 9, &hops) && hops)
 			header_add_number(text, SLICE("Max-Forwards: "), hops - 1);
+		else if (is_named(header->name, SLICE("sec-websocket-protocol")))
+			add_subprotocols(header->value, text);
 		else
 			add_line(text, header);
 	}
@@ -209,6 +230,8 @@ static void add_framing(const struct proxy_call *call, struct text *text)
 {
 	const struct http_head *head = proxy_request_head(call);
 
+	if (call->websocket)
+		text_literal(text, WEBSOCKET_UPGRADE_LINES);
 	if (has_unexpected_body(call))
 		text_literal(text, "Connection: close\r\n");
 	if (head->has_length)
@@ -340,6 +363,8 @@ struct text proxy_write_response_headers(const struct proxy_call *call, const st
 		if (!is_of_hop(head, i, hop_headers) && !is_listed(head->headers[i].name, of_the_origin))
 			add_upstreams_header(call, &head->headers[i], limited, &text);
 	add_via(head, &text);
+	if (head->status == 101)
+		text_literal(&text, WEBSOCKET_UPGRADE_LINES);
 	text_literal(&text,
 		"Content-Security-Policy: sandbox; default-src 'none'\r\nX-Content-Type-Options: nosniff\r\n"
 		"Vary: Authorization, x-api-key, api-key\r\nX-Gateway-Cost-Usd: ");

@@ -3,7 +3,7 @@
 #define ROUTE_SERVE_PROXY_INTERNAL_H
 
 #include "route/control/snapshot/backend_access.h"
-#include "route/serve/call/shared.h"
+#include "route/serve/socket/client.h"
 
 #define PROXY_PREFIX "/api/"
 
@@ -41,6 +41,7 @@ struct proxy_call {
 	const struct backend_group *upstreams;
 	struct slice path; /* below the project, normalised */
 	struct header_set hop_headers;
+	bool websocket; /* the request asks for one; after a 101 its frames pass unread */
 	struct cost price;
 	struct proxy_body body;
 	struct proxy_response response;

@@ -65,6 +65,9 @@ static enum call_step take_route(struct proxy_call *call, const struct project_s
 		return proxy_refuse_large_body(call);
 	if (!proxy_find_hop_headers(head, &call->hop_headers))
 		return refuse(call, 400, SLICE("header_invalid"), SLICE("Connection names too many headers."));
+	call->websocket = websocket_is_named(head);
+	if (call->websocket && client_socket_accept_head(&call->base) == CALL_REFUSE)
+		return CALL_REFUSE;
 	if (ends_here(head))
 		return refuse(
 			call, 400, SLICE("header_invalid"), SLICE("Max-Forwards is 0, and the gateway only forwards."));

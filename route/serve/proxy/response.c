@@ -23,6 +23,24 @@ static void send_head(struct proxy_call *call)
 		request_send_head(request, &call->base.response);
 }
 
+static bool upgrade(struct proxy_call *call)
+{
+	struct request *request = call->base.request;
+
+	if (!websocket_is_named(&call->attempt.head)) {
+		call->base.error = api_error_of(502, SLICE("upstream_error"),
+			SLICE("The upstream switched to another protocol than WebSocket."), SLICE_NONE);
+		return false;
+	}
+	proxy_charge(call);
+	call->response.sized = false;
+	call->body.upload.left = UINT64_MAX;
+	call->attempt.http.upload = &call->body.upload;
+	call->base.receipt.stream = request->head_sent = true;
+	http_upgrade(request->http, text_slice(&call->base.response.headers));
+	return true;
+}
+
 bool proxy_response_begin(struct proxy_call *call)
 {
 	const struct http_head *head = &call->attempt.head;
@@ -41,6 +59,8 @@ bool proxy_response_begin(struct proxy_call *call)
 		return false;
 	}
 	call->base.request->status = head->status;
+	if (head->status == 101)
+		return upgrade(call);
 	if (has_body && !head->has_length) {
 		call->base.receipt.stream = http_has_media_type(head, SLICE("text/event-stream"));
 		send_head(call);

@@ -87,6 +87,12 @@ void proxy_stop(struct proxy_call *call)
 
 /* ---- the request ---- */
 
+/* Either side may be the first to close a WebSocket. */
+static void on_broken(struct request *request, unsigned status)
+{
+	call_client_left(request, request->head_sent && request->status == 101 ? 101 : status);
+}
+
 static void on_done(struct request *request)
 {
 	struct call *base = request->handler;
@@ -113,7 +119,7 @@ static void on_head(struct request *request)
 		.fill_receipt = fill_receipt};
 	static const struct request_events events = {.body = proxy_body_piece,
 		.drained = proxy_response_drained,
-		.broken = call_client_left,
+		.broken = on_broken,
 		.done = on_done,
 		.freed = on_freed};
 	struct proxy_call *call = arena_alloc(&request->arena, sizeof(*call));

@@ -265,6 +265,7 @@ enum call_step proxy_send(struct call *base)
 	http->body_count = 1;
 	http->upload = call->body.streams ? &call->body.upload : NULL;
 	http->head_request = proxy_request_head(call)->method == HTTP_HEAD;
+	http->upgrade = call->websocket;
 	http->once = !is_repeatable(call);
 	http->timeouts = (struct http_timeouts){.connect_ns = route->upstream.connect_ns,
 		.head_ns = route->upstream.timeout_ns,

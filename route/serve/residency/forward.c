@@ -2,6 +2,8 @@
 #include "route/serve/residency/residency.h"
 
 #include "proto/http/parser.h"
+#include "proto/http/server_upgrade.h"
+#include "proto/http/websocket.h"
 #include "route/cluster/members.h"
 #include "route/cluster/region.h"
 #include "route/cluster/rpc.h"
@@ -35,7 +37,8 @@ struct forward {
 	struct timer pause;
 	unsigned tries;
 	bool opened, paused, unwritable, blocked;
-	bool ended; /* nothing more will be sent to the client */
+	bool upgraded; /* bytes pass both ways unread */
+	bool ended;    /* nothing more will be sent to the client */
 	struct http_parser *parser;
 	struct http_head answer;
 };
@@ -103,7 +106,9 @@ static void end(struct forward *forward)
 
 static void fail(struct forward *forward)
 {
-	if (forward->request->head_sent)
+	if (forward->upgraded) /* its frames say whether it ended in order */
+		request_end(forward->request);
+	else if (forward->request->head_sent)
 		request_break(forward->request);
 	else
 		refuse(forward->request);
@@ -140,6 +145,8 @@ static void print_headers(const struct http_head *head, struct text *text)
 		text_add(text, head->headers[i].name);
 		header_add(text, SLICE(": "), head->headers[i].value);
 	}
+	if (websocket_is_named(head))
+		text_literal(text, "Connection: Upgrade\r\n");
 }
 
 /* ---- the response ---- */
@@ -150,9 +157,10 @@ static void pass_head(struct forward *forward, struct slice rest)
 	struct request *request = forward->request;
 	const struct http_head *head = &forward->answer;
 	struct text headers = arena_text(&request->arena, header_bytes(head));
+	bool upgrades = head->status == 101 && !websocket_objection(&request->http->head);
 
 	print_headers(head, &headers);
-	if (headers.full || head->status < 200 || head->status > 599) {
+	if (headers.full || (head->status < 200 && !upgrades) || head->status > 599) {
 		fail(forward);
 		return;
 	}
@@ -160,7 +168,10 @@ static void pass_head(struct forward *forward, struct slice rest)
 		request_id_print(&request->id, request->id_text);
 	request->status = head->status;
 	request->head_sent = true;
-	if (head->has_length && head->content_length == rest.size) {
+	if (upgrades) {
+		forward->upgraded = request->http->passing = true;
+		http_upgrade(request->http, text_slice(&headers));
+	} else if (head->has_length && head->content_length == rest.size) {
 		http_respond(request->http, head->status, text_slice(&headers), rest);
 		end(forward);
 	} else if (head->has_length) {
@@ -175,6 +186,10 @@ static void pass_answer(struct forward *forward, struct slice bytes)
 	struct slice piece;
 
 	while (!forward->ended) {
+		if (forward->upgraded) {
+			forward->blocked |= !request_write(forward->request, bytes);
+			return;
+		}
 		switch (http_parser_next(forward->parser, &bytes, &piece)) {
 		case HTTP_PARSED_MORE:
 			return;

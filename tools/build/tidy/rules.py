@@ -26,7 +26,7 @@ ORDERS = {
     "route/control": "tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails kept cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
-    "route/serve": "request residency call attempt model mcp_servers mcp proxy local",
+    "route/serve": "request residency call attempt model mcp_servers mcp socket realtime proxy local",
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top genai_prices commands main.c",
 }

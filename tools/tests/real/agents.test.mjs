@@ -27,7 +27,7 @@ const GEMINI_CLI = {
   heading: "Gemini CLI", settingsFile: ".gemini/settings.json",
   shell: (command) => ({ tool: "run_shell_command", input: { command } }),
 };
-const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider" });
+const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider", usesSockets: true });
 
 // A step answers only once the result of the one before has reached the provider. The model sees the address masked.
 const thinking = (steps) => steps.map((step) => ({ thinking_tokens: 2000, ...step }));
@@ -75,6 +75,7 @@ async function finishes(build, agent, { model, api, options = "", steps = copyin
     assert.ok(bill.findLast(({ step }) => step !== steps.length).thought_came_back, told("the model's reasoning was lost"));
   assert.equal(owner(left), `${ADDRESS}\n`);
   assert.ok(stdout.includes(REPORT.text), told("the agent did not report"));
+  if (agent.usesSockets) assert.ok(result.sockets && !/reconnecting|falling back/i.test(stderr), told("the agent left its WebSocket"));
   assertBilled(result);
   assertOneRun(receipts);
 }

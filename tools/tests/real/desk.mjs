@@ -67,7 +67,9 @@ export async function work(build, task) {
       return data.length >= bill().length && data.reverse();
     }, "a receipt for each answer of the provider");
     const { data: budgets } = await getJson(`${GATEWAY}/admin/budgets`);
-    return { agent, receipts, budgets, bill: bill(), lastRequest: await getJson(`${PROVIDER}/mock/last`).catch(() => ({})) };
+    const metrics = await (await fetch(`${GATEWAY}/metrics`, { headers: { connection: "close" } })).text();
+    const sockets = Number(metrics.match(/^tollgate_pages_total\{class="1xx"\} (\d+)/m)?.[1] ?? 0);
+    return { agent, sockets, receipts, budgets, bill: bill(), lastRequest: await getJson(`${PROVIDER}/mock/last`).catch(() => ({})) };
   } finally {
     await gateway?.stop();
     provider?.kill();

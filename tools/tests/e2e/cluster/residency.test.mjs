@@ -5,6 +5,7 @@ import http from "node:http";
 import { ask, metric, openCalls, saying, secretOf } from "../support/cluster_calls.mjs";
 import { CHAT, DONE, begin, call } from "../support/generations.mjs";
 import { startGateway } from "../support/harness.mjs";
+import { connect } from "../support/sockets.mjs";
 
 const settings = {
   providers: [{ name: "us", region: "us" }, { name: "eu", region: "eu" }],
@@ -29,6 +30,19 @@ const tests = {
     }
     const { json } = await ask(us, "eu", { model: "m", input: "Hello." }, {}, "/v1/responses");
     assert.equal((await get(us, `/v1/responses/${json.id}`)).json.id, json.id);
+  },
+
+  async "its WebSocket is passed to the region's node"({ nodes: [us], seen }) {
+    const socket = await connect(us, "/v1/responses", { key: secretOf("live") });
+    for (const input of ["Hello.", "0123456789".repeat(100000)]) {
+      socket.say({ type: "response.create", model: "m", input, store: false });
+      await socket.until("response.output_text.delta");
+      seen.at(-1).end();
+      await socket.until("response.completed");
+      assert.equal(seen.at(-1).provider, "eu");
+    }
+    socket.close(4000);
+    assert.equal((await socket.ended).code, 4000);
   },
 
   async "the region's node judges the request, by the client's own address"({ nodes: [us] }) {

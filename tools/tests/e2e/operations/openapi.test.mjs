@@ -92,8 +92,9 @@ const tests = {
     assert.deepEqual(api(operations.map(({ name }) => name)), api(manual));
   },
 
+  // A WebSocket succeeds with 101.
   "Redocly's strict rules find nothing": ({ file }) =>
-    node([`${MODULES}/.bin/redocly`, "lint", "--extends=recommended-strict", "--format=stylish", file], OFFLINE),
+    node([`${MODULES}/.bin/redocly`, "lint", "--extends=recommended-strict", "--skip-rule=operation-2xx-response", "--format=stylish", file], OFFLINE),
 
   "an SDK made by oazapfts compiles and makes its first calls": async ({ dataDir, file, base }) => {
     fs.symlinkSync(MODULES, `${dataDir}/node_modules`);
@@ -123,8 +124,9 @@ const tests = {
 
   "the answers of a cluster": (world) => withCluster(world.build, {}, ({ nodes }) => walkCluster(nodes.map(({ base }) => caller(world, base)), nodes)),
 
+  // The tests in sockets/ open the WebSockets.
   "every route has succeeded once": ({ operations }) =>
-    assert.deepEqual(operations.filter(({ succeeded }) => !succeeded).map(({ name }) => name), [], "add them to openapi_walk.mjs"),
+    assert.deepEqual(operations.filter(({ succeeded, responses }) => !succeeded && !responses[101]).map(({ name }) => name), [], "add them to openapi_walk.mjs"),
 };
 
 async function open(build) {

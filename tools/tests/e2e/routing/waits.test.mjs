@@ -1,7 +1,7 @@
 // What follows a provider's error: who waits, who is asked next, and what the client hears.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KEY, chat, raw } from "../support/harness.mjs";
+import { KEY, chat } from "../support/harness.mjs";
 import { EVENTS, STREAM, chunk, event, openScripted } from "../support/scripted_world.mjs";
 
 const SECRET = "sk-first/secret+0123", SPARE = "sk-spare-secret-0123", LIMITED_KEY = "limited-key-for-tests-0123456789";
@@ -194,11 +194,6 @@ const tests = {
     await ask(world, "y", {}, { key: LIMITED_KEY });
     const answer = await ask(world, "y", {}, { key: LIMITED_KEY });
     assert.ok(answer.status === 429 && answer.error.message.includes(id), answer.text);
-  },
-
-  async "an upgrade to WebSocket is a 426"(world) {
-    for (const [headers, status] of [["Connection: Upgrade\r\nUpgrade: websocket\r\n", 426], ["upgrade: WebSocket\r\n", 426], ["", 405]])
-      assert.match(await raw(world.port, `GET /v1/responses HTTP/1.1\r\nHost: a\r\n${headers}\r\n`, /\}\}/), new RegExp(`^HTTP/1.1 ${status}`));
   },
 };
 

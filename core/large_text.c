@@ -1,0 +1,39 @@
+/* See large_text.h. */
+#include "core/large_text.h"
+
+#include "core/buffer.h"
+
+#include <sys/param.h>
+
+bool large_text_reserve(struct large_pool *pool, struct text *text, size_t more_bytes)
+{
+	struct text grown;
+	size_t bytes;
+
+	if (text->data && more_bytes <= text->capacity - text->size)
+		return true;
+	/* The C library serves what is below the least size. */
+	bytes = MAX(MAX(text->size + more_bytes, 2 * text->capacity) + BUFFER_PADDING_BYTES, LARGE_LEAST_BYTES);
+	grown = text_over(large_take(pool, &bytes), 0);
+	if (!grown.data)
+		return false;
+	grown.capacity = bytes - BUFFER_PADDING_BYTES;
+	text_add(&grown, text_slice(text));
+	large_text_free(pool, text);
+	*text = grown;
+	return true;
+}
+
+bool large_text_add(struct large_pool *pool, struct text *text, struct slice bytes)
+{
+	if (!large_text_reserve(pool, text, bytes.size))
+		return false;
+	text_add(text, bytes);
+	return true;
+}
+
+void large_text_free(struct large_pool *pool, struct text *text)
+{
+	large_give(pool, text->data, text->capacity + BUFFER_PADDING_BYTES);
+	*text = (struct text){0};
+}

@@ -1,0 +1,327 @@
+/* From the query of a handshake to an open socket at a provider. The model's deployments are tried in order. */
+#include "route/serve/realtime/session.h"
+
+#include "route/identity/slot.h"
+#include "route/providers/dialects/upstream.h"
+#include "route/routing/deployments/allowed.h"
+#include "route/serve/request/parameters.h"
+
+enum { RESPONSE_HEAD_BYTES_MAX = 65536 };
+
+static const struct api_error no_deployment = {.status = 503,
+	.code = SLICE_INIT("no_deployment"),
+	.message = SLICE_INIT("No deployment of this model can serve the call at the moment."),
+	.retry_after_s = 1};
+
+/* ---- the plan ---- */
+
+/* The SDKs for Azure name the model `deployment`. */
+static enum call_step find_model(struct realtime_session *session)
+{
+	struct call *call = &session->client.call;
+	struct slice rest = call->request->http->head.query, name, value, model = SLICE_NONE;
+
+	while (request_next_parameter(call->request, &rest, &name, &value)) {
+		if (slice_equal(name, SLICE("call_id")) || slice_equal(name, SLICE("intent")))
+			return call_refuse(
+				call, api_error_of(400, SLICE("unsupported_feature"),
+					      SLICE("This gateway serves only sessions that name a model, and "
+						    "neither 'call_id' nor 'intent'."),
+					      name));
+		if (slice_equal(name, SLICE("model")) || slice_equal(name, SLICE("deployment")))
+			model = value;
+	}
+	if (!model.size)
+		return call_refuse(
+			call, api_error_of(400, SLICE("missing_required_parameter"),
+				      SLICE("Name the model, as in /v1/realtime?model=gpt-realtime."), SLICE("model")));
+	session->model = realtime_find_model(call, model);
+	return session->model ? CALL_NEXT : CALL_REFUSE;
+}
+
+static enum receipt_verdict judge(void *context, struct candidate *candidate)
+{
+	const struct request *request = context;
+	const char *name = candidate->provider->name;
+
+	return routing_allows_provider(request->settings, name) &&
+			       key_allows_provider(request->workspace, request->key, name)
+		       ? VERDICT_CHOSEN
+		       : VERDICT_NOT_ALLOWED;
+}
+
+static struct api_error error_of_empty_plan(const struct plan *plan)
+{
+	if (plan->verdicts_given & ~(1u << VERDICT_NO_CAPABILITY | 1u << VERDICT_RESIDENCY | 1u << VERDICT_NOT_ALLOWED))
+		return no_deployment;
+	if (plan->verdicts_given & 1u << VERDICT_NOT_ALLOWED)
+		return api_error_of(403, SLICE("model_not_allowed"),
+			SLICE("The routing settings allow this API key no provider of this model."), SLICE("model"));
+	if (plan->verdicts_given & 1u << VERDICT_RESIDENCY)
+		return api_error_of(403, SLICE("residency"),
+			SLICE("No provider in this workspace's region serves this model. Use another model."),
+			SLICE_NONE);
+	return api_error_of(400, SLICE("unsupported_feature"),
+		SLICE("This model does not offer this API: it lacks the capability 'realtime'. Use another model."),
+		SLICE("model"));
+}
+
+static void make_plan(struct realtime_session *session, struct plan *plan)
+{
+	struct request *request = session_request(session);
+	struct shard *shard = request->worker->shard;
+	struct facts facts = {.arena = &request->arena}; /* a session is not replayed, so these are dropped */
+	const struct plan_request wanted = {.view = request->snapshot->deployments,
+		.shard = shard->index,
+		.now_ns = shard_now_ns(shard),
+		.seed = rand_u64(&shard->rand),
+		.facts = &facts,
+		.api = API_REALTIME,
+		.residency = request->workspace ? request->workspace->residency : NULL,
+		.workspace = request->workspace ? request->workspace->id : NULL,
+		.judge = judge,
+		.context = request};
+
+	facts_begin(&facts);
+	plan_begin(plan);
+	plan_model(plan, &wanted, session->model);
+	plan_end(plan);
+}
+
+enum call_step session_plan(struct call *call)
+{
+	struct realtime_session *session = session_of(call);
+	struct plan plan;
+
+	if (find_model(session) == CALL_REFUSE)
+		return CALL_REFUSE;
+	make_plan(session, &plan);
+	if (!plan.candidate_count)
+		return call_refuse(call, error_of_empty_plan(&plan));
+	session->candidates = arena_alloc(&call->request->arena, plan.candidate_count * sizeof(*plan.candidates));
+	if (!session->candidates)
+		return call_refuse_memory(call);
+	memcpy(session->candidates, plan.candidates, plan.candidate_count * sizeof(*plan.candidates));
+	session->candidate_count = plan.candidate_count;
+	call->error = no_deployment;
+	return CALL_NEXT;
+}
+
+/* ---- the provider's events ---- */
+
+static struct realtime_session *session_of_http(struct http_call *http)
+{
+	return container_of(http, struct realtime_session, provider.http);
+}
+
+/* A deployment counts a session as a call only until its handshake has ended. */
+static void leave_deployment(struct realtime_session *session, enum deployment_outcome outcome)
+{
+	const struct deployment_end end = {.outcome = outcome};
+
+	if (session->provider.deployment_call.deployment)
+		deployment_call_end(&session->provider.deployment_call, &end, session_request(session)->worker->health);
+}
+
+void session_cancel_connect(struct realtime_session *session)
+{
+	http_call_cancel(&session->provider.http);
+	leave_deployment(session, DEPLOYMENT_ABANDONED);
+}
+
+static void end_await(struct realtime_session *session, enum call_step next)
+{
+	session->after_await = next;
+	call_wake(&session->client.call, CALL_AWAIT);
+}
+
+/* `status` is the provider's, or 0. Its words are not passed on, since they may quote the credential. */
+static void fail_attempt(struct realtime_session *session, struct slice cause, unsigned status)
+{
+	struct call *call = &session->client.call;
+	struct receipt *receipt = &call->receipt;
+	struct text message = arena_text(&call->request->arena, 128 + cause.size);
+
+	if (receipt->attempt_count < RECEIPT_ATTEMPTS_MAX)
+		receipt->attempts[receipt->attempt_count++] = (struct receipt_attempt){
+			.provider = slice_of_string(session->provider.candidate->provider->name),
+			.model = slice_of_string(session->model->id),
+			.error = cause,
+			.status = (uint16_t)status,
+			.latency_ns = request_now_ns(call->request) - session->provider.http.started_ns};
+	text_literal(&message, "The provider did not open the session: ");
+	text_add(&message, cause);
+	if (status) {
+		text_char(&message, ' ');
+		text_u64(&message, status);
+	}
+	text_char(&message, '.');
+	call->error = (struct api_error){.status = status == 429 ? 429 : 502,
+		.code = status == 429 ? SLICE("upstream_rate_limited") : SLICE("upstream_error"),
+		.message = text_or(&message, SLICE("The provider did not open the session.")),
+		.retry_after_s = status == 429};
+	end_await(session, CALL_ATTEMPT);
+}
+
+/* A token may only have expired early, which says nothing of its credential. */
+static enum deployment_outcome outcome_of(struct realtime_session *session, unsigned status)
+{
+	const struct credential_settings *credential = session->provider.candidate->credential;
+
+	if (status == 401 && credential && credential->slot) {
+		token_slot_ask(credential->slot, session_request(session)->worker->shard);
+		return DEPLOYMENT_ABANDONED;
+	}
+	if (status == 401 || status == 429)
+		return status == 401 ? DEPLOYMENT_REJECTED : DEPLOYMENT_THROTTLED;
+	return status >= 500 || status == 101 ? DEPLOYMENT_FAULT : DEPLOYMENT_ANSWERED;
+}
+
+static void on_head(struct http_call *http)
+{
+	struct realtime_session *session = session_of_http(http);
+	struct provider_socket *provider = &session->provider;
+	unsigned status = http->head->status;
+
+	if (status != 101 || !websocket_is_accepted(http->head, slice_of(provider->key, sizeof(provider->key)))) {
+		http_call_cancel(http);
+		leave_deployment(session, outcome_of(session, status));
+		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status);
+		return;
+	}
+	if (provider->deployment_call.probes_credential)
+		deployment_call_accepted(&provider->deployment_call, session_request(session)->worker->health);
+	leave_deployment(session, DEPLOYMENT_ANSWERED);
+	if (!client_socket_open(&session->client, HTTP_GET, SLICE("realtime"))) {
+		http_call_cancel(http);
+		end_await(session, call_fail(&session->client.call, api_error_no_memory()));
+		return;
+	}
+	http_pin(session_request(session)->http); /* until the session has finished, which may be after its client */
+	provider_open(session);
+}
+
+static void on_data(struct http_call *http, struct slice bytes, struct buffer *buffer)
+{
+	(void)buffer;
+	provider_received(session_of_http(http), bytes);
+}
+
+static void on_room(struct http_call *http)
+{
+	provider_sent(session_of_http(http));
+}
+
+static void on_end(struct http_call *http)
+{
+	struct realtime_session *session = session_of_http(http);
+
+	provider_drop(session);
+	session_fail(session, api_error_of(502, SLICE("upstream_error"),
+				      SLICE("The connection to the provider broke. Open a new session."), SLICE_NONE));
+	session_advance(session);
+}
+
+static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+{
+	struct realtime_session *session = session_of_http(http);
+
+	(void)error;
+	(void)detail;
+	if (session->provider.open) {
+		on_end(http);
+		return;
+	}
+	leave_deployment(session, DEPLOYMENT_FAULT);
+	fail_attempt(session, slice_of_string(http_failure_name(failure)), 0);
+}
+
+/* ---- an attempt ---- */
+
+/* Azure has the API on its surface /openai/v1 alone, whichever the provider's other calls use. */
+static struct slice write_path(struct arena *arena, const struct candidate *candidate)
+{
+	struct slice prefix = slice_of_string(candidate->provider->path_prefix);
+	struct slice model = slice_of_string(candidate->deployment->upstream_model);
+	struct text path = arena_text(arena, sizeof("/openai/v1/realtime?model=") + prefix.size + 3 * model.size);
+
+	text_add(&path, prefix);
+	if (candidate->dialect == &dialect_azure && !slice_ends_with(prefix, SLICE("/v1")))
+		text_string(&path, slice_ends_with(prefix, SLICE("/openai")) ? "/v1" : "/openai/v1");
+	text_string(&path, dialect_path(candidate->dialect, API_REALTIME));
+	text_literal(&path, "?model=");
+	upstream_add_segment(&path, model);
+	return text_or(&path, SLICE_NONE);
+}
+
+static struct slice write_head(struct realtime_session *session, const struct credential_settings *credential)
+{
+	enum { FIXED_BYTES = 256 + WEBSOCKET_HEADERS_BYTES };
+	struct request *request = session_request(session);
+	struct provider_socket *provider = &session->provider;
+	const struct candidate *candidate = provider->candidate;
+	struct rand *rand = &request->worker->shard->rand;
+	const uint64_t nonce[] = {rand_u64(rand), rand_u64(rand)};
+	const struct upstream_request upstream = {.provider = candidate->provider,
+		.credential = credential,
+		.dialect = candidate->dialect,
+		.api = API_REALTIME};
+	struct slice path = write_path(&request->arena, candidate);
+	struct text head =
+		arena_text(&request->arena, FIXED_BYTES + path.size + strlen(candidate->provider->host) +
+						    slice_of_string(credential ? credential->api_key : NULL).size +
+						    upstream_configured_bytes(&upstream));
+
+	upstream_head_at(&upstream, "GET", path, &head);
+	if (!path.data || head.full)
+		return SLICE_NONE;
+	head.size -= strlen("\r\n");
+	websocket_make_key((const uint8_t *)nonce, provider->key);
+	websocket_add_request_headers(&head, slice_of(provider->key, sizeof(provider->key)));
+	text_literal(&head, "\r\n");
+	return text_or(&head, SLICE_NONE);
+}
+
+/* False: the candidate is skipped. */
+static bool start_attempt(struct realtime_session *session, const struct candidate *candidate)
+{
+	static const struct http_call_handler handler = {
+		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_room = on_room, .on_failed = on_failed};
+	struct request *request = session_request(session);
+	struct provider_socket *provider = &session->provider;
+	const struct credential_settings *credential = candidate->credential;
+	uint64_t generation;
+	bool full;
+
+	if (credential && credential->slot &&
+		(!token_slot_is_valid(credential->slot, request_now_ns(request)) ||
+			!(credential = token_slot_read(credential, &request->arena, &generation))))
+		return false;
+	provider->candidate = candidate;
+	provider->http = (struct http_call){.handler = &handler,
+		.origin = shard_snapshot_origin(
+			request->shard_snapshot, candidate->deployment->provider, candidate->credential),
+		.request_head = write_head(session, credential),
+		.upgrade = true,
+		.timeouts = {.connect_ns = candidate->provider->connect_ns,
+			.head_ns = candidate->provider->first_token_ns},
+		.limits = {RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, 0},
+		.head = &provider->head};
+	if (!provider->http.origin || !provider->http.request_head.data ||
+		!deployment_call_begin(&provider->deployment_call, request->snapshot->deployments, candidate->option,
+			candidate->last_resort, 0, request->worker->health, &full))
+		return false;
+	http_call_start(request->worker->client, &provider->http);
+	return true;
+}
+
+enum call_step session_connect(struct call *call)
+{
+	struct realtime_session *session = session_of(call);
+
+	while (session->tried_count < session->candidate_count &&
+		call->receipt.attempt_count < call->request->settings->routing.max_attempts)
+		if (start_attempt(session, &session->candidates[session->tried_count++]))
+			return CALL_NEXT;
+	return CALL_FAIL;
+}

@@ -1,0 +1,226 @@
+/*
+ * A client's event on its way to the provider: the models that it names, and its guardrails. All of this may run on the
+ * offload thread, and reads of the session only what never changes.
+ */
+#include "route/serve/realtime/session.h"
+
+#include "proto/json/arena.h"
+#include "proto/llm/chat/chat.h"
+#include "route/content/guardrails/personal.h"
+#include "route/control/tenancy/tenant_index.h"
+#include "route/serve/call/guard.h"
+
+static bool refuse(struct call *call, unsigned status, const char *code, const char *message, const char *param)
+{
+	call->error = api_error_of(status, slice_of_string(code), slice_of_string(message), slice_of_string(param));
+	return false;
+}
+
+static bool refuse_memory(struct call *call)
+{
+	call->error = api_error_no_memory();
+	return false;
+}
+
+static bool replace_string(struct call *call, struct json_edits *edits, json_ref value, struct slice with)
+{
+	struct slice quoted = arena_quote(&call->request->arena, with);
+
+	json_replace(edits, call_parser(call), value, quoted);
+	return quoted.data || refuse_memory(call);
+}
+
+/* ---- models ---- */
+
+json_ref realtime_transcription(const struct json_parser *json, json_ref session)
+{
+	json_ref input = json_member(json, json_member(json, session, SLICE("audio")), SLICE("input"));
+	json_ref transcription = json_member(json, input, SLICE("transcription"));
+
+	if (!json_is(json, transcription, JSON_OBJECT)) /* where the preview API has it */
+		transcription = json_member(json, session, SLICE("input_audio_transcription"));
+	return json_is(json, transcription, JSON_OBJECT) ? transcription : JSON_NONE;
+}
+
+static bool edit_model(struct call *call, json_ref object, struct json_edits *edits)
+{
+	const struct realtime_session *session = part_call_of(call)->part->session;
+	const struct json_parser *json = call_parser(call);
+	json_ref value = json_member(json, object, SLICE("model"));
+	struct slice upstream = slice_of_string(session->provider.candidate->deployment->upstream_model);
+	struct slice name = chat_member_text(json, object, SLICE("model"));
+
+	if (!chat_given(json, value) || slice_equal(name, upstream))
+		return true;
+	if (!name.data || model_index_find(session_request(session)->snapshot->model_index, name) != session->model)
+		return refuse(
+			call, 400, "invalid_value", "A session keeps the model that it was opened with.", "model");
+	return replace_string(call, edits, value, upstream);
+}
+
+static bool edit_transcriber(struct call *call, json_ref object, struct json_edits *edits)
+{
+	struct part *part = part_call_of(call)->part;
+	const struct json_parser *json = call_parser(call);
+	json_ref transcription = realtime_transcription(json, object);
+	struct slice name = chat_member_text(json, transcription, SLICE("model")), upstream;
+
+	if (transcription == JSON_NONE)
+		return true;
+	if (!name.data)
+		return refuse(call, 400, "missing_required_parameter",
+			"Name the model of the transcription, which sets its price.", "transcription.model");
+	if (!realtime_find_model(call, name)) {
+		call->error.param = SLICE("transcription.model");
+		return false;
+	}
+	part->transcriber = model_index_find(session_request(part->session)->snapshot->model_index, name);
+	upstream = part->transcriber ? realtime_upstream_name(part->session, part->transcriber) : SLICE_NONE;
+	if (!upstream.data)
+		return refuse(call, 400, "invalid_value", "The session's provider does not serve this model.",
+			"transcription.model");
+	return replace_string(call, edits, json_member(json, transcription, SLICE("model")), upstream);
+}
+
+static bool check_prompt(struct call *call, json_ref object)
+{
+	const struct credential_settings *credential =
+		part_call_of(call)->part->session->provider.candidate->credential;
+	const struct json_parser *json = call_parser(call);
+
+	if (!chat_given(json, json_member(json, object, SLICE("prompt"))))
+		return true;
+	if (request_key_subject(call->request)->has_budget)
+		return refuse(call, 400, "unbounded_input",
+			"This API key has a budget, and the size of a stored prompt is not known. Send 'instructions'.",
+			"prompt");
+	return tenant_workspace_count(call->request->snapshot->keys) < 2 || (credential && credential->workspace) ||
+	       refuse(call, 403, "shared_credential",
+		       "A stored prompt needs a connection of this workspace's own. Send 'instructions'.", "prompt");
+}
+
+/* The provider names a refused event by its id, so a `response.create` without one gets the request's. */
+static bool edit_event_id(struct call *call, struct json_edits *edits)
+{
+	struct part *part = part_call_of(call)->part;
+	const struct json_parser *json = call_parser(call);
+	json_ref value = json_member(json, 0, SLICE("event_id"));
+	struct text member;
+
+	if (part->kind != PART_RESPONSE || part->event_id.data)
+		return true;
+	if (value != JSON_NONE)
+		return replace_string(call, edits, value, request_id(call->request));
+	member = arena_text(&call->request->arena, sizeof("\"event_id\":\"\"") + REQUEST_ID_BYTES);
+	text_literal(&member, "\"event_id\":");
+	text_json(&member, request_id(call->request));
+	json_insert(edits, json, 0, text_slice(&member));
+	return !member.full || refuse_memory(call);
+}
+
+enum call_step part_edit_event(struct call *call)
+{
+	struct part *part = part_call_of(call)->part;
+	struct json_parser *json = call_parser(call);
+	struct slice event = call->request->http->body;
+	struct json_error error;
+	struct json_edits edits;
+	json_ref object;
+
+	if (json_parse(json, event, &error) < 0)
+		return call_refuse_memory(call);
+	object = json_member(json, 0, part->kind == PART_RESPONSE ? SLICE("response") : SLICE("session"));
+	json_edits_init(&edits);
+	if (!edit_model(call, object, &edits) || !edit_transcriber(call, object, &edits) ||
+		!check_prompt(call, object) || !edit_event_id(call, &edits))
+		return CALL_REFUSE;
+	part->forward = edits.count ? json_edited_copy(&edits, event, &call->request->arena) : event;
+	return part->forward.data ? CALL_NEXT : call_refuse_memory(call);
+}
+
+/* ---- guardrails ---- */
+
+#define ITEM_BEFORE SLICE("{\"input\":[")
+#define ITEM_AFTER SLICE("]}")
+
+static struct slice walk_content(struct call *call, struct editor *editor)
+{
+	struct json_parser *json = call_parser(call);
+
+	return guard_parse(editor->guard, json, call->guard->content) ? edit_document(editor, json)
+								      : call->guard->content;
+}
+
+/* A session and a response have the members of a request of the Responses API, and an item is one of its input. */
+static struct slice cut_request(struct part_call *call, const struct json_parser *json)
+{
+	struct guard *guard = &call->base.guard->guard;
+	struct slice event = json_document(json), type = chat_member_text(json, 0, SLICE("type")), object;
+	bool is_item = slice_equal(type, SLICE("conversation.item.create"));
+	json_ref value = JSON_NONE;
+	struct text request = {0};
+
+	if (is_item || call->part->kind == PART_RESPONSE)
+		value = json_member(json, 0, is_item ? SLICE("item") : SLICE("response"));
+	else if (slice_equal(type, SLICE("session.update")))
+		value = json_member(json, 0, SLICE("session"));
+	object = json_raw(json, json_is(json, value, JSON_OBJECT) ? value : 0);
+	call->before = slice_of(event.data, (size_t)(object.data - event.data));
+	call->after = slice_after(event, call->before.size + object.size);
+	call->is_item = is_item;
+	guard_add(guard, &request, is_item ? ITEM_BEFORE : SLICE(""));
+	guard_add(guard, &request, object);
+	guard_add(guard, &request, is_item ? ITEM_AFTER : SLICE(""));
+	return text_slice(&request);
+}
+
+static void check_event(struct call *base)
+{
+	struct part_call *call = part_call_of(base);
+	struct guard *guard = &base->guard->guard;
+	struct json_parser *json = call_parser(base);
+
+	guard_check_size(guard, base->request->http->body.size);
+	if (!guard_parse(guard, json, call->part->forward) || !guard_parse(guard, json, cut_request(call, json)))
+		return;
+	if (guard->policy.limits_languages)
+		guard_check_language(guard, json);
+	if (guard->policy.limits_tools)
+		guard_check_offered_tools(guard, json);
+	base->guard->content = personal_hide(guard, json);
+}
+
+static enum call_step join_event(struct call *base)
+{
+	struct part_call *call = part_call_of(base);
+	struct slice object = base->guard->content;
+	struct iovec pieces[] = {iovec_of(call->before), iovec_of(object), iovec_of(call->after)};
+
+	if (call->is_item) { /* guardrails replace only what is inside */
+		assert(slice_starts_with(object, ITEM_BEFORE) && slice_ends_with(object, ITEM_AFTER));
+		pieces[1] = iovec_of(
+			slice_of(object.data + ITEM_BEFORE.size, object.size - ITEM_BEFORE.size - ITEM_AFTER.size));
+	}
+	call->part->forward = arena_join_padded(&base->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	return call->part->forward.data ? CALL_NEXT : call_refuse_memory(base);
+}
+
+static enum call_step ask_hooks(struct call *call)
+{
+	return guard_ask_hooks(call, join_event);
+}
+
+static enum call_step check(struct call *base)
+{
+	struct part_call *call = part_call_of(base);
+	enum call_step next = realtime_check_policy(base);
+
+	if (next != CALL_NEXT || !call->part->forward.size)
+		return next;
+	return guard_search(base, call->part->forward.size, check_event, ask_hooks);
+}
+
+enum call_step part_guard_event(struct call *call)
+{
+	return call_has_guardrails(call) ? guard_start(call, walk_content, check) : CALL_NEXT;
+}

@@ -1,0 +1,138 @@
+/* What a session and its parts do alike with their model: find it, reserve for it, and charge for it. */
+#include "route/serve/realtime/session.h"
+
+#include "route/routing/deployments/allowed.h"
+#include "route/serve/call/guard.h"
+#include "route/serve/request/unpriced.h"
+
+#include <sys/param.h>
+
+/* Of a model that does not say. */
+enum { CONTEXT_TOKENS = 128000, OUTPUT_TOKENS = 4096 };
+
+const struct model_settings *realtime_find_model(struct call *call, struct slice name)
+{
+	const struct request *request = call->request;
+	const struct model_index *index = request->snapshot->model_index;
+	const struct model_settings *model = model_index_find(index, name);
+
+	if (model &&
+		lists_allow_model(index, &request->settings->routing.more, request->workspace, request->key, model))
+		return model;
+	call->error = model ? api_error_of(403, SLICE("model_not_allowed"),
+				      SLICE("This API key may not use this model. GET /v1/models lists those it may."),
+				      SLICE("model"))
+			    : api_error_of(404, SLICE("model_not_found"),
+				      SLICE("No model has this name. GET /v1/models lists them."), SLICE("model"));
+	return NULL;
+}
+
+struct slice realtime_upstream_name(const struct realtime_session *session, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (model->deployments[i].provider == session->provider.candidate->deployment->provider)
+			return slice_of_string(model->deployments[i].upstream_model);
+	return SLICE_NONE;
+}
+
+/* Speech leaves as it is made, so a check of responses would be passed by. */
+enum call_step realtime_check_policy(struct call *call)
+{
+	const struct guard_policy *policy = &call->guard->guard.policy;
+
+	if (!policy->searches_answers && !(policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL)))
+		return guard_result(call);
+	return call_refuse(call, api_error_of(403, SLICE("guardrail_unsupported"),
+					 SLICE("This API key's guardrails check responses, which a realtime session "
+					       "cannot do. Use another key."),
+					 SLICE_NONE));
+}
+
+/* ---- money ---- */
+
+struct usage realtime_response_most(const struct model_settings *model, uint64_t prompt_tokens)
+{
+	return (struct usage){
+		.prompt_tokens = MIN(prompt_tokens, model->context_window ? model->context_window : CONTEXT_TOKENS),
+		.completion_tokens = model->max_output_tokens ? model->max_output_tokens : OUTPUT_TOKENS};
+}
+
+static int64_t most_nusd(const struct call *call, const struct model_settings *model, const struct usage *most)
+{
+	uint64_t wall_ns = call->request->received_wall_ns;
+	const struct price_bound tokens = {most->prompt_tokens, most->completion_tokens, wall_ns, PRICE_EXTRA_AUDIO};
+	const struct usage time = {.audio_ms = most->audio_ms};
+
+	return add_nusd(price_bound_nusd(&model->price, &tokens, call_fee_ppm(call)),
+		price_cost(price_at(&model->price, wall_ns), &time, call_fee_ppm(call)).total_nusd);
+}
+
+static bool find_limits(struct call *call, const struct model_settings *model)
+{
+	struct limit_request *key = &call->limits.key;
+	const struct limit_subject *subject;
+
+	if (step_find_limits(call) == CALL_REFUSE)
+		return false;
+	subject = model ? call_subject_for_model(call, key->subject, model) : key->subject;
+	if (!subject)
+		return false;
+	limit_request_init(key, call->request->worker->limits, subject, 0);
+	key->ask = (struct limit_ask){0};
+	return true;
+}
+
+enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most)
+{
+	struct limit_request *key = &call->limits.key;
+	struct limit_price *price = arena_alloc(&call->request->arena, sizeof(*price));
+
+	if (!price || !find_limits(call, model))
+		return call_refuse_memory(call);
+	*price = (struct limit_price){.hosted = model && model->hosted && key->subject->has_balance};
+	if (!key->subject->has_budget && !price->hosted)
+		return CALL_NEXT;
+	if (!model || !model->price.known)
+		return call_refuse(call, api_error_of(400, SLICE("price_unknown"),
+						 SLICE("This API key has a budget, and this model has no price. Use "
+						       "another model, or tell the gateway's operator."),
+						 SLICE("model")));
+	price->nusd = most_nusd(call, model, most);
+	if (key->subject->per_request_nusd >= 0 && price->nusd > key->subject->per_request_nusd)
+		return limit_refuse_per_request(call, price->nusd);
+	key->ask = (struct limit_ask){.prices = price, .price_count = 1, .nusd = price->nusd, .hosted = price->hosted};
+	call->limits.advice = "Use a cheaper model";
+	return CALL_NEXT;
+}
+
+void realtime_charge(struct call *call, const struct model_settings *model, const struct usage *usage)
+{
+	struct cost cost = {.incomplete = true};
+
+	if (model && model->price.known)
+		cost = price_charge(&model->price, usage, call->request->received_wall_ns, call_fee_ppm(call));
+	else if (model)
+		unpriced_warn(call->request->worker, model);
+	usage_add_tokens(&call->charge.usage, usage);
+	cost_add(&call->charge.cost, cost);
+}
+
+void realtime_fill_receipt(struct call *call, const struct model_settings *model, const struct candidate *candidate)
+{
+	struct receipt *receipt = &call->receipt;
+	struct arena *arena = &call->request->arena;
+
+	receipt->stream = true;
+	if (!model)
+		return;
+	receipt->requested_model = slice_of_string(model->id);
+	if (!candidate)
+		return;
+	/* A part's receipt may outlive the configuration of its session. */
+	receipt->provider = arena_copy(arena, slice_of_string(candidate->provider->name));
+	if (candidate->credential && candidate->credential->name && candidate->credential->name[0])
+		receipt->credential = arena_copy(arena, slice_of_string(candidate->credential->name));
+	receipt->model = receipt->requested_model;
+	receipt->winner = call->outcome == OUTCOME_SERVED ? receipt->model : SLICE_NONE;
+	receipt->hosted = model->hosted;
+}

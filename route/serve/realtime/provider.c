@@ -1,0 +1,153 @@
+/* The frames of the provider's socket. Nothing here calls session_advance(), but for the two events from outside. */
+#include "route/serve/realtime/session.h"
+
+enum { WINDOW_BYTES = 64 * 1024 }; /* so much waits for the provider before the client is held */
+
+static struct large_pool *pool_of(const struct realtime_session *session)
+{
+	return &session_request(session)->worker->shard->arenas.large;
+}
+
+void provider_open(struct realtime_session *session)
+{
+	struct provider_socket *provider = &session->provider;
+
+	provider->open = true;
+	provider->upload.left = UINT64_MAX;
+	provider->http.upload = &provider->upload;
+	provider->reader = (struct websocket_reader){
+		.pool = pool_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
+}
+
+void provider_drop(struct realtime_session *session)
+{
+	session->provider.open = false;
+	http_call_cancel(&session->provider.http);
+}
+
+static void drop_for_memory(struct realtime_session *session)
+{
+	provider_drop(session);
+	session_fail(session, api_error_no_memory());
+}
+
+void provider_free(struct realtime_session *session)
+{
+	websocket_reader_fini(&session->provider.reader);
+	large_text_free(pool_of(session), &session->provider.upload.filling);
+	large_text_free(pool_of(session), &session->provider.upload.sending);
+}
+
+/* ---- sending ---- */
+
+static void send_frame(
+	struct realtime_session *session, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
+{
+	struct provider_socket *provider = &session->provider;
+	struct text *frames = &provider->upload.filling;
+	uint32_t mask = (uint32_t)rand_u64(&session_request(session)->worker->shard->rand);
+	size_t bytes = iovec_bytes(pieces, count), offset = 0;
+
+	if (!provider->open || provider->close_sent)
+		return;
+	if (!large_text_reserve(pool_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
+		drop_for_memory(session);
+		return;
+	}
+	websocket_add_head(frames, opcode, bytes, (const uint8_t *)&mask);
+	for (unsigned i = 0; i < count; offset += pieces[i++].iov_len)
+		websocket_add_masked(
+			frames, slice_of(pieces[i].iov_base, pieces[i].iov_len), (const uint8_t *)&mask, offset);
+	http_call_push(&provider->http);
+}
+
+void provider_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
+{
+	send_frame(session, WEBSOCKET_TEXT, pieces, count);
+}
+
+static void send_close(struct realtime_session *session, unsigned code)
+{
+	char memory[WEBSOCKET_CONTROL_BYTES];
+	const struct iovec payload = iovec_of(websocket_close_payload(code, SLICE_NONE, memory));
+
+	send_frame(session, WEBSOCKET_CLOSE, &payload, 1);
+	session->provider.close_sent = true;
+}
+
+void provider_close(struct realtime_session *session)
+{
+	send_close(session, WEBSOCKET_NORMAL);
+}
+
+bool provider_is_behind(const struct realtime_session *session)
+{
+	return session->provider.open && session->provider.upload.filling.size >= WINDOW_BYTES;
+}
+
+void provider_sent(struct realtime_session *session)
+{
+	struct http_upload *upload = &session->provider.upload;
+
+	if (!upload->filling.size)
+		large_text_free(pool_of(session), &upload->filling);
+	if (!http_call_is_sending(&session->provider.http))
+		large_text_free(pool_of(session), &upload->sending);
+	session_advance(session);
+}
+
+/* ---- reading ---- */
+
+/* The client gets the provider's code. Its reason may quote the credential. */
+static void take_close(struct realtime_session *session, unsigned code)
+{
+	if (session->provider.close_sent)
+		provider_drop(session);
+	send_close(session, code);
+	session_end(session, code, SLICE("The provider closed the session."), true);
+}
+
+static void take_event(struct realtime_session *session, const struct websocket_event *event)
+{
+	const struct iovec payload = iovec_of(event->payload);
+
+	if (event->opcode == WEBSOCKET_TEXT)
+		session_take_provider_event(session, event->payload);
+	else if (event->opcode == WEBSOCKET_CLOSE)
+		take_close(session, event->code);
+	else if (event->opcode == WEBSOCKET_PING && !provider_is_behind(session))
+		send_frame(session, WEBSOCKET_PONG, &payload, 1);
+}
+
+static bool reads(const struct realtime_session *session)
+{
+	return session->provider.open && !session->provider.waits_for &&
+	       !(session->client.blocked && session->client.state == SOCKET_OPEN);
+}
+
+void provider_read_on(struct realtime_session *session)
+{
+	struct provider_socket *provider = &session->provider;
+	enum websocket_result result = WEBSOCKET_EVENT;
+	struct websocket_event event;
+
+	while (reads(session) && (result = websocket_next(&provider->reader, &event)) == WEBSOCKET_EVENT)
+		take_event(session, &event);
+	if (result == WEBSOCKET_BAD) {
+		provider_drop(session);
+		session_fail(
+			session, api_error_of(502, SLICE("upstream_error"),
+					 SLICE("The provider sent a bad frame, or too large a message."), SLICE_NONE));
+	}
+	if (provider->open && !websocket_keep(&provider->reader))
+		drop_for_memory(session);
+	if (provider->open && provider->http.paused == reads(session))
+		(provider->http.paused ? http_call_resume : http_call_pause)(&provider->http);
+}
+
+void provider_received(struct realtime_session *session, struct slice bytes)
+{
+	if (!websocket_feed(&session->provider.reader, bytes))
+		drop_for_memory(session);
+	session_advance(session);
+}

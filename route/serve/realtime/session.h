@@ -1,0 +1,182 @@
+/*
+ * A realtime session joins a client's socket to a provider's. Each response and each transcription is a part: an inner
+ * request with a call, a reservation and a receipt of its own.
+ *
+ * A response that the client asks for is admitted before the provider hears of it. But the provider also begins
+ * responses and transcriptions by itself, and those are admitted afterwards. So the session's own call reserves one
+ * response ahead. If such a part is refused, the session cancels it, pays for it, and ends.
+ */
+#ifndef ROUTE_SERVE_REALTIME_SESSION_H
+#define ROUTE_SERVE_REALTIME_SESSION_H
+
+#include "route/routing/deployments/call.h"
+#include "route/routing/deployments/plan.h"
+#include "route/serve/socket/client.h"
+
+enum { PARTS_MAX = 64 }; /* then the client is not read; the provider may begin as many more */
+
+/* An event that only has to be checked is a part too, without limits or a receipt. */
+enum part_kind { PART_EVENT, PART_RESPONSE, PART_TRANSCRIPTION };
+enum part_state { PART_ASKING, PART_ADMITTED, PART_UNPAID, PART_SETTLING };
+
+struct part {
+	struct list link;
+	struct arena arena; /* the part lies in it */
+	struct realtime_session *session;
+	enum part_kind kind;
+	enum part_state state;
+	const struct model_settings *model; /* of the session's snapshot; NULL: unknown */
+	struct slice event_id;              /* of the client's event; NULL data: it has none */
+	struct slice id;                    /* of the provider's response or item; NULL data: it has not begun */
+	struct usage most;                  /* what is reserved */
+	struct usage usage;                 /* an estimate, until the provider reports */
+	uint64_t text_bytes, audio_bytes;   /* of a response's deltas */
+	uint64_t first_delta_ns;
+	bool over; /* nothing more will come of it */
+	struct slice finish_reason;
+	struct http_inner inner;
+	unsigned status;
+	struct text refusal;
+	/* Set by its call. */
+	struct call *call;
+	struct slice forward;                     /* the client's event as the provider gets it */
+	const struct model_settings *transcriber; /* that the event names; NULL: none */
+};
+
+struct provider_socket {
+	const struct candidate *candidate;
+	struct deployment_call deployment_call;
+	struct http_call http;
+	struct http_head head;
+	struct http_upload upload;
+	struct websocket_reader reader;
+	struct slice held_event; /* goes to the client once `waits_for` has decided */
+	struct part *waits_for;  /* NULL: the provider's events are read */
+	char key[WEBSOCKET_KEY_BYTES];
+	bool open, close_sent;
+};
+
+/* What the session has learnt from events. */
+struct session_state {
+	uint64_t context_tokens; /* an upper bound on the next response's prompt */
+	struct usage context;    /* the last response's input and output, as a prompt */
+	uint64_t unreported_text_bytes;
+	uint64_t buffered_audio_bytes;    /* in base64, since the last commit */
+	bool narrow_input, narrow_output; /* G.711, not PCM */
+	bool transcribes;
+	const struct model_settings *transcriber, *asked_transcriber;
+};
+
+struct session_end {
+	unsigned code; /* of the Close frame; 0: the session goes on */
+	struct slice reason;
+	unsigned status; /* of the error event before it; 0: there is none */
+	struct slice error_body;
+	bool cancels, finished;
+	struct timer timer; /* the provider has until then to report and close */
+};
+
+struct realtime_session {
+	struct client_socket client;
+	const struct model_settings *model;
+	struct candidate *candidates;
+	unsigned candidate_count, tried_count;
+	enum call_step after_await;
+	struct provider_socket provider;
+	struct list parts;
+	unsigned part_count;
+	struct part *client_waits_for; /* NULL: the client's events are read */
+	struct session_state state;
+	struct session_end end;
+};
+
+static inline struct realtime_session *session_of(const struct call *call)
+{
+	return container_of(client_socket_of(call), struct realtime_session, client);
+}
+
+static inline struct request *session_request(const struct realtime_session *session)
+{
+	return session->client.call.request;
+}
+
+/* ---- session.c ---- */
+
+/* The first end counts. With `cancels` running responses are stopped, and otherwise waited for. */
+void session_end(struct realtime_session *session, unsigned code, struct slice reason, bool cancels);
+void session_refuse(struct realtime_session *session, unsigned status, struct slice error_body);
+void session_fail(struct realtime_session *session, struct api_error error);
+
+/* Every event from outside ends here: it reads on, throttles, and closes what is due. It may free the session. */
+void session_advance(struct realtime_session *session);
+
+/* ---- model.c ---- */
+
+/* The model of that name in the call's configuration. NULL: call->error says why the call may not use it. */
+const struct model_settings *realtime_find_model(struct call *call, struct slice name);
+enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most);
+void realtime_charge(struct call *call, const struct model_settings *model, const struct usage *usage);
+void realtime_fill_receipt(struct call *call, const struct model_settings *model, const struct candidate *candidate);
+struct usage realtime_response_most(const struct model_settings *model, uint64_t prompt_tokens);
+call_step_function realtime_check_policy; /* after guard_start() */
+
+/* The model's name at the session's provider; NULL data: that provider does not serve it. */
+struct slice realtime_upstream_name(const struct realtime_session *session, const struct model_settings *model);
+
+/* ---- connect.c ---- */
+
+call_step_function session_plan, session_connect;
+void session_cancel_connect(struct realtime_session *session);
+
+/* ---- provider.c ---- */
+
+void provider_open(struct realtime_session *session);
+void provider_received(struct realtime_session *session, struct slice bytes);
+void provider_sent(struct realtime_session *session);
+void provider_read_on(struct realtime_session *session);
+void provider_send(struct realtime_session *session, const struct iovec *pieces, unsigned count);
+bool provider_is_behind(const struct realtime_session *session);
+void provider_close(struct realtime_session *session); /* sends Close, and reads on */
+void provider_drop(struct realtime_session *session);
+void provider_free(struct realtime_session *session);
+
+/* ---- client_events.c, provider_events.c ---- */
+
+void session_take_client_event(struct client_socket *client, struct slice text);
+void session_send_error_body(
+	struct realtime_session *session, unsigned status, struct slice body, struct slice event_id);
+void session_take_provider_event(struct realtime_session *session, struct slice text);
+
+/* ---- part.c ---- */
+
+/* `event` is the client's, and `id` is the provider's; one has NULL data. NULL: the session ends for lack of room. */
+struct part *part_start(struct realtime_session *session, enum part_kind kind, struct slice event, struct slice id);
+struct part *part_find(
+	const struct realtime_session *session, enum part_kind kind, struct slice id); /* a running one */
+bool part_is_running(const struct part *part);
+void part_cancel(struct part *part);
+void part_settle(struct part *part); /* by its usage; may free it */
+
+/* ---- part_call.c, edit.c ---- */
+
+void part_call_begin(struct request *request, struct part *part);
+
+struct part_call {
+	struct call base;
+	struct part *part;                  /* NULL once its request is done */
+	const struct model_settings *model; /* as it is configured now */
+	struct slice before, after;         /* the event around what its guardrails see */
+	bool is_item;                       /* they see it in a list */
+	bool began;                         /* at the provider */
+	uint64_t expected_tokens;
+};
+
+static inline struct part_call *part_call_of(const struct call *call)
+{
+	return container_of((struct call *)(uintptr_t)call, struct part_call, base);
+}
+
+call_step_function part_edit_event, part_guard_event;                              /* both set part->forward */
+json_ref realtime_transcription(const struct json_parser *json, json_ref session); /* its object, or JSON_NONE */
+
+#endif

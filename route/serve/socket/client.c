@@ -1,0 +1,385 @@
+/* See client.h. Pings keep the path open, and let TCP notice a client that has vanished; no pong is waited for. */
+#include "route/serve/socket/client.h"
+
+#include "core/clock.h"
+#include "route/control/tenancy/keys.h"
+
+#include <assert.h>
+
+#define LIFE_NS (3600 * NS_PER_S)
+#define TICK_WITHOUT_PINGS_NS (15 * NS_PER_S)
+
+enum { ERROR_BYTES = 2048 };
+
+/* ---- sending ---- */
+
+static void send_frame(
+	struct client_socket *client, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
+{
+	char memory[WEBSOCKET_HEAD_BYTES];
+	struct text head = text_over(memory, sizeof(memory));
+
+	if (client->state != SOCKET_OPEN)
+		return;
+	websocket_add_head(&head, opcode, iovec_bytes(pieces, count), NULL);
+	client->blocked |= !request_write(client->call.request, text_slice(&head));
+	for (unsigned i = 0; i < count; i++)
+		client->blocked |=
+			!request_write(client->call.request, slice_of(pieces[i].iov_base, pieces[i].iov_len));
+}
+
+static void send_control(struct client_socket *client, enum websocket_opcode opcode, struct slice payload)
+{
+	const struct iovec piece = iovec_of(payload);
+
+	send_frame(client, opcode, &piece, 1);
+}
+
+void client_socket_send(struct client_socket *client, const struct iovec *pieces, unsigned count)
+{
+	send_frame(client, WEBSOCKET_TEXT, pieces, count);
+}
+
+static void stall_if_blocked(struct client_socket *client)
+{
+	if (client->state != SOCKET_OPEN || !client->blocked)
+		return;
+	client->stalled = true;
+	http_pause_body(client->call.request->http);
+}
+
+void client_socket_reply(struct client_socket *client, const struct iovec *pieces, unsigned count)
+{
+	client_socket_send(client, pieces, count);
+	stall_if_blocked(client);
+}
+
+static struct slice print_error_head(const struct client_socket *client, unsigned status, struct text *head)
+{
+	struct shard *shard = client->call.request->worker->shard;
+	const struct ulid id = ulid_make(&shard->rand, shard_wall_ns(shard));
+	char id_text[ULID_TEXT_BYTES];
+
+	text_literal(head, "{\"type\":\"error\",\"status\":");
+	text_u64(head, status);
+	if (client->handler->numbers_events) {
+		ulid_print(&id, id_text);
+		text_literal(head, ",\"event_id\":\"event_");
+		text_add(head, slice_of(id_text, sizeof(id_text)));
+		text_char(head, '"');
+	}
+	text_char(head, ',');
+	return text_slice(head);
+}
+
+void client_socket_send_error_body(struct client_socket *client, unsigned status, struct slice body,
+	struct slice members, struct slice event_members)
+{
+	char memory[128];
+	struct text head = text_over(memory, sizeof(memory));
+	bool is_whole = slice_starts_with(body, SLICE("{\"error\":{")) && slice_ends_with(body, SLICE("}}"));
+	struct slice error = is_whole ? slice_of(body.data + 1, body.size - strlen("{}}"))
+				      : SLICE("\"error\":{\"message\":\"The call was broken off.\",\"type\":"
+					      "\"server_error\",\"param\":null,\"code\":null");
+	const struct iovec pieces[] = {iovec_of(print_error_head(client, status, &head)), iovec_of(error),
+		iovec_of(members), iovec_of(SLICE("}")), iovec_of(event_members), iovec_of(SLICE("}"))};
+
+	client_socket_reply(client, pieces, sizeof(pieces) / sizeof(pieces[0]));
+}
+
+void client_socket_send_error(struct client_socket *client, const struct api_error *error, struct slice event_members)
+{
+	char memory[ERROR_BYTES];
+	struct text body = text_over(memory, sizeof(memory));
+
+	api_error_print(error, SLICE_NONE, &body);
+	client_socket_send_error_body(client, error->status, text_or(&body, SLICE_NONE), SLICE_NONE, event_members);
+}
+
+/* ---- the end ---- */
+
+static void ask_turn_end(struct client_socket *client)
+{
+	shard_at_turn_end(client->call.request->worker->shard, &client->hook);
+}
+
+/* The server then waits a moment for the client's end, and drops its Close frame with whatever else still comes. */
+void client_socket_close(struct client_socket *client, unsigned code, struct slice reason)
+{
+	char memory[WEBSOCKET_CONTROL_BYTES];
+
+	if (client->state != SOCKET_OPEN)
+		return;
+	send_control(client, WEBSOCKET_CLOSE, websocket_close_payload(code, reason, memory));
+	client->state = SOCKET_CLOSING;
+	request_end(client->call.request);
+	ask_turn_end(client);
+}
+
+static void report_closed(struct client_socket *client)
+{
+	if (client->state == SOCKET_CLOSED)
+		return;
+	client->state = SOCKET_CLOSED;
+	turn_hook_withdraw(&client->hook);
+	timer_disarm(request_timers(client->call.request), &client->tick);
+	websocket_reader_fini(&client->reader);
+	body_uncount(&client->call);
+	client->handler->closed(client);
+}
+
+/* ---- reading ---- */
+
+static void close_for_room(struct client_socket *client, const struct api_error *error)
+{
+	client_socket_send_error(client, error, SLICE_NONE);
+	client_socket_close(client, WEBSOCKET_TRY_LATER, error->code);
+}
+
+static void count_bytes(struct client_socket *client)
+{
+	size_t bytes = client->queued_bytes + client->reader.message.size + client->reader.backlog.size;
+
+	if (bytes < client->call.body.counted_bytes)
+		body_uncount(&client->call);
+	if (!body_hold(&client->call, bytes))
+		close_for_room(client, &client->call.error);
+}
+
+static void take_event(struct client_socket *client, const struct websocket_event *event)
+{
+	if (event->opcode == WEBSOCKET_TEXT) {
+		client->message_begun_ns = 0;
+		client->handler->message(client, event->payload);
+	} else if (event->opcode == WEBSOCKET_BINARY) {
+		client_socket_close(client, WEBSOCKET_UNSUPPORTED_DATA, SLICE("Send JSON in text messages."));
+	} else if (event->opcode == WEBSOCKET_CLOSE) {
+		client_socket_close(client, event->code, SLICE_NONE);
+	} else if (event->opcode == WEBSOCKET_PING) {
+		send_control(client, WEBSOCKET_PONG, event->payload);
+		stall_if_blocked(client);
+	}
+}
+
+static bool reads(const struct client_socket *client)
+{
+	return client->state == SOCKET_OPEN && !client->held && !client->stalled;
+}
+
+/* `fed`: the reader has taken what came. */
+static void read_on(struct client_socket *client, bool fed)
+{
+	const struct api_error no_memory = api_error_no_memory();
+	enum websocket_result result = WEBSOCKET_EVENT;
+	struct websocket_event event;
+
+	while (fed && reads(client) && (result = websocket_next(&client->reader, &event)) == WEBSOCKET_EVENT)
+		take_event(client, &event);
+	if (result == WEBSOCKET_BAD)
+		client_socket_close(client, event.code, event.payload);
+	if (client->state != SOCKET_OPEN)
+		return;
+	if (!client->message_begun_ns && websocket_is_within_message(&client->reader))
+		client->message_begun_ns = request_now_ns(client->call.request);
+	if (fed && websocket_keep(&client->reader))
+		count_bytes(client);
+	else
+		close_for_room(client, &no_memory);
+}
+
+static void on_bytes(struct request *request, struct slice bytes)
+{
+	struct client_socket *client = request->handler;
+
+	if (client->state == SOCKET_OPEN)
+		read_on(client, websocket_feed(&client->reader, bytes));
+}
+
+static void on_turn_end(struct turn_hook *hook)
+{
+	struct client_socket *client = container_of(hook, struct client_socket, hook);
+
+	if (client->state == SOCKET_CLOSING) {
+		report_closed(client);
+		return;
+	}
+	if (client->hears_wind_down)
+		client->handler->winding_down(client);
+	client->hears_wind_down = false;
+	read_on(client, true);
+	if (reads(client))
+		http_resume_body(client->call.request->http);
+}
+
+void client_socket_hold(struct client_socket *client, bool held)
+{
+	if (client->state != SOCKET_OPEN)
+		return;
+	client->held = held;
+	if (held)
+		http_pause_body(client->call.request->http);
+	ask_turn_end(client);
+}
+
+/* ---- time ---- */
+
+static void arm_tick(struct client_socket *client)
+{
+	struct request *request = client->call.request;
+	uint64_t period_ns = request->settings->http.keepalive_ns;
+
+	timer_arm(request_timers(request), &client->tick,
+		request_now_ns(request) + (period_ns ? period_ns : TICK_WITHOUT_PINGS_NS));
+}
+
+static void on_tick(struct timer *timer)
+{
+	struct client_socket *client = container_of(timer, struct client_socket, tick);
+	const struct settings *settings = client->call.request->settings;
+	uint64_t now_ns = request_now_ns(client->call.request), timeout_ns = settings->http.body_timeout_ns;
+
+	arm_tick(client);
+	if (settings->http.keepalive_ns && !client->blocked)
+		send_control(client, WEBSOCKET_PING, SLICE_NONE);
+	if (!reads(client)) /* the delay is not the client's */
+		client->message_begun_ns = 0;
+	if (client->message_begun_ns && timeout_ns && now_ns - client->message_begun_ns > timeout_ns)
+		client_socket_close(client, WEBSOCKET_POLICY, SLICE("A message did not arrive in time."));
+	if (client->state == SOCKET_OPEN && client->expires_ns && now_ns >= client->expires_ns) {
+		client->expires_ns = 0;
+		client->handler->expired(client);
+	}
+}
+
+/* ---- the request ---- */
+
+static void on_drained(struct request *request)
+{
+	struct client_socket *client = request->handler;
+
+	client->blocked = client->stalled = false;
+	ask_turn_end(client);
+	client->handler->drained(client);
+}
+
+static void on_broken(struct request *request, unsigned status)
+{
+	struct client_socket *client = request->handler;
+
+	if (client->state == SOCKET_HANDSHAKE)
+		call_client_left(request, status);
+	else
+		report_closed(client);
+}
+
+static void on_done(struct request *request)
+{
+	((struct client_socket *)request->handler)->handler->done(request);
+}
+
+static void on_freed(struct request *request)
+{
+	call_fini(request->handler);
+}
+
+static const struct request_events events = {
+	.body = on_bytes, .drained = on_drained, .broken = on_broken, .done = on_done, .freed = on_freed};
+
+void client_socket_wind_down(struct request *request)
+{
+	struct client_socket *client = request->handler;
+
+	if (request->events == &events && client->state == SOCKET_OPEN)
+		client->handler->winding_down(client);
+}
+
+void client_socket_begin(struct client_socket *client, const struct call_kind *kind,
+	const struct client_socket_handler *handler, struct request *request)
+{
+	call_init(&client->call, kind, request);
+	client->handler = handler;
+	request->events = &events;
+	call_start(&client->call, CALL_AUTHENTICATE);
+}
+
+void client_socket_received(struct request *request)
+{
+	call_wake(request->handler, CALL_RECEIVE);
+}
+
+/* ---- the handshake ---- */
+
+enum call_step client_socket_accept_head(struct call *call)
+{
+	const struct http_head *head = &call->request->http->head;
+	const char *objection = websocket_objection(head);
+	struct api_error error = api_error_of(426, SLICE("upgrade_required"),
+		SLICE("A GET request to this path has to open a WebSocket."), SLICE_NONE);
+
+	/* A browser shows its certificate for any page that opens a socket, and asks no permission first. */
+	if (http_header(head, SLICE("origin")).data && !key_presented(head).data)
+		return call_refuse(
+			call, api_error_of(403, SLICE("invalid_handshake"),
+				      SLICE("A browser has to send an API key to open a WebSocket."), SLICE_NONE));
+	if (websocket_is_named(head) && !objection)
+		return CALL_NEXT;
+	if (websocket_is_named(head))
+		error = api_error_of(400, SLICE("invalid_handshake"), slice_of_string(objection), SLICE_NONE);
+	error.headers = SLICE("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");
+	return call_refuse(call, error);
+}
+
+/* With an Idempotency-Key, every message would get the first one's response. */
+static bool is_of_handshake(struct slice name)
+{
+	return slice_equal_nocase(name, SLICE("idempotency-key")) || slice_equal_nocase(name, SLICE("upgrade")) ||
+	       slice_equal_nocase(name, SLICE("content-type")) || slice_equal_nocase(name, SLICE("content-encoding"));
+}
+
+static void make_inner_head(struct client_socket *client, enum http_method method, struct http_header *headers)
+{
+	const struct http_head *outer = &client->call.request->http->head;
+	struct http_head *head = &client->inner_head;
+
+	*head = *outer;
+	head->method = method;
+	head->method_name = method == HTTP_POST ? SLICE("POST") : SLICE("GET");
+	head->headers = headers;
+	head->header_count = 0;
+	for (unsigned i = 0; i < outer->header_count; i++)
+		if (!is_of_handshake(outer->headers[i].name))
+			headers[head->header_count++] = outer->headers[i];
+}
+
+bool client_socket_open(struct client_socket *client, enum http_method inner_method, struct slice protocol)
+{
+	struct request *request = client->call.request;
+	struct http_request *http = request->http;
+	struct http_header *inner_headers =
+		arena_alloc(&request->arena, http->head.header_count * sizeof(*inner_headers));
+	char memory[2 * WEBSOCKET_HEADERS_BYTES];
+	struct text headers = text_over(memory, sizeof(memory));
+
+	if (!inner_headers)
+		return false;
+	websocket_add_response_headers(&headers, &http->head);
+	if (protocol.size && http_find_token(&http->head, SLICE("sec-websocket-protocol"), protocol, slice_equal).data)
+		header_add(&headers, SLICE("Sec-WebSocket-Protocol: "), protocol);
+	header_add(&headers, SLICE("x-request-id: "), request_id(request));
+	assert(!headers.full && !request->gone);
+	request->status = 101;
+	request->head_sent = true;
+	http_upgrade(http, text_slice(&headers));
+	make_inner_head(client, inner_method, inner_headers);
+	client->state = SOCKET_OPEN;
+	client->reader = (struct websocket_reader){.pool = &request->worker->shard->arenas.large,
+		.message_bytes_max = http->body_max_bytes,
+		.masked = true};
+	client->expires_ns = request_now_ns(request) + LIFE_NS;
+	client->hears_wind_down = http_is_winding_down(http);
+	turn_hook_init(&client->hook, on_turn_end);
+	ask_turn_end(client);
+	timer_init(&client->tick, on_tick);
+	arm_tick(client);
+	return true;
+}

@@ -1,0 +1,204 @@
+/* The life of a turn: it is read, waits in its lane, gets its body, and runs. It holds its socket's request. */
+#include "route/serve/socket/turn.h"
+
+#include "proto/llm/responses/responses.h"
+
+enum { BODY_FRAME_BYTES = 128 + RESPONSES_KEPT_FRAME_BYTES };
+
+static bool is_open(const struct turn *turn)
+{
+	return turn->owner->client.state == SOCKET_OPEN;
+}
+
+/* ---- work that grows with the conversation ---- */
+
+static void run_job(struct offload_job *job)
+{
+	struct turn *turn = container_of(job, struct turn, job);
+
+	turn->work(turn, turn->own_json);
+	json_parser_close(turn->own_json);
+}
+
+static void finish_job(struct offload_job *job)
+{
+	struct turn *turn = container_of(job, struct turn, job);
+	struct responses_socket *owner = turn->owner;
+	struct request *request = turn_socket_request(turn);
+
+	request_hold(request);
+	turn->then(turn);
+	responses_socket_advance(owner);
+	request_release(request);
+}
+
+static void run(
+	struct turn *turn, size_t bytes, void (*work)(struct turn *, struct json_parser *), void (*then)(struct turn *))
+{
+	struct worker *worker = turn_socket_request(turn)->worker;
+
+	turn->own_json = bytes >= OFFLOAD_BYTES ? json_parser_open_like(worker->json) : NULL;
+	if (!turn->own_json) {
+		work(turn, worker->json);
+		then(turn);
+		return;
+	}
+	turn->work = work;
+	turn->then = then;
+	turn->job = (struct offload_job){.run = run_job, .done = finish_job};
+	offload_start(&worker->services->offload, worker->shard, &turn->job);
+}
+
+/* ---- its end ---- */
+
+void turn_end(struct turn *turn)
+{
+	struct responses_socket *owner = turn->owner;
+	struct request *request = turn_socket_request(turn);
+	struct arena arena = turn->arena;
+
+	if (turn->error.status)
+		client_socket_send_error(&owner->client, &turn->error, turn->message.lane_member);
+	if (turn->started) {
+		turn->lane->busy = false;
+		owner->running_count--;
+	} else {
+		owner->client.queued_bytes -= turn->message.text.size;
+	}
+	list_remove(&turn->link);
+	owner->turn_count--;
+	arena_fini(&arena);
+	request_release(request);
+}
+
+/* ---- its arrival ---- */
+
+static struct lane *find_lane(struct turn *turn)
+{
+	struct responses_socket *owner = turn->owner;
+	struct arena *arena = &turn_socket_request(turn)->arena;
+	struct lane *lane;
+
+	for (lane = &owner->lanes; lane; lane = lane->next)
+		if (slice_equal(lane->member, turn->message.lane_member))
+			return lane;
+	if (owner->lane_count == LANES_MAX) {
+		turn->error = api_error_of(400, SLICE("websocket_stream_limit_reached"),
+			SLICE("A connection may have 32 values of 'stream_id'. Use one again, or open another."),
+			SLICE("stream_id"));
+		return NULL;
+	}
+	lane = arena_alloc(arena, sizeof(*lane));
+	if (lane)
+		*lane = (struct lane){
+			.next = owner->lanes.next, .member = arena_copy(arena, turn->message.lane_member)};
+	if (!lane || !lane->member.data) {
+		turn->error = api_error_no_memory();
+		return NULL;
+	}
+	owner->lane_count++;
+	return owner->lanes.next = lane;
+}
+
+static void queue(struct turn *turn)
+{
+	turn->owner->reading = false;
+	if (!turn->error.status && is_open(turn))
+		turn->lane = find_lane(turn);
+	if (turn->lane)
+		list_append(&turn->owner->turns, &turn->link);
+	else
+		turn_end(turn);
+}
+
+void turn_receive(struct responses_socket *owner, struct slice text)
+{
+	const struct api_error no_memory = api_error_no_memory();
+	struct request *request = owner->client.call.request;
+	struct arena arena;
+	struct turn *turn;
+
+	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	turn = arena_alloc(&arena, sizeof(*turn));
+	text = arena_copy_padded(&arena, text);
+	if (!turn || !text.data) {
+		arena_fini(&arena);
+		client_socket_send_error(&owner->client, &no_memory, SLICE_NONE);
+		return;
+	}
+	*turn = (struct turn){
+		.arena = arena, .owner = owner, .message.text = text, .inner.handler = &turn_answer_handler};
+	list_init(&turn->link);
+	request_hold(request);
+	owner->turn_count++;
+	owner->client.queued_bytes += text.size;
+	owner->reading = true;
+	run(turn, text.size, turn_read_message, queue);
+}
+
+/* ---- its start ---- */
+
+static void send_request(struct turn *turn)
+{
+	struct client_socket *client = &turn->owner->client;
+
+	if (turn->error.status || !is_open(turn)) {
+		turn_end(turn);
+	} else if (turn->earlier.data && turn->body.size > client->reader.message_bytes_max) {
+		turn->error = api_error_of(413, SLICE("body_too_large"),
+			SLICE("The conversation is larger than a request may be. Begin a new one."), SLICE_NONE);
+		turn_end(turn);
+	} else if (!turn->message.generates) {
+		turn_answer_unasked(turn);
+		turn_end(turn);
+	} else if (http_inner_start(
+			   &turn->inner, client->call.request->http, &client->inner_head, text_slice(&turn->body))) {
+		http_inner_pause(&turn->inner, client->blocked);
+	} else {
+		turn->error = api_error_no_memory();
+		turn_end(turn);
+	}
+}
+
+/* The history is copied, since its lane may replace it meanwhile. What no lane has is looked for in the store. */
+static bool take_history(struct turn *turn)
+{
+	const struct lane_history *history = lane_history_find(turn->owner, turn->message.previous_json);
+
+	turn->stored_id = turn->message.previous_json;
+	if (!history)
+		return true;
+	turn->earlier = arena_copy_padded(&turn->arena, history->document);
+	turn->stored_id = arena_copy(&turn->arena, history->stored_id);
+	turn->items = arena_text(&turn->arena, turn->earlier.size + turn->message.input.size + BODY_FRAME_BYTES);
+	return turn->earlier.data && turn->stored_id.data && !turn->items.full;
+}
+
+static bool take_memory(struct turn *turn)
+{
+	size_t bytes;
+
+	if (!take_history(turn))
+		return false;
+	bytes = turn->message.text.size + turn->earlier.size + turn->stored_id.size + 2 * (size_t)BODY_FRAME_BYTES;
+	turn->body = arena_text(&turn->arena, bytes + BUFFER_PADDING_BYTES);
+	turn->body.capacity = turn->body.full ? 0 : bytes;
+	return !turn->body.full;
+}
+
+void turn_start(struct turn *turn)
+{
+	turn->started = turn->lane->busy = true;
+	turn->owner->running_count++;
+	turn->owner->client.queued_bytes -= turn->message.text.size;
+	if (!take_memory(turn))
+		turn->error = api_error_no_memory();
+	else if (turn->stored_id.size && !kept_allows_conversations(turn_socket_request(turn)->workspace))
+		turn->error = api_error_of(404, SLICE("previous_response_not_found"),
+			SLICE("This connection no longer has that response. Send the whole conversation in 'input'."),
+			SLICE("previous_response_id"));
+	if (turn->error.status)
+		turn_end(turn);
+	else
+		run(turn, turn->body.capacity, turn_write_body, send_request);
+}
