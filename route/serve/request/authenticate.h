@@ -17,8 +17,8 @@ enum identity {
 
 /*
  * Call when the head is there. After IDENTITY_WAITS, `resume` runs in a later turn, unless the client has left. It must
- * give the request the current snapshot and identify it again. It may then wait again, but at most once
- * for its cluster.
+ * give the request the current snapshot and identify it again. Only a new token makes it wait a second
+ * time.
  */
 typedef void request_resume(struct request *request);
 enum identity request_identify(struct request *request, request_resume *resume);

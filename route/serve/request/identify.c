@@ -8,13 +8,14 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/serve/request/offload.h"
 #include "route/serve/request/page_events.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
 #include "route/control/tenancy/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/control/tenancy/shard.h"
+
+enum { WAITING_BODY_BYTES = 32 * 1024 };
 
 #define UNKNOWN_KEPT_NS NS_PER_S
 #define CATCH_UP_POLL_NS (10 * NS_PER_MS)
@@ -38,7 +39,8 @@ static void bound_body(struct request *request, struct slice piece)
 	const struct http_request *http = request->http;
 
 	(void)piece;
-	if (http->body.size >= OFFLOAD_BYTES && (http->head.chunked || http->body.size < http->head.content_length))
+	if (http->body.size >= WAITING_BODY_BYTES &&
+		(http->head.chunked || http->body.size < http->head.content_length))
 		http_pause_body(request->http);
 }
 
@@ -63,7 +65,7 @@ static void begin_wait(struct request *request)
 	else
 		request->http->body_max_bytes = request->route->body_bytes_max;
 	request->events = &events;
-	request->waits = true;
+	request->waits = request->has_waited = true;
 	request_hold(request);
 }
 
@@ -100,7 +102,6 @@ static enum identity wait_for_catch_up(struct request *request, request_resume *
 	if (!waiter)
 		return IDENTITY_STALE;
 	begin_wait(request);
-	request->has_waited = true;
 	waiter->deadline_ns = request_now_ns(request) + CATCH_UP_WAIT_NS;
 	timer_init(&waiter->poll, on_poll);
 	timer_arm(request_timers(request), &waiter->poll, request_now_ns(request) + CATCH_UP_POLL_NS);
@@ -159,7 +160,6 @@ static bool wait_for_lookup(struct request *request, const uint8_t *sha256, requ
 	if (!waiter)
 		return false;
 	begin_wait(request);
-	request->has_waited = true;
 	if (slot->until_ns != LOOKUP_UNDER_WAY)
 		start_lookup(waiter, slot, sha256);
 	list_append(&slot->waiters, &waiter->link);

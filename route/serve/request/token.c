@@ -18,7 +18,9 @@ enum {
 	CACHE_BYTES_MAX = 16 << 20,
 	HASHED_BYTES = 32, /* of the signature's end */
 	CHECKS_MAX = 2048, /* under way, of one shard */
-	SUSPECT_CHECKS_MAX = 512,
+	SUSPECT_CHECKS_MAX = CHECKS_MAX / 2,
+	ADDRESS_CHECKS_MAX = CHECKS_MAX / 4,
+	ADDRESS_BUCKETS = 1024,
 	FORGERIES_OF_SUSPECT = 3,
 };
 
@@ -37,7 +39,9 @@ struct entry {
 struct token_cache {
 	uint64_t seed;
 	size_t bytes, bytes_max;
-	unsigned checks, hand;
+	unsigned hand; /* the next way to go when the bytes run out */
+	unsigned checks;
+	uint16_t checks_of_address[ADDRESS_BUCKETS];
 	struct json_parser *json;
 	struct way {
 		uint64_t hash, used_ns; /* 0: empty */
@@ -178,6 +182,11 @@ void token_cache_close(struct token_cache *cache)
 
 /* ---- a new token ---- */
 
+static uint16_t *checks_of_address(struct token_cache *cache, const struct verification *verification)
+{
+	return &cache->checks_of_address[(verification->address >> 32) % ADDRESS_BUCKETS];
+}
+
 static void on_checked(struct letter *letter)
 {
 	static const struct lockout_settings rules = {FORGERIES_OF_SUSPECT, SUSPICION_NS, SUSPICION_NS};
@@ -186,6 +195,7 @@ static void on_checked(struct letter *letter)
 	struct token_cache *cache = request->worker->tenancy->tokens;
 
 	cache->checks--;
+	--*checks_of_address(cache, verification);
 	request->token_fault = verification->check.fault;
 	if (request->token_fault)
 		lockout_fail(
@@ -220,9 +230,11 @@ static enum token_fault start_check(struct token_cache *cache, struct verificati
 
 	verification->address = lockout_id_of_address(lockout, request->client) ^ UINT64_C(1) << 63;
 	check->suspect = lockout_left_ns(lockout, verification->address, request_now_ns(request)) > 0;
-	if (cache->checks >= (check->suspect ? SUSPECT_CHECKS_MAX : CHECKS_MAX))
+	if (cache->checks >= (check->suspect ? SUSPECT_CHECKS_MAX : CHECKS_MAX) ||
+		*checks_of_address(cache, verification) >= ADDRESS_CHECKS_MAX)
 		return TOKEN_BUSY;
 	cache->checks++;
+	++*checks_of_address(cache, verification);
 	check->shard = request->worker->shard;
 	check->done = on_checked;
 	check->issuer = verification->person.issuer->state;

@@ -75,6 +75,12 @@ const use = {
   async "a new token may come with a large body, and many at once"(world) {
     const body = { model: "m", messages: [{ role: "user", content: "long ".repeat(200000) }] };
     for (const headers of [{}, { "transfer-encoding": "chunked" }]) assert.equal((await post(world, CHAT, body, await world.issuer.token(), { headers })).status, 200);
+    for (const headers of [{}, { "transfer-encoding": "chunked" }]) {
+      for (const bytes of [100000, 3000000]) {
+        const upload = crypto.randomBytes(bytes), key = await world.issuer.token();
+        assert.ok((await send(world, "POST", "/api/web/echo", { key, body: upload, headers, signal: AbortSignal.timeout(30000) })).body.equals(upload));
+      }
+    }
     const token = await world.issuer.token({ padding: "x".repeat(11000) });
     assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask(world, token).then(outcome)))), new Set(["200"]));
   },
