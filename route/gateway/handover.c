@@ -6,6 +6,7 @@
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/meters.h"
+#include "route/serve/batches/batches.h"
 #include "route/serve/residency/residency.h"
 #include "route/metering/limits/accounts.h"
 #include "route/control/tenancy/replication/replicator.h"
@@ -87,12 +88,19 @@ static bool pause_cluster(struct cluster *cluster)
 	return cluster_paused(cluster);
 }
 
+static void resume_jobs(struct gateway_shard *gs, void *context)
+{
+	(void)context;
+	jobs_resume(gs->calls.jobs);
+}
+
 void handover_accept(struct gateway *gateway)
 {
 	limit_book_accounts(gateway->limits)->inheriting = false;
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
 		resume_cluster(gateway->services.cluster);
 	each_server(gateway, http_server_resume);
+	gateway_each_shard(gateway, resume_jobs, NULL);
 }
 
 static void pause_shard(struct gateway_shard *gs, void *context)
@@ -107,6 +115,8 @@ static bool is_page(const struct http_request *http)
 
 	if (!request || !request->route)
 		return false;
+	if (request->route->begin && (request->route->subject == API_FILES || request->route->subject == API_BATCHES))
+		return true;
 	return request->waits || (!request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request)));
 }
 
@@ -117,7 +127,7 @@ static void find_pages(struct gateway_shard *gs, void *found)
 		*(bool *)found = true;
 }
 
-/* Queries, admin changes and lookups of unknown keys need the databases, so those under way get a moment to finish. */
+/* Queries, admin changes, files and lookups of unknown keys need the databases, so they get a moment to finish. */
 static void wait_for_pages(struct gateway *gateway)
 {
 	uint64_t deadline_ns = clock_monotonic_ns() + PAGES_WAIT_NS;
@@ -192,10 +202,11 @@ int handover_reclaim(struct handover *handover, char *why, size_t why_bytes)
 	return rc;
 }
 
-static void retire_webhooks(struct gateway_shard *gs, void *context)
+static void retire_shard(struct gateway_shard *gs, void *context)
 {
 	(void)context;
 	gs->webhooks.retired = true;
+	jobs_stop(gs->calls.jobs);
 }
 
 void handover_retire(
@@ -210,7 +221,7 @@ void handover_retire(
 	store_retire(gateway->services.store, forward, context);
 	shard_resume(&handover->tenancy);
 	each_server(gateway, http_server_retire);
-	gateway_each_shard(gateway, retire_webhooks, NULL);
+	gateway_each_shard(gateway, retire_shard, NULL);
 }
 
 static void find_clients(struct gateway_shard *gs, void *found)

@@ -6,6 +6,7 @@
 #include "route/gateway/shard.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/admin/openapi/openapi.h"
+#include "route/serve/batches/batches.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/proxy/proxy.h"
 #include "route/serve/realtime/realtime.h"
@@ -21,7 +22,8 @@ static const struct route own_routes[] = {
 	{0},
 };
 static const struct route *const own_tables[] = {own_routes, NULL};
-static route_rooms rooms = {model_call_routes, responses_socket_routes, realtime_routes, page_routes, metrics_routes, admin_routes, own_tables, NULL};
+static route_rooms rooms = {model_call_routes, responses_socket_routes, realtime_routes, page_routes, batches_routes,
+	metrics_routes, admin_routes, own_tables, NULL};
 
 static void page_openapi(struct request *request)
 {
@@ -278,10 +280,15 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	request->deployment = match.deployment;
 	if (!match.route || !match.route->begin)
 		choose_page_dialect(request);
-	if (!match.route)
+	if (!match.route) {
 		refuse_path(request, match.allowed);
-	else
-		begin(request);
+		return;
+	}
+	if (match.route->streams) {
+		http->proxied = true;
+		http->body_max_bytes = INT64_MAX;
+	}
+	begin(request);
 }
 
 static void on_head(void *context, struct http_request *http)

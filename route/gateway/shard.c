@@ -8,6 +8,7 @@
 #include "route/control/snapshot/tls.h"
 #include "route/gateway/service.h"
 #include "route/metering/quota/quota.h"
+#include "route/serve/batches/batches.h"
 #include "route/serve/request/token.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/mcp_servers/servers.h"
@@ -224,6 +225,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 	if (gs->draining)
 		return;
 	gs->draining = true;
+	jobs_stop(gs->calls.jobs);
 	shard_snapshot_drain(gs->snapshot);
 	if (CONFIG(MCP_GATEWAY) && gs->calls.mcp_servers)
 		mcp_servers_drain(gs->calls.mcp_servers);
@@ -248,6 +250,7 @@ void gateway_shard_abort(struct gateway_shard *gs)
 
 void gateway_shard_pause(struct gateway_shard *gs)
 {
+	jobs_pause(gs->calls.jobs);
 	http_server_pause(gs->server, &gs->gateway->sockets->client_relay);
 	if (gs->admin_server)
 		http_server_pause(gs->admin_server, &gs->gateway->sockets->admin_relay);
@@ -412,6 +415,7 @@ static void free_all(struct gateway_shard *gs)
 		mcp_servers_close(gs->calls.mcp_servers);
 		mcp_shard_close(&gs->calls);
 	}
+	jobs_close(gs->calls.jobs);
 	model_shard_fini(&gs->models);
 	call_shard_fini(&gs->calls);
 	for (unsigned i = 0; CONFIG(TLS) && i < gs->listener_count; i++)
@@ -452,6 +456,9 @@ int gateway_shard_open(struct gateway_shard **gateway_shard, struct gateway *gat
 	timer_arm(&shard->timers, &gs->second, shard_now_ns(shard) + NS_PER_S);
 	atomic_store(&gateway->services.workers[shard->index], &gs->calls.worker);
 	*gateway_shard = gs;
+	err = jobs_open(&gs->calls, &gs->snapshot);
+	if (err)
+		return say_why(why, why_bytes, "cannot read the batches that are under way", err);
 	return listen_on_all(gs, snapshot, why, why_bytes);
 }
 

@@ -21,7 +21,7 @@ enum {
 struct asset_owner asset_owner_of(struct slice workspace, struct slice person)
 {
 	char both[2 * SEALED_HASH_BYTES];
-	struct asset_owner owner;
+	struct asset_owner owner = {{0}};
 
 	sealed_hash(workspace, both);
 	sealed_hash(person, both + SEALED_HASH_BYTES);

@@ -191,7 +191,7 @@ static int add_receipt(void *context, uint64_t block, struct slice record, const
 	struct reading *reading = context;
 	uint64_t wall_ns = receipt->wall_ns + (receipt->ttft_ns ? receipt->ttft_ns : receipt->latency_ns);
 	uint64_t age_ns = reading->time.wall_ns - MIN(wall_ns, reading->time.wall_ns);
-	bool counts = receipt->provider.data != NULL; /* an answer from the cache has one too */
+	bool counts = receipt->provider.data && receipt->api != API_BATCH; /* an answer from the cache has one too */
 	bool clock_was_wrong = wall_ns > reading->time.wall_ns + LIMIT_MINUTE_NS;
 
 	(void)block;

@@ -252,7 +252,7 @@ static void keep(const struct budget_meter *meter, uint32_t moment)
 	}
 	do { /* again if another process has booked meanwhile, whose newer sum this may have overwritten */
 		nusd = account->reserved_nusd;
-		atomic_store(&kept->under_way[day & 1].nusd, nusd);
+		atomic_store(&kept->under_way[day & 1].nusd, MAX(nusd - meter->stored_nusd[day & 1], 0));
 	} while (nusd != account->reserved_nusd);
 }
 

@@ -59,6 +59,7 @@ typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds N
 struct budget_meter {
 	struct budget_accounts *accounts;
 	struct reservation *kept;              /* what is reserved, where a death does not lose it; NULL: nowhere */
+	int64_t stored_nusd[2];                /* by the day's parity: what a death does not lose (limits/hold.h) */
 	const char *id;                        /* of its scope; empty for a workspace */
 	struct budget_meter *_Atomic bounds;   /* the next in the list of its scope's bounds by model, which only grows */
 	const char *match;                     /* the models that it counts; NULL: all */

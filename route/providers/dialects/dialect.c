@@ -32,6 +32,7 @@ const struct dialect dialect_openai = {
 
 #define TRAITS(api, path, scope, dialect, ...) [api] = {.client = &dialect, __VA_ARGS__},
 const struct api_traits api_traits[API_COUNT] = {API_ROWS(TRAITS)[API_MCP_TOOL] = {.client = &dialect_mcp},
+	[API_FILES] = {.client = &dialect_openai}, [API_BATCHES] = {.client = &dialect_openai},
 	[API_REALTIME] = {.client = &dialect_openai, .capability = "realtime"}};
 
 bool dialect_model_lists(const struct model_settings *model, const char *capability)

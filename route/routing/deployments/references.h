@@ -13,7 +13,7 @@ struct slice references_find_in_image_edit(const struct json_parser *json);
 
 enum { FILE_REFERENCES_MAX = 64 };
 
-struct file_references { /* zeroed: none */
+struct file_references {    /* zeroed: none */
 	struct slice field; /* static: the name of one that has an id */
 	unsigned count;
 	struct slice ids[FILE_REFERENCES_MAX]; /* each once; they lie in the view */

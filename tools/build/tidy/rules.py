@@ -24,9 +24,9 @@ ORDERS = {
     "route/metering": "money escrow limits quota runs",
     "route/routing": "health facts deployments auto",
     "route/control": "tenancy endpoints snapshot",
-    "route/content": "semantic memo guardrails kept cache",
+    "route/content": "semantic memo guardrails kept assets cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
-    "route/serve": "request residency call attempt model mcp_servers mcp socket realtime proxy local",
+    "route/serve": "request residency call attempt model batches mcp_servers mcp socket realtime proxy local",
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top genai_prices commands main.c",
 }

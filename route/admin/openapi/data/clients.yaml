@@ -386,3 +386,74 @@ Models:
       per_million_chars?: number
       per_search?: number
       above?: { tokens: integer, input: number, output: number }
+
+Files and batches:
+  about: What a workspace stores at OpenAI, Azure or Anthropic. Objects are the provider's own.
+  operations:
+    POST /v1/files:
+      id: uploadFile
+      summary: Upload a file
+      headers: [ModelFormat, { X-Gateway-Provider?: string -- Where a file goes that is no batch's. }]
+      form: { file: binary, purpose?: string -- OpenAI requires it., $others: any }
+      answer: StoredFile
+      error: Error | MessagesError
+    GET /v1/files:
+      id: listFiles
+      summary: List the workspace's files
+      headers: ModelFormat
+      query: { $with: StoredPage, purpose?: string, page?: string }
+      answer: { object?: =list, data: [StoredFile], $with: IdPage, next_page?: string | null }
+      error: Error | MessagesError
+    GET /v1/files/{id}: { id: getFile, summary: Show a file, headers: ModelFormat, answer: StoredFile, error: Error | MessagesError }
+    DELETE /v1/files/{id}: { id: deleteFile, summary: Delete a file, headers: ModelFormat, answer: Deletion, error: Error | MessagesError }
+    GET /v1/files/{id}/content:
+      id: downloadFile
+      summary: Download a file
+      headers: ModelFormat
+      media: [application/*]
+      error: Error | MessagesError
+    POST /v1/batches:
+      id: createBatch
+      summary: Create a batch in OpenAI's format
+      body: { input_file_id: string, endpoint: string, completion_window: string, metadata?: object | null, $others: any }
+      answer: Batch
+    GET /v1/batches:
+      id: listBatches
+      summary: List the workspace's batches in OpenAI's format
+      query: StoredPage
+      answer: { object: =list, data: [Batch], $with: IdPage }
+    GET /v1/batches/{id}: { id: getBatch, summary: Show a batch, answer: Batch }
+    POST /v1/batches/{id}/cancel: { id: cancelBatch, summary: Cancel a batch, answer: Batch }
+    POST /v1/messages/batches:
+      id: createMessageBatch
+      summary: Create a batch in Anthropic's format
+      body: { requests: [{ custom_id: string, params: object }] }
+      answer: MessageBatch
+      error: MessagesError
+    GET /v1/messages/batches:
+      id: listMessageBatches
+      summary: List the workspace's batches in Anthropic's format
+      query: StoredPage
+      answer: { data: [MessageBatch], $with: IdPage }
+      error: MessagesError
+    GET /v1/messages/batches/{id}: { id: getMessageBatch, summary: Show a batch of messages, answer: MessageBatch, error: MessagesError }
+    DELETE /v1/messages/batches/{id}: { id: deleteMessageBatch, summary: Delete a batch of messages, answer: Deletion, error: MessagesError }
+    POST /v1/messages/batches/{id}/cancel: { id: cancelMessageBatch, summary: Cancel a batch of messages, answer: MessageBatch, error: MessagesError }
+    GET /v1/messages/batches/{id}/results:
+      id: downloadMessageBatchResults
+      summary: Download the results of a batch of messages
+      media: [application/*]
+      error: MessagesError
+
+  schemas:
+    StoredPage: { limit?: integer, order?: =asc | =desc, after?: string, after_id?: string, before_id?: string }
+    StoredFile: { id: string, filename: string, $others: any }
+    Deletion: { id: string, $others: any }
+    Batch:
+      id: string
+      status: string
+      input_file_id: string
+      output_file_id?: string | null
+      error_file_id?: string | null
+      $others: any
+    MessageBatch: { id: string, processing_status: string, results_url: string | null, $others: any }

@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { Ajv2020 } from "ajv/dist/2020.js";
+import { openBatchWorld, secretOf } from "../support/batch_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { codeSpans, rows } from "../docs/pages.mjs";
 import { KEY, MASTER_KEY, run } from "../support/harness.mjs";
-import { walkCluster, walkable, walks } from "../support/openapi_walk.mjs";
+import { walkBatches, walkCluster, walkable, walks } from "../support/openapi_walk.mjs";
 import { openWeek } from "../support/week.mjs";
 
 const MODULES = path.join(import.meta.dirname, "../../node_modules");
@@ -125,6 +126,11 @@ const tests = {
   "the answers of a cluster": (world) => withCluster(world.build, {}, ({ nodes }) => walkCluster(nodes.map(({ base }) => caller(world, base)), nodes)),
 
   // The tests in sockets/ open the WebSockets.
+  "the answers of files and batches": async (world) => {
+    const own = await openBatchWorld(world.build, { app: "budget: { monthly_usd: 1 }" }), call = caller(world, own.base);
+    await walkBatches((method, target, body, options) => call(method, target, body, { key: secretOf("app"), ...options }), own).finally(own.close);
+  },
+
   "every route has succeeded once": ({ operations }) =>
     assert.deepEqual(operations.filter(({ succeeded, responses }) => !succeeded && !responses[101]).map(({ name }) => name), [], "add them to openapi_walk.mjs"),
 };

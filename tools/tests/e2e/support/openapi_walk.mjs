@@ -1,4 +1,5 @@
 // Calls every route once or more, with all that it needs. `call(method, target, body, options)` judges each answer, and returns its JSON.
+import { fileOf, line, request } from "./batch_world.mjs";
 import { chat, eventually, post } from "./harness.mjs";
 
 const MODEL = "north/small";
@@ -166,6 +167,24 @@ async function configuration(call, world) {
   await call("POST", `/admin/retention/sweep?confirm_date=${new Date().toISOString()}`);
   await call("PUT", "/admin/catalog", { text: '{ source: "ours, 2099-01-01", providers: [{ name: openai, models: [{ names: m, price: { input: 1 } }] }] }' });
   await call("DELETE", "/admin/catalog");
+}
+
+// `world` is one of batch_world.mjs, and `call` has its key.
+export async function walkBatches(call, world) {
+  const form = new FormData(), anthropic = { headers: { "anthropic-version": "2023-06-01" } };
+  form.set("purpose", "batch");
+  form.set("file", fileOf([line("a")]));
+  const file = await call("POST", "/v1/files", form);
+  const batch = await call("POST", "/v1/batches", { input_file_id: file.id, endpoint: "/v1/chat/completions", completion_window: "24h" });
+  const theirs = await call("POST", "/v1/messages/batches", { requests: [request("a")] });
+  await call("POST", "/v1/files", form, anthropic);
+  await call("GET", "/v1/files?limit=1", undefined, anthropic);
+  for (const target of [`batches/${batch.id}`, `messages/batches/${theirs.id}`]) await call("POST", `/v1/${target}/cancel`);
+  for (const { id } of [batch, theirs]) world.provider.end(id);
+  for (const target of ["files", `files/${file.id}`, `files/${file.id}/content`, "batches", `batches/${batch.id}`, "messages/batches",
+    `messages/batches/${theirs.id}`, `messages/batches/${theirs.id}/results`]) await call("GET", `/v1/${target}`);
+  await world.booked("app");
+  for (const target of [`files/${file.id}`, `messages/batches/${theirs.id}`]) await call("DELETE", `/v1/${target}`);
 }
 
 export const walks = { models, media, receipts, advice, tenants, operations, configuration };

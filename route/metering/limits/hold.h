@@ -1,0 +1,30 @@
+/*
+ * Money that stays reserved for longer than a process may live. Its owner has stored the amount and holds it again
+ * after a start, so a death does not count it as lost (store/reservations.h). A hold is never refused: what it stands
+ * for was admitted before. Only the workspace's owner shard may call these.
+ */
+#ifndef ROUTE_METERING_LIMITS_HOLD_H
+#define ROUTE_METERING_LIMITS_HOLD_H
+
+#include "route/metering/limits/limits.h"
+
+struct limit_hold { /* zeroed: nothing is held */
+	int64_t nusd;
+	uint32_t moment;
+	unsigned count;
+	struct budget_scope budgets[LIMIT_BUDGETS_MAX];
+	uint8_t slots[LIMIT_BUDGETS_MAX]; /* of each meter's stored_nusd */
+};
+
+unsigned limit_hold_owner(const struct limit_shard *any, const char *workspace); /* the shard's index; any thread */
+
+/* Replaces what is held by this amount, in the subject's budgets and in the windows of `wall_ns`. */
+void limit_hold_set(struct limit_hold *hold, const struct limit_subject *subject, uint64_t wall_ns, int64_t nusd);
+
+/* Books a cost, and holds so much less. `subject` is that of the latest limit_hold_set(). */
+void limit_hold_book(
+	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd);
+
+void limit_hold_release(struct limit_hold *hold);
+
+#endif

@@ -1,0 +1,224 @@
+/* Moves a streamed body along, as fast as the checks of its lines and the provider take it. See intake.h. */
+#include "route/serve/batches/intake.h"
+
+#include <sys/param.h>
+
+enum { SNIFF_BYTES = 1 << 20 };
+
+static void on_line_done(struct line *line)
+{
+	asset_replied(container_of(line, struct intake, line)->call);
+}
+
+static bool refuse_size(struct asset_call *call)
+{
+	struct text message = arena_text(&call->base.request->arena, 128);
+
+	text_literal(&message, "The body is larger than the ");
+	text_u64(&message, call->base.request->settings->http.max_file_bytes);
+	text_literal(&message, " bytes of http.max_file_bytes.");
+	call->base.error = api_error_of(
+		413, SLICE("body_too_large"), text_or(&message, SLICE("The body is too large.")), SLICE_NONE);
+	return false;
+}
+
+bool intake_open(struct asset_call *call)
+{
+	struct request *request = call->base.request;
+	const struct http_head *head = &request->http->head;
+	struct intake *intake = arena_zalloc(&request->arena, sizeof(*intake));
+	bool is_form = call->kind != ASSET_ANTHROPIC_BATCH;
+
+	if (!intake) {
+		call->base.error = api_error_no_memory();
+		return false;
+	}
+	if (!request_check_media_type(request, is_form, &call->base.error))
+		return false;
+	if (head->has_length && head->content_length > request->settings->http.max_file_bytes)
+		return refuse_size(call);
+	if (is_form)
+		multipart_boundary(request_header(request, SLICE("content-type")), &intake->form.boundary);
+	intake->call = call;
+	intake->mode = !is_form ? INTAKE_LINES : call->kind == ASSET_ANTHROPIC_FILE ? INTAKE_PLAIN : INTAKE_UNDECIDED;
+	intake->line = (struct line){.dialect = asset_dialect(call->kind), .api = API_MESSAGES, .done = on_line_done};
+	call->record.seed = rand_u64(&request->worker->shard->rand);
+	call->intake = intake;
+	return true;
+}
+
+/* ---- what arrives ---- */
+
+static bool take(struct intake *intake, struct slice piece)
+{
+	struct asset_call *call = intake->call;
+	struct request *request = call->base.request;
+	uint64_t before = intake->received_bytes;
+
+	intake->received_bytes += piece.size;
+	if (intake->received_bytes > request->settings->http.max_file_bytes)
+		return refuse_size(call);
+	if (before / ERRAND_WINDOW_BYTES != intake->received_bytes / ERRAND_WINDOW_BYTES)
+		http_restart_body_timeout(request->http);
+	if (intake->form.boundary.data) {
+		if (!form_add(intake, piece) || (intake->ended && !form_end(intake)))
+			return false;
+	} else if (!splitter_add(&intake->content, &request->arena, piece)) {
+		call->base.error = api_error_no_memory();
+		return false;
+	}
+	return body_hold(&call->base, intake->content.text.capacity + intake->written.capacity +
+					      call->errand.upload.filling.capacity +
+					      call->errand.upload.sending.capacity);
+}
+
+void intake_add(struct asset_call *call, struct slice piece, bool last)
+{
+	call->intake->ended = last;
+	if (!take(call->intake, piece)) {
+		call_interrupt(&call->base, CALL_REFUSE);
+	} else if (call->base.step != CALL_ATTEMPT || call->pending) {
+		http_pause_body(call->base.request->http);
+	} else {
+		asset_wake(call);
+	}
+}
+
+/* ---- what leaves ---- */
+
+static enum call_step choose_provider(struct asset_call *call)
+{
+	struct request *request = call->base.request;
+	struct slice name = request_header(request, SLICE("x-gateway-provider"));
+
+	call->errand.option = errand_choose_option(request, asset_dialect(call->kind), name);
+	if (call->errand.option)
+		return CALL_NEXT;
+	if (name.size)
+		return asset_refuse(call, SLICE("unknown_provider"),
+			SLICE("X-Gateway-Provider has to name a provider that stores files of this API, and that serves "
+			      "a model which this API key may use."),
+			SLICE("X-Gateway-Provider"));
+	return asset_refuse(call, SLICE("unsupported_feature"),
+		SLICE("No provider that this API key may use stores files of this API."), SLICE_NONE);
+}
+
+enum call_step intake_connect(struct intake *intake)
+{
+	struct asset_call *call = intake->call;
+	const struct http_head *head = &call->base.request->http->head;
+	bool is_form = intake->form.boundary.data != NULL;
+	const struct errand_ask ask = {.method = "POST",
+		.content_type = is_form ? http_header(head, SLICE("content-type")) : MEDIA_JSON,
+		.streamed_bytes =
+			intake->mode == INTAKE_PLAIN && head->has_length ? head->content_length : UPSTREAM_CHUNKED};
+
+	if (call->asked_provider)
+		return CALL_NEXT;
+	if (!call->errand.option && choose_provider(call) != CALL_NEXT)
+		return CALL_FAIL;
+	if (!asset_ask(call, ask))
+		return call_fail(&call->base, errand_error(&call->errand));
+	if (!errand_write(&call->errand, is_form ? text_slice(&intake->form.head) : SLICE("{\"requests\":[")))
+		return asset_fail_memory(call);
+	return CALL_NEXT;
+}
+
+/* Some SDKs send `purpose` behind the file. Then a large file is judged by its first line. False: it is too early. */
+static bool decide(struct intake *intake)
+{
+	struct slice content = splitter_rest(&intake->content),
+		     first = slice_of(content.data, MIN(content.size, SNIFF_BYTES));
+	bool is_batch;
+
+	if (intake->form.purpose.data || intake->ended) {
+		is_batch = slice_equal(intake->form.purpose, SLICE("batch"));
+	} else if (content.size >= SNIFF_BYTES) {
+		content = first;
+		is_batch = slice_contains(slice_cut(&content, '\n'), SLICE("\"custom_id\""));
+	} else {
+		return false;
+	}
+	intake->mode = is_batch ? INTAKE_LINES : INTAKE_PLAIN;
+	return true;
+}
+
+static enum call_step await_client(struct intake *intake)
+{
+	http_resume_body(intake->call->base.request->http);
+	return CALL_WAIT;
+}
+
+static enum call_step hold_client(struct intake *intake)
+{
+	http_pause_body(intake->call->base.request->http);
+	return CALL_WAIT;
+}
+
+static enum call_step pass_plain(struct intake *intake)
+{
+	struct errand *errand = &intake->call->errand;
+
+	if (intake_connect(intake) != CALL_NEXT)
+		return CALL_FAIL;
+	if (!errand_write(errand, splitter_rest(&intake->content)))
+		return asset_fail_memory(intake->call);
+	splitter_drop(&intake->content);
+	if (intake->ended)
+		return CALL_NEXT;
+	return errand_is_behind(errand) ? hold_client(intake) : await_client(intake);
+}
+
+static enum split next_item(struct intake *intake, struct slice *item)
+{
+	if (intake->form.boundary.data)
+		return splitter_next_line(&intake->content, intake->ended, item);
+	return splitter_next_request(&intake->content, intake->ended, item);
+}
+
+static enum call_step pass_lines(struct intake *intake)
+{
+	struct asset_call *call = intake->call;
+	uint64_t line_bytes_max = call->base.request->settings->http.max_body_bytes;
+	enum call_step next = intake->line.call ? lines_end_one(intake) : CALL_NEXT;
+	enum split split = SPLIT_ITEM;
+	struct slice item;
+
+	while (next == CALL_NEXT && split == SPLIT_ITEM) {
+		if (call->errand.upload.filling.size >= ERRAND_WINDOW_BYTES && errand_is_behind(&call->errand))
+			return hold_client(intake);
+		split = next_item(intake, &item);
+		if (split != SPLIT_ITEM)
+			item = splitter_rest(&intake->content);
+		if (item.size > line_bytes_max)
+			return call_fail(&call->base,
+				api_error_of(413, SLICE("body_too_large"),
+					SLICE("One request of the batch is larger than http.max_body_bytes."),
+					SLICE_NONE));
+		if (split == SPLIT_ITEM)
+			next = lines_begin_one(intake, item);
+	}
+	if (next != CALL_NEXT)
+		return next == CALL_WAIT ? hold_client(intake) : next;
+	if (split == SPLIT_BAD)
+		return asset_refuse(call, SLICE("invalid_json"),
+			SLICE("The body has to be {\"requests\": [...]}, with at least one object and no other field."),
+			SLICE("requests"));
+	if (split == SPLIT_END)
+		return lines_close(intake);
+	return errand_is_behind(&call->errand) ? hold_client(intake) : await_client(intake);
+}
+
+enum call_step intake_pump(struct asset_call *call)
+{
+	struct intake *intake = call->intake;
+
+	call->then = intake_pump;
+	if (call->asked_provider && !call->errand.running)
+		return call_fail(&call->base, errand_error(&call->errand));
+	if (intake->form.boundary.data && intake->form.part == FORM_HEAD)
+		return await_client(intake);
+	if (intake->mode == INTAKE_UNDECIDED && !decide(intake))
+		return await_client(intake);
+	return intake->mode == INTAKE_PLAIN ? pass_plain(intake) : pass_lines(intake);
+}

@@ -1,0 +1,60 @@
+/*
+ * A body that goes to the provider as it arrives: an uploaded form, or Anthropic's list of requests. Its end is held
+ * back until all of it has passed, so a provider never has the whole of what the gateway refuses.
+ */
+#ifndef ROUTE_SERVE_BATCHES_INTAKE_H
+#define ROUTE_SERVE_BATCHES_INTAKE_H
+
+#include "proto/http/multipart.h"
+#include "route/serve/batches/call.h"
+#include "route/serve/batches/splitter.h"
+#include "route/serve/model/line.h"
+
+struct upload_form {
+	enum { FORM_HEAD, FORM_CONTENT, FORM_TAIL } part;
+	struct slice boundary;
+	struct text head, tail; /* all before the file's content, and all behind it */
+	struct multipart_content content;
+	struct slice purpose; /* NULL data: it has not come */
+};
+
+struct intake {
+	struct asset_call *call;
+	uint64_t received_bytes;
+	bool ended;
+	enum { INTAKE_UNDECIDED, INTAKE_PLAIN, INTAKE_LINES } mode;
+	struct upload_form form;
+	struct splitter content;
+	/* Of lines. */
+	uint64_t line_number;
+	struct line line;
+	struct text written; /* the current line, for the provider */
+	struct text entries; /* job_mixed_entry() of each line */
+	uint64_t hash;       /* of the current line */
+};
+
+/* ---- intake.c ---- */
+
+bool intake_open(struct asset_call *call); /* false: base.error */
+void intake_add(struct asset_call *call, struct slice piece, bool last);
+asset_step intake_pump;
+
+/* Sends what precedes the content, unless that was done. Returns CALL_NEXT or CALL_FAIL. */
+enum call_step intake_connect(struct intake *intake);
+
+/* ---- upload.c ---- */
+
+bool form_add(struct intake *intake, struct slice piece); /* false: base.error */
+bool form_end(struct intake *intake);                     /* likewise */
+asset_step upload_finish;
+
+/* ---- lines.c ---- */
+
+/* Checks and passes on the next line. CALL_NEXT: it has; CALL_WAIT: it is busy; CALL_FAIL. */
+enum call_step lines_begin_one(struct intake *intake, struct slice line);
+enum call_step lines_end_one(struct intake *intake);
+enum call_step lines_close(struct intake *intake); /* completes call->record */
+
+bool lines_find_api(struct slice url, enum api *api);
+
+#endif

@@ -1,0 +1,258 @@
+/* The jobs of a shard: where they come from, and when each has its next round. See job.h. */
+#include "route/serve/batches/job.h"
+
+#include "core/clock.h"
+#include "route/serve/batches/batches.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { ROUNDS_MAX = 16, WORKSPACE_BYTES_MAX = 256 };
+
+#define WAIT_FIRST_NS (500 * NS_PER_MS)
+#define WAIT_MAX_NS (15 * NS_PER_S)
+
+static struct shard *shard_of(const struct job *job)
+{
+	return job->shard->calls->worker.shard;
+}
+
+static void plan_round(struct job *job, uint64_t after_ns)
+{
+	if (!job->round && !job->creating && !job->shard->paused)
+		timer_arm(&shard_of(job)->timers, &job->timer, shard_now_ns(shard_of(job)) + after_ns);
+}
+
+static void on_due(struct timer *timer)
+{
+	struct job *job = container_of(timer, struct job, timer);
+
+	job->hurried = false;
+	if (job->shard->round_count < ROUNDS_MAX && round_start(job))
+		job->shard->round_count++;
+	else
+		plan_round(job, WAIT_FIRST_NS);
+}
+
+static void end_job(struct job *job)
+{
+	job->ended = true;
+	if (job->round) {
+		round_end(job->round);
+		return;
+	}
+	for (unsigned i = 0; i < job->record.model_count; i++)
+		limit_hold_release(&job->holds[i]);
+	timer_disarm(&shard_of(job)->timers, &job->timer);
+	list_remove(&job->link);
+	free(job->memory);
+	free(job);
+}
+
+void job_round_ended(struct job *job)
+{
+	job->round = NULL;
+	job->shard->round_count--;
+	job->wait_ns = MIN(job->wait_ns + job->wait_ns / 2, WAIT_MAX_NS);
+	if (job->ended)
+		end_job(job);
+	else
+		plan_round(job, job->hurried ? 0 : job->wait_ns);
+}
+
+bool job_set_row(struct job *job, struct slice row)
+{
+	char *memory = malloc(row.size);
+	struct job_record record;
+
+	if (!memory || !job_record_decode(slice_of(memcpy(memory, row.data, row.size), row.size), &record)) {
+		free(memory);
+		return false;
+	}
+	free(job->memory);
+	job->memory = memory;
+	job->record = record;
+	return true;
+}
+
+/* NULL: out of memory. */
+static struct job *add_job(struct job_shard *jobs, struct slice row, unsigned model_count)
+{
+	struct job *job = calloc(1, sizeof(*job) + model_count * sizeof(job->holds[0]));
+
+	if (!job)
+		return NULL;
+	job->shard = jobs;
+	job->wait_ns = WAIT_FIRST_NS;
+	timer_init(&job->timer, on_due);
+	list_append(&jobs->jobs, &job->link);
+	if (job_set_row(job, row) && round_hold(job))
+		return job;
+	end_job(job);
+	return NULL;
+}
+
+/* ---- messages ---- */
+
+static struct job *find_job(struct job_shard *jobs, const struct ulid *id)
+{
+	for (struct list *link = jobs->jobs.prev; link != &jobs->jobs; link = link->prev) {
+		struct job *job = container_of(link, struct job, link);
+
+		if (memcmp(&job->record.id, id, sizeof(*id)) == 0)
+			return job;
+	}
+	return NULL;
+}
+
+static bool take_event(struct job_shard *jobs, const struct job_message *message)
+{
+	struct job *job = find_job(jobs, &message->id);
+	struct job_record record;
+
+	if (message->event == JOB_CREATING) {
+		job = job_record_decode(message->row, &record) ? add_job(jobs, message->row, record.model_count) : NULL;
+		if (job)
+			job->creating = true;
+	} else if (job && message->event == JOB_REFUSED) {
+		end_job(job);
+	} else if (job && message->event == JOB_SENT) {
+		job_set_row(job, message->row); /* without memory, it searches for its batch */
+		job->creating = false;
+		plan_round(job, job->wait_ns);
+	} else if (job) {
+		job->hurried = true;
+		plan_round(job, 0);
+	}
+	return job != NULL;
+}
+
+static void on_reply(struct letter *letter)
+{
+	struct job_message *message = container_of(letter, struct job_message, letter);
+
+	message->done(message);
+}
+
+static void on_message(struct letter *letter)
+{
+	struct job_message *message = container_of(letter, struct job_message, letter);
+	struct job_shard *jobs = call_shard_of(message->to)->jobs;
+
+	message->taken = jobs && !jobs->stopped && take_event(jobs, message);
+	letter->open = on_reply;
+	shard_post(message->from->shard, letter, message->to->shard);
+}
+
+void job_tell(struct request *request, struct job_message *message)
+{
+	struct worker *worker = request->worker;
+
+	message->from = worker;
+	message->to =
+		atomic_load(&worker->services->workers[limit_hold_owner(worker->limits, request->key->workspace)]);
+	message->taken = false;
+	message->letter.open = message->to ? on_message : on_reply;
+	shard_post(message->to ? message->to->shard : worker->shard, &message->letter, worker->shard);
+}
+
+/* ---- the shard ---- */
+
+struct loading {
+	struct job_shard *jobs;
+	int err;
+};
+
+static bool load_job(void *context, struct slice id, struct slice row)
+{
+	struct loading *loading = context;
+	const struct worker *worker = &loading->jobs->calls->worker;
+	char workspace[WORKSPACE_BYTES_MAX] = {0};
+	struct job_record record;
+	struct job *job;
+
+	(void)id;
+	if (!job_record_decode(row, &record) || record.workspace.size >= sizeof(workspace)) {
+		loading->err = -EIO;
+		return false;
+	}
+	memcpy(workspace, record.workspace.data, record.workspace.size);
+	if (limit_hold_owner(worker->limits, workspace) != worker->shard->index)
+		return true;
+	job = add_job(loading->jobs, row, record.model_count);
+	if (job)
+		plan_round(job, 0);
+	else
+		loading->err = -ENOMEM;
+	return job != NULL;
+}
+
+int jobs_open(struct call_shard *calls, struct shard_snapshot *const *current)
+{
+	struct services *services = calls->worker.services;
+	struct loading loading = {.jobs = malloc(sizeof(*loading.jobs))};
+	int err;
+
+	calls->jobs = loading.jobs;
+	if (!calls->jobs)
+		return -ENOMEM;
+	*calls->jobs = (struct job_shard){.calls = calls, .current = current};
+	list_init(&calls->jobs->jobs);
+	if (!services->store)
+		return 0;
+	if (assets_exist(services->store))
+		atomic_store(&services->has_assets, true);
+	err = records_read(services->store, RECORDS_JOBS, SLICE(""), false, load_job, &loading);
+	return err ? err : loading.err;
+}
+
+static void each_job(struct job_shard *jobs, void (*function)(struct job *job))
+{
+	for (struct list *link = jobs->jobs.next, *next; link != &jobs->jobs; link = next) {
+		next = link->next;
+		function(container_of(link, struct job, link));
+	}
+}
+
+static void pause_job(struct job *job)
+{
+	timer_disarm(&shard_of(job)->timers, &job->timer);
+	if (job->round)
+		round_end(job->round);
+}
+
+static void resume_job(struct job *job)
+{
+	plan_round(job, 0);
+}
+
+void jobs_pause(struct job_shard *jobs)
+{
+	if (!jobs)
+		return;
+	jobs->paused = true;
+	each_job(jobs, pause_job);
+}
+
+void jobs_resume(struct job_shard *jobs)
+{
+	if (!jobs || jobs->stopped)
+		return;
+	jobs->paused = false;
+	each_job(jobs, resume_job);
+}
+
+void jobs_stop(struct job_shard *jobs)
+{
+	if (!jobs)
+		return;
+	jobs->paused = jobs->stopped = true;
+	each_job(jobs, end_job);
+}
+
+void jobs_close(struct job_shard *jobs)
+{
+	jobs_stop(jobs);
+	free(jobs);
+}

@@ -1,0 +1,122 @@
+/*
+ * A job sees one batch through, from its reservation to its last receipt, whether or not a client asks. It lives on the
+ * shard that owns its workspace's budgets. Each round holds the money anew, asks the provider, and books what has
+ * ended.
+ */
+#ifndef ROUTE_SERVE_BATCHES_JOB_H
+#define ROUTE_SERVE_BATCHES_JOB_H
+
+#include "route/metering/limits/hold.h"
+#include "route/serve/batches/job_record.h"
+#include "route/serve/batches/news.h"
+#include "route/serve/call/shared.h"
+
+struct job_shard {
+	struct call_shard *calls;
+	struct shard_snapshot *const *current;
+	struct list jobs;
+	unsigned round_count;
+	bool paused, stopped;
+};
+
+struct job {
+	struct list link;
+	struct job_shard *shard;
+	struct job_record record;
+	char *memory; /* that the record points into */
+	struct round *round;
+	struct timer timer;
+	uint64_t wait_ns;
+	bool creating; /* a call is asking the provider for the batch, and alone writes the row */
+	bool hurried;  /* a client has seen it end during a round */
+	bool ended;
+	bool warned;
+	struct limit_hold holds[]; /* by model */
+};
+
+struct round {
+	struct call call; /* for its user and its budgets */
+	struct job *job;
+	struct errand errand;
+	struct news news;
+	struct batch_search *search;
+	struct booking *booking;
+	/* What it waits for. */
+	void (*then)(struct round *round);
+	unsigned pending; /* messages that are under way */
+	bool stopped;
+	struct timer timer;
+	struct records_work work;
+	struct limit_extension extension;
+	struct slice row; /* the job's next */
+	struct round_model {
+		const struct model_settings *settings; /* NULL: it is not configured any more */
+		const struct limit_subject *subject;
+	} models[JOB_MODELS_MAX];
+};
+
+/* ---- job.c ---- */
+
+/* What a call tells a job. Embedded in the call, which stays until done() runs on its own shard. */
+struct job_message {
+	enum job_event { JOB_CREATING, JOB_SENT, JOB_REFUSED, JOB_SEEN_ENDED } event;
+	struct ulid id;
+	struct slice row; /* for the first two */
+	void (*done)(struct job_message *message);
+	bool taken; /* out: the money is held */
+	struct worker *from, *to;
+	struct letter letter;
+};
+
+void job_tell(struct request *request, struct job_message *message);
+
+bool job_set_row(struct job *job, struct slice row); /* copies it; false: out of memory */
+void job_round_ended(struct job *job);
+
+/* ---- round.c ---- */
+
+bool round_hold(struct job *job);  /* only holds the money; false: out of memory */
+bool round_start(struct job *job); /* job_round_ended() follows, in a later turn; false: out of memory */
+
+void round_end(struct round *round); /* also from outside; may be repeated */
+void round_fail(struct round *round, const char *cause);
+void round_replied(struct round *round); /* to one of its `pending` messages */
+
+/* then() follows if the work succeeds. */
+void round_store(struct round *round, int (*work)(struct records_work *work), void (*then)(struct round *round));
+void round_store_record(struct round *round, const struct job_record *record, int (*work)(struct records_work *work),
+	void (*then)(struct round *round)); /* sets round->row first */
+void round_ask(struct round *round, struct errand_ask ask, void (*then)(struct round *round));
+
+static inline struct round *round_of_work(struct records_work *work)
+{
+	return container_of(work, struct round, work);
+}
+
+void round_drop_job(struct round *round); /* removes the row, and ends both */
+
+/* ---- search.c, booking.c: each ends the round ---- */
+
+void search_start(struct round *round);
+void booking_start(struct round *round);
+void booking_free(struct booking *booking); /* accepts NULL */
+
+/* ---- result.c ---- */
+
+struct result {
+	uint64_t hash; /* job_line_hash() */
+	struct slice custom_id;
+	uint16_t status;
+	struct slice error_code;
+	struct slice response; /* the JSON of a line that succeeded */
+	bool unreadable;
+};
+
+/* Its texts are in `arena` or in `line`, which is padded. */
+struct result result_read(const struct round *round, struct slice line, struct arena *arena);
+
+/* Fills in the receipt's outcome, tokens and cost. */
+void result_charge(const struct round *round, const struct result *result, unsigned model, struct arena *arena,
+	struct receipt *receipt);
+
+#endif

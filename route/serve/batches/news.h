@@ -1,0 +1,24 @@
+/* What a provider's object says of a file or a batch, and how that gets into the rows of assets. */
+#ifndef ROUTE_SERVE_BATCHES_NEWS_H
+#define ROUTE_SERVE_BATCHES_NEWS_H
+
+#include "route/serve/batches/errand.h"
+
+enum { NEWS_FILES_MAX = 2 };
+
+struct news {
+	struct asset asset;
+	bool ended;          /* the batch has all the results that it will get */
+	unsigned file_count; /* of an OpenAI batch: its output and its errors */
+	struct asset files[NEWS_FILES_MAX];
+};
+
+/* Whether an id is safe in paths, headers and JSON as it is. */
+bool asset_id_is_plain(struct slice id);
+
+/* Reads the errand's response. The caller has set the asset's owner, kind and job. False: it is no such object. */
+bool news_read(struct news *news, const struct errand *errand);
+
+int news_save(struct records_work *work, const struct news *news); /* of an asset that has its row */
+
+#endif

@@ -1,0 +1,156 @@
+/* One line of a batch's results: what became of its request, and what that costs. See job.h. */
+#include "route/serve/batches/job.h"
+
+#include "route/metering/money/price_names.h"
+
+#include <sys/param.h>
+
+enum { UNREADABLE_NAME_BYTES = 512, STATUS_EXPIRED = 408 };
+
+static uint16_t status_of_word(struct slice word)
+{
+	if (slice_contains(word, SLICE("cancel")))
+		return STATUS_CLIENT_GONE;
+	if (slice_contains(word, SLICE("expired")))
+		return STATUS_EXPIRED;
+	return slice_contains(word, SLICE("invalid")) ? 400 : 502;
+}
+
+static struct slice error_word(const struct json_parser *json, json_ref holder)
+{
+	json_ref error = json_member(json, holder, SLICE("error"));
+	struct slice code = chat_member_text(json, error, SLICE("code"));
+
+	return code.size ? code : chat_member_text(json, error, SLICE("type"));
+}
+
+static json_ref read_openai(const struct json_parser *json, struct result *result)
+{
+	json_ref response = json_member(json, 0, SLICE("response")), body = json_member(json, response, SLICE("body"));
+	json_ref code = json_member(json, response, SLICE("status_code"));
+	int64_t status;
+
+	if (json_is(json, code, JSON_INTEGER) && json_integer(json, code, &status) && status >= 200 && status < 600) {
+		result->status = (uint16_t)status;
+		result->error_code = error_word(json, body);
+	} else {
+		result->error_code = error_word(json, 0);
+		result->status = status_of_word(result->error_code);
+	}
+	return body;
+}
+
+static json_ref read_anthropic(const struct json_parser *json, struct result *result)
+{
+	json_ref outcome = json_member(json, 0, SLICE("result"));
+	struct slice type = chat_member_text(json, outcome, SLICE("type"));
+	struct slice word = error_word(json, json_member(json, outcome, SLICE("error")));
+
+	result->error_code = word.size ? word : type;
+	result->status = slice_equal(type, SLICE("succeeded")) ? 200 : status_of_word(result->error_code);
+	return json_member(json, outcome, SLICE("message"));
+}
+
+struct result result_read(const struct round *round, struct slice line, struct arena *arena)
+{
+	const struct job_record *record = &round->job->record;
+	struct json_parser *json = round->call.request->worker->json;
+	struct result result = {.status = 200};
+	struct json_error error;
+	json_ref response;
+
+	if (line.size <= round->call.request->settings->http.max_body_bytes && json_parse(json, line, &error) == 0)
+		result.custom_id = chat_member_text(json, 0, SLICE("custom_id"));
+	result.unreadable = !result.custom_id.data;
+	if (result.unreadable) {
+		result.hash = job_line_hash(record, slice_of(line.data, MIN(line.size, UNREADABLE_NAME_BYTES)));
+		return result;
+	}
+	result.hash = job_line_hash(record, result.custom_id);
+	result.custom_id = arena_copy(arena, api_error_excerpt(result.custom_id, API_ERROR_NAME_BYTES_MAX));
+	response = record->kind == ASSET_OPENAI_BATCH ? read_openai(json, &result) : read_anthropic(json, &result);
+	result.error_code = arena_copy(arena, api_error_excerpt(result.error_code, API_ERROR_NAME_BYTES_MAX));
+	if (json_is(json, response, JSON_OBJECT))
+		result.response = json_raw(json, response);
+	return result;
+}
+
+/* ---- the cost ---- */
+
+static struct cost cost_at(const struct round *round, const struct price_settings *price, const struct usage *usage)
+{
+	const struct price_settings batch = price_of_batch(price, ulid_wall_ns(&round->job->record.id));
+
+	return price_cost(&batch, usage, call_fee_ppm(&round->call));
+}
+
+/* Compactions and advisors are billed beside the usage. The view holds the response. */
+static void add_items(
+	const struct round *round, const struct price_settings *own, struct arena *arena, struct cost *cost)
+{
+	const struct dialect *dialect = dialect_of_api(round->job->record.api);
+	const struct request *request = round->call.request;
+	struct usage_items items = {0};
+
+	cost->incomplete |= !dialect->read_items || dialect->read_items(request->worker->json, arena, &items) < 0 ||
+			    items.incomplete;
+	for (unsigned i = 0; i < items.count; i++) {
+		const struct usage_item *item = &items.list[i];
+		const struct price_settings *price = own;
+
+		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
+			continue;
+		if (item->kind == USAGE_ITEM_ADVICE)
+			price = price_of_name(request->settings, round->errand.option->deployment, item->model);
+		cost_add(cost, cost_at(round, price ? price : own, &item->usage));
+		cost->incomplete |= !price;
+	}
+}
+
+/* False: the response does not say what it used, or the model has left the configuration. */
+static bool read_cost(const struct round *round, const struct result *result, const struct model_settings *model,
+	struct arena *arena, struct receipt *receipt, struct cost *cost)
+{
+	enum api api = round->job->record.api;
+	struct json_parser *json = round->call.request->worker->json;
+	struct json_error error;
+	struct api_answer answer;
+
+	if (!result->response.data || json_parse(json, result->response, &error) < 0 ||
+		dialect_of_api(api)->read_answer(json, &answer) < 0)
+		return false;
+	receipt->finish_reason = answer.finish_reason.size ? arena_copy(arena, answer.finish_reason) : SLICE_NONE;
+	receipt->prompt_tokens = answer.usage.prompt_tokens;
+	receipt->completion_tokens = answer.usage.completion_tokens;
+	receipt->cached_tokens = answer.usage.cached_tokens;
+	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
+	if (!model || !(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
+		return false;
+	*cost = cost_at(round, &model->price, &answer.usage);
+	if (answer.usage.itemized)
+		add_items(round, &model->price, arena, cost);
+	return true;
+}
+
+void result_charge(const struct round *round, const struct result *result, unsigned model, struct arena *arena,
+	struct receipt *receipt)
+{
+	const struct job_record *record = &round->job->record;
+	struct cost cost;
+
+	receipt->status = result->status;
+	if (result->status >= 300) {
+		receipt->error = (struct receipt_error){
+			.code = result->error_code.size ? result->error_code : SLICE("upstream_error"),
+			.message = SLICE("The provider did not serve this line of the batch.")};
+		return;
+	}
+	receipt->winner = receipt->model;
+	if (!read_cost(round, result, round->models[model].settings, arena, receipt, &cost))
+		cost = (struct cost){.provider_nusd = record->models[model].reserved_nusd / (int64_t)record->line_count,
+			.incomplete = true};
+	receipt->provider_cost_nusd = cost.provider_nusd;
+	receipt->platform_fee_nusd = cost.fee_nusd;
+	receipt->cost_incomplete = cost.incomplete;
+	receipt->cost_source = cost.source;
+}

@@ -1,0 +1,94 @@
+/* See splitter.h. */
+#include "route/serve/batches/splitter.h"
+
+#include "core/buffer.h"
+
+bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes)
+{
+	if (s->taken) {
+		memmove(s->text.data, s->text.data + s->taken, s->text.size - s->taken);
+		s->text.size -= s->taken;
+		s->scanned -= s->taken;
+		s->taken = 0;
+	}
+	if (!arena_text_reserve(arena, &s->text, bytes.size + BUFFER_PADDING_BYTES))
+		return false;
+	text_add(&s->text, bytes);
+	memset(s->text.data + s->text.size, 0, BUFFER_PADDING_BYTES);
+	return true;
+}
+
+enum split splitter_next_line(struct splitter *s, bool ended, struct slice *line)
+{
+	size_t left = s->text.size - s->scanned;
+	const char *end = left ? memchr(s->text.data + s->scanned, '\n', left) : NULL;
+
+	*line = splitter_rest(s);
+	s->scanned = end ? (size_t)(end - s->text.data) + 1 : s->text.size;
+	if (!end && !(ended && line->size))
+		return ended ? SPLIT_END : SPLIT_MORE;
+	if (end)
+		line->size = (size_t)(end - line->data);
+	if (slice_ends_with(*line, SLICE("\r")))
+		line->size--;
+	s->taken = s->scanned;
+	return SPLIT_ITEM;
+}
+
+/* True: the byte closes the item. */
+static bool scan_item(struct splitter *s, char c)
+{
+	if (s->in_string) {
+		s->in_string = s->escaped || c != '"';
+		s->escaped = !s->escaped && c == '\\';
+		return false;
+	}
+	s->in_string = c == '"';
+	s->depth += c == '{' || c == '[';
+	s->depth -= c == '}' || c == ']';
+	return !s->depth;
+}
+
+/* False: the byte cannot stand there. */
+static bool scan_frame(struct splitter *s, char c)
+{
+	bool after_item = s->after_item;
+
+	if (c == ' ' || c == '\t' || c == '\n' || c == '\r')
+		return true;
+	if (*s->expected)
+		return c == *s->expected++;
+	if (s->closed)
+		return false;
+	s->after_item = false;
+	if (!after_item) {
+		s->depth = 1;
+		return c == '{';
+	}
+	s->closed = c == ']';
+	s->expected = s->closed ? "}" : "";
+	return s->closed || c == ',';
+}
+
+enum split splitter_next_request(struct splitter *s, bool ended, struct slice *request)
+{
+	if (!s->expected)
+		s->expected = "{\"requests\":[";
+	while (s->scanned < s->text.size) {
+		char c = s->text.data[s->scanned++];
+
+		if (!s->depth) {
+			if (!scan_frame(s, c))
+				return SPLIT_BAD;
+			s->taken = s->scanned - s->depth;
+		} else if (scan_item(s, c)) {
+			*request = slice_of(s->text.data + s->taken, s->scanned - s->taken);
+			s->taken = s->scanned;
+			s->after_item = true;
+			return SPLIT_ITEM;
+		}
+	}
+	if (!ended)
+		return SPLIT_MORE;
+	return s->closed && !*s->expected ? SPLIT_END : SPLIT_BAD;
+}

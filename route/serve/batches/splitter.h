@@ -1,0 +1,38 @@
+/*
+ * Cuts bytes that arrive in pieces into a batch's items: the lines of JSONL, or the objects of {"requests":[...]}. It
+ * holds only what was not taken yet. An item is padded, is not validated, and lives until the next splitter_add().
+ * Pure.
+ */
+#ifndef ROUTE_SERVE_BATCHES_SPLITTER_H
+#define ROUTE_SERVE_BATCHES_SPLITTER_H
+
+#include "core/arena_text.h"
+
+struct splitter { /* zeroed: empty */
+	struct text text;
+	size_t taken, scanned; /* offsets in `text` */
+	/* Of a list. */
+	const char *expected; /* what must come next, apart from white space; NULL: the list has not begun */
+	unsigned depth;
+	bool in_string, escaped, after_item, closed;
+};
+
+enum split { SPLIT_ITEM, SPLIT_MORE, SPLIT_END, SPLIT_BAD };
+
+bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes); /* false: out of memory */
+
+static inline struct slice splitter_rest(const struct splitter *s)
+{
+	return s->text.data ? slice_after(text_slice(&s->text), s->taken) : SLICE("");
+}
+
+static inline void splitter_drop(struct splitter *s)
+{
+	s->taken = s->scanned = s->text.size;
+}
+
+/* `ended`: no more bytes will come. A line comes without its end, and may be empty. */
+enum split splitter_next_line(struct splitter *s, bool ended, struct slice *line);
+enum split splitter_next_request(struct splitter *s, bool ended, struct slice *request);
+
+#endif

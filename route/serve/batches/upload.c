@@ -1,0 +1,172 @@
+/* An uploaded form. It is read strictly, and all but a batch's lines reaches the provider as it came. See intake.h. */
+#include "route/serve/batches/intake.h"
+
+#include <sys/param.h>
+
+enum { FIELDS_BYTES_MAX = 8192 }; /* before the file, and behind it */
+
+static bool refuse(struct intake *intake, struct slice message, struct slice param)
+{
+	intake->call->base.error = api_error_of(400, SLICE("invalid_form"), message, param);
+	return false;
+}
+
+static bool refuse_malformed(struct intake *intake)
+{
+	return refuse(intake,
+		SLICE("The form has to have one part named 'file', at most 8 kB of other fields on either side of it, "
+		      "at most one 'purpose', and its closing boundary."),
+		SLICE("file"));
+}
+
+static bool refuse_memory(struct intake *intake)
+{
+	intake->call->base.error = api_error_no_memory();
+	return false;
+}
+
+static bool append(struct intake *intake, struct text *text, struct slice bytes)
+{
+	if (!arena_text_reserve(&intake->call->base.request->arena, text, bytes.size + 1))
+		return refuse_memory(intake);
+	text_add(text, bytes);
+	return true;
+}
+
+/* False: it is a second purpose. */
+static bool take_field(const struct multipart_part *part, struct slice *purpose)
+{
+	if (!slice_equal(part->name, SLICE("purpose")))
+		return true;
+	if (purpose->data)
+		return false;
+	*purpose = part->content;
+	return true;
+}
+
+/* Sets *content_at where the file's content begins. False: that has not come yet, or the form is malformed. */
+static bool read_head(struct upload_form *form, size_t *content_at)
+{
+	struct slice purpose = SLICE_NONE;
+	struct multipart reader, ahead;
+	struct multipart_part part;
+
+	multipart_init(&reader, form->boundary, text_slice(&form->head));
+	for (;;) {
+		ahead = reader;
+		if (multipart_next_head(&ahead, &part) != 1)
+			return false;
+		if (slice_equal(part.name, SLICE("file")))
+			break;
+		if (multipart_next(&reader, &part) != 1 || !take_field(&part, &purpose))
+			return false;
+	}
+	form->purpose = purpose;
+	*content_at = ahead.at;
+	return true;
+}
+
+/* Leaves in *piece what follows the head. */
+static bool add_head(struct intake *intake, struct slice *piece)
+{
+	struct upload_form *form = &intake->form;
+	size_t before = form->head.size, content_at;
+
+	if (!append(intake, &form->head, slice_of(piece->data, MIN(piece->size, FIELDS_BYTES_MAX - before))))
+		return false;
+	if (!read_head(form, &content_at)) {
+		piece->size = 0;
+		return form->head.size < FIELDS_BYTES_MAX || refuse_malformed(intake);
+	}
+	*piece = slice_after(*piece, content_at - before);
+	form->head.size = content_at;
+	form->part = FORM_CONTENT;
+	multipart_content_init(&form->content, form->boundary);
+	return true;
+}
+
+bool form_add(struct intake *intake, struct slice piece)
+{
+	struct upload_form *form = &intake->form;
+	struct slice content;
+
+	if (form->part == FORM_HEAD && piece.size && !add_head(intake, &piece))
+		return false;
+	while (piece.size && form->part == FORM_CONTENT) {
+		enum multipart_content_result result = multipart_content_next(&form->content, &piece, &content);
+
+		if (result == MULTIPART_CONTENT_PIECE &&
+			!splitter_add(&intake->content, &intake->call->base.request->arena, content))
+			return refuse_memory(intake);
+		if (result != MULTIPART_CONTENT_END)
+			continue;
+		form->part = FORM_TAIL;
+		if (!append(intake, &form->tail, slice_of(form->content.delimiter, form->content.size)))
+			return false;
+	}
+	if (form->tail.size + piece.size > FIELDS_BYTES_MAX)
+		return refuse_malformed(intake);
+	return !piece.size || append(intake, &form->tail, piece);
+}
+
+bool form_end(struct intake *intake)
+{
+	struct upload_form *form = &intake->form;
+	struct multipart_part part;
+	struct multipart reader;
+	int more;
+
+	if (form->part != FORM_TAIL)
+		return refuse_malformed(intake);
+	multipart_init(&reader, form->boundary, slice_after(text_slice(&form->tail), strlen("\r\n")));
+	while ((more = multipart_next(&reader, &part)) == 1 && !slice_equal(part.name, SLICE("file")))
+		if (!take_field(&part, &form->purpose))
+			break;
+	if (more != 0)
+		return refuse_malformed(intake);
+	if (intake->call->kind == ASSET_OPENAI_FILE && intake->mode != INTAKE_UNDECIDED &&
+		(intake->mode == INTAKE_LINES) != slice_equal(form->purpose, SLICE("batch")))
+		return refuse(intake,
+			SLICE("The first line of a large file tells whether it is a batch's, and 'purpose' says "
+			      "otherwise. Send 'purpose' before 'file'."),
+			SLICE("purpose"));
+	return true;
+}
+
+/* ---- the end ---- */
+
+static int add_row(struct records_work *work)
+{
+	return asset_add(work, &asset_call_of_work(work)->news.asset, NULL);
+}
+
+static enum call_step after_adding(struct asset_call *call)
+{
+	return call->work.result < 0 ? asset_fail_store(call) : asset_serve_object(call, call->news.asset.object);
+}
+
+static enum call_step take_file(struct asset_call *call)
+{
+	struct request *request = call->base.request;
+
+	if (call->errand.running)
+		return CALL_WAIT;
+	if (!news_read(&call->news, &call->errand))
+		return call_fail(&call->base, errand_error(&call->errand));
+	call->news.asset.place = request->id;
+	if (call->intake->mode == INTAKE_LINES) {
+		if (!create_encode(call))
+			return asset_fail_memory(call);
+		call->news.asset.lines = call->row;
+	}
+	atomic_store(&request->worker->services->has_assets, true);
+	return asset_store(call, add_row, after_adding);
+}
+
+enum call_step upload_finish(struct asset_call *call)
+{
+	call->then = take_file;
+	if (!errand_write(&call->errand, text_slice(&call->intake->form.tail)) || !errand_end_body(&call->errand))
+		return asset_fail_memory(call);
+	return CALL_WAIT;
+}

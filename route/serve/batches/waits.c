@@ -1,0 +1,70 @@
+/* How a call waits for the store, a job or a provider. See call.h. */
+#include "route/serve/batches/call.h"
+
+void asset_wake(struct asset_call *call)
+{
+	enum call_step step = call->base.step;
+
+	if (!call->pending && (step == CALL_ATTEMPT || step == CALL_SETTLE))
+		call_wake(&call->base, step);
+}
+
+void asset_replied(struct asset_call *call)
+{
+	call->pending--;
+	asset_wake(call);
+	request_release(call->base.request);
+}
+
+static enum call_step await_reply(struct asset_call *call, asset_step *then)
+{
+	call->then = then;
+	call->pending++;
+	request_hold(call->base.request);
+	return CALL_WAIT;
+}
+
+static void on_stored(struct records_work *work)
+{
+	asset_replied(asset_call_of_work(work));
+}
+
+enum call_step asset_store(struct asset_call *call, int (*work)(struct records_work *work), asset_step *then)
+{
+	const struct worker *worker = call->base.request->worker;
+
+	call->work = (struct records_work){.shard = worker->shard, .work = work, .done = on_stored};
+	records_work_start(worker->services->store, &call->work);
+	return await_reply(call, then);
+}
+
+enum call_step asset_fail_store(struct asset_call *call)
+{
+	return call_fail(&call->base, api_error_overloaded(SLICE("store_failed"),
+					      SLICE("The gateway cannot use its store at the moment. Try again.")));
+}
+
+static void on_told(struct job_message *message)
+{
+	asset_replied(container_of(message, struct asset_call, message));
+}
+
+enum call_step asset_tell_job(struct asset_call *call, enum job_event event, const struct ulid *id, asset_step *then)
+{
+	call->message = (struct job_message){.event = event, .id = *id, .row = call->row, .done = on_told};
+	job_tell(call->base.request, &call->message);
+	return await_reply(call, then);
+}
+
+static void on_errand(struct errand *errand)
+{
+	asset_wake(container_of(errand, struct asset_call, errand));
+}
+
+bool asset_ask(struct asset_call *call, struct errand_ask ask)
+{
+	ask.kind = call->kind;
+	call->errand.done = call->errand.room = on_errand;
+	call->asked_provider = true;
+	return errand_start(&call->errand, &ask);
+}

@@ -1,0 +1,65 @@
+// A batch in a cluster, and through a hand-over to a new process.
+import assert from "node:assert/strict";
+import { openBatchProvider } from "../support/batch_provider.mjs";
+import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, secretOf, until, upstream } from "../support/batch_world.mjs";
+import { withCluster } from "../support/cluster_world.mjs";
+import { MASTER_KEY } from "../support/harness.mjs";
+
+const LINES = 2000; // They reserve more than half of the budget.
+
+async function withNodes(build, nodes, use) {
+  const provider = await openBatchProvider();
+  const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
+admin: { master_key: ${MASTER_KEY} }
+data_dir: ${node.store}
+shards: 2
+${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }]
+`;
+  try {
+    await withCluster(build, { nodes, config }, (cluster) => use(provider, ...cluster.nodes.map((node) => Object.assign(node, { client: batchClients(node.base) }))));
+  } finally {
+    provider.close();
+  }
+}
+
+const expectBookedOnce = async (node) => {
+  await until(async () => (await node.client.receipts("app")).length >= LINES, "the receipts");
+  const receipts = await node.client.booked("app");
+  assert.deepEqual([receipts.length, costOf(receipts)], [LINES, LINES * LINE_NUSD]);
+};
+
+const tests = {
+  "the node that created a batch holds its money against all nodes, also after a restart, and alone knows its id": ({ build }) =>
+    withNodes(build, 2, async (provider, home, other) => {
+      const { id } = await other.client.submit("app", many(LINES, line));
+      await refuses(home.client.submit("app", many(LINES, line)), 402, /budget/);
+      await refuses(home.client.openai("app").batches.retrieve(id), 404, /only the node that handed an id out/);
+      await other.stop();
+      const asked = Promise.withResolvers();
+      provider.pause = (stage) => stage === "retrieve" && asked.resolve();
+      await other.start();
+      await asked.promise;
+      await refuses(home.client.submit("app", many(LINES, line)), 402, /budget/);
+      provider.end(id);
+      await expectBookedOnce(other);
+      await until(async () => nusd((await home.client.budget("app")).spent_usd) === LINES * LINE_NUSD, "the spend at the home");
+      await home.client.submit("app", many(LINES, line));
+    }),
+
+  "a new process takes a batch over, also in the middle of its booking": ({ build }) =>
+    withNodes(build, 1, async (provider, node) => {
+      const { id } = await node.client.submit("app", many(LINES, line)), { reserved_usd } = await node.client.budget("app");
+      await node.handOver();
+      await until(async () => (await node.client.budget("app")).reserved_usd === reserved_usd, "the reservation of one process alone");
+      const held = Promise.withResolvers();
+      provider.pause = (stage) => stage === "results" && held.promise;
+      provider.end(id);
+      await until(async () => (await node.client.budget("app")).spent_usd > 0, "the first receipts");
+      await node.handOver();
+      held.resolve();
+      await expectBookedOnce(node);
+      assert.equal(nusd((await node.client.budget("app")).spent_usd), LINES * LINE_NUSD);
+    }),
+};
+
+export const suites = [{ name: "batches in a cluster", open: (build) => ({ build, close() {} }), tests }];
