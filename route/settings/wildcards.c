@@ -194,6 +194,18 @@ static bool check_wildcard(
 	return model->deployment_count > 0;
 }
 
+/* A provider that has given no list leaves the catalog's as the best guess. */
+static void hide_guesses(struct expansion *expansion)
+{
+	bool has_listed = false;
+
+	for (const struct config_entry *entry = expansion->list.first; entry; entry = entry->next)
+		has_listed |= entry->value == expansion->node && !model_of(entry)->guessed;
+	for (struct config_entry *entry = expansion->list.first; has_listed && entry; entry = entry->next)
+		if (entry->value == expansion->node)
+			container_of(entry, struct listed, entry)->model.unlisted = model_of(entry)->guessed;
+}
+
 static void expand(
 	struct expansion *expansion, const struct catalog_source *catalog, const struct model_settings *wildcard)
 {
@@ -207,6 +219,7 @@ static void expand(
 	catalog_each_name(catalog, first->catalog.provider, offer_name, expansion);
 	if (load->lister && load->walk.errors->count == 0)
 		load->lister->list(load->lister, provider, credential_of(provider, first), offer_listed, expansion);
+	hide_guesses(expansion);
 	if (expansion->overflowed)
 		settings_warning(load, expansion->node, "id", "%s lacks some models: a configuration has at most %u",
 			wildcard->id, (unsigned)SETTINGS_MODELS_MAX);

@@ -93,6 +93,7 @@ struct model_settings {
 	bool hosted;
 	bool from_wildcard;
 	bool guessed;                /* The catalog gave a wildcard this model, but the provider does not list it. */
+	bool unlisted;               /* The same, and the provider lists others. It is served, but no list shows it. */
 	bool by_name_only;           /* `auto` does not consider it */
 	struct catalog_hint catalog; /* for deployments that have no hint of their own */
 	enum prompt_cache prompt_cache;

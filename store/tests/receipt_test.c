@@ -201,7 +201,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 	}
 }
 
-/* Version 7 added one byte to the record of a call that succeeded, and version 8 five without savings or a run. */
+/* Version 7 added one byte to the record of a call that succeeded, and version 8 six without savings, a run or accounts. */
 static void reads_records_of_version_6(void **state)
 {
 	static char record[RECEIPT_BYTES_MAX];
@@ -210,7 +210,7 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 6), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 7), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 

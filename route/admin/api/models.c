@@ -73,7 +73,8 @@ static void print_models(const struct request *request, struct text *json)
 	for (unsigned i = 0; i < request->settings->model_count; i++) {
 		const struct model_settings *model = &request->settings->models[i];
 
-		if (question->viewer.key && !model_index_shows(request->snapshot->model_index, question->viewer, model))
+		if (model->unlisted || (question->viewer.key && !model_index_shows(request->snapshot->model_index,
+									question->viewer, model)))
 			continue;
 		text_string(json, count++ ? "," : "");
 		print_model(model, request->received_wall_ns, json);

@@ -409,6 +409,11 @@ bool model_index_shows(
 	return lists_allow_model(index, viewer.routing, viewer.workspace, viewer.key, model);
 }
 
+static bool is_listed(const struct model_index *index, struct model_index_viewer viewer, const struct model_settings *model)
+{
+	return !model->unlisted && model_index_shows(index, viewer, model);
+}
+
 void model_index_print_list(const struct model_index *index, struct model_index_viewer viewer, uint64_t created_s,
 	uint64_t wall_ns, struct text *text)
 {
@@ -416,7 +421,7 @@ void model_index_print_list(const struct model_index *index, struct model_index_
 	for (unsigned i = 0; i < index->settings->model_count; i++) {
 		const struct model_settings *model = &index->settings->models[i];
 
-		if (model_index_shows(index, viewer, model))
+		if (is_listed(index, viewer, model))
 			model_index_print_model(index, model, created_s, wall_ns, json_put(text, NULL));
 	}
 	text_literal(text, "]}");
@@ -453,7 +458,7 @@ static struct range page_range(
 	for (unsigned n = 0; range.begin + n < range.end; n++) {
 		unsigned i = backwards ? range.end - 1 - n : range.begin + n;
 
-		if (!model_index_shows(index, viewer, &models[i]) || shown++ < page->limit)
+		if (!is_listed(index, viewer, &models[i]) || shown++ < page->limit)
 			continue;
 		range.more = true;
 		if (backwards)
@@ -475,7 +480,7 @@ void model_index_print_messages_list(const struct model_index *index, struct mod
 	for (unsigned i = range.begin; i < range.end; i++) {
 		const struct model_settings *model = &index->settings->models[i];
 
-		if (!model_index_shows(index, viewer, model))
+		if (!is_listed(index, viewer, model))
 			continue;
 		first = first ? first : model;
 		last = model;
@@ -513,7 +518,7 @@ void model_index_print_gemini_list(const struct model_index *index, struct model
 
 	text_literal(text, "{\"models\":[");
 	for (unsigned i = range.begin; i < range.end; i++) {
-		if (!model_index_shows(index, viewer, &index->settings->models[i]))
+		if (!is_listed(index, viewer, &index->settings->models[i]))
 			continue;
 		last = &index->settings->models[i];
 		model_index_print_gemini_model(last, json_put(text, NULL));

@@ -30,7 +30,7 @@ enum message_type {
 	MESSAGE_KEYS,
 	/* From the commands of a gateway's folder, of any version. */
 	MESSAGE_ACCESS,  /* the answer is the admin API's URL, a NUL, and the master key */
-	MESSAGE_STARTER, /* the body is `init`'s --listen, if any; the answer is the file that it writes */
+	MESSAGE_STARTER, /* with `init`'s --listen, if any; the answer is its file, or empty if the gateway has one */
 };
 
 struct message {

@@ -3,11 +3,9 @@
 #define TOOLS_TOLLGATE_CONFIG_CONFIGURATION_H
 
 #include "tools/tollgate/cli/command.h"
+#include "tools/tollgate/cli/local_gateway.h"
 #include "tools/tollgate/config/shifts.h"
 #include "tools/tollgate/config/starter.h"
-
-#define CONFIGURATION_HERE "tollgate.yaml"
-#define CONFIGURATION_OF_HOST "/etc/tollgate/tollgate.yaml"
 
 /* `line` begins with the location, followed by "warning:" unless it is an error. */
 typedef void configuration_tell(void *context, bool is_error, const char *line);

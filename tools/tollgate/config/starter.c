@@ -278,22 +278,30 @@ int starter_key_get(enum starter_key which, const char *data_dir, bool keep, cha
 
 const char *starter_example_model(const struct settings *settings)
 {
+	const char *first = NULL;
+
 	for (unsigned i = 0; i < settings->model_count; i++) {
 		const struct deployment_settings *deployment = settings->models[i].deployments;
 		const struct service *service = service_find(deployment->provider_name);
 
-		if (service && service->example && strcmp(service->example, deployment->upstream_model) == 0)
+		if (!first && !settings->models[i].unlisted)
+			first = settings->models[i].id;
+		if (service && service->example && !settings->models[i].unlisted &&
+			strcmp(service->example, deployment->upstream_model) == 0)
 			return settings->models[i].id;
 	}
-	return settings->model_count ? settings->models[0].id : "auto";
+	return first ? first : "auto";
 }
 
 void starter_print_welcome(const struct settings *settings, const char *app_key)
 {
 	char address[ADDRESS_TEXT_BYTES];
+	unsigned count = 0;
 
+	for (unsigned i = 0; i < settings->model_count; i++)
+		count += !settings->models[i].unlisted;
 	format_address(&settings->listeners[0].address, address);
-	printf("\nServing %u model%s", settings->model_count, settings->model_count == 1 ? "" : "s");
+	printf("\nServing %u model%s", count, count == 1 ? "" : "s");
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		printf("%s %s", i ? "," : " of", settings->providers[i].name);
 	printf(" on http://%s\n\nThese two settings point an OpenAI SDK here. Try them in another terminal:\n\n"
@@ -311,7 +319,8 @@ void starter_print_admin(const struct settings *settings, bool made_key)
 	format_address(&settings->listeners[0].address, address);
 	if (CONFIG(DASHBOARD))
 		printf("\nThe dashboard: http://%s/ui/\n", address);
-	printf("\nFor `tollgate top`, `receipts` and `keys`:\n\n  export TOLLGATE_URL=http://%s\n", address);
+	printf("\n`tollgate top`, `receipts` and `keys` work in this folder. In another they need:\n\n  export TOLLGATE_URL=http://%s\n",
+		address);
 	if (made_key) {
 		fputs("  export " MASTER_KEY_VARIABLE "=$(cat '", stdout);
 		for (const char *c = realpath(settings->data_dir, folder) ? folder : settings->data_dir; *c; c++)

@@ -95,6 +95,7 @@ void retired_answer_keys(struct control *control, struct control_request *reques
 
 /* describe.c */
 void describe_access(struct control *control, struct control_request *request);
+void describe_starter(struct control *control, struct control_request *request);
 
 /* checkpoint.c */
 void checkpoint_begin(struct control *control, struct control_request *request);

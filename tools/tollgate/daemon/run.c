@@ -29,11 +29,13 @@
 #include "route/gateway/node.h"
 #include "route/outputs/notify/webhook.h"
 #include "route/control/tenancy/tenancy.h"
+#include "route/settings/text.h"
 #include "store/succession.h"
 #include "tools/tollgate/cli/commands.h"
 #include "tools/tollgate/daemon/control.h"
 #include "tools/tollgate/config/data_dir.h"
 #include "tools/tollgate/config/host.h"
+#include "tools/tollgate/config/listener_url.h"
 #include "tools/tollgate/editor/editor.h"
 #include "tools/tollgate/config/run_config.h"
 #include "tools/tollgate/daemon/run_seccomp.h"
@@ -339,6 +341,20 @@ static void restrict_system_calls(const struct run *run)
 			rc < 0 ? strerror(-rc) : "--no-seccomp");
 }
 
+/* A gateway without a file prints a whole welcome instead. */
+static void say_addresses(const struct run *run)
+{
+	const struct settings *settings = node_settings(run->node);
+	char url[LISTENER_URL_BYTES], address[ADDRESS_TEXT_BYTES];
+
+	for (unsigned i = 0; i < settings->listener_count; i++) {
+		format_address(&settings->listeners[i].address, address);
+		run_say(&run->config, LOG_INFO, "tollgate: serving on %s://%s", settings->listeners[i].has_tls ? "https" : "http", address);
+	}
+	run_say(&run->config, LOG_INFO, CONFIG(DASHBOARD) ? "tollgate: the dashboard is at %s/ui/" : "tollgate: the admin API is at %s/admin/",
+		listener_url(admin_listener(settings), url));
+}
+
 static void say_ready(const struct run *run)
 {
 	const struct settings *settings = node_settings(run->node);
@@ -424,6 +440,8 @@ static int run_gateway(const struct arguments *arguments)
 		restrict_system_calls(&run);
 		run.control.node = run.node;
 		control_ready(&run.control, node_gateway(run.node));
+		if (run.config.source.path)
+			say_addresses(&run);
 		say_ready(&run);
 		configuration_welcome(&run.config.source, node_settings(run.node));
 		stop(&run, serve(&run));

@@ -48,7 +48,7 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 {
 	struct node *node = context;
 
-	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0};
+	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0, 0};
 	return !id || id->name == account.name;
 }
 

@@ -1,5 +1,5 @@
 // The fields of routing and guardrails, which the gateway, workspaces, keys and endpoints share.
-import type { Field } from "./fields";
+import { type Field, grouped } from "./fields";
 import { useList } from "./hooks";
 import type { Model } from "./objects";
 
@@ -113,7 +113,25 @@ const inherited = (group: string, fields: Field[]) =>
     placeholder: field.kind === "lines" ? undefined : "Inherited",
   }));
 
+/** Of a key, a team or a workspace. */
+export const BUDGET_DETAIL_FIELDS = grouped("Budget: time zone and models", [
+  { path: "budget.time_zone", label: "Time zone", choices: Intl.supportedValuesOf("timeZone"), placeholder: "UTC" },
+  {
+    path: "budget.models",
+    label: "Bounds by model",
+    kind: "rows",
+    item: "bound",
+    fields: [
+      { path: "match", label: "Models that match", required: true, placeholder: "*opus*" },
+      { path: "daily_usd", label: "Their USD a day", kind: "usd" },
+      { path: "weekly_usd", label: "Their USD a week", kind: "usd" },
+      { path: "monthly_usd", label: "Their USD a month", kind: "usd" },
+    ],
+  },
+]);
+
 export const useTenantPolicyFields = () => [
+  ...BUDGET_DETAIL_FIELDS,
   ...inherited("Routing", useRoutingFields().fields),
   ...inherited("Guardrails", GUARDRAIL_FIELDS),
 ];

@@ -134,14 +134,8 @@ export function Budgets() {
           filter={(each) => searchFinds(each.name, each.id, each.scope, each.workspace, each.match)}
           empty="No budget here."
           columns={[
-            {
-              title: "Budget",
-              cell: (each) => <Named name={each.name ?? each.id} detail={detailOf(each)} />,
-            },
-            {
-              title: "Window",
-              cell: (each) => <Named name={each.window} detail={<time>until {endOf(each)}</time>} />,
-            },
+            { title: "Budget", cell: (each) => <Named name={each.name ?? each.id} detail={detailOf(each)} /> },
+            { title: "Window", cell: (each) => <Named name={each.window} detail={<time>until {endOf(each)}</time>} /> },
             {
               title: "Used",
               sortBy: share,

@@ -4,13 +4,14 @@ import { Create, boundsColumn, editColumn, useMonthSpend } from "../components/o
 import { ListTable, textColumn } from "../components/table";
 import { useList } from "../lib/hooks";
 import { BUDGET_FIELDS, type Bounded, LIMIT_FIELDS, type Stored, useWorkspaceField } from "../lib/objects";
+import { BUDGET_DETAIL_FIELDS } from "../lib/policies";
 import { pageUrl } from "../lib/router";
 
 interface Team extends Stored, Bounded {
   workspace: string;
 }
 
-const FIELDS = [...BUDGET_FIELDS, ...LIMIT_FIELDS];
+const FIELDS = [...BUDGET_FIELDS, ...LIMIT_FIELDS, ...BUDGET_DETAIL_FIELDS];
 
 export function Teams() {
   const list = useList<Team>("/admin/teams");

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
 import { call, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
-import { MASTER_KEY, eventually } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, eventually, run } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS;
@@ -110,6 +110,22 @@ const inTime = {
       await expectBounds("2031-06-11T22:00Z", "2031-06-12T22:00Z");
     }),
 
+  "end users and tags count by their zones, also after a crash": ({ build }) =>
+    withClock(build, { ...ALONE, extra: `workspaces: [{ id: default, users: { header: X-User, budget: { daily_usd: 0.003, time_zone: Asia/Kathmandu } },
+      tag_budgets: [{ tag: "job=a", budget: { daily_usd: 0.004, time_zone: Asia/Kathmandu } }] }]\n` }, Date.parse("2031-06-10T18:05Z"), async ({ nodes }, provider, goTo) => {
+      const callers = [{ headers: { "x-user": "ann" } }, { headers: { "x-gateway-tags": "job=a" } }];
+      const useAll = async () => [await useUp(nodes, KEY, 100, callers[0]), await useUp(nodes, KEY, 100, callers[1])];
+      assert.deepEqual(await useAll(), [300, 400]);
+      await goTo(Date.parse("2031-06-10T18:16Z"));
+      for (const caller of callers) await served(nodes[0], KEY, 100, caller);
+      await crash(nodes[0]);
+      assert.deepEqual(await useAll(), [200, 300]);
+      await nodes[0].stop();
+      const checked = await run(`${build}/tollgate`, ["check", "--receipts", "--data-dir", nodes[0].store]);
+      assert.equal(checked.code, 0, checked.stdout + checked.stderr);
+      await nodes[0].start();
+    }),
+
   "a reset keeps calls in flight, and survives a crash": ({ build }) =>
     withClock(build, ALONE, Date.parse("2031-06-10T12:00Z"), async ({ nodes: [node] }, provider, goTo) => {
       const key = await makeKey(node, { daily_usd: 0.005, monthly_usd: 1 }), row = { scope: "key", id: key.id, window: "daily" };
@@ -160,7 +176,8 @@ const inTime = {
 };
 
 // One token of output, which is all that the provider reports, costs 0.1 USD at `big` and 0.01 USD at `small`.
-const YAML = `providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
+const YAML = `webhooks: { allow: [127.0.0.0/8] }
+providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
 models:
   - { id: own/big, provider: own, upstream_model: big, aliases: [best], price: { input: 0, output: 100000 } }
   - { id: own/small, provider: own, upstream_model: small, price: { input: 0, output: 10000 } }
@@ -213,6 +230,19 @@ const bounds = {
     const key = await keyWith(world, { team: "search", budget: { models: [{ match: "*", monthly_usd: 0.12 }] } });
     assert.deepEqual(await key.statuses("own/big-first", "own/big-first", "own/big-first", "own/big-first"), [200, 200, 200, 402]);
     assert.deepEqual(world.calls.map(({ body }) => body.model), ["big", "small", "small"]);
+  },
+
+  async "a bound alerts, and does so again after a reset"(world) {
+    await world.admin("POST", "/workspaces", { id: "told", alerts: { threshold_percent: 50, webhook_url: `${world.origin}/hook` },
+      budget: { models: [{ match: "own/big", monthly_usd: 0.3 }] } });
+    const key = await keyWith(world, { workspace: "told" });
+    const alerts = () => world.calls.filter(({ path }) => path === "/hook").map(({ body }) => `${body.scope_id} ${body.spent_usd} of ${body.budget_usd}`);
+    for (const count of [1, 2]) {
+      await key.statuses("own/big", "own/small", "own/big");
+      await eventually(() => alerts().length >= count, "the alert");
+      await world.admin("POST", "/budgets/reset", { scope: "workspace", id: "told", window: "monthly", match: "own/big" });
+    }
+    assert.deepEqual(alerts(), Array(2).fill("told:own/big 0.2 of 0.3"));
   },
 
   async "wrong budgets and wrong resets are refused"(world) {

@@ -72,7 +72,7 @@ const tests = {
     const gateway = await start(user, { ...own, OPENAI_API_KEY: "one", OPENAI_BASE_URL: `${mock.base}/v1`, ANTHROPIC_API_KEY: "two", ANTHROPIC_API_BASE: `${mock.base}/v1/messages`,
       GEMINI_API_KEY: "three", GEMINI_API_BASE: mock.base, AZURE_OPENAI_API_KEY: "four", AZURE_OPENAI_ENDPOINT: `${mock.base}/` }, ["--no-config", "--data-dir", "elsewhere"]);
     assert.match(gateway.stdout, /models of openai, anthropic, gemini, azure on/);
-    assert.match(await user.shell(`${gateway.hints}\ntollgate status`, own), /"model":"openai\/gpt-4o-mini".*status: serving/s);
+    assert.match(await user.shell(`${gateway.hints}\ntollgate status`, own), /"object":"chat.completion".*status: serving/s);
     for (const [model, status] of [["claude-haiku-4-5", 200], ["gemini/gemini-2.5-flash", 200], ["azure/gpt-4o", 200], ["demo", 404]]) {
       const answer = await post(user, "/v1/chat/completions", chat(model));
       assert.equal(answer.status, status, await answer.text());

@@ -40,7 +40,7 @@ const screenOf = async (user, words) => (await user.terminal(`tollgate ${words}`
 const tests = {
   async "commands find the address, the key and the data directory"(user) {
     const gateway = await serve(user);
-    await gateway.until(new RegExp(`Serving 1 model of demo on ${user.base}`));
+    assert.match(gateway.stderr, new RegExp(`serving on ${user.base}.*dashboard is at ${user.base}/ui/`, "s"));
     const id = (await post(user, "/v1/chat/completions", chat("demo"))).headers.get("x-request-id");
     assert.match(await user.shell("tollgate health; tollgate spend; tollgate models"), /^ready.*\ntotal +1 .*\ndemo +1000 +2000 .* a,b\n$/s);
     assert.equal(await user.shell(`tollgate receipts ${id}; tollgate explain ${id}`), await user.shell(`tollgate receipts --id ${id}; tollgate explain --receipt ${id}`));

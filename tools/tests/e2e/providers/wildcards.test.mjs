@@ -108,7 +108,8 @@ const tests = {
     }
     for (const name of ["openai/gpt-never", "openai/*", "local/bad", "local/name"]) assert.equal((await ask(world, name)).error.code, "model_not_found");
     const ids = await listed(world);
-    for (const id of ["claude/claude-two", "claude/claude-haiku-4-5", "google/gemini-two"]) assert.ok(ids.includes(id), id);
+    for (const id of ["claude/claude-two", "google/gemini-two"]) assert.ok(ids.includes(id), id);
+    assert.ok(!ids.includes("claude/claude-haiku-4-5"), "the provider does not list it");
     assert.equal(ids.filter((id) => id.startsWith("local/")).length, 4);
   },
 
@@ -162,7 +163,8 @@ const tests = {
     const said = await reload(world);
     assert.match(said, /provider openai did not list its models \(it responded with status 503\)/);
     assert.match(said, /local\/\* lacks some models/);
-    await eventually(async () => (await listed(world)).length === 4096, "the new list");
+    await eventually(async () => (await listed(world)).includes("local/m0"), "the new list");
+    assert.ok(!(await listed(world)).includes("local/m4095"));
     assert.equal((await ask(world, "gpt-next")).model, "openai/gpt-next");
     assert.equal((await ask(world, "llama3:8b")).error.code, "model_not_found");
   },
