@@ -71,6 +71,8 @@ Models:
         input_tokens: integer
         x-llm-gateway?: { $or: [CallSummary, { request_id: string, estimated: boolean }] }
         $others: any
+    GET /v1/responses: { id: connectResponses, summary: Open a WebSocket for responses, status: 101 }
+    GET /v1/realtime: { id: connectRealtime, summary: Open a WebSocket for a realtime session, query: { model: string }, status: 101 }
     GET /v1/responses/{id}: { id: getResponse, summary: Read a stored response, answer: ModelResponse }
     DELETE /v1/responses/{id}:
       id: deleteResponse
