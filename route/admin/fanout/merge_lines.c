@@ -1,6 +1,8 @@
 /* Merges of sorted lines, in constant memory: receipts and audit records by time, and sums by name. */
 #include "route/admin/fanout/internal.h"
 
+#include "core/json_write.h"
+
 enum { LINE_BYTES_MAX = 8 << 20 };
 
 /* Forwards one member's response unchanged. */
@@ -199,11 +201,9 @@ static void end_page(struct fanout *fanout, bool more)
 {
 	struct text *page = page_with_room(fanout, 0);
 
-	text_literal(page, "],\"next_cursor\":");
-	if (more)
+	text_char(page, ']');
+	if (!fanout->request->key && json_put_known(page, "next_cursor", more)) /* a holder's list has none */
 		print_cursor(&fanout->last, page);
-	else
-		text_literal(page, "null");
 	fanout_print_unanswered(fanout, page);
 	text_char(page, '}');
 	fanout_answer(fanout, 200, MEDIA_JSON, text_or(page, SLICE_NONE));

@@ -5,6 +5,7 @@
 #include "route/admin/fanout/internal.h"
 
 #include "route/outputs/telemetry/telemetry.h"
+#include "route/serve/local/holder.h"
 #include "store/export/spend_row.h"
 #include "store/spend.h"
 
@@ -182,6 +183,19 @@ static void plan_audit(struct fanout *fanout)
 	fanout->merge = fanout->format == STORE_FORMAT_JSON ? merge_audit : merge_newest;
 }
 
+/* A holder's parameters go to the members as they are, which refuse all but their few. */
+static void plan_own_spend(struct fanout *fanout)
+{
+	fanout->merge = merge_sums;
+}
+
+static void plan_own_calls(struct fanout *fanout)
+{
+	fanout->limit = HOLDER_CALLS;
+	fanout->lines_asked = UINT64_MAX; /* no member's lines can end before the page does */
+	fanout->merge = merge_newest;
+}
+
 static void plan_purge(struct fanout *fanout)
 {
 	pass_cursor(fanout);
@@ -194,6 +208,8 @@ static const struct {
 	fanout_step *plan;
 } plans[] = {
 	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), plan_receipt},
+	{HTTP_GET, SLICE_INIT("/v1/me/spend"), plan_own_spend},
+	{HTTP_GET, SLICE_INIT("/v1/me/calls"), plan_own_calls},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/**"), plan_receipt},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/*/explain"), plan_receipt},
 	{HTTP_GET, SLICE_INIT("/admin/receipts/*/content"), plan_receipt},
@@ -265,6 +281,15 @@ static void read_query(struct fanout *fanout, bool is_stream)
 		fanout->cursor = last_id;
 }
 
+static bool read_holder(struct fanout *fanout)
+{
+	struct request *request = fanout->request;
+
+	fanout->query = arena_text(&request->arena, request->http->head.query.size + 1);
+	text_add(&fanout->query, request->http->head.query);
+	return holder_admit(request);
+}
+
 static void ask_one(struct fanout *fanout)
 {
 	fanout->sources[0].member = cluster_member_by_name(fanout->request->worker->services->cluster, fanout->node);
@@ -307,7 +332,10 @@ bool fanout_takes(struct request *request)
 		request_refuse_memory(request);
 		return true;
 	}
-	read_query(fanout, plan == plan_stream || plan == plan_live);
+	if (plan != plan_own_spend && plan != plan_own_calls)
+		read_query(fanout, plan == plan_stream || plan == plan_live);
+	else if (!read_holder(fanout))
+		return true;
 	if (plan == plan_live)
 		fanout->live = request->worker->services->telemetry->live;
 	if (fanout->node.data) {

@@ -2,7 +2,7 @@
 #include "route/serve/call/shared.h"
 
 #include "route/metering/limits/user.h"
-#include "route/settings/text.h"
+#include "route/serve/request/user_header.h"
 
 #include <errno.h>
 
@@ -46,16 +46,6 @@ static enum call_step refuse_header(struct call *call, const char *header)
 		return call_refuse_memory(call);
 	return call_refuse(
 		call, api_error_of(400, SLICE("invalid_user"), text_slice(&message), slice_of_string(header)));
-}
-
-/* A proxy that adds its header after the client's would let the client choose whose budget it spends. */
-static bool is_repeated(const struct http_head *head, struct slice name)
-{
-	unsigned count = 0;
-
-	for (unsigned i = 0; i < head->header_count; i++)
-		count += slice_equal_nocase(head->headers[i].name, name);
-	return count > 1;
 }
 
 static struct call_user *make_user(struct call *call, struct slice name)
@@ -109,12 +99,9 @@ enum call_step step_user(struct call *call)
 	if (request->person)
 		return call_find_user(call, slice_of_string(request->person->user));
 	header = slice_of_string(request->workspace->users.header);
-	name = request_header(request, header);
-	if (is_repeated(&request->http->head, header))
+	if (!user_header_read(&request->http->head, header, request->workspace->users.required, &name))
 		return refuse_header(call, header.data);
-	if (!name.size && !request->workspace->users.required)
-		return CALL_NEXT;
-	return check_label(name) ? call_find_user(call, name) : refuse_header(call, header.data);
+	return name.size ? call_find_user(call, name) : CALL_NEXT;
 }
 
 enum call_step step_user_found(struct call *call)

@@ -90,14 +90,25 @@ static void refuse(struct request *request, struct slice message)
 	page_refuse(request, 404, SLICE("unknown_path"), message, SLICE_NONE);
 }
 
+/* The holder's page calls the clients' routes, so their listener serves it too. An issuer sends people back to /ui/. */
+static bool is_for_clients(const struct request *request)
+{
+	struct slice path = request->argument;
+
+	if (!path.size)
+		return slice_contains(request->http->head.query, SLICE("state="));
+	return slice_equal(path, SLICE("me")) || slice_starts_with(path, SLICE("assets/"));
+}
+
 static void page_dashboard(struct request *request)
 {
 	const struct dashboard_file *file = find_file(request->argument);
 
 	if (!dashboard_files)
 		refuse(request, SLICE("This program was built without the dashboard (CONFIG_DASHBOARD)."));
-	else if (request->settings->admin.has_address && !request->on_admin_listener)
-		refuse(request, SLICE("The dashboard is served only on admin.address."));
+	else if (request->settings->admin.has_address && !request->on_admin_listener && !is_for_clients(request))
+		refuse(request,
+			SLICE("The dashboard is served only on admin.address. /ui/me shows a key's own usage."));
 	else if (!file)
 		refuse(request, SLICE("The dashboard has no such file. Reload the page."));
 	else

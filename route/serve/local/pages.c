@@ -1,6 +1,7 @@
 /* The routes of the clients' pages, and the refusal that pages share. */
 #include "route/serve/local/pages.h"
 
+#include "route/serve/local/holder.h"
 #include "route/serve/local/sign_in.h"
 
 const struct route *const page_routes[] = {
@@ -10,6 +11,8 @@ const struct route *const page_routes[] = {
 	page_responses_routes,
 	page_conversations_routes,
 	page_balance_routes,
+	page_holder_routes,
+	page_holder_receipts_routes,
 	page_dashboard_routes,
 	page_sign_in_routes,
 	NULL,

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/control/tenancy/tenant_index.h"
 #include "route/control/tenancy/tenant_names.h"
+#include "route/oidc/person.h"
 
 #include <errno.h>
 
@@ -128,8 +129,11 @@ void page_ask_receipt(struct request *request, struct store_query query, page_fo
 
 static void page_receipt(struct request *request)
 {
-	page_ask_receipt(request, (struct store_query){.workspace = slice_of_string(request->key->workspace)},
-		page_answer_found);
+	struct store_query query = {.workspace = slice_of_string(request->key->workspace)};
+
+	if (request->person)
+		query.filter.equals[DIMENSION_USER] = slice_of_string(request->person->user);
+	page_ask_receipt(request, query, page_answer_found);
 }
 
 const struct route page_receipts_routes[] = {

@@ -3,17 +3,21 @@ import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "
 import { Icon } from "./components/icon";
 import { Notice, Page } from "./components/layout";
 import { ask, toast, warnings } from "./lib/api";
+import { leave } from "./lib/oidc";
 import { navigate, pageName, pageUrl } from "./lib/router";
-import { type Me, me, openRecommendations, signOut } from "./lib/session";
+import { type Me, holder, me, openRecommendations } from "./lib/session";
 import { theme, toggleTheme } from "./lib/theme";
 import logo from "./logo.svg";
+import { Me as HolderPage } from "./pages/me";
 import { SignIn } from "./pages/sign_in";
 import { MENU, ROUTES, type Route, SETUP, allowed } from "./routes";
 import { Shortcuts } from "./shortcuts";
 
 const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
+/** It stands outside the menu, and is all that a person without a role sees. */
+const isHolderPage = () => pageName.value === "me" || holder.value;
 const Brand = () => (
-  <a class="brand" href="/ui/">
+  <a class="brand" href={isHolderPage() && !me.value ? "/ui/me" : "/ui/"}>
     <img src={logo} alt="" width="24" height="24" />
     tollgate
   </a>
@@ -64,7 +68,7 @@ function Sidebar({ user }: { user: Me }) {
         </small>
         <div class="row">
           <button onClick={toggleTheme}>{theme.value === "dark" ? "Light" : "Dark"}</button>
-          <button onClick={() => signOut()}>Sign out</button>
+          <button onClick={leave}>Sign out</button>
         </div>
       </div>
     </header>
@@ -88,6 +92,7 @@ function Content({ name }: { name: string }) {
   const [error] = useErrorBoundary(reportError) as [Error | undefined, unknown];
   const route = ROUTES.find((each) => each.name === name);
   if (error) return <Page title="This page failed" about={error.message} />;
+  if (isHolderPage()) return <HolderPage />;
   if (route && allowed(route)) return <route.view />;
   if (!me.value) return <SignIn />;
   if (route) return <Page title="Not allowed" about={`The role ${me.value.role} may not call ${route.needs}.`} />;
@@ -98,14 +103,15 @@ export function App() {
   const main = useRef<HTMLElement>(null);
   const user = me.value;
   const name = pageName.value;
+  const hasMenu = user && !isHolderPage();
   useLayoutEffect(() => {
     if (user && !name) navigate(pageUrl(needsSetup() ? "setup" : "live"), "replaceState");
     (user ? main.current : main.current?.querySelector("input"))?.focus();
     scrollTo(0, 0);
   }, [name, user]);
   return (
-    <div class={user ? "shell" : "lobby"}>
-      {user ? (
+    <div class={hasMenu ? "shell" : "lobby"}>
+      {hasMenu ? (
         <Sidebar user={user} />
       ) : (
         <header>
@@ -114,7 +120,7 @@ export function App() {
       )}
       <main id="content" ref={main} class="stack" tabIndex={-1}>
         <Content key={`${user?.role} ${name}`} name={name} />
-        {user && <Messages />}
+        {(user || isHolderPage()) && <Messages />}
       </main>
     </div>
   );

@@ -10,7 +10,7 @@ import { App } from "./app";
 import { signIn, toast } from "./lib/api";
 import { browserKeepsDigits } from "./lib/json";
 import { freshSecret, returnFromIssuer } from "./lib/oidc";
-import { followLink, navigate } from "./lib/router";
+import { followLink, navigate, pageName, param } from "./lib/router";
 import { holder, signOut } from "./lib/session";
 
 const root = document.getElementById("app") as HTMLElement;
@@ -18,7 +18,7 @@ const root = document.getElementById("app") as HTMLElement;
 async function resumeSession() {
   const bearer = (await returnFromIssuer()) ?? (await freshSecret());
   if (bearer) await signIn(bearer);
-  if (holder.value) navigate("/ui/me", "replaceState");
+  if (holder.value ? pageName.value !== "me" : param("state") === "me") navigate("/ui/me", "replaceState");
 }
 
 if (browserKeepsDigits) {

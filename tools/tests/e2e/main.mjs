@@ -21,7 +21,7 @@ const LONG = [...ALONE, ...[
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
   "cluster/standing",
-  "access/names",
+  "access/names", "access/holder",
   "cluster/voters",
   "cluster/runs", "metering/runs",
   "cluster/deaths",

@@ -72,6 +72,55 @@ Receipts:
       $with: Percentiles
       buckets?: { $is: [[integer]], description: Pairs of milliseconds and a count. }
 
+Own usage:
+  about: What a key's holder, or one end user of the key, sees of their own.
+  operations:
+    GET /v1/me:
+      id: getOwnKey
+      summary: Show the caller's key, user and budgets
+      answer:
+        key: { id: string, name: string, workspace: string, team: string | null, expires_at: time | null }
+        user: { $or: [{ id: string, name: string }, null] }
+        sees_calls: boolean -- Whether the key has the scope receipts.
+        sees_models: boolean -- Whether it has the scope models.
+        budgets:
+          - scope: =key | =team | =workspace | =tag | =user
+            match: string | null -- The models that it bounds.
+            shared: boolean -- If others spend of it too, it has only its window and limit.
+            window: =daily | =weekly | =monthly
+            limit_usd: number
+            spent_usd?: number
+            reserved_usd?: number
+            starts_at?: time
+            resets_at?: time
+        per_request_usd: number | null
+    GET /v1/me/spend:
+      id: getOwnSpend
+      summary: Sum the caller's spend
+      query: [OwnRange, { by?: =model | =day | =hour, time_zone?: string }]
+      answer: { by: string, then: null, data: [{ name: string | null, then: null, $with: Sums }], total: Sums, has_more: boolean, $with: Gathered }
+    GET /v1/me/calls:
+      id: listOwnCalls
+      summary: List the caller's newest 100 calls in a range
+      query: OwnRange
+      answer:
+        data:
+          - request_id: string
+            timestamp: time
+            api: string
+            endpoint: string | null
+            model: string | null
+            status: integer
+            error: { $or: [{ code: string, kind: string | null, scope: string | null }, null] }
+            prompt_tokens: integer
+            completion_tokens: integer
+            latency_ms: integer
+            cost_usd: number
+        $with: Gathered
+
+  schemas:
+    OwnRange: { since?: string -- By default 30 days before the end; at most 93., until?: string -- The end; it is excluded. }
+
 Money:
   about: Spend, budgets, alerts and balances.
   operations:

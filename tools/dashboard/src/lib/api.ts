@@ -104,7 +104,8 @@ export async function download(path: string, name: string) {
 /** A valid token without an admin role may still stand for a key. */
 export async function signIn(key: string) {
   const answer = await ask<Me>("GET", "/admin/me", { key }).catch(async (error: ApiError) => {
-    if (error.code !== "role_missing") throw error;
+    // Beside admin.address, the clients' listener has no admin API.
+    if (error.code !== "role_missing" && error.code !== "unknown_path") throw error;
     await send("GET", "/v1/me", { key }).catch(() => Promise.reject(error));
     return undefined;
   });

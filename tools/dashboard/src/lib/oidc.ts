@@ -1,5 +1,5 @@
 // Signs in at an OIDC issuer as a public client: the authorization code flow with PKCE (RFC 7636).
-import { navigate, param, withQuery } from "./router";
+import { navigate, pageName, param, withQuery } from "./router";
 import { secret, signOut, stored } from "./session";
 
 export interface Issuer {
@@ -157,5 +157,6 @@ export function leave() {
   signOut();
   if (!issuer?.end_session_endpoint) return;
   const query = { id_token_hint: idToken, client_id: issuer.client_id, post_logout_redirect_uri: HOME };
-  location.assign(withQuery(issuer.end_session_endpoint, query));
+  // The state comes back, and leads a key's holder to their own page again.
+  location.assign(withQuery(issuer.end_session_endpoint, { ...query, state: pageName.value === "me" ? "me" : null }));
 }

@@ -45,7 +45,7 @@ function outlook(budget: Budget) {
   const endMs = runsOutMs(share(budget), Date.parse(budget.starts_at), Date.now());
   if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
   if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
-  return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)}` } as const;
+  return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)} UTC` } as const;
 }
 
 /** A gateway may know a zone that this browser does not. */

@@ -196,17 +196,33 @@ const PLACEHOLDERS: Record<string, object> = {
   "images.generations": { prompt: "…" },
   "audio.speech": { input: "…", voice: "alloy" },
   "audio.transcriptions": {},
+  "audio.translations": {},
+  rerank: { query: "…", documents: ["…"] },
 };
 
-function command({ api, endpoint, routing, stream, tags }: Receipt, stored: unknown) {
+/** No single JSON request or upload repeats a call of these. */
+const WITHOUT_CURL = ["realtime", "files", "batches", "batch", "images.edits"];
+
+function geminiPath({ api, routing, stream }: Receipt) {
+  const verb = stream ? "streamGenerateContent?alt=sse" : "generateContent";
+  return `/v1beta/models/${routing.requested_model}:${api === "gemini.count_tokens" ? "countTokens" : verb}`;
+}
+
+function command(receipt: Receipt, stored: unknown) {
+  const { api, endpoint, routing, stream, tags } = receipt;
+  const headers = pairs(tags) ? [`X-Gateway-Tags: ${pairs(tags)}`] : [];
+  if (api.startsWith("gemini."))
+    return asCurl(geminiPath(receipt), isObject(stored) ? stored : { contents: [{ parts: [{ text: "…" }] }] }, {
+      headers,
+    });
   const outline = {
     ...(!endpoint && { model: routing.requested_model }),
     ...(stream && { stream }),
     ...(PLACEHOLDERS[api] ?? { input: "…" }),
   };
   return asCurl(endpoint ? `/api/${endpoint}` : `/v1/${api.replace(".", "/")}`, isObject(stored) ? stored : outline, {
-    headers: pairs(tags) ? [`X-Gateway-Tags: ${pairs(tags)}`] : [],
-    upload: api === "audio.transcriptions",
+    headers,
+    upload: api === "audio.transcriptions" || api === "audio.translations",
   });
 }
 
@@ -246,7 +262,7 @@ export function ReceiptDetail({ id }: { id: string }) {
             <Summary receipt={receipt} />
             <Waterfall receipt={receipt} />
             {callsModel(receipt) && <Candidates receipt={receipt} />}
-            {callsModel(receipt) && <AsCurl receipt={receipt} />}
+            {callsModel(receipt) && !WITHOUT_CURL.includes(receipt.api) && <AsCurl receipt={receipt} />}
             <details>
               <summary>The receipt as JSON</summary>
               <Code text={printJson(receipt, 2)} />

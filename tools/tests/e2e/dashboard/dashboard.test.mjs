@@ -6,6 +6,7 @@ import { changes } from "./changes.mjs";
 import { details } from "./details.mjs";
 import { editing } from "./editing.mjs";
 import { figures } from "./figures.mjs";
+import { holderSuite } from "./holder.mjs";
 import { reading } from "./reading.mjs";
 import { runs } from "./runs.mjs";
 import { projects } from "./projects.mjs";
@@ -16,8 +17,4 @@ const AGENT = "  - { id: south/agent, provider: south, upstream_model: mock-tool
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}${ALLOW}$&`) });
 
-<<<<<<< HEAD
-export const suites = Object.entries({ figures, reading, changes, editing, details, access, situations, runs, projects }).map(([name, tests]) => browserSuite(name, open, tests));
-=======
-export const suites = Object.entries({ figures, changes, editing, details, access, situations, runs, projects, budgets }).map(([name, tests]) => browserSuite(name, open, tests));
->>>>>>> 356bb9d7 (cli: let init write what the folder's gateway serves, and run say its addresses)
+export const suites = Object.entries({ figures, reading, changes, editing, details, access, situations, runs, projects, budgets }).map(([name, tests]) => browserSuite(name, open, tests)).concat(holderSuite);

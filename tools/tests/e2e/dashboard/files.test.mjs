@@ -39,10 +39,11 @@ const tests = {
     assert.equal((await get(world, "/ui/assets/gone.js")).status, 404);
   },
 
-  async "with admin.address, only that listener has it"(world) {
+  async "with admin.address, only that listener has it, but for the holder's page"(world) {
     const port = await freePort();
     await world.start(world.config("", { admin: `, address: "127.0.0.1:${port}"` }));
     for (const path of ["/ui", "/ui/", "/ui/keys"]) assert.deepEqual([(await get(world, path)).status, (await get({ port }, path)).status], [404, 200]);
+    for (const path of String((await get(world, "/ui/me")).body).match(/\/ui\/assets\/[^"]+/g)) assert.equal((await get(world, path)).status, 200);
   },
 
   "each check of the build can fail"() {

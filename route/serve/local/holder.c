@@ -1,0 +1,241 @@
+/* Who the holder is, how often they may ask, and GET /v1/me. */
+#include "route/serve/local/holder.h"
+
+#include "core/clock.h"
+#include "core/json_write.h"
+#include "route/control/tenancy/lockout.h"
+#include "route/metering/limits/user.h"
+#include "route/oidc/person.h"
+#include "route/serve/local/pages.h"
+#include "route/serve/request/user_header.h"
+#include "route/settings/text.h"
+
+#include <errno.h>
+
+/* The page makes four requests. A key's holder may name any end user, so those of one key have a joint rate too. */
+enum { WINDOW_S = 10, REQUESTS_OF_ONE = 40, REQUESTS_OF_NAMED_USERS = 200 };
+
+/* ---- admission ---- */
+
+static bool is_key_of_people(const struct request *request)
+{
+	const struct caller_settings *callers = &request->settings->access.callers;
+
+	for (unsigned i = 0; i < callers->issuer_count; i++)
+		for (unsigned k = 0; k < callers->issuers[i].key_count; k++)
+			if (strcmp(callers->issuers[i].keys[k].key_id, request->key->id) == 0)
+				return true;
+	return false;
+}
+
+static bool set_user(struct request *request, struct slice name)
+{
+	struct person person = {.issuer = NULL};
+
+	memcpy(person.user, name.data, name.size);
+	memcpy(person.name, name.data, name.size);
+	if (!request_set_person(request, &person))
+		request_refuse_memory(request);
+	return request->person;
+}
+
+/* Where people sign in to a key, its secret stands for the calls without a user, whatever a header says. */
+static bool find_holder(struct request *request)
+{
+	struct slice header = request->workspace ? slice_of_string(request->workspace->users.header) : SLICE_NONE;
+	struct slice name;
+
+	if (request->person)
+		return true;
+	if (is_key_of_people(request))
+		return set_user(request, SLICE(""));
+	if (!header.data)
+		return true;
+	if (!user_header_read(&request->http->head, header, request->workspace->users.required, &name)) {
+		request_refuse_invalid(request, SLICE("invalid_user"),
+			SLICE("This header has to name the end user, once, in " EXPECTED_LABEL "."), header);
+		return false;
+	}
+	return !name.size || set_user(request, name);
+}
+
+/* The lockout's table counts these too. No secret has a line feed, so none shares such an id. */
+static uint64_t rate_id(const struct request *request, const char *user)
+{
+	char memory[sizeof(request->key->id) + PERSON_NAME_BYTES + 2];
+	struct text name = text_over(memory, sizeof(memory));
+
+	text_string(&name, request->key->id);
+	text_string(&name, user ? "\n" : "\n\n");
+	text_string(&name, user ? user : "");
+	return lockout_id_of_secret(request->worker->services->lockout, text_slice(&name));
+}
+
+static bool keeps_rate(struct request *request)
+{
+	static const struct lockout_settings one = {REQUESTS_OF_ONE, WINDOW_S * NS_PER_S, WINDOW_S * NS_PER_S};
+	static const struct lockout_settings all = {REQUESTS_OF_NAMED_USERS, WINDOW_S * NS_PER_S, WINDOW_S * NS_PER_S};
+	struct api_error error = api_error_of(429, SLICE("rate_limit_exceeded"),
+		SLICE("You have asked for your usage too often. Try again in a few seconds."), SLICE_NONE);
+	struct lockout *lockout = request->worker->services->lockout;
+	const struct person *person = request->person;
+	uint64_t now_ns = request_now_ns(request), own = rate_id(request, person ? person->user : "");
+	uint64_t joint = rate_id(request, NULL), left_ns = lockout_left_ns(lockout, own, now_ns);
+	bool is_named = person && !person->issuer;
+
+	if (is_named && !left_ns)
+		left_ns = lockout_left_ns(lockout, joint, now_ns);
+	if (left_ns) {
+		error.retry_after_s = (uint32_t)((left_ns + NS_PER_S - 1) / NS_PER_S);
+		request_refuse(request, &error);
+		return false;
+	}
+	lockout_fail(lockout, &one, own, now_ns);
+	if (is_named)
+		lockout_fail(lockout, &all, joint, now_ns);
+	return true;
+}
+
+bool holder_admit(struct request *request)
+{
+	return find_holder(request) && (!request->worker->services->lockout || keeps_rate(request));
+}
+
+/* ---- GET /v1/me ---- */
+
+struct binding {
+	struct letter message;
+	struct request *request;
+	struct limit_entry *user; /* NULL: the holder has no budget as an end user */
+	int result;
+};
+
+/* What was spent of a shared budget would tell of the others. */
+static void print_windows(const struct request *request, const struct budget_scope *scope, struct text *json)
+{
+	bool is_own = scope->place == BUDGET_USER || (scope->place == BUDGET_KEY && !request->person);
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		if (scope->limits_nusd[window] < 0)
+			continue;
+		json_put_object(json, NULL);
+		json_put_string(json, "scope", budget_scope_name(scope->place));
+		json_put_string(json, "match", scope->meter->match);
+		json_put_bool(json, "shared", !is_own);
+		if (is_own) {
+			budget_print_window(scope, window, budget_moment(request->received_wall_ns), json);
+		} else {
+			json_put_string(json, "window", budget_window_name(window));
+			json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
+		}
+		text_char(json, '}');
+	}
+}
+
+static void print_budgets(const struct request *request, const struct limit_subject *subject, struct text *json)
+{
+	json_put_array(json, "budgets");
+	for (const struct budget_scope *at = subject->budgets; at < subject->budgets + subject->budget_count; at++) {
+		print_windows(request, at, json);
+		for (unsigned i = 0; at->settings && i < at->settings->model_count; i++) {
+			const struct budget_scope bound = limit_model_bound(at, i);
+
+			print_windows(request, &bound, json);
+		}
+	}
+	text_char(json, ']');
+	if (json_put_known(json, "per_request_usd", subject->per_request_nusd >= 0))
+		text_usd(json, subject->per_request_nusd);
+}
+
+static void print_me(const struct request *request, struct text *json)
+{
+	const struct binding *binding = request->handler;
+	const struct key_settings *key = request->key;
+	const struct person *person = request->person;
+	struct limit_subject subject = *request->subject;
+
+	if (binding->user)
+		limit_user_join(&subject, binding->user, &request->workspace->users);
+	text_literal(json, "{\"key\":{");
+	json_put_string(json, "id", key->id);
+	json_put_string(json, "name", key->name);
+	json_put_string(json, "workspace", key->workspace);
+	json_put_string(json, "team", key->team);
+	if (json_put_known(json, "expires_at", key->expires_at_ns)) {
+		text_char(json, '"');
+		text_rfc3339(json, key->expires_at_ns);
+		text_char(json, '"');
+	}
+	text_char(json, '}');
+	if (json_put_known(json, "user", person && person->user[0])) {
+		text_char(json, '{');
+		json_put_string(json, "id", person->user);
+		json_put_string(json, "name", person->name);
+		text_char(json, '}');
+	}
+	json_put_bool(json, "sees_calls", key->scopes & SCOPE_RECEIPTS);
+	json_put_bool(json, "sees_models", key->scopes & SCOPE_MODELS);
+	print_budgets(request, &subject, json);
+	text_literal(json, "}\n");
+}
+
+static void on_bound(struct letter *message)
+{
+	const struct binding *binding = container_of(message, struct binding, message);
+	struct request *request = binding->request;
+
+	if (binding->result == -EDQUOT)
+		page_refuse(request, 403, SLICE("too_many_users"),
+			SLICE("This workspace accepts no more users. Raise its users.max."), SLICE_NONE);
+	else if (binding->result < 0)
+		request_refuse_memory(request);
+	else if (!request->gone)
+		request_answer_printed(request, MEDIA_JSON, print_me);
+	request_release(request);
+}
+
+/* On the tenancy's thread. The request is held, and with it the snapshot that has its workspace. */
+static void bind_user(struct letter *message)
+{
+	struct binding *binding = container_of(message, struct binding, message);
+	const struct request *request = binding->request;
+	const struct worker *worker = request->worker;
+
+	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
+		request->person->user, &binding->user);
+	message->open = on_bound;
+	shard_post(worker->shard, message, worker->services->tenancy_thread);
+}
+
+static bool has_user_budget(const struct request *request)
+{
+	const struct budget_settings *budget = request->workspace ? &request->workspace->users.budget : NULL;
+
+	return budget && request->person && request->person->user[0] &&
+	       (budget_limits(budget) || budget->model_count || budget->per_request_nusd >= 0);
+}
+
+static void page_me(struct request *request)
+{
+	struct binding *binding = request->handler = arena_alloc(&request->arena, sizeof(*binding));
+
+	if (!binding) {
+		request_refuse_memory(request);
+		return;
+	}
+	*binding = (struct binding){.message.open = bind_user, .request = request};
+	if (!holder_admit(request))
+		return;
+	if (!has_user_budget(request)) {
+		request_answer_printed(request, MEDIA_JSON, print_me);
+		return;
+	}
+	request_hold(request);
+	shard_post(request->worker->services->tenancy_thread, &binding->message, request->worker->shard);
+}
+
+const struct route page_holder_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/me"), ACCESS_KEY, UINT32_MAX, .handle = page_me},
+	{0},
+};

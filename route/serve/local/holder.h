@@ -1,0 +1,18 @@
+/*
+ * What a key's holder may see of their own: /v1/me and the routes below it. The holder is the key, or else one end user
+ * of it, who is then request->person.
+ */
+#ifndef ROUTE_SERVE_LOCAL_HOLDER_H
+#define ROUTE_SERVE_LOCAL_HOLDER_H
+
+#include "route/serve/request/route.h"
+
+enum { HOLDER_CALLS = 100 }; /* the newest of a range */
+
+extern const struct route page_holder_routes[], page_holder_receipts_routes[];
+
+/* Finds the holder, and counts the request against their rate. Once, on the node that was asked. False: it was refused.
+ */
+bool holder_admit(struct request *request);
+
+#endif

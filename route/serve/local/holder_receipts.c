@@ -1,0 +1,137 @@
+/* A holder's spend and calls. The filter on key and user is never the client's to set, and nor is a cursor. */
+#include "route/serve/local/holder.h"
+
+#include "core/clock.h"
+#include "core/json_write.h"
+#include "route/oidc/person.h"
+#include "route/serve/local/pages.h"
+
+enum { DAYS_DEFAULT = 30, DAYS_MAX = 93, GROUPS_MAX = 24 * (DAYS_MAX + 1) };
+
+static bool read_by(struct slice value, enum dimension *by)
+{
+	static const enum dimension allowed[] = {DIMENSION_MODEL, DIMENSION_DAY, DIMENSION_HOUR};
+
+	for (size_t i = 0; i < sizeof(allowed) / sizeof(*allowed); i++) {
+		*by = allowed[i];
+		if (slice_equal(value, slice_of_string(dimension_names[*by])))
+			return true;
+	}
+	return false;
+}
+
+static bool read_parameter(struct store_query *query, struct slice name, struct slice value)
+{
+	if (slice_equal(name, SLICE("since")))
+		return parameter_time(value, &query->filter.since_ns);
+	if (slice_equal(name, SLICE("until")))
+		return parameter_time(value, &query->filter.until_ns);
+	if (query->kind != STORE_QUERY_BREAKDOWN)
+		return false;
+	if (slice_equal(name, SLICE("by")))
+		return read_by(value, &query->by);
+	query->time_zone = value;
+	return slice_equal(name, SLICE("time_zone"));
+}
+
+static bool refuse(struct request *request, const char *message, struct slice name)
+{
+	request_refuse_invalid(request, SLICE("invalid_query"), slice_of_string(message), name);
+	return false;
+}
+
+/* A cluster's members get the holder that the asker has admitted. False: the request was refused. */
+static bool read_query(struct request *request, struct store_query *query)
+{
+	struct slice rest = request->http->head.query, name, value;
+	struct receipt_filter *filter = &query->filter;
+	uint64_t end_ns;
+
+	if (!request->internal && !holder_admit(request))
+		return false;
+	while (request_next_parameter(request, &rest, &name, &value))
+		if (!read_parameter(query, name, value))
+			return refuse(request,
+				"The parameters are since and until (RFC 3339, a day or Unix seconds), and for spend also "
+				"by (model, day or hour) and time_zone.",
+				name);
+	end_ns = filter->until_ns ? filter->until_ns : request->received_wall_ns;
+	if (!filter->since_ns && end_ns > DAYS_DEFAULT * NS_PER_DAY)
+		filter->since_ns = end_ns - DAYS_DEFAULT * NS_PER_DAY;
+	if (end_ns > filter->since_ns && end_ns - filter->since_ns > DAYS_MAX * NS_PER_DAY)
+		return refuse(request, "A range has at most 93 days. Ask for a shorter one.", SLICE("since"));
+	filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);
+	filter->equals[DIMENSION_USER] = request->person ? slice_of_string(request->person->user) : SLICE_NONE;
+	query->of_client = true;
+	return true;
+}
+
+static void page_spend(struct request *request)
+{
+	struct store_query query = {
+		.kind = STORE_QUERY_BREAKDOWN, .by = DIMENSION_MODEL, .then = DIMENSION_NONE, .limit = GROUPS_MAX};
+
+	if (read_query(request, &query))
+		page_ask_store(request, &query, page_answer_found);
+}
+
+/* An error's message is left out: it may quote a prompt, or what others have spent of a shared budget. */
+static void print_error(const struct receipt_error *error, struct text *json)
+{
+	if (!json_put_known(json, "error", error->code.size))
+		return;
+	text_char(json, '{');
+	json_put_text(json, "code", error->code);
+	json_put_text_or_null(json, "kind", error->kind);
+	json_put_text_or_null(json, "scope", error->scope);
+	text_char(json, '}');
+}
+
+/* It begins as a receipt does, which is what a cluster merges by. */
+static void print_call(const struct receipt *receipt, struct text *json)
+{
+	char id[REQUEST_ID_BYTES];
+
+	request_id_print(&receipt->request_id, id);
+	text_char(json, '{');
+	json_put_text(json, "request_id", slice_of(id, sizeof(id)));
+	json_put_time(json, "timestamp", receipt->wall_ns);
+	json_put_text(json, "api", receipt_api_name(receipt->api));
+	json_put_text_or_null(json, "endpoint", receipt->endpoint);
+	json_put_text_or_null(json, "model", receipt->model.size ? receipt->model : receipt->requested_model);
+	json_put_u64(json, "status", receipt->status);
+	print_error(&receipt->error, json);
+	json_put_u64(json, "prompt_tokens", receipt->prompt_tokens);
+	json_put_u64(json, "completion_tokens", receipt->completion_tokens);
+	json_put_u64(json, "latency_ms", receipt->latency_ns / NS_PER_MS);
+	json_put_usd(json, "cost_usd", receipt_total_nusd(receipt));
+	text_char(json, '}');
+}
+
+static void answer_calls(struct request *request, const struct store_query *query)
+{
+	struct text json = arena_text(&request->arena, query->json_size + sizeof("{\"data\":}"));
+
+	text_literal(&json, "{\"data\":");
+	text_add(&json, slice_of(query->json, query->json_size));
+	text_char(&json, '}');
+	request_answer_json(request, &json);
+}
+
+/* A cluster's asker merges lines. */
+static void page_calls(struct request *request)
+{
+	struct store_query query = {.kind = STORE_QUERY_LIST,
+		.format = request->internal ? STORE_FORMAT_JSONL : STORE_FORMAT_JSON,
+		.print = print_call,
+		.limit = HOLDER_CALLS};
+
+	if (read_query(request, &query))
+		page_ask_store(request, &query, request->internal ? page_answer_found : answer_calls);
+}
+
+const struct route page_holder_receipts_routes[] = {
+	{HTTP_GET, SLICE_INIT("/v1/me/spend"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_spend},
+	{HTTP_GET, SLICE_INIT("/v1/me/calls"), ACCESS_KEY, SCOPE_RECEIPTS, .handle = page_calls},
+	{0},
+};

@@ -1,0 +1,332 @@
+// The page of a key's holder. It calls only /v1/me, the routes below it and /v1/models.
+import { useState } from "preact/hooks";
+import { type CallError, Cause } from "../components/cause";
+import { Chart } from "../components/chart";
+import { RangePicker } from "../components/filters";
+import { Form, Input } from "../components/form";
+import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
+import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
+import { Bar, Code, Money, Named, State, Time } from "../components/values";
+import { ApiError, ask, refresh } from "../lib/api";
+import { DAY_MS, compact, count, duration, percent, price, roundedUsd, sentence } from "../lib/format";
+import { type List, useGet } from "../lib/hooks";
+import type { Nusd } from "../lib/money";
+import type { Spend } from "../lib/objects";
+import { leave } from "../lib/oidc";
+import { type Range, STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
+import { withQuery } from "../lib/router";
+import { clientKey, holder, signOutReason } from "../lib/session";
+import { SNIPPETS } from "../lib/snippets";
+import { theme, toggleTheme } from "../lib/theme";
+import { fromClock, zoned } from "../lib/zone";
+import { IssuerButtons } from "./sign_in";
+
+const CALLS_MAX = 100; // of /v1/me/calls
+
+interface Budget {
+  scope: string;
+  match: string | null;
+  window: string;
+  limit_usd: Nusd;
+  spent_usd?: Nusd; // absent where others share the budget
+  resets_at?: string;
+}
+
+interface Holder {
+  key: { name: string; workspace: string; team: string | null; expires_at: string | null };
+  user: { name: string } | null;
+  sees_calls: boolean;
+  sees_models: boolean;
+  budgets: Budget[];
+  per_request_usd: Nusd | null;
+}
+
+interface Call {
+  request_id: string;
+  timestamp: string;
+  api: string;
+  endpoint: string | null;
+  model: string | null;
+  status: number;
+  error: CallError | null;
+  prompt_tokens: number;
+  completion_tokens: number;
+  latency_ms: number;
+  cost_usd: Nusd;
+}
+
+interface Model {
+  id: string;
+  context_window?: number;
+  price?: { input: number; output: number };
+}
+
+type Row = Spend & { name: string | null };
+
+/** Undefined for a person, whose token is the session's secret. */
+const bearer = () => clientKey.value || undefined;
+
+function Budgets({ budgets, per_request_usd }: Holder) {
+  const share = ({ spent_usd, limit_usd }: Budget) => (limit_usd ? Number(spent_usd) / Number(limit_usd) : 1);
+  const used = (budget: Budget) =>
+    budget.spent_usd === undefined ? (
+      <span class="muted">Shared with others</span>
+    ) : (
+      <div class="share">
+        <Bar share={share(budget)} tone={share(budget) < 0.8 ? "good" : share(budget) < 1 ? "warn" : "bad"} />
+        {percent(share(budget))}
+      </div>
+    );
+  const name = ({ scope, window, match }: Budget) => (
+    <Named
+      name={`${scope === "user" ? "Yours" : sentence(scope)}, ${window}`}
+      detail={match ? `Models ${match}` : "All models"}
+    />
+  );
+  return (
+    <Card
+      title="Budgets"
+      about={
+        per_request_usd !== null && (
+          <>
+            One request may cost at most <Money of={per_request_usd} />.
+          </>
+        )
+      }
+    >
+      <Table<Budget>
+        label="Budgets"
+        rows={budgets}
+        empty="No daily, weekly or monthly budget applies to you."
+        columns={[
+          { title: "Budget", cell: name },
+          { title: "Used", cell: used },
+          moneyColumn("Spent", (budget) => budget.spent_usd),
+          moneyColumn("Limit", (budget) => budget.limit_usd),
+          { title: zoned("Resets"), cell: ({ resets_at }) => resets_at && <Time of={resets_at} /> },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function Timeline({ range }: { range: Range }) {
+  const step = spanMs(range) <= 2 * DAY_MS ? "hour" : "day";
+  const timeline = useZoned<List<Row>>("/v1/me/spend", { ...range, by: step }, bearer());
+
+  function chart(rows: Row[]) {
+    const amounts = new Map(rows.map((row) => [stepClockMs(row.name), row.spend_usd]));
+    const clocksMs = everyStep(rows, STEPS_MS[step] ?? DAY_MS);
+    return (
+      <Chart
+        title={`Spend by ${step}`}
+        barMs={STEPS_MS[step]}
+        format={roundedUsd}
+        timesMs={clocksMs.map(fromClock)}
+        series={[{ label: "Spend", values: clocksMs.map((ms) => amounts.get(ms) ?? 0n) }]}
+      />
+    );
+  }
+
+  return <Loaded from={timeline}>{({ data }) => data.some((row) => row.spend_usd) && chart(data)}</Loaded>;
+}
+
+function Calls({ range }: { range: Range }) {
+  const calls = useGet<List<Call>>(withQuery("/v1/me/calls", range), 0, bearer());
+  const cut = calls.data?.data.length === CALLS_MAX;
+  return (
+    <Card title="Requests" about={cut && `The last ${CALLS_MAX} of this range. An earlier range shows older ones.`}>
+      <Loaded from={calls}>
+        {({ data }) => (
+          <div class="short">
+            <Table<Call>
+              label="Requests"
+              rows={data}
+              empty="You have sent no request in this range."
+              columns={[
+                {
+                  title: zoned("Time"),
+                  cell: (call) => <Named name={<Time of={call.timestamp} />} detail={call.request_id} />,
+                },
+                { title: "Status", cell: ({ status }) => <State of={status} /> },
+                { title: "Error", cell: ({ error }) => error && <Cause of={error} /> },
+                textColumn("Model", (call) => call.endpoint ?? call.model ?? call.api),
+                numberColumn("Tokens", (call) => call.prompt_tokens + call.completion_tokens),
+                numberColumn("Latency", (call) => call.latency_ms, duration),
+                moneyColumn("Cost", (call) => call.cost_usd),
+              ]}
+            />
+          </div>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Usage() {
+  const range = useRange();
+  const spend = useGet<List<Row> & { total: Spend }>(withQuery("/v1/me/spend", range), 0, bearer());
+  return (
+    <>
+      <div class="row">
+        <RangePicker />
+      </div>
+      <Loaded from={spend}>
+        {({ data, total }) => (
+          <>
+            <Facts
+              tiles
+              of={{
+                Spend: <Money of={total.spend_usd} />,
+                Requests: count(total.requests),
+                Tokens: compact(total.prompt_tokens + total.completion_tokens),
+              }}
+            />
+            <Timeline range={range} />
+            {data.length > 0 && (
+              <Card title="Spend by model">
+                <Table<Row>
+                  label="Spend by model"
+                  rows={data}
+                  columns={[
+                    textColumn("Model", (row) => row.name ?? "No model"),
+                    numberColumn("Requests", (row) => row.requests),
+                    numberColumn("Tokens in", (row) => row.prompt_tokens),
+                    numberColumn("Tokens out", (row) => row.completion_tokens),
+                    moneyColumn("Spend", (row) => row.spend_usd),
+                  ]}
+                />
+              </Card>
+            )}
+            <Calls range={range} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Connect({ models }: { models: Model[] }) {
+  const [client, setClient] = useState(Object.keys(SNIPPETS)[0] ?? "");
+  const [chosen, setChosen] = useState("");
+  const choices = models.map(({ id }) => id);
+  const model = chosen || (choices[0] ?? "");
+  const snippet = SNIPPETS[client]?.(location.origin, model || "MODEL");
+  const credential = bearer() ? "your key" : "a token from your company's sign-in";
+  return (
+    <Card title="Connect" about={`Set TOLLGATE_KEY to ${credential}. Each client works with any of your models.`}>
+      <div class="inline-form">
+        <Input
+          field={{ label: "Client", kind: "select", choices: Object.keys(SNIPPETS) }}
+          text={client}
+          onText={setClient}
+        />
+        <Input
+          field={{ label: "Model", kind: choices.length ? "select" : "text", choices }}
+          text={model}
+          onText={setChosen}
+        />
+      </div>
+      <p class="muted">{snippet?.where}</p>
+      <Code text={snippet?.text ?? ""} />
+    </Card>
+  );
+}
+
+function Models({ sees_models }: Holder) {
+  const models = useGet<List<Model>>(sees_models ? "/v1/models" : null, 0, bearer());
+  return (
+    <>
+      <Connect models={models.data?.data ?? []} />
+      <Card title="Models" about="Prices are for a million tokens.">
+        {!sees_models && <p class="empty">This key lacks the scope models, so it cannot list them.</p>}
+        <Loaded from={models}>
+          {({ data }) => (
+            <div class="short">
+              <Table<Model>
+                label="Models"
+                rows={data}
+                empty="This key may use no model."
+                columns={[
+                  textColumn("Model", (model) => model.id),
+                  numberColumn("Input", (model) => model.price?.input, price),
+                  numberColumn("Output", (model) => model.price?.output, price),
+                  numberColumn("Context", (model) => model.context_window, compact),
+                ]}
+              />
+            </div>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+function Overview() {
+  const { data, error, loading } = useGet<Holder>("/v1/me", 0, bearer());
+  const key = data?.key;
+  const about = key && (
+    <>
+      {[data.user?.name, `Key ${key.name}`, key.team, key.workspace].filter(Boolean).join(" · ")}
+      {key.expires_at && (
+        <>
+          {" · expires "}
+          <Time of={key.expires_at} />
+        </>
+      )}
+    </>
+  );
+  return (
+    <Page
+      title="Your usage"
+      about={about}
+      actions={
+        <>
+          <button onClick={refresh}>Refresh</button>
+          <button onClick={toggleTheme}>{theme.value === "dark" ? "Light" : "Dark"}</button>
+          <button onClick={() => (bearer() ? (clientKey.value = "") : void leave())}>Sign out</button>
+        </>
+      }
+    >
+      <div class="stack holder" aria-busy={loading}>
+        <Failure error={error} />
+        {data && (
+          <>
+            <Budgets {...data} />
+            {data.sees_calls ? (
+              <Usage />
+            ) : (
+              <Notice>This key lacks the scope receipts, so it cannot see its spend and requests.</Notice>
+            )}
+            <Models {...data} />
+          </>
+        )}
+      </div>
+    </Page>
+  );
+}
+
+async function enter(key: string) {
+  await ask("GET", "/v1/me", { key }).catch((error: Error) => {
+    const isAdminAddress = error instanceof ApiError && error.status === 404;
+    throw isAdminAddress ? new Error("Open /ui/me at the address that your applications call.") : error;
+  });
+  clientKey.value = key;
+}
+
+export function Me() {
+  if (clientKey.value || holder.value) return <Overview key={clientKey.value} />;
+  return (
+    <div class="card stack sign-in">
+      <Page title="Your usage" about="See your spend, budgets and models. The key is forgotten when you leave.">
+        {signOutReason.value && <Notice tone="warn">{signOutReason.value}</Notice>}
+        <IssuerButtons />
+        <Form
+          fields={[{ path: "key", label: "Virtual key", kind: "secret", required: true, wide: true }]}
+          submit="Show"
+          onSubmit={({ key }) => enter(String(key))}
+        />
+      </Page>
+    </div>
+  );
+}

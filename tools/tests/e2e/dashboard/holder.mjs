@@ -1,0 +1,85 @@
+// The page of a key's holder, at the clients' listener of a gateway whose admin API has another.
+import assert from "node:assert/strict";
+import { eventually, freePort, openWorld, run } from "../support/harness.mjs";
+import { ROUTES, callAs, holdersConfiguration, secretOf } from "../support/holders.mjs";
+import { startRealIssuer } from "../support/issuers.mjs";
+import { admin, browserSuite, nusd } from "./browser.mjs";
+
+const PYTHON = new URL("../../.venv/bin/python", import.meta.url).pathname;
+
+async function open(build) {
+  const [port, adminPort] = [await freePort(), await freePort()], home = [`http://127.0.0.1:${port}/ui/`];
+  const issuer = await startRealIssuer({ people: { ada: { email: "ada@example.org" } }, clients: [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }] });
+  const world = await openWorld(build, { port, admin: `  address: 127.0.0.1:${adminPort}\n`, extra: holdersConfiguration(issuer, ", client_id: dashboard") });
+  return { ...world, base: `http://127.0.0.1:${port}`, admins: { base: `http://127.0.0.1:${adminPort}` }, close: () => world.close().finally(issuer.close) };
+}
+
+async function show(tab, name) {
+  await tab.open("me", null);
+  await tab.submit({ "Virtual key": secretOf(name) }, "Show");
+}
+
+const tests = {
+  async "a key shows its own spend, budgets, calls and models, from the routes that are tested for it"(tab, world) {
+    const asked = new Set(), ids = await callAs(world, { key: secretOf("alpha") });
+    await callAs(world, { key: secretOf("beta") });
+    const { cost } = await admin(world.admins, "GET", `receipts/${ids[0]}`);
+    await tab.open("me", null);
+    await tab.inspect("me-sign-in");
+    tab.page.on("request", (request) => request.resourceType() === "fetch" && asked.add(new URL(request.url()).pathname));
+    await tab.submit({ "Virtual key": secretOf("alpha") }, "Show");
+    assert.deepEqual([nusd(await tab.fact("Spend")), await tab.fact("Requests")], [cost.total_usd, "2"]);
+    assert.deepEqual((await tab.table("Budgets")).map((row) => [row.Limit, row.Used.startsWith("Shared")]), [["$5.00", false], ["$2.00", false], ["$50.00", true], ["$500.00", true]]);
+    assert.deepEqual((await tab.table("Requests")).map((row) => [row["Time (local)"].match(/req_\w+/)[0], row.Error]), [[ids[1], "Model not found"], [ids[0], "–"]]);
+    assert.deepEqual((await tab.table("Models")).map((row) => row.Model), ["test/mock", "test/rescued"]);
+    assert.deepEqual(asked, new Set(ROUTES.map((route) => route.split("?")[0])));
+    assert.ok(!(await tab.page.content()).includes(secretOf("alpha")));
+    await tab.inspect("me");
+    await tab.click("Sign out");
+    await tab.submit({ "Virtual key": secretOf("blind") }, "Show");
+    await tab.sees("lacks the scope receipts");
+  },
+
+  async "the settings for each SDK make a call, and those for agents name this gateway"(tab, world) {
+    await show(tab, "beta");
+    const env = { TOLLGATE_KEY: secretOf("beta"), NO_PROXY: "127.0.0.1" };
+    for (const client of ["OpenAI SDK", "Anthropic SDK", "Gemini SDK"]) {
+      await tab.fill({ Client: [client], Model: ["test/mock"] });
+      const { code, stdout, stderr } = await run(PYTHON, ["-c", await tab.code()], env);
+      assert.deepEqual([code, /^\w+ \w+/.test(stdout)], [0, true], `${client}: ${stderr}`);
+    }
+    for (const [client, names] of [["Claude Code", "$ANTHROPIC_BASE_URL $ANTHROPIC_AUTH_TOKEN $ANTHROPIC_MODEL"], ["Gemini CLI", "$GOOGLE_GEMINI_BASE_URL $GEMINI_API_KEY $GEMINI_MODEL"]]) {
+      await tab.fill({ Client: [client] });
+      assert.equal((await run("sh", ["-c", (await tab.code()).replace(/\w+$/, `echo ${names}`)], env)).stdout, `${world.base} ${env.TOLLGATE_KEY} test/mock\n`);
+    }
+    await tab.fill({ Client: ["Codex"] });
+    const read = "import sys, tomllib; c = tomllib.loads(sys.argv[1]); print(c['model'], c['model_providers'][c['model_provider']]['base_url'])";
+    assert.equal((await run(PYTHON, ["-c", read, await tab.code()])).stdout, `test/mock ${world.base}/v1\n`);
+  },
+
+  async "a person signs in, and sees nothing of the key that she shares"(tab, world) {
+    const { page } = tab;
+    tab.expectFailure("404.*/admin/me");
+    await eventually(async () => (await admin(world, "GET", "issuers")).data[0].token_endpoint, "discovery");
+    await callAs(world, { key: secretOf("staff") });
+    await tab.open("me", null);
+    await page.getByRole("button", { name: /^Sign in with/ }).click();
+    await page.locator("input[name=login]").fill("ada");
+    await page.getByRole("button", { name: "Enter" }).click();
+    await tab.sees("ada@example.org · Key staff");
+    await tab.idle();
+    assert.equal(await tab.fact("Requests"), "0");
+    await callAs(world, { key: await page.evaluate(() => sessionStorage.getItem("tollgate.secret")) });
+    await tab.click("30d");
+    await page.reload();
+    await tab.idle();
+    assert.deepEqual([await tab.fact("Requests"), new URL(page.url()).search], ["2", "?range=30d"]);
+    assert.deepEqual((await tab.table("Budgets")).filter((row) => row.Spent !== "–").map((row) => row.Limit), ["$3.00"]);
+    await tab.inspect("me-person");
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.getByRole("button", { name: "Leave" }).click();
+    await tab.field("Virtual key").waitFor();
+  },
+};
+
+export const holderSuite = browserSuite("holder", open, tests);
