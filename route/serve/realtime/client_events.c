@@ -68,7 +68,7 @@ static void pass_audio(struct realtime_session *session, const struct json_parse
 	session->state.context_tokens += (bytes + AUDIO_BASE64_BYTES_PER_TOKEN - 1) / AUDIO_BASE64_BYTES_PER_TOKEN;
 	if (slice_equal(type, SLICE("input_audio_buffer.clear")))
 		session->state.buffered_audio_bytes = 0;
-	provider_send(session, &piece, 1);
+	provider_socket_send(session, &piece, 1);
 }
 
 static void start_part(struct realtime_session *session, const struct json_parser *json, struct slice type)

@@ -198,25 +198,25 @@ static void on_head(struct http_call *http)
 		return;
 	}
 	http_pin(session_request(session)->http); /* until the session has finished, which may be after its client */
-	provider_open(session);
+	provider_socket_open(session);
 }
 
 static void on_data(struct http_call *http, struct slice bytes, struct buffer *buffer)
 {
 	(void)buffer;
-	provider_received(session_of_http(http), bytes);
+	provider_socket_received(session_of_http(http), bytes);
 }
 
 static void on_room(struct http_call *http)
 {
-	provider_sent(session_of_http(http));
+	provider_socket_sent(session_of_http(http));
 }
 
 static void on_end(struct http_call *http)
 {
 	struct realtime_session *session = session_of_http(http);
 
-	provider_drop(session);
+	provider_socket_drop(session);
 	session_fail(session, api_error_of(502, SLICE("upstream_error"),
 				      SLICE("The connection to the provider broke. Open a new session."), SLICE_NONE));
 	session_advance(session);

@@ -97,7 +97,7 @@ void part_cancel(struct part *part)
 	text_json(&event, part->id);
 	text_char(&event, '}');
 	piece = iovec_of(text_slice(&event));
-	provider_send(part->session, &piece, 1);
+	provider_socket_send(part->session, &piece, 1);
 }
 
 /* ---- its inner request ---- */
@@ -133,7 +133,7 @@ static void forward(struct part *part)
 	session->state.unreported_text_bytes += part->forward.size;
 	if (part->transcriber)
 		session->state.asked_transcriber = part->transcriber;
-	provider_send(session, &piece, 1);
+	provider_socket_send(session, &piece, 1);
 }
 
 static void on_head(struct http_inner *inner, unsigned status, struct slice headers)
@@ -239,7 +239,7 @@ struct part *part_start(struct realtime_session *session, enum part_kind kind, s
 			return part;
 		part_free(part);
 	}
-	provider_drop(session);
+	provider_socket_drop(session);
 	session_fail(session, api_error_no_memory());
 	return NULL;
 }

@@ -8,7 +8,7 @@ static struct large_pool *pool_of(const struct realtime_session *session)
 	return &session_request(session)->worker->shard->arenas.large;
 }
 
-void provider_open(struct realtime_session *session)
+void provider_socket_open(struct realtime_session *session)
 {
 	struct provider_socket *provider = &session->provider;
 
@@ -19,7 +19,7 @@ void provider_open(struct realtime_session *session)
 		.pool = pool_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
 }
 
-void provider_drop(struct realtime_session *session)
+void provider_socket_drop(struct realtime_session *session)
 {
 	session->provider.open = false;
 	http_call_cancel(&session->provider.http);
@@ -27,11 +27,11 @@ void provider_drop(struct realtime_session *session)
 
 static void drop_for_memory(struct realtime_session *session)
 {
-	provider_drop(session);
+	provider_socket_drop(session);
 	session_fail(session, api_error_no_memory());
 }
 
-void provider_free(struct realtime_session *session)
+void provider_socket_free(struct realtime_session *session)
 {
 	websocket_reader_fini(&session->provider.reader);
 	large_text_free(pool_of(session), &session->provider.upload.filling);
@@ -61,7 +61,7 @@ static void send_frame(
 	http_call_push(&provider->http);
 }
 
-void provider_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
+void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
 {
 	send_frame(session, WEBSOCKET_TEXT, pieces, count);
 }
@@ -75,17 +75,17 @@ static void send_close(struct realtime_session *session, unsigned code)
 	session->provider.close_sent = true;
 }
 
-void provider_close(struct realtime_session *session)
+void provider_socket_close(struct realtime_session *session)
 {
 	send_close(session, WEBSOCKET_NORMAL);
 }
 
-bool provider_is_behind(const struct realtime_session *session)
+bool provider_socket_is_behind(const struct realtime_session *session)
 {
 	return session->provider.open && session->provider.upload.filling.size >= WINDOW_BYTES;
 }
 
-void provider_sent(struct realtime_session *session)
+void provider_socket_sent(struct realtime_session *session)
 {
 	struct http_upload *upload = &session->provider.upload;
 
@@ -102,7 +102,7 @@ void provider_sent(struct realtime_session *session)
 static void take_close(struct realtime_session *session, unsigned code)
 {
 	if (session->provider.close_sent)
-		provider_drop(session);
+		provider_socket_drop(session);
 	send_close(session, code);
 	session_end(session, code, SLICE("The provider closed the session."), true);
 }
@@ -115,7 +115,7 @@ static void take_event(struct realtime_session *session, const struct websocket_
 		session_take_provider_event(session, event->payload);
 	else if (event->opcode == WEBSOCKET_CLOSE)
 		take_close(session, event->code);
-	else if (event->opcode == WEBSOCKET_PING && !provider_is_behind(session))
+	else if (event->opcode == WEBSOCKET_PING && !provider_socket_is_behind(session))
 		send_frame(session, WEBSOCKET_PONG, &payload, 1);
 }
 
@@ -125,7 +125,7 @@ static bool reads(const struct realtime_session *session)
 	       !(session->client.blocked && session->client.state == SOCKET_OPEN);
 }
 
-void provider_read_on(struct realtime_session *session)
+void provider_socket_read_on(struct realtime_session *session)
 {
 	struct provider_socket *provider = &session->provider;
 	enum websocket_result result = WEBSOCKET_EVENT;
@@ -134,7 +134,7 @@ void provider_read_on(struct realtime_session *session)
 	while (reads(session) && (result = websocket_next(&provider->reader, &event)) == WEBSOCKET_EVENT)
 		take_event(session, &event);
 	if (result == WEBSOCKET_BAD) {
-		provider_drop(session);
+		provider_socket_drop(session);
 		session_fail(
 			session, api_error_of(502, SLICE("upstream_error"),
 					 SLICE("The provider sent a bad frame, or too large a message."), SLICE_NONE));
@@ -145,7 +145,7 @@ void provider_read_on(struct realtime_session *session)
 		(provider->http.paused ? http_call_resume : http_call_pause)(&provider->http);
 }
 
-void provider_received(struct realtime_session *session, struct slice bytes)
+void provider_socket_received(struct realtime_session *session, struct slice bytes)
 {
 	if (!websocket_feed(&session->provider.reader, bytes))
 		drop_for_memory(session);

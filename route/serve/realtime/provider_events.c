@@ -263,7 +263,7 @@ static bool concerns_credential(const struct realtime_session *session, const st
 
 static void fail(struct realtime_session *session, struct slice message)
 {
-	provider_drop(session);
+	provider_socket_drop(session);
 	session_fail(session, api_error_of(502, SLICE("upstream_error"), message, SLICE_NONE));
 }
 

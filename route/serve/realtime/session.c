@@ -20,7 +20,7 @@ static void on_linger_over(struct timer *timer)
 {
 	struct realtime_session *session = container_of(timer, struct realtime_session, end.timer);
 
-	provider_drop(session);
+	provider_socket_drop(session);
 	session_advance(session);
 }
 
@@ -91,7 +91,7 @@ static void finish(struct realtime_session *session)
 
 	session->end.finished = true;
 	timer_disarm(request_timers(request), &session->end.timer);
-	provider_free(session);
+	provider_socket_free(session);
 	session->after_await = CALL_NEXT;
 	call_wake(&session->client.call, CALL_AWAIT);
 	http_unpin(request->http);
@@ -108,7 +108,7 @@ static void close_in_order(struct realtime_session *session)
 	if (end->status)
 		session_send_error_body(session, end->status, end->error_body, SLICE_NONE);
 	client_socket_close(&session->client, end->code, end->reason);
-	provider_close(session);
+	provider_socket_close(session);
 	linger(session);
 	if (!session->provider.open && session->client.state == SOCKET_CLOSED)
 		finish(session);
@@ -118,9 +118,9 @@ void session_advance(struct realtime_session *session)
 {
 	if (session->end.finished)
 		return;
-	provider_read_on(session);
+	provider_socket_read_on(session);
 	client_socket_hold(&session->client,
-		session->client_waits_for || session->part_count >= PARTS_MAX || provider_is_behind(session));
+		session->client_waits_for || session->part_count >= PARTS_MAX || provider_socket_is_behind(session));
 	if (session->end.code)
 		close_in_order(session);
 }

@@ -130,15 +130,15 @@ void session_cancel_connect(struct realtime_session *session);
 
 /* ---- provider.c ---- */
 
-void provider_open(struct realtime_session *session);
-void provider_received(struct realtime_session *session, struct slice bytes);
-void provider_sent(struct realtime_session *session);
-void provider_read_on(struct realtime_session *session);
-void provider_send(struct realtime_session *session, const struct iovec *pieces, unsigned count);
-bool provider_is_behind(const struct realtime_session *session);
-void provider_close(struct realtime_session *session); /* sends Close, and reads on */
-void provider_drop(struct realtime_session *session);
-void provider_free(struct realtime_session *session);
+void provider_socket_open(struct realtime_session *session);
+void provider_socket_received(struct realtime_session *session, struct slice bytes);
+void provider_socket_sent(struct realtime_session *session);
+void provider_socket_read_on(struct realtime_session *session);
+void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count);
+bool provider_socket_is_behind(const struct realtime_session *session);
+void provider_socket_close(struct realtime_session *session); /* sends Close, and reads on */
+void provider_socket_drop(struct realtime_session *session);
+void provider_socket_free(struct realtime_session *session);
 
 /* ---- client_events.c, provider_events.c ---- */
 
