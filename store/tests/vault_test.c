@@ -438,6 +438,7 @@ int main(void)
 		TEST(a_workspace_pushes_out_no_other),
 		TEST(what_can_never_fit_pushes_out_nothing),
 		TEST(children_keep_what_they_inherit),
+		TEST(a_replacement_holds_to_the_row_that_was_read),
 		TEST(a_link_holds_to_the_row_that_was_read),
 		TEST(rows_expire_at_once_and_are_swept_in_parts),
 		TEST(a_claim_leaves_what_is_there),

@@ -24,9 +24,9 @@ static const char *const response_fields[] = {"model", "input", "instructions", 
 	"client_metadata", NULL};
 static const char *const compact_fields[] = {"model", "input", "instructions", "previous_response_id", "tools",
 	"parallel_tool_calls", "reasoning", "text", "service_tier", "prompt_cache_key", "prompt_cache_options",
-	"prompt_cache_retention", NULL};
+	"prompt_cache_retention", "image", "safety_identifier", NULL};
 static const char *const count_fields[] = {"model", "input", "instructions", "previous_response_id", "conversation",
-	"tools", "tool_choice", "parallel_tool_calls", "reasoning", "text", "truncation", NULL};
+	"tools", "tool_choice", "parallel_tool_calls", "reasoning", "text", "truncation", "personality", NULL};
 
 static bool check_fields(struct mock_connection *c, const struct json_parser *p)
 {

@@ -94,6 +94,7 @@ const struct known_member known_members[] = {
 	{SLICE_INIT("output_format"), IMAGES},
 	{SLICE_INIT("parallel_tool_calls"), CHAT | RESPONSES},
 	{SLICE_INIT("partial_images"), IMAGES},
+	{SLICE_INIT("personality"), 1 << API_INPUT_TOKENS},
 	{SLICE_INIT("prediction"), CHAT},
 	{SLICE_INIT("presence_penalty"), CHAT | COMPLETIONS},
 	{SLICE_INIT("prompt_cache_key"), CHAT | RESPONSES},

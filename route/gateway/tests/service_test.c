@@ -88,7 +88,6 @@ static void others_lead_nowhere(void **state)
 		const char *path;
 		unsigned allowed;
 	} table[] = {
-		{HTTP_GET, "/", 0},
 		{HTTP_GET, "", 0},
 		{HTTP_GET, "/v1", 0},
 		{HTTP_POST, "/v1/chat/completions/", 0},

@@ -95,6 +95,7 @@ static void on_looked(struct kept *kept)
 	arena_fini(&background->watch_arena);
 	if (background->phase == RUNNING)
 		wake_in(background, background->cancelled || background->call->shard->aborting ? 0 : LOOK_NS);
+	call_wake(&background->call->base, CALL_ANSWER);
 }
 
 /* What has come so far is charged, as when a client leaves. */
@@ -200,7 +201,8 @@ static void on_started(struct kept *kept)
 	struct background *background = container_of(kept, struct background, watch);
 
 	arena_fini(&background->watch_arena);
-	call_wake(&background->call->base, CALL_BACKGROUND);
+	if (!call_wake(&background->call->base, CALL_BACKGROUND))
+		call_wake(&background->call->base, CALL_ANSWER);
 }
 
 static enum call_step store_running_row(struct call *base)
@@ -416,6 +418,8 @@ enum call_step background_end(struct model_call *call)
 	struct call *base = &call->base;
 	bool served = base->outcome == OUTCOME_SERVED;
 
+	if (background->watch.busy) /* it may be storing the row */
+		return CALL_WAIT;
 	if (background->phase < READING_ROW)
 		return read_row(call);
 	if (background->phase == STORING_END)

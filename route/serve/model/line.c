@@ -30,6 +30,9 @@ static enum call_step check_fields(struct call *base)
 		return call_refuse_memory(base);
 	if (chat_given(payload->json, json_member(payload->json, 0, previous)))
 		return refuse(base, SLICE("A batch cannot continue a response. Send the whole input."), previous);
+	if (chat_is_true(payload->json, json_member(payload->json, 0, SLICE("background"))))
+		return refuse(base, SLICE("A line of a batch cannot run in the background. Leave it out."),
+			SLICE("background"));
 	return CALL_NEXT;
 }
 

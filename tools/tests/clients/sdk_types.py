@@ -11,6 +11,8 @@ REQUESTS = [
     ("chat.completions", "openai.types.chat.completion_create_params.CompletionCreateParamsStreaming"),
     ("responses", "openai.types.responses.response_create_params.ResponseCreateParamsStreaming"),
     ("responses", "openai.types.beta.response_create_params.ResponseCreateParamsStreaming"),
+    ("responses.compact", "openai.types.responses.response_compact_params.ResponseCompactParams"),
+    ("responses.input_tokens", "openai.types.responses.input_token_count_params.InputTokenCountParams"),
     ("messages", "anthropic.types.message_create_params.MessageCreateParamsStreaming"),
     ("messages", "anthropic.types.beta.message_create_params.MessageCreateParamsStreaming"),
     ("messages", "anthropic.types.beta.message_count_tokens_params.MessageCountTokensParams"),

@@ -15,13 +15,14 @@ const LONG = [...ALONE, ...[
   // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace, tinyproxy or further shells.
   "clients/gemini_python", "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
   "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
-  "mcp/sdks",
+  "mcp/sdks", "clients/more_routes",
   // These are slow.
   "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
   "cluster/standing",
   "access/names", "access/holder",
+  "translation/background", "translation/conversations",
   "cluster/voters",
   "cluster/runs", "metering/runs",
   "cluster/deaths",

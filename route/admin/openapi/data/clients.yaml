@@ -47,6 +47,8 @@ Models:
         previous_response_id?: string | null -- Any provider can continue any response.
         max_output_tokens?: integer | null
         store?: boolean | null
+        background?: boolean | null -- Answers at once, and stores the result.
+        conversation?: { $or: [string, { id: string }, null] }
         tools?: [{ type: string, name?: string, description?: string | null, parameters?: object | null, $others: any }]
         tool_choice?: string | object
         text?: object
@@ -82,6 +84,43 @@ Models:
       id: listInputItems
       summary: Read a stored response's input
       answer: { object: =list, data: [ResponseItem], $with: IdPage }
+    POST /v1/responses/{id}/cancel: { id: cancelResponse, summary: Cancel a response in the background, answer: ModelResponse }
+    POST /v1/conversations:
+      id: createConversation
+      summary: Create a conversation
+      body: { items?: [ResponseItem], metadata?: object | null }
+      optional: true
+      answer: StoredConversation
+    GET /v1/conversations/{id}: { id: getConversation, summary: Show a conversation, answer: StoredConversation }
+    POST /v1/conversations/{id}:
+      id: updateConversation
+      summary: Replace a conversation's metadata
+      body: { metadata: object | null }
+      answer: StoredConversation
+    DELETE /v1/conversations/{id}:
+      id: deleteConversation
+      summary: Delete a conversation
+      answer: { id: string, object: =conversation.deleted, deleted: boolean }
+    POST /v1/conversations/{id}/items:
+      id: addConversationItems
+      summary: Add up to 20 items to a conversation
+      body: { items: [ResponseItem] }
+      answer: { object: =list, data: [ResponseItem], $with: IdPage }
+    GET /v1/conversations/{id}/items:
+      id: listConversationItems
+      summary: List a conversation's items
+      query: { after?: string, limit?: integer, order?: =asc | =desc }
+      answer: { object: =list, data: [ResponseItem], $with: IdPage }
+    GET /v1/conversations/{id}/items/{item}:
+      route: GET /v1/conversations/{id}
+      id: getConversationItem
+      summary: Show an item of a conversation
+      answer: ResponseItem
+    DELETE /v1/conversations/{id}/items/{item}:
+      route: DELETE /v1/conversations/{id}
+      id: deleteConversationItem
+      summary: Delete an item of a conversation
+      answer: StoredConversation
     POST /v1/embeddings:
       id: createEmbedding
       summary: Embed texts
@@ -326,6 +365,7 @@ Models:
     MessageEvent: { type: string, index?: integer, message?: Message, content_block?: Block, delta?: object, usage?: object, $others: any }
 
     ResponseItem: { type?: string, id?: string, role?: string, content?: Content | null, call_id?: string, name?: string, arguments?: string, $others: any }
+    StoredConversation: { id: string, object: =conversation, created_at: integer, metadata: object }
     ResponseInput:
       $with: Routed
       input?: { $or: [string, [ResponseItem]] }

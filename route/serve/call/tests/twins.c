@@ -352,6 +352,7 @@ static int carry_out(struct store_sealed *sealed)
 	}
 	sealed->found.bytes = storage.row;
 	sealed->found.size = storage.row_bytes;
+	sealed->found.serial = 1;
 	return sealed->kind == STORE_SEALED_CLAIM ? -EEXIST : 0;
 }
 

@@ -41,6 +41,7 @@ int driver_tests(void);
 int intake_tests(void);
 int admission_tests(void);
 int attempts_tests(void);
+int background_tests(void);
 int bodies_tests(void);
 int cache_tests(void);
 int ending_tests(void);
