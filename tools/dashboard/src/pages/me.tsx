@@ -103,7 +103,7 @@ function Budgets({ budgets, per_request_usd }: Holder) {
           { title: "Used", cell: used },
           moneyColumn("Spent", (budget) => budget.spent_usd),
           moneyColumn("Limit", (budget) => budget.limit_usd),
-          { title: zoned("Resets"), cell: ({ resets_at }) => resets_at && <Time of={resets_at} /> },
+          { title: zoned("Resets"), right: true, cell: ({ resets_at }) => resets_at && <Time of={resets_at} /> },
         ]}
       />
     </Card>
@@ -214,7 +214,7 @@ function Connect({ models }: { models: Model[] }) {
   const snippet = SNIPPETS[client]?.(location.origin, model || "MODEL");
   const credential = bearer() ? "your key" : "a token from your company's sign-in";
   return (
-    <Card title="Connect" about={`Set TOLLGATE_KEY to ${credential}. Each client works with any of your models.`}>
+    <Card title="Connect" about={`Set TOLLGATE_KEY to ${credential}. Each client works with any chat model.`}>
       <div class="inline-form">
         <Input
           field={{ label: "Client", kind: "select", choices: Object.keys(SNIPPETS) }}

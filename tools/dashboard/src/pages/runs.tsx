@@ -11,7 +11,7 @@ import { nameOf } from "../lib/names";
 import type { Receipt, Spend } from "../lib/objects";
 import { boundMs, useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
-import { inUtc, toClock } from "../lib/zone";
+import { inUtc } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 1000;
@@ -131,8 +131,8 @@ function OneRun({ run }: { run: string }) {
 
 function AllRuns() {
   const { since, until } = useRange();
-  // The gateway sums runs by UTC days, so it gets the dates that the range has in the zone.
-  const date = (ms: number) => (ms ? day(toClock(ms)) : null);
+  // The gateway sums runs by UTC days, so this asks for each that the range touches.
+  const date = (ms: number) => (ms ? day(ms) : null);
   const path = withQuery("/admin/spend", { by: "run", from: date(boundMs(since)), to: date(boundMs(until) - 1) });
   const list = useList<Run>(path);
   return (
