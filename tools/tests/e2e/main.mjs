@@ -16,7 +16,9 @@ const LONG = [...ALONE, ...[
   "clients/gemini_python", "clients/python", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
   "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
   "mcp/sdks", "clients/more_routes",
+  "sockets/python",
   // These are slow.
+  "sockets/realtime", "sockets/transport",
   "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
