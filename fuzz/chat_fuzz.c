@@ -361,7 +361,9 @@ static void fuzz_answer(
 		return;
 	assert(!out.full);
 	document = parse(room, text_slice(&out));
-	assert(document && to->read_answer(room->parser, chat, &again) == 0);
+	assert(document);
+	if (to->read_answer(room->parser, chat, &again) < 0) /* only Gemini's clients are told of a broken call */
+		assert(to == &chat_gemini && slice_contains(text_slice(&out), SLICE("MALFORMED_FUNCTION_CALL")));
 	assert(answer.usage.prompt_tokens == again.usage.prompt_tokens);
 	assert(answer.usage.completion_tokens == again.usage.completion_tokens);
 	free(document);
