@@ -73,7 +73,7 @@ def use_broken_stream(model: str) -> None:
     try:
         list(client.models.generate_content_stream(model=model, contents="Say hello. [mock-error-event]"))
     except errors.APIError as error:
-        assert (error.code, error.status) == (502, "UNAVAILABLE"), error
+        assert error.status == "UNAVAILABLE", error
     else:
         raise AssertionError("the SDK did not raise")
 

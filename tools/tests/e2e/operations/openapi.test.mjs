@@ -117,7 +117,7 @@ const tests = {
   "every closed route refuses a stranger as described": async (world) => {
     for (const { name } of world.operations.filter(({ security }) => security.length)) {
       const { error } = await caller(world)(...name.replace(/\{\w+\}/g, "none").split(" "), undefined, { key: "unknown", status: 401 });
-      world.validate({ $ref: "ErrorCode" }, error.code, name);
+      world.validate({ $ref: "ErrorCode" }, name.includes(" /v1beta/") ? error.details[0].reason : error.code, name);
     }
   },
 
