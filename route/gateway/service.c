@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/admin/api/admin.h"
 #include "route/gateway/shard.h"
+#include "route/gateway/unserved.h"
 #include "route/admin/fanout/fanout.h"
 #include "route/admin/openapi/openapi.h"
 #include "route/serve/batches/batches.h"
@@ -118,48 +119,6 @@ bool service_door_leads(enum service_door door, struct slice path, const struct 
 	if (door == DOOR_BOTH || (route && route->access == ACCESS_OPEN))
 		return true;
 	return is_admin_path(path) == (door == DOOR_ADMIN);
-}
-
-/* The header goes to `header`; what is returned says the same in words, and both are static or the caller's. */
-static struct slice print_methods(unsigned allowed, struct text *header)
-{
-	static const struct {
-		enum http_method method;
-		struct slice name;
-	} names[] = {{HTTP_GET, {"GET", 3}}, {HTTP_GET, {"HEAD", 4}}, {HTTP_POST, {"POST", 4}}, {HTTP_PUT, {"PUT", 3}},
-		{HTTP_PATCH, {"PATCH", 5}}, {HTTP_DELETE, {"DELETE", 6}}};
-	bool first = true;
-
-	text_literal(header, "Allow: ");
-	for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (!(allowed & (1u << names[i].method)))
-			continue;
-		if (!first)
-			text_literal(header, ", ");
-		first = false;
-		text_add(header, names[i].name);
-	}
-	text_literal(header, "\r\n");
-	if (allowed == 1u << HTTP_POST)
-		return SLICE("This path accepts only POST.");
-	if (allowed == 1u << HTTP_GET)
-		return SLICE("This path accepts only GET and HEAD.");
-	return SLICE("This path does not accept this method. The Allow header lists those it does.");
-}
-
-static void refuse_path(struct request *request, unsigned allowed)
-{
-	char memory[64];
-	struct text allow = text_over(memory, sizeof(memory));
-	struct api_error error = api_error_of(404, SLICE("unknown_path"),
-		SLICE("There is nothing at this path. The APIs begin with /v1/, for instance /v1/chat/completions."),
-		SLICE_NONE);
-
-	if (allowed) {
-		error = api_error_of(405, SLICE("method_not_allowed"), print_methods(allowed, &allow), SLICE_NONE);
-		error.headers = text_slice(&allow);
-	}
-	request_refuse(request, &error);
 }
 
 static void begin_page(struct request *request)
@@ -281,7 +240,7 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 	if (!match.route || !match.route->begin)
 		choose_page_dialect(request);
 	if (!match.route) {
-		refuse_path(request, match.allowed);
+		unserved_refuse(request, match.allowed);
 		return;
 	}
 	if (match.route->streams) {

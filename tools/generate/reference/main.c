@@ -3,6 +3,7 @@
 #include "store/receipt.h"
 #include "tools/generate/reference/configuration.h"
 #include "tools/generate/reference/known.h"
+#include "tools/generate/reference/routes.h"
 
 #include <stdio.h>
 
@@ -22,10 +23,12 @@ int main(int argc, char **argv)
 		}
 	} else if (strcmp(name, "receipt") == 0) {
 		receipt_print_reference(&page);
+	} else if (strcmp(name, "routes") == 0) {
+		routes_print(&page);
 	} else if (strcmp(name, "known") == 0) {
 		known_print(&page);
 	} else {
-		fputs("usage: reference configuration|receipt|known\n", stderr);
+		fputs("usage: reference configuration|receipt|routes|known\n", stderr);
 		return 2;
 	}
 	if (page.full) {
