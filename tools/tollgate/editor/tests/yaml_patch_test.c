@@ -43,9 +43,9 @@ static bool put(struct made *made, const char *path, const char *json)
 {
 	struct text undo = text_over(made->undo, sizeof(made->undo) - 1);
 
-	*made = (struct made){
-		.setting = {slice_of_string(path + (*path == '+')),
-			yaml_print(&patch, change_parse(slice_of_string(json), &memory), false), *path == '+'}};
+	*made = (struct made){.setting = {slice_of_string(path + (*path == '+')),
+				      yaml_print(&patch, change_parse(slice_of_string(json), &memory), false),
+				      .append = *path == '+'}};
 	return yaml_put(&patch, &made->setting, &undo);
 }
 
@@ -190,8 +190,34 @@ static void damaged_texts_are_refused_or_restored(void **state)
 		begin(text);
 		if (put(&made, one->path, one->value) && (!take_back(&made) || strcmp(patch.text.data, text) != 0))
 			fail_msg("%s in <%s> leaves <%s>", one->path, text, patch.text.data);
+		begin(text);
+		if (yaml_remove(&patch, slice_of_string(one->path + (*one->path == '+'))) && !yaml_read(&patch, false))
+			fail_msg("removing %s of <%s> leaves <%s>", one->path, text, patch.text.data);
 		config_memory_fini(&memory);
 		config_memory_init(&memory, MEMORY_BYTES);
+	}
+}
+
+static void entries_are_removed(void **state)
+{
+	static const struct example removals[] = {
+		{"a: 1\nb: 2\n", "a", .after = "b: 2\n"},
+		{"a: 1\r\nb: 2 # why\r\n# end\r\n", "b", .after = "a: 1\r\n# end\r\n"},
+		{"a: 1\n", "b c", .after = "a: 1\n"},
+		{"m:\n  - id: a\n    k: 1\nd: 1\n", "m id=a", .after = "m:\nd: 1\n"},
+		{"m:\n  - id: a\n    k: 1\n", "m id=a id", .after = "m:\n  - k: 1\n"},
+		{"m: [{ id: a }, { id: \"${MODEL}\" }]\n", "m id=b", .after = "m: [{ id: a }]\n"},
+		{"m: [a, b]\n", "m 0", .after = "m: [b]\n"}, {"m: &m [a]\nn: *m\n", "n 0", .after = NULL},
+		{"m:\n  - id: a\n  - id: b\n", "m 0 id", .after = NULL}, /* the next item would move into this one */
+	};
+
+	(void)state;
+	for (const struct example *one = removals; one < removals + COUNT(removals); one++) {
+		begin(one->before);
+		if (yaml_remove(&patch, slice_of_string(one->path)) != (one->after != NULL))
+			fail_msg("removing %s of <%s> leaves <%s>", one->path, one->before, patch.text.data);
+		if (one->after)
+			assert_string_equal(patch.text.data, one->after);
 	}
 }
 
@@ -202,6 +228,7 @@ int main(void)
 		cmocka_unit_test(what_cannot_be_done_safely_is_refused),
 		cmocka_unit_test(later_edits_stay_or_refuse_the_undo),
 		cmocka_unit_test(edits_do_not_disturb_each_other),
+		cmocka_unit_test(entries_are_removed),
 		cmocka_unit_test(damaged_texts_are_refused_or_restored),
 	};
 	int failed;
