@@ -32,7 +32,7 @@ const modelFields = (others: Model[]): Field[] => [
 /** A price replaces the catalog's as a whole, so a part that is left out would be free. */
 function checkPrice(values: JsonObject, patch: JsonObject) {
   const price = patch.price && pruned(values.price);
-  const missing = price && ["input", "output"].find((part) => getPath(price, part) === undefined);
+  const missing = price ? ["input", "output"].find((part) => getPath(price, part) === undefined) : undefined;
   if (missing)
     throw new ApiError("Give both the input and the output price, or no price at all.", 0, `price.${missing}`);
 }
