@@ -9,6 +9,7 @@
 #include <valgrind/callgrind.h>
 
 #include "bench/instructions/peers.h"
+#include "bench/instructions/token.h"
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/gateway/node.h"
@@ -38,6 +39,11 @@ enum { TURNS_SMALL = 1, TURNS_LARGE = 5, TURNS = 2 * TURNS_LARGE + TURNS_SMALL }
 #define CLUSTER                                                                                                        \
 	"cluster: { enabled: true, home: home, join: [\"10.0.0.9:7946\"], "                                            \
 	"keys: [cmluZ3JpbmdyaW5ncmluZ3JpbmdyaW5ncmluZ3Jpbmc=] }\n"
+
+#define USERS "workspaces: [{ id: default, users: { header: x-user } }]\n"
+#define ISSUER                                                                                                         \
+	"identity: { issuers: [{ issuer: \"https://id.example\", jwks_url: \"http://10.0.0.2/keys\", "                 \
+	"audience: tollgate, keys: [{ key: plain }] }] }\n"
 
 static const char configuration[] =
 	"listen: [{ address: \"10.0.0.1:80\" }]\n"
@@ -84,6 +90,7 @@ struct scenario {
 	unsigned (*run)(struct peers *peers, const struct client_request *request, unsigned size);
 	struct client_request request;
 	bool clustered;
+	const char *more_settings; /* NULL: none */
 };
 
 static unsigned run_calls(struct peers *peers, const struct client_request *request, unsigned size)
@@ -119,6 +126,13 @@ static unsigned run_ticks(struct peers *peers, const struct client_request *requ
 static const struct scenario scenarios[] = {
 	{"unary-call", run_calls, .request = {CHAT, PLAIN_KEY, UNARY, .answer_end = "total_tokens"}},
 	{"limited-call", run_calls, .request = {CHAT, LIMITED_KEY, UNARY, .answer_end = "total_tokens"}},
+	{"user-call", run_calls,
+		.request = {CHAT, PLAIN_KEY "\r\nX-User: " TOKEN_SUBJECT, UNARY, .answer_end = "total_tokens"},
+		.more_settings = USERS},
+#ifdef CONFIG_TLS
+	{"token-call", run_calls, .request = {CHAT, TOKEN, UNARY, .answer_end = "total_tokens"},
+		.more_settings = ISSUER},
+#endif
 	{"cache-hit", run_calls, .request = {CHAT, CACHED_KEY, UNARY, .answer_end = "total_tokens"}},
 	{"cache-miss", run_calls,
 		.request = {CHAT, CACHED_KEY, "{" FIELDS ",\"seed\":#}", .answer_end = "total_tokens"}},
@@ -153,10 +167,10 @@ static void complain(void *context, unsigned line, unsigned column, const char *
 	warnx("configuration:%u:%u: %s", line, column, message);
 }
 
-/* The cluster here has two nodes, of which the settings warn. */
+/* The cluster here has two nodes and the issuer no TLS, of which the settings warn. */
 static void note_warning(void *context, unsigned line, unsigned column, const char *message)
 {
-	if (!strstr(message, "join has too few"))
+	if (!strstr(message, "join has too few") && !strstr(message, "without verified TLS"))
 		complain(context, line, column, message);
 }
 
@@ -189,11 +203,13 @@ static void start_gateway(struct sim *sim, struct machine *machine, struct slice
 		errx(1, "the shard cannot start: %s", why);
 }
 
-static void machine_open(struct sim *sim, struct machine *machine, struct sim_host *host, bool clustered)
+static void machine_open(
+	struct sim *sim, struct machine *machine, struct sim_host *host, const struct scenario *scenario)
 {
-	char yaml[sizeof(configuration) + sizeof(CLUSTER)];
+	char yaml[sizeof(configuration) + sizeof(CLUSTER) + sizeof(ISSUER)];
 
-	snprintf(yaml, sizeof(yaml), "%s%s", configuration, clustered ? CLUSTER : "");
+	snprintf(yaml, sizeof(yaml), "%s%s%s", configuration, scenario->clustered ? CLUSTER : "",
+		scenario->more_settings ? scenario->more_settings : "");
 	machine->disk = sim_disk_open(sim_rand(sim));
 	machine->process = sim_process_start(host);
 	sim_process_set_user(machine->process, machine->disk);
@@ -207,7 +223,7 @@ static void use_disk(struct sim_process *process)
 	sim_disk_use(process ? sim_process_user(process) : NULL);
 }
 
-static struct world *world_open(bool clustered)
+static struct world *world_open(const struct scenario *scenario)
 {
 	static const struct sim_options steady = {.delay_min_ns = DELAY_NS,
 		.delay_max_ns = DELAY_NS,
@@ -222,9 +238,9 @@ static struct world *world_open(bool clustered)
 	if (!world || !sim)
 		errx(1, "out of memory");
 	world->sim = sim;
-	if (clustered)
-		machine_open(sim, &world->home, sim_host_add(sim, "home", "10.0.0.9"), true);
-	machine_open(sim, &world->gateway, sim_host_add(sim, "gateway", "10.0.0.1"), clustered);
+	if (scenario->clustered)
+		machine_open(sim, &world->home, sim_host_add(sim, "home", "10.0.0.9"), scenario);
+	machine_open(sim, &world->gateway, sim_host_add(sim, "gateway", "10.0.0.1"), scenario);
 	return world;
 }
 
@@ -273,8 +289,10 @@ int main(int argc, char **argv)
 
 		if (argc > 1 && strcmp(argv[1], scenario->name) != 0)
 			continue;
-		world = world_open(scenario->clustered);
+		world = world_open(scenario);
 		peers_connect(&world->peers, world->sim, sim_process_host(world->gateway.process));
+		if (scenario->more_settings) /* the issuer is up only now */
+			sim_run_until(world->sim, sim_now_ns(world->sim) + 5 * NS_PER_S);
 		scenario->run(&world->peers, &scenario->request, SIZE_LARGE);
 		count(&world->peers, scenario, SIZE_SMALL);
 		count(&world->peers, scenario, SIZE_LARGE);

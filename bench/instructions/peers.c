@@ -5,11 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/instructions/token.h"
 #include "core/clock.h"
 
 /* Events are far enough apart for each to have its own read and its own send, as a model's tokens do. */
 #define EVENT_GAP_NS NS_PER_MS
 #define CALL_NS (10 * NS_PER_MS)
+
+enum { HEAD_BYTES = 1024 };
 
 #define REQUEST_HEAD "POST %s HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer %s\r\n"
 #define WORD "turnpike"
@@ -35,7 +38,7 @@ static void send_text(struct peer *peer, const char *text)
 
 static void send_json(struct peer *peer, const char *head, struct slice body)
 {
-	char whole_head[512];
+	char whole_head[2 * HEAD_BYTES];
 
 	snprintf(whole_head, sizeof(whole_head), "%sContent-Type: application/json\r\nContent-Length: %zu\r\n\r\n",
 		head, body.size);
@@ -121,6 +124,11 @@ static void on_request_bytes(struct sim_peer *socket, const char *bytes, size_t 
 	collect(socket, bytes, size);
 	if (!request_complete(peer))
 		return;
+	if (strncmp(peer->inbox, "GET ", 4) == 0) {
+		clear_inbox(peer);
+		send_json(peer, "HTTP/1.1 200 OK\r\n", SLICE(TOKEN_KEYS));
+		return;
+	}
 	clear_inbox(peer);
 	peer->events_left = peer->peers->event_count;
 	if (peer->events_left == 0) {
@@ -140,7 +148,7 @@ static struct sim_peer *on_accept(struct sim_listener *listener, const struct so
 	struct peer *peer;
 
 	(void)from;
-	if (peers->upstream_count == CLIENT_COUNT)
+	if (peers->upstream_count > CLIENT_COUNT)
 		errx(1, "the gateway does not reuse its connections to the provider");
 	peer = &peers->upstreams[peers->upstream_count++];
 	peer->socket = (struct sim_peer){.received = on_request_bytes, .closed = on_closed, .user = peer};
@@ -191,7 +199,7 @@ static void send_numbered(struct peer *client, const char *head, const char *bod
 
 void peers_call(struct peers *peers, const struct client_request *request, unsigned event_count)
 {
-	char head[256];
+	char head[HEAD_BYTES];
 
 	snprintf(head, sizeof(head), REQUEST_HEAD, request->path, request->key);
 	peers->event_count = event_count;
@@ -216,7 +224,7 @@ static void check_agent_answer(const struct peer *client, const char *end)
 
 void peers_take_turn(struct peers *peers, const struct client_request *request)
 {
-	char head[256];
+	char head[HEAD_BYTES];
 
 	snprintf(head, sizeof(head), REQUEST_HEAD, request->path, request->key);
 	if (!peers->script)

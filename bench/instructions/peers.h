@@ -26,7 +26,7 @@ struct peer {
 struct peers {
 	struct sim *sim;
 	struct sim_listener listener;
-	struct peer clients[CLIENT_COUNT], upstreams[CLIENT_COUNT];
+	struct peer clients[CLIENT_COUNT], upstreams[CLIENT_COUNT + 1 /* for the keys of token.h */];
 	unsigned upstream_count, event_count;
 	const struct client_request *request;
 	struct agent_script *script; /* NULL until an agent's first turn */
