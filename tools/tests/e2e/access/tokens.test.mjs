@@ -10,6 +10,7 @@ import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../
 import { admin, openProjects, read, send } from "../support/http_project.mjs";
 import { makeKey, nowS, startIssuer } from "../support/issuers.mjs";
 import { startMcpServer, tool } from "../support/mcp_server.mjs";
+import { connect } from "../support/sockets.mjs";
 
 const JSON_TYPE = { "content-type": "application/json" };
 const CHAT = "/v1/chat/completions";
@@ -20,6 +21,14 @@ const outcome = ({ status, code }) => (code ? `${status} ${code}` : `${status}`)
 const receipt = async (node, { id }) => (await admin(node, "GET", `/admin/receipts/${id}`)).json;
 const metric = async (node, name) => Number(`${(await send(node, "GET", "/metrics")).body}`.match(new RegExp(`^${name}\\S* (\\d+)`, "m"))[1]);
 const keyId = async (node, name) => (await admin(node, "GET", "/admin/keys")).json.data.find((key) => key.name === name).id;
+
+async function takeTurn(socket) {
+  socket.say({ type: "response.create", model: "m", input: "long ".repeat(20000) });
+  for (;;) {
+    const { type, error } = await socket.next();
+    if (type === "error" || type === "response.completed") return error?.code ?? "completed";
+  }
+}
 
 const models = (mock) => ({
   providers: [{ name: "mock", kind: "openai_compatible", region: "eu", base_url: `${mock.base}/v1`, credentials: [{ api_key: "upstream" }] }],
@@ -59,6 +68,7 @@ const use = {
       await post(world, "/v1/messages", chat("m", { max_tokens: 9 }), null, { headers: { "x-api-key": token } }),
       await post(world, "/v1/responses", { model: "m", input: "Hello." }, token),
       await post(world, "/openai/deployments/m/chat/completions", chat("m"), null, { headers: { "api-key": token } }),
+      await post(world, "/v1beta/models/m:generateContent", { contents: [{ parts: [{ text: "Hello." }] }] }, null, { headers: { "x-goog-api-key": token } }),
       await post(world, "/api/web/echo", {}, token),
     ];
     for (const answer of answers) {
@@ -83,6 +93,19 @@ const use = {
     }
     const token = await world.issuer.token({ padding: "x".repeat(11000) });
     assert.deepEqual(new Set(await Promise.all(Array.from({ length: 20 }, () => ask(world, token).then(outcome)))), new Set(["200"]));
+  },
+
+  async "each turn of a WebSocket is the person's, for as long as the token counts"(world) {
+    const socket = await connect(world, "/v1/responses", { key: await world.issuer.token({ sub: "on a socket" }) });
+    assert.equal(await takeTurn(socket), "completed");
+    await world.reload();
+    assert.equal(await takeTurn(socket), "completed");
+    const billed = async () => (await admin(world, "GET", "/admin/receipts")).json.data.filter(({ user, status }) => user === "on a socket" && status === 200).length;
+    await eventually(async () => (await billed()) === 2, "both turns have receipts");
+    await world.reload({ identity: { issuers: [{ ...world.first, audience: "another" }] } });
+    assert.equal(await takeTurn(socket), "invalid_token");
+    socket.close();
+    await world.reload();
   },
 
   async "the first matching rule gives the key"(world) {
@@ -362,6 +385,9 @@ const certificates = {
     for (const name of Object.keys(names).slice(2)) assert.equal((await call(name)).status, 401, name);
     for (const headers of [bearer("wrong"), { origin: "https://site.example" }, { "sec-fetch-site": "cross-site" }]) assert.equal((await call("batch", headers)).status, 401);
     assert.equal((await call("batch", {}, "/admin/keys")).status, 401);
+    const socket = await connect({ port: world.tlsPort }, "/v1/responses", { scheme: "wss", key: null, ca: file("issuer.pem"), cert: file("batch.pem"), agent: new https.Agent({ key: file("batch.key") }) });
+    assert.equal(await takeTurn(socket), "completed");
+    socket.close();
     await admin(world, "DELETE", `/admin/keys/${await keyId(world, "batch")}`);
     assert.deepEqual([outcome(await call("batch")), outcome(await call("app"))], ["401 revoked_api_key", "200"]);
   },

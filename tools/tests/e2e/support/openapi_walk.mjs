@@ -16,6 +16,7 @@ export const walkable = (yaml) => yaml
   .replace("  - id: default\n", "$&    retention: { store_prompts: true, store_responses: true }\n")
   .replace("projects:\n", `$&  - { id: tools, kind: mcp, servers: [{ name: s, url: ${yaml.match(/"http:.*?"/)}, headers: { a: b } }] }
   - { id: api, kind: http, routes: [{ name: r, upstreams: [${yaml.match(/"http:.*?"/)}] }] }\n`)
+  .concat(`identity: { issuers: [{ issuer: ${yaml.match(/"http:.*?"/)}, audience: a, client_id: b, parameters: { c: d }, keys: [{ key: vk_${"0".repeat(26)} }] }] }\n`)
   .concat("cache: { semantic: { enabled: true, embedding_model: media, embedding_timeout_ms: 60000 } }\n");
 
 async function models(call) {
@@ -134,6 +135,7 @@ async function operations(call, world) {
     await call("GET", `/admin/${target}`);
   await call("DELETE", "/admin/cache?workspace=default");
   for (const target of ["/healthz", "/readyz", "/metrics", "/openapi.json", "/ui", "/ui/keys"]) await call("GET", target);
+  for (const target of ["/admin/issuers", "/.well-known/oauth-protected-resource/mcp/tools"]) await call("GET", target);
 
   const leave = new AbortController();
   const stalled = post(world, "/v1/chat/completions", chat("stalled"), { signal: leave.signal }).catch(() => {});
