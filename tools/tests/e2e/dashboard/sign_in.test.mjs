@@ -81,6 +81,13 @@ const tests = {
     assert.equal(await bearer(tab), null);
   },
 
+  async "somebody with a key and no role comes to their own page"(tab) {
+    tab.expectFailure("403.*/admin/me");
+    await signIn(tab, "alan");
+    await tab.sees("alan@example.com");
+    assert.deepEqual([new URL(tab.page.url()).pathname, await tab.page.locator("nav").count()], ["/ui/me", 0]);
+  },
+
   async "an expired token ends the session, unless the issuer renews it"(tab, world) {
     const expiry = async () => {
       const key = await bearer(tab);
