@@ -14,22 +14,6 @@
 #define ISSUER "https://id.example"
 #define NOW_NS UINT64_C(1800000000000000000)
 
-static struct claim_rule rules[] = {
-	{"groups", "a", .key_id = "one", .role = ROLE_ADMIN},
-	{"realm.roles", "true", .key_id = "two", .role = ROLE_OWNER},
-	{"scope", "b", .key_id = "three"},
-};
-static char *audiences[] = {"https://gateway.example/mcp/tools", "tollgate"};
-static struct issuer_settings issuers[] = {
-	{.url = ISSUER, .audiences = {.count = 2, .list = audiences}, .key_count = 3, .keys = rules, .user_prefix = ""},
-	{.url = ISSUER "/b",
-		.audiences = {.count = 2, .list = audiences},
-		.role_count = 3,
-		.roles = rules,
-		.user_prefix = "b#"},
-};
-static const struct caller_settings callers = {.issuer_count = 2, .issuers = issuers};
-
 static void encode(struct text *text, struct slice bytes)
 {
 	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -41,28 +25,49 @@ static void encode(struct text *text, struct slice bytes)
 	}
 }
 
-static void check_person(const struct person *person)
+static void try_claims(const struct json_parser *json)
 {
-	assert(check_label(slice_of_string(person->user)) && check_label(slice_of_string(person->name)));
-	assert(person->expires_at_ns > NOW_NS);
-	assert(person->issuer == &issuers[1] || strncmp(person->user, "b#", 2) != 0);
-	assert(person_may_ask(person, SLICE("/mcp/tools")));
-	assert(person_may_ask(person, SLICE("/admin/keys")) == !person->projects);
+	struct claim_rule rules[] = {
+		{"groups", "a", .key_id = "one", .role = ROLE_ADMIN},
+		{"realm.roles", "true", .key_id = "two", .role = ROLE_OWNER},
+		{"scope", "b", .key_id = "three"},
+	};
+	char *audiences[] = {"https://gateway.example/mcp/tools", "tollgate"};
+	struct issuer_settings issuers[] = {
+		{.url = ISSUER,
+			.audiences = {.count = 2, .list = audiences},
+			.key_count = 3,
+			.keys = rules,
+			.user_prefix = ""},
+		{.url = ISSUER "/b",
+			.audiences = {.count = 2, .list = audiences},
+			.role_count = 3,
+			.roles = rules,
+			.user_prefix = "b#"},
+	};
+	const struct caller_settings callers = {.issuer_count = 2, .issuers = issuers};
+	struct person person;
+
+	if (person_read(&callers, json, NOW_NS, &person) != TOKEN_GOOD)
+		return;
+	assert(check_label(slice_of_string(person.user)) && check_label(slice_of_string(person.name)));
+	assert(person.expires_at_ns > NOW_NS);
+	assert(person.issuer == &issuers[1] || strncmp(person.user, "b#", 2) != 0);
+	assert(person_may_ask(&person, SLICE("/mcp/tools")));
+	assert(person_may_ask(&person, SLICE("/admin/keys")) == !person.projects);
 }
 
 static void try_token(struct json_parser *json, struct slice token, const struct key_set *keys)
 {
 	char *memory = malloc(jwt_memory_bytes(token)), *again = malloc(2 * token.size + 1);
 	struct text signature = text_over(again, 2 * token.size);
-	struct person person;
 	struct jwt jwt;
 
 	assert(memory && again);
 	if (jwt_read(token, json, memory, &jwt) == TOKEN_GOOD) {
 		encode(&signature, jwt.signature); /* a signature has one spelling */
 		assert(slice_equal(text_slice(&signature), slice_after(token, jwt.signed_part.size + 1)));
-		if (person_read(&callers, json, NOW_NS, &person) == TOKEN_GOOD)
-			check_person(&person);
+		try_claims(json);
 		key_set_verify(keys, &jwt);
 	}
 	free(memory);

@@ -4,6 +4,8 @@ import crypto from "node:crypto";
 import fs from "node:fs";
 import https from "node:https";
 import { SignJWT, UnsecuredJWT } from "jose";
+import { batchClients, fileOf, line, many, until } from "../support/batch_world.mjs";
+import { openBatchProvider } from "../support/batch_provider.mjs";
 import { issue } from "../support/certificates.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../support/harness.mjs";
@@ -393,6 +395,26 @@ const certificates = {
   },
 };
 
+async function withBatches(world) {
+  world.closers.push(world.provider = await openBatchProvider());
+  return {
+    providers: [{ name: "openai", kind: "openai", base_url: `${world.provider.url}/openai/v1`, credentials: [{ api_key: "secret-a" }] }],
+    models: [{ id: "gpt", provider: "openai", upstream_model: "up-gpt", price: { input: 2, output: 8 } }],
+  };
+}
+
+const batches = {
+  async "a batch's file is uploaded with a new token, and its lines are the person's"(world) {
+    const { openai, receipts } = batchClients(`http://127.0.0.1:${world.port}`), client = openai("", { apiKey: await world.issuer.token() });
+    const file = await client.files.create({ file: fileOf(many(1000, line)), purpose: "batch" });
+    const batch = await client.batches.create({ input_file_id: file.id, endpoint: CHAT, completion_window: "24h" });
+    world.provider.end(batch.id);
+    await client.batches.retrieve(batch.id);
+    const all = await until(async () => ((list) => list.length === 1000 && list)(await receipts("staff")), "the lines have receipts");
+    assert.deepEqual(new Set(all.map(({ user }) => user)), new Set(["ada"]));
+  },
+};
+
 const cluster = {
   async "a token is forwarded to its region, and its role works on all nodes"({ build, issuer }) {
     const config = (node) => Object.entries({ listen: [{ address: `127.0.0.1:${node.port}` }], admin: { master_key: MASTER_KEY }, data_dir: node.store, shards: 1, ...models(node.mock),
@@ -408,4 +430,5 @@ const cluster = {
   },
 };
 
-export const suites = [suite("use", use), suite("refusals", refusals, () => ({ lockout: { failures: 0 } })), suite("issuers", issuers), suite("certificates", certificates, withCertificates), suite("cluster", cluster)];
+export const suites = [suite("use", use), suite("refusals", refusals, () => ({ lockout: { failures: 0 } })), suite("issuers", issuers), suite("certificates", certificates, withCertificates),
+  suite("batches", batches, withBatches), suite("cluster", cluster)];
