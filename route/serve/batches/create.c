@@ -158,6 +158,12 @@ static enum call_step after_adding(struct asset_call *call)
 	return leave_in_doubt(call);
 }
 
+/* 503 and Anthropic's 529 say that the provider has not taken the request on. */
+static bool may_have_created(const struct errand *errand)
+{
+	return errand->http.handed_over && errand->status / 100 != 4 && errand->status != 503 && errand->status != 529;
+}
+
 static enum call_step take_batch(struct asset_call *call)
 {
 	struct errand *errand = &call->errand;
@@ -171,7 +177,7 @@ static enum call_step take_batch(struct asset_call *call)
 			return asset_store(call, add_batch, after_adding);
 	}
 	call->base.error = errand_error(errand);
-	if (errand->status / 100 != 4 && errand->http.handed_over)
+	if (may_have_created(errand))
 		return leave_in_doubt(call);
 	call->row = SLICE_NONE;
 	return asset_store(call, write_job_row, withdraw);

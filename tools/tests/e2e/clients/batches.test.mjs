@@ -6,11 +6,12 @@ import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, refuses, r
 import { raw } from "../support/harness.mjs";
 
 const BUDGET = "budget: { monthly_usd: 10 }";
-const NAMES = ["openai", "azure", "apis", "anthropic", "cancel", "capped", "deleter", "refused"];
+const NAMES = ["openai", "azure", "apis", "anthropic", "cancel", "capped", "deleter", "doubt", "refused"];
 const open = (build) => openBatchWorld(build, {
   ...Object.fromEntries(NAMES.map((name) => [name, `workspace: one, ${BUDGET}`])),
   free: "workspace: one",
   lists: "workspace: lists",
+  shared: `workspace: people, ${BUDGET}`,
   stranger: "workspace: two",
   poor: "workspace: one, budget: { monthly_usd: 0.001 }",
   bounded: "workspace: one, budget: { monthly_usd: 10, models: [{ match: big, monthly_usd: 0.006 }] }",
@@ -19,7 +20,8 @@ const open = (build) => openBatchWorld(build, {
   blocks: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: block }",
   redacts: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: redact }",
   screens: "workspace: one, guardrails: { pii_detection_enabled: true, pii_action: redact, pii_responses: true }",
-}, "workspaces: [{ id: one }, { id: two }, { id: lists }]\nhttp: { max_file_bytes: 50000000, max_body_bytes: 2000000 }");
+}, `workspaces: [{ id: one }, { id: two }, { id: lists }, { id: people, users: { header: X-User, budget: { monthly_usd: 0.001 } } }]
+http: { max_file_bytes: 50000000, max_body_bytes: 2000000 }`);
 
 const note = (text = "A note") => new File([text], "note.txt");
 const upload = (world, name, file, purpose = "batch") => world.openai(name).files.create({ file, purpose });
@@ -176,6 +178,29 @@ const tests = {
     world.provider.end(second.id, { served: 1, status: "cancelled" });
     const receipts = await world.booked("cancel");
     assert.deepEqual([receipts.map(({ status }) => status).sort(), costOf(receipts)], [[200, 200, 408, 408, 408, 499, 499], 2 * LINE_NUSD]);
+  },
+
+  async "a batch whose creation seems to have failed is found and booked, unless the provider has refused it"(world) {
+    const failWith = async (status, attempt) => {
+      world.provider.pause = (stage) => stage === attempt && Promise.reject(Object.assign(new Error("Sorry."), { status }));
+      await refuses(world.anthropic("doubt").messages.batches.create({ requests: many(7, request) }), 502, new RegExp(`status ${status}`));
+      world.provider.pause = null;
+    };
+    await failWith(529, "upload");
+    assert.equal((await world.budget("doubt")).reserved_usd, 0);
+    await failWith(500, "create");
+    world.provider.end([...world.provider.batches.keys()].at(-1));
+    assert.equal(costOf(await world.booked("doubt")), 7 * LINE_NUSD);
+  },
+
+  async "the end user and the tags of the creation pay for the lines"(world) {
+    const client = world.anthropic("shared", { defaultHeaders: { "X-User": "ada", "X-Gateway-Tags": "job=nightly" } });
+    const send = () => client.messages.batches.create({ requests: [request("a")] }), { id } = await send();
+    await refuses(send(), 402, /the user/);
+    world.provider.end(id);
+    const [{ user, tags }] = await world.booked("shared");
+    assert.deepEqual([user, tags], ["ada", { job: "nightly" }]);
+    await send();
   },
 
   async "results cannot be deleted before they are booked"(world) {
