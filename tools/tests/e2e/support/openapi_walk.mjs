@@ -180,6 +180,7 @@ export async function walkBatches(call, world) {
   const file = await call("POST", "/v1/files", form);
   const batch = await call("POST", "/v1/batches", { input_file_id: file.id, endpoint: "/v1/chat/completions", completion_window: "24h" });
   const theirs = await call("POST", "/v1/messages/batches", { requests: [request("a")] });
+  form.delete("purpose");
   await call("POST", "/v1/files", form, anthropic);
   await call("GET", "/v1/files?limit=1", undefined, anthropic);
   for (const target of [`batches/${batch.id}`, `messages/batches/${theirs.id}`]) await call("POST", `/v1/${target}/cancel`);
