@@ -28,6 +28,7 @@ const LONG = [...ALONE, ...[
   "cluster/voters",
   "cluster/runs", "metering/runs",
   "cluster/deaths",
+  "clients/batches", "cluster/batches", "store/batch_deaths",
   "access/projects", "cluster/projects",
   "content/prompt_cache",
   "release/cluster",

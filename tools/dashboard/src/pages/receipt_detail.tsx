@@ -37,7 +37,7 @@ const pairs = (object: object) =>
     .map((pair) => pair.join("="))
     .join(", ");
 
-const callsModel = ({ api }: Receipt) => api !== "mcp.tool" && api !== "http";
+const callsModel = ({ api }: Receipt) => !["mcp.tool", "http", "files", "batches"].includes(api);
 
 const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
 
