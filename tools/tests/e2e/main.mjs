@@ -18,6 +18,7 @@ const LONG = [...ALONE, ...[
   "mcp/sdks", "clients/more_routes",
   "sockets/python",
   // These are slow.
+  "clients/gemini",
   "sockets/realtime", "sockets/transport",
   "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
