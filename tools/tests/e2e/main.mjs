@@ -13,7 +13,7 @@ const fileOf = (name) => `${name}.test.mjs`;
 const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "operations/overload", "outputs/log", "store/durability"].map(fileOf);
 const LONG = [...ALONE, ...[
   // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace, tinyproxy or further shells.
-  "clients/gemini_python", "clients/python", "clients/sdk_routes", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
+  "clients/gemini_python", "clients/batches_python", "clients/python", "clients/sdk_routes", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
   "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
   "mcp/sdks", "clients/more_routes",
   "sockets/python",
