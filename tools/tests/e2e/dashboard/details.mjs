@@ -62,12 +62,12 @@ export const details = {
 
   async "unsaved settings outlast new figures"(tab, world) {
     await tab.open("cache");
-    await tab.fill({ "Lifetime (seconds)": "123" });
+    await tab.fill({ "TTL (seconds)": "123" });
     await (await post(world, "/v1/chat/completions", chat("north/small", { temperature: 0 }), { key: world.keys.helpdesk })).text();
     await tab.page.locator("main").focus();
     await tab.press("r");
     await tab.comesTo(() => tab.fact("Hit rate"), "0%");
-    assert.equal(await tab.field("Lifetime (seconds)").inputValue(), "123");
+    assert.equal(await tab.field("TTL (seconds)").inputValue(), "123");
   },
 
   async "a key that may use no model is not shown as one that may use all"(tab, world) {
@@ -82,7 +82,7 @@ export const details = {
     await tab.page.route("**/admin/keys?*", (route) => route.abort());
     await tab.open("models");
     await tab.click("Where would this prompt go?");
-    assert.equal(await tab.top.getByText("The keys could not be loaded").count(), 1);
+    await tab.sees("The keys could not be loaded");
   },
 
   async "a choice of keys says when there are more, and takes an id"(tab, world) {
@@ -93,7 +93,7 @@ export const details = {
     const [{ id }] = (await admin(world, "GET", `keys?cursor=${next_cursor}`)).data;
     await tab.open("models");
     await tab.click("Where would this prompt go?");
-    assert.equal(await tab.top.getByText("Only the first 1,000 keys").count(), 1);
+    await tab.sees("Only the first 1,000 keys");
     await tab.fill({ Key: id });
   },
 };
