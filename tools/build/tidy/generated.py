@@ -9,7 +9,7 @@ from pathlib import Path
 PARTS = [
     ("docs/reference/configuration.md", "configuration", None),
     ("docs/reference/receipts.md", "receipt", ("<!-- generated: receipt -->", "<!-- end generated -->")),
-    ("docs/reference/api.md", "routes", ("<!-- generated: routes -->", "<!-- end generated -->")),
+    ("docs/reference/routes.md", "routes", ("<!-- generated: routes -->", "<!-- end generated -->")),
 ]
 
 

@@ -8,7 +8,7 @@ import { KEY, openWorld, run } from "../support/harness.mjs";
 const TESTS = path.join(import.meta.dirname, "../..");
 
 function listedAsNotServed() {
-  const section = fs.readFileSync(`${TESTS}/../../docs/reference/api.md`, "utf8").split("### Routes that are not served")[1].split("\n#")[0];
+  const section = fs.readFileSync(`${TESTS}/../../docs/reference/routes.md`, "utf8").split("## Routes that are not served")[1];
   return [...section.matchAll(/`((?:[A-Z]+ )?\/v1\/[^`]+)`/g)].map(([, route]) => route);
 }
 
@@ -28,7 +28,7 @@ const tests = {
       if (refused) assert.ok(error.message.startsWith(`This gateway does not serve ${method} ${target}. `), error.message);
       if (refused !== listed.some((route) => covers(route, method, target))) wrong.push(`${method} ${pattern} is ${refused ? "not served" : "served"}`);
     }
-    assert.deepEqual(wrong, [], "docs/reference/api.md says otherwise");
+    assert.deepEqual(wrong, [], "docs/reference/routes.md says otherwise");
   },
 
   async "Google's SDK raises an error that names the route"(world) {
