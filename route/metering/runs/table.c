@@ -18,7 +18,7 @@
 
 #define MAGIC "TGRUNS1"
 
-enum { PATH_BYTES = 4096, HEADER_BYTES = 4096, KEY_SHIFT = 48, NAME_BYTES_MAX = 256 };
+enum { PATH_BYTES = 4096, HEADER_BYTES = 4096, KEY_SHIFT = 48, NAME_BYTES_MAX = 512 };
 enum { WRITER_NONE, WRITER_BUSY }; /* a free row; one that is being filled in */
 
 /* Sums may wrap around, since only their differences are read. */
@@ -128,16 +128,20 @@ bool run_table_is_mapped(const struct run_table *table)
 /* ---- finding rows ---- */
 
 /* Clients choose the names, and could make a weaker hash meet that of another key's run. */
-bool run_id_of(struct slice key_id, struct slice name, struct run_id *id)
+bool run_id_of(struct slice key_id, struct slice person, struct slice name, struct run_id *id)
 {
 	uint8_t bytes[NAME_BYTES_MAX], digest[WC_SHA256_DIGEST_SIZE];
-	struct packer both = PACKER(bytes);
+	struct packer all = PACKER(bytes);
 	struct unpacker hash = unpacker_over(slice_of(digest, sizeof(digest)));
 
-	pack_string(&both, key_id);
-	pack_slice(&both, name);
-	assert(!both.full); /* both are checked to be shorter */
-	if (wc_Sha256Hash(bytes, (word32)packed_bytes(&both), digest) != 0)
+	pack_string(&all, key_id);
+	pack_slice(&all, name);
+	if (person.size) {
+		pack_u8(&all, 0); /* which no name has */
+		pack_slice(&all, person);
+	}
+	assert(!all.full); /* each is checked to be shorter */
+	if (wc_Sha256Hash(bytes, (word32)packed_bytes(&all), digest) != 0)
 		return false;
 	id->name = XXH3_64bits(key_id.data, key_id.size) << KEY_SHIFT | unpack_u64(&hash) >> (64 - KEY_SHIFT);
 	id->place = unpack_u64(&hash);

@@ -60,7 +60,8 @@ struct run_table_options {
 int run_table_map(struct run_table *table, const struct run_table_options *options);
 bool run_table_is_mapped(const struct run_table *table); /* the functions that take a table need that */
 
-bool run_id_of(struct slice key_id, struct slice name, struct run_id *id); /* false: out of memory */
+/* `person` is empty unless the caller sent a token. False: out of memory. */
+bool run_id_of(struct slice key_id, struct slice person, struct slice name, struct run_id *id);
 
 /* Also keeps the run from being forgotten. */
 struct run_totals run_table_read(struct run_table *table, const struct run_id *id, uint32_t now_s);

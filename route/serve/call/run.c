@@ -27,6 +27,7 @@ bool call_open_run(struct call *call)
 {
 	struct request *request = call->request;
 	const struct services *services = request->worker->services;
+	struct slice person = slice_of_string(request->person ? request->person->user : NULL);
 	struct call_run *run = arena_alloc(&request->arena, sizeof(*run));
 
 	if (!run)
@@ -37,7 +38,7 @@ bool call_open_run(struct call *call)
 				  .shard = request->worker->shard},
 			.bounds = &request->key->runs,
 			.done = on_done}};
-	if (!run_id_of(slice_of_string(request->key->id), call->receipt.run, &run->claim.exchange.id))
+	if (!run_id_of(slice_of_string(request->key->id), person, call->receipt.run, &run->claim.exchange.id))
 		return false;
 	call->run = run;
 	return true;

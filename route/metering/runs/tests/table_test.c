@@ -45,7 +45,7 @@ static struct run_id id_of(const char *key, unsigned number)
 {
 	struct run_id id;
 
-	assert_true(run_id_of(slice_of_string(key), slice_of(&number, sizeof(number)), &id));
+	assert_true(run_id_of(slice_of_string(key), SLICE_NONE, slice_of(&number, sizeof(number)), &id));
 	return id;
 }
 
