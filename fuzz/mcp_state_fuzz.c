@@ -12,12 +12,13 @@
 
 /* Each differs from the input's own seal in one respect. */
 static const struct mcp_seal others[] = {
-	{NULL, "another-master-key-for-fuzzing", "key", "project", MCP_SEAL_SESSION, 1},
-	{NULL, MASTER_KEY, "kez", "project", MCP_SEAL_SESSION, 1},
-	{NULL, MASTER_KEY, "key", "projecu", MCP_SEAL_SESSION, 1},
-	{NULL, MASTER_KEY, "keyp", "roject", MCP_SEAL_SESSION, 1},
-	{NULL, MASTER_KEY, "key", "project", MCP_SEAL_REQUEST_ID, 1},
-	{NULL, MASTER_KEY, "key", "project", MCP_SEAL_SESSION, 2},
+	{NULL, "another-master-key-for-fuzzing", "key", "project", MCP_SEAL_SESSION, 1, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "kez", "project", MCP_SEAL_SESSION, 1, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "key", "projecu", MCP_SEAL_SESSION, 1, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "keyp", "roject", MCP_SEAL_SESSION, 1, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "key", "project", MCP_SEAL_REQUEST_ID, 1, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "key", "project", MCP_SEAL_SESSION, 2, SLICE_INIT("")},
+	{NULL, MASTER_KEY, "key", "project", MCP_SEAL_SESSION, 1, SLICE_INIT("person")},
 };
 
 static bool is_refused(const struct mcp_seal *seal, struct arena *arena, struct slice sealed)
@@ -65,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	uint64_t choice = input_u64(&input);
 	struct slice bytes = input_rest(&input);
 	struct mcp_seal_keys keys = {0};
-	const struct mcp_seal own = {&keys, MASTER_KEY, "key", "project", MCP_SEAL_SESSION, 1};
+	const struct mcp_seal own = {&keys, MASTER_KEY, "key", "project", MCP_SEAL_SESSION, 1, SLICE_INIT("")};
 	struct arena_pool pool;
 	struct arena arena;
 

@@ -100,7 +100,8 @@ static inline struct mcp_seal mcp_seal_for(const struct mcp_call *call, enum mcp
 		.master_key = call->request->settings->admin.master_key,
 		.key_id = call->request->key->id,
 		.project = call->project->id,
-		.purpose = purpose};
+		.purpose = purpose,
+		.person = slice_of_string(call->request->person ? call->request->person->user : NULL)};
 }
 
 static inline enum call_step mcp_wait(struct mcp_call *call, mcp_step *resume)

@@ -4,6 +4,7 @@
 #include "proto/json/arena.h"
 #include "proto/mcp/headers.h"
 #include "proto/mcp/members.h"
+#include "store/sealed.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -70,6 +71,9 @@ enum call_step mcp_accept_head(struct call *base)
 	request->http->body_max_bytes = MIN(request->http->body_max_bytes, BODY_BYTES_MAX);
 	call->client.takes_events = takes_events(request);
 	call->client.caller.key_id = request->key->id;
+	_Static_assert(sizeof(call->client.caller.name) == SEALED_HASH_BYTES, "a person's hash is a name");
+	if (request->person) /* a session's own name replaces it */
+		sealed_hash(slice_of_string(request->person->user), (char *)call->client.caller.name);
 	return CALL_NEXT;
 }
 

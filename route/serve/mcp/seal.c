@@ -38,13 +38,18 @@ static bool update_keys(const struct mcp_seal *seal)
 static struct slice write_binding(const struct mcp_seal *seal, struct arena *arena)
 {
 	struct slice key_id = slice_of_string(seal->key_id), project = slice_of_string(seal->project);
-	size_t bytes = 1 + sizeof(seal->digest) + PACK_VARINT_BYTES_MAX + key_id.size + project.size;
+	size_t bytes =
+		1 + sizeof(seal->digest) + PACK_VARINT_BYTES_MAX + key_id.size + project.size + 1 + seal->person.size;
 	struct packer p = packer_over(arena_alloc(arena, bytes), bytes);
 
 	pack_u8(&p, (uint8_t)seal->purpose);
 	pack_u64(&p, seal->digest);
 	pack_string(&p, key_id);
 	pack_slice(&p, project);
+	if (seal->person.size) {
+		pack_u8(&p, 0); /* which no project's id has */
+		pack_slice(&p, seal->person);
+	}
 	return p.full ? SLICE_NONE : packed(&p);
 }
 

@@ -1,7 +1,7 @@
 /*
  * State that a client carries for the gateway: its session id, the ids of servers' requests, and `requestState`. It is
- * encrypted under the master key, so any shard and node can open it, and only for the key and project that it was
- * sealed for. Equal state gives an equal text.
+ * encrypted under the master key, so any shard and node can open it, and only for the key, person and project that it
+ * was sealed for. Equal state gives an equal text.
  */
 #ifndef ROUTE_SERVE_MCP_SEAL_H
 #define ROUTE_SERVE_MCP_SEAL_H
@@ -24,7 +24,8 @@ struct mcp_seal {
 	struct mcp_seal_keys *keys;
 	const char *master_key, *key_id, *project;
 	enum mcp_seal_purpose purpose;
-	uint64_t digest; /* of whatever else it is bound to */
+	uint64_t digest;     /* of whatever else it is bound to */
+	struct slice person; /* empty unless the caller sent a token */
 };
 
 /* Returns hexadecimal digits. NULL data: out of memory. */

@@ -169,7 +169,7 @@ static enum call_step refuse_session(struct mcp_call *call)
 {
 	return call_refuse(&call->base,
 		api_error_of(404, SLICE("session_not_found"),
-			SLICE("The session has ended, or is another key's or project's. Send `initialize` again."),
+			SLICE("The session has ended, or is another caller's or project's. Send `initialize` again."),
 			SLICE_NONE));
 }
 

@@ -52,7 +52,7 @@ uint32_t mcp_server_tag(const struct mcp_server_settings *server);
  */
 struct mcp_caller {
 	const char *key_id;                  /* NULL: the gateway itself */
-	uint8_t name[MCP_CLIENT_NAME_BYTES]; /* of a legacy client's session; else zeros */
+	uint8_t name[MCP_CLIENT_NAME_BYTES]; /* of a legacy client's session, or else of a person; else zeros */
 	uint8_t capabilities;
 	const struct mcp_server_session *sessions; /* its own, from MCP_INITIALIZE, in any order */
 	unsigned session_count;

@@ -132,7 +132,7 @@ static bool is_subscribed(struct slice uris, struct slice uri)
 	return false;
 }
 
-/* NULL key: it has ended. NULL project: it is gone. */
+/* NULL key: it has ended, or its token has. NULL project: it is gone. */
 static struct mcp_view current_view(const struct mcp_stream *stream)
 {
 	const struct request *request = stream->request;
@@ -140,10 +140,11 @@ static struct mcp_view current_view(const struct mcp_stream *stream)
 	const struct snapshot *current = own->current->shared;
 	const struct key_settings *key =
 		revocation_find_key(current, slice_of_string(request->key->id), request->key->secret_sha256);
+	uint64_t wall_ns = shard_wall_ns(request->worker->shard);
 	const struct project_settings *project;
 
-	if (revocation_key_end(key, shard_wall_ns(request->worker->shard)) != KEY_END_NONE ||
-		!(key->scopes & SCOPE_ENDPOINTS))
+	if (revocation_key_end(key, wall_ns) != KEY_END_NONE || !(key->scopes & SCOPE_ENDPOINTS) ||
+		(request->person && request->person->expires_at_ns <= wall_ns))
 		return (struct mcp_view){own, own->current, NULL, NULL};
 	project = project_find(current->endpoints, slice_of_string(stream->project->id), key);
 	return (struct mcp_view){own, own->current, project && project->kind == PROJECT_MCP ? project : NULL, key};
@@ -309,7 +310,7 @@ static void tick(struct mcp_stream *stream)
 	stream->review_ns = mcp_now_ns(own) + REVIEW_NS;
 	view = current_view(stream);
 	if (!view.key)
-		end_with_error(stream, 401, SLICE("This API key is no longer valid for this project."));
+		end_with_error(stream, 401, SLICE("This API key or token is no longer valid for this project."));
 	else if (!view.project)
 		complete(stream);
 	else if (!stream->is_congested)
