@@ -265,8 +265,14 @@ static void check_issuer(struct settings_load *load, struct issuer_settings *iss
 			"this issuer's keys come without verified TLS: whoever replaces them on the way can forge tokens");
 	check_rules(load, issuer->keys, issuer->key_count, node, "keys");
 	check_rules(load, issuer->roles, issuer->role_count, node, "roles");
-	if (!issuer->user_prefix && issuer->url)
-		issuer->user_prefix = default_prefix(load, issuer);
+	if (issuer->user_prefix || !issuer->url)
+		return;
+	issuer->user_prefix = default_prefix(load, issuer);
+	if (issuer->user_prefix && load->settings->access.callers.issuer_count > 1)
+		settings_warning(load, node, NULL,
+			"the names of this issuer's people depend on its place in the list, so a new order can give them "
+			"other people's data (expected \"user_prefix\"; %s keeps the present names)",
+			issuer->user_prefix[0] ? "the issuer's URL with # behind it" : "\"\"");
 }
 
 static void check_issuers(struct settings_load *load, struct caller_settings *callers)
