@@ -11,7 +11,7 @@ import { withCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../support/harness.mjs";
 import { admin, openProjects, read, send } from "../support/http_project.mjs";
 import { makeKey, nowS, startIssuer } from "../support/issuers.mjs";
-import { startMcpServer, tool } from "../support/mcp_server.mjs";
+import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { connect } from "../support/sockets.mjs";
 
 const JSON_TYPE = { "content-type": "application/json" };
@@ -44,7 +44,7 @@ const RULES = {
 
 function suite(name, tests, settingsOf = () => ({})) {
   const open = (build) => openProjects(build, async (world) => {
-    const [mock, issuer, other, server] = await Promise.all([startMock(build), startIssuer(), startIssuer(), startMcpServer({ tools: [tool("add")] })]);
+    const [mock, issuer, other, server] = await Promise.all([startMock(build), startIssuer(), startIssuer(), startMcpServer({ revision: LEGACY, tools: [tool("session", (_, call) => call.session.id)] })]);
     world.closers.push({ close: mock.stop }, issuer, other, server);
     const first = { issuer: issuer.url, audience: ["tollgate", `http://127.0.0.1:${world.port}/mcp/tools`], ...RULES };
     Object.assign(world, { build, mock, issuer, other, server, first });
@@ -52,7 +52,7 @@ function suite(name, tests, settingsOf = () => ({})) {
       ...models(mock),
       identity: { issuers: [first, { issuer: other.url, audience: "tollgate", ...RULES }] },
       workspaces: [{ id: "metered", users: { header: "x-user", limits: { rpd: 1000 }, budget: { monthly_usd: 0.01 } } }],
-      keys: [{ name: "demo", secret: KEY }, { name: "dotted", secret: "ey.looks.like-a-token" }, { name: "staff" }, { name: "spare" }, { name: "metered", workspace: "metered" }],
+      keys: [{ name: "demo", secret: KEY }, { name: "dotted", secret: "ey.looks.like-a-token" }, { name: "staff", runs: { max_calls: 1 } }, { name: "spare" }, { name: "metered", workspace: "metered" }],
       projects: [{ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] }, { id: "web", kind: "http", routes: [{ name: "all", path: "/**", upstreams: [world.a.url] }] }],
       ...(await settingsOf(world)),
     };
@@ -61,6 +61,7 @@ function suite(name, tests, settingsOf = () => ({})) {
 }
 
 const INITIALIZE = { jsonrpc: "2.0", id: 1, method: "initialize", params: { protocolVersion: "2025-11-25", capabilities: {}, clientInfo: { name: "test", version: "1" } } };
+const mcpClient = (world) => async (sub, message, headers) => post(world, "/mcp/tools", { jsonrpc: "2.0", id: 1, ...message }, await world.issuer.token({ sub }), { headers });
 
 const use = {
   async "a token acts as its key, wherever a key does, and its sub is the end user"(world) {
@@ -145,6 +146,35 @@ const use = {
     assert.deepEqual(await Promise.all([ada, alan].map(async (key) => (await send(world, "GET", `/v1/responses/${id}`, { key })).status)), [200, 404]);
   },
 
+  async "people who share a key do not share runs"(world) {
+    const inRun = async (sub) => outcome(await ask(world, await world.issuer.token({ sub }), { headers: { "x-gateway-run": "job-7" } }));
+    assert.deepEqual([await inRun("ada"), await inRun("alan"), await inRun("ada")], ["200", "200", "402 run_exceeded"]);
+  },
+
+  async "people who share a key do not share a session with an MCP server"(world) {
+    const as = mcpClient(world);
+    const [{ name }] = (await as("ada", { method: "tools/list" })).json.result.tools;
+    const serverSession = async (sub) => (await as(sub, { method: "tools/call", params: { name } })).json.result.content[0].text;
+    const hers = await serverSession("ada");
+    assert.notEqual(await serverSession("alan"), hers);
+    assert.equal(await serverSession("ada"), hers);
+  },
+
+  async "an MCP session's id works for its person alone"(world) {
+    const as = mcpClient(world);
+    const session = { "mcp-session-id": (await as("ada", INITIALIZE)).headers["mcp-session-id"] };
+    assert.deepEqual([(await as("ada", { method: "ping" }, session)).status, (await as("alan", { method: "ping" }, session)).status], [200, 404]);
+  },
+
+  async "an MCP stream ends with its token"(world) {
+    await world.reload({ identity: { issuers: [{ ...world.first, clock_skew_ms: 0 }] } });
+    const { headers: { "mcp-session-id": id } } = await post(world, "/mcp/tools", INITIALIZE, await world.issuer.token());
+    const listen = async () => send(world, "GET", "/mcp/tools", { key: await world.issuer.token({ exp: nowS() + 2 }),
+      headers: { accept: "text/event-stream", "mcp-session-id": id }, signal: AbortSignal.timeout(20000) });
+    await eventually(async () => (await listen()).status === 200, "a stream begins in time, and ends", 60000);
+    await world.reload();
+  },
+
   async "a token follows its key's state, and keys without a secret are revoked one by one"(world) {
     const token = await world.issuer.token({ groups: [], "https://example.com/spare": true }), path = `/admin/keys/${await keyId(world, "spare")}`;
     for (const [method, body, wanted] of [["PATCH", { disabled: true }, "401 disabled_api_key"], ["PATCH", { disabled: false }, "200"], ["DELETE", undefined, "401 revoked_api_key"]]) {
@@ -189,6 +219,14 @@ const use = {
     const token = await world.issuer.token({ aud: `${origin}/mcp/tools`, groups: ["engineering", "platform"] });
     assert.equal((await post(world, "/mcp/tools", INITIALIZE, token)).status, 200);
     for (const elsewhere of ["/mcp/other", CHAT, "/admin/keys"]) assert.equal((await post(world, elsewhere, INITIALIZE, token)).status, 401);
+  },
+
+  async "expired tokens lock no address out, as unknown keys do"(world) {
+    const from = { localAddress: "127.0.0.9" }, expired = await world.issuer.token({ exp: 1 });
+    for (let n = 0; n < 50; n++) assert.equal(outcome(await ask(world, expired, from)), "401 expired_token");
+    assert.equal(outcome(await ask(world, "unknown", from)), "401 invalid_api_key");
+    await eventually(async () => (await ask(world, crypto.randomUUID(), from)).code === "locked_out", "the address is locked out", 60000);
+    assert.equal(outcome(await ask(world, await world.issuer.token(), from)), "200");
   },
 
   async "a key that looks like a token is a key, and the master key is told to get one"(world) {
@@ -278,6 +316,16 @@ const refusals = {
       const { code, stdout } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
       assert.notEqual(code, 0, `${message}`);
       assert.match(stdout, message);
+    }
+  },
+
+  async "of several issuers, each is asked for a user_prefix"(world) {
+    const file = `${world.folder}/prefixes.yaml`;
+    for (const [prefixes, warnings] of [[[undefined], 0], [[undefined, undefined], 2], [["", undefined], 1], [["", "b:"], 0]]) {
+      const issuers = prefixes.map((user_prefix, n) => ({ issuer: `https://id${n}.example`, audience: "a", user_prefix }));
+      fs.writeFileSync(file, JSON.stringify({ admin: { master_key: MASTER_KEY }, identity: { issuers } }, null, 1));
+      const { code, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
+      assert.deepEqual([code, stderr.split("place in the list").length - 1], [0, warnings], stderr);
     }
   },
 };
@@ -426,6 +474,24 @@ const cluster = {
       assert.equal(answer.status, 200, `${answer.body}`);
       const { json } = await send(us, "GET", `/admin/receipts/${answer.id}`, { key });
       assert.deepEqual([json.node, json.user], ["n2", "ada"]);
+    });
+  },
+
+  async "a certificate is forwarded to its region"({ build, folder }) {
+    issue(folder, "gateway", { names: "IP:127.0.0.1" });
+    issue(folder, "app", { names: "DNS:app.example" });
+    const file = (name) => fs.readFileSync(`${folder}/${name}`), port = await freePort();
+    const secure = { address: `127.0.0.1:${port}`, tls: { cert: `${folder}/gateway.pem`, key: `${folder}/gateway.key`, client_ca: `${folder}/issuer.pem` } };
+    const config = (node) => Object.entries({ listen: [{ address: `127.0.0.1:${node.port}` }, ...(node.name === "n1" ? [secure] : [])],
+      admin: { master_key: MASTER_KEY }, data_dir: node.store, shards: 1, ...models(node.mock),
+      workspaces: [{ id: "europe", residency: "eu" }], keys: [{ name: "app", workspace: "europe", client_certificate: { name: "app.example" } }],
+    }).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join("");
+    await withCluster(build, { nodes: [{ region: "us-east" }, { region: "eu-west" }], config }, async ({ nodes: [us] }) => {
+      const answer = await read(https.request({ host: "127.0.0.1", port, method: "POST", path: CHAT, agent: false,
+        ca: file("issuer.pem"), cert: file("app.pem"), key: file("app.key"), headers: JSON_TYPE }).end(JSON.stringify(chat("m"))));
+      assert.equal(answer.status, 200, `${answer.body}`);
+      const { node, key_id } = await receipt(us, answer);
+      assert.deepEqual([node, key_id], ["n2", await keyId(us, "app")]);
     });
   },
 };
