@@ -6,7 +6,7 @@
 #include "route/settings/declared.h"
 #include "route/settings/tables.h"
 
-enum { RULES_MAX = 1024, PREFIX_BYTES_MAX = 64, CERTIFICATE_NAME_BYTES_MAX = 160 };
+enum { RULES_MAX = 1024, PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160 };
 
 /* ---- tables ---- */
 
@@ -107,7 +107,7 @@ static const struct schema_field issuer_fields[] = {
 		.type = SCHEMA_STRING,
 		MEMBER(struct issuer_settings, user_prefix),
 		.check = check_prefix,
-		.expected = "up to 64 printable ASCII characters without spaces",
+		.expected = "up to 128 printable ASCII characters without spaces",
 		.meaning =
 			"Stands before `sub` in the end user's name. Unset: nothing for the first issuer, and `ISSUER#` "
 			"for the others."},
