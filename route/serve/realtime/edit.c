@@ -99,6 +99,26 @@ static bool check_prompt(struct call *call, json_ref object)
 		       "A stored prompt needs a connection of this workspace's own. Send 'instructions'.", "prompt");
 }
 
+/* What an MCP server returns joins the prompt without passing the gateway. */
+static bool check_tools(struct call *call, json_ref object)
+{
+	const struct json_parser *json = call_parser(call);
+	json_ref tools = json_member(json, object, SLICE("tools"));
+
+	if (!request_key_subject(call->request)->has_budget)
+		return true;
+	for (json_ref tool = chat_first(json, tools); tool != JSON_NONE; tool = json_next(json, tool)) {
+		struct slice type = chat_member_text(json, tool, SLICE("type"));
+
+		if (type.data && !slice_equal(type, SLICE("function")))
+			return refuse(call, 400, "unbounded_input",
+				"This API key has a budget, and nothing bounds the input from a tool that the provider "
+				"runs. Offer only tools of the type 'function'.",
+				"tools");
+	}
+	return true;
+}
+
 /* The provider names a refused event by its id, so a `response.create` without one gets the request's. */
 static bool edit_event_id(struct call *call, struct json_edits *edits)
 {
@@ -132,7 +152,7 @@ enum call_step part_edit_event(struct call *call)
 	object = json_member(json, 0, part->kind == PART_RESPONSE ? SLICE("response") : SLICE("session"));
 	json_edits_init(&edits);
 	if (!edit_model(call, object, &edits) || !edit_transcriber(call, object, &edits) ||
-		!check_prompt(call, object) || !edit_event_id(call, &edits))
+		!check_prompt(call, object) || !check_tools(call, object) || !edit_event_id(call, &edits))
 		return CALL_REFUSE;
 	part->forward = edits.count ? json_edited_copy(&edits, event, &call->request->arena) : event;
 	return part->forward.data ? CALL_NEXT : call_refuse_memory(call);

@@ -119,10 +119,11 @@ static void take_event(struct realtime_session *session, const struct websocket_
 		send_frame(session, WEBSOCKET_PONG, &payload, 1);
 }
 
+/* A session that ends needs the usage, which lies behind all that a slow client has not taken. */
 static bool reads(const struct realtime_session *session)
 {
 	return session->provider.open && !session->provider.waits_for &&
-	       !(session->client.blocked && session->client.state == SOCKET_OPEN);
+	       (!session->client.blocked || session->end.cancels);
 }
 
 void provider_socket_read_on(struct realtime_session *session)

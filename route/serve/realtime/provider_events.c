@@ -292,6 +292,6 @@ void session_take_provider_event(struct realtime_session *session, struct slice 
 	}
 	session->provider.waits_for = waits_for;
 	session->provider.held_event = text;
-	if (!waits_for)
+	if (!waits_for && !(session->end.cancels && session->client.blocked)) /* nothing holds the provider back then */
 		client_socket_send(&session->client, &piece, 1);
 }

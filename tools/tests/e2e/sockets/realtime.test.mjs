@@ -104,6 +104,43 @@ const tests = {
     assert.deepEqual(billOf(await receipts(2)), [[101, 0], [200, CANCELLED_USD]]);
   },
 
+  async "a client that does not read pays what the provider reports too"(world) {
+    const { id, socket, session, receipts } = await open(world);
+    session.holds = true;
+    await answer(socket, CREATE, "response.created");
+    socket.pause();
+    for (let n = 0; n < 80; n++) session.say("conversation.item.retrieved", { item: { content: [{ audio: "A".repeat(100000) }] } });
+    session.finish();
+    await admin(world, "DELETE", `/admin/keys/${id}`);
+    assert.deepEqual(billOf(await receipts(2)), [[101, 0], [200, RESPONSE_USD]]);
+    socket.terminate();
+  },
+
+  async "large events keep their order, and end with their session"(world) {
+    const { socket, session, receipts } = await open(world), audio = { type: "input_audio_buffer.append", audio: "A".repeat(300000) };
+    const events = [audio, { type: "input_audio_buffer.commit" }, saying("é".repeat(150000)), audio, { ...CREATE, event_id: "mine", response: { instructions: audio.audio } }];
+    socket.send(`{"type":"input_audio_buffer.append","audio":"${audio.audio}","type":"response.create"}`);
+    for (const event of events) socket.say(event);
+    assert.equal((await socket.next()).error.code, "invalid_json");
+    await socket.until("response.done");
+    assert.deepEqual(session.got, events);
+    for (let n = 0; n < 8; n++) socket.say(audio);
+    session.socket.terminate();
+    assert.deepEqual([(await socket.ended).code, billOf(await receipts(2))], [1011, [[101, 0], [200, RESPONSE_USD]]]);
+  },
+
+  async "a tool that the provider runs needs a key without a budget"(world) {
+    const search = { type: "function", name: "search" }, tools = [search, { type: "mcp", server_label: "docs", server_url: "https://mcp.example" }];
+    const { socket, session } = await open(world, { budget: { daily_usd: 5 } });
+    for (const event of [{ type: "session.update", session: { tools } }, { ...CREATE, response: { tools } }]) {
+      socket.say(event);
+      assert.equal((await socket.next()).error?.code, "unbounded_input");
+    }
+    await answer(socket, { type: "session.update", session: { tools: [search, { name: "untyped" }] } }, "session.updated");
+    assert.equal(session.got.length, 1);
+    await answer((await open(world)).socket, { type: "session.update", session: { tools } }, "session.updated");
+  },
+
   async "a provider that breaks off is charged by an estimate"(world) {
     const { socket, session, receipts } = await open(world);
     session.holds = true;
