@@ -40,61 +40,126 @@ static bool holds_no_text(struct slice type)
 	return false;
 }
 
-/* The provider might read the other of two members with one name. */
-static bool parse(struct client_socket *client, struct json_parser *json, struct slice text)
+/* On any thread. A repeated member is refused, since the provider might read the other of the two. */
+static struct client_event read_event(struct json_parser *json, struct slice text)
 {
-	struct api_error error = api_error_of(400, SLICE("invalid_json"),
-		SLICE("An event has to be one JSON object with a 'type', in which no member is repeated."), SLICE_NONE);
-	struct json_error json_error;
-	int result = json_parse(json, text, &json_error);
+	struct client_event event = {.text = text};
+	struct json_error error;
+	int result = json_parse(json, text, &error);
+	json_ref audio;
 
 	if (!result)
 		result = json_find_repeats(json);
-	if (!result && chat_member_text(json, 0, SLICE("type")).data)
-		return true;
-	if (result == -ENOMEM)
-		error = api_error_no_memory();
-	client_socket_send_error(client, &error, SLICE_NONE);
-	return false;
+	event.lacks_memory = result == -ENOMEM;
+	if (result)
+		return event;
+	audio = json_member(json, 0, SLICE("audio"));
+	event.type = chat_member_text(json, 0, SLICE("type"));
+	event.id = chat_member_text(json, 0, SLICE("event_id"));
+	event.audio_bytes = audio == JSON_NONE ? 0 : json_raw(json, audio).size;
+	return event;
 }
 
-static void pass_audio(struct realtime_session *session, const struct json_parser *json, struct slice type)
+static void refuse(struct realtime_session *session, const struct client_event *event)
 {
-	const struct iovec piece = iovec_of(json_document(json));
-	json_ref audio = json_member(json, 0, SLICE("audio"));
-	size_t bytes = audio == JSON_NONE ? 0 : json_raw(json, audio).size;
+	struct api_error error = api_error_of(400, SLICE("invalid_json"),
+		SLICE("An event has to be one JSON object with a 'type', in which no member is repeated."), SLICE_NONE);
+
+	if (event->lacks_memory)
+		error = api_error_no_memory();
+	client_socket_send_error(&session->client, &error, SLICE_NONE);
+}
+
+static void pass_audio(struct realtime_session *session, const struct client_event *event)
+{
+	const struct iovec piece = iovec_of(event->text);
+	size_t bytes = event->audio_bytes;
 
 	session->state.buffered_audio_bytes += bytes;
 	session->state.context_tokens += (bytes + AUDIO_BASE64_BYTES_PER_TOKEN - 1) / AUDIO_BASE64_BYTES_PER_TOKEN;
-	if (slice_equal(type, SLICE("input_audio_buffer.clear")))
+	if (slice_equal(event->type, SLICE("input_audio_buffer.clear")))
 		session->state.buffered_audio_bytes = 0;
 	provider_socket_send(session, &piece, 1);
 }
 
-static void start_part(struct realtime_session *session, const struct json_parser *json, struct slice type)
+static void start_part(struct realtime_session *session, const struct client_event *event)
 {
-	struct slice event_id = chat_member_text(json, 0, SLICE("event_id"));
-	struct part *part =
-		part_start(session, slice_equal(type, SLICE("response.create")) ? PART_RESPONSE : PART_EVENT,
-			json_document(json), SLICE_NONE);
+	enum part_kind kind = slice_equal(event->type, SLICE("response.create")) ? PART_RESPONSE : PART_EVENT;
+	struct part *part = part_start(session, kind, event->text, SLICE_NONE);
 
-	if (part && event_id.data)
-		part->event_id = arena_copy(&part->arena, event_id);
+	if (part && event->id.data)
+		part->event_id = arena_copy(&part->arena, event->id);
 	session->client_waits_for = part;
+}
+
+static void take_event(struct realtime_session *session, const struct client_event *event)
+{
+	if (!event->type.data)
+		refuse(session, event);
+	else if (holds_no_text(event->type))
+		pass_audio(session, event);
+	else if (!session->end.code)
+		start_part(session, event);
+}
+
+/* ---- large events ---- */
+
+static void free_large(struct realtime_session *session)
+{
+	json_parser_close(session->large.json);
+	session->large.json = NULL;
+	large_text_free(&session_request(session)->worker->shard->arenas.large, &session->large.copy);
+}
+
+static void read_large(struct offload_job *job)
+{
+	struct large_event *large = container_of(job, struct large_event, job);
+
+	large->event = read_event(large->json, text_slice(&large->copy));
+}
+
+static void take_large(struct offload_job *job)
+{
+	struct realtime_session *session = container_of(job, struct realtime_session, large.job);
+	struct request *request = session_request(session);
+
+	if (!session->end.cancels)
+		take_event(session, &session->large.event);
+	free_large(session);
+	session_advance(session);
+	request_release(request);
+}
+
+/* The text is copied, since the socket may close meanwhile. False: out of memory. */
+static bool offload_large(struct realtime_session *session, struct slice text)
+{
+	struct request *request = session_request(session);
+	struct worker *worker = request->worker;
+	struct large_event *large = &session->large;
+
+	large->json = json_parser_open_like(worker->json);
+	if (!large->json)
+		return false;
+	if (!large_text_add(&worker->shard->arenas.large, &large->copy, text)) {
+		free_large(session);
+		return false;
+	}
+	large->job = (struct offload_job){.run = read_large, .done = take_large};
+	request_hold(request);
+	offload_start(&worker->services->offload, worker->shard, &large->job);
+	return true;
 }
 
 void session_take_client_event(struct client_socket *client, struct slice text)
 {
 	struct realtime_session *session = container_of(client, struct realtime_session, client);
-	struct json_parser *json = session_request(session)->worker->json;
-	struct slice type;
 
-	if (session->end.cancels || !parse(client, json, text))
+	if (session->end.cancels)
 		return;
-	type = chat_member_text(json, 0, SLICE("type"));
-	if (holds_no_text(type))
-		pass_audio(session, json, type);
-	else if (!session->end.code)
-		start_part(session, json, type);
+	if (text.size < OFFLOAD_BYTES || !offload_large(session, text)) {
+		const struct client_event event = read_event(session_request(session)->worker->json, text);
+
+		take_event(session, &event);
+	}
 	session_advance(session);
 }

@@ -119,8 +119,9 @@ void session_advance(struct realtime_session *session)
 	if (session->end.finished)
 		return;
 	provider_socket_read_on(session);
-	client_socket_hold(&session->client,
-		session->client_waits_for || session->part_count >= PARTS_MAX || provider_socket_is_behind(session));
+	client_socket_hold(&session->client, session->client_waits_for || session->large.json ||
+						     session->part_count >= PARTS_MAX ||
+						     provider_socket_is_behind(session));
 	if (session->end.code)
 		close_in_order(session);
 }

@@ -56,6 +56,22 @@ struct provider_socket {
 	bool open, close_sent;
 };
 
+/* The slices lie in the event's text, or in the parser that read it. */
+struct client_event {
+	struct slice text, id;
+	struct slice type; /* NULL data: the event cannot be read */
+	size_t audio_bytes;
+	bool lacks_memory;
+};
+
+/* A client's event that is read on the offload thread. The client's next one waits for it. */
+struct large_event {
+	struct offload_job job;
+	struct json_parser *json; /* NULL: none is being read */
+	struct text copy;
+	struct client_event event;
+};
+
 /* What the session has learnt from events. */
 struct session_state {
 	uint64_t context_tokens; /* an upper bound on the next response's prompt */
@@ -86,6 +102,7 @@ struct realtime_session {
 	struct list parts;
 	unsigned part_count;
 	struct part *client_waits_for; /* NULL: the client's events are read */
+	struct large_event large;
 	struct session_state state;
 	struct session_end end;
 };
