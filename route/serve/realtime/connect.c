@@ -192,7 +192,7 @@ static void on_head(struct http_call *http)
 	if (provider->deployment_call.probes_credential)
 		deployment_call_accepted(&provider->deployment_call, session_request(session)->worker->health);
 	leave_deployment(session, DEPLOYMENT_ANSWERED);
-	if (!client_socket_open(&session->client, HTTP_GET, SLICE("realtime"))) {
+	if (!client_socket_open(&session->client, HTTP_GET)) {
 		http_call_cancel(http);
 		end_await(session, call_fail(&session->client.call, api_error_no_memory()));
 		return;

@@ -2,12 +2,14 @@
 #include "route/serve/socket/client.h"
 
 #include "core/clock.h"
-#include "route/control/tenancy/keys.h"
 
 #include <assert.h>
 
 #define LIFE_NS (3600 * NS_PER_S)
 #define TICK_WITHOUT_PINGS_NS (15 * NS_PER_S)
+
+/* A browser that offers its key as a subprotocol gives up unless the server chooses one. It is this other one. */
+#define SUBPROTOCOL SLICE("realtime")
 
 enum { ERROR_BYTES = 2048 };
 
@@ -316,11 +318,6 @@ enum call_step client_socket_accept_head(struct call *call)
 	struct api_error error = api_error_of(426, SLICE("upgrade_required"),
 		SLICE("A GET request to this path has to open a WebSocket."), SLICE_NONE);
 
-	/* A browser shows its certificate for any page that opens a socket, and asks no permission first. */
-	if (http_header(head, SLICE("origin")).data && !key_presented(head).data)
-		return call_refuse(
-			call, api_error_of(403, SLICE("invalid_handshake"),
-				      SLICE("A browser has to send an API key to open a WebSocket."), SLICE_NONE));
 	if (websocket_is_named(head) && !objection)
 		return CALL_NEXT;
 	if (websocket_is_named(head))
@@ -351,7 +348,7 @@ static void make_inner_head(struct client_socket *client, enum http_method metho
 			headers[head->header_count++] = outer->headers[i];
 }
 
-bool client_socket_open(struct client_socket *client, enum http_method inner_method, struct slice protocol)
+bool client_socket_open(struct client_socket *client, enum http_method inner_method)
 {
 	struct request *request = client->call.request;
 	struct http_request *http = request->http;
@@ -363,8 +360,8 @@ bool client_socket_open(struct client_socket *client, enum http_method inner_met
 	if (!inner_headers)
 		return false;
 	websocket_add_response_headers(&headers, &http->head);
-	if (protocol.size && http_find_token(&http->head, SLICE("sec-websocket-protocol"), protocol, slice_equal).data)
-		header_add(&headers, SLICE("Sec-WebSocket-Protocol: "), protocol);
+	if (http_find_token(&http->head, SLICE("sec-websocket-protocol"), SUBPROTOCOL, slice_equal).data)
+		header_add(&headers, SLICE("Sec-WebSocket-Protocol: "), SUBPROTOCOL);
 	header_add(&headers, SLICE("x-request-id: "), request_id(request));
 	assert(!headers.full && !request->gone);
 	request->status = 101;

@@ -55,8 +55,8 @@ void client_socket_begin(struct client_socket *client, const struct call_kind *k
 void client_socket_received(struct request *request);
 call_step_function client_socket_accept_head; /* for call_kind.accept_head */
 
-/* Completes the handshake. `protocol` is agreed to if the client offers it, and may be empty. False: out of memory. */
-bool client_socket_open(struct client_socket *client, enum http_method inner_method, struct slice protocol);
+/* Completes the handshake. False: out of memory. */
+bool client_socket_open(struct client_socket *client, enum http_method inner_method);
 
 /* The rest does nothing unless the socket is open. */
 

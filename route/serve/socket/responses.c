@@ -110,7 +110,7 @@ static void on_done(struct request *request)
 
 static enum call_step open_socket(struct call *call)
 {
-	return client_socket_open(client_socket_of(call), HTTP_POST, SLICE_NONE) ? CALL_NEXT : call_refuse_memory(call);
+	return client_socket_open(client_socket_of(call), HTTP_POST) ? CALL_NEXT : call_refuse_memory(call);
 }
 
 static enum call_step end_call(struct call *call)

@@ -156,6 +156,13 @@ const tests = {
     world.chat.gates.length = 0;
   },
 
+  async "a browser sends its key as a subprotocol, and is not told it again"(world) {
+    const browser = { key: null, origin: "https://app.example" };
+    const socket = await connect(world, PATH, { ...browser, protocols: [`openai-insecure-api-key.${KEY}`, "realtime"] });
+    assert.deepEqual([socket.protocol, textOf(await ask(socket, "Hello."))], ["realtime", "Got 1"]);
+    for (const protocols of [[], ["realtime", "openai-insecure-api-key."]]) assert.equal((await connect(world, PATH, { ...browser, protocols })).status, 401);
+  },
+
   async "a handshake is refused as a request is"(world) {
     assert.equal((await connect(world, PATH, { key: "unknown" })).status, 401);
     assert.equal((await connect(world, PATH, await newKey(world, { scopes: ["chat"] }))).status, 403);
