@@ -10,6 +10,15 @@ static bool is_open(const struct turn *turn)
 	return turn->owner->client.state == SOCKET_OPEN;
 }
 
+/* Until its request begins no limit has seen a turn, and a short message may name a long conversation. */
+static void count_bytes(struct turn *turn, size_t bytes)
+{
+	struct client_socket *client = &turn->owner->client;
+
+	client->queued_bytes = client->queued_bytes - turn->counted_bytes + bytes;
+	turn->counted_bytes = bytes;
+}
+
 /* ---- work that grows with the conversation ---- */
 
 static void run_job(struct offload_job *job)
@@ -62,9 +71,8 @@ void turn_end(struct turn *turn)
 	if (turn->started) {
 		turn->lane->busy = false;
 		owner->running_count--;
-	} else {
-		owner->client.queued_bytes -= turn->message.text.size;
 	}
+	count_bytes(turn, 0);
 	list_remove(&turn->link);
 	owner->turn_count--;
 	arena_fini(&arena);
@@ -131,7 +139,7 @@ void turn_receive(struct responses_socket *owner, struct slice text)
 	list_init(&turn->link);
 	request_hold(request);
 	owner->turn_count++;
-	owner->client.queued_bytes += text.size;
+	count_bytes(turn, text.size);
 	owner->reading = true;
 	run(turn, text.size, turn_read_message, queue);
 }
@@ -142,6 +150,7 @@ static void send_request(struct turn *turn)
 {
 	struct client_socket *client = &turn->owner->client;
 
+	count_bytes(turn, 0);
 	if (turn->error.status || !is_open(turn)) {
 		turn_end(turn);
 	} else if (turn->earlier.data && turn->body.size > client->reader.message_bytes_max) {
@@ -180,7 +189,8 @@ static bool take_memory(struct turn *turn)
 
 	if (!take_history(turn))
 		return false;
-	bytes = turn->message.text.size + turn->earlier.size + turn->stored_id.size + 2 * (size_t)BODY_FRAME_BYTES;
+	count_bytes(turn, turn->message.text.size + turn->earlier.size);
+	bytes = turn->counted_bytes + turn->stored_id.size + 2 * (size_t)BODY_FRAME_BYTES;
 	turn->body = arena_text(&turn->arena, bytes + BUFFER_PADDING_BYTES);
 	turn->body.capacity = turn->body.full ? 0 : bytes;
 	return !turn->body.full;
@@ -190,7 +200,6 @@ void turn_start(struct turn *turn)
 {
 	turn->started = turn->lane->busy = true;
 	turn->owner->running_count++;
-	turn->owner->client.queued_bytes -= turn->message.text.size;
 	if (!take_memory(turn))
 		turn->error = api_error_no_memory();
 	else if (turn->stored_id.size && !kept_allows_conversations(turn_socket_request(turn)->workspace))

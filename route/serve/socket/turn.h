@@ -51,6 +51,7 @@ struct turn {
 	struct lane *lane;
 	struct turn_message message;
 	struct api_error error; /* status 0: none */
+	size_t counted_bytes;   /* of the socket's queued_bytes */
 	bool started;
 	/* Work that may run on the offload thread, which then has the turn to itself. */
 	struct offload_job job;

@@ -280,8 +280,47 @@ const memoryTests = {
   }),
 };
 
+// Resolves with the id of the response, or with the code of the error.
+async function prepare(socket, input, more) {
+  socket.say(create(input, { generate: false, ...more }));
+  for (;;) {
+    const { type, response, error } = await socket.next();
+    if (type !== "response.created") return error?.code ?? response.id;
+  }
+}
+
+const historyTests = {
+  async "a turn counts its conversation among the bodies being received"(world) {
+    const [socket, other] = [await connect(world, RESPONSES), await connect(world, RESPONSES)];
+    const previous_response_id = await prepare(socket, "a".repeat(0.6 * MB));
+    other.send("a".repeat(0.6 * MB), { fin: false });
+    other.ping();
+    await once(other, "pong");
+    assert.equal(await prepare(socket, "More.", { previous_response_id }), "receiving_per_workspace");
+    other.close();
+    await Promise.all([socket.ended, other.ended]);
+  },
+
+  async "a workspace's conversations are bounded, and a closed socket gives its room back"(world) {
+    const large = "a".repeat(4.25 * MB); // it takes a block of 8 MiB
+    const isKept = async (socket, stream_id) => {
+      const previous_response_id = await prepare(socket, large, { stream_id });
+      socket.say(create("More.", { stream_id, previous_response_id, model: "none" }));
+      return { model_not_found: true, previous_response_not_found: false }[(await socket.next()).error.code];
+    };
+    const socket = await connect(world, RESPONSES), kept = [];
+    for (const lane of "abcdefghi") kept.push(await isKept(socket, lane));
+    assert.deepEqual([kept[0], kept.at(-1)], [true, false]);
+    socket.close();
+    await socket.ended;
+    assert.ok(await isKept(await connect(world, RESPONSES), "a"));
+  },
+};
+
+const historySettings = async (world) => ({ ...await socketSettings(world), shards: 1, http: { max_receiving_bytes_per_workspace: MB } });
 const memorySettings = async (world) =>
   ({ ...await socketSettings(world), log: { access: false }, http: { max_connections: 20000, max_connections_per_ip: 20000 }, keys: [{ name: "demo", secret: KEY }] });
 const opening = (settings) => async (build) => Object.assign(await openProjects(build, settings), { build });
 
-export const suites = [{ name: "WebSocket connections", open: opening(settingsOf), tests }, { name: "idle WebSockets", open: opening(memorySettings), tests: memoryTests }];
+export const suites = [{ name: "WebSocket connections", open: opening(settingsOf), tests },
+  { name: "conversations of WebSockets", open: opening(historySettings), tests: historyTests }, { name: "idle WebSockets", open: opening(memorySettings), tests: memoryTests }];
