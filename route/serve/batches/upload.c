@@ -33,9 +33,11 @@ static bool append(struct intake *intake, struct text *text, struct slice bytes)
 	return true;
 }
 
-/* False: it is a second purpose. */
+/* False: it is a second purpose, or its name has an escape, which the provider might read as "file". */
 static bool take_field(const struct multipart_part *part, struct slice *purpose)
 {
+	if (slice_contains(part->name, SLICE("\\")))
+		return false;
 	if (!slice_equal(part->name, SLICE("purpose")))
 		return true;
 	if (purpose->data)

@@ -50,6 +50,23 @@ static bool guards_response(const struct model_call *call)
 	       (policy->searches_answers || policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL));
 }
 
+static bool is_connection(const struct candidate *candidate)
+{
+	return candidate->credential && candidate->credential->workspace;
+}
+
+/* Files go to a provider's first credential, and a later line may name one. So the batch goes there too. */
+static void keep_first_credential(struct plan *plan)
+{
+	struct candidate *kept = &plan->candidates[0];
+
+	for (const struct candidate *other = kept + 1; other < kept + plan->candidate_count; other++)
+		if (other->deployment == kept->deployment && is_connection(other) == is_connection(kept) &&
+			other->option < kept->option)
+			*kept = *other;
+	plan->candidate_count = 1;
+}
+
 static enum call_step price_line(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -62,7 +79,7 @@ static enum call_step price_line(struct call *base)
 	if (candidate->model->hosted || hourly_applies(candidate->provider, candidate->model))
 		return refuse(
 			base, SLICE("A model that is hosted or priced by the hour takes no batches."), SLICE("model"));
-	call->plan.candidate_count = 1;
+	keep_first_credential(&call->plan);
 	return step_price(base);
 }
 

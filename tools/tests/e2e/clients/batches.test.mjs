@@ -84,7 +84,7 @@ const tests = {
     for (let cut = 1; cut < form.length; cut += 23) assert.match(await send(form, cut), /^HTTP\/1.1 200/);
     const before = world.provider.files.size, plain = part("purpose", "vision");
     for (const body of [`${plain}--edge--\r\n`, plain + part("file", "x"), `${plain}${part("file", "x")}${part("file", "y")}--edge--\r\n`,
-      `${plain}${part("file", "x")}${part("purpose", "batch")}--edge--\r\n`, `${part("long", "x".repeat(9000))}${form}`])
+      `${plain}${part("file", "x")}${part("purpose", "batch")}--edge--\r\n`, `${part("long", "x".repeat(9000))}${form}`, part("fil\\e", "x") + form])
       assert.match(await send(body, body.length - 12), /^HTTP\/1.1 400[^]*invalid_form/);
     assert.match(await send("", 0, 50000001), /^HTTP\/1.1 413[^]*max_file_bytes/);
     assert.equal(world.provider.files.size, before);
@@ -132,6 +132,7 @@ const tests = {
     assert.deepEqual([...new Set(world.provider.chats.slice(-12))], [owner]);
     const file = await upload(world, "free", fileOf(many(3, (name) => line(name, withFile(id)))));
     assert.deepEqual([world.provider.files.get(file.id).owner, storedLines(world, file).length], [owner, 3]);
+    for (let i = 0; i < 12; i++) await upload(world, "free", fileOf([line("plain", { messages: [{ role: "user", content: `Hello ${i}` }] }), line("a", withFile(id))]));
     const { id: file_id } = await world.anthropic("free").files.upload({ file: note() });
     await world.anthropic("free").messages.create({ model: "claude", max_tokens: 9, messages: [{ role: "user", content: [{ type: "document", source: { type: "file", file_id } }] }] });
     const both = (other) => client.chat.completions.create({ model: "gpt", messages: [...withFile(id).messages, ...withFile(other).messages] });
