@@ -39,6 +39,21 @@ void limit_hold_set(struct limit_hold *hold, const struct limit_subject *subject
 	*hold = next;
 }
 
+void limit_hold_keep_key(const struct limit_hold *hold, struct limit_subject *subject)
+{
+	struct limit_subject key = {.per_request_nusd = -1};
+
+	for (unsigned i = 0; i < subject->budget_count; i++)
+		if (subject->budgets[i].place == BUDGET_KEY)
+			return;
+	for (unsigned i = 0; i < hold->count && subject->budget_count + key.budget_count + 1 < LIMIT_BUDGETS_MAX; i++)
+		if (hold->budgets[i].place == BUDGET_KEY)
+			key.budgets[key.budget_count++] = (struct budget_scope){
+				.meter = hold->budgets[i].meter, .limits_nusd = {-1, -1, -1}, .place = BUDGET_KEY};
+	subject->joined = true;
+	limit_subject_add(subject, &key);
+}
+
 void limit_hold_book(
 	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd)
 {

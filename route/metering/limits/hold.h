@@ -21,6 +21,9 @@ unsigned limit_hold_owner(const struct limit_shard *any, const char *workspace);
 /* Replaces what is held by this amount, in the subject's budgets and in the windows of `wall_ns`. */
 void limit_hold_set(struct limit_hold *hold, const struct limit_subject *subject, uint64_t wall_ns, int64_t nusd);
 
+/* If the key has left the configuration, adds its meters to the subject without limits, since it may come back. */
+void limit_hold_keep_key(const struct limit_hold *hold, struct limit_subject *subject);
+
 /* Books a cost, and holds so much less. `subject` is that of the latest limit_hold_set(). */
 void limit_hold_book(
 	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd);

@@ -1,8 +1,8 @@
 /*
  * Books the results of a batch that has ended: one receipt for each line, exactly once. The receipts are their own
- * record of that. Each one's id ends in a mark of the job and the hash of its line's custom_id, and the job's row says
- * where in the store they begin. So a booking that was cut off reads back what it had done, in whatever order the
- * provider sends the lines next time.
+ * record of that. Each one's reason begins with the batch's id, its own id ends in the hash of its line's custom_id,
+ * and the job's row says where in the store they begin. So a booking that was cut off reads back what it had done, in
+ * whatever order the provider sends the lines next time.
  */
 #include "route/serve/batches/job.h"
 
@@ -12,8 +12,6 @@
 
 enum {
 	GROUP_RECEIPTS = 128, /* are committed before more are appended, so that the journal keeps room for calls */
-	ID_MARK_AT = 6,
-	ID_MARK_BYTES = 2,
 	ID_HASH_AT = 8,
 	REASON_BYTES = 64 + API_ERROR_NAME_BYTES_MAX + ASSET_ID_BYTES_MAX,
 };
@@ -55,11 +53,6 @@ static bool mark_booked(struct booking *booking, uint64_t hash)
 	return true;
 }
 
-static const uint8_t *mark_of(const struct job_record *record)
-{
-	return record->id.bytes + sizeof(record->id.bytes) - ID_MARK_BYTES;
-}
-
 /* ---- one line ---- */
 
 static struct slice optional(struct slice text)
@@ -75,7 +68,6 @@ static void fill_receipt(struct round *round, const struct result *result, unsig
 
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->request_id = request->id;
-	memcpy(receipt->request_id.bytes + ID_MARK_AT, mark_of(record), ID_MARK_BYTES);
 	memcpy(receipt->request_id.bytes + ID_HASH_AT, &result->hash, sizeof(result->hash));
 	receipt->wall_ns = request->received_wall_ns;
 	receipt->node = request->worker->services->node;
@@ -125,6 +117,15 @@ static bool append(struct round *round, unsigned model)
 	return true;
 }
 
+/* Whether the download has ended within this line. */
+static bool lacks_end(const struct round *round, struct slice line)
+{
+	const struct text *all = &round->booking->lines.text;
+
+	return line.data + line.size == all->data + all->size &&
+	       line.size <= round->call.request->settings->http.max_body_bytes;
+}
+
 /* False: the store takes no receipt. */
 static bool book_line(struct round *round, struct slice line)
 {
@@ -138,7 +139,7 @@ static bool book_line(struct round *round, struct slice line)
 
 	arena_init(&arena, round->call.request->arena.pool, REQUEST_ARENA_BYTES_MAX);
 	result = result_read(round, line, &arena);
-	if (mark_booked(round->booking, result.hash)) {
+	if (!(result.unreadable && lacks_end(round, line)) && mark_booked(round->booking, result.hash)) {
 		unsigned model = job_model_of_line(record, result.hash);
 
 		text_add(&reason, record->batch_id);
@@ -230,6 +231,11 @@ static void read_next_file(struct round *round)
 	unsigned file = round->booking->next_file++;
 	struct errand_ask ask = {.kind = news->asset.kind, .id = news->asset.id, .suffix = SLICE("/results")};
 
+	/* The first file has all that was served. */
+	if ((file || !news->has_results) && round->booking->count < news->result_count) {
+		round_fail(round, "the provider has sent fewer results than it counts");
+		return;
+	}
 	if (file == (ask.kind == ASSET_OPENAI_BATCH ? news->file_count : 1)) {
 		round_drop_job(round);
 		return;
@@ -243,21 +249,29 @@ static void read_next_file(struct round *round)
 
 /* ---- what was booked before ---- */
 
-static void print_id(const struct receipt *receipt, struct text *text)
+/* Prints "BATCH_ID:" and the bytes of the line's hash. */
+static void print_line(const struct receipt *receipt, struct text *text)
 {
-	text_add(text, slice_of(&receipt->request_id, sizeof(receipt->request_id)));
+	struct slice reason = receipt->reason;
+
+	text_add(text, slice_cut(&reason, ':'));
+	text_char(text, ':');
+	text_add(text, slice_of(receipt->request_id.bytes + ID_HASH_AT, sizeof(uint64_t)));
 }
 
 static void on_followed(struct store_query *query)
 {
 	struct booking *booking = container_of(query, struct booking, query);
 	struct round *round = booking->round;
+	struct slice rest = slice_of(query->json, query->result == 0 ? query->json_size : 0);
 
-	for (size_t at = 0; query->result == 0 && at < query->json_size; at += sizeof(struct ulid) + strlen("\n")) {
+	while (rest.size) {
+		struct slice batch_id = slice_cut(&rest, ':');
 		uint64_t hash;
 
-		memcpy(&hash, query->json + at + ID_HASH_AT, sizeof(hash));
-		if (memcmp(query->json + at + ID_MARK_AT, mark_of(&round->job->record), ID_MARK_BYTES) == 0)
+		memcpy(&hash, rest.data, sizeof(hash));
+		rest = slice_after(rest, sizeof(hash) + strlen("\n"));
+		if (slice_equal(batch_id, round->job->record.batch_id))
 			mark_booked(booking, hash);
 	}
 	round->stopped |= query->result < 0;
@@ -277,7 +291,7 @@ static void follow(struct round *round, uint64_t cursor, void (*then)(struct rou
 		.cursor = cursor,
 		.limit = STORE_LIST_MAX,
 		.format = STORE_FORMAT_JSONL,
-		.print = print_id};
+		.print = print_line};
 	query->filter.equals[DIMENSION_KEY] = round->job->record.key_id;
 	query->filter.equals[DIMENSION_API] = receipt_api_name(API_BATCH);
 	round->then = then;
@@ -321,6 +335,7 @@ void booking_start(struct round *round)
 {
 	struct booking *booking = arena_zalloc(&round->call.request->arena, sizeof(*booking));
 
+	job_count_lines(&round->job->record, round->line_counts);
 	round->booking = booking;
 	if (booking) {
 		booking->round = round;

@@ -106,15 +106,35 @@ static struct job *find_job(struct job_shard *jobs, const struct ulid *id)
 	return NULL;
 }
 
-static bool take_event(struct job_shard *jobs, const struct job_message *message)
+static unsigned count_jobs(const struct job_shard *jobs, struct slice workspace)
+{
+	unsigned count = 0;
+
+	for (struct list *link = jobs->jobs.next; link != &jobs->jobs; link = link->next)
+		count += slice_equal(container_of(link, struct job, link)->record.workspace, workspace);
+	return count;
+}
+
+static struct job *create_job(struct job_shard *jobs, struct job_message *message)
+{
+	struct job_record record;
+	struct job *job;
+
+	if (!job_record_decode(message->row, &record))
+		return NULL;
+	message->crowded = count_jobs(jobs, record.workspace) >= WORKSPACE_JOBS_MAX;
+	job = message->crowded ? NULL : add_job(jobs, message->row, record.model_count);
+	if (job)
+		job->creating = true;
+	return job;
+}
+
+static bool take_event(struct job_shard *jobs, struct job_message *message)
 {
 	struct job *job = find_job(jobs, &message->id);
-	struct job_record record;
 
 	if (message->event == JOB_CREATING) {
-		job = job_record_decode(message->row, &record) ? add_job(jobs, message->row, record.model_count) : NULL;
-		if (job)
-			job->creating = true;
+		job = create_job(jobs, message);
 	} else if (job && message->event == JOB_REFUSED) {
 		end_job(job);
 	} else if (job && message->event == JOB_SENT) {

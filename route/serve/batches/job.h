@@ -11,6 +11,9 @@
 #include "route/serve/batches/news.h"
 #include "route/serve/call/shared.h"
 
+/* Each job asks its provider again and again, maybe on a credential that others share. */
+enum { WORKSPACE_JOBS_MAX = 1000 };
+
 struct job_shard {
 	struct call_shard *calls;
 	struct shard_snapshot *const *current;
@@ -53,6 +56,7 @@ struct round {
 		const struct model_settings *settings; /* NULL: it is not configured any more */
 		const struct limit_subject *subject;
 	} models[JOB_MODELS_MAX];
+	uint32_t line_counts[JOB_MODELS_MAX]; /* by model, once the booking has begun */
 };
 
 /* ---- job.c ---- */
@@ -63,7 +67,8 @@ struct job_message {
 	struct ulid id;
 	struct slice row; /* for the first two */
 	void (*done)(struct job_message *message);
-	bool taken; /* out: the money is held */
+	bool taken;   /* out: the money is held */
+	bool crowded; /* out: it is not, since the workspace has WORKSPACE_JOBS_MAX */
 	struct worker *from, *to;
 	struct letter letter;
 };
@@ -93,7 +98,8 @@ static inline struct round *round_of_work(struct records_work *work)
 	return container_of(work, struct round, work);
 }
 
-void round_drop_job(struct round *round); /* removes the row, and ends both */
+void round_drop_job(struct round *round);                                          /* removes the row, and ends both */
+void round_give_up(struct round *round, struct slice batch_id, const char *cause); /* likewise, and logs an error */
 
 /* ---- search.c, booking.c: each ends the round ---- */
 
@@ -111,6 +117,9 @@ struct result {
 	struct slice response; /* the JSON of a line that succeeded */
 	bool unreadable;
 };
+
+/* Parses a padded line, and returns its custom_id, which lies in the shard's parser. NULL data: it has none. */
+struct slice result_read_id(const struct round *round, struct slice line);
 
 /* Its texts are in `arena` or in `line`, which is padded. */
 struct result result_read(const struct round *round, struct slice line, struct arena *arena);

@@ -47,6 +47,7 @@ struct slice job_record_encode(const struct job_record *record, char *memory)
 	pack_varint(&p, record->cursor);
 	pack_signed(&p, record->dearest_nusd);
 	pack_u64(&p, record->seed);
+	pack_u64(&p, record->hash_sum);
 	pack_u8(&p, (uint8_t)record->model_count);
 	for (unsigned i = 0; i < record->model_count; i++) {
 		pack_string(&p, record->models[i].id);
@@ -74,6 +75,7 @@ bool job_record_decode(struct slice row, struct job_record *record)
 	record->cursor = unpack_varint(&u);
 	record->dearest_nusd = unpack_signed(&u);
 	record->seed = unpack_u64(&u);
+	record->hash_sum = unpack_u64(&u);
 	record->model_count = unpack_u8(&u);
 	if (record->kind >= ASSET_KINDS || record->api >= API_COUNT || record->model_count > JOB_MODELS_MAX)
 		return false;
@@ -108,4 +110,15 @@ unsigned job_model_of_line(const struct job_record *record, uint64_t hash)
 			high = middle;
 	}
 	return 0;
+}
+
+void job_count_lines(const struct job_record *record, uint32_t by_model[static JOB_MODELS_MAX])
+{
+	size_t mixed_count = record->mixed.size / sizeof(uint64_t);
+	struct unpacker u = unpacker_over(record->mixed);
+
+	memset(by_model, 0, JOB_MODELS_MAX * sizeof(*by_model));
+	by_model[0] = (uint32_t)(record->line_count - mixed_count);
+	for (size_t i = 0; i < mixed_count; i++)
+		by_model[unpack_u64(&u) % JOB_MODELS_MAX]++;
 }

@@ -22,6 +22,7 @@ struct job_record {
 	uint64_t cursor;      /* all receipts of its lines lie behind this place; 0: booking has not begun */
 	int64_t dearest_nusd; /* the most that one line can cost; -1: the lines were checked without a budget */
 	uint64_t seed;        /* of job_line_hash() */
+	uint64_t hash_sum;    /* of all lines; it wraps */
 	struct slice mixed;   /* a sorted u64 for each line of another model than the first: its hash, and the model */
 	unsigned model_count;
 	struct job_model {
@@ -47,5 +48,6 @@ static inline uint64_t job_mixed_entry(uint64_t hash, unsigned model)
 }
 
 unsigned job_model_of_line(const struct job_record *record, uint64_t hash); /* an index into `models` */
+void job_count_lines(const struct job_record *record, uint32_t by_model[static JOB_MODELS_MAX]);
 
 #endif

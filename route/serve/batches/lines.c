@@ -164,6 +164,7 @@ static enum call_step count_line(struct intake *intake)
 		return asset_fail_memory(intake->call);
 	entry = job_mixed_entry(intake->hash, model);
 	text_add(&intake->entries, slice_of(&entry, sizeof(entry)));
+	record->hash_sum += intake->hash;
 	record->model_count = MAX(record->model_count, model + 1);
 	record->models[model].id = id;
 	record->models[model].reserved_nusd += MAX(intake->line.most_nusd, 0);

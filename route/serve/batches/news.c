@@ -14,15 +14,44 @@ bool asset_id_is_plain(struct slice id)
 	return id.size && id.size <= ASSET_ID_BYTES_MAX;
 }
 
-static bool has_ended(const struct json_parser *json)
+bool batch_has_ended(const struct json_parser *json, json_ref batch)
 {
 	static const char *const ends[] = {"completed", "failed", "expired", "cancelled"};
-	struct slice status = chat_member_text(json, 0, SLICE("status"));
+	struct slice status = chat_member_text(json, batch, SLICE("status"));
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
 		if (slice_equal(status, slice_of_string(ends[i])))
 			return true;
-	return slice_equal(chat_member_text(json, 0, SLICE("processing_status")), SLICE("ended"));
+	return slice_equal(chat_member_text(json, batch, SLICE("processing_status")), SLICE("ended"));
+}
+
+static uint64_t count_at(const struct json_parser *json, json_ref value)
+{
+	int64_t count;
+
+	return json_is(json, value, JSON_INTEGER) && json_integer(json, value, &count) && count > 0 ? (uint64_t)count
+												    : 0;
+}
+
+uint64_t batch_count_requests(const struct json_parser *json, json_ref batch)
+{
+	json_ref counts = json_member(json, batch, SLICE("request_counts"));
+	uint64_t sum = 0;
+
+	for (json_ref m = json_is(json, counts, JSON_OBJECT) ? json_first(json, counts) : JSON_NONE; m != JSON_NONE;
+		m = json_next(json, m))
+		sum += count_at(json, m);
+	return sum;
+}
+
+/* An OpenAI batch that has failed as a whole has no output. */
+static uint64_t count_results(const struct json_parser *json, enum asset_kind kind)
+{
+	if (kind == ASSET_ANTHROPIC_BATCH)
+		return batch_count_requests(json, 0);
+	if (slice_equal(chat_member_text(json, 0, SLICE("status")), SLICE("failed")))
+		return 0;
+	return count_at(json, json_member(json, json_member(json, 0, SLICE("request_counts")), SLICE("completed")));
 }
 
 /* Until a client asks for the file itself, lists show what the batch tells of it. */
@@ -72,7 +101,10 @@ bool news_read(struct news *news, const struct errand *errand)
 	if (asset->kind == ASSET_OPENAI_FILE && json_is(json, expiry, JSON_INTEGER) &&
 		json_integer(json, expiry, &expires_s))
 		asset->expires_s = (uint64_t)expires_s;
-	news->ended = has_ended(json);
+	news->ended = batch_has_ended(json, 0);
+	news->result_count = count_results(json, asset->kind);
+	news->has_results =
+		asset->kind != ASSET_OPENAI_BATCH || chat_member_text(json, 0, SLICE("output_file_id")).size;
 	news->file_count = 0;
 	if (!asset_id_is_plain(asset->id) || !asset->object.data)
 		return false;

@@ -51,16 +51,23 @@ static json_ref read_anthropic(const struct json_parser *json, struct result *re
 	return json_member(json, outcome, SLICE("message"));
 }
 
+struct slice result_read_id(const struct round *round, struct slice line)
+{
+	const struct request *request = round->call.request;
+	struct json_error error;
+
+	if (line.size > request->settings->http.max_body_bytes || json_parse(request->worker->json, line, &error) < 0)
+		return SLICE_NONE;
+	return chat_member_text(request->worker->json, 0, SLICE("custom_id"));
+}
+
 struct result result_read(const struct round *round, struct slice line, struct arena *arena)
 {
 	const struct job_record *record = &round->job->record;
 	struct json_parser *json = round->call.request->worker->json;
-	struct result result = {.status = 200};
-	struct json_error error;
+	struct result result = {.status = 200, .custom_id = result_read_id(round, line)};
 	json_ref response;
 
-	if (line.size <= round->call.request->settings->http.max_body_bytes && json_parse(json, line, &error) == 0)
-		result.custom_id = chat_member_text(json, 0, SLICE("custom_id"));
 	result.unreadable = !result.custom_id.data;
 	if (result.unreadable) {
 		result.hash = job_line_hash(record, slice_of(line.data, MIN(line.size, UNREADABLE_NAME_BYTES)));
@@ -147,7 +154,8 @@ void result_charge(const struct round *round, const struct result *result, unsig
 	}
 	receipt->winner = receipt->model;
 	if (!read_cost(round, result, round->models[model].settings, arena, receipt, &cost))
-		cost = (struct cost){.provider_nusd = record->models[model].reserved_nusd / (int64_t)record->line_count,
+		cost = (struct cost){
+			.provider_nusd = record->models[model].reserved_nusd / MAX(round->line_counts[model], 1),
 			.incomplete = true};
 	receipt->provider_cost_nusd = cost.provider_nusd;
 	receipt->platform_fee_nusd = cost.fee_nusd;

@@ -45,15 +45,22 @@ void round_replied(struct round *round)
 		round->then(round);
 }
 
-static void say(const struct round *round, enum log_level level, const char *message, const char *cause)
+static void say(
+	const struct round *round, enum log_level level, const char *message, struct slice batch_id, const char *cause)
 {
 	const struct job_record *record = &round->job->record;
 	struct log_writer *log = round->call.request->worker->log;
 
 	if (log)
-		log_event(log, level, message, LOG_TEXT("batch", record->batch_id),
-			LOG_TEXT("workspace", record->workspace), LOG_TEXT("credential", record->credential),
-			LOG_TEXT("cause", slice_of_string(cause)), LOG_INT("status", round->errand.status));
+		log_event(log, level, message, LOG_TEXT("batch", batch_id), LOG_TEXT("workspace", record->workspace),
+			LOG_TEXT("credential", record->credential), LOG_TEXT("cause", slice_of_string(cause)),
+			LOG_INT("status", round->errand.status));
+}
+
+void round_give_up(struct round *round, struct slice batch_id, const char *cause)
+{
+	say(round, LOG_ERROR, "a batch is given up, and the rest of its results are not booked", batch_id, cause);
+	round_drop_job(round);
 }
 
 void round_fail(struct round *round, const char *cause)
@@ -62,12 +69,12 @@ void round_fail(struct round *round, const char *cause)
 
 	errand_cancel(&round->errand);
 	if (!round->pending && round->call.request->received_wall_ns > ulid_wall_ns(&job->record.id) + GIVE_UP_NS) {
-		say(round, LOG_ERROR, "a batch is given up, and the rest of its results are not booked", cause);
-		round_drop_job(round);
+		round_give_up(round, job->record.batch_id, cause);
 		return;
 	}
 	if (!job->warned)
-		say(round, LOG_WARN, "a batch cannot be followed at the moment; its money stays reserved", cause);
+		say(round, LOG_WARN, "a batch cannot be followed at the moment; its money stays reserved",
+			job->record.batch_id, cause);
 	job->warned = true;
 	round_end(round);
 }
@@ -171,6 +178,19 @@ static void ask_provider(struct round *round)
 
 /* ---- the money ---- */
 
+/* NULL: out of memory. */
+static const struct limit_subject *with_held_key(
+	struct round *round, const struct limit_subject *subject, const struct limit_hold *hold)
+{
+	struct limit_subject *joined = arena_alloc(&round->call.request->arena, sizeof(*joined));
+
+	if (joined) {
+		*joined = *subject;
+		limit_hold_keep_key(hold, joined);
+	}
+	return joined;
+}
+
 /* What is held follows the key's present budgets, and the present day. False: out of memory. */
 static bool hold_money(struct round *round)
 {
@@ -185,6 +205,8 @@ static bool hold_money(struct round *round)
 		model->settings = model_index_find(request->snapshot->model_index, job->record.models[i].id);
 		model->subject =
 			model->settings ? call_subject_for_model(&round->call, subject, model->settings) : subject;
+		if (model->subject)
+			model->subject = with_held_key(round, model->subject, hold);
 		if (!model->subject)
 			return false;
 		limit_hold_set(hold, model->subject, request->received_wall_ns,

@@ -2,41 +2,39 @@
  * A provider was asked for a batch, and its response never arrived, or never reached the store. The batch may exist all
  * the same, so the provider's list is searched for one that fits and that nobody here has claimed.
  *
- * An OpenAI batch names its input file, which proves whose it is. Anthropic's shows only its time and its size. So it
- * is billed, but never shown: on a shared credential it could be somebody else's.
+ * An OpenAI batch names its input file, which proves whose it is. Anthropic's shows only its time and its size until it
+ * has ended, and then its custom_ids. It is billed if it alone has the job's, but never shown, since anybody may choose
+ * the same ones.
  */
 #include "route/serve/batches/job.h"
 
 #include "core/clock.h"
+#include "route/serve/batches/splitter.h"
 #include "route/settings/text.h"
 
 #include <errno.h>
 
-enum { FINDS_MAX = 32, PAGES_MAX = 30 };
+enum { PAGES_MAX = 30 };
 
 #define CLOCK_SKEW_NS (10 * NS_PER_S)
 #define APPEAR_NS (60 * NS_PER_S)       /* a batch that is not listed by then does not exist */
 #define CREATED_MAX_NS (180 * NS_PER_S) /* none is created later than this after it was asked for */
 #define CLAIM_WAIT_NS (2 * NS_PER_S)    /* calls that are creating one of the finds claim it meanwhile */
 
-struct batch_search {
-	unsigned page_count, find_count;
-	struct asset finds[FINDS_MAX]; /* a ring; the list runs from the newest, so it keeps the oldest */
-	const struct asset *unclaimed;
+struct find {
+	struct find *next;
+	struct asset asset;
+	bool ended;
 };
 
-static uint64_t count_requests(const struct json_parser *json, json_ref batch)
-{
-	json_ref counts = json_member(json, batch, SLICE("request_counts"));
-	uint64_t sum = 0;
-	int64_t count;
-
-	for (json_ref m = json_is(json, counts, JSON_OBJECT) ? json_first(json, counts) : JSON_NONE; m != JSON_NONE;
-		m = json_next(json, m))
-		if (json_is(json, m, JSON_INTEGER) && json_integer(json, m, &count))
-			sum += (uint64_t)count;
-	return sum;
-}
+struct batch_search {
+	unsigned page_count;
+	struct find *finds; /* from the oldest; those that are still to be judged */
+	const struct asset *match;
+	/* Of the first find's results. */
+	struct splitter lines;
+	uint64_t line_count, hash_sum;
+};
 
 /* 0: it does not say. */
 static uint64_t created_ns(const struct json_parser *json, json_ref batch)
@@ -54,7 +52,7 @@ static bool fits(const struct job_record *record, const struct json_parser *json
 {
 	if (record->kind == ASSET_OPENAI_BATCH)
 		return slice_equal(chat_member_text(json, batch, SLICE("input_file_id")), record->input_file_id);
-	return count_requests(json, batch) == record->line_count &&
+	return batch_count_requests(json, batch) == record->line_count &&
 	       created_ns(json, batch) <= ulid_wall_ns(&record->id) + CREATED_MAX_NS;
 }
 
@@ -62,41 +60,30 @@ static bool note_find(struct round *round, json_ref batch)
 {
 	struct request *request = round->call.request;
 	const struct json_parser *json = request->worker->json;
-	struct asset *find = &round->search->finds[round->search->find_count++ % FINDS_MAX];
+	struct find *find = arena_alloc(&request->arena, sizeof(*find));
+	struct asset asset = round->news.asset;
 
-	*find = round->news.asset;
-	find->place = round->job->record.id;
-	find->credential = errand_credential(&round->errand);
-	find->id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
-	find->object =
-		arena_copy(&request->arena, find->kind == ASSET_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
-	return asset_id_is_plain(find->id) && find->object.data;
+	if (!find)
+		return false;
+	asset.place = round->job->record.id;
+	asset.credential = errand_credential(&round->errand);
+	asset.id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
+	asset.object =
+		arena_copy(&request->arena, asset.kind == ASSET_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
+	*find = (struct find){.next = round->search->finds, .asset = asset, .ended = batch_has_ended(json, batch)};
+	round->search->finds = find;
+	return asset_id_is_plain(asset.id) && asset.object.data;
 }
 
 /* ---- claiming ---- */
-
-static int find_unclaimed(struct records_work *work)
-{
-	struct batch_search *search = round_of_work(work)->search;
-
-	for (unsigned i = 1; i <= search->find_count && i <= FINDS_MAX && !search->unclaimed; i++) {
-		const struct asset *find = &search->finds[(search->find_count - i) % FINDS_MAX];
-		int known = asset_is_known(work->store, find->id);
-
-		if (known < 0)
-			return known;
-		search->unclaimed = known ? NULL : find;
-	}
-	return 0;
-}
 
 static int claim(struct records_work *work)
 {
 	const struct round *round = round_of_work(work);
 	const struct record row = job_row(&round->job->record.id, round->row);
-	int known = asset_is_known(work->store, round->search->unclaimed->id);
+	int known = asset_is_known(work->store, round->search->match->id);
 
-	return known ? -EEXIST : asset_add(work, round->search->unclaimed, &row);
+	return known ? -EEXIST : asset_add(work, round->search->match, &row);
 }
 
 static void end_hurried(struct round *round)
@@ -109,8 +96,8 @@ static void conclude(struct round *round)
 {
 	struct job_record record = round->job->record;
 
-	if (round->search->unclaimed) {
-		record.batch_id = round->search->unclaimed->id;
+	if (round->search->match) {
+		record.batch_id = round->search->match->id;
 		round_store_record(round, &record, claim, end_hurried);
 	} else if (round->call.request->received_wall_ns > ulid_wall_ns(&record.id) + APPEAR_NS) {
 		round_drop_job(round);
@@ -119,9 +106,107 @@ static void conclude(struct round *round)
 	}
 }
 
+/* ---- judging ---- */
+
+static void read_next_find(struct round *round);
+
+static void sum_lines(struct round *round)
+{
+	struct batch_search *search = round->search;
+	struct slice line;
+
+	while (splitter_next_line(&search->lines, !round->errand.running, &line) == SPLIT_ITEM) {
+		struct slice custom_id = result_read_id(round, line);
+
+		search->line_count += custom_id.data != NULL;
+		search->hash_sum += custom_id.data ? job_line_hash(&round->job->record, custom_id) : 0;
+	}
+}
+
+static void on_results(struct errand *errand, struct slice piece)
+{
+	struct round *round = container_of(errand, struct round, errand);
+	struct splitter *lines = &round->search->lines;
+
+	if (splitter_rest(lines).size > errand->request->settings->http.max_body_bytes ||
+		!splitter_add(lines, &errand->request->arena, piece))
+		round_fail(round, "a result is too large");
+	else
+		sum_lines(round);
+}
+
+/* In a cluster, the client may have sent the same batch again, to a node that bills it too. */
+static void judge_find(struct round *round)
+{
+	struct batch_search *search = round->search;
+	const struct asset *found = &search->finds->asset;
+	bool matches;
+
+	sum_lines(round);
+	matches = search->hash_sum == round->job->record.hash_sum;
+	if (!errand_succeeded(&round->errand) || search->line_count != round->job->record.line_count) {
+		round_fail(round, round->errand.cause);
+	} else if (matches && (search->match || round->call.request->worker->services->cluster)) {
+		round_give_up(
+			round, found->id, "its creation was not confirmed, and this batch may be somebody else's");
+	} else {
+		search->match = matches ? found : search->match;
+		search->finds = search->finds->next;
+		read_next_find(round);
+	}
+}
+
+static void read_next_find(struct round *round)
+{
+	struct batch_search *search = round->search;
+
+	if (!search->finds) {
+		conclude(round);
+		return;
+	}
+	search->line_count = search->hash_sum = 0;
+	round->errand.data = on_results;
+	round_ask(round,
+		(struct errand_ask){
+			.kind = ASSET_ANTHROPIC_BATCH, .id = search->finds->asset.id, .suffix = SLICE("/results")},
+		judge_find);
+}
+
+static void judge_finds(struct round *round)
+{
+	const struct find *find = round->search->finds;
+
+	if (round->job->record.kind == ASSET_OPENAI_BATCH) {
+		round->search->match = find ? &find->asset : NULL;
+		conclude(round);
+		return;
+	}
+	while (find && find->ended)
+		find = find->next;
+	if (find)
+		round_end(round);
+	else
+		read_next_find(round);
+}
+
+static int drop_claimed(struct records_work *work)
+{
+	for (struct find **link = &round_of_work(work)->search->finds; *link;) {
+		int known = asset_is_known(work->store, (*link)->asset.id);
+
+		if (known < 0)
+			return known;
+		if (known)
+			*link = (*link)->next;
+		else
+			link = &(*link)->next;
+	}
+	return 0;
+}
+
 static void on_waited(struct timer *timer)
 {
-	round_store(container_of(timer, struct round, timer), find_unclaimed, conclude);
+	round_store(container_of(timer, struct round, timer), drop_claimed, judge_finds);
 }
 
 /* ---- listing ---- */

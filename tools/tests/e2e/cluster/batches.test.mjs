@@ -1,7 +1,7 @@
 // A batch in a cluster, and through a hand-over to a new process.
 import assert from "node:assert/strict";
 import { openBatchProvider } from "../support/batch_provider.mjs";
-import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, secretOf, until, upstream } from "../support/batch_world.mjs";
+import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, request, secretOf, until, upstream } from "../support/batch_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { MASTER_KEY } from "../support/harness.mjs";
 
@@ -44,6 +44,17 @@ const tests = {
       await expectBookedOnce(other);
       await until(async () => nusd((await home.client.budget("app")).spent_usd) === LINES * LINE_NUSD, "the spend at the home");
       await home.client.submit("app", many(LINES, line));
+    }),
+
+  "a batch that a client sends again to another node is billed there alone": ({ build }) =>
+    withNodes(build, 2, async (provider, first, second) => {
+      const send = (node) => node.client.anthropic("app").messages.batches.create({ requests: many(LINES / 4, request) });
+      provider.pause = (stage) => stage === "upload" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
+      await refuses(send(first), 502, /status 500/);
+      provider.pause = null;
+      provider.end((await send(second)).id);
+      await second.client.booked("app");
+      assert.equal((await first.client.booked("app")).filter(({ routing }) => routing.reason.endsWith(": line-0")).length, 1);
     }),
 
   "a new process takes a batch over, also in the middle of its booking": ({ build }) =>

@@ -22,10 +22,10 @@ const APIS = {
 
 const peakKb = (world) => Number(fs.readFileSync(`/proc/${world.gateway.child.pid}/status`, "utf8").match(/VmHWM:\s*(\d+)/)[1]);
 
-// Kills the gateway while the provider stands at that stage and `ready()` holds, and starts it again.
-async function killAt(world, stage, action, ready = () => true) {
+// Kills the gateway while the provider stands at that stage and `ready()` holds, and starts it again. It passes the stage `passes` times first.
+async function killAt(world, stage, action, ready = () => true, passes = 0) {
   const reached = Promise.withResolvers(), killed = Promise.withResolvers();
-  world.provider.pause = (at) => at === stage && (reached.resolve(), killed.promise);
+  world.provider.pause = (at) => at === stage && passes-- <= 0 && (reached.resolve(), killed.promise);
   const acting = Promise.resolve(action()).then(() => "served", () => "broken");
   await reached.promise;
   await until(ready, "the moment to kill");
@@ -54,7 +54,8 @@ async function surviveAll(world, name) {
   await world.start();
   assert.equal(await reserved(), held);
 
-  await killAt(world, "results", () => world.provider.end(id), async () => (await spent()) > 0);
+  // The search reads Anthropic's results once before the booking does.
+  await killAt(world, "results", () => world.provider.end(id), async () => (await spent()) > 0, name === "anthropic" ? 1 : 0);
   assert.ok(await spent() > 0 && await spent() < LINES * LINE_NUSD);
   const receipts = await world.booked(name), budget = await world.budget(name);
   assert.equal(new Set(receipts.map(({ routing }) => routing.reason)).size, LINES);

@@ -51,7 +51,8 @@ function readLines(content, endpoint) {
 
 export async function openBatchProvider() {
   // `pause(stage)`, if set, is awaited at "upload", "create" (the batch exists), "retrieve" and halfway through "results".
-  const provider = { files: new Map(), batches: new Map(), chats: [], pause: null };
+  // `spoil(content)`, if set, gives what a download sends in place of that content.
+  const provider = { files: new Map(), batches: new Map(), chats: [], pause: null, spoil: null };
   const pause = (stage) => provider.pause?.(stage);
 
   const addFile = (owner, anthropic, filename, purpose, content) => {
@@ -113,6 +114,9 @@ export async function openBatchProvider() {
       created_at: new Date().toISOString().replace("Z", "000+00:00") });
   };
 
+  // Another program creates a batch on the gateway's credential.
+  provider.createForeign = async (requests) => (await createAnthropic("secret-anthropic", { requests })).id;
+
   const upload = async (owner, anthropic, type, body) => {
     const form = await new Response(body, { headers: { "content-type": type } }).formData(), file = form.get("file");
     const content = Buffer.from(await file.arrayBuffer());
@@ -121,7 +125,8 @@ export async function openBatchProvider() {
     return addFile(owner, anthropic, file.name, form.get("purpose"), content);
   };
 
-  const send = async (response, content) => {
+  const send = async (response, whole) => {
+    const content = provider.spoil?.(whole) ?? whole;
     response.setHeader("content-type", "application/octet-stream");
     response.write(content.subarray(0, content.length >> 1));
     await pause("results");

@@ -37,6 +37,7 @@ export const fileOf = (lines) => new File([lines.map((each) => `${JSON.stringify
 export function batchClients(base) {
   const admin = async (target) => (await fetch(`${base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
   const world = {
+    admin,
     openai: (name, options) => new OpenAI({ apiKey: secretOf(name), baseURL: `${base}/v1`, maxRetries: 0, ...options }),
     anthropic: (name, options) => new Anthropic({ apiKey: secretOf(name), baseURL: base, maxRetries: 0, ...options }),
     async submit(name, lines) {

@@ -1,0 +1,99 @@
+// A workspace pays for its own batch, whole and once, also if the provider's word is lost or incomplete.
+import assert from "node:assert/strict";
+import fs from "node:fs";
+import { LINE_NUSD, costOf, line, many, nusd, openBatchWorld, refuses, request, until } from "../support/batch_world.mjs";
+
+const NAMES = ["own", "twin", "openai", "anthropic", "late", "share"];
+const BUDGET = "budget: { monthly_usd: 10 }";
+const open = (build) => openBatchWorld(build, { ...Object.fromEntries(NAMES.map((name) => [name, BUDGET])), gone: BUDGET, crowd: "workspace: crowd" },
+  `workspaces: [{ id: default, ${BUDGET} }, { id: crowd }]\ndurability: power`);
+
+const create = (world, name, requests) => world.anthropic(name).messages.batches.create({ requests });
+
+// The provider creates the batch and responds with 500. Resolves with its id.
+async function createInDoubt(world, name, requests) {
+  world.provider.pause = (stage) => stage === "create" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
+  await refuses(create(world, name, requests), 502, /status 500/);
+  world.provider.pause = null;
+  return [...world.provider.batches.keys()].at(-1);
+}
+
+// The first download ends in the middle of a line, the second behind one, and the third has each line twice.
+async function bookSpoiled(world, name, id, count) {
+  const spoilers = [(all) => all.subarray(0, all.indexOf("\n") + 40), (all) => all.subarray(0, all.indexOf("\n") + 1), (all) => Buffer.concat([all, all])];
+  world.provider.spoil = (all) => spoilers.shift()?.(all);
+  world.provider.end(id);
+  const receipts = await world.booked(name);
+  world.provider.spoil = null;
+  assert.deepEqual([receipts.length, costOf(receipts), nusd((await world.budget(name)).spent_usd)], [count, count * LINE_NUSD, count * LINE_NUSD]);
+}
+
+const tests = {
+  async "a batch in doubt is told from another program's of the same size and time"(world) {
+    const foreign = () => world.provider.createForeign(many(3, (id) => request(`other-${id}`, { model: "up-big" })));
+    const before = await foreign(), id = await createInDoubt(world, "own", many(3, request)), after = await foreign();
+    for (const each of [before, after, id]) world.provider.end(each);
+    assert.deepEqual((await world.booked("own")).map(({ routing }) => routing.reason).sort(), many(3, (name) => `${id}: ${name}`));
+  },
+
+  async "of two batches that cannot be told apart, neither is billed, and the log says so"(world) {
+    const twin = await world.provider.createForeign(many(4, (id) => request(id, { model: "up-claude" })));
+    const id = await createInDoubt(world, "twin", many(4, request));
+    for (const each of [twin, id]) world.provider.end(each);
+    assert.deepEqual(await world.booked("twin"), []);
+    await until(() => /may be somebody else's/.test(world.gateway.child.output()), "the error in the log");
+  },
+
+  async "results that are cut short are fetched again, and a repeated line is booked once"(world) {
+    await bookSpoiled(world, "openai", (await world.submit("openai", many(5, line))).id, 5);
+    await bookSpoiled(world, "anthropic", (await create(world, "anthropic", many(5, request))).id, 5);
+  },
+
+  async "a batch that has ended before it names its output is booked when it does"(world) {
+    const { id } = await world.submit("late", many(2, line)), { object } = world.provider.batches.get(id);
+    world.provider.end(id);
+    const { output_file_id } = object;
+    let asked = 0;
+    world.provider.pause = (stage) => stage === "retrieve" && (object.output_file_id = asked++ ? output_file_id : null);
+    assert.equal(costOf(await world.booked("late")), 2 * LINE_NUSD);
+    world.provider.pause = null;
+  },
+
+  async "lines without a usage cost what was reserved for them, whatever their model"(world) {
+    const { id } = await create(world, "share", [request("a"), request("b", { model: "big" }), request("c")]);
+    const reserved = nusd((await world.budget("share")).reserved_usd);
+    world.provider.end(id);
+    for (const { result } of world.provider.batches.get(id).results) delete result.message.usage;
+    const receipts = await world.booked("share");
+    assert.ok(receipts.every(({ cost }) => cost.incomplete));
+    assert.ok(Math.abs(costOf(receipts) - reserved) <= 1, `${costOf(receipts)} of ${reserved}`);
+  },
+
+  async "a batch outlives its key and, for a while, its credential"(world) {
+    const { id } = await create(world, "gone", many(300, request)), config = fs.readFileSync(world.gateway.file, "utf8");
+    const withoutKey = config.replace(/^.*name: gone.*\n/m, ""), { reserved_usd } = await world.budget("gone");
+    const workspace = async () => (await world.admin("budgets")).data.find(({ scope }) => scope === "workspace"), before = await workspace();
+    await world.gateway.reload(withoutKey.replace("{ api_key: secret-anthropic }", "{ name: other, api_key: secret-other }"));
+    await until(() => /no model has its credential/.test(world.gateway.child.output()), "the warning");
+    world.provider.end(id);
+    assert.equal((await workspace()).reserved_usd, reserved_usd);
+    await world.gateway.reload(withoutKey);
+    await until(async () => (await workspace()).reserved_usd === 0, "the booking");
+    assert.equal(nusd((await workspace()).spent_usd) - nusd(before.spent_usd), 300 * LINE_NUSD);
+    await world.gateway.reload(config);
+    assert.equal(nusd((await world.budget("gone")).spent_usd), 300 * LINE_NUSD);
+  },
+
+  async "a workspace has at most 1,000 batches under way"(world) {
+    const held = Promise.withResolvers(), send = (name) => create(world, name, [request("a")]);
+    world.provider.pause = (stage) => stage === "retrieve" && held.promise;
+    for (let i = 0; i < 50; i++) await Promise.all(many(20, () => send("crowd")));
+    const before = world.provider.batches.size;
+    await refuses(send("crowd"), 429, /1,000 batches/);
+    assert.equal(world.provider.batches.size, before);
+    await send("own");
+    held.resolve();
+  },
+};
+
+export const suites = [{ name: "batch doubts", open, tests }];
