@@ -13,10 +13,22 @@ extern "C" {
 /* Nearly every expression fits the first bound. A counted class of Unicode, such as \p{L}{1,100}, needs the second. */
 static const int64_t bounds_bytes[] = {128 << 10, 4 << 20};
 
+/* The table of a Unicode property takes time to build and stays, outside the bound. */
+enum { PROPERTY_BYTES = 32 << 10 };
+
 struct regex {
 	std::unique_ptr<RE2> re2;
 	uint32_t width;
 };
+
+static size_t count_properties(const std::string &rewritten)
+{
+	size_t count = 0;
+
+	for (size_t i = 1; i < rewritten.size(); i++)
+		count += rewritten[i - 1] == '\\' && (rewritten[i] == 'p' || rewritten[i] == 'P');
+	return count;
+}
 
 static std::unique_ptr<RE2> compile(struct slice rewritten)
 {
@@ -81,7 +93,7 @@ try {
 
 size_t regex_bytes(const struct regex *regex)
 {
-	return (size_t)regex->re2->options().max_mem();
+	return (size_t)regex->re2->options().max_mem() + count_properties(regex->re2->pattern()) * PROPERTY_BYTES;
 }
 
 uint32_t regex_width(const struct regex *regex)

@@ -5,7 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 
-enum { DEPTH_MAX = 512, SEEN_WORDS = 4, SEEN_PARTS = 64 * SEEN_WORDS, STEP_PATTERN_WORK = 64 };
+enum { DEPTH_MAX = 512, SEEN_WORDS = 4, SEEN_PARTS = 64 * SEEN_WORDS, STEP_PATTERN_WORK = 64, STEP_NAMES = 4 };
 
 struct place { /* of a value, up to the whole */
 	const struct place *parent;
@@ -319,7 +319,9 @@ static const struct schema_node *look_up(const struct schema_map *map, struct sl
 
 static json_ref member_of(struct checking *c, const struct subject *s, struct slice name)
 {
-	if (!spend(c, json_count(c->json, s->value) / SCHEMA_STEP_MEMBERS))
+	uint64_t count = json_count(c->json, s->value);
+
+	if (!spend(c, count / SCHEMA_STEP_MEMBERS + count * (name.size / SCHEMA_STEP_BYTES)))
 		return JSON_NONE;
 	return json_member(c->json, s->value, name);
 }
@@ -341,6 +343,8 @@ static bool check_member(struct checking *c, const struct schema_objects *object
 	const struct schema_node *property = look_up(&objects->properties, below.name);
 	bool named = property;
 
+	if (!spend(c, below.name.size / SCHEMA_STEP_BYTES))
+		return false;
 	if (objects->names && !passes(c, objects->names, &(struct subject){.value = value, .is_name = true}))
 		return wrong_name(c, s, "propertyNames does not allow the name", below.name);
 	if (property && !check(c, property, &member))
@@ -359,7 +363,7 @@ static bool check_member(struct checking *c, const struct schema_objects *object
 
 static bool check_dependents(struct checking *c, const struct schema_map *dependents, const struct subject *s)
 {
-	if (!spend(c, dependents->count / 4))
+	if (!spend(c, dependents->count / STEP_NAMES))
 		return false;
 	for (unsigned i = 0; i < dependents->count; i++)
 		if (member_of(c, s, dependents->list[i].name) != JSON_NONE && !check(c, dependents->list[i].node, s))
@@ -372,6 +376,8 @@ static bool check_object(struct checking *c, const struct schema_objects *object
 	bool walks = objects->properties.count || objects->patterns.count || objects->additional || objects->names;
 	uint32_t count = json_count(c->json, s->value), number = 0;
 
+	if (!spend(c, objects->required.count / STEP_NAMES))
+		return false;
 	for (unsigned i = 0; i < objects->required.count; i++)
 		if (member_of(c, s, objects->required.list[i]) == JSON_NONE)
 			return wrong_name(c, s, "it lacks a member", objects->required.list[i]);
@@ -519,7 +525,7 @@ static bool check(struct checking *c, const struct schema_node *node, const stru
 	bool good;
 
 	c->gave_up |= c->depth == DEPTH_MAX;
-	if (!spend(c, 1))
+	if (!spend(c, 1 + schema_number_steps(c->json, s->value)))
 		return false;
 	c->depth++;
 	if (node->resource->dynamic_anchors && (!outer || outer->resource != node->resource))

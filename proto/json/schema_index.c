@@ -159,8 +159,12 @@ static int visit(struct schema_index *index, json_ref value, enum content conten
 {
 	enum json_type type = json_type(index->json, value);
 	bool schema = content == CONTENT_SCHEMA && type == JSON_OBJECT;
-	int rc = schema || value == 0 ? add_names(index, value) : 0;
+	int rc = 0;
 
+	if (index->plain && value == 0)
+		rc = add_place(index, value, NULL, SLICE(""), false);
+	else if (!index->plain && (schema || value == 0))
+		rc = add_names(index, value);
 	if (type != JSON_OBJECT && type != JSON_ARRAY)
 		return rc;
 	for (json_ref v = json_first(index->json, value); rc == 0 && v != JSON_NONE; v = json_next(index->json, v)) {
@@ -225,14 +229,24 @@ static json_ref follow(const struct json_parser *json, json_ref at, struct slice
 	return at;
 }
 
+static json_ref resolve_plain(const struct json_parser *json, struct slice reference)
+{
+	json_ref at = slice_equal(slice_cut(&reference, '/'), SLICE("#")) ? 0 : JSON_NONE;
+
+	while (reference.data)
+		at = json_member(json, at, slice_cut(&reference, '/'));
+	return at;
+}
+
 json_ref schema_index_resolve(const struct schema_index *index, json_ref from, struct slice reference)
 {
 	struct slice fragment = reference, address = slice_cut(&fragment, '#');
 	const struct schema_place *base = index->bases[from], *anchor;
 	char memory[URI_BYTES_MAX];
 	struct text uri = text_over(memory, sizeof(memory));
-	json_ref target;
 
+	if (index->plain)
+		return resolve_plain(index->json, reference);
 	if (address.size) {
 		join(base->name, address, &uri);
 		base = uri.full ? NULL : find(index, NULL, text_slice(&uri));
@@ -246,7 +260,5 @@ json_ref schema_index_resolve(const struct schema_index *index, json_ref from, s
 		anchor = find(index, base, fragment);
 		return anchor ? anchor->value : JSON_NONE;
 	}
-	target = follow(index->json, base->value, fragment);
-	/* Generators put an `$id` on parts and still point from the top of the document, which 0.1.1 accepted. */
-	return target == JSON_NONE && !address.size ? follow(index->json, 0, fragment) : target;
+	return follow(index->json, base->value, fragment);
 }

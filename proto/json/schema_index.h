@@ -19,6 +19,7 @@ struct schema_index {
 	const struct json_parser *json;
 	struct config_memory *memory;
 	unsigned draft; /* 7 for that and earlier ones, 2019, 2020, or 0 if the document does not say */
+	bool plain;     /* as in 0.1.1: ids name nothing, and a pointer leads from the top and has no escapes */
 
 	struct schema_place *places; /* the latest first */
 	unsigned place_count;

@@ -539,7 +539,7 @@ static unsigned draft_of(const struct json_parser *json)
 	return slice_contains(uri, SLICE("/draft-0")) ? 7 : slice_contains(uri, SLICE("2019-09")) ? 2019 : 2020;
 }
 
-static bool index_document(struct making *m, struct slice document)
+static bool index_document(struct making *m, struct slice document, bool plain)
 {
 	char *padded = config_alloc(&m->scratch, document.size + BUFFER_PADDING_BYTES, 1);
 	struct json_error error;
@@ -551,7 +551,8 @@ static bool index_document(struct making *m, struct slice document)
 	rc = json_parse(m->json, slice_of(padded, document.size), &error);
 	if (rc < 0)
 		return rc != -ENOMEM && invalid(m, SLICE("schema"), "JSON");
-	m->index = (struct schema_index){.json = m->json, .memory = &m->scratch, .draft = draft_of(m->json)};
+	m->index = (struct schema_index){
+		.json = m->json, .memory = &m->scratch, .draft = draft_of(m->json), .plain = plain};
 	rc = schema_index_build(&m->index);
 	if (rc == -E2BIG)
 		return invalid(m, SLICE("$id"), "at most 4096 ids and anchors, of at most 2048 bytes");
@@ -594,7 +595,7 @@ static bool read_all_schemas(struct making *m)
 	return good;
 }
 
-struct json_schema *json_schema_make(struct slice document, struct text *why)
+static struct json_schema *make(struct slice document, bool plain, struct text *why)
 {
 	struct json_schema *schema = calloc(1, sizeof(*schema));
 	struct making m = {.why = why};
@@ -608,7 +609,7 @@ struct json_schema *json_schema_make(struct slice document, struct text *why)
 	config_memory_init(&m.scratch, SIZE_MAX);
 	m.memory = &schema->memory;
 	m.json = json_parser_open(document.size);
-	if (m.json && index_document(&m, document) && read_all_schemas(&m) && !schema->memory.failed)
+	if (m.json && index_document(&m, document, plain) && read_all_schemas(&m) && !schema->memory.failed)
 		schema->root = m.nodes[0];
 	schema->contains_evaluates = m.index.draft != 2019;
 	if (m.json)
@@ -620,6 +621,24 @@ struct json_schema *json_schema_make(struct slice document, struct text *why)
 		text_literal(why, "out of memory");
 	json_schema_free(schema);
 	return NULL;
+}
+
+/*
+ * Generators put an `$id` on parts and still point from the top of the document. 0.1.1 read all references so, and
+ * what it stored has to open. So a schema that the drafts refuse gets that reading too.
+ */
+struct json_schema *json_schema_make(struct slice document, struct text *why)
+{
+	struct json_schema *schema = make(document, false, why);
+	char memory[64];
+	struct text ignored = text_over(memory, sizeof(memory));
+
+	if (schema || slice_equal(text_slice(why), SLICE("out of memory")))
+		return schema;
+	schema = make(document, true, &ignored);
+	if (schema)
+		*why = text_over(why->data, why->capacity);
+	return schema;
 }
 
 void json_schema_free(struct json_schema *schema)

@@ -77,8 +77,10 @@ static bool parts_equal(
 		json_ref other = part->name.data ? json_member(json, value, part->name) : item;
 
 		*steps += 1 + (part->name.data ? copy->count / SCHEMA_STEP_MEMBERS : 0);
-		if (other == JSON_NONE ||
-			!schema_value_equals(part, (struct schema_operand){json, other, false}, steps))
+		if (other == JSON_NONE)
+			return false;
+		*steps += schema_number_steps(json, other);
+		if (!schema_value_equals(part, (struct schema_operand){json, other, false}, steps))
 			return false;
 	}
 	return true;
@@ -112,7 +114,7 @@ bool schema_value_includes(const struct schema_value *array, struct schema_opera
 	const struct scalar own = scalar_of_operand(operand);
 	uint32_t i = 0;
 
-	while (i < array->count && !equals(&array->parts[i], &own, operand, steps))
+	while (i < array->count && *steps <= SCHEMA_STEPS_MAX && !equals(&array->parts[i], &own, operand, steps))
 		i++;
 	*steps += i / (4 * SCHEMA_STEP_MEMBERS); /* Most of these comparisons end at the type or the length. */
 	return i < array->count;
@@ -125,7 +127,7 @@ static uint64_t hash_of(const struct json_parser *json, json_ref value, uint64_t
 	const struct scalar own = scalar_of(json, value);
 	uint64_t words[3] = {own.type, (uint64_t)own.integer}, index = 0;
 
-	*steps += 1 + own.text.size / SCHEMA_STEP_BYTES;
+	*steps += 1 + own.text.size / SCHEMA_STEP_BYTES + schema_number_steps(json, value);
 	memcpy(&words[2], &own.real, sizeof(own.real));
 	if (own.text.data)
 		words[1] = XXH3_64bits(own.text.data, own.text.size);

@@ -11,6 +11,14 @@
 /* A step is about 30 ns of work: one value against one node, or so many bytes or members in a plain loop. */
 enum { SCHEMA_STEPS_MAX = 1000000, SCHEMA_STEP_BYTES = 256, SCHEMA_STEP_MEMBERS = 16 };
 
+/* The steps that it takes to read a value's digits, of which a fraction may have any number. */
+static inline uint64_t schema_number_steps(const struct json_parser *json, json_ref value)
+{
+	enum { STEP_DIGITS = 32 };
+
+	return json_type(json, value) == JSON_NUMBER ? json_raw(json, value).size / STEP_DIGITS : 0;
+}
+
 struct schema_value;
 
 /* A copy that outlives the view. NULL: out of memory. */

@@ -20,6 +20,10 @@ static const char pets[] =
 
 static const struct sample samples[] = {
 	{"true", "1", NULL, NULL},
+	/* 0.1.1 read every pointer from the top of the document, and without escapes. */
+	{"{\"$ref\":\"#/$defs/a%20b~1\",\"$defs\":{\"a%20b~1\":false}}", "1", "", "it may not be there"},
+	{"{\"type\":\"array\",\"items\":{\"$id\":\"item\",\"allOf\":[{\"$ref\":\"#\"}]}}", "[[1]]", "[0][0]",
+		"it has to be of type array"},
 	{"{}", "{\"a\":[1]}", NULL, NULL},
 	{"false", "1", "", "it may not be there"},
 	{"{\"type\":\"string\"}", "\"a\"", NULL, NULL},
@@ -293,10 +297,68 @@ static void large_values_are_checked_whole(void **state)
 	}
 }
 
+static char *repeated(const char *open, const char *piece, unsigned count, const char *close)
+{
+	size_t bytes = strlen(open) + count * strlen(piece) + strlen(close) + 1;
+	struct text text = text_over(calloc(1, bytes), bytes);
+
+	assert_non_null(text.data);
+	text_string(&text, open);
+	for (unsigned i = 0; i < count; i++)
+		text_string(&text, piece);
+	text_string(&text, close);
+	return text.data;
+}
+
+/* Applies `leaf` to `value` 32,768 times, which the bound allows for a cheap one. Frees both. */
+static void expect_too_complex(char *leaf, char *value)
+{
+	char where_memory[64], what_memory[64], *schema;
+	struct text where = text_over(where_memory, sizeof(where_memory));
+	struct text what = text_over(what_memory, sizeof(what_memory));
+	char *a = repeated("{\"allOf\":[", "{\"$ref\":\"#/$defs/b\"},", 128, "{}],\"$defs\":{\"b\":{\"allOf\":[");
+	char *b = repeated(a, "{\"$ref\":\"#/$defs/leaf\"},", 256, "{}]},\"leaf\":");
+
+	schema = repeated(b, leaf, 1, "}}");
+	assert_false(passes(schema, value, &where, &what));
+	assert_true(slice_equal(text_slice(&what), SLICE("it is too complex to check")));
+	free(schema);
+	free(b);
+	free(a);
+	free(leaf);
+	free(value);
+}
+
+static void long_lists_names_and_numbers_take_steps(void **state)
+{
+	(void)state;
+	expect_too_complex(repeated("{\"required\":[", "\"a\",", 200, "\"a\"]}"), strdup("{\"a\":1}"));
+	expect_too_complex(repeated("{\"required\":[\"", "a", 10000, "\"]}"), repeated("{\"", "a", 10000, "\":1}"));
+	expect_too_complex(strdup("{\"properties\":{\"a\":{}}}"), repeated("{\"", "a", 10000, "\":1}"));
+	expect_too_complex(strdup("{}"), repeated("0.", "1", 1000, ""));
+	expect_too_complex(strdup("{\"not\":{\"const\":[0]}}"), repeated("[0.", "1", 1000, "]"));
+	expect_too_complex(strdup("{\"uniqueItems\":true}"), repeated("[0,0.", "1", 1000, "]"));
+}
+
+static void unicode_properties_count_as_memory(void **state)
+{
+	char *pattern = repeated("{\"pattern\":\"[", "\\\\p{L}", 600, "]\"},");
+	char *schema = repeated("{\"allOf\":[", pattern, 2, "{}]}"), memory[256];
+	struct text why = text_over(memory, sizeof(memory));
+
+	(void)state;
+	assert_null(json_schema_make(slice_of_string(schema), &why));
+	assert_true(slice_contains(text_slice(&why), SLICE("may take 32 MiB")));
+	free(schema);
+	free(pattern);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(checks), cmocka_unit_test(refuses), cmocka_unit_test(ends),
-		cmocka_unit_test(large_values_are_checked_whole)};
+		cmocka_unit_test(large_values_are_checked_whole),
+		cmocka_unit_test(long_lists_names_and_numbers_take_steps),
+		cmocka_unit_test(unicode_properties_count_as_memory)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
