@@ -5,6 +5,7 @@
  *   - `model` and `stream` are members, as in the other APIs.
  *   - The protocol's names are in camel case, its lists are arrays, and it has no nulls.
  *   - Media are in the standard alphabet of base64, and schemas name their types in lower case.
+ *   - A schema's `nullable` part is an `anyOf` of that part and GEMINI_NULL_SCHEMA, as JSON Schema has it.
  *   - Packed thoughts (thoughts.h) are the part's `thinking_blocks`, so that guardrails can read them.
  *   - A request to count is flat, and a request to embed is one of OpenAI's.
  *
@@ -14,6 +15,8 @@
 #define PROTO_LLM_GEMINI_CLIENT_H
 
 #include "proto/llm/chat/chat.h"
+
+#define GEMINI_NULL_SCHEMA "{\"type\":\"null\"}"
 
 enum gemini_method { GEMINI_GENERATE, GEMINI_STREAM, GEMINI_COUNT, GEMINI_EMBED, GEMINI_EMBED_BATCH, GEMINI_METHODS };
 

@@ -119,7 +119,7 @@ static void write_properties(struct writing *w, json_ref object)
 	text_char(w->out, '}');
 }
 
-static void write_schema(struct writing *w, json_ref schema)
+static void write_keywords(struct writing *w, json_ref schema, json_ref left_out)
 {
 	static const struct member keywords[] = {{SLICE_INIT("type"), write_type},
 		{SLICE_INIT("properties"), write_properties}, {SLICE_INIT("items"), write_schema},
@@ -138,10 +138,28 @@ static void write_schema(struct writing *w, json_ref schema)
 	for (json_ref m = json_first(w->p, schema); m != JSON_NONE; m = json_next(w->p, m)) {
 		struct slice name = gemini_name_of(w->p, m, memory);
 
+		if (m == left_out)
+			continue;
 		gemini_write_key(w->out, name);
 		row_of(keywords, name)->write(w, m);
 	}
 	text_char(w->out, '}');
+}
+
+static void write_schema(struct writing *w, json_ref schema)
+{
+	json_ref flag = json_member(w->p, schema, SLICE("nullable"));
+	bool nullable = chat_is_true(w->p, flag);
+
+	text_string(w->out, nullable ? "{\"anyOf\":[" : "");
+	write_keywords(w, schema, nullable ? flag : JSON_NONE);
+	text_string(w->out, nullable ? "," GEMINI_NULL_SCHEMA "]}" : "");
+}
+
+/* Providers take no `anyOf` at the top. */
+static void write_top_schema(struct writing *w, json_ref schema)
+{
+	write_keywords(w, schema, JSON_NONE);
 }
 
 /* ---- bytes ---- */
@@ -205,7 +223,7 @@ static const struct member members[] = {
 	{SLICE_INIT("parts"), write_objects},
 	{SLICE_INIT("functionCall"), write_object},
 	{SLICE_INIT("functionResponse"), write_object},
-	{SLICE_INIT("parameters"), write_schema},
+	{SLICE_INIT("parameters"), write_top_schema},
 	{SLICE_INIT("inlineData"), write_object},
 	{SLICE_INIT("data"), write_base64},
 	{SLICE_INIT("fileData"), write_object},
@@ -219,7 +237,7 @@ static const struct member members[] = {
 	{SLICE_INIT("functionCallingConfig"), write_object},
 	{SLICE_INIT("generationConfig"), write_object},
 	{SLICE_INIT("thinkingConfig"), write_object},
-	{SLICE_INIT("responseSchema"), write_schema},
+	{SLICE_INIT("responseSchema"), write_top_schema},
 	{.write = write_raw},
 };
 

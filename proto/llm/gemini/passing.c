@@ -104,6 +104,55 @@ static void copy_in_content(struct copy *c, json_ref member, struct slice name)
 	text_char(c->out, ']');
 }
 
+/* ---- schemas: `nullable` gets Google's spelling back ---- */
+
+static copy_member copy_in_schema;
+
+static void copy_property(struct copy *c, json_ref member, struct slice name)
+{
+	descend(c, member, name, copy_in_schema);
+}
+
+/* The object that a list of alternatives has beside null. JSON_NONE: it is another list. */
+static json_ref nullable_part(const struct json_parser *p, json_ref list)
+{
+	json_ref part = json_is(p, list, JSON_ARRAY) && json_count(p, list) == 2 ? json_first(p, list) : JSON_NONE;
+	bool fits = json_is(p, part, JSON_OBJECT) && json_member(p, part, SLICE("nullable")) == JSON_NONE &&
+		    slice_equal(json_raw(p, json_next(p, part)), SLICE(GEMINI_NULL_SCHEMA));
+
+	return fits ? part : JSON_NONE;
+}
+
+static void copy_in_schema(struct copy *c, json_ref member, struct slice name)
+{
+	const bool is_list = slice_equal(name, SLICE("anyOf"));
+	const bool is_alone =
+		c->out->size && c->out->data[c->out->size - 1] == '{' && json_next(c->p, member) == JSON_NONE;
+	json_ref part = is_list && is_alone ? nullable_part(c->p, member) : JSON_NONE;
+
+	if (part != JSON_NONE) {
+		gemini_write_key(c->out, SLICE("nullable"));
+		text_literal(c->out, "true");
+		copy_members(c, part, copy_in_schema);
+	} else if (slice_equal(name, SLICE("properties"))) {
+		descend(c, member, name, copy_property);
+	} else if (is_list || slice_equal(name, SLICE("items")) || slice_equal(name, SLICE("additionalProperties"))) {
+		descend(c, member, name, copy_in_schema);
+	} else {
+		keep(c, member, name);
+	}
+}
+
+static void copy_in_tool(struct copy *c, json_ref member, struct slice name)
+{
+	if (slice_equal(name, SLICE("functionDeclarations")))
+		descend(c, member, name, copy_in_tool);
+	else if (slice_equal(name, SLICE("parameters")))
+		descend(c, member, name, copy_in_schema);
+	else
+		keep(c, member, name);
+}
+
 /* ---- options ---- */
 
 /* The request may have been written for another model, if an alias or a fallback led here. */
@@ -123,6 +172,8 @@ static void copy_in_options(struct copy *c, json_ref member, struct slice name)
 		chat_drop(c->passing->notes, SLICE("thinkingConfig"));
 	else if (is_thinking)
 		descend(c, member, name, copy_in_thinking);
+	else if (slice_equal(name, SLICE("responseSchema")))
+		descend(c, member, name, copy_in_schema);
 	else if (!slice_equal(name, SLICE("maxOutputTokens")))
 		keep(c, member, name);
 }
@@ -171,8 +222,9 @@ static void copy_in_request(struct copy *c, json_ref member, struct slice name)
 			return;
 	if (slice_equal(name, SLICE("contents")))
 		descend(c, member, name, copy_in_content);
-	else if (c->passing->purpose != GEMINI_TO_COUNT_AT_VERTEX || slice_equal(name, SLICE("systemInstruction")) ||
-		 slice_equal(name, SLICE("tools")))
+	else if (slice_equal(name, SLICE("tools")))
+		descend(c, member, name, copy_in_tool);
+	else if (c->passing->purpose != GEMINI_TO_COUNT_AT_VERTEX || slice_equal(name, SLICE("systemInstruction")))
 		keep(c, member, name);
 	else
 		chat_drop(c->passing->notes, name);

@@ -40,6 +40,20 @@ const tests = {
     }
   },
 
+  async "nullable is an alternative of null for other providers, and stays for Google"(world) {
+    const text = { type: "string", enum: ["a"] }, either = { anyOf: [text, { type: "number" }] };
+    const schemaWith = (optional) => ({ type: "object", properties: {
+      anyOf: optional(text), nullable: optional({ type: "array", items: optional(either) }), plain: either, own: { title: "Own", anyOf: [text, { type: "null" }] },
+    } });
+    const parameters = schemaWith((part) => ({ ...part, nullable: true }));
+    const request = { contents: [said("Go.")], tools: [{ functionDeclarations: [{ name: "f", parameters }] }] };
+    await ask(world, "anthropic/m", whole(claude([{ type: "text", text: "Done." }])), request);
+    assert.deepEqual(world.asked.body.tools[0].input_schema, schemaWith((part) => ({ anyOf: [part, { type: "null" }] })));
+    request.generationConfig = { responseSchema: parameters };
+    await ask(world, "gemini/m", DONE, request);
+    assert.deepEqual(world.asked.body, request);
+  },
+
   async "a mask covers every place in both spellings, and the client gets its values back"(world) {
     const key = await guarded(world, "masks", { pii_detection_enabled: true, pii_action: "mask" });
     const request = {
