@@ -277,6 +277,15 @@ int gemini_read_request(const struct json_parser *p, struct chat *chat, struct a
 	return chat_read_end(&r, err, SLICE("contents"));
 }
 
+/* Guardrails and budgets would take such an entry for one function, and overlook its other members. */
+static bool has_foreign_tool(const struct json_parser *p)
+{
+	for (json_ref t = chat_first(p, json_member(p, 0, SLICE("tools"))); t != JSON_NONE; t = json_next(p, t))
+		if (json_member(p, t, SLICE("type")) != JSON_NONE || json_member(p, t, SLICE("name")) != JSON_NONE)
+			return true;
+	return false;
+}
+
 int gemini_read_common(const struct json_parser *p, struct api_request *request, struct api_problem *problem)
 {
 	json_ref contents = json_member(p, 0, SLICE("contents")),
@@ -297,6 +306,10 @@ int gemini_read_common(const struct json_parser *p, struct api_request *request,
 	if (options != JSON_NONE && json_type(p, options) != JSON_OBJECT)
 		return chat_refuse(problem, CHAT_MISTYPED, SLICE("'generationConfig' has to be an object."),
 			SLICE("generationConfig"));
+	if (has_foreign_tool(p))
+		return chat_refuse(problem, CHAT_INVALID,
+			SLICE("An entry of 'tools' has no 'type' or 'name'. List functions in its 'functionDeclarations'."),
+			SLICE("tools"));
 	request->include_thoughts = chat_is_true(
 		p, json_member(p, json_member(p, options, SLICE("thinkingConfig")), SLICE("includeThoughts")));
 	return 0;

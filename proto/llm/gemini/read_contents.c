@@ -87,6 +87,8 @@ bool gemini_is_public_address(struct slice uri)
 		return false;
 	rest = slice_after(rest, strlen("//"));
 	host = slice_cut(&rest, '/');
+	if (slice_contains(host, SLICE("@")) || slice_contains(host, SLICE("%"))) /* these could disguise it */
+		return false;
 	return host.size < own.size || !slice_equal_nocase(slice_of(host.data, own.size), own);
 }
 

@@ -82,11 +82,16 @@ static enum tool_runner caller_if(struct slice said, struct slice wanted)
 	return slice_equal(said, wanted) ? TOOL_CALLER : TOOL_PROVIDER;
 }
 
+bool tool_is_member(const struct json_parser *json, json_ref tool)
+{
+	struct slice key = json_key(json, tool);
+
+	return key.data && !slice_equal(key, SLICE("definition")) && !slice_equal(key, SLICE("tools"));
+}
+
 struct slice tool_type_of(const struct json_parser *json, json_ref tool)
 {
-	struct slice type = chat_member_text(json, tool, SLICE("type")), key = type.data ? type : json_key(json, tool);
-
-	return !type.data && (slice_equal(key, SLICE("definition")) || slice_equal(key, SLICE("tools"))) ? type : key;
+	return tool_is_member(json, tool) ? json_key(json, tool) : chat_member_text(json, tool, SLICE("type"));
 }
 
 enum tool_runner tool_runner_of(const struct json_parser *json, json_ref tool)

@@ -24,6 +24,9 @@ struct known_tool {
 
 extern const struct known_tool known_tools[]; /* ends with a row of zeros */
 
+/* Whether it is one of Google's own, which its member's name says whatever it contains. */
+bool tool_is_member(const struct json_parser *json, json_ref tool);
+
 /* Its `type`, or the name of its member in Gemini's API. NULL data: it is a function without one. */
 struct slice tool_type_of(const struct json_parser *json, json_ref tool);
 

@@ -136,7 +136,7 @@ static void check_offered(void *context, const struct json_parser *json, json_re
 			check_offered_name(guard, name);
 		named |= name.data != NULL;
 	}
-	if (!named)
+	if (!named || tool_is_member(json, tool))
 		check_offered_name(guard, tool_type_of(json, tool));
 }
 

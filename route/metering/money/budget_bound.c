@@ -156,6 +156,9 @@ static void read_gemini_parts(const struct json_parser *json, json_ref holder, s
 			bound->files += !is_image;
 			bound->has_recording |= !is_image;
 		}
+		if (media[1] != JSON_NONE) /* Google goes by what it fetches, such as a film at YouTube */
+			bound->has_unsure_image |= !slice_starts_with(
+				media_type_of_url(chat_member_text(json, media[1], SLICE("fileUri"))), SLICE("image/"));
 		read_gemini_parts(json, json_member(json, part, SLICE("functionResponse")), bound);
 	}
 }

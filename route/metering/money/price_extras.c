@@ -35,12 +35,29 @@ static bool may_be_dearer(struct slice tier)
 	return tier.size > 0;
 }
 
+/* Google also takes a lone value for a list, and a number for a name. */
+static bool may_ask_for_sound(const struct json_parser *json, json_ref modalities)
+{
+	bool listed = json_type(json, modalities) == JSON_ARRAY;
+
+	for (json_ref v = listed ? json_first(json, modalities) : modalities; v != JSON_NONE;
+		v = listed ? json_next(json, v) : JSON_NONE)
+		if (!slice_equal_nocase(json_string(json, v), SLICE("text")) &&
+			!slice_equal_nocase(json_string(json, v), SLICE("image")))
+			return true;
+	return false;
+}
+
 static uint32_t read_signs(const struct json_parser *json, struct slice key, json_ref value)
 {
 	uint32_t extras = 0;
 
 	if (slice_equal(key, SLICE("service_tier")) || slice_equal(key, SLICE("serviceTier")))
-		return may_be_dearer(json_string(json, value)) ? PRICE_EXTRA_PRIORITY : 0;
+		return json_type(json, value) == JSON_INTEGER || may_be_dearer(json_string(json, value))
+			       ? PRICE_EXTRA_PRIORITY
+			       : 0;
+	if (slice_equal(key, SLICE("responseModalities")))
+		return may_ask_for_sound(json, value) ? PRICE_EXTRA_AUDIO : 0;
 	for (const struct sign *sign = signs; sign < signs + sizeof(signs) / sizeof(signs[0]); sign++) {
 		if (!slice_equal(key, sign->key) ||
 			json_type(json, value) != (sign->prefix.size ? JSON_STRING : JSON_OBJECT))

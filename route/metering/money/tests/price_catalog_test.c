@@ -157,6 +157,9 @@ static void only_a_request_that_asks_for_a_dearer_rate_reserves_it(void **state)
 		{"{\"audio\":{\"voice\":\"alloy\"}}", 4, 5},
 		{"{\"service_tier\":\"flex\",\"service_tier\":\"priority\"}", 6, 7},
 		{"{\"service_tier\":\"ultrafast\"}", 6, 7},
+		{"{\"serviceTier\":3}", 6, 7},
+		{"{\"generationConfig\":{\"responseModalities\":[\"TEXT\",\"AUDIO\"]}}", 4, 5},
+		{"{\"generationConfig\":{\"responseModalities\":[\"TEXT\",\"IMAGE\"]}}", 1, 2},
 		{"{\"service_tier\":\"standard_only\",\"service_tier\":null}", 1, 2},
 	};
 	struct settings *settings = load_model("openai", "m", every_rate);

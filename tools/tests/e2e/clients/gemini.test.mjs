@@ -186,9 +186,10 @@ const tests = {
   async "a budget bounds a request in either spelling"(world) {
     const key = await makeKey(world, "bounded", { budget: { daily_usd: 0.02 } }), model = "gemini/gemini-2.5-flash", generate = `${model}:generateContent`;
     const sound = { contents: [{ parts: [{ file_data: { file_uri: "https://example.org/a.mp3", mime_type: "audio/mpeg" } }] }] };
-    for (const body of [sound, { ...HELLO, generation_config: { max_output_tokens: 60000 } }, { ...HELLO, generationConfig: { maxOutputTokens: 4000, candidate_count: 8 } }])
+    const film = { contents: [{ parts: [{ fileData: { fileUri: "https://example.org/watch?v=a", mimeType: "image/png" } }] }] };
+    for (const body of [sound, film, { ...HELLO, generation_config: { max_output_tokens: 60000 } }, { ...HELLO, generationConfig: { maxOutputTokens: 4000, candidate_count: 8 } }])
       await refusal(call(world, generate, body, key), 402, "RESOURCE_EXHAUSTED", "budget_exceeded");
-    for (const more of [{ cached_content: "cachedContents/1" }, { tools: [{ google_search: {} }] }])
+    for (const more of [{ cached_content: "cachedContents/1" }, { tools: [{ google_search: {} }] }, { tools: [{ google_search: { type: "function" } }] }])
       await refusal(call(world, generate, { ...HELLO, ...more }, key), 400, "INVALID_ARGUMENT", "unbounded_input");
     for (const [target, generation_config] of [[generate], [`${model}:streamGenerateContent?alt=sse`, { max_output_tokens: 60000 }]]) {
       const answer = await call(world, target, { ...HELLO, tools: TOOLS, generation_config }, key);

@@ -106,6 +106,10 @@ const tests = {
     assert.equal((await offers([functions("read_file"), { url_context: {} }])).status, 200);
     assert.match((await offers([functions("read_file", "erase")])).error.message, /'erase' is not allowed/);
     assert.match((await offers({ ...functions("read_file"), google_search: {} })).error.message, /'googleSearch' is not allowed/);
+    for (const disguise of [{ name: "read_file" }, { type: "function", name: "read_file" }]) {
+      assert.match((await offers([{ ...disguise, google_search: {} }])).error.message, /'functionDeclarations'/);
+      assert.match((await offers([{ google_search: disguise }])).error.message, /'googleSearch' is not allowed/);
+    }
     for (const script of [whole, events].map((form) => form(gemini([{ functionCall: { name: "erase", args: {} } }], "STOP")))) {
       const { error, parts } = await offers([functions("read_file")], script);
       assert.match(error.message, /'erase' is not allowed/);
@@ -124,6 +128,7 @@ const tests = {
     assert.equal(made.status, 201, await made.text());
     const file = (file_uri) => ({ contents: [{ parts: [{ file_data: { file_uri } }] }] });
     for (const body of [file("https://generativelanguage.googleapis.com/v1beta/files/a"), file("gs://bucket/a"),
+      file("https://a@generativelanguage.googleapis.com/v1beta/files/a"), file("https://%67enerativelanguage.googleapis.com/v1beta/files/a"),
       { contents: [said("Go.")], cached_content: "cachedContents/a" }, { contents: [said("Go.")], tools: [{ file_search: {} }] }])
       assert.equal((await ask(world, "gemini/m", DONE, body)).status, 403);
     assert.equal((await ask(world, "gemini/m", DONE, file("https://example.org/a.pdf"))).status, 200);
