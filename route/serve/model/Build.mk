@@ -11,7 +11,7 @@ obj-y += semantic_embedding.o semantic.o semantic_verify.o
 obj-y += levels.o recall.o sample.o
 test-y += steps_test
 steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/cache.o tests/driver.o tests/ending.o tests/intake.o tests/memory.o
-steps_test-y += tests/background.o tests/guardrails.o tests/memo.o tests/semantic.o tests/users.o
+steps_test-y += tests/assets.o tests/background.o tests/guardrails.o tests/memo.o tests/semantic.o tests/users.o
 $B/route/serve/model/tests/steps_test: $B/route/serve/attempt/tests/models.o $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o
 obj-y += assets.o line.o prompt_cache.o
 obj-y += background.o keep_conversation.o

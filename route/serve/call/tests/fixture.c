@@ -251,6 +251,8 @@ void fixture_settle(void)
 
 	if (client.request)
 		client_close();
+	if (storage.work)
+		storage_works(0);
 	while (storage.sealed)
 		storage_replies(0);
 	for (unsigned round = 0; round < 4; round++) {

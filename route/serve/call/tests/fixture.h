@@ -54,6 +54,7 @@ struct store_twin {
 	bool lacks_cached;      /* set by the test */
 	struct store_ticket *ticket;
 	struct store_sealed *sealed; /* the operation that waits */
+	struct records_work *work;   /* the work on records that waits */
 	unsigned receipt_count;
 	struct receipt receipt; /* the last one: only its numbers stay valid */
 	char receipt_json[CAPTURE_BYTES];
@@ -98,6 +99,7 @@ void provider_fails(unsigned upstream, enum http_failure failure, int error);
 void provider_answers(unsigned upstream, unsigned status, const char *json); /* head, body and end */
 void provider_streams(unsigned upstream, const char *events);                /* head and a first read */
 void storage_replies(int error); /* to the operation on a row; 0: it is carried out */
+void storage_works(int error);   /* the same for the work on records */
 void storage_syncs(int error);
 bool hook_replies(const char *json); /* false: none was asked */
 

@@ -1,6 +1,7 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/serve/call/tests/fixture.h"
 #include "route/outputs/notify/hook_call.h"
+#include "store/records.h"
 #include "store/retention.h"
 
 struct client_twin client;
@@ -366,7 +367,33 @@ void storage_replies(int error)
 	sealed->done(sealed);
 }
 
-/* Limits link these, and call none of them when they are bound without a store. */
+void records_work_start(struct store *store, struct records_work *work)
+{
+	(void)store;
+	assert_null(storage.work);
+	storage.work = work;
+}
+
+/* It has no record. */
+int records_get(const struct store *store, enum record_table table, struct slice id, char **value, size_t *size)
+{
+	(void)store, (void)table, (void)id;
+	*value = NULL;
+	*size = 0;
+	return -ENOENT;
+}
+
+void storage_works(int error)
+{
+	struct records_work *work = storage.work;
+
+	assert_non_null(work);
+	storage.work = NULL;
+	work->result = error ? error : work->work(work);
+	work->done(work);
+}
+
+/* Limits, assets and tenants link these, and call none of them in a call that has no real store. */
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 const struct recent *store_recent(
@@ -394,6 +421,27 @@ uint64_t store_free_tokens(
 }
 
 struct reservation *store_reservation(const struct store *store, uint64_t name, uint32_t day)
+{
+	abort();
+}
+
+int records_read(const struct store *store, enum record_table table, struct slice from, bool backwards,
+	records_tell *tell, void *context)
+{
+	abort();
+}
+
+int records_read_sealed(const struct store *store, struct slice owner, struct slice id, char **value, size_t *size)
+{
+	abort();
+}
+
+void records_write_start(struct store *store, struct records_write *write)
+{
+	abort();
+}
+
+int records_write_now(struct records_work *work, const struct record *records, unsigned count)
 {
 	abort();
 }
