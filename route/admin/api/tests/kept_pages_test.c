@@ -67,7 +67,7 @@ static void check_page(const struct route *route, struct slice row, const char *
 
 SPEC(a_large_response_is_read_elsewhere)
 {
-	const struct route *items = &page_responses_routes[0], *response = &page_responses_routes[1];
+	const struct route *items = &page_responses_routes[0], *response = &page_responses_routes[2];
 	const struct slice row = SLICE("{\"input\":[1],\"response\":{\"id\":2}}");
 
 	check_page(items, row, "\"data\":[1]");
