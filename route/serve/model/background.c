@@ -10,6 +10,7 @@
 #include <errno.h>
 
 #define LOOK_NS NS_PER_S
+#define REFUSAL_WAIT_NS (3 * NS_PER_S) /* for a provider that has neither refused nor begun */
 
 /* No connection bounds these calls. The counts are per shard. */
 enum { CALLS_MAX = 1024, WORKSPACE_CALLS_MAX = 256 };
@@ -29,9 +30,11 @@ struct background {
 	struct model_call *call;
 	struct list link; /* in shard->backgrounds, until the call has its receipt */
 	enum phase phase;
-	bool detached; /* The client has its answer, and the call owns the request's first hold. */
+	bool detached; /* The request has no client, and the call owns its first hold. */
 	bool pinned;   /* The client has left a stream. */
 	bool cancelled;
+	struct http_request *client; /* of a detached call: pinned until it is answered, then NULL */
+	struct slice client_headers;
 	struct timer timer;
 	/* A reply may come while the request is offloaded, so `watch` has memory of its own for each operation. */
 	struct kept watch;
@@ -85,6 +88,35 @@ static void wake_in(struct background *background, uint64_t wait_ns)
 	timer_arm(request_timers(request), &background->timer, request_now_ns(request) + wait_ns);
 }
 
+/* False: the client has left. */
+static bool tell_client(struct background *background, unsigned status, struct slice headers, struct slice body)
+{
+	struct http_request *client = background->client;
+	bool listens = !client->gone;
+
+	background->client = NULL;
+	if (listens)
+		http_respond(client, status, headers, body);
+	http_unpin(client);
+	return listens;
+}
+
+static bool tell_id(struct background *background)
+{
+	return tell_client(background, 200, background->client_headers, background->object);
+}
+
+/* Nobody can fetch a response whose id nobody got. */
+void background_accept(struct model_call *call)
+{
+	struct background *background = call->background;
+
+	if (!background->client)
+		return;
+	background->cancelled = !tell_id(background);
+	wake_in(background, background->cancelled || call->shard->aborting ? 0 : LOOK_NS);
+}
+
 /* Nobody can fetch a response whose row was deleted or evicted. */
 static void on_looked(struct kept *kept)
 {
@@ -116,6 +148,8 @@ static void look(struct timer *timer)
 	if (call->shard->aborting)
 		cut(call, api_error_overloaded(
 				  SLICE("draining"), SLICE("The gateway stopped before this response was complete.")));
+	else if (background->client)
+		background_accept(call);
 	else if (background->cancelled && !(attempt && unfinished_is_worth_waiting(call, attempt)))
 		cut(call, api_error_of(STATUS_CLIENT_GONE, SLICE("cancelled"), SLICE("This response was cancelled."),
 				  SLICE_NONE));
@@ -268,7 +302,7 @@ static struct http_request *copy_head(struct request *request)
 	return copied ? copy : NULL;
 }
 
-/* Answers the client and frees its connection. From here on the request is an internal one. */
+/* From here on the request is an internal one. Its client waits for the id, or for a provider's refusal. */
 static bool detach(struct model_call *call)
 {
 	struct request *request = call->request;
@@ -285,7 +319,9 @@ static bool detach(struct model_call *call)
 	request->deployment = SLICE_NONE;
 	request->gone = request->internal = call->background->detached = true;
 	http->user = NULL;
-	http_respond(http, 200, text_slice(&response.headers), call->background->object);
+	http_pin(http);
+	call->background->client = http;
+	call->background->client_headers = text_slice(&response.headers);
 	return true;
 }
 
@@ -317,8 +353,10 @@ enum call_step step_background_stored(struct call *base)
 	}
 	if (!client_streams && !detach(call))
 		return call_refuse_memory(base);
+	if (background->phase == STORING_REPLAY) /* A repeat gets the id, so the first request does too. */
+		tell_id(background);
 	background->phase = RUNNING;
-	wake_in(background, call->shard->aborting ? 0 : LOOK_NS);
+	wake_in(background, call->shard->aborting ? 0 : background->client ? REFUSAL_WAIT_NS : LOOK_NS);
 	return CALL_NEXT;
 }
 
@@ -335,11 +373,26 @@ static void release(struct timer *timer)
 		http_unpin(background->call->request->http);
 }
 
+/* The call has ended while its client still waits. After a keep-alive, no error response was prepared. */
+static void tell_end(struct background *background)
+{
+	const struct call *base = &background->call->base;
+	const struct response *error = &base->response;
+
+	if (base->request->head_sent || base->outcome == OUTCOME_SERVED || error->headers.full || !error->body_count)
+		tell_id(background);
+	else
+		tell_client(background, base->request->status, text_slice(&error->headers),
+			slice_of(error->body->iov_base, error->body->iov_len));
+}
+
 static enum call_step answer(struct call *base)
 {
 	struct background *background = model_call_of(base)->background;
 
 	background->phase = ENDED;
+	if (background->client)
+		tell_end(background);
 	if (background->detached || background->pinned) {
 		timer_init(&background->timer, release);
 		wake_in(background, 0);

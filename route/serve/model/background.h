@@ -11,6 +11,7 @@
 bool background_is_cancelled(const struct model_call *call); /* false for a call in the foreground */
 
 /* For a call that has a `background`. */
+void background_accept(struct model_call *call); /* A provider has begun, so a waiting client gets the id. */
 bool background_outlives_client(struct model_call *call);
 enum call_step background_end(struct model_call *call); /* in place of step_answer(), and again after each wait */
 

@@ -2,6 +2,7 @@
  * Streams a response (events or audio) to the client. The head waits for the first content, so that an earlier failure
  * gets its own status. After keepalive_ms the head is sent anyway, and comments keep the connection open.
  */
+#include "route/serve/model/background.h"
 #include "route/serve/model/guard.h"
 #include "route/serve/model/internal.h"
 
@@ -96,6 +97,8 @@ bool client_stream_commit(struct model_call *call, struct attempt *attempt)
 	call->stream.first_content_ns = request_now_ns(call->request);
 	if (call->payload.stream)
 		body_forget_later(call);
+	if (call->background)
+		background_accept(call);
 	return true;
 }
 

@@ -82,7 +82,7 @@ const tests = {
     assert.equal(await reading(), "cancelled");
   },
 
-  async "limits refuse at once, and a provider's failure shows in the response"(world) {
+  async "limits and providers refuse at once, and a later failure shows in the response"(world) {
     assert.equal((await refusal(begin(world, "brief", {}, "poor-key")))[0], 402);
     assert.deepEqual(await refusal(begin(world, "none")), [404, "model_not_found"]);
     assert.deepEqual(await refusal(begin(world, "brief", { store: false })), [400, "unsupported_feature"]);
@@ -90,10 +90,24 @@ const tests = {
     assert.equal((await refusal(begin(world, "brief", {}, "single-key")))[0], 429);
     await client(world, "single-key").responses.cancel(id);
     await receiptOf(world, id);
-    for (const model of ["test/mock-status-400", "test/mock-cut"]) {
-      const { status, error } = await ended(world, (await begin(world, model)).id);
-      assert.ok(status === "failed" && error.code && error.message, model);
+    assert.equal((await refusal(begin(world, "test/mock-status-400")))[0], 400);
+    const repeatable = await post(world, "/v1/responses", { model: "test/mock-status-400", input: "Hello", background: true }, { headers: { "idempotency-key": "refused" } });
+    for (const begun of [await repeatable.json(), await begin(world, "test/mock-cut")]) {
+      const { status, error } = await ended(world, begun.id);
+      assert.ok(status === "failed" && error.code && error.message, begun.model);
     }
+  },
+
+  async "a silent provider does not hold the id back, and a client that leaves without the id cancels"(world) {
+    const leaving = new AbortController();
+    const left = client(world).responses.create({ model: "silent", input: "Hello", background: true }, { signal: leaving.signal }).catch(() => {});
+    await runsUpstream(world, 1);
+    leaving.abort();
+    await left;
+    const { id, status } = await begin(world, "silent");
+    assert.equal(status, "in_progress");
+    await client(world).responses.cancel(id);
+    await runsUpstream(world, 0);
   },
 
   async "guardrails hold"(world) {
@@ -118,7 +132,7 @@ const model = (id, upstream) => `  - { id: ${id}, provider: openai, upstream_mod
 const open = (build) => openProviders(build, USUAL_MODELS, {
   shards: 2,
   drainMs: 200,
-  extraModels: model("brief", "mock-slow-300") + model("paced", "mock-events-20-paced-50") + model("endless", "mock-events-10000-paced-50"),
+  extraModels: model("brief", "mock-slow-300") + model("silent", "mock-slow-60000") + model("paced", "mock-events-20-paced-50") + model("endless", "mock-events-10000-paced-50"),
   extra: `  - { name: poor, secret: poor-key, budget: { daily_usd: 0.000001 } }
   - { name: rich, secret: rich-key }
   - { name: single, secret: single-key, limits: { concurrency: 1 } }
