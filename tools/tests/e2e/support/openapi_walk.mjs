@@ -51,7 +51,7 @@ async function conversations(call) {
   await call("POST", path, { metadata: { a: "b" } });
   for (const target of [path, `${path}/items?limit=1`, `${path}/items/${first_id}`]) await call("GET", target);
   for (const target of [`${path}/items/${first_id}`, path]) await call("DELETE", target);
-  const failing = await call("POST", "/v1/responses", { model: "south/down", input: "Hello", background: true });
+  const failing = await call("POST", "/v1/responses", { model: "south/down", input: "Hello", background: true }, { headers: { "idempotency-key": "background" } });
   await call("POST", `/v1/responses/${failing.id}/cancel`);
 }
 
