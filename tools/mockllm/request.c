@@ -3,6 +3,7 @@
  * 400 for a body that it would refuse. Everything read here is copied or counted, because the JSON view is the
  * shard's.
  */
+#include "core/json_write.h"
 #include "tools/mockllm/bedrock.h"
 #include "tools/mockllm/engines.h"
 #include "tools/mockllm/kinds.h"
@@ -110,6 +111,8 @@ static bool authorized(const struct http_head *head, enum mock_path path)
 	const struct mock_format *format = mock_format_of(path);
 	struct slice value = http_header(head, SLICE("authorization"));
 
+	if (path == MOCK_MODELS && http_header(head, SLICE("anthropic-version")).size)
+		format = mock_format_of(MOCK_MESSAGES);
 	if (format && format->key_header && http_header(head, slice_of_string(format->key_header)).size)
 		return true;
 	return value.size > 7 && slice_equal_nocase(slice_of(value.data, 7), SLICE("Bearer "));
@@ -138,9 +141,34 @@ static void answer_last(struct mock_connection *c)
 	free((void *)(uintptr_t)last.data);
 }
 
+static const char *const listed_ids[] = {"mock", "mock-events-100", "mock-tool"};
+enum { LISTED_COUNT = sizeof(listed_ids) / sizeof(listed_ids[0]) };
+
+/* They fit on the first page. */
+static void list_as_anthropic(struct mock_connection *c)
+{
+	char memory[1024];
+	struct text t = text_over(memory, sizeof(memory));
+
+	text_literal(&t, "{\"data\":[");
+	for (size_t i = 0; i < LISTED_COUNT; i++) {
+		json_put_object(&t, NULL);
+		json_put_string(&t, "type", "model");
+		json_put_string(&t, "id", listed_ids[i]);
+		json_put_string(&t, "display_name", listed_ids[i]);
+		json_put_string(&t, "created_at", "2026-09-21T00:00:00Z");
+		text_char(&t, '}');
+	}
+	text_char(&t, ']');
+	json_put_bool(&t, "has_more", false);
+	json_put_string(&t, "first_id", listed_ids[0]);
+	json_put_string(&t, "last_id", listed_ids[LISTED_COUNT - 1]);
+	text_char(&t, '}');
+	mock_answer_whole(c, 200, slice_of(NULL, 0), text_slice(&t));
+}
+
 static void answer_models(struct mock_connection *c)
 {
-	static const char *const ids[] = {"mock", "mock-events-100", "mock-tool"};
 	struct slice id = slice_after(c->head.path, SLICE("/v1/models").size);
 	char memory[1024];
 	struct text t = text_over(memory, sizeof(memory));
@@ -157,10 +185,14 @@ static void answer_models(struct mock_connection *c)
 		mock_answer_whole(c, 200, slice_of(NULL, 0), text_slice(&t));
 		return;
 	}
+	if (http_header(&c->head, SLICE("anthropic-version")).size) {
+		list_as_anthropic(c);
+		return;
+	}
 	text_literal(&t, "{\"object\":\"list\",\"data\":[");
-	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
+	for (size_t i = 0; i < LISTED_COUNT; i++) {
 		text_string(&t, i ? ",{\"id\":\"" : "{\"id\":\"");
-		text_string(&t, ids[i]);
+		text_string(&t, listed_ids[i]);
 		text_literal(&t, "\",\"object\":\"model\",\"created\":1790000000,\"owned_by\":\"mockllm\"}");
 	}
 	text_literal(&t, "]}");

@@ -58,11 +58,13 @@ export const editing = {
     assert.equal(await tab.title(), "Setup");
     await tab.go("Providers");
     await addProvider(tab, { Provider: ["openai"], "API key": typed[0], "Base URL": url });
-    // The simulator has no list of models for this API.
     await addProvider(tab, { Provider: ["anthropic"], "API key": typed[1], "Base URL": world.mock.base });
+    await addProvider(tab, { Provider: ["compatible"], Name: "unlisted", "Base URL": `${world.mock.base}/nothing/here`, "API key": "sk-typed-third" });
     await tab.sees("did not list its models");
     await tab.inspect("provider-form");
     await tab.click("Add anyway");
+    await tab.click("Delete", tab.row("unlisted"));
+    await tab.click("Delete");
     assert.deepEqual(await column(tab, "Providers", "Provider"), [`openaiopenai · ${url}`, `anthropicanthropic · ${url}`]);
     assert.equal(await tab.page.locator("nav").getByText("Setup").count(), 0);
 
