@@ -3,6 +3,7 @@
 
 #include "route/admin/recommendations/change.h"
 #include "route/control/snapshot/snapshot.h"
+#include "route/control/tenancy/json_config.h"
 #include "route/routing/deployments/model_index.h"
 #include "tools/tollgate/config/encrypted.h"
 
@@ -166,25 +167,45 @@ static bool make_change(struct edit *edit, struct yaml_patch *patch, const struc
 	return false;
 }
 
+/* NULL: there are none, or they are beyond the limits of a document. */
+static const struct config_node *read_changes(struct edit *edit)
+{
+	struct json_config *document = config_alloc(&edit->memory, 1, sizeof(*document));
+	json_ref list = json_member(edit->body, 0, SLICE("changes"));
+	const struct config_node *changes;
+
+	if (!document || list == JSON_NONE)
+		return NULL;
+	document->memory = &edit->memory;
+	document->report = &edit->errors;
+	changes = json_config_read(document, edit->body, list);
+	return edit->errors.count ? NULL : changes;
+}
+
+static bool has_placeholder(const struct config_node *node)
+{
+	for (const struct config_entry *entry = node->first; entry; entry = entry->next)
+		if (has_placeholder(entry->value))
+			return true;
+	return node->kind == CONFIG_SCALAR && slice_contains(node->text, SLICE(SECRETS_OPENING));
+}
+
 void config_patch(struct edit *edit)
 {
 	static const char *const fields[] = {"version", "changes", NULL};
 	struct yaml_patch patch = edit_patch(edit);
-	const struct config_node *changes = NULL;
-	json_ref list;
+	const struct config_node *changes;
 
 	if (!edit_read_body(edit, fields) || !config_file_is_writable(edit) || !config_file_has_version(edit))
 		return;
-	list = json_member(edit->body, 0, SLICE("changes"));
-	if (list != JSON_NONE && slice_contains(json_raw(edit->body, list), SLICE(SECRETS_OPENING))) {
-		reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
-			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
-		return;
-	}
-	if (list != JSON_NONE)
-		changes = change_parse(json_raw(edit->body, list), &edit->memory);
+	changes = read_changes(edit);
 	if (!changes || changes->kind != CONFIG_LIST || !changes->count || changes->count > CHANGES_MAX) {
 		refuse_shape(edit);
+		return;
+	}
+	if (has_placeholder(changes)) {
+		reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
 		return;
 	}
 	for (const struct config_entry *item = changes->first; item; item = item->next)
