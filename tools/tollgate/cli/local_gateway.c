@@ -31,8 +31,7 @@ static bool data_dir_in(const struct config_node *root, char data_dir[static PAT
 	return snprintf(data_dir, PATH_MAX, "%s", config_is_null(node) ? usual : node->text.data) < PATH_MAX;
 }
 
-/* Reads this one field, since the file's other variables may be set in the gateway's terminal alone. */
-static bool data_dir_of_file(const char *path, char data_dir[static PATH_MAX])
+bool data_dir_of_file(const char *path, char data_dir[static PATH_MAX])
 {
 	struct config_source source = {.lookup = look_up, .unset_later = true};
 	struct config_memory memory;

@@ -23,4 +23,10 @@ bool local_gateway_find(struct local_gateway *gateway, unsigned timeout_s);
 /* The data directory of that gateway, or else the one that a start here would use again. False: there is none. */
 bool local_data_dir(char data_dir[static PATH_MAX]);
 
+/*
+ * Reads this one field: the file's other variables may be set in the gateway's terminal alone, and the key of its
+ * encrypted secrets may be lost with the directory. False: the file does not tell. Prints nothing.
+ */
+bool data_dir_of_file(const char *path, char data_dir[static PATH_MAX]);
+
 #endif

@@ -8,7 +8,7 @@
 const struct command_option data_dir_options[] = {
 	{"data-dir", "DIR", "the data directory (default: that of this folder's gateway)", .letter = 'd',
 		.excludes = "config"},
-	{"config", "FILE", "take data_dir from this configuration, whose variables have to be set", .letter = 'c'},
+	{"config", "FILE", "take data_dir from this configuration", .letter = 'c'},
 	{0},
 };
 
@@ -16,17 +16,19 @@ int data_dir_of(const struct arguments *arguments, char data_dir[static PATH_MAX
 {
 	const char *given = argument(arguments, "data-dir"), *path = argument(arguments, "config");
 	struct configuration configuration = {.path = path};
-	struct settings *settings = path ? configuration_load(&configuration, configuration_print_error, NULL) : NULL;
+	struct settings *settings;
 	int bytes;
 
-	configuration_fini(&configuration);
 	if (!given && !path)
 		return local_data_dir(data_dir) ? CLI_DONE
 						: usage_error(arguments, "name the gateway with -d DIR or -c FILE");
+	if (path && data_dir_of_file(path, data_dir))
+		return CLI_DONE;
+	settings = path ? configuration_load(&configuration, configuration_print_error, NULL) : NULL; /* it says why */
+	configuration_fini(&configuration);
 	if (!given && !settings)
 		return CLI_FAILED;
 	bytes = snprintf(data_dir, PATH_MAX, "%s", settings ? settings->data_dir : given);
-	if (settings)
-		settings_free(settings);
+	settings_free(settings);
 	return bytes < PATH_MAX ? CLI_DONE : usage_error(arguments, "the data directory has a name that is too long");
 }
