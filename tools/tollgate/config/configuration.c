@@ -20,6 +20,7 @@ struct reading {
 	bool generated; /* the YAML's line numbers mean nothing to the user */
 	bool failed;    /* one of our variables is missing: further errors would mislead */
 	struct adaptation adaptation;
+	struct config_source variables; /* for those within encrypted secrets */
 };
 
 const char *configuration_find(const struct arguments *arguments)
@@ -139,9 +140,11 @@ static const char *look_up(void *context, const char *name)
 
 static struct config_source source_of(struct reading *reading, struct slice yaml)
 {
+	reading->variables = (struct config_source){.lookup = look_up, .lookup_context = reading, .unset_later = true};
 	return (struct config_source){.yaml = yaml,
 		.lookup = look_up,
 		.lookup_context = reading,
+		.edit_context = &reading->variables,
 		.edit = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX)) ? encrypted_read : NULL};
 }
 
@@ -167,6 +170,18 @@ struct starter configuration_starter(const struct configuration *configuration)
 		.editable = configuration->draft};
 }
 
+/* Errors in the generated text have no place, and the user may not know that the admin API has saved a part of it. */
+static void name_edited_file(struct reading *reading, const struct starter *starter)
+{
+	char line[LINE_BYTES];
+
+	if (starter->editable.data || strcmp(starter_unread_file(starter), STARTER_EDITED_FILE) != 0)
+		return;
+	snprintf(line, sizeof(line), "the providers and models are those of %s/" STARTER_EDITED_FILE,
+		starter->data_dir ? starter->data_dir : ADAPT_DATA_DIR);
+	on_error(reading, 0, 0, line);
+}
+
 static struct settings *load_environment(struct reading *reading)
 {
 	const struct starter starter = configuration_starter(reading->configuration);
@@ -184,6 +199,8 @@ static struct settings *load_environment(struct reading *reading)
 		on_error(reading, 0, 0, "the addresses in the options and the environment are too long");
 	} else {
 		settings = parse(reading, text_slice(&yaml));
+		if (!settings)
+			name_edited_file(reading, &starter);
 	}
 	if (yaml.data)
 		explicit_bzero(yaml.data, yaml.size);

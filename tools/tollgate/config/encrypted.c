@@ -1,6 +1,7 @@
 /* See encrypted.h. */
 #include "tools/tollgate/config/encrypted.h"
 
+#include "core/config_expand.h"
 #include "core/hex.h"
 #include "core/text.h"
 #include "route/settings/tables.h"
@@ -16,7 +17,8 @@ struct walk {
 	const char *data_dir;
 	struct config_memory *memory;
 	struct config_report *errors;
-	struct sealed *sealed; /* NULL until the first secret needs it */
+	const struct config_source *variables; /* for decrypting */
+	struct sealed *sealed;                 /* NULL until the first secret needs it */
 	char row[SEALED_KEY_BYTES];
 };
 
@@ -119,6 +121,7 @@ static void decrypt_secret(struct walk *walk, struct config_node *secret)
 	}
 	secret->text = slice_of(text, bytes.size - SEALED_OVERHEAD_BYTES);
 	secret->plain = false;
+	config_expand(secret, walk->variables, walk->memory, walk->errors);
 }
 
 void encrypted_write(
@@ -127,13 +130,13 @@ void encrypted_write(
 	run(&(struct walk){encrypt_secret, data_dir, memory, .errors = errors}, root);
 }
 
-void encrypted_read(void *unused, struct config_node *root, struct config_memory *memory, struct config_report *errors)
+void encrypted_read(
+	void *variables, struct config_node *root, struct config_memory *memory, struct config_report *errors)
 {
 	const struct config_node *given = config_member(root, "data_dir");
 	const char *data_dir = !config_is_null(given) && given->kind == CONFIG_SCALAR
 				       ? given->text.data
 				       : schema_find(&settings_schema, SLICE("data_dir"))->fallback;
 
-	(void)unused;
-	run(&(struct walk){decrypt_secret, data_dir, memory, .errors = errors}, root);
+	run(&(struct walk){decrypt_secret, data_dir, memory, errors, .variables = variables}, root);
 }

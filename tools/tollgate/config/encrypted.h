@@ -21,7 +21,11 @@ static inline bool secret_is_variable(struct slice text)
 void encrypted_write(
 	struct config_node *root, const char *data_dir, struct config_memory *memory, struct config_report *errors);
 
-/* For config_source.edit: decrypts with the key of the configuration's own data_dir. */
-void encrypted_read(void *unused, struct config_node *root, struct config_memory *memory, struct config_report *errors);
+/*
+ * For config_source.edit: decrypts with the key of the configuration's own data_dir. `variables` is the config_source
+ * that fills in the variables within a secret.
+ */
+void encrypted_read(
+	void *variables, struct config_node *root, struct config_memory *memory, struct config_report *errors);
 
 #endif

@@ -177,6 +177,18 @@ models: [{ id: m, provider: a }]
     assert.equal(onDisk(world).replace('"${PATH}"', "${HOME}"), original);
   },
 
+  "escapes mean what they do in JSON, as the libraries of Python and Go write them": async (world) => {
+    await world.start(world.config("providers: [{ name: a, kind: vllm, credentials: [{ api_key: old }] }]\nmodels: [{ id: m, provider: a }]\n"));
+    const set = async (path, json) => {
+      const body = `{"version":"${(await show(world)).version}","changes":[{"op":"set","path":${JSON.stringify(path)},"value":${json}}]}`;
+      return (await fetch(`${world.base}/admin/config`, { method: "PATCH", body, headers: { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json", connection: "close" } })).status;
+    };
+    const placeholder = (await show(world)).document.providers[0].credentials[0].api_key;
+    assert.equal(await set(["providers", "0", "credentials"], `[{"api_key":"${placeholder.replace("<", "\\u003c")}"}]`), 400);
+    assert.equal(await set(["models", "0", "public_name"], '"\\ud83d\\ude80"'), 200);
+    assert.equal((await show(world)).document.models[0].public_name, "\u{1f680}");
+  },
+
   "a refused change changes nothing, also if others in its list were good": async (world) => {
     await world.start();
     const before = onDisk(world), { text, version } = await show(world), patch = patchOf(world.ask), good = ["set", ["region"], "south"];
@@ -253,7 +265,7 @@ const firstRun = {
     await gateway.stop();
     await user.shell(`! grep -r ${PROVIDER_KEY} .`);
 
-    for (const [TOLLGATE_KEK, message] of [[second, /cannot be decrypted/], ["", /TOLLGATE_KEK is not set/]])
+    for (const [TOLLGATE_KEK, message] of [[second, /cannot be decrypted[^]*tollgate-data\/config.yaml/], ["", /TOLLGATE_KEK is not set/]])
       assert.match((await user.tollgate(`run ${args.join(" ")}`, { ...env, TOLLGATE_KEK })).stderr, message);
     fs.chmodSync(user.at("tollgate-data/config.yaml"), 0o400);
     const again = await user.serve(args, { ...env, TOLLGATE_KEK: second, TOLLGATE_KEK_PREVIOUS: first });
@@ -261,6 +273,19 @@ const firstRun = {
     assert.equal(refusal(await patch(["remove", ["models"]])), "409 config_read_only");
     await again.stop();
     await user.shell(`tollgate init --listen ${user.address}; tollgate check`, env);
+  },
+  "a variable within an encrypted secret is filled in, and a lost store is restored by the file that needs its key": async (user, { base_url }) => {
+    const patch = patchOf(askAs(user)), env = { TOLLGATE_MASTER_KEY: MASTER_KEY, REST: PROVIDER_KEY.slice(3) };
+    fs.writeFileSync(user.at("tollgate.yaml"), `listen: [{ address: "${user.address}" }]\nadmin: { master_key: ${MASTER_KEY} }\ndata_dir: store\n`);
+    const modelCount = async () => (await askAs(user)("GET", "/admin/models")).json.data.length;
+    const gateway = await user.serve([], env);
+    const provider = (rest) => ({ name: "p", base_url, credentials: [{ api_key: PROVIDER_KEY.slice(0, 3) + rest }] });
+    assert.match((await patch(["add", ["providers"], provider("${ABSENT}")])).json.error.message, /ABSENT is not set/);
+    await patch(["add", ["providers"], provider("${REST}")], ["add", ["models"], { id: "p/*", provider: "p" }]);
+    assert.match(user.read("tollgate.yaml"), /api_key: "encrypted:/);
+    assert.equal(await modelCount(), 1);
+    await gateway.stop();
+    await user.shell("tollgate backup copy -c tollgate.yaml && rm -r store && tollgate restore copy -c tollgate.yaml && tollgate check", env);
   },
   "a setup that cannot be read is an error": async (user) => {
     await user.shell("mkdir -p folder/setup.yaml link && ln -s absent link/setup.yaml");
