@@ -49,9 +49,11 @@ const tests = {
   "a batch that a client sends again to another node is billed there alone": ({ build }) =>
     withNodes(build, 2, async (provider, first, second) => {
       const send = (node) => node.client.anthropic("app").messages.batches.create({ requests: many(LINES / 4, request) });
-      provider.pause = (stage) => stage === "upload" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
+      provider.pause = (stage) => stage === "create" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
       await refuses(send(first), 502, /status 500/);
       provider.pause = null;
+      provider.batches.clear();
+      assert.ok((await first.client.budget("app")).reserved_usd > 0);
       provider.end((await send(second)).id);
       await second.client.booked("app");
       assert.equal((await first.client.booked("app")).filter(({ routing }) => routing.reason.endsWith(": line-0")).length, 1);
