@@ -88,7 +88,7 @@ static void page_resource(struct request *request)
 	if (challenge_has_metadata(request))
 		request_answer_printed(request, MEDIA_JSON, print_resource);
 	else
-		page_refuse(request, 404, SLICE("unknown_path"),
+		page_refuse(request, 404, SLICE("issuer_not_found"),
 			SLICE("No issuer's tokens are accepted at this path. Send an API key."), SLICE_NONE);
 }
 

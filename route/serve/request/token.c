@@ -280,6 +280,7 @@ struct api_error token_refusal(enum token_fault fault)
 		return api_error_overloaded(SLICE("issuer_unavailable"), message);
 	if (fault == TOKEN_BUSY)
 		return api_error_overloaded(SLICE("gateway_overloaded"), message);
-	return api_error_of(
-		401, fault == TOKEN_EXPIRED ? SLICE("expired_token") : SLICE("invalid_token"), message, SLICE_NONE);
+	if (fault == TOKEN_EXPIRED)
+		return api_error_of(401, SLICE("expired_token"), message, SLICE_NONE);
+	return api_error_of(401, SLICE("invalid_token"), message, SLICE_NONE);
 }

@@ -124,7 +124,7 @@ const tests = {
     for (const role of ["owner", "admin", "developer", "billing", "viewer"]) {
       const token = await createSecret(demo, "/admin/tokens", { role });
       for (const route of routes("Admin paths")) {
-        const allowed = role === "owner" || route.access === "all" || route.access.includes(role);
+        const allowed = role === "owner" || ["all", "no key needed"].includes(route.access) || route.access.includes(role);
         assert.equal(await errorCodeOf(demo, route, token) !== "role_missing", allowed, `${role}: ${route.method} ${route.target}`);
       }
     }
@@ -134,7 +134,8 @@ const tests = {
     issue(demo.folder, "server"); // one metric exists only with a certificate
     const secure = `{ address: "127.0.0.1:${await freePort()}", tls: { cert: ${demo.at("server.pem")}, key: ${demo.at("server.key")} } }`;
     const renewing = '{ name: filed, kind: openai_compatible, base_url: "http://provider.invalid/v1", credentials: [{ api_key_file: /nonexistent }] }';
-    const gateway = await demo.start(DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`).replace("providers:\n", `providers:\n  - ${renewing}\n`));
+    const identity = `identity: { issuers: [{ issuer: "http://127.0.0.1:${await freePort()}", audience: docs, roles: [{ role: viewer }] }] }\n`;
+    const gateway = await demo.start(identity + DEMO.replace("listen:\n", `listen:\n  - ${secure}\n`).replace("providers:\n", `providers:\n  - ${renewing}\n`));
     await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini", { stream: true }), { key: DEMO_KEY })).text();
 
     const [record] = await eventually(() => gateway.child.output().match(/^\{.*"message":"request".*\}$/m), "the access record");
@@ -142,7 +143,7 @@ const tests = {
     const [adminRecord] = await eventually(() => gateway.child.output().match(/^\{.*"path":"\/admin\/status".*\}$/m), "the admin's record");
     const logged = Object.keys({ ...JSON.parse(record), ...JSON.parse(adminRecord) });
     const fields = rows("docs/reference/metrics.md", "Log fields").flatMap(([names]) => codeSpans(names));
-    const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "endpoint", "mcp_method", "trace_id"];
+    const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "endpoint", "mcp_method", "trace_id", "user"];
     assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
 
     await post(demo, "/admin/teams", { id: "gauged", budget: { daily_usd: 1 } }, { key: DEMO_MASTER_KEY });

@@ -132,7 +132,7 @@ function checkInstaller(program, words) {
 const checkAgentPage = (text) => assert.ok(read("docs/coding-agents.md").includes(text), "only the agents of coding-agents.md are tested");
 
 const NOT_RUN = [
-  [/^(claude|codex|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
+  [/^(claude|codex|gemini|opencode)$/, (program, words) => checkAgentPage([program, ...words].join(" "))],
   [/^(apt|tar|npx|docker|tollgate-.*\/tollgate)$/, checkInstaller],
   [/^make$/, (_, words) => checkMake(words)],
   [/^build\/sim$/, (_, words) => checkSimulation("fuzz/sim", words)],
@@ -181,7 +181,7 @@ async function runShell(demo, text) {
 
 async function runModule(demo, text) {
   // Without a URL, an SDK would call its maker's servers.
-  if (/from "(?!node:)/.test(text)) assert.ok(text.includes(`baseURL: "${DEMO_URL}`), "an SDK example must set baseURL to the demo");
+  if (/from "(?!node:)/.test(text)) assert.ok(["baseURL", "baseUrl"].some((name) => text.includes(`${name}: "${DEMO_URL}`)), "an SDK example must set baseURL to the demo");
   fs.writeFileSync(demo.at("example.mjs"), localized(demo, text));
   await demo.start();
   assertOutput(execute(demo, process.execPath, "--no-warnings", "example.mjs"), captures(text, /\/\/ prints: (.*)/g).join("\n"));

@@ -57,7 +57,7 @@ const CODE_PATTERNS = [
   String.raw`[.>]code = \w+ == \w+ \? ${LITERAL}`,
   String.raw`\b[45]\d\d,\s*${LITERAL},\s*${SENTENCE}`, // between status and message
   String.raw`\b\w*refuse\w*\([^";{]*?${LITERAL},`, // the first literal of a refusal; a last argument is the field at fault
-  String.raw`\bapi_error_(?:of\(\s*\d+,|overloaded\()\s*${LITERAL}`,
+  String.raw`\bapi_error_(?:of\(\s*(?:\d+|STATUS_\w+),|overloaded\()\s*${LITERAL}`,
   String.raw`_error"(?:\)|, \d+\})?,\s*${LITERAL},\s*${SENTENCE}`, // in a table, between type and message
   String.raw`\b[45]\d\d,\s*\w+ \? ${LITERAL}`, // one of two, after the status
   String.raw`"(\w+_not_found)"`,

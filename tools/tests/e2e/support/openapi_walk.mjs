@@ -10,6 +10,7 @@ export const walkable = (yaml) => yaml
   .replace("providers:\n", `providers:\n  - { name: openai, kind: openai, base_url: ${yaml.match(/"http:.*?"/)}, credentials: [{ api_key: upstream-secret }] }\n`)
   .replace("models:\n", `models:
   - { id: media, provider: openai, upstream_model: mock, quality: 0.1, price: { input: 1, output: 1 } }
+  - { id: ranker, provider: north, upstream_model: mock, capabilities: [rerank], quality: 0.1, price: { input: 1, output: 1 } }
   - { id: tool, provider: north, upstream_model: mock-tool, quality: 0.1, price: { input: 1, output: 1 } }
   - { id: stalled, provider: north, upstream_model: mock-stall-head, quality: 0.1, price: { input: 1, output: 1 } }
   - { id: hosted, provider: north, upstream_model: mock, quality: 0.1, hosted: true, free_tokens_per_month: 10, price: { input: 1, output: 1 } }\n`)
@@ -71,7 +72,7 @@ async function media(call) {
   await call("POST", "/v1/audio/transcriptions", form, { key });
   await call("POST", "/v1/audio/translations", form, { key });
   await call("POST", "/v1/images/edits", { model: "media", prompt: "A gate", images: [{ image_url: "https://a.invalid/a.png" }] }, { key });
-  await call("POST", "/v1/rerank", { model: "media", query: "gate", documents: ["A gate"] }, { key });
+  await call("POST", "/v1/rerank", { model: "ranker", query: "gate", documents: ["A gate"] }, { key });
   await call("POST", "/v1/audio/speech", { model: "media", input: "Hello", voice: "alloy" }, { key });
   await call("POST", "/v1/images/generations", { model: "media", prompt: "A gate" }, { key });
 }
