@@ -71,6 +71,11 @@ static uint64_t rate_id(const struct request *request, const char *user)
 	return lockout_id_of_secret(request->worker->services->lockout, text_slice(&name));
 }
 
+static bool is_named_by_header(const struct request *request)
+{
+	return request->person && !request->person->issuer;
+}
+
 static bool keeps_rate(struct request *request)
 {
 	static const struct lockout_settings one = {REQUESTS_OF_ONE, WINDOW_S * NS_PER_S, WINDOW_S * NS_PER_S};
@@ -81,7 +86,7 @@ static bool keeps_rate(struct request *request)
 	const struct person *person = request->person;
 	uint64_t now_ns = request_now_ns(request), own = rate_id(request, person ? person->user : "");
 	uint64_t joint = rate_id(request, NULL), left_ns = lockout_left_ns(lockout, own, now_ns);
-	bool is_named = person && !person->issuer;
+	bool is_named = is_named_by_header(request);
 
 	if (is_named && !left_ns)
 		left_ns = lockout_left_ns(lockout, joint, now_ns);
@@ -106,21 +111,32 @@ bool holder_admit(struct request *request)
 struct binding {
 	struct letter message;
 	struct request *request;
-	struct limit_entry *user; /* NULL: the holder has no budget as an end user */
+	struct limit_entry *user; /* NULL unless a person has signed in, and has a budget as an end user */
 	int result;
 };
+
+/* NULL: the holder is no end user, or has no budget as one. */
+static const struct budget_settings *user_budget(const struct request *request)
+{
+	const struct budget_settings *budget = request->workspace ? &request->workspace->users.budget : NULL;
+
+	if (!budget || !request->person || !request->person->user[0])
+		return NULL;
+	return budget_limits(budget) || budget->per_request_nusd >= 0 ? budget : NULL;
+}
 
 /* What was spent of a shared budget would tell of the others. */
 static void print_windows(const struct request *request, const struct budget_scope *scope, struct text *json)
 {
-	bool is_own = scope->place == BUDGET_USER || (scope->place == BUDGET_KEY && !request->person);
+	bool is_own = scope->place == BUDGET_USER ? !is_named_by_header(request)
+						  : scope->place == BUDGET_KEY && !request->person;
 
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		if (scope->limits_nusd[window] < 0)
 			continue;
 		json_put_object(json, NULL);
 		json_put_string(json, "scope", budget_scope_name(scope->place));
-		json_put_string(json, "match", scope->meter->match);
+		json_put_string(json, "match", scope->meter ? scope->meter->match : NULL);
 		json_put_bool(json, "shared", !is_own);
 		if (is_own) {
 			budget_print_window(scope, window, budget_moment(request->received_wall_ns), json);
@@ -134,6 +150,9 @@ static void print_windows(const struct request *request, const struct budget_sco
 
 static void print_budgets(const struct request *request, const struct limit_subject *subject, struct text *json)
 {
+	const struct budget_settings *named = is_named_by_header(request) ? user_budget(request) : NULL;
+	int64_t per_request_nusd = subject->per_request_nusd;
+
 	json_put_array(json, "budgets");
 	for (const struct budget_scope *at = subject->budgets; at < subject->budgets + subject->budget_count; at++) {
 		print_windows(request, at, json);
@@ -143,9 +162,17 @@ static void print_budgets(const struct request *request, const struct limit_subj
 			print_windows(request, &bound, json);
 		}
 	}
+	if (named) {
+		const struct budget_scope user = {.place = BUDGET_USER,
+			.limits_nusd = {named->daily_nusd, named->weekly_nusd, named->monthly_nusd}};
+
+		print_windows(request, &user, json);
+		if ((uint64_t)named->per_request_nusd < (uint64_t)per_request_nusd) /* -1, no bound, is the greatest */
+			per_request_nusd = named->per_request_nusd;
+	}
 	text_char(json, ']');
-	if (json_put_known(json, "per_request_usd", subject->per_request_nusd >= 0))
-		text_usd(json, subject->per_request_nusd);
+	if (json_put_known(json, "per_request_usd", per_request_nusd >= 0))
+		text_usd(json, per_request_nusd);
 }
 
 static void print_me(const struct request *request, struct text *json)
@@ -208,14 +235,6 @@ static void bind_user(struct letter *message)
 	shard_post(worker->shard, message, worker->services->tenancy_thread);
 }
 
-static bool has_user_budget(const struct request *request)
-{
-	const struct budget_settings *budget = request->workspace ? &request->workspace->users.budget : NULL;
-
-	return budget && request->person && request->person->user[0] &&
-	       (budget_limits(budget) || budget->model_count || budget->per_request_nusd >= 0);
-}
-
 static void page_me(struct request *request)
 {
 	struct binding *binding = request->handler = arena_alloc(&request->arena, sizeof(*binding));
@@ -227,7 +246,9 @@ static void page_me(struct request *request)
 	*binding = (struct binding){.message.open = bind_user, .request = request};
 	if (!holder_admit(request))
 		return;
-	if (!has_user_budget(request)) {
+	/* A user's meter counts all keys of the workspace, and any of them can name anybody. So a name opens no meter.
+	 */
+	if (!user_budget(request) || is_named_by_header(request)) {
 		request_answer_printed(request, MEDIA_JSON, print_me);
 		return;
 	}

@@ -69,7 +69,7 @@ const tests = {
     const budgets = async (holder) => (await own(node, "/v1/me", holder)).json.budgets.map((row) => `${row.scope} ${row.match ?? "*"} ${row.limit_usd} ${row.shared} ${"spent_usd" in row}`).sort();
     const shared = ["team * 50 true false", "workspace * 500 true false"];
     assert.deepEqual(await budgets(holders.alpha), ["key * 5 false true", "key test/m* 2 false true", ...shared]);
-    assert.deepEqual(await budgets(holders.ann), ["key * 7 true false", "user * 3 false true", ...shared].sort());
+    assert.deepEqual(await budgets(holders.ann), ["key * 7 true false", "user * 3 true false", ...shared].sort());
     assert.deepEqual(await budgets(holders.ada), ["key * 8 true false", "user * 3 false true", ...shared].sort());
     assert.deepEqual(await budgets(holders.staff), ["key * 8 true false", ...shared]);
   },
@@ -82,6 +82,12 @@ const tests = {
     const [[{ request_id: hers }], [{ request_id: his }]] = [await calls(ada), await calls(eve)];
     assert.deepEqual([(await get(node, `/v1/receipts/${hers}`, ada)).status, refusal(await get(node, `/v1/receipts/${his}`, ada))], [200, "404 receipt_not_found"]);
     assert.match(String(await raw(node.port, [`GET /v1/me HTTP/1.1\r\nHost: a\r\nConnection: close\r\nAuthorization: Bearer ${ann.key}\r\nX-User: bob\r\nX-User: ann\r\n\r\n`])), /invalid_user/);
+  },
+
+  async "a key that names somebody learns nothing of what they spend with other keys"({ nodes: [node], holders: { beta, ada, ann } }) {
+    const texts = async (user) => (await page(node, { ...beta, headers: { "x-user": user } })).map(({ text }) => text.replaceAll(`"${user}"`, ""));
+    for (const holder of [ada, ann]) await callAs(node, holder);
+    for (const user of ["ada", "ann"]) assert.deepEqual(await texts(user), await texts("nobody"), user);
   },
 
   async "the routes need a client key, and spend and calls the scope receipts"({ nodes: [node] }) {
