@@ -1,39 +1,24 @@
 // Controls whose values are in the address.
-import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { Edits, Field } from "../lib/fields";
 import { iso } from "../lib/format";
-import { useList } from "../lib/hooks";
+import { usePaused } from "../lib/hooks";
 import { isId, nameOf } from "../lib/names";
-import type { Key } from "../lib/objects";
+import { useKeySearch } from "../lib/objects";
 import { RECENT, boundMs, isMonth, monthClockMs, rangeName, useRange } from "../lib/ranges";
-import { navigate, param, params, setParams, urlWith, withQuery } from "../lib/router";
+import { navigate, param, params, setParams, urlWith } from "../lib/router";
 import { chooseUtc, fromClock, inUtc, localZone, toClock, zoned, zonedDateTime } from "../lib/zone";
 import { FormOpener } from "./actions";
 import { Input, submitting } from "./form";
 
-const TYPING_PAUSE_MS = 200;
-const SUGGESTIONS = 20;
 const MONTHS = 24;
-
-/** The text once the typing pauses. */
-function usePaused(text: string): string {
-  const [paused, setPaused] = useState(text);
-  useEffect(() => {
-    const timer = setTimeout(() => setPaused(text), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [text]);
-  return paused;
-}
 
 /** Shows the key's name, and suggests what the gateway finds. A text that fits one key chooses it. */
 function KeyFilter() {
   const [edit, setEdit] = useState<{ text: string; entered?: boolean }>();
   const text = edit?.text.trim() ?? "";
-  const search = usePaused(text);
-  const found = useList<Key>(edit ? withQuery("/admin/keys", { search, limit: SUGGESTIONS }) : null, SUGGESTIONS);
-  const searching = Boolean(edit) && (search !== text || found.loading);
-  const named = found.rows.filter(({ name }) => name === text);
-  const fitting = searching ? [] : named.length ? named : found.rows;
+  const { searching, found, named, choices, error } = useKeySearch(edit && text);
+  const fitting = named.length ? named : found;
   const chosen = !text || isId(text) ? text : fitting.length === 1 ? fitting[0]?.id : undefined;
   useLayoutEffect(() => {
     if (!edit?.entered || chosen === undefined) return;
@@ -48,8 +33,8 @@ function KeyFilter() {
         field={{
           label: "Key",
           placeholder: "Any",
-          choices: found.rows.map(({ id, name, workspace }) => [id, `${name} · ${workspace}`]),
-          hint: found.error?.message ?? (edit?.entered && !searching ? problem : undefined),
+          choices,
+          hint: error?.message ?? (edit?.entered && !searching ? problem : undefined),
         }}
         text={edit?.text ?? nameOf(param("key"))}
         onText={(text) => setEdit({ text })}

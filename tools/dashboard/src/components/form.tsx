@@ -15,6 +15,8 @@ import {
 import { sentence, words } from "../lib/format";
 import { useTask } from "../lib/hooks";
 import { type JsonObject, getPath, leaves, printJson } from "../lib/json";
+import { isId, nameOf } from "../lib/names";
+import { useKeySearch } from "../lib/objects";
 import { Card, Failure } from "./layout";
 
 interface InputProps {
@@ -207,11 +209,32 @@ function Rows({ field: { label, hint, item = "row", fields = [] }, text, onText 
   );
 }
 
+/** Turns a key's name into its id. Any other text stays as it is, since an empty one would mean every key. */
+function KeyInput({ field, text, invalid, onText }: InputProps) {
+  const [typed, setTyped] = useState(text);
+  const { searching, named, choices, error } = useKeySearch(typed.trim());
+  const id = (named.length === 1 && named[0]?.id) || typed.trim();
+  useLayoutEffect(() => void (id !== text && onText(id)), [id]);
+  const unresolved = id && !isId(id) && !searching;
+  const hint = error?.message ?? (unresolved ? "Choose a suggestion, or type a whole name." : "Search by name.");
+  return (
+    <div aria-busy={searching}>
+      <Input
+        field={{ ...field, kind: "text", choices, hint }}
+        text={nameOf(typed)}
+        invalid={invalid}
+        onText={setTyped}
+      />
+    </div>
+  );
+}
+
 export function Input(props: InputProps) {
   const id = useId();
   const { kind = "text", label, hint, wide } = props.field;
   if (kind === "set") return <Checkboxes {...props} />;
   if (kind === "order") return <Order {...props} />;
+  if (kind === "key") return <KeyInput {...props} />;
   if (kind === "rows") return <Rows {...props} />;
   return (
     <div class={`field ${kind} ${wide ? "wide" : ""}`}>

@@ -85,6 +85,7 @@ const KINDS = {
   text: trimmed,
   secret: trimmed,
   select: trimmed,
+  key: trimmed, // its id
   list,
   set: list,
   prose: kind<string>(String, String),

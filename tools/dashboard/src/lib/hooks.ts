@@ -84,6 +84,18 @@ export function useList<T>(path: string | null, step = 100): ListResource<T> {
   };
 }
 
+const TYPING_PAUSE_MS = 200;
+
+/** The text once the typing pauses. */
+export function usePaused(text: string): string {
+  const [paused, setPaused] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setPaused(text), TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return paused;
+}
+
 /** Runs one task at a time, so a double click does it once. */
 export function useTask() {
   const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });

@@ -1,7 +1,8 @@
 // Objects of the admin API that several pages show or offer as choices.
 import type { Choice, Field } from "./fields";
-import { useList } from "./hooks";
+import { useList, usePaused } from "./hooks";
 import type { Nusd } from "./money";
+import { withQuery } from "./router";
 
 export interface Stored {
   id: string;
@@ -145,16 +146,26 @@ export const LIMIT_FIELDS: Field[] = [
 
 export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
 
-/** Offers the first thousand keys by name. Others go by their id. */
+const SUGGESTIONS = 20;
+
+/** The keys that the gateway finds for a text, and those with exactly that name. Without a text it asks nothing. */
+export function useKeySearch(text: string | undefined) {
+  const search = usePaused(text ?? "");
+  const path = text === undefined ? null : withQuery("/admin/keys", { search, limit: SUGGESTIONS });
+  const { rows, loading, error } = useList<Key>(path, SUGGESTIONS);
+  const searching = text !== undefined && (search !== text || loading);
+  const found = searching ? [] : rows;
+  const choices = rows.map(({ id, name, workspace }): Choice => [id, `${name} · ${workspace}`]);
+  return { searching, found, named: found.filter(({ name }) => name === text), choices, error };
+}
+
+/** Offers up to a thousand keys as a list, and more through a search. */
 export function useKeys() {
   const { rows, more, error } = useList<Key>("/admin/keys?limit=1000");
-  const gap = error
-    ? `The keys could not be loaded: ${error.message}`
-    : more && "Only the first 1,000 keys are listed.";
   const picker = (keys: Key[]): KeyPicker => ({
-    kind: gap ? "text" : "select",
+    kind: error ? "text" : more ? "key" : "select",
     choices: keys.map((key): Choice => [key.id, key.name]),
-    hint: gap && `Type a key's id. ${gap}`,
+    hint: error && `Type a key's id. The keys could not be loaded: ${error.message}`,
   });
   return { all: picker(rows), active: picker(rows.filter((key) => key.status === "active")) };
 }

@@ -85,15 +85,22 @@ export const details = {
     await tab.sees("The keys could not be loaded");
   },
 
-  async "a choice of keys says when there are more, and takes an id"(tab, world) {
+  async "a choice among more than a thousand keys finds one by its name, or takes its id"(tab, world) {
     const { text, version } = await admin(world, "GET", "config");
-    const more = Array.from({ length: 1000 }, (_, n) => `  - { name: many${n}, secret: one-of-many-keys-${n} }\n`).join("");
+    const more = Array.from({ length: 1000 }, (_, n) => `  - { name: many${String(n).padStart(3, "0")}, secret: one-of-many-keys-${n} }\n`).join("");
     await admin(world, "PUT", "config", { text: text.replace(/^keys:\n/m, `$&${more}`), version });
     const { next_cursor } = await admin(world, "GET", "keys?limit=1000");
-    const [{ id }] = (await admin(world, "GET", `keys?cursor=${next_cursor}`)).data;
+    const [{ id, name }] = (await admin(world, "GET", `keys?cursor=${next_cursor}`)).data;
     await tab.open("models");
     await tab.click("Where would this prompt go?");
-    await tab.sees("Only the first 1,000 keys");
-    await tab.fill({ Key: id });
+    await tab.sees("Search by name.");
+    await tab.fill({ Key: "many", Prompt: "Say hello." });
+    await tab.sees("Choose a suggestion");
+    for (const Key of [name, id]) {
+      const [asked] = await Promise.all([tab.page.waitForRequest(/routing\/explain/), tab.submit({ Key }, "Show the route")]);
+      assert.equal(new URL(asked.url()).searchParams.get("key"), id);
+      await tab.comesTo(() => tab.field("Key").inputValue(), name);
+    }
+    await tab.inspect("key-search");
   },
 };
