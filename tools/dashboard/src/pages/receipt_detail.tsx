@@ -205,7 +205,8 @@ const WITHOUT_CURL = ["realtime", "files", "batches", "batch", "images.edits"];
 
 function geminiPath({ api, routing, stream }: Receipt) {
   const verb = stream ? "streamGenerateContent?alt=sse" : "generateContent";
-  return `/v1beta/models/${routing.requested_model}:${api === "gemini.count_tokens" ? "countTokens" : verb}`;
+  const model = encodeURIComponent(routing.requested_model ?? ""); // a client chose it, and curl expands [1-9] and ../
+  return `/v1beta/models/${model}:${api === "gemini.count_tokens" ? "countTokens" : verb}`;
 }
 
 function command(receipt: Receipt, stored: unknown) {

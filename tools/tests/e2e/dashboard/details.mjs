@@ -60,6 +60,18 @@ export const details = {
     assert.match(await world.mock.last(), new RegExp(`the first turn.*${input}.*${input}`, "s"));
   },
 
+  async "a model's name in a copied URL stays one name"(tab, world) {
+    const model = "../north/x[1-2]?#", asked = async () => (await admin(world, "GET", "receipts?api=gemini.generate_content")).data;
+    const path = `/v1beta/models/${encodeURIComponent(model)}:generateContent`;
+    await (await post(world, path, { contents: [{ parts: [{ text: "Hello" }] }] })).text();
+    await tab.comesTo(async () => (await asked()).length, 1);
+    await tab.open(`receipts?api=gemini.generate_content`);
+    await tab.top.locator("tbody a").click();
+    await tab.idle();
+    await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: KEY });
+    await tab.comesTo(async () => (await asked()).map(({ routing }) => routing.requested_model), [model, model]);
+  },
+
   async "unsaved settings outlast new figures"(tab, world) {
     await tab.open("cache");
     await tab.fill({ "TTL (seconds)": "123" });
