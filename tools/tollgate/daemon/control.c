@@ -160,6 +160,7 @@ int control_listen(struct control *control, const struct settings *settings, cha
 {
 	int rc;
 
+	listener_url(admin_listener(settings), control->admin_url);
 	if (control->takes_over)
 		return 0;
 	rc = listen_in_folder(control);

@@ -12,13 +12,15 @@
 #include "tools/tollgate/client/channel.h"
 #include "tools/tollgate/daemon/launcher.h"
 #include "tools/tollgate/daemon/systemd.h"
+#include "tools/tollgate/config/listener_url.h"
 #include "tools/tollgate/config/run_config.h"
 
 struct control {
 	struct run_config *config;
-	struct gateway *gateway; /* NULL until it serves */
-	const struct node *node; /* likewise */
-	char *data_dir;          /* as at the start */
+	struct gateway *gateway;            /* NULL until it serves */
+	const struct node *node;            /* likewise */
+	char *data_dir;                     /* as at the start */
+	char admin_url[LISTENER_URL_BYTES]; /* likewise: a reload changes the settings, but not the sockets */
 	unsigned shard_count, activated_count;
 	bool takes_over, inherits_accounts;
 	bool must_drain; /* set in a retired process when the whole gateway stops */

@@ -58,6 +58,7 @@ const tests = {
       assert.match((await user.tollgate(words, env)).stderr, /no key/, words);
     user.write("tollgate.yaml", file(user).replace(user.address, other.slice(7)));
     await user.shell(`tollgate status; tollgate status --url ${user.base}/`);
+    await user.shell("tollgate reload; tollgate status"); // the new address needs a restart
     assert.deepEqual(keys, []);
     await gateway.stop();
   }),
