@@ -28,6 +28,7 @@ struct standing {
 	const _Atomic int64_t *credit;
 	const budget_calendar_slot *calendar; /* NULL: UTC, or not known */
 	bool configured;                      /* the limit is from this node's configuration */
+	uint32_t limit_day;                   /* otherwise: the first day of the window that it was seen in */
 	struct escrow_standing_part *part;
 	struct list age, turn;
 	uint64_t used_ns;           /* at any node; 0: not yet */
@@ -46,15 +47,23 @@ bool escrow_stands(const struct escrow *escrow, const struct escrow_id *id)
 	return escrow->phase < ESCROW_STOPPING && find(escrow, id);
 }
 
-/* A limit that is not from the configuration was seen in use, so it has what was forgiven already. */
-static int64_t limit_in(const struct escrow *escrow, const struct standing *standing, const struct escrow_id *id)
+static int64_t forgiven_in(const struct escrow *escrow, struct escrow_id id, uint32_t first_day)
 {
 	struct escrow_meter meter;
 
-	if (standing->configured && id->kind < ESCROW_BALANCE &&
-		escrow->host.find_meter(escrow->host.context, id, &meter))
-		return add_nusd(standing->limit, meter.forgiven);
-	return standing->limit;
+	id.first_day = first_day;
+	return id.kind < ESCROW_BALANCE && escrow->host.find_meter(escrow->host.context, &id, &meter) ? meter.forgiven
+												      : 0;
+}
+
+/* A limit that was seen in use has what was forgiven in that window, which no other window may have. */
+static int64_t limit_in(const struct escrow *escrow, const struct standing *standing, const struct escrow_id *id)
+{
+	if (standing->configured)
+		return add_nusd(standing->limit, forgiven_in(escrow, *id, id->first_day));
+	if (id->first_day == standing->limit_day)
+		return standing->limit;
+	return escrow_max(standing->limit - forgiven_in(escrow, *id, standing->limit_day), 0);
 }
 
 int64_t escrow_standing_limit(const struct escrow *escrow, const struct escrow_id *id, int64_t otherwise)
@@ -292,8 +301,10 @@ void escrow_note_use(struct escrow *escrow, const struct escrow_terms *terms)
 	}
 	if (!standing)
 		return;
-	if (!standing->configured)
+	if (!standing->configured) {
 		standing->limit = terms->limit;
+		standing->limit_day = terms->id.first_day;
+	}
 	if (terms->calendar)
 		standing->calendar = terms->calendar;
 	standing->used_ns = escrow->now_ns;

@@ -16,6 +16,7 @@ static struct node {
 	struct majority *majority; /* NULL: the test has no voters */
 	struct escrow_share share;
 	_Atomic int64_t used, reserved;
+	int64_t forgiven;     /* in the window of `account` */
 	uint8_t last_message; /* it is cut off as soon as one of this type has arrived */
 	unsigned alerts;
 	uint64_t due_ns;
@@ -48,7 +49,8 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 {
 	struct node *node = context;
 
-	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0, 0};
+	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0,
+		id && id->first_day == account.first_day ? node->forgiven : 0};
 	return !id || id->name == account.name;
 }
 
@@ -564,6 +566,23 @@ static void a_standing_share_follows_its_limit(void **state)
 	}
 }
 
+static void a_reset_raises_the_standing_limit_of_its_own_window_alone(void **state)
+{
+	struct escrow *escrow = nodes[1].escrow;
+	struct escrow_id next = account = this_week();
+
+	(void)state;
+	next.first_day = escrow_end_day(&account);
+	nodes[1].forgiven = 5000;
+	escrow_note_use(escrow, &(struct escrow_terms){.id = account, .workspace = WORKSPACE, .limit = LIMIT + 5000});
+	assert_int_equal(escrow_standing_limit(escrow, &account, 0), LIMIT + 5000);
+	assert_int_equal(escrow_standing_limit(escrow, &next, 0), LIMIT);
+	configure_budget(&nodes[1], account.name, LIMIT);
+	run_ms(1000);
+	assert_int_equal(escrow_standing_limit(escrow, &account, 0), LIMIT + 5000);
+	assert_int_equal(escrow_standing_limit(escrow, &next, 0), LIMIT);
+}
+
 static void a_recalled_share_is_fetched_again_unless_little_is_left(void **state)
 {
 	(void)state;
@@ -828,6 +847,7 @@ int main(void)
 		TEST(of_two_peers_that_need_each_others_rights_one_is_served),
 		TEST_OWN_CLUSTER(a_minority_of_many_nodes_holds_less_than_a_percent),
 		TEST(a_standing_share_follows_its_limit),
+		TEST(a_reset_raises_the_standing_limit_of_its_own_window_alone),
 		TEST(a_recalled_share_is_fetched_again_unless_little_is_left),
 		TEST(a_quiet_account_closes_though_a_crash_has_left_its_block),
 		TEST(a_workspace_cannot_take_the_places_of_another),
