@@ -66,4 +66,7 @@ void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /
 bool admin_has_options(struct slice body);                                     /* true unless empty or {} */
 void admin_audit(struct request *request);
 
+/* A copy of a JSON object, with a list of `items` as its last member. NULL data: memory is out. */
+struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items);
+
 #endif

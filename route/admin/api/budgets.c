@@ -423,9 +423,13 @@ static void on_applied(struct limit_reset *limit)
 {
 	struct reset *reset = container_of(limit, struct reset, limit);
 	struct request *request = reset->request;
+	struct slice json = limit->applied ? row_of(reset) : SLICE_NONE;
 
-	if (!request->gone && limit->applied)
-		request_answer(request, 200, MEDIA_JSON, row_of(reset));
+	if (limit->unconfirmed)
+		json = admin_with_list(request, json, "unconfirmed", slice_of_string(limit->unconfirmed));
+	free(limit->unconfirmed);
+	if (!request->gone && json.data)
+		request_answer(request, 200, MEDIA_JSON, json);
 	else if (!request->gone)
 		request_refuse_memory(request);
 	request_release(request);

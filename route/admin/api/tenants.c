@@ -26,8 +26,7 @@ void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
 	request_refuse(request, &error);
 }
 
-/* A copy of a JSON object, with a list of `items` as its last member. NULL data: memory is out. */
-static struct slice with_list(struct request *request, struct slice json, const char *name, struct slice items)
+struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items)
 {
 	const char *end = json.size ? memrchr(json.data, '}', json.size) : NULL;
 	struct text text = arena_text(&request->arena, json.size + strlen(name) + items.size + sizeof(",\"\":[]"));
@@ -43,7 +42,7 @@ static struct slice with_list(struct request *request, struct slice json, const 
 	return text_or(&text, SLICE_NONE);
 }
 
-/* Each entry takes a pass over the models on this shard, so only the first ones are checked. */
+/* An entry is a text, or a bound's `match`. Each takes a pass over the models, so only the first ones are checked. */
 static void add_unmatched(const struct request *request, json_ref object, struct slice name, struct text *items)
 {
 	enum { CHECKED_MAX = 64, ENTRY_BYTES = 257 };
@@ -56,18 +55,19 @@ static void add_unmatched(const struct request *request, json_ref object, struct
 	for (json_ref m = json_first(json, list); m != JSON_NONE && count++ < CHECKED_MAX; m = json_next(json, m)) {
 		char entry[ENTRY_BYTES] = "";
 		struct text text = text_over(entry, sizeof(entry) - 1);
+		json_ref match = json_type(json, m) == JSON_OBJECT ? json_member(json, m, SLICE("match")) : m;
 
-		if (json_type(json, m) != JSON_STRING)
+		if (match == JSON_NONE || json_type(json, match) != JSON_STRING)
 			continue;
-		text_add(&text, json_string(json, m));
+		text_add(&text, json_string(json, match));
 		if (!list_entry_is_idle(request->snapshot->model_index, entry))
 			continue;
 		text_string(items, items->size ? "," : "");
-		text_add(items, json_raw(json, m));
+		text_add(items, json_raw(json, match));
 	}
 }
 
-/* The entries that match no model, of the lists that a change of a key or a workspace has set. */
+/* The entries that match no model, of the lists that a change of a key, a team or a workspace has set. */
 static struct slice unmatched_models(struct request *request, const struct tenancy_ask *ask)
 {
 	enum { BODY_BYTES_MAX = 64 * 1024 };
@@ -77,14 +77,16 @@ static struct slice unmatched_models(struct request *request, const struct tenan
 	json_ref routing;
 
 	if ((ask->verb != TENANCY_CREATE && ask->verb != TENANCY_UPDATE) ||
-		(ask->kind != TENANT_KEY && ask->kind != TENANT_WORKSPACE) || ask->body.size > BODY_BYTES_MAX ||
-		json_parse(json, ask->body, &error) < 0 || json_type(json, 0) != JSON_OBJECT)
+		(ask->kind != TENANT_KEY && ask->kind != TENANT_TEAM && ask->kind != TENANT_WORKSPACE) ||
+		ask->body.size > BODY_BYTES_MAX || json_parse(json, ask->body, &error) < 0 ||
+		json_type(json, 0) != JSON_OBJECT)
 		return SLICE_NONE;
 	items = arena_text(&request->arena, ask->body.size);
 	routing = json_member(json, 0, SLICE("routing"));
 	add_unmatched(request, 0, SLICE("models"), &items);
 	add_unmatched(request, routing, SLICE("allowed_models"), &items);
 	add_unmatched(request, routing, SLICE("blocked_models"), &items);
+	add_unmatched(request, json_member(json, 0, SLICE("budget")), SLICE("models"), &items);
 	return text_or(&items, SLICE_NONE);
 }
 
@@ -99,9 +101,9 @@ static void answer(struct request *request, const struct tenancy_ask *ask, struc
 	}
 	unmatched = unmatched_models(request, ask);
 	if (unmatched.size)
-		json = with_list(request, json, "unmatched_models", unmatched);
+		json = admin_with_list(request, json, "unmatched_models", unmatched);
 	if (ask->replication.unconfirmed)
-		json = with_list(request, json, "unconfirmed", slice_of_string(ask->replication.unconfirmed));
+		json = admin_with_list(request, json, "unconfirmed", slice_of_string(ask->replication.unconfirmed));
 	else if (ask->answer)
 		json = arena_copy(&request->arena, json);
 	request_answer(request, ask->status, MEDIA_JSON, json);

@@ -7,12 +7,10 @@
  * The node that is asked knows the others' spend some seconds late. So each node answers a new round with its own spend
  * at that moment. The sum of these is forgiven, or the asker's total while answers are missing.
  */
-#include "route/cluster/cluster.h"
+#include "route/cluster/confirmation.h"
 #include "route/metering/limits/terms.h"
 
 enum { CLASS_BUDGET = 11, KEPT_DAYS = 3, DAY_S = 86400, SHARED_A_TICK = 64 };
-
-#define CONFIRM_NS NS_PER_S
 
 struct shared_reset {
 	uint32_t first_day;
@@ -174,17 +172,11 @@ static bool take_unshared(struct budget_states *states, struct budget_state *cop
 	return first != NULL;
 }
 
-static bool is_confirmed(struct limit_book *book, uint64_t seq)
+static void answer_reset(struct limit_reset *reset)
 {
-	const struct gossip *gossip = cluster_gossip(book->cluster);
-
-	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(gossip, i);
-
-		if (gossip_is_live(member) && !gossip_confirmed(gossip, member->is.id, seq))
-			return false;
-	}
-	return true;
+	reset->unconfirmed = confirmation_list_missing(cluster_gossip(reset->book->cluster), reset->seq);
+	reset->applied &= reset->unconfirmed != NULL;
+	limit_reset_reply(reset);
 }
 
 static void answer_resets(struct limit_book *book, bool all)
@@ -192,10 +184,11 @@ static void answer_resets(struct limit_book *book, bool all)
 	while (!list_empty(&book->states.resets)) {
 		struct limit_reset *reset = container_of(book->states.resets.next, struct limit_reset, link);
 
-		if (!all && shard_now_ns(reset->thread) < reset->deadline_ns && !is_confirmed(book, reset->seq))
+		if (!all && shard_now_ns(reset->thread) < reset->deadline_ns &&
+			confirmation_is_awaited(cluster_gossip(book->cluster), reset->seq))
 			return;
 		list_remove(&reset->link);
-		limit_reset_reply(reset);
+		answer_reset(reset);
 	}
 }
 
@@ -205,12 +198,12 @@ void budget_gossip_reset(struct limit_reset *reset)
 	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.window);
 
 	if (!cluster_speaks(book->cluster)) { /* the next process shares what the store has */
-		limit_reset_reply(reset);
+		answer_reset(reset);
 		return;
 	}
 	reset->seq = write_reset(book, &reset->forgiven, all.round + 1);
 	reset->applied &= reset->seq != 0;
-	reset->deadline_ns = shard_now_ns(reset->thread) + CONFIRM_NS;
+	reset->deadline_ns = shard_now_ns(reset->thread) + CONFIRMATION_WAIT_NS;
 	list_append(&book->states.resets, &reset->link);
 }
 

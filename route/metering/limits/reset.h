@@ -26,7 +26,8 @@ struct limit_reset {
 	struct budget_reset forgiven;
 	struct record record; /* to be durable before limit_reset_start() */
 	void (*done)(struct limit_reset *reset);
-	bool applied; /* false: out of memory, so only a restart applies it */
+	bool applied;      /* false: out of memory, so only a restart applies it */
+	char *unconfirmed; /* as route/cluster/confirmation.h lists them, for done() to free; NULL: no cluster */
 	/* The rest is private. */
 	struct letter message;
 	struct limit_book *book;

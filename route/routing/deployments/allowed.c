@@ -93,19 +93,29 @@ struct review {
 	unsigned warnings;
 };
 
-static void review_list(struct review *review, const char *field, const struct strings *list)
+static void review_entry(struct review *review, const char *field, const char *entry)
 {
 	enum { WARNINGS_MAX = 20 };
 	char line[512];
 
-	for (unsigned i = 0; i < list->count && review->warnings < WARNINGS_MAX; i++) {
-		if (!list_entry_is_idle(review->index, list->list[i]))
-			continue;
-		snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind,
-			review->owner, list->list[i], field);
-		review->say(review->context, line);
-		review->warnings++;
-	}
+	if (review->warnings == WARNINGS_MAX || !list_entry_is_idle(review->index, entry))
+		return;
+	snprintf(line, sizeof(line), "%s%.128s: \"%.256s\" in %s matches no model", review->owner_kind, review->owner,
+		entry, field);
+	review->say(review->context, line);
+	review->warnings++;
+}
+
+static void review_list(struct review *review, const char *field, const struct strings *list)
+{
+	for (unsigned i = 0; i < list->count; i++)
+		review_entry(review, field, list->list[i]);
+}
+
+static void review_bounds(struct review *review, const struct budget_settings *budget)
+{
+	for (unsigned i = 0; i < budget->model_count; i++)
+		review_entry(review, "budget.models", budget->models[i].match);
 }
 
 static void review_routing(struct review *review, const char *owner_kind, const char *owner,
@@ -133,12 +143,19 @@ void lists_review(const struct settings *settings, void (*say)(void *context, co
 
 		review_routing(
 			&review, "workspace ", own->id, &own->routing.allowed_models, &own->routing.blocked_models);
+		review_bounds(&review, &own->budget);
+	}
+	review.owner_kind = "team ";
+	for (unsigned i = 0; i < settings->team_count; i++) {
+		review.owner = settings->teams[i].id;
+		review_bounds(&review, &settings->teams[i].budget);
 	}
 	for (unsigned i = 0; i < settings->key_count; i++) {
 		const struct key_settings *own = &settings->keys[i];
 
 		review_routing(&review, "key ", own->name, &own->routing.allowed_models, &own->routing.blocked_models);
 		review_list(&review, "models", &own->models);
+		review_bounds(&review, &own->budget);
 	}
 	model_index_free(index);
 }

@@ -23,4 +23,4 @@ Common:
       unanswered?: { $is: [string], description: "In a cluster: the members whose part is missing." }
     Replicated:
       unconfirmed?: { $is: [string], description: "After a change in a cluster: the members that may not have it yet." }
-      unmatched_models?: { $is: [string], description: "After a change of a key or a workspace: the entries of its lists that match no model." }
+      unmatched_models?: { $is: [string], description: "After a change of a key, a team or a workspace: the entries of its lists and bounds that match no model." }

@@ -174,7 +174,7 @@ Money:
         window: =daily | =weekly | =monthly
         workspace?: string | null -- Needed for a tag that several workspaces have.
         match?: string | null -- Of a bound by model.
-      answer: BudgetState
+      answer: { $with: [BudgetState, Replicated] }
     GET /admin/alerts:
       id: listAlerts
       summary: Show each workspace's alerts

@@ -110,6 +110,18 @@ const inTime = {
       await expectBounds("2031-06-11T22:00Z", "2031-06-12T22:00Z");
     }),
 
+  "changing the zone back and forth opens no window": ({ build }) =>
+    withClock(build, ALONE, Date.parse("2031-06-30T11:00Z"), async ({ nodes: [node] }) => {
+      const key = await makeKey(node, { daily_usd: 0.003, time_zone: "Pacific/Pago_Pago" });
+      assert.equal(await useUp([node], key.secret, 100), 300);
+      for (const time_zone of ["Pacific/Kiritimati", null, "Etc/GMT+12", "Pacific/Kiritimati"]) {
+        assert.equal((await node.admin("PATCH", `/admin/keys/${key.id}`, { budget: { time_zone } })).status, 200);
+        assert.equal(await useUp([node], key.secret, 100), 0, time_zone);
+        await crash(node);
+        assert.equal(await useUp([node], key.secret, 100), 0, `${time_zone}, after a crash`);
+      }
+    }),
+
   "end users and tags count by their zones, also after a crash": ({ build }) =>
     withClock(build, { ...ALONE, extra: `workspaces: [{ id: default, users: { header: X-User, budget: { daily_usd: 0.003, time_zone: Asia/Kathmandu } },
       tag_budgets: [{ tag: "job=a", budget: { daily_usd: 0.004, time_zone: Asia/Kathmandu } }] }]\n` }, Date.parse("2031-06-10T18:05Z"), async ({ nodes }, provider, goTo) => {
@@ -160,6 +172,26 @@ const inTime = {
       await cluster.joined();
       assert.equal(await useUp(nodes, key.secret, 100), 1000);
       for (const node of nodes) await until("it shows the spend", async () => (await rowsOf(node, key.id))[0].spent_usd === 0.01);
+    }),
+
+  "a reset names the node that is down, which gets it once when it is back": ({ build }) =>
+    withClock(build, { nodes: 3 }, Date.parse("2031-06-10T12:00Z"), async (cluster) => {
+      const { nodes } = cluster, key = await makeKey(nodes[0], { monthly_usd: 0.01 });
+      for (const node of nodes) await served(node, key.secret, 300);
+      assert.equal(await useUp(nodes, key.secret, 100), 100);
+      await cluster.converged();
+      await nodes[2].kill();
+      assert.ok((await reset(nodes[1], { scope: "key", id: key.id, window: "monthly" })).body.unconfirmed.includes("n3"));
+      await cluster.converged();
+      await served(nodes[1], key.secret, 100);
+      for (let i = 0; i < 2; i++) {
+        await nodes[2].start();
+        await cluster.joined();
+        await cluster.converged();
+        await served(nodes[2], key.secret, 100);
+        await nodes[2].stop();
+      }
+      assert.equal(await useUp(nodes.slice(0, 2), key.secret, 100), 700);
     }),
 
   "a bound by model holds on a cluster, and over a restart": ({ build }) =>

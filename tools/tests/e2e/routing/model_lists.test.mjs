@@ -10,6 +10,7 @@ models:
   - { id: team-chat, provider: openai, upstream_model: o9 }
   - { id: azure/team-chat, provider: azure, upstream_model: o9, aliases: [team-secret] }
 routing: { blocked_models: [gone] }
+teams: [{ id: search, budget: { models: [{ match: "*opsu*", monthly_usd: 1 }, { match: smart, monthly_usd: 1 }] } }]
 keys: [{ name: misspelt, secret: misspelt-key-for-tests-0123456789, models: [gpt-4p, gpt-4o, "sm*"] }]
 `;
 const NAMES = {
@@ -50,11 +51,14 @@ const tests = {
     const checked = await run(`${world.build}/tollgate`, ["check", "-c", world.gateway.file]);
     assert.equal(checked.code, 0, checked.stdout);
     for (const said of [checked.stderr, world.gateway.child.output().replaceAll('\\"', '"')])
-      assert.deepEqual(said.match(/(routing|key \w+): \S+ in \w+ matches no model/g),
-        ['routing: "gone" in blocked_models matches no model', 'key misspelt: "gpt-4p" in models matches no model']);
+      assert.deepEqual(said.match(/(routing|team \w+|key \w+): \S+ in \S+ matches no model/g),
+        ['routing: "gone" in blocked_models matches no model', 'team search: "*opsu*" in budget.models matches no model', 'key misspelt: "gpt-4p" in models matches no model']);
     const made = await world.admin("POST", "/admin/keys", { name: "k", models: ["gpt-4p", "smart"], routing: { blocked_models: ["x*"] } });
     assert.deepEqual(made.unmatched_models, ["gpt-4p", "x*"]);
     assert.equal((await world.admin("PATCH", `/admin/keys/${made.id}`, { models: ["gpt-4o"] })).unmatched_models, undefined);
+    const budget = { models: [{ match: "smart", daily_usd: 1 }, { match: "*opsu*", daily_usd: 1 }] };
+    for (const [kind, name] of [["keys", "name"], ["teams", "id"], ["workspaces", "id"]])
+      assert.deepEqual((await world.admin("POST", `/admin/${kind}`, { [name]: "bounded", budget })).unmatched_models, ["*opsu*"], kind);
     const created = await run(`${world.build}/tollgate`, ["keys", "create", "--name", "x", "--model", "gpt-4p", "--url", world.base], { TOLLGATE_MASTER_KEY: MASTER_KEY });
     assert.match(created.stderr, /warning: no model matches: "gpt-4p"/);
   },
