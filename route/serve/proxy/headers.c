@@ -367,7 +367,7 @@ struct text proxy_write_response_headers(const struct proxy_call *call, const st
 		text_literal(&text, WEBSOCKET_UPGRADE_LINES);
 	text_literal(&text,
 		"Content-Security-Policy: sandbox; default-src 'none'\r\nX-Content-Type-Options: nosniff\r\n"
-		"Vary: Authorization, x-api-key, api-key\r\nX-Gateway-Cost-Usd: ");
+		"Vary: Authorization, x-api-key, api-key, x-goog-api-key\r\nX-Gateway-Cost-Usd: ");
 	text_usd(&text, head->status < 400 ? call->price.total_nusd : 0);
 	header_add(&text, SLICE("\r\nx-request-id: "), request_id(request));
 	return text;

@@ -25,7 +25,8 @@ static const struct command_option options[] = {
 	{"model", "GLOB", "models it may use, once for each (default: *)", .verbs = "create update"},
 	{"endpoint", "GLOB", "project/slug it may call, once for each (default: *)", .verbs = "create update"},
 	{"scope", "NAME",
-		"once for each: chat, responses, embeddings, moderations, images, audio, models, endpoints, receipts",
+		"once for each: chat, responses, embeddings, moderations, images, audio, models, endpoints, receipts, "
+		"files, batches, realtime, rerank",
 		.verbs = "create update"},
 	{"allow-ip", "NETWORK", "allowed client addresses, once for each: 10.0.0.0/8, 2001:db8::/32",
 		.verbs = "create update"},

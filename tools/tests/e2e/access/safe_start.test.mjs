@@ -48,7 +48,7 @@ const start = {
     const lines = world.said().trim().split("\n").map((line) => JSON.parse(line)).map(({ level, message }) => `${level} ${message}`).join("\n");
     for (const line of [/^warn .*no model none/m, /^info .*; ready$/m, /^error .*"colour"/m, /^info .*reloaded$/m]) assert.match(lines, line);
     await world.start(world.config("log: { format: human, level: error }"));
-    assert.match(world.said(), /^tollgate: data_dir is .*\n(.*using epoll.*\n)?tollgate .*; ready\n$/);
+    assert.match(world.said(), /^tollgate: data_dir is .*\n(.*using epoll.*\n)?tollgate: serving on .*\ntollgate: the dashboard is at .*\ntollgate .*; ready\n$/);
   },
 
   async "once /readyz is 200, nothing is refused as starting"(world) {

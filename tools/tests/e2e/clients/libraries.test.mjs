@@ -318,7 +318,7 @@ const realModelTests = {
     assert.match(await world.mock.last(), /two coins.*What does a bicycle pay/);
   }),
 
-  // The gateway serves no Gemini API. Google's clients show that the simulator, which judges what the gateway sends to Gemini, speaks it.
+  // Google's clients show that the simulator, which judges what the gateway sends to Gemini, speaks it.
   async "Google's SDK takes the simulator for Gemini, and reads what the gateway reads"(world) {
     const { models, chats } = new GoogleGenAI({ apiKey: "simulated", httpOptions: { baseUrl: world.mock.base } });
     const request = { model: "gemini-2.5-flash", contents: [{ role: "user", parts: [{ text: HELLO }] }] };

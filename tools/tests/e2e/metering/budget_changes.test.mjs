@@ -97,7 +97,9 @@ tests["gauges have the limit and the spend of workspaces and teams, and of no ke
   assert.deepEqual(lines, [
     `tollgate_budget_limit_usd${labels("workspace", "daily")} 3`, `tollgate_budget_limit_usd${labels("workspace", "monthly")} 40`,
     `tollgate_budget_limit_usd${labels("team", "weekly")} 2.5`, `tollgate_budget_spent_usd${labels("workspace", "daily")} 0.01`,
-    `tollgate_budget_spent_usd${labels("workspace", "monthly")} 0.01`, `tollgate_budget_spent_usd${labels("team", "weekly")} 0.01`]);
+    `tollgate_budget_spent_usd${labels("workspace", "monthly")} 0.01`, `tollgate_budget_spent_usd${labels("team", "weekly")} 0.01`,
+    `tollgate_budget_remaining_usd${labels("workspace", "daily")} 2.99`, `tollgate_budget_remaining_usd${labels("workspace", "monthly")} 39.99`,
+    `tollgate_budget_remaining_usd${labels("team", "weekly")} 2.49`]);
 };
 
 async function clusterKey(node, fields) {
