@@ -6,7 +6,7 @@
 #include "route/serve/call/trace.h"
 #include "route/settings/networks.h"
 
-enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 944 };
+enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 960 };
 
 /* A list ends with an empty name. A name that ends with "-" is a prefix. */
 static const struct slice of_one_hop[] = {SLICE_INIT("connection"), SLICE_INIT("keep-alive"), SLICE_INIT("proxy-"),
