@@ -98,14 +98,16 @@ class Generated(InTree):
         return list(generated.problems(self.root, Path("/bin/echo"), rewrite))
 
     def test_stale_pages_fail_until_rewritten(self) -> None:
-        frame = "before\n<!-- generated: receipt -->\n{}\n<!-- end generated -->\nafter\n"
+        frame = "before\n<!-- generated: {} -->\n{}\n<!-- end generated -->\nafter\n"
         pages = [
             self.write("docs/reference/configuration.md", "old\n"),
-            self.write("docs/reference/receipts.md", frame.format("old")),
+            self.write("docs/reference/receipts.md", frame.format("receipt", "old")),
+            self.write("docs/reference/routes.md", frame.format("routes", "old")),
         ]
-        self.assertEqual(len(self.problems()), 2)
+        self.assertEqual(len(self.problems()), 3)
         self.assertEqual(self.problems(rewrite=True), [])
-        self.assertEqual([page.read_text() for page in pages], ["configuration\n", frame.format("receipt")])
+        fresh = ["configuration\n", frame.format("receipt", "receipt"), frame.format("routes", "routes")]
+        self.assertEqual([page.read_text() for page in pages], fresh)
         self.assertEqual(self.problems(), [])
 
     def test_missing_markers_fail(self) -> None:
