@@ -326,11 +326,12 @@ static void print_key_row(const struct key_settings *key, struct text *json)
 static void read_scopes(struct schema_walk *walk, const struct config_node *row, struct key_settings *key)
 {
 	const struct config_node *exact = config_member(row, "exact");
+	uint32_t listed = key->scopes;
 
 	if (exact)
 		schema_read(walk, &exact_schema, exact, row, key);
-	else
-		key->scopes = scopes_implied_by(key->scopes);
+	if (!exact || (key->scopes & SCOPES_FIRST_NINE) != listed) /* A node of 0.1.1 changes only the list. */
+		key->scopes = scopes_implied_by(listed);
 }
 
 void tenant_print_row(const struct tenant *tenant, struct text *json)

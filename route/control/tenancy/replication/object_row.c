@@ -5,6 +5,7 @@
  *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
  *   k       the hashes of its secrets     the number of rotations, then the time
  *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
+ *   e       a key's `exact` scopes        as a setting
  *   c       the sealed secrets            the time in ns; it has no value
  *   r       the whole row                 the time in ms; of an override that revokes, the highest
  */
@@ -221,6 +222,7 @@ static int parse(struct object_scratch *scratch, const struct text *input)
 
 static int parse_object(const char *name, struct slice object, struct object_scratch *scratch)
 {
+	struct slice exact = object_field(object, SLICE("e")).value;
 	struct text input = input_of(scratch);
 
 	text_char(&input, '[');
@@ -230,6 +232,8 @@ static int parse_object(const char *name, struct slice object, struct object_scr
 		text_add(&input, object_field(object, SLICE("r")).value);
 	else
 		print_fields(&input, object, 's');
+	text_char(&input, ',');
+	text_add(&input, exact.size ? exact : SLICE("null"));
 	text_char(&input, ']');
 	return parse(scratch, &input);
 }
@@ -237,10 +241,11 @@ static int parse_object(const char *name, struct slice object, struct object_scr
 static int print_row(const char *name, struct copy *copy, struct object_row *row)
 {
 	bool is_tenant = object_shape_of(name)->tenant != TENANT_KINDS;
-	json_ref meta = json_first(copy->json, 0);
+	json_ref meta = json_first(copy->json, 0), exact;
 
-	if (json_count(copy->json, 0) != 2)
+	if (json_count(copy->json, 0) != 3)
 		return -EBADMSG;
+	exact = json_next(copy->json, json_next(copy->json, meta));
 	if (is_tenant) {
 		text_literal(&copy->out, "{\"meta\":");
 		copy_map(copy, &tenant_meta_schema, meta, JSON_NONE);
@@ -248,6 +253,10 @@ static int print_row(const char *name, struct copy *copy, struct object_row *row
 		row->meta_bytes = copy->out.size;
 	}
 	copy_map(copy, settings_schema_of(name), json_next(copy->json, meta), JSON_NONE);
+	if (name[0] == OBJECT_KEY && json_type(copy->json, exact) == JSON_OBJECT) {
+		text_literal(&copy->out, ",\"exact\":");
+		text_add(&copy->out, json_raw(copy->json, exact));
+	}
 	text_string(&copy->out, is_tenant ? "}" : "");
 	return 0;
 }
@@ -322,6 +331,19 @@ static void edit_settings(struct edit *edit, json_ref before, json_ref after, js
 		if (edit->change->now_ns != edit->change->created_ns)
 			stamp_now(edit, field);
 	}
+}
+
+static void edit_exact(struct edit *edit, json_ref before, json_ref after)
+{
+	struct slice value = member_raw(edit->copy.json, after, SLICE("exact"));
+	struct object_field *field;
+
+	if (slice_equal(member_raw(edit->copy.json, before, SLICE("exact")), value))
+		return;
+	field = add_field(edit, 'e', SLICE(""));
+	field->value = value;
+	if (edit->change->now_ns != edit->change->created_ns)
+		stamp_now(edit, field);
 }
 
 static void edit_secrets(struct edit *edit, json_ref before, json_ref after)
@@ -413,6 +435,7 @@ static int edit_json_row(struct edit *edit, struct object_scratch *scratch)
 		edit_meta(edit, member(json, before, SLICE("meta")), member(json, after, SLICE("meta")));
 		edit_settings(
 			edit, member(json, before, SLICE("settings")), member(json, after, SLICE("settings")), old);
+		edit_exact(edit, before, after);
 	}
 	return edit->copy.out.full ? -E2BIG : 0;
 }

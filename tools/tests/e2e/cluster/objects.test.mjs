@@ -89,6 +89,17 @@ export const suites = [{
     return Object.assign(cluster, { provider });
   },
   tests: {
+    async "a key has the same scopes at every node, also those that 0.1.1 lacks"(cluster) {
+      const [a, b] = cluster.nodes, nine = ["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"];
+      const { id } = await ok(a, "POST", "keys", { name: "scoped", scopes: ["chat", "files"] });
+      const scopesEverywhere = async () => (await agreed(cluster)).keys.find((key) => key.id === id).scopes;
+      assert.deepEqual(await scopesEverywhere(), ["chat", "files"]);
+      for (const [node, scopes] of [[b, nine], [a, ["realtime"]], [b, ["chat"]], [a, [...nine, "files", "batches", "realtime", "rerank"]]]) {
+        await ok(node, "PATCH", `keys/${id}`, { scopes });
+        assert.deepEqual(await scopesEverywhere(), scopes);
+      }
+    },
+
     async "each kind that is made at one node is served by the other"(cluster) {
       const [a, b] = cluster.nodes;
       await ok(a, "POST", "workspaces", { id: "acme" });
