@@ -122,6 +122,14 @@ static void send_log(struct gossip *gossip, struct peer *to, const struct log *l
 	send_frame(gossip, to, cursor, flags);
 }
 
+void gossip_frame_lost(struct gossip *gossip, uint64_t member)
+{
+	struct peer *peer = gossip_peer(gossip, member);
+
+	if (peer)
+		peer->frame.until_ns = 0;
+}
+
 /* A starting node of a version before 0.2.0 waits for up to 3 s to hear that its bulk log is empty. */
 static void send_empty_bulk_log(struct gossip *gossip, struct peer *to)
 {

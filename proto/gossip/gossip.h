@@ -135,6 +135,7 @@ void gossip_close(struct gossip *gossip);
 uint64_t gossip_run(struct gossip *gossip);
 void gossip_receive(struct gossip *gossip, const struct gossip_address *from, struct slice datagram);
 void gossip_receive_frame(struct gossip *gossip, struct slice frame);
+void gossip_frame_lost(struct gossip *gossip, uint64_t member); /* optional: the next request for it is not ignored */
 void gossip_synced(struct gossip *gossip);
 
 /* Sends a host message, with no guarantee of delivery. Returns 0, -ENOENT (no such peer) or -EMSGSIZE. */

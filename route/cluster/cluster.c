@@ -174,6 +174,11 @@ static void want_sync(void *context)
 
 static void on_frame_sent(struct cluster_call *call)
 {
+	struct cluster *cluster = container_of(call->shard, struct cluster, shard);
+
+	/* A member that has restarted resets its old connection, and a new one reaches it at once. */
+	if (call->result == -ECONNRESET && cluster_speaks(cluster))
+		gossip_frame_lost(cluster_gossip(cluster), call->node);
 	free(call->reply);
 	free(call);
 }
