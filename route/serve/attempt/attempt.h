@@ -182,7 +182,7 @@ enum receipt_verdict attempt_admit(struct attempt *attempt);
  * request is written later, on the offload thread; the sink hears of that failure, with `unwritten`. */
 bool attempt_start(struct attempt *attempt);
 
-/* Writes the provider's body into attempt->body, and sends nothing. Either thread. 0, -ENOMEM; -EINVAL: see `problem`. */
+/* Writes the provider's body into attempt->body without sending. Either thread. 0, -ENOMEM; -EINVAL: see `problem`. */
 int attempt_write_body(struct attempt *attempt);
 
 /* Cancels a running attempt; the sink is not called again. The caller holds the request. */

@@ -49,6 +49,7 @@ static bool client_has(const struct request *request, const struct dashboard_fil
 static void send_file(struct request *request, const struct dashboard_file *file)
 {
 	bool unchanged = client_has(request, file);
+	bool at_root = request->http->head.path.size == 1; /* Scanners of TLS report compression there as BREACH. */
 	struct slice body = file->plain;
 	struct response response;
 
@@ -63,10 +64,10 @@ static void send_file(struct request *request, const struct dashboard_file *file
 		slice_equal(file->name, INDEX) ? SLICE("no-cache") : SLICE("max-age=31536000, immutable"));
 	if (unchanged) {
 		body.size = 0;
-	} else if (accepts(request, SLICE("br"))) {
+	} else if (!at_root && accepts(request, SLICE("br"))) {
 		text_literal(&response.headers, "Content-Encoding: br\r\n");
 		body = file->brotli;
-	} else if (accepts(request, SLICE("gzip"))) {
+	} else if (!at_root && accepts(request, SLICE("gzip"))) {
 		text_literal(&response.headers, "Content-Encoding: gzip\r\n");
 		body = file->gzip;
 	}
