@@ -302,14 +302,14 @@ const historyTests = {
   },
 
   async "a workspace's conversations are bounded, and a closed socket gives its room back"(world) {
-    const large = "a".repeat(4.25 * MB); // it takes a block of 8 MiB
+    const large = "a".repeat(4.25 * MB); // Sixteen pass the bound, also where a block has no spare room.
     const isKept = async (socket, stream_id) => {
       const previous_response_id = await prepare(socket, large, { stream_id });
       socket.say(create("More.", { stream_id, previous_response_id, model: "none" }));
       return { model_not_found: true, previous_response_not_found: false }[(await socket.next()).error.code];
     };
     const socket = await connect(world, RESPONSES), kept = [];
-    for (const lane of "abcdefghi") kept.push(await isKept(socket, lane));
+    for (const lane of "abcdefghijklmnop") kept.push(await isKept(socket, lane));
     assert.deepEqual([kept[0], kept.at(-1)], [true, false]);
     socket.close();
     await socket.ended;
