@@ -9,7 +9,6 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/control/tenancy/shown_urls.h"
-#include "route/control/tenancy/tenant_names.h"
 #include "store/export/csv.h"
 
 #include <errno.h>
@@ -140,19 +139,7 @@ static void add_cell(struct text *csv, struct slice value, bool last)
 }
 
 static const char csv_head[] =
-	"id,timestamp,actor,actor_id,actor_name,role,address,request_id,action,object,workspace,before,after,object_name\r\n";
-
-/* What was deleted has its name only in the record. */
-static struct slice object_name(const struct audit_page *page)
-{
-	const struct json_parser *json = page->tenancy->json;
-	struct slice name = tenant_name_of(page->tenancy->config->tenants, member_text(json, 0, SLICE("object")));
-	json_ref state = json_member(json, 0, SLICE("before"));
-
-	if (!json_is(json, state, JSON_OBJECT))
-		state = json_member(json, 0, SLICE("after"));
-	return name.data || !json_is(json, state, JSON_OBJECT) ? name : member_text(json, state, SLICE("name"));
-}
+	"id,timestamp,actor,actor_id,actor_name,role,address,request_id,action,object,workspace,before,after\r\n";
 
 static void add_csv(struct audit_page *page)
 {
@@ -172,8 +159,7 @@ static void add_csv(struct audit_page *page)
 	add_cell(csv, member_text(json, 0, SLICE("object")), false);
 	add_cell(csv, member_text(json, 0, SLICE("workspace")), false);
 	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("before"))), false);
-	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), false);
-	add_cell(csv, object_name(page), true);
+	add_cell(csv, json_raw(json, json_member(json, 0, SLICE("after"))), true);
 }
 
 /* Records of release 0.1.1 and earlier have whole URLs. A short path grows when it is cut, but never to twice the row. */

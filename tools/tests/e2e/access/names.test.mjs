@@ -27,16 +27,13 @@ const tests = {
     assert.deepEqual((await search(world, made.secret)).names, []);
   },
 
-  async "ids have names, within the caller's role and in the audit log"(world) {
+  async "ids have names, within the caller's role"(world) {
     await world.start(world.config(PROVIDER));
     const make = async (kind, body) => (await world.ask("POST", `/admin/${kind}`, body)).json;
     const made = [await make("keys", { name: '=a "key"' }), await make("connections", { name: "own", provider: "p", api_key: "secret-of-own" }), await make("tokens", { name: "v", role: "viewer" })];
     const namesFor = async (key) => (await world.ask("GET", `/admin/names?ids=,vk_none,${made.map(({ id }) => id)}`, undefined, key)).json.data;
     const all = made.map(({ id, name }) => ({ id, name }));
     assert.deepEqual([await namesFor(), await namesFor(made[2].secret)], [all, all.slice(0, 2)]);
-    await world.ask("DELETE", `/admin/connections/${made[1].id}`);
-    const { text } = await world.ask("GET", "/admin/audit?format=csv");
-    assert.match(text, /,object_name\r\n.*"connection.delete".*,"own"\r\n.*"token.create".*,"v"\r\n.*"connection.create".*,"own"\r\n.*"key.create".*,"'=a ""key"""\r\n/);
   },
 };
 
