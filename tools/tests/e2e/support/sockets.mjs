@@ -56,7 +56,9 @@ async function listen(server, provider) {
 export function startChatProvider() {
   const provider = { bodies: [], gates: [], open: 0, written: 0 };
   const server = http.createServer(async (request, response) => {
-    const body = JSON.parse(Buffer.concat(await request.toArray())), said = JSON.stringify(body.messages.at(-1).content);
+    const pieces = await request.toArray().catch(() => null);
+    if (!pieces) return; // The gateway ended the call while it was being sent.
+    const body = JSON.parse(Buffer.concat(pieces)), said = JSON.stringify(body.messages.at(-1).content);
     const event = (more) => `data: ${JSON.stringify({ id: "c", object: "chat.completion.chunk", created: 1, model: "m", ...more })}\n\n`;
     const delta = (content) => event({ choices: [{ index: 0, delta: { content } }] });
     provider.bodies.push(body);
