@@ -31,8 +31,8 @@ const tests = {
       assert.match(plain.headers["content-security-policy"], /^default-src 'none';(?!.*(unsafe|[*:]))/);
       for (const [accepted, coding] of CODINGS) {
         const { headers, body } = await get(world, path, { "accept-encoding": accepted, "if-none-match": '"old"' });
-        assert.equal(headers["content-encoding"], coding, accepted);
-        assert.ok(plain.body.equals(DECODERS[coding]?.(body) ?? body));
+        assert.equal(headers["content-encoding"], path === "/" ? undefined : coding, accepted);
+        assert.ok(plain.body.equals(DECODERS[headers["content-encoding"]]?.(body) ?? body));
       }
       assert.equal((await get(world, path, { "if-none-match": `"old", ${plain.headers.etag}` })).status, 304);
     }
