@@ -134,8 +134,9 @@ includes := -I. -isystem $(liburing)/include -isystem $(wolfssl)/include -isyste
 common := -g1 -pthread -fPIE -fno-strict-aliasing -fno-omit-frame-pointer -fstack-protector-strong
 links := -pie -pthread -Wl,-z,relro,-z,now -Wl,--as-needed
 common += $(SYSROOT:%=--sysroot=%)
+x86_64 := $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null))
 # char is signed on x86-64, where most tests run, so it is made signed everywhere.
-common += $(if $(filter x86_64-%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char)
+common += $(if $(x86_64),,-fsigned-char)
 
 ifeq ($(CONFIG_SANITIZE),y)
 common += -g -O1 -fsanitize=address,undefined -fno-sanitize-recover=undefined
@@ -220,7 +221,7 @@ endef
 extra_objs :=
 $(foreach d,$(rooms),$(eval $(call take,$d)))
 
-llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o)
+llhttp := $(addprefix $B/llhttp/,api.o http.o llhttp.o $(if $(x86_64),simd.o))
 library := $B/libtollgate.a
 fuzzed_library := $B/libfuzzed.a
 built := $(foreach p,$(programs),$(if $(strip $($p_objs)),$B/$p)) $(if $(wildcard fuzz/sim/Build.mk),$B/sim)
@@ -258,6 +259,12 @@ $B/%.o: %.cc $B/flags | $(auto_conf) $(fetched)
 $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)$(CC) $(llhttp_flags) $(profile_name) -c $< -o $@
+
+# llhttp chooses its SIMD scans when it is compiled. A second copy under other names lets us choose at run time.
+$B/llhttp/simd.o: /usr/share/llhttp/llhttp.c $B/flags | $(auto_conf)
+	$(call say,CC,$@) mkdir -p $(@D)
+	$(Q)sed -E 's/llhttp__internal_(_c_|init|execute)/llhttp_simd_\1/g' $< > $(@:.o=.c)
+	$(Q)$(CC) $(llhttp_flags) -msse4.2 $(PROFILE_COUNTS:%=-dumpbase %/llhttp-simd) -c $(@:.o=.c) -o $@
 
 $(library): $(objs)
 $(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))

@@ -21,6 +21,9 @@
 #undef HTTP_OPTIONS
 #undef HTTP_PATCH
 
+/* llhttp's state machine with its SSE4.2 scans, which the Makefile builds beside the plain one on x86-64. */
+int llhttp_simd_execute(llhttp_t *llhttp, const char *at, const char *end);
+
 /* The problem behind an error of llhttp_execute() on `llhttp`. */
 void http_llhttp_problem(const llhttp_t *llhttp, enum llhttp_errno error, struct http_problem *problem);
 

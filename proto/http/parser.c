@@ -8,6 +8,7 @@
  */
 #include "proto/http/parser.h"
 
+#include "core/simd.h"
 #include "proto/http/chunked.h"
 #include "proto/http/head.h"
 #include "proto/http/llhttp.h"
@@ -320,7 +321,8 @@ static enum http_parsed finish_head(struct http_parser *p)
 /* Gives `size` bytes at `at`, which follow the head so far, to llhttp. *used is how many were of the head. */
 static enum http_parsed feed(struct http_parser *p, const char *at, size_t size, size_t *used)
 {
-	enum llhttp_errno error = llhttp_execute(&p->llhttp, at, size);
+	enum llhttp_errno error = SIMD_OR((enum llhttp_errno)llhttp_simd_execute(&p->llhttp, at, at + size),
+		llhttp_execute(&p->llhttp, at, size));
 	const char *stopped;
 
 	if (error == HPE_OK) {

@@ -169,6 +169,35 @@ static void test_malformed_requests_are_refused(void **state)
 	}
 }
 
+/* Byte by byte, llhttp takes none of its SIMD scans, which read 16 bytes at a time. */
+static void test_simd_scans_judge_each_byte_as_the_plain_ones_do(void **state)
+{
+	enum { SPAN_BYTES = 34 };
+	static const char request[] = "GET / HTTP/1.1\r\n" HOST X64 ": " X64 "\r\n\r\n";
+	const size_t name = strcspn(request, "x"), starts[] = {name, name + sizeof(X64 ": ") - 1};
+	struct http_parser *p = http_parser_open(HTTP_PARSE_REQUESTS, &limits);
+	unsigned refused = 0, tried = 0;
+
+	(void)state;
+	assert_non_null(p);
+	for (unsigned at = 0; at < 2 * SPAN_BYTES; at++) {
+		for (unsigned byte = 0; byte <= UINT8_MAX; byte++, tried++) {
+			char changed[sizeof(request)];
+			struct slice bytes = slice_of(changed, sizeof(request) - 1);
+			struct outcome whole, cut;
+
+			memcpy(changed, request, sizeof(request));
+			changed[starts[at / SPAN_BYTES] + at % SPAN_BYTES] = (char)byte;
+			run(p, bytes, 0, bytes.size, false, &whole);
+			run(p, bytes, 0, 1, false, &cut);
+			assert_same(&whole, &cut, changed);
+			refused += whole.bad;
+		}
+	}
+	assert_in_range(refused, 1, tried - 1);
+	http_parser_close(p);
+}
+
 struct good {
 	const char *name;
 	struct slice bytes;
@@ -368,6 +397,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_malformed_requests_are_refused),
+		cmocka_unit_test(test_simd_scans_judge_each_byte_as_the_plain_ones_do),
 		cmocka_unit_test(test_good_requests),
 		cmocka_unit_test(test_good_responses),
 		cmocka_unit_test(test_bad_responses_are_refused),
