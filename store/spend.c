@@ -12,6 +12,7 @@
 #include "core/json_write.h"
 #include "core/text.h"
 #include "store/export/spend_row.h"
+#include "store/search/edges.h"
 #include "core/pack.h"
 
 enum spend_bounds {
@@ -270,7 +271,36 @@ static int gather_all_time(struct kv_walk *walk, const struct store_query *query
 	return rc < 0 ? rc : keep_first(rows, query->limit);
 }
 
+/* Adds the edges' rows of the query's dimension, if it has edges: at most `count`, of those that follow `last`. */
+static int gather_edges(const struct store_query *query, struct slice last, size_t count, struct rows *rows)
+{
+	const struct edges *edges = query->spend_export->edges;
+	char memory[2 + COUNTER_KEY_BYTES_MAX];
+	struct text first = text_over(memory, sizeof(memory));
+	int rc = 0;
+
+	if (!edges)
+		return 0;
+	text_char(&first, (char)query->dimension);
+	text_add(&first, last);
+	text_char(&first, '\0');
+	for (size_t i = edges_find(edges, text_slice(&first));
+		rc == 0 && count-- && i < edges->count && edges->rows[i].name.data[0] == memory[0]; i++)
+		rc = append_row(rows, slice_after(edges->rows[i].name, 1), edges->rows[i].sum);
+	return rc;
+}
+
 /* ---- a statement ---- */
+
+static int gather_month(struct kv *kv, const struct store_query *query, struct rows *rows)
+{
+	int rc = gather(kv, query, rows);
+
+	if (rc == 0)
+		rc = gather_edges(query, SLICE(""), SIZE_MAX, rows);
+	merge(rows);
+	return rc;
+}
 
 /* Only a call with two values of one tag is in two rows. Its amounts then come off the rest, which keeps their sum. */
 static void subtract(struct counter *rest, const struct counter *part)
@@ -327,16 +357,16 @@ static void drop_sent(const struct spend_export *state, struct rows *rows)
  */
 static int gather_statement(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
-	const struct store_query by_workspace = {
-		.dimension = COUNTER_WORKSPACE, .from_day = query->from_day, .to_day = query->to_day};
+	const struct store_query by_workspace = {.dimension = COUNTER_WORKSPACE,
+		.from_day = query->from_day,
+		.to_day = query->to_day,
+		.spend_export = &(struct spend_export){.edges = query->spend_export->edges}};
 	struct rows all = {0}, workspaces = {0};
-	int rc = gather(kv, query, &all);
+	int rc = gather_month(kv, query, &all);
 	size_t next = 0;
 
 	if (rc == 0)
-		rc = gather(kv, &by_workspace, &workspaces);
-	merge(&all);
-	merge(&workspaces);
+		rc = gather_month(kv, &by_workspace, &workspaces);
 	for (size_t i = 0; rc == 0 && i < workspaces.count; i++)
 		rc = add_workspace(
 			query, row_name(&workspaces, &workspaces.list[i]), workspaces.list[i].counter, &all, &next, rows);
@@ -349,7 +379,8 @@ static int gather_statement(struct kv *kv, const struct store_query *query, stru
 
 static int gather_piece(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
-	bool daily = query->spend_export->daily;
+	const struct spend_export *state = query->spend_export;
+	bool daily = state->daily;
 	const char prefix[2] = {(char)(query->dimension | (daily ? COUNTER_OF_DAY : 0)), 0};
 	uint32_t from_day = htobe32(query->from_day);
 	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
@@ -362,7 +393,10 @@ static int gather_piece(struct kv *kv, const struct store_query *query, struct r
 	else
 		rc = is_all_time(query) ? gather_all_time(walk, query, rows) : gather_days(walk, query, rows);
 	kv_walk_close(walk);
-	return rc;
+	if (rc < 0 || !state->edges)
+		return rc;
+	rc = gather_edges(query, slice_of(state->last, state->last_bytes), query->limit, rows);
+	return rc < 0 ? rc : keep_first(rows, query->limit);
 }
 
 /* ---- printing ---- */
@@ -477,13 +511,38 @@ static int answer_piece(struct kv *kv, struct store_query *query, struct rows *r
 	return text.full ? -ENOMEM : 0;
 }
 
-void spend_answer(struct kv *kv, struct store_query *query)
+/* Leaves the query with the whole days between its edges. */
+static int sum_edges(struct kv *kv, struct store_query *query)
+{
+	int rc = search_run(kv, query, &edges_collector);
+
+	if (rc < 0)
+		return rc;
+	query->from_day = query->spend_export->edges->from_day;
+	query->to_day = query->spend_export->edges->to_day;
+	return 0;
+}
+
+bool spend_answer(struct kv *kv, struct store_query *query)
 {
 	struct rows rows = {0};
-	int rc = query->spend_export ? answer_piece(kv, query, &rows) : answer_page(kv, query, &rows);
+	int rc = query->time_zone.data && !query->spend_export->edges ? sum_edges(kv, query) : 0;
 
+	if (rc == -EAGAIN) {
+		query->slice_count++;
+		return false;
+	}
+	if (rc == 0)
+		rc = query->spend_export ? answer_piece(kv, query, &rows) : answer_page(kv, query, &rows);
 	rows_fini(&rows);
 	query->result = rc;
 	if (rc < 0)
 		store_query_fini(query);
+	return true;
+}
+
+void spend_export_fini(struct spend_export *export)
+{
+	edges_close(export->edges);
+	export->edges = NULL;
 }

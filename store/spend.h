@@ -11,11 +11,14 @@ struct spend_export {
 	/* A statement's rows add up to all spend: see gather_statement(). One by tag has the values of one tag. */
 	bool is_statement;
 	struct slice tag;
+	struct edges *edges; /* of days in the query's time zone: the first piece sums them, for spend_export_fini() */
 	size_t last_bytes;
 	char last[COUNTER_KEY_BYTES_MAX]; /* the name at which the piece before ended, if the query has a cursor */
 };
 
 /* In the reader's thread, after the counters' rows were written: fills in query->json and result. */
-void spend_answer(struct kv *kv, struct store_query *query);
+bool spend_answer(struct kv *kv, struct store_query *query); /* false: call again for the next slice */
+
+void spend_export_fini(struct spend_export *export); /* while no query runs */
 
 #endif

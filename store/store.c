@@ -315,7 +315,7 @@ static struct search_queue *queue_of(const struct store_query *query)
 	if (query->of_client)
 		return &query->store->clients;
 	if (query->kind == STORE_QUERY_HISTOGRAM || query->kind == STORE_QUERY_BREAKDOWN ||
-		query->kind == STORE_QUERY_LATENCY)
+		query->kind == STORE_QUERY_LATENCY || (query->kind == STORE_QUERY_SPEND && query->time_zone.data))
 		return &query->store->sums;
 	return query->kind == STORE_QUERY_LIST ? &query->store->lists : NULL;
 }
@@ -337,7 +337,7 @@ static void answer_slice(struct letter *letter)
 	bool whole = true;
 
 	if (query->kind == STORE_QUERY_SPEND)
-		spend_answer(store->kv, query);
+		whole = spend_answer(store->kv, query);
 	else if (query->kind == STORE_QUERY_BALANCE || query->kind == STORE_QUERY_TRANSACTIONS)
 		ledger_answer(store->kv, query);
 	else

@@ -148,6 +148,8 @@ static void take_piece(struct sending *sending)
 	} else if (request->head_sent && (failed || !admin_caller_stands(request))) {
 		request->cause = failed ? SLICE("store_failed") : SLICE("invalid_api_key");
 		request_break(request);
+	} else if (failed && sending->query.kind == STORE_QUERY_SPEND) {
+		page_refuse_query(request, &sending->query);
 	} else if (failed) {
 		page_refuse_store(request);
 	} else if (request->head_sent || send_head(request, &sending->query)) {
@@ -181,6 +183,8 @@ static void on_freed(struct request *request)
 	struct sending *sending = request->handler;
 
 	timer_disarm(request_timers(request), &sending->timer);
+	if (sending->query.spend_export)
+		spend_export_fini(sending->query.spend_export);
 }
 
 void admin_send_rows(struct request *request, const struct store_query *query, uint64_t count)

@@ -130,6 +130,10 @@ static bool set_statement_parameter(struct store_query *query, struct slice name
 		return counter_dimension_find(value, &query->dimension) && offered >> query->dimension & 1;
 	if (slice_equal(name, SLICE("format")))
 		return admin_read_format(value, &query->format) && query->format != STORE_FORMAT_JSON;
+	if (slice_equal(name, SLICE("time_zone"))) {
+		query->time_zone = value;
+		return value.size > 0;
+	}
 	query->spend_export->tag = value;
 	return slice_equal(name, SLICE("tag")) && value.size && value.size <= TAG_BYTES_MAX;
 }
@@ -158,7 +162,7 @@ static void admin_statement(struct request *request)
 	if (wrong.data) {
 		request_refuse_invalid(request, SLICE("invalid_query"),
 			SLICE("Parameters are month (such as 2026-01; it is required), by (team, tag, key or workspace), with "
-			      "by=tag the tag's name in tag, and format (csv or jsonl)."),
+			      "by=tag the tag's name in tag, time_zone (such as Europe/Berlin), and format (csv or jsonl)."),
 			wrong);
 		return;
 	}

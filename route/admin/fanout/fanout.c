@@ -278,12 +278,18 @@ bool fanout_goes_on(struct fanout *fanout)
 
 /* ---- steps ---- */
 
-/* The client gets the first member's error. Another member's error, as from an older version, marks it unanswered. */
+/*
+ * The client gets the first member's error, and anybody's 409: that member can never give its part. Another member's
+ * error, as from an older version, marks it unanswered.
+ */
 static bool has_statuses(struct fanout *fanout)
 {
 	const struct source *first = &fanout->sources[0];
 	bool all = true, any = false;
 
+	for (unsigned i = 1; i < fanout->count; i++)
+		if (!fanout->sources[i].failed && fanout->sources[i].status == 409)
+			first = &fanout->sources[i];
 	if (!first->failed && first->status && first->status != 200) {
 		if (!first->open)
 			fanout_answer(fanout, first->status, first->media_type, first->queue.bytes);

@@ -74,6 +74,14 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These receipts fall into too many groups; 65,536 are the most. Ask for fewer days, or add "
 			      "a filter."));
+	else if (query->result == -ENODATA)
+		page_refuse(request, 409, SLICE("receipts_expired"),
+			SLICE("In this time zone the month begins or ends within a day of UTC, and receipts of that day have "
+			      "expired ('retention.receipts_days'), so no exact sum is possible. Ask for the month in UTC."),
+			SLICE("time_zone"));
+	else if (query->result == -E2BIG && query->spend_export)
+		request_refuse_overloaded(request, SLICE("range_too_large"),
+			SLICE("This month has too many rows for a statement. Export them from /admin/spend."));
 	else if (query->result == -E2BIG)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These days hold too many rows. Ask for fewer days at a time, or for format=csv or "

@@ -1,14 +1,19 @@
 /* `tollgate statement`: a month's spend as CSV. */
+#include "core/zone.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/commands.h"
 
 #include <time.h>
 
-static const char *last_month(char month[static CLIENT_TIME_BYTES])
+/* The gateway judges the zone's name, and may know one that this machine lacks. */
+static const char *last_month(const char *zone_name, char month[static CLIENT_TIME_BYTES])
 {
 	time_t now = time(NULL);
+	struct zone zone;
 	struct tm date;
 
+	if (zone_name && zone_load(slice_of_string(zone_name), &zone) == 0)
+		now += zone_ahead_s(&zone, now);
 	now -= (time_t)gmtime_r(&now, &date)->tm_mday * 86400;
 	strftime(month, CLIENT_TIME_BYTES, "%Y-%m", gmtime_r(&now, &date));
 	return month;
@@ -17,12 +22,14 @@ static const char *last_month(char month[static CLIENT_TIME_BYTES])
 static int print_statement(const struct arguments *arguments)
 {
 	const char *by = argument(arguments, "by"), *tag = argument(arguments, "tag");
+	const char *zone = argument(arguments, "time-zone");
 	char month[CLIENT_TIME_BYTES];
-	const struct client_filter filters[] = {{"month", arguments->operand ? arguments->operand : last_month(month)},
+	const struct client_filter filters[] = {
+		{"month", arguments->operand ? arguments->operand : last_month(zone, month)},
 		{"by", tag   ? "tag"
 			: by ? by
 			     : "team"},
-		{"tag", tag}, {"format", argument(arguments, "json") ? "jsonl" : "csv"}, {0}};
+		{"tag", tag}, {"time_zone", zone}, {"format", argument(arguments, "json") ? "jsonl" : "csv"}, {0}};
 	struct client client;
 	bool good;
 
@@ -37,6 +44,7 @@ static int print_statement(const struct arguments *arguments)
 static const struct command_option options[] = {
 	{"by", "WHAT", "what to group by (default: team)", .choices = "team key workspace", .excludes = "tag"},
 	{"tag", "NAME", .help = "group by the values of this tag"},
+	{"time-zone", "ZONE", .help = "of the month, such as Europe/Berlin (default: UTC)"},
 	{0},
 };
 
@@ -44,9 +52,11 @@ const struct command command_statement = {
 	.name = "statement",
 	.summary = "print a month's spend by team or tag, as CSV",
 	.description =
-		"Prints the spend of MONTH, such as 2026-01, or else of last month. Months are UTC. What has no team, "
+		"Prints the spend of MONTH, such as 2026-01, or else of last month. To agree with a budget that has a "
+		"time zone, give the same one. What has no team, "
 		"or lacks the tag, has a row in each workspace, so the rows add up to all that was spent.",
-	.examples = "tollgate statement > teams.csv\ntollgate statement 2026-01 --tag cost_center",
+	.examples =
+		"tollgate statement > teams.csv\ntollgate statement 2026-01 --tag cost_center --time-zone Europe/Berlin",
 	.operand = "[MONTH]",
 	.options = options,
 	.asks_gateway = true,

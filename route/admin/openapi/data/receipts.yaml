@@ -141,7 +141,8 @@ Money:
       id: exportStatement
       summary: Export a month's spend, in rows that add up to all of it
       query:
-        month: string -- Such as 2026-01, in UTC.
+        month: string -- Such as 2026-01.
+        time_zone?: string -- Of the month, such as Europe/Berlin. By default it is UTC.
         by?: =team | =tag | =key | =workspace
         tag?: string -- The tag's name, with by=tag.
         format?: =csv | =jsonl

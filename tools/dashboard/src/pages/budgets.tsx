@@ -33,6 +33,8 @@ interface Alert {
   webhook_url: string | null;
 }
 
+const WEEK_MS = 7 * 86_400_000;
+
 const ALERT_FIELDS: Field[] = [
   { path: "threshold_percent", label: "Threshold (%)", kind: "number" },
   { path: "webhook_url", label: "Webhook", wide: true },
@@ -79,24 +81,35 @@ function resetBudget({ scope, id, name, workspace, match, window }: Budget) {
 }
 
 const STATEMENT_FIELDS: Field[] = [
-  { path: "month", label: "Month (UTC)", required: true, hint: "Such as 2026-01" },
+  { path: "month", label: "Month", required: true, hint: "Such as 2026-01" },
+  { path: "time_zone", label: "Time zone", choices: Intl.supportedValuesOf("timeZone"), placeholder: "UTC" },
   { path: "by", label: "Group by", kind: "select", required: true, choices: ["team", "tag", "key", "workspace"] },
   { path: "tag", label: "Tag name", hint: "Only when grouped by tag" },
 ];
 
-function Statement() {
+/** A monthly budget in the zone that most of them have. */
+function usualMonthly(budgets: Budget[]) {
+  const byZone = new Map<string, Budget[]>();
+  for (const budget of budgets.filter(({ window }) => window === "monthly"))
+    byZone.set(budget.time_zone, [...(byZone.get(budget.time_zone) ?? []), budget]);
+  return [...byZone.values()].sort((a, b) => b.length - a.length)[0]?.[0];
+}
+
+function Statement({ budgets }: { budgets: Budget[] }) {
+  const usual = usualMonthly(budgets);
   const now = new Date();
-  const month = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - 1)).toISOString().slice(0, 7);
+  const startMs = usual ? Date.parse(usual.starts_at) : Date.UTC(now.getUTCFullYear(), now.getUTCMonth());
+  const month = new Date(startMs - WEEK_MS).toISOString().slice(0, 7); // in the month before, in any zone
   return (
     <FormOpener
       label="Statement"
       title="A month's statement"
       fields={STATEMENT_FIELDS}
-      object={{ month, by: "team" }}
+      object={{ month, time_zone: usual?.time_zone === "UTC" ? undefined : usual?.time_zone, by: "team" }}
       submit="Export CSV"
       onSubmit={(values) => {
-        const { month, by, tag } = values as { month: string; by: string; tag?: string };
-        const query = by === "tag" ? { month, by, tag: tag ?? "" } : { month, by };
+        const { month, time_zone, by, tag } = values as { month: string; time_zone?: string; by: string; tag?: string };
+        const query = { month, time_zone: time_zone || null, by, tag: by === "tag" ? (tag ?? "") : null };
         return download(withQuery("/admin/statement", query), `statement-${month}-by-${by}.csv`);
       }}
     />
@@ -124,7 +137,7 @@ export function Budgets() {
     <Page
       title="Budgets"
       about="Set a budget on its key, team, workspace or endpoint. Windows are UTC unless it has a time zone."
-      actions={<Statement />}
+      actions={<Statement budgets={budgets.rows} />}
     >
       <SilentMembers />
       <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>

@@ -24,7 +24,7 @@ export const budgets = {
     assert.equal(Number((await row()).spent_usd), 0);
 
     await tab.click("Statement");
-    await tab.fill({ "Month (UTC)": new Date(answer.headers.get("date")).toISOString().slice(0, 7) });
+    await tab.fill({ Month: new Date(answer.headers.get("date")).toLocaleString("sv", { timeZone: "Asia/Tokyo" }).slice(0, 7), "Time zone": "Asia/Tokyo" });
     await tab.inspect("statement");
     assert.match(await tab.exportCsv(), /^workspace,team,requests.*"default","finance",1,/s);
     await tab.inspect("budgets-zones");

@@ -1,9 +1,11 @@
 // A month's statement: its rows add up to the receipts, to the nano-dollar, on one node and on a cluster.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { served, until, withMoney } from "../support/cluster_money.mjs";
-import { MASTER_KEY } from "../support/harness.mjs";
+import { call, served, until, withMoney } from "../support/cluster_money.mjs";
+import { KEY, MASTER_KEY, chat, post, run } from "../support/harness.mjs";
+import { openWeek } from "../support/week.mjs";
 
+const MINUTE_MS = 60000, TOKEN_NUSD = 10000n;
 const EXTRA = `  - { name: "=cmd()", secret: one-key, team: search }
   - { name: two, secret: two-key, team: search-2 }
   - { name: three, secret: three-key, workspace: default-2 }
@@ -60,6 +62,101 @@ const addsUp = (nodeCount) => ({ build }) => {
   }).finally(clock.close);
 };
 
-export const suites = [
-  { name: "statements", open: (build) => ({ build, close() {} }), tests: { "the rows add up on one node": addsUp(1), "and on two": addsUp(2) } },
+const sumOf = (rows) => rows.reduce((sum, row) => sum + nusdOf(row.spend_usd), 0n);
+
+// The body gets goTo(), which sets the clock of all nodes.
+function withClock(build, nodeCount, extra, firstMs, body) {
+  const clock = ownClock(), set = (atMs) => clock.set(Math.round((atMs - Date.now()) / 1000));
+  set(firstMs);
+  return withMoney(build, { nodes: nodeCount, cluster: { enabled: nodeCount > 1 }, env: clock.env, extra }, ({ nodes }) => body(nodes, async (atMs) => {
+    set(atMs);
+    for (const node of nodes)
+      await until("the clock has stepped", async () => Math.abs(Date.parse((await get(node, "status")).headers.get("date")) - atMs) < 5 * MINUTE_MS);
+  })).finally(clock.close);
+}
+
+// The clocks change in the first three of these months.
+const MONTHS = [
+  ["Europe/Berlin", "2031-03", "2031-02-28T23:00Z", "2031-03-31T22:00Z"],
+  ["Pacific/Chatham", "2031-09", "2031-08-31T11:15Z", "2031-09-30T10:15Z"],
+  ["America/St_Johns", "2031-11", "2031-11-01T02:30Z", "2031-12-01T03:30Z"],
+  ["Asia/Kathmandu", "2032-02", "2032-01-31T18:15Z", "2032-02-29T18:15Z"],
 ];
+
+const agreesWithBudget = (nodeCount) => ({ build }) =>
+  withClock(build, nodeCount, EXTRA, Date.parse("2031-02-20T12:00Z"), async (nodes, goTo) => {
+    let turn = 0;
+    for (const [zone, month, start, end] of MONTHS) {
+      const made = await nodes[0].admin("POST", "/admin/keys", { name: zone, team: "search", budget: { monthly_usd: 9, time_zone: zone } });
+      const spendAt = async (atMs) => {
+        await goTo(atMs);
+        const node = nodes[turn++ % nodeCount], tokens = 2 ** turn % 1009, headers = { "x-gateway-tags": `site=x,job=${zone}` };
+        let answer;
+        await until("a call is served", async () => (answer = await call(node, made.body.secret, tokens, { headers })).ok); // a cluster's time follows late
+        await served(nodes[turn % nodeCount], "three-key", 1);
+        return nusdOf(answer.headers.get("x-gateway-cost-usd"));
+      };
+      await spendAt(Date.parse(start) - 10 * MINUTE_MS);
+      let spent = 0n;
+      for (const atMs of [Date.parse(start) + 2000, Date.parse(`${month}-15T12:00Z`), Date.parse(end) - 10 * MINUTE_MS]) spent += await spendAt(atMs);
+      await until("the budget shows it", async () =>
+        (await nodes[0].admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === made.body.id).spent_usd === Number(spent) / 1e9);
+      await spendAt(Date.parse(end) + 2000);
+      for (const [by, column, name] of [["team", "team", "search"], ["tag&tag=job", "value", zone], ["key", "key_name", zone], ["workspace", "workspace", "default"]]) {
+        const rows = await rowsOf(nodes.at(-1), `statement?month=${month}&by=${by}&time_zone=${zone}`);
+        assert.deepEqual([rows.length, sumOf(rows.filter((row) => row[column] === name)), sumOf(rows)], [2, spent, spent + 3n * TOKEN_NUSD], `${zone} by ${by}`);
+      }
+      const printed = await run(`${build}/tollgate`, ["statement", month, "--time-zone", zone, "--url", nodes[0].base], { TOLLGATE_MASTER_KEY: MASTER_KEY });
+      assert.equal(printed.stdout, await (await get(nodes[0], `statement?month=${month}&time_zone=${zone}`)).text(), printed.stderr);
+    }
+    for (const zone of ["Mars/Olympus", "", "../UTC"])
+      assert.equal((await (await get(nodes[0], `statement?month=2031-03&time_zone=${zone}`)).json()).error.param, "time_zone");
+  });
+
+const refusesExpired = (nodeCount) => ({ build }) =>
+  withClock(build, nodeCount, "workspaces: [{ id: default, retention: { receipts_days: 1 } }]\n", Date.parse("2031-12-31T23:20Z"), async (nodes, goTo) => {
+    await served(nodes.at(-1), KEY, 100);
+    await goTo(Date.parse("2032-01-10T12:00Z"));
+    assert.equal(sumOf(await rowsOf(nodes[0], "statement?month=2032-01&time_zone=Europe/Berlin")), 100n * TOKEN_NUSD);
+    assert.equal((await nodes.at(-1).admin("POST", "/admin/retention/sweep?confirm_date=2032-01-10")).body.erased.receipts, 1);
+    for (const month of ["2031-12", "2032-01"]) {
+      const answer = await get(nodes[0], `statement?month=${month}&time_zone=Europe/Berlin`);
+      assert.deepEqual([answer.status, (await answer.json()).error.code], [409, "receipts_expired"]);
+    }
+    assert.equal(sumOf(await rowsOf(nodes[0], "statement?month=2031-12&time_zone=Europe/London")), 100n * TOKEN_NUSD, "whole days need no receipts");
+  });
+
+// Enough receipts for the index, and enough values for several pieces.
+async function agreesWithReceipts({ build }) {
+  const world = await openWeek(build, { receipts: 30000, days: 70, traffic: async (sample) => {
+    for (let i = 0; i < 60; i++) {
+      const tags = Array.from({ length: 12 }, (_, k) => `many=${i}.${k}`).join(",");
+      await (await post(sample, "/v1/chat/completions", chat("north/small"), { key: i % 2 ? KEY : sample.keys.lab, headers: { "x-gateway-tags": tags } })).text();
+    }
+  } });
+  try {
+    const now = new Date(), firstMs = (back) => Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - back);
+    const [since, until] = [1, 0].map((back) => (firstMs(back) - 345 * MINUTE_MS) / 1000);
+    const figures = (rows, name) => rows.map((row) => [name(row), row.requests, row.prompt_tokens, row.spend_usd, row.savings_usd].join()).sort();
+    for (const [by, query, name] of [["key", "key", (row) => row.key], ["tag", "tag&tag=many", (row) => `many=${row.value}`]]) {
+      const rows = await rowsOf(world, `statement?month=${new Date(firstMs(1)).toISOString().slice(0, 7)}&by=${query}&time_zone=Asia/Kathmandu`);
+      const expected = await rowsOf(world, `spend/breakdown?by=${by}&since=${since}&until=${until}&format=csv&limit=9999`);
+      assert.ok(expected.length > 1);
+      assert.deepEqual(figures(rows.filter((row) => row.value !== ""), name), figures(expected, (row) => row[by]));
+    }
+  } finally {
+    await world.close();
+  }
+}
+
+const tests = {
+  "the rows add up on one node": addsUp(1),
+  "and on two": addsUp(2),
+  "a month in a time zone agrees with the budget on one node": agreesWithBudget(1),
+  "a month in a time zone agrees with the budget on two": agreesWithBudget(2),
+  "a month in a time zone agrees with many receipts": agreesWithReceipts,
+  "it is refused once receipts that it needs have expired": refusesExpired(1),
+  "also if they were another node's": refusesExpired(2),
+};
+
+export const suites = [{ name: "statements", open: (build) => ({ build, close() {} }), tests }];

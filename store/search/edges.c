@@ -1,0 +1,249 @@
+/* See edges.h. */
+#include "store/search/edges.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "core/array.h"
+#include "core/clock.h"
+#include "core/text.h"
+#include "core/zone.h"
+#include "store/spend.h"
+
+enum { QUARTER_S = 900, DAY_S = 86400, NAME_BYTES = 2 * DIMENSION_VALUE_BYTES };
+
+struct summing {
+	struct edges *edges; /* NULL once the query has it */
+	uint64_t since_ns, until_ns;
+	struct cut_day {
+		uint64_t start_ns;
+		uint64_t missing; /* of its receipts, those not met yet */
+	} days[2];
+	unsigned day_count;
+	const struct column *columns[COLUMN_BLOOM]; /* of the current segment */
+};
+
+/* Midnight itself may be missing. Budgets' windows begin on these quarters too. */
+static uint64_t day_start_ns(const struct zone *zone, uint32_t day)
+{
+	int64_t midnight_s = (int64_t)day * DAY_S, at_s = MAX(midnight_s - DAY_S, 0);
+
+	while (at_s + zone_ahead_s(zone, at_s) < midnight_s)
+		at_s += QUARTER_S;
+	return MIN((uint64_t)at_s, UINT64_MAX / NS_PER_DAY * DAY_S - DAY_S) * NS_PER_S;
+}
+
+/* Notes the day that `wall_ns` cuts in two, unless it had no receipts. */
+static int note_cut(struct search *search, uint64_t wall_ns)
+{
+	struct summing *summing = search->state;
+	uint32_t day = htobe32((uint32_t)(wall_ns / NS_PER_DAY));
+	char key[COUNTER_KEY_BYTES_MAX];
+	size_t size = counters_key(key, COUNTER_DAY, slice_of(&day, sizeof(day)), SLICE_NONE);
+	struct counter total;
+	struct kv_row row;
+	int rc = wall_ns % NS_PER_DAY ? kv_get(search->kv, KV_COUNTERS, slice_of(key, size), &row) : -ENOENT;
+
+	if (rc < 0)
+		return rc == -ENOENT ? 0 : rc;
+	rc = counters_read_row(row.value, &total);
+	kv_row_fini(&row);
+	if (rc == 0)
+		summing->days[summing->day_count++] = (struct cut_day){wall_ns - wall_ns % NS_PER_DAY, total.receipts};
+	return rc;
+}
+
+static int begin(struct search *search)
+{
+	struct summing *summing = search->state;
+	const struct store_query *query = search->query;
+	struct zone zone;
+	int rc;
+
+	if (zone_load(query->time_zone, &zone) < 0)
+		return -ESRCH;
+	summing->edges = calloc(1, sizeof(*summing->edges));
+	if (!summing->edges)
+		return -ENOMEM;
+	summing->since_ns = day_start_ns(&zone, query->from_day);
+	summing->until_ns = day_start_ns(&zone, query->to_day + 1);
+	summing->edges->from_day = (uint32_t)((summing->since_ns + NS_PER_DAY - 1) / NS_PER_DAY);
+	summing->edges->to_day = (uint32_t)(summing->until_ns / NS_PER_DAY) - 1;
+	rc = note_cut(search, summing->since_ns);
+	if (rc == 0)
+		rc = note_cut(search, summing->until_ns);
+	if (!summing->day_count) {
+		search->block = 0;
+		return rc;
+	}
+	search->filter.since_ns = summing->days[0].start_ns;
+	search->filter.until_ns = summing->days[summing->day_count - 1].start_ns + NS_PER_DAY;
+	return rc;
+}
+
+static struct slice text_at(const struct summing *summing, unsigned column, size_t row)
+{
+	return summing->columns[column]->names[summing->columns[column]->values[row]];
+}
+
+/* A name is its parts with a NUL between; `parts` ends with one that has NULL data. */
+static int add_to(struct summing *summing, enum counter_dimension dimension, const struct slice *parts,
+	const struct counter *call)
+{
+	struct edges *edges = summing->edges;
+	char memory[NAME_BYTES];
+	struct text name = text_over(memory, sizeof(memory));
+	int number;
+
+	for (const struct slice *part = parts; part->data; part++) {
+		text_char(&name, (char)(part == parts ? dimension : 0));
+		text_add(&name, *part);
+	}
+	if (name.full || name.size > COUNTER_KEY_BYTES_MAX)
+		return -EBADMSG;
+	if (!ARRAY_RESERVE(edges->rows, edges->capacity, edges->count + 1))
+		return -ENOMEM;
+	number = names_add(&edges->names, text_slice(&name));
+	if (number <= 0)
+		return number;
+	if ((size_t)number > edges->count)
+		edges->rows[edges->count++] = (struct edge_row){0};
+	counter_add(&edges->rows[number - 1].sum, call);
+	return 0;
+}
+
+static struct counter call_at(const struct summing *summing, size_t row)
+{
+	struct counter call = {.receipts = 1,
+		.prompt_tokens = summing->columns[COLUMN_PROMPT_TOKENS]->values[row],
+		.completion_tokens = summing->columns[COLUMN_COMPLETION_TOKENS]->values[row],
+		.spend_nusd = (int64_t)summing->columns[COLUMN_COST_NUSD]->values[row]};
+
+	for (enum savings_part part = 0; part < SAVINGS_PARTS; part++)
+		call.savings.nusd[part] = (int64_t)summing->columns[COLUMN_SAVINGS_NUSD + part]->values[row];
+	return call;
+}
+
+static int add_call(struct search *search, size_t row)
+{
+	struct summing *summing = search->state;
+	enum counter_dimension by = search->query->dimension;
+	struct slice workspace = text_at(summing, DIMENSION_WORKSPACE, row), tag = search->query->spend_export->tag;
+	const struct counter call = call_at(summing, row);
+	int rc = add_to(summing, COUNTER_WORKSPACE, (struct slice[]){workspace, {0}}, &call);
+
+	if (rc == 0 && by == COUNTER_KEY)
+		rc = add_to(summing, by, (struct slice[]){text_at(summing, DIMENSION_KEY, row), {0}}, &call);
+	if (rc == 0 && by == COUNTER_TEAM && text_at(summing, DIMENSION_TEAM, row).size)
+		rc = add_to(
+			summing, by, (struct slice[]){workspace, text_at(summing, DIMENSION_TEAM, row), {0}}, &call);
+	for (unsigned i = 0; rc == 0 && by == COUNTER_TAG && i < search->segment.tag_columns; i++) {
+		struct slice pair = text_at(summing, DIMENSION_TAG + i, row);
+
+		if (pair.size > tag.size && slice_starts_with(pair, tag) && pair.data[tag.size] == '=')
+			rc = add_to(summing, by, (struct slice[]){workspace, tag, slice_after(pair, tag.size + 1), {0}},
+				&call);
+	}
+	return rc;
+}
+
+static void fetch_columns(struct search *search, unsigned first, unsigned end)
+{
+	struct summing *summing = search->state;
+
+	for (unsigned number = first; number < end; number++) {
+		const struct column *column = summing->columns[number] = search_column(search, number);
+
+		for (size_t row = 0; column && number < NAMED_COLUMNS && row < search->segment.rows; row++)
+			if (column->values[row] > column->name_count)
+				search->error = -EBADMSG;
+	}
+}
+
+static bool has_cut_day(const struct summing *summing, const struct segment *segment)
+{
+	for (const struct cut_day *day = summing->days; day < summing->days + summing->day_count; day++)
+		if (segment->newest_ns >= day->start_ns && segment->oldest_ns < day->start_ns + NS_PER_DAY)
+			return true;
+	return false;
+}
+
+static int take(struct search *search)
+{
+	struct summing *summing = search->state;
+	int rc;
+
+	if (!has_cut_day(summing, &search->segment))
+		return 0;
+	fetch_columns(search, DIMENSION_KEY, DIMENSION_TEAM + 1);
+	if (search->query->dimension == COUNTER_TAG)
+		fetch_columns(search, DIMENSION_TAG, DIMENSION_TAG + search->segment.tag_columns);
+	fetch_columns(search, COLUMN_WALL_NS, COLUMN_WALL_NS + 1);
+	fetch_columns(search, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM);
+	rc = search->error;
+	for (size_t row = 0; rc == 0 && row < search->segment.rows; row++) {
+		uint64_t wall_ns = summing->columns[COLUMN_WALL_NS]->values[row];
+
+		for (struct cut_day *day = summing->days; day < summing->days + summing->day_count; day++) {
+			if (wall_ns < day->start_ns || wall_ns - day->start_ns >= NS_PER_DAY)
+				continue;
+			day->missing -= day->missing > 0; /* a day that still runs has more by now */
+			if (wall_ns >= summing->since_ns && wall_ns < summing->until_ns)
+				rc = add_call(search, row);
+		}
+	}
+	return rc;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+	return slice_compare(((const struct edge_row *)a)->name, ((const struct edge_row *)b)->name);
+}
+
+static int finish(struct search *search)
+{
+	struct summing *summing = search->state;
+	struct edges *edges = summing->edges;
+
+	if (summing->days[0].missing || summing->days[1].missing)
+		return -ENODATA;
+	for (uint32_t i = 0; i < edges->count; i++)
+		edges->rows[i].name = names_at(&edges->names, i + 1);
+	if (edges->count)
+		qsort(edges->rows, edges->count, sizeof(*edges->rows), compare_rows);
+	search->query->spend_export->edges = edges;
+	summing->edges = NULL;
+	return 0;
+}
+
+static void end(struct search *search)
+{
+	edges_close(((struct summing *)search->state)->edges);
+}
+
+const struct collector edges_collector = {sizeof(struct summing), begin, take, finish, end};
+
+size_t edges_find(const struct edges *edges, struct slice name)
+{
+	size_t low = 0, high = edges->count;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (slice_compare(edges->rows[middle].name, name) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+void edges_close(struct edges *edges)
+{
+	if (!edges)
+		return;
+	names_clear(&edges->names);
+	free(edges->rows);
+	free(edges);
+}

@@ -1,0 +1,33 @@
+/*
+ * The running totals are by UTC's days, and a month in a time zone may begin and end within two of those. These edges
+ * are summed from receipts. They are exact or not at all: the totals tell how many receipts each of the two days had.
+ */
+#ifndef STORE_SEARCH_EDGES_H
+#define STORE_SEARCH_EDGES_H
+
+#include "store/search/search.h"
+
+struct edge_row {
+	struct slice name; /* the dimension (u8), and then the name as the totals have it */
+	struct counter sum;
+};
+
+struct edges {
+	uint32_t from_day, to_day; /* the whole days between them */
+	struct edge_row *rows;     /* of the query's dimension, and of workspaces; sorted by name */
+	size_t count;
+	/* Private to edges.c. */
+	size_t capacity;
+	struct names names;
+};
+
+/*
+ * For a query of spend whose days are in its time zone. It fills in query->spend_export->edges, or fails with -ESRCH if
+ * there is no such zone, and with -ENODATA if receipts have expired.
+ */
+extern const struct collector edges_collector;
+
+size_t edges_find(const struct edges *edges, struct slice name); /* the first row that is not before `name` */
+void edges_close(struct edges *edges);                           /* accepts NULL */
+
+#endif
