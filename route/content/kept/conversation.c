@@ -25,12 +25,21 @@ void conversation_ask(struct conversation *conversation, kept_done *done)
 		kept_get_chain(&conversation->kept, done);
 }
 
+static struct api_error previous_not_found(void)
+{
+	return api_error_of(404, SLICE("previous_response_not_found"),
+		SLICE("There is no response with this id, or it has expired. Send the whole conversation in 'input'."),
+		SLICE("previous_response_id"));
+}
+
 static enum kept_progress want_previous(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
 	const struct kept_scope *scope = &conversation->kept.scope;
 
 	if (!kept_allows_conversations(scope->workspace))
 		return kept_refuse(refusal, conversation_error_not_stored(SLICE("previous_response_id")));
+	if (slice_contains(id, SLICE(" "))) /* the rows that are no responses have such names */
+		return kept_refuse(refusal, previous_not_found());
 	conversation->wanted = WANTS_PREVIOUS;
 	conversation->previous_id = arena_copy(scope->arena, id);
 	conversation->previous_json = arena_quote(scope->arena, id);
@@ -356,9 +365,7 @@ static struct api_error error_of(const struct conversation *conversation, int er
 		return api_error_of(404, SLICE("item_not_found"),
 			SLICE("The item of an 'item_reference' is unknown or has expired. Send the item itself."),
 			SLICE("input"));
-	return api_error_of(404, SLICE("previous_response_not_found"),
-		SLICE("There is no response with this id, or it has expired. Send the whole conversation in 'input'."),
-		SLICE("previous_response_id"));
+	return previous_not_found();
 }
 
 enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal)

@@ -160,6 +160,14 @@ const conversations = {
     assert.deepEqual(await refusal(client(world, "redacted-key").conversations.create({ items: [user("a".repeat(2000))] })), [422, "guardrail_blocked"]);
   },
 
+  async "a conversation is no response, under any name"(world) {
+    const { responses, conversations } = client(world), { id } = await conversations.create();
+    for (const name of [id, `conversation ${id}`]) {
+      assert.deepEqual(await refusal(responses.create({ model: OPENAI, input: "a", previous_response_id: name })), [404, "previous_response_not_found"]);
+      for (const verb of ["retrieve", "cancel", "delete"]) assert.equal((await refusal(responses[verb](name)))[0], 404);
+    }
+  },
+
   async "what is wrong is told by name, and changes nothing"(world) {
     const { id } = await client(world).conversations.create();
     for (const [path, body, param] of [["/items", {}, "items"], ["/items", { items: Array(21).fill(user("a")) }, "items"], ["/items", { items: [user("a"), 1] }, "items"],
