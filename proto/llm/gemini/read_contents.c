@@ -80,16 +80,19 @@ static int read_text(struct reading *c, struct chat_message *message, json_ref p
 bool gemini_is_public_address(struct slice uri)
 {
 	const struct slice own = SLICE("generativelanguage.googleapis.com");
-	struct slice rest = uri, scheme = slice_cut(&rest, ':'), host;
+	struct slice rest = uri, scheme = slice_cut(&rest, ':'), authority, host;
 
-	if ((!slice_equal(scheme, SLICE("https")) && !slice_equal(scheme, SLICE("http"))) ||
+	if ((!slice_equal_nocase(scheme, SLICE("https")) && !slice_equal_nocase(scheme, SLICE("http"))) ||
 		!slice_starts_with(rest, SLICE("//")))
 		return false;
 	rest = slice_after(rest, strlen("//"));
-	host = slice_cut(&rest, '/');
-	if (slice_contains(host, SLICE("@")) || slice_contains(host, SLICE("%"))) /* these could disguise it */
-		return false;
-	return host.size < own.size || !slice_equal_nocase(slice_of(host.data, own.size), own);
+	authority = slice_cut(&rest, '/');
+	do { /* parsers differ in which side of an @ is the host */
+		host = slice_cut(&authority, '@');
+		if (host.size >= own.size && slice_equal_nocase(slice_of(host.data, own.size), own))
+			return false;
+	} while (authority.size);
+	return host.size && !slice_contains(host, SLICE("%")); /* an escape could disguise it */
 }
 
 /* Only Google reads its own files and buckets, and video. */

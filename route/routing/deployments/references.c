@@ -5,6 +5,8 @@
 #include "proto/llm/gemini/client.h"
 #include "proto/llm/known/tools.h"
 
+enum { MEDIA_HEAD_BYTES = 256 };
+
 enum use {
 	USE_LEADS,          /* the member contains objects that may hold references */
 	USE_NAMES,          /* any value of the member is a reference */
@@ -12,6 +14,8 @@ enum use {
 	USE_NAMES_OR_LEADS, /* a string is a reference; an object may have one as its `id`, or hold some */
 	USE_CONTENTS,       /* the member contains Gemini's contents or parts */
 	USE_ADDRESS,        /* a reference unless it is a public URL */
+	USE_MEDIA,          /* a string is content or its address; an object may have such a string */
+	USE_SOURCE,         /* an object may have a `url`, or hold references */
 	USE_ITEM_ID,        /* a reference if the item has no other content */
 };
 
@@ -54,7 +58,14 @@ static const struct member inner_members[] = {
 	{SLICE_INIT("content"), USE_LEADS},
 	{SLICE_INIT("output"), USE_LEADS},
 	{SLICE_INIT("file"), USE_LEADS},
-	{SLICE_INIT("source"), USE_LEADS},
+	{SLICE_INIT("source"), USE_SOURCE},
+	{SLICE_INIT("image_url"), USE_MEDIA},
+	{SLICE_INIT("audio_url"), USE_MEDIA},
+	{SLICE_INIT("video_url"), USE_MEDIA},
+	{SLICE_INIT("document_url"), USE_MEDIA},
+	{SLICE_INIT("file_url"), USE_MEDIA},
+	{SLICE_INIT("file_data"), USE_MEDIA},
+	{SLICE_INIT("input_audio"), USE_MEDIA},
 	{SLICE_INIT("environment"), USE_LEADS},
 	{SLICE_INIT("skills"), USE_LEADS},
 	{SLICE_INIT("input_image_mask"), USE_LEADS},
@@ -68,6 +79,18 @@ static const struct member inner_members[] = {
 	{SLICE_INIT("container"), USE_NAMES_OR_LEADS},
 	{SLICE_INIT("audio"), USE_NAMES_OR_LEADS},
 	{SLICE_INIT("id"), USE_ITEM_ID},
+	{.name = {0}},
+};
+
+static const struct member media_members[] = {
+	{SLICE_INIT("url"), USE_MEDIA},
+	{SLICE_INIT("data"), USE_MEDIA},
+	{.name = {0}},
+};
+
+/* A source's `data` may be any text. */
+static const struct member source_members[] = {
+	{SLICE_INIT("url"), USE_MEDIA},
 	{.name = {0}},
 };
 
@@ -93,6 +116,25 @@ static bool is_item_reference(const struct json_parser *json, json_ref item)
 	if (!type.data)
 		return is_empty(json, json_member(json, item, SLICE("role")));
 	return slice_equal(type, SLICE("item_reference"));
+}
+
+/* A provider opens gs://, s3:// and the like with its credential. Bare base64 has no colon; nor has Google's files/ID.
+ */
+static bool is_private_address(struct slice media)
+{
+	struct slice head = slice_of(media.data, media.size < MEDIA_HEAD_BYTES ? media.size : MEDIA_HEAD_BYTES);
+	struct slice rest = head, scheme = slice_cut(&rest, ':');
+
+	if (scheme.size == head.size)
+		return slice_contains(head, SLICE("files/"));
+	return !slice_equal_nocase(scheme, SLICE("data")) && !gemini_is_public_address(media);
+}
+
+static bool names_private_media(const struct walk *walk, json_ref value)
+{
+	if (json_type(walk->json, value) == JSON_STRING)
+		return is_private_address(json_string(walk->json, value));
+	return search(walk, value, media_members).data != NULL;
 }
 
 static bool note_file(const struct walk *walk, json_ref id)
@@ -142,6 +184,12 @@ static struct slice search_member(const struct walk *walk, json_ref object, json
 		return search(walk, value, gemini_members);
 	case USE_ADDRESS:
 		return gemini_is_public_address(json_string(json, value)) ? SLICE_NONE : member->name;
+	case USE_MEDIA:
+		return names_private_media(walk, value) ? member->name : SLICE_NONE;
+	case USE_SOURCE:
+		if (search(walk, value, source_members).data)
+			return member->name;
+		break;
 	case USE_LEADS:
 		break;
 	}

@@ -66,7 +66,26 @@ const CACHED = [
 
 const FILE = [user([{ type: "file", file: { file_id: "file-1" } }])];
 const DOCUMENT = { type: "document", source: { type: "file", file_id: "file_1" } };
+const inChat = (part) => toChat("gpt")([user([part])]), inResponses = (part) => toResponses([user([part])]);
+const MEDIA = [
+  ["image_url", (url) => inChat({ type: "image_url", image_url: { url } })],
+  ["image_url", (image_url) => inChat({ type: "image_url", image_url })],
+  ["video_url", (url) => inChat({ type: "video_url", video_url: { url } })],
+  ["audio_url", (url) => inChat({ type: "audio_url", audio_url: { url } })],
+  ["document_url", (document_url) => inChat({ type: "document_url", document_url })],
+  ["input_audio", (data) => inChat({ type: "input_audio", input_audio: { data, format: "wav" } })],
+  ["file_data", (file_data) => inChat({ type: "file", file: { file_data } })],
+  ["image_url", (image_url) => inResponses({ type: "input_image", image_url })],
+  ["file_url", (file_url) => inResponses({ type: "input_file", file_url })],
+  ["image_url", (image_url) => toResponses([{ type: "function_call_output", call_id: "c", output: [{ type: "input_image", image_url }] }])],
+  ["source", (url) => toClaude([user([{ type: "image", source: { type: "url", url } }])])],
+  ["source", (url) => toClaude([user([{ type: "tool_result", tool_use_id: "t", content: [{ type: "document", source: { type: "url", url } }] }])])],
+];
+const GOOGLE_FILE = "generativelanguage.googleapis.com/v1beta/files/a";
+const PRIVATE_ADDRESSES = ["gs://bucket/a.png", "s3://bucket/a.png", " GS://bucket/a", "files/a", ...["https://", "HTTPS://a@", "https:///"].map((start) => start + GOOGLE_FILE)];
+const OPEN_MEDIA = ["https://example.org/files/a.png", "HTTP://ada:p%40ss@example.org/a.png", "data:image/png;base64,files/AA", "/9j/4AAQ"];
 const REFERENCES = [
+  ...MEDIA.flatMap(([param, request]) => PRIVATE_ADDRESSES.map((address) => [param, request(address)])),
   ["file_id", toChat("gpt")(FILE)],
   ["file_id", [CHAT, JSON.stringify({ model: "gpt", messages: FILE }).replace("file_id", "file\\u005fid")]],
   ["audio", toChat("gpt")([{ role: "assistant", audio: { id: "audio_1" } }, user("More.")])],
@@ -208,7 +227,15 @@ const tests = {
       assert.equal((await send(world, "open", ...request)).status, 200);
   },
 
+  async "public URLs and inline media pass at a shared credential, as do addresses that nobody opens"(world) {
+    const quoting = [{ type: "document", source: { type: "text", media_type: "text/plain", data: "gs://bucket/a" } },
+      { type: "search_result", source: "s3://bucket/a", title: "a", content: [{ type: "text", text: "gs://bucket/a" }] }];
+    for (const request of [...MEDIA.flatMap(([, make]) => OPEN_MEDIA.map(make)), toClaude([user(quoting)])])
+      assert.equal((await send(world, "open", ...request)).status, 200, JSON.stringify(request));
+  },
+
   async "it can be named where the credential is one workspace's alone"(world) {
+    assert.equal((await send(world, "open", ...toChat("cheap")([user([{ type: "image_url", image_url: { url: "gs://bucket/a.png" } }])]))).status, 200);
     assert.equal((await send(world, "open", ...toChat("cheap")(FILE))).status, 200);
     for (const workspace of ["picky", "open", "default"])
       await world.admin("POST", "/connections", { name: workspace, workspace, provider: "gpt", api_key: `own-of-${workspace}` });
