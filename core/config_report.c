@@ -1,6 +1,8 @@
 /* Complaints about a configuration: a list while it is read, sorted when it is told. */
 #include "core/config_report.h"
 
+#include "core/redact.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +30,7 @@ void config_complain(struct config_report *report, unsigned line, unsigned colum
 	va_start(arguments, format);
 	vsnprintf(message, sizeof(message), format, arguments);
 	va_end(arguments);
+	redact_message(message, sizeof(message));
 	size = strlen(message);
 	complaint = config_alloc(report->memory, 1, sizeof(*complaint) + size + 1);
 	if (!complaint)

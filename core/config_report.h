@@ -19,7 +19,10 @@ struct config_report {
 
 void config_report_init(struct config_report *report, struct config_memory *memory);
 
-/* `line` and `column` count from 1; 0 means the file as a whole. A message beyond CONFIG_COMPLAINT_BYTES is cut. */
+/*
+ * `line` and `column` count from 1; 0 means the file as a whole. A message beyond CONFIG_COMPLAINT_BYTES is cut, and
+ * what looks like a secret is redacted.
+ */
 void config_complain(struct config_report *report, unsigned line, unsigned column, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
 

@@ -2,6 +2,7 @@
 #include "core/schema_value.h"
 
 #include "core/nearest.h"
+#include "core/redact.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -188,10 +189,11 @@ const char *schema_expected(const struct schema_field *field, char *buffer, size
 	return "";
 }
 
-/* A value as a message may show it: cut, and without control characters. */
+/* A value as a message may show it: without control characters, and redacted before a cut disguises a secret. */
 static void show(const struct config_node *node, bool secret, char *buffer, size_t bytes)
 {
-	size_t i, used = 0, shown = node->text.size < SHOWN_BYTES ? node->text.size : SHOWN_BYTES;
+	char text[CONFIG_COMPLAINT_BYTES];
+	size_t i;
 
 	assert(bytes > SHOWN_BYTES + 6);
 	if (node->kind != CONFIG_SCALAR || secret) {
@@ -201,11 +203,11 @@ static void show(const struct config_node *node, bool secret, char *buffer, size
 						    : "the value");
 		return;
 	}
-	buffer[used++] = '"';
-	for (i = 0; i < shown; i++)
-		buffer[used++] =
-			(unsigned char)node->text.data[i] < ' ' || node->text.data[i] == 127 ? '?' : node->text.data[i];
-	snprintf(buffer + used, bytes - used, "%s\"", shown < node->text.size ? "..." : "");
+	for (i = 0; i < node->text.size && i + 1 < sizeof(text); i++)
+		text[i] = (unsigned char)node->text.data[i] < ' ' || node->text.data[i] == 127 ? '?' : node->text.data[i];
+	text[i] = '\0';
+	redact_message(text, sizeof(text));
+	snprintf(buffer, bytes, "\"%.*s%s\"", SHOWN_BYTES, text, strlen(text) > SHOWN_BYTES ? "..." : "");
 }
 
 static const char *nearest_name(const struct schema_field *field, const struct config_node *node)

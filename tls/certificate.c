@@ -53,7 +53,10 @@ char *tls_pem_read(const char *path, size_t *bytes, char *why, size_t why_bytes)
 		rc = data ? read_all(fd, data, (size_t)status.st_size) : -ENOMEM;
 	}
 	if (rc) {
-		snprintf(why, why_bytes, "%s cannot be read: %s", path, strerror(-rc));
+		if (strstr(path, "-----BEGIN") || rc == -ENAMETOOLONG) /* a key is easily put where its path belongs */
+			snprintf(why, why_bytes, "the value is not a path (expected the name of a PEM file)");
+		else
+			snprintf(why, why_bytes, "%s cannot be read: %s", path, strerror(-rc));
 		if (data)
 			secret_give(data, (size_t)status.st_size);
 		data = NULL;

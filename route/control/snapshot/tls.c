@@ -1,6 +1,7 @@
 /* See tls.h. */
 #include "route/control/snapshot/tls.h"
 
+#include "core/redact.h"
 #include "tls/client.h"
 #include "tls/issuers.h"
 #include "tls/server.h"
@@ -276,11 +277,13 @@ int snapshot_tls_make(struct snapshot_tls **out, const struct settings *settings
 		rc = make_upstream_clients(tls, settings, why, why_bytes);
 	if (!rc)
 		rc = check_issuer_cas(tls, &settings->access.callers, why, why_bytes);
-	if (rc)
+	if (rc) {
+		redact_message(why, why_bytes);
 		snapshot_tls_free(tls);
-	else
-		*out = tls;
-	return rc;
+		return rc;
+	}
+	*out = tls;
+	return 0;
 }
 
 void snapshot_tls_free(struct snapshot_tls *tls)

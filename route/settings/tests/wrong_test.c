@@ -265,7 +265,7 @@ static const struct wrong wrong_upstreams[] = {
 	{"providers: [{ name: a, kind: openai_compatible, base_url: h }]", "1:59: base_url: \"h\" is invalid"},
 	{"providers: [{ name: a, kind: openai_compatible, base_url: 'http://' }]",
 		"1:59: base_url: \"http://\" is invalid"},
-	{"providers: [{ name: a, kind: openai_compatible, base_url: 'http://u@h' }]", "1:59: base_url: \"http://u@h\""},
+	{"providers: [{ name: a, kind: openai_compatible, base_url: 'http://u@h' }]", "1:59: base_url: \"http://[redacted]@h\""},
 	{"providers: [{ name: a, kind: openai_compatible, base_url: 'http://h?x' }]", "1:59: base_url: \"http://h?x\""},
 	{"providers: [{ name: a, kind: openai_compatible, base_url: 'http://h:99999' }]",
 		"1:59: base_url: \"http://h:99"},
