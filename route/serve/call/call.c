@@ -119,6 +119,8 @@ void call_fini(struct call *call)
 	assert(!call->waiting);
 	list_remove(&call->link);
 	body_uncount(call);
+	if (call->counts_as_socket)
+		call_uncount_socket(call);
 	call->request->handler = NULL;
 }
 
@@ -127,6 +129,7 @@ void call_shard_init(struct call_shard *shard)
 	revocation_init(&shard->revocation);
 	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
 	shard->bodies.by_address.seed = shard->histories.by_workspace.seed = shard->bodies.by_workspace.seed;
+	shard->sockets.by_key.seed = shard->sockets.by_workspace.seed = shard->bodies.by_workspace.seed;
 }
 
 void call_shard_fini(struct call_shard *shard)

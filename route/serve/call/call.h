@@ -33,6 +33,8 @@ struct call_kind {
 	call_step_function *accept_head;
 	/* True: the open call goes on although its client has left. */
 	bool (*outlives_client)(struct call *call);
+	/* True: the call may last for ever, so it ends with its token. See revocation_watch_token(). */
+	bool (*is_endless)(const struct call *call);
 	/* Replaces request_offload() in call_offload(). False: the work has to run on the shard. */
 	bool (*offload)(struct call *call);
 	/* The tokens to reserve of a limit that counts them. */
@@ -92,6 +94,7 @@ struct call {
 	struct call_shard *shard;
 	enum call_step step;
 	bool waiting;
+	bool counts_as_socket;
 	uint8_t kept_step; /* enum call_step: see call_kept_waker() */
 	struct list link;  /* in shard->revocation */
 	struct call_body body;

@@ -1,13 +1,14 @@
 /*
  * Calls end with their key: when it is revoked, disabled, removed or given another secret by the file, or expires. A
  * shard lists its calls, and checks them after a change of keys and at the earliest expiry among them. Events and an
- * idle shard pay nothing for this.
+ * idle shard pay nothing for this. An endless call also ends when its token expires.
  */
 #include "route/serve/call/shared.h"
 
 #include "core/clock.h"
 #include "route/serve/call/revocation.h"
 #include "route/control/tenancy/keys.h"
+#include "route/oidc/person.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
 #define EXPIRY_WAIT_MAX_NS (60 * NS_PER_S) /* the wall clock may be set meanwhile */
@@ -21,13 +22,15 @@ static void check_within(struct call_shard *shard, uint64_t wait_ns)
 		timer_arm(&shard->worker.shard->timers, timer, at_ns);
 }
 
-static void check_at_expiry(struct call_shard *shard, const struct key_settings *key)
+/* 0: never. */
+static void check_at_expiry(struct call_shard *shard, uint64_t expires_at_ns)
 {
-	uint64_t left_ns;
+	uint64_t wall_ns, left_ns;
 
-	if (!key->expires_at_ns)
+	if (!expires_at_ns)
 		return;
-	left_ns = key->expires_at_ns - shard_wall_ns(shard->worker.shard);
+	wall_ns = shard_wall_ns(shard->worker.shard);
+	left_ns = expires_at_ns > wall_ns ? expires_at_ns - wall_ns : 0;
 	check_within(shard, left_ns < EXPIRY_WAIT_MAX_NS ? left_ns : EXPIRY_WAIT_MAX_NS);
 }
 
@@ -73,6 +76,21 @@ static bool can_be_cut(const struct call *call)
 	return call_is_open(call) && call->kind->can_be_cut(call);
 }
 
+static void check_token(struct call *call)
+{
+	const struct person *person = call->request->person;
+
+	if (!person || !call->kind->is_endless || !call->kind->is_endless(call))
+		return;
+	if (person->expires_at_ns > shard_wall_ns(call->shard->worker.shard)) {
+		revocation_watch_token(call);
+		return;
+	}
+	call->error =
+		api_error_of(401, SLICE("expired_token"), SLICE("This token expired during the call."), SLICE_NONE);
+	call_interrupt(call, CALL_CUT);
+}
+
 static void check_call(struct call *call)
 {
 	struct call_shard *shard = call->shard;
@@ -81,8 +99,10 @@ static void check_call(struct call *call)
 	const struct key_settings *key = revocation_find_key(
 		current, slice_of_string(call->request->key->id), call->request->key->secret_sha256);
 
-	if (!cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
-		check_at_expiry(shard, key);
+	if (cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
+		return;
+	check_at_expiry(shard, key->expires_at_ns);
+	check_token(call);
 }
 
 /* The HTTP server holds each open call until a later turn, so none leaves the list during the walk. */
@@ -121,7 +141,13 @@ void revocation_init(struct revocation *revocation)
 void revocation_watch(struct call *call)
 {
 	list_append(&call->shard->revocation.calls, &call->link);
-	check_at_expiry(call->shard, call->request->key);
+	check_at_expiry(call->shard, call->request->key->expires_at_ns);
+}
+
+void revocation_watch_token(struct call *call)
+{
+	if (call->request->person)
+		check_at_expiry(call->shard, call->request->person->expires_at_ns);
 }
 
 void revocation_keys_changed(struct call_shard *shard, const struct snapshot *current)

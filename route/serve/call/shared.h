@@ -64,6 +64,9 @@ bool body_count(struct call *call, size_t bytes);
 bool body_hold(struct call *call, size_t bytes);
 void body_uncount(struct call *call); /* once the body is parsed */
 
+call_step_function call_count_socket; /* for a WebSocket's handshake; CALL_NEXT or CALL_REFUSE */
+void call_uncount_socket(struct call *call);
+
 bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then);
 request_work call_run_work, call_finish_work; /* for call_kind.offload; both take the call */
 

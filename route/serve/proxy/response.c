@@ -4,6 +4,8 @@
  */
 #include "route/serve/proxy/internal.h"
 
+#include "route/serve/call/revocation.h"
+
 void proxy_charge(struct proxy_call *call)
 {
 	if (call->response.status < 400)
@@ -38,6 +40,7 @@ static bool upgrade(struct proxy_call *call)
 	call->attempt.http.upload = &call->body.upload;
 	call->base.receipt.stream = request->head_sent = true;
 	http_upgrade(request->http, text_slice(&call->base.response.headers));
+	revocation_watch_token(&call->base);
 	return true;
 }
 
@@ -64,6 +67,7 @@ bool proxy_response_begin(struct proxy_call *call)
 	if (has_body && !head->has_length) {
 		call->base.receipt.stream = http_has_media_type(head, SLICE("text/event-stream"));
 		send_head(call);
+		revocation_watch_token(&call->base);
 	}
 	return true;
 }

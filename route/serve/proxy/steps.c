@@ -52,6 +52,12 @@ static bool can_be_cut(const struct call *base)
 	return true;
 }
 
+/* A WebSocket, or a response without a length. */
+static bool is_endless(const struct call *base)
+{
+	return base->request->head_sent && !proxy_call_of(base)->response.sized;
+}
+
 /* A caller who leaves after the whole request has left pays for it, or leaving would be a way round every budget. */
 static void cancel(struct call *base)
 {
@@ -116,6 +122,7 @@ static void on_head(struct request *request)
 		.can_be_cut = can_be_cut,
 		.cancel = cancel,
 		.accept_head = proxy_match,
+		.is_endless = is_endless,
 		.fill_receipt = fill_receipt};
 	static const struct request_events events = {.body = proxy_body_piece,
 		.drained = proxy_response_drained,

@@ -319,7 +319,7 @@ enum call_step client_socket_accept_head(struct call *call)
 		SLICE("A GET request to this path has to open a WebSocket."), SLICE_NONE);
 
 	if (websocket_is_named(head) && !objection)
-		return CALL_NEXT;
+		return call_count_socket(call);
 	if (websocket_is_named(head))
 		error = api_error_of(400, SLICE("invalid_handshake"), slice_of_string(objection), SLICE_NONE);
 	error.headers = SLICE("Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n");

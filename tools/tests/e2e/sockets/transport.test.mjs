@@ -317,10 +317,33 @@ const historyTests = {
   },
 };
 
+const shareTests = {
+  async "a key's sockets take a quarter of the connections, and a workspace's half"(world) {
+    await admin(world, "POST", "/admin/workspaces", { id: "other" });
+    const [a, b, c, other] = [await newKey(world), await newKey(world), await newKey(world), await newKey(world, { workspace: "other" })];
+    const PATHS = [RESPONSES, REALTIME, ECHO], sockets = [];
+    const attempt = async ({ key }, path) => {
+      const socket = await connect(world, path, { key });
+      return socket.status ? `${socket.status} ${socket.error.code}` : sockets.push(socket) && "open";
+    };
+    for (const key of [a, b]) {
+      for (const path of [...PATHS, ...PATHS]) assert.equal(await attempt(key, path), "open");
+      for (const path of PATHS) assert.equal(await attempt(key, path), "429 too_many_websockets");
+    }
+    assert.deepEqual([await attempt(c, RESPONSES), await attempt(other, RESPONSES)], ["429 too_many_websockets", "open"]);
+    for (const socket of sockets.splice(0)) socket.terminate();
+    for (const path of [...PATHS, ...PATHS]) await until(async () => (await attempt(a, path)) === "open", "closed sockets give their places back");
+    for (const socket of sockets) socket.terminate();
+  },
+};
+
+const shareSettings = async (world) => ({ ...await socketSettings(world), shards: 1, http: { max_connections: 24 },
+  projects: [{ id: "chat", kind: "http", routes: [{ name: "all", upstreams: [await startPeer(world)] }] }] });
 const historySettings = async (world) => ({ ...await socketSettings(world), shards: 1, http: { max_receiving_bytes_per_workspace: MB } });
 const memorySettings = async (world) =>
-  ({ ...await socketSettings(world), log: { access: false }, http: { max_connections: 20000, max_connections_per_ip: 20000 }, keys: [{ name: "demo", secret: KEY }] });
+  ({ ...await socketSettings(world), log: { access: false }, http: { max_connections: 40000, max_connections_per_ip: 20000 }, keys: [{ name: "demo", secret: KEY }] });
 const opening = (settings) => async (build) => Object.assign(await openProjects(build, settings), { build });
 
 export const suites = [{ name: "WebSocket connections", open: opening(settingsOf), tests },
+  { name: "tenants' shares of WebSockets", open: opening(shareSettings), tests: shareTests },
   { name: "conversations of WebSockets", open: opening(historySettings), tests: historyTests }, { name: "idle WebSockets", open: opening(memorySettings), tests: memoryTests }];
