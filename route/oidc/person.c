@@ -76,19 +76,22 @@ static const struct claim_rule *first_match(
 
 /* ---- the audience ---- */
 
-/* "/mcp/ID" if the audience is the URL of an MCP project; else empty. */
+/* "/mcp/ID" if the audience is the URL of an MCP project, whatever slashes, query or fragment follow; else empty. */
 static struct slice project_path(const char *audience)
 {
 	const struct slice folder = SLICE("/mcp");
 	struct url_parts url;
+	struct slice path;
 	const char *last;
 
-	if (!url_split(slice_of_string(audience), &url) || !url.path.size)
+	if (!url_split(slice_of(audience, strcspn(audience, "?#")), &url))
 		return SLICE_NONE;
-	last = strrchr(url.path.data, '/');
-	if (!last || !slice_ends_with(slice_of(url.path.data, (size_t)(last - url.path.data)), folder))
+	for (path = url.path; slice_ends_with(path, SLICE("/"));)
+		path.size--;
+	last = path.size ? memrchr(path.data, '/', path.size) : NULL;
+	if (!last || !slice_ends_with(slice_of(path.data, (size_t)(last - path.data)), folder))
 		return SLICE_NONE;
-	return slice_of_string(last - folder.size);
+	return slice_after(path, (size_t)(last - path.data) - folder.size);
 }
 
 static bool read_audience(const struct json_parser *json, struct person *person)

@@ -108,9 +108,8 @@ static const struct schema_field issuer_fields[] = {
 		MEMBER(struct issuer_settings, user_prefix),
 		.check = check_prefix,
 		.expected = "up to 128 printable ASCII characters without spaces",
-		.meaning =
-			"Stands before `sub` in the end user's name. Unset: nothing for the first issuer, and `ISSUER#` "
-			"for the others."},
+		.meaning = "Stands before `sub` in the end user's name. Unset: nothing if this is the only issuer, and "
+			   "else `ISSUER#`."},
 	ROW_MS("clock_skew_ms", struct issuer_settings, clock_skew_ns, 0, "60000",
 		"How long a token also counts after its `exp`, and before its `nbf`."),
 	ROW_TEXT("client_id", struct issuer_settings, client_id,
@@ -236,7 +235,7 @@ static char *default_prefix(struct settings_load *load, const struct issuer_sett
 	char *prefix = config_alloc(load->walk.memory, bytes, 1);
 	struct text text = text_over(prefix, prefix ? bytes : 0);
 
-	if (issuer != load->settings->access.callers.issuers) {
+	if (load->settings->access.callers.issuer_count > 1) {
 		text_string(&text, issuer->url);
 		text_char(&text, '#');
 	}
@@ -270,9 +269,8 @@ static void check_issuer(struct settings_load *load, struct issuer_settings *iss
 	issuer->user_prefix = default_prefix(load, issuer);
 	if (issuer->user_prefix && load->settings->access.callers.issuer_count > 1)
 		settings_warning(load, node, NULL,
-			"the names of this issuer's people depend on its place in the list, so a new order can give them "
-			"other people's data (expected \"user_prefix\"; %s keeps the present names)",
-			issuer->user_prefix[0] ? "the issuer's URL with # behind it" : "\"\"");
+			"the names of this issuer's people would change if it were the only one (expected "
+			"\"user_prefix\": \"\" if it has been the only one, and else its URL with # behind it)");
 }
 
 static void check_issuers(struct settings_load *load, struct caller_settings *callers)

@@ -1,15 +1,17 @@
 // Callers without a secret: tokens of an issuer, and client certificates.
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
+import { once } from "node:events";
 import fs from "node:fs";
 import https from "node:https";
 import { SignJWT, UnsecuredJWT } from "jose";
+import { WebSocketServer } from "ws";
 import { batchClients, fileOf, line, many, until } from "../support/batch_world.mjs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { issue } from "../support/certificates.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../support/harness.mjs";
-import { admin, openProjects, read, send } from "../support/http_project.mjs";
+import { admin, open, openProjects, read, send } from "../support/http_project.mjs";
 import { makeKey, nowS, startIssuer } from "../support/issuers.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { connect } from "../support/sockets.mjs";
@@ -43,10 +45,10 @@ const RULES = {
 };
 
 function suite(name, tests, settingsOf = () => ({})) {
-  const open = (build) => openProjects(build, async (world) => {
+  const openWorld = (build) => openProjects(build, async (world) => {
     const [mock, issuer, other, server] = await Promise.all([startMock(build), startIssuer(), startIssuer(), startMcpServer({ revision: LEGACY, tools: [tool("session", (_, call) => call.session.id)] })]);
     world.closers.push({ close: mock.stop }, issuer, other, server);
-    const first = { issuer: issuer.url, audience: ["tollgate", `http://127.0.0.1:${world.port}/mcp/tools`], ...RULES };
+    const first = { issuer: issuer.url, audience: ["tollgate", `http://127.0.0.1:${world.port}/mcp/tools`], user_prefix: "", ...RULES };
     Object.assign(world, { build, mock, issuer, other, server, first });
     return {
       ...models(mock),
@@ -57,7 +59,7 @@ function suite(name, tests, settingsOf = () => ({})) {
       ...(await settingsOf(world)),
     };
   });
-  return { name: `tokens, ${name}`, open, tests };
+  return { name: `tokens, ${name}`, open: openWorld, tests };
 }
 
 const INITIALIZE = { jsonrpc: "2.0", id: 1, method: "initialize", params: { protocolVersion: "2025-11-25", capabilities: {}, clientInfo: { name: "test", version: "1" } } };
@@ -137,6 +139,15 @@ const use = {
     assert.equal(new Set(users).size, 5);
   },
 
+  async "without user_prefix, the order of issuers changes no name, and an only issuer's names are its subs"(world) {
+    const [a, b] = [world.issuer, world.other], long = ({ url }) => `${url}#ada`;
+    for (const [listed, names] of [[[a, b], [long(a), long(b)]], [[b, a], [long(b), long(a)]], [[a], ["ada"]]]) {
+      await world.reload({ identity: { issuers: listed.map(({ url }) => ({ issuer: url, audience: "tollgate", ...RULES })) } });
+      assert.deepEqual(await Promise.all(listed.map(async (issuer) => (await receipt(world, await ask(world, await issuer.token()))).user)), names);
+    }
+    await world.reload();
+  },
+
   async "people who share a key do not share stored responses or idempotency keys"(world) {
     const [ada, alan] = await Promise.all(["ada", "alan"].map((sub) => world.issuer.token({ sub })));
     const respond = async (token) => (await post(world, "/v1/responses", { model: "m", input: "Hello." }, token, { headers: { "idempotency-key": "1" } })).json.id;
@@ -172,6 +183,27 @@ const use = {
     const listen = async () => send(world, "GET", "/mcp/tools", { key: await world.issuer.token({ exp: nowS() + 2 }),
       headers: { accept: "text/event-stream", "mcp-session-id": id }, signal: AbortSignal.timeout(20000) });
     await eventually(async () => (await listen()).status === 200, "a stream begins in time, and ends", 60000);
+    await world.reload();
+  },
+
+  async "an HTTP project's WebSocket and stream end with their token, and a response with a length does not"(world) {
+    const peer = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+    await once(peer, "listening");
+    const routes = [{ name: "socket", path: "/socket", upstreams: [`http://127.0.0.1:${peer.address().port}`] }, { name: "rest", upstreams: [world.b.url] }];
+    await world.reload({ identity: { issuers: [{ ...world.first, clock_skew_ms: 0 }] }, projects: [{ id: "web", kind: "http", routes }] });
+    const download = {};
+    world.b.handle = ({ url }, response) => (url === "/sized" ? (download.response = response.setHeader("content-length", 2)) : response).write("a");
+    const [socket, stream, sized] = await eventually(async () => {
+      const key = await world.issuer.token({ exp: nowS() + 3 }), get = async (path) => (await once(open(world, "GET", path, { key }).end(), "response"))[0];
+      const opened = [await connect(world, "/api/web/socket", { key }), await get("/api/web/stream"), await get("/api/web/sized")];
+      return opened[2].statusCode === 200 && opened;
+    }, "all begin in time", 60000);
+    stream.on("error", () => {}).resume();
+    await eventually(() => socket.readyState === socket.CLOSED && stream.destroyed, "both end", 20000);
+    download.response.end("b");
+    assert.deepEqual([stream.complete, (await sized.toArray()).join("")], [false, "ab"]);
+    await eventually(async () => (await receipt(world, socket)).error?.code === "expired_token", "the receipt says why");
+    peer.close();
     await world.reload();
   },
 
@@ -219,6 +251,17 @@ const use = {
     const token = await world.issuer.token({ aud: `${origin}/mcp/tools`, groups: ["engineering", "platform"] });
     assert.equal((await post(world, "/mcp/tools", INITIALIZE, token)).status, 200);
     for (const elsewhere of ["/mcp/other", CHAT, "/admin/keys"]) assert.equal((await post(world, elsewhere, INITIALIZE, token)).status, 401);
+  },
+
+  async "a project's URL confines its tokens, whatever follows its id"(world) {
+    const audience = ["/", "//", "?a=/b", "/#a"].map((end) => `https://gateway.example/mcp/tools${end}`);
+    await world.reload({ identity: { issuers: [{ ...world.first, audience }] } });
+    for (const aud of audience) {
+      const token = await world.issuer.token({ aud, groups: ["engineering", "platform"] });
+      const answers = [await post(world, "/mcp/tools", INITIALIZE, token), await ask(world, token), await send(world, "GET", "/admin/keys", { key: token })];
+      assert.deepEqual(answers.map(({ status }) => status), [200, 401, 401], aud);
+    }
+    await world.reload();
   },
 
   async "expired tokens lock no address out, as unknown keys do"(world) {
@@ -308,7 +351,7 @@ const refusals = {
       [/"audience" is missing/, [{ issuer: issuer.issuer }]],
       [/0 audiences/, [{ ...issuer, audience: [] }]],
       [/this URL is already/, [issuer, issuer]],
-      [/this user_prefix is already/, [issuer, { ...issuer, issuer: "https://b.example", user_prefix: "" }]],
+      [/this user_prefix is already/, ["a", "b"].map((host) => ({ ...issuer, issuer: `https://${host}.example`, user_prefix: "" }))],
       [/no-such.pem/, [{ ...issuer, tls: { ca: "no-such.pem" } }]],
       [/this certificate is already/, [], ["a", "b"].map((name) => ({ name, client_certificate: { name: "app" } }))],
     ]) {
@@ -325,7 +368,7 @@ const refusals = {
       const issuers = prefixes.map((user_prefix, n) => ({ issuer: `https://id${n}.example`, audience: "a", user_prefix }));
       fs.writeFileSync(file, JSON.stringify({ admin: { master_key: MASTER_KEY }, identity: { issuers } }, null, 1));
       const { code, stderr } = await run(`${world.build}/tollgate`, ["check", "-c", file]);
-      assert.deepEqual([code, stderr.split("place in the list").length - 1], [0, warnings], stderr);
+      assert.deepEqual([code, stderr.split("if it were the only one").length - 1], [0, warnings], stderr);
     }
   },
 };
