@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { FILES = 1000, BUFFERS = 2048, BUFFER_BYTES = 65536, GROUP = 1, ENTRIES = 4096, NONE = -1 };
+enum { FILES = 2048, BUFFERS = 2048, BUFFER_BYTES = 65536, GROUP = 1, ENTRIES = 4096, NONE = -1 };
 enum operation { ACCEPT, RECEIVE, SEND };
 
 /* One socket. Its descriptor is also its index here and among the registered files. */
@@ -38,7 +38,7 @@ struct relay {
 static int need(int result, const char *what)
 {
 	if (result < 0)
-		errx(1, "%s: %s", what, strerror(result == -1 ? errno : -result));
+		errx(1, "%s: %s", what, strerror(result == -1 && errno ? errno : -result));
 	return result;
 }
 
