@@ -67,6 +67,26 @@ async function timeSearches() {
     console.log(`latency ${query}: ${(await time(`receipts/latency?${query}`)).text}`);
 }
 
+// One key asks for as much as its rate allows, in the names of its users. Then another holder opens their page.
+async function timeHolders() {
+  const own = async (key, target, headers) => {
+    const response = await fetch(`${world.base}/v1/me/${target}`, { headers: { authorization: `Bearer ${world.keys[key]}`, ...headers } });
+    await response.text();
+    return response.status;
+  };
+  const page = async () => {
+    const used = processorMs("store-reader");
+    assert.deepEqual(await Promise.all(["spend", "spend?by=day", "calls"].map((target) => own("lab", target))), [200, 200, 200]);
+    return (processorMs("store-reader") - used).toFixed(0);
+  };
+  await page();
+  const aloneMs = await page();
+  const busy = Array.from({ length: 196 }, (_, i) => own("web", "spend?by=hour", { "x-user": `user-${i % 7}` }));
+  await Promise.race(busy);
+  console.log(`a holder's page waits for ${aloneMs} ms of the reader's processor time alone, and for ${await page()} ms beside a busy key`);
+  console.log(`of that key's ${busy.length} requests, ${(await Promise.all(busy)).filter((status) => status === 200).length} were served`);
+}
+
 async function timeWatchers(count) {
   const streams = await Promise.all(Array.from({ length: count }, async () => (await ask("live")).body.getReader()));
   const reading = streams.map(async (stream) => {
@@ -82,6 +102,7 @@ async function timeWatchers(count) {
 try {
   await waitForIndex();
   await timeSearches();
+  await timeHolders();
   for (const count of [0, 1, 100]) await timeWatchers(count);
 } finally {
   await world.close();

@@ -231,6 +231,12 @@ static void explain_damage(struct store *store, int rc, char *why, size_t why_by
 	damage_advise(&store->damage, why, why_bytes);
 }
 
+static void queue_init(struct search_queue *queue)
+{
+	list_init(&queue->running);
+	list_init(&queue->waiting);
+}
+
 int store_open(struct store **store, const struct store_options *options, char *why, size_t why_bytes)
 {
 	struct store *made = aligned_alloc(64, (sizeof(*made) + 63) & ~(size_t)63);
@@ -242,9 +248,10 @@ int store_open(struct store **store, const struct store_options *options, char *
 		return -ENOMEM;
 	}
 	memset(made, 0, sizeof(*made));
-	list_init(&made->lists.waiting);
-	list_init(&made->sums.waiting);
-	list_init(&made->clients.waiting);
+	queue_init(&made->lists);
+	queue_init(&made->sums);
+	queue_init(&made->clients);
+	list_init(&made->held_back);
 	made->started_wall_ns = options->started_wall_ns;
 	made->damage.accept_loss = options->accept_loss;
 	rc = open_database(made, options, why, why_bytes);
@@ -320,14 +327,50 @@ static struct search_queue *queue_of(const struct store_query *query)
 	return query->kind == STORE_QUERY_LIST ? &query->store->lists : NULL;
 }
 
-static void start_next(struct store *store, struct search_queue *queue)
+static void reply(struct store_query *query)
 {
-	struct list *next = list_take_first(&queue->waiting);
+	query->letter.open = on_answered;
+	shard_post(query->shard, &query->letter, &query->store->reader);
+}
 
-	if (next)
-		shard_post(&store->reader, &container_of(next, struct store_query, link)->letter, &store->reader);
-	else
-		queue->running--;
+static struct store_query *linked_query(struct list *link)
+{
+	return container_of(link, struct store_query, link);
+}
+
+static bool have_equal(enum dimension dimension, const struct store_query *a, const struct store_query *b)
+{
+	return slice_equal(a->filter.equals[dimension], b->filter.equals[dimension]);
+}
+
+/* The key's next query goes behind those of other keys, so keys take turns. */
+static void let_next_of_key_in(const struct store_query *ended)
+{
+	struct store *store = ended->store;
+
+	for (struct list *at = store->held_back.next; at != &store->held_back; at = at->next) {
+		if (!have_equal(DIMENSION_KEY, linked_query(at), ended))
+			continue;
+		list_remove(at);
+		list_append(&store->clients.waiting, at);
+		return;
+	}
+}
+
+static void start_next(struct search_queue *queue, struct store_query *ended)
+{
+	struct list *next;
+
+	list_remove(&ended->link);
+	if (ended->of_client)
+		let_next_of_key_in(ended);
+	next = list_take_first(&queue->waiting);
+	if (!next) {
+		queue->running_count--;
+		return;
+	}
+	list_append(&queue->running, next);
+	shard_post(&ended->store->reader, &linked_query(next)->letter, &ended->store->reader);
 }
 
 static void answer_slice(struct letter *letter)
@@ -347,25 +390,56 @@ static void answer_slice(struct letter *letter)
 		return;
 	}
 	if (queue_of(query))
-		start_next(store, queue_of(query));
-	letter->open = on_answered;
-	shard_post(query->shard, letter, &store->reader);
+		start_next(queue_of(query), query);
+	reply(query);
+}
+
+/* A key has one query in the holders' queue. Returns whether this one was held back for that reason, or refused. */
+static bool hold_back(struct store_query *query)
+{
+	struct store *store = query->store;
+	struct list *lists[] = {&store->clients.running, &store->clients.waiting, &store->held_back};
+	unsigned of_key = 0, of_user = 0;
+
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+		for (struct list *at = lists[i]->next; at != lists[i]; at = at->next) {
+			bool same_key = have_equal(DIMENSION_KEY, linked_query(at), query);
+
+			of_key += same_key;
+			of_user += same_key && have_equal(DIMENSION_USER, linked_query(at), query);
+		}
+	}
+	if (of_key >= STORE_WAITING_OF_KEY_MAX || of_user >= STORE_WAITING_OF_USER_MAX) {
+		query->result = -EBUSY;
+		reply(query);
+	} else if (of_key) {
+		list_append(&store->held_back, &query->link);
+	}
+	return of_key > 0;
 }
 
 /* A search holds memory between its slices, and one thread runs them all, so more at once would gain nothing. */
 static void on_query_at_reader(struct letter *letter)
 {
 	enum { SEARCHES_MAX = 4 };
-	struct search_queue *queue = queue_of(query_of(letter));
+	struct store_query *query = query_of(letter);
+	struct search_queue *queue = queue_of(query);
 
 	letter->open = answer_slice;
-	if (queue && queue->running == SEARCHES_MAX) {
-		list_append(&queue->waiting, &query_of(letter)->link);
+	if (query->of_client && hold_back(query))
+		return;
+	if (queue && queue->running_count == SEARCHES_MAX) {
+		list_append(&queue->waiting, &query->link);
 		return;
 	}
-	if (queue)
-		queue->running++;
-	answer_slice(letter);
+	if (queue) {
+		queue->running_count++;
+		list_append(&queue->running, &query->link);
+	}
+	if (query->of_client) /* even a short one lets the queries behind it get in line first */
+		shard_post(&query->store->reader, letter, &query->store->reader);
+	else
+		answer_slice(letter);
 }
 
 static void on_query_at_writer(struct letter *letter)

@@ -6,16 +6,20 @@
 #include "store/vault/keeper.h"
 #include "store/writer.h"
 
-/* The reader's own. */
+/* Holders' queries that the reader has at a time. Further ones end with -EBUSY. */
+enum { STORE_WAITING_OF_USER_MAX = 16, STORE_WAITING_OF_KEY_MAX = 256 };
+
+/* The reader's own. The lists are of store_query. */
 struct search_queue {
-	unsigned running;
-	struct list waiting; /* of store_query */
+	unsigned running_count;
+	struct list running, waiting;
 };
 
 struct store {
 	struct writer writer;
 	struct shard reader;
 	struct search_queue lists, sums, clients; /* apart, so that a page does not wait for long sums */
+	struct list held_back;                    /* holders' queries whose key has another in `clients` */
 	struct disk_lock *lock;
 	struct kv *kv;
 	struct damage damage; /* that the start met */

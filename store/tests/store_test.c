@@ -645,12 +645,79 @@ static void searches_beyond_the_bound_wait_and_are_answered(void **state)
 	remove_tree(world.dir);
 }
 
+enum { BUSY_QUERIES = STORE_WAITING_OF_KEY_MAX + 10 };
+
+struct holders {
+	struct store_query queries[BUSY_QUERIES + 1];
+	unsigned answered, refused, served_before_last;
+};
+
+static void count_holder(struct store_query *query)
+{
+	struct holders *holders = query->shard->user;
+
+	assert_true(query->result == 0 || query->result == -EBUSY);
+	if (query == &holders->queries[BUSY_QUERIES]) {
+		assert_int_equal(query->result, 0);
+		holders->served_before_last = holders->answered - holders->refused;
+	}
+	holders->answered++;
+	holders->refused += query->result == -EBUSY;
+	store_query_fini(query);
+}
+
+/* The paused reader gets one key's queries, in the names of its users by turns, and then one of `last_key`. */
+static void ask_as_holders(struct world *world, size_t user_count, struct slice last_key, struct holders *holders)
+{
+	static const char users[] = "abcdefghijklmnopqrstuvwxyz";
+	struct shard *shard = &world->shards[0];
+
+	memset(holders, 0, sizeof(*holders));
+	shard->user = holders;
+	shard_pause(&world->store->reader, &world->store->paused.reader);
+	for (size_t i = 0; i <= BUSY_QUERIES; i++) {
+		struct store_query *query = &holders->queries[i];
+
+		*query = (struct store_query){
+			.shard = shard, .done = count_holder, .kind = STORE_QUERY_LIST, .limit = 1, .of_client = true};
+		query->filter.equals[DIMENSION_KEY] = i < BUSY_QUERIES ? test_key(0) : last_key;
+		query->filter.equals[DIMENSION_USER] = i < BUSY_QUERIES ? slice_of(&users[i % user_count], 1) : SLICE("");
+		store_query_start(world->store, query);
+	}
+	shard_turn(shard, 0);
+	shard_call(&world->store->writer.shard, do_nothing, NULL);
+	shard_resume(&world->store->paused.reader);
+	while (holders->answered <= BUSY_QUERIES)
+		shard_turn(shard, shard_sleep(shard));
+	shard->user = NULL;
+}
+
+static void a_busy_holder_delays_others_little(void **state)
+{
+	static struct holders holders;
+	struct world world = make_world();
+
+	(void)state;
+	open_shards(&world, 1);
+	open_store(&world, DURABILITY_PROCESS, 1);
+	append_all(&world, 0, 30);
+	ask_as_holders(&world, 26, test_key(1), &holders);
+	assert_in_range(holders.served_before_last, 0, 1);
+	assert_int_equal(holders.refused, BUSY_QUERIES - STORE_WAITING_OF_KEY_MAX);
+	ask_as_holders(&world, 1, test_key(0), &holders);
+	assert_int_equal(holders.served_before_last, STORE_WAITING_OF_USER_MAX);
+	store_close(world.store);
+	close_shards(&world);
+	remove_tree(world.dir);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(finds_what_was_appended),
 		cmocka_unit_test(lists_by_filter_and_cursor),
 		cmocka_unit_test(searches_beyond_the_bound_wait_and_are_answered),
+		cmocka_unit_test(a_busy_holder_delays_others_little),
 		cmocka_unit_test(survives_being_killed),
 		cmocka_unit_test(reports_what_waits_in_journals),
 		cmocka_unit_test(completes_tickets_when_synced),

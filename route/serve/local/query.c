@@ -56,6 +56,15 @@ static void refuse_receipt(struct request *request)
 			SLICE_NONE);
 }
 
+static void refuse_busy_holder(struct request *request)
+{
+	struct api_error error = api_error_of(429, SLICE("rate_limit_exceeded"),
+		SLICE("Too many of your requests for usage are still running. Try again in a moment."), SLICE_NONE);
+
+	error.retry_after_s = 1;
+	request_refuse(request, &error);
+}
+
 void page_refuse_store(struct request *request)
 {
 	request_refuse_overloaded(
@@ -66,6 +75,8 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 {
 	if (query->result == -ENOENT)
 		refuse_receipt(request);
+	else if (query->result == -EBUSY)
+		refuse_busy_holder(request);
 	else if (query->result == -ESRCH)
 		request_refuse_invalid(request, SLICE("invalid_query"),
 			SLICE("The gateway's host has no time zone of this name. Expected one such as Europe/Berlin."),
