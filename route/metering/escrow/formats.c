@@ -202,11 +202,13 @@ void escrow_home_write(struct packer *writer, uint64_t consent, const struct esc
 		pack_fixed(writer, term->minted[i].end_day, 4);
 		pack_varint(writer, term->minted[i].amount);
 	}
-	if (!term->guarded && !term->taken_over_ms)
+	if (!term->guarded && !term->taken_over_ms && !term->frozen_ahead)
 		return;
 	pack_fixed(writer, term->guarded, 1);
 	pack_varint(writer, term->epoch);
 	pack_varint(writer, term->taken_over_ms);
+	if (term->frozen_ahead)
+		pack_fixed(writer, 1, 1);
 }
 
 bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term *term)
@@ -235,6 +237,7 @@ bool escrow_home_read(struct slice value, uint64_t *consent, struct escrow_term 
 		term->guarded = unpack_u8(&reader) != 0;
 		term->epoch = unpack_varint(&reader);
 		term->taken_over_ms = unpack_varint(&reader);
+		term->frozen_ahead = unpack_has_more(&reader) && unpack_u8(&reader) != 0;
 	}
 	return !reader.bad && term->owner && term->holder;
 }

@@ -69,6 +69,7 @@ struct escrow_term {
 	/* These come last, and only if one of them is not 0. See takeover.c. */
 	bool guarded;
 	uint64_t epoch, taken_over_ms;
+	bool frozen_ahead; /* the day after frozen_day had begun in some time zone, and none was known to be in use */
 };
 
 enum escrow_flag {

@@ -55,7 +55,8 @@ bool escrow_is_home(const struct escrow *escrow, const struct escrow_workspace *
 
 bool escrow_is_frozen(const struct escrow_account *account)
 {
-	uint32_t frozen_day = account->workspace->term.frozen_day;
+	const struct escrow_workspace *workspace = account->workspace;
+	uint32_t frozen_day = workspace->term.frozen_day + (workspace->term.frozen_ahead && workspace->has_zone);
 
 	return frozen_day && account->terms.id.first_day <= frozen_day;
 }
@@ -346,8 +347,10 @@ void escrow_on_move(struct escrow *escrow, const struct escrow_message *message)
 	term.holder = message->node;
 	if (message->flags & ESCROW_FOR_GOOD)
 		term.owner = message->node;
-	if (message->flags & ESCROW_THAW)
+	if (message->flags & ESCROW_THAW) {
 		term.lost = term.frozen_day = 0;
+		term.frozen_ahead = false;
+	}
 	escrow_name_home(escrow, workspace, term);
 }
 

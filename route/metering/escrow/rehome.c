@@ -3,7 +3,9 @@
 
 enum {
 	SLICE_RECORDS = 65536,
-	AHEAD_MS = 600000, /* the lost home lent before a window began, and by its own clock */
+	AHEAD_MS = 600000,                     /* the lost home lent before a window began, and by its own clock */
+	ZONE_AHEAD_MAX_MS = 14 * 3600 * 1000,  /* Pacific/Kiritimati */
+	ZONE_BEHIND_MAX_MS = 12 * 3600 * 1000, /* Etc/GMT+12 */
 };
 
 struct visit {
@@ -27,6 +29,14 @@ static int64_t risk_in(const struct escrow_account *account, const struct escrow
 	return risk + escrow_overdraft(account, limit);
 }
 
+static bool has_ended(const struct escrow *escrow, const struct escrow_id *id, uint64_t workspace_id)
+{
+	const struct escrow_workspace *workspace = escrow_workspace_find(escrow, workspace_id);
+	uint64_t behind_ms = workspace && workspace->has_zone ? ZONE_BEHIND_MAX_MS : 0;
+
+	return escrow_end_day(id) * ESCROW_DAY_MS + behind_ms <= gossip_time_ms(escrow->gossip);
+}
+
 static void forfeit(void *context, const struct gossip_record *record)
 {
 	struct escrow *escrow = ((struct visit *)context)->escrow;
@@ -40,7 +50,7 @@ static void forfeit(void *context, const struct gossip_record *record)
 	if (record != gossip_first(escrow->gossip, record->class, record->id) || !escrow_id_read(record->id, &id) ||
 		!escrow_row_read(record->value, &row, &entries))
 		return;
-	if ((rehome->workspace && row.workspace != rehome->workspace) || escrow_end_day(&id) <= escrow_today(escrow))
+	if ((rehome->workspace && row.workspace != rehome->workspace) || has_ended(escrow, &id, row.workspace))
 		return;
 	account = escrow_account_open(escrow, &id, row.workspace);
 	lost = account ? escrow_holder_of(account, rehome->lost) : NULL;
@@ -55,7 +65,23 @@ static void forfeit(void *context, const struct gossip_record *record)
 			&(struct escrow_entry){.node = lost->node, .forfeited = escrow_version(lost)});
 }
 
-enum { ZONE_AHEAD_MAX_MS = 14 * 3600 * 1000 }; /* Pacific/Kiritimati */
+/* The lost home may have known of a zone that this node will hear of later, as when files are changed one by one. */
+static void freeze(const struct escrow *escrow, const struct escrow_workspace *workspace, struct escrow_term *term)
+{
+	uint64_t time_ms = gossip_time_ms(escrow->gossip) + AHEAD_MS;
+	uint32_t latest_day = (uint32_t)((time_ms + ZONE_AHEAD_MAX_MS) / ESCROW_DAY_MS);
+	uint32_t day = workspace->has_zone ? latest_day : (uint32_t)(time_ms / ESCROW_DAY_MS);
+
+	if (day > term->frozen_day) /* an earlier freeze may reach further */
+		term->frozen_day = day;
+	term->frozen_ahead = term->frozen_day < latest_day;
+}
+
+/* Whether a majority named that node as the next home, and the voters are now too few to name another. */
+static bool awaits_successor(const struct escrow *escrow, const struct escrow_term *term, uint64_t node)
+{
+	return !escrow_has_voters(escrow) && escrow_successor(escrow, term) == node;
+}
 
 static void take_over(struct escrow *escrow, struct escrow_workspace *workspace, const struct escrow_rehome *rehome)
 {
@@ -68,10 +94,8 @@ static void take_over(struct escrow *escrow, struct escrow_workspace *workspace,
 	if (!term.owner || term.owner == rehome->lost)
 		term.owner = rehome->to;
 	if (!rehome->forfeit && !term.guarded) {
-		uint64_t ahead_ms = AHEAD_MS + (workspace->has_zone ? ZONE_AHEAD_MAX_MS : 0);
-
 		term.lost = rehome->lost;
-		term.frozen_day = (uint32_t)((gossip_time_ms(escrow->gossip) + ahead_ms) / ESCROW_DAY_MS);
+		freeze(escrow, workspace, &term);
 	}
 	escrow_name_home(escrow, workspace, term);
 }
@@ -83,7 +107,8 @@ static bool move(struct escrow *escrow, struct escrow_workspace *workspace, cons
 	bool gone = rehome->lost && !escrow_is_live(escrow, rehome->lost);
 	bool was_home = (term->generation ? term->holder : workspace->consent) == rehome->lost;
 
-	if (gone && (was_home || escrow_awaits_mints_of(escrow, workspace, rehome->lost)))
+	if (gone && (was_home || escrow_awaits_mints_of(escrow, workspace, rehome->lost) ||
+			    awaits_successor(escrow, term, rehome->lost)))
 		take_over(escrow, workspace, rehome);
 	else if (rehome->lost ? gone && term->owner == rehome->lost : term->owner != rehome->to)
 		escrow_ask_move(escrow, workspace, rehome->to, ESCROW_FOR_GOOD);

@@ -819,6 +819,29 @@ static void a_successor_sends_the_alerts(void **state)
 	assert_int_equal(nodes[1].alerts + nodes[2].alerts, 1);
 }
 
+/* The voters that are left are too few to name another. */
+static void a_successor_is_lost_before_it_has_taken_over(void **state)
+{
+	const struct escrow_term *term;
+	struct node *successor;
+
+	(void)state;
+	open_voters(3);
+	term = &escrow_workspace_find(nodes[0].escrow, WORKSPACE)->term;
+	escrow_set_phase(nodes[1].escrow, ESCROW_SILENT);
+	escrow_set_phase(nodes[2].escrow, ESCROW_SILENT);
+	core_isolate(nodes[0].core, 10 * NS_PER_S);
+	run_ms(30000);
+	successor = escrow_successor(nodes[0].escrow, term) == nodes[1].core->identity.id ? &nodes[1] : &nodes[2];
+	assert_int_equal(majority_change(nodes[0].majority, successor->core->identity.id, false), MAJORITY_BEGUN);
+	run_ms(5000);
+	lose(successor);
+	assert_false(escrow_has_voters(nodes[0].escrow));
+	assert_int_equal(escrow_successor(nodes[0].escrow, term), successor->core->identity.id);
+	forfeit(&nodes[0], successor);
+	assert_true(spends(&nodes[0], LIMIT, LIMIT));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_nodes, close_nodes)
 
 int main(void)
@@ -852,6 +875,7 @@ int main(void)
 		TEST(a_quiet_account_closes_though_a_crash_has_left_its_block),
 		TEST(a_workspace_cannot_take_the_places_of_another),
 		TEST(a_crowd_gets_a_bounded_number_of_shares_and_a_stop_returns_them),
+		TEST_OWN_CLUSTER(a_successor_is_lost_before_it_has_taken_over),
 		TEST_OWN_CLUSTER(a_home_learns_an_earlier_ceiling_from_a_voter),
 		TEST_OWN_CLUSTER(a_former_home_cannot_borrow_what_it_may_have_lent),
 		TEST_OWN_CLUSTER(a_former_home_withdraws_what_it_never_minted),
