@@ -3,6 +3,8 @@
 
 #include "core/clock.h"
 #include "route/admin/what_if/what_if.h"
+#include "route/metering/limits/reset.h"
+#include "route/metering/limits/shard.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -82,6 +84,8 @@ static int replay(struct job *job)
 	const struct settings *running = question->settings;
 	int err;
 
+	question->has_reset = limit_book_has_reset(
+		job->report.request->worker->limits->book, (uint32_t)(question->coverage.since_ns / NS_PER_DAY));
 	if (!job->config.data)
 		return what_if_run(question, &job->report.json);
 	text_literal(&job->errors, "The configuration cannot be replayed:");
@@ -94,8 +98,7 @@ static int replay(struct job *job)
 		return 0;
 	}
 	what_if_print_ignored(running, question->settings, &job->ignored);
-	question->ignored = text_slice(&job->ignored);
-	err = job->ignored.full ? -ENOMEM : what_if_run(question, &job->report.json);
+	err = what_if_run(question, &job->report.json);
 	settings_free(question->settings);
 	return err;
 }
@@ -112,7 +115,7 @@ static int work(struct report *report)
 		.settings = report->request->snapshot->base->settings,
 		.stored = &report->stored,
 		.coverage = report->coverage,
-		.ignored = SLICE(""),
+		.ignored = &job->ignored,
 		.differences_max = LIMIT_DEFAULT,
 		.cancelled = &report->cancelled};
 	err = read_body(job, json) ? replay(job) : 0;

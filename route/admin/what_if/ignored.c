@@ -1,6 +1,7 @@
 /* The changes in a posted configuration whose effect a replay does not show, or not all of it. */
 #include "route/admin/what_if/what_if.h"
 
+#include "route/control/tenancy/tenant_index.h"
 #include "route/settings/fields.h"
 
 #include <fnmatch.h>
@@ -77,4 +78,47 @@ static void print_field(void *json, const char *path, bool changed, bool has_var
 void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json)
 {
 	settings_compare_fields(running, posted, print_field, json);
+}
+
+struct budget_uses {
+	bool zone, bounds;
+};
+
+static void note_budget(struct budget_uses *uses, const struct budget_settings *budget)
+{
+	uses->zone |= budget->time_zone && strcmp(budget->time_zone, "UTC") != 0;
+	uses->bounds |= budget->model_count > 0;
+}
+
+static void note_workspace(
+	struct budget_uses *uses, const struct tenant_index *tenants, const struct workspace_settings *workspace)
+{
+	struct tenant_walk teams =
+		tenant_members(tenants, TENANT_TEAM, TENANT_WORKSPACE, slice_of_string(workspace->id));
+	struct tenant_walk keys = tenant_members(tenants, TENANT_KEY, TENANT_WORKSPACE, slice_of_string(workspace->id));
+
+	note_budget(uses, &workspace->budget);
+	note_budget(uses, &workspace->users.budget);
+	for (unsigned i = 0; i < workspace->tag_budget_count; i++)
+		note_budget(uses, &workspace->tag_budgets[i].budget);
+	for (const struct team_settings *team; (team = tenant_walk_next(&teams));)
+		note_budget(uses, &team->budget);
+	for (const struct key_settings *key; (key = tenant_walk_next(&keys));)
+		note_budget(uses, &key->budget);
+}
+
+void what_if_print_budget_gaps(const struct tenant_index *tenants, bool has_reset, struct text *json)
+{
+	struct tenant_walk workspaces = tenant_workspaces(tenants);
+	struct budget_uses uses = {0};
+
+	for (const struct workspace_settings *workspace; (workspace = tenant_walk_next(&workspaces));)
+		note_workspace(&uses, tenants, workspace);
+	if (uses.zone)
+		print_item(json, "budget.time_zone", "Some budgets have a time zone, but a replay counts them in UTC.");
+	if (uses.bounds)
+		print_item(json, "budget.models", "Some budgets have bounds by model, which a replay does not apply.");
+	if (has_reset)
+		print_item(
+			json, "budget.reset", "Some budgets were reset, but a replay counts their earlier spend too.");
 }

@@ -143,7 +143,10 @@ int what_if_run(const struct what_if *question, struct text *json)
 	err = run->replay.world && run->comparison ? survey_all(run) : -ENOMEM;
 	if (!err)
 		err = play_all(run);
-	if (!err && !comparison_print(run->comparison, question->coverage, question->ignored, json))
+	if (!err)
+		what_if_print_budget_gaps(run->replay.world->snapshot->keys, question->has_reset, question->ignored);
+	if (!err && (question->ignored->full || !comparison_print(run->comparison, question->coverage,
+							text_slice(question->ignored), json)))
 		err = -ENOMEM;
 	timeline_fini(&run->held, free);
 	comparison_close(run->comparison);

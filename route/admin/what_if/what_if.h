@@ -16,12 +16,17 @@ struct settings *what_if_parse(
 enum { WHAT_IF_IGNORED_BYTES = 64 << 10 };
 void what_if_print_ignored(const struct settings *running, const struct settings *posted, struct text *json);
 
+/* More such items, for what budgets have that a replay leaves out, changed or not. */
+struct tenant_index;
+void what_if_print_budget_gaps(const struct tenant_index *tenants, bool has_reset, struct text *json);
+
 struct what_if {
 	const struct store *store;
 	struct settings *settings; /* as parsed from a file */
 	const struct tenant_tables *stored;
 	struct coverage coverage;
-	struct slice ignored;
+	struct text *ignored; /* the items so far */
+	bool has_reset;
 	unsigned differences_max;
 	const atomic_bool *cancelled;
 };

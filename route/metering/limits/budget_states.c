@@ -160,6 +160,10 @@ bool budget_states_take_reset(struct limit_book *book, const struct budget_reset
 	known = state ? &state->resets[reset->window] : NULL;
 	if (known && (reset->first_day > known->first_day || is_void(known->window, known->first_day) ||
 			     (reset->first_day == known->first_day && reset->nusd > known->nusd))) {
+		uint32_t end_day = budget_next_day(reset->window, reset->first_day) + 1; /* in any zone */
+
+		if (reset->nusd && end_day > book->states.reset_end_day)
+			book->states.reset_end_day = end_day;
 		*known = *reset;
 		forgive(reset->accounts ? reset->accounts
 					: limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, reset->name),
@@ -178,6 +182,11 @@ void budget_states_restore(struct limit_book *book, uint64_t name, struct budget
 	for (enum budget_window window = 0; state && window < BUDGET_WINDOWS; window++)
 		forgive(accounts, &state->resets[window]);
 	pthread_mutex_unlock(&book->states.lock);
+}
+
+bool limit_book_has_reset(struct limit_book *book, uint32_t since_day)
+{
+	return book->states.reset_end_day > since_day;
 }
 
 /* ---- calendars ---- */

@@ -36,6 +36,7 @@ struct budget_states {
 	pthread_mutex_t lock;
 	struct trie states, zones;
 	struct list unstored, unshared;
+	_Atomic uint32_t reset_end_day;       /* every window that was reset has ended before it */
 	struct published_calendar *published; /* a shard may read any of them until the end */
 	struct list resets;                   /* the cluster's thread's: those that wait for other nodes */
 	bool writing;

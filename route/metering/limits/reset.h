@@ -45,6 +45,9 @@ void limit_reset_prepare(
 void limit_reset_start(
 	struct limit_reset *reset, struct limit_book *book, struct shard *shard, struct shard *tenancy_thread);
 
+/* Whether a window was reset that may reach into that day of UTC, or a later one. Any thread. */
+bool limit_book_has_reset(struct limit_book *book, uint32_t since_day);
+
 /* Reads the resets and calendars, before anything is bound. 0, -EIO, -EBADMSG or -ENOMEM. */
 int limit_book_load(struct limit_book *book, const struct store *store);
 

@@ -263,7 +263,7 @@ Advice:
         repriced: ReplayGroup -- Older receipts, which keep their decision.
         assumed: integer -- Replayed calls that lacked a fact.
         without_history: integer -- Calls that moved to a deployment of unknown latency.
-        ignored: { $is: [{ field: string, reason: string }], description: Changed fields whose effect the replay does not show in full. }
+        ignored: { $is: [{ field: string, reason: string }], description: Fields whose effect the replay does not show in full. }
         models: [{ model: string, past: ModelShare, what_if: ModelShare }]
         differences:
           - { request_id: string, timestamp: time, key_id: string, requested_model: string | null, replayed: boolean, past: Outcome, what_if: Outcome }

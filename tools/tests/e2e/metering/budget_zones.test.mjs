@@ -1,7 +1,7 @@
 // Budgets in time zones, bounds by model and resets: on one node and on a cluster, across crashes.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { call, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
+import { call, rightsOf, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
 import { KEY, MASTER_KEY, eventually, run } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
@@ -39,7 +39,7 @@ function withClock(build, options, firstMs, body) {
   set(firstMs);
   return withMoney(build, { ...options, env: clock.env }, (cluster, provider) => body(cluster, provider, async (atMs) => {
     set(atMs);
-    for (const node of cluster.nodes)
+    for (const node of cluster.running())
       await until("the clock has stepped", async () => Math.abs(Date.parse((await fetch(`${node.base}/healthz`)).headers.get("date")) - atMs) < 10 * MINUTE_MS);
   })).finally(clock.close);
 }
@@ -207,6 +207,125 @@ const inTime = {
     }),
 };
 
+const APP = "app-key", appIn = (zone) => `  - { name: app, secret: ${APP}, budget: { daily_usd: 0.1, time_zone: ${zone} } }\n`;
+const statusOf = async (node, tokens) => (await call(node, APP, tokens)).status;
+const resetApp = async (node) => reset(node, { scope: "key", id: (await node.admin("GET", "/admin/budgets")).body.data[0].id, window: "daily" });
+
+// A node waits all of lease_wait_ms for money that is out of its reach.
+async function assertUnreachable(node, tokens) {
+  await node.reload({ lease_wait_ms: 500 });
+  assert.equal(await statusOf(node, tokens), 503);
+  await node.reload({ lease_wait_ms: 30000 });
+}
+
+async function rehome(node, body) {
+  const answer = await node.admin("POST", "/admin/cluster/rehome", body);
+  assert.equal(answer.status, 200, JSON.stringify(answer.body));
+  return answer.body;
+}
+
+// Crashes the workspace's home, and returns it and then the other nodes.
+async function loseHome(cluster) {
+  await cluster.converged();
+  assert.equal((await rightsOf(cluster.nodes[0])).home, "n1");
+  await cluster.nodes[0].kill();
+  return cluster.nodes;
+}
+
+const seenDown = (node, { name }) => until("the node is down", async () =>
+  (await node.admin("POST", "/admin/cluster/rehome", { lost: name, dry_run: true })).status === 200);
+
+async function useAll(nodes) {
+  for (const node of nodes) await until("the home is ready", async () => (await rightsOf(node)).state === "ready");
+  await until("a call is served", async () => (await statusOf(nodes[0], 1000)) === 200);
+  return 1000 + await useUp(nodes, APP, 1000);
+}
+
+async function spendAllKnown(nodes) {
+  assert.equal(await useAll(nodes), 10000);
+  for (const node of nodes) await until("it knows the spend", async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.1);
+}
+
+// It is June 11 in Kiritimati. With `late`, the survivor's file gets the budget only after the takeover.
+const freezesTomorrow = (late) => ({ build }) =>
+  withClock(build, { nodes: 2, extra: late ? "" : appIn("Pacific/Kiritimati") }, Date.parse("2031-06-10T12:00Z"), async (cluster, provider, goTo) => {
+    const addApp = (node) => {
+      node.options.extra = appIn("Pacific/Kiritimati");
+      return node.reload({});
+    };
+    await addApp(cluster.nodes[0]);
+    await until("a call is served", async () => (await statusOf(cluster.nodes[0], 100)) === 200);
+    const [home, other] = await loseHome(cluster);
+    await seenDown(other, home);
+    await rehome(other, { lost: home.name });
+    await addApp(other);
+    await assertUnreachable(other, 6000);
+    await goTo(Date.parse("2031-06-11T10:01Z"));
+    await crash(other); // on its own, a node follows such a step of the clock only by a restart
+    await until("the next day has its money", async () => (await statusOf(other, 10000)) === 200);
+  });
+
+const homeAway = {
+  "a takeover freezes a day that has begun in the budget's zone alone": freezesTomorrow(false),
+  "also if the survivor learns of the zone afterwards": freezesTomorrow(true),
+
+  "a forfeit frees a day that has ended in UTC alone": ({ build }) =>
+    withClock(build, { nodes: 2, extra: appIn("America/Los_Angeles") }, Date.parse("2031-06-11T02:00Z"), async (cluster) => {
+      for (const node of cluster.nodes) await until("a call is served", async () => (await statusOf(node, 1000)) === 200);
+      for (const node of cluster.nodes) await until("it knows the spend", async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.02);
+      const [home, other] = await loseHome(cluster);
+      await seenDown(other, home);
+      assert.ok((await rehome(other, { lost: home.name, forfeit: true })).at_risk_usd > 0);
+      assert.equal(await useAll([other]), 8000);
+    }),
+
+  "a reset while the home is away counts once, when it is back": ({ build }) =>
+    withClock(build, { nodes: 2, extra: appIn("Asia/Tokyo") }, Date.parse("2031-06-10T16:00Z"), async (cluster) => {
+      await spendAllKnown(cluster.nodes);
+      const [home, other] = await loseHome(cluster);
+      for (let i = 0; i < 2; i++) assert.deepEqual((await resetApp(other)).body.unconfirmed, [home.name]);
+      await seenDown(other, home);
+      await assertUnreachable(other, 1000);
+      await crash(other);
+      await home.start();
+      await cluster.joined();
+      await spendAllKnown([home, other]);
+      for (const node of cluster.nodes) await crash(node);
+      await cluster.joined();
+      await cluster.converged();
+      assert.equal(await useUp(cluster.nodes, APP, 1000), 0);
+    }),
+
+  "a reset of a frozen window waits for the forfeit": ({ build }) =>
+    withClock(build, { nodes: 2, extra: appIn("Asia/Tokyo") }, Date.parse("2031-06-10T16:00Z"), async (cluster) => {
+      await spendAllKnown(cluster.nodes);
+      const [home, other] = await loseHome(cluster);
+      await seenDown(other, home);
+      await rehome(other, { lost: home.name });
+      assert.equal((await resetApp(other)).status, 200);
+      await assertUnreachable(other, 1000);
+      await rehome(other, { lost: home.name, forfeit: true });
+      assert.equal(await useAll([other]), 10000);
+      await home.start();
+      await cluster.joined();
+      await cluster.converged();
+      assert.equal(await useUp(cluster.nodes, APP, 1000), 0);
+    }),
+
+  "a reset counts once while a majority replaces the home": ({ build }) =>
+    withClock(build, { nodes: 3, voters: true, extra: appIn("America/Los_Angeles") }, Date.parse("2031-06-11T02:00Z"), async (cluster) => {
+      await spendAllKnown(cluster.nodes);
+      const [home, ...others] = await loseHome(cluster);
+      await Promise.all(others.map(resetApp));
+      await until("another node is the home", async () => (await rightsOf(others[0])).home !== home.name);
+      assert.equal(await useAll(others), 10000);
+      await home.start();
+      await cluster.joined();
+      await cluster.converged();
+      assert.equal(await useUp(cluster.nodes, APP, 1000), 0);
+    }),
+};
+
 // One token of output, which is all that the provider reports, costs 0.1 USD at `big` and 0.01 USD at `small`.
 const YAML = `webhooks: { allow: [127.0.0.0/8] }
 providers: [{ name: own, kind: openai_compatible, base_url: "ORIGIN/v1", credentials: [{ api_key: secret }] }]
@@ -292,6 +411,14 @@ const bounds = {
     assert.equal((await world.ask("/admin/budgets/reset", row, { key: secret })).status, 403);
   },
 
+  async "a replay says that it leaves out zones, bounds and resets"(world) {
+    const named = async (question) => (await world.admin("POST", "/what-if", question)).json.ignored.map(({ field }) => field);
+    await world.admin("POST", "/budgets/reset", { scope: "workspace", id: "default", window: "monthly" });
+    await (await keyWith(world, {})).ask("own/small");
+    await keyWith(world, { budget: { daily_usd: 1, time_zone: "Asia/Tokyo" } });
+    assert.deepEqual(await named({}), ["budget.time_zone", "budget.models", "budget.reset"]);
+  },
+
   async "/metrics says what a workspace has left"(world) {
     await (await keyWith(world, { workspace: "default" })).ask("own/big");
     await eventually(async () => (await world.ask("/metrics", undefined, { method: "GET", key: MASTER_KEY })).text
@@ -302,4 +429,5 @@ const bounds = {
 export const suites = [
   { name: "bounds by model", open: (build) => openScripted(build, YAML), tests: bounds },
   { name: "zones and resets", open: (build) => ({ build, close() {} }), tests: inTime },
+  { name: "zones and resets without the home", open: (build) => ({ build, close() {} }), tests: homeAway },
 ];
