@@ -7,7 +7,8 @@
 #include "route/routing/deployments/model_index.h"
 #include "tools/tollgate/config/encrypted.h"
 
-enum { CHANGES_MAX = 64, PATH_BYTES = 1024 };
+/* Deleting a provider takes a change for each model that names it. */
+enum { CHANGES_MAX = 2000, PATH_BYTES = 1024 };
 
 struct request_change {
 	struct edit *edit;
@@ -142,8 +143,8 @@ static struct slice join_steps(struct edit *edit, const struct config_node *step
 static bool refuse_shape(struct edit *edit)
 {
 	reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
-		"'changes' has to be a list of 1 to 64 objects, each with 'op' (set, add, remove or declare), 'path' (a "
-		"list of 1 to 8 names, indexes or NAME=VALUE, without spaces) and, for set and add, 'value'.",
+		"'changes' has to be a list of 1 to 2,000 objects, each with 'op' (set, add, remove or declare), 'path' "
+		"(a list of 1 to 8 names, indexes or NAME=VALUE, without spaces) and, for set and add, 'value'.",
 		SLICE("changes"));
 	return false;
 }
@@ -154,10 +155,13 @@ static bool make_change(struct edit *edit, struct yaml_patch *patch, const struc
 	const struct operation *operation = find_operation(config_member(item, "op"));
 	const struct request_change change = {edit, patch, join_steps(edit, config_member(item, "path")),
 		(struct config_node *)config_member(item, "value")};
+	bool done;
 
 	if (!operation || !change.path.data || item->count != (change.value ? 3 : 2))
 		return refuse_shape(edit);
-	if (operation->make(&change) && !edit->memory.failed)
+	done = operation->make(&change);
+	edit->memory.failed |= patch->memory->failed;
+	if (done && !edit->memory.failed)
 		return true;
 	if (edit->memory.failed)
 		reload_job_answer(edit->job, SLICE_NONE);
@@ -165,6 +169,25 @@ static bool make_change(struct edit *edit, struct yaml_patch *patch, const struc
 		reload_job_refuse(edit->job, 409, SLICE("cannot_edit"),
 			edit_print(edit, "The setting '%s'%s.", change.path.data, patch->problem), SLICE("changes"));
 	return false;
+}
+
+/* Each change parses the whole file, so its memory is freed once the next has its text. False: the job was refused. */
+static bool make_changes(struct edit *edit, struct yaml_patch *patch, const struct config_node *changes)
+{
+	for (const struct config_entry *item = changes->first; item; item = item->next) {
+		struct config_memory earlier = *patch->memory;
+
+		config_memory_init(patch->memory, edit->memory.max_bytes);
+		patch->text.data = config_copy(patch->memory, patch->text);
+		config_memory_fini(&earlier);
+		if (!patch->text.data) {
+			reload_job_answer(edit->job, SLICE_NONE);
+			return false;
+		}
+		if (!make_change(edit, patch, item->value))
+			return false;
+	}
+	return true;
 }
 
 /* NULL: there are none, or they are beyond the limits of a document. */
@@ -194,6 +217,7 @@ void config_patch(struct edit *edit)
 {
 	static const char *const fields[] = {"version", "changes", NULL};
 	struct yaml_patch patch = edit_patch(edit);
+	struct config_memory memory = {0};
 	const struct config_node *changes;
 
 	if (!edit_read_body(edit, fields) || !config_file_is_writable(edit) || !config_file_has_version(edit))
@@ -208,8 +232,8 @@ void config_patch(struct edit *edit)
 			"A placeholder is no secret. Leave that setting out, or send a new secret.", SLICE("changes"));
 		return;
 	}
-	for (const struct config_entry *item = changes->first; item; item = item->next)
-		if (!make_change(edit, &patch, item->value))
-			return;
-	config_file_apply(edit, patch.text);
+	patch.memory = &memory;
+	if (make_changes(edit, &patch, changes))
+		config_file_apply(edit, patch.text);
+	config_memory_fini(&memory);
 }

@@ -177,6 +177,16 @@ models: [{ id: m, provider: a }]
     assert.equal(onDisk(world).replace('"${PATH}"', "${HOME}"), original);
   },
 
+  "a provider goes with its 200 models in one request, or not at all": async (world) => {
+    const ids = Array.from({ length: 200 }, (_, n) => `m${n}`), patch = patchOf(world.ask);
+    const config = (provider, models) => world.config(`providers:\n  - { name: a, kind: vllm }\n${provider}models:\n${models}  - { id: kept, provider: a } # a comment\n`);
+    const before = config("  - { name: b, kind: vllm }\n", ids.map((id) => `  - { id: ${id}, provider: b }\n`).join(""));
+    const changes = [["remove", ["providers", "name=b"]], ...ids.map((id) => ["remove", ["models", `id=${id}`]])];
+    await world.start(before);
+    assert.deepEqual([refusal(await patch(...changes.slice(0, -1))), onDisk(world)], ["400 invalid_configuration", before]);
+    assert.deepEqual([(await patch(...changes)).status, onDisk(world)], [200, config("", "")]);
+  },
+
   "escapes mean what they do in JSON, as the libraries of Python and Go write them": async (world) => {
     await world.start(world.config("providers: [{ name: a, kind: vllm, credentials: [{ api_key: old }] }]\nmodels: [{ id: m, provider: a }]\n"));
     const set = async (path, json) => {
@@ -201,7 +211,7 @@ models: [{ id: m, provider: a }]
       [["declare", ["models", "id=absent"]], "409 cannot_edit"], [["declare", ["keys"]], "409 cannot_edit"],
     ])
       assert.equal(refusal(await patch(good, change)), expected, JSON.stringify(change));
-    for (const changes of [undefined, [], "a", [1], [[]], Array(65).fill({ op: "remove", path: ["a"] }), [{ op: "remove", path: ["a"], from: 1 }]])
+    for (const changes of [undefined, [], "a", [1], [[]], Array(2001).fill({ op: "remove", path: ["a"] }), [{ op: "remove", path: ["a"], from: 1 }]])
       assert.equal(refusal(await world.ask("PATCH", "/admin/config", { version, changes })), "400 invalid_value");
     assert.equal(refusal(await world.ask("PATCH", "/admin/config", { version: "old", changes: [] })), "409 config_changed");
     fs.chmodSync(world.file, 0o400);
