@@ -100,6 +100,15 @@ static void on_error(void *context, unsigned line, unsigned column, const char *
 		trial->error = edit_print(trial->edit, "%s", message);
 }
 
+static unsigned count_listed(const struct settings *settings)
+{
+	unsigned count = 0;
+
+	for (unsigned i = 0; i < settings->model_count; i++)
+		count += !settings->models[i].unlisted;
+	return count;
+}
+
 static void answer_trial(const struct trial *trial, const struct settings *settings)
 {
 	struct text json = edit_text(trial->edit, STARTER_BYTES);
@@ -111,7 +120,7 @@ static void answer_trial(const struct trial *trial, const struct settings *setti
 	json_put_bool(&json, "verified", ok && settings->providers->kind->list_path);
 	json_put_string(&json, "model", ok && settings->model_count ? starter_example_model(settings) : NULL);
 	json_put_string(&json, "base_url", starter_base_url(trial->choice.service, trial->choice.base, url));
-	json_put_u64(&json, "model_count", ok ? settings->model_count : 0);
+	json_put_u64(&json, "model_count", ok ? count_listed(settings) : 0);
 	text_literal(&json, "}\n");
 	edit_answer(trial->edit, &json);
 }

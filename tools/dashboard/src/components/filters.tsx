@@ -146,7 +146,7 @@ function FreeRange() {
       object={{ since: clock(sinceMs), until: clock(untilMs) }}
       fields={[
         { path: "since", label: zoned("From"), kind: "time", required: true },
-        { path: "until", label: zoned("Before"), kind: "time", hint: "Leave it empty for now." },
+        { path: "until", label: zoned("Before"), kind: "time", hint: "Empty means until now." },
       ]}
       submit="Apply"
       onSubmit={apply}

@@ -309,7 +309,7 @@ export const submitting = (handle: () => void) => (event: Event) => {
 };
 
 export interface FormProps {
-  fields?: Field[];
+  fields?: Field[] | ((edits: Edits) => Field[]);
   /** What the fields start from. onSubmit gets it with the edits, and the edits alone as a merge patch. */
   object?: object;
   submit: string;
@@ -319,9 +319,10 @@ export interface FormProps {
   onSubmit: (values: JsonObject, patch: JsonObject) => unknown;
 }
 
-export function Form({ fields = [], object, submit, danger, readOnly, buttons, onSubmit }: FormProps) {
+export function Form({ fields: given = [], object, submit, danger, readOnly, buttons, onSubmit }: FormProps) {
   const [edits, setEdits] = useState<Edits>({});
   const task = useTask();
+  const fields = Array.isArray(given) ? given : given(edits);
   const send = () => onSubmit(applyEdits(fields, edits, object), patchOf(fields, edits, object));
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(send))}>

@@ -100,7 +100,7 @@ export function Facts({ tiles, of }: { tiles?: boolean; of: Record<string, Compo
   return (
     <dl class={tiles ? "tiles" : "facts"}>
       {shown.map(([label, value]) => (
-        <div key={label}>
+        <div key={label} class={typeof value === "string" && /\S{24}/.test(value) ? "long" : undefined}>
           <dt>{label}</dt>
           <dd>{value}</dd>
         </div>

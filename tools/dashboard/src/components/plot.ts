@@ -60,6 +60,10 @@ function drawMarks(plot: uPlot, marksMs: number[], color: string) {
   ctx.restore();
 }
 
+/** Bars of whole numbers get no label such as 0.25. */
+const isCounted = ({ barMs, series }: Plotted) =>
+  barMs && series.every(({ values }) => values.every((value) => Number.isInteger(value ?? 0)));
+
 const TICK_STEPS_MS = [1, 5, 15, 30, 60, 120, 300, 900, 1800, 3600, 10_800, 21_600, 43_200]
   .concat([1, 2, 7, 14, 30, 90, 365, 3650].map((days) => days * 86_400))
   .map((seconds) => seconds * 1000);
@@ -130,7 +134,7 @@ export function plotOptions(
         ...axis,
         size: (_plot, labels: string[] | null) => 14 + 7 * Math.max(4, ...(labels ?? []).map(({ length }) => length)),
         grid: { stroke: colorOf("grid-line"), width: 1 },
-        values: (_plot, ticks) => ticks.map(current().format),
+        values: (_plot, ticks) => ticks.map((tick) => (tick % 1 && isCounted(current()) ? "" : current().format(tick))),
       },
     ],
     series: [{}, ...series.map(drawn).reverse()],

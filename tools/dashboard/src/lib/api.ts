@@ -19,14 +19,14 @@ export class ApiError extends Error {
 export const revision = signal(0);
 /** What was just done. It stays until the next click or key. */
 export const toast = signal("");
-/** What did not reach every node of a cluster. It stays until it is dismissed or its user signs out. */
+/** What was done only in part, such as on some nodes. It stays until it is dismissed or its user signs out. */
 export const warnings = signal<string[]>([]);
 effect(() => {
   if (!me.value) warnings.value = [];
 });
 
 export const refresh = () => void revision.value++;
-const warn = (text: string) => (warnings.value = [...warnings.value, text]);
+export const warn = (text: string) => (warnings.value = [...warnings.value, text]);
 
 interface Options {
   body?: unknown;

@@ -49,9 +49,11 @@ export function useConfig() {
   const file = useGet<ConfigFile>(may("PATCH /admin/config") ? "/admin/config" : null);
   const { document, version, writable, reason } = file.data ?? {};
 
+  /** Returns the warnings of the new configuration. */
   async function save(done: string, changes: Change[]) {
+    if (!changes.length) return [];
     try {
-      if (changes.length) await change(done, "PATCH", "/admin/config", { version, changes });
+      return (await change<{ warnings: string[] }>(done, "PATCH", "/admin/config", { version, changes })).warnings;
     } catch (error) {
       if (error instanceof ApiError && error.param === "version") refresh();
       throw error;
@@ -79,7 +81,7 @@ export function pruned(value: unknown): unknown {
   return members.length ? Object.fromEntries(members) : undefined;
 }
 
-function setOrRemove(path: string[], given: unknown): Change {
+export function setOrRemove(path: string[], given: unknown): Change {
   const value = pruned(given);
   return value === undefined ? { op: "remove", path } : { op: "set", path, value };
 }

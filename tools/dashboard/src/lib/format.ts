@@ -17,6 +17,7 @@ const threeDigits = formatter({ maximumSignificantDigits: 3 });
 const cents = formatter({ style: "currency", currency: "USD" });
 const belowCents = formatter({ style: "currency", currency: "USD", maximumSignificantDigits: 3 });
 
+export const counted = (number: number, noun: string) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 export const roundedUsd = (usd: Figure) => (usd && Math.abs(usd) < 0.1 ? belowCents(usd) : cents(usd));
 export const price = formatter({ style: "currency", currency: "USD", maximumFractionDigits: 9 });
 

@@ -65,6 +65,12 @@ function claimsOf(token = ""): Claims {
   }
 }
 
+/** When the session's secret expires, if it is a token that says so. */
+export function secretExpiry(): string | undefined {
+  const { exp } = claimsOf(secret.value);
+  return exp ? (new Date(exp * 1000).toJSON() ?? undefined) : undefined;
+}
+
 async function askForTokens(issuer: Issuer, fields: Record<string, string>): Promise<Tokens> {
   const body = new URLSearchParams({ ...issuer.parameters, ...fields, client_id: issuer.client_id });
   const request = { method: "POST", body, signal: AbortSignal.timeout(10_000) };

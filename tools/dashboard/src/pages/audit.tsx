@@ -41,7 +41,7 @@ function Details({ entry }: { entry: Entry }) {
   );
   return (
     <>
-      <Facts of={{ Object: entry.object, Role: entry.actor.role, Address: entry.address, Node: entry.node }} />
+      <Facts of={{ Object: nameOf(entry.object), Role: entry.actor.role, Address: entry.address, Node: entry.node }} />
       <Table<string>
         label="Changes"
         rows={changed}

@@ -84,8 +84,8 @@ const VOTER_COLUMNS: Column<Voter>[] = [
 const RIGHTS_COLUMNS: Column<Rights>[] = [
   textColumn("Workspace", (rights) => rights.workspace),
   { title: "State", cell: ({ state }) => <State of={state} /> },
-  textColumn("Home", (rights) => rights.home),
-  textColumn("Deputy", (rights) => rights.deputy),
+  textColumn("Owner node", (rights) => rights.home),
+  textColumn("Standby", (rights) => rights.deputy),
   moneyColumn("Held here", (rights) => rights.held_usd),
   moneyColumn("Held elsewhere", (rights) => rights.held_elsewhere_usd),
   moneyColumn("Unaccounted", (rights) => rights.unaccounted_usd),
@@ -137,17 +137,17 @@ function overview(status: Status) {
       {voters && (
         <Card
           title="Voters"
-          about="With three voters or more, their majority replaces a dead home. The first ones come from cluster.join."
+          about="With three voters or more, their majority replaces a dead owner node. The first ones come from cluster.join."
         >
-          <Table label="Voters" rows={voters} columns={VOTER_COLUMNS} />
+          <Table label="Voters" rows={voters} empty="This cluster has no voters." columns={VOTER_COLUMNS} />
         </Card>
       )}
       {rights?.workspaces && (
         <Card
-          title="Spending rights"
-          about="A workspace's home lends its budgets and its balance to the nodes. Up to 100 are listed."
+          title="Budget leases"
+          about="A workspace's owner node lends its budgets and its balance to the nodes. Up to 100 are listed."
         >
-          <Table label="Spending rights" rows={rights.workspaces} columns={RIGHTS_COLUMNS} />
+          <Table label="Budget leases" rows={rights.workspaces} columns={RIGHTS_COLUMNS} />
         </Card>
       )}
       {enabled && (

@@ -1,5 +1,6 @@
 // The page of a key's holder. It calls only /v1/me, the routes below it and /v1/models.
 import { useState } from "preact/hooks";
+import { Action } from "../components/actions";
 import { type CallError, Cause } from "../components/cause";
 import { Chart } from "../components/chart";
 import { RangePicker } from "../components/filters";
@@ -7,15 +8,15 @@ import { Form, Input } from "../components/form";
 import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Bar, Code, Money, Named, State, Time } from "../components/values";
-import { ApiError, ask, refresh } from "../lib/api";
+import { ApiError, ask, refresh, toast } from "../lib/api";
 import { DAY_MS, compact, count, duration, percent, price, roundedUsd, sentence } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
 import type { Spend } from "../lib/objects";
-import { leave } from "../lib/oidc";
+import { leave, secretExpiry } from "../lib/oidc";
 import { type Range, STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
 import { withQuery } from "../lib/router";
-import { clientKey, holder, signOutReason } from "../lib/session";
+import { clientKey, holder, me, secret, signOutReason } from "../lib/session";
 import { SNIPPETS } from "../lib/snippets";
 import { theme, toggleTheme } from "../lib/theme";
 import { fromClock, zoned } from "../lib/zone";
@@ -206,15 +207,42 @@ function Usage() {
   );
 }
 
+/** The token goes to the clipboard alone. The gateway is asked first, which renews an old one or ends the session. */
+async function copyToken() {
+  if (!isSecureContext) throw new Error("Copying needs https, or localhost.");
+  const token = ask("GET", "/v1/me").then(() => new Blob([secret.peek()], { type: "text/plain" }));
+  // Safari allows the write only during the click, so it takes the promise.
+  await Promise.all([token, navigator.clipboard.write([new ClipboardItem({ "text/plain": token })])]);
+  toast.value = "Copied your token";
+}
+
+function Token() {
+  const expiry = secretExpiry();
+  return (
+    <div class="row">
+      <Action primary label="Copy token" run={copyToken} />
+      <p class="muted">
+        {expiry && (
+          <>
+            It expires at <Time of={expiry} />. Then copy a new one here.{" "}
+          </>
+        )}
+        Whoever has it acts as you{me.value && `, also in the role ${me.value.role}`}.
+      </p>
+    </div>
+  );
+}
+
 function Connect({ models }: { models: Model[] }) {
   const [client, setClient] = useState(Object.keys(SNIPPETS)[0] ?? "");
   const [chosen, setChosen] = useState("");
   const choices = models.map(({ id }) => id);
   const model = chosen || (choices[0] ?? "");
   const snippet = SNIPPETS[client]?.(location.origin, model || "MODEL");
-  const credential = bearer() ? "your key" : "a token from your company's sign-in";
+  const credential = bearer() ? "your key" : "your token";
   return (
     <Card title="Connect" about={`Set TOLLGATE_KEY to ${credential}. Each client works with any chat model.`}>
+      {!bearer() && <Token />}
       <div class="inline-form">
         <Input
           field={{ label: "Client", kind: "select", choices: Object.keys(SNIPPETS) }}
@@ -315,12 +343,14 @@ async function enter(key: string) {
 }
 
 export function Me() {
-  if (clientKey.value || holder.value) return <Overview key={clientKey.value} />;
+  // The token of a person with an admin role may stand for a key too. If it does not, that must not end the session.
+  const asPerson = useGet<Holder>(me.value && secretExpiry() ? "/v1/me" : null, 0, secret.value);
+  if (clientKey.value || holder.value || (me.value && asPerson.data)) return <Overview key={clientKey.value} />;
   return (
-    <div class="card stack sign-in">
+    <div class="card stack sign-in" aria-busy={asPerson.loading}>
       <Page title="Your usage" about="See your spend, budgets and models. The key is forgotten when you leave.">
         {signOutReason.value && <Notice tone="warn">{signOutReason.value}</Notice>}
-        <IssuerButtons />
+        {asPerson.error ? <Notice>{asPerson.error.message}</Notice> : <IssuerButtons />}
         <Form
           fields={[{ path: "key", label: "Virtual key", kind: "secret", required: true, wide: true }]}
           submit="Show"

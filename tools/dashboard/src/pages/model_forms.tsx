@@ -49,6 +49,12 @@ export function AddModel({ config, models }: Props) {
       required: true,
     },
     { path: "upstream_model", label: "Name at the provider", placeholder: "The same" },
+    {
+      path: "catalog_model",
+      label: "Name in the catalog",
+      placeholder: "The same",
+      hint: "For the prices of an Azure deployment",
+    },
     ...modelFields(models),
   ];
   function add(values: JsonObject) {

@@ -43,7 +43,7 @@ const TIMEOUT: Field = { path: "timeout_ms", label: "Timeout (ms)", kind: "numbe
 
 const shared = <T extends Upstream>(): Column<T>[] => [
   textColumn("Headers", (item) => Object.keys(item.headers).join(", ")),
-  moneyColumn("A call", (item) => item.price.per_call_usd),
+  moneyColumn("Price a call", (item) => item.price.per_call_usd),
 ];
 
 const MCP: Kind<Server> = {
@@ -93,7 +93,7 @@ const HTTP: Kind<HttpRoute> = {
     { path: "upstreams", label: "Upstreams", kind: "lines", required: true, hint: "One base URL a line" },
     HEADERS,
     TIMEOUT,
-    { path: "max_body_bytes", label: "Largest body (bytes)", kind: "number", placeholder: "1073741824" },
+    { path: "max_body_bytes", label: "Max body size (bytes)", kind: "number", placeholder: "1073741824" },
     PRICE,
     ...REQUEST_LIMIT_FIELDS,
     ...BUDGET_FIELDS.filter(({ path }) => path !== "budget.per_request_usd"),

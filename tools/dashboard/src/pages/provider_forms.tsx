@@ -4,7 +4,7 @@ import { FormOpener, Opener } from "../components/actions";
 import { Fields, submitting } from "../components/form";
 import { Failure, Loaded } from "../components/layout";
 import { Table, actionsColumn, textColumn } from "../components/table";
-import { ApiError, ask, signIn } from "../lib/api";
+import { ApiError, ask, signIn, warn } from "../lib/api";
 import {
   type Change,
   type Config,
@@ -14,10 +14,12 @@ import {
   providerPath,
   pruned,
   removeProvider,
+  setOrRemove,
 } from "../lib/config";
+import { API_KEY, newCredential, storedFields, typeOf } from "../lib/credentials";
 import { type Edits, type Field, applyEdits } from "../lib/fields";
 import { type List, useGet, useTask } from "../lib/hooks";
-import type { JsonObject } from "../lib/json";
+import { type JsonObject, getPath, withPath } from "../lib/json";
 import type { Model } from "../lib/objects";
 import { me, secret } from "../lib/session";
 
@@ -37,25 +39,40 @@ export interface Trial {
   base_url: string | null;
 }
 
-const API_KEY: Field = {
-  path: "api_key",
-  label: "API key",
-  kind: "secret",
+/** Setup lists only the services that take an API key. */
+const VERTEX: Service = { name: "vertex", kind: "vertex", needs_key: true, needs_base_url: false };
+
+const placeFields = (kind?: string): Field[] =>
+  kind === "vertex"
+    ? [
+        { path: "project", label: "Google Cloud project", required: true },
+        { path: "location", label: "Location", placeholder: "global" },
+      ]
+    : [];
+
+const serviceField = (services: Service[]): Field => ({
+  path: "service",
+  label: "Provider",
+  kind: "select",
+  choices: services.map(({ name }) => name),
+});
+
+const urlField = (required?: boolean): Field => ({
+  path: "base_url",
+  label: "Base URL",
+  required,
+  placeholder: required ? "" : "The provider's own",
   wide: true,
-  hint: "It is stored encrypted, and never shown again.",
-};
+});
 
 export const serviceFields = (services: Service[], service?: Service): Field[] => [
-  { path: "service", label: "Provider", kind: "select", choices: services.map(({ name }) => name) },
+  serviceField(services),
   { ...API_KEY, required: service?.needs_key },
-  {
-    path: "base_url",
-    label: "Base URL",
-    required: service?.needs_base_url,
-    placeholder: service?.needs_base_url ? "" : "The provider's own",
-    wide: true,
-  },
+  urlField(service?.needs_base_url),
 ];
+
+const WHOLE_URL = "With its version path, such as /v1";
+const URL_HINTS: Record<string, string> = { azure: "It ends in /openai/v1.", bedrock: "", vertex: "" };
 
 const allModels = async () => (await ask<List<Model>>("GET", "/admin/models")).data;
 
@@ -64,48 +81,72 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
   const [failed, setFailed] = useState<Edits>();
   const task = useTask();
   const service = services.find(({ name }) => name === edits.service);
-  const fields = serviceFields(services, service).toSpliced(1, 0, {
-    path: "name",
-    label: "Name",
-    placeholder: service?.name,
-  });
-  if (service?.kind === "bedrock") fields.push({ path: "region", label: "AWS region", placeholder: "us-east-1" });
-  fields.push({ path: "all", label: "Serve all its models", kind: "flag" });
+  const kind = service?.kind;
+  const credential = newCredential(kind, edits);
+  const { isKey } = credential;
+  // Only the test completes a URL, or knows that of a service without a kind of its own.
+  const url = isKey
+    ? urlField(service?.needs_base_url)
+    : {
+        ...urlField(service?.needs_base_url || kind === "openai_compatible"),
+        hint: URL_HINTS[kind ?? ""] ?? WHOLE_URL,
+      };
+  const own: Field[] = [{ path: "name", label: "Name", placeholder: service?.name }, ...placeFields(kind), url];
+  const fields: Field[] = [
+    serviceField(services),
+    ...own,
+    credential.choice,
+    ...credential.fields.map((field) => (field === API_KEY ? { ...field, required: service?.needs_key } : field)),
+    { path: "all", label: "Serve all its models", kind: "flag" },
+  ];
+
+  // Another kind has other types of credential.
+  const edit = (next: Edits) => setEdits(next.service === edits.service ? next : { ...next, type: "" });
+
+  /** Returns the URL to configure. */
+  async function test(api_key: unknown, base_url: unknown) {
+    const trial = await ask<Trial>("POST", "/admin/setup/test", {
+      body: { service: service?.name, api_key, base_url },
+    });
+    if (trial.ok || failed === edits) return trial.base_url;
+    setFailed(edits);
+    throw new Error(trial.error ?? "The test failed.");
+  }
 
   async function add() {
-    const { name: typed, region, all, ...body } = applyEdits(fields, edits);
+    const { name: typed, ...place } = applyEdits(own, edits);
     const name = typeof typed === "string" ? typed : (service?.name ?? "");
     if (config.providers.some((each) => each.name === name))
       throw new ApiError(`There is already a provider named ${name}. Choose another name.`, 0, "name");
-    const trial = await ask<Trial>("POST", "/admin/setup/test", { body });
-    if (!trial.ok && failed !== edits) {
-      setFailed(edits);
-      throw new Error(trial.error ?? "The test failed.");
-    }
-    const credentials = body.api_key ? [pruned({ api_key: body.api_key, region })] : [];
+    const first = withPath(applyEdits(credential.fields, edits), "identity.source", credential.source);
+    const base_url = isKey ? await test(first.api_key, place.base_url) : place.base_url;
+    const credentials = isKey && !first.api_key ? [] : [first];
     const replacesDemo = me.value?.first_run && config.providers.some((each) => each.name === "demo");
     const changes: Change[] = [
-      {
-        op: "add",
-        path: ["providers"],
-        value: pruned({ name, kind: service?.kind, base_url: trial.base_url, credentials }),
-      },
+      { op: "add", path: ["providers"], value: pruned({ name, kind, ...place, base_url, credentials }) },
     ];
+    const { all } = applyEdits(fields, edits);
     if (all) changes.push({ op: "add", path: ["models"], value: { id: `${name}/*`, provider: name } });
     if (replacesDemo) changes.push(...removeProvider("demo", config, await allModels()));
-    await config.save(`Added ${name}`, changes);
+    const warnings = await config.save(`Added ${name}`, changes);
+    const unlisted = warnings.find((text) => text.startsWith(`provider ${name} did not list`));
+    if (unlisted && !isKey) warn(`The ${unlisted}.`);
     onDone();
     if (me.value?.first_run) await signIn(secret.value); // Setup leaves the menu
   }
 
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(add))}>
-      <p class="muted">The gateway first asks the provider for its models, which tests the key and costs nothing.</p>
-      <Fields fields={fields} edits={edits} error={task.error} onEdits={setEdits} />
+      <p class="muted">
+        {isKey
+          ? "The gateway first asks the provider for its models, which tests the key and costs nothing."
+          : "This credential is not tested first. If it fails, this page says why."}
+      </p>
+      <Fields fields={fields} edits={edits} error={task.error} onEdits={edit} />
       <Failure error={task.error} />
       <div class="row">
         <button class="primary" aria-disabled={task.busy}>
-          {failed === edits ? "Add anyway" : "Test and add"}
+          {!isKey ? "Add" : failed === edits ? "Add anyway" : "Test and add"}
         </button>
         <button type="button" onClick={onDone}>
           Cancel
@@ -121,7 +162,7 @@ export function AddProvider({ config }: { config: Config }) {
     <Opener label="Add provider" primary>
       {(close) => (
         <Loaded from={setup}>
-          {({ services }) => <NewProvider config={config} services={services} onDone={close} />}
+          {({ services }) => <NewProvider config={config} services={[...services, VERTEX]} onDone={close} />}
         </Loaded>
       )}
     </Opener>
@@ -144,9 +185,10 @@ const PROVIDER_FIELDS: Field[] = [
 
 export const credentialName = ({ name }: CredentialEntry) => name ?? "default";
 
-function sourceOf({ api_key, api_key_file, identity }: CredentialEntry) {
-  if (identity) return `Tokens of ${identity.source}`;
-  return api_key_file ?? (String(api_key).startsWith("${") ? api_key : "Stored, hidden");
+function sourceOf(credential: CredentialEntry) {
+  const { api_key, api_key_file } = credential;
+  if (!api_key) return api_key_file ?? typeOf(credential).label;
+  return String(api_key).startsWith("${") ? api_key : "Stored, hidden";
 }
 
 function Credentials({ config, provider }: { config: Config; provider: ProviderEntry }) {
@@ -156,16 +198,25 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
   function actions(credential: CredentialEntry) {
     const name = credentialName(credential);
     const path = [...list, String(credentials.indexOf(credential))];
-    const newKey = { ...API_KEY, label: "New API key", placeholder: "Unchanged" };
-    const save = (values: JsonObject, { api_key, ...patch }: JsonObject) =>
-      config.save(`Saved ${name}`, changesOf(path, values, api_key ? { api_key, ...patch } : patch));
+    const fields = [...storedFields(provider.kind, credential), ...CREDENTIAL_FIELDS];
+    const secrets = fields.filter(({ kind }) => kind === "secret");
+    // Each field is changed by itself, since a hidden secret beside it cannot be sent back.
+    const changeOf = (field: Field, value: unknown) =>
+      value === undefined || (value === null && secrets.includes(field))
+        ? []
+        : setOrRemove([...path, ...field.path.split(".")], value);
+    const save = (_: JsonObject, patch: JsonObject) =>
+      config.save(
+        `Saved ${name}`,
+        fields.flatMap((field) => changeOf(field, getPath(patch, field.path))),
+      );
     return (
       <>
         <FormOpener
           label="Edit"
           title={`Edit ${provider.name}/${name}`}
-          fields={credential.api_key ? [newKey, ...CREDENTIAL_FIELDS] : CREDENTIAL_FIELDS}
-          object={{ ...credential, api_key: null }}
+          fields={fields}
+          object={secrets.reduce<object>((shown, field) => withPath(shown, field.path, null), credential)}
           submit="Save"
           onSubmit={save}
         />
@@ -182,6 +233,18 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
     );
   }
 
+  function newFields(edits: Edits): Field[] {
+    const { choice, fields } = newCredential(provider.kind, edits);
+    return [{ path: "name", label: "Name", required: true }, choice, ...fields, ...CREDENTIAL_FIELDS];
+  }
+
+  function add({ type, ...values }: JsonObject) {
+    const { source } = newCredential(provider.kind, { type: String(type) });
+    return config.save("Added the credential", [
+      { op: "add", path: list, value: pruned(withPath(values, "identity.source", source)) },
+    ]);
+  }
+
   return (
     <>
       <Table<CredentialEntry>
@@ -192,17 +255,7 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
         columns={[textColumn("Name", credentialName), textColumn("Key", sourceOf), actionsColumn(actions)]}
       />
       <div class="row">
-        <FormOpener
-          label="Add credential"
-          primary
-          fields={[
-            { path: "name", label: "Name", required: true },
-            { ...API_KEY, required: true },
-            ...CREDENTIAL_FIELDS,
-          ]}
-          submit="Add"
-          onSubmit={(values) => config.save("Added the credential", [{ op: "add", path: list, value: pruned(values) }])}
-        />
+        <FormOpener label="Add credential" primary fields={newFields} submit="Add" onSubmit={add} />
       </div>
     </>
   );
@@ -218,7 +271,7 @@ export function ProviderActions({ config, provider }: { config: Config; provider
       <FormOpener
         label="Edit"
         title={`Edit ${name}`}
-        fields={PROVIDER_FIELDS}
+        fields={[...placeFields(provider.kind), ...PROVIDER_FIELDS]}
         object={provider}
         submit="Save"
         onSubmit={(values, patch) => config.save(`Saved ${name}`, changesOf(providerPath(name), values, patch))}

@@ -9,9 +9,10 @@ import { Badge, Named, State } from "../components/values";
 import { ask, change, toast } from "../lib/api";
 import { type ProviderEntry, useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
-import { count, duration, percent } from "../lib/format";
+import { count, counted, duration, percent } from "../lib/format";
 import { type List, useGet, useList } from "../lib/hooks";
-import { type Deployment, type Stored, useWorkspaceField } from "../lib/objects";
+import { nameOf } from "../lib/names";
+import { type Deployment, type Model, type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
 import { AddProvider, ProviderActions, credentialName } from "./provider_forms";
@@ -21,6 +22,9 @@ interface Connection extends Stored {
   provider: string;
   disabled: boolean;
 }
+
+/** A connection's deployments have its id in place of a credential's name. */
+const titleOf = ({ deployment }: Deployment) => deployment.split("/").map(nameOf).join("/");
 
 const detailOf = ({ models, token }: Deployment) =>
   token?.error ? `Its credential cannot be renewed: ${token.error}` : models.join(", ");
@@ -33,15 +37,15 @@ function stateOf({ state, rejected, breaker, disabled }: Deployment) {
 
 /** A rejection is not counted as a failure, so a share would mislead. */
 function failedShare(deployments: Deployment[]) {
-  const counted = deployments.filter((each) => !each.rejected);
-  const attempts = counted.reduce((total, each) => total + each.attempts, 0);
-  return attempts ? counted.reduce((total, each) => total + each.failures, 0) / attempts : null;
+  const judged = deployments.filter((each) => !each.rejected);
+  const attempts = judged.reduce((total, each) => total + each.attempts, 0);
+  return attempts ? judged.reduce((total, each) => total + each.failures, 0) / attempts : null;
 }
 
 const COLUMNS: Column<Deployment>[] = [
   {
     title: "Deployment",
-    cell: (each) => <Named name={each.deployment} detail={detailOf(each)} />,
+    cell: (each) => <Named name={titleOf(each)} detail={detailOf(each)} />,
     sortBy: (each) => each.deployment,
   },
   { title: "State", cell: (each) => <State of={stateOf(each)} />, sortBy: (each) => each.state },
@@ -155,7 +159,8 @@ function Credentials({ entry, deployments }: Provider) {
   const badge = (name: string) => {
     const uses = deployments.filter((each) => partOf(each, 1) === name);
     if (!uses.length) return <Badge>{name}: unused</Badge>;
-    return uses.every((each) => each.rejected) ? <Badge tone="bad">{name}: rejected</Badge> : <Badge>{name}</Badge>;
+    if (uses.every((each) => each.rejected)) return <Badge tone="bad">{nameOf(name)}: rejected</Badge>;
+    return <Badge>{nameOf(name)}</Badge>;
   };
   return <div class="badges">{[...names].map(badge)}</div>;
 }
@@ -163,7 +168,7 @@ function Credentials({ entry, deployments }: Provider) {
 function ModelsOf({ name, deployments }: Provider) {
   const number = new Set(deployments.flatMap((each) => each.models)).size;
   return (
-    <Opener label={`${count(number)} model${number === 1 ? "" : "s"}`} title={`Deployments of ${name}`} sheet>
+    <Opener label={counted(number, "model")} title={`Deployments of ${name}`} sheet>
       {() => <Deployments rows={deployments} />}
     </Opener>
   );
@@ -189,10 +194,18 @@ const PROVIDER_COLUMNS: Column<Provider>[] = [
   numberColumn("Failed", ({ deployments }) => failedShare(deployments), percent),
 ];
 
+/** A wildcard also serves the catalog's models that its provider does not list. They show once they are used or sought. */
+function useShown(deployments: Deployment[]) {
+  const models = useGet<List<Model>>(may("GET /admin/models") ? "/admin/models" : null);
+  const listed = new Set(models.data?.data.map(({ id }) => id));
+  const matters = (each: Deployment) => each.attempts || each.disabled || each.models.some((id) => listed.has(id));
+  return { rows: listed.size && !param("q") ? deployments.filter(matters) : deployments, loading: models.loading };
+}
+
 export function Providers() {
   const deployments = useGet<List<Deployment>>("/admin/deployments", 5000);
   const config = useConfig();
-  const rows = deployments.data?.data ?? [];
+  const { rows, loading } = useShown(deployments.data?.data ?? []);
   const names = [...new Set([...config.providers.map(({ name }) => name), ...rows.map((each) => partOf(each, 0))])];
   const providers = names.map((name) => ({
     name,
@@ -200,7 +213,7 @@ export function Providers() {
     deployments: rows.filter((each) => partOf(each, 0) === name),
   }));
   const inState = (state: string) => count(rows.filter((each) => each.state === state).length);
-  const finds = (each: Deployment) => searchFinds(each.deployment, each.models);
+  const finds = (each: Deployment) => searchFinds(each.deployment, titleOf(each), each.models);
   // A rejected credential takes all its deployments out, and its provider's row shows it.
   const singled = rows.filter((each) => (param("q") ? finds(each) : each.state !== "in_use" && !each.rejected));
   const actions = (provider: Provider) => (
@@ -217,7 +230,7 @@ export function Providers() {
     >
       <OneNode what="Providers, figures and breakers are those of" />
       <Locked config={config} />
-      <Loaded from={deployments}>
+      <Loaded from={{ ...deployments, loading: deployments.loading || loading }}>
         {() => (
           <>
             <Facts

@@ -7,10 +7,10 @@ import { Form } from "../components/form";
 import { Card, Dialog, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Badge, Code, Figure, Time } from "../components/values";
 import { ApiError, ask, change } from "../lib/api";
-import { count, percent, roundedUsd, sentence, words } from "../lib/format";
+import { counted, percent, sentence, words } from "../lib/format";
 import { type Resource, useGet, useTask } from "../lib/hooks";
 import { type JsonObject, printJson } from "../lib/json";
-import { type Nusd, approximateUsd } from "../lib/money";
+import type { Nusd } from "../lib/money";
 import { param, setParams } from "../lib/router";
 import { may, openRecommendations } from "../lib/session";
 import { zoned } from "../lib/zone";
@@ -65,7 +65,6 @@ const withoutUnit = (name: string) => name.replace(/_(usd|ms|percent)$/, "");
 
 /** The end of a name is its unit. */
 function Amount({ name, value }: { name: string; value: unknown }) {
-  if (typeof value === "bigint") return <>{roundedUsd(approximateUsd(value))}</>;
   if (typeof value === "number" && name.endsWith("_percent")) return <>{percent(value / 100)}</>;
   if (typeof value === "string" && name.endsWith("_at")) return <Time of={value} />;
   return <Figure name={name} value={value} />;
@@ -124,7 +123,7 @@ function Buttons({ id, status, quality, change: edit, locked }: ItemProps) {
   const editsFile = edit?.in_file && (status === "open" || edit.made);
   const byHand = editsFile && locked;
   const diff = editsFile && !locked && (
-    <Opener label="Show the diff" title={status === "open" ? "What applying changes" : "What undoing changes"}>
+    <Opener label="Show the diff" title={status === "open" ? "The file after applying" : "The file after undoing"}>
       {() => <FileDiff id={id} />}
     </Opener>
   );
@@ -205,10 +204,10 @@ function Item(item: ItemProps) {
           "Measured effect":
             outcome &&
             (item.quality ? (
-              `${count(outcome.requests)} responses compared`
+              `${counted(outcome.requests, "response")} compared`
             ) : (
               <>
-                <Effect {...outcome} />, from {count(outcome.requests)} requests
+                <Effect {...outcome} />, from {counted(outcome.requests, "request")}
               </>
             )),
           [zoned("Decided")]: decided_at && <Time of={decided_at} />,

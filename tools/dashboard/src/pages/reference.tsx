@@ -154,7 +154,7 @@ function Details({ api, description, parameters, requestBody, responses }: Opera
           <Body api={api} of={requestBody} />
         </>
       )}
-      <h3>Answers</h3>
+      <h3>Responses</h3>
       {Object.entries(responses).map(([status, response]) => (
         <Fold summary={<State of={status} />}>{() => <Body api={api} of={response} />}</Fold>
       ))}

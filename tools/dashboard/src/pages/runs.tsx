@@ -71,7 +71,7 @@ function Timeline({ calls }: { calls: Call[] }) {
       />
       {stop && <Notice tone="warn">{stop.error?.message}</Notice>}
       <Card
-        title="Time line"
+        title="Timeline"
         about={
           calls[0] && (
             <>

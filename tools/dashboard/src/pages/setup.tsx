@@ -103,6 +103,10 @@ export function Setup() {
                   about="The test lists the provider's models, which costs nothing."
                 >
                   <Provider services={services} onTrial={setTrial} />
+                  <small>
+                    Add Vertex AI, or a provider with a cloud identity or AWS keys, on the page{" "}
+                    <a href="/ui/providers">Providers</a>.
+                  </small>
                 </Card>
                 {trial && (
                   <Card title="2. Save it">

@@ -140,8 +140,8 @@ export class Tab {
     await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
     const found = await page.locator("html").evaluate(async (html) => {
       const { violations } = await globalThis.axe.run({ preload: false, resultTypes: ["violations"] });
-      const overflows = [html, ...html.querySelectorAll("dialog")].filter((box) => box.scrollWidth > box.clientWidth);
-      return [...violations.map(({ id, nodes: [node] }) => `${id}: ${node.html} ${node.failureSummary}`), ...overflows.map((box) => `${box.tagName} is too wide`)];
+      const overflows = [html, ...html.querySelectorAll("dialog, .table")].filter((box) => box.scrollWidth > box.clientWidth);
+      return [...violations.map(({ id, nodes: [node] }) => `${id}: ${node.html} ${node.failureSummary}`), ...overflows.map((box) => `${box.querySelector(":scope > table")?.ariaLabel ?? box.tagName} is too wide`)];
     });
     this.problems.push(...found.map((problem) => `${name}, ${colorScheme}: ${problem}`));
     await page.screenshot({ path: `${this.world.build}/screenshots/${name}-${viewport.width}.png`, caret: "initial" });

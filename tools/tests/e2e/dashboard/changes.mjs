@@ -52,6 +52,10 @@ export const changes = {
 
     await tab.go("Audit");
     await tab.inspect("audit");
+    await tab.click("Details", tab.row("key.create"));
+    await tab.comesTo(() => tab.fact("Object"), "checkout");
+    await tab.inspect("audit-details");
+    await tab.click("Close");
     await tab.fill({ Object: key.id });
     await tab.press("Enter");
     await tab.click("Details", tab.row("key.update").last());
@@ -85,9 +89,11 @@ export const changes = {
     await tab.click("Close");
     assert.equal(await statusOf(world, KEY, chat("north/large")), 503);
     await tab.click("New connection");
-    await tab.submit({ Name: "own-key", Workspace: "research", Provider: ["south"], "API key": "sk-own" }, "Create");
+    await tab.submit({ Name: "own-key-of-the-research-department-for-the-evaluations-in-europe", Workspace: "research", Provider: ["south"], "API key": "sk-own" }, "Create");
     await tab.click("Test");
     await tab.sees("south answered in");
+    await tab.row("south").getByText("own-key").first().waitFor();
+    assert.doesNotMatch(await tab.top.textContent(), /conn_/);
     await tab.inspect("providers");
     await tab.click("Enable");
     assert.equal(await statusOf(world, KEY, chat("north/large")), 200);

@@ -1,14 +1,16 @@
 // Setting a gateway up in the browser, with no YAML typed.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { AWS_KEYS, CLIENT, SUBJECT_TOKEN, openCloud } from "../support/cloud.mjs";
 import { KEY, MASTER_KEY, chat, freePort, post, run, start, temporaryFolder } from "../support/harness.mjs";
+import { role, serviceAccount, writeFile } from "../support/identities.mjs";
 import { admin, nusd } from "./browser.mjs";
 
 // The environment is emptied, so that no provider's key of the machine is taken up.
-export async function emptyFolder({ build, mock }) {
+export async function emptyFolder({ build, mock }, variables = []) {
   const folder = temporaryFolder();
   const address = `127.0.0.1:${await freePort()}`;
-  const args = ["-i", "-C", folder, `TOLLGATE_MASTER_KEY=${MASTER_KEY}`, `${build}/tollgate`, "run", "--no-config", "--listen", address];
+  const args = ["-i", "-C", folder, ...variables, `TOLLGATE_MASTER_KEY=${MASTER_KEY}`, `${build}/tollgate`, "run", "--no-config", "--listen", address];
   const serve = async () => (await start("env", args, { ready: /tollgate init/ })).child;
   let child = await serve();
   async function stop() {
@@ -20,6 +22,13 @@ export async function emptyFolder({ build, mock }) {
     restart: () => stop().then(async () => (child = await serve())),
     close: () => stop().then(() => fs.rmSync(folder, { recursive: true })),
   };
+}
+
+// The gateway's variables lead each sign-in to the cloud's mock.
+async function besideCloud(week) {
+  const folder = temporaryFolder(), cloud = await openCloud(folder);
+  const world = await emptyFolder(week, [`AWS_ENDPOINT_URL_STS=${cloud.url}`, `AZURE_AUTHORITY_HOST=${cloud.secureUrl}`]);
+  return { ...world, cloud, close: () => world.close().finally(() => (cloud.close(), fs.rmSync(folder, { recursive: true }))) };
 }
 
 export const within = (open, test) => async (tab, week) => {
@@ -67,6 +76,7 @@ export const editing = {
     await tab.click("Delete");
     assert.deepEqual(await column(tab, "Providers", "Provider"), [`openaiopenai · ${url}`, `anthropicanthropic · ${url}`]);
     assert.equal(await tab.page.locator("nav").getByText("Setup").count(), 0);
+    assert.equal(await tab.top.getByRole("button", { name: "3 models", exact: true }).count(), 2); // those that the mock lists
 
     await tab.go("Models");
     await addModel(tab, "shaky", "openai", "mock-status-500");
@@ -109,6 +119,67 @@ export const editing = {
       assert.equal(await tab.top.getByRole("button", { name: /^(Add|Edit|Delete)/ }).count(), 0);
     }
     await tab.inspect("models-read-only");
+  }),
+
+  "Vertex AI and each type of credential are set up in the form, and their secrets are never shown": within(besideCloud, async (tab, world) => {
+    const { cloud, folder } = world, { secret: key } = await admin(world, "POST", "keys", { name: "k" });
+    const client = { "Client id": CLIENT.id, "Client secret": CLIENT.secret }, oauth2 = { Credential: ["OAuth 2 client"], "Token URL": `${cloud.url}/oauth/token`, ...client };
+    const ownerOf = async (name) => {
+      const body = await (await post(world, "/v1/chat/completions", chat(`${name}/m`), { key, headers: { connection: "close" } })).json();
+      return body.choices?.[0].message.content ?? body.error.code;
+    };
+    cloud.accept("sk-in-a-file", "file");
+    await tab.open("providers");
+    for (const [Name, service, path, values, owner] of [
+      ["google", "vertex", "/llm", { "Google Cloud project": "shop", Location: "europe-west4", "Service account's key (JSON)": JSON.stringify(serviceAccount(cloud), null, 2) }, /^key /],
+      ["entra", "azure", "/llm/openai/v1", { Credential: ["Azure identity (Entra ID)"], "Tenant id": CLIENT.tenant, ...client, "CA file": cloud.ca }, /^secret /],
+      ["role", "bedrock", "", { Credential: ["AWS identity"], "Role to assume (ARN)": role("pod"), "Workload's token file": writeFile(folder, "subject", SUBJECT_TOKEN), "AWS region": "eu-west-1" }, /^web > pod/],
+      ["keys", "bedrock", "", { Credential: ["AWS access keys"], "Access key id": AWS_KEYS.id, "Secret access key": AWS_KEYS.secret, "AWS region": "eu-west-1" }, /^keys/],
+      ["file", "openai", "/llm/v1", { Credential: ["File with the key"], "Path of the file": writeFile(folder, "key", "sk-in-a-file") }, /^file/],
+      ["oauth", "compatible", "/llm/v1", { ...oauth2, "Client secret": "mistyped" }, /^upstream_auth_error/],
+    ]) {
+      await tab.click("Add provider");
+      await tab.fill({ Provider: [service], Name, "Base URL": cloud.url + path, ...values });
+      if (Name === "google" || Name === "entra") await tab.inspect(`provider-form-${Name}`);
+      await tab.click("Add");
+      await tab.go("Models");
+      await addModel(tab, `${Name}/m`, Name, "m");
+      assert.match(await ownerOf(Name), owner);
+      await tab.go("Providers");
+    }
+    assert.ok(cloud.calls.some(({ target }) => target.includes("/projects/shop/locations/europe-west4/")));
+    await tab.sees(/provider oauth did not list its models.*401/);
+    await tab.click("Dismiss");
+    await tab.sees("Its credential cannot be renewed");
+    await tab.inspect("providers-identities");
+
+    await tab.click("Credentials", tab.row("oauth"));
+    await tab.click("Edit");
+    await tab.submit({ "New client secret": CLIENT.secret }, "Save");
+    await tab.click("Edit");
+    assert.deepEqual([await tab.field("Client id").inputValue(), await tab.field("New client secret").inputValue()], [CLIENT.id, ""]);
+    await tab.inspect("credential-form");
+    await tab.submit({ Scope: "models", "New client secret": " " }, "Save");
+    assert.match(await ownerOf("oauth"), /models/);
+    await tab.click("Add credential");
+    await tab.submit({ Name: "spare", ...oauth2 }, "Add");
+    assert.deepEqual(await column(tab, "Credentials", "Key"), ["OAuth 2 client", "OAuth 2 client"]);
+    const kept = fs.readFileSync(`${folder}/tollgate-data/config.yaml`, "utf8") + JSON.stringify(await admin(world, "GET", "config")) + (await tab.page.content());
+    for (const secret of [CLIENT.secret, AWS_KEYS.secret, "PRIVATE KEY"]) assert.ok(!kept.includes(secret), secret);
+  }),
+
+  "a provider that 210 models name is deleted by one change of the file": within(emptyFolder, async (tab, world) => {
+    const add = (list, value) => ({ op: "add", path: [list], value }), versions = async () => (await admin(world, "GET", "config/history")).data.length;
+    const models = Array.from({ length: 70 }, (_, n) => [
+      { id: `own${n}`, provider: "old" }, { id: `shared${n}`, deployments: [{ provider: "old" }, { provider: "new" }] }, { id: `leaning${n}`, provider: "new", fallback: [`own${n}`] }]).flat();
+    const changes = [...["old", "new"].map((name) => add("providers", { name, kind: "vllm", base_url: `${world.mock.base}/v1` })), { op: "set", path: ["models"], value: models }];
+    await admin(world, "PATCH", "config", { version: (await admin(world, "GET", "config")).version, changes });
+    const before = await versions();
+    await tab.open("providers");
+    await tab.click("Delete", tab.row("old"));
+    await tab.click("Delete");
+    const { data } = await admin(world, "GET", "models");
+    assert.deepEqual([data.length, new Set(data.flatMap(({ providers, fallback }) => [...providers, ...fallback])), await versions()], [140, new Set(["new"]), before + 1]);
   }),
 
   "a rejected credential shows, and is replaced; a wildcard's model gets a fallback": within(emptyFolder, async (tab, world) => {

@@ -34,6 +34,7 @@ const tests = {
     assert.deepEqual((await tab.table("Models")).map((row) => row.Model), ["test/mock", "test/rescued"]);
     assert.deepEqual(asked, new Set(ROUTES.map((route) => route.split("?")[0])));
     assert.ok(!(await tab.page.content()).includes(secretOf("alpha")));
+    assert.equal(await tab.top.getByRole("button", { name: "Copy token" }).count(), 0);
     await tab.inspect("me");
     await tab.click("Sign out");
     await tab.submit({ "Virtual key": secretOf("blind") }, "Show");
@@ -69,7 +70,12 @@ const tests = {
     await tab.sees("ada@example.org · Key staff");
     await tab.idle();
     assert.equal(await tab.fact("Requests"), "0");
-    await callAs(world, { key: await page.evaluate(() => sessionStorage.getItem("tollgate.secret")) });
+    await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await tab.click("Copy token");
+    const token = await page.evaluate("navigator.clipboard.readText()"), { exp } = JSON.parse(Buffer.from(token.split(".")[1], "base64url"));
+    assert.equal(Date.parse(await tab.card("Connect").locator("time").getAttribute("datetime")), exp * 1000);
+    assert.ok(!((await page.content()) + page.url()).includes(token.split(".")[2]));
+    await callAs(world, { key: token });
     await tab.click("30d");
     await page.reload();
     await tab.idle();

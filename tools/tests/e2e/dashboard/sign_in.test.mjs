@@ -88,6 +88,30 @@ const tests = {
     assert.deepEqual([new URL(tab.page.url()).pathname, await tab.page.locator("nav").count()], ["/ui/me", 0]);
   },
 
+  async "an admin with a key sees their own page, and one without a key stays signed in"(tab) {
+    await signIn(tab, "ada", { at: "me" });
+    await tab.sees("ada@example.com · Key staff");
+    await tab.sees("acts as you, also in the role admin");
+    await tab.page.evaluate(() => sessionStorage.clear());
+    tab.expectFailure("403.*/v1/me");
+    await signIn(tab, "grace", { at: "me" });
+    await tab.top.getByRole("status").waitFor();
+    await tab.inspect("me-without-key");
+    await tab.open("keys", null);
+    await tab.sees("grace@example.com · viewer");
+  },
+
+  async "a token that has expired is renewed before it is copied"(tab, world) {
+    tab.expectFailure("403.*/admin/me");
+    await signIn(tab, "alan", { lifeS: 10, renews: true });
+    const old = await bearer(tab);
+    await eventually(async () => (await send(world, "GET", "/admin/me", { key: old })).code === "expired_token", "the token expires", 60000);
+    world.issuer.lifeS = 3600;
+    await tab.page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+    await tab.click("Copy token");
+    assert.equal((await send(world, "GET", "/v1/me", { key: await tab.page.evaluate("navigator.clipboard.readText()") })).status, 200);
+  },
+
   async "an expired token ends the session, unless the issuer renews it"(tab, world) {
     const expiry = async () => {
       const key = await bearer(tab);

@@ -51,7 +51,7 @@ export const situations = {
     await tab.open("cluster");
     await tab.comesTo(() => tab.fact("Alive"), "2 of 2");
     await (await post(nodes[0], "/v1/chat/completions", chat("mock"))).text();
-    await tab.comesTo(async () => (await tab.table("Spending rights"))[0].Home, "n1");
+    await tab.comesTo(async () => (await tab.table("Budget leases"))[0]["Owner node"], "n1");
     await tab.inspect("cluster");
     await (await post(nodes[1], "/v1/chat/completions", chat("mock"))).text();
     await tab.go("Live");
