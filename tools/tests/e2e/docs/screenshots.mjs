@@ -21,12 +21,12 @@ async function take(name, world, height, show) {
 
 try {
   const week = await openWeek(build);
-  await take("cost", week, 600, (tab) => tab.open("cost?by=model&range=7d")).finally(week.close);
+  await take("cost", week, 618, (tab) => tab.open("cost?by=model&range=7d")).finally(week.close);
 
   await withMakeRun(build, async (demo) => {
     const tutorialUpTo = (heading) => read("docs/tutorial.md").split(`\n## ${heading}\n`)[0];
     await runExamples(demo, "docs/tutorial.md", tutorialUpTo("Set a fallback"));
-    await take("keys", demo, 385, (tab) => tab.open("keys", DEMO_MASTER_KEY));
+    await take("keys", demo, 395, (tab) => tab.open("keys", DEMO_MASTER_KEY));
     await take("receipt", demo, 540, async (tab) => {
       await tab.open("receipts", DEMO_MASTER_KEY);
       await tab.row("broken").getByRole("link").first().click();
