@@ -261,10 +261,11 @@ $B/llhttp/%.o: /usr/share/llhttp/%.c $B/flags | $(auto_conf)
 	$(Q)$(CC) $(llhttp_flags) $(profile_name) -c $< -o $@
 
 # llhttp chooses its SIMD scans when it is compiled. A second copy under other names lets us choose at run time.
+# The compiler reads it from stdin: gcc would not find its profile if the name of the source had the build folder in it.
 $B/llhttp/simd.o: /usr/share/llhttp/llhttp.c $B/flags | $(auto_conf)
 	$(call say,CC,$@) mkdir -p $(@D)
 	$(Q)sed -E 's/llhttp__internal_(_c_|init|execute)/llhttp_simd_\1/g' $< > $(@:.o=.c)
-	$(Q)$(CC) $(llhttp_flags) -msse4.2 $(PROFILE_COUNTS:%=-dumpbase %/llhttp-simd) -c $(@:.o=.c) -o $@
+	$(Q)$(CC) $(llhttp_flags) -msse4.2 $(PROFILE_COUNTS:%=-dumpbase %/llhttp-simd) -x c -c - < $(@:.o=.c) -o $@
 
 $(library): $(objs)
 $(fuzzed_library): $(filter-out $B/route/%,$(objs)) $(filter $(fuzzed_rooms:%=$B/route/%/%),$(objs))
