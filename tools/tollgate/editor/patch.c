@@ -10,6 +10,9 @@
 /* Deleting a provider takes a change for each model that names it. */
 enum { CHANGES_MAX = 2000, PATH_BYTES = 1024 };
 
+/* A pass reads the whole file, while other admin changes wait. Beyond the free passes, their bytes are bounded. */
+enum { FREE_PASSES = 64, PASSED_BYTES_MAX = 16 << 20 };
+
 struct request_change {
 	struct edit *edit;
 	struct yaml_patch *patch;
@@ -171,21 +174,65 @@ static bool make_change(struct edit *edit, struct yaml_patch *patch, const struc
 	return false;
 }
 
-/* Each change parses the whole file, so its memory is freed once the next has its text. False: the job was refused. */
+/* The path of each change that is a removal, and an empty one for any other. NULL: out of memory. */
+static const struct slice *list_removals(struct edit *edit, const struct config_node *changes)
+{
+	struct slice *paths = config_alloc(&edit->memory, changes->count, sizeof(*paths));
+	size_t at = 0;
+
+	for (const struct config_entry *item = changes->first; paths && item; item = item->next, at++) {
+		const struct operation *operation = find_operation(config_member(item->value, "op"));
+
+		if (operation && operation->make == take_out && item->value->count == 2)
+			paths[at] = join_steps(edit, config_member(item->value, "path"));
+	}
+	return paths;
+}
+
+/* Frees all that the last pass allocated, except its text. False: out of memory. */
+static bool keep_only_text(struct yaml_patch *patch, size_t max_bytes)
+{
+	struct config_memory earlier = *patch->memory;
+
+	config_memory_init(patch->memory, max_bytes);
+	patch->text.data = config_copy(patch->memory, patch->text);
+	config_memory_fini(&earlier);
+	return patch->text.data;
+}
+
+static bool refuse_size(struct edit *edit, size_t made)
+{
+	reload_job_refuse(edit->job, 400, SLICE("invalid_value"),
+		edit_print(edit,
+			"These are too many changes for a file of this size, so none was made. Send at most %zu at a time, "
+			"or replace the whole file.",
+			made),
+		SLICE("changes"));
+	return false;
+}
+
+/* A pass makes one change, or consecutive removals from one list. False: the job was refused. */
 static bool make_changes(struct edit *edit, struct yaml_patch *patch, const struct config_node *changes)
 {
-	for (const struct config_entry *item = changes->first; item; item = item->next) {
-		struct config_memory earlier = *patch->memory;
+	const struct slice *removals = list_removals(edit, changes);
+	const struct config_entry *item = changes->first;
+	size_t made = 0, passed_bytes = 0;
 
-		config_memory_init(patch->memory, edit->memory.max_bytes);
-		patch->text.data = config_copy(patch->memory, patch->text);
-		config_memory_fini(&earlier);
-		if (!patch->text.data) {
+	for (unsigned passes = 0; item; passes++) {
+		size_t count;
+
+		passed_bytes += patch->text.size;
+		if (passes >= FREE_PASSES && passed_bytes > PASSED_BYTES_MAX)
+			return refuse_size(edit, made);
+		if (!removals || !keep_only_text(patch, edit->memory.max_bytes)) {
 			reload_job_answer(edit->job, SLICE_NONE);
 			return false;
 		}
-		if (!make_change(edit, patch, item->value))
+		count = yaml_remove_items(patch, removals + made, changes->count - made);
+		if (!count && !make_change(edit, patch, item->value))
 			return false;
+		for (count = count ? count : 1; count; count--, made++)
+			item = item->next;
 	}
 	return true;
 }

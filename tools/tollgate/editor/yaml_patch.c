@@ -8,6 +8,7 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <stdlib.h>
 #include <yaml.h>
 
 enum { STEPS_MAX = YAML_STEPS_MAX, INDENT_BYTES = 2, ESCAPED_BYTES = 6, FRAME_BYTES = 16 };
@@ -22,6 +23,18 @@ struct span {
 	size_t start, end;
 	size_t inner_end; /* of a collection's last entry, or of its opening bracket */
 	bool flow, anchored;
+};
+
+/* Finds the spans of several nodes in one pass, in the order of the text. */
+struct scan {
+	yaml_parser_t parser;
+	struct slice text;
+	size_t index, offset; /* the same place, in characters and in bytes */
+};
+
+/* The bytes that go with an entry. */
+struct cut {
+	size_t start, end;
 };
 
 /* The entries along a path, as far as they exist. entries[i] lies in nodes[i], and its value is nodes[i + 1]. */
@@ -67,14 +80,24 @@ struct config_node *yaml_read(struct yaml_patch *patch, bool verbatim)
 
 /* ---- where things are in the text ---- */
 
-/* libyaml counts characters, and leaves out a byte order mark. */
-static size_t offset_of(struct slice text, size_t index)
+static size_t first_offset(struct slice text)
 {
-	size_t offset = slice_starts_with(text, BYTE_ORDER_MARK) ? BYTE_ORDER_MARK.size : 0;
+	return slice_starts_with(text, BYTE_ORDER_MARK) ? BYTE_ORDER_MARK.size : 0;
+}
 
-	for (; index && offset < text.size; index--)
-		offset += text_utf8_bytes(text.data + offset, text.size - offset);
-	return offset;
+static void scan_init(struct scan *scan, struct slice text)
+{
+	*scan = (struct scan){.text = text, .offset = first_offset(text)};
+	if (yaml_parser_initialize(&scan->parser))
+		yaml_parser_set_input_string(&scan->parser, (const unsigned char *)text.data, text.size);
+}
+
+/* libyaml counts characters, and leaves out a byte order mark. The scan never goes back. */
+static size_t offset_of(struct scan *scan, size_t index)
+{
+	for (; scan->index < index && scan->offset < scan->text.size; scan->index++)
+		scan->offset += text_utf8_bytes(scan->text.data + scan->offset, scan->text.size - scan->offset);
+	return scan->offset;
 }
 
 static bool begins(const yaml_event_t *event, const struct config_node *node)
@@ -102,36 +125,43 @@ static void begin_span(const yaml_event_t *event, struct span *span)
 }
 
 /* A block ends with its last value: the event of its end has no width, and lies behind the comments that follow. */
-static struct span span_of(struct yaml_patch *patch, const struct config_node *node)
+static bool scan_to(struct scan *scan, const struct config_node *node, struct span *span)
 {
-	struct span span = {0};
-	yaml_parser_t parser;
 	yaml_event_t event;
 	bool found = false;
 	unsigned depth = 0;
 
-	if (yaml_parser_initialize(&parser))
-		yaml_parser_set_input_string(&parser, (const unsigned char *)patch->text.data, patch->text.size);
-	while (!parser.error && (!found || depth) && yaml_parser_parse(&parser, &event) &&
+	*span = (struct span){0};
+	while (!scan->parser.error && (!found || depth) && yaml_parser_parse(&scan->parser, &event) &&
 		event.type != YAML_NO_EVENT) {
 		bool closes = event.type == YAML_SEQUENCE_END_EVENT || event.type == YAML_MAPPING_END_EVENT;
 
 		if (!found && (found = begins(&event, node)))
-			begin_span(&event, &span);
+			begin_span(&event, span);
 		if (found) {
 			depth += event.type == YAML_SEQUENCE_START_EVENT || event.type == YAML_MAPPING_START_EVENT;
 			depth -= closes;
-			span.inner_end = span.end;
+			span->inner_end = span->end;
 		}
 		if (found && (!closes || event.end_mark.index > event.start_mark.index))
-			span.end = event.end_mark.index;
+			span->end = event.end_mark.index;
 		yaml_event_delete(&event);
 	}
-	yaml_parser_delete(&parser);
-	patch->memory->failed |= !found || depth; /* the text has been parsed before, so nothing else can be wrong */
-	span.start = offset_of(patch->text, span.start);
-	span.end = offset_of(patch->text, span.end);
-	span.inner_end = offset_of(patch->text, span.inner_end);
+	span->start = offset_of(scan, span->start);
+	span->inner_end = offset_of(scan, span->inner_end);
+	span->end = offset_of(scan, span->end);
+	return found && !depth;
+}
+
+static struct span span_of(struct yaml_patch *patch, const struct config_node *node)
+{
+	struct scan scan;
+	struct span span;
+
+	scan_init(&scan, patch->text);
+	if (!scan_to(&scan, node, &span)) /* the text has been parsed before, so nothing else can be wrong */
+		patch->memory->failed = true;
+	yaml_parser_delete(&scan.parser);
 	return span;
 }
 
@@ -201,7 +231,7 @@ static bool follow(struct yaml_patch *patch, struct slice path, struct trail *tr
 
 static bool is_json(const struct yaml_patch *patch)
 {
-	size_t brace = after_spaces(patch->text, offset_of(patch->text, 0));
+	size_t brace = after_spaces(patch->text, first_offset(patch->text));
 
 	return slice_starts_with(slice_after(patch->text, brace), SLICE("{")) &&
 	       slice_starts_with(slice_after(patch->text, after_spaces(patch->text, brace + 1)), SLICE("\""));
@@ -456,40 +486,49 @@ static size_t start_of(struct yaml_patch *patch, const struct config_entry *entr
 }
 
 /* One comma goes with the entry. */
-static bool remove_from_flow(struct yaml_patch *patch, const struct config_entry *entry)
+static void cut_from_flow(struct slice text, const struct config_entry *entry, struct cut *cut)
 {
-	size_t start = start_of(patch, entry), end = span_of(patch, entry->value).end;
-	size_t before = before_spaces(patch->text, start), after = after_spaces(patch->text, end);
+	size_t before = before_spaces(text, cut->start), after = after_spaces(text, cut->end);
 
-	if (patch->memory->failed)
-		return false;
-	if (patch->text.data[after] == ',' && (entry->next || patch->text.data[before - 1] != ','))
-		end = after_spaces(patch->text, after + 1);
-	else if (patch->text.data[before - 1] == ',')
-		start = before - 1;
-	return splice(patch, start, end, &(struct text){0});
+	if (text.data[after] == ',' && (entry->next || text.data[before - 1] != ','))
+		cut->end = after_spaces(text, after + 1);
+	else if (text.data[before - 1] == ',')
+		cut->start = before - 1;
 }
 
 /* The entry's lines go, unless it shares its first line with the "-" of an item that has more members. */
-static bool remove_from_block(struct yaml_patch *patch, const struct config_entry *entry)
+static bool cut_from_block(struct slice text, const struct config_entry *entry, struct cut *cut)
 {
-	size_t start = start_of(patch, entry), end = line_end(patch->text, span_of(patch, entry->value).end), line;
+	size_t start = entry->key ? cut->start : before_spaces(text, cut->start) - 1;
+	size_t line = line_start(text, start), end = line_end(text, cut->end);
 
-	if (patch->memory->failed)
-		return false;
-	start = entry->key ? start : before_spaces(patch->text, start) - 1;
-	line = line_start(patch->text, start);
-	if (!entry->key && patch->text.data[start] != '-')
-		return fail(patch, TOO_ODD);
-	if (line && after_spaces(patch->text, line) == start)
-		return splice(patch, line_end(patch->text, line), end, &(struct text){0});
-	return splice(patch, start, after_spaces(patch->text, end), &(struct text){0});
+	if (line && after_spaces(text, line) == start)
+		*cut = (struct cut){line_end(text, line), end};
+	else
+		*cut = (struct cut){start, after_spaces(text, end)};
+	return entry->key || text.data[start] == '-';
+}
+
+/* Widens `cut`, which holds just the entry. False: it is written too oddly. */
+static bool widen(struct slice text, bool flow, const struct config_entry *entry, struct cut *cut)
+{
+	if (!flow)
+		return cut_from_block(text, entry, cut);
+	cut_from_flow(text, entry, cut);
+	return true;
 }
 
 static bool remove_entry(struct yaml_patch *patch, const struct trail *trail, unsigned level)
 {
-	return span_of(patch, trail->nodes[level]).flow ? remove_from_flow(patch, trail->entries[level])
-							: remove_from_block(patch, trail->entries[level]);
+	const struct config_entry *entry = trail->entries[level];
+	struct cut cut = {start_of(patch, entry), span_of(patch, entry->value).end};
+	bool flow = span_of(patch, trail->nodes[level]).flow;
+
+	if (patch->memory->failed)
+		return false;
+	if (!widen(patch->text, flow, entry, &cut))
+		return fail(patch, TOO_ODD);
+	return splice(patch, cut.start, cut.end, &(struct text){0});
 }
 
 /* A block without its last entry reads as null. */
@@ -509,6 +548,93 @@ bool yaml_remove(struct yaml_patch *patch, struct slice path)
 		!follow(patch, slice_of(path.data, space ? (size_t)(space - path.data) : 0), &trail))
 		return false;
 	return trail.count < level || trail.nodes[level]->count == count - 1 || fail(patch, TOO_ODD);
+}
+
+struct pick {
+	const struct config_entry *item;
+	struct slice path;
+};
+
+static int by_place(const void *left, const void *right)
+{
+	const struct config_node *a = ((const struct pick *)left)->item->value;
+	const struct config_node *b = ((const struct pick *)right)->item->value;
+
+	return a->line != b->line ? (int)a->line - (int)b->line : (int)a->column - (int)b->column;
+}
+
+/* The step NAME=VALUE, if the path has just that after the name of the list. Otherwise it is empty. */
+static struct slice item_step(struct slice path, struct slice list)
+{
+	if (!path.size || !slice_equal(slice_cut(&path, ' '), list) || !path.size)
+		return SLICE_NONE;
+	return change_picks_item(path) && !slice_contains(path, SLICE(" ")) ? path : SLICE_NONE;
+}
+
+/* Cuts out items that are in the order of the text. False: one is an alias, has an anchor, or is written oddly. */
+static bool cut_items(struct yaml_patch *patch, const struct config_node *list, const struct pick *picks, size_t count)
+{
+	struct text kept = make_text(patch, patch->text.size);
+	bool flow = span_of(patch, list).flow, done = !patch->memory->failed;
+	size_t at = 0;
+	struct scan scan;
+
+	scan_init(&scan, patch->text);
+	for (size_t i = 0; done && i < count; i++) {
+		struct span span;
+		struct cut cut;
+
+		done = scan_to(&scan, picks[i].item->value, &span) && !span.anchored;
+		cut = (struct cut){span.start, span.end};
+		done = done && widen(patch->text, flow, picks[i].item, &cut) && cut.start >= at;
+		if (done) {
+			text_add(&kept, slice_of(patch->text.data + at, cut.start - at));
+			at = cut.end;
+		}
+	}
+	yaml_parser_delete(&scan.parser);
+	text_add(&kept, slice_after(patch->text, at));
+	if (done)
+		patch->text = text_slice(&kept);
+	return done;
+}
+
+static const struct config_node *find_list(struct yaml_patch *patch, struct slice name)
+{
+	struct trail trail;
+
+	return follow(patch, name, &trail) && trail.count && trail.nodes[1]->kind == CONFIG_LIST ? trail.nodes[1]
+												 : NULL;
+}
+
+/* The last of the items goes by itself, since its comma may be that of the item before it. */
+size_t yaml_remove_items(struct yaml_patch *patch, const struct slice *paths, size_t count)
+{
+	struct slice rest = paths[0], name = rest.size ? slice_cut(&rest, ' ') : rest;
+	const struct config_node *list, *shorter;
+	struct yaml_patch draft = *patch;
+	struct pick *picks;
+	size_t picked = 0;
+
+	if (count < 2 || !item_step(paths[0], name).size || !item_step(paths[1], name).size)
+		return 0;
+	list = find_list(&draft, name);
+	picks = list ? config_alloc(patch->memory, count, sizeof(*picks)) : NULL;
+	for (; picks && picked < count; picked++) {
+		struct slice step = item_step(paths[picked], name);
+
+		picks[picked] = (struct pick){step.size ? change_step(list, step) : NULL, paths[picked]};
+		if (!picks[picked].item)
+			break;
+	}
+	if (picked < 2)
+		return 0;
+	qsort(picks, picked, sizeof(*picks), by_place);
+	shorter = cut_items(&draft, list, picks, picked - 1) ? find_list(&draft, name) : NULL;
+	if (!shorter || shorter->count != list->count - (picked - 1) || !yaml_remove(&draft, picks[picked - 1].path))
+		return 0;
+	patch->text = draft.text;
+	return picked;
 }
 
 /* The maps and lists that the edit made go with it, unless they have got other entries since. */

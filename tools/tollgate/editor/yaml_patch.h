@@ -40,6 +40,12 @@ bool yaml_put_before(
 /* Removes a member or an item. One that is not there is no error. */
 bool yaml_remove(struct yaml_patch *patch, struct slice path);
 
+/*
+ * Does what yaml_remove() would do for the first paths, in one pass, as far as they are "LIST NAME=VALUE" of one list.
+ * Returns how many those were. With 0 the text is as it was, and the first path is left to yaml_remove().
+ */
+size_t yaml_remove_items(struct yaml_patch *patch, const struct slice *paths, size_t count);
+
 /* Fails if the setting no longer has its value. */
 bool yaml_take_back(struct yaml_patch *patch, const struct yaml_setting *setting, struct slice undo);
 

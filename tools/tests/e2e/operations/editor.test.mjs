@@ -177,14 +177,22 @@ models: [{ id: m, provider: a }]
     assert.equal(onDisk(world).replace('"${PATH}"', "${HOME}"), original);
   },
 
-  "a provider goes with its 200 models in one request, or not at all": async (world) => {
-    const ids = Array.from({ length: 200 }, (_, n) => `m${n}`), patch = patchOf(world.ask);
+  "a provider goes with its 1,500 models in one request, or not at all": async (world) => {
+    const ids = Array.from({ length: 1500 }, (_, n) => `m${n}`), patch = patchOf(world.ask);
     const config = (provider, models) => world.config(`providers:\n  - { name: a, kind: vllm }\n${provider}models:\n${models}  - { id: kept, provider: a } # a comment\n`);
     const before = config("  - { name: b, kind: vllm }\n", ids.map((id) => `  - { id: ${id}, provider: b }\n`).join(""));
     const changes = [["remove", ["providers", "name=b"]], ...ids.map((id) => ["remove", ["models", `id=${id}`]])];
     await world.start(before);
     assert.deepEqual([refusal(await patch(...changes.slice(0, -1))), onDisk(world)], ["400 invalid_configuration", before]);
     assert.deepEqual([(await patch(...changes)).status, onDisk(world)], [200, config("", "")]);
+  },
+
+  "changes that each read a large file are bounded": async (world) => {
+    const before = world.config(`providers: [{ name: a, kind: vllm }]\nmodels: [{ id: m, provider: a }]\n# ${"x".repeat(300_000)}\n`);
+    const removals = (count) => patchOf(world.ask)(...Array(count).fill(["remove", ["absent"]]));
+    await world.start(before);
+    assert.deepEqual([refusal(await removals(65)), onDisk(world) === before], ["400 invalid_value", true]);
+    assert.equal((await removals(64)).status, 200);
   },
 
   "escapes mean what they do in JSON, as the libraries of Python and Go write them": async (world) => {

@@ -221,6 +221,49 @@ static void entries_are_removed(void **state)
 	}
 }
 
+/* Texts are damaged at random, and lose random items. */
+static void items_go_together_as_they_do_one_by_one(void **state)
+{
+	static const char *const texts[] = {
+		"m:\n  - id: a # é\n  # stays\n  - { id: b }\n\n  - id: c\n    k: |\n      😀\n  - id: d\nn: 1\n",
+		"\xef\xbb\xbfm:\r\n- id: a\r\n- id: ${MODEL}\r\n- id: c\r\n- id: d",
+		"m: [{ id: a }, { id: b, k: é }, { id: c }, { id: d }]\n",
+		"m: [\n  { id: a }, # why\n  { id: b },\n  { id: c },\n  { id: d },\n]\n",
+		"x: &x { id: b }\nm: [{ id: a }, *x, &y { id: c }, { id: d }]\n",
+	};
+	static const char *const choices[] = {"m id=a", "m id=b", "m id=c", "m id=d", "m id=e", "m 0", "m id=c k"};
+	static const char bytes[] = " \n#:-,[]{}&*a";
+	unsigned together = 0;
+	struct rand rand;
+
+	(void)state;
+	rand_seed(&rand, 1);
+	for (unsigned round = 0; round < 5000; round++) {
+		struct slice paths[4];
+		char text[256];
+		size_t size = (size_t)snprintf(text, sizeof(text), "%s", texts[round % COUNT(texts)]), count;
+		const char *result;
+
+		if (rand_below(&rand, 2))
+			text[rand_below(&rand, size)] = bytes[rand_below(&rand, sizeof(bytes) - 1)];
+		for (size_t i = 0; i < COUNT(paths); i++)
+			paths[i] = slice_of_string(choices[rand_below(&rand, COUNT(choices))]);
+		begin(text);
+		count = yaml_remove_items(&patch, paths, COUNT(paths));
+		result = patch.text.data;
+		together += count > 0;
+		begin(text);
+		for (size_t i = 0; i < count; i++)
+			assert_true(yaml_remove(&patch, paths[i]));
+		if (strcmp(result, patch.text.data) != 0)
+			fail_msg("<%s> becomes <%s>, not <%s>", text, result, patch.text.data);
+		assert_false(memory.failed);
+		config_memory_fini(&memory);
+		config_memory_init(&memory, MEMORY_BYTES);
+	}
+	assert_true(together > 300);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -229,6 +272,7 @@ int main(void)
 		cmocka_unit_test(later_edits_stay_or_refuse_the_undo),
 		cmocka_unit_test(edits_do_not_disturb_each_other),
 		cmocka_unit_test(entries_are_removed),
+		cmocka_unit_test(items_go_together_as_they_do_one_by_one),
 		cmocka_unit_test(damaged_texts_are_refused_or_restored),
 	};
 	int failed;
