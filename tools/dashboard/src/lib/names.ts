@@ -30,7 +30,9 @@ async function load() {
   namesLoading.value--;
 }
 
-export const isId = (text: string) => /^(vk|conn|tok)_\w{26}$/.test(text);
+const IDS = /\b(vk|conn|tok)_\w{26}\b/g;
+
+export const isId = (text: string) => text.match(IDS)?.[0] === text;
 
 /** Call it while rendering. It returns any other text as it is, and so an id until its name has come. */
 export function nameOf<T extends string | null>(id: T): string | T {
@@ -39,3 +41,6 @@ export function nameOf<T extends string | null>(id: T): string | T {
   asked.add(id);
   return names.value.get(id) ?? id;
 }
+
+/** A text with names in place of the ids in it. Call it while rendering. */
+export const withNames = (text: string) => text.replace(IDS, (id) => nameOf(id));

@@ -4,6 +4,7 @@ import { Failure } from "../components/layout";
 import { ApiError, ask, change } from "../lib/api";
 import { type Edits, type Field, applyEdits, blames } from "../lib/fields";
 import { useList, useTask } from "../lib/hooks";
+import { isId } from "../lib/names";
 import {
   BUDGET_FIELDS,
   type Bounded,
@@ -110,7 +111,8 @@ const steps = (models: string[], credentials: string[], isNew: boolean): Step[] 
 /** Each credential, and then each with one of its models. Their names have no slash, but a model's may. */
 function useFailoverChoices() {
   const names = useList<Deployment>("/admin/deployments").rows.map((each) => each.deployment);
-  const withModels = names.map((name) => name.replace(/^([^/]+\/[^/]+)\//, "$1:"));
+  const declared = names.filter((name) => !isId(name.split("/")[1] ?? "")); // the gateway refuses a connection here
+  const withModels = declared.map((name) => name.replace(/^([^/]+\/[^/]+)\//, "$1:"));
   return [...new Set(withModels.map((entry) => entry.replace(/:.*/, ""))), ...withModels];
 }
 

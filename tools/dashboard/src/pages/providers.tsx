@@ -11,7 +11,7 @@ import { type ProviderEntry, useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
 import { count, counted, duration, percent } from "../lib/format";
 import { type List, useGet, useList } from "../lib/hooks";
-import { nameOf } from "../lib/names";
+import { nameOf, withNames } from "../lib/names";
 import { type Deployment, type Model, type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
 import { may } from "../lib/session";
@@ -24,7 +24,7 @@ interface Connection extends Stored {
 }
 
 /** A connection's deployments have its id in place of a credential's name. */
-const titleOf = ({ deployment }: Deployment) => deployment.split("/").map(nameOf).join("/");
+const titleOf = ({ deployment }: Deployment) => withNames(deployment);
 
 const detailOf = ({ models, token }: Deployment) =>
   token?.error ? `Its credential cannot be renewed: ${token.error}` : models.join(", ");

@@ -11,6 +11,7 @@ import { counted, percent, sentence, words } from "../lib/format";
 import { type Resource, useGet, useTask } from "../lib/hooks";
 import { type JsonObject, printJson } from "../lib/json";
 import type { Nusd } from "../lib/money";
+import { withNames } from "../lib/names";
 import { param, setParams } from "../lib/router";
 import { may, openRecommendations } from "../lib/session";
 import { zoned } from "../lib/zone";
@@ -171,7 +172,7 @@ function Settings({ status, change: edit, locked }: ItemProps) {
   return (
     <>
       <h3>{edit.made ? `What the gateway changed${where}` : `The change${where}`}</h3>
-      <Code text={lines.join("\n")} />
+      <Code text={withNames(lines.join("\n"))} />
       {status === "applied" && !edit.made && (
         <Notice tone="warn">The gateway changed nothing. This is only marked as done.</Notice>
       )}

@@ -144,6 +144,7 @@ export const changes = {
   },
 
   async "the wizard's seven steps make an endpoint, which can be tried and edited"(tab, world) {
+    const connection = await admin(world, "POST", "connections", { name: "spare", provider: "south", api_key: "sk-spare" });
     await tab.open("endpoints");
     await tab.click("New project");
     await tab.submit({ Name: "shop" }, "Create");
@@ -154,6 +155,8 @@ export const changes = {
     await tab.sees("Input schema: ");
     await tab.submit({ "Input schema": '{"type":"object","required":["item"]}' }, "Next");
     await tab.submit({ "Enable sessions": true, "Max messages": "0" }, "Next");
+    assert.doesNotMatch(await tab.field("Credentials").textContent(), /conn_|spare/); // the gateway would refuse it
+    await admin(world, "DELETE", `connections/${connection.id}`);
     await tab.submit({ Credentials: ["south/primary"] }, "Next");
     await tab.submit({ "Requests a minute": "60", "USD a day": "5" }, "Next");
     await tab.click("Add a rule");
@@ -235,6 +238,7 @@ export const changes = {
     await tab.go("Recommendations");
     for (const { message } of missing) await tab.sees(message);
     await tab.inspect("recommendations");
+    assert.match(await tab.code(tab.card(cache.title)), /^Set keys\[<b>repeats<\/b>\]\./);
     await tab.click("Reliability");
     assert.deepEqual(await titles(), data.filter(({ type }) => type === "reliability").map(({ title }) => title));
     assert.match(await tab.code(tab.card(fallback.title)), /^Add to models\[south\/down\]\.fallback: "/);

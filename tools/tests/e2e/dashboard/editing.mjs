@@ -168,6 +168,28 @@ export const editing = {
     for (const secret of [CLIENT.secret, AWS_KEYS.secret, "PRIVATE KEY"]) assert.ok(!kept.includes(secret), secret);
   }),
 
+  // The browser answers the PATCH itself, so no gateway asks a metadata service. The unticked form proves that first.
+  "the box for the metadata service writes identity.metadata, and only when it is ticked": within(emptyFolder, async (tab, world) => {
+    const BOX = "Use the role of the machine or pod (metadata service)";
+    let added;
+    await tab.page.route("**/admin/config", (route) => {
+      if (route.request().method() === "GET") return route.continue();
+      added = route.request().postDataJSON().changes[0].value;
+      return route.fulfill({ json: { warnings: [] } });
+    });
+    await tab.open("providers");
+    for (const [source, service, values] of [
+      ["aws", "bedrock", { Credential: ["AWS identity"] }],
+      ["azure", "azure", { Credential: ["Azure identity (Entra ID)"] }],
+      ["google", "vertex", { "Google Cloud project": "shop" }],
+    ])
+      for (const ticked of [false, true]) {
+        await tab.click("Add provider");
+        await tab.submit({ Provider: [service], "Base URL": world.mock.base, ...values, [BOX]: ticked }, "Add");
+        assert.deepEqual(added.credentials, [{ identity: ticked ? { source, metadata: true } : { source } }]);
+      }
+  }),
+
   "a provider that 210 models name is deleted by one change of the file": within(emptyFolder, async (tab, world) => {
     const add = (list, value) => ({ op: "add", path: [list], value }), versions = async () => (await admin(world, "GET", "config/history")).data.length;
     const models = Array.from({ length: 70 }, (_, n) => [
