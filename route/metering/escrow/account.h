@@ -197,6 +197,7 @@ typedef void escrow_handler(
 	struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message);
 escrow_handler escrow_on_borrow, escrow_on_lend, escrow_on_recall, escrow_on_return, escrow_on_alert;
 bool escrow_home_is_silent(const struct escrow_account *account);
+uint64_t escrow_end_ms(const struct escrow_terms *terms); /* of the window, in its time zone */
 void escrow_take_loans(struct escrow_account *account);
 void escrow_answer_recall(struct escrow_account *account);
 void escrow_begin_borrow(struct escrow_account *account); /* for the calls that wait, or else for the cushion */

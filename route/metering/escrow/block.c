@@ -76,6 +76,19 @@ static void attach_anew(struct escrow_account *account)
 	}
 }
 
+/* The sums for display keep a local day that is over in UTC. */
+static void note_end(struct escrow_account *account, const struct escrow_terms *terms)
+{
+	struct escrow_workspace *workspace = account->workspace;
+	uint64_t end_ms = escrow_end_ms(terms), utc_end_ms = escrow_end_day(&terms->id) * ESCROW_DAY_MS;
+
+	if (end_ms <= utc_end_ms + workspace->behind_ms)
+		return;
+	if (!workspace->behind_ms)
+		list_append(&account->escrow->behind, &workspace->behind);
+	workspace->behind_ms = end_ms - utc_end_ms;
+}
+
 bool escrow_attach(struct escrow_account *account, const struct escrow_terms *terms)
 {
 	struct escrow_share *share = terms->meter.share;
@@ -91,6 +104,8 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 		account->terms.limit = terms->limit;
 	account->check_limit |= lower;
 	account->highest_limit = escrow_max(account->highest_limit, terms->limit);
+	if (terms->calendar && !account->terms.calendar)
+		note_end(account, terms);
 	if (terms->scope_id) {
 		account->terms.scope_id = terms->scope_id;
 		account->terms.place = terms->place;

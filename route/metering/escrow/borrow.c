@@ -168,7 +168,7 @@ static bool should_ask_ahead(const struct escrow_account *account)
 	       escrow_runs_low(account);
 }
 
-static uint64_t end_ms_of(const struct escrow_terms *terms)
+uint64_t escrow_end_ms(const struct escrow_terms *terms)
 {
 	const struct budget_calendar *calendar = terms->calendar ? *terms->calendar : NULL;
 	uint32_t end_day = escrow_end_day(&terms->id);
@@ -184,7 +184,7 @@ static void prepare_next_window(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
 	struct escrow_id id = {account->terms.id.name, escrow_end_day(&account->terms.id), account->terms.id.kind};
-	uint64_t end_ms = end_ms_of(&account->terms), now_ms = gossip_time_ms(escrow->gossip);
+	uint64_t end_ms = escrow_end_ms(&account->terms), now_ms = gossip_time_ms(escrow->gossip);
 	struct escrow_account *next;
 
 	if (account->prelent || now_ms >= end_ms || end_ms - now_ms > PRELEND_MS)

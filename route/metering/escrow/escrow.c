@@ -466,6 +466,7 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	list_init(&escrow->due);
 	list_init(&escrow->waiting);
 	list_init(&escrow->unsettled);
+	list_init(&escrow->behind);
 	list_init(&escrow->requests);
 	list_init(&escrow->notices);
 	list_init(&escrow->outbox);

@@ -25,9 +25,11 @@ struct escrow_workspace {
 	uint64_t id;
 	struct list unsettled; /* in escrow->unsettled while its home needs work */
 	struct escrow_term term;
-	uint64_t consent; /* the node that this one has accepted as the first home */
-	bool giving;      /* this node has named the holder, which has not accepted yet */
-	bool has_zone;    /* some of its windows may begin before UTC's */
+	uint64_t consent;   /* the node that this one has accepted as the first home */
+	bool giving;        /* this node has named the holder, which has not accepted yet */
+	bool has_zone;      /* some of its windows may begin before UTC's */
+	uint64_t behind_ms; /* the most that one of its windows has ended after UTC's */
+	struct list behind; /* in escrow->behind if that is not 0 */
 	uint64_t asked_ns, moved_ns;
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
 	unsigned standing_keys, standing_users; /* its places in the two parts of the table of standing shares */
@@ -59,7 +61,7 @@ struct escrow {
 	int64_t live_count; /* of the members, with this one */
 	struct trie workspaces, accounts;
 	struct list all, due, waiting; /* accounts; the waiting ones await a sync or an answer */
-	struct list unsettled, requests, notices, outbox;
+	struct list unsettled, behind, requests, notices, outbox;
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
 	struct {
 		struct trie names;

@@ -63,29 +63,45 @@ uint64_t escrow_minted(const struct escrow_workspace *workspace, uint32_t end_da
 	return 0;
 }
 
-static struct escrow_sums sums_of(const struct escrow_window *windows, uint32_t today)
+/* Adds the windows whose end_day is from `first` to `last`. */
+static void add_sums(struct escrow_sums *sums, const struct escrow_window *windows, uint32_t first, uint32_t last)
 {
-	struct escrow_sums sums = {0};
-
 	for (const struct escrow_window *window = windows; window < windows + ESCROW_WINDOWS_MAX; window++) {
-		if (window->end_day <= today)
+		if (window->end_day < first || window->end_day > last)
 			continue;
-		sums.held_nusd = escrow_add(sums.held_nusd, (int64_t)window->held);
-		sums.held_elsewhere_nusd = escrow_add(sums.held_elsewhere_nusd, (int64_t)window->held_elsewhere);
-		sums.lent_nusd = escrow_add(sums.lent_nusd, (int64_t)window->lent);
-		sums.lost_nusd = escrow_add(sums.lost_nusd, (int64_t)window->lost);
+		sums->held_nusd = escrow_add(sums->held_nusd, (int64_t)window->held);
+		sums->held_elsewhere_nusd = escrow_add(sums->held_elsewhere_nusd, (int64_t)window->held_elsewhere);
+		sums->lent_nusd = escrow_add(sums->lent_nusd, (int64_t)window->lent);
+		sums->lost_nusd = escrow_add(sums->lost_nusd, (int64_t)window->lost);
 	}
-	return sums;
+}
+
+/* The earliest end_day of a window of the workspace that may still run. */
+static uint32_t next_end_day(const struct escrow *escrow, const struct escrow_workspace *workspace)
+{
+	return (uint32_t)((gossip_time_ms(escrow->gossip) - workspace->behind_ms) / ESCROW_DAY_MS) + 1;
 }
 
 struct escrow_sums escrow_sums(const struct escrow *escrow)
 {
-	return sums_of(escrow->windows, escrow_today(escrow));
+	uint32_t today = escrow_today(escrow);
+	struct escrow_sums sums = {0};
+
+	add_sums(&sums, escrow->windows, today + 1, UINT32_MAX);
+	for (const struct list *at = escrow->behind.next; at != &escrow->behind; at = at->next) {
+		const struct escrow_workspace *workspace = container_of(at, struct escrow_workspace, behind);
+
+		add_sums(&sums, workspace->windows, next_end_day(escrow, workspace), today);
+	}
+	return sums;
 }
 
 struct escrow_sums escrow_workspace_sums(const struct escrow *escrow, uint64_t id)
 {
 	const struct escrow_workspace *workspace = escrow_workspace_find(escrow, id);
+	struct escrow_sums sums = {0};
 
-	return workspace ? sums_of(workspace->windows, escrow_today(escrow)) : (struct escrow_sums){0};
+	if (workspace)
+		add_sums(&sums, workspace->windows, next_end_day(escrow, workspace), UINT32_MAX);
+	return sums;
 }

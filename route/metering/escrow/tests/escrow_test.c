@@ -1,6 +1,7 @@
 /* One account on bare nodes: moments that fuzz/cluster seldom meets, and clusters that are too large for it. */
 #include "proto/gossip/tests/network.h"
 #include "route/metering/escrow/internal.h"
+#include "route/metering/money/calendar.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -842,6 +843,27 @@ static void a_successor_is_lost_before_it_has_taken_over(void **state)
 	assert_true(spends(&nodes[0], LIMIT, LIMIT));
 }
 
+static void the_sums_have_a_local_day_that_is_over_in_utc(void **state)
+{
+	uint32_t yesterday = escrow_today(nodes[1].escrow) - 1;
+	uint32_t quarter = (uint32_t)(gossip_time_ms(nodes[1].core->gossip) * NS_PER_MS / BUDGET_QUARTER_NS);
+	const struct budget_calendar calendar = {
+		.fixed[BUDGET_DAILY] = {yesterday, yesterday * BUDGET_QUARTERS_A_DAY, quarter + 2}};
+	budget_calendar_slot slot = &calendar;
+	struct call call;
+
+	(void)state;
+	account = (struct escrow_id){.kind = ESCROW_DAILY, .first_day = yesterday};
+	assert_true(spends(&nodes[2], 1, LIMIT));
+	start(&call, &nodes[1], 1, LIMIT);
+	call.claim.terms.calendar = &slot;
+	assert_true(is_granted(&call));
+	run_ms(100);
+	assert_true(held_by(&nodes[1]) > 0);
+	assert_int_equal(escrow_workspace_sums(nodes[1].escrow, WORKSPACE).held_nusd, held_by(&nodes[1]));
+	assert_int_equal(held_by(&nodes[2]), 0); /* it counts in UTC */
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_nodes, close_nodes)
 
 int main(void)
@@ -874,6 +896,7 @@ int main(void)
 		TEST(a_recalled_share_is_fetched_again_unless_little_is_left),
 		TEST(a_quiet_account_closes_though_a_crash_has_left_its_block),
 		TEST(a_workspace_cannot_take_the_places_of_another),
+		TEST(the_sums_have_a_local_day_that_is_over_in_utc),
 		TEST(a_crowd_gets_a_bounded_number_of_shares_and_a_stop_returns_them),
 		TEST_OWN_CLUSTER(a_successor_is_lost_before_it_has_taken_over),
 		TEST_OWN_CLUSTER(a_home_learns_an_earlier_ceiling_from_a_voter),
