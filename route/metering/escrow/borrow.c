@@ -222,11 +222,12 @@ void escrow_borrow(struct escrow_account *account)
 		escrow_begin_borrow(account);
 }
 
+/* A peer's loan that arrived after the recall is not in the home's spare. The next recall brings the two together. */
 static void deny(struct escrow_account *account, const struct escrow_message *message)
 {
 	enum escrow_verdict verdict = message->flags & ESCROW_INCOMPLETE ? ESCROW_ELSEWHERE : ESCROW_EXHAUSTED;
-	int64_t spare = escrow_max(
-		message->spare - escrow_debt(&account->own), escrow_allowed(account) - escrow_own_taken(account));
+	int64_t taken = escrow_own_taken(account), here = escrow_max(0, escrow_held(&account->own) - taken);
+	int64_t spare = escrow_max(message->spare - escrow_debt(&account->own) + here, escrow_allowed(account) - taken);
 
 	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
 		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);

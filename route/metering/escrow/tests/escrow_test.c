@@ -864,6 +864,26 @@ static void the_sums_have_a_local_day_that_is_over_in_utc(void **state)
 	assert_int_equal(held_by(&nodes[2]), 0); /* it counts in UTC */
 }
 
+/* A peer's loan can arrive between the recall and the denial. */
+static void a_denial_counts_what_the_borrower_holds_by_then(void **state)
+{
+	struct escrow_account *borrower;
+	struct escrow_message denial = {.type = ESCROW_LEND, .flags = ESCROW_DENIED, .spare = 10};
+	struct call call;
+
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	run_ms(100);
+	start(&call, &nodes[1], held_by(&nodes[1]) + denial.spare / 2, LIMIT);
+	escrow_run(nodes[1].escrow);
+	borrower = call.claim.account;
+	denial.number = borrower->borrow.number;
+	assert_int_not_equal(denial.number, 0);
+	escrow_on_lend(borrower, escrow_holder_of(borrower, nodes[0].core->identity.id), &denial);
+	wake(&nodes[1]);
+	assert_true(is_granted(&call));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_nodes, close_nodes)
 
 int main(void)
@@ -896,6 +916,7 @@ int main(void)
 		TEST(a_recalled_share_is_fetched_again_unless_little_is_left),
 		TEST(a_quiet_account_closes_though_a_crash_has_left_its_block),
 		TEST(a_workspace_cannot_take_the_places_of_another),
+		TEST(a_denial_counts_what_the_borrower_holds_by_then),
 		TEST(the_sums_have_a_local_day_that_is_over_in_utc),
 		TEST(a_crowd_gets_a_bounded_number_of_shares_and_a_stop_returns_them),
 		TEST_OWN_CLUSTER(a_successor_is_lost_before_it_has_taken_over),
