@@ -16,7 +16,6 @@
 #include "core/pack.h"
 
 enum spend_bounds {
-	ROWS_MAX = 262144,    /* days times names; beyond, the range has to be narrower */
 	ROW_JSON_BYTES = 640, /* beside its names, which may be escaped six-fold */
 	HEAD_JSON_BYTES = 1024,
 	DAY_BYTES = 4,
@@ -36,7 +35,7 @@ struct rows {
 
 static int make_room(struct rows *rows, size_t name_bytes)
 {
-	if (rows->count == ROWS_MAX)
+	if (rows->count == SPEND_ROWS_MAX)
 		return -E2BIG;
 	if (!ARRAY_RESERVE(rows->list, rows->capacity, rows->count + 1) ||
 		!ARRAY_RESERVE(rows->names, rows->names_capacity, rows->names_size + name_bytes))

@@ -5,6 +5,8 @@
 #include "store/kv.h"
 #include "store/store.h"
 
+enum { SPEND_ROWS_MAX = 262144 }; /* days times names; beyond, the range has to be narrower */
+
 /* An export goes by name, `limit` rows a query, so that new spend cannot move a row from one piece to another. */
 struct spend_export {
 	bool daily; /* a row for each day and name, by day */

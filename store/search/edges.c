@@ -145,7 +145,8 @@ static int add_call(struct search *search, size_t row)
 			rc = add_to(summing, by, (struct slice[]){workspace, tag, slice_after(pair, tag.size + 1), {0}},
 				&call);
 	}
-	return rc;
+	/* Clients choose the values of tags, and a statement could not take more rows. */
+	return by == COUNTER_TAG && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
 }
 
 static void fetch_columns(struct search *search, unsigned first, unsigned end)
