@@ -4,6 +4,8 @@
 #include "store/disk_sim.h"
 #include "store/store_internal.h"
 
+#include <sys/param.h>
+
 #define KEY "sk-budgets-0123456789abcdef0123456789"
 #define P7 "P7 what is left can be had"
 
@@ -210,11 +212,11 @@ static int64_t tokens_left(struct run *run, const struct machine *machine, unsig
 }
 
 /* One call asks for all that is not spent, so every node has to give up what it holds. */
-static void take_the_rest(struct run *run)
+static void take_the_rest(struct run *run, uint64_t takeover_ns)
 {
 	struct world *world = run->world;
 	struct machine *machine = world_pick(world);
-	uint64_t until_ns = sim_now_ns(world->sim) + 2 * NS_PER_S;
+	uint64_t until_ns = MAX(sim_now_ns(world->sim), takeover_ns) + 2 * NS_PER_S;
 	unsigned window = run->audit.windows - 1;
 	int64_t tokens = tokens_left(run, machine, window) - SLACK_TOKENS;
 	struct ask *call;
@@ -324,6 +326,7 @@ static void choose_voters(struct world *world)
 static uint64_t stormy(uint64_t seed, bool votes)
 {
 	bool changes = seed % 3 == 0;
+	uint64_t takeover_ns;
 	struct run run;
 	struct world *world;
 
@@ -339,6 +342,8 @@ static uint64_t stormy(uint64_t seed, bool votes)
 	}
 	start_run(&run, changes ? 50 : 100);
 	storm(&run, changes);
+	/* A takeover may be half decided, and a voter that starts now agrees to none for a while. */
+	takeover_ns = votes ? sim_now_ns(world->sim) + MAJORITY_GRANT_MS * NS_PER_MS : 0;
 	world_heal(world);
 	await_pauses(world);
 	for (unsigned i = 0; changes && i < world->machine_count; i++)
@@ -347,7 +352,7 @@ static uint64_t stormy(uint64_t seed, bool votes)
 	lower_the_bound(&run, forfeit_the_gone(&run));
 	if (changes)
 		pay_in(&run);
-	take_the_rest(&run);
+	take_the_rest(&run, takeover_ns);
 	spend(world_pick(world), PERCENT_TOKENS); /* one too many */
 	return world_close(world);
 }

@@ -234,12 +234,14 @@ static void on_decided(struct quota_ticket *ticket)
 	struct quota_world *world = call->node->world;
 	bool cut_off = ticket->answer.cut_off;
 	uint64_t bound = quotas_bound_at(world, world->now_ns, cut_off), in_flight = 0, own_ns = clock_of(call->node);
-	bool may_refuse = world->story != WITHIN_LIMIT && bound != UINT64_MAX;
+	bool may_refuse =
+		world->story == WITHIN_LIMIT ? !ticket->lease && quotas_may_linger(world) : bound != UINT64_MAX;
 
 	quotas_expect(world, ticket->lease || may_refuse, "a call was refused", world->admitted, world->limit);
 	quotas_expect(world, !cut_off || world->story >= LOSSY, "a call was cut off", world->admitted, world->limit);
 	world->retry_ns = ticket->lease ? 0 : world->now_ns + MAX(ticket->answer.fits_ns, own_ns) - own_ns;
 	plan(call, ticket->lease ? draw(world, 4 * NS_PER_S) : 0);
+	world->given_up += !ticket->lease && cut_off && world->now_ns < world->event_ns;
 	if (!ticket->lease)
 		return;
 	if (world->admitted == ADMISSIONS_MAX)

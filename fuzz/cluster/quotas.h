@@ -52,6 +52,7 @@ struct quota_world {
 	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
 	unsigned boots, renewed, voter_count;
 	uint64_t takeover_ns; /* 0: none yet */
+	uint64_t given_up;    /* calls that were refused after waiting in vain for the first home */
 	uint64_t unheard_ns;
 	bool deaf_successor;
 	uint64_t hiccup_ns; /* the delay of the first grants */
@@ -73,6 +74,9 @@ void quotas_expect(struct quota_world *world, bool holds, const char *what, uint
 
 /* The most that may be admitted at that time, by the home or by nodes that are cut off from it. */
 uint64_t quotas_bound_at(const struct quota_world *world, uint64_t at_ns, bool cut_off);
+
+/* Whether earlier calls may still fill a per-minute limit, since each move of the home makes them count longer. */
+bool quotas_may_linger(const struct quota_world *world);
 
 /* Checks all admissions of a history that has ended. */
 void quotas_check(struct quota_world *world);

@@ -49,6 +49,13 @@ static uint64_t admitted_between(const struct quota_world *world, uint64_t from_
 	return sum;
 }
 
+bool quotas_may_linger(const struct quota_world *world)
+{
+	uint64_t counted_ns = (63 + 5 * world->generation) * NS_PER_S;
+
+	return admitted_between(world, world->now_ns - counted_ns, UINT64_MAX) >= world->limit;
+}
+
 /* The bound assumes constant demand. Here demand has gaps and network delays, so the interval is longer. */
 static void check_lower_bound(struct quota_world *world)
 {
@@ -68,12 +75,15 @@ static void check_lower_bound(struct quota_world *world)
 	}
 }
 
-/* A takeover costs little of a limit: the margin, what the lost nodes held, and what is leased but unused. */
+/*
+ * A takeover costs little of a limit: the margin, what the lost nodes held, and what is leased but unused. Calls that
+ * gave up may count too, since the voters keep the highest total.
+ */
 static void check_after_takeover(struct quota_world *world)
 {
 	bool slides = limit_kinds[world->kind].window_ns == LIMIT_MINUTE_NS;
 	uint64_t from_ns = slides ? world->takeover_ns + SETTLED_NS : 0;
-	uint64_t sum = admitted_between(world, from_ns, UINT64_MAX);
+	uint64_t sum = admitted_between(world, from_ns, UINT64_MAX) + (slides ? 0 : world->given_up);
 
 	if (from_ns + 70 * NS_PER_S < world->end_ns)
 		quotas_expect(world, sum >= world->limit / 2, "too little after a takeover", sum, world->limit / 2);
