@@ -212,7 +212,7 @@ void fanout_answer(struct fanout *fanout, unsigned status, struct slice media_ty
 	fanout->finished = true;
 	response_init(&response, fanout->request, status, media_type);
 	add_unanswered_header(fanout, &response.headers);
-	if (status == 503)
+	if (status == 429 || status == 503)
 		text_literal(&response.headers, "Retry-After: 1\r\n");
 	response_set_body(&response, fanout->request, body);
 	request_send(fanout->request, &response);
