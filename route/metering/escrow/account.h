@@ -96,7 +96,7 @@ struct escrow_account {
 	struct {
 		uint64_t number; /* 0: none is under way */
 		uint64_t begun_ns;
-		bool lent_since;
+		bool outdated; /* a loan was made, or became known, since it began */
 	} recall;
 	struct {
 		uint64_t by, number; /* 0: no RECALL waits for its answer */

@@ -275,6 +275,7 @@ void escrow_answer_recall(struct escrow_account *account)
 	account->recalled.by = 0;
 	escrow_give_back(account);
 	account->dirty |= account->spent_dirty;
+	answer.lent = account->own.lent;
 	answer.burnt = account->own.row.burnt;
 	answer.released = account->own.row.released;
 	answer.spent = account->own.row.spent;

@@ -258,6 +258,8 @@ void escrow_message_write(struct packer *writer, const struct escrow_message *me
 		pack_string(writer, message->scope_id);
 	if (message->type == ESCROW_BORROW)
 		pack_varint(writer, (uint64_t)escrow_add(message->spare, 0));
+	if (message->type == ESCROW_RETURN)
+		pack_varint(writer, (uint64_t)message->lent);
 }
 
 static bool is_alert(const struct escrow_message *message)
@@ -286,5 +288,7 @@ bool escrow_message_read(uint8_t type, struct slice body, struct escrow_message 
 		message->scope_id = unpack_string(&reader);
 	if (type == ESCROW_BORROW && unpack_has_more(&reader)) /* older versions do not send their cushion */
 		message->spare = escrow_take_amount(&reader);
+	if (type == ESCROW_RETURN && unpack_has_more(&reader)) /* nor what they have lent */
+		message->lent = escrow_take_amount(&reader);
 	return !reader.bad && message->workspace && (type != ESCROW_ALERT || is_alert(message));
 }

@@ -91,7 +91,7 @@ struct escrow_message {
 	 */
 	uint64_t number;
 	uint8_t flags; /* ALERT: the mark */
-	int64_t lent;  /* the lender's total to the borrower, as the sender knows it */
+	int64_t lent;  /* the lender's total to the borrower, as the sender knows it. RETURN: to all borrowers. */
 	int64_t limit, need, least, spare, burnt, released, spent, reserved, lost, ceiling;
 	uint64_t node; /* MOVE, ANNOUNCE */
 	struct slice scope_id;

@@ -1,6 +1,6 @@
 /*
  * The lender's side. The home mints each loan when it is asked, within the limit that the borrower names. If too little
- * is left, it recalls what all nodes have to spare. It denies only after a recall during which it lent nothing.
+ * is left, it recalls what all nodes have to spare. It denies only after a recall during which it learnt of no loan.
  */
 #include "route/metering/escrow/internal.h"
 
@@ -50,7 +50,12 @@ void escrow_on_return(struct escrow_account *account, struct escrow_holder *from
 	from->row.burnt = escrow_max(from->row.burnt, message->burnt);
 	from->row.released = escrow_max(from->row.released, message->released);
 	from->row.spent = escrow_max(from->row.spent, message->spent);
-	if (message->number == account->recall.number)
+	if (message->number != account->recall.number)
+		return;
+	/* A loan between peers counts at both of them until a record tells of it, so the recall waits for that. */
+	if (message->lent > from->lent)
+		account->recall.outdated = true;
+	else
 		from->recalled = false;
 }
 
@@ -149,7 +154,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 	if (escrow_has_voters(account->escrow))
 		account->own.row.announced += amount;
 	assert(escrow_held(borrower) <= room);
-	account->recall.lent_since = true;
+	account->recall.outdated = true;
 	borrower->served_ns = account->escrow->now_ns;
 	answer(account, borrower, 0);
 }
@@ -167,7 +172,7 @@ static void begin_recall(struct escrow_account *account)
 
 	account->recall.number = ++escrow->number;
 	account->recall.begun_ns = escrow->now_ns;
-	account->recall.lent_since = false;
+	account->recall.outdated = false;
 	FOR_EACH_HOLDER (holder, account) {
 		holder->ask.recall = account->recall.number;
 		holder->recalled = may_have_spare(holder);
@@ -219,7 +224,7 @@ static void recall(struct escrow_account *account)
 		begin_recall(account);
 	if (send_recalls(account))
 		return;
-	if (!account->recall.lent_since)
+	if (!account->recall.outdated)
 		deny_all(account);
 	account->recall.number = 0;
 	escrow_account_wake(account);

@@ -325,6 +325,22 @@ static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **s
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
+/* Until a record tells it of the loan, the home counts it twice: as held by one peer, and as spent by the other. */
+static void a_recall_does_not_miss_a_loan_between_peers(void **state)
+{
+	struct call all;
+
+	(void)state;
+	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
+	run_ms(3000);
+	core_isolate(nodes[0].core, 250 * NS_PER_MS);
+	assert_true(spends(&nodes[2], 50, LIMIT));
+	do
+		start(&all, &nodes[0], LIMIT - 52, LIMIT);
+	while (!is_granted(&all) && all.request.verdict == ESCROW_ELSEWHERE);
+	assert_int_equal(all.request.verdict, ESCROW_GRANTED);
+}
+
 static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
 {
 	(void)state;
@@ -895,6 +911,7 @@ int main(void)
 		TEST(a_forfeit_outlasts_the_open_account),
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
+		TEST(a_recall_does_not_miss_a_loan_between_peers),
 		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
 		TEST(a_home_is_lost_before_its_successor_has_its_mints),
 		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
