@@ -413,7 +413,7 @@ const issuers = {
       await serves();
     }
     assert.equal(await metric(world, "tollgate_issuer_failing"), 1);
-    assert.match(world.gateway.child.output(), /an issuer cannot be used.*status is 500/);
+    await eventually(() => /an issuer cannot be used.*status is 500/.test(world.gateway.child.output()), "the warning");
     issuer.answer = null;
     await issuer.close();
     for (const step of [serves, world.reload, serves, world.restart, serves]) await step();

@@ -55,7 +55,7 @@ const overHttp = {
     receiver.bytesMax = 6000;
     await confirmed(world, 30);
     assert.deepEqual(idsOf(receiver.receipts), ids);
-    assert.match(world.said(), /lower its batch_bytes/);
+    await world.logged("lower its batch_bytes");
   },
 
   async "a reload and a restart send nothing twice, and a stop sends what is left"(world) {

@@ -111,7 +111,7 @@ const tests = {
       assert.deepEqual([status, error.code, cloud.calls.length], [502, "upstream_auth_error", sent]);
       assert.match(error.message, NO_TOKEN);
       assert.deepEqual([await ownerOf("rescued"), await metricOf("token_valid", "own")], ["fixed", 0]);
-      assert.match(gateway.child.output(), /a credential could not be renewed.*own\/default.*status 503/);
+      await eventually(() => /a credential could not be renewed.*own\/default.*status 503/.test(gateway.child.output()), "the warning");
 
       Object.assign(cloud, { fault: null, lifeS: 3600 });
       await eventually(async () => (await stateOf("own")).state === "in_use", "a new token", 40000);
