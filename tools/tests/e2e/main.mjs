@@ -40,7 +40,6 @@ const LONG = [...ALONE, ...[
   "projects/http", "projects/http_cluster", "projects/http_faults", "projects/http_large",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "metering/savings", "operations/recommendations_apply", "operations/recommended", "store/retention",
-  "translation/conversations",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
