@@ -59,6 +59,7 @@ static bool merge_loan(struct escrow_account *account, struct escrow_holder *wri
 	writer->lent = escrow_add(writer->lent, more);
 	borrower->borrowed = escrow_add(borrower->borrowed, more);
 	borrower->forfeited = escrow_max(borrower->forfeited, entry->forfeited);
+	account->recall.outdated |= more > 0;
 	if (more && borrower == &account->own) {
 		writer->chosen_ns = 0;
 		if (writer->node == account->workspace->term.holder)
@@ -343,6 +344,7 @@ bool escrow_account_save(struct escrow_account *account)
 	account->seq = account->escrow->seq;
 	account->saved_ns = account->escrow->now_ns;
 	account->saved_charged = row->charged;
+	account->saved_lent = account->own.lent;
 	account->urgent = account->spent_dirty = false;
 	return true;
 }

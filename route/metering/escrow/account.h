@@ -74,6 +74,7 @@ struct escrow_account {
 	bool dirty, urgent, spent_dirty;
 	uint64_t seq, saved_ns;
 	int64_t saved_charged, pending_charged, durable_charged;
+	int64_t saved_lent; /* 0 until the row is written, though an older one may have more */
 	uint64_t pending_seq;
 
 	uint64_t used_ns, heard_ns; /* the times of the last call and the last message; 0: none */

@@ -50,12 +50,8 @@ void escrow_on_return(struct escrow_account *account, struct escrow_holder *from
 	from->row.burnt = escrow_max(from->row.burnt, message->burnt);
 	from->row.released = escrow_max(from->row.released, message->released);
 	from->row.spent = escrow_max(from->row.spent, message->spent);
-	if (message->number != account->recall.number)
-		return;
 	/* A loan between peers counts at both of them until a record tells of it, so the recall waits for that. */
-	if (message->lent > from->lent)
-		account->recall.outdated = true;
-	else
+	if (message->number == account->recall.number && message->lent <= from->lent)
 		from->recalled = false;
 }
 
@@ -154,7 +150,6 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 	if (escrow_has_voters(account->escrow))
 		account->own.row.announced += amount;
 	assert(escrow_held(borrower) <= room);
-	account->recall.outdated = true;
 	borrower->served_ns = account->escrow->now_ns;
 	answer(account, borrower, 0);
 }

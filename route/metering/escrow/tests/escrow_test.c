@@ -325,20 +325,72 @@ static void a_forfeit_counts_though_the_home_has_heard_that_all_is_back(void **s
 	assert_true(spends(&nodes[0], LIMIT - 100, LIMIT));
 }
 
+/* Tries again, as a client does, while the money is said to be out of reach. */
+static enum escrow_verdict last_verdict(struct node *node, int64_t amount)
+{
+	struct call call;
+
+	for (unsigned tries = 0; tries < 10; tries++) {
+		start(&call, node, amount, LIMIT);
+		if (is_granted(&call) || call.request.verdict != ESCROW_ELSEWHERE)
+			break;
+	}
+	return call.request.verdict;
+}
+
 /* Until a record tells it of the loan, the home counts it twice: as held by one peer, and as spent by the other. */
 static void a_recall_does_not_miss_a_loan_between_peers(void **state)
 {
-	struct call all;
-
 	(void)state;
 	assert_true(spends(&nodes[1], 1, LIMIT) && spends(&nodes[2], 1, LIMIT));
 	run_ms(3000);
 	core_isolate(nodes[0].core, 250 * NS_PER_MS);
 	assert_true(spends(&nodes[2], 50, LIMIT));
-	do
-		start(&all, &nodes[0], LIMIT - 52, LIMIT);
-	while (!is_granted(&all) && all.request.verdict == ESCROW_ELSEWHERE);
-	assert_int_equal(all.request.verdict, ESCROW_GRANTED);
+	assert_true(escrow_account_open(nodes[1].escrow, &account, WORKSPACE)->own.lent > 0);
+	assert_int_equal(last_verdict(&nodes[0], LIMIT - 52), ESCROW_GRANTED);
+}
+
+/* The node learns that the second node has lent to the third. */
+static void learn_of_a_loan(const struct node *node, int64_t amount)
+{
+	struct escrow_account *open = escrow_account_open(node->escrow, &account, WORKSPACE);
+	const struct escrow_entry loan = {.node = nodes[2].core->identity.id, .lent = amount};
+
+	assert_true(escrow_merge_entry(open, escrow_holder_of(open, nodes[1].core->identity.id), &loan));
+}
+
+static void recall_all_but_a_reservation(void)
+{
+	assert_true(spends(&nodes[1], 1, LIMIT));
+	nodes[1].reserved = 20;
+	run_ms(3000);
+	assert_int_equal(last_verdict(&nodes[0], LIMIT), ESCROW_EXHAUSTED);
+}
+
+/* The borrower had nothing when the recall began, so that recall does not ask it. */
+static void a_loan_that_becomes_known_during_a_recall_is_recalled_too(void **state)
+{
+	struct call all;
+
+	(void)state;
+	recall_all_but_a_reservation();
+	nodes[1].reserved = 0;
+	learn_of_a_loan(&nodes[1], 10);
+	learn_of_a_loan(&nodes[2], 10);
+	start(&all, &nodes[0], LIMIT - 1, LIMIT);
+	while (!all.ended && !escrow_account_open(nodes[0].escrow, &account, WORKSPACE)->recall.number)
+		run_ms(2);
+	learn_of_a_loan(&nodes[0], 10);
+	assert_true(is_granted(&all));
+}
+
+/* The lender has heard of its own loan from a record that was then overwritten. */
+static void a_recall_ends_though_no_record_has_a_loan(void **state)
+{
+	(void)state;
+	recall_all_but_a_reservation();
+	learn_of_a_loan(&nodes[1], 10);
+	assert_int_equal(last_verdict(&nodes[0], LIMIT), ESCROW_EXHAUSTED);
 }
 
 static void a_loan_counts_though_its_record_was_lost_with_the_home(void **state)
@@ -912,6 +964,8 @@ int main(void)
 		TEST(a_forfeit_at_another_node_counts_at_the_home),
 		TEST(a_forfeit_counts_though_the_home_has_heard_that_all_is_back),
 		TEST(a_recall_does_not_miss_a_loan_between_peers),
+		TEST(a_loan_that_becomes_known_during_a_recall_is_recalled_too),
+		TEST(a_recall_ends_though_no_record_has_a_loan),
 		TEST(a_loan_counts_though_its_record_was_lost_with_the_home),
 		TEST(a_home_is_lost_before_its_successor_has_its_mints),
 		TEST_OWN_CLUSTER(the_risk_of_a_forfeit_includes_an_overdraft),
