@@ -169,6 +169,7 @@ static void add_loans(struct audit *audit, const struct loans *loans, struct boo
 			books->unfounded[borrower] |= taken > given && !audit_is_gone(audit, &audit->nodes[lender]);
 			books->nodes[lender].held -= escrow_max(given, taken);
 			books->nodes[borrower].held += escrow_max(given, taken);
+			books->borrowed[borrower] += escrow_max(given, taken);
 		}
 	}
 }

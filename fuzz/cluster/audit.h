@@ -38,6 +38,7 @@ struct books {
 	struct node_books {
 		int64_t held, block, spent, lost;
 	} nodes[AUDIT_NODES_MAX];
+	int64_t borrowed[AUDIT_NODES_MAX];
 	/* The node has a loan that the lender's record lacks. Until records converge, a LEND may just be ahead. */
 	bool unfounded[AUDIT_NODES_MAX];
 };

@@ -464,10 +464,12 @@ static bool knows_of_clone(const struct machine *machine)
 	return machine->state == MACHINE_UP && gossip_cloned(machine_gossip(machine));
 }
 
-/* A clone of a borrower's disk duplicates its rights. Both nodes stop spending when they learn of each other. */
+/* A clone of a borrower's disk duplicates its rights, and its loans until the two learn of each other and stop. */
 static uint64_t cloned(uint64_t seed)
 {
 	struct machine *original, *copy;
+	struct books before, after;
+	ptrdiff_t twin;
 	struct run run;
 	struct world *world;
 
@@ -478,8 +480,9 @@ static uint64_t cloned(uint64_t seed)
 	copy = &world->machines[world->machine_count];
 	expect_served(spend(original, PERCENT_TOKENS));
 	audit_check_books(&run.audit);
-	run.audit.bound +=
-		audit_books(&run.audit, original, 0).nodes[audit_node(&run.audit, original) - run.audit.nodes].held;
+	twin = audit_node(&run.audit, original) - run.audit.nodes;
+	before = audit_books(&run.audit, original, 0);
+	run.audit.bound = 2 * limit_of(&run);
 	machine_open(world, world->machine_count++);
 	sim_disk_close(copy->disk);
 	copy->disk = sim_disk_clone(original->disk);
@@ -492,6 +495,8 @@ static uint64_t cloned(uint64_t seed)
 		world_run(world, 50 * NS_PER_MS);
 	}
 	world_run(world, 200 * NS_PER_MS); /* until the escrow's next check */
+	after = audit_books(&run.audit, &world->machines[0], 0);
+	run.audit.bound = limit_of(&run) + before.nodes[twin].held + after.borrowed[twin] - before.borrowed[twin];
 	if (spend(original, 1)->status != 503 || spend(copy, 1)->status != 503)
 		broken(world->sim, "P1 never over a budget", "a node spends though it knows of its clone");
 	for (int64_t percent = 64; percent; percent /= 2)
