@@ -155,6 +155,7 @@ const char *search_word(struct slice text, struct slice word)
 
 unsigned search_by_leads(struct slice text, const struct slice *words, unsigned count, const struct search_leads *leads)
 {
+	(void)leads; /* only the vector code reads them */
 	assert(count <= SEARCH_WORDS_MAX);
 	return SIMD_OR(words_in_blocks(text, words, count, leads), words_plain(text, words, count));
 }

@@ -10,7 +10,7 @@
 
 enum { SIMD_BYTES = 64 };
 
-#if defined(__x86_64__)
+#if defined(__x86_64__) && !defined(SIMD_OFF) /* `make plain-twins` sets it */
 #include <immintrin.h>
 
 #define SIMD_BUILT 1

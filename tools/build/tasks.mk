@@ -55,7 +55,7 @@ test:
 	@echo 'make test takes up to 10 minutes on two idle cores, build included. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
-	$(Q)$(remake) $(tested) unit-tests minimal
+	$(Q)$(remake) $(tested) unit-tests minimal plain-twins
 	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
 	$(Q)tools/tests/all $B short $(began_s)
 
@@ -88,6 +88,11 @@ test-arm64: arm64
 	$(Q)tools/build/setup/packages install test-arm64
 	$(Q)$(cross_make) $B/arm64/mockllm $B/arm64/embedder.table unit-tests
 	$(Q)tools/tests/arm64 $B/arm64
+
+# Other processors have only the plain twins of core/simd.h. This finds their warnings without a cross-build.
+plain-twins: $(library)
+	$(Q)for file in $$(grep -rl SIMD_OR --include='*.c' core proto tls route store); do \
+		$(CC) $(c_flags) -DSIMD_OFF -fno-lto -S "$$file" -o /dev/null || exit 1; done
 
 # The program with every option off, for tools/tests/minimal. It is not optimised, since that would take most of the time.
 minimal: $(libraries)
@@ -280,6 +285,6 @@ lint:
 		$(linters)/bin/pip install -q --no-compile ruff==$(RUFF_VERSION) mypy==$(MYPY_VERSION); }
 	$(Q)PATH="$(abspath $(linters))/bin:$$PATH" MYPY_CACHE_DIR=$(linters)/cache tools/build/tidy/lint.py
 
-.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal faults soak sim sim-check sim-compilers \
+.PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
 	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint
