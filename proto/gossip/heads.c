@@ -205,7 +205,9 @@ void gossip_on_heads(struct gossip *gossip, const struct arrival *from, struct u
 		gossip->caught_up &= gossip->heads_seen || holds_first_heads(gossip);
 		gossip->heads_seen = true;
 	}
-	if (members_hash != gossip_members_hash(gossip))
+	if (members_hash == gossip_members_hash(gossip))
+		gossip->knows_members = true;
+	else
 		gossip_tell_members(gossip, from->peer);
 	if (flags & HEADS_ANSWER)
 		send_heads(gossip, from->peer, 0);
@@ -286,6 +288,11 @@ void gossip_check_start(struct gossip *gossip)
 		gossip->recovered = gossip->progressed = true;
 	if (!gossip->caught_up && (gossip->heads_seen || waited || !expects_peers(gossip)) && holds_first_heads(gossip))
 		gossip->caught_up = gossip->progressed = true;
+}
+
+bool gossip_knows_members(const struct gossip *gossip)
+{
+	return gossip->knows_members;
 }
 
 bool gossip_recovered(const struct gossip *gossip)

@@ -422,6 +422,7 @@ int gossip_load_member(struct gossip *gossip, struct slice value)
 	peer = gossip_member(gossip, saved.is.id) ? NULL : add_peer(gossip, &saved, NULL);
 	if (peer)
 		update_peer(gossip, peer, &saved);
+	gossip->knows_members |= peer != NULL;
 	return 0;
 }
 

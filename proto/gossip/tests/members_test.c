@@ -209,6 +209,22 @@ static void one_broken_path_kills_nobody(void **state)
 	assert_int_equal(counters(&cores[0])->refutations + counters(&cores[1])->refutations + cores->deaths, 0);
 }
 
+static void a_node_knows_the_members_after_its_join_and_after_a_restart(void **state)
+{
+	struct network *network = *state = network_open(SEED, 3, 1);
+	struct core *last = &network->cores[2];
+
+	network_start(network);
+	core_isolate(last, 10 * NS_PER_S);
+	run_ms(state, 9000);
+	assert_false(gossip_knows_members(last->gossip));
+	run_ms(state, 9000);
+	assert_true(gossip_knows_members(last->gossip));
+	core_crash(last, 1000);
+	core_start(last);
+	assert_true(gossip_knows_members(last->gossip));
+}
+
 /* Among three, a suspicion ends together with such a pause, so the last pings decide. */
 static void pauses_of_five_seconds_kill_nobody_under_loss(void **state)
 {
@@ -315,6 +331,7 @@ int main(void)
 		TEST(the_ring_rotates_without_a_lost_packet),
 		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),
 		TEST(one_broken_path_kills_nobody),
+		TEST(a_node_knows_the_members_after_its_join_and_after_a_restart),
 		TEST(pauses_of_five_seconds_kill_nobody_under_loss),
 		TEST(both_clones_find_out_but_a_restart_is_none),
 		TEST(a_wrong_clock_is_outvoted),

@@ -128,7 +128,7 @@ static struct quorum find_quorum(const struct cluster *cluster)
 	return quorum;
 }
 
-/* A node that knows no member is still joining, unless it is its own only seed. */
+/* A node that is its own only seed has nobody to join. */
 static bool has_other_seed(const struct cluster *cluster)
 {
 	uint64_t seeds[GOSSIP_SEEDS_MAX];
@@ -159,8 +159,6 @@ static void ask_members(struct round *round, const struct cluster_member **membe
 	round->by_majority = quorum.count > 0;
 	if (round->by_majority)
 		round->missing = (int)quorum.count / 2 + 1 - is_in(&quorum, members[0]->id);
-	else
-		round->missing = strict && count == 1 && has_other_seed(cluster);
 	for (unsigned i = 1; i < count; i++) {
 		struct question *question = &round->questions[round->open];
 		bool counts = round->by_majority ? is_in(&quorum, members[i]->id) : is_needed(members[i], strict);
@@ -173,6 +171,9 @@ static void ask_members(struct round *round, const struct cluster_member **membe
 		round->open++;
 		cluster_call_start(cluster, &question->call);
 	}
+	/* A node that is still joining may know no member, or only some that are stopping. */
+	if (!round->by_majority && strict && !round->missing && has_other_seed(cluster))
+		round->missing = count == 1 || !gossip_knows_members(cluster_gossip(cluster));
 }
 
 static void begin(struct letter *message)
