@@ -341,10 +341,10 @@ bool escrow_account_save(struct escrow_account *account)
 	if (account->dirty)
 		return false;
 	note_recorded(&account->own, row);
-	account->seq = account->escrow->seq;
-	account->saved_ns = account->escrow->now_ns;
-	account->saved_charged = row->charged;
-	account->saved_lent = account->own.lent;
+	account->saved.seq = account->escrow->seq;
+	account->saved.at_ns = account->escrow->now_ns;
+	account->saved.charged = row->charged;
+	account->saved.lent = account->own.lent;
 	account->urgent = account->spent_dirty = false;
 	return true;
 }

@@ -72,9 +72,12 @@ struct escrow_account {
 
 	int64_t least_block, most_debt; /* what the current step began with, and has to keep */
 	bool dirty, urgent, spent_dirty;
-	uint64_t seq, saved_ns;
-	int64_t saved_charged, pending_charged, durable_charged;
-	int64_t saved_lent; /* 0 until the row is written, though an older one may have more */
+	/* The last write of the row. All is 0 before the first, though the store may have an older row. */
+	struct {
+		uint64_t seq, at_ns;
+		int64_t charged, lent;
+	} saved;
+	int64_t pending_charged, durable_charged;
 	uint64_t pending_seq;
 
 	uint64_t used_ns, heard_ns; /* the times of the last call and the last message; 0: none */

@@ -281,10 +281,10 @@ static void follow_sync(struct escrow_account *account)
 		if (account->pending_seq)
 			account->durable_charged = account->pending_charged;
 		account->pending_seq = 0;
-		if (account->saved_charged <= account->durable_charged)
+		if (account->saved.charged <= account->durable_charged)
 			return;
-		account->pending_charged = account->saved_charged;
-		account->pending_seq = account->seq;
+		account->pending_charged = account->saved.charged;
+		account->pending_seq = account->saved.seq;
 	}
 }
 

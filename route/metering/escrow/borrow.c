@@ -275,7 +275,7 @@ void escrow_answer_recall(struct escrow_account *account)
 	account->recalled.by = 0;
 	escrow_give_back(account);
 	/* The home waits for a record with all that the answer says was lent. */
-	account->dirty |= account->spent_dirty || account->own.lent > account->saved_lent;
+	account->dirty |= account->spent_dirty || account->own.lent > account->saved.lent;
 	answer.lent = account->own.lent;
 	answer.burnt = account->own.row.burnt;
 	answer.released = account->own.row.released;

@@ -107,7 +107,7 @@ void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct e
 	held = escrow_account_save(account) ? malloc(sizeof(*held) + message->scope_id.size) : NULL;
 	if (!held)
 		return;
-	*held = (struct held_message){.node = node, .seq = account->seq, .message = *message};
+	*held = (struct held_message){.node = node, .seq = account->saved.seq, .message = *message};
 	held->message.id = account->terms.id;
 	held->message.workspace = account->terms.workspace;
 	held->message.scope_id.data = held->scope_id;
@@ -203,7 +203,7 @@ static bool may_close(const struct escrow_account *account)
 	int64_t taken = escrow_own_taken(account);
 
 	if (account->claim_count || account->announcement.digest || account->dirty ||
-		!gossip_durable(escrow->gossip, account->seq))
+		!gossip_durable(escrow->gossip, account->saved.seq))
 		return false;
 	if (escrow_is_over(escrow, escrow_end_day(&terms->id)))
 		return true;

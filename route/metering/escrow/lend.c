@@ -80,7 +80,7 @@ static void answer(struct escrow_account *account, struct escrow_holder *borrowe
 		message.spent = escrow_add(message.spent, holder == borrower ? 0 : holder->row.spent);
 	borrower->ask.number = 0;
 	escrow_tell_durably(account, borrower->node, &message);
-	borrower->answer_seq = account->seq;
+	borrower->answer_seq = account->saved.seq;
 }
 
 static bool lend(struct escrow_account *account, const struct escrow_holder *borrower, int64_t amount)

@@ -101,7 +101,7 @@ static bool needs_row(const struct escrow_account *account)
 	const struct escrow *escrow = account->escrow;
 
 	return gossip_schema(escrow->gossip) < REPORTS_SCHEMA || account->own.borrowed > account->own.row.received ||
-	       (escrow_observes(account) && escrow->now_ns - account->saved_ns >= OBSERVED_ROW_NS);
+	       (escrow_observes(account) && escrow->now_ns - account->saved.at_ns >= OBSERVED_ROW_NS);
 }
 
 /* Rounds begin at the same time for all accounts, so that their records share datagrams. */
@@ -116,7 +116,7 @@ void escrow_tell_spend(struct escrow_account *account)
 	if (!account->used_ns)
 		account->dirty = true;
 	else if (escrow->accounts.count <= FEW_ACCOUNTS)
-		account->dirty = escrow->now_ns - account->saved_ns >= NS_PER_S;
+		account->dirty = escrow->now_ns - account->saved.at_ns >= NS_PER_S;
 	else if (new_round)
 		account->dirty = needs_row(account) || !report(account);
 }
