@@ -8,6 +8,9 @@ import { MASTER_KEY, eventually } from "../support/harness.mjs";
 const PATIENCE_MS = Number(process.env.E2E_TIMEOUT_MS ?? 120000) / 2;
 const DESKTOP = { width: 1280, height: 860 };
 const PHONE = { width: 390, height: 844 };
+const WIDE = { width: 1440, height: 900 };
+// Each look takes a run of axe-core, so an ordinary run tries each size with one theme.
+const LOOKS = process.env.ALL_LOOKS ? [[WIDE, "light"], [WIDE, "dark"], [PHONE, "light"], [PHONE, "dark"]] : [[DESKTOP, "light"], [PHONE, "dark"]];
 // The browser asks no host but the gateway.
 const FLAGS = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"];
 
@@ -143,16 +146,15 @@ export class Tab {
       const overflows = [html, ...html.querySelectorAll("dialog, .table")].filter((box) => box.scrollWidth > box.clientWidth);
       return [...violations.map(({ id, nodes: [node] }) => `${id}: ${node.html} ${node.failureSummary}`), ...overflows.map((box) => `${box.querySelector(":scope > table")?.ariaLabel ?? box.tagName} is too wide`)];
     });
-    this.problems.push(...found.map((problem) => `${name}, ${colorScheme}: ${problem}`));
-    await page.screenshot({ path: `${this.world.build}/screenshots/${name}-${viewport.width}.png`, caret: "initial" });
+    this.problems.push(...found.map((problem) => `${name}, ${viewport.width}, ${colorScheme}: ${problem}`));
+    await page.screenshot({ path: `${this.world.build}/screenshots/${name}-${viewport.width}-${colorScheme}.png`, caret: "initial" });
   }
 
-  // Runs axe-core and keeps a screenshot: light on a desktop, and dark on a phone.
+  // Runs axe-core and keeps a screenshot in each of the looks.
   async inspect(name) {
     if (await this.page.evaluate(() => !globalThis.axe)) await this.page.evaluate((await import("axe-core")).default.source);
     await this.page.evaluate("scrollTo(0, 0)");
-    await this.#look(name, DESKTOP, "light");
-    await this.#look(name, PHONE, "dark");
+    for (const [viewport, colorScheme] of LOOKS) await this.#look(name, viewport, colorScheme);
     await this.page.setViewportSize(DESKTOP);
   }
 }
