@@ -14,6 +14,13 @@ enum { PROBE_TIMEOUT_S = 1, LOCAL_TIMEOUT_S = 30 /* a gateway that reloads answe
 
 #define DEFAULT_URL "http://127.0.0.1:8080"
 
+void client_print_error(const struct client *client)
+{
+	fputs("tollgate: ", stderr);
+	terminal_print(slice_of_string(client->error), stderr);
+	fputc('\n', stderr);
+}
+
 bool client_fail(struct client *client, const char *format, ...)
 {
 	va_list values;
@@ -21,11 +28,8 @@ bool client_fail(struct client *client, const char *format, ...)
 	va_start(values, format);
 	vsnprintf(client->error, sizeof(client->error), format, values);
 	va_end(values);
-	if (!client->quiet) {
-		fputs("tollgate: ", stderr);
-		terminal_print(slice_of_string(client->error), stderr);
-		fputc('\n', stderr);
-	}
+	if (!client->quiet)
+		client_print_error(client);
 	return false;
 }
 

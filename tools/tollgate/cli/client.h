@@ -33,6 +33,7 @@ void client_close(struct client *client);
 
 /* Notes a failure, and prints it unless the client is quiet. Returns false. */
 bool client_fail(struct client *client, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void client_print_error(const struct client *client); /* the last failure */
 
 /* GETs and parses. Returns true on 200, and otherwise prints the error. The view lives until the next call. */
 bool client_get(struct client *client, const char *path);

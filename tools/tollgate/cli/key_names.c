@@ -1,9 +1,11 @@
 #include "tools/tollgate/cli/key_names.h"
 
+#include "core/text.h"
+
 #include <search.h>
 #include <stdlib.h>
 
-enum { KEY_ID_SIZE = 29, TIMEOUT_S = 5 };
+enum { KEY_ID_SIZE = 29, TIMEOUT_S = 5, SHOWN_IDS_MAX = 8 };
 
 static bool is_key_id(const char *word)
 {
@@ -65,48 +67,87 @@ void key_names_fini(struct key_names *names)
 	client_close(&names->client);
 }
 
+/* The keys that have one name. */
+struct matches {
+	struct key_ids {
+		unsigned count;
+		char first[SHOWN_IDS_MAX][KEY_ID_SIZE + 1];
+	} live, revoked;
+};
+
+static void note_match(const struct client *client, json_ref key, struct matches *matches)
+{
+	bool is_revoked = slice_equal(client_text(client, key, "status"), SLICE("revoked"));
+	struct key_ids *ids = is_revoked ? &matches->revoked : &matches->live;
+	struct slice id = client_text(client, key, "id");
+
+	if (ids->count < SHOWN_IDS_MAX)
+		snprintf(ids->first[ids->count], sizeof(ids->first[0]), "%.*s", (int)id.size, id.data);
+	ids->count++;
+}
+
+/* With `search` NULL it reads all keys. */
+static bool list_matches(struct client *client, const char *name, const char *search, struct matches *matches)
+{
+	const struct client_filter filters[] = {{"search", search}, {0}};
+	char cursor[CLIENT_CURSOR_BYTES] = "";
+
+	*matches = (struct matches){0};
+	do {
+		if (!client_get_page(client, "/admin/keys?limit=1000", filters, cursor))
+			return false;
+		for (json_ref key = client_first_row(client); key != JSON_NONE; key = json_next(client->parser, key))
+			if (slice_equal(client_text(client, key, "name"), slice_of_string(name)))
+				note_match(client, key, matches);
+	} while (*cursor);
+	return true;
+}
+
+/* Prints nothing, and leaves a failure in client->error. A gateway of 0.1.1 refuses the search with 400. */
+static bool find_matches(struct client *client, const char *name, struct matches *matches)
+{
+	bool good;
+
+	client->quiet = true;
+	good = list_matches(client, name, name, matches) ||
+	       (client->answer.status == 400 && list_matches(client, name, NULL, matches));
+	client->quiet = false;
+	return good;
+}
+
+/* The message has the ids, since a table on a narrow terminal lacks them. */
+static bool refuse_shared_name(struct client *client, const char *name, const struct key_ids *ids)
+{
+	char memory[SHOWN_IDS_MAX * (KEY_ID_SIZE + sizeof(", "))];
+	struct text list = text_over(memory, sizeof(memory));
+
+	for (unsigned i = 0; i < ids->count && i < SHOWN_IDS_MAX; i++) {
+		text_string(&list, i ? ", " : "");
+		text_string(&list, ids->first[i]);
+	}
+	return client_fail(client, "%u keys are called \"%s\" (give one of their ids: %.*s%s)", ids->count, name,
+		(int)list.size, memory, ids->count > SHOWN_IDS_MAX ? ", ..." : "");
+}
+
 bool key_id_of(struct client *client, const char *word, char id[static KEY_NAMES_ID_BYTES])
 {
-	char cursor[CLIENT_CURSOR_BYTES] = "";
-	unsigned live = 0, all = 0;
+	struct matches matches = {0};
+	const struct key_ids *ids;
 
-	snprintf(id, KEY_NAMES_ID_BYTES, "%s", word);
-	if (is_key_id(word))
-		return true;
-	do {
-		if (!client_get_page(client, "/admin/keys?limit=1000", NULL, cursor))
-			return false;
-		for (json_ref key = client_first_row(client); key != JSON_NONE; key = json_next(client->parser, key)) {
-			struct slice found = client_text(client, key, "id");
-
-			if (!slice_equal(client_text(client, key, "name"), slice_of_string(word)))
-				continue;
-			if (!live)
-				snprintf(id, KEY_NAMES_ID_BYTES, "%.*s", (int)found.size, found.data);
-			live += !slice_equal(client_text(client, key, "status"), SLICE("revoked"));
-			all++;
-		}
-	} while (*cursor);
-	if (live == 1 || all <= 1)
-		return true;
-	fprintf(stderr, "tollgate: %u keys are called \"%s\" (give an id from `tollgate keys list`)\n", all, word);
-	return false;
+	if (!is_key_id(word) && !find_matches(client, word, &matches)) {
+		client_print_error(client);
+		return false;
+	}
+	ids = matches.live.count ? &matches.live : &matches.revoked;
+	if (ids->count > 1)
+		return refuse_shared_name(client, word, ids);
+	snprintf(id, KEY_NAMES_ID_BYTES, "%s", ids->count ? ids->first[0] : word);
+	return true;
 }
 
 bool key_name_is_taken(struct client *client, const char *name)
 {
-	const struct client_filter filters[] = {{"search", name}, {0}};
-	char cursor[CLIENT_CURSOR_BYTES] = "";
-	bool is_taken = false;
+	struct matches matches;
 
-	client->quiet = true;
-	while (client_get_page(client, "/admin/keys?limit=1000", filters, cursor)) {
-		for (json_ref key = client_first_row(client); key != JSON_NONE; key = json_next(client->parser, key))
-			is_taken |= slice_equal(client_text(client, key, "name"), slice_of_string(name)) &&
-				    !slice_equal(client_text(client, key, "status"), SLICE("revoked"));
-		if (is_taken || !*cursor)
-			break;
-	}
-	client->quiet = false;
-	return is_taken;
+	return find_matches(client, name, &matches) && matches.live.count > 0;
 }

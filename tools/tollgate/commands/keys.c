@@ -107,6 +107,29 @@ static void print_line(const struct client *client, const char *member)
 	putchar('\n');
 }
 
+/* A model that lists no capabilities is refused nothing. */
+static bool can_chat(const struct client *client, json_ref model)
+{
+	const struct json_parser *json = client->parser;
+	json_ref capabilities = client_find(client, model, "capabilities");
+
+	if (capabilities == JSON_NONE)
+		return true;
+	for (json_ref name = json_first(json, capabilities); name != JSON_NONE; name = json_next(json, name))
+		if (slice_equal(json_string(json, name), SLICE("chat")))
+			return true;
+	return false;
+}
+
+/* In the last response, which is a list of models. Empty if there is none. */
+static struct slice first_chat_model(const struct client *client)
+{
+	for (json_ref model = client_first_row(client); model != JSON_NONE; model = json_next(client->parser, model))
+		if (can_chat(client, model))
+			return client_text(client, model, "id");
+	return SLICE_NONE;
+}
+
 /* The gateway's own list names a model that the key may use. An address for the admin API alone has none. */
 static void print_first_call(struct client *client)
 {
@@ -116,8 +139,8 @@ static void print_first_call(struct client *client)
 	client->quiet = true;
 	if (!client_get(client, "/v1/models") || client_find(client, 0, "data") == JSON_NONE)
 		return;
-	model = client_text(client, client_first_row(client), "id");
-	if (client_first_row(client) == JSON_NONE || !check_model_id(model) || !client_is_id(client->bearer))
+	model = first_chat_model(client);
+	if (!model.size || !check_model_id(model) || !client_is_id(client->bearer))
 		return;
 	printf("\n  curl %s/v1/chat/completions \\\n    -H 'Authorization: Bearer %s' \\\n"
 	       "    --json '{\"model\":\"%.*s\",\"messages\":[{\"role\":\"user\",\"content\":\"Hello\"}]}'\n",

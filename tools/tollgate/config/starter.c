@@ -4,6 +4,7 @@
 
 #include "core/kconfig.h"
 #include "core/rand.h"
+#include "route/providers/dialects/dialect.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/load.h"
 #include "route/settings/text.h"
@@ -284,7 +285,7 @@ const char *starter_example_model(const struct settings *settings)
 		const struct deployment_settings *deployment = settings->models[i].deployments;
 		const struct service *service = service_find(deployment->provider_name);
 
-		if (!first && !settings->models[i].unlisted)
+		if (!first && !settings->models[i].unlisted && dialect_model_lists(&settings->models[i], "chat"))
 			first = settings->models[i].id;
 		if (service && service->example && !settings->models[i].unlisted &&
 			strcmp(service->example, deployment->upstream_model) == 0)

@@ -19,20 +19,25 @@ function serve(user) {
   return user.serve([], { ITS_KEY: MASTER_KEY });
 }
 
-// A server that notes the keys that it is sent, and answers as a provider with one model.
-async function withListener(body) {
-  const keys = [], server = http.createServer((request, response) => {
-    keys.push(request.headers.authorization);
-    const answer = request.url.endsWith("/models") ? { data: [{ id: "gpt-4o-mini" }] } : chatAnswer("Hello");
-    request.resume().on("end", () => response.setHeader("content-type", "application/json").end(JSON.stringify(answer)));
-  });
+async function withServer(handle, body) {
+  const server = http.createServer(handle);
   await once(server.listen(0, "127.0.0.1"), "listening");
   try {
-    await body(`http://127.0.0.1:${server.address().port}`, keys);
+    await body(`http://127.0.0.1:${server.address().port}`);
   } finally {
     server.closeAllConnections();
     server.close();
   }
+}
+
+// A server that notes the keys that it is sent, and answers as a provider with these models.
+function withListener(body, models = ["gpt-4o-mini"]) {
+  const keys = [];
+  return withServer((request, response) => {
+    keys.push(request.headers.authorization);
+    const answer = request.url.endsWith("/models") ? { data: models.map((id) => ({ id })) } : chatAnswer("Hello");
+    request.resume().on("end", () => response.setHeader("content-type", "application/json").end(JSON.stringify(answer)));
+  }, (url) => body(url, keys));
 }
 
 const screenOf = async (user, words) => (await user.terminal(`tollgate ${words}`, { size: [160, 24] }).ended).screen;
@@ -88,6 +93,47 @@ const tests = {
     assert.equal((await user.tollgate("keys create --name sho")).stderr, "");
     await gateway.stop();
   },
+
+  async "a name that several keys have is refused with their ids"(user) {
+    const gateway = await serve(user), ids = [];
+    const create = async () => ids.push(JSON.parse(await user.shell("tollgate keys create --name shop --json")).id);
+    const refusal = async () => (await user.tollgate("keys show shop")).stderr;
+    while (ids.length < 3) await create();
+    await user.shell(`tollgate keys revoke ${ids[0]}; tollgate keys create --name shopping`);
+    assert.deepEqual((await refusal()).match(/vk_\w+/g)?.sort(), ids.slice(1).sort());
+    await user.shell(`tollgate keys revoke ${ids[1]}; tollgate keys revoke shop`);
+    assert.deepEqual((await refusal()).match(/vk_\w+/g)?.sort(), ids.toSorted());
+    while (ids.length < 13) await create();
+    assert.match(await refusal(), /10 keys are called "shop" .*: (vk_\w{26}, ){8}\.\.\.\)\n$/);
+    await gateway.stop();
+  },
+
+  async "the gateway searches for a key's name, unless it refuses that as 0.1.1 does"(user) {
+    const gateway = await serve(user);
+    for (const [canSearch, expected] of [[true, ["app"]], [false, ["app", null]]]) {
+      const searches = [];
+      const forward = (request, response) => {
+        const url = new URL(request.url, user.base);
+        if (url.pathname === "/admin/keys") searches.push(url.searchParams.get("search"));
+        if (!canSearch) url.search = url.search.replace("search=", "unknown=");
+        http.get(url, { headers: request.headers }, (reply) => reply.pipe(response.writeHead(reply.statusCode, reply.headers)));
+      };
+      await withServer(forward, async (url) => {
+        assert.match(await user.shell("tollgate keys show app 2>&1", { TOLLGATE_URL: url, TOLLGATE_MASTER_KEY: MASTER_KEY }), /^id: vk_/);
+      });
+      assert.deepEqual(searches, expected);
+    }
+    await gateway.stop();
+  },
+
+  "the first call that is suggested names a model that chats": (user) => withListener(async (provider) => {
+    const gateway = await user.serve(["--listen", user.address, "--no-config"], { OPENAI_API_KEY: "a-key", OPENAI_BASE_URL: `${provider}/v1` });
+    await gateway.until(/"model":"openai\/unheard-of"/);
+    const created = await screenOf(user, "keys create --name shop");
+    assert.match(await user.shell(created.slice(created.indexOf("curl"))), /"content":"Hello"/);
+    assert.doesNotMatch(await screenOf(user, "keys create --name index --model text-embedding-3-small"), /curl/);
+    await gateway.stop();
+  }, ["text-embedding-3-small", "unheard-of"]),
 
   "init in a second terminal writes what is served, and the file starts in both": (user) => withListener(async (provider, keys) => {
     const first = { OPENAI_API_KEY: "the-real-key", OPENAI_BASE_URL: `${provider}/v1` };
