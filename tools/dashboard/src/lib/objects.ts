@@ -171,7 +171,11 @@ export function useKeys() {
 }
 
 export const useIds = (path: string) => useList<{ id: string }>(path).rows.map(({ id }) => id);
-export const useModelNames = () => ["auto", ...useIds("/admin/models")];
+
+/** A model that lists no capabilities is refused nothing. */
+export const chatModelIds = (models: { id: string; capabilities?: string[] }[]) =>
+  models.filter(({ capabilities }) => !capabilities?.length || capabilities.includes("chat")).map(({ id }) => id);
+export const useChatModels = () => ["auto", ...chatModelIds(useList<Model>("/admin/models").rows)];
 
 export function useWorkspaceField(): Field {
   return { path: "workspace", label: "Workspace", placeholder: "default", choices: useIds("/admin/workspaces") };

@@ -16,6 +16,7 @@ export function chooseUtc(utc: boolean) {
 
 /** For the parameter time_zone. */
 export const zoneName = () => (inUtc.value ? null : localZone);
+export const zoneWords = () => (inUtc.value ? "UTC" : "local time");
 export const zoned = (title: string) => `${title} (${inUtc.value ? "UTC" : "local"})`;
 
 export const toClock = (ms: number) => (inUtc.value ? ms : ms - new Date(ms).getTimezoneOffset() * 60_000);

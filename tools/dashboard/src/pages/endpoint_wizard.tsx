@@ -11,7 +11,7 @@ import {
   type Deployment,
   REQUEST_LIMIT_FIELDS,
   type Stored,
-  useModelNames,
+  useChatModels,
 } from "../lib/objects";
 import { rulesField } from "../lib/policies";
 
@@ -130,7 +130,7 @@ export function Wizard({
   const [at, setAt] = useState(0);
   const [edits, setEdits] = useState<Edits>({});
   const task = useTask();
-  const all = steps(useModelNames(), useFailoverChoices(), !endpoint);
+  const all = steps(useChatModels(), useFailoverChoices(), !endpoint);
   const { about, fields = [] } = all[at] ?? {};
   const isLast = at === all.length - 1;
   const base = endpoint ?? { streaming_enabled: true };

@@ -135,7 +135,7 @@ export function Keys() {
             { title: "Status", cell: (key) => <State of={key.status} />, sortBy: (key) => key.status },
             boundsColumn,
             {
-              title: "Expires",
+              title: "Expires (UTC)",
               cell: (key) => key.expires_at && <time>{day(key.expires_at)}</time>,
               sortBy: (key) => key.expires_at ?? "never",
             },

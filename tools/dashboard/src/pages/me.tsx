@@ -12,7 +12,7 @@ import { ApiError, ask, refresh, toast } from "../lib/api";
 import { DAY_MS, compact, count, duration, percent, price, roundedUsd, sentence } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
-import type { Spend } from "../lib/objects";
+import { type Spend, chatModelIds } from "../lib/objects";
 import { leave, secretExpiry } from "../lib/oidc";
 import { type Range, STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
 import { withQuery } from "../lib/router";
@@ -59,6 +59,7 @@ interface Call {
 interface Model {
   id: string;
   context_window?: number;
+  capabilities?: string[];
   price?: { input: number; output: number };
 }
 
@@ -236,7 +237,7 @@ function Token() {
 function Connect({ models }: { models: Model[] }) {
   const [client, setClient] = useState(Object.keys(SNIPPETS)[0] ?? "");
   const [chosen, setChosen] = useState("");
-  const choices = models.map(({ id }) => id);
+  const choices = chatModelIds(models);
   const model = chosen || (choices[0] ?? "");
   const snippet = SNIPPETS[client]?.(location.origin, model || "MODEL");
   const credential = bearer() ? "your key" : "your token";

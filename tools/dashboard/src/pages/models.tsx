@@ -14,7 +14,7 @@ import { compact, price, words } from "../lib/format";
 import { useList } from "../lib/hooks";
 import type { JsonObject } from "../lib/json";
 import type { Nusd } from "../lib/money";
-import { type Key, type Model, useKeys, useModelNames } from "../lib/objects";
+import { type Key, type Model, useChatModels, useKeys } from "../lib/objects";
 import { withQuery } from "../lib/router";
 import { AddModel, ModelActions } from "./model_forms";
 
@@ -68,7 +68,7 @@ function DryRun() {
   const [plan, setPlan] = useState<Plan>();
   const fields: Field[] = [
     { path: "key", label: "Key", ...useKeys().active, placeholder: "Choose", required: true },
-    { path: "model", label: "Model", choices: useModelNames(), placeholder: "auto" },
+    { path: "model", label: "Model", choices: useChatModels(), placeholder: "auto" },
     { path: "content", label: "Prompt", kind: "prose", required: true },
   ];
 

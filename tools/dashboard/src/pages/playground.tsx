@@ -8,7 +8,7 @@ import { asCurl } from "../lib/curl";
 import { type Edits, type Field, applyEdits } from "../lib/fields";
 import { useTask } from "../lib/hooks";
 import { type JsonObject, printJson } from "../lib/json";
-import { useModelNames } from "../lib/objects";
+import { useChatModels } from "../lib/objects";
 
 const PATH = "/v1/chat/completions";
 const DEFAULTS = { stream: true };
@@ -100,7 +100,7 @@ function Side({
 }
 
 export function Playground() {
-  const models = useModelNames();
+  const models = useChatModels();
   const sides = [useSide("First", models[0]), useSide("Second", models[1])];
   const [edits, setEdits] = useState<Edits>({});
   const task = useTask();

@@ -11,7 +11,7 @@ import { nameOf } from "../lib/names";
 import type { Receipt, Spend } from "../lib/objects";
 import { boundMs, useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
-import { inUtc } from "../lib/zone";
+import { zoneWords } from "../lib/zone";
 import { ReceiptDetail } from "./receipt_detail";
 
 const PAGE_ROWS = 1000;
@@ -75,7 +75,7 @@ function Timeline({ calls }: { calls: Call[] }) {
         about={
           calls[0] && (
             <>
-              From <Time of={calls[0].timestamp} /> {inUtc.value ? "UTC" : "local time"}, with the key{" "}
+              From <Time of={calls[0].timestamp} /> {zoneWords()}, with the key{" "}
               {[...new Set(calls.map((call) => nameOf(call.key_id)))].join(", ")}.
             </>
           )

@@ -1,6 +1,6 @@
 // The page of a key's holder, at the clients' listener of a gateway whose admin API has another.
 import assert from "node:assert/strict";
-import { eventually, freePort, openWorld, run } from "../support/harness.mjs";
+import { MASTER_KEY, eventually, freePort, openWorld, run } from "../support/harness.mjs";
 import { ROUTES, callAs, holdersConfiguration, secretOf } from "../support/holders.mjs";
 import { startRealIssuer } from "../support/issuers.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
@@ -10,7 +10,8 @@ const PYTHON = new URL("../../.venv/bin/python", import.meta.url).pathname;
 async function open(build) {
   const [port, adminPort] = [await freePort(), await freePort()], home = [`http://127.0.0.1:${port}/ui/`];
   const issuer = await startRealIssuer({ people: { ada: { email: "ada@example.org" } }, clients: [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }] });
-  const world = await openWorld(build, { port, admin: `  address: 127.0.0.1:${adminPort}\n`, extra: holdersConfiguration(issuer, ", client_id: dashboard") });
+  const extraModels = "  - { id: other/vectors, provider: mock, upstream_model: mock, capabilities: [embeddings] }\n";
+  const world = await openWorld(build, { port, extraModels, admin: `  address: 127.0.0.1:${adminPort}\n`, extra: holdersConfiguration(issuer, ", client_id: dashboard") });
   return { ...world, base: `http://127.0.0.1:${port}`, admins: { base: `http://127.0.0.1:${adminPort}` }, close: () => world.close().finally(issuer.close) };
 }
 
@@ -56,6 +57,18 @@ const tests = {
     await tab.fill({ Client: ["Codex"] });
     const read = "import sys, tomllib; c = tomllib.loads(sys.argv[1]); print(c['model'], c['model_providers'][c['model_provider']]['base_url'])";
     assert.equal((await run(PYTHON, ["-c", read, await tab.code()])).stdout, `test/mock ${world.base}/v1\n`);
+  },
+
+  async "the settings and the playground offer only models that chat"(tab, world) {
+    const { secret } = await admin(world.admins, "POST", "keys", { name: "mixed", models: ["other/vectors", "test/mock"] });
+    await tab.open("me", null);
+    await tab.submit({ "Virtual key": secret }, "Show");
+    assert.equal((await tab.table("Models")).length, 2);
+    assert.deepEqual(await tab.field("Model").locator("option").allTextContents(), ["test/mock"]);
+    await tab.page.goto(`${world.admins.base}/ui/playground`);
+    await tab.signIn(MASTER_KEY);
+    const offered = await tab.field("Model", tab.card("First")).locator("option").allTextContents();
+    assert.deepEqual([offered.includes("test/mock"), offered.includes("other/vectors")], [true, false]);
   },
 
   async "a person signs in, and sees nothing of the key that she shares"(tab, world) {

@@ -56,6 +56,17 @@ export const reading = {
     await tab.click("Use UTC");
   },
 
+  async "a replay tells its range in the zone in which it was chosen"(tab) {
+    await tab.open("what-if");
+    await tab.click("7d");
+    await tab.click("Replay");
+    await tab.sees(/receipts between \S+ 00:00:00 and .* local time\./);
+    await tab.click("Use UTC");
+    await tab.click("Replay");
+    await tab.sees(/receipts between \S+ 00:00:00 and .* UTC\./);
+    await tab.click("Use UTC");
+  },
+
   async "a host without the browser's zone gives UTC"(tab) {
     tab.expectFailure("400");
     await tab.page.route(/time_zone=/, (route) => route.continue({ url: route.request().url().replace("Asia", "Mars") }));
