@@ -97,7 +97,11 @@ const tests = {
   async "a name that several keys have is refused with their ids"(user) {
     const gateway = await serve(user), ids = [];
     const create = async () => ids.push(JSON.parse(await user.shell("tollgate keys create --name shop --json")).id);
-    const refusal = async () => (await user.tollgate("keys show shop")).stderr;
+    async function refusal() {
+      const { code, stdout, stderr } = await user.tollgate("keys show shop");
+      assert.deepEqual([code, stdout], [1, ""]);
+      return stderr;
+    }
     while (ids.length < 3) await create();
     await user.shell(`tollgate keys revoke ${ids[0]}; tollgate keys create --name shopping`);
     assert.deepEqual((await refusal()).match(/vk_\w+/g)?.sort(), ids.slice(1).sort());
@@ -131,7 +135,9 @@ const tests = {
     await gateway.until(/"model":"openai\/unheard-of"/);
     const created = await screenOf(user, "keys create --name shop");
     assert.match(await user.shell(created.slice(created.indexOf("curl"))), /"content":"Hello"/);
-    assert.doesNotMatch(await screenOf(user, "keys create --name index --model text-embedding-3-small"), /curl/);
+    const forEmbeddings = await screenOf(user, "keys create --name index --model text-embedding-3-small");
+    assert.match(forEmbeddings, /^secret: /m);
+    assert.doesNotMatch(forEmbeddings, /curl|no model matches/);
     await gateway.stop();
   }, ["text-embedding-3-small", "unheard-of"]),
 
