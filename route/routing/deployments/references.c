@@ -118,7 +118,10 @@ static bool is_item_reference(const struct json_parser *json, json_ref item)
 	return slice_equal(type, SLICE("item_reference"));
 }
 
-/* A provider opens gs://, s3:// and Google's files/ID with its credential. Bare base64 has no colon. */
+/*
+ * A provider opens gs://, s3:// and the like with its credential. A value without a colon is bare base64, unless it is
+ * Google's files/ID.
+ */
 static bool is_private_address(struct slice media)
 {
 	struct slice head = slice_of(media.data, media.size < MEDIA_HEAD_BYTES ? media.size : MEDIA_HEAD_BYTES);

@@ -23,7 +23,7 @@ struct slice key_name(struct key_names *names, struct slice id);
  */
 bool key_id_of(struct client *client, const char *word, char id[static KEY_NAMES_ID_BYTES]);
 
-/* Whether a key that is not revoked has this name. Prints nothing: a gateway that cannot be asked has none. */
+/* Whether a key that is not revoked has this name. Prints nothing, and returns false if the request fails. */
 bool key_name_is_taken(struct client *client, const char *name);
 
 #endif

@@ -107,7 +107,7 @@ static void print_line(const struct client *client, const char *member)
 	putchar('\n');
 }
 
-/* A model that lists no capabilities is refused nothing. */
+/* A model that lists no capabilities counts as a chat model. */
 static bool can_chat(const struct client *client, json_ref model)
 {
 	const struct json_parser *json = client->parser;

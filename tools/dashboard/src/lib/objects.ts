@@ -172,7 +172,7 @@ export function useKeys() {
 
 export const useIds = (path: string) => useList<{ id: string }>(path).rows.map(({ id }) => id);
 
-/** A model that lists no capabilities is refused nothing. */
+/** A model that lists no capabilities counts as a chat model. */
 export const chatModelIds = (models: { id: string; capabilities?: string[] }[]) =>
   models.filter(({ capabilities }) => !capabilities?.length || capabilities.includes("chat")).map(({ id }) => id);
 export const useChatModels = () => ["auto", ...chatModelIds(useList<Model>("/admin/models").rows)];
