@@ -73,10 +73,10 @@ static bool place_setting(struct job *job, const struct change_setting *setting,
 	else if (change->id[0])
 		item = edit_print(job->edit, " id=%s", change->id);
 	job->path = setting->path;
+	*placed = (struct yaml_setting){.append = setting->append};
 	placed->path = slice_of_string(edit_print(job->edit, "%s%s %.*s", change_target_names[change->target], item,
 		(int)setting->path.size, setting->path.data));
 	placed->value = value ? yaml_print(&job->patch, value, false) : SLICE_NONE;
-	placed->append = setting->append;
 	return placed->value.data;
 }
 

@@ -171,6 +171,16 @@ const tests = {
     assert.equal(await provider(), "slow");
   }),
 
+  "performance: a weight that comes from a variable is left alone": withModels([
+    `id: spread, upstream_model: mock, ${ONE}, deployments: [{ provider: slow }, { provider: quick, weight: "\${STANDBY:-0}" }]`], async (world) => {
+    await together(12, (n) => call(world, "spread", hard(n)));
+    await inTurn(20, (n) => call(world, "spread", hard(n), { "x-routing-hints": { prefer_providers: ["quick"] } }));
+    const { id } = await theOne(world, "faster_deployment", "performance");
+    const { http: status, error } = await admin(world, "POST", `/recommendations/${id}/apply`);
+    assert.deepEqual([status, error?.code], [409, "cannot_edit"]);
+    assert.match(error.message, /weight takes its value from a variable/);
+  }),
+
   "performance: the same model is faster under another id, and another model does not count": withModels([
     `id: far, provider: slow, upstream_model: mock, ${ONE}`, `id: near, provider: quick, upstream_model: mock, ${ONE}`,
     `id: unlike, provider: quick, upstream_model: mock-unlike, ${ONE}`], async (world) => {
