@@ -2,7 +2,7 @@
 #ifndef BENCH_MICRO_PLANNER_H
 #define BENCH_MICRO_PLANNER_H
 
-#include "route/serve/model/internal.h"
+#include "route/serve/model/state/call.h"
 
 struct planner {
 	struct services services;

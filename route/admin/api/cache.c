@@ -3,7 +3,8 @@
 
 #include "core/json_write.h"
 #include "route/content/cache/purge.h"
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/shard.h"
 #include "route/content/semantic/semantic.h"
 #include "route/settings/tables.h"
 

@@ -6,7 +6,8 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/serve/model/call.h"
+#include "route/serve/model/state/call.h"
+#include "route/serve/model/shard.h"
 
 enum { CALLS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 64 };
 

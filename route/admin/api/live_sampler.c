@@ -2,7 +2,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
 #include "route/serve/model/shard.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/parts.h"

@@ -3,8 +3,8 @@
 
 #include "core/json_write.h"
 #include "core/kconfig.h"
-#include "route/serve/model/semantic_embedding.h"
-#include "route/serve/model/semantic.h"
+#include "route/serve/model/cache/semantic_embedding.h"
+#include "route/serve/model/cache/semantic.h"
 #include "route/serve/residency/residency.h"
 #include "route/serve/request/authenticate.h"
 

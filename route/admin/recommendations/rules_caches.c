@@ -1,7 +1,7 @@
 /* Requests that repeat, wholly or in their beginning, while no cache serves them. */
 #include "route/admin/recommendations/rules_savings.h"
 
-#include "route/serve/model/recall.h"
+#include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/outcome.h"
 
 #include <inttypes.h>

@@ -3,7 +3,7 @@
 #include "route/admin/recommendations/rules_substitute.h"
 
 #include "route/routing/auto/rank.h"
-#include "route/serve/model/sample.h"
+#include "route/serve/model/routing/sample.h"
 #include "route/admin/what_if/outcome.h"
 
 #include <inttypes.h>

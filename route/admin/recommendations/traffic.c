@@ -1,7 +1,7 @@
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/routing/auto/agreement.h"
-#include "route/serve/model/recall.h"
+#include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 

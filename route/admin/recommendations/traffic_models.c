@@ -2,7 +2,8 @@
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/routing/deployments/allowed.h"
-#include "route/serve/model/sample.h"
+#include "route/serve/model/routing/sample.h"
+#include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 

@@ -2,7 +2,7 @@
 #include "route/admin/recommendations/traffic.h"
 
 #include "route/content/cache/policy.h"
-#include "route/serve/model/recall.h"
+#include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/rows.h"
 
 #define XXH_INLINE_ALL

@@ -1,9 +1,11 @@
 /* A replay's attempts: a deployment fails if it failed that call in the past, and otherwise serves it. */
 #include "route/admin/what_if/replay.h"
 
-#include "route/serve/model/cost.h"
-#include "route/serve/model/recall.h"
-#include "route/serve/model/replayed.h"
+#include "route/serve/model/billing/cost.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/steps.h"
 #include "route/metering/limits/book.h"
 
 #include <sys/param.h>

@@ -1,7 +1,6 @@
 #include "route/admin/what_if/meters.h"
 
-#include "route/serve/model/internal.h"
-#include "route/serve/model/levels.h"
+#include "route/serve/model/replay/levels.h"
 #include "route/admin/what_if/rows.h"
 #include "store/scan/scan.h"
 

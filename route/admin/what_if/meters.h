@@ -1,13 +1,14 @@
 /*
  * Keeps a replay's limits and budgets true to the past. A "line" is one limit or budget, whose meter counts what the
  * replay admits. Its drift is that amount minus what the past admitted, so its level minus its drift is the past's
- * level, as far as receipts show. If a call recorded another level (route/serve/model/levels.h), usage that receipts do
- * not show took the difference, which is added during that call's admission. The ordinary limit code then decides.
+ * level, as far as receipts show. If a call recorded another level (route/serve/model/replay/levels.h), usage that
+ * receipts do not show took the difference, which is added during that call's admission. The ordinary limit code then
+ * decides.
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_METERS_H
 #define ROUTE_ADMIN_WHAT_IF_METERS_H
 
-#include "route/serve/model/call.h"
+#include "route/serve/model/state/call.h"
 #include "route/admin/what_if/outcome.h"
 
 struct meters {

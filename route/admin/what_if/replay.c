@@ -1,10 +1,11 @@
 #include "route/admin/what_if/replay.h"
 
-#include "route/serve/model/cache.h"
-#include "route/serve/model/levels.h"
-#include "route/serve/model/recall.h"
-#include "route/serve/model/replayed.h"
-#include "route/serve/model/shadow.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/replay/levels.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/state/shadow.h"
 
 #include <errno.h>
 #include <stdlib.h>

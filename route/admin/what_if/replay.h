@@ -1,6 +1,7 @@
 /*
  * Rebuilds a call from a receipt, and runs it through the gateway's own steps from the plan to the settlement. The
- * receipt's facts stand in for the request (route/serve/model/recall.h) and the providers' responses (attempts.c).
+ * receipt's facts stand in for the request (route/serve/model/replay/recall.h) and the providers' responses
+ * (attempts.c).
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_REPLAY_H
 #define ROUTE_ADMIN_WHAT_IF_REPLAY_H

@@ -5,7 +5,7 @@
 #ifndef ROUTE_ADMIN_WHAT_IF_WORLD_H
 #define ROUTE_ADMIN_WHAT_IF_WORLD_H
 
-#include "route/serve/model/call.h"
+#include "route/serve/model/state/call.h"
 
 struct tenant_tables;
 

@@ -2,7 +2,7 @@
  * Which credential served a conversation last. A provider's prompt cache and signatures belong to one account, so
  * later turns go there again. All shards share one table of fixed size without a lock. A conversation that loses its
  * slot is balanced like a new one. A cluster uses no table, but a hash from the first turn on. The table also holds the
- * models of `auto`, under names of their own: route/serve/model/prompt_cache.c.
+ * models of `auto`, under names of their own: route/serve/model/routing/prompt_cache.c.
  */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_STICKY_H
 #define ROUTE_ROUTING_DEPLOYMENTS_STICKY_H

@@ -112,7 +112,7 @@ struct fact_latency {
 
 /* ---- limits and budgets ---- */
 
-/* How much of a limit other calls had taken: route/serve/model/levels.h. */
+/* How much of a limit other calls had taken: route/serve/model/replay/levels.h. */
 struct fact_level {
 	uint64_t line, below /* 0: no bound */, least;
 };

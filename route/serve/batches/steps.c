@@ -2,7 +2,7 @@
 #include "route/serve/batches/batches.h"
 
 #include "route/serve/batches/intake.h"
-#include "route/serve/model/assets.h"
+#include "route/serve/model/routing/assets.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,17 +1,16 @@
-# The table of steps, and the ways in.
-obj-y += shard.o client.o explain.o metrics.o steps.o
-# The steps, and what they share.
-obj-y += answer.o attempts.o auto.o bill.o bounds.o budget.o choice.o cost.o credential.o endpoint.o endpoint_schema.o headers.o hedge.o
-obj-y += keep.o limits.o output.o plan.o plan_refusal.o price.o read.o receipt.o client_stream.o shadow.o
-obj-y += cache_find.o cache_play.o cache_share.o cache_store.o cache_vectors.o
-obj-y += guard_answer.o guard_request.o
-obj-y += savings.o side_cost.o side_models.o side_thread.o unfinished.o
-obj-y += semantic_embedding.o semantic.o semantic_verify.o
-# What a call notes for a replay, and for recommendations.
-obj-y += levels.o recall.o sample.o
+obj-y += state/call.o state/shadow.o
+obj-y += replay/levels.o replay/recall.o
+obj-y += billing/bill.o billing/bounds.o billing/budget.o billing/cost.o billing/credential.o billing/limits.o billing/output.o
+obj-y += billing/price.o billing/savings.o billing/side_cost.o billing/side_models.o billing/side_thread.o billing/unfinished.o
+obj-y += intake/endpoint.o intake/endpoint_schema.o intake/read.o
+obj-y += routing/assets.o routing/auto.o routing/choice.o routing/plan.o routing/plan_refusal.o routing/prompt_cache.o routing/sample.o
+obj-y += response/client_stream.o response/headers.o response/summary.o
+obj-y += guardrails/guard_answer.o guardrails/guard_request.o
+obj-y += conversations/background.o conversations/keep.o conversations/keep_conversation.o
+obj-y += cache/cache_find.o cache/cache_play.o cache/cache_share.o cache/cache_store.o cache/cache_vectors.o
+obj-y += cache/semantic.o cache/semantic_embedding.o cache/semantic_verify.o
+obj-y += answer.o attempts.o client.o explain.o hedge.o line.o metrics.o receipt.o shadow.o shard.o steps.o
 test-y += steps_test
 steps_test-y := tests/admission.o tests/attempts.o tests/bodies.o tests/cache.o tests/driver.o tests/ending.o tests/intake.o tests/memory.o
 steps_test-y += tests/assets.o tests/background.o tests/guardrails.o tests/memo.o tests/semantic.o tests/users.o
 $B/route/serve/model/tests/steps_test: $B/route/serve/attempt/tests/models.o $B/route/serve/call/tests/fixture.o $B/route/serve/call/tests/twins.o
-obj-y += assets.o line.o prompt_cache.o
-obj-y += background.o keep_conversation.o

@@ -1,10 +1,11 @@
 /* The step that prepares a model's response, and what a model call adds to the shared final steps. */
-#include "route/serve/model/background.h"
-#include "route/serve/model/cache.h"
-#include "route/serve/model/guard.h"
-#include "route/serve/model/internal.h"
-#include "route/serve/model/summary.h"
-#include "route/serve/model/unfinished.h"
+#include "route/serve/model/conversations/background.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/response/response.h"
+#include "route/serve/model/steps.h"
+#include "route/serve/model/billing/unfinished.h"
 
 #include <assert.h>
 
@@ -31,7 +32,7 @@ static bool prepare_stream_end(struct model_call *call, struct attempt *attempt)
 	if (call->payload.stream) {
 		struct slice rest = summary_open(call->request->dialect, attempt->answer.last, &end);
 
-		bill_print_summary(call, attempt, &end);
+		summary_print(call, attempt, &end);
 		summary_close(call->request->dialect, rest, &end);
 	} else {
 		text_add(&end, attempt->answer.last);

@@ -2,15 +2,19 @@
  * The steps that make attempts: one candidate after another, until one serves or none is left. A hedge is a second
  * attempt beside the first; a continuation follows a stream that broke. This file is the sink of every attempt.
  */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/response/response.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/steps.h"
 
 #include "core/clock.h"
-#include "route/serve/model/cache.h"
-#include "route/serve/model/levels.h"
-#include "route/serve/model/prompt_cache.h"
-#include "route/serve/model/recall.h"
-#include "route/serve/model/replayed.h"
-#include "route/serve/model/unfinished.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/conversations/background.h"
+#include "route/serve/model/replay/levels.h"
+#include "route/serve/model/routing/prompt_cache.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/unfinished.h"
 
 #include <assert.h>
 
@@ -81,7 +85,13 @@ static bool on_commit(struct attempt *attempt)
 	count_overhead(call, request_now_ns(call->request));
 	call->base.overhead_ns +=
 		attempt->http.started_ns - attempt->started_ns; /* a large request was written meanwhile */
-	return attempt->state == ATTEMPT_STREAMING ? client_stream_commit(call, attempt) : true;
+	if (attempt->state != ATTEMPT_STREAMING)
+		return true;
+	if (!client_stream_commit(call, attempt))
+		return false;
+	if (call->background)
+		background_accept(call);
+	return true;
 }
 
 /* A client that reads slowly holds back its own provider, unless others share the stream. */
@@ -90,7 +100,7 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 	struct model_call *call = attempt->options.user;
 	bool followed = call->cache && cache_record(call, bytes);
 
-	if (!client_stream_write(call, bytes) && !followed)
+	if (!guard_write_stream(call, bytes) && !followed)
 		attempt_pause(attempt, PAUSE_CLIENT);
 }
 
@@ -100,7 +110,7 @@ static void on_summarize(struct attempt *attempt, struct text *json)
 	size_t from = json->size;
 
 	bill_charge(call, attempt);
-	bill_print_summary(call, attempt, json);
+	summary_print(call, attempt, json);
 	if (!json->full)
 		call->bill.summary = slice_after(text_slice(json), from);
 }

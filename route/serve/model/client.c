@@ -1,8 +1,9 @@
 /* The routes of model calls, and their handlers for a request's events: head, body, slow reading, end. */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/response/response.h"
+#include "route/serve/model/steps.h"
 
 #include "route/serve/attempt/upload.h"
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
 
 /* ---- a form that is sent upstream as it arrives ---- */
 

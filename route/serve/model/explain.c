@@ -1,5 +1,7 @@
 /* Reads and plans a call without making it, and reports its score, rule, candidates and skipped candidates. */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/intake/intake.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/shard.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"

@@ -3,7 +3,8 @@
  * candidate beside it. The first to deliver content or a whole response wins; the other is cancelled and charged.
  * Credentials with limits of their own are not hedged, since a call asks only one of them at a time.
  */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/steps.h"
 
 static struct hedge_share *share_of(const struct model_call *call)
 {

@@ -2,11 +2,14 @@
 #include "route/serve/model/line.h"
 
 #include "route/metering/money/hourly.h"
-#include "route/serve/model/assets.h"
-#include "route/serve/model/guard.h"
-#include "route/serve/model/internal.h"
-#include "route/serve/model/output.h"
-#include "route/serve/model/side_calls.h"
+#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/intake/intake.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/steps.h"
+#include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/side_calls.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -187,6 +190,7 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	}
 	request->events = &events;
 	assets->line = line;
+	assets->batch_dialect = line->dialect;
 	if (line->option)
 		assets->credential = facts_name(slice_of_string(line->option->of->credential->name));
 	call->assets = assets;

@@ -1,9 +1,9 @@
 /* What is counted and logged of a model call, and those metrics as Prometheus text. */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/steps.h"
 
 #include "core/clock.h"
 #include "route/serve/attempt/trace.h"
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
 
 static void count_by_model(const struct model_call *call, struct model_series *series)
 {

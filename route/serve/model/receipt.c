@@ -1,15 +1,18 @@
 /* The fields of a receipt that only model calls have, and the facts that a replay needs. */
-#include "route/serve/model/internal.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/steps.h"
 
 #include "core/clock.h"
-#include "route/serve/model/cache.h"
-#include "route/serve/model/cost.h"
-#include "route/serve/model/levels.h"
-#include "route/serve/model/output.h"
-#include "route/serve/model/recall.h"
-#include "route/serve/model/savings.h"
-#include "route/serve/model/shadow.h"
-#include "route/serve/model/unfinished.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/billing/cost.h"
+#include "route/serve/model/replay/levels.h"
+#include "route/serve/model/billing/output.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/savings.h"
+#include "route/serve/model/state/shadow.h"
+#include "route/serve/model/billing/unfinished.h"
 #include "route/serve/request/unpriced.h"
 
 static struct slice optional(const char *string)
@@ -184,7 +187,7 @@ static struct slice finish_facts(struct model_call *call)
 	if (!is_replayable(call))
 		return SLICE("");
 	if (call->bill.charged && !tokens_tell_charge(call, call->bill.charged))
-		recall_note_charge(call, FACT_CHARGE, call->bill.charged);
+		bill_note_charge(call, FACT_CHARGE, call->bill.charged);
 	if (key->asked && !call->base.limits.only_counted) {
 		levels_note_rates(call, key, 0);
 		if (key->ask.price_count)

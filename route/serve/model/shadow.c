@@ -4,15 +4,13 @@
  * operator learns from their own traffic what the small model's answers are worth. A trial does the same for samples of
  * the simple requests that name a model, with the model that might take them over.
  */
-#include "route/serve/model/shadow.h"
+#include "route/serve/model/state/shadow.h"
 
 #include "core/kconfig.h"
 #include "route/routing/auto/agreement.h"
-#include "route/serve/model/internal.h"
-#include "route/serve/model/sample.h"
-#include "route/serve/model/semantic.h"
-
-enum { SHADOWS_AT_ONCE = 8 /* background shadows per shard */ };
+#include "route/serve/model/steps.h"
+#include "route/serve/model/routing/sample.h"
+#include "route/serve/model/cache/semantic.h"
 
 /* ---- what an answer says ---- */
 
@@ -55,84 +53,6 @@ static struct slice text_of_answer(struct model_call *call)
 	if (json_type(json, content) == JSON_ARRAY)
 		return join_texts(call, content);
 	return json_string(json, content);
-}
-
-/* ---- a shadow's life ---- */
-
-static void soon(struct shadow *shadow, timer_expired *function)
-{
-	const struct request *request = shadow->call->request;
-
-	timer_init(&shadow->timer, function);
-	timer_arm(request_timers(request), &shadow->timer, request_now_ns(request));
-}
-
-static void start(struct timer *timer)
-{
-	struct model_call *call = container_of(timer, struct shadow, timer)->call;
-
-	call->payload.body = call->request->http->body;
-	call->payload.complete_ns = request_now_ns(call->request);
-	call_start(&call->base, CALL_READ);
-}
-
-/* No client sent a shadow, so it counts in usage and cost but not in requests. */
-static void end(struct timer *timer)
-{
-	struct model_call *call = container_of(timer, struct shadow, timer)->call;
-
-	call_count_usage(call);
-	metric_add(&call->base.shard->metrics.cost_nusd, (uint64_t)call->base.charge.cost.total_nusd);
-	call->shard->shadow_count -= call->shadow->kind->background;
-	request_release(call->shadow->original);
-	request_release(call->request);
-}
-
-struct model_call *shadow_start(
-	struct request *original, const struct shadow_kind *kind, enum api api, const char *model, struct slice body)
-{
-	static const struct request_events events = {.freed = model_call_free};
-	struct request *request = request_open_internal(original, body);
-	struct shadow *shadow;
-	struct text reason;
-	struct model_call *call;
-
-	if (!request)
-		return NULL;
-	shadow = arena_alloc(&request->arena, sizeof(*shadow));
-	reason = arena_text(&request->arena, kind->reason.size + REQUEST_ID_BYTES);
-	call = shadow && !reason.full ? model_call_make(request, api) : NULL;
-	if (!call) {
-		request_release(request);
-		return NULL;
-	}
-	request->events = &events;
-	request_hold(original);
-	*shadow = (struct shadow){.kind = kind, .original = original, .call = call};
-	text_add(&reason, kind->reason);
-	text_add(&reason, request_id(original));
-	call->base.receipt.reason = text_slice(&reason);
-	call->model_name = slice_of_string(model);
-	call->shadow = shadow;
-	call->base.own_tag = kind->name;
-	call->shard->shadow_count += kind->background;
-	soon(shadow, start);
-	return call;
-}
-
-void shadow_attribute(struct model_call *shadow, const struct model_call *original)
-{
-	shadow->base.user = original->base.user;
-	shadow->base.receipt.user = original->base.receipt.user;
-	shadow->base.receipt.run = original->base.receipt.run;
-	shadow->base.tags_header = original->base.tags_header;
-}
-
-bool shadow_has_room(const struct model_call *original)
-{
-	return original->shard->shadow_count < SHADOWS_AT_ONCE &&
-	       original->payload.body.size <= SHADOW_BODY_BYTES_MAX &&
-	       !atomic_load_explicit(&original->request->worker->services->draining, memory_order_relaxed);
 }
 
 /* ---- which calls get one ---- */
@@ -229,13 +149,25 @@ static void cast(struct model_call *call, const struct shadow_kind *kind, const 
 		metric_add(&call->shard->metrics.shadows_left_out, 1);
 }
 
+/* No client sent a shadow, so it counts in usage and cost but not in requests. */
+static void end(struct timer *timer)
+{
+	struct model_call *call = container_of(timer, struct shadow, timer)->call;
+
+	call_count_usage(call);
+	metric_add(&call->base.shard->metrics.cost_nusd, (uint64_t)call->base.charge.cost.total_nusd);
+	call->shard->shadow_count -= call->shadow->kind->background;
+	request_release(call->shadow->original);
+	request_release(call->request);
+}
+
 enum call_step step_shadow(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
 	if (call->shadow) {
 		call->shadow->kind->finished(call);
-		soon(call->shadow, end);
+		shadow_defer(call->shadow, end);
 	} else if (call_is_cached(call)) {
 		if (CONFIG(SEMANTIC_CACHE) && call->semantic)
 			call_semantic_verify(call);

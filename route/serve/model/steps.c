@@ -1,9 +1,15 @@
 /* The life of a model call, from top to bottom. route/serve/call/call.c drives it. */
 #include "route/serve/model/steps.h"
 
-#include "route/serve/model/background.h"
-#include "route/serve/model/cache.h"
-#include "route/serve/model/internal.h"
+#include "route/serve/model/conversations/background.h"
+#include "route/serve/model/cache/cache.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/cache/semantic.h"
+#include "route/serve/model/conversations/keep.h"
+#include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/intake/intake.h"
+#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/routing.h"
 
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
 const struct call_step_row model_call_steps[CALL_DONE] = {

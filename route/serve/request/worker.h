@@ -31,7 +31,7 @@ struct services {
 	struct offload offload;
 	struct slice node; /* this node's name in receipts */
 	uint64_t started_wall_ns;
-	uint64_t sketch_seed; /* secret: route/serve/model/sample.h */
+	uint64_t sketch_seed; /* secret: route/serve/model/routing/sample.h */
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
 	atomic_bool has_assets;                /* a file or a batch was stored at a provider through this node */

@@ -15,7 +15,7 @@ FLOORS = {
     "proto": ["core", "tls", "store"],
     "route": ["core", "tls", "store", "proto"],
 }
-# The subfolders of a folder, from the ground up. Each may include only those before it.
+# The subfolders of a folder, from the ground up. Each may include only those before it. "*" is the folder's own files.
 ORDERS = {
     "proto": "json http mcp gossip language pii llm",
     "proto/llm": "chat known repair openai responses anthropic gemini bedrock cohere fit",
@@ -27,6 +27,7 @@ ORDERS = {
     "route/content": "semantic memo guardrails kept assets cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
     "route/serve": "request residency call attempt model batches mcp_servers mcp socket realtime proxy local",
+    "route/serve/model": "state replay billing intake routing response guardrails conversations cache * tests",
     "route/admin": "what_if recommendations api fanout openapi",
     "tools/tollgate": "client cli litellm config editor backup daemon top genai_prices commands main.c",
 }
@@ -69,18 +70,23 @@ def floor_order(source: Source) -> Findings:
             yield offset, f"{source.floor}/ may not include {floor}/"
 
 
+def place_in(order: list[str], name: str) -> str:
+    return "*" if "*" in order and name.endswith(tree.C_SUFFIXES) else name
+
+
 def folder_order(source: Source) -> Findings:
-    for depth, own in enumerate(source.path.parts):
+    for depth, name in enumerate(source.path.parts):
         above = list(source.path.parts[:depth])
         folder = "/".join(above)
         if folder not in ORDERS:
             continue
         order = ORDERS[folder].split()
+        own = place_in(order, name)
         if own not in order:
             yield 0, f"{folder}/{own} is not in ORDERS of tools/build/tidy/rules.py"
         elif not source.is_test:
             for offset, parts in source.includes():
-                if parts[:depth] == above and parts[depth] not in order[: order.index(own) + 1]:
+                if parts[:depth] == above and place_in(order, parts[depth]) not in order[: order.index(own) + 1]:
                     yield offset, f"{folder}/{own} may include only the folders before it, not {'/'.join(parts)}"
 
 

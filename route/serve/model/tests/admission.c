@@ -1,7 +1,7 @@
 /* Prices, limits and budgets: all that a call asks an owner shard for. */
 #include "route/serve/model/tests/steps_test.h"
 
-#include "route/serve/model/internal.h"
+#include "route/serve/model/billing/billing.h"
 
 SPEC(price_refuses_what_a_budget_cannot_bound)
 {

@@ -1,5 +1,6 @@
 /* CALL_ATTEMPT and CALL_AWAIT: fallbacks, streams, continuations and hedges. */
 #include "route/serve/model/tests/steps_test.h"
+#include "route/serve/model/shard.h"
 
 #define HEDGING "routing: { hedge: { enabled: true } }"
 

@@ -1,7 +1,7 @@
 /* The steps of the response cache. The test itself plays the equal call, with a flight of its own. */
 #include "route/serve/model/tests/steps_test.h"
 
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
 #include "core/pack.h"
 
 #define CACHED "cache: { cache_enabled: true }"

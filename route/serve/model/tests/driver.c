@@ -1,5 +1,6 @@
 /* The driver, on a table whose steps return what the test says. */
 #include "route/serve/model/tests/steps_test.h"
+#include "route/serve/model/steps.h"
 
 #include <assert.h>
 

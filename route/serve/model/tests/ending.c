@@ -1,5 +1,6 @@
 /* The steps from CALL_SETTLE on. The outcome is decided, and no answer is complete before it is stored. */
 #include "route/serve/model/tests/steps_test.h"
+#include "route/serve/model/shard.h"
 
 SPEC(settle_tells_the_cost)
 {

@@ -1,7 +1,7 @@
 /* What the guardrails and the cache key remember of earlier requests changes nothing that anybody can see. */
 #include "route/serve/model/tests/steps_test.h"
 
-#include "route/serve/model/cache.h"
+#include "route/serve/model/cache/cache.h"
 
 #ifdef CONFIG_HYPERSCAN
 

@@ -1,7 +1,7 @@
 /* The step of the semantic cache. Both questions have the same terms, so any table gives them one vector. */
 #include "route/serve/model/tests/steps_test.h"
 
-#include "route/serve/model/semantic.h"
+#include "route/serve/model/cache/semantic.h"
 #include "route/content/semantic/tests/small_table.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /* Runs the topics beside this file on a traced table of steps, then checks that they took every transition in it. */
 #include "route/serve/model/tests/steps_test.h"
+#include "route/serve/model/steps.h"
 
 uint64_t trace[CALL_DONE];
 static uint64_t ever[CALL_DONE];

@@ -44,6 +44,12 @@ class Rules(InTree):
         self.expect("proto/json/a.c", '#include "proto/llm/chat/a.h"', "only the folders before it")
         self.expect("tools/tollgate/cli/a.c", '#include "tools/tollgate/daemon/a.h"', "only the folders before it")
 
+    def test_own_files_of_an_ordered_folder(self) -> None:
+        model = "route/serve/model"
+        self.expect(f"{model}/a.c", f'#include "{model}/b.h"\n#include "{model}/cache/a.h"', None)
+        self.expect(f"{model}/cache/a.c", f'#include "{model}/b.h"', "only the folders before it")
+        self.expect(f"{model}/attic/a.c", "", "not in ORDERS")
+
     def test_health_knows_no_model(self) -> None:
         self.expect("route/routing/health/a.c", '#include "core/a.h"', None)
         for header in ["route/settings/a.h", "proto/llm/chat/a.h"]:

@@ -1,0 +1,120 @@
+/* The usage and cost of a call over all its charged attempts. */
+#include "route/serve/model/state/cache.h"
+#include "route/serve/model/billing/billing.h"
+
+#include "route/serve/model/billing/cost.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/savings.h"
+#include "route/metering/money/hourly.h"
+
+const struct allowance *bill_allowance(const struct model_call *call, const struct model_settings *model)
+{
+	const struct limit_request *key = &call->base.limits.key;
+	const struct allowance *reserved = key->admitted ? key->ask.allowance : NULL;
+
+	return reserved && limit_allowance_of(key->subject, model) == reserved ? reserved : NULL;
+}
+
+/* Tokens are free up to the amount reserved from the allowance, and the cost falls in proportion. */
+static uint64_t draw_allowance(const struct usage *usage, uint64_t reserved_tokens, struct cost *cost)
+{
+	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
+	uint64_t free_tokens = reserved_tokens < tokens ? reserved_tokens : tokens;
+
+	if (tokens == 0)
+		return 0;
+	cost->total_nusd = allowance_rest_nusd(cost->total_nusd, tokens, free_tokens);
+	cost->provider_nusd = allowance_rest_nusd(cost->provider_nusd, tokens, free_tokens);
+	cost->fee_nusd = cost->total_nusd - cost->provider_nusd;
+	return free_tokens;
+}
+
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt)
+{
+	const struct candidate *candidate = attempt->candidate;
+	const struct limit_request *key = &call->base.limits.key;
+	struct cost cost;
+
+	if (!hourly_applies(candidate->provider, candidate->model))
+		return cost_of_usage(call, attempt);
+	if (!attempt->whole.ended_ns) /* fixed once, so the cost in the response is final */
+		attempt->whole.ended_ns = request_now_ns(call->request);
+	cost = hourly_cost(
+		candidate->provider, attempt->whole.ended_ns - attempt->whole.begun_ns, call_fee_ppm(&call->base));
+	return key->ask.price_count ? hourly_cap(cost, key->subject->per_request_nusd) : cost;
+}
+
+/* Free tokens lower the savings as they lower the cost. */
+static int64_t prompt_cache_savings_nusd(
+	const struct model_call *call, const struct attempt *attempt, uint64_t tokens, uint64_t free_tokens)
+{
+	const struct candidate *candidate = attempt->candidate;
+	int64_t nusd;
+
+	if (!tokens || hourly_applies(candidate->provider, candidate->model))
+		return 0;
+	nusd = cost_saved_by_prompt_cache_nusd(call, attempt);
+	return nusd < 0 ? -allowance_rest_nusd(-nusd, tokens, free_tokens)
+			: allowance_rest_nusd(nusd, tokens, free_tokens);
+}
+
+void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost)
+{
+	const struct charge *earlier = &call->bill.earlier;
+	const struct usage usage = cost_counted_usage(attempt);
+	struct charge *total = &call->base.charge;
+
+	*total = *earlier;
+	usage_add_tokens(&total->usage, &usage);
+	if (bill_allowance(call, attempt->candidate->model))
+		total->free_tokens += draw_allowance(
+			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);
+	cost_add(&total->cost, cost);
+	if (attempt->notes.uses_prompt_cache)
+		total->prompt_cache_savings_nusd = add_nusd(earlier->prompt_cache_savings_nusd,
+			prompt_cache_savings_nusd(call, attempt, usage.prompt_tokens + usage.completion_tokens,
+				total->free_tokens - earlier->free_tokens));
+}
+
+void bill_charge(struct model_call *call, struct attempt *attempt)
+{
+	attempt_count_usage(attempt);
+	bill_add(call, attempt, bill_cost(call, attempt));
+	call->bill.charged = attempt;
+}
+
+void bill_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt)
+{
+	const struct usage counted = cost_counted_usage(attempt), *usage = &counted;
+	struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),
+		.prompt_tokens = usage->prompt_tokens,
+		.completion_tokens = usage->completion_tokens,
+		.took_ns = attempt->whole.ended_ns ? attempt->whole.ended_ns - attempt->whole.begun_ns
+						   : request_now_ns(call->request) - attempt->whole.begun_ns,
+		.cached_tokens = usage->cached_tokens,
+		.cache_write_tokens = usage->cache_write_tokens,
+		.reasoning_tokens = usage->reasoning_tokens,
+		.cache_write_1h_tokens = usage->cache_write_1h_tokens,
+		.tier = usage->tier,
+		.web_searches = usage->web_searches,
+		.images = usage->images,
+		.characters = usage->characters,
+		.audio_ms = usage->audio_ms,
+		.searches = usage->searches,
+		.audio = {usage->audio.prompt_tokens, usage->audio.cached_tokens, usage->audio.completion_tokens},
+		.image = {usage->image.prompt_tokens, usage->image.cached_tokens, usage->image.completion_tokens}};
+
+	cost_note(call, attempt, &fact);
+	FACTS_NOTE(&call->facts, kind, &fact);
+}
+
+void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
+{
+	bill_charge(call, attempt);
+	bill_note_charge(call, FACT_EARLIER_CHARGE, attempt);
+	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
+		call->base.receipt.routing_cost_nusd +=
+			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);
+	call->bill.charged = NULL;
+	call->bill.earlier = call->base.charge;
+}

@@ -1,0 +1,52 @@
+/* What a model call reserves before each attempt, and what it is charged afterwards. */
+#ifndef ROUTE_SERVE_MODEL_BILLING_BILLING_H
+#define ROUTE_SERVE_MODEL_BILLING_BILLING_H
+
+#include "route/serve/model/state/queries.h"
+
+/* Whether a candidate may be called. */
+enum admission { ADMITTED, ADMISSION_PENDING /* CALL_ATTEMPT is woken */, ADMISSION_REFUSED };
+
+/* bill.c */
+const struct allowance *bill_allowance(
+	const struct model_call *call, const struct model_settings *model); /* NULL: none */
+void bill_charge(struct model_call *call, struct attempt *attempt);         /* replaces the previous charge */
+void bill_charge_earlier(struct model_call *call, struct attempt *attempt); /* permanent: later charges add to it */
+void bill_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt); /* for a replay */
+
+/* The two halves of bill_charge(), for an attempt whose usage is complete. A replay runs them by themselves. */
+struct cost bill_cost(const struct model_call *call, struct attempt *attempt);
+void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost);
+
+/* limits.c */
+void limits_settle_credential(struct model_call *call, const struct limit_use *use);
+uint64_t model_tokens(const struct call *base, const struct limit_request *limit);
+void model_skip_prices(struct call *base, unsigned count);
+void model_settle(struct call *base, struct limit_use *use);
+
+/* credential.c */
+const struct limit_subject *credential_subject(
+	const struct model_call *call, const struct candidate *candidate); /* or NULL */
+enum admission credential_admit(struct model_call *call, const struct candidate *candidate);
+
+/* price.c */
+call_step_function step_price;
+bool price_is_hosted(const struct model_call *call, const struct candidate *candidate); /* true: the balance pays */
+int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+	uint64_t output_tokens);
+
+/* budget.c */
+enum { BUDGET_STEP_TOKENS = 256 }; /* a stream reserves this many more when only this many are left */
+enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
+bool budget_meter_stream(struct model_call *call, struct attempt *attempt); /* false: there is no more money */
+
+/* Reserves free tokens for an output of `output_tokens`. A replay never caps or cuts an output. */
+void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);
+
+/* bounds.c */
+bool bounds_find(struct model_call *call); /* sets budget.bounded and each candidate's subject; false: out of memory */
+bool bounds_differ(const struct model_call *call, const struct candidate *candidate); /* from those reserved in */
+/* Gives back all that is reserved, and holds the call against the candidate's subject. False: out of memory. */
+bool bounds_move(struct model_call *call, const struct candidate *candidate);
+
+#endif

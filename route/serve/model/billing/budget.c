@@ -1,0 +1,348 @@
+/*
+ * Extends the reservation of an admitted call: for a more expensive candidate, for more than the least output
+ * (output.h), and for a stream, which reserves as it goes and ends when no money is left. Only one extension is in
+ * flight at a time.
+ */
+#include "route/serve/model/billing/billing.h"
+
+#include "route/serve/model/billing/output.h"
+
+#include <sys/param.h>
+
+static void add_to_reservation(struct model_call *call)
+{
+	const struct limit_extension *extension = &call->limits.extension;
+	struct limit_ask *reserved = &call->base.limits.key.ask;
+	struct call_budget *budget = &call->budget;
+	int64_t balance_nusd = limit_ask_balance_nusd(reserved) + extension->balance_nusd;
+
+	reserved->nusd += extension->nusd;
+	reserved->hosted |= extension->balance_nusd > 0;
+	reserved->unhosted_nusd = reserved->nusd - balance_nusd;
+	if (extension->allowance) {
+		reserved->allowance_tokens += extension->allowance_tokens;
+		budget->drawn_nusd += extension->price_nusd;
+	}
+	budget->output_tokens += budget->asked_tokens;
+	budget->extend_at_bytes += budget->asked_tokens;
+}
+
+static void let_stream_go_on(const struct model_call *call, struct attempt *attempt)
+{
+	const struct call_budget *budget = &call->budget;
+
+	attempt->options.meter_from_bytes = budget->output_tokens < budget->end_tokens ? budget->extend_at_bytes : 0;
+	attempt_resume(attempt, PAUSE_BUDGET);
+}
+
+static enum admission take_decision(struct model_call *call, bool granted)
+{
+	call->budget.extending = false;
+	if (granted)
+		add_to_reservation(call);
+	if (call->base.run)
+		call_run_trim(&call->base);
+	return granted ? ADMITTED : ADMISSION_REFUSED;
+}
+
+/* Wakes what has waited for the extension, unless that is still pending. */
+static void go_on(struct model_call *call, enum admission admission)
+{
+	struct attempt *attempt = call->attempts.latest;
+
+	if (admission == ADMISSION_PENDING)
+		return;
+	if (!attempt || attempt->state != ATTEMPT_STREAMING)
+		call_wake(&call->base, CALL_ATTEMPT);
+	else if (admission == ADMITTED)
+		let_stream_go_on(call, attempt);
+	else
+		attempt_cut(attempt);
+}
+
+static void returned(struct limit_extension *extension)
+{
+	request_release(container_of(extension, struct model_call, limits.extension)->request);
+}
+
+/* A grant that arrives after the call was settled is given back. */
+static void decided(struct limit_extension *extension)
+{
+	struct model_call *call = container_of(extension, struct model_call, limits.extension);
+
+	if (call->base.limits.key.admitted)
+		go_on(call, take_decision(call, extension->granted));
+	else if (extension->granted && limit_extension_give_back(extension) == 0)
+		request_hold(call->request);
+	request_release(call->request);
+}
+
+/* If only the run or the cost per request is limited, no owner shard has to be asked. */
+static enum admission ask_budgets(struct model_call *call)
+{
+	struct limit_extension *extension = &call->limits.extension;
+
+	extension->subject = call->base.limits.key.subject;
+	extension->shard = call->request->worker->limits;
+	extension->moment = call_moment(&call->base);
+	extension->price_nusd = extension->nusd;
+	extension->decided = decided;
+	extension->returned = returned;
+	if (!call->base.limits.key.admitted) {
+		extension->granted = true;
+	} else if (limit_extension_start(extension) == 0) {
+		call->budget.extending = true;
+		request_hold(call->request);
+		return ADMISSION_PENDING;
+	}
+	return take_decision(call, extension->granted);
+}
+
+static bool narrow(struct model_call *call, int64_t nusd);
+
+static enum admission ask_within_run(struct model_call *call)
+{
+	const struct limit_extension *extension = &call->limits.extension;
+	int64_t spare_nusd = call_run_spare_nusd(&call->base);
+
+	if (extension->nusd > spare_nusd && !(extension->flexible && narrow(call, spare_nusd)))
+		return take_decision(call, false);
+	return ask_budgets(call);
+}
+
+static void run_decided(struct call *base)
+{
+	go_on(model_call_of(base), ask_within_run(model_call_of(base)));
+}
+
+/* The caller has set the amounts. */
+static enum admission extend(struct model_call *call)
+{
+	if (!call_run_has_budget(&call->base))
+		return ask_budgets(call);
+	if (call_run_extend(&call->base, &call->limits.extension, run_decided))
+		return ask_within_run(call);
+	call->budget.extending = true;
+	return ADMISSION_PENDING;
+}
+
+/* ---- what a candidate has ---- */
+
+/* The allowance that the call was admitted with, unless an earlier attempt may have used it. */
+static const struct allowance *allowance_of(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct charge *earlier = &call->bill.earlier;
+
+	return earlier->cost.total_nusd || earlier->free_tokens ? NULL : bill_allowance(call, candidate->model);
+}
+
+static int64_t least_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
+}
+
+/* What the budget for one request allows beyond the candidate's least output. */
+static int64_t allowed_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
+
+	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate);
+}
+
+/* What is reserved beyond the candidate's least output. Attempts of two payers may have reserved more than is allowed.
+ */
+static int64_t spare_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct limit_ask *reserved = &call->base.limits.key.ask;
+	int64_t nusd = price_is_hosted(call, candidate) ? limit_ask_balance_nusd(reserved) : reserved->nusd;
+
+	nusd = allowance_of(call, candidate) ? call->budget.drawn_nusd : nusd - least_nusd(call, candidate);
+	return MIN(nusd, allowed_nusd(call, candidate));
+}
+
+static void ask_for_tokens(struct model_call *call, const struct candidate *candidate, uint64_t tokens, int64_t nusd)
+{
+	struct limit_extension *more = &call->limits.extension;
+
+	more->nusd = nusd;
+	more->balance_nusd = price_is_hosted(call, candidate) ? nusd : 0;
+	more->allowance = allowance_of(call, candidate);
+	more->allowance_tokens = tokens;
+	more->flexible = false;
+}
+
+/* ---- another candidate ---- */
+
+/* A reservation is held until the call ends, so a cheaper candidate needs nothing more. */
+static bool needs_more(const struct model_call *call, const struct candidate *candidate, struct limit_extension *more)
+{
+	const struct limit_ask *reserved = &call->base.limits.key.ask;
+	int64_t needed_nusd = least_nusd(call, candidate);
+
+	if (allowance_of(call, candidate))
+		return false; /* the same model: both its free and its paid part are reserved */
+	more->allowance = NULL;
+	more->flexible = false;
+	more->nusd = MAX(needed_nusd - reserved->nusd, 0);
+	more->balance_nusd =
+		price_is_hosted(call, candidate) ? MAX(needed_nusd - limit_ask_balance_nusd(reserved), 0) : 0;
+	return more->nusd || more->balance_nusd;
+}
+
+/* A receipt has one payer, one set of bounds and free tokens of one model, so an earlier charge restricts later
+ * attempts. */
+static bool changes_payer(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct charge *earlier = &call->bill.earlier;
+
+	if (bounds_differ(call, candidate) && (earlier->cost.total_nusd || earlier->free_tokens))
+		return true;
+	if (earlier->free_tokens)
+		return !bill_allowance(call, candidate->model);
+	return earlier->cost.total_nusd &&
+	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
+}
+
+static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
+{
+	struct call_budget *budget = &call->budget;
+	enum admission admission = ADMISSION_REFUSED;
+	bool may_pay = !changes_payer(call, candidate) && allowed_nusd(call, candidate) >= 0;
+
+	if (may_pay && bounds_differ(call, candidate))
+		may_pay = bounds_move(call, candidate);
+	if (may_pay && !needs_more(call, candidate, &call->limits.extension))
+		return ADMITTED;
+	if (may_pay && budget->asked_for != candidate)
+		admission = extend(call);
+	budget->asked_for = candidate;
+	if (admission == ADMISSION_REFUSED)
+		call_skip(call, candidate, VERDICT_OVER_BUDGET);
+	return admission;
+}
+
+/* ---- more than the least output ---- */
+
+/* A request with its own limit gets a large portion. A stream with a long prompt is likely an agent writing files. */
+static enum portion portion_for(const struct payload *payload)
+{
+	if (payload->counts.output_bounded)
+		return PORTION_LARGE;
+	return payload->stream ? PORTION_MATCHED : PORTION_SMALL;
+}
+
+/* Sets the extension for as much of the wanted output as `most_nusd` pays for beyond the least. False: no more. */
+static bool ask_for_output(
+	struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens, int64_t most_nusd)
+{
+	const struct model_settings *model = candidate->model;
+	const struct limit_request *key = &call->base.limits.key;
+	struct limit_extension *more = &call->limits.extension;
+	uint64_t wanted = output_wanted_tokens(call, candidate);
+	uint64_t allowed = output_paid_tokens(call, model, most_nusd);
+
+	wanted = MIN(wanted, allowed);
+	if (paid_tokens >= wanted)
+		return false;
+	ask_for_tokens(call, candidate, (wanted - paid_tokens) * call->budget.answer_count,
+		output_extra_nusd(call, model, wanted) - spare_nusd(call, candidate));
+	more->flexible = true;
+	more->portion = portion_for(&call->payload);
+	more->held_nusd = key->ask.nusd;
+	more->counted_nusd = 0;
+	if (more->portion != PORTION_LARGE)
+		more->counted_nusd = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0);
+	return true;
+}
+
+/* Lowers the extension to the output that so much more money pays for. */
+static bool narrow(struct model_call *call, int64_t nusd)
+{
+	const struct candidate *candidate = call->budget.widened_for;
+	int64_t reserved_nusd = spare_nusd(call, candidate);
+
+	return ask_for_output(
+		call, candidate, output_paid_tokens(call, candidate->model, reserved_nusd), reserved_nusd + nusd);
+}
+
+/* The candidate is called even if nothing more is granted, since the least output is reserved. */
+static enum admission reserve_output(struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t tokens;
+
+	if (!output_is_priced(call, candidate)) {
+		output_leave_open(call);
+		return ADMITTED;
+	}
+	tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+	if (call->budget.widened_for != candidate && tokens < output_wanted_tokens(call, candidate)) {
+		call->budget.widened_for = candidate;
+		if (ask_for_output(call, candidate, tokens, allowed_nusd(call, candidate)) &&
+			extend(call) == ADMISSION_PENDING)
+			return ADMISSION_PENDING;
+		tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
+	}
+	output_limit(call, candidate, tokens);
+	return ADMITTED;
+}
+
+enum admission budget_admit(struct model_call *call, const struct candidate *candidate)
+{
+	struct call_budget *budget = &call->budget;
+	enum admission admission;
+
+	if (call->base.limits.key.ask.price_count == 0)
+		return ADMITTED;
+	if (budget->extending)
+		return ADMISSION_PENDING;
+	budget->asked_tokens = 0;
+	admission = reserve_least(call, candidate);
+	if (admission != ADMITTED || !budget->open_ended || call->facts.replayed)
+		return admission;
+	return reserve_output(call, candidate);
+}
+
+/* ---- a stream ---- */
+
+/* A token has at least one byte. Reserve whole steps, so that one step is left beyond the bytes received. */
+static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_bytes)
+{
+	uint64_t wanted = output_bytes + BUDGET_STEP_TOKENS, have = budget->output_tokens;
+	uint64_t steps = wanted > have ? (wanted - have + BUDGET_STEP_TOKENS - 1) / BUDGET_STEP_TOKENS : 1;
+
+	return MIN(steps * BUDGET_STEP_TOKENS, budget->end_tokens - have);
+}
+
+static enum admission extend_by(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
+{
+	const struct model_settings *model = candidate->model;
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
+	struct call_budget *budget = &call->budget;
+	int64_t nusd = price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + tokens) -
+		       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
+
+	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
+		return ADMISSION_REFUSED;
+	budget->asked_tokens = tokens;
+	ask_for_tokens(call, candidate, tokens, nusd);
+	return extend(call);
+}
+
+void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens)
+{
+	if (call->budget.open_ended && output_tokens > call->budget.output_tokens && allowance_of(call, candidate))
+		extend_by(call, candidate, output_tokens - call->budget.output_tokens);
+}
+
+bool budget_meter_stream(struct model_call *call, struct attempt *attempt)
+{
+	enum admission admission = ADMISSION_PENDING;
+
+	if (!call->budget.extending)
+		admission = extend_by(call, attempt->candidate, wanted_tokens(&call->budget, attempt->output_bytes));
+	if (admission == ADMITTED)
+		let_stream_go_on(call, attempt);
+	else if (admission == ADMISSION_PENDING && attempt->output_bytes >= call->budget.output_tokens)
+		attempt_pause(attempt, PAUSE_BUDGET); /* the output so far may have used up the reservation */
+	return admission != ADMISSION_REFUSED;
+}

@@ -1,0 +1,192 @@
+#include "route/serve/model/billing/cost.h"
+
+#include "route/metering/money/budget.h"
+#include "route/metering/money/hourly.h"
+#include "route/metering/money/price_names.h"
+
+#include <sys/param.h>
+
+static bool is_configured(const struct price_settings *price)
+{
+	return price->known && !price->from_catalog;
+}
+
+/* Returns NULL if the named model has no price. */
+static const struct price_settings *price_by_name(
+	const struct model_call *call, const struct candidate *candidate, struct slice name)
+{
+	if (candidate->model->price.known && price_name_is_own(candidate->deployment, name))
+		return &candidate->model->price;
+	return price_of_name(call->request->settings, candidate->deployment, name);
+}
+
+static struct cost charge(const struct model_call *call, const struct price_settings *price, const struct usage *usage)
+{
+	return price_charge(price, usage, call->request->received_wall_ns, call_fee_ppm(&call->base));
+}
+
+/* ---- items ---- */
+
+static void take_away(struct usage *rest, const struct usage *part)
+{
+	rest->prompt_tokens -= MIN(rest->prompt_tokens, part->prompt_tokens);
+	rest->completion_tokens -= MIN(rest->completion_tokens, part->completion_tokens);
+	rest->cached_tokens -= MIN(rest->cached_tokens, part->cached_tokens);
+	rest->cache_write_tokens -= MIN(rest->cache_write_tokens, part->cache_write_tokens);
+	rest->cache_write_1h_tokens -= MIN(rest->cache_write_1h_tokens, part->cache_write_1h_tokens);
+}
+
+/* An item whose model has no price is charged at the price of the attempt's own model. */
+static struct cost cost_of_item(const struct model_call *call, const struct attempt *attempt,
+	const struct usage_item *item, const struct price_settings *own)
+{
+	bool is_own = !item->model.size || (item->kind != USAGE_ITEM_ADVICE &&
+						   price_name_is_own(attempt->candidate->deployment, item->model));
+	const struct price_settings *price = is_own ? own : price_by_name(call, attempt->candidate, item->model);
+	struct usage usage = item->usage;
+	struct cost cost;
+
+	usage.tier = attempt->usage.tier;
+	cost = charge(call, price ? price : own, &usage);
+	cost.incomplete |= !price;
+	return cost;
+}
+
+/* Each item is charged at its own rates, which may depend on its prompt's length. Usage outside the items, such as
+ * searches, is added. */
+static struct cost cost_of_items(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *own)
+{
+	const struct usage_items *items = attempt->notes.items;
+	struct usage rest = attempt->usage;
+	struct cost sum = {.incomplete = items->incomplete}, whole;
+
+	for (const struct usage_item *item = items->list; item < items->list + items->count; item++) {
+		if (item->kind == USAGE_ITEM_ANSWER)
+			take_away(&rest, &item->usage);
+		if (!item->waived)
+			cost_add(&sum, cost_of_item(call, attempt, item, own));
+	}
+	cost_add(&sum, charge(call, own, &rest));
+	whole = price_with_fee(sum.provider_nusd, call_fee_ppm(&call->base));
+	whole.incomplete = sum.incomplete;
+	whole.source = sum.source;
+	return whole;
+}
+
+struct usage cost_counted_usage(const struct attempt *attempt)
+{
+	const struct usage_items *items = attempt->notes.items;
+	struct usage usage = attempt->usage;
+
+	for (unsigned i = 0; items && i < items->count; i++)
+		if (items->list[i].kind == USAGE_ITEM_COMPACTION)
+			usage_add_tokens(&usage, &items->list[i].usage);
+	return usage;
+}
+
+/* ---- the whole ---- */
+
+struct cost cost_at_price(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
+{
+	return attempt->notes.items ? cost_of_items(call, attempt, price) : charge(call, price, &attempt->usage);
+}
+
+/* Items name their models themselves: the response's name may be that of a fallback. */
+static const struct price_settings *own_price(const struct attempt *attempt)
+{
+	const struct price_settings *price = &attempt->candidate->model->price,
+				    *answered = attempt->notes.answered_price;
+
+	return !answered || (attempt->notes.items && price->known) ? price : answered;
+}
+
+static struct cost cost_as_reported(const struct model_call *call, int64_t provider_nusd)
+{
+	struct cost cost = price_with_fee(provider_nusd, call_fee_ppm(&call->base));
+
+	cost.source = COST_SOURCE_PROVIDER;
+	return cost;
+}
+
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt)
+{
+	enum usage_cost told =
+		is_configured(&attempt->candidate->model->price) ? USAGE_COST_UNTOLD : attempt->usage.cost;
+	struct cost cost;
+
+	if (told == USAGE_COST_REPORTED)
+		return cost_as_reported(call, attempt->usage.reported_nusd);
+	cost = cost_at_price(call, attempt, own_price(attempt));
+	cost.incomplete |= told == USAGE_COST_ABSURD;
+	return cost;
+}
+
+int64_t cost_saved_at_price_nusd(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price)
+{
+	struct usage uncached = attempt->usage;
+
+	uncached.cached_tokens = uncached.cache_write_tokens = uncached.cache_write_1h_tokens = 0;
+	uncached.audio.cached_tokens = uncached.image.cached_tokens = 0;
+	return charge(call, price, &uncached).total_nusd - charge(call, price, &attempt->usage).total_nusd;
+}
+
+int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt)
+{
+	return cost_saved_at_price_nusd(call, attempt, own_price(attempt));
+}
+
+/* ---- for a replay ---- */
+
+bool cost_is_plain(const struct attempt *attempt)
+{
+	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
+	       own_price(attempt) == &attempt->candidate->model->price;
+}
+
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact)
+{
+	const struct model_settings *model = attempt->candidate->model;
+	const struct usage counted = cost_counted_usage(attempt);
+	uint64_t nusd;
+
+	if (cost_is_plain(attempt))
+		return;
+	nusd = (uint64_t)cost_at_price(call, attempt, own_price(attempt)).provider_nusd;
+	fact->model = facts_name(slice_of_string(model->id));
+	if (attempt->usage.cost == USAGE_COST_REPORTED)
+		fact->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;
+	else if (!attempt->notes.items)
+		fact->told_nusd = nusd + 1;
+	if (!attempt->notes.items)
+		return;
+	fact->items_nusd = nusd + 1;
+	fact->by_tokens_nusd = (uint64_t)charge(call, &model->price, &counted).provider_nusd;
+}
+
+/* Stored facts may hold any number. */
+static int64_t bounded_nusd(uint64_t nusd)
+{
+	return (int64_t)MIN(nusd, (uint64_t)BUDGET_REQUEST_MAX_NUSD);
+}
+
+/* Items add to the tokens' new cost what they added to the old one. */
+struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
+	const struct fact_charge *fact, struct cost by_tokens)
+{
+	const struct model_settings *model = candidate->model;
+	int64_t nusd;
+
+	if (!fact->model || fact->model != facts_name(slice_of_string(model->id)) ||
+		hourly_applies(candidate->provider, model))
+		return by_tokens;
+	if (fact->told_nusd && !is_configured(&model->price))
+		return cost_as_reported(call, bounded_nusd(fact->told_nusd - 1));
+	if (!fact->items_nusd)
+		return by_tokens;
+	nusd = add_nusd(
+		by_tokens.provider_nusd, bounded_nusd(fact->items_nusd - 1) - bounded_nusd(fact->by_tokens_nusd));
+	return price_with_fee(MAX(nusd, 0), call_fee_ppm(&call->base));
+}

@@ -1,0 +1,32 @@
+/*
+ * What one attempt costs by its usage. The first available source decides: the model's configured price, the cost that
+ * the provider reported, the price of the model that the response names, the catalog's price of the model.
+ */
+#ifndef ROUTE_SERVE_MODEL_BILLING_COST_H
+#define ROUTE_SERVE_MODEL_BILLING_COST_H
+
+#include "route/serve/model/state/queries.h"
+
+struct cost cost_of_usage(const struct model_call *call, const struct attempt *attempt);
+
+/* As cost_of_usage(), with `price` for the attempt's own model. Other models that it ran keep their prices. */
+struct cost cost_at_price(
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
+
+/* How much more its tokens would cost, with the fee, if the provider had neither read nor written its prompt cache. */
+int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const struct attempt *attempt);
+int64_t cost_saved_at_price_nusd(/* the same at another model's price */
+	const struct model_call *call, const struct attempt *attempt, const struct price_settings *price);
+
+/* The tokens that receipts and limits count: the attempt's usage, and what it took to compact the prompt. */
+struct usage cost_counted_usage(const struct attempt *attempt);
+
+/* Whether the attempt's tokens and its model's price are all that a replay needs to compute the cost. */
+bool cost_is_plain(const struct attempt *attempt);
+
+/* Notes and recalls what else set the cost. That applies to a replay of the same model; others cost `by_tokens`. */
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact);
+struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
+	const struct fact_charge *fact, struct cost by_tokens);
+
+#endif

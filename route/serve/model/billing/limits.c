@@ -1,0 +1,84 @@
+/* What a model call adds to the shared limits: its tokens, its candidates' prices, and its credential's settlement. */
+#include "route/serve/model/billing/billing.h"
+
+#include <sys/param.h>
+
+/* A guess never exceeds the request's own limit, nor makes the request larger than all that a limit allows. */
+static uint64_t guess_output_tokens(const struct model_call *call, const struct limit_request *limit)
+{
+	const struct model_limits *limits = &call->limits;
+	uint32_t set_tokens = budget_set_output_tokens(&call->request->key->budget);
+	uint64_t tokens = limit_guess_output(limit, set_tokens ? set_tokens : RESERVE_OUTPUT_TOKENS_DEFAULT);
+	uint64_t most = limit->subject->tokens_least;
+
+	if (limits->output_tokens)
+		tokens = MIN(tokens, limits->output_tokens);
+	return limits->prompt_tokens < most ? MIN(tokens, most - limits->prompt_tokens) : tokens;
+}
+
+uint64_t model_tokens(const struct call *base, const struct limit_request *limit)
+{
+	const struct model_call *call = model_call_of(base);
+	bool guessed = limits_guess_output(call, limit->subject);
+
+	return call->limits.prompt_tokens + (guessed ? guess_output_tokens(call, limit) : call->limits.output_tokens);
+}
+
+void model_skip_prices(struct call *base, unsigned count)
+{
+	struct model_call *call = model_call_of(base);
+	struct plan *plan = &call->plan;
+
+	for (unsigned i = 0; i < count; i++)
+		call_skip(call, &plan->candidates[i], VERDICT_OVER_BUDGET);
+	plan->candidate_count -= count;
+	memmove(plan->candidates, plan->candidates + count, plan->candidate_count * sizeof(plan->candidates[0]));
+}
+
+static inline void learn_output(const struct model_call *call, struct limit_request *limit)
+{
+	const struct attempt *latest = call->attempts.latest;
+
+	if (limit->admitted && limit->subject->counts_tokens && call->base.outcome == OUTCOME_SERVED &&
+		limits_guess_output(call, limit->subject) && latest && latest->usage.completion_tokens)
+		limit_learn_output(limit, latest->usage.completion_tokens);
+}
+
+void limits_settle_credential(struct model_call *call, const struct limit_use *use)
+{
+	struct model_limits *limits = &call->limits;
+
+	limits->credential_asked = false;
+	if (!limits->credential)
+		return;
+	learn_output(call, limits->credential);
+	if (limits->credential->admitted &&
+		!limits_settle_one(&call->base, limits->credential, limits->credential_claim, use))
+		limits->credential_busy = true;
+}
+
+/* In a cluster's `bounded` mode, a call may cost more than its estimate, up to its worst case. */
+static bool is_expected(const struct model_call *call, int64_t cost_nusd)
+{
+	const struct cluster_settings *cluster = &call->request->settings->cluster;
+	const struct attempt *latest = call->attempts.latest;
+
+	return cluster->enabled && cluster->budget_mode == CLUSTER_BUDGET_BOUNDED && latest &&
+	       !latest->candidate->model->hosted &&
+	       cost_nusd <= price_most_nusd(call, latest->candidate->model, call->budget.prompt_tokens,
+				    call->budget.output_tokens);
+}
+
+void model_settle(struct call *base, struct limit_use *use)
+{
+	struct model_call *call = model_call_of(base);
+	struct call_limits *limits = &base->limits;
+
+	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
+	limits->overrun_expected =
+		limits->key.admitted && use->nusd > limits->key.ask.nusd && is_expected(call, use->nusd);
+	learn_output(call, &limits->key);
+	if (limits->address)
+		learn_output(call, limits->address);
+	limits_settle_credential(call, use);
+}

@@ -1,0 +1,317 @@
+/*
+ * The step that works out what a call has to reserve, while the view still holds its payload: the most that
+ * each candidate can cost, and its tokens.
+ */
+#include "route/serve/model/state/cache.h"
+#include "route/serve/model/billing/billing.h"
+
+#include "route/serve/model/billing/output.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/side_calls.h"
+#include "route/metering/money/budget_bound.h"
+#include "route/metering/money/hourly.h"
+#include "route/metering/money/price_extras.h"
+#include "route/serve/request/unpriced.h"
+
+/* ---- money ---- */
+
+static bool may_hold_sound(const struct model_call *call)
+{
+	for (unsigned i = 0; call->body.prompt.has_unsure_image && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].provider->kind->image_may_be_recording)
+			return true;
+	return call->body.prompt.has_recording;
+}
+
+/* Only a request that could be charged a higher rate is searched for one. */
+static uint32_t find_extras(const struct model_call *call)
+{
+	if (payload_is_media(&call->payload))
+		return PRICE_EXTRA_AUDIO;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (price_has_extras(&call->plan.candidates[i].model->price))
+			return price_extras_read(call->payload.json) | (may_hold_sound(call) ? PRICE_EXTRA_AUDIO : 0);
+	return 0;
+}
+
+static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
+{
+	const struct payload *payload = &call->payload;
+
+	if (call->facts.replayed) {
+		recall_bound(call, &side_provider_tool);
+	} else {
+		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
+		prompt->bytes -= payload->media.given_bytes; /* images are counted by the piece */
+		call->budget.price_extras = find_extras(call);
+		side_bound(call);
+		recall_note_bound(call);
+	}
+	prompt->prompts = payload->counts.prompts;
+	call->budget.predicted_tokens = prompt->prediction_bytes;
+	call->budget.answer_count = (uint32_t)payload_answer_count(payload);
+	if (payload_wants_text(payload)) {
+		output_bound(call);
+	} else if (payload_is_media(payload)) {
+		struct usage most = recall_media_most(call);
+
+		prompt->bytes += most.prompt_tokens;
+		call->budget.output_tokens = most.completion_tokens;
+	}
+}
+
+static int64_t pieces_nusd(const struct model_call *call, const struct model_settings *model)
+{
+	struct usage pieces = recall_media_most(call);
+
+	pieces.prompt_tokens = pieces.completion_tokens = 0;
+	return price_cost(price_at(&model->price, call->request->received_wall_ns), &pieces, call_fee_ppm(&call->base))
+		.total_nusd;
+}
+
+int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
+	uint64_t output_tokens)
+{
+	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
+	uint64_t predicted = call->budget.predicted_tokens * call->budget.answer_count;
+	int64_t nusd;
+
+	if (model_most && output_tokens > model_most)
+		output_tokens = model_most;
+	if (__builtin_add_overflow(output_tokens, predicted, &output_tokens)) /* stored facts may hold any number */
+		output_tokens = UINT64_MAX;
+	nusd = price_bound_nusd(&model->price,
+		&(struct price_bound){
+			prompt_tokens, output_tokens, call->request->received_wall_ns, call->budget.price_extras},
+		call_fee_ppm(&call->base));
+	if (payload_is_media(&call->payload))
+		nusd = add_nusd(nusd, pieces_nusd(call, model));
+	nusd = add_nusd(nusd, call->body.side.nusd);
+	return nusd < BUDGET_REQUEST_MAX_NUSD ? nusd : BUDGET_REQUEST_MAX_NUSD;
+}
+
+bool price_is_hosted(const struct model_call *call, const struct candidate *candidate)
+{
+	return candidate->model->hosted && call->base.limits.key.subject->has_balance;
+}
+
+static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	struct cost most = hourly_cost(candidate->provider, UINT64_MAX, call_fee_ppm(&call->base));
+
+	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd).total_nusd;
+}
+
+/* `bounded` reserves for the usual token count of the prompt's text. Balances and per-request budgets stay strict. */
+static __attribute__((noinline)) void reserve_estimate(const struct model_call *call, struct candidate *candidate)
+{
+	struct prompt_bound prompt = call->body.prompt;
+	const struct model_settings *model = candidate->model;
+	uint64_t tokens;
+
+	if (!call->request->settings->cluster.enabled || call->base.limits.key.subject->per_request_nusd >= 0 ||
+		model->hosted || hourly_applies(candidate->provider, model) || payload_is_media(&call->payload))
+		return;
+	prompt.bytes /= USAGE_BYTES_PER_TOKEN;
+	if (prompt_bound_tokens(&prompt, provider_kind_of(candidate->provider, candidate->deployment),
+		    model->context_window, &tokens))
+		candidate->most_nusd = price_most_nusd(call, model, tokens, call->budget.output_tokens);
+}
+
+/* Why candidates were skipped. */
+struct pricing {
+	bool unbounded, side, fast;
+	int64_t least_nusd; /* the lowest price above the per-request budget; INT64_MAX: none */
+};
+
+/* Sets candidate->most_nusd. Returns VERDICT_CHOSEN if the candidate stays in the plan. */
+static enum receipt_verdict price_candidate(
+	struct model_call *call, struct pricing *pricing, struct candidate *candidate)
+{
+	const struct limit_subject *subject = call->budget.bounded ? candidate->subject : call->base.limits.key.subject;
+	const struct model_settings *model = candidate->model;
+	bool hourly = hourly_applies(candidate->provider, model);
+	uint64_t prompt_tokens;
+
+	candidate->most_nusd = 0;
+	if (!subject->has_budget && !price_is_hosted(call, candidate))
+		return VERDICT_CHOSEN;
+	if (!model->price.known && !hourly) {
+		unpriced_warn(call->request->worker, model);
+		return VERDICT_PRICE_UNKNOWN;
+	}
+	if (call->body.prompt.fast && call->payload.api == API_MESSAGES &&
+		!dialect_translates(call->request->dialect, candidate->dialect)) {
+		pricing->fast = true;
+		return VERDICT_PRICE_UNKNOWN;
+	}
+	if (call->body.side.refusal && side_reaches(call, candidate)) {
+		pricing->side = true;
+		return VERDICT_OVER_BUDGET;
+	}
+	if (!prompt_bound_tokens(&call->body.prompt, provider_kind_of(candidate->provider, candidate->deployment),
+		    model->context_window, &prompt_tokens)) {
+		pricing->unbounded = true;
+		return VERDICT_OVER_BUDGET;
+	}
+	candidate->most_nusd = hourly ? most_by_the_hour_nusd(call, candidate)
+				      : price_most_nusd(call, model, prompt_tokens, call->budget.output_tokens);
+	if (subject->per_request_nusd >= 0 && candidate->most_nusd > subject->per_request_nusd) {
+		if (candidate->most_nusd < pricing->least_nusd)
+			pricing->least_nusd = candidate->most_nusd;
+		return VERDICT_OVER_BUDGET;
+	}
+	if (prompt_tokens > call->budget.prompt_tokens)
+		call->budget.prompt_tokens = prompt_tokens;
+	if (call->request->settings->cluster.budget_mode == CLUSTER_BUDGET_BOUNDED)
+		reserve_estimate(call, candidate);
+	return VERDICT_CHOSEN;
+}
+
+static enum call_step refuse_all(struct model_call *call, const struct pricing *pricing)
+{
+	if (pricing->least_nusd != INT64_MAX)
+		return limit_refuse_per_request(&call->base, pricing->least_nusd);
+	if (pricing->fast)
+		return call_refuse(
+			&call->base, api_error_of(400, SLICE("price_unknown"),
+					     SLICE("This API key has a budget, and fast mode has no price. Leave "
+						   "out 'speed', or use a key without a budget."),
+					     SLICE("speed")));
+	if (pricing->side) {
+		call->base.error = *call->body.side.refusal;
+		call->base.error.param = call->body.side.field;
+		return CALL_REFUSE;
+	}
+	if (pricing->unbounded)
+		return call_refuse(&call->base,
+			api_error_of(400, SLICE("unbounded_input"),
+				SLICE("This API key has a budget, and the size of this field's input is not known. "
+				      "Send the content itself, or use a key without a budget."),
+				call->body.prompt.unbounded.data ? call->body.prompt.unbounded : SLICE("messages")));
+	return call_refuse(
+		&call->base, api_error_of(400, SLICE("price_unknown"),
+				     SLICE("This API key has a budget, and this model has no price. Use another "
+					   "model, or tell the gateway's operator."),
+				     SLICE("model")));
+}
+
+/* Lists the candidates' prices. The owner shard reserves for the first that fits. */
+static enum call_step list_prices(struct model_call *call)
+{
+	const struct plan *plan = &call->plan;
+	struct limit_request *limit = &call->base.limits.key;
+	struct limit_price *prices = arena_alloc(&call->request->arena, plan->candidate_count * sizeof(*prices));
+
+	if (!prices)
+		return call_refuse_memory(&call->base);
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		prices[i] = (struct limit_price){.nusd = plan->candidates[i].most_nusd,
+			.hosted = price_is_hosted(call, &plan->candidates[i]),
+			/* Free tokens cover a share of the whole cost, which would include other models'. */
+			.allowance = call->body.side.nusd || call->body.side.growing
+					     ? NULL
+					     : limit_allowance_of(limit->subject, plan->candidates[i].model),
+			.tokens = call->budget.prompt_tokens + call->budget.output_tokens,
+			.subject = call->budget.bounded ? plan->candidates[i].subject : NULL};
+	if (call->budget.bounded)
+		limit->subject = prices[0].subject;
+	prices[0].nusd += output_ample_nusd(call, &plan->candidates[0]);
+	limit->ask.prices = prices;
+	limit->ask.price_count = plan->candidate_count;
+	limit->ask.nusd = prices[0].nusd;
+	limit->ask.hosted = prices[0].hosted;
+	call->base.limits.advice =
+		call->budget.open_ended || call->payload.api == API_COMPACT ? NULL : "Allow fewer output tokens";
+	return CALL_NEXT;
+}
+
+static enum call_step price_candidates(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct pricing pricing = {.least_nusd = INT64_MAX};
+	struct plan *plan = &call->plan;
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < plan->candidate_count; i++) {
+		enum receipt_verdict verdict = price_candidate(call, &pricing, &plan->candidates[i]);
+
+		if (verdict == VERDICT_CHOSEN)
+			plan->candidates[kept++] = plan->candidates[i];
+		else
+			call_skip(call, &plan->candidates[i], verdict);
+	}
+	plan->candidate_count = kept;
+	return kept ? list_prices(call) : call_note_refusal(call, refuse_all(call, &pricing));
+}
+
+/* ---- tokens ---- */
+
+static bool any_limit_counts_tokens(const struct model_call *call)
+{
+	const struct limit_subject *addresses = call->request->snapshot->limits->addresses;
+
+	if (call->base.limits.key.subject->counts_tokens || (addresses && addresses->counts_tokens))
+		return true;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
+		const struct limit_subject *subject = credential_subject(call, &call->plan.candidates[i]);
+
+		if (subject && subject->counts_tokens)
+			return true;
+	}
+	return false;
+}
+
+static void count_tokens(struct model_call *call)
+{
+	struct model_limits *limits = &call->limits;
+
+	limits->prompt_tokens = recall_prompt_tokens(call);
+	if (!payload_wants_text(&call->payload))
+		return;
+	limits->output_tokens = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
+	limits->output_guessed = limits->output_tokens == 0;
+}
+
+/* ---- the step ---- */
+
+static bool counts_money(const struct model_call *call)
+{
+	const struct limit_subject *subject = call->base.limits.key.subject;
+
+	for (unsigned i = 0; subject->has_balance && i < call->plan.candidate_count; i++)
+		if (call->plan.candidates[i].model->hosted)
+			return true;
+	return subject->has_budget || call->budget.bounded;
+}
+
+static enum call_step measure_payload(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(base);
+	if (any_limit_counts_tokens(call))
+		count_tokens(call);
+	if (counts_money(call))
+		bound_payload(call, &call->body.prompt);
+	return CALL_NEXT;
+}
+
+enum call_step step_price(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (step_find_limits(base) == CALL_REFUSE)
+		return CALL_REFUSE;
+	if (call_is_cached(call)) {
+		recall_note_request(call);
+		facts_mark(&call->facts, FACT_CACHED);
+		return CALL_NEXT;
+	}
+	if (base->limits.key.subject->bounds_models && !bounds_find(call))
+		return call_refuse_memory(base);
+	if (!any_limit_counts_tokens(call) && !counts_money(call))
+		return CALL_NEXT;
+	return call_offload(base, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);
+}

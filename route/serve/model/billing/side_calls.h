@@ -1,0 +1,42 @@
+/*
+ * What a provider may do for a request besides answering it, and what the key has to allow for that: the side calls of
+ * proto/llm/known/side_calls.h, tools that the provider runs, and a thread that it keeps. Translation carries none of
+ * them to a provider, so only untranslated candidates count.
+ */
+#ifndef ROUTE_SERVE_MODEL_BILLING_SIDE_CALLS_H
+#define ROUTE_SERVE_MODEL_BILLING_SIDE_CALLS_H
+
+#include "route/serve/model/state/call.h"
+
+static inline bool side_reaches(const struct model_call *call, const struct candidate *candidate)
+{
+	return !dialect_translates(call->request->dialect, candidate->dialect);
+}
+
+static inline bool side_is_possible(const struct payload *payload)
+{
+	return api_traits[payload->api].side_calls;
+}
+
+/* side_cost.c. What an output limit adds to call->body.side.nusd. Requires call->body.side.growing. */
+int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens);
+
+/* The functions below need the payload in the view. All but the first also need the call's plan. */
+
+/* side_models.c. Sets call->body.survey.side_models; may be offloaded. Returns CALL_REFUSE when out of memory. */
+enum call_step side_survey_models(struct model_call *call);
+/* Returns CALL_NEXT, or CALL_REFUSE if the key may not use one of those models. */
+enum call_step side_check_models(struct model_call *call);
+/* Whether `name` is the upstream name of `model` at the provider of `candidate`. */
+bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model);
+
+/* side_cost.c. Sets call->body.side, after call->body.prompt. */
+void side_bound(struct model_call *call);
+extern const struct api_error side_provider_tool; /* a replay uses this for every refusal of side_bound() */
+
+/* side_thread.c. */
+bool thread_is_asked(const struct model_call *call);
+enum call_step thread_check(struct model_call *call); /* CALL_NEXT, or CALL_REFUSE */
+extern const struct api_error thread_under_budget;
+
+#endif

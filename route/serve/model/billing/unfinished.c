@@ -1,0 +1,178 @@
+#include "route/serve/model/billing/unfinished.h"
+
+#include "route/serve/model/state/cache.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/output.h"
+#include "route/metering/money/hourly.h"
+
+#include <sys/param.h>
+
+/* ---- the estimate ---- */
+
+/* Caps an estimate at the reservation, unless the client received the content: that is charged in full. */
+static void cap_estimate(struct model_call *call, const struct attempt *attempt, int64_t earlier_nusd)
+{
+	struct cost *cost = &call->base.charge.cost;
+	bool delivered = attempt->committed && !(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large);
+
+	if (attempt->usage.estimated && !delivered && attempt->candidate->most_nusd)
+		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, earlier_nusd));
+}
+
+void unfinished_charge(struct model_call *call, struct attempt *attempt)
+{
+	attempt_count_unfinished_usage(attempt);
+	bill_charge(call, attempt);
+	cap_estimate(call, attempt, call->bill.earlier.cost.total_nusd);
+}
+
+void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
+{
+	int64_t earlier_nusd = call->bill.earlier.cost.total_nusd;
+
+	attempt_count_unfinished_usage(attempt);
+	bill_charge_earlier(call, attempt);
+	cap_estimate(call, attempt, earlier_nusd);
+	call->bill.earlier = call->base.charge;
+}
+
+static bool is_only_presumed(const struct attempt *attempt)
+{
+	const struct usage *usage = &attempt->usage;
+
+	if (!attempt_may_be_billed(attempt) || attempt->failure.too_large || attempt->notes.items)
+		return false;
+	/* A stream's first event may count the prompt, which is no bill yet. */
+	return !usage->present ||
+	       (attempt->payload->stream && !usage->completion_tokens && attempt->failure.kind != FAILURE_BAD_ANSWER);
+}
+
+/* A receipt has one payer, and its free tokens are of one model: budget.c. */
+static bool charge_bars_fallback(const struct model_call *call, const struct candidate *failed)
+{
+	const struct allowance *allowance = bill_allowance(call, failed->model);
+
+	if (call->body.usage_wait || !call->base.limits.key.ask.price_count || !call_next_candidate(call))
+		return false;
+	for (unsigned i = call->attempts.next_candidate; i < call->plan.candidate_count; i++) {
+		const struct candidate *next = &call->plan.candidates[i];
+
+		if (price_is_hosted(call, next) != price_is_hosted(call, failed) || bounds_differ(call, next) ||
+			(allowance && !bill_allowance(call, next->model)))
+			return true;
+	}
+	return false;
+}
+
+bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt)
+{
+	return attempt_failure_is_billed(attempt) &&
+	       !(is_only_presumed(attempt) && charge_bars_fallback(call, attempt->candidate));
+}
+
+/* ---- the wait ---- */
+
+/* The wait pins the request's head and body, which the attempt still reads. */
+struct usage_wait {
+	struct list link; /* in shard->usage_waits */
+	struct timer timer;
+	struct model_call *call;
+	bool ended; /* the call no longer needs the pin */
+};
+
+/* Runs from a timer, since interrupting or unpinning may free the call. */
+static void end_wait(struct timer *timer)
+{
+	struct usage_wait *wait = container_of(timer, struct usage_wait, timer);
+	struct model_call *call = wait->call;
+
+	if (request_postpones(call->request, timer))
+		return;
+	if (!wait->ended) { /* the shard aborts; a call that has its usage ends by itself */
+		if (call->base.step == CALL_AWAIT)
+			call_interrupt(&call->base, CALL_ABANDON);
+		return;
+	}
+	list_remove(&wait->link);
+	http_unpin(call->request->http);
+}
+
+static void end_wait_soon(struct usage_wait *wait)
+{
+	timer_arm(request_timers(wait->call->request), &wait->timer, request_now_ns(wait->call->request));
+}
+
+void unfinished_end(struct model_call *call)
+{
+	call->body.usage_wait->ended = true;
+	end_wait_soon(call->body.usage_wait);
+}
+
+void unfinished_abort(struct model_shard *shard)
+{
+	for (struct list *link = shard->usage_waits.next; link != &shard->usage_waits; link = link->next)
+		end_wait_soon(container_of(link, struct usage_wait, link));
+}
+
+/*
+ * Hanging up stops a stream, and so saves its owner money. But the operator pays for a hosted model, and only the usage
+ * reports reasoning tokens. Speech is priced by its request, and batches of embeddings would buy more.
+ */
+bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
+{
+	const struct payload *payload = &call->payload;
+	const struct candidate *candidate = attempt->candidate;
+
+	if (!attempt_is_running(attempt) || !attempt_may_be_billed(attempt) || !candidate->most_nusd ||
+		!output_is_priced(call, candidate))
+		return false;
+	if (payload_wants_binary(payload) || payload->upload || (attempt->vectors && attempt->translates))
+		return false;
+	return !payload->stream || price_is_hosted(call, candidate);
+}
+
+static bool begin_wait(struct model_call *call)
+{
+	struct usage_wait *wait = arena_alloc(&call->request->arena, sizeof(*wait));
+
+	if (!wait)
+		return false;
+	*wait = (struct usage_wait){.call = call};
+	list_init(&wait->link);
+	list_append(&call->shard->usage_waits, &wait->link);
+	timer_init(&wait->timer, end_wait);
+	call->body.usage_wait = wait;
+	http_pin(call->request->http);
+	if (call->cache && !call->cache->lingers) { /* the response will be cached, and equal calls may follow */
+		call->cache->lingers = true;
+		http_pin(call->request->http);
+	}
+	return true;
+}
+
+bool unfinished_await_usage(struct model_call *call)
+{
+	struct attempt *attempt = call->attempts.latest;
+
+	if (call->body.usage_wait) /* a keep-alive or content has overwritten the status */
+		call->request->status = STATUS_CLIENT_GONE;
+	if (!attempt || call->request->internal || call->shard->aborting || !unfinished_is_worth_waiting(call, attempt))
+		return false;
+	if (!call->body.usage_wait && !begin_wait(call))
+		return false;
+	attempt_resume(attempt, PAUSE_CLIENT);
+	return true;
+}
+
+bool unfinished_keeps_replay(const struct model_call *call)
+{
+	return call->body.usage_wait && call->base.idempotency && !call->payload.stream;
+}
+
+enum call_step unfinished_take_usage(struct model_call *call)
+{
+	if (call->cache || unfinished_keeps_replay(call))
+		return CALL_NEXT;
+	bill_charge(call, call->attempts.latest);
+	return CALL_ABANDON;
+}

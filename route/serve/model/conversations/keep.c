@@ -1,0 +1,289 @@
+/* The steps that load kept data and store a call's results (route/content/kept/). */
+#include "route/serve/model/guardrails/guard.h"
+#include "route/serve/model/conversations/keep.h"
+
+#include "route/content/kept/compaction.h"
+#include "route/content/kept/session.h"
+
+#include <assert.h>
+#include <errno.h>
+
+static size_t answer_bytes(const struct model_call *call)
+{
+	return call->payload.stream ? call->base.last_bytes.size
+				    : iovec_bytes(call->base.response.body, call->base.response.body_count);
+}
+
+/* A replay is sent as JSON or as events, so plain text and audio are not kept. */
+enum call_step step_model_keep_replay(struct call *base)
+{
+	const struct payload *payload = &model_call_of(base)->payload;
+
+	if (!base->idempotency || payload_wants_binary(payload) || (payload->media.plain && !payload->stream))
+		return CALL_NEXT;
+	return step_keep_replay(base);
+}
+
+/* ---- conversations and sessions ---- */
+
+static enum call_step find_reference(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(base);
+	return step_after_kept(conversation_read(call->payload.conversation, &base->error));
+}
+
+static enum call_step ask_for_reference(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (call->payload.conversation->rewritten.data) {
+		call->payload.body = call->payload.conversation->rewritten;
+		return CALL_READ;
+	}
+	if (!call->payload.conversation->wants_row)
+		return CALL_NEXT;
+	conversation_ask(call->payload.conversation, call_kept_waker(base));
+	return CALL_WAIT;
+}
+
+enum call_step step_expand_references(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct payload *payload = &call->payload;
+
+	if (call->request->dialect != &dialect_responses)
+		return CALL_NEXT;
+	if (!payload->conversation)
+		payload->conversation = arena_zalloc(&call->request->arena, sizeof(*payload->conversation));
+	if (!payload->conversation)
+		return call_refuse_memory(base);
+	payload->conversation->kept.scope = request_kept_scope(call->request);
+	payload->conversation->kept.scope.json = payload->json;
+	payload->conversation->api = payload->api;
+	payload->conversation->master_key = call->request->settings->admin.master_key;
+	payload->conversation->request_id = slice_after(request_id(call->request), REQUEST_ID_BYTES - ULID_TEXT_BYTES);
+	payload->conversation->may_detach = !call->request->internal;
+	return call_offload(base, payload->body.size, find_reference, ask_for_reference);
+}
+
+static enum call_step merge_found(struct call *base)
+{
+	struct payload *payload = &model_call_of(base)->payload;
+
+	return conversation_merge(payload->conversation, &payload->body, &base->error) == KEPT_READY ? CALL_READ
+												     : CALL_REFUSE;
+}
+
+enum call_step step_references_expanded(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct kept *kept = &call->payload.conversation->kept;
+
+	return call_offload(base, call->payload.body.size + kept->inherited.size + kept->found.size, merge_found, NULL);
+}
+
+static struct slice streamed_text(struct model_call *call)
+{
+	return recording_text(&call->stream.recording, &call->request->arena, call->payload.json);
+}
+
+/* A turn is copied several times on its way to the store, so its size can be the cause even with a healthy store. */
+static struct slice why_turn_is_lost(const struct model_call *call, int result)
+{
+	static_assert(
+		REQUEST_ARENA_BYTES_MAX == 160 << 20 && SEALED_VALUE_BYTES_MAX == 64 << 20, "as the messages say");
+	if (result == -EDQUOT)
+		return SLICE(
+			"The conversation is larger than 'retention.kept_bytes' allows, so its response was withheld. "
+			"Begin a new one, or raise that quota.");
+	if (call->session)
+		return SLICE("The session could not be stored, so the response was withheld.");
+	if (result == -ENOMEM)
+		return SLICE(
+			"The conversation is too large to store: its copies do not fit the memory of one call, which "
+			"is at most 160 MiB. Set 'store' to false to skip that.");
+	if (result == -E2BIG)
+		return SLICE("The conversation is too large to store: one may have 64 MiB, and its response as much as "
+			     "'http.max_body_bytes'. Set 'store' to false to skip that.");
+	if (call->payload.stream)
+		return SLICE("The conversation could not be stored, so the stream was not completed.");
+	return SLICE("The conversation could not be stored, so the response was withheld. Set 'store' to false to skip "
+		     "that.");
+}
+
+/* Fail the call: a client that got the response would continue from a turn that was not stored. */
+static enum call_step fail_lost_turn(struct model_call *call)
+{
+	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
+
+	return call_fail(&call->base, call_error_not_stored(&call->base, why_turn_is_lost(call, kept->result)));
+}
+
+static enum call_step write_session(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct session *session = call->session;
+
+	session->kept.scope.json = call->payload.json;
+	session->kept.result = 0;
+	if (!call->payload.stream)
+		session->kept.result = session_write_answer(session, base->response.body, base->response.body_count);
+	else if (!call->stream.recording.cut)
+		session->kept.result = session_write_text(session, streamed_text(call));
+	return CALL_NEXT;
+}
+
+static enum call_step keep_session(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (call->session->kept.result < 0)
+		return fail_lost_turn(call);
+	return session_keep(call->session, call_kept_waker(base)) ? CALL_WAIT : CALL_NEXT;
+}
+
+static enum call_step write_conversation(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct conversation *conversation = call->payload.conversation;
+
+	if (call->payload.stream)
+		conversation->kept.result = conversation_write_event(conversation, base->last_bytes);
+	else
+		conversation->kept.result =
+			conversation_write_answer(conversation, base->response.body, base->response.body_count);
+	return CALL_NEXT;
+}
+
+static enum call_step write_whole_conversation(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	call->payload.conversation->kept.result = conversation_write_whole(call->payload.conversation);
+	return CALL_NEXT;
+}
+
+static enum call_step keep_conversation(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (call->payload.conversation->kept.result < 0)
+		return fail_lost_turn(call);
+	conversation_keep(call->payload.conversation, call_kept_waker(base));
+	return CALL_WAIT;
+}
+
+static size_t turn_bytes(const struct model_call *call)
+{
+	size_t asked_bytes = call->session ? call->session->history.size + call->session->said.size
+					   : call->payload.conversation->input.size;
+
+	return asked_bytes + call->stream.recording.events.size + answer_bytes(call);
+}
+
+static enum call_step reshape_vectors(struct call *base)
+{
+	struct api_error error;
+
+	return payload_reshape_vectors(&model_call_of(base)->payload, &base->response, &error) ? CALL_NEXT
+											       : call_fail(base, error);
+}
+
+/* A client would replace its history with a summary that lacks its end. */
+static enum call_step write_compaction(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct slice result = SLICE_NONE;
+	int err = compaction_write(call->payload.conversation, base->response.body, base->response.body_count, &result);
+
+	if (err == -EMSGSIZE)
+		return call_fail(base,
+			(struct api_error){.status = 502,
+				.code = SLICE("summary_incomplete"),
+				.message = SLICE(
+					"The summary was cut short by a limit of the model or of a budget, or by a filter."),
+				.final = true});
+	if (!err && result.data)
+		response_set_body(&base->response, call->request, result);
+	return err || base->response.headers.full ? call_fail(base, api_error_no_memory()) : CALL_NEXT;
+}
+
+enum call_step step_keep_turn(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct conversation *conversation = call->payload.conversation;
+
+	if (call->session)
+		return call_offload(base, turn_bytes(call), write_session, keep_session);
+	if (conversation && conversation->store && !call->background)
+		return call_offload(base, turn_bytes(call), write_conversation, keep_conversation);
+	if (call->payload.api == API_COMPACT)
+		return call_offload(base, turn_bytes(call), write_compaction, NULL);
+	if (call->payload.api == API_EMBEDDINGS && call->request->dialect == &dialect_gemini)
+		return call_offload(base, answer_bytes(call), reshape_vectors, NULL);
+	return CALL_NEXT;
+}
+
+enum call_step step_turn_kept(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
+
+	if (!call->session && conversation_needs_whole(call->payload.conversation))
+		return call_offload(base, turn_bytes(call), write_whole_conversation, keep_conversation);
+	return kept->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
+}
+
+/* ---- stored content ---- */
+
+/* Copy one byte more than is kept, to show that the response was cut. */
+static struct slice beginning_of_answer(struct model_call *call)
+{
+	size_t bytes = answer_bytes(call);
+	struct text text =
+		arena_text(&call->request->arena, bytes <= CONTENT_BYTES_MAX ? bytes : CONTENT_BYTES_MAX + 1);
+
+	for (unsigned i = 0; i < call->base.response.body_count && !text.full; i++) {
+		const struct iovec *piece = &call->base.response.body[i];
+		size_t room = text.capacity - text.size;
+
+		text_add(&text, slice_of(piece->iov_base, piece->iov_len < room ? piece->iov_len : room));
+	}
+	return text_or(&text, SLICE_NONE);
+}
+
+static void add_answer(struct model_call *call, struct content *content)
+{
+	const struct response *response = &call->base.response;
+
+	if (call->payload.stream) {
+		content->answer = streamed_text(call);
+		content->streamed = content->answer.data != NULL;
+		content->answer_cut = content->streamed && call->stream.recording.cut;
+	} else if (call->base.outcome == OUTCOME_SERVED && response->body_count) {
+		content->answer = beginning_of_answer(call);
+	}
+}
+
+/* Recordings and speech are not kept. */
+void keep_content(struct model_call *call)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+	struct content content;
+	struct kept_scope scope;
+
+	if (!workspace || (!workspace->store_prompts && !workspace->store_responses))
+		return;
+	content = (struct content){.request = SLICE_NONE};
+	if (workspace->store_prompts && !call->payload.is_form && call->payload.body.size)
+		content.request = call->payload.body;
+	if (workspace->store_responses)
+		add_answer(call, &content);
+	if (call_has_guardrails(&call->base))
+		guard_mask_content(call, &content);
+	scope = request_kept_scope(call->request);
+	content_keep(&call->shard->content, &scope, request_id(call->request), &content);
+}

@@ -1,0 +1,89 @@
+/* The step that adds a turn to the object of /v1/conversations that its request names. */
+#include "route/serve/model/conversations/background.h"
+#include "route/serve/model/conversations/keep.h"
+
+#include "route/content/kept/conversation.h"
+
+#include <errno.h>
+
+/* The response was paid for, so SDKs must not send the request again. */
+static enum call_step fail(struct call *base, int err)
+{
+	struct api_error error = conversation_object_error(err);
+
+	error.final = true;
+	return call_fail(base, error);
+}
+
+static enum call_step list_turn(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct conversation *conversation = call->payload.conversation;
+	const struct iovec last = iovec_of(base->last_bytes);
+	int err = call->payload.stream
+			  ? conversation_list_turn(conversation, &last, 1, true)
+			  : conversation_list_turn(conversation, base->response.body, base->response.body_count, false);
+
+	if (!err && !conversation_object_name(&conversation->kept, conversation->named->id))
+		err = -ENOMEM;
+	return err ? fail(base, err) : CALL_NEXT;
+}
+
+static enum call_step read_row(struct call *base)
+{
+	struct conversation *conversation = model_call_of(base)->payload.conversation;
+
+	conversation->row = SLICE_NONE;
+	conversation->named->tries++;
+	kept_get(&conversation->kept, call_kept_waker(base));
+	return CALL_WAIT;
+}
+
+static enum call_step write_row(struct call *base)
+{
+	struct conversation *conversation = model_call_of(base)->payload.conversation;
+	struct responses_stored stored;
+	int err = conversation_object_read(&conversation->kept, &stored);
+
+	if (!err)
+		err = conversation_object_write(&base->request->arena, &stored, &conversation->named->added,
+			base->request->settings->http.max_body_bytes, &conversation->row);
+	return err ? fail(base, err) : CALL_NEXT;
+}
+
+static enum call_step replace_row(struct call *base)
+{
+	struct conversation *conversation = model_call_of(base)->payload.conversation;
+
+	kept_replace(&conversation->kept, conversation->row, kept_responses_ttl_s(base->request->workspace),
+		call_kept_waker(base));
+	return CALL_WAIT;
+}
+
+enum call_step step_extend_conversation(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct conversation *conversation = call->payload.conversation;
+
+	if (!conversation || !conversation->named || background_is_cancelled(call))
+		return CALL_NEXT;
+	return call_offload(base,
+		conversation->input.size + base->last_bytes.size +
+			iovec_bytes(base->response.body, base->response.body_count),
+		list_turn, read_row);
+}
+
+/* A conversation that was deleted meanwhile stays deleted, and the client still gets its response. */
+enum call_step step_conversation_replied(struct call *base)
+{
+	const struct conversation *conversation = model_call_of(base)->payload.conversation;
+	const struct kept *kept = &conversation->kept;
+
+	if (kept->result == -ESTALE && conversation->named->tries < CONVERSATION_CHANGE_TRIES_MAX)
+		return read_row(base);
+	if (kept->result < 0)
+		return kept->result == -ENOENT ? CALL_NEXT : fail(base, kept->result);
+	if (conversation->row.data)
+		return CALL_NEXT;
+	return call_offload(base, kept->found.size + conversation->named->added.items.size, write_row, replace_row);
+}

@@ -1,0 +1,44 @@
+/*
+ * A call's guardrails (route/content/guardrails/). Requests pass limits, the personal data search and hooks. Responses
+ * pass the personal data and tool screen, then hooks. Masked values are restored last, so no earlier stage sees them.
+ */
+#ifndef ROUTE_SERVE_MODEL_GUARDRAILS_GUARD_H
+#define ROUTE_SERVE_MODEL_GUARDRAILS_GUARD_H
+
+#include "route/serve/call/guard.h"
+#include "route/serve/model/state/call.h"
+#include "route/content/guardrails/events.h"
+#include "route/content/guardrails/personal.h"
+
+/* The state of a call whose response is checked. */
+struct answer_guard {
+	struct pii_editor screen, restorer;
+	struct event_filter screened_events, restored_events;
+	struct text held;           /* events that wait for a hook */
+	struct recording recording; /* the stream with its placeholders, for stored content */
+	struct slice restored;      /* what the client has yet to get */
+};
+
+static inline bool guard_watches_answer(const struct model_call *call)
+{
+	return call->base.guard && call->base.guard->answer;
+}
+
+/* Whether guardrails withheld part of the provider's response, which must then not be stored either. */
+static inline bool guard_altered_answer(const struct model_call *call)
+{
+	return call->base.guard && call->base.guard->guard.answer_altered;
+}
+
+call_step_function step_guard, step_guard_woken; /* guard_request.c */
+
+/* guard_answer.c */
+call_step_function step_guard_answer, step_guard_answer_woken;
+void guard_watch_answer(struct model_call *call);
+bool guard_write_stream(
+	struct model_call *call, struct slice bytes); /* as client_stream_send(), through the guardrails */
+void guard_screen_error(struct model_call *call);     /* screens call->base.error */
+struct slice guard_pass_error(struct model_call *call, struct slice event);
+void guard_mask_content(struct model_call *call, struct content *content);
+
+#endif

@@ -1,0 +1,280 @@
+/* The step that applies guardrails to the request. After it the payload holds only what may leave the gateway. */
+#include "route/serve/model/guardrails/guard.h"
+
+#include "route/serve/attempt/form.h"
+#include "route/serve/model/state/cache.h"
+#include "route/serve/model/state/shadow.h"
+#include "route/content/kept/conversation.h"
+#include "route/content/kept/session.h"
+
+#include <errno.h>
+
+static struct slice copy_or_refuse(struct guard *guard, struct slice bytes)
+{
+	struct slice copy = arena_copy(guard->arena, bytes);
+
+	if (!copy.data)
+		guard_refuse(guard, api_error_no_memory());
+	return copy;
+}
+
+/* ---- a form is checked as an object with one string for each field and each file name ---- */
+
+static void add_form_text(struct guard *guard, struct text *json, struct slice name, struct slice text)
+{
+	guard_add(guard, json, json->size ? SLICE(",") : SLICE("{"));
+	guard_add_quoted(guard, json, name);
+	guard_add(guard, json, SLICE(":"));
+	guard_add_quoted(guard, json, text);
+}
+
+static struct slice write_form_texts(struct guard *guard, struct form *form)
+{
+	struct text json = {0};
+
+	for (const struct multipart_part *part = form->parts; part < form->parts + form->count; part++) {
+		if (part->filename.data)
+			add_form_text(guard, &json, SLICE("filename"), part->filename);
+		if (!form_part_is_file(form, part))
+			add_form_text(guard, &json, part->name, part->content);
+	}
+	guard_add(guard, &json, SLICE("}"));
+	return text_slice(&json);
+}
+
+static struct slice take_form_text(struct guard *guard, const struct json_parser *json, json_ref *value)
+{
+	struct slice text = copy_or_refuse(guard, json_string(json, *value));
+
+	*value = json_next(json, *value);
+	return text;
+}
+
+static void read_form_texts(struct model_call *call)
+{
+	struct guard *guard = &call->base.guard->guard;
+	struct json_parser *json = call->payload.json;
+	struct multipart_part *part = call->payload.form->parts;
+
+	if (!guard_parse(guard, json, call->base.guard->content))
+		return;
+	for (json_ref value = json_first(json, 0); value != JSON_NONE; part++) {
+		if (part->filename.data)
+			part->filename = take_form_text(guard, json, &value);
+		if (!form_part_is_file(call->payload.form, part))
+			part->content = take_form_text(guard, json, &value);
+	}
+	if (!guard_refuses(guard))
+		form_write_document(call->payload.form, call->request, &guard->refusal);
+}
+
+/* ---- the checks ---- */
+
+/* `turn` is JSON values with commas between them. */
+static void redact_turn(struct guard *guard, struct slice *turn)
+{
+	struct text list = {0};
+	struct slice hidden;
+
+	guard_add(guard, &list, SLICE("["));
+	guard_add(guard, &list, *turn);
+	guard_add(guard, &list, SLICE("]"));
+	if (!guard_parse(guard, guard->tools->json, text_slice(&list)))
+		return;
+	hidden = personal_hide_copy(guard, guard->tools->json);
+	if (!guard_refuses(guard))
+		*turn = slice_of(hidden.data + 1, hidden.size - 2);
+}
+
+/* With `mask` a conversation keeps the client's own words, encrypted, and they are masked again in each turn. */
+static void redact_kept_turn(struct model_call *call)
+{
+	struct conversation *conversation = call->payload.conversation;
+
+	if (call->session)
+		redact_turn(&call->base.guard->guard, &call->session->said);
+	else if (conversation && conversation_needs_input(conversation) && conversation->input.size)
+		redact_turn(&call->base.guard->guard, &conversation->input);
+}
+
+/* Copy the input: the body is freed if the client leaves during a response hook, and the turn is stored later. */
+static void detach_kept_turn(struct model_call *call)
+{
+	struct conversation *conversation = call->payload.conversation;
+
+	if (conversation && conversation_needs_input(conversation) && conversation->input.size)
+		conversation->input = copy_or_refuse(&call->base.guard->guard, conversation->input);
+}
+
+static void check_language(struct model_call *call, struct slice sent)
+{
+	struct guard *guard = &call->base.guard->guard;
+
+	if (sent.data == call->payload.body.data && payload_view(&call->payload) == 0)
+		guard_check_language(guard, call->payload.json);
+	else if (guard_parse(guard, guard->tools->json, sent))
+		guard_check_language(guard, guard->tools->json);
+}
+
+/* Size and language are checked on what the client sent, without templates and earlier turns. */
+static void check_request(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct guard *guard = &call->base.guard->guard;
+	struct payload *payload = &call->payload;
+	struct slice sent = call->request->http->body;
+
+	guard_check_size(guard, sent.size);
+	if (guard->policy.limits_languages && !payload->form)
+		check_language(call, call->request->dialect == &dialect_gemini ? payload->body : sent);
+	if (payload->form)
+		guard_parse(guard, payload->json, write_form_texts(guard, payload->form));
+	else if (payload_view(payload) < 0)
+		guard_refuse(guard, api_error_no_memory());
+	if (guard_refuses(guard))
+		return;
+	if (guard->policy.limits_tools)
+		guard_check_offered_tools(guard, payload->json);
+	call->base.guard->content = personal_hide(guard, payload->json);
+	if (guard->policy.action == GUARD_REDACT && guard->placeholders.count)
+		redact_kept_turn(call);
+	else if (guard->policy.hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL))
+		detach_kept_turn(call);
+}
+
+static void replace_payload(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct guard *guard = &call->base.guard->guard;
+
+	if (call->payload.form) {
+		read_form_texts(call);
+	} else if (call->base.guard->content.data == guard->hidden.bytes.data) {
+		payload_read_copy(&call->payload, &guard->hidden, &guard->refusal);
+		return;
+	} else {
+		call->payload.body = call->base.guard->content;
+	}
+	if (!guard_refuses(guard))
+		payload_read(&call->payload, &guard->refusal);
+}
+
+static enum call_step let_pass(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	call->base.guard->request_passed = true;
+	guard_watch_answer(call);
+	return guard_result(base);
+}
+
+/* Only a conversation, a session and an endpoint point into what the client sent once the payload is a copy of it. */
+static enum call_step let_copy_pass(struct call *base)
+{
+	const struct model_call *call = model_call_of(base);
+
+	if (!call->payload.form && !call->payload.conversation && !call->session && !base->endpoint &&
+		!call->request->internal && call->payload.body.data == call->base.guard->guard.hidden.bytes.data)
+		http_forget_body(call->request->http);
+	return let_pass(base);
+}
+
+/* Later steps expect the payload in the view, where a hook's reply may have replaced it. */
+static enum call_step take_content(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct slice content = call->base.guard->content;
+
+	if (content.data == call->payload.body.data && !call->base.guard->guard.policy.hook_moments)
+		return let_pass(base);
+	return guard_run_cheap(base, content.size, replace_payload, let_copy_pass);
+}
+
+static enum call_step ask_hooks(struct call *base)
+{
+	return guard_ask_hooks(base, take_content);
+}
+
+static enum call_step check(struct model_call *call)
+{
+	struct guard *guard = &call->base.guard->guard;
+	size_t sent_bytes = call->payload.form ? 0 : call->request->http->body.size;
+	size_t bytes = payload_document(&call->payload).size;
+
+	bytes = bytes > sent_bytes ? bytes : sent_bytes;
+	guard->memo = call_memo(call);
+	return guard_search(&call->base, bytes, check_request, ask_hooks);
+}
+
+/* ---- a session's placeholders, which outlive the messages that it drops ---- */
+
+static enum call_step ask_for_session_map(struct model_call *call)
+{
+	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
+	struct text id = text_over(memory, sizeof(memory));
+	struct kept *kept = request_new_kept(call->request);
+
+	text_literal(&id, "placeholders ");
+	text_add(&id, slice_of(call->session->id, SESSION_ID_BYTES));
+	if (!kept || !kept_name(kept, SEALED_SESSION, text_slice(&id)))
+		return call_refuse_memory(&call->base);
+	call->session_map = kept;
+	if (!call->session->history.data)
+		return check(call);
+	kept_get(kept, call_kept_waker(&call->base));
+	return CALL_WAIT;
+}
+
+static enum call_step take_session_map(struct model_call *call)
+{
+	const struct kept *kept = call->session_map;
+	int err =
+		kept->result < 0 ? kept->result : placeholders_read(&call->base.guard->guard.placeholders, kept->found);
+
+	if (!err || err == -ENOENT)
+		return check(call);
+	return call_refuse(&call->base, api_error_overloaded(SLICE("store_failed"),
+						SLICE("The session could not be read. Try again in a moment.")));
+}
+
+static struct slice walk_content(struct call *base, struct editor *editor)
+{
+	struct model_call *call = model_call_of(base);
+	struct slice content = call->base.guard->content;
+
+	if (call->base.step == CALL_GUARD_ANSWER && call->payload.stream)
+		return event_filter_add(&(struct event_filter){.editor = editor}, content);
+	return guard_parse(editor->guard, call->payload.json, content) ? edit_document(editor, call->payload.json)
+								       : content;
+}
+
+static enum call_step begin(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct guard_policy *policy = &call->base.guard->guard.policy;
+
+	call->base.guard->model = &call->model_name;
+	if (call->session && policy->searches_requests && policy->action == GUARD_MASK)
+		return ask_for_session_map(call);
+	return check(call);
+}
+
+/* A shadow of a client's call has a payload that already passed the guardrails; a shadow of an admin call does not. */
+static bool has_passed(const struct model_call *call)
+{
+	return call->shadow && call->shadow->original->route->access == ACCESS_KEY;
+}
+
+enum call_step step_guard(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	return call_has_guardrails(base) && !has_passed(call) ? guard_start(base, walk_content, begin) : CALL_NEXT;
+}
+
+enum call_step step_guard_woken(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	return base->guard->patterns_wait || base->guard->hook ? step_guard_resume(base) : take_session_map(call);
+}

@@ -1,0 +1,23 @@
+/* How a model call takes its request in: the head, the body, and the endpoint that the path may name. */
+#ifndef ROUTE_SERVE_MODEL_INTAKE_INTAKE_H
+#define ROUTE_SERVE_MODEL_INTAKE_INTAKE_H
+
+#include "route/serve/model/state/queries.h"
+
+/* read.c. call_read() is the work of step_read(), which explain.c does too. */
+call_step_function model_accept_head, step_model_received, step_read, call_read;
+bool model_offload(struct call *base);
+void body_forget_later(struct model_call *call); /* its stream is committed */
+
+/* endpoint_schema.c */
+call_step_function step_check_output;
+enum call_step endpoint_check_input(struct model_call *call, json_ref input);
+bool endpoint_sends_schema(const struct model_call *call);
+
+/* endpoint.c */
+call_step_function step_endpoint, step_session_found;
+enum call_step endpoint_find_for_call(struct model_call *call);
+enum call_step endpoint_bound_tokens(struct model_call *call); /* the view holds the payload */
+void endpoint_order_failover(struct model_call *call);
+
+#endif

@@ -1,0 +1,137 @@
+/* What a model call checks of its request's head, the step that reads its body, and when that body is freed. */
+#include "route/serve/call/guard.h"
+#include "route/serve/model/intake/intake.h"
+
+#include "core/clock.h"
+#include "route/serve/attempt/upload.h"
+#include "route/content/kept/conversation.h"
+
+/* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
+#define FORGET_AFTER_NS NS_PER_S
+
+static bool is_form(const struct request *request, const struct api_traits *traits)
+{
+	struct slice boundary;
+
+	return traits->form &&
+	       (!traits->or_json || multipart_boundary(request_header(request, SLICE("content-type")), &boundary));
+}
+
+enum call_step model_accept_head(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct request *request = call->request;
+	bool form = is_form(request, &api_traits[call->payload.api]);
+
+	call->payload.is_form = form;
+	if (request->route->subject == API_ENDPOINT && endpoint_find_for_call(call) == CALL_REFUSE)
+		return CALL_REFUSE;
+	if (!request_check_media_type(request, form, &base->error))
+		return CALL_REFUSE;
+	request->http->watched = form && call->payload.api != API_IMAGE_EDITS && upload_is_possible(request) &&
+				 !call_names_users(base) && !call_has_guardrails(base);
+	return CALL_NEXT;
+}
+
+enum call_step step_model_received(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	call->payload.complete_ns = request_now_ns(call->request);
+	if (!call->payload.upload)
+		call->payload.body = call->request->http->body;
+	return step_received(base);
+}
+
+/* The view of the payload stays for the first attempt. */
+static void finish_work(void *user)
+{
+	struct model_call *call = user;
+
+	call_finish_work(&call->base);
+	if (call->base.step > CALL_ATTEMPT)
+		payload_close_parser(&call->payload);
+}
+
+bool model_offload(struct call *base)
+{
+	return payload_offload(&model_call_of(base)->payload, call_run_work, finish_work, base);
+}
+
+static bool read_form(struct model_call *call)
+{
+	struct payload *payload = &call->payload;
+
+	if (payload->upload)
+		return form_write_document(payload->form, call->request, &call->base.error);
+	payload->form = form_read(call->request, payload->body, payload->api == API_IMAGE_EDITS, &call->base.error);
+	return payload->form != NULL;
+}
+
+enum call_step call_read(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (call->payload.is_form && !read_form(call))
+		return CALL_REFUSE;
+	/* A shadow has no path, and its body is in normal form already. */
+	if (call->request->dialect == &dialect_gemini && !call->shadow &&
+		!payload_normalize(&call->payload, &base->error))
+		return CALL_REFUSE;
+	if (!payload_read(&call->payload, &base->error))
+		return CALL_REFUSE;
+	if (!call->shadow) /* a shadow calls another model than its body names */
+		call->model_name = arena_copy(&call->request->arena, call->payload.asked.model);
+	if (!call->model_name.data)
+		return call_refuse_memory(base);
+	return base->endpoint ? endpoint_bound_tokens(call) : CALL_NEXT;
+}
+
+static enum call_step uncount(struct call *base)
+{
+	body_uncount(base);
+	return CALL_NEXT;
+}
+
+enum call_step step_read(struct call *base)
+{
+	return call_offload(base, model_call_of(base)->payload.body.size, call_read, uncount);
+}
+
+/* ---- freeing the body of a long stream ---- */
+
+/* Whether any of the request is stored when the stream ends. */
+static bool is_kept(const struct model_call *call)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+	const struct conversation *conversation = call->payload.conversation;
+
+	return call->session || (conversation && conversation_needs_input(conversation)) ||
+	       (workspace && workspace->store_prompts);
+}
+
+static void forget_body(struct timer *timer)
+{
+	struct model_call *call = container_of(timer, struct model_call, body.forget_timer);
+	struct attempt *attempt = call->attempts.latest;
+	struct request *request = call->request;
+
+	if (request_postpones(request, timer) || !call_is_open(&call->base))
+		return;
+	if (!attempt) /* Its stream comes from the cache or from another call. */
+		return;
+	if (attempt->state != ATTEMPT_STREAMING || !attempt->committed || attempt_needs_request(attempt))
+		body_forget_later(call);
+	else if (attempt_forget_request(attempt))
+		http_forget_body(request->http);
+}
+
+void body_forget_later(struct model_call *call)
+{
+	struct request *request = call->request;
+
+	if (request->internal || call->payload.form || is_kept(call))
+		return;
+	timer_init(&call->body.forget_timer, forget_body);
+	timer_arm(request_timers(request), &call->body.forget_timer, request_now_ns(request) + FORGET_AFTER_NS);
+}

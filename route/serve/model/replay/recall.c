@@ -1,0 +1,249 @@
+#include "route/serve/model/replay/recall.h"
+
+#include "route/serve/attempt/media.h"
+
+#include <errno.h>
+#include <sys/param.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static uint64_t flag_if(bool condition, uint64_t flag)
+{
+	return condition ? flag : 0;
+}
+
+const struct model_settings *recall_model(const struct settings *settings, uint64_t name)
+{
+	for (unsigned i = 0; i < settings->model_count; i++)
+		if (facts_name(slice_of_string(settings->models[i].id)) == name)
+			return &settings->models[i];
+	return NULL;
+}
+
+/* ---- the chat ---- */
+
+static bool has_images(const struct chat *chat)
+{
+	for (const struct chat_message *message = chat->messages; message; message = message->next)
+		for (const struct chat_part *part = message->parts.first; part; part = part->next)
+			if (part->kind == CHAT_IMAGE)
+				return true;
+	return false;
+}
+
+static uint64_t shape_of(const struct chat *chat)
+{
+	return flag_if(chat->tools, SHAPE_TOOLS) | flag_if(has_images(chat), SHAPE_IMAGES) |
+	       flag_if(chat->format == CHAT_FORMAT_JSON_SCHEMA, SHAPE_SCHEMA) | flag_if(chat->prefix, SHAPE_PREFIX) |
+	       flag_if(chat->effort.data && !slice_equal(chat->effort, SLICE("none")), SHAPE_EFFORT);
+}
+
+const struct chat *recall_chat(struct model_call *call)
+{
+	const struct chat *chat = payload_chat(&call->payload), *begun = call->payload.chat;
+	struct fact_chat fact = {.shape = SHAPE_INVALID};
+
+	if (facts_have(&call->facts, FACT_CHAT))
+		return chat;
+	if (chat)
+		fact = (struct fact_chat){.needs = chat->needs, .shape = shape_of(chat)};
+	fact.max_tokens = begun ? (uint64_t)MAX(begun->max_tokens, 0) : 0;
+	FACTS_NOTE(&call->facts, FACT_CHAT, &fact);
+	call->facts.assumed |= call->facts.replayed;
+	return chat;
+}
+
+uint64_t recall_shape(struct model_call *call)
+{
+	struct fact_chat fact = {0};
+	const struct chat *chat = recall_chat(call);
+
+	if (!call->facts.replayed)
+		return chat ? shape_of(chat) : SHAPE_INVALID;
+	FACTS_FIRST(&call->facts, FACT_CHAT, &fact);
+	return fact.shape;
+}
+
+static bool make_chat(struct model_call *call)
+{
+	struct payload *payload = &call->payload;
+	struct fact_chat fact = {.max_tokens = payload_output_tokens(payload)};
+	struct {
+		struct chat chat;
+		struct chat_tool tool;
+	} *made = arena_zalloc(&call->request->arena, sizeof(*made));
+
+	if (!made)
+		return false;
+	FACTS_FIRST(&call->facts, FACT_CHAT, &fact);
+	made->chat.max_tokens = (int64_t)fact.max_tokens;
+	made->chat.needs = (uint32_t)(fact.needs & ((UINT64_C(1) << CHAT_NEEDS) - 1));
+	made->chat.tools = fact.shape & SHAPE_TOOLS ? &made->tool : NULL;
+	made->chat.prefix = fact.shape & SHAPE_PREFIX;
+	made->chat.effort = fact.shape & SHAPE_EFFORT ? SLICE("medium") : SLICE_NONE;
+	payload->chat = &made->chat;
+	payload->chat_current = true;
+	payload->chat_error = fact.shape & SHAPE_INVALID ? -EINVAL : 0;
+	return true;
+}
+
+/* ---- the request ---- */
+
+static void note_media(struct model_call *call)
+{
+	const struct usage most = media_usage_most(&call->payload);
+	const struct fact_media fact = {
+		most.completion_tokens, most.images, most.characters, most.audio_ms, most.prompt_tokens, most.searches};
+
+	FACTS_NOTE(&call->facts, FACT_MEDIA, &fact);
+}
+
+void recall_note_request(struct model_call *call)
+{
+	const struct payload *payload = &call->payload;
+	const struct payload_counts *counts = &payload->counts;
+	const struct fact_request fact = {.bytes = payload_document(payload).size,
+		.output_tokens = counts->output_tokens,
+		.flags = flag_if(counts->output_tokens && !counts->output_bounded, REQUEST_UNBOUNDED) |
+			 flag_if(call->body.survey.reference.data, REQUEST_REFERS) |
+			 flag_if(call->shadow, REQUEST_SHADOW),
+		.more_answers = counts->answers - 1,
+		.more_prompts = counts->prompts - 1,
+		.output_cap_tokens = call->budget.output_cap_tokens,
+		.shadow_api = call->shadow ? payload->api : 0};
+
+	FACTS_NOTE(&call->facts, FACT_REQUEST, &fact);
+	if (payload_is_media(payload))
+		note_media(call);
+}
+
+bool recall_request(struct model_call *call, const struct fact_request *request)
+{
+	struct payload *payload = &call->payload;
+
+	payload->body.size = request->bytes;
+	payload->generation = json_generation(payload->json);
+	payload->asked.hints = payload->asked.chain = JSON_NONE;
+	payload->counts = (struct payload_counts){.prompts = (uint32_t)request->more_prompts + 1,
+		.answers = (uint32_t)request->more_answers + 1,
+		.output_tokens = (uint32_t)request->output_tokens,
+		.output_bounded = request->output_tokens && !(request->flags & REQUEST_UNBOUNDED)};
+	call->budget.output_cap_tokens = request->output_cap_tokens;
+	call->body.survey.reference = request->flags & REQUEST_REFERS ? SLICE("messages") : SLICE_NONE;
+	return make_chat(call);
+}
+
+uint64_t recall_prompt_tokens(struct model_call *call)
+{
+	uint64_t by_size = howmany(payload_document(&call->payload).size, USAGE_BYTES_PER_TOKEN), tokens = by_size;
+
+	if (call->facts.replayed)
+		FACTS_FIRST(&call->facts, FACT_PROMPT_TOKENS, &tokens);
+	else
+		tokens = payload_prompt_tokens(&call->payload);
+	if (tokens != by_size)
+		FACTS_NOTE(&call->facts, FACT_PROMPT_TOKENS, &tokens);
+	return tokens;
+}
+
+struct usage recall_media_most(const struct model_call *call)
+{
+	struct fact_media fact = {0};
+
+	if (!call->facts.replayed)
+		return media_usage_most(&call->payload);
+	FACTS_FIRST(&call->facts, FACT_MEDIA, &fact);
+	return (struct usage){.prompt_tokens = fact.prompt_tokens,
+		.completion_tokens = fact.completion_tokens,
+		.images = fact.images,
+		.characters = fact.characters,
+		.audio_ms = fact.audio_ms,
+		.searches = (uint16_t)fact.searches};
+}
+
+void recall_note_bound(struct model_call *call)
+{
+	const struct prompt_bound *bound = &call->body.prompt;
+	const struct fact_bound fact = {.messages = bound->messages,
+		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
+			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
+			 flag_if(bound->unbounded.data, BOUND_NONE) | flag_if(call->body.side.refusal, BOUND_NO_SIDE),
+		.price_extras = call->budget.price_extras,
+		.other_bytes = payload_document(&call->payload).size - bound->bytes,
+		.images = bound->images,
+		.files = bound->files,
+		.prediction_bytes = bound->prediction_bytes,
+		.side_nusd = (uint64_t)call->body.side.nusd};
+
+	FACTS_NOTE(&call->facts, FACT_BOUND, &fact);
+}
+
+void recall_bound(struct model_call *call, const struct api_error *side_refusal)
+{
+	struct fact_bound fact = {.messages = 1};
+
+	call->facts.assumed |= !FACTS_FIRST(&call->facts, FACT_BOUND, &fact);
+	call->budget.price_extras = (uint32_t)fact.price_extras;
+	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(fact.side_nusd, INT64_MAX),
+		.refusal = fact.flags & BOUND_NO_SIDE ? side_refusal : NULL};
+	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - fact.other_bytes,
+		.messages = fact.messages,
+		.images = fact.images,
+		.files = fact.files,
+		.prediction_bytes = fact.prediction_bytes,
+		.has_tools = fact.flags & BOUND_TOOLS,
+		.has_recording = fact.flags & BOUND_RECORDING,
+		.has_unsure_image = fact.flags & BOUND_UNSURE_IMAGE,
+		.fast = fact.flags & BOUND_FAST,
+		.unbounded = fact.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
+}
+
+void recall_note_prefix(struct model_call *call)
+{
+	/* The parts are in the order in which providers cache them. */
+	static const char *const parts[] = {
+		"tools", "system", "instructions", "messages", "input", "systemInstruction", "contents"};
+	const struct json_parser *json = call->payload.json;
+	size_t missing = PREFIX_BYTES;
+	uint64_t hash;
+
+	if (call->request->id.bytes[6] % PREFIX_ONE_IN || !payload_is_chat(&call->payload))
+		return;
+	hash = facts_name(slice_of_string(call->request->key->id));
+	for (size_t i = 0; missing && i < sizeof(parts) / sizeof(parts[0]); i++) {
+		json_ref part = json_member(json, 0, slice_of_string(parts[i]));
+		struct slice raw = part == JSON_NONE ? SLICE("") : json_raw(json, part);
+
+		hash = XXH64(raw.data, MIN(raw.size, missing), hash);
+		missing -= MIN(raw.size, missing);
+	}
+	hash &= UINT16_MAX;
+	if (!missing)
+		FACTS_NOTE(&call->facts, FACT_PREFIX, &hash);
+}
+
+/* ---- usage ---- */
+
+static struct usage_medium medium_of(struct fact_medium fact)
+{
+	return (struct usage_medium){
+		(uint32_t)fact.prompt_tokens, (uint32_t)fact.cached_tokens, (uint32_t)fact.completion_tokens};
+}
+
+struct usage recall_usage(const struct fact_charge *charge)
+{
+	return (struct usage){.prompt_tokens = charge->prompt_tokens,
+		.completion_tokens = charge->completion_tokens,
+		.cached_tokens = charge->cached_tokens,
+		.cache_write_tokens = charge->cache_write_tokens,
+		.reasoning_tokens = charge->reasoning_tokens,
+		.cache_write_1h_tokens = (uint32_t)charge->cache_write_1h_tokens,
+		.tier = (uint8_t)(charge->tier % USAGE_TIERS),
+		.web_searches = (uint32_t)charge->web_searches,
+		.images = charge->images,
+		.characters = charge->characters,
+		.audio_ms = charge->audio_ms,
+		.searches = (uint16_t)charge->searches,
+		.audio = medium_of(charge->audio),
+		.image = medium_of(charge->image)};
+}

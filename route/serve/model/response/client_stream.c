@@ -1,0 +1,137 @@
+/*
+ * Streams a response (events or audio) to the client. The head waits for the first content, so that an earlier failure
+ * gets its own status. After keepalive_ms the head is sent anyway, and comments keep the connection open.
+ */
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/intake/intake.h"
+#include "route/serve/model/response/response.h"
+#include "route/serve/model/routing/routing.h"
+
+#include "core/clock.h"
+#include "route/serve/attempt/upload.h"
+#include "route/content/kept/idempotency.h"
+
+/* Only events between an attempt's first content and its first finish may wait. */
+static bool may_wait(const struct model_call *call)
+{
+	const struct attempt *attempt = call->attempts.latest;
+
+	return call->payload.stream && attempt && attempt->state == ATTEMPT_STREAMING && attempt->committed &&
+	       attempt->committed_ns < request_now_ns(call->request) && !attempt->stream.finished;
+}
+
+bool client_stream_send(struct model_call *call, struct slice bytes)
+{
+	struct request *request = call->request;
+
+	if (call->base.idempotency && call->payload.stream)
+		recording_add(&call->base.idempotency->sent, &request->arena, bytes);
+	if (call->stream.recording.bytes_max)
+		recording_add(&call->stream.recording, &request->arena, bytes);
+	call->stream.last_write_ns = request_now_ns(request);
+	return may_wait(call) ? request_write_unhurried(request, bytes) : request_write(request, bytes);
+}
+
+static bool send_head(struct model_call *call, struct response *head)
+{
+	text_literal(&head->headers, "X-Accel-Buffering: no\r\n");
+	headers_add(call, &head->headers);
+	if (!head->headers.full)
+		request_send_head(call->request, head);
+	return !head->headers.full;
+}
+
+/* The summary as far as it is known. The cost follows in the stream's last comment. */
+static void add_summary(const struct model_call *call, struct text *headers)
+{
+	const struct request *request = call->request;
+
+	text_literal(headers, "x-llm-gateway: {\"request_id\":\"");
+	text_add(headers, request_id(request));
+	text_literal(headers, "\",\"routing_decision\":\"");
+	text_add(headers, choice_strategy(call));
+	text_literal(headers, "\",\"cost_usd\":null,\"latency_ms\":");
+	text_milli(headers, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(headers, call_used_fallback(call) ? SLICE(",\"fallback_used\":true}\r\n")
+						   : SLICE(",\"fallback_used\":false}\r\n"));
+}
+
+static bool send_events_head(struct model_call *call)
+{
+	struct response head;
+
+	if (call->request->head_sent)
+		return true;
+	arena_use_temporary(&call->request->arena, true);
+	response_init(&head, call->request, 200, MEDIA_EVENTS);
+	arena_use_temporary(&call->request->arena, false);
+	text_literal(&head.headers, "Cache-Control: no-cache\r\n");
+	add_summary(call, &head.headers);
+	return send_head(call, &head);
+}
+
+/* The cost of speech is known up front, since it is priced by the request's text. */
+static bool send_sound_head(struct model_call *call, struct attempt *attempt)
+{
+	struct response head;
+
+	bill_charge(call, attempt);
+	response_init(&head, call->request, 200, attempt->answer.media_type);
+	headers_add_cost(call, &head.headers);
+	return send_head(call, &head);
+}
+
+bool client_stream_commit(struct model_call *call, struct attempt *attempt)
+{
+	bool sent = call->payload.stream ? send_events_head(call) : send_sound_head(call, attempt);
+
+	if (!sent)
+		return false;
+	call->stream.first_content_ns = request_now_ns(call->request);
+	if (call->payload.stream)
+		body_forget_later(call);
+	return true;
+}
+
+static void keep_alive(struct timer *timer)
+{
+	struct model_call *call = container_of(timer, struct model_call, stream.keepalive_timer);
+	uint64_t period_ns = call->request->settings->http.keepalive_ns;
+
+	if (request_postpones(call->request, timer))
+		return;
+	if (!call->payload.stream) /* a transcription turned out not to be streamed */
+		return;
+	if (call->stream.last_write_ns + period_ns <= request_now_ns(call->request)) {
+		if (!send_events_head(call))
+			return; /* out of memory: the call fails at its next allocation */
+		client_stream_send(
+			call, call->request->dialect->refuses_comments ? SLICE("\n\n") : SLICE(": keep-alive\n\n"));
+	}
+	timer_arm(request_timers(call->request), timer, call->stream.last_write_ns + period_ns);
+}
+
+/* No response may begin while the client is still uploading. */
+void client_stream_open(struct model_call *call)
+{
+	const struct request *request = call->request;
+	struct client_stream *stream = &call->stream;
+
+	if (stream->opened || upload_is_open(call->payload.upload))
+		return;
+	stream->opened = true;
+	stream->last_write_ns = request_now_ns(request);
+	if (call->session || (request->workspace && request->workspace->store_responses))
+		stream->recording.bytes_max = CONTENT_BYTES_MAX;
+	timer_init(&stream->keepalive_timer, keep_alive);
+	if (request->settings->http.keepalive_ns)
+		timer_arm(request_timers(request), &stream->keepalive_timer,
+			stream->last_write_ns + request->settings->http.keepalive_ns);
+	metric_add(&call->shard->metrics.streams, 1);
+}
+
+void client_stream_stop_timers(struct model_call *call)
+{
+	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
+	timer_disarm(request_timers(call->request), &call->body.forget_timer);
+}

@@ -1,0 +1,25 @@
+/* What a model call sends its client besides the provider's content: headers, a stream's head and the summary. */
+#ifndef ROUTE_SERVE_MODEL_RESPONSE_RESPONSE_H
+#define ROUTE_SERVE_MODEL_RESPONSE_RESPONSE_H
+
+#include "route/serve/model/state/queries.h"
+
+/* headers.c */
+void headers_add(const struct model_call *call, struct text *headers);
+void headers_add_model(const struct model_call *call, struct text *headers); /* omits the headers of limits */
+void headers_add_cost(const struct model_call *call, struct text *headers);
+
+/* client_stream.c */
+void client_stream_open(struct model_call *call);                            /* may be repeated */
+bool client_stream_commit(struct model_call *call, struct attempt *attempt); /* false: out of memory */
+bool client_stream_send(struct model_call *call, struct slice bytes);        /* false: the client reads slowly */
+void client_stream_stop_timers(struct model_call *call);
+
+/* summary.c. A stream's summary is a comment before its last event, or a member of that event where comments are
+ * refused. */
+void summary_print(const struct model_call *call, const struct attempt *attempt, struct text *json);
+/* Writes what precedes the summary's JSON. Returns the rest of the `last` event, for summary_close(). */
+struct slice summary_open(const struct dialect *client, struct slice last, struct text *end);
+void summary_close(const struct dialect *client, struct slice rest, struct text *end);
+
+#endif

@@ -1,0 +1,84 @@
+/* The summary that reports a call's cost and usage to its client. */
+#include "route/serve/model/response/response.h"
+
+#include "core/clock.h"
+#include "route/content/guardrails/events.h"
+#include "route/serve/model/billing/output.h"
+#include "route/serve/model/routing/routing.h"
+#include "route/serve/model/state/cache.h"
+
+#include <assert.h>
+
+static void print_usage(const struct usage *usage, struct text *json)
+{
+	text_literal(json, ",\"usage\":{\"prompt_tokens\":");
+	text_u64(json, usage->prompt_tokens);
+	text_literal(json, ",\"completion_tokens\":");
+	text_u64(json, usage->completion_tokens);
+	text_literal(json, ",\"total_tokens\":");
+	text_u64(json, usage->prompt_tokens + usage->completion_tokens);
+	text_literal(json, ",\"cached_tokens\":");
+	text_u64(json, usage->cached_tokens);
+	text_literal(json, ",\"reasoning_tokens\":");
+	text_u64(json, usage->reasoning_tokens);
+	if (usage->estimated)
+		text_literal(json, ",\"estimated\":true}");
+	else
+		text_literal(json, ",\"estimated\":false}");
+}
+
+static void print_output_cap(const struct attempt *attempt, struct text *json)
+{
+	uint64_t tokens = output_cap_told(attempt);
+
+	if (!tokens)
+		return;
+	text_literal(json, ",\"output_cap\":");
+	text_u64(json, tokens);
+}
+
+void summary_print(const struct model_call *call, const struct attempt *attempt, struct text *json)
+{
+	const struct request *request = call->request;
+
+	text_literal(json, "{\"request_id\":\"");
+	text_add(json, request_id(request));
+	text_literal(json, "\",\"routing_decision\":\"");
+	text_add(json, choice_strategy(call));
+	text_literal(json, "\",\"cost_usd\":");
+	text_usd(json, call->base.charge.cost.total_nusd);
+	if (call->base.charge.cost.incomplete)
+		text_literal(json, ",\"cost_incomplete\":true");
+	text_literal(json, ",\"latency_ms\":");
+	text_milli(json, (request_now_ns(request) - request->received_ns) / NS_PER_US);
+	text_add(json, call_used_fallback(call) ? SLICE(",\"fallback_used\":true") : SLICE(",\"fallback_used\":false"));
+	if (call->payload.stream) { /* a stream's headers were sent before these were known */
+		text_literal(json, ",\"model\":");
+		text_add(json, attempt ? attempt->model_json : call->cache->model_json);
+		print_usage(&call->base.charge.usage, json);
+		print_output_cap(attempt, json);
+	}
+	text_literal(json, "}");
+}
+
+struct slice summary_open(const struct dialect *client, struct slice last, struct text *end)
+{
+	const char *brace;
+
+	if (!client->refuses_comments) {
+		text_literal(end, SUMMARY_COMMENT);
+		return last;
+	}
+	brace = memrchr(last.data, '}', last.size);
+	assert(brace); /* the event is an object */
+	text_add(end, slice_of(last.data, (size_t)(brace - last.data)));
+	text_literal(end, ",\"x-llm-gateway\":");
+	return slice_after(last, (size_t)(brace - last.data));
+}
+
+void summary_close(const struct dialect *client, struct slice rest, struct text *end)
+{
+	if (!client->refuses_comments)
+		text_literal(end, "\n\n");
+	text_add(end, rest);
+}

@@ -1,0 +1,541 @@
+/* The step that plans a call: from its model, fallbacks and hints to candidates and verdicts
+ * (route/routing/deployments/plan.h). */
+#include "route/serve/model/intake/intake.h"
+#include "route/serve/model/routing/routing.h"
+
+#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/prompt_cache.h"
+#include "route/serve/model/replay/recall.h"
+#include "route/serve/model/routing/sample.h"
+#include "route/serve/model/billing/side_calls.h"
+#include "route/routing/deployments/affinity.h"
+#include "route/routing/deployments/failover.h"
+#include "route/routing/deployments/references.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/control/tenancy/tenant_index.h"
+
+#include <limits.h>
+#include <sys/param.h>
+
+/* ---- providers ---- */
+
+static bool is_list_of_names(const struct json_parser *json, json_ref list)
+{
+	if (list == JSON_NONE)
+		return true;
+	if (json_type(json, list) != JSON_ARRAY)
+		return false;
+	for (json_ref m = json_first(json, list); m != JSON_NONE; m = json_next(json, m))
+		if (json_type(json, m) != JSON_STRING)
+			return false;
+	return true;
+}
+
+static enum call_step refuse_hint(struct model_call *call, struct slice param)
+{
+	return call_refuse(
+		&call->base, api_error_of(400, SLICE("invalid_type"),
+				     SLICE("This routing hint has to be an array of provider names."), param));
+}
+
+/* Returns the index of `name` in a list of strings, or UINT_MAX. */
+static unsigned place_in(const struct json_parser *json, json_ref list, const char *name)
+{
+	unsigned place = 0;
+
+	for (json_ref m = chat_first(json, list); m != JSON_NONE; m = json_next(json, m), place++)
+		if (slice_equal(json_string(json, m), slice_of_string(name)))
+			return place;
+	return UINT_MAX;
+}
+
+static uint8_t hinted_rank(struct model_call *call, json_ref exclude, json_ref prefer, const char *name)
+{
+	const struct json_parser *json = call->payload.json;
+	struct fact_provider_hint hint = {facts_name(slice_of_string(name)), place_in(json, prefer, name)};
+
+	hint.rank = place_in(json, exclude, name) == UINT_MAX ? MIN(hint.rank, PLAN_PROVIDER_UNRANKED)
+							      : PLAN_PROVIDER_EXCLUDED;
+	if (call->facts.replayed)
+		FACTS_FIND(&call->facts, FACT_PROVIDER_HINT, &hint);
+	else if (hint.rank != PLAN_PROVIDER_UNRANKED)
+		FACTS_NOTE(&call->facts, FACT_PROVIDER_HINT, &hint);
+	call->body.survey.excludes |= hint.rank == PLAN_PROVIDER_EXCLUDED;
+	return (uint8_t)hint.rank;
+}
+
+/* Ranks preferred providers in their order, then all others, and marks those that hints or settings exclude. */
+static enum call_step rank_providers(struct model_call *call)
+{
+	const struct settings *settings = call->request->settings;
+	const struct json_parser *json = call->payload.json;
+	json_ref exclude = choice_hint(call, SLICE("exclude_providers"));
+	json_ref prefer = choice_hint(call, SLICE("prefer_providers"));
+	uint8_t *ranks;
+
+	if (exclude == JSON_NONE && prefer == JSON_NONE && !facts_have(&call->facts, FACT_PROVIDER_HINT) &&
+		settings->routing.more.allowed_providers.count == 0 &&
+		settings->routing.more.blocked_providers.count == 0 &&
+		!key_has_preferences(call->request->workspace, call->request->key))
+		return CALL_NEXT;
+	if (!is_list_of_names(json, exclude))
+		return refuse_hint(call, SLICE("x-routing-hints.exclude_providers"));
+	if (!is_list_of_names(json, prefer))
+		return refuse_hint(call, SLICE("x-routing-hints.prefer_providers"));
+	ranks = arena_alloc(&call->request->arena, settings->provider_count);
+	if (!ranks)
+		return call_refuse_memory(&call->base);
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		const char *name = settings->providers[i].name;
+
+		ranks[i] = hinted_rank(call, exclude, prefer, name);
+		if (!routing_allows_provider(settings, name) ||
+			!key_allows_provider(call->request->workspace, call->request->key, name))
+			ranks[i] = PLAN_PROVIDER_EXCLUDED;
+	}
+	call->body.survey.provider_ranks = ranks;
+	return CALL_NEXT;
+}
+
+/* ---- models ---- */
+
+/* A model that the request names must exist and be allowed. Returns NULL, with the error set, otherwise. */
+static const struct model_settings *add_named(
+	struct model_call *call, const struct plan_request *wanted, struct slice name, struct slice param)
+{
+	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, name);
+
+	if (!model) {
+		plan_refuse_unknown(call, name, param);
+		return NULL;
+	}
+	if (!call_may_use(call, model)) {
+		call->base.error = api_error_of(403, SLICE("model_not_allowed"),
+			SLICE("This API key may not use this model. GET /v1/models lists those it may."), param);
+		return NULL;
+	}
+	plan_model(&call->plan, wanted, model);
+	return model;
+}
+
+static enum call_step add_chain(struct model_call *call, const struct plan_request *wanted, json_ref chain)
+{
+	const struct json_parser *json = call->payload.json;
+
+	facts_mark(&call->facts, FACT_CHAINED);
+	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m)) {
+		const struct model_settings *model =
+			model_index_find(call->request->snapshot->model_index, json_string(json, m));
+		uint64_t name = model ? facts_name(slice_of_string(model->id)) : 0;
+
+		FACTS_NOTE(&call->facts, FACT_CHAIN, &name);
+		if (!add_named(call, wanted, json_string(json, m), SLICE("x-fallback-chain")))
+			return CALL_REFUSE;
+	}
+	return CALL_NEXT;
+}
+
+static enum call_step add_recalled_chain(struct model_call *call, const struct plan_request *wanted)
+{
+	uint64_t name;
+
+	for (size_t at = 0; FACTS_NEXT(&call->facts, FACT_CHAIN, &name, &at);) {
+		const struct model_settings *model = recall_model(call->request->settings, name);
+
+		if (!add_named(call, wanted, slice_of_string(model ? model->id : ""), SLICE("x-fallback-chain")))
+			return CALL_REFUSE;
+	}
+	return CALL_NEXT;
+}
+
+/* Adds the configured fallbacks. Those that this key may not use are skipped, and the receipt says so. */
+static void add_declared(struct model_call *call, const struct plan_request *wanted, const struct strings *names)
+{
+	for (unsigned i = 0; i < names->count; i++) {
+		const struct model_settings *model =
+			model_index_find(call->request->snapshot->model_index, slice_of_string(names->list[i]));
+
+		if (!model)
+			continue;
+		if (call_may_use(call, model))
+			plan_model(&call->plan, wanted, model);
+		else
+			plan_verdict(&call->plan, model, VERDICT_NOT_ALLOWED);
+	}
+}
+
+static enum call_step add_with_fallbacks(struct model_call *call, const struct plan_request *wanted)
+{
+	const struct routing_defaults defaults =
+		routing_defaults(call->request->settings, call->request->workspace, call->request->key);
+	const struct model_settings *model = add_named(call, wanted, call->choice.model, SLICE("model"));
+	json_ref chain = call->payload.asked.chain;
+
+	if (!model)
+		return CALL_REFUSE;
+	call->choice.named = model;
+	if (call->shadow || (call->assets && call->assets->line))
+		return CALL_NEXT;
+	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
+		return add_chain(call, wanted, chain);
+	if (facts_have(&call->facts, FACT_CHAINED))
+		return add_recalled_chain(call, wanted);
+	if (defaults.fallback_enabled) {
+		add_declared(call, wanted, &model->fallback);
+		add_declared(call, wanted, defaults.fallback_chain);
+	}
+	return CALL_NEXT;
+}
+
+/* Some of OpenAI's models take certain chats through the Responses API alone. */
+static void choose_dialect(struct model_call *call, struct candidate *candidate)
+{
+	const struct payload *payload = &call->payload;
+
+	if (candidate->deployment->traits.responses_api && payload_is_chat(payload) &&
+		payload->request->dialect != &dialect_responses && recall_chat(call))
+		candidate->dialect = dialect_of_chat(candidate->provider, candidate->deployment, payload->chat);
+}
+
+/* The image would be billed, but could not be returned. */
+static bool refuse_images(struct payload *payload)
+{
+	payload->problem = (struct api_problem){SLICE("unsupported_feature"),
+		SLICE("This model responds with images, which the Messages API cannot return. Call it through "
+		      "/v1/chat/completions or /v1/responses."),
+		SLICE("model")};
+	return false;
+}
+
+/* The chat is read only where a candidate may lack something: a foreign dialect, or a model that lists what it can do.
+ */
+static bool can_serve(struct model_call *call, const struct candidate *candidate)
+{
+	struct payload *payload = &call->payload;
+	bool translated = dialect_translates(payload->request->dialect, candidate->dialect);
+	uint32_t has;
+
+	if (!payload_is_chat(payload) ||
+		(!translated && candidate->model->capabilities.count == 0 && !candidate->dialect->lacks))
+		return true;
+	if (!recall_chat(call))
+		return !translated; /* the provider will say what is wrong with it */
+	has = dialect_has(candidate->dialect, candidate->model, translated);
+	if (translated && candidate->deployment->traits.makes_images) {
+		if (payload->api == API_MESSAGES)
+			return refuse_images(payload);
+		has |= CHAT_IMAGE_OUTPUT;
+	}
+	if (candidate->provider->drop_logprobs && payload->api == API_CHAT_COMPLETIONS &&
+		(translated || candidate->dialect->lacks & CHAT_LOGPROBS))
+		has |= CHAT_LOGPROBS;
+	return chat_check(payload->chat, has, &payload->problem) == 0;
+}
+
+static struct slice find_any_reference(const struct payload *payload)
+{
+	if (payload_is_chat(payload) || api_traits[payload->api].counts)
+		return references_find(payload->json);
+	return payload->api == API_IMAGE_EDITS ? references_find_in_image_edit(payload->json) : SLICE_NONE;
+}
+
+static struct slice find_reference(struct model_call *call)
+{
+	const struct request *request = call->request;
+	bool has_assets = atomic_load_explicit(&request->worker->services->has_assets, memory_order_relaxed);
+	struct slice found;
+
+	if (!has_assets && tenant_workspace_count(request->snapshot->keys) < 2)
+		return SLICE_NONE;
+	found = find_any_reference(&call->payload);
+	return found.data && has_assets ? assets_sift_references(call) : found;
+}
+
+/* Whether another workspace can use the candidate's credential. */
+static bool is_shared(const struct request *request, const struct candidate *candidate)
+{
+	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
+	const struct workspace_settings *other;
+
+	if (candidate->credential && candidate->credential->workspace)
+		return false;
+	while ((other = tenant_walk_next(&workspaces))) {
+		if (other->built_in && !request->snapshot->default_has_keys)
+			continue;
+		if (strcmp(other->id, request->key->workspace) != 0 &&
+			workspace_allows_provider(other, candidate->provider))
+			return true;
+	}
+	return false;
+}
+
+static enum receipt_verdict judge(void *context, struct candidate *candidate)
+{
+	struct model_call *call = context;
+	struct slice reference = call->body.survey.reference;
+
+	choose_dialect(call, candidate);
+	if (!can_serve(call, candidate) || (call->assets && !assets_allow(call, candidate)))
+		return VERDICT_NO_CAPABILITY;
+	if (!reference.data || !is_shared(call->request, candidate))
+		return VERDICT_CHOSEN;
+	call->plan.refused_reference = reference;
+	return VERDICT_NOT_ALLOWED;
+}
+
+static uint64_t conversation_of(const struct model_call *call)
+{
+	return sticky_conversation(call->payload.json, payload_messages(&call->payload), call->request->key->id);
+}
+
+static bool is_sticky(const struct payload *payload)
+{
+	return sticky_is_needed(payload->json, payload_messages(payload));
+}
+
+static void stay_as_recalled(struct model_call *call, const struct plan_request *wanted)
+{
+	uint64_t name;
+
+	if (!FACTS_FIRST(&call->facts, FACT_STAYED, &name))
+		return;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++)
+		if (plan_fact_name(call->plan.candidates[i].option) == name)
+			plan_stay(&call->plan, wanted, call->plan.candidates[i].option->of->credential->number);
+}
+
+/* Under `prompt_cache`, every later turn stays, however short it is. */
+static void stay_for_prompt_cache(struct model_call *call, const struct plan_request *wanted, uint64_t conversation)
+{
+	const struct payload *payload = &call->payload;
+	bool is_later = call->prompt_cache.later_bytes > 0;
+
+	if (call->request->worker->services->cluster) {
+		if (is_later || sticky_is_foreseen(payload->json, payload_messages(payload)))
+			plan_stay_by_hash(&call->plan, wanted, conversation);
+		return;
+	}
+	call->plan.conversation = conversation;
+	if (is_later || is_sticky(payload))
+		plan_stay(&call->plan, wanted, sticky_recall(wanted->view->sticky, conversation));
+}
+
+/* Keeps a conversation on one credential. Self-hosted replicas have their own affinity, which also bounds load. */
+static void stay_with_credential(struct model_call *call, const struct plan_request *wanted)
+{
+	const struct deployment_view *view = wanted->view;
+	const struct payload *payload = &call->payload;
+	struct plan *plan = &call->plan;
+	unsigned model = deployment_view_slot(view, plan->candidates[0].model);
+	struct deployment_options common = deployment_common_options(view, model),
+				  own = deployment_connection_options(view, model, wanted->workspace);
+	const struct survey *survey = &call->body.survey;
+	uint32_t credential;
+
+	if ((common.end - common.first) + (own.end - own.first) < 2 || !payload_is_chat(payload) ||
+		plan->candidates[0].option->filled_first || call->shadow)
+		return;
+	if (call->facts.replayed) {
+		stay_as_recalled(call, wanted);
+		return;
+	}
+	if (prompt_cache_conversation(call, plan->candidates[0].model)) {
+		stay_for_prompt_cache(call, wanted, call->prompt_cache.conversation);
+		return;
+	}
+	if (call->request->worker->services->cluster) {
+		if (survey->conversation)
+			plan_stay_by_hash(plan, wanted, survey->conversation);
+		else if (sticky_is_foreseen(payload->json, payload_messages(payload)))
+			plan_stay_by_hash(plan, wanted, conversation_of(call));
+		return;
+	}
+	plan->conversation = survey->conversation ? survey->conversation : conversation_of(call);
+	credential = sticky_recall(view->sticky, plan->conversation);
+	if (credential && (survey->conversation ? survey->sticky : is_sticky(payload)))
+		plan_stay(plan, wanted, credential);
+}
+
+static bool is_planned(const struct plan *plan, const char *entry)
+{
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		if (failover_names(entry, plan->candidates[i].option))
+			return true;
+	return false;
+}
+
+/* Adds what an endpoint's failover names beyond the deployments of its model and that model's fallbacks. */
+static void add_failover(struct model_call *call, const struct plan_request *wanted)
+{
+	const struct strings *entries = &call->base.endpoint->settings->failover;
+	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, call->choice.model);
+
+	for (unsigned i = 0; i < entries->count; i++) {
+		const struct deployment_option *option = failover_find(wanted->view, entries->list[i], model);
+
+		if (!option || is_planned(&call->plan, entries->list[i]))
+			continue;
+		if (call_may_use(call, option->model))
+			plan_option(&call->plan, wanted, option);
+		else
+			plan_verdict(&call->plan, option->model, VERDICT_NOT_ALLOWED);
+	}
+	endpoint_order_failover(call);
+}
+
+static struct slice raw_messages(const struct payload *payload)
+{
+	json_ref messages = payload_messages(payload);
+
+	return messages == JSON_NONE ? SLICE_NONE : json_raw(payload->json, messages);
+}
+
+/* For a large chat, compute here, off the shard, everything that a candidate might need. */
+static void survey_payload(struct model_call *call)
+{
+	struct payload *payload = &call->payload;
+	struct survey *survey = &call->body.survey;
+
+	facts_begin(&call->facts); /* again after the cache's choice, or after planning a form that is now buffered */
+	if (payload->body.size >= PREFIX_BYTES && kept_allows_conversations(call->request->workspace))
+		recall_note_prefix(call);
+	*survey = (struct survey){.reference = find_reference(call), .messages = raw_messages(payload)};
+	if (call->request->offloaded && payload_is_chat(payload)) {
+		(void)recall_chat(call);
+		survey->conversation = conversation_of(call);
+		survey->sticky = is_sticky(payload);
+	}
+}
+
+enum call_step plan_survey(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	plan_begin(&call->plan);
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(base);
+	if (!call->facts.replayed) {
+		survey_payload(call);
+		if (side_survey_models(call) == CALL_REFUSE)
+			return CALL_REFUSE;
+	}
+	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;
+}
+
+/* The id is random and on the receipt, so a replay makes the same random choices. */
+static uint64_t seed_of(const struct ulid *id)
+{
+	uint64_t seed;
+
+	memcpy(&seed, id->bytes + sizeof(id->bytes) - sizeof(seed), sizeof(seed));
+	return seed;
+}
+
+enum call_step plan_candidates(struct model_call *call)
+{
+	const struct request *request = call->request;
+	const struct shard *shard = request->worker->shard;
+	struct slice messages = call->body.survey.messages;
+	struct plan_request wanted = {
+		.view = request->snapshot->deployments,
+		.shard = shard->index,
+		.now_ns = shard_now_ns(shard),
+		.seed = seed_of(&request->id),
+		.facts = &call->facts,
+		.api = call->payload.api,
+		.stream = call->payload.stream,
+		.tokens = payload_tokens_by_size(&call->payload),
+		.residency = request->workspace ? request->workspace->residency : NULL,
+		.workspace = request->workspace ? request->workspace->id : NULL,
+		.conversation = slice_of(messages.data, MIN(messages.size, AFFINITY_PROMPT_BYTES)),
+		.provider_ranks = call->body.survey.provider_ranks,
+		.judge = judge,
+		.context = call,
+	};
+	enum call_step next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
+
+	if (next != CALL_NEXT)
+		return next;
+	if (call->plan.candidate_count)
+		stay_with_credential(call, &wanted);
+	if (call_has_failover(call))
+		add_failover(call, &wanted);
+	plan_end(&call->plan);
+	return CALL_NEXT;
+}
+
+/* ---- the step ---- */
+
+/* Answers count_tokens where the provider has no such call, with the estimate that limits use, marked as estimated. */
+static enum call_step write_estimate(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	enum { BODY_BYTES = 256 };
+	struct text body = arena_text(&call->request->arena, BODY_BYTES);
+
+	if (payload_view(&call->payload) < 0)
+		return call_refuse_memory(base);
+	text_string(&body, call->payload.api == API_INPUT_TOKENS ? "{\"object\":\"response.input_tokens\"," : "{");
+	text_string(&body, call->payload.api == API_GEMINI_COUNT ? "\"totalTokens\":" : "\"input_tokens\":");
+	text_u64(&body, payload_prompt_tokens(&call->payload));
+	text_literal(&body, ",\"x-llm-gateway\":{\"request_id\":\"");
+	text_add(&body, request_id(call->request));
+	text_literal(&body, "\",\"estimated\":true}}");
+	if (body.full)
+		return call_refuse_memory(base);
+	response_init(&base->response, call->request, 200, MEDIA_JSON);
+	response_set_body(&base->response, call->request, text_slice(&body));
+	return CALL_NEXT;
+}
+
+static enum call_step send_estimate(struct call *base)
+{
+	base->outcome = OUTCOME_ESTIMATED;
+	return CALL_RECEIPT;
+}
+
+/* An upload is streamed only to a sole candidate, since a second one would need the whole recording again. */
+static enum call_step pass_or_gather(struct model_call *call)
+{
+	if (call->plan.candidate_count == 1) {
+		call->request->http->passing = true;
+		return CALL_NEXT;
+	}
+	call->request->http->watched = false;
+	call->payload.form = NULL;
+	call->payload.upload = NULL;
+	return CALL_RECEIVE;
+}
+
+static enum call_step make_plan(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	const struct plan *plan = &call->plan;
+
+	if (assets_need_lookup(call))
+		return assets_look_up(call);
+	recall_note_request(call);
+	if (plan_candidates(call) == CALL_REFUSE)
+		return call_note_refusal(call, CALL_REFUSE);
+	for (unsigned i = 0; i < plan->verdict_count; i++)
+		base->receipt.candidates[i] = plan->verdicts[i];
+	base->receipt.candidate_count = plan->verdict_count;
+	/* No fact holds a name from a request, so a replay leaves these refusals as they were. */
+	if (!call->facts.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
+		return CALL_REFUSE;
+	if (plan->candidate_count > 0) {
+		sample_call(call);
+		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
+	}
+	if (api_traits[call->payload.api].counts && plan->verdict_count &&
+		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
+		return call->facts.replayed
+			       ? send_estimate(base)
+			       : call_offload(base, call->payload.body.size, write_estimate, send_estimate);
+	return call_note_refusal(call, plan_refuse_empty(call));
+}
+
+enum call_step step_plan(struct call *base)
+{
+	return call_offload(base, call_work_bytes(model_call_of(base)), plan_survey, make_plan);
+}

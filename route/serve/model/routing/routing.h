@@ -1,0 +1,32 @@
+/* Which candidates may serve a model call, and in which order. */
+#ifndef ROUTE_SERVE_MODEL_ROUTING_ROUTING_H
+#define ROUTE_SERVE_MODEL_ROUTING_ROUTING_H
+
+#include "route/serve/model/state/queries.h"
+
+/* choice.c. The first three functions need the payload in the view. */
+json_ref choice_hint(const struct model_call *call, struct slice name); /* JSON_NONE: not given, or null */
+enum call_step choice_make(struct model_call *call);
+void choice_score(struct model_call *call);
+struct slice choice_priority_name(enum route_priority priority);
+struct slice choice_strategy(const struct model_call *call);
+bool choice_shows_score(const struct model_call *call);
+struct slice choice_bucket(const struct model_call *call);
+
+/* auto.c */
+int64_t auto_usual_cost_nusd(
+	const struct model_call *call, const struct provider_settings *provider, const struct model_settings *model);
+uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option); /* 0: not known */
+enum call_step auto_plan(struct model_call *call, const struct plan_request *wanted);
+void auto_fill_receipt(struct model_call *call); /* call after the tried candidates are on the receipt */
+
+/* plan_refusal.c */
+enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, struct slice param);
+enum call_step plan_refuse_for_now(struct model_call *call);
+enum call_step plan_refuse_empty(struct model_call *call);
+
+/* plan.c. explain.c plans with the last two, which need the payload in the view. The plan may come out empty. */
+call_step_function step_plan, plan_survey;
+enum call_step plan_candidates(struct model_call *call);
+
+#endif

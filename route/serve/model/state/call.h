@@ -1,0 +1,157 @@
+/* The state that a model call adds to struct call. ../steps.c has the table of its steps. */
+#ifndef ROUTE_SERVE_MODEL_STATE_CALL_H
+#define ROUTE_SERVE_MODEL_STATE_CALL_H
+
+#include "route/serve/attempt/attempt.h"
+#include "route/routing/auto/score.h"
+#include "route/serve/call/shared.h"
+#include "route/serve/model/state/shard.h"
+#include "route/content/kept/recording.h"
+#include "route/metering/money/budget_bound.h"
+
+/* What planning needs of a payload, found by one walk through all of it: plan.c. */
+struct survey {
+	struct slice reference; /* names data at a provider; NULL data: none, or there is only one workspace */
+	struct slice messages;  /* as written; NULL data: it has none */
+	const uint8_t *provider_ranks;
+	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
+	uint64_t conversation; /* see deployments/sticky.h; 0: the payload is small, and is searched on demand */
+	bool sticky;
+	bool excludes; /* the request's hints exclude a provider */
+};
+
+/* What a provider may do besides answering, as far as money is concerned: side_calls.h. */
+struct side_bound {
+	int64_t nusd;                    /* upper bound, at the most expensive candidate and the least output */
+	const struct sides *growing;     /* NULL: a longer response does not make side calls cost more */
+	const struct api_error *refusal; /* NULL: the cost has a bound */
+	struct slice field;              /* static: what the refusal is about */
+};
+
+struct model_body {
+	struct usage_wait *usage_wait; /* keeps the body after the client has left; NULL: none. unfinished.c */
+	struct timer forget_timer;     /* frees the body of a long stream: read.c */
+	struct survey survey;
+	struct prompt_bound prompt; /* price.c */
+	struct side_bound side;
+};
+
+/* The gateway's routing decision for the call: choice.c, auto.c. */
+struct call_choice {
+	struct slice model;                 /* as asked for, or as a rule says */
+	const struct model_settings *named; /* NULL: the model is `auto`, or the call was not planned */
+	bool automatic;                     /* the model is `auto` */
+	bool scored, quality_asked;
+	bool simple_sample; /* sample.h */
+	unsigned rule;      /* the number of the rule that applied; 0: none did */
+	struct score score;
+	enum route_priority priority;
+	uint32_t quality_milli; /* lower bound */
+	uint64_t latency_ns;    /* upper bound */
+	uint64_t tokens;        /* prompt plus output, which a model's context must hold */
+	struct slice reason;    /* why `auto` chose its model */
+	unsigned ranked_count;
+	struct ranked_figures *ranked; /* for the receipt */
+};
+
+/* The chat's place in its conversation; zeros unless `prompt_cache` may apply: prompt_cache.h. */
+struct call_prompt_cache {
+	uint64_t conversation, later_bytes; /* see deployments/sticky.h */
+	bool keeps_model;                   /* `auto` is to keep the conversation at one model */
+};
+
+/* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
+struct call_budget {
+	uint64_t prompt_tokens, output_tokens; /* upper bounds; output is summed over all answers */
+	uint64_t predicted_tokens;             /* per answer; rejected predictions are billed as output */
+	uint64_t least_tokens;                 /* per answer; the call is admitted for this many */
+	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
+	uint64_t endpoint_cap_tokens;          /* the cap that the endpoint set */
+	uint64_t extend_at_bytes;              /* a stream extends its reservation at this size; 0: never */
+	uint64_t end_tokens;                   /* the most output that a metered stream can have */
+	uint64_t asked_tokens;                 /* what a stream's latest extension asked for */
+	int64_t drawn_nusd; /* the price of reserved output beyond the least, where tokens may be free */
+	uint32_t answer_count;
+	uint32_t price_extras; /* enum price_extra */
+	bool open_ended;       /* the answer may be longer than the least */
+	bool reasoning_asked;
+	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
+	bool extending;                      /* the owner shard's reply is awaited */
+	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
+	const struct candidate *widened_for; /* the last one to ask for more than the least output */
+};
+
+/* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
+struct model_limits {
+	uint64_t prompt_tokens, output_tokens;
+	bool output_guessed;                  /* the payload does not bound its output */
+	bool credential_asked;                /* for the next candidate */
+	bool credential_busy;                 /* a message about `credential` is under way */
+	struct quota_claim *credential_claim; /* NULL: the cluster was not asked */
+	struct limit_request *credential;     /* of a rare_limit; NULL: no candidate so far had limits */
+	struct limit_extension extension;
+};
+
+/* The call's attempts: attempts.c. */
+struct call_attempts {
+	unsigned next_candidate, count;
+	struct attempt *latest;        /* the one that headers and the receipt name; NULL: no provider was called */
+	struct attempt *rival;         /* the earlier one, while `latest` is a hedge that runs beside it */
+	struct attempt *ended;         /* the one whose report woke CALL_AWAIT */
+	const struct attempt *broken;  /* the one whose stream the next one continues */
+	const struct failure *failure; /* what the client gets if no other attempt serves */
+	struct attempt *unused;        /* memory for the next one */
+	struct timer hedge_timer;
+};
+
+/* A response that is streamed to the client as it arrives: client_stream.c. */
+struct client_stream {
+	bool opened;
+	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
+	uint64_t last_write_ns;
+	struct timer keepalive_timer;
+	struct recording recording; /* for a session or stored content; bytes_max 0: not recorded */
+};
+
+/* The parts of the call's charge: bill.c. */
+struct call_bill {
+	struct charge earlier;         /* for attempts that lost a hedge or were continued */
+	struct slice summary;          /* as written into a non-streamed response */
+	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
+};
+
+struct model_call {
+	struct call base;        /* first, so request->handler points to both */
+	struct request *request; /* the same as base.request */
+	struct model_shard *shard;
+	struct model_body body;
+	struct payload payload;
+	struct slice model_name; /* as asked for */
+	/* Each is NULL where the call has none. */
+	struct kept *session_map; /* the placeholders of a session */
+	struct call_cache *cache;
+	struct session *session;
+	struct background *background;
+	struct call_semantic *semantic;
+	struct shadow *shadow;      /* set if this call is a shadow */
+	struct call_assets *assets; /* the files that it names, or its batch: assets.h */
+	struct call_choice choice;
+	struct call_prompt_cache prompt_cache;
+	struct call_budget budget;
+	struct call_attempts attempts;
+	struct client_stream stream;
+	struct call_bill bill;
+	/* model_call_make() clears up to limits.extension. The rest is large, and written before it is read. */
+	struct model_limits limits;
+	struct plan plan;
+	struct attempt first_attempt;
+	struct facts facts;
+};
+
+#define model_call_of(call) container_of(call, struct model_call, base)
+
+/* The call becomes request->handler. NULL: out of memory. */
+struct model_call *model_call_make(struct request *request, enum api api);
+void model_call_free(struct request *request);
+
+#endif

@@ -1,0 +1,37 @@
+/* What the model calls of one shard share. */
+#ifndef ROUTE_SERVE_MODEL_STATE_SHARD_H
+#define ROUTE_SERVE_MODEL_STATE_SHARD_H
+
+#include "route/content/kept/content.h"
+#include "route/serve/attempt/shard.h"
+#include "route/serve/call/shard.h"
+
+enum token_kind { TOKENS_PROMPT, TOKENS_COMPLETION, TOKENS_CACHED, TOKENS_REASONING, TOKEN_KINDS };
+
+enum { MODEL_RATION_SLOTS = 256 };
+
+struct model_metrics {
+	metric retries, retries_refused, hedges, hedges_won, streams, streams_continued;
+	metric tokens[TOKEN_KINDS];
+	metric shadows_compared, shadows_agreed, shadow_agreement_permille, shadows_failed, shadows_left_out;
+	struct histogram overhead_ns, first_token_ns;
+};
+
+/* The shard's thread owns this; any thread may read the metrics. */
+struct model_shard {
+	const struct call_kind *kind; /* model_call_kind, unless a test traces the steps */
+	struct analysis_terms *terms;
+	struct memo *memo; /* the offload thread uses it too */
+	struct cache_shard *cache;
+	struct spares spare_calls;
+	unsigned shadow_count; /* shadows in flight */
+	struct content_shard content;
+	struct model_metrics metrics;
+	struct attempt_shard attempts;
+	struct list usage_waits; /* calls whose clients have left: unfinished.c */
+	struct list backgrounds; /* background.c */
+	bool aborting;
+	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
+};
+
+#endif
