@@ -8,7 +8,7 @@
  */
 #include "core/resolve.h"
 #include "fuzz/input.h"
-#include "route/control/tenancy/client_address.h"
+#include "route/control/access/client_address.h"
 #include "route/control/tenancy/keys.h"
 #include "route/settings/text.h"
 

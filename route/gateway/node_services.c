@@ -22,7 +22,7 @@
 #include "route/content/semantic/semantic.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/outputs/telemetry/exporter.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/serve/mcp_servers/servers.h"
 #include "tls/ticket.h"
 

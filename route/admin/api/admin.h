@@ -3,7 +3,7 @@
 #define ROUTE_ADMIN_API_ADMIN_H
 
 #include "route/serve/local/pages.h"
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 #include "route/control/tenancy/tenancy.h"
 
 enum { ADMIN_BODY_BYTES = 65536 };

@@ -19,7 +19,7 @@
 #include "core/version.h"
 #include "route/admin/openapi/notation.h"
 #include "route/settings/tables.h"
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 
 #include <assert.h>
 #include <ctype.h>

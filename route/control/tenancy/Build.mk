@@ -1,10 +1,9 @@
-obj-y += client_address.o connection.o json_config.o keys.o lockout.o roles.o stored_section.o tenancy.o ask.o audit.o
+obj-y += connection.o json_config.o keys.o stored_section.o tenancy.o ask.o audit.o
 obj-y += draft.o draft_commit.o endpoints.o retention.o section.o shard.o tables.o update.o tenant.o
 obj-y += past.o sweep.o trusted_clock.o
 obj-y += shown_urls.o commit.o patterns.o secrets.o version.o tenant_index.o tenant_names.o
 obj-y += replication/batch.o replication/batch_apply.o replication/object.o replication/object_row.o replication/stored_object.o
 obj-y += replication/replicator.o replication/replicator_confirm.o replication/replicator_fetch.o replication/replicator_join.o
-test-y += audit_test connection_test keys_test client_address_test lockout_test roles_test stored_routing_test tenant_test
-test-y += networks_work_test object_test trusted_clock_test
-$B/route/control/tenancy/tests/networks_work_test.o: own_flags = -finstrument-functions
+test-y += audit_test connection_test keys_test stored_routing_test tenant_test
+test-y += object_test trusted_clock_test
 obj-y += draft_upstreams.o project_secrets.o tenant_secrets.o

@@ -8,7 +8,7 @@
 #include "core/shard.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/metering/limits/table.h"
-#include "route/settings/networks.h"
+#include "route/control/access/client_address.h"
 #include "route/control/tenancy/tenant_index.h"
 
 struct caller {
@@ -53,11 +53,5 @@ bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]);
 /* The secret in "Authorization: Bearer", x-api-key, x-goog-api-key, api-key or a subprotocol; NULL data: none. */
 struct http_head;
 struct slice key_presented(const struct http_head *head);
-
-/* An empty list allows all. */
-static inline bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address)
-{
-	return !allow->count || networks_contain(allow, address);
-}
 
 #endif

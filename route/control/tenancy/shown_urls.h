@@ -7,7 +7,7 @@
 
 #include "core/text.h"
 #include "route/settings/sections.h"
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 #include "route/control/tenancy/tenant.h"
 
 enum whole_urls { WHOLE_URLS_NONE, WHOLE_URLS_OF_ALERTS, WHOLE_URLS_ALL };

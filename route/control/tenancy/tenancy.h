@@ -14,7 +14,7 @@
 
 #include "core/shard.h"
 #include "route/control/tenancy/replication/object.h"
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 #include "route/control/tenancy/settings_ref.h"
 #include "route/control/tenancy/tenant.h"
 #include "store/records.h"

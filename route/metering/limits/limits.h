@@ -123,7 +123,7 @@ static inline void limit_request_clear(struct limit_request *request)
 	request->asked = request->admitted = request->leased = false;
 }
 
-/* `address` says whose (an id of route/control/tenancy/lockout.h) when the subject is that of addresses, else it is 0. */
+/* `address` says whose (an id of route/control/access/lockout.h) when the subject is that of addresses, else it is 0. */
 void limit_request_init(struct limit_request *request, struct limit_shard *shard, const struct limit_subject *subject,
 	uint64_t address);
 

@@ -7,7 +7,7 @@
 #include "core/pack.h"
 #include "route/cluster/cluster.h"
 #include "route/routing/deployments/peers.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 
 #include <stdlib.h>
 #include <sys/param.h>

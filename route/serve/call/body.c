@@ -4,7 +4,7 @@
  */
 #include "route/serve/call/shared.h"
 
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 
 enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
 

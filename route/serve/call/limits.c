@@ -3,7 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/metering/quota/quota.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/routing/deployments/allowed.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/metering/limits/user.h"
 #include "route/oidc/person.h"
 #include "route/serve/local/pages.h"

@@ -1,7 +1,7 @@
 /* Which headers pass the gateway in each direction, and those that it adds. */
 #include "route/serve/proxy/internal.h"
 
-#include "route/control/tenancy/client_address.h"
+#include "route/control/access/client_address.h"
 #include "route/control/tenancy/keys.h"
 #include "route/serve/call/trace.h"
 #include "route/settings/networks.h"

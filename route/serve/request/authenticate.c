@@ -6,8 +6,8 @@
 #include "route/outputs/cluster_hints/cluster_hints.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
-#include "route/control/tenancy/client_address.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/client_address.h"
+#include "route/control/access/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/control/tenancy/shard.h"
 

@@ -11,7 +11,7 @@
 #include "route/serve/request/page_events.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/control/tenancy/replication/replicator.h"
 #include "route/control/tenancy/shard.h"
 

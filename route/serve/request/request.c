@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "route/serve/request/offload.h"
-#include "route/control/tenancy/client_address.h"
+#include "route/control/access/client_address.h"
 
 #include <assert.h>
 

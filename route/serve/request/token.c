@@ -2,7 +2,7 @@
 #include "route/serve/request/token.h"
 
 #include "core/clock.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/control/tenancy/shard.h"
 #include "route/oidc/issuer.h"
 #include "tls/secret_heap.h"

@@ -23,7 +23,7 @@ ORDERS = {
     "route/providers": "dialects kinds catalog",
     "route/metering": "money escrow limits quota runs",
     "route/routing": "health facts deployments auto",
-    "route/control": "tenancy endpoints snapshot",
+    "route/control": "access tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails kept assets cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
     "route/serve": "request residency call attempt model batches mcp_servers mcp socket realtime proxy local",

@@ -4,7 +4,7 @@
 #include "core/clock_boot.h"
 #include "route/routing/deployments/call.h"
 #include "route/serve/request/authenticate.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 #include "route/control/tenancy/shard.h"
 
 #include <malloc.h>

@@ -1,5 +1,5 @@
 /* Who a request comes from, by peer and by X-Forwarded-For. */
-#include "route/control/tenancy/client_address.h"
+#include "route/control/access/client_address.h"
 
 #include "core/resolve.h"
 

@@ -1,12 +1,13 @@
 /*
  * Who a request comes from: the peer, unless that is a trusted proxy (http.trusted_proxies); then whom the proxy names.
  */
-#ifndef ROUTE_CONTROL_TENANCY_CLIENT_ADDRESS_H
-#define ROUTE_CONTROL_TENANCY_CLIENT_ADDRESS_H
+#ifndef ROUTE_CONTROL_ACCESS_CLIENT_ADDRESS_H
+#define ROUTE_CONTROL_ACCESS_CLIENT_ADDRESS_H
 
 #include "core/config_values.h"
 #include "core/text.h"
 #include "proto/http/http.h"
+#include "route/settings/networks.h"
 
 #include <sys/socket.h>
 
@@ -22,5 +23,11 @@ enum { CLIENT_ADDRESS_TEXT_BYTES = 46 };
 
 /* Without a port; nothing when it is no internet address. */
 void client_address_print(const struct sockaddr_storage *address, struct text *text);
+
+/* An empty list allows all. */
+static inline bool address_allowed(const struct strings *allow, const struct sockaddr_storage *address)
+{
+	return !allow->count || networks_contain(allow, address);
+}
 
 #endif

@@ -1,6 +1,6 @@
 /* What each role of the admin API may do: one table, which the routes' rows refer to. Pure. */
-#ifndef ROUTE_CONTROL_TENANCY_ROLES_H
-#define ROUTE_CONTROL_TENANCY_ROLES_H
+#ifndef ROUTE_CONTROL_ACCESS_ROLES_H
+#define ROUTE_CONTROL_ACCESS_ROLES_H
 
 #include "route/settings/settings.h"
 

@@ -6,8 +6,8 @@
  * All shards share one table of fixed size without locks, and only failures touch it. A race can cost a count, not make
  * one up. A full set forgets who failed longest ago, and who is locked out last of all.
  */
-#ifndef ROUTE_CONTROL_TENANCY_LOCKOUT_H
-#define ROUTE_CONTROL_TENANCY_LOCKOUT_H
+#ifndef ROUTE_CONTROL_ACCESS_LOCKOUT_H
+#define ROUTE_CONTROL_ACCESS_LOCKOUT_H
 
 #include "core/slice.h"
 #include "route/settings/features.h"

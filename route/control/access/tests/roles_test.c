@@ -1,5 +1,5 @@
 /* The table of role and action, cell by cell: a line for each action, a column for each role. */
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

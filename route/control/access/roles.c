@@ -1,5 +1,5 @@
 /* The table of role and action: see roles.h. */
-#include "route/control/tenancy/roles.h"
+#include "route/control/access/roles.h"
 
 #include "route/settings/tables.h"
 

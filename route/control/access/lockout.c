@@ -1,5 +1,5 @@
 /* The table of failures: see lockout.h. */
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 
 #include "core/clock.h"
 #include "core/heap.h"

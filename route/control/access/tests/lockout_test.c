@@ -1,7 +1,7 @@
 /* Lock-out: when it begins and ends, who is counted as one, and that its memory stays as it is under any number of
  * strangers. */
 #include "core/clock.h"
-#include "route/control/tenancy/lockout.h"
+#include "route/control/access/lockout.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,8 +1,7 @@
 /* Who a request comes from: see client_address.h. */
-#include "route/control/tenancy/client_address.h"
+#include "route/control/access/client_address.h"
 
 #include "core/resolve.h"
-#include "route/control/tenancy/keys.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
