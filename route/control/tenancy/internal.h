@@ -6,7 +6,7 @@
 #include "proto/json/json.h"
 #include "route/control/tenancy/keys.h"
 #include "route/control/tenancy/tenancy.h"
-#include "route/control/tenancy/retention.h"
+#include "route/control/tenancy/retention/retention.h"
 #include "route/control/tenancy/tables.h"
 #include "store/store.h"
 

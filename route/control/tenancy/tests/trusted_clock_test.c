@@ -1,5 +1,5 @@
 /* The trusted clock is slow to accept a jump, and ends up right however the gateway is stopped and started. */
-#include "route/control/tenancy/trusted_clock.h"
+#include "route/control/tenancy/retention/trusted_clock.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "route/control/tenancy/trusted_clock.h"
+#include "route/control/tenancy/retention/trusted_clock.h"
 
 #include <sys/param.h>
 

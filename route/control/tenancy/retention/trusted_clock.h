@@ -3,8 +3,8 @@
  * faster than the gateway has really run. A larger difference may be a wrong clock or a long stop, which look the same:
  * it is accepted once it has lasted for a week of running, summed over restarts. Pure.
  */
-#ifndef ROUTE_CONTROL_TENANCY_TRUSTED_CLOCK_H
-#define ROUTE_CONTROL_TENANCY_TRUSTED_CLOCK_H
+#ifndef ROUTE_CONTROL_TENANCY_RETENTION_TRUSTED_CLOCK_H
+#define ROUTE_CONTROL_TENANCY_RETENTION_TRUSTED_CLOCK_H
 
 #include "core/clock.h"
 

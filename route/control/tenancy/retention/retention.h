@@ -5,11 +5,11 @@
  *   RECORDS_RETENTION  "/clock"     u64 time, u64 doubted, u64 doubted for, u64 since the sweep (nanoseconds)
  *                      a workspace  u32 receipts_days, u32 audit_days, u8 exists, u8 declared
  */
-#ifndef ROUTE_CONTROL_TENANCY_RETENTION_H
-#define ROUTE_CONTROL_TENANCY_RETENTION_H
+#ifndef ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
+#define ROUTE_CONTROL_TENANCY_RETENTION_RETENTION_H
 
 #include "core/trie.h"
-#include "route/control/tenancy/trusted_clock.h"
+#include "route/control/tenancy/retention/trusted_clock.h"
 #include "store/retention.h"
 
 struct tenancy;
