@@ -13,8 +13,8 @@
 #include "route/serve/realtime/realtime.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/residency/residency.h"
-#include "route/serve/socket/client.h"
-#include "route/serve/socket/responses.h"
+#include "route/serve/websocket/client.h"
+#include "route/serve/websocket/responses.h"
 
 static void page_openapi(struct request *request);
 

@@ -27,7 +27,7 @@ struct body_shard {
 	struct tally by_workspace, by_address;
 };
 
-/* Bytes of the conversations that WebSockets hold: route/serve/socket/history.c. */
+/* Bytes of the conversations that WebSockets hold: route/serve/websocket/history.c. */
 struct history_shard {
 	uint64_t bytes;
 	struct tally by_workspace;

@@ -3,7 +3,7 @@
 #define ROUTE_SERVE_PROXY_INTERNAL_H
 
 #include "route/control/snapshot/backend_access.h"
-#include "route/serve/socket/client.h"
+#include "route/serve/websocket/client.h"
 
 #define PROXY_PREFIX "/api/"
 

@@ -11,7 +11,7 @@
 
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
-#include "route/serve/socket/client.h"
+#include "route/serve/websocket/client.h"
 
 enum { PARTS_MAX = 64 }; /* then the client is not read; the provider may begin as many more */
 

@@ -4,8 +4,8 @@
  * (proto/http/server_upgrade.h) with the handshake's headers, so each meets the key and the configuration of its
  * moment.
  */
-#ifndef ROUTE_SERVE_SOCKET_CLIENT_H
-#define ROUTE_SERVE_SOCKET_CLIENT_H
+#ifndef ROUTE_SERVE_WEBSOCKET_CLIENT_H
+#define ROUTE_SERVE_WEBSOCKET_CLIENT_H
 
 #include "proto/http/server_upgrade.h"
 #include "proto/http/websocket.h"

@@ -1,8 +1,8 @@
 /* The socket of GET /v1/responses: its call, which turn runs when, and its end. The turns have the receipts. */
-#include "route/serve/socket/responses.h"
+#include "route/serve/websocket/responses.h"
 
 #include "route/serve/request/page_events.h"
-#include "route/serve/socket/turn.h"
+#include "route/serve/websocket/turn.h"
 
 static struct responses_socket *owner_of(struct client_socket *client)
 {

@@ -1,5 +1,5 @@
 /* See client.h. Pings keep the path open, and let TCP notice a client that has vanished; no pong is waited for. */
-#include "route/serve/socket/client.h"
+#include "route/serve/websocket/client.h"
 
 #include "core/clock.h"
 

@@ -1,5 +1,5 @@
 /* From a client's message to the body of its request. The request's own steps check all that a socket does not add. */
-#include "route/serve/socket/turn.h"
+#include "route/serve/websocket/turn.h"
 
 #include "proto/llm/responses/responses.h"
 

@@ -1,5 +1,5 @@
 /* The conversations that sockets hold in memory, within bounds for each shard and each workspace on it. */
-#include "route/serve/socket/turn.h"
+#include "route/serve/websocket/turn.h"
 
 #include "proto/llm/responses/responses.h"
 

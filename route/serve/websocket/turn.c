@@ -1,5 +1,5 @@
 /* The life of a turn: it is read, waits in its lane, gets its body, and runs. It holds its socket's request. */
-#include "route/serve/socket/turn.h"
+#include "route/serve/websocket/turn.h"
 
 #include "proto/llm/responses/responses.h"
 

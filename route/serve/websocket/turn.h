@@ -2,11 +2,11 @@
  * What the files of Responses over a WebSocket share. Each `response.create` is a turn, which becomes an inner request
  * to POST /v1/responses. A lane runs its turns in order, and remembers the last one unless the store has it.
  */
-#ifndef ROUTE_SERVE_SOCKET_TURN_H
-#define ROUTE_SERVE_SOCKET_TURN_H
+#ifndef ROUTE_SERVE_WEBSOCKET_TURN_H
+#define ROUTE_SERVE_WEBSOCKET_TURN_H
 
 #include "proto/http/sse.h"
-#include "route/serve/socket/client.h"
+#include "route/serve/websocket/client.h"
 
 enum { LANE_NAME_BYTES_MAX = 256, LANES_MAX = 32, TURNS_RUNNING_MAX = 16, TURNS_MAX = 64 };
 

@@ -1,5 +1,5 @@
 /* From the answer of a turn's request to messages: one for each event of its stream, or one for its refusal. */
-#include "route/serve/socket/turn.h"
+#include "route/serve/websocket/turn.h"
 
 #include "core/clock.h"
 #include "proto/json/arena.h"

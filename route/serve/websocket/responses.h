@@ -1,6 +1,6 @@
 /* The Responses API over a WebSocket. */
-#ifndef ROUTE_SERVE_SOCKET_RESPONSES_H
-#define ROUTE_SERVE_SOCKET_RESPONSES_H
+#ifndef ROUTE_SERVE_WEBSOCKET_RESPONSES_H
+#define ROUTE_SERVE_WEBSOCKET_RESPONSES_H
 
 #include "route/serve/request/route.h"
 
