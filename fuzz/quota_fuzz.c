@@ -1,6 +1,6 @@
 /* Fuzzes the messages of quotas. An input is a list of: type and sender (1), tenths of a second (1), a string. */
 #include "fuzz/input.h"
-#include "route/metering/quota/messages.h"
+#include "route/metering/cluster_limits/messages.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /*
- * P5 on the pure parts of route/metering/quota: up to 5 nodes of up to 64 shards, with more demand than their limit.
- * Without HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
+ * P5 on the pure parts of route/metering/cluster_limits: up to 5 nodes of up to 64 shards, with more demand than their
+ * limit. Without HTTP around them, a seed has time for more than a window, and knows the moment of each admission.
  */
 #include "fuzz/cluster/quotas.h"
 

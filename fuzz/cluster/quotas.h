@@ -5,7 +5,7 @@
 #include "core/rand.h"
 #include "core/timer.h"
 #include "fuzz/cluster/workload.h"
-#include "route/metering/quota/lease_cache.h"
+#include "route/metering/cluster_limits/lease_cache.h"
 
 enum { NODES_MAX = 5, SHARDS_MAX = 64, ADMISSIONS_MAX = 1 << 16, TOKENS_MAX = 50, BURST_CALLS = 40, SHARES = 16 };
 

@@ -2,7 +2,7 @@
 #include "route/gateway/cluster_calls.h"
 
 #include "route/outputs/cluster_hints/cluster_hints.h"
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 #include "route/serve/mcp/shard.h"
 #include "route/serve/residency/residency.h"
 

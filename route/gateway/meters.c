@@ -5,7 +5,7 @@
 #include "route/cluster/cluster.h"
 #include "route/gateway/shard.h"
 #include "route/metering/limits/bind.h"
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 #include "store/handover_file.h"
 
 #include <errno.h>

@@ -7,7 +7,7 @@
 #include "route/content/cache/shard.h"
 #include "route/control/snapshot/tls.h"
 #include "route/gateway/service.h"
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 #include "route/serve/batches/batches.h"
 #include "route/serve/request/token.h"
 #include "route/serve/mcp/shard.h"

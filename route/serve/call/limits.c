@@ -2,7 +2,7 @@
 #include "route/serve/call/shared.h"
 
 #include "core/kconfig.h"
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 #include "route/control/access/lockout.h"
 #include "route/routing/deployments/allowed.h"
 

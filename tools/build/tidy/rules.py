@@ -21,7 +21,7 @@ ORDERS = {
     "proto/llm": "chat known repair openai responses anthropic gemini bedrock cohere fit",
     "route": "types providers settings identity oidc cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
-    "route/metering": "money escrow limits quota runs",
+    "route/metering": "money escrow limits cluster_limits runs",
     "route/routing": "health facts deployments auto",
     "route/control": "access tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails kept assets cache",

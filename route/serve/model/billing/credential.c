@@ -6,7 +6,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 
 const struct limit_subject *credential_subject(const struct model_call *call, const struct candidate *candidate)
 {

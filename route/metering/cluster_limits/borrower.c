@@ -1,5 +1,5 @@
 /* A node as a borrower: it asks homes, reports what became of its loans, and decides alone when it is cut off. */
-#include "route/metering/quota/home_meter.h"
+#include "route/metering/cluster_limits/home_meter.h"
 
 #include <stdlib.h>
 

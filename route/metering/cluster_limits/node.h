@@ -9,8 +9,8 @@
  *
  * The code is pure. Its host calls it from one thread, and calls quota_node_run() after anything else.
  */
-#ifndef ROUTE_METERING_QUOTA_NODE_H
-#define ROUTE_METERING_QUOTA_NODE_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_NODE_H
+#define ROUTE_METERING_CLUSTER_LIMITS_NODE_H
 
 #include "route/metering/limits/meter.h"
 

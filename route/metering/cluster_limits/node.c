@@ -1,5 +1,5 @@
 /* A node's life, its messages, and the arithmetic that both of its roles use. */
-#include "route/metering/quota/node_internal.h"
+#include "route/metering/cluster_limits/node_internal.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* See messages.h. Readers skip what follows the fields that they know, so a later version may append more. */
-#include "route/metering/quota/messages.h"
+#include "route/metering/cluster_limits/messages.h"
 
 #include "route/metering/limits/merge.h"
 

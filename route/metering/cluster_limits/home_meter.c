@@ -1,5 +1,5 @@
 /* See home_meter.h. */
-#include "route/metering/quota/home_meter.h"
+#include "route/metering/cluster_limits/home_meter.h"
 
 #include "route/metering/limits/merge.h"
 

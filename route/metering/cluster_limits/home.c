@@ -1,5 +1,5 @@
 /* A node as the home of workspaces: it grants loans from its meters, and takes back what is unused. */
-#include "route/metering/quota/announce.h"
+#include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* See announce.h. */
-#include "route/metering/quota/announce.h"
+#include "route/metering/cluster_limits/announce.h"
 
 #include "route/metering/limits/merge.h"
 

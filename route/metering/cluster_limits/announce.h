@@ -8,10 +8,10 @@
  * A home announces when half of its margin is used, so few requests wait. An announcement is a QUOTA_TRANSFER with two
  * more fields, which the reply repeats. Voters keep the totals in memory alone.
  */
-#ifndef ROUTE_METERING_QUOTA_ANNOUNCE_H
-#define ROUTE_METERING_QUOTA_ANNOUNCE_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_ANNOUNCE_H
+#define ROUTE_METERING_CLUSTER_LIMITS_ANNOUNCE_H
 
-#include "route/metering/quota/home_meter.h"
+#include "route/metering/cluster_limits/home_meter.h"
 
 /* Call when the count is over, before each grant. Before a term's first, it adds the margin of a replaced home. */
 void announce_begin(struct home_meter *meter, const struct limit_scope *scope);

@@ -1,8 +1,8 @@
 /* A meter at its home. It stays there after its term, as the total that the next home inherits. */
-#ifndef ROUTE_METERING_QUOTA_HOME_METER_H
-#define ROUTE_METERING_QUOTA_HOME_METER_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_HOME_METER_H
+#define ROUTE_METERING_CLUSTER_LIMITS_HOME_METER_H
 
-#include "route/metering/quota/node_internal.h"
+#include "route/metering/cluster_limits/node_internal.h"
 
 /* The sums of a term's grants up to some moment. */
 struct quota_mark {

@@ -1,5 +1,5 @@
 /* A home and one other node, in the cases that fuzz/cluster/quotas.c does not reach. */
-#include "route/metering/quota/node_internal.h"
+#include "route/metering/cluster_limits/node_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Gives the pure parts of quotas their threads, their time and the cluster's messages. */
-#include "route/metering/quota/quota.h"
+#include "route/metering/cluster_limits/quota.h"
 
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/homes.h"

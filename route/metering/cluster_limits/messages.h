@@ -1,9 +1,9 @@
 /* The messages of quotas as bytes. Times are sent as durations, since nodes share no monotonic clock. */
-#ifndef ROUTE_METERING_QUOTA_MESSAGES_H
-#define ROUTE_METERING_QUOTA_MESSAGES_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_MESSAGES_H
+#define ROUTE_METERING_CLUSTER_LIMITS_MESSAGES_H
 
 #include "core/pack.h"
-#include "route/metering/quota/node.h"
+#include "route/metering/cluster_limits/node.h"
 
 enum { QUOTA_MESSAGE_BYTES = 448 }; /* fits the smallest datagram */
 

@@ -1,11 +1,11 @@
 /* What a node's two roles share: borrower.c asks, and home.c decides. */
-#ifndef ROUTE_METERING_QUOTA_NODE_INTERNAL_H
-#define ROUTE_METERING_QUOTA_NODE_INTERNAL_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_NODE_INTERNAL_H
+#define ROUTE_METERING_CLUSTER_LIMITS_NODE_INTERNAL_H
 
 #include "core/kconfig.h"
 #include "core/timer.h"
 #include "core/trie.h"
-#include "route/metering/quota/messages.h"
+#include "route/metering/cluster_limits/messages.h"
 
 #define QUOTA_RESEND_NS (50 * NS_PER_MS)
 #define QUOTA_SILENCE_NS (10 * NS_PER_S)             /* after which a home forgets a loan and frees its slots */

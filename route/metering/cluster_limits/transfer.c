@@ -1,6 +1,6 @@
 /* The totals of a process that ends: they go to the next homes by messages, or to the next process as bytes. */
 #include "route/metering/limits/merge.h"
-#include "route/metering/quota/announce.h"
+#include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
 

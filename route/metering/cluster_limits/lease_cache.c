@@ -1,5 +1,5 @@
 /* See lease_cache.h. */
-#include "route/metering/quota/lease_cache.h"
+#include "route/metering/cluster_limits/lease_cache.h"
 
 #include <assert.h>
 #include <errno.h>

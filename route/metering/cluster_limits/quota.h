@@ -3,11 +3,11 @@
  * own limits and budgets (route/metering/limits/limits.h). lease_cache.h runs on the shards, and node.h on the
  * cluster's thread.
  */
-#ifndef ROUTE_METERING_QUOTA_QUOTA_H
-#define ROUTE_METERING_QUOTA_QUOTA_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_QUOTA_H
+#define ROUTE_METERING_CLUSTER_LIMITS_QUOTA_H
 
 #include "route/metering/limits/limits.h"
-#include "route/metering/quota/lease_cache.h"
+#include "route/metering/cluster_limits/lease_cache.h"
 
 struct cluster;
 

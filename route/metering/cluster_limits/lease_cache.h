@@ -2,13 +2,13 @@
  * What one shard holds of the cluster's limits. A call of a quiet key waits for a loan of its own. A busy key has an
  * entry: a lease to admit from, the next one on its way, and the last refusal. Pure; belongs to one shard.
  */
-#ifndef ROUTE_METERING_QUOTA_LEASE_CACHE_H
-#define ROUTE_METERING_QUOTA_LEASE_CACHE_H
+#ifndef ROUTE_METERING_CLUSTER_LIMITS_LEASE_CACHE_H
+#define ROUTE_METERING_CLUSTER_LIMITS_LEASE_CACHE_H
 
 #include "core/list.h"
 #include "core/mailbox.h"
 #include "core/spares.h"
-#include "route/metering/quota/node.h"
+#include "route/metering/cluster_limits/node.h"
 
 enum { QUOTA_CACHE_SETS = 256, QUOTA_CACHE_WAYS = 4 };
 
