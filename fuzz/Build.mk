@@ -24,14 +24,14 @@ fuzz-y += cache_fuzz.o chat_fuzz.o gemini_fuzz.o
 fuzz-$(CONFIG_HYPERSCAN) += guardrails_fuzz.o
 fuzz-y += config_fuzz.o editor_fuzz.o genai_prices_fuzz.o litellm_fuzz.o zone_fuzz.o traceparent_fuzz.o
 fuzz-y += receipt_fuzz.o journal_fuzz.o rows_fuzz.o tenant_fuzz.o object_fuzz.o what_if_fuzz.o
-fuzz-y += caller_fuzz.o endpoint_fuzz.o semantic_fuzz.o signin_fuzz.o
+fuzz-y += caller_fuzz.o endpoint_fuzz.o semantic_fuzz.o token_exchange_fuzz.o
 fuzz-tls-$(CONFIG_TLS) := tls_hello_fuzz.o tls_identity_fuzz.o tls_session_fuzz.o token_fuzz.o
 fuzz-y += $(fuzz-tls-y)
 fuzz-y += replay_main.o json_reference.o
 
 # The rooms of route/ that targets may link. The others are not compiled for them, since sanitizers make compiling slow.
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
-	content/memo content/guardrails content/cache identity oidc
+	content/memo content/guardrails content/cache provider_auth oidc
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/cache_remote_fuzz: $B/route/content/kept/wire.o

@@ -3,7 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/admin/recommendations/weekly.h"
-#include "route/identity/report.h"
+#include "route/provider_auth/report.h"
 #include "route/oidc/issuer.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/cluster/status.h"

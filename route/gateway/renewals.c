@@ -4,7 +4,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "core/log.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/outputs/notify/post.h"
 #include "route/routing/deployments/peers.h"
 #include "tls/client.h"
@@ -38,7 +38,7 @@ struct renewal {
 	struct credential_settings settings;
 	const char *name; /* PROVIDER/CREDENTIAL of its first user, for the log */
 	struct timer due;
-	struct signin signin;
+	struct token_exchange exchange;
 	struct post post;
 	struct tls_client *issuers; /* NULL until a request needs them */
 	uint64_t asked_ns;          /* when the latest request began */
@@ -65,7 +65,7 @@ static void free_renewal(struct renewal *renewal)
 static void log_outcome(const struct renewal *renewal, enum log_level level, const char *message, const char *why)
 {
 	const struct log_field fields[] = {LOG_TEXT("credential", slice_of_string(renewal->name)),
-		LOG_TEXT("source", slice_of_string(signin_source_name(&renewal->settings))),
+		LOG_TEXT("source", slice_of_string(token_exchange_source_name(&renewal->settings))),
 		LOG_TEXT("why", slice_of_string(why))};
 
 	if (renewal->owner->courier->log)
@@ -75,17 +75,17 @@ static void log_outcome(const struct renewal *renewal, enum log_level level, con
 /* These two return the wait until the next renewal. A token's life counts from its request, to be safe. */
 static uint64_t take_token(struct renewal *renewal)
 {
-	const struct signin *signin = &renewal->signin;
-	uint64_t life_ns = signin->token.life_ns, spent_ns = shard_now_ns(keeper_of(renewal)) - renewal->asked_ns;
+	const struct token_exchange *exchange = &renewal->exchange;
+	uint64_t life_ns = exchange->token.life_ns, spent_ns = shard_now_ns(keeper_of(renewal)) - renewal->asked_ns;
 	uint64_t after_ns = token_renew_after_ns(life_ns);
 
-	if (token_slot_write(&renewal->slot, &signin->token, life_ns ? renewal->asked_ns + life_ns : UINT64_MAX))
+	if (token_slot_write(&renewal->slot, &exchange->token, life_ns ? renewal->asked_ns + life_ns : UINT64_MAX))
 		deployments_hear_renewal(renewal->owner->deployments, &renewal->slot, keeper_of(renewal));
 	if (renewal->failures)
 		log_outcome(renewal, LOG_INFO, "a credential was renewed again", NULL);
 	renewal->failures = 0;
 	if (!life_ns)
-		return signin->asked ? ENDLESS_TOKEN_NS : READ_AGAIN_NS;
+		return exchange->asked ? ENDLESS_TOKEN_NS : READ_AGAIN_NS;
 	return MAX(after_ns - MIN(spent_ns, after_ns), RETRY_FIRST_NS);
 }
 
@@ -104,13 +104,13 @@ static uint64_t backoff_ns(const struct renewal *renewal)
 /* Calls that have no token wait through a few quick failures. */
 static uint64_t take_failure(struct renewal *renewal, bool sent)
 {
-	const struct signin *signin = &renewal->signin;
+	const struct token_exchange *exchange = &renewal->exchange;
 	bool quick =
 		shard_now_ns(keeper_of(renewal)) - renewal->asked_ns < NS_PER_S && renewal->post.retry_after_s <= 1;
-	bool calls_wait = ++renewal->failures < TRIES_WHILE_CALLS_WAIT && signin->may_pass && quick;
+	bool calls_wait = ++renewal->failures < TRIES_WHILE_CALLS_WAIT && exchange->may_pass && quick;
 
-	if (token_slot_fail(&renewal->slot, signin->why, !calls_wait))
-		log_outcome(renewal, LOG_WARN, "a credential could not be renewed", signin->why);
+	if (token_slot_fail(&renewal->slot, exchange->why, !calls_wait))
+		log_outcome(renewal, LOG_WARN, "a credential could not be renewed", exchange->why);
 	return sent ? backoff_ns(renewal) : READ_AGAIN_NS;
 }
 
@@ -119,12 +119,12 @@ static void finish(struct renewal *renewal, bool sent)
 	struct shard *keeper = keeper_of(renewal);
 
 	if (!renewal->owner->stopped) {
-		uint64_t wait_ns =
-			renewal->signin.state == SIGNIN_DONE ? take_token(renewal) : take_failure(renewal, sent);
+		uint64_t wait_ns = renewal->exchange.state == TOKEN_EXCHANGE_DONE ? take_token(renewal)
+										  : take_failure(renewal, sent);
 
 		timer_arm(&keeper->timers, &renewal->due, shard_now_ns(keeper) + wait_ns);
 	}
-	signin_end(&renewal->signin);
+	token_exchange_end(&renewal->exchange);
 	renewal->running = false;
 	if (renewal->opened_ask) /* else its message is still on the way */
 		atomic_store(&renewal->slot.asked, false);
@@ -140,10 +140,10 @@ static void on_response(struct post *post)
 	struct renewal *renewal = container_of(post, struct renewal, post);
 
 	if (renewal->owner->stopped || !post->status)
-		signin_unanswered(&renewal->signin, post->status ? "cancelled" : post->failure);
+		token_exchange_unanswered(&renewal->exchange, post->status ? "cancelled" : post->failure);
 	else
-		signin_read(
-			&renewal->signin, post->status, text_slice(&post->answer), shard_wall_ns(keeper_of(renewal)));
+		token_exchange_read(
+			&renewal->exchange, post->status, text_slice(&post->answer), shard_wall_ns(keeper_of(renewal)));
 	if (CONFIG(TLS) && !post->status) /* the CA file may have been replaced */
 		tls_client_give(&renewal->issuers);
 	if (post->answer.data)
@@ -155,8 +155,8 @@ static void on_response(struct post *post)
 
 static struct slice write_head(struct renewal *renewal)
 {
-	const struct signin_request *request = &renewal->signin.request;
-	struct text head = signin_text(&renewal->signin,
+	const struct token_exchange_request *request = &renewal->exchange.request;
+	struct text head = token_exchange_text(&renewal->exchange,
 		HEAD_FRAME_BYTES + request->url.path.size + request->url.host.size + request->headers.size);
 
 	text_string(&head, request->method);
@@ -168,34 +168,34 @@ static struct slice write_head(struct renewal *renewal)
 	return text_slice(&head);
 }
 
-/* False: the sign-in has failed. */
+/* False: the token exchange has failed. */
 static bool send_request(struct renewal *renewal)
 {
-	const struct signin_request *request = &renewal->signin.request;
+	const struct token_exchange_request *request = &renewal->exchange.request;
 	const char *ca = renewal->settings.identity.ca;
 
-	if (!signin_load_issuers(&renewal->signin, &renewal->issuers))
+	if (!token_exchange_load_issuers(&renewal->exchange, &renewal->issuers))
 		return false;
 	renewal->post = (struct post){.courier = renewal->owner->courier,
 		.direct = request->direct,
 		.url = request->url,
 		.issuers = renewal->issuers,
-		.trust = slice_of_string(signin_print(&renewal->signin, "identity %s", ca ? ca : "")),
+		.trust = slice_of_string(token_exchange_print(&renewal->exchange, "identity %s", ca ? ca : "")),
 		.body = text_slice(&request->body),
 		.timeout_ns = REQUEST_TIMEOUT_NS,
 		.keeps_answer = true,
 		.done = on_response};
 	renewal->post.head = write_head(renewal);
 	renewal->asked_ns = shard_now_ns(keeper_of(renewal));
-	if (renewal->signin.state == SIGNIN_ASKS && post_start(&renewal->post))
+	if (renewal->exchange.state == TOKEN_EXCHANGE_ASKS && post_start(&renewal->post))
 		return true;
-	signin_unanswered(&renewal->signin, renewal->post.failure);
+	token_exchange_unanswered(&renewal->exchange, renewal->post.failure);
 	return false;
 }
 
 static void go_on(struct renewal *renewal)
 {
-	if (renewal->signin.state != SIGNIN_ASKS || !send_request(renewal))
+	if (renewal->exchange.state != TOKEN_EXCHANGE_ASKS || !send_request(renewal))
 		finish(renewal, true);
 }
 
@@ -209,8 +209,8 @@ static void begin(struct renewal *renewal)
 	renewal->running = true;
 	renewal->asked_ns = shard_now_ns(keeper);
 	renewal->post.retry_after_s = 0;
-	signin_begin(&renewal->signin, &renewal->settings, &signin_this_host, shard_wall_ns(keeper));
-	if (renewal->signin.state == SIGNIN_ASKS)
+	token_exchange_begin(&renewal->exchange, &renewal->settings, &token_exchange_this_host, shard_wall_ns(keeper));
+	if (renewal->exchange.state == TOKEN_EXCHANGE_ASKS)
 		go_on(renewal);
 	else
 		finish(renewal, false);
@@ -254,7 +254,7 @@ static struct renewal *find(struct renewals *renewals, const struct credential_s
 	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
 		struct renewal *renewal = container_of(at, struct renewal, link);
 
-		if (signin_settings_equal(&renewal->settings, settings))
+		if (token_exchange_settings_equal(&renewal->settings, settings))
 			return renewal;
 	}
 	return NULL;
@@ -286,7 +286,7 @@ static struct renewal *add(struct renewals *renewals, const struct credential_se
 	pthread_mutex_init(&renewal->slot.why_lock, NULL);
 	timer_init(&renewal->due, on_due);
 	config_memory_init(&renewal->memory, SETTINGS_BYTES_MAX);
-	renewal->settings = signin_settings_copy(settings, &renewal->memory);
+	renewal->settings = token_exchange_settings_copy(settings, &renewal->memory);
 	renewal->name = name_of(&renewal->memory, provider, credential);
 	if (renewal->memory.failed) {
 		free_renewal(renewal);
@@ -299,7 +299,7 @@ static struct renewal *add(struct renewals *renewals, const struct credential_se
 static bool bind_credential(struct renewals *renewals, const struct provider_settings *provider,
 	struct credential_settings *credential, const char *owner, const char *name)
 {
-	const struct credential_settings settings = signin_settings(provider, credential);
+	const struct credential_settings settings = token_exchange_settings(provider, credential);
 	struct renewal *renewal;
 
 	pthread_mutex_lock(&renewals->lock);

@@ -1,6 +1,7 @@
 /*
  * Keeps the tokens of credentials that renew themselves. The courier's thread signs in and writes each token to a slot
- * (route/identity/slot.h), where calls read it. Credentials with the same identity share a slot, also across reloads.
+ * (route/provider_auth/slot.h), where calls read it. Credentials with the same identity share a slot, also across
+ * reloads.
  *
  *   renewals_open() -> renewals_bind() for each configuration -> renewals_stop() until true -> renewals_close()
  */
@@ -21,7 +22,7 @@ struct renewals *renewals_open(struct courier *courier, struct deployments *depl
  */
 bool renewals_bind(struct renewals *renewals, struct settings *settings);
 
-/* For the courier's thread, when no call is left. True: no sign-in is under way, and none will begin. */
+/* For the courier's thread, when no call is left. True: no token exchange is under way, and none will begin. */
 bool renewals_stop(struct renewals *renewals);
 
 /* After the courier and all snapshots have ended. NULL is ignored. */

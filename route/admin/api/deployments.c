@@ -6,8 +6,8 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/identity/report.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/report.h"
+#include "route/provider_auth/slot.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/parts.h"

@@ -6,7 +6,7 @@
 #include "route/control/snapshot/backend_access.h"
 
 #include "core/clock.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/settings/projects.h"
 #include "route/settings/proxy.h"
 #include "route/settings/webhook_rule.h"

@@ -2,7 +2,7 @@
 
 #include "core/kconfig.h"
 #include "route/control/endpoints/endpoint_table.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/metering/limits/limits.h"
 #include "route/oidc/issuer.h"
 #include "route/control/snapshot/backends.h"

@@ -1,5 +1,5 @@
 /* Verdicts and order: see plan.h. */
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/routing/deployments/plan.h"
 
 #include "route/routing/deployments/affinity.h"

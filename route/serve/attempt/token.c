@@ -5,7 +5,7 @@
 #include "route/serve/attempt/token.h"
 
 #include "core/clock.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/serve/attempt/internal.h"
 
 #include <sys/param.h>

@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "proto/http/chunked.h"
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/routing/deployments/allowed.h"
 

@@ -1,7 +1,7 @@
 /* From the query of a handshake to an open socket at a provider. The model's deployments are tried in order. */
 #include "route/serve/realtime/session.h"
 
-#include "route/identity/slot.h"
+#include "route/provider_auth/slot.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/request/parameters.h"

@@ -19,7 +19,7 @@ FLOORS = {
 ORDERS = {
     "proto": "json http mcp gossip language pii llm",
     "proto/llm": "chat known repair openai responses anthropic gemini bedrock cohere fit",
-    "route": "types providers settings identity oidc cluster metering routing control content outputs serve admin gateway",
+    "route": "types providers settings provider_auth oidc cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
     "route/metering": "money escrow limits cluster_limits runs",
     "route/routing": "health facts deployments auto",

@@ -3,7 +3,7 @@
  */
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/identity/report.h"
+#include "route/provider_auth/report.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/control/snapshot/tls.h"
 #include "route/settings/settings.h"

@@ -1,11 +1,11 @@
 #include "tools/tollgate/config/list_fetch.h"
 
 #include "core/clock.h"
-#include "route/identity/token.h"
+#include "route/provider_auth/token.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/proxy.h"
-#include "tools/tollgate/config/list_signin.h"
+#include "tools/tollgate/config/list_auth.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -27,7 +27,7 @@ struct list_fetch {
 	char *ca, *server_name; /* may be NULL */
 	bool insecure;
 	struct http_proxy proxy;    /* port 0: none */
-	struct list_signin *signin; /* it writes the headers; NULL: the key is fixed */
+	struct list_auth *exchange; /* it writes the headers; NULL: the key is fixed */
 	struct text path, headers;
 	struct text query; /* of the next page; empty: there is none */
 	struct text models;
@@ -182,7 +182,7 @@ void list_fetch_close(struct list_fetch *fetch)
 		json_parser_close(fetch->json);
 	explicit_bzero(fetch->header_memory, sizeof(fetch->header_memory));
 	explicit_bzero(&fetch->proxy, sizeof(fetch->proxy));
-	list_signin_close(fetch->signin);
+	list_auth_close(fetch->exchange);
 	free(fetch->ca);
 	free(fetch->server_name);
 	free(fetch);
@@ -199,7 +199,7 @@ static void write_request(struct list_fetch *fetch, const struct provider_settin
 	snprintf(fetch->origin, sizeof(fetch->origin), "%s://%.*s", provider->tls ? "https" : "http",
 		(int)strcspn(authority, "/"), authority);
 	provider_list_path(provider, credential ? credential : &none, &fetch->path);
-	if (!fetch->signin)
+	if (!fetch->exchange)
 		request.dialect->authorize(&request, &fetch->headers);
 }
 
@@ -227,9 +227,9 @@ struct list_fetch *list_fetch_open(
 	if (proxy)
 		fetch->proxy = *proxy;
 	fetch->json = json_parser_open(ANSWER_BYTES_MAX);
-	fetch->signin = renews ? list_signin_open(provider, credential) : NULL;
+	fetch->exchange = renews ? list_auth_open(provider, credential) : NULL;
 	write_request(fetch, provider, credential);
-	if (fetch->json && (fetch->signin || !renews) && copy_optional(&fetch->ca, provider->tls_ca) &&
+	if (fetch->json && (fetch->exchange || !renews) && copy_optional(&fetch->ca, provider->tls_ca) &&
 		copy_optional(&fetch->server_name, provider->tls_server_name))
 		return fetch;
 	list_fetch_close(fetch);
@@ -242,7 +242,7 @@ struct list_result list_fetch_run(struct list_fetch *fetch)
 
 	if (!fetch)
 		return result;
-	if ((!fetch->signin || list_signin_run(fetch->signin, &fetch->headers, fetch->result.why)) &&
+	if ((!fetch->exchange || list_auth_run(fetch->exchange, &fetch->headers, fetch->result.why)) &&
 		fetch_pages(fetch) == 0)
 		result.models = strndup(fetch->models.data, fetch->models.size);
 	else
