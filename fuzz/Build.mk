@@ -34,7 +34,7 @@ fuzzed_rooms := types providers settings cluster metering routing control/tenanc
 	content/memo content/guardrails content/cache provider_auth oidc
 
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
-$B/fuzz/cache_remote_fuzz: $B/route/content/kept/wire.o
+$B/fuzz/cache_remote_fuzz: $B/route/content/stored/wire.o
 $B/fuzz/editor_fuzz: $B/tools/tollgate/editor/secrets.o $B/tools/tollgate/editor/diff.o
 $B/fuzz/what_if_fuzz: $B/route/admin/what_if/posted.o
 $B/fuzz/object_fuzz: $B/route/admin/fanout/part_message.o $B/route/admin/fanout/sum_row.o

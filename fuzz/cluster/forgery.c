@@ -9,7 +9,7 @@
 
 enum { NODES = 3, KEPT = 64, WRITES = 36 };
 
-struct kept {
+struct stored_content {
 	unsigned from, to;
 	uint32_t boots; /* the sum of both nodes' boots */
 	size_t size;
@@ -20,7 +20,7 @@ struct forger {
 	struct rand rand;
 	bool across_restarts;
 	bool replays; /* a node has counted a replay */
-	struct kept kept[KEPT];
+	struct stored_content kept[KEPT];
 	size_t count;
 };
 
@@ -34,7 +34,8 @@ static uint32_t boot_in(struct slice datagram)
 static void keep(struct core *from, struct core *to, struct slice datagram)
 {
 	struct forger *forger = to->network->context;
-	struct kept *kept = &forger->kept[forger->count < KEPT ? forger->count++ : rand_below(&forger->rand, KEPT)];
+	struct stored_content *kept =
+		&forger->kept[forger->count < KEPT ? forger->count++ : rand_below(&forger->rand, KEPT)];
 
 	kept->from = from->index;
 	kept->to = to->index;
@@ -51,7 +52,7 @@ static void forge(struct core *from, struct core *to, struct slice datagram)
 
 	keep(from, to, datagram);
 	for (int how = 0; how < 3; how++) {
-		struct kept bad = forger->kept[rand_below(&forger->rand, forger->count)];
+		struct stored_content bad = forger->kept[rand_below(&forger->rand, forger->count)];
 		size_t at = rand_below(&forger->rand, bad.size);
 		bool restarted = bad.boots != cores[bad.from].identity.boot + cores[bad.to].identity.boot;
 

@@ -4,11 +4,11 @@
 
 #include "route/content/cache/remote.h"
 #include "route/gateway/gateway.h"
-#include "route/content/kept/remote.h"
+#include "route/content/stored/remote.h"
 #include "route/metering/runs/peers.h"
 
 struct cluster_calls {
-	struct kept_service kept;
+	struct stored_service kept;
 	struct cache_service cache;
 	struct run_service runs;
 };

@@ -175,7 +175,7 @@ bool chat_all_ended(const struct chat_reader *reader, unsigned at_least);
 enum { CHAT_ID_BYTES = 128 };
 
 /* What a stream's last events repeat of those before: see responses/stream.c. */
-struct chat_kept {
+struct chat_stream_output {
 	struct arena *arena;
 	struct text output;               /* the items of the answer as JSON, the last one as far as it came */
 	size_t bytes_max;                 /* the caller's limit of `output`, if above RESPONSES_KEPT_BYTES */
@@ -201,7 +201,7 @@ struct chat_writer {
 	size_t thinking_bytes, signed_bytes; /* of reasoning_content: so far, and up to the last signature */
 	enum chat_finish finish;
 	size_t last_bytes; /* size of the last event, which is sent after the receipt is stored; 0: none */
-	struct chat_kept kept;
+	struct chat_stream_output kept;
 	struct gemini_held *gemini; /* one for each choice: see gemini/reply.c */
 };
 

@@ -220,7 +220,7 @@ struct stream {
 
 static bool reserve(const struct stream *s, struct text *text, size_t bytes)
 {
-	struct chat_kept *kept = &s->writer->kept;
+	struct chat_stream_output *kept = &s->writer->kept;
 	bool fits = text->size + bytes <= (kept->bytes_max > HELD_BYTES_LEAST ? kept->bytes_max : HELD_BYTES_LEAST);
 
 	kept->no_memory |= fits && bytes && !arena_text_reserve(kept->arena, text, bytes);

@@ -16,7 +16,7 @@ enum { KEPT_FIRST_BYTES = 2048, EVENT_BYTES = 512 };
 
 /* ---- what is kept ------------------------------------------------------------------------------------------- */
 
-static bool make_room(struct chat_kept *kept, size_t more)
+static bool make_room(struct chat_stream_output *kept, size_t more)
 {
 	size_t wanted = kept->output.size + more, capacity = kept->output.capacity, bytes_max;
 	char *memory;
@@ -323,7 +323,7 @@ static void write_piece(
 static void write_citation(
 	struct chat_writer *w, const struct chat_citation *citation, const struct chat_frame *frame, struct text *out)
 {
-	struct chat_kept *kept = &w->kept;
+	struct chat_stream_output *kept = &w->kept;
 	size_t begin;
 
 	open_said(w, CHAT_TEXT, frame, out);
@@ -567,7 +567,7 @@ static void write_compaction_event(
 
 size_t responses_event_room(const struct chat_writer *w, const struct chat_event *event, const struct chat_frame *frame)
 {
-	const struct chat_kept *kept = &w->kept;
+	const struct chat_stream_output *kept = &w->kept;
 	size_t open_bytes = w->open < 0 ? 0 : kept->output.size - kept->item_at + kept->annotations.size;
 	size_t object_bytes = frame->echo.size + frame->previous_id.size + frame->model_json.size;
 

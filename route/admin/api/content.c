@@ -3,7 +3,7 @@
 
 #include "core/json_write.h"
 #include "proto/json/arena.h"
-#include "route/content/kept/content.h"
+#include "route/content/stored/content.h"
 #include "route/serve/request/offload.h"
 
 #include <errno.h>
@@ -96,44 +96,44 @@ static void answer_content(struct request *request, const struct sealed_name *na
 	}
 }
 
-static void content_found(struct kept *kept)
+static void content_found(struct stored_content *stored)
 {
-	struct request *request = kept->scope.user;
+	struct request *request = stored->scope.user;
 	struct content content;
 
 	if (request->gone)
 		return;
-	if (kept->result == -ENOENT)
+	if (stored->result == -ENOENT)
 		refuse_not_kept(request);
-	else if (kept->result < 0)
+	else if (stored->result < 0)
 		request_refuse_overloaded(request, SLICE("store_failed"),
 			SLICE("The content could not be read. Was it encrypted with another TOLLGATE_KEK?"));
-	else if (content_read(kept->found, &content) < 0)
+	else if (content_read(stored->found, &content) < 0)
 		request_refuse_overloaded(request, SLICE("store_failed"),
 			SLICE("The content could not be read: it was altered in the store."));
 	else
-		answer_content(request, &kept->name, &content);
+		answer_content(request, &stored->name, &content);
 }
 
 /* The id is printed again, since the path may spell it in another case. */
-static bool name_content(struct kept *kept, const struct store_query *receipt)
+static bool name_content(struct stored_content *stored, const struct store_query *receipt)
 {
-	const struct kept_scope *scope = &kept->scope;
+	const struct stored_scope *scope = &stored->scope;
 	char id[REQUEST_ID_BYTES];
 
 	if (json_parse_copy(scope->json, scope->arena, slice_of(receipt->json, receipt->json_size)))
 		return false;
 	request_id_print(&receipt->request_id, id);
-	return kept_name_in_workspace(
-		kept, SEALED_CONTENT, chat_member_text(scope->json, 0, SLICE("workspace")), slice_of(id, sizeof(id)));
+	return stored_name_in_workspace(
+		stored, SEALED_CONTENT, chat_member_text(scope->json, 0, SLICE("workspace")), slice_of(id, sizeof(id)));
 }
 
 static void receipt_found(struct request *request, const struct store_query *receipt)
 {
-	struct kept *kept = request_new_kept(request);
+	struct stored_content *stored = request_new_stored(request);
 
-	if (kept && name_content(kept, receipt))
-		kept_get(kept, content_found);
+	if (stored && name_content(stored, receipt))
+		stored_get(stored, content_found);
 	else
 		request_refuse_memory(request);
 }

@@ -1,6 +1,7 @@
 #include "route/admin/what_if/world.h"
 
 #include "route/control/tenancy/tenancy.h"
+#include "route/serve/model/shard.h"
 
 #include <stdlib.h>
 

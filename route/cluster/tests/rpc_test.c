@@ -73,7 +73,7 @@ static void failures_have_their_own_results(void **state)
 	assert_int_equal(result_of((struct cluster_call){.body = slice_of("", CLUSTER_BODY_MAX_BYTES + 1)}), -E2BIG);
 	for (struct test_node *node = client; node <= server; node++) {
 		assert_int_equal(
-			result_of((struct cluster_call){.node = node->id, .service = CLUSTER_SERVICE_KEPT}), -ENOSYS);
+			result_of((struct cluster_call){.node = node->id, .service = CLUSTER_SERVICE_STORED}), -ENOSYS);
 		node->holds = true;
 		assert_int_equal(result_of((struct cluster_call){.node = node->id, .body = SLICE("late")}), -ETIMEDOUT);
 		test_node_release(node);

@@ -181,7 +181,7 @@ static void on_reply(struct letter *message)
 
 static void on_left(struct letter *message)
 {
-	const struct kept_scope *scope = container_of(message, struct flight, leaving)->scope;
+	const struct stored_scope *scope = container_of(message, struct flight, leaving)->scope;
 
 	scope->release(scope->user);
 }

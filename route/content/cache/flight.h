@@ -13,7 +13,7 @@
 
 #include "route/content/cache/entry.h"
 #include "route/content/cache/key.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 enum { FLIGHT_BUCKETS = 1024 };
 
@@ -38,7 +38,7 @@ struct flight_news {
 /* One call's part in a flight; used once. */
 struct flight {
 	/* The caller sets these and zeroes the rest. */
-	const struct kept_scope *scope;
+	const struct stored_scope *scope;
 	struct cache_key key;
 	struct shard *owner;
 	struct flight_table *table;            /* the owning shard's table */

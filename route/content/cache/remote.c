@@ -5,7 +5,7 @@
 #include "route/content/cache/entry.h"
 #include "route/content/cache/remote_message.h"
 #include "route/cluster/cluster.h"
-#include "route/content/kept/peers.h"
+#include "route/content/stored/peers.h"
 
 #include <stdlib.h>
 
@@ -106,7 +106,7 @@ static bool share_entry(struct cache_read *read, struct cluster_call *reply)
 {
 	struct unpacker u = unpacker_over(slice_of(reply->reply, reply->reply_bytes));
 
-	return cache_read_share(read, kept_unpack_slice(&u), &reply->reply);
+	return cache_read_share(read, stored_unpack_slice(&u), &reply->reply);
 }
 
 static void take_entries(const struct asking *asking, struct cluster_call *reply)
@@ -120,7 +120,7 @@ static void take_entries(const struct asking *asking, struct cluster_call *reply
 	u = unpacker_over(bytes);
 	for (unsigned i = 0; i < batch->count; i++)
 		if (batch->owners[i] == reply->node)
-			batch->read->items[i].value = kept_unpack_slice(&u);
+			batch->read->items[i].value = stored_unpack_slice(&u);
 }
 
 static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
@@ -233,7 +233,7 @@ static void send_copy(struct letter *message)
 
 static void start_copy(struct batch *batch, uint64_t owner)
 {
-	const struct kept_scope *scope = &batch->access.scope;
+	const struct stored_scope *scope = &batch->access.scope;
 	struct copy *copy = arena_alloc(scope->arena, sizeof(*copy));
 
 	metric_add(&batch->access.storage->failures, !copy);

@@ -13,12 +13,12 @@ void remote_pack_head(struct packer *p, const struct remote_head *head)
 {
 	pack_u8(p, (uint8_t)head->verb);
 	pack_u64(p, head->wall_ns);
-	kept_pack_slice(p, head->workspace);
+	stored_pack_slice(p, head->workspace);
 	if (head->verb != REMOTE_STORE)
 		return;
 	pack_u32(p, head->ttl_s);
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		kept_pack_slice(p, head->quotas[i].account);
+		stored_pack_slice(p, head->quotas[i].account);
 		pack_u64(p, head->quotas[i].bytes_max);
 	}
 }
@@ -27,18 +27,18 @@ void remote_pack_item(struct packer *p, enum remote_verb verb, const struct cach
 {
 	pack_bytes(p, key, sizeof(*key));
 	if (verb == REMOTE_STORE)
-		kept_pack_slice(p, entry);
+		stored_pack_slice(p, entry);
 }
 
 bool remote_unpack_head(struct unpacker *u, struct remote_head *head)
 {
 	*head = (struct remote_head){.verb = unpack_u8(u)};
 	head->wall_ns = unpack_u64(u);
-	head->workspace = kept_unpack_slice(u);
+	head->workspace = stored_unpack_slice(u);
 	if (head->verb == REMOTE_STORE) {
 		head->ttl_s = unpack_u32(u);
 		for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-			head->quotas[i].account = kept_unpack_slice(u);
+			head->quotas[i].account = stored_unpack_slice(u);
 			head->quotas[i].bytes_max = unpack_u64(u);
 		}
 	}
@@ -49,7 +49,7 @@ bool remote_unpack_item(struct unpacker *u, enum remote_verb verb, struct cache_
 {
 	const void *bytes = unpack_bytes(u, sizeof(*key));
 
-	*entry = verb == REMOTE_STORE ? kept_unpack_slice(u) : SLICE_NONE;
+	*entry = verb == REMOTE_STORE ? stored_unpack_slice(u) : SLICE_NONE;
 	if (u->bad)
 		return false;
 	memcpy(key, bytes, sizeof(*key));

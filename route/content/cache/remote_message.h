@@ -1,5 +1,5 @@
 /*
- * A request to another node's cache. Pure. Slices are those of route/content/kept/wire.h.
+ * A request to another node's cache. Pure. Slices are those of route/content/stored/wire.h.
  *
  *   head      verb (1), a wall time (8), the workspace; with REMOTE_STORE also the TTL (4) and the quotas
  *   items     each a key; with REMOTE_STORE also its entry
@@ -9,7 +9,7 @@
 #define ROUTE_CONTENT_CACHE_REMOTE_MESSAGE_H
 
 #include "route/content/cache/key.h"
-#include "route/content/kept/wire.h"
+#include "route/content/stored/wire.h"
 
 /* These numbers are part of the wire format. */
 enum remote_verb { REMOTE_READ, REMOTE_OUTDATE, REMOTE_STORE, REMOTE_VERBS };

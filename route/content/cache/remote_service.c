@@ -31,7 +31,7 @@ static int add_to_reply(struct served *served, struct slice value)
 	if (!grown)
 		return -ENOMEM;
 	p = packer_over(grown + served->reply_bytes, capacity - served->reply_bytes);
-	kept_pack_slice(&p, value);
+	stored_pack_slice(&p, value);
 	served->reply = grown;
 	served->reply_bytes = (size_t)(p.at - grown);
 	return 0;

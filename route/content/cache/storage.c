@@ -64,7 +64,7 @@ static int read_vault(struct store_sealed *sealed, struct vault *vault, uint64_t
 	return 0;
 }
 
-static struct slice take_found(const struct kept_scope *scope, struct vault_found *found)
+static struct slice take_found(const struct stored_scope *scope, struct vault_found *found)
 {
 	struct slice value = slice_of(found->bytes, found->size);
 
@@ -128,7 +128,7 @@ static bool ask_cluster(struct cache_read *read)
 static void on_read(struct store_sealed *sealed)
 {
 	struct cache_read *read = container_of(sealed, struct cache_read, sealed);
-	const struct kept_scope *scope = &read->access->scope;
+	const struct stored_scope *scope = &read->access->scope;
 	struct cache_storage *storage = read->access->storage;
 
 	timer_disarm(&scope->shard->timers, &read->deadline);

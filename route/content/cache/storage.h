@@ -12,7 +12,7 @@
 #include "core/metrics.h"
 #include "route/content/cache/in_use.h"
 #include "route/content/cache/memory.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 /* The vault account for all cache entries. No workspace has a NUL in its name. */
 #define CACHE_ACCOUNT SLICE("\0cache")
@@ -42,7 +42,7 @@ struct cache_storage {
 
 /* What the operations of one request need. */
 struct cache_access {
-	struct kept_scope scope;
+	struct stored_scope scope;
 	struct cache_storage *storage;
 	struct cache_versions *versions;
 	uint64_t memory_bytes; /* only copies within the last so many bytes written are used */

@@ -6,7 +6,7 @@
 #include "proto/llm/repair/passthrough.h"
 #include "proto/llm/repair/surrogates.h"
 #include "route/serve/attempt/media.h"
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 #include <errno.h>
 

@@ -5,7 +5,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "proto/llm/repair/judge.h"
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 #include <errno.h>
 #include <sys/param.h>

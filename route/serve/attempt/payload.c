@@ -9,7 +9,7 @@
 #include "route/serve/attempt/upload.h"
 #include "route/serve/request/parameters.h"
 #include "route/routing/deployments/allowed.h"
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -225,7 +225,7 @@ static void use_parser(struct payload *payload, struct json_parser *parser)
 	payload->json = parser;
 	payload->generation = UINT64_MAX;
 	if (payload->conversation)
-		payload->conversation->kept.scope.json = parser;
+		payload->conversation->stored.scope.json = parser;
 }
 
 bool payload_offload(struct payload *payload, request_work *work, request_work *done, void *user)

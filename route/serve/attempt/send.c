@@ -297,7 +297,7 @@ static int list_edits(struct attempt *attempt, struct json_edits *edits)
 		asked.output_cap_name = dialect_output_cap_name(&target, payload->api);
 	/* A workspace that keeps nothing here has nothing kept at the provider. */
 	asked.unstored = payload->api == API_RESPONSES && payload->conversation &&
-			 !kept_allows_conversations(request->workspace);
+			 !stored_allows_conversations(request->workspace);
 	asked.without_stream_options = target.without_stream_options;
 	asked.body_version = target.body_version;
 	json_edits_init(edits);

@@ -54,14 +54,14 @@ bool call_wake(struct call *call, enum call_step step)
 	return true;
 }
 
-static void on_kept(struct kept *kept)
+static void on_kept(struct stored_content *stored)
 {
-	struct call *call = ((struct request *)kept->scope.user)->handler;
+	struct call *call = ((struct request *)stored->scope.user)->handler;
 
 	call_wake(call, call->kept_step);
 }
 
-kept_done *call_kept_waker(struct call *call)
+stored_done *call_stored_waker(struct call *call)
 {
 	call->kept_step = (uint8_t)call->step;
 	return on_kept;

@@ -95,7 +95,7 @@ struct call {
 	enum call_step step;
 	bool waiting;
 	bool counts_as_socket;
-	uint8_t kept_step; /* enum call_step: see call_kept_waker() */
+	uint8_t kept_step; /* enum call_step: see call_stored_waker() */
 	struct list link;  /* in shard->revocation */
 	struct call_body body;
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
@@ -132,8 +132,8 @@ void call_start(struct call *call, enum call_step first);
 bool call_wake(struct call *call, enum call_step step);
 void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
 
-/* Returns the done() for an operation on a kept row. It wakes the current step, if the call still waits there. */
-kept_done *call_kept_waker(struct call *call);
+/* Returns the done() for an operation on a stored row. It wakes the current step, if the call still waits there. */
+stored_done *call_stored_waker(struct call *call);
 
 /* Takes an open call out of its wait, to CALL_REFUSE, CALL_ABANDON or CALL_CUT. */
 void call_interrupt(struct call *call, enum call_step way_out);

@@ -1,7 +1,7 @@
 /* The steps that claim an Idempotency-Key, and that keep the response for a repeated request. */
 #include "route/serve/call/shared.h"
 
-#include "route/content/kept/idempotency.h"
+#include "route/content/stored/idempotency.h"
 
 static struct slice idempotency_key(const struct call *call)
 {
@@ -17,7 +17,7 @@ static enum call_step hash_request(struct call *call)
 static enum call_step claim_key(struct call *call)
 {
 	return step_after_kept(
-		idempotency_claim(call->idempotency, idempotency_key(call), call_kept_waker(call), &call->error));
+		idempotency_claim(call->idempotency, idempotency_key(call), call_stored_waker(call), &call->error));
 }
 
 enum call_step step_claim(struct call *call)
@@ -29,7 +29,7 @@ enum call_step step_claim(struct call *call)
 	call->idempotency = arena_zalloc(&request->arena, sizeof(*call->idempotency));
 	if (!call->idempotency)
 		return call_refuse_memory(call);
-	call->idempotency->kept.scope = request_kept_scope(request);
+	call->idempotency->stored.scope = request_stored_scope(request);
 	return call_offload(call, request->http->body.size, hash_request, claim_key);
 }
 
@@ -38,7 +38,7 @@ enum call_step step_claimed(struct call *call)
 	struct response *response = &call->response;
 	struct replay replay;
 
-	if (idempotency_judge(call->idempotency, &replay, &call->error) == KEPT_REFUSED)
+	if (idempotency_judge(call->idempotency, &replay, &call->error) == STORED_REFUSED)
 		return CALL_REFUSE;
 	if (!replay.body.data)
 		return CALL_NEXT;
@@ -64,7 +64,7 @@ static enum call_step write_replay(struct call *call)
 
 static enum call_step keep_replay(struct call *call)
 {
-	return idempotency_keep(call->idempotency, call_kept_waker(call)) ? CALL_WAIT : CALL_NEXT;
+	return idempotency_keep(call->idempotency, call_stored_waker(call)) ? CALL_WAIT : CALL_NEXT;
 }
 
 enum call_step step_keep_replay(struct call *call)

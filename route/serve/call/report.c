@@ -2,7 +2,7 @@
 #include "route/serve/call/shared.h"
 
 #include "core/clock.h"
-#include "route/content/kept/idempotency.h"
+#include "route/content/stored/idempotency.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/call/trace.h"
 

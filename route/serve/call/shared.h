@@ -45,10 +45,10 @@ static inline struct api_error call_error_not_stored(const struct call *call, st
 		.final = true};
 }
 
-static inline enum call_step step_after_kept(enum kept_progress progress)
+static inline enum call_step step_after_kept(enum stored_progress progress)
 {
 	static const enum call_step steps[] = {
-		[KEPT_READY] = CALL_NEXT, [KEPT_WAITING] = CALL_WAIT, [KEPT_REFUSED] = CALL_REFUSE};
+		[STORED_READY] = CALL_NEXT, [STORED_WAITING] = CALL_WAIT, [STORED_REFUSED] = CALL_REFUSE};
 
 	return steps[progress];
 }

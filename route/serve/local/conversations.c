@@ -6,7 +6,7 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
-#include "route/content/kept/conversation_object.h"
+#include "route/content/stored/conversation_object.h"
 #include "route/serve/local/pages.h"
 #include "route/serve/request/offload.h"
 
@@ -16,7 +16,7 @@ enum { ITEMS_BYTES_MAX = 8 << 20, METADATA_BYTES_MAX = 128 << 10, LIMIT_DEFAULT 
 enum verb { CREATE, SHOW, UPDATE, REMOVE, ADD_ITEMS, LIST_ITEMS, SHOW_ITEM, REMOVE_ITEM };
 
 struct page {
-	struct kept kept;
+	struct stored_content stored;
 	struct request *request;
 	enum verb verb;
 	struct slice id, item_id; /* for a list, item_id is `after`; NULL data: none */
@@ -98,7 +98,7 @@ static int parse_body(struct page *page, struct json_parser *json, struct api_pr
 static void read_body(void *user)
 {
 	struct page *page = user;
-	struct json_parser *json = page->kept.scope.json;
+	struct json_parser *json = page->stored.scope.json;
 	struct api_problem problem;
 	int err = parse_body(page, json, &problem);
 
@@ -153,7 +153,7 @@ static void create(void *user)
 
 static void update(struct page *page, struct responses_stored *stored)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	json_ref created = json_member(json, json_member(json, 0, SLICE("conversation")), SLICE("created_at"));
 	int64_t created_s = 0;
 
@@ -166,7 +166,7 @@ static void update(struct page *page, struct responses_stored *stored)
 /* The items of the row in the view, in the page's order. NULL: out of memory. */
 static struct item *index_items(struct page *page, uint32_t *count)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	json_ref ids = json_member(json, 0, SLICE("ids")), id = json_first(json, ids);
 	json_ref value = json_first(json, json_member(json, 0, SLICE("items")));
 	struct item *items;
@@ -183,7 +183,7 @@ static struct item *index_items(struct page *page, uint32_t *count)
 static const struct item *find_item(struct page *page, const struct item *items, uint32_t count)
 {
 	while (count--)
-		if (slice_equal(json_string(page->kept.scope.json, items[count].id), page->item_id))
+		if (slice_equal(json_string(page->stored.scope.json, items[count].id), page->item_id))
 			return &items[count];
 	page->error = api_error_of(404, SLICE("item_not_found"), SLICE("This conversation has no item with this id."),
 		page->verb == LIST_ITEMS ? SLICE("after") : SLICE_NONE);
@@ -192,7 +192,7 @@ static const struct item *find_item(struct page *page, const struct item *items,
 
 static struct text room_for(struct page *page, const struct item *first, const struct item *end)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	size_t bytes = RESPONSES_ITEM_FRAME_BYTES;
 
 	for (; first < end; first++)
@@ -203,7 +203,7 @@ static struct text room_for(struct page *page, const struct item *first, const s
 
 static void show_list(struct page *page, const struct item *first, const struct item *end, bool has_more)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	struct text list = room_for(page, first, end);
 
 	text_literal(&list, "{\"object\":\"list\",\"data\":[");
@@ -241,7 +241,7 @@ static void add_items(struct page *page, const struct responses_stored *stored)
 	int err = conversation_object_write(
 		arena, &(struct responses_stored){.object = SLICE("{}")}, &page->added, SIZE_MAX, &own);
 
-	fail(page, err ? err : json_parse_copy(page->kept.scope.json, arena, own));
+	fail(page, err ? err : json_parse_copy(page->stored.scope.json, arena, own));
 	if (page->error.status)
 		return;
 	list_items(page);
@@ -251,7 +251,7 @@ static void add_items(struct page *page, const struct responses_stored *stored)
 static void remove_item(struct page *page, struct responses_stored *stored, const struct item *items, uint32_t count,
 	const struct item *removed)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	struct text ids = arena_text(&page->request->arena, stored->ids.size);
 	struct text values = arena_text(&page->request->arena, stored->items.size);
 
@@ -271,7 +271,7 @@ static void remove_item(struct page *page, struct responses_stored *stored, cons
 
 static void use_item(struct page *page, struct responses_stored *stored)
 {
-	const struct json_parser *json = page->kept.scope.json;
+	const struct json_parser *json = page->stored.scope.json;
 	uint32_t count;
 	const struct item *items = index_items(page, &count), *item = items ? find_item(page, items, count) : NULL;
 	struct text shown;
@@ -290,7 +290,7 @@ static void use_row(void *user)
 	struct page *page = user;
 	struct responses_stored stored;
 
-	fail(page, conversation_object_read(&page->kept, &stored));
+	fail(page, conversation_object_read(&page->stored, &stored));
 	if (page->error.status)
 		return;
 	page->answer = stored.object;
@@ -311,7 +311,7 @@ static void run(struct page *page, size_t bytes, request_work *work, request_wor
 	struct request *request = page->request;
 	struct json_parser *own = bytes >= OFFLOAD_BYTES ? request_open_parser(request) : NULL;
 
-	page->kept.scope.json = own ? own : request->worker->json;
+	page->stored.scope.json = own ? own : request->worker->json;
 	if (own) {
 		request_offload(request, work, then, page);
 	} else {
@@ -322,7 +322,7 @@ static void run(struct page *page, size_t bytes, request_work *work, request_wor
 
 static void finish(struct page *page)
 {
-	if (page->kept.scope.json != page->request->worker->json) /* the client may read slowly */
+	if (page->stored.scope.json != page->request->worker->json) /* the client may read slowly */
 		request_close_parser(page->request);
 	if (page->error.status)
 		request_refuse(page->request, &page->error);
@@ -332,37 +332,37 @@ static void finish(struct page *page)
 
 static request_work read_row;
 
-static void on_stored(struct kept *kept)
+static void on_stored(struct stored_content *stored)
 {
-	struct page *page = container_of(kept, struct page, kept);
+	struct page *page = container_of(stored, struct page, stored);
 
-	if (kept->result == -ESTALE && page->tries < CONVERSATION_CHANGE_TRIES_MAX) {
+	if (stored->result == -ESTALE && page->tries < CONVERSATION_CHANGE_TRIES_MAX) {
 		read_row(page);
 		return;
 	}
-	fail(page, kept->result);
+	fail(page, stored->result);
 	finish(page);
 }
 
 static void store_row(void *user)
 {
 	struct page *page = user;
-	uint32_t ttl_s = kept_responses_ttl_s(page->request->workspace);
+	uint32_t ttl_s = stored_responses_ttl_s(page->request->workspace);
 
 	if (page->error.status || !page->row.data)
 		finish(page);
 	else if (page->verb == CREATE)
-		kept_put(&page->kept, page->row, ttl_s, on_stored);
+		stored_put(&page->stored, page->row, ttl_s, on_stored);
 	else
-		kept_replace(&page->kept, page->row, ttl_s, on_stored);
+		stored_replace(&page->stored, page->row, ttl_s, on_stored);
 }
 
-static void on_found(struct kept *kept)
+static void on_found(struct stored_content *stored)
 {
-	struct page *page = container_of(kept, struct page, kept);
+	struct page *page = container_of(stored, struct page, stored);
 
 	if (!page->request->gone)
-		run(page, kept->found.size + page->added.items.size, use_row, store_row);
+		run(page, stored->found.size + page->added.items.size, use_row, store_row);
 }
 
 static void read_row(void *user)
@@ -373,7 +373,7 @@ static void read_row(void *user)
 	if (page->error.status)
 		finish(page);
 	else
-		kept_get(&page->kept, on_found);
+		stored_get(&page->stored, on_found);
 }
 
 static void remove_row(struct page *page)
@@ -384,7 +384,7 @@ static void remove_row(struct page *page)
 	text_json(&json, page->id);
 	text_literal(&json, ",\"object\":\"conversation.deleted\",\"deleted\":true}");
 	set_answer(page, &json);
-	kept_remove(&page->kept, on_stored);
+	stored_remove(&page->stored, on_stored);
 }
 
 /* ---- the path and the query ---- */
@@ -447,9 +447,9 @@ static void read_head(struct page *page)
 		read_path(page);
 	if (page->verb == LIST_ITEMS)
 		read_query(page);
-	if (page->verb != REMOVE && !kept_allows_conversations(page->request->workspace))
+	if (page->verb != REMOVE && !stored_allows_conversations(page->request->workspace))
 		page->error = conversation_error_not_stored(SLICE_NONE);
-	if (!page->error.status && !conversation_object_name(&page->kept, page->id))
+	if (!page->error.status && !conversation_object_name(&page->stored, page->id))
 		fail(page, -ENOMEM);
 }
 
@@ -461,7 +461,7 @@ static void handle(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	*page = (struct page){.kept.scope = request_kept_scope(request),
+	*page = (struct page){.stored.scope = request_stored_scope(request),
 		.request = request,
 		.verb = request->route->verb,
 		.limit = LIMIT_DEFAULT,

@@ -1,7 +1,7 @@
 /* The routes for a kept response: fetch it, list its input, cancel it, or delete it. */
 #include "route/serve/local/pages.h"
 
-#include "route/content/kept/background.h"
+#include "route/content/stored/background.h"
 #include "route/serve/request/offload.h"
 
 #include <errno.h>
@@ -11,7 +11,7 @@ enum verb { SHOW, LIST_INPUT, CANCEL, REMOVE };
 
 struct page {
 	struct request *request;
-	const struct kept *kept;
+	const struct stored_content *stored;
 	struct json_parser *parser;
 	bool readable;
 	struct slice body; /* NULL data: out of memory */
@@ -42,14 +42,14 @@ static void write_page(void *user)
 	json_ref member = JSON_NONE;
 	struct json_error error;
 
-	if (json_parse(page->parser, page->kept->found, &error) == 0)
+	if (json_parse(page->parser, page->stored->found, &error) == 0)
 		member = json_member(page->parser, 0, items ? SLICE("input") : SLICE("response"));
 	if (member == JSON_NONE)
 		return;
 	page->readable = true;
 	page->body = json_raw(page->parser, member);
 	if (items)
-		page->body = write_items(page->request, page->kept->inherited, page->body);
+		page->body = write_items(page->request, page->stored->inherited, page->body);
 }
 
 static void send_page(void *user)
@@ -70,17 +70,17 @@ static void send_page(void *user)
 		request_answer(request, 200, MEDIA_JSON, page->body);
 }
 
-static void answer_found(struct request *request, const struct kept *kept)
+static void answer_found(struct request *request, const struct stored_content *stored)
 {
 	struct page *page = arena_alloc(&request->arena, sizeof(*page));
-	bool large = kept->inherited.size + kept->found.size >= OFFLOAD_BYTES;
+	bool large = stored->inherited.size + stored->found.size >= OFFLOAD_BYTES;
 	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
 
 	if (!page || !parser) {
 		request_refuse_memory(request);
 		return;
 	}
-	*page = (struct page){.request = request, .kept = kept, .parser = parser};
+	*page = (struct page){.request = request, .stored = stored, .parser = parser};
 	if (large) {
 		request_offload(request, write_page, send_page, page);
 	} else {
@@ -101,94 +101,94 @@ static void answer_removed(struct request *request)
 
 /* ---- responses in the background ---- */
 
-static kept_done replied;
+static stored_done replied;
 
 /* The row is read again: it is cancelled now, unless the response ended first. */
-static void on_cancelled(struct kept *kept)
+static void on_cancelled(struct stored_content *stored)
 {
-	if (kept->result == 0 || kept->result == -ESTALE)
-		kept_get(kept, replied);
+	if (stored->result == 0 || stored->result == -ESTALE)
+		stored_get(stored, replied);
 	else
-		replied(kept);
+		replied(stored);
 }
 
-static enum background_state state_of(const struct request *request, const struct kept *kept)
+static enum background_state state_of(const struct request *request, const struct stored_content *stored)
 {
 	const struct services *services = request->worker->services;
 
-	if (!kept->owner) /* another node has marked its own row */
-		background_mark_if_lost((char *)(uintptr_t)kept->found.data, kept->found.size,
+	if (!stored->owner) /* another node has marked its own row */
+		background_mark_if_lost((char *)(uintptr_t)stored->found.data, stored->found.size,
 			services->started_wall_ns, store_oldest_start_ns(services->store));
-	return background_state_of(kept->found);
+	return background_state_of(stored->found);
 }
 
-static void answer_unfinished(struct request *request, struct kept *kept, enum background_state state)
+static void answer_unfinished(struct request *request, struct stored_content *stored, enum background_state state)
 {
 	static const struct api_error lost = {
 		.message = SLICE_INIT("The gateway stopped before this response was complete.")};
 	bool cancels = request->route->verb == CANCEL && state == BACKGROUND_RUNNING;
 
 	if (cancels || state == BACKGROUND_LOST)
-		kept->found = background_stopped_row(
-			&request->arena, request->worker->json, kept->found, cancels ? NULL : &lost);
-	if (!kept->found.data)
+		stored->found = background_stopped_row(
+			&request->arena, request->worker->json, stored->found, cancels ? NULL : &lost);
+	if (!stored->found.data)
 		request_refuse_memory(request);
 	else if (cancels)
-		kept_replace(kept, kept->found, kept_responses_ttl_s(request->workspace), on_cancelled);
+		stored_replace(stored, stored->found, stored_responses_ttl_s(request->workspace), on_cancelled);
 	else
-		answer_found(request, kept);
+		answer_found(request, stored);
 }
 
-static void answer_row(struct request *request, struct kept *kept)
+static void answer_row(struct request *request, struct stored_content *stored)
 {
-	enum background_state state = state_of(request, kept);
+	enum background_state state = state_of(request, stored);
 
 	if (state == BACKGROUND_COMPLETE && request->route->verb == CANCEL)
 		request_refuse_invalid(request, SLICE("response_not_cancellable"),
 			SLICE("This response is complete. Only one that runs in the background can be cancelled."),
 			SLICE_NONE);
 	else if (state == BACKGROUND_COMPLETE)
-		answer_found(request, kept);
+		answer_found(request, stored);
 	else if (request->route->verb == LIST_INPUT)
 		request_refuse_invalid(request, SLICE("response_not_completed"),
 			SLICE("The input of a response in the background is stored when it is complete."), SLICE_NONE);
 	else
-		answer_unfinished(request, kept, state);
+		answer_unfinished(request, stored, state);
 }
 
 /* ---- the routes ---- */
 
-static void replied(struct kept *kept)
+static void replied(struct stored_content *stored)
 {
-	struct request *request = kept->scope.user;
+	struct request *request = stored->scope.user;
 
 	if (request->gone)
 		return;
-	if (kept->result == -ENOENT)
+	if (stored->result == -ENOENT)
 		refuse_not_found(request);
-	else if (kept->result < 0)
+	else if (stored->result < 0)
 		request_refuse_overloaded(
 			request, SLICE("store_failed"), SLICE("The store could not be used. Try again in a moment."));
 	else if (request->route->verb == REMOVE)
 		answer_removed(request);
 	else
-		answer_row(request, kept);
+		answer_row(request, stored);
 }
 
 static void ask(struct request *request)
 {
-	struct kept *kept = request_new_kept(request);
+	struct stored_content *stored = request_new_stored(request);
 
 	if (request->argument.size > ID_BYTES_MAX)
 		refuse_not_found(request);
-	else if (!kept || !kept_name(kept, SEALED_RESPONSE, request->argument))
+	else if (!stored || !stored_name(stored, SEALED_RESPONSE, request->argument))
 		request_refuse_memory(request);
 	else if (request->route->verb == REMOVE)
-		kept_remove(kept, replied);
+		stored_remove(stored, replied);
 	else if (request->route->verb == LIST_INPUT)
-		kept_get_chain(kept, replied);
+		stored_get_chain(stored, replied);
 	else
-		kept_get(kept, replied);
+		stored_get(stored, replied);
 }
 
 /* A response is kept whole, not as events, so it cannot be streamed again. */

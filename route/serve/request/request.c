@@ -198,24 +198,24 @@ void request_log(const struct request *request, const struct log_field *more, un
 	log_say(request->worker->log, LOG_INFO, "request", fields, count);
 }
 
-static void hold_for_kept(void *request)
+static void hold_for_stored(void *request)
 {
 	request_hold(request);
 }
 
-static void release_for_kept(void *request)
+static void release_for_stored(void *request)
 {
 	request_release(request);
 }
 
-static bool adopt_for_kept(void *request, char *block, size_t bytes)
+static bool adopt_for_stored(void *request, char *block, size_t bytes)
 {
 	return request_adopt(request, block, bytes);
 }
 
-struct kept_scope request_kept_scope(struct request *request)
+struct stored_scope request_stored_scope(struct request *request)
 {
-	return (struct kept_scope){.store = request->worker->services->store,
+	return (struct stored_scope){.store = request->worker->services->store,
 		.cluster = request->worker->services->cluster,
 		.shard = request->worker->shard,
 		.arena = &request->arena,
@@ -224,16 +224,16 @@ struct kept_scope request_kept_scope(struct request *request)
 		.workspace = request->workspace,
 		.person = request->person ? request->person->user : NULL,
 		.user = request,
-		.hold = hold_for_kept,
-		.release = release_for_kept,
-		.adopt = adopt_for_kept};
+		.hold = hold_for_stored,
+		.release = release_for_stored,
+		.adopt = adopt_for_stored};
 }
 
-struct kept *request_new_kept(struct request *request)
+struct stored_content *request_new_stored(struct request *request)
 {
-	struct kept *kept = arena_alloc(&request->arena, sizeof(*kept));
+	struct stored_content *stored = arena_alloc(&request->arena, sizeof(*stored));
 
-	if (kept)
-		*kept = (struct kept){.scope = request_kept_scope(request)};
-	return kept;
+	if (stored)
+		*stored = (struct stored_content){.scope = request_stored_scope(request)};
+	return stored;
 }

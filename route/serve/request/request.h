@@ -13,7 +13,7 @@
 #include "core/log.h"
 #include "proto/http/server.h"
 #include "route/providers/dialects/dialect.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 #include "route/oidc/person.h"
 #include "route/serve/request/worker.h"
 #include "route/control/snapshot/shard_snapshot.h"
@@ -103,8 +103,8 @@ static inline bool request_is_logged(const struct request *request)
 	return request->worker->log && request->settings->log.access;
 }
 
-struct kept_scope request_kept_scope(struct request *request);
-struct kept *request_new_kept(struct request *request); /* in the arena; NULL: out of memory */
+struct stored_scope request_stored_scope(struct request *request);
+struct stored_content *request_new_stored(struct request *request); /* in the arena; NULL: out of memory */
 
 void request_id_print(const struct ulid *id, char text[static REQUEST_ID_BYTES]);
 bool request_id_parse(struct slice text, struct ulid *id);

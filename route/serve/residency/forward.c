@@ -7,7 +7,7 @@
 #include "route/cluster/members.h"
 #include "route/cluster/region.h"
 #include "route/cluster/rpc.h"
-#include "route/content/kept/wire.h"
+#include "route/content/stored/wire.h"
 #include "route/metering/limits/limits.h"
 #include "route/serve/request/respond.h"
 #include "route/serve/request/route.h"
@@ -356,11 +356,11 @@ static bool queue_head(struct forward *forward)
 	struct request *request = forward->request;
 	const struct http_head *head = &request->http->head;
 	struct text text = arena_text(&request->arena, head->target.size + header_bytes(head));
-	char client[KEPT_FIELDS_BYTES];
+	char client[STORED_FIELDS_BYTES];
 	struct packer p = PACKER(client);
 
-	kept_pack_slice(&p, address_of(request->client));
-	kept_pack_slice(&p, request->client_certificate);
+	stored_pack_slice(&p, address_of(request->client));
+	stored_pack_slice(&p, request->client_certificate);
 	text_add(&text, head->method_name);
 	text_char(&text, ' ');
 	text_add(&text, head->target);

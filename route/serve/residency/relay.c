@@ -4,7 +4,7 @@
 #include "proto/http/server_relay.h"
 #include "route/cluster/cluster.h"
 #include "route/cluster/rpc.h"
-#include "route/content/kept/wire.h"
+#include "route/content/stored/wire.h"
 #include "route/serve/residency/tunnel.h"
 #include "tls/stream.h"
 
@@ -143,7 +143,7 @@ static struct iovec rest_of(const struct unpacker *u)
 
 static bool read_client(struct relay *relay, struct unpacker *u)
 {
-	struct slice address = kept_unpack_slice(u), certificate = kept_unpack_slice(u);
+	struct slice address = stored_unpack_slice(u), certificate = stored_unpack_slice(u);
 
 	relay->sending[0] = (struct iovec){relay->preface, sizeof(relay->preface)};
 	relay->sending[1] = rest_of(u);

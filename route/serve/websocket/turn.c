@@ -202,7 +202,7 @@ void turn_start(struct turn *turn)
 	turn->owner->running_count++;
 	if (!take_memory(turn))
 		turn->error = api_error_no_memory();
-	else if (turn->stored_id.size && !kept_allows_conversations(turn_socket_request(turn)->workspace))
+	else if (turn->stored_id.size && !stored_allows_conversations(turn_socket_request(turn)->workspace))
 		turn->error = api_error_of(404, SLICE("previous_response_not_found"),
 			SLICE("This connection no longer has that response. Send the whole conversation in 'input'."),
 			SLICE("previous_response_id"));

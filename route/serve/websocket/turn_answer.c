@@ -122,7 +122,7 @@ static void on_head(struct http_inner *inner, unsigned status, struct slice head
 		turn->refusal_members = print_headers(&turn->arena, headers);
 		return;
 	}
-	turn->remembers = !turn->message.stores || !kept_allows_conversations(request->workspace);
+	turn->remembers = !turn->message.stores || !stored_allows_conversations(request->workspace);
 	sse_init_growing(&turn->events, &turn->arena, NULL, 0);
 	turn->events.event_max = REQUEST_ARENA_BYTES_MAX;
 }

@@ -8,7 +8,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/handover.h"
-#include "route/content/kept/wire.h"
+#include "route/content/stored/wire.h"
 #include "store/succession.h"
 
 #include <errno.h>
@@ -41,7 +41,7 @@ static int unpack_found(struct unpacker u, struct vault_found *found)
 {
 	int result = (int)unpack_signed(&u);
 	uint64_t serial = unpack_u64(&u), inherited_size = unpack_u64(&u);
-	struct slice bytes = kept_unpack_slice(&u);
+	struct slice bytes = stored_unpack_slice(&u);
 
 	if (u.bad || inherited_size > bytes.size)
 		return -EIO;
@@ -58,7 +58,7 @@ static int unpack_found(struct unpacker u, struct vault_found *found)
 /* Runs on the keeper's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
 int retired_forward_kept(void *control, struct store_sealed *asked)
 {
-	size_t bytes = asked->row.value.size + KEPT_FIELDS_BYTES;
+	size_t bytes = asked->row.value.size + STORED_FIELDS_BYTES;
 	struct message answer = {.fd = -1};
 	struct packer p;
 	char *question;
@@ -70,7 +70,7 @@ int retired_forward_kept(void *control, struct store_sealed *asked)
 	if (!question)
 		return -ENOMEM;
 	p = packer_over(question, bytes);
-	kept_pack(&p, asked);
+	stored_pack(&p, asked);
 	if (!p.full && ask(control, MESSAGE_KEPT, slice_of(question, (size_t)(p.at - question)), 2 * HANDOVER_TIMEOUT_S,
 			       &answer))
 		rc = unpack_found(unpacker_of(&answer), &asked->found);
@@ -94,12 +94,12 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 	size_t bytes;
 	char *answer;
 
-	if (!kept_unpack(&u, &asked)) {
+	if (!stored_unpack(&u, &asked)) {
 		channel_refuse(request->channel, "the message is malformed");
 		return;
 	}
 	store_sealed_perform(control->gateway->services.store, &asked);
-	bytes = asked.found.size + KEPT_FIELDS_BYTES;
+	bytes = asked.found.size + STORED_FIELDS_BYTES;
 	answer = malloc(bytes);
 	if (answer) {
 		struct packer p = packer_over(answer, bytes);
@@ -107,7 +107,7 @@ void retired_answer_kept(struct control *control, struct control_request *reques
 		pack_signed(&p, asked.result);
 		pack_u64(&p, asked.found.serial);
 		pack_u64(&p, asked.found.inherited_size);
-		kept_pack_slice(&p, slice_of(asked.found.bytes, asked.found.size));
+		stored_pack_slice(&p, slice_of(asked.found.bytes, asked.found.size));
 		channel_send(request->channel, MESSAGE_OK, slice_of(answer, (size_t)(p.at - answer)), -1);
 		sealed_free(answer, bytes);
 	}

@@ -6,7 +6,7 @@
 #include "route/serve/model/billing/side_calls.h"
 
 #include "route/serve/call/guard.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 #define REFUSAL(reason)                                                                                                \
 	{                                                                                                              \
@@ -68,7 +68,7 @@ enum call_step thread_check(struct model_call *call)
 		return CALL_NEXT;
 	if (masks(call))
 		return call_refuse(&call->base, masked);
-	if (!kept_allows_conversations(call->request->workspace))
+	if (!stored_allows_conversations(call->request->workspace))
 		return call_refuse(&call->base, unkept);
 	/* A shadow would use up the turn that its original continues. */
 	return has_one_home(call) && !call->shadow ? CALL_NEXT : call_refuse(&call->base, homeless);

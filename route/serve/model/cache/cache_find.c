@@ -6,12 +6,12 @@
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/state/shadow.h"
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 #include "route/content/semantic/terms.h"
 
 struct cache_access cache_access_of(struct request *request)
 {
-	return (struct cache_access){.scope = request_kept_scope(request),
+	return (struct cache_access){.scope = request_stored_scope(request),
 		.storage = &call_shard_of(request->worker)->models->cache->storage,
 		.versions = request->worker->services->cache_versions,
 		.peer_wait_ms = request->settings->cluster.lease_wait_ms};
@@ -151,7 +151,7 @@ static enum call_step make_key(struct call *base)
 /* A shadow's chat must reach a provider, so it is never cached. */
 static bool is_cacheable(const struct model_call *call)
 {
-	if (!kept_allows_conversations(call->request->workspace))
+	if (!stored_allows_conversations(call->request->workspace))
 		return false;
 	if (call->payload.conversation && call->payload.conversation->background)
 		return false;

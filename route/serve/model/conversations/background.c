@@ -1,9 +1,9 @@
 #include "route/serve/model/conversations/background.h"
 
 #include "core/clock.h"
-#include "route/content/kept/background.h"
-#include "route/content/kept/conversation.h"
-#include "route/content/kept/idempotency.h"
+#include "route/content/stored/background.h"
+#include "route/content/stored/conversation.h"
+#include "route/content/stored/idempotency.h"
 #include "route/serve/model/billing/unfinished.h"
 
 #include <errno.h>
@@ -36,9 +36,9 @@ struct background {
 	struct slice client_headers;
 	struct timer timer;
 	/* A reply may come while the request is offloaded, so `watch` has memory of its own for each operation. */
-	struct kept watch;
+	struct stored_content watch;
 	struct arena watch_arena;
-	struct kept end;
+	struct stored_content end;
 	struct slice object;           /* the response as it is while it runs */
 	struct slice running_row, row; /* the second is the one to store at the end */
 };
@@ -51,13 +51,13 @@ static struct slice id_of(const struct model_call *call)
 }
 
 /* The row is on this node. */
-static struct kept local_kept(struct request *request)
+static struct stored_content local_kept(struct request *request)
 {
-	struct kept kept = {.scope = request_kept_scope(request)};
+	struct stored_content stored = {.scope = request_stored_scope(request)};
 
-	kept.scope.cluster = NULL;
-	kept.scope.adopt = NULL;
-	return kept;
+	stored.scope.cluster = NULL;
+	stored.scope.adopt = NULL;
+	return stored;
 }
 
 bool background_is_cancelled(const struct model_call *call)
@@ -74,7 +74,7 @@ static bool open_watch(struct background *background)
 	arena_init(&background->watch_arena, &request->worker->shard->arenas, WATCH_BYTES_MAX);
 	background->watch = local_kept(request);
 	background->watch.scope.arena = &background->watch_arena;
-	if (kept_name(&background->watch, SEALED_RESPONSE, id_of(background->call)))
+	if (stored_name(&background->watch, SEALED_RESPONSE, id_of(background->call)))
 		return true;
 	arena_fini(&background->watch_arena);
 	return false;
@@ -117,12 +117,12 @@ void background_accept(struct model_call *call)
 }
 
 /* Nobody can fetch a response whose row was deleted or evicted. */
-static void on_looked(struct kept *kept)
+static void on_looked(struct stored_content *stored)
 {
-	struct background *background = container_of(kept, struct background, watch);
+	struct background *background = container_of(stored, struct background, watch);
 
-	background->cancelled = kept->result == -ENOENT ||
-				(kept->result == 0 && background_state_of(kept->found) != BACKGROUND_RUNNING);
+	background->cancelled = stored->result == -ENOENT ||
+				(stored->result == 0 && background_state_of(stored->found) != BACKGROUND_RUNNING);
 	arena_fini(&background->watch_arena);
 	if (background->phase == RUNNING)
 		wake_in(background, background->cancelled || background->call->shard->aborting ? 0 : LOOK_NS);
@@ -153,7 +153,7 @@ static void look(struct timer *timer)
 		cut(call, api_error_of(STATUS_CLIENT_GONE, SLICE("cancelled"), SLICE("This response was cancelled."),
 				  SLICE_NONE));
 	else if (!background->cancelled && open_watch(background))
-		kept_get(&background->watch, on_looked);
+		stored_get(&background->watch, on_looked);
 	else
 		wake_in(background, LOOK_NS);
 }
@@ -229,9 +229,9 @@ static enum call_step write_running_row(struct call *base)
 	return background->running_row.data ? CALL_NEXT : call_refuse_memory(base);
 }
 
-static void on_started(struct kept *kept)
+static void on_started(struct stored_content *stored)
 {
-	struct background *background = container_of(kept, struct background, watch);
+	struct background *background = container_of(stored, struct background, watch);
 
 	arena_fini(&background->watch_arena);
 	if (!call_wake(&background->call->base, CALL_BACKGROUND))
@@ -244,7 +244,7 @@ static enum call_step store_running_row(struct call *base)
 
 	if (!open_watch(background))
 		return call_refuse_memory(base);
-	kept_put(&background->watch, background->running_row, kept_responses_ttl_s(base->request->workspace),
+	stored_put(&background->watch, background->running_row, stored_responses_ttl_s(base->request->workspace),
 		on_started);
 	return CALL_WAIT;
 }
@@ -331,7 +331,7 @@ static bool keep_replay(struct model_call *call)
 
 	idempotency_write_row(call->base.idempotency, &object, 1, false);
 	call->background->phase = STORING_REPLAY;
-	return idempotency_keep(call->base.idempotency, call_kept_waker(&call->base));
+	return idempotency_keep(call->base.idempotency, call_stored_waker(&call->base));
 }
 
 enum call_step step_background_stored(struct call *base)
@@ -423,8 +423,8 @@ static enum call_step store_row(struct model_call *call)
 	struct background *background = call->background;
 
 	background->phase = STORING_END;
-	kept_replace(&background->end, background->row, kept_responses_ttl_s(call->request->workspace),
-		call_kept_waker(&call->base));
+	stored_replace(&background->end, background->row, stored_responses_ttl_s(call->request->workspace),
+		call_stored_waker(&call->base));
 	return CALL_WAIT;
 }
 
@@ -457,16 +457,16 @@ static enum call_step read_row(struct model_call *call)
 	list_remove(&background->link);
 	timer_disarm(request_timers(call->request), &background->timer);
 	background->phase = READING_ROW;
-	if (!kept_name(&background->end, SEALED_RESPONSE, id_of(call)))
+	if (!stored_name(&background->end, SEALED_RESPONSE, id_of(call)))
 		return answer(&call->base);
-	kept_get(&background->end, call_kept_waker(&call->base));
+	stored_get(&background->end, call_stored_waker(&call->base));
 	return CALL_WAIT;
 }
 
 enum call_step background_end(struct model_call *call)
 {
 	const struct background *background = call->background;
-	const struct kept *kept = &background->end;
+	const struct stored_content *stored = &background->end;
 	struct call *base = &call->base;
 	bool served = base->outcome == OUTCOME_SERVED;
 
@@ -475,8 +475,8 @@ enum call_step background_end(struct model_call *call)
 	if (background->phase < READING_ROW)
 		return read_row(call);
 	if (background->phase == STORING_END)
-		return served && kept->result < 0 && kept->result != -ESTALE ? store_failure(call) : answer(base);
-	if (kept->result < 0 || background_state_of(kept->found) != BACKGROUND_RUNNING)
+		return served && stored->result < 0 && stored->result != -ESTALE ? store_failure(call) : answer(base);
+	if (stored->result < 0 || background_state_of(stored->found) != BACKGROUND_RUNNING)
 		return answer(base);
 	if (!served || base->receipt_lost)
 		return store_failure(call);

@@ -1,7 +1,7 @@
 /*
  * Responses with `background`. The gateway runs them itself, as an ordinary call that goes on without its client, so
  * they work with every provider and are billed like any other. Those who poll or cancel one know only its row
- * (route/content/kept/background.h), which the call reads once a second.
+ * (route/content/stored/background.h), which the call reads once a second.
  */
 #ifndef ROUTE_SERVE_MODEL_CONVERSATIONS_BACKGROUND_H
 #define ROUTE_SERVE_MODEL_CONVERSATIONS_BACKGROUND_H

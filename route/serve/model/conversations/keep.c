@@ -1,9 +1,9 @@
-/* The steps that load kept data and store a call's results (route/content/kept/). */
+/* The steps that load stored data and store a call's results (route/content/stored/). */
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/conversations/keep.h"
 
-#include "route/content/kept/compaction.h"
-#include "route/content/kept/session.h"
+#include "route/content/stored/compaction.h"
+#include "route/content/stored/session.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -45,7 +45,7 @@ static enum call_step ask_for_reference(struct call *base)
 	}
 	if (!call->payload.conversation->wants_row)
 		return CALL_NEXT;
-	conversation_ask(call->payload.conversation, call_kept_waker(base));
+	conversation_ask(call->payload.conversation, call_stored_waker(base));
 	return CALL_WAIT;
 }
 
@@ -60,8 +60,8 @@ enum call_step step_expand_references(struct call *base)
 		payload->conversation = arena_zalloc(&call->request->arena, sizeof(*payload->conversation));
 	if (!payload->conversation)
 		return call_refuse_memory(base);
-	payload->conversation->kept.scope = request_kept_scope(call->request);
-	payload->conversation->kept.scope.json = payload->json;
+	payload->conversation->stored.scope = request_stored_scope(call->request);
+	payload->conversation->stored.scope.json = payload->json;
 	payload->conversation->api = payload->api;
 	payload->conversation->master_key = call->request->settings->admin.master_key;
 	payload->conversation->request_id = slice_after(request_id(call->request), REQUEST_ID_BYTES - ULID_TEXT_BYTES);
@@ -73,16 +73,17 @@ static enum call_step merge_found(struct call *base)
 {
 	struct payload *payload = &model_call_of(base)->payload;
 
-	return conversation_merge(payload->conversation, &payload->body, &base->error) == KEPT_READY ? CALL_READ
-												     : CALL_REFUSE;
+	return conversation_merge(payload->conversation, &payload->body, &base->error) == STORED_READY ? CALL_READ
+												       : CALL_REFUSE;
 }
 
 enum call_step step_references_expanded(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	const struct kept *kept = &call->payload.conversation->kept;
+	const struct stored_content *stored = &call->payload.conversation->stored;
 
-	return call_offload(base, call->payload.body.size + kept->inherited.size + kept->found.size, merge_found, NULL);
+	return call_offload(
+		base, call->payload.body.size + stored->inherited.size + stored->found.size, merge_found, NULL);
 }
 
 static struct slice streamed_text(struct model_call *call)
@@ -117,9 +118,10 @@ static struct slice why_turn_is_lost(const struct model_call *call, int result)
 /* Fail the call: a client that got the response would continue from a turn that was not stored. */
 static enum call_step fail_lost_turn(struct model_call *call)
 {
-	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
+	const struct stored_content *stored =
+		call->session ? &call->session->stored : &call->payload.conversation->stored;
 
-	return call_fail(&call->base, call_error_not_stored(&call->base, why_turn_is_lost(call, kept->result)));
+	return call_fail(&call->base, call_error_not_stored(&call->base, why_turn_is_lost(call, stored->result)));
 }
 
 static enum call_step write_session(struct call *base)
@@ -127,12 +129,12 @@ static enum call_step write_session(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct session *session = call->session;
 
-	session->kept.scope.json = call->payload.json;
-	session->kept.result = 0;
+	session->stored.scope.json = call->payload.json;
+	session->stored.result = 0;
 	if (!call->payload.stream)
-		session->kept.result = session_write_answer(session, base->response.body, base->response.body_count);
+		session->stored.result = session_write_answer(session, base->response.body, base->response.body_count);
 	else if (!call->stream.recording.cut)
-		session->kept.result = session_write_text(session, streamed_text(call));
+		session->stored.result = session_write_text(session, streamed_text(call));
 	return CALL_NEXT;
 }
 
@@ -140,9 +142,9 @@ static enum call_step keep_session(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (call->session->kept.result < 0)
+	if (call->session->stored.result < 0)
 		return fail_lost_turn(call);
-	return session_keep(call->session, call_kept_waker(base)) ? CALL_WAIT : CALL_NEXT;
+	return session_keep(call->session, call_stored_waker(base)) ? CALL_WAIT : CALL_NEXT;
 }
 
 static enum call_step write_conversation(struct call *base)
@@ -151,9 +153,9 @@ static enum call_step write_conversation(struct call *base)
 	struct conversation *conversation = call->payload.conversation;
 
 	if (call->payload.stream)
-		conversation->kept.result = conversation_write_event(conversation, base->last_bytes);
+		conversation->stored.result = conversation_write_event(conversation, base->last_bytes);
 	else
-		conversation->kept.result =
+		conversation->stored.result =
 			conversation_write_answer(conversation, base->response.body, base->response.body_count);
 	return CALL_NEXT;
 }
@@ -162,7 +164,7 @@ static enum call_step write_whole_conversation(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	call->payload.conversation->kept.result = conversation_write_whole(call->payload.conversation);
+	call->payload.conversation->stored.result = conversation_write_whole(call->payload.conversation);
 	return CALL_NEXT;
 }
 
@@ -170,9 +172,9 @@ static enum call_step keep_conversation(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (call->payload.conversation->kept.result < 0)
+	if (call->payload.conversation->stored.result < 0)
 		return fail_lost_turn(call);
-	conversation_keep(call->payload.conversation, call_kept_waker(base));
+	conversation_keep(call->payload.conversation, call_stored_waker(base));
 	return CALL_WAIT;
 }
 
@@ -230,11 +232,12 @@ enum call_step step_keep_turn(struct call *base)
 enum call_step step_turn_kept(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	const struct kept *kept = call->session ? &call->session->kept : &call->payload.conversation->kept;
+	const struct stored_content *stored =
+		call->session ? &call->session->stored : &call->payload.conversation->stored;
 
 	if (!call->session && conversation_needs_whole(call->payload.conversation))
 		return call_offload(base, turn_bytes(call), write_whole_conversation, keep_conversation);
-	return kept->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
+	return stored->result < 0 ? fail_lost_turn(call) : CALL_NEXT;
 }
 
 /* ---- stored content ---- */
@@ -273,7 +276,7 @@ void keep_content(struct model_call *call)
 {
 	const struct workspace_settings *workspace = call->request->workspace;
 	struct content content;
-	struct kept_scope scope;
+	struct stored_scope scope;
 
 	if (!workspace || (!workspace->store_prompts && !workspace->store_responses))
 		return;
@@ -284,6 +287,6 @@ void keep_content(struct model_call *call)
 		add_answer(call, &content);
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
-	scope = request_kept_scope(call->request);
+	scope = request_stored_scope(call->request);
 	content_keep(&call->shard->content, &scope, request_id(call->request), &content);
 }

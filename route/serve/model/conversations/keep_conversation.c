@@ -2,7 +2,7 @@
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/conversations/keep.h"
 
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 #include <errno.h>
 
@@ -24,7 +24,7 @@ static enum call_step list_turn(struct call *base)
 			  ? conversation_list_turn(conversation, &last, 1, true)
 			  : conversation_list_turn(conversation, base->response.body, base->response.body_count, false);
 
-	if (!err && !conversation_object_name(&conversation->kept, conversation->named->id))
+	if (!err && !conversation_object_name(&conversation->stored, conversation->named->id))
 		err = -ENOMEM;
 	return err ? fail(base, err) : CALL_NEXT;
 }
@@ -35,7 +35,7 @@ static enum call_step read_row(struct call *base)
 
 	conversation->row = SLICE_NONE;
 	conversation->named->tries++;
-	kept_get(&conversation->kept, call_kept_waker(base));
+	stored_get(&conversation->stored, call_stored_waker(base));
 	return CALL_WAIT;
 }
 
@@ -43,7 +43,7 @@ static enum call_step write_row(struct call *base)
 {
 	struct conversation *conversation = model_call_of(base)->payload.conversation;
 	struct responses_stored stored;
-	int err = conversation_object_read(&conversation->kept, &stored);
+	int err = conversation_object_read(&conversation->stored, &stored);
 
 	if (!err)
 		err = conversation_object_write(&base->request->arena, &stored, &conversation->named->added,
@@ -55,8 +55,8 @@ static enum call_step replace_row(struct call *base)
 {
 	struct conversation *conversation = model_call_of(base)->payload.conversation;
 
-	kept_replace(&conversation->kept, conversation->row, kept_responses_ttl_s(base->request->workspace),
-		call_kept_waker(base));
+	stored_replace(&conversation->stored, conversation->row, stored_responses_ttl_s(base->request->workspace),
+		call_stored_waker(base));
 	return CALL_WAIT;
 }
 
@@ -77,13 +77,13 @@ enum call_step step_extend_conversation(struct call *base)
 enum call_step step_conversation_replied(struct call *base)
 {
 	const struct conversation *conversation = model_call_of(base)->payload.conversation;
-	const struct kept *kept = &conversation->kept;
+	const struct stored_content *stored = &conversation->stored;
 
-	if (kept->result == -ESTALE && conversation->named->tries < CONVERSATION_CHANGE_TRIES_MAX)
+	if (stored->result == -ESTALE && conversation->named->tries < CONVERSATION_CHANGE_TRIES_MAX)
 		return read_row(base);
-	if (kept->result < 0)
-		return kept->result == -ENOENT ? CALL_NEXT : fail(base, kept->result);
+	if (stored->result < 0)
+		return stored->result == -ENOENT ? CALL_NEXT : fail(base, stored->result);
 	if (conversation->row.data)
 		return CALL_NEXT;
-	return call_offload(base, kept->found.size + conversation->named->added.items.size, write_row, replace_row);
+	return call_offload(base, stored->found.size + conversation->named->added.items.size, write_row, replace_row);
 }

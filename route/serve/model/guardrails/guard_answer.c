@@ -202,8 +202,8 @@ static enum call_step keep_session_map(struct model_call *call)
 
 	if (!row.data)
 		return call_fail(&call->base, api_error_no_memory());
-	kept_put(call->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
-		call_kept_waker(&call->base));
+	stored_put(call->session_map, row, (uint32_t)call->base.endpoint->settings->session_ttl_s + MAP_GRACE_S,
+		call_stored_waker(&call->base));
 	return CALL_WAIT;
 }
 

@@ -4,8 +4,8 @@
 #include "route/serve/attempt/form.h"
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/state/shadow.h"
-#include "route/content/kept/conversation.h"
-#include "route/content/kept/session.h"
+#include "route/content/stored/conversation.h"
+#include "route/content/stored/session.h"
 
 #include <errno.h>
 
@@ -212,24 +212,24 @@ static enum call_step ask_for_session_map(struct model_call *call)
 {
 	char memory[sizeof("placeholders ") + SESSION_ID_BYTES];
 	struct text id = text_over(memory, sizeof(memory));
-	struct kept *kept = request_new_kept(call->request);
+	struct stored_content *stored = request_new_stored(call->request);
 
 	text_literal(&id, "placeholders ");
 	text_add(&id, slice_of(call->session->id, SESSION_ID_BYTES));
-	if (!kept || !kept_name(kept, SEALED_SESSION, text_slice(&id)))
+	if (!stored || !stored_name(stored, SEALED_SESSION, text_slice(&id)))
 		return call_refuse_memory(&call->base);
-	call->session_map = kept;
+	call->session_map = stored;
 	if (!call->session->history.data)
 		return check(call);
-	kept_get(kept, call_kept_waker(&call->base));
+	stored_get(stored, call_stored_waker(&call->base));
 	return CALL_WAIT;
 }
 
 static enum call_step take_session_map(struct model_call *call)
 {
-	const struct kept *kept = call->session_map;
-	int err =
-		kept->result < 0 ? kept->result : placeholders_read(&call->base.guard->guard.placeholders, kept->found);
+	const struct stored_content *stored = call->session_map;
+	int err = stored->result < 0 ? stored->result
+				     : placeholders_read(&call->base.guard->guard.placeholders, stored->found);
 
 	if (!err || err == -ENOENT)
 		return check(call);

@@ -3,7 +3,7 @@
 
 #include "route/control/endpoints/endpoint_request.h"
 #include "route/routing/deployments/failover.h"
-#include "route/content/kept/session.h"
+#include "route/content/stored/session.h"
 
 #include <errno.h>
 
@@ -82,8 +82,9 @@ static enum call_step write_request(struct model_call *call, struct endpoint_cal
 
 static bool has_session(const struct model_call *call)
 {
-	return call->base.endpoint->settings->sessions && (request_header(call->request, SLICE("x-session-id")).data ||
-								  kept_allows_conversations(call->request->workspace));
+	return call->base.endpoint->settings->sessions &&
+	       (request_header(call->request, SLICE("x-session-id")).data ||
+		       stored_allows_conversations(call->request->workspace));
 }
 
 /* Read the input again, since the view may hold another document by now. */
@@ -111,8 +112,8 @@ static enum call_step open_session(struct call *base)
 	call->session = arena_alloc(&request->arena, sizeof(*call->session));
 	if (!call->session)
 		return call_refuse_memory(base);
-	*call->session = (struct session){.kept.scope = request_kept_scope(request), .endpoint = base->endpoint};
-	next = step_after_kept(session_open(call->session, id, call_kept_waker(base), &base->error));
+	*call->session = (struct session){.stored.scope = request_stored_scope(request), .endpoint = base->endpoint};
+	next = step_after_kept(session_open(call->session, id, call_stored_waker(base), &base->error));
 	return next == CALL_NEXT ? continue_session(call) : next;
 }
 
@@ -141,7 +142,7 @@ enum call_step step_session_found(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 
-	if (session_take_history(call->session, &base->error) == KEPT_REFUSED)
+	if (session_take_history(call->session, &base->error) == STORED_REFUSED)
 		return CALL_REFUSE;
 	return continue_session(call);
 }

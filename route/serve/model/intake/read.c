@@ -4,7 +4,7 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/upload.h"
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 /* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
 #define FORGET_AFTER_NS NS_PER_S

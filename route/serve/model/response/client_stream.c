@@ -9,7 +9,7 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/upload.h"
-#include "route/content/kept/idempotency.h"
+#include "route/content/stored/idempotency.h"
 
 /* Only events between an attempt's first content and its first finish may wait. */
 static bool may_wait(const struct model_call *call)

@@ -5,7 +5,7 @@
 
 #include "core/clock.h"
 #include "route/serve/model/billing/output.h"
-#include "route/content/kept/session.h"
+#include "route/content/stored/session.h"
 
 static void add_cache_status(const struct model_call *call, struct text *headers)
 {

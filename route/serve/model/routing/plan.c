@@ -397,7 +397,7 @@ static void survey_payload(struct model_call *call)
 	struct survey *survey = &call->body.survey;
 
 	facts_begin(&call->facts); /* again after the cache's choice, or after planning a form that is now buffered */
-	if (payload->body.size >= PREFIX_BYTES && kept_allows_conversations(call->request->workspace))
+	if (payload->body.size >= PREFIX_BYTES && stored_allows_conversations(call->request->workspace))
 		recall_note_prefix(call);
 	*survey = (struct survey){.reference = find_reference(call), .messages = raw_messages(payload)};
 	if (call->request->offloaded && payload_is_chat(payload)) {

@@ -3,7 +3,7 @@
 
 #include "core/clock.h"
 #include "route/content/cache/key.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/replay/recall.h"
 
@@ -144,7 +144,7 @@ void sample_call(struct model_call *call)
 	sampled = take_ration(call);
 	if (sampled)
 		score(call);
-	if (!kept_allows_conversations(call->request->workspace))
+	if (!stored_allows_conversations(call->request->workspace))
 		return;
 	sketch.end = hash_end(call, open_list(messages.size ? messages : call->payload.body));
 	if (may_want_marks(call))

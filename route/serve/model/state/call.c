@@ -1,7 +1,7 @@
 /* Makes and frees model calls, and names their memos. */
 #include "route/serve/model/state/call.h"
 
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/model/state/cache.h"
 
@@ -58,7 +58,7 @@ struct memo_name call_memo(const struct model_call *call)
 	const struct request *request = call->request;
 	struct memo_name name;
 
-	if (payload_document(&call->payload).size < MEMO_RUN_BYTES || !kept_allows_conversations(request->workspace))
+	if (payload_document(&call->payload).size < MEMO_RUN_BYTES || !stored_allows_conversations(request->workspace))
 		return (struct memo_name){0};
 	name = memo_name_of(call->shard->memo, slice_of_string(request->key->workspace),
 		request->workspace ? cache_workspace_created_ns(request) : 0, request_now_ns(request));

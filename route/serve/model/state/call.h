@@ -6,7 +6,7 @@
 #include "route/routing/auto/score.h"
 #include "route/serve/call/shared.h"
 #include "route/serve/model/state/shard.h"
-#include "route/content/kept/recording.h"
+#include "route/content/stored/recording.h"
 #include "route/metering/money/budget_bound.h"
 
 /* What planning needs of a payload, found by one walk through all of it: plan.c. */
@@ -128,7 +128,7 @@ struct model_call {
 	struct payload payload;
 	struct slice model_name; /* as asked for */
 	/* Each is NULL where the call has none. */
-	struct kept *session_map; /* the placeholders of a session */
+	struct stored_content *session_map; /* the placeholders of a session */
 	struct call_cache *cache;
 	struct session *session;
 	struct background *background;

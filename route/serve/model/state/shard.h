@@ -2,7 +2,7 @@
 #ifndef ROUTE_SERVE_MODEL_STATE_SHARD_H
 #define ROUTE_SERVE_MODEL_STATE_SHARD_H
 
-#include "route/content/kept/content.h"
+#include "route/content/stored/content.h"
 #include "route/serve/attempt/shard.h"
 #include "route/serve/call/shard.h"
 

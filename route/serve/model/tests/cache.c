@@ -41,7 +41,7 @@ static void miss(void)
 
 static void other_joins(void)
 {
-	static struct kept_scope scope = {.hold = ignore, .release = ignore};
+	static struct stored_scope scope = {.hold = ignore, .release = ignore};
 
 	scope.shard = calls.worker.shard;
 	other = (struct flight){.scope = &scope,

@@ -1,7 +1,7 @@
 /* The steps from CALL_AUTHENTICATE to CALL_PLAN, and forms that are streamed upstream. */
 #include "route/serve/model/tests/steps_test.h"
 
-#include "route/content/kept/session.h"
+#include "route/content/stored/session.h"
 
 SPEC(authenticate_refuses_by_the_head)
 {

@@ -1,4 +1,4 @@
-#include "route/content/kept/content.h"
+#include "route/content/stored/content.h"
 
 #include "core/arena_text.h"
 #include "core/clock.h"
@@ -10,7 +10,7 @@ enum { VERSION = 1, HEAD_BYTES = 6 };
 enum flags { HAS_REQUEST = 1, HAS_ANSWER = 2, REQUEST_CUT = 4, ANSWER_CUT = 8, STREAMED = 16, FLAGS_ALL = 31 };
 
 struct content_write {
-	struct kept kept;
+	struct stored_content stored;
 	struct content_shard *shard;
 };
 
@@ -41,30 +41,31 @@ static struct slice write_row(struct arena *arena, const struct content *content
 	return text_or(&row, SLICE_NONE);
 }
 
-static void written(struct kept *kept)
+static void written(struct stored_content *stored)
 {
-	struct content_shard *shard = container_of(kept, struct content_write, kept)->shard;
+	struct content_shard *shard = container_of(stored, struct content_write, stored)->shard;
 
 	shard->waiting--;
-	if (kept->result < 0)
+	if (stored->result < 0)
 		metric_add(&shard->lost, 1);
 }
 
 static bool start(
-	struct content_shard *shard, const struct kept_scope *scope, struct slice request_id, struct slice row)
+	struct content_shard *shard, const struct stored_scope *scope, struct slice request_id, struct slice row)
 {
 	struct content_write *write = arena_alloc(scope->arena, sizeof(*write));
 
 	if (!write || !row.data)
 		return false;
-	*write = (struct content_write){.kept.scope = *scope, .shard = shard};
-	if (!kept_name_in_workspace(&write->kept, SEALED_CONTENT, slice_of_string(scope->key->workspace), request_id))
+	*write = (struct content_write){.stored.scope = *scope, .shard = shard};
+	if (!stored_name_in_workspace(
+		    &write->stored, SEALED_CONTENT, slice_of_string(scope->key->workspace), request_id))
 		return false;
-	kept_put(&write->kept, row, scope->workspace->receipts_days * (uint32_t)(NS_PER_DAY / NS_PER_S), written);
+	stored_put(&write->stored, row, scope->workspace->receipts_days * (uint32_t)(NS_PER_DAY / NS_PER_S), written);
 	return true;
 }
 
-void content_keep(struct content_shard *shard, const struct kept_scope *scope, struct slice request_id,
+void content_keep(struct content_shard *shard, const struct stored_scope *scope, struct slice request_id,
 	const struct content *content)
 {
 	if (!content->request.data && !content->answer.data)

@@ -1,4 +1,4 @@
-#include "route/content/kept/conversation_object.h"
+#include "route/content/stored/conversation_object.h"
 
 #include "core/arena_text.h"
 #include "core/ulid.h"
@@ -14,12 +14,12 @@ bool conversation_object_is_own(struct slice id)
 }
 
 /* No path has a space, so the routes of responses cannot reach the row. */
-bool conversation_object_name(struct kept *kept, struct slice id)
+bool conversation_object_name(struct stored_content *stored, struct slice id)
 {
 	const struct iovec pieces[] = {iovec_of(SLICE("conversation ")), iovec_of(id)};
-	struct slice name = arena_join_padded(kept->scope.arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
+	struct slice name = arena_join_padded(stored->scope.arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
 
-	return name.data && kept_name(kept, SEALED_RESPONSE, name);
+	return name.data && stored_name(stored, SEALED_RESPONSE, name);
 }
 
 bool conversation_object_open_list(
@@ -32,12 +32,12 @@ bool conversation_object_open_list(
 	return !list->ids.full && !list->items.full;
 }
 
-int conversation_object_read(const struct kept *kept, struct responses_stored *stored)
+int conversation_object_read(const struct stored_content *stored, struct responses_stored *object)
 {
 	struct json_error error;
-	int err = kept->result ? kept->result : json_parse(kept->scope.json, kept->found, &error);
+	int err = stored->result ? stored->result : json_parse(stored->scope.json, stored->found, &error);
 
-	return err ? err : responses_read_stored(kept->scope.json, stored);
+	return err ? err : responses_read_stored(stored->scope.json, object);
 }
 
 int conversation_object_write(struct arena *arena, const struct responses_stored *stored,

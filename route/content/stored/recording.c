@@ -1,4 +1,4 @@
-#include "route/content/kept/recording.h"
+#include "route/content/stored/recording.h"
 
 #include "core/arena_text.h"
 #include "core/buffer.h"

@@ -1,4 +1,4 @@
-#include "route/content/kept/background.h"
+#include "route/content/stored/background.h"
 
 #include "core/hex.h"
 

@@ -1,10 +1,10 @@
-#include "route/content/kept/remote.h"
+#include "route/content/stored/remote.h"
 
 #include "core/clock.h"
 #include "route/cluster/cluster.h"
-#include "route/content/kept/background.h"
-#include "route/content/kept/idempotency.h"
-#include "route/content/kept/wire.h"
+#include "route/content/stored/background.h"
+#include "route/content/stored/idempotency.h"
+#include "route/content/stored/wire.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -17,19 +17,19 @@ enum { TRAILER_BYTES = 16 };
 
 struct search {
 	struct peers_call peers;
-	struct kept *kept;
-	char head[KEPT_FIELDS_BYTES];
+	struct stored_content *stored;
+	char head[STORED_FIELDS_BYTES];
 };
 
 /* Several members may claim one idempotency key at once. The claim of the lowest node id counts. */
-static bool is_final(const struct kept *kept, struct slice row)
+static bool is_final(const struct stored_content *stored, struct slice row)
 {
-	return kept->name.purpose != SEALED_IDEMPOTENCY || !idempotency_is_tentative(row);
+	return stored->name.purpose != SEALED_IDEMPOTENCY || !idempotency_is_tentative(row);
 }
 
 static int take_row(struct search *search, struct cluster_call *reply)
 {
-	struct kept *kept = search->kept;
+	struct stored_content *stored = search->stored;
 	size_t bytes = reply->reply_bytes - TRAILER_BYTES;
 	struct unpacker u = {reply->reply + bytes, reply->reply + reply->reply_bytes, false};
 	uint64_t serial = unpack_u64(&u), inherited_bytes = unpack_u64(&u);
@@ -37,40 +37,40 @@ static int take_row(struct search *search, struct cluster_call *reply)
 
 	if (inherited_bytes > bytes)
 		return -EBADMSG;
-	if (kept->owner && kept->owner < reply->node && !is_final(kept, row))
+	if (stored->owner && stored->owner < reply->node && !is_final(stored, row))
 		return 0;
 	row = peers_take_reply(&search->peers, reply, bytes);
 	if (!row.data)
 		return -ENOMEM;
-	kept->inherited = slice_of(row.data, inherited_bytes);
-	kept->found = slice_after(row, inherited_bytes);
-	kept->serial = serial;
-	kept->owner = reply->node;
+	stored->inherited = slice_of(row.data, inherited_bytes);
+	stored->found = slice_after(row, inherited_bytes);
+	stored->serial = serial;
+	stored->owner = reply->node;
 	return 0;
 }
 
 static bool on_reply(struct peers_call *peers, struct cluster_call *reply)
 {
 	struct search *search = container_of(peers, struct search, peers);
-	struct kept *kept = search->kept;
+	struct stored_content *stored = search->stored;
 	int result = reply->result;
 
-	if (result == 0 && kept->sealed.kind == STORE_SEALED_GET)
+	if (result == 0 && stored->sealed.kind == STORE_SEALED_GET)
 		result = reply->reply_bytes < TRAILER_BYTES ? -EBADMSG : take_row(search, reply);
-	if (result != -ENOENT && kept->result != 0)
-		kept->result = result;
-	return result == 0 && is_final(kept, kept->found);
+	if (result != -ENOENT && stored->result != 0)
+		stored->result = result;
+	return result == 0 && is_final(stored, stored->found);
 }
 
 /* If a turn could not be stored on its parent's owner, -ESTALE makes the caller store the whole conversation here. */
 static void conclude(const struct search *search)
 {
-	struct kept *kept = search->kept;
+	struct stored_content *stored = search->stored;
 
-	if (kept->result == -ENOENT && search->peers.some_dead && search->peers.reach != PEERS_REGION)
-		kept->result = -EHOSTUNREACH;
-	if (kept->result < 0 && kept->sealed.row.link.parent_serial && kept->sealed.row.link.parent_id.size)
-		kept->result = -ESTALE;
+	if (stored->result == -ENOENT && search->peers.some_dead && search->peers.reach != PEERS_REGION)
+		stored->result = -EHOSTUNREACH;
+	if (stored->result < 0 && stored->sealed.row.link.parent_serial && stored->sealed.row.link.parent_id.size)
+		stored->result = -ESTALE;
 }
 
 static void on_done(struct peers_call *peers)
@@ -78,84 +78,84 @@ static void on_done(struct peers_call *peers)
 	struct search *search = container_of(peers, struct search, peers);
 
 	conclude(search);
-	kept_finish(search->kept);
+	stored_finish(search->stored);
 }
 
 /* NULL: out of memory. The head has NULL data if the name is too long for any row. */
-static struct search *make_search(struct kept *kept, enum peers_reach reach, uint64_t node)
+static struct search *make_search(struct stored_content *stored, enum peers_reach reach, uint64_t node)
 {
-	struct search *search = arena_alloc(kept->scope.arena, sizeof(*search));
-	struct store_sealed operation = kept->sealed;
+	struct search *search = arena_alloc(stored->scope.arena, sizeof(*search));
+	struct store_sealed operation = stored->sealed;
 	struct packer p;
 
 	if (!search)
 		return NULL;
 	p = PACKER(search->head);
 	operation.row.value = SLICE_NONE;
-	kept_pack(&p, &operation);
-	search->kept = kept;
-	search->peers = (struct peers_call){.scope = &kept->scope,
-		.service = CLUSTER_SERVICE_KEPT,
+	stored_pack(&p, &operation);
+	search->stored = stored;
+	search->peers = (struct peers_call){.scope = &stored->scope,
+		.service = CLUSTER_SERVICE_STORED,
 		.reach = reach,
 		.node = node,
 		.head = p.full ? SLICE_NONE : slice_of(search->head, (size_t)(p.at - search->head)),
-		.body = kept->sealed.row.value,
+		.body = stored->sealed.row.value,
 		.timeout_ns = TIMEOUT_NS,
 		.insists = true};
 	return search;
 }
 
-bool kept_remote_start(struct kept *kept, enum peers_reach reach)
+bool stored_remote_start(struct stored_content *stored, enum peers_reach reach)
 {
-	struct search *search = make_search(kept, reach, kept->owner);
+	struct search *search = make_search(stored, reach, stored->owner);
 	int started;
 
-	kept->result = -ENOMEM;
+	stored->result = -ENOMEM;
 	if (!search)
 		return false;
 	search->peers.replied = on_reply;
 	search->peers.done = on_done;
 	started = search->peers.head.data ? peers_call_start(&search->peers) : 0;
-	kept->result = started < 0 ? started : -ENOENT;
+	stored->result = started < 0 ? started : -ENOENT;
 	if (started <= 0)
 		conclude(search);
 	return started > 0;
 }
 
-void kept_node_tag(const struct cluster_member *member, char tag[static KEPT_TAG_BYTES])
+void stored_node_tag(const struct cluster_member *member, char tag[static STORED_TAG_BYTES])
 {
-	for (unsigned i = 0; i < KEPT_TAG_BYTES; i++)
-		tag[KEPT_TAG_BYTES - 1 - i] = "0123456789abcdef"[member->id >> 4 * i & 15];
+	for (unsigned i = 0; i < STORED_TAG_BYTES; i++)
+		tag[STORED_TAG_BYTES - 1 - i] = "0123456789abcdef"[member->id >> 4 * i & 15];
 }
 
 /* 0: the session predates the cluster, or its owner is gone and that store may now serve under a new node id. */
-static uint64_t session_owner(const struct kept *kept)
+static uint64_t session_owner(const struct stored_content *stored)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
-	unsigned count = cluster_members(kept->scope.cluster, members);
-	char tag[KEPT_TAG_BYTES];
+	unsigned count = cluster_members(stored->scope.cluster, members);
+	char tag[STORED_TAG_BYTES];
 
 	for (unsigned i = 0; i < count; i++) {
-		kept_node_tag(members[i], tag);
-		if (slice_ends_with(kept->name.id, slice_of(tag, sizeof(tag))) && cluster_member_is_up(members[i]))
+		stored_node_tag(members[i], tag);
+		if (slice_ends_with(stored->name.id, slice_of(tag, sizeof(tag))) && cluster_member_is_up(members[i]))
 			return members[i]->id;
 	}
 	return 0;
 }
 
 /* The owner stays set even if it lacks the row, so that a session's further rows are first written there too. */
-bool kept_remote_find(struct kept *kept)
+bool stored_remote_find(struct stored_content *stored)
 {
-	uint64_t owner = kept->name.purpose == SEALED_SESSION ? session_owner(kept) : 0;
+	uint64_t owner = stored->name.purpose == SEALED_SESSION ? session_owner(stored) : 0;
 
-	if (owner == cluster_self(kept->scope.cluster)->id)
+	if (owner == cluster_self(stored->scope.cluster)->id)
 		return false;
-	kept->owner = owner;
-	return kept_remote_start(kept, owner ? PEERS_ONE : PEERS_ALL);
+	stored->owner = owner;
+	return stored_remote_start(stored, owner ? PEERS_ONE : PEERS_ALL);
 }
 
 /* Picks a random nearby member: any will do, since a lookup asks all. 0: there is none. */
-static uint64_t draw_neighbour(const struct kept_scope *scope)
+static uint64_t draw_neighbour(const struct stored_scope *scope)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned count = cluster_members(scope->cluster, members), fit = 0;
@@ -166,10 +166,10 @@ static uint64_t draw_neighbour(const struct kept_scope *scope)
 	return fit ? members[rand_below(&scope->shard->rand, fit)]->id : 0;
 }
 
-void kept_remote_copy(struct kept *kept)
+void stored_remote_copy(struct stored_content *stored)
 {
-	uint64_t node = draw_neighbour(&kept->scope);
-	struct search *search = node ? make_search(kept, PEERS_ONE, node) : NULL;
+	uint64_t node = draw_neighbour(&stored->scope);
+	struct search *search = node ? make_search(stored, PEERS_ONE, node) : NULL;
 
 	if (search && search->peers.head.data)
 		peers_call_start(&search->peers);
@@ -179,7 +179,7 @@ void kept_remote_copy(struct kept *kept)
 
 struct served {
 	struct store_sealed sealed;
-	const struct kept_service *service;
+	const struct stored_service *service;
 	struct cluster_request *request;
 };
 
@@ -203,7 +203,7 @@ static void reply_row(struct served *served)
 static void on_performed(struct store_sealed *sealed)
 {
 	struct served *served = container_of(sealed, struct served, sealed);
-	const struct kept_service *service = served->service;
+	const struct stored_service *service = served->service;
 	struct slice row = slice_of(sealed->found.bytes, sealed->found.size);
 
 	if (row.data && sealed->row.name.purpose == SEALED_IDEMPOTENCY &&
@@ -222,10 +222,10 @@ static void on_performed(struct store_sealed *sealed)
 
 static void serve(void *context, struct cluster_request *request)
 {
-	const struct kept_service *service = context;
+	const struct stored_service *service = context;
 	struct unpacker u = unpacker_over(request->body);
 	struct store_sealed sealed = {.shard = cluster_thread(service->cluster), .done = on_performed};
-	bool valid = kept_unpack(&u, &sealed) && sealed.kind != STORE_SEALED_CLAIM;
+	bool valid = stored_unpack(&u, &sealed) && sealed.kind != STORE_SEALED_CLAIM;
 	struct served *served = valid ? malloc(sizeof(*served)) : NULL;
 
 	if (!served) {
@@ -237,7 +237,7 @@ static void serve(void *context, struct cluster_request *request)
 	store_sealed_start(service->store, &served->sealed);
 }
 
-void kept_service_register(struct kept_service *service)
+void stored_service_register(struct stored_service *service)
 {
-	cluster_serve(service->cluster, CLUSTER_SERVICE_KEPT, serve, service);
+	cluster_serve(service->cluster, CLUSTER_SERVICE_STORED, serve, service);
 }

@@ -1,13 +1,13 @@
-#include "route/content/kept/wire.h"
+#include "route/content/stored/wire.h"
 
 /* Writes the size plus one (0 for NULL data), then the bytes. */
-void kept_pack_slice(struct packer *p, struct slice bytes)
+void stored_pack_slice(struct packer *p, struct slice bytes)
 {
 	pack_varint(p, bytes.data ? bytes.size + 1 : 0);
 	pack_slice(p, bytes);
 }
 
-struct slice kept_unpack_slice(struct unpacker *u)
+struct slice stored_unpack_slice(struct unpacker *u)
 {
 	uint64_t size = unpack_varint(u);
 	const char *bytes = size ? unpack_bytes(u, size - 1) : NULL;
@@ -15,43 +15,43 @@ struct slice kept_unpack_slice(struct unpacker *u)
 	return bytes ? slice_of(bytes, size - 1) : SLICE_NONE;
 }
 
-void kept_pack(struct packer *p, const struct store_sealed *asked)
+void stored_pack(struct packer *p, const struct store_sealed *asked)
 {
 	const struct vault_row *row = &asked->row;
 
 	pack_u8(p, (uint8_t)asked->kind);
 	pack_u8(p, asked->with_inherited);
 	pack_u8(p, (uint8_t)row->name.purpose);
-	kept_pack_slice(p, row->name.owner);
-	kept_pack_slice(p, row->name.id);
-	kept_pack_slice(p, row->value);
+	stored_pack_slice(p, row->name.owner);
+	stored_pack_slice(p, row->name.id);
+	stored_pack_slice(p, row->value);
 	pack_u32(p, row->ttl_s);
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		kept_pack_slice(p, row->quotas[i].account);
+		stored_pack_slice(p, row->quotas[i].account);
 		pack_u64(p, row->quotas[i].bytes_max);
 	}
-	kept_pack_slice(p, row->link.parent_id);
+	stored_pack_slice(p, row->link.parent_id);
 	pack_u64(p, row->link.parent_serial);
 	pack_u32(p, row->link.offset);
 	pack_u32(p, row->link.size);
 }
 
-bool kept_unpack(struct unpacker *u, struct store_sealed *asked)
+bool stored_unpack(struct unpacker *u, struct store_sealed *asked)
 {
 	struct vault_row *row = &asked->row;
 
 	asked->kind = unpack_u8(u);
 	asked->with_inherited = unpack_u8(u);
 	row->name.purpose = unpack_u8(u);
-	row->name.owner = kept_unpack_slice(u);
-	row->name.id = kept_unpack_slice(u);
-	row->value = kept_unpack_slice(u);
+	row->name.owner = stored_unpack_slice(u);
+	row->name.id = stored_unpack_slice(u);
+	row->value = stored_unpack_slice(u);
 	row->ttl_s = unpack_u32(u);
 	for (unsigned i = 0; i < VAULT_ACCOUNTS; i++) {
-		row->quotas[i].account = kept_unpack_slice(u);
+		row->quotas[i].account = stored_unpack_slice(u);
 		row->quotas[i].bytes_max = unpack_u64(u);
 	}
-	row->link.parent_id = kept_unpack_slice(u);
+	row->link.parent_id = stored_unpack_slice(u);
 	row->link.parent_serial = unpack_u64(u);
 	row->link.offset = unpack_u32(u);
 	row->link.size = unpack_u32(u);

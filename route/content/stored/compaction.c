@@ -1,4 +1,4 @@
-#include "route/content/kept/compaction.h"
+#include "route/content/stored/compaction.h"
 
 #include "proto/json/arena.h"
 #include "route/content/guardrails/seal.h"
@@ -8,7 +8,7 @@
 /* What is sealed is the item's whole `encrypted_content`, as JSON. */
 static struct seal seal_of(const struct conversation *conversation)
 {
-	return (struct seal){conversation->master_key, conversation->kept.scope.key->workspace, "sealed summary"};
+	return (struct seal){conversation->master_key, conversation->stored.scope.key->workspace, "sealed summary"};
 }
 
 /* The view holds the input. */
@@ -39,7 +39,7 @@ static struct slice write_end(const struct conversation *conversation)
 {
 	static const struct slice repeated[] = {SLICE_INIT("id"), SLICE_INIT("created_at"), SLICE_INIT("model"),
 		SLICE_INIT("usage"), SLICE_INIT("x-llm-gateway")};
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	const struct seal seal = seal_of(conversation);
 	json_ref item = chat_first(scope->json, json_member(scope->json, 0, SLICE("output")));
 	const struct iovec summary = iovec_of(chat_member_json(scope->json, item, SLICE("encrypted_content")));
@@ -60,7 +60,7 @@ static struct slice write_end(const struct conversation *conversation)
 int compaction_write(
 	const struct conversation *conversation, const struct iovec *response, unsigned count, struct slice *result)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct slice end;
 	struct text out;
 
@@ -85,7 +85,7 @@ int compaction_write(
 /* An opened summary is shorter than a sealed one. */
 int compaction_open(const struct conversation *conversation, struct slice *body)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	const struct json_parser *json = scope->json;
 	const struct seal seal = seal_of(conversation);
 	char *memory = arena_zalloc(scope->arena, body->size + BUFFER_PADDING_BYTES);

@@ -7,10 +7,10 @@
  * A turn's row holds only what is new: the previous response, its own input and its own response. It inherits the rest,
  * which is the input of the earlier rows.
  */
-#ifndef ROUTE_CONTENT_KEPT_CONVERSATION_H
-#define ROUTE_CONTENT_KEPT_CONVERSATION_H
+#ifndef ROUTE_CONTENT_STORED_CONVERSATION_H
+#define ROUTE_CONTENT_STORED_CONVERSATION_H
 
-#include "route/content/kept/conversation_object.h"
+#include "route/content/stored/conversation_object.h"
 
 enum conversation_wanted { WANTS_PREVIOUS, WANTS_ITEMS, WANTS_OBJECT };
 
@@ -24,7 +24,7 @@ struct named_conversation {
 };
 
 struct conversation { /* Set kept.scope, `api`, master_key, request_id and may_detach, and zero the rest. */
-	struct kept kept;
+	struct stored_content stored;
 	enum api api;
 	const char *master_key;
 	struct slice request_id; /* without its prefix */
@@ -43,12 +43,12 @@ struct conversation { /* Set kept.scope, `api`, master_key, request_id and may_d
 	uint64_t link_owner;                     /* kept.owner of the row that `link` names */
 	struct vault_link link;                  /* to the last of those earlier rows */
 	struct slice answer, row;                /* valid while the response is being stored */
-	bool wants_row;                          /* The request refers to the row that `kept` names. */
+	bool wants_row;                          /* The request refers to the row that `stored` names. */
 };
 
 /* These two run on the shard, and done() follows. All other functions run on any thread. */
-void conversation_ask(struct conversation *conversation, kept_done *done);  /* reads the wanted row */
-void conversation_keep(struct conversation *conversation, kept_done *done); /* stores the prepared row */
+void conversation_ask(struct conversation *conversation, stored_done *done);  /* reads the wanted row */
+void conversation_keep(struct conversation *conversation, stored_done *done); /* stores the prepared row */
 
 /* Whether `input` is read when the response is there. */
 static inline bool conversation_needs_input(const struct conversation *conversation)
@@ -60,10 +60,11 @@ static inline bool conversation_needs_input(const struct conversation *conversat
 int conversation_view_input(const struct conversation *conversation);
 
 /* Finds the request's next reference, and sets wants_row or `rewritten`. The view holds the request. */
-enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal);
+enum stored_progress conversation_read(struct conversation *conversation, struct api_error *refusal);
 
 /* After done(): sets *body to the request with the reference replaced by what was found. Overwrites the view. */
-enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal);
+enum stored_progress conversation_merge(
+	struct conversation *conversation, struct slice *body, struct api_error *refusal);
 
 /* Restores what was not sent to the provider. The view holds the response; `response` may be JSON_NONE. */
 void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits);

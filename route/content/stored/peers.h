@@ -1,10 +1,10 @@
 /* One request to several members of the cluster at once, on behalf of a client's request. */
-#ifndef ROUTE_CONTENT_KEPT_PEERS_H
-#define ROUTE_CONTENT_KEPT_PEERS_H
+#ifndef ROUTE_CONTENT_STORED_PEERS_H
+#define ROUTE_CONTENT_STORED_PEERS_H
 
 #include "route/cluster/members.h"
 #include "route/cluster/rpc.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 /* No reach goes beyond the workspace's residency. */
 enum peers_reach {
@@ -15,7 +15,7 @@ enum peers_reach {
 
 /* A single-use call. The struct and the bytes it points to must be in the scope's arena. */
 struct peers_call {
-	const struct kept_scope *scope;
+	const struct stored_scope *scope;
 	enum cluster_service service;
 	enum peers_reach reach;
 	uint64_t node;
@@ -31,7 +31,7 @@ struct peers_call {
 	bool finished;
 };
 
-bool peers_are_near(const struct kept_scope *scope, const struct cluster_member *member); /* as PEERS_REGION */
+bool peers_are_near(const struct stored_scope *scope, const struct cluster_member *member); /* as PEERS_REGION */
 
 /* 1: done() follows, in a later turn. 0: there is nobody to ask. -ENOMEM. */
 int peers_call_start(struct peers_call *call);

@@ -1,28 +1,28 @@
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 #include "proto/json/arena.h"
-#include "route/content/kept/background.h"
-#include "route/content/kept/compaction.h"
+#include "route/content/stored/background.h"
+#include "route/content/stored/compaction.h"
 
 #include <errno.h>
 
 enum { LOOKUPS_MAX = 64, ITEMS_MAX = 256 };
 
-static enum kept_progress want(struct conversation *conversation, struct slice id, struct api_error *refusal)
+static enum stored_progress want(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
-	if (!id.data || !kept_name(&conversation->kept, SEALED_RESPONSE, id))
-		return kept_refuse(refusal, api_error_no_memory());
+	if (!id.data || !stored_name(&conversation->stored, SEALED_RESPONSE, id))
+		return stored_refuse(refusal, api_error_no_memory());
 	conversation->wants_row = true;
-	return KEPT_READY;
+	return STORED_READY;
 }
 
-void conversation_ask(struct conversation *conversation, kept_done *done)
+void conversation_ask(struct conversation *conversation, stored_done *done)
 {
 	conversation->wants_row = false;
 	if (conversation->wanted != WANTS_PREVIOUS)
-		kept_get(&conversation->kept, done);
+		stored_get(&conversation->stored, done);
 	else
-		kept_get_chain(&conversation->kept, done);
+		stored_get_chain(&conversation->stored, done);
 }
 
 static struct api_error previous_not_found(void)
@@ -32,26 +32,26 @@ static struct api_error previous_not_found(void)
 		SLICE("previous_response_id"));
 }
 
-static enum kept_progress want_previous(struct conversation *conversation, struct slice id, struct api_error *refusal)
+static enum stored_progress want_previous(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 
-	if (!kept_allows_conversations(scope->workspace))
-		return kept_refuse(refusal, conversation_error_not_stored(SLICE("previous_response_id")));
+	if (!stored_allows_conversations(scope->workspace))
+		return stored_refuse(refusal, conversation_error_not_stored(SLICE("previous_response_id")));
 	if (slice_contains(id, SLICE(" "))) /* the rows that are no responses have such names */
-		return kept_refuse(refusal, previous_not_found());
+		return stored_refuse(refusal, previous_not_found());
 	conversation->wanted = WANTS_PREVIOUS;
 	conversation->previous_id = arena_copy(scope->arena, id);
 	conversation->previous_json = arena_quote(scope->arena, id);
 	if (!conversation->previous_json.data)
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	return want(conversation, conversation->previous_id, refusal);
 }
 
-static enum kept_progress want_items(
+static enum stored_progress want_items(
 	struct conversation *conversation, struct slice referred, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct slice prefix = SLICE("resp_");
 	struct text id;
 
@@ -68,23 +68,23 @@ static struct slice join(struct arena *arena, struct slice before, struct slice 
 	return arena_join_padded(arena, (const struct iovec[]){iovec_of(before), iovec_of(middle), iovec_of(after)}, 3);
 }
 
-static enum kept_progress want_object(struct conversation *conversation, struct slice id, struct api_error *refusal)
+static enum stored_progress want_object(struct conversation *conversation, struct slice id, struct api_error *refusal)
 {
-	struct arena *arena = conversation->kept.scope.arena;
+	struct arena *arena = conversation->stored.scope.arena;
 	struct named_conversation *named = arena_alloc(arena, sizeof(*named));
 
-	if (!kept_allows_conversations(conversation->kept.scope.workspace))
-		return kept_refuse(refusal, conversation_error_not_stored(SLICE("conversation")));
+	if (!stored_allows_conversations(conversation->stored.scope.workspace))
+		return stored_refuse(refusal, conversation_error_not_stored(SLICE("conversation")));
 	if (!named)
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	*named = (struct named_conversation){.id = arena_copy(arena, id),
 		.echo = join(arena, SLICE(",\"conversation\":{\"id\":\""), id, SLICE("\"}"))};
-	if (!named->id.data || !named->echo.data || !conversation_object_name(&conversation->kept, id))
-		return kept_refuse(refusal, api_error_no_memory());
+	if (!named->id.data || !named->echo.data || !conversation_object_name(&conversation->stored, id))
+		return stored_refuse(refusal, api_error_no_memory());
 	conversation->named = conversation->api == API_RESPONSES ? named : NULL;
 	conversation->wanted = WANTS_OBJECT;
 	conversation->wants_row = true;
-	return KEPT_READY;
+	return STORED_READY;
 }
 
 static void set_member(const struct json_parser *json, json_ref object, struct slice name, struct slice member,
@@ -97,24 +97,25 @@ static void set_member(const struct json_parser *json, json_ref object, struct s
 	json_insert(edits, json, object, member);
 }
 
-static enum kept_progress rewrite(
+static enum stored_progress rewrite(
 	struct conversation *conversation, struct json_edits *edits, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 
 	conversation->rewritten = json_edited_copy(edits, json_document(scope->json), scope->arena);
-	return conversation->rewritten.data ? KEPT_READY : kept_refuse(refusal, api_error_no_memory());
+	return conversation->rewritten.data ? STORED_READY : stored_refuse(refusal, api_error_no_memory());
 }
 
-static enum kept_progress refuse_background(struct api_error *refusal, struct slice message)
+static enum stored_progress refuse_background(struct api_error *refusal, struct slice message)
 {
-	return kept_refuse(refusal, api_error_of(400, SLICE("unsupported_feature"), message, SLICE("background")));
+	return stored_refuse(refusal, api_error_of(400, SLICE("unsupported_feature"), message, SLICE("background")));
 }
 
 /* The provider gets a stream, since hanging up stops that. Its own background mode would bill past the gateway. */
-static enum kept_progress take_background(struct conversation *conversation, json_ref member, struct api_error *refusal)
+static enum stored_progress take_background(
+	struct conversation *conversation, json_ref member, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct json_edits edits;
 
 	if (conversation->api != API_RESPONSES || !conversation->may_detach)
@@ -128,47 +129,47 @@ static enum kept_progress take_background(struct conversation *conversation, jso
 	conversation->client_streams = chat_is_true(scope->json, json_member(scope->json, 0, SLICE("stream")));
 	conversation->background_id = join(scope->arena, SLICE("\"resp_"), conversation->request_id, SLICE("\""));
 	if (!conversation->background_id.data)
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	json_edits_init(&edits);
 	json_remove(&edits, scope->json, 0, member);
 	set_member(scope->json, 0, SLICE("stream"), SLICE("\"stream\":true"), &edits);
 	return rewrite(conversation, &edits, refusal);
 }
 
-static enum kept_progress add_empty_input(struct conversation *conversation, struct api_error *refusal)
+static enum stored_progress add_empty_input(struct conversation *conversation, struct api_error *refusal)
 {
 	struct json_edits edits;
 
 	json_edits_init(&edits);
-	set_member(conversation->kept.scope.json, 0, SLICE("input"), SLICE("\"input\":[]"), &edits);
+	set_member(conversation->stored.scope.json, 0, SLICE("input"), SLICE("\"input\":[]"), &edits);
 	return rewrite(conversation, &edits, refusal);
 }
 
-static enum kept_progress open_summaries(struct conversation *conversation, struct api_error *refusal)
+static enum stored_progress open_summaries(struct conversation *conversation, struct api_error *refusal)
 {
-	struct slice body = json_document(conversation->kept.scope.json);
+	struct slice body = json_document(conversation->stored.scope.json);
 	int err = compaction_open(conversation, &body);
 
 	if (err == -ENOMEM)
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	if (err)
-		return kept_refuse(refusal,
+		return stored_refuse(refusal,
 			api_error_of(400, SLICE("invalid_encrypted_content"),
 				SLICE("A compaction item was altered, or was made for another workspace or under another master key. "
 				      "Send the conversation itself."),
 				SLICE("input")));
 	conversation->rewritten = body;
-	return KEPT_READY;
+	return STORED_READY;
 }
 
 /*
  * A reference that is not looked up here stays in the request, for the provider or the translation to handle. A
  * conversation comes last, so that the items that it adds stay the first of the input.
  */
-static enum kept_progress find_next(
+static enum stored_progress find_next(
 	struct conversation *conversation, const struct responses_conversation *asked, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	bool names_object = asked->conversation_id.data && conversation_object_is_own(asked->conversation_id),
 	     has_sealed;
 	struct slice referred;
@@ -182,27 +183,27 @@ static enum kept_progress find_next(
 	referred = responses_referred(scope->json, &has_sealed);
 	if (has_sealed)
 		return open_summaries(conversation, refusal);
-	if (referred.data && kept_allows_conversations(scope->workspace) && conversation->lookups < LOOKUPS_MAX)
+	if (referred.data && stored_allows_conversations(scope->workspace) && conversation->lookups < LOOKUPS_MAX)
 		return want_items(conversation, referred, refusal);
-	return names_object ? want_object(conversation, asked->conversation_id, refusal) : KEPT_READY;
+	return names_object ? want_object(conversation, asked->conversation_id, refusal) : STORED_READY;
 }
 
-enum kept_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
+enum stored_progress conversation_read(struct conversation *conversation, struct api_error *refusal)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct responses_conversation asked;
 	struct api_problem problem;
 
 	if (responses_read_conversation(scope->json, &asked, &problem))
-		return kept_refuse(refusal, api_error_invalid(&problem));
+		return stored_refuse(refusal, api_error_invalid(&problem));
 	conversation->rewritten = SLICE_NONE;
 	conversation->store =
-		asked.store && conversation->api == API_RESPONSES && kept_allows_conversations(scope->workspace);
+		asked.store && conversation->api == API_RESPONSES && stored_allows_conversations(scope->workspace);
 	conversation->input = asked.input;
 	if (conversation->store && !store_keeps_content(scope->store))
-		return kept_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
-						    SLICE("The gateway cannot store conversations at the moment. Set "
-							  "'store' to false to skip that.")));
+		return stored_refuse(refusal, api_error_overloaded(SLICE("store_not_writable"),
+						      SLICE("The gateway cannot store conversations at the moment. Set "
+							    "'store' to false to skip that.")));
 	return find_next(conversation, &asked, refusal);
 }
 
@@ -214,8 +215,8 @@ static struct slice without_brackets(struct slice list)
 /* Reads the items of the row in the view, and sets the link by which the next row inherits its input. */
 static int read_history(struct conversation *conversation, struct text *items)
 {
-	const struct kept *kept = &conversation->kept;
-	const struct json_parser *json = kept->scope.json;
+	const struct stored_content *stored = &conversation->stored;
+	const struct json_parser *json = stored->scope.json;
 	json_ref list = json_member(json, 0, SLICE("input"));
 	struct slice input;
 	int err = responses_read_kept(json, items);
@@ -225,9 +226,9 @@ static int read_history(struct conversation *conversation, struct text *items)
 	input = without_brackets(json_raw(json, list));
 	if (json_count(json, list) == 0)
 		return 0;
-	conversation->link = (struct vault_link){conversation->previous_id, kept->serial,
-		(uint32_t)(input.data - kept->found.data), (uint32_t)input.size};
-	conversation->link_owner = kept->owner;
+	conversation->link = (struct vault_link){conversation->previous_id, stored->serial,
+		(uint32_t)(input.data - stored->found.data), (uint32_t)input.size};
+	conversation->link_owner = stored->owner;
 	return 0;
 }
 
@@ -235,7 +236,7 @@ static int read_history(struct conversation *conversation, struct text *items)
 static struct slice join_history(
 	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice input)
 {
-	const struct kept *kept = &conversation->kept;
+	const struct stored_content *stored = &conversation->stored;
 	struct iovec pieces[JSON_PIECES_MAX + 2];
 	size_t size;
 	unsigned count = json_edited(edits, body, pieces, &size), at = 0;
@@ -245,12 +246,12 @@ static struct slice join_history(
 		at++;
 	memmove(pieces + at + 2, pieces + at, (count - at) * sizeof(pieces[0]));
 	pieces[at].iov_len = strlen("[");
-	pieces[at + 1] = iovec_of(kept->inherited);
+	pieces[at + 1] = iovec_of(stored->inherited);
 	pieces[at + 2] = iovec_of(slice_after(input, strlen("[")));
-	joined = arena_join_padded(kept->scope.arena, pieces, count + 2);
+	joined = arena_join_padded(stored->scope.arena, pieces, count + 2);
 	if (joined.data)
 		conversation->history = slice_of(
-			joined.data + iovec_bytes(pieces, at + 1), kept->inherited.size + conversation->link.size);
+			joined.data + iovec_bytes(pieces, at + 1), stored->inherited.size + conversation->link.size);
 	return joined;
 }
 
@@ -258,9 +259,9 @@ static struct slice join_history(
 static int merge_previous(
 	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice *merged)
 {
-	const struct kept *kept = &conversation->kept;
-	struct json_parser *json = kept->scope.json;
-	struct text items = arena_text(kept->scope.arena, kept->found.size + RESPONSES_KEPT_FRAME_BYTES), input;
+	const struct stored_content *stored = &conversation->stored;
+	struct json_parser *json = stored->scope.json;
+	struct text items = arena_text(stored->scope.arena, stored->found.size + RESPONSES_KEPT_FRAME_BYTES), input;
 	struct responses_conversation asked;
 	struct api_problem problem;
 	struct json_error error;
@@ -272,7 +273,7 @@ static int merge_previous(
 		err = responses_read_conversation(json, &asked, &problem);
 	if (err)
 		return err;
-	input = arena_text(kept->scope.arena, items.size + asked.input.size + RESPONSES_KEPT_FRAME_BYTES);
+	input = arena_text(stored->scope.arena, items.size + asked.input.size + RESPONSES_KEPT_FRAME_BYTES);
 	if (input.full)
 		return -ENOMEM;
 	responses_continue(json, &asked, text_slice(&items), &input, edits);
@@ -283,11 +284,12 @@ static int merge_previous(
 }
 
 /* Replaces the references to a response's items with the items. The view holds the row. */
-static int merge_items(const struct kept *kept, struct slice body, struct json_edits *edits, struct slice *merged)
+static int merge_items(
+	const struct stored_content *stored, struct slice body, struct json_edits *edits, struct slice *merged)
 {
-	struct json_parser *json = kept->scope.json;
-	struct responses_kept_item *items = arena_alloc(kept->scope.arena, ITEMS_MAX * sizeof(*items));
-	struct text texts = arena_text(kept->scope.arena, kept->found.size), input;
+	struct json_parser *json = stored->scope.json;
+	struct responses_kept_item *items = arena_alloc(stored->scope.arena, ITEMS_MAX * sizeof(*items));
+	struct text texts = arena_text(stored->scope.arena, stored->found.size), input;
 	struct json_error error;
 	unsigned count;
 	int err;
@@ -298,7 +300,7 @@ static int merge_items(const struct kept *kept, struct slice body, struct json_e
 	err = json_parse(json, body, &error);
 	if (err)
 		return err;
-	input = arena_text(kept->scope.arena, body.size + texts.size); /* assumes one reference per item */
+	input = arena_text(stored->scope.arena, body.size + texts.size); /* assumes one reference per item */
 	if (input.full || texts.full)
 		return -ENOMEM;
 	if (!responses_write_referred(json, items, count, &input))
@@ -306,7 +308,7 @@ static int merge_items(const struct kept *kept, struct slice body, struct json_e
 	json_replace(edits, json, json_member(json, 0, SLICE("input")), text_slice(&input));
 	if (input.full)
 		return -ENOMEM;
-	*merged = json_edited_copy(edits, body, kept->scope.arena);
+	*merged = json_edited_copy(edits, body, stored->scope.arena);
 	return 0;
 }
 
@@ -314,7 +316,7 @@ static int merge_items(const struct kept *kept, struct slice body, struct json_e
 static int merge_object(
 	struct conversation *conversation, struct slice body, struct json_edits *edits, struct slice *merged)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct responses_conversation asked;
 	struct responses_stored stored;
 	struct api_problem problem;
@@ -344,8 +346,8 @@ static int merge_row(
 	if (conversation->wanted == WANTS_OBJECT)
 		return merge_object(conversation, body, edits, merged);
 	if (conversation->wanted == WANTS_ITEMS)
-		return merge_items(&conversation->kept, body, edits, merged);
-	if (background_state_of(conversation->kept.found) != BACKGROUND_COMPLETE)
+		return merge_items(&conversation->stored, body, edits, merged);
+	if (background_state_of(conversation->stored.found) != BACKGROUND_COMPLETE)
 		return -EINPROGRESS;
 	return merge_previous(conversation, body, edits, merged);
 }
@@ -368,25 +370,26 @@ static struct api_error error_of(const struct conversation *conversation, int er
 	return previous_not_found();
 }
 
-enum kept_progress conversation_merge(struct conversation *conversation, struct slice *body, struct api_error *refusal)
+enum stored_progress conversation_merge(
+	struct conversation *conversation, struct slice *body, struct api_error *refusal)
 {
-	const struct kept *kept = &conversation->kept;
+	const struct stored_content *stored = &conversation->stored;
 	struct json_edits edits;
 	struct json_error error;
 	struct slice merged = SLICE_NONE;
-	int err = kept->result;
+	int err = stored->result;
 
 	json_edits_init(&edits);
 	if (!err)
-		err = json_parse(kept->scope.json, kept->found, &error);
+		err = json_parse(stored->scope.json, stored->found, &error);
 	if (!err)
 		err = merge_row(conversation, *body, &edits, &merged);
 	if (err)
-		return kept_refuse(refusal, error_of(conversation, err));
+		return stored_refuse(refusal, error_of(conversation, err));
 	if (!merged.data)
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	*body = merged;
-	return KEPT_READY;
+	return STORED_READY;
 }
 
 static void replace_member(const struct json_parser *json, json_ref object, struct slice name, struct slice value,
@@ -400,7 +403,7 @@ static void replace_member(const struct json_parser *json, json_ref object, stru
 
 void conversation_edit_answer(const struct conversation *conversation, json_ref response, struct json_edits *edits)
 {
-	const struct json_parser *json = conversation->kept.scope.json;
+	const struct json_parser *json = conversation->stored.scope.json;
 
 	if (!json_is(json, response, JSON_OBJECT))
 		return;
@@ -428,7 +431,7 @@ static struct slice new_input(const struct conversation *conversation)
 		return SLICE_NONE;
 	if (!slice_starts_with(rest, SLICE(",")))
 		return SLICE_NONE;
-	list = arena_text(conversation->kept.scope.arena, rest.size);
+	list = arena_text(conversation->stored.scope.arena, rest.size);
 	text_char(&list, '[');
 	text_add(&list, slice_after(rest, 1));
 	return text_or(&list, SLICE_NONE);
@@ -437,7 +440,7 @@ static struct slice new_input(const struct conversation *conversation)
 static int write_row(struct conversation *conversation, struct slice input)
 {
 	struct text row = arena_text(
-		conversation->kept.scope.arena, input.size + conversation->answer.size + RESPONSES_KEPT_FRAME_BYTES);
+		conversation->stored.scope.arena, input.size + conversation->answer.size + RESPONSES_KEPT_FRAME_BYTES);
 
 	if (!row.full)
 		responses_write_kept(input, conversation->answer, &row);
@@ -454,29 +457,29 @@ int conversation_write_whole(struct conversation *conversation)
 /* The previous turn may be gone by now, or the chain exceeds a quota that one row without its responses may fit. */
 bool conversation_needs_whole(const struct conversation *conversation)
 {
-	int result = conversation->kept.result;
+	int result = conversation->stored.result;
 
 	return conversation->link.parent_serial && (result == -ESTALE || result == -EDQUOT);
 }
 
-void conversation_keep(struct conversation *conversation, kept_done *done)
+void conversation_keep(struct conversation *conversation, stored_done *done)
 {
-	const struct workspace_settings *workspace = conversation->kept.scope.workspace;
+	const struct workspace_settings *workspace = conversation->stored.scope.workspace;
 
-	conversation->kept.owner = conversation->link_owner;
-	kept_put_linked(
-		&conversation->kept, conversation->row, kept_responses_ttl_s(workspace), conversation->link, done);
+	conversation->stored.owner = conversation->link_owner;
+	stored_put_linked(
+		&conversation->stored, conversation->row, stored_responses_ttl_s(workspace), conversation->link, done);
 }
 
 static int write_turn(struct conversation *conversation, json_ref response)
 {
-	const struct json_parser *json = conversation->kept.scope.json;
+	const struct json_parser *json = conversation->stored.scope.json;
 	struct slice id = response == JSON_NONE ? SLICE_NONE : chat_member_text(json, response, SLICE("id"));
 	struct slice input = new_input(conversation);
 
 	if (!id.size)
 		return -EPROTO;
-	if (!kept_name(&conversation->kept, SEALED_RESPONSE, id))
+	if (!stored_name(&conversation->stored, SEALED_RESPONSE, id))
 		return -ENOMEM;
 	conversation->answer = json_raw(json, response);
 	return input.data ? write_row(conversation, input) : conversation_write_whole(conversation);
@@ -484,13 +487,13 @@ static int write_turn(struct conversation *conversation, json_ref response)
 
 int conversation_write_answer(struct conversation *conversation, const struct iovec *pieces, unsigned count)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	int err = json_parse_pieces(scope->json, scope->arena, pieces, count);
 
 	return err ? err : write_turn(conversation, 0);
 }
 
-static int parse_event(const struct kept_scope *scope, struct slice event)
+static int parse_event(const struct stored_scope *scope, struct slice event)
 {
 	const struct slice lead = SLICE("\ndata: ");
 	const char *at = memmem(event.data, event.size, lead.data, lead.size);
@@ -502,7 +505,7 @@ static int parse_event(const struct kept_scope *scope, struct slice event)
 
 int conversation_write_event(struct conversation *conversation, struct slice event)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	int err = parse_event(scope, event);
 
 	return err ? err : write_turn(conversation, json_member(scope->json, 0, SLICE("response")));
@@ -510,7 +513,7 @@ int conversation_write_event(struct conversation *conversation, struct slice eve
 
 int conversation_view_input(const struct conversation *conversation)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	size_t capacity = conversation->input.size + RESPONSES_KEPT_FRAME_BYTES;
 	struct text list = text_over(arena_zalloc(scope->arena, capacity + BUFFER_PADDING_BYTES), capacity);
 	struct json_error error;
@@ -524,7 +527,7 @@ int conversation_view_input(const struct conversation *conversation)
 /* Makes room for the whole turn, and lists the input that is new. */
 static int list_input(struct conversation *conversation, size_t response_bytes)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	struct named_conversation *named = conversation->named;
 	int err = conversation_view_input(conversation);
 	size_t bytes = response_bytes, count = 0;
@@ -545,7 +548,7 @@ static int list_input(struct conversation *conversation, size_t response_bytes)
 
 int conversation_list_turn(struct conversation *conversation, const struct iovec *pieces, unsigned count, bool is_event)
 {
-	const struct kept_scope *scope = &conversation->kept.scope;
+	const struct stored_scope *scope = &conversation->stored.scope;
 	int err = list_input(conversation, iovec_bytes(pieces, count));
 
 	if (!err)

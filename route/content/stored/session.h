@@ -3,16 +3,16 @@
  * to the next call's. A session belongs to the key that opened it. If calls in one session overlap, the session
  * continues from the last to end. A row is a JSON list of messages.
  */
-#ifndef ROUTE_CONTENT_KEPT_SESSION_H
-#define ROUTE_CONTENT_KEPT_SESSION_H
+#ifndef ROUTE_CONTENT_STORED_SESSION_H
+#define ROUTE_CONTENT_STORED_SESSION_H
 
 #include "route/control/endpoints/endpoint_table.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 enum { SESSION_ID_BYTES = 36 };
 
 struct session { /* Set kept.scope and endpoint, and zero the rest. */
-	struct kept kept;
+	struct stored_content stored;
 	const struct endpoint *endpoint;
 	char id[SESSION_ID_BYTES];
 	/* The messages of earlier calls (NULL data: a new session) and of this call, without the list's brackets. */
@@ -21,16 +21,17 @@ struct session { /* Set kept.scope and endpoint, and zero the rest. */
 };
 
 /* Loads the session with this id; with NULL data, begins a new one. */
-enum kept_progress session_open(struct session *session, struct slice id, kept_done *done, struct api_error *refusal);
+enum stored_progress session_open(
+	struct session *session, struct slice id, stored_done *done, struct api_error *refusal);
 
 /* After done(). */
-enum kept_progress session_take_history(struct session *session, struct api_error *refusal);
+enum stored_progress session_take_history(struct session *session, struct api_error *refusal);
 
 /* Prepare the row from a chat completion or a stream's text, on any thread. Overwrite the view. 0 or -errno. */
 int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count);
 int session_write_text(struct session *session, struct slice text);
 
 /* False: the response had no message, so nothing of the call is stored, and done() does not follow. */
-bool session_keep(struct session *session, kept_done *done);
+bool session_keep(struct session *session, stored_done *done);
 
 #endif

@@ -6,8 +6,8 @@
  *   stopped   {"response":{...}}                      it failed or was cancelled
  *   complete  as any stored response
  */
-#ifndef ROUTE_CONTENT_KEPT_BACKGROUND_H
-#define ROUTE_CONTENT_KEPT_BACKGROUND_H
+#ifndef ROUTE_CONTENT_STORED_BACKGROUND_H
+#define ROUTE_CONTENT_STORED_BACKGROUND_H
 
 #include "proto/json/arena.h"
 #include "route/providers/dialects/api_error.h"

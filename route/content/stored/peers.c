@@ -1,4 +1,4 @@
-#include "route/content/kept/peers.h"
+#include "route/content/stored/peers.h"
 
 #include "core/arena_text.h"
 #include "core/clock.h"
@@ -23,7 +23,7 @@ static void on_reply(struct cluster_call *rpc)
 {
 	struct leg *leg = container_of(rpc, struct leg, rpc);
 	struct peers_call *call = leg->call;
-	const struct kept_scope *scope = call->scope;
+	const struct stored_scope *scope = call->scope;
 	bool unconnected = rpc->result == -EHOSTUNREACH || rpc->result == -ECONNRESET, enough;
 
 	if (unconnected && call->insists && !call->finished && leg->tries < TRIES_MAX) {
@@ -57,13 +57,13 @@ static void send_leg(struct timer *pause)
 	cluster_call_start(call->scope->cluster, &leg->rpc);
 }
 
-static const char *residency_of(const struct kept_scope *scope)
+static const char *residency_of(const struct stored_scope *scope)
 {
 	return scope->workspace ? scope->workspace->residency : NULL;
 }
 
 /* Requests are forwarded to any node within a residency, so all its regions look the same to a client. */
-bool peers_are_near(const struct kept_scope *scope, const struct cluster_member *member)
+bool peers_are_near(const struct stored_scope *scope, const struct cluster_member *member)
 {
 	return residency_of(scope) ? region_is_within(member->region, residency_of(scope)) : member->same_region;
 }
@@ -105,7 +105,7 @@ int peers_call_start(struct peers_call *call)
 
 struct slice peers_take_reply(const struct peers_call *call, struct cluster_call *reply, size_t bytes)
 {
-	const struct kept_scope *scope = call->scope;
+	const struct stored_scope *scope = call->scope;
 	struct slice taken = slice_of(reply->reply, bytes);
 
 	memset(reply->reply + bytes, 0, reply->reply_bytes - bytes);

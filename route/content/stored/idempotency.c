@@ -1,9 +1,9 @@
-#include "route/content/kept/idempotency.h"
+#include "route/content/stored/idempotency.h"
 
 #include "core/arena_text.h"
 #include "core/clock.h"
 #include "proto/http/multipart.h"
-#include "route/content/kept/remote.h"
+#include "route/content/stored/remote.h"
 
 #include <errno.h>
 #include <wolfssl/options.h>
@@ -15,19 +15,20 @@ enum state { TENTATIVE = 't', CLAIMED = 'c', ANSWERED = 'a', STREAMED = 's' };
 
 static void free_key_if_due(struct idempotency *idempotency)
 {
-	if (!idempotency->closed || !idempotency->claimed || idempotency->kept.busy || timer_armed(&idempotency->pause))
+	if (!idempotency->closed || !idempotency->claimed || idempotency->stored.busy ||
+		timer_armed(&idempotency->pause))
 		return;
 	idempotency->claimed = false;
-	kept_remove(&idempotency->kept, NULL);
+	stored_remove(&idempotency->stored, NULL);
 }
 
-static void replied(struct kept *kept)
+static void replied(struct stored_content *stored)
 {
-	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+	struct idempotency *idempotency = container_of(stored, struct idempotency, stored);
 
-	if (kept->result == 0)
+	if (stored->result == 0)
 		idempotency->claimed = idempotency->head[0] == CLAIMED;
-	idempotency->done(kept);
+	idempotency->done(stored);
 	free_key_if_due(idempotency);
 }
 
@@ -65,72 +66,72 @@ static bool may_replace(struct slice found, struct slice claim)
 
 /* ---- a claim in a cluster ---- */
 
-static void on_withdrawn(struct kept *kept)
+static void on_withdrawn(struct stored_content *stored)
 {
-	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+	struct idempotency *idempotency = container_of(stored, struct idempotency, stored);
 
-	kept->result = -EEXIST;
-	kept->found = idempotency->rival;
-	replied(kept);
+	stored->result = -EEXIST;
+	stored->found = idempotency->rival;
+	replied(stored);
 }
 
-static bool outranks_rival(const struct kept *kept)
+static bool outranks_rival(const struct stored_content *stored)
 {
-	return idempotency_is_tentative(kept->found) && cluster_self(kept->scope.cluster)->id < kept->owner;
+	return idempotency_is_tentative(stored->found) && cluster_self(stored->scope.cluster)->id < stored->owner;
 }
 
-static void on_peers_asked(struct kept *kept)
+static void on_peers_asked(struct stored_content *stored)
 {
-	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
-	struct shard *shard = kept->scope.shard;
+	struct idempotency *idempotency = container_of(stored, struct idempotency, stored);
+	struct shard *shard = stored->scope.shard;
 
-	if (kept->result == 0 && kept->found.size < IDEMPOTENCY_HEAD_BYTES)
-		kept->result = -EBADMSG;
-	if (kept->result == 0)
-		idempotency->rival = kept->found;
+	if (stored->result == 0 && stored->found.size < IDEMPOTENCY_HEAD_BYTES)
+		stored->result = -EBADMSG;
+	if (stored->result == 0)
+		idempotency->rival = stored->found;
 	if (!idempotency->claimed) {
-		on_withdrawn(kept);
-	} else if (kept->result == -ENOENT) {
+		on_withdrawn(stored);
+	} else if (stored->result == -ENOENT) {
 		idempotency->head[0] = CLAIMED;
-		kept_put(kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, replied);
-	} else if (kept->result < 0) {
-		replied(kept);
-	} else if (outranks_rival(kept) && idempotency->rounds < ROUNDS_MAX) {
-		kept->scope.hold(kept->scope.user);
+		stored_put(stored, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, replied);
+	} else if (stored->result < 0) {
+		replied(stored);
+	} else if (outranks_rival(stored) && idempotency->rounds < ROUNDS_MAX) {
+		stored->scope.hold(stored->scope.user);
 		timer_arm(&shard->timers, &idempotency->pause,
 			shard_now_ns(shard) + (NS_PER_MS << idempotency->rounds++));
 	} else {
 		idempotency->claimed = false;
-		kept_remove(kept, on_withdrawn);
+		stored_remove(stored, on_withdrawn);
 	}
 }
 
-static void ask_peers(struct kept *kept)
+static void ask_peers(struct stored_content *stored)
 {
-	if (!kept_get_nearby(kept, on_peers_asked))
-		on_peers_asked(kept);
+	if (!stored_get_nearby(stored, on_peers_asked))
+		on_peers_asked(stored);
 }
 
 static void ask_peers_again(struct timer *pause)
 {
-	struct kept *kept = &container_of(pause, struct idempotency, pause)->kept;
+	struct stored_content *stored = &container_of(pause, struct idempotency, pause)->stored;
 
-	ask_peers(kept);
-	kept->scope.release(kept->scope.user);
+	ask_peers(stored);
+	stored->scope.release(stored->scope.user);
 }
 
 /* If another request has a tentative claim on this node, the response may still be on another node. */
-static void on_claimed_tentatively(struct kept *kept)
+static void on_claimed_tentatively(struct stored_content *stored)
 {
-	struct idempotency *idempotency = container_of(kept, struct idempotency, kept);
+	struct idempotency *idempotency = container_of(stored, struct idempotency, stored);
 
-	idempotency->claimed = kept->result == 0;
-	idempotency->rival = kept->found;
+	idempotency->claimed = stored->result == 0;
+	idempotency->rival = stored->found;
 	timer_init(&idempotency->pause, ask_peers_again);
-	if (idempotency->claimed || (kept->result == -EEXIST && idempotency_is_tentative(kept->found)))
-		ask_peers(kept);
+	if (idempotency->claimed || (stored->result == -EEXIST && idempotency_is_tentative(stored->found)))
+		ask_peers(stored);
 	else
-		replied(kept);
+		replied(stored);
 }
 
 /* ---- a request ---- */
@@ -164,35 +165,35 @@ void idempotency_hash(struct idempotency *idempotency, const struct http_request
 	wc_Sha256Free(&sha);
 }
 
-static enum kept_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+static enum stored_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
 {
-	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("Idempotency-Key")));
+	return stored_refuse(refusal, api_error_of(status, code, message, SLICE("Idempotency-Key")));
 }
 
-enum kept_progress idempotency_claim(
-	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal)
+enum stored_progress idempotency_claim(
+	struct idempotency *idempotency, struct slice key, stored_done *done, struct api_error *refusal)
 {
-	uint64_t oldest_ns = store_oldest_start_ns(idempotency->kept.scope.store);
+	uint64_t oldest_ns = store_oldest_start_ns(idempotency->stored.scope.store);
 
 	if (key.size == 0 || key.size > KEY_BYTES_MAX)
 		return refuse(
 			refusal, 400, SLICE("invalid_value"), SLICE("An Idempotency-Key has 1 to 255 characters."));
-	if (!kept_name(&idempotency->kept, SEALED_IDEMPOTENCY, key))
-		return kept_refuse(refusal, api_error_no_memory());
+	if (!stored_name(&idempotency->stored, SEALED_IDEMPOTENCY, key))
+		return stored_refuse(refusal, api_error_no_memory());
 	idempotency->sent.bytes_max = STREAM_BYTES_MAX;
 	idempotency->done = done;
 	memcpy(idempotency->head + IDEMPOTENCY_HEAD_BYTES, &oldest_ns, sizeof(oldest_ns));
-	if (idempotency->kept.scope.cluster)
+	if (idempotency->stored.scope.cluster)
 		idempotency->head[0] = TENTATIVE;
-	kept_claim(&idempotency->kept, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
-		CONFIG(CLUSTER) && idempotency->kept.scope.cluster ? on_claimed_tentatively : replied);
-	return KEPT_WAITING;
+	stored_claim(&idempotency->stored, slice_of(idempotency->head, sizeof(idempotency->head)), TTL_S, may_replace,
+		CONFIG(CLUSTER) && idempotency->stored.scope.cluster ? on_claimed_tentatively : replied);
+	return STORED_WAITING;
 }
 
-static enum kept_progress judge_row(
+static enum stored_progress judge_row(
 	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
 {
-	struct slice row = idempotency->kept.found;
+	struct slice row = idempotency->stored.found;
 
 	if (memcmp(row.data + HASH_AT, idempotency->head + HASH_AT, WC_SHA256_DIGEST_SIZE) != 0)
 		return refuse(refusal, 409, SLICE("idempotency_conflict"),
@@ -203,25 +204,25 @@ static enum kept_progress judge_row(
 			SLICE("The first request with this Idempotency-Key is still under way. Try again in a "
 			      "moment."));
 		refusal->retry_after_s = 1;
-		return KEPT_REFUSED;
+		return STORED_REFUSED;
 	}
 	*replay = (struct replay){slice_after(row, IDEMPOTENCY_HEAD_BYTES), row.data[0] == STREAMED};
-	return KEPT_READY;
+	return STORED_READY;
 }
 
-enum kept_progress idempotency_judge(
+enum stored_progress idempotency_judge(
 	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal)
 {
-	int result = idempotency->kept.result;
+	int result = idempotency->stored.result;
 
 	*replay = (struct replay){.body = SLICE_NONE};
 	if (result == 0)
-		return KEPT_READY;
+		return STORED_READY;
 	if (result == -EEXIST)
 		return judge_row(idempotency, replay, refusal);
 	if (result == -ENOMEM)
-		return kept_refuse(refusal, api_error_no_memory());
-	return kept_refuse(refusal,
+		return stored_refuse(refusal, api_error_no_memory());
+	return stored_refuse(refusal,
 		api_error_overloaded(SLICE("store_not_writable"),
 			SLICE("The gateway cannot store an Idempotency-Key at the moment. Try again in a moment.")));
 }
@@ -234,7 +235,7 @@ void idempotency_write_row(struct idempotency *idempotency, const struct iovec *
 	if (!idempotency->claimed || idempotency->sent.cut)
 		return;
 	row = arena_text(
-		idempotency->kept.scope.arena, IDEMPOTENCY_HEAD_BYTES + sent.size + iovec_bytes(pieces, count));
+		idempotency->stored.scope.arena, IDEMPOTENCY_HEAD_BYTES + sent.size + iovec_bytes(pieces, count));
 	if (row.full)
 		return;
 	idempotency->head[0] = streamed ? STREAMED : ANSWERED;
@@ -244,19 +245,19 @@ void idempotency_write_row(struct idempotency *idempotency, const struct iovec *
 	idempotency->row = text_slice(&row);
 }
 
-static void on_answer_kept(struct kept *kept)
+static void on_answer_kept(struct stored_content *stored)
 {
-	if (CONFIG(CLUSTER) && kept->result == 0 && kept->scope.cluster)
-		kept_remote_copy(kept);
-	replied(kept);
+	if (CONFIG(CLUSTER) && stored->result == 0 && stored->scope.cluster)
+		stored_remote_copy(stored);
+	replied(stored);
 }
 
-bool idempotency_keep(struct idempotency *idempotency, kept_done *done)
+bool idempotency_keep(struct idempotency *idempotency, stored_done *done)
 {
 	if (!idempotency->row.data)
 		return false;
 	idempotency->done = done;
-	kept_put(&idempotency->kept, idempotency->row, TTL_S, on_answer_kept);
+	stored_put(&idempotency->stored, idempotency->row, TTL_S, on_answer_kept);
 	return true;
 }
 

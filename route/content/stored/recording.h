@@ -1,6 +1,6 @@
 /* A bounded copy of the events that a stream sent to its client, for modules that store the events or their text. */
-#ifndef ROUTE_CONTENT_KEPT_RECORDING_H
-#define ROUTE_CONTENT_KEPT_RECORDING_H
+#ifndef ROUTE_CONTENT_STORED_RECORDING_H
+#define ROUTE_CONTENT_STORED_RECORDING_H
 
 #include "core/arena.h"
 #include "core/text.h"

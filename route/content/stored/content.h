@@ -6,11 +6,11 @@
  *
  * A stream is stored as the text of its first choice. Content over CONTENT_BYTES_MAX is truncated and flagged.
  */
-#ifndef ROUTE_CONTENT_KEPT_CONTENT_H
-#define ROUTE_CONTENT_KEPT_CONTENT_H
+#ifndef ROUTE_CONTENT_STORED_CONTENT_H
+#define ROUTE_CONTENT_STORED_CONTENT_H
 
 #include "core/metrics.h"
-#include "route/content/kept/kept.h"
+#include "route/content/stored/stored_content.h"
 
 enum {
 	CONTENT_BYTES_MAX = 1 << 20, /* each, for a request, a response, and a stream's events */
@@ -28,7 +28,7 @@ struct content_shard {
 };
 
 /* The content is copied. */
-void content_keep(struct content_shard *shard, const struct kept_scope *scope, struct slice request_id,
+void content_keep(struct content_shard *shard, const struct stored_scope *scope, struct slice request_id,
 	const struct content *content);
 
 /* The slices point into the row. -EBADMSG: the row is malformed. */

@@ -13,20 +13,20 @@
  * owner by hash could not decide this: for a day after the members change, any of them may have the key. A response is
  * copied to a second node, since a dead one is not asked.
  */
-#ifndef ROUTE_CONTENT_KEPT_IDEMPOTENCY_H
-#define ROUTE_CONTENT_KEPT_IDEMPOTENCY_H
+#ifndef ROUTE_CONTENT_STORED_IDEMPOTENCY_H
+#define ROUTE_CONTENT_STORED_IDEMPOTENCY_H
 
 #include "proto/http/server.h"
-#include "route/content/kept/kept.h"
-#include "route/content/kept/recording.h"
+#include "route/content/stored/stored_content.h"
+#include "route/content/stored/recording.h"
 
 enum { IDEMPOTENCY_HEAD_BYTES = 1 + 8 + 32 };
 
 struct idempotency { /* Set kept.scope and zero the rest. */
-	struct kept kept;
+	struct stored_content stored;
 	struct recording sent; /* A stream that overflows this is not stored, and its key is freed. */
 	struct slice row;      /* the row with the response; NULL data: nothing to store */
-	kept_done *done;
+	stored_done *done;
 	char head[IDEMPOTENCY_HEAD_BYTES + 8];
 	struct slice rival; /* another request's row */
 	unsigned rounds;    /* times that the other nodes were asked again */
@@ -44,18 +44,18 @@ struct replay {
 /* On any thread, before the claim. `started_ns` is when this process began. */
 void idempotency_hash(struct idempotency *idempotency, const struct http_request *request, uint64_t started_ns);
 
-enum kept_progress idempotency_claim(
-	struct idempotency *idempotency, struct slice key, kept_done *done, struct api_error *refusal);
+enum stored_progress idempotency_claim(
+	struct idempotency *idempotency, struct slice key, stored_done *done, struct api_error *refusal);
 
-/* After done(). KEPT_READY: this request holds the key, or *replay is the response to send. */
-enum kept_progress idempotency_judge(
+/* After done(). STORED_READY: this request holds the key, or *replay is the response to send. */
+enum stored_progress idempotency_judge(
 	const struct idempotency *idempotency, struct replay *replay, struct api_error *refusal);
 
 /* On any thread. The response is what was recorded, followed by these pieces. */
 void idempotency_write_row(struct idempotency *idempotency, const struct iovec *pieces, unsigned count, bool streamed);
 
 /* False: there is no row, and done() does not follow. */
-bool idempotency_keep(struct idempotency *idempotency, kept_done *done);
+bool idempotency_keep(struct idempotency *idempotency, stored_done *done);
 
 /* The times are when this process and the oldest retired one began. */
 bool idempotency_is_abandoned(struct slice row, uint64_t own_ns, uint64_t oldest_ns);

@@ -3,10 +3,10 @@
  * workspace. It is opened before anything else reads a later request, so guardrails and providers see plain text.
  * Both functions overwrite the view, and run on any thread.
  */
-#ifndef ROUTE_CONTENT_KEPT_COMPACTION_H
-#define ROUTE_CONTENT_KEPT_COMPACTION_H
+#ifndef ROUTE_CONTENT_STORED_COMPACTION_H
+#define ROUTE_CONTENT_STORED_COMPACTION_H
 
-#include "route/content/kept/conversation.h"
+#include "route/content/stored/conversation.h"
 
 /*
  * Turns a response with a summary into a compaction. Leaves *result alone if it is one already. 0; -EMSGSIZE if the

@@ -1,15 +1,15 @@
-#include "route/content/kept/session.h"
+#include "route/content/stored/session.h"
 
 #include "proto/llm/chat/chat.h"
 #include "proto/json/arena.h"
-#include "route/content/kept/remote.h"
+#include "route/content/stored/remote.h"
 
 #include <errno.h>
 
 enum { FRAME_BYTES = 64 };
 
 /* RFC 9562, version 4. It need not be hard to guess: only the key that opened the session finds it. */
-static void make_id(const struct kept_scope *scope, char id[static SESSION_ID_BYTES])
+static void make_id(const struct stored_scope *scope, char id[static SESSION_ID_BYTES])
 {
 	static const char hex[] = "0123456789abcdef";
 	uint64_t bits[2] = {rand_u64(&scope->shard->rand), rand_u64(&scope->shard->rand)};
@@ -23,7 +23,7 @@ static void make_id(const struct kept_scope *scope, char id[static SESSION_ID_BY
 		id[at++] = hex[bits[i / 16] >> (60 - 4 * (i % 16)) & 15];
 	}
 	if (CONFIG(CLUSTER) && scope->cluster)
-		kept_node_tag(cluster_self(scope->cluster), id + SESSION_ID_BYTES - KEPT_TAG_BYTES);
+		stored_node_tag(cluster_self(scope->cluster), id + SESSION_ID_BYTES - STORED_TAG_BYTES);
 }
 
 static bool is_id(struct slice text)
@@ -42,58 +42,59 @@ static bool is_id(struct slice text)
 
 static bool name_row(struct session *session)
 {
-	struct text id = arena_text(session->kept.scope.arena, session->endpoint->name.size + 1 + SESSION_ID_BYTES);
+	struct text id = arena_text(session->stored.scope.arena, session->endpoint->name.size + 1 + SESSION_ID_BYTES);
 
 	text_add(&id, session->endpoint->name);
 	text_char(&id, '\0');
 	text_add(&id, slice_of(session->id, SESSION_ID_BYTES));
-	return !id.full && kept_name(&session->kept, SEALED_SESSION, text_slice(&id));
+	return !id.full && stored_name(&session->stored, SEALED_SESSION, text_slice(&id));
 }
 
-static enum kept_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
+static enum stored_progress refuse(struct api_error *refusal, unsigned status, struct slice code, struct slice message)
 {
-	return kept_refuse(refusal, api_error_of(status, code, message, SLICE("X-Session-ID")));
+	return stored_refuse(refusal, api_error_of(status, code, message, SLICE("X-Session-ID")));
 }
 
-enum kept_progress session_open(struct session *session, struct slice id, kept_done *done, struct api_error *refusal)
+enum stored_progress session_open(
+	struct session *session, struct slice id, stored_done *done, struct api_error *refusal)
 {
-	if (!kept_allows_conversations(session->kept.scope.workspace))
+	if (!stored_allows_conversations(session->stored.scope.workspace))
 		return refuse(refusal, 400, SLICE("conversation_store"),
 			SLICE("This workspace stores no conversations ('retention.conversation_store' is false). Leave "
 			      "X-Session-ID out."));
 	if (id.data && !is_id(id))
 		return refuse(refusal, 400, SLICE("invalid_value"),
 			SLICE("X-Session-ID has to be one that this endpoint returned."));
-	if (!store_keeps_content(session->kept.scope.store))
-		return kept_refuse(
+	if (!store_keeps_content(session->stored.scope.store))
+		return stored_refuse(
 			refusal, api_error_overloaded(SLICE("store_not_writable"),
 					 SLICE("The gateway cannot store sessions at the moment. Try again later.")));
 	if (id.data)
 		memcpy(session->id, id.data, SESSION_ID_BYTES);
 	else
-		make_id(&session->kept.scope, session->id);
+		make_id(&session->stored.scope, session->id);
 	if (!name_row(session))
-		return kept_refuse(refusal, api_error_no_memory());
+		return stored_refuse(refusal, api_error_no_memory());
 	if (!id.data)
-		return KEPT_READY;
-	kept_get(&session->kept, done);
-	return KEPT_WAITING;
+		return STORED_READY;
+	stored_get(&session->stored, done);
+	return STORED_WAITING;
 }
 
-enum kept_progress session_take_history(struct session *session, struct api_error *refusal)
+enum stored_progress session_take_history(struct session *session, struct api_error *refusal)
 {
-	const struct kept *kept = &session->kept;
+	const struct stored_content *stored = &session->stored;
 
-	if (kept->result == -ENOENT)
+	if (stored->result == -ENOENT)
 		return refuse(refusal, 404, SLICE("session_not_found"),
 			SLICE("This session is unknown or has expired. Leave X-Session-ID out to open one."));
-	if (kept->result == -ENOMEM)
-		return kept_refuse(refusal, api_error_no_memory());
-	if (kept->result < 0 || kept->found.size < strlen("[]"))
-		return kept_refuse(refusal, api_error_overloaded(SLICE("store_failed"),
-						    SLICE("The session could not be read. Try again in a moment.")));
-	session->history = slice_of(kept->found.data + 1, kept->found.size - 2);
-	return KEPT_READY;
+	if (stored->result == -ENOMEM)
+		return stored_refuse(refusal, api_error_no_memory());
+	if (stored->result < 0 || stored->found.size < strlen("[]"))
+		return stored_refuse(refusal, api_error_overloaded(SLICE("store_failed"),
+						      SLICE("The session could not be read. Try again in a moment.")));
+	session->history = slice_of(stored->found.data + 1, stored->found.size - 2);
+	return STORED_READY;
 }
 
 /* Returns the newest messages within the endpoint's limits, starting at a user message. The view holds the list. */
@@ -124,7 +125,7 @@ static void add_earlier(struct text *list, struct slice messages)
 /* `content` and `tool_calls` are JSON; the second may be empty. */
 static struct text list_all(const struct session *session, struct slice content, struct slice tool_calls)
 {
-	struct text list = arena_text(session->kept.scope.arena,
+	struct text list = arena_text(session->stored.scope.arena,
 		session->history.size + session->said.size + content.size + tool_calls.size + FRAME_BYTES);
 
 	text_char(&list, '[');
@@ -142,7 +143,7 @@ static struct text list_all(const struct session *session, struct slice content,
 
 static int write_row(struct session *session, struct slice content, struct slice tool_calls)
 {
-	const struct kept_scope *scope = &session->kept.scope;
+	const struct stored_scope *scope = &session->stored.scope;
 	const struct endpoint_settings *bounds = session->endpoint->settings;
 	struct text row = list_all(session, content, tool_calls);
 	int err = row.full ? -ENOMEM : json_parse_copy(scope->json, scope->arena, text_slice(&row));
@@ -167,8 +168,8 @@ static json_ref first_message(const struct json_parser *json)
 
 int session_write_answer(struct session *session, const struct iovec *pieces, unsigned count)
 {
-	struct json_parser *json = session->kept.scope.json;
-	int err = json_parse_pieces(json, session->kept.scope.arena, pieces, count);
+	struct json_parser *json = session->stored.scope.json;
+	int err = json_parse_pieces(json, session->stored.scope.arena, pieces, count);
 	json_ref message = err ? JSON_NONE : first_message(json), content, calls;
 	bool has_calls;
 
@@ -187,13 +188,13 @@ int session_write_text(struct session *session, struct slice text)
 
 	if (!text.size)
 		return 0;
-	content = arena_quote(session->kept.scope.arena, text);
+	content = arena_quote(session->stored.scope.arena, text);
 	return content.data ? write_row(session, content, SLICE_NONE) : -ENOMEM;
 }
 
-bool session_keep(struct session *session, kept_done *done)
+bool session_keep(struct session *session, stored_done *done)
 {
 	if (session->row.data)
-		kept_put(&session->kept, session->row, (uint32_t)session->endpoint->settings->session_ttl_s, done);
+		stored_put(&session->stored, session->row, (uint32_t)session->endpoint->settings->session_ttl_s, done);
 	return session->row.data != NULL;
 }

@@ -1,2 +1,0 @@
-obj-y += content.o conversation.o idempotency.o kept.o peers.o recording.o remote.o session.o wire.o
-obj-y += background.o compaction.o conversation_object.o
