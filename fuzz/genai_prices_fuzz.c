@@ -27,7 +27,7 @@ static void expect_catalog(const struct genai_conversion *conversion)
 	assert(catalog);
 	for (const struct catalog_section *section = catalog->sections; section->providers; section++) {
 		for (const struct catalog_row *row = section->rows; row->names; row++, row_count++) {
-			struct model_facts facts;
+			struct catalog_model facts;
 
 			settings_catalog_priced_row(&walk, row, &facts);
 			assert(facts.price.known && errors.count == 0);

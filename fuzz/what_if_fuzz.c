@@ -1,9 +1,9 @@
 /*
  * Fuzzes what a replay reads. As a posted configuration, the input names no file once it is accepted. As a receipt's
- * facts, each kind that it is said to have is found.
+ * inputs, each kind that it is said to have is found.
  */
 #include "fuzz/input.h"
-#include "route/routing/facts/facts.h"
+#include "route/routing/replay_inputs/replay_inputs.h"
 #include "route/admin/what_if/what_if.h"
 
 static void count_complaint(void *context, unsigned line, unsigned column, const char *message)
@@ -36,14 +36,14 @@ static void check_posted(struct slice yaml)
 
 static void check_facts(struct slice bytes)
 {
-	struct fact_charge largest;
-	struct facts facts;
+	struct input_charge largest;
+	struct replay_inputs inputs;
 
-	facts_load(&facts, bytes);
-	for (enum fact_kind kind = 0; kind < FACT_KINDS; kind++) {
-		bool found = FACTS_FIRST(&facts, kind, &largest);
+	inputs_load(&inputs, bytes);
+	for (enum input_kind kind = 0; kind < INPUT_KINDS; kind++) {
+		bool found = INPUTS_FIRST(&inputs, kind, &largest);
 
-		assert(found == facts_have(&facts, kind));
+		assert(found == inputs_have(&inputs, kind));
 	}
 }
 

@@ -120,7 +120,8 @@ struct receipt {
 	bool client_gone;        /* the client left before the end */
 	struct slice
 		client_certificate; /* the client's verified identity (tls/identity.h); NULL data if not requested */
-	struct slice facts; /* what its decisions read, coded by route/routing/facts/facts.h; NULL data if not kept */
+	struct slice facts; /* what its decisions read, coded by route/routing/replay_inputs/replay_inputs.h; NULL data
+			       if not kept */
 	struct slice accounts; /* u64 names of the budgets that are counted by a zone or by model (counters.h) */
 	struct receipt_decision decision;
 	unsigned candidate_count, attempt_count, tag_count;

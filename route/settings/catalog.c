@@ -21,31 +21,31 @@ static const char *const responses_api_names[] = {"never", "for_tools_with_effor
 
 static const char *const use_names[] = {"chat", "embeddings", "moderations", "images", "transcription", "speech", NULL};
 
-#define FACT_FLAG(m) ROW_BOOL(#m, struct model_facts, m, NULL)
-#define TRAIT_FLAG(m) ROW_BOOL(#m, struct model_facts, traits.m, NULL)
-#define TRAIT_TOKENS(m) ROW_INT(#m, struct model_facts, traits.m, 1, INT32_MAX, NULL)
-#define TRAIT(m) MEMBER(struct model_facts, traits.m)
+#define FACT_FLAG(m) ROW_BOOL(#m, struct catalog_model, m, NULL)
+#define TRAIT_FLAG(m) ROW_BOOL(#m, struct catalog_model, traits.m, NULL)
+#define TRAIT_TOKENS(m) ROW_INT(#m, struct catalog_model, traits.m, 1, INT32_MAX, NULL)
+#define TRAIT(m) MEMBER(struct catalog_model, traits.m)
 
 static const struct schema_field fact_fields[] = {
 	{.name = "names",
 		.type = SCHEMA_STRING,
-		MEMBER(struct model_facts, names),
+		MEMBER(struct catalog_model, names),
 		.required = true,
 		.min = 1,
 		.max = 8192},
-	{.name = "use", .type = SCHEMA_STRING, MEMBER(struct model_facts, use), .names = use_names},
+	{.name = "use", .type = SCHEMA_STRING, MEMBER(struct catalog_model, use), .names = use_names},
 	{.name = "price",
 		.type = SCHEMA_OBJECT,
 		.object = &price_schema,
-		.offset = offsetof(struct model_facts, price),
-		PRESENT(struct model_facts, price.known)},
-	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_facts, price.variants, price.variant_count,
+		.offset = offsetof(struct catalog_model, price),
+		PRESENT(struct catalog_model, price.known)},
+	ROW_ITEMS("price_variants", SCHEMA_LIST, struct catalog_model, price.variants, price.variant_count,
 		price_variant_schema),
-	ROW_INT("regional_surcharge_percent", struct model_facts, regional_surcharge_percent, 0, 100, NULL),
-	ROW_INT("context_window", struct model_facts, context_window, 1, INT32_MAX, NULL),
+	ROW_INT("regional_surcharge_percent", struct catalog_model, regional_surcharge_percent, 0, 100, NULL),
+	ROW_INT("context_window", struct catalog_model, context_window, 1, INT32_MAX, NULL),
 	{.name = "quality",
 		.type = SCHEMA_DECIMAL,
-		MEMBER(struct model_facts, quality_milli),
+		MEMBER(struct catalog_model, quality_milli),
 		.digits = 3,
 		.max = 1000},
 	FACT_FLAG(refuses_tools),
@@ -99,7 +99,7 @@ struct named_list {
 
 static const struct schema_field section_fields[] = {
 	{.name = "name", LIST_NAME},
-	{.name = "models", LIST_ITEMS, .item_size = sizeof(struct model_facts), .object = &fact_schema},
+	{.name = "models", LIST_ITEMS, .item_size = sizeof(struct catalog_model), .object = &fact_schema},
 };
 static const struct schema section_schema = SCHEMA(section_fields);
 
@@ -152,15 +152,15 @@ const struct catalog_source *settings_catalog_load(
 	return catalog;
 }
 
-void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
-	const char *model, struct model_facts *facts)
+void settings_catalog_model(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
+	const char *model, struct catalog_model *facts)
 {
 	struct config_memory rows;
 	struct catalog_match match;
 
 	config_memory_init(&rows, MATCH_BYTES_MAX);
 	catalog_match(catalog, provider, model, &rows, &match);
-	*facts = (struct model_facts){.served = match.served, .price.from_catalog = true};
+	*facts = (struct catalog_model){.served = match.served, .price.from_catalog = true};
 	if (rows.failed)
 		walk->memory->failed = true;
 	else if (match.map.count)
@@ -184,20 +184,20 @@ static void raise_token_rates(struct price_settings *price, uint32_t percent)
 		raise_token_rates(&price->variants[i].price, percent);
 }
 
-void model_facts_locate(struct model_facts *facts, const struct provider_settings *provider)
+void catalog_model_locate(struct catalog_model *facts, const struct provider_settings *provider)
 {
 	if (provider->location && strcmp(provider->location, "global") != 0)
 		raise_token_rates(&facts->price, facts->regional_surcharge_percent);
 }
 
-void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts)
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct catalog_model *facts)
 {
 	struct config_memory memory;
 	const struct config_node *tree;
 
 	config_memory_init(&memory, MATCH_BYTES_MAX);
 	tree = catalog_row_tree(row, &memory);
-	*facts = (struct model_facts){.price.from_catalog = true};
+	*facts = (struct catalog_model){.price.from_catalog = true};
 	if (!tree)
 		walk->memory->failed = true;
 	else if (config_member(tree, "price"))
@@ -206,7 +206,7 @@ void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_
 }
 
 /* Returns the enum chat_need bits that both the dialect and the model support. */
-static uint32_t needs_met(const struct model_facts *facts, const struct dialect *dialect)
+static uint32_t needs_met(const struct catalog_model *facts, const struct dialect *dialect)
 {
 	uint32_t met = dialect ? dialect->chat->has & ~dialect->lacks : 0;
 
@@ -224,7 +224,7 @@ static uint32_t needs_met(const struct model_facts *facts, const struct dialect 
 	return met & ~(facts->refuses_json_mode ? CHAT_JSON_OBJECT : 0u);
 }
 
-bool model_facts_allow(const struct model_facts *facts, const struct provider_kind *kind, const char *capability)
+bool catalog_model_allow(const struct catalog_model *facts, const struct provider_kind *kind, const char *capability)
 {
 	uint32_t met = needs_met(facts, kind->dialect);
 	const struct {

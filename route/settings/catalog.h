@@ -6,7 +6,7 @@
 #include "route/providers/catalog/model_catalog.h"
 #include "route/settings/settings.h"
 
-struct model_facts {
+struct catalog_model {
 	char *names;
 	char *use; /* the capability that names its API; NULL: not known, so nothing is refused */
 	struct price_settings price;
@@ -23,17 +23,17 @@ const struct catalog_source *settings_catalog_load(
 	const char *path, struct config_memory *memory, settings_complain *complain, void *context);
 
 /* Looks up a model's facts. What they point to is allocated in walk->memory. */
-void settings_catalog_facts(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
-	const char *model, struct model_facts *facts);
+void settings_catalog_model(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
+	const char *model, struct catalog_model *facts);
 
 /* Adds the model's surcharge to the rates of its tokens, if the provider's `location` is not the global one. */
-void model_facts_locate(struct model_facts *facts, const struct provider_settings *provider);
+void catalog_model_locate(struct catalog_model *facts, const struct provider_settings *provider);
 
 /* Reads the facts of one row if it has a price, and otherwise none. They are allocated in walk->memory too. */
-void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct model_facts *facts);
+void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct catalog_model *facts);
 
 /* Whether a model with a known `use` has one of capability_names at a provider of that kind. */
-bool model_facts_allow(const struct model_facts *facts, const struct provider_kind *kind, const char *capability);
+bool catalog_model_allow(const struct catalog_model *facts, const struct provider_kind *kind, const char *capability);
 
 /* Tables that the configuration shares. */
 extern const struct schema price_schema, price_variant_schema;

@@ -96,7 +96,7 @@ static void derive_deployments(struct settings_load *load, const struct catalog_
 }
 
 static void derive_capabilities(struct settings_load *load, struct model_settings *model,
-	const struct model_facts *facts, const struct provider_kind *kind)
+	const struct catalog_model *facts, const struct provider_kind *kind)
 {
 	struct strings *capabilities = &model->capabilities;
 	size_t count = 0;
@@ -105,11 +105,11 @@ static void derive_capabilities(struct settings_load *load, struct model_setting
 		count++;
 	capabilities->list = config_alloc(load->walk.memory, count, sizeof(*capabilities->list));
 	for (size_t i = 0; capabilities->list && i < count; i++)
-		if (model_facts_allow(facts, kind, capability_names[i])) /* settings are never written to */
+		if (catalog_model_allow(facts, kind, capability_names[i])) /* settings are never written to */
 			capabilities->list[capabilities->count++] = (char *)(uintptr_t)capability_names[i];
 }
 
-static void fill_model(struct settings_load *load, struct model_settings *model, const struct model_facts *facts,
+static void fill_model(struct settings_load *load, struct model_settings *model, const struct catalog_model *facts,
 	const struct provider_kind *kind)
 {
 	if (!model->price.known)
@@ -127,7 +127,7 @@ static void fill_model(struct settings_load *load, struct model_settings *model,
 }
 
 static void fill_traits(struct deployment_settings *deployment, const struct model_settings *configured,
-	const struct model_facts *facts)
+	const struct catalog_model *facts)
 {
 	struct model_traits *traits = &deployment->traits;
 
@@ -155,12 +155,12 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 		const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
 		const struct catalog_hint *hint = &deployment->catalog;
 		const char *name = hint->model ? hint->model : deployment->upstream_model;
-		struct model_facts facts;
+		struct catalog_model facts;
 
 		if (!provider || !hint->provider || !name)
 			continue;
-		settings_catalog_facts(&load->walk, catalog, hint->provider, name, &facts);
-		model_facts_locate(&facts, provider);
+		settings_catalog_model(&load->walk, catalog, hint->provider, name, &facts);
+		catalog_model_locate(&facts, provider);
 		if (hint->model && !facts.served)
 			settings_warning(load, node, "catalog_model", "the catalog has no model \"%s\" at %s", name,
 				hint->provider);

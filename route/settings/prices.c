@@ -27,7 +27,7 @@ static const struct listed_price **list_section(struct settings_load *load, cons
 {
 	for (const struct catalog_row *row = section->rows; row->names; row++) {
 		struct listed_price *listed;
-		struct model_facts facts;
+		struct catalog_model facts;
 
 		settings_catalog_priced_row(&load->walk, row, &facts);
 		listed = facts.price.known ? config_alloc(load->walk.memory, 1, sizeof(*listed)) : NULL;

@@ -195,14 +195,14 @@ static void find_prompts(struct review *review)
 static bool count_cached(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
 {
 	const struct model_settings *model = savings_model(review, applied, 1);
-	struct fact_charge charge = {0};
-	struct facts facts;
+	struct input_charge charge = {0};
+	struct replay_inputs inputs;
 
 	if (!model || !receipt_was_bought(receipt) || receipt->prompt_tokens < PREFIX_TOKENS ||
 		!slice_equal(receipt->model, recommendation_word(applied, 1)))
 		return false;
-	facts_load(&facts, receipt->facts);
-	FACTS_FIRST(&facts, FACT_CHARGE, &charge);
+	inputs_load(&inputs, receipt->facts);
+	INPUTS_FIRST(&inputs, INPUT_CHARGE, &charge);
 	applied->sum +=
 		traffic_cache_savings_nusd(model, receipt->cached_tokens, charge.cache_write_tokens, receipt->wall_ns);
 	return true;

@@ -228,13 +228,13 @@ static void find_faster(struct review *review)
 static bool count_wait(const struct review *review, struct recommendation *applied, const struct receipt *receipt)
 {
 	const struct model_settings *asked = traffic_asked(&review->traffic, receipt);
-	struct facts facts;
+	struct replay_inputs inputs;
 
 	if (!asked || !slice_equal(slice_of_string(asked->id), recommendation_word(applied, 0)) ||
 		!receipt_was_bought(receipt) || receipt->stream != applied->before[BEFORE_STREAM])
 		return false;
-	facts_load(&facts, receipt->facts);
-	if (facts_have(&facts, FACT_PROVIDER_HINT))
+	inputs_load(&inputs, receipt->facts);
+	if (inputs_have(&inputs, INPUT_PROVIDER_HINT))
 		return false;
 	applied->sum += traffic_log_wait(receipt);
 	return true;

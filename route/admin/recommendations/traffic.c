@@ -124,7 +124,7 @@ static void add_model(struct key_traffic *key, const struct model_settings *mode
 		key->models[key->model_count++] = model;
 }
 
-static void add_key(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_key(struct traffic *traffic, const struct receipt *receipt, const struct replay_inputs *inputs)
 {
 	struct key_traffic *key = traffic_row(traffic, &traffic->keys, receipt->key_id, sizeof(*key));
 
@@ -135,21 +135,21 @@ static void add_key(struct traffic *traffic, const struct receipt *receipt, cons
 	key->first_ns = earlier_ns(key->first_ns, receipt);
 	key->last_ns = MAX(key->last_ns, receipt->wall_ns);
 	key->days |= day_bit(receipt);
-	key->roams |= receipt->decision.automatic || receipt->endpoint.data || facts_have(facts, FACT_CHAIN);
+	key->roams |= receipt->decision.automatic || receipt->endpoint.data || inputs_have(inputs, INPUT_CHAIN);
 	if (!key->roams) {
 		add_model(key, traffic_model(traffic, receipt->requested_model));
 		add_model(key, traffic_model(traffic, receipt->model));
 	}
 }
 
-static void add_shadow(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_shadow(struct traffic *traffic, const struct receipt *receipt, const struct replay_inputs *inputs)
 {
 	const struct model_settings *small = NULL;
-	struct fact_agreement agreement = {0};
+	struct input_agreement agreement = {0};
 	struct shadow_traffic *shadow;
 	char memory[ROW_NAME_BYTES];
 
-	if (FACTS_FIRST(facts, FACT_AGREEMENT, &agreement))
+	if (INPUTS_FIRST(inputs, INPUT_AGREEMENT, &agreement))
 		small = recall_model(traffic->snapshot->settings, agreement.model);
 	if (!small)
 		return;
@@ -161,14 +161,14 @@ static void add_shadow(struct traffic *traffic, const struct receipt *receipt, c
 	shadow->agreed += agreement.permille >= AGREEMENT_MUCH_PERMILLE;
 }
 
-static void add_prefix(struct traffic *traffic, const struct receipt *receipt, const struct facts *facts)
+static void add_prefix(struct traffic *traffic, const struct receipt *receipt, const struct replay_inputs *inputs)
 {
 	struct prefix_traffic *prefix;
 	char memory[ROW_NAME_BYTES];
 	bool repeats = false;
 	uint64_t hash;
 
-	if (receipt->prompt_tokens < PREFIX_TOKENS || !FACTS_FIRST(facts, FACT_PREFIX, &hash))
+	if (receipt->prompt_tokens < PREFIX_TOKENS || !INPUTS_FIRST(inputs, INPUT_PREFIX, &hash))
 		return;
 	prefix = traffic_row(
 		traffic, &traffic->prefixes, row_name(memory, receipt->key_id, receipt->model), sizeof(*prefix));
@@ -222,21 +222,21 @@ static void add_gpu(struct traffic *traffic, const struct receipt *receipt)
 
 bool traffic_add(struct traffic *traffic, const struct receipt *receipt)
 {
-	struct traffic_call call; /* not cleared, since its facts are large */
+	struct traffic_call call; /* not cleared, since its inputs are large */
 
 	call.receipt = receipt;
 	call.key = key_find_by_id(traffic->snapshot->keys, receipt->key_id);
 	call.workspace = call.key ? traffic_workspace(traffic, call.key) : NULL;
-	facts_load(&call.facts, receipt->facts);
+	inputs_load(&call.inputs, receipt->facts);
 	traffic->receipts++;
 	traffic->first_ns = earlier_ns(traffic->first_ns, receipt);
 	traffic->last_ns = MAX(traffic->last_ns, receipt->wall_ns);
-	add_key(traffic, receipt, &call.facts);
+	add_key(traffic, receipt, &call.inputs);
 	if (api_calls_models(receipt->api))
 		traffic_add_models(traffic, &call);
 	if (receipt_was_bought(receipt)) {
-		add_shadow(traffic, receipt, &call.facts);
-		add_prefix(traffic, receipt, &call.facts);
+		add_shadow(traffic, receipt, &call.inputs);
+		add_prefix(traffic, receipt, &call.inputs);
 		add_hour(traffic, receipt);
 		add_gpu(traffic, receipt);
 		traffic_add_repeats(traffic, &call);

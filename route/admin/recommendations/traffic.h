@@ -4,7 +4,7 @@
 
 #include "route/metering/money/price.h"
 #include "route/control/snapshot/snapshot.h"
-#include "route/routing/facts/facts.h"
+#include "route/routing/replay_inputs/replay_inputs.h"
 
 enum { TRAFFIC_DAYS = 30, DAY_HOURS = 24, KEY_MODELS_MAX = 8, PREFIXES_KEPT = 8 };
 
@@ -147,7 +147,7 @@ struct traffic_call {
 	const struct receipt *receipt;
 	const struct key_settings *key; /* NULL, like the workspace: it has been deleted */
 	const struct workspace_settings *workspace;
-	struct facts facts;
+	struct replay_inputs inputs;
 };
 
 /* Finds or creates a row. Returns NULL if the table is full, or memory is out. */

@@ -87,21 +87,21 @@ struct simple_sums traffic_simple(const struct simple_traffic *simple)
 static void add_simple(struct simple_traffic *simple, const struct traffic_call *call)
 {
 	const struct receipt *receipt = call->receipt;
-	struct fact_request request = {0};
-	struct fact_chat chat = {0};
+	struct input_request request = {0};
+	struct input_chat chat = {0};
 	uint64_t bucket;
 
-	FACTS_FIRST(&call->facts, FACT_REQUEST, &request);
+	INPUTS_FIRST(&call->inputs, INPUT_REQUEST, &request);
 	if (request.bytes / USAGE_BYTES_PER_TOKEN >= SAMPLE_SIMPLE_TOKENS_MAX)
 		return;
 	if (receipt->wall_ns / LIMIT_HOUR_NS != simple->hour)
 		*simple = (struct simple_traffic){simple->samples, simple->unary_samples, traffic_simple(simple),
 			.hour = receipt->wall_ns / LIMIT_HOUR_NS};
 	simple->short_requests++;
-	if (!FACTS_FIRST(&call->facts, FACT_BUCKET, &bucket))
+	if (!INPUTS_FIRST(&call->inputs, INPUT_BUCKET, &bucket))
 		return;
 	simple->scored++;
-	FACTS_FIRST(&call->facts, FACT_CHAT, &chat);
+	INPUTS_FIRST(&call->inputs, INPUT_CHAT, &chat);
 	if (bucket != BUCKET_SIMPLE || chat.shape & SAMPLE_SHAPES_NOT_SIMPLE)
 		return;
 	simple->samples++;
@@ -123,16 +123,16 @@ static bool blames_provider(uint64_t status)
 static bool wanted_fallback(const struct traffic *traffic, const struct traffic_call *call)
 {
 	const struct receipt *receipt = call->receipt;
-	struct fact_failure failure;
+	struct input_failure failure;
 	bool failed = false;
 
-	if (!blames_provider(receipt->status) || facts_have(&call->facts, FACT_CHAINED) ||
-		facts_have(&call->facts, FACT_NO_RETRY) ||
+	if (!blames_provider(receipt->status) || inputs_have(&call->inputs, INPUT_CHAINED) ||
+		inputs_have(&call->inputs, INPUT_NO_RETRY) ||
 		receipt->attempt_count >= traffic->snapshot->settings->routing.max_attempts)
 		return false;
-	for (size_t at = 0; FACTS_NEXT(&call->facts, FACT_FAILURE, &failure, &at);)
+	for (size_t at = 0; INPUTS_NEXT(&call->inputs, INPUT_FAILURE, &failure, &at);)
 		failed = !(failure.flags & (FAILED_UNWRITTEN | FAILED_FOR_GOOD | FAILED_MIDSTREAM | FAILED_OUTRUN));
-	return failed || (facts_have(&call->facts, FACT_REFUSED) && facts_have(&call->facts, FACT_HEALTH));
+	return failed || (inputs_have(&call->inputs, INPUT_REFUSED) && inputs_have(&call->inputs, INPUT_HEALTH));
 }
 
 /* ---- deployments ---- */
@@ -153,7 +153,7 @@ static void add_wait(struct wait_traffic *wait, const struct traffic_call *call)
 	wait->requests++;
 	wait->tokens += receipt->stream ? receipt->prompt_tokens : receipt->completion_tokens;
 	wait->movable +=
-		slice_equal(receipt->strategy, SLICE("direct")) && !facts_have(&call->facts, FACT_PROVIDER_HINT);
+		slice_equal(receipt->strategy, SLICE("direct")) && !inputs_have(&call->inputs, INPUT_PROVIDER_HINT);
 	wait->log_wait += log_wait;
 	wait->log_wait_squared += log_wait * log_wait;
 }
@@ -184,14 +184,14 @@ void traffic_add_models(struct traffic *traffic, const struct traffic_call *call
 	const struct model_settings *model = traffic_asked(traffic, receipt);
 	struct model_traffic *asked =
 		model ? traffic_row(traffic, &traffic->models, slice_of_string(model->id), sizeof(*asked)) : NULL;
-	struct fact_request request = {0};
+	struct input_request request = {0};
 	bool failed;
 
 	add_deployments(traffic, call);
 	if (!asked)
 		return;
 	asked->requests++;
-	if (!is_chat(receipt) || receipt->decision.made || !FACTS_FIRST(&call->facts, FACT_REQUEST, &request))
+	if (!is_chat(receipt) || receipt->decision.made || !INPUTS_FIRST(&call->inputs, INPUT_REQUEST, &request))
 		return;
 	failed = wanted_fallback(traffic, call);
 	if (!failed && !receipt_was_bought(receipt))

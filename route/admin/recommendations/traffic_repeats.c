@@ -78,7 +78,7 @@ static bool would_be_stored(const struct receipt *receipt)
 }
 
 static void add_repeat(
-	struct traffic *traffic, const struct receipt *receipt, const struct fact_sketch *sketch, uint64_t ttl_ns)
+	struct traffic *traffic, const struct receipt *receipt, const struct input_sketch *sketch, uint64_t ttl_ns)
 {
 	bool alike = is_repeat(traffic, receipt, SEEN_END, sketch->end, ttl_ns);
 	bool sample_alike = sketch->whole && is_repeat(traffic, receipt, SEEN_END_OF_SAMPLE, sketch->end, ttl_ns);
@@ -108,9 +108,9 @@ static const struct deployment_settings *claude_of(const struct model_settings *
 /* Marks are neither on, nor turned off on purpose, nor set by the client. */
 static bool lacks_marks(const struct traffic_call *call, const struct model_settings *model)
 {
-	struct fact_charge charge = {0};
+	struct input_charge charge = {0};
 
-	FACTS_FIRST(&call->facts, FACT_CHARGE, &charge);
+	INPUTS_FIRST(&call->inputs, INPUT_CHARGE, &charge);
 	return call->key->prompt_cache == PROMPT_CACHE_UNSET && call->workspace->prompt_cache == PROMPT_CACHE_UNSET &&
 	       model->prompt_cache == PROMPT_CACHE_UNSET && !call->receipt->cached_tokens && !charge.cache_write_tokens;
 }
@@ -133,7 +133,7 @@ static void read_turn(struct turn_traffic *turns, const struct model_settings *m
 
 /* `auto` marks each turn but the first. That turn writes its prompt, unless it can read it from the turn before. */
 static void add_turn(struct traffic *traffic, const struct traffic_call *call, const struct model_settings *model,
-	const struct fact_sketch *sketch)
+	const struct input_sketch *sketch)
 {
 	const struct receipt *receipt = call->receipt;
 	const struct deployment_settings *claude = claude_of(model, receipt->provider);
@@ -168,10 +168,10 @@ void traffic_add_repeats(struct traffic *traffic, const struct traffic_call *cal
 {
 	const struct receipt *receipt = call->receipt;
 	const struct model_settings *model = traffic_model(traffic, receipt->model);
-	struct fact_sketch sketch;
+	struct input_sketch sketch;
 	uint64_t ttl_ns;
 
-	if (!model || !call->workspace || !FACTS_FIRST(&call->facts, FACT_SKETCH, &sketch))
+	if (!model || !call->workspace || !INPUTS_FIRST(&call->inputs, INPUT_SKETCH, &sketch))
 		return;
 	if (!traffic->sightings)
 		traffic->sightings = calloc(SIGHTINGS, sizeof(*traffic->sightings));

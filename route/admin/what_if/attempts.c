@@ -17,16 +17,16 @@ struct trial {
 	struct model_call *call;
 	const struct receipt *receipt;
 	struct replay_result *result;
-	struct fact_failure failures[FAILURES_MAX]; /* `deployment` becomes 0 once the failure is replayed */
+	struct input_failure failures[FAILURES_MAX]; /* `deployment` becomes 0 once the failure is replayed */
 	unsigned failure_count;
 	bool unanswered;                /* The past call was rejected, or providers failed it. */
 	uint64_t past_lost_ns, lost_ns; /* time lost to failures */
 	const struct candidate *latest;
 };
 
-struct fact_charge replay_charge_of(const struct receipt *receipt)
+struct input_charge replay_charge_of(const struct receipt *receipt)
 {
-	return (struct fact_charge){.prompt_tokens = receipt->prompt_tokens,
+	return (struct input_charge){.prompt_tokens = receipt->prompt_tokens,
 		.completion_tokens = receipt->completion_tokens,
 		.cached_tokens = receipt->cached_tokens,
 		.reasoning_tokens = receipt->reasoning_tokens,
@@ -43,7 +43,7 @@ static struct attempt *make_attempt(struct model_call *call, const struct candid
 	return attempt;
 }
 
-void replay_charge(struct model_call *call, const struct candidate *candidate, const struct fact_charge *charge)
+void replay_charge(struct model_call *call, const struct candidate *candidate, const struct input_charge *charge)
 {
 	struct attempt *attempt = make_attempt(call, candidate);
 
@@ -56,16 +56,16 @@ void replay_charge(struct model_call *call, const struct candidate *candidate, c
 
 void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment)
 {
-	struct fact_guess guess = {.deployment = deployment};
+	struct input_guess guess = {.deployment = deployment};
 
-	if (subject && subject->debtors && FACTS_FIND(&call->facts, FACT_GUESS, &guess))
+	if (subject && subject->debtors && INPUTS_FIND(&call->inputs, INPUT_GUESS, &guess))
 		subject->debtors[0].learned_output = guess.tokens;
 }
 
 /* ---- failures ---- */
 
 /* An attempt that was outrun ran in parallel with the winner, so it cost no time. */
-static uint64_t lost_ns(const struct fact_failure *failure)
+static uint64_t lost_ns(const struct input_failure *failure)
 {
 	return failure->flags & FAILED_OUTRUN ? 0 : failure->took_ns;
 }
@@ -73,11 +73,11 @@ static uint64_t lost_ns(const struct fact_failure *failure)
 static void read_failures(struct trial *trial)
 {
 	unsigned status = trial->receipt->status;
-	struct fact_failure failure;
+	struct input_failure failure;
 	size_t at = 0;
 
 	trial->unanswered = !trial->result->past.admitted || receipt_is_cached(trial->receipt);
-	while (trial->failure_count < FAILURES_MAX && FACTS_NEXT(&trial->call->facts, FACT_FAILURE, &failure, &at)) {
+	while (trial->failure_count < FAILURES_MAX && INPUTS_NEXT(&trial->call->inputs, INPUT_FAILURE, &failure, &at)) {
 		if (failure.flags & FAILED_OUTRUN && !trial->call->request->settings->routing.more.hedge)
 			continue;
 		trial->failures[trial->failure_count++] = failure;
@@ -87,23 +87,23 @@ static void read_failures(struct trial *trial)
 }
 
 /* Replays the candidate's past failure that has `flags`. Returns NULL if there was none. */
-static const struct fact_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
+static const struct input_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
-	struct fact_charge charge = {.deployment = plan_attempt_name(candidate)};
+	struct input_charge charge = {.deployment = plan_attempt_name(candidate)};
 	struct model_call *call = trial->call;
 
 	for (unsigned i = 0; i < trial->failure_count; i++) {
-		struct fact_failure *failure = &trial->failures[i];
+		struct input_failure *failure = &trial->failures[i];
 
 		if (failure->deployment != charge.deployment || (failure->flags & flags) != flags)
 			continue;
 		failure->deployment = 0;
 		trial->lost_ns += lost_ns(failure);
 		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
-			FACTS_FIND(&call->facts, FACT_EARLIER_CHARGE, &charge)) {
+			INPUTS_FIND(&call->inputs, INPUT_EARLIER_CHARGE, &charge)) {
 			replay_charge(call, candidate, &charge);
 			call->bill.earlier = call->base.charge;
-		} else if (FACTS_FIND(&call->facts, FACT_CHARGE, &charge)) {
+		} else if (INPUTS_FIND(&call->inputs, INPUT_CHARGE, &charge)) {
 			replay_charge(call, candidate, &charge);
 		}
 		return failure;
@@ -118,7 +118,7 @@ static void hedge(struct trial *trial)
 	uint64_t name = plan_attempt_name(trial->latest);
 	const struct candidate *second;
 
-	if (!call->request->settings->routing.more.hedge || !FACTS_FIND(&call->facts, FACT_HEDGED, &name))
+	if (!call->request->settings->routing.more.hedge || !INPUTS_FIND(&call->inputs, INPUT_HEDGED, &name))
 		return;
 	plan_other_provider_first(&call->plan, call->attempts.next_candidate - 1, call->attempts.next_candidate);
 	second = call_next_candidate(call);
@@ -129,37 +129,37 @@ static void hedge(struct trial *trial)
 }
 
 /* Returns false if no other attempt follows. */
-static bool go_on_after(struct trial *trial, const struct fact_failure *fact)
+static bool go_on_after(struct trial *trial, const struct input_failure *input)
 {
 	const struct failure failure = {
-		.provider_fault = fact->flags & FAILED_BY_PROVIDER, .try_same_again = fact->flags & FAILED_TRY_SAME};
+		.provider_fault = input->flags & FAILED_BY_PROVIDER, .try_same_again = input->flags & FAILED_TRY_SAME};
 	struct model_call *call = trial->call;
 	uint64_t count = call->attempts.count;
 
-	if (fact->flags & FAILED_FOR_GOOD)
+	if (input->flags & FAILED_FOR_GOOD)
 		return false;
-	limits_settle_credential(call, &(struct limit_use){.undone = fact->flags & FAILED_UNWRITTEN});
+	limits_settle_credential(call, &(struct limit_use){.undone = input->flags & FAILED_UNWRITTEN});
 	attempts_reorder(call, trial->latest, &failure);
-	if (fact->flags & FAILED_MIDSTREAM &&
+	if (input->flags & FAILED_MIDSTREAM &&
 		!(call->request->settings->routing.more.stream_recovery_continue && attempts_keep_prefill(call)))
 		return false;
-	return !FACTS_FIND(&call->facts, FACT_NO_RETRY, &count);
+	return !INPUTS_FIND(&call->inputs, INPUT_NO_RETRY, &count);
 }
 
 /* ---- responses ---- */
 
-static struct fact_charge guess_charge(struct trial *trial, const struct speeds_sums *sums)
+static struct input_charge guess_charge(struct trial *trial, const struct speeds_sums *sums)
 {
 	struct model_call *call = trial->call;
 	const struct usage media = recall_media_most(call);
 	uint64_t usual = speeds_answer_tokens(sums ? sums : &trial->replay->speeds.all);
 	uint64_t most = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
-	struct fact_charge charge = {
+	struct input_charge charge = {
 		.prompt_tokens = recall_prompt_tokens(call), .images = media.images, .characters = media.characters};
 
 	if (payload_wants_text(&call->payload))
 		charge.completion_tokens = most ? MIN(most, usual) : usual;
-	call->facts.assumed = true;
+	call->inputs.assumed = true;
 	return charge;
 }
 
@@ -169,8 +169,8 @@ static void serve(struct trial *trial)
 	const struct speeds_sums *sums = speeds_of(&trial->replay->speeds, trial->latest->option);
 	const struct outcome *past = &trial->result->past;
 	struct outcome *outcome = &trial->result->what_if;
-	struct fact_charge charge = replay_charge_of(trial->receipt);
-	bool noted = FACTS_FIRST(&trial->call->facts, FACT_CHARGE, &charge);
+	struct input_charge charge = replay_charge_of(trial->receipt);
+	bool noted = INPUTS_FIRST(&trial->call->inputs, INPUT_CHARGE, &charge);
 	bool moved = trial->unanswered || (past->status == 200 && !outcome_same_place(past, outcome));
 
 	if (trial->unanswered)
@@ -185,7 +185,7 @@ static void serve(struct trial *trial)
 	trial->result->without_history = moved && !sums;
 	if (moved)
 		outcome->latency_ns = trial->lost_ns + charge.took_ns;
-	else if (facts_have(&trial->call->facts, FACT_HEDGED))
+	else if (inputs_have(&trial->call->inputs, INPUT_HEDGED))
 		outcome->latency_ns = past->latency_ns;
 	else
 		outcome->latency_ns = past->latency_ns - MIN(trial->past_lost_ns - trial->lost_ns, past->latency_ns);
@@ -209,9 +209,9 @@ static bool admit(struct trial *trial, const struct candidate *candidate)
 {
 	struct model_call *call = trial->call;
 	const struct limit_subject *subject = credential_subject(call, candidate);
-	struct fact_skip skip = {.deployment = plan_attempt_name(candidate)};
+	struct input_skip skip = {.deployment = plan_attempt_name(candidate)};
 
-	if (FACTS_FIND(&call->facts, FACT_SKIP, &skip)) {
+	if (INPUTS_FIND(&call->inputs, INPUT_SKIP, &skip)) {
 		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
 		return false;
 	}
@@ -239,7 +239,7 @@ enum call_step replay_attempts(
 	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result)
 {
 	struct trial trial = {.replay = replay, .call = call, .receipt = receipt, .result = result};
-	const struct fact_failure *failure = NULL;
+	const struct input_failure *failure = NULL;
 	const struct candidate *candidate;
 
 	read_failures(&trial);

@@ -206,7 +206,7 @@ static int64_t balance_level(const struct line *line, const struct model_call *c
 	struct balance_meter *balance = line->meter;
 	uint64_t credit_nusd;
 
-	if (FACTS_FIRST(&call->facts, FACT_CREDIT, &credit_nusd))
+	if (INPUTS_FIRST(&call->inputs, INPUT_CREDIT, &credit_nusd))
 		balance->credit_nusd = credit_nusd;
 	return add_nusd(balance->used_nusd, balance->reserved_nusd);
 }
@@ -223,7 +223,7 @@ static int64_t balance_amount(const struct line *line, const struct outcome *out
 	return outcome->hosted ? outcome->cost_nusd : 0;
 }
 
-/* The balance has today's credit until a call's facts show the credit at that time. */
+/* The balance has today's credit until a call's inputs show the credit at that time. */
 static int balance_open(const struct line *line, const struct model_call *call, const struct meters *meters)
 {
 	const struct scan_counter name = {COUNTER_HOSTED, slice_of_string(call->request->key->workspace), SLICE("")};
@@ -367,11 +367,11 @@ static int64_t drift_of(const struct line *line, uint64_t now_ns)
 
 static int64_t shift_of(const struct line *line, const struct model_call *call)
 {
-	struct fact_level noted = {.line = line->name};
+	struct input_level noted = {.line = line->name};
 	int64_t level = line->type->level(line, call);
 	__int128 past = (__int128)level - drift_of(line, request_now_ns(call->request));
 
-	FACTS_FIND(&call->facts, FACT_LEVEL, &noted);
+	INPUTS_FIND(&call->inputs, INPUT_LEVEL, &noted);
 	if (noted.least && past < noted.least)
 		return (int64_t)MIN(noted.least - past, INT64_MAX / 2);
 	if (noted.below && past >= noted.below)
@@ -382,7 +382,7 @@ static int64_t shift_of(const struct line *line, const struct model_call *call)
 bool lines_are_noted(const struct lines *lines)
 {
 	for (unsigned i = 0; i < lines->count; i++)
-		if (FACTS_FIND(&lines->call->facts, FACT_LEVEL, &(struct fact_level){.line = lines->list[i].name}))
+		if (INPUTS_FIND(&lines->call->inputs, INPUT_LEVEL, &(struct input_level){.line = lines->list[i].name}))
 			return true;
 	return false;
 }

@@ -75,7 +75,7 @@ static void advance(struct replay *replay, uint64_t wall_ns)
 }
 
 /* Returns NULL if out of memory. */
-/* A tool or HTTP call has no facts, so it is only booked, for which any kind of call will do. */
+/* A tool or HTTP call has no inputs, so it is only booked, for which any kind of call will do. */
 static enum api api_of(const struct receipt *receipt)
 {
 	return receipt->api == API_ENDPOINT || !api_calls_models(receipt->api) ? API_CHAT_COMPLETIONS : receipt->api;
@@ -232,7 +232,7 @@ static void skip_too_dear(struct replay *replay, struct model_call *call)
 	struct limit_request *key = &call->base.limits.key;
 	struct plan *plan = &call->plan;
 
-	for (unsigned turn = 0; key->ask.price_count > 1 && facts_have(&call->facts, FACT_LEVEL); turn++) {
+	for (unsigned turn = 0; key->ask.price_count > 1 && inputs_have(&call->inputs, INPUT_LEVEL); turn++) {
 		const struct lines lines = lines_of(&replay->meters, call, key->subject, level_turn(turn));
 		bool too_dear;
 
@@ -251,7 +251,7 @@ static void skip_too_dear(struct replay *replay, struct model_call *call)
 
 static enum call_step plan_and_reserve(struct replay *replay, struct model_call *call)
 {
-	bool hit = facts_have(&call->facts, FACT_CACHED) && plan_survey(&call->base) == CALL_NEXT &&
+	bool hit = inputs_have(&call->inputs, INPUT_CACHED) && plan_survey(&call->base) == CALL_NEXT &&
 		   serve_from_cache(call);
 	enum call_step next = hit ? CALL_NEXT : step_plan(&call->base);
 
@@ -260,7 +260,7 @@ static enum call_step plan_and_reserve(struct replay *replay, struct model_call 
 	if (next != CALL_NEXT)
 		return next;
 	replay_guess_output(call, call->base.limits.key.subject, 0);
-	if (facts_have(&call->facts, FACT_RATES_FIRST) && probe(call, 0) == CALL_REFUSE)
+	if (inputs_have(&call->inputs, INPUT_RATES_FIRST) && probe(call, 0) == CALL_REFUSE)
 		return CALL_REFUSE;
 	skip_too_dear(replay, call);
 	return step_limit_key(&call->base);
@@ -296,9 +296,9 @@ static void run_steps(
 static int run(struct replay *replay, struct rerun *rerun, const struct receipt *receipt, struct replay_result *result)
 {
 	struct model_call *call = rerun->call;
-	struct fact_request request = {0};
+	struct input_request request = {0};
 
-	FACTS_FIRST(&call->facts, FACT_REQUEST, &request);
+	INPUTS_FIRST(&call->inputs, INPUT_REQUEST, &request);
 	if (request.flags & REQUEST_SHADOW) {
 		rerun->shadow.kind = &rerun->shadow_kind; /* no name, since its tag is among the receipt's tags */
 		call->shadow = &rerun->shadow;
@@ -314,16 +314,16 @@ static int run(struct replay *replay, struct rerun *rerun, const struct receipt 
 	lines_shift(&rerun->lines);
 	run_steps(replay, call, receipt, result);
 	lines_shift_back(&rerun->lines);
-	result->assumed = call->facts.assumed;
+	result->assumed = call->inputs.assumed;
 	return 0;
 }
 
 /* ---- receipts that keep their decision ---- */
 
-/* A receipt without facts does not show how many images or how much audio was bought, so media keep their cost. */
+/* A receipt without inputs does not show how many images or how much audio was bought, so media keep their cost. */
 static void price_anew(struct model_call *call, const struct receipt *receipt, struct outcome *outcome)
 {
-	const struct fact_charge charge = replay_charge_of(receipt);
+	const struct input_charge charge = replay_charge_of(receipt);
 	struct candidate place;
 
 	if (!outcome->tokens || payload_is_media(&call->payload) || !find_place(call, outcome, &place))
@@ -376,16 +376,16 @@ static int decide(
 	struct model_call *call = rerun->call;
 	int refusal = find_caller(replay, rerun, receipt);
 	/* The call may end after the receipt is gone. */
-	struct slice facts = receipt->facts.data ? arena_copy(&rerun->request.arena, receipt->facts) : SLICE_NONE;
+	struct slice inputs = receipt->facts.data ? arena_copy(&rerun->request.arena, receipt->facts) : SLICE_NONE;
 
 	if (refusal < 0)
 		return refusal;
-	if (receipt->facts.data && !facts.data)
+	if (receipt->facts.data && !inputs.data)
 		return -ENOMEM;
-	result->replayed = facts_load(&call->facts, facts);
+	result->replayed = inputs_load(&call->inputs, inputs);
 	if (!result->replayed)
 		price_anew(call, receipt, &result->what_if);
-	if (!facts_have(&call->facts, FACT_REQUEST) || receipt->requested_model.size >= OUTCOME_NAME_BYTES ||
+	if (!inputs_have(&call->inputs, INPUT_REQUEST) || receipt->requested_model.size >= OUTCOME_NAME_BYTES ||
 		slice_equal(receipt->error.scope, SLICE("run")))
 		book(replay, rerun, &result->what_if);
 	else if (refusal)

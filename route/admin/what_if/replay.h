@@ -1,6 +1,6 @@
 /*
  * Rebuilds a call from a receipt, and runs it through the gateway's own steps from the plan to the settlement. The
- * receipt's facts stand in for the request (route/serve/model/replay/recall.h) and the providers' responses
+ * receipt's inputs stand in for the request (route/serve/model/replay/recall.h) and the providers' responses
  * (attempts.c).
  */
 #ifndef ROUTE_ADMIN_WHAT_IF_REPLAY_H
@@ -20,7 +20,7 @@ struct replay {
 
 struct replay_result {
 	struct outcome past, what_if;
-	bool replayed; /* false if the receipt predates facts, and was only repriced */
+	bool replayed; /* false if the receipt predates inputs, and was only repriced */
 	bool assumed, without_history;
 };
 
@@ -33,7 +33,7 @@ void replay_fini(struct replay *replay);
 void replay_guess_output(const struct model_call *call, const struct limit_subject *subject, uint64_t deployment);
 enum call_step replay_attempts(
 	struct replay *replay, struct model_call *call, const struct receipt *receipt, struct replay_result *result);
-void replay_charge(struct model_call *call, const struct candidate *candidate, const struct fact_charge *charge);
-struct fact_charge replay_charge_of(const struct receipt *receipt);
+void replay_charge(struct model_call *call, const struct candidate *candidate, const struct input_charge *charge);
+struct input_charge replay_charge_of(const struct receipt *receipt);
 
 #endif

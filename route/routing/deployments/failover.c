@@ -111,10 +111,10 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 	size_t id_bytes = strlen(provider->name) + sizeof("/") + strlen(upstream);
 	struct model_settings *model = config_alloc(walk.memory, 1, sizeof(*model));
 	char *id = config_alloc(walk.memory, id_bytes, 1);
-	struct model_facts facts;
+	struct catalog_model facts;
 
 	config_report_init(&report, walk.memory);
-	settings_catalog_facts(&walk, catalog_built_in, catalog_provider_of(provider), upstream, &facts);
+	settings_catalog_model(&walk, catalog_built_in, catalog_provider_of(provider), upstream, &facts);
 	if (walk.memory->failed)
 		return false;
 	snprintf(id, id_bytes, "%s/%s", provider->name, upstream);
@@ -127,7 +127,7 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 		.prompt_cache = failover->replaces->prompt_cache,
 		.hosted = failover->replaces->hosted};
 	if (facts.served) {
-		model_facts_locate(&facts, provider);
+		catalog_model_locate(&facts, provider);
 		model->price = facts.price;
 		model->context_window = facts.context_window;
 		model->max_output_tokens = facts.traits.max_output_tokens;

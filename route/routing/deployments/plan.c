@@ -106,14 +106,14 @@ static void offer_last_resort(struct plan *plan, const struct candidate *candida
 	plan->last_resort.last_resort = true;
 }
 
-static struct fact_health read_health(
+static struct input_health read_health(
 	const struct plan_request *r, const struct deployment_option *option, uint64_t *until_ns)
 {
 	const struct breaker *breaker = &option->of->health.states[r->shard].breaker;
-	struct fact_health health = {.verdict = judge_state(r, option, false, until_ns)};
+	struct input_health health = {.verdict = judge_state(r, option, false, until_ns)};
 
 	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
-		health = (struct fact_health){.verdict = VERDICT_COOLING, .last_resort = true};
+		health = (struct input_health){.verdict = VERDICT_COOLING, .last_resort = true};
 		*until_ns = guessed_until_ns(r, option->of);
 	} else if (health.verdict == VERDICT_COOLING) {
 		const struct cooling *cooling = &option->of->states[r->shard].cooling;
@@ -130,16 +130,16 @@ static struct fact_health read_health(
 		return health;
 	health.ends = *until_ns > r->now_ns;
 	health.deployment = plan_fact_name(option);
-	FACTS_NOTE(r->facts, FACT_HEALTH, &health);
+	INPUTS_NOTE(r->facts, INPUT_HEALTH, &health);
 	return health;
 }
 
-static struct fact_health recall_health(
+static struct input_health recall_health(
 	const struct plan_request *r, const struct deployment_option *option, uint64_t *until_ns)
 {
-	struct fact_health health = {.deployment = plan_fact_name(option)};
+	struct input_health health = {.deployment = plan_fact_name(option)};
 
-	FACTS_FIND(r->facts, FACT_HEALTH, &health);
+	INPUTS_FIND(r->facts, INPUT_HEALTH, &health);
 	health.verdict %= VERDICT_COUNT;
 	*until_ns = r->now_ns + health.ends;
 	return health;
@@ -148,7 +148,7 @@ static struct fact_health recall_health(
 static enum receipt_verdict judge_health(struct plan *plan, const struct plan_request *r, struct candidate *candidate)
 {
 	uint64_t until_ns;
-	const struct fact_health health = r->facts->replayed ? recall_health(r, candidate->option, &until_ns)
+	const struct input_health health = r->facts->replayed ? recall_health(r, candidate->option, &until_ns)
 							     : read_health(r, candidate->option, &until_ns);
 
 	candidate->probe_due = health.probe_due;
@@ -203,16 +203,16 @@ static struct balance_option balance_option_of(const struct plan_request *r, con
 		d->states[r->shard].ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
 	const struct balance_option now =
 		health_balance_option(&d->health.states[r->shard], candidate->option->weight, ewma, r->now_ns);
-	struct fact_load load = {.deployment = plan_fact_name(candidate->option),
+	struct input_load load = {.deployment = plan_fact_name(candidate->option),
 		.latency_ns = ewma->value_ns,
 		.age_ns = ewma->value_ns ? r->now_ns - MIN(ewma->sampled_ns, r->now_ns) : 0,
 		.in_flight = now.in_flight,
 		.cold_percent = 100 - now.warm_percent};
 
 	if (r->facts->replayed)
-		FACTS_FIND(r->facts, FACT_LOAD, &load);
+		INPUTS_FIND(r->facts, INPUT_LOAD, &load);
 	else
-		FACTS_NOTE(r->facts, FACT_LOAD, &load);
+		INPUTS_NOTE(r->facts, INPUT_LOAD, &load);
 	return (struct balance_option){.weight = now.weight,
 		.ewma = {load.latency_ns, r->now_ns - load.age_ns},
 		.in_flight = (uint32_t)load.in_flight,
@@ -230,7 +230,7 @@ static void balance(const struct plan_request *r, struct choice *choice, unsigne
 		return;
 	for (unsigned i = 0; i < count; i++)
 		options[i] = balance_option_of(r, &choice->candidates[i]);
-	rand_seed(&rand, r->seed ^ facts_name(slice_of_string(choice->model->id)));
+	rand_seed(&rand, r->seed ^ input_name(slice_of_string(choice->model->id)));
 	move_up(choice->candidates, balance_choose(options, count, &rand, r->now_ns), 0);
 }
 
@@ -250,8 +250,8 @@ static uint64_t affinity_of(const struct plan_request *r)
 {
 	uint64_t hash = XXH3_64bits(r->conversation.data, r->conversation.size) & UINT16_MAX;
 
-	if (!FACTS_FIRST(r->facts, FACT_AFFINITY, &hash))
-		FACTS_NOTE(r->facts, FACT_AFFINITY, &hash);
+	if (!INPUTS_FIRST(r->facts, INPUT_AFFINITY, &hash))
+		INPUTS_NOTE(r->facts, INPUT_AFFINITY, &hash);
 	return XXH3_64bits(&hash, sizeof(hash));
 }
 
@@ -342,7 +342,7 @@ void plan_model(struct plan *plan, const struct plan_request *r, const struct mo
 	judge_span(plan, r, &choice, deployment_connection_options(r->view, index, r->workspace));
 	judge_span(plan, r, &choice, deployment_common_options(r->view, index));
 	own = fill_first(&choice);
-	if (own > 1 && (r->conversation.size || facts_have(r->facts, FACT_AFFINITY)))
+	if (own > 1 && (r->conversation.size || inputs_have(r->facts, INPUT_AFFINITY)))
 		keep_together(r, &choice, own);
 	else
 		balance(r, &choice, own ? own : choice.count);
@@ -379,7 +379,7 @@ void plan_stay(struct plan *plan, const struct plan_request *r, uint32_t credent
 		if (candidates[i].option->of->credential->number == credential) {
 			uint64_t name = plan_fact_name(candidates[i].option);
 
-			FACTS_NOTE(r->facts, FACT_STAYED, &name);
+			INPUTS_NOTE(r->facts, INPUT_STAYED, &name);
 			move_up(candidates, i, 0);
 			return;
 		}

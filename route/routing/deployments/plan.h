@@ -6,7 +6,7 @@
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
 #define ROUTE_ROUTING_DEPLOYMENTS_PLAN_H
 
-#include "route/routing/facts/facts.h"
+#include "route/routing/replay_inputs/replay_inputs.h"
 #include "route/routing/deployments/deployments.h"
 #include "store/receipt.h"
 
@@ -30,7 +30,7 @@ struct plan_request {
 	unsigned shard; /* whose states */
 	uint64_t now_ns;
 	uint64_t seed; /* of all that is drawn */
-	struct facts *facts;
+	struct replay_inputs *facts;
 	enum api api;
 	bool stream;
 	uint64_t tokens;       /* about what it takes */
@@ -62,13 +62,13 @@ struct plan { /* plan_begin() empties it */
 /* Of the deployment, for its state. */
 static inline uint64_t plan_fact_name(const struct deployment_option *option)
 {
-	return facts_name(slice_of_string(option->of->name));
+	return input_name(slice_of_string(option->of->name));
 }
 
 /* For an attempt: two models of a plan may share a deployment. */
 static inline uint64_t plan_attempt_name(const struct candidate *candidate)
 {
-	return (plan_fact_name(candidate->option) ^ facts_name(slice_of_string(candidate->model->id))) | 1;
+	return (plan_fact_name(candidate->option) ^ input_name(slice_of_string(candidate->model->id))) | 1;
 }
 
 void plan_begin(struct plan *plan);

@@ -38,11 +38,11 @@ static void charge(struct mcp_call *call)
 static void note_end(struct mcp_call *call)
 {
 	struct mcp_upstream *upstream = &call->upstream;
-	const struct mcp_exchange_facts *facts = mcp_exchange_facts(upstream->exchange);
+	const struct mcp_exchange_report *report = mcp_exchange_report(upstream->exchange);
 
-	if (!upstream->was_reached && facts->sent_ns > call->request->received_ns)
-		call->base.overhead_ns = facts->sent_ns - call->request->received_ns;
-	upstream->was_reached |= facts->sent;
+	if (!upstream->was_reached && report->sent_ns > call->request->received_ns)
+		call->base.overhead_ns = report->sent_ns - call->request->received_ns;
+	upstream->was_reached |= report->sent;
 	upstream->is_running = false;
 }
 
@@ -53,7 +53,7 @@ void mcp_stop_exchange(struct mcp_call *call)
 		return;
 	mcp_exchange_cancel(call->upstream.exchange);
 	note_end(call);
-	if (call->base.outcome == OUTCOME_ABANDONED && mcp_exchange_facts(call->upstream.exchange)->sent)
+	if (call->base.outcome == OUTCOME_ABANDONED && mcp_exchange_report(call->upstream.exchange)->sent)
 		charge(call);
 }
 
@@ -178,7 +178,7 @@ static void on_message(void *owner, const struct mcp_message *message)
 		relayed = json_document(json);
 	else if (mcp_client_is_legacy(call))
 		relayed = mcp_relay_to_legacy(
-			call, &call->request->arena, &mcp_exchange_facts(call->upstream.exchange)->session, message);
+			call, &call->request->arena, &mcp_exchange_report(call->upstream.exchange)->session, message);
 	if (relayed.data)
 		mcp_send_event(call, relayed);
 }

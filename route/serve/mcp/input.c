@@ -46,7 +46,7 @@ bool mcp_client_can_answer(const struct mcp_call *call, enum mcp_method method, 
 
 static bool ask_legacy_client(struct mcp_call *call, const struct mcp_message *request)
 {
-	const struct mcp_server_session *session = &mcp_exchange_facts(call->upstream.exchange)->session;
+	const struct mcp_server_session *session = &mcp_exchange_report(call->upstream.exchange)->session;
 	struct slice relayed = mcp_relay_to_legacy(call, &call->request->arena, session, request);
 
 	return relayed.data && mcp_send_event(call, relayed);
@@ -66,7 +66,7 @@ void mcp_take_server_request(struct mcp_call *call, const struct mcp_message *re
 	}
 	refusal = mcp_error_write(&call->request->arena, request->id, &error);
 	if (refusal.data)
-		mcp_send_to_session(call, &mcp_exchange_facts(exchange)->session, refusal);
+		mcp_send_to_session(call, &mcp_exchange_report(exchange)->session, refusal);
 	else
 		mcp_break(call, api_error_no_memory());
 }

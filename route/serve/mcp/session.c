@@ -222,7 +222,7 @@ static struct slice seal_session(struct mcp_call *call)
 	count = p.at;
 	pack_u8(&p, 0);
 	for (unsigned i = 0; i < call->fanout->count; i++) {
-		const struct mcp_server_session *session = &mcp_exchange_facts(call->fanout->exchanges[i])->session;
+		const struct mcp_server_session *session = &mcp_exchange_report(call->fanout->exchanges[i])->session;
 		struct packer longer = p;
 
 		pack_server_session(&longer, session);

@@ -24,12 +24,12 @@ static void note_progress(struct mcp_exchange *exchange)
 {
 	const struct mcp_transfer *transfer = &exchange->transfer;
 
-	exchange->facts.status = transfer->status;
+	exchange->report.status = transfer->status;
 	if (exchange->phase != ASKING)
 		return;
-	exchange->facts.sent = mcp_transfer_was_sent(transfer);
-	exchange->facts.sent_ns = transfer->call.sent_ns;
-	exchange->facts.head_received_ns = transfer->call.head_received_ns;
+	exchange->report.sent = mcp_transfer_was_sent(transfer);
+	exchange->report.sent_ns = transfer->call.sent_ns;
+	exchange->report.head_received_ns = transfer->call.head_received_ns;
 }
 
 static void end(struct mcp_exchange *exchange)
@@ -37,8 +37,8 @@ static void end(struct mcp_exchange *exchange)
 	struct timers *timers = mcp_timers(exchange->server->own);
 
 	note_progress(exchange);
-	if (exchange->phase == CONFIRMING && exchange->facts.session.id.size)
-		mcp_errand_delete(exchange->server, &exchange->facts.session);
+	if (exchange->phase == CONFIRMING && exchange->report.session.id.size)
+		mcp_errand_delete(exchange->server, &exchange->report.session);
 	mcp_handshake_give_up_claim(exchange);
 	exchange->phase = ENDED;
 	timer_disarm(timers, &exchange->deadline);
@@ -61,12 +61,12 @@ void mcp_exchange_cancel(struct mcp_exchange *exchange)
 	if (!exchange || exchange->phase == ENDED)
 		return;
 	note_progress(exchange);
-	if (exchange->facts.sent && is_legacy(exchange) && !asks(exchange, MCP_LISTEN)) {
+	if (exchange->report.sent && is_legacy(exchange) && !asks(exchange, MCP_LISTEN)) {
 		text_literal(&notice,
 			"{\"jsonrpc\":\"2.0\",\"method\":\"notifications/cancelled\",\"params\":{\"requestId\":");
-		text_add(&notice, exchange->facts.id);
+		text_add(&notice, exchange->report.id);
 		text_literal(&notice, "}}");
-		mcp_errand_post(exchange->server, &exchange->facts.session, text_slice(&notice));
+		mcp_errand_post(exchange->server, &exchange->report.session, text_slice(&notice));
 	}
 	end(exchange);
 }
@@ -115,9 +115,9 @@ static struct slice draw_id(const struct mcp_exchange *exchange, char memory[ID_
 static void post(struct mcp_exchange *exchange, enum phase phase, const struct mcp_request *request)
 {
 	struct mcp_outgoing outgoing = {.method = HTTP_POST,
-		.session = exchange->facts.session,
+		.session = exchange->report.session,
 		.request = request,
-		.id = phase == CONFIRMING ? SLICE_NONE : exchange->facts.id,
+		.id = phase == CONFIRMING ? SLICE_NONE : exchange->report.id,
 		.once = request->method == MCP_TOOLS_CALL};
 
 	/* No id may be used twice in a session. */
@@ -140,9 +140,9 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 static void get(struct mcp_exchange *exchange, enum phase phase)
 {
 	const struct mcp_outgoing outgoing = {.method = HTTP_GET,
-		.session = exchange->facts.session,
-		.id = asks(exchange, MCP_LISTEN) ? SLICE_NONE : exchange->facts.id,
-		.body = exchange->facts.session.id.data ? SLICE("") : SLICE_NONE,
+		.session = exchange->report.session,
+		.id = asks(exchange, MCP_LISTEN) ? SLICE_NONE : exchange->report.id,
+		.body = exchange->report.session.id.data ? SLICE("") : SLICE_NONE,
 		.resumes = phase == RESUMING};
 
 	exchange->phase = phase;
@@ -200,7 +200,7 @@ static void ask_again(struct mcp_exchange *exchange, bool is_for_revision)
 
 	mcp_handshake_forget(exchange, is_for_revision);
 	exchange->phase = PREPARING;
-	exchange->facts.sent = false;
+	exchange->report.sent = false;
 	if (!knew_better && exchange->refusals++ < REFUSALS_MAX)
 		mcp_handshake_advance(exchange);
 	else
@@ -253,7 +253,7 @@ static void answered(struct mcp_exchange *exchange, const struct mcp_message *re
 	const struct mcp_transfer *transfer = &exchange->transfer;
 	/* A 404 for a GET may only mean that the server has no stream, so it says nothing of the session. */
 	bool may_be_unread = transfer->outgoing.method == HTTP_POST && !has_code(response, MCP_METHOD_NOT_FOUND) &&
-			     (transfer->status == 400 || (transfer->status == 404 && exchange->facts.session.id.size));
+			     (transfer->status == 400 || (transfer->status == 404 && exchange->report.session.id.size));
 
 	if (may_be_unread && has_code(response, MCP_UNSUPPORTED_VERSION))
 		ask_again(exchange, true);
@@ -311,7 +311,7 @@ void mcp_exchange_refuse(struct mcp_exchange *exchange, const struct mcp_message
 	if (message->kind != MCP_REQUEST || !is_legacy(exchange))
 		return;
 	mcp_error_print(&reply, message->id, &error);
-	mcp_errand_post(exchange->server, &exchange->facts.session, text_or(&reply, SLICE_NONE));
+	mcp_errand_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
 }
 
 static void answer_ping(struct mcp_exchange *exchange, struct slice id)
@@ -322,7 +322,7 @@ static void answer_ping(struct mcp_exchange *exchange, struct slice id)
 	text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");
 	text_add(&reply, id);
 	text_char(&reply, '}');
-	mcp_errand_post(exchange->server, &exchange->facts.session, text_or(&reply, SLICE_NONE));
+	mcp_errand_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
 }
 
 static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)
@@ -371,7 +371,7 @@ struct mcp_exchange *mcp_exchange_open(struct mcp_server *server, struct arena *
 	exchange->ask = *ask;
 	exchange->handler = handler;
 	exchange->owner = owner;
-	exchange->facts.id = draw_id(exchange, exchange->id);
+	exchange->report.id = draw_id(exchange, exchange->id);
 	timer_init(&exchange->deadline, on_deadline);
 	timer_init(&exchange->wake, on_wake);
 	mcp_exchange_set_timeout(exchange, ask->timeout_ns);
@@ -406,7 +406,7 @@ void mcp_exchange_set_timeout(struct mcp_exchange *exchange, uint64_t wait_ns)
 			mcp_now_ns(server->own) + (wait_ns ? wait_ns : server->settings->upstream.timeout_ns));
 }
 
-const struct mcp_exchange_facts *mcp_exchange_facts(const struct mcp_exchange *exchange)
+const struct mcp_exchange_report *mcp_exchange_report(const struct mcp_exchange *exchange)
 {
-	return &exchange->facts;
+	return &exchange->report;
 }

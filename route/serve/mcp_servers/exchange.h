@@ -68,7 +68,7 @@ struct mcp_ask {
 	uint64_t timeout_ns;        /* from the start to the response; 0: the server's timeout_ms */
 };
 
-struct mcp_exchange_facts {
+struct mcp_exchange_report {
 	bool sent;                         /* the server may have acted on the request */
 	unsigned status;                   /* of its last HTTP response; 0: none */
 	struct mcp_server_session session; /* has the server's revision, even without an id */
@@ -93,7 +93,7 @@ void mcp_exchange_resume(struct mcp_exchange *exchange);
 /* Gives the server `wait_ns` from now, as while it waits for a person's answer. 0: its timeout_ms. */
 void mcp_exchange_set_timeout(struct mcp_exchange *exchange, uint64_t wait_ns);
 
-const struct mcp_exchange_facts *mcp_exchange_facts(const struct mcp_exchange *exchange); /* also after the end */
+const struct mcp_exchange_report *mcp_exchange_report(const struct mcp_exchange *exchange); /* also after the end */
 
 /* Posts a copy of a response or notification into a session, from any shard or node. It outlives the request. */
 void mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,

@@ -24,7 +24,7 @@ struct mcp_exchange {
 	struct mcp_ask ask;
 	const struct mcp_exchange_handler *handler;
 	void *owner;
-	struct mcp_exchange_facts facts;
+	struct mcp_exchange_report report;
 	struct mcp_request own_request; /* of the handshake, or the check */
 	enum phase phase;
 	struct timer deadline, wake;
@@ -37,7 +37,7 @@ struct mcp_exchange {
 
 static inline bool is_legacy(const struct mcp_exchange *exchange)
 {
-	return mcp_is_legacy(exchange->facts.session.revision);
+	return mcp_is_legacy(exchange->report.session.revision);
 }
 
 static inline bool asks(const struct mcp_exchange *exchange, enum mcp_method method)
@@ -50,7 +50,7 @@ static inline bool has_code(const struct mcp_message *response, int32_t code)
 	return response && response->kind == MCP_ERROR && response->code == code;
 }
 
-/* exchange.c. The first two send the caller's request, or one of the gateway's, in `facts.session`. */
+/* exchange.c. The first two send the caller's request, or one of the gateway's, in `report.session`. */
 void mcp_exchange_ask(struct mcp_exchange *exchange);
 void mcp_exchange_post_own(struct mcp_exchange *exchange, enum phase phase, enum mcp_method method);
 void mcp_exchange_wake_after(struct mcp_exchange *exchange, uint64_t wait_ns);
@@ -62,7 +62,7 @@ void mcp_handshake_advance(struct mcp_exchange *exchange);
 void mcp_handshake_continue(struct mcp_exchange *exchange, const struct mcp_message *response);
 void mcp_handshake_give_up_claim(struct mcp_exchange *exchange);
 
-/* The server has refused `facts.session`. Where that has no id, the revision was wrong in any case. */
+/* The server has refused `report.session`. Where that has no id, the revision was wrong in any case. */
 void mcp_handshake_forget(struct mcp_exchange *exchange, bool revision_too);
 
 #endif

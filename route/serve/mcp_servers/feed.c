@@ -25,7 +25,7 @@ static void change(struct mcp_feed *feed, bool is_open)
 
 static void lose(struct mcp_feed *feed)
 {
-	unsigned status = feed->exchange ? mcp_exchange_facts(feed->exchange)->status : 0;
+	unsigned status = feed->exchange ? mcp_exchange_report(feed->exchange)->status : 0;
 	bool has_lasted = feed->is_open && mcp_now_ns(feed->server->own) - feed->opened_ns > PAUSE_MAX_NS;
 
 	change(feed, false);
@@ -150,7 +150,7 @@ bool mcp_feed_set_uris(struct mcp_feed *feed, struct slice uris)
 		return false;
 	if (uris.size)
 		memcpy(copy, uris.data, uris.size);
-	if (!feed->is_open || !mcp_is_legacy(mcp_exchange_facts(feed->exchange)->session.revision)) {
+	if (!feed->is_open || !mcp_is_legacy(mcp_exchange_report(feed->exchange)->session.revision)) {
 		mcp_exchange_cancel(feed->exchange);
 		feed->is_open = feed->was_tried = false;
 		feed->subscribed_bytes = 0;

@@ -104,7 +104,7 @@ static void finish(struct mcp_fetch *fetch, const char *problem)
 	if (problem) {
 		mcp_list_give(result->list);
 		result->list = NULL;
-		result->status = fetch->exchange ? mcp_exchange_facts(fetch->exchange)->status : 0;
+		result->status = fetch->exchange ? mcp_exchange_report(fetch->exchange)->status : 0;
 		if (mcp_server_cached(server, fetch->kind)->problem != problem)
 			warn(fetch, "an MCP server gave no list", SLICE_NONE, problem);
 	}

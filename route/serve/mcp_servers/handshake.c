@@ -17,7 +17,7 @@ void mcp_handshake_give_up_claim(struct mcp_exchange *exchange)
 /* An id that cannot be copied has NULL data, which fails the next request. */
 static void use(struct mcp_exchange *exchange, enum mcp_revision revision, struct slice id)
 {
-	exchange->facts.session = (struct mcp_server_session){
+	exchange->report.session = (struct mcp_server_session){
 		exchange->server->tag, revision, id.size ? arena_copy(exchange->transfer.access.arena, id) : SLICE("")};
 }
 
@@ -169,7 +169,7 @@ static void initialized(struct mcp_exchange *exchange, const struct mcp_message 
 
 static void confirmed(struct mcp_exchange *exchange)
 {
-	const struct mcp_server_session session = exchange->facts.session;
+	const struct mcp_server_session session = exchange->report.session;
 	struct mcp_shared *shared = exchange->server->shared;
 
 	if (exchange->transfer.status >= 300) {
@@ -198,7 +198,7 @@ void mcp_handshake_continue(struct mcp_exchange *exchange, const struct mcp_mess
 void mcp_handshake_forget(struct mcp_exchange *exchange, bool revision_too)
 {
 	const struct mcp_server_session *brought = mcp_caller_session(exchange->ask.caller, exchange->server);
-	struct slice id = exchange->facts.session.id;
+	struct slice id = exchange->report.session.id;
 
 	if (id.size)
 		mcp_sessions_forget(exchange->server, exchange->ask.caller, id);

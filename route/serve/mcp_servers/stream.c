@@ -169,7 +169,7 @@ static bool on_feed_message(struct mcp_feed *feed, const struct mcp_message *mes
 {
 	struct mcp_stream *stream = feed->owner;
 	const struct json_parser *json = stream->request->worker->json;
-	const struct mcp_server_session *session = &mcp_exchange_facts(feed->exchange)->session;
+	const struct mcp_server_session *session = &mcp_exchange_report(feed->exchange)->session;
 	struct arena arena = scratch_of(stream);
 	struct slice event = SLICE_NONE, uri = mcp_string(json, message->body, SLICE("uri"));
 

@@ -118,7 +118,7 @@ static void on_response(void *owner, const struct mcp_message *response)
 	struct subscribing *own = owner;
 	struct request *request = own->request;
 
-	if (response->kind == MCP_RESULT || !mcp_is_legacy(mcp_exchange_facts(own->exchange)->session.revision))
+	if (response->kind == MCP_RESULT || !mcp_is_legacy(mcp_exchange_report(own->exchange)->session.revision))
 		note(own);
 	else
 		request_answer(request, 200, MEDIA_JSON,

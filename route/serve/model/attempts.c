@@ -148,9 +148,9 @@ static const struct attempt_sink sink = {
 
 /* ---- starting an attempt ---- */
 
-static void note_number(struct model_call *call, enum fact_kind kind, uint64_t number)
+static void note_number(struct model_call *call, enum input_kind kind, uint64_t number)
 {
-	FACTS_NOTE(&call->facts, kind, &number);
+	INPUTS_NOTE(&call->inputs, kind, &number);
 }
 
 /*
@@ -176,7 +176,7 @@ static bool take_retry_budget(struct model_call *call)
 	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
 		return true;
 	if (failure) /* else a hedge was refused */
-		note_number(call, FACT_NO_RETRY, call->attempts.count);
+		note_number(call, INPUT_NO_RETRY, call->attempts.count);
 	metric_add(&call->shard->metrics.retries_refused, 1);
 	return false;
 }
@@ -207,9 +207,9 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 
 static void note_skip(struct model_call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
-	const struct fact_skip skip = {plan_attempt_name(candidate), verdict};
+	const struct input_skip skip = {plan_attempt_name(candidate), verdict};
 
-	FACTS_NOTE(&call->facts, FACT_SKIP, &skip);
+	INPUTS_NOTE(&call->inputs, INPUT_SKIP, &skip);
 }
 
 /* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
@@ -246,7 +246,7 @@ static void launch_hedge(struct timer *timer)
 	candidate = hedge_candidate(call, first);
 	assert(call->base.step == CALL_AWAIT && attempt_is_running(first) && !first->committed);
 	if (first->state != ATTEMPT_COLLECTING && !call->shadow)
-		note_number(call, FACT_HEDGED, plan_attempt_name(first->candidate));
+		note_number(call, INPUT_HEDGED, plan_attempt_name(first->candidate));
 	if (!candidate || !may_make_another(call))
 		return;
 	call->attempts.next_candidate++;

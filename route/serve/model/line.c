@@ -192,7 +192,7 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	assets->line = line;
 	assets->batch_dialect = line->dialect;
 	if (line->option)
-		assets->credential = facts_name(slice_of_string(line->option->of->credential->name));
+		assets->credential = input_name(slice_of_string(line->option->of->credential->name));
 	call->assets = assets;
 	call->base.kind = &kind;
 	call->base.user = batch->user;

@@ -1,4 +1,4 @@
-/* The fields of a receipt that only model calls have, and the facts that a replay needs. */
+/* The fields of a receipt that only model calls have, and the inputs that a replay needs. */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/routing/routing.h"
@@ -45,12 +45,12 @@ static uint64_t failure_flags(const struct model_call *call, const struct attemp
 static void note_failure(struct model_call *call, const struct attempt *attempt)
 {
 	bool failed = attempt->state == ATTEMPT_FAILED;
-	const struct fact_failure fact = {.deployment = plan_attempt_name(attempt->candidate),
+	const struct input_failure input = {.deployment = plan_attempt_name(attempt->candidate),
 		.flags = failed ? failure_flags(call, attempt) : FAILED_OUTRUN,
 		.took_ns = request_now_ns(call->request) - attempt->started_ns,
 		.status = failed ? failure_error(&attempt->failure).status : 0};
 
-	FACTS_NOTE(&call->facts, FACT_FAILURE, &fact);
+	INPUTS_NOTE(&call->inputs, INPUT_FAILURE, &input);
 }
 
 void receipt_add_attempt(struct model_call *call, const struct attempt *attempt)
@@ -150,7 +150,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 	call_add_verdict(call, candidate->model, VERDICT_CHOSEN);
 }
 
-/* ---- its facts ---- */
+/* ---- its inputs ---- */
 
 /* False if the call ended for a reason in which no plan, price or limit of its key had a part. */
 static bool is_replayable(const struct model_call *call)
@@ -162,7 +162,7 @@ static bool is_replayable(const struct model_call *call)
 		return true;
 	if (call->base.outcome != OUTCOME_REFUSED)
 		return false;
-	if (facts_have(&call->facts, FACT_REFUSED))
+	if (inputs_have(&call->inputs, INPUT_REFUSED))
 		return !call->base.limits.only_counted || (status != 429 && status != 401);
 	/* The status is checked first: the owner shard may still be writing its reply to a call that was cut. */
 	return (status == 402 || status == 422 || status == 429) && key->asked && !key->answer.admitted;
@@ -172,7 +172,7 @@ static bool tokens_tell_charge(const struct model_call *call, const struct attem
 {
 	const struct usage *usage = &attempt->usage;
 
-	return call->base.outcome == OUTCOME_SERVED && !facts_have(&call->facts, FACT_EARLIER_CHARGE) &&
+	return call->base.outcome == OUTCOME_SERVED && !inputs_have(&call->inputs, INPUT_EARLIER_CHARGE) &&
 	       cost_is_plain(attempt) &&
 	       !(attempt->candidate->provider->gpu_price_per_hour_nusd | usage->cache_write_tokens | usage->images |
 		       usage->characters | usage->audio_ms | usage->web_searches | usage->searches | usage->tier |
@@ -180,14 +180,14 @@ static bool tokens_tell_charge(const struct model_call *call, const struct attem
 		       usage->image.completion_tokens);
 }
 
-static struct slice finish_facts(struct model_call *call)
+static struct slice finish_inputs(struct model_call *call)
 {
 	const struct limit_request *key = &call->base.limits.key;
 
 	if (!is_replayable(call))
 		return SLICE("");
 	if (call->bill.charged && !tokens_tell_charge(call, call->bill.charged))
-		bill_note_charge(call, FACT_CHARGE, call->bill.charged);
+		bill_note_charge(call, INPUT_CHARGE, call->bill.charged);
 	if (key->asked && !call->base.limits.only_counted) {
 		levels_note_rates(call, key, 0);
 		if (key->ask.price_count)
@@ -195,7 +195,7 @@ static struct slice finish_facts(struct model_call *call)
 	}
 	if (call->shadow && call->shadow->kind->note)
 		call->shadow->kind->note(call);
-	return slice_of(call->facts.bytes, call->facts.size);
+	return slice_of(call->inputs.bytes, call->inputs.size);
 }
 
 void model_fill_receipt(struct call *base)
@@ -215,7 +215,7 @@ void model_fill_receipt(struct call *base)
 	if (savings_may_apply(call))
 		savings_fill_receipt(call);
 	keep_content(call);
-	receipt->facts = finish_facts(call);
+	receipt->facts = finish_inputs(call);
 }
 
 enum call_step step_model_receipt(struct call *base)

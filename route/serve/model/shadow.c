@@ -103,20 +103,20 @@ static const struct model_settings *better_model(const struct model_call *call)
 static void compare(struct model_call *call)
 {
 	const struct model_call *original = call->shadow->original->handler;
-	struct fact_agreement agreement = {.model = facts_name(original->base.receipt.winner)};
+	struct input_agreement agreement = {.model = input_name(original->base.receipt.winner)};
 
 	if (call->base.outcome != OUTCOME_SERVED)
 		return;
 	agreement.permille = agreement_permille(*(struct slice *)call->shadow->user, text_of_answer(call));
-	FACTS_NOTE(&call->facts, FACT_AGREEMENT, &agreement);
+	INPUTS_NOTE(&call->inputs, INPUT_AGREEMENT, &agreement);
 }
 
 static void count(struct model_call *call)
 {
 	struct model_metrics *metrics = &call->shard->metrics;
-	struct fact_agreement agreement;
+	struct input_agreement agreement;
 
-	if (!FACTS_FIRST(&call->facts, FACT_AGREEMENT, &agreement)) {
+	if (!INPUTS_FIRST(&call->inputs, INPUT_AGREEMENT, &agreement)) {
 		metric_add(&metrics->shadows_failed, 1);
 		return;
 	}

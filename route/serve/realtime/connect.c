@@ -70,19 +70,19 @@ static void make_plan(struct realtime_session *session, struct plan *plan)
 {
 	struct request *request = session_request(session);
 	struct shard *shard = request->worker->shard;
-	struct facts facts = {.arena = &request->arena}; /* a session is not replayed, so these are dropped */
+	struct replay_inputs inputs = {.arena = &request->arena}; /* a session is not replayed, so these are dropped */
 	const struct plan_request wanted = {.view = request->snapshot->deployments,
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
 		.seed = rand_u64(&shard->rand),
-		.facts = &facts,
+		.facts = &inputs,
 		.api = API_REALTIME,
 		.residency = request->workspace ? request->workspace->residency : NULL,
 		.workspace = request->workspace ? request->workspace->id : NULL,
 		.judge = judge,
 		.context = request};
 
-	facts_begin(&facts);
+	inputs_begin(&inputs);
 	plan_begin(plan);
 	plan_model(plan, &wanted, session->model);
 	plan_end(plan);

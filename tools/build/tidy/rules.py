@@ -22,7 +22,7 @@ ORDERS = {
     "route": "types providers settings provider_auth oidc cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
     "route/metering": "money escrow limits cluster_limits runs",
-    "route/routing": "health facts deployments auto",
+    "route/routing": "health replay_inputs deployments auto",
     "route/control": "access tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails stored assets cache",
     "route/outputs": "cluster_hints notify telemetry sinks",

@@ -32,7 +32,7 @@ static const char yaml[] = "admin: { master_key: master-key-for-tests }\n"
 static struct settings *settings;
 static struct world *world;
 static struct review review;
-static struct facts facts;
+static struct replay_inputs inputs;
 static struct spending {
 	uint32_t first_day, end_day;
 	int64_t daily_nusd;
@@ -73,11 +73,11 @@ static struct receipt served(const char *model)
 		.prompt_tokens = 1000000};
 }
 
-static struct slice one_fact(enum fact_kind kind, uint64_t first, uint64_t second)
+static struct slice one_input(enum input_kind kind, uint64_t first, uint64_t second)
 {
-	facts_begin(&facts);
-	facts_note(&facts, kind, (uint64_t[]){first, second}, 2 * sizeof(uint64_t));
-	return slice_of(facts.bytes, facts.size);
+	inputs_begin(&inputs);
+	inputs_note(&inputs, kind, (uint64_t[]){first, second}, 2 * sizeof(uint64_t));
+	return slice_of(inputs.bytes, inputs.size);
 }
 
 /* Its estimate is 0 where there is none. */
@@ -114,10 +114,10 @@ static struct receipt asked(const char *model, int bucket)
 	struct receipt receipt = served(model);
 	uint64_t scored = (uint64_t)bucket;
 
-	one_fact(FACT_REQUEST, 100, 0);
+	one_input(INPUT_REQUEST, 100, 0);
 	if (bucket >= 0)
-		FACTS_NOTE(&facts, FACT_BUCKET, &scored);
-	receipt.facts = slice_of(facts.bytes, facts.size);
+		INPUTS_NOTE(&inputs, INPUT_BUCKET, &scored);
+	receipt.facts = slice_of(inputs.bytes, inputs.size);
 	receipt.strategy = SLICE("direct");
 	receipt.cache_status = SLICE("bypass");
 	receipt.provider_cost_nusd = traffic_cost_nusd(traffic_model(&review.traffic, receipt.model), &receipt);
@@ -137,8 +137,8 @@ static struct recommendation cheaper(unsigned shadows, unsigned agreed, unsigned
 		struct receipt shadow = served(i % 2 ? "small" : "large");
 
 		shadow.strategy = SLICE("shadow");
-		shadow.facts = one_fact(
-			FACT_AGREEMENT, facts_name(i % 2 ? SLICE("large") : SLICE("small")), i < agreed ? 800 : 799);
+		shadow.facts = one_input(
+			INPUT_AGREEMENT, input_name(i % 2 ? SLICE("large") : SLICE("small")), i < agreed ? 800 : 799);
 		add(1, shadow);
 	}
 	add(requests, asked("large", bucket));
@@ -189,13 +189,13 @@ static struct recommendation repeats(unsigned count, unsigned samples, unsigned 
 {
 	begin(false);
 	for (unsigned i = 0; i < count; i++) {
-		const struct fact_sketch sketch = {1, .whole = i >= samples ? 0
-							       : contents   ? 3 + 2 * (i % contents)
-									    : SKETCH_UNCACHED};
+		const struct input_sketch sketch = {1, .whole = i >= samples ? 0
+								: contents   ? 3 + 2 * (i % contents)
+									     : SKETCH_UNCACHED};
 		struct receipt receipt = asked("small", -1);
 
-		FACTS_NOTE(&facts, FACT_SKETCH, &sketch);
-		receipt.facts.size = facts.size;
+		INPUTS_NOTE(&inputs, INPUT_SKETCH, &sketch);
+		receipt.facts.size = inputs.size;
 		receipt.wall_ns += (count - 1 - i) * gap_ns;
 		add(1, receipt);
 	}
@@ -225,11 +225,11 @@ static struct recommendation conversation(unsigned later_turns, unsigned step, u
 	begin(false);
 	for (unsigned i = 0; i < later_turns; i++) {
 		uint64_t turn = later_turns - i * step % later_turns;
-		const struct fact_sketch sketch = {.end = turn + 1, .previous_end = turn};
+		const struct input_sketch sketch = {.end = turn + 1, .previous_end = turn};
 		struct receipt receipt = asked("small", -1);
 
-		FACTS_NOTE(&facts, FACT_SKETCH, &sketch);
-		receipt.facts.size = facts.size;
+		INPUTS_NOTE(&inputs, INPUT_SKETCH, &sketch);
+		receipt.facts.size = inputs.size;
 		receipt.prompt_tokens *= turn;
 		receipt.wall_ns += (turn - 1) * gap_ns;
 		add(1, receipt);
@@ -253,8 +253,8 @@ static struct recommendation failures(unsigned count, unsigned served_count, uin
 	begin(false);
 	add(served_count, asked("other", -1));
 	failed = asked("other", -1);
-	FACTS_NOTE(&facts, FACT_FAILURE, (&(struct fact_failure){1, .flags = flags}));
-	failed.facts.size = facts.size;
+	INPUTS_NOTE(&inputs, INPUT_FAILURE, (&(struct input_failure){1, .flags = flags}));
+	failed.facts.size = inputs.size;
 	failed.winner = SLICE_NONE;
 	failed.status = 502;
 	add(count, failed);
@@ -401,7 +401,7 @@ static struct recommendation prefixes(const char *model, unsigned distinct, unsi
 
 		receipt.wall_ns += i * gap_hours * LIMIT_HOUR_NS;
 		receipt.cached_tokens = cached_tokens;
-		receipt.facts = one_fact(FACT_PREFIX, i % distinct, 0);
+		receipt.facts = one_input(INPUT_PREFIX, i % distinct, 0);
 		review_add_receipt(&review, &receipt);
 	}
 	return conclude(RECOMMEND_PROMPT_CACHE);

@@ -88,7 +88,7 @@ static struct deployment *find(struct world *w, const char *name)
 /* "a/one/x a/two/x | breaker_open": candidates, then verdicts, of shard 1. */
 static const char *plan_text(struct world *w, struct plan *plan, const char *model, char *memory, size_t size)
 {
-	struct facts facts = {0};
+	struct replay_inputs facts = {0};
 	struct plan_request request = {.view = w->view,
 		.shard = 1,
 		.now_ns = NOW,
@@ -100,7 +100,7 @@ static const char *plan_text(struct world *w, struct plan *plan, const char *mod
 		.provider_ranks = w->ranked ? w->ranks : NULL};
 	struct text text = text_over(memory, size - 1);
 
-	facts_begin(&facts);
+	inputs_begin(&facts);
 	plan_begin(plan);
 	for (unsigned i = 0; i < w->settings->model_count; i++)
 		if (strcmp(w->settings->models[i].id, model) == 0)

@@ -83,10 +83,10 @@ void bill_charge(struct model_call *call, struct attempt *attempt)
 	call->bill.charged = attempt;
 }
 
-void bill_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt)
+void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt)
 {
 	const struct usage counted = cost_counted_usage(attempt), *usage = &counted;
-	struct fact_charge fact = {.deployment = plan_attempt_name(attempt->candidate),
+	struct input_charge input = {.deployment = plan_attempt_name(attempt->candidate),
 		.prompt_tokens = usage->prompt_tokens,
 		.completion_tokens = usage->completion_tokens,
 		.took_ns = attempt->whole.ended_ns ? attempt->whole.ended_ns - attempt->whole.begun_ns
@@ -104,14 +104,14 @@ void bill_note_charge(struct model_call *call, enum fact_kind kind, const struct
 		.audio = {usage->audio.prompt_tokens, usage->audio.cached_tokens, usage->audio.completion_tokens},
 		.image = {usage->image.prompt_tokens, usage->image.cached_tokens, usage->image.completion_tokens}};
 
-	cost_note(call, attempt, &fact);
-	FACTS_NOTE(&call->facts, kind, &fact);
+	cost_note(call, attempt, &input);
+	INPUTS_NOTE(&call->inputs, kind, &input);
 }
 
 void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
 	bill_charge(call, attempt);
-	bill_note_charge(call, FACT_EARLIER_CHARGE, attempt);
+	bill_note_charge(call, INPUT_EARLIER_CHARGE, attempt);
 	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
 		call->base.receipt.routing_cost_nusd +=
 			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);

@@ -12,7 +12,7 @@ const struct allowance *bill_allowance(
 	const struct model_call *call, const struct model_settings *model); /* NULL: none */
 void bill_charge(struct model_call *call, struct attempt *attempt);         /* replaces the previous charge */
 void bill_charge_earlier(struct model_call *call, struct attempt *attempt); /* permanent: later charges add to it */
-void bill_note_charge(struct model_call *call, enum fact_kind kind, const struct attempt *attempt); /* for a replay */
+void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt); /* for a replay */
 
 /* The two halves of bill_charge(), for an attempt whose usage is complete. A replay runs them by themselves. */
 struct cost bill_cost(const struct model_call *call, struct attempt *attempt);

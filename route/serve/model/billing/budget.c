@@ -297,7 +297,7 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 		return ADMISSION_PENDING;
 	budget->asked_tokens = 0;
 	admission = reserve_least(call, candidate);
-	if (admission != ADMITTED || !budget->open_ended || call->facts.replayed)
+	if (admission != ADMITTED || !budget->open_ended || call->inputs.replayed)
 		return admission;
 	return reserve_output(call, candidate);
 }

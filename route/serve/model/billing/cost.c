@@ -146,7 +146,7 @@ bool cost_is_plain(const struct attempt *attempt)
 	       own_price(attempt) == &attempt->candidate->model->price;
 }
 
-void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact)
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct input_charge *input)
 {
 	const struct model_settings *model = attempt->candidate->model;
 	const struct usage counted = cost_counted_usage(attempt);
@@ -155,18 +155,18 @@ void cost_note(const struct model_call *call, const struct attempt *attempt, str
 	if (cost_is_plain(attempt))
 		return;
 	nusd = (uint64_t)cost_at_price(call, attempt, own_price(attempt)).provider_nusd;
-	fact->model = facts_name(slice_of_string(model->id));
+	input->model = input_name(slice_of_string(model->id));
 	if (attempt->usage.cost == USAGE_COST_REPORTED)
-		fact->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;
+		input->told_nusd = (uint64_t)attempt->usage.reported_nusd + 1;
 	else if (!attempt->notes.items)
-		fact->told_nusd = nusd + 1;
+		input->told_nusd = nusd + 1;
 	if (!attempt->notes.items)
 		return;
-	fact->items_nusd = nusd + 1;
-	fact->by_tokens_nusd = (uint64_t)charge(call, &model->price, &counted).provider_nusd;
+	input->items_nusd = nusd + 1;
+	input->by_tokens_nusd = (uint64_t)charge(call, &model->price, &counted).provider_nusd;
 }
 
-/* Stored facts may hold any number. */
+/* Stored inputs may hold any number. */
 static int64_t bounded_nusd(uint64_t nusd)
 {
 	return (int64_t)MIN(nusd, (uint64_t)BUDGET_REQUEST_MAX_NUSD);
@@ -174,19 +174,19 @@ static int64_t bounded_nusd(uint64_t nusd)
 
 /* Items add to the tokens' new cost what they added to the old one. */
 struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
-	const struct fact_charge *fact, struct cost by_tokens)
+	const struct input_charge *input, struct cost by_tokens)
 {
 	const struct model_settings *model = candidate->model;
 	int64_t nusd;
 
-	if (!fact->model || fact->model != facts_name(slice_of_string(model->id)) ||
+	if (!input->model || input->model != input_name(slice_of_string(model->id)) ||
 		hourly_applies(candidate->provider, model))
 		return by_tokens;
-	if (fact->told_nusd && !is_configured(&model->price))
-		return cost_as_reported(call, bounded_nusd(fact->told_nusd - 1));
-	if (!fact->items_nusd)
+	if (input->told_nusd && !is_configured(&model->price))
+		return cost_as_reported(call, bounded_nusd(input->told_nusd - 1));
+	if (!input->items_nusd)
 		return by_tokens;
 	nusd = add_nusd(
-		by_tokens.provider_nusd, bounded_nusd(fact->items_nusd - 1) - bounded_nusd(fact->by_tokens_nusd));
+		by_tokens.provider_nusd, bounded_nusd(input->items_nusd - 1) - bounded_nusd(input->by_tokens_nusd));
 	return price_with_fee(MAX(nusd, 0), call_fee_ppm(&call->base));
 }

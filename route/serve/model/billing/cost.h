@@ -25,8 +25,8 @@ struct usage cost_counted_usage(const struct attempt *attempt);
 bool cost_is_plain(const struct attempt *attempt);
 
 /* Notes and recalls what else set the cost. That applies to a replay of the same model; others cost `by_tokens`. */
-void cost_note(const struct model_call *call, const struct attempt *attempt, struct fact_charge *fact);
+void cost_note(const struct model_call *call, const struct attempt *attempt, struct input_charge *input);
 struct cost cost_recall(const struct model_call *call, const struct candidate *candidate,
-	const struct fact_charge *fact, struct cost by_tokens);
+	const struct input_charge *input, struct cost by_tokens);
 
 #endif

@@ -44,7 +44,7 @@ static void bound_unlimited(struct model_call *call)
 	budget->open_ended = call->payload.stream || !set_tokens;
 	if (!budget->open_ended)
 		budget->output_cap_tokens = tokens;
-	if (call->payload.stream && !call->facts.replayed)
+	if (call->payload.stream && !call->inputs.replayed)
 		budget->reasoning_asked = asks_for_reasoning(call->payload.json);
 }
 

@@ -38,7 +38,7 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 {
 	const struct payload *payload = &call->payload;
 
-	if (call->facts.replayed) {
+	if (call->inputs.replayed) {
 		recall_bound(call, &side_provider_tool);
 	} else {
 		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
@@ -78,7 +78,7 @@ int64_t price_most_nusd(const struct model_call *call, const struct model_settin
 
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
-	if (__builtin_add_overflow(output_tokens, predicted, &output_tokens)) /* stored facts may hold any number */
+	if (__builtin_add_overflow(output_tokens, predicted, &output_tokens)) /* stored inputs may hold any number */
 		output_tokens = UINT64_MAX;
 	nusd = price_bound_nusd(&model->price,
 		&(struct price_bound){
@@ -306,7 +306,7 @@ enum call_step step_price(struct call *base)
 		return CALL_REFUSE;
 	if (call_is_cached(call)) {
 		recall_note_request(call);
-		facts_mark(&call->facts, FACT_CACHED);
+		inputs_mark(&call->inputs, INPUT_CACHED);
 		return CALL_NEXT;
 	}
 	if (base->limits.key.subject->bounds_models && !bounds_find(call))

@@ -14,10 +14,10 @@ static bool is_ample(const struct limit_view *tightest, uint64_t amount)
 
 static void note(struct model_call *call, uint64_t line, uint64_t least, uint64_t below)
 {
-	const struct fact_level level = {.line = line, .least = least, .below = below};
+	const struct input_level level = {.line = line, .least = least, .below = below};
 
 	if (least || below)
-		FACTS_NOTE(&call->facts, FACT_LEVEL, &level);
+		INPUTS_NOTE(&call->inputs, INPUT_LEVEL, &level);
 }
 
 /* The lowest level at which the amount does not fit. */
@@ -67,8 +67,8 @@ void levels_note_rates(struct model_call *call, const struct limit_request *limi
 	const struct limit_answer *answer = &limit->answer;
 
 	if (subject->counts_tokens && limits_guess_output(call, subject))
-		FACTS_NOTE(&call->facts, FACT_GUESS,
-			(&(struct fact_guess){attempt, limit->ask.tokens - call->limits.prompt_tokens}));
+		INPUTS_NOTE(&call->inputs, INPUT_GUESS,
+			(&(struct input_guess){attempt, limit->ask.tokens - call->limits.prompt_tokens}));
 	if (!answer->admitted || !is_ample(&answer->requests, 1) || !is_ample(&answer->tokens, limit->ask.tokens)) {
 		note_all_rates(call, limit, attempt);
 		return;
@@ -182,8 +182,8 @@ static void note_balance(struct model_call *call, struct room room, uint64_t att
 	int64_t credit_nusd = call->base.limits.key.subject->balance->meter->credit_nusd;
 	uint64_t credit = MAX(credit_nusd, MAX(room.granted_nusd, 0));
 
-	if (!FACTS_FIRST(&call->facts, FACT_CREDIT, &credit))
-		FACTS_NOTE(&call->facts, FACT_CREDIT, &credit);
+	if (!INPUTS_FIRST(&call->inputs, INPUT_CREDIT, &credit))
+		INPUTS_NOTE(&call->inputs, INPUT_CREDIT, &credit);
 	note_room(call, level_at_attempt(level_line(LEVEL_BALANCE, 0, 0), attempt), credit, room);
 }
 
@@ -267,7 +267,7 @@ void levels_note_money(struct model_call *call)
 	if (key->answer.over_budget)
 		note_refused(call);
 	else if (call->base.limits.key_claim && !key->answer.admitted)
-		facts_mark(&call->facts, FACT_RATES_FIRST);
+		inputs_mark(&call->inputs, INPUT_RATES_FIRST);
 	else if (key->answer.chosen || key->ask.hosted || !are_budgets_ample(key->subject, key->ask.nusd))
 		note_granted(call);
 }

@@ -38,12 +38,12 @@ static inline uint64_t level_budget_line(unsigned measure, const struct budget_s
 {
 	const char *name = scope->place == BUDGET_TAG ? scope->name : scope->meter->match;
 
-	return level_line(measure, scope->place, name ? facts_name(slice_of_string(name)) : 0);
+	return level_line(measure, scope->place, name ? input_name(slice_of_string(name)) : 0);
 }
 
 static inline uint64_t level_allowance_line(const struct allowance *allowance)
 {
-	return level_line(LEVEL_ALLOWANCE, 0, facts_name(slice_of_string(allowance->model)));
+	return level_line(LEVEL_ALLOWANCE, 0, input_name(slice_of_string(allowance->model)));
 }
 
 static inline bool level_is_paced(const struct limit_scope *scope, enum limit_kind kind)

@@ -15,7 +15,7 @@ static uint64_t flag_if(bool condition, uint64_t flag)
 const struct model_settings *recall_model(const struct settings *settings, uint64_t name)
 {
 	for (unsigned i = 0; i < settings->model_count; i++)
-		if (facts_name(slice_of_string(settings->models[i].id)) == name)
+		if (input_name(slice_of_string(settings->models[i].id)) == name)
 			return &settings->models[i];
 	return NULL;
 }
@@ -41,33 +41,33 @@ static uint64_t shape_of(const struct chat *chat)
 const struct chat *recall_chat(struct model_call *call)
 {
 	const struct chat *chat = payload_chat(&call->payload), *begun = call->payload.chat;
-	struct fact_chat fact = {.shape = SHAPE_INVALID};
+	struct input_chat input = {.shape = SHAPE_INVALID};
 
-	if (facts_have(&call->facts, FACT_CHAT))
+	if (inputs_have(&call->inputs, INPUT_CHAT))
 		return chat;
 	if (chat)
-		fact = (struct fact_chat){.needs = chat->needs, .shape = shape_of(chat)};
-	fact.max_tokens = begun ? (uint64_t)MAX(begun->max_tokens, 0) : 0;
-	FACTS_NOTE(&call->facts, FACT_CHAT, &fact);
-	call->facts.assumed |= call->facts.replayed;
+		input = (struct input_chat){.needs = chat->needs, .shape = shape_of(chat)};
+	input.max_tokens = begun ? (uint64_t)MAX(begun->max_tokens, 0) : 0;
+	INPUTS_NOTE(&call->inputs, INPUT_CHAT, &input);
+	call->inputs.assumed |= call->inputs.replayed;
 	return chat;
 }
 
 uint64_t recall_shape(struct model_call *call)
 {
-	struct fact_chat fact = {0};
+	struct input_chat input = {0};
 	const struct chat *chat = recall_chat(call);
 
-	if (!call->facts.replayed)
+	if (!call->inputs.replayed)
 		return chat ? shape_of(chat) : SHAPE_INVALID;
-	FACTS_FIRST(&call->facts, FACT_CHAT, &fact);
-	return fact.shape;
+	INPUTS_FIRST(&call->inputs, INPUT_CHAT, &input);
+	return input.shape;
 }
 
 static bool make_chat(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
-	struct fact_chat fact = {.max_tokens = payload_output_tokens(payload)};
+	struct input_chat input = {.max_tokens = payload_output_tokens(payload)};
 	struct {
 		struct chat chat;
 		struct chat_tool tool;
@@ -75,15 +75,15 @@ static bool make_chat(struct model_call *call)
 
 	if (!made)
 		return false;
-	FACTS_FIRST(&call->facts, FACT_CHAT, &fact);
-	made->chat.max_tokens = (int64_t)fact.max_tokens;
-	made->chat.needs = (uint32_t)(fact.needs & ((UINT64_C(1) << CHAT_NEEDS) - 1));
-	made->chat.tools = fact.shape & SHAPE_TOOLS ? &made->tool : NULL;
-	made->chat.prefix = fact.shape & SHAPE_PREFIX;
-	made->chat.effort = fact.shape & SHAPE_EFFORT ? SLICE("medium") : SLICE_NONE;
+	INPUTS_FIRST(&call->inputs, INPUT_CHAT, &input);
+	made->chat.max_tokens = (int64_t)input.max_tokens;
+	made->chat.needs = (uint32_t)(input.needs & ((UINT64_C(1) << CHAT_NEEDS) - 1));
+	made->chat.tools = input.shape & SHAPE_TOOLS ? &made->tool : NULL;
+	made->chat.prefix = input.shape & SHAPE_PREFIX;
+	made->chat.effort = input.shape & SHAPE_EFFORT ? SLICE("medium") : SLICE_NONE;
 	payload->chat = &made->chat;
 	payload->chat_current = true;
-	payload->chat_error = fact.shape & SHAPE_INVALID ? -EINVAL : 0;
+	payload->chat_error = input.shape & SHAPE_INVALID ? -EINVAL : 0;
 	return true;
 }
 
@@ -92,17 +92,17 @@ static bool make_chat(struct model_call *call)
 static void note_media(struct model_call *call)
 {
 	const struct usage most = media_usage_most(&call->payload);
-	const struct fact_media fact = {
+	const struct input_media input = {
 		most.completion_tokens, most.images, most.characters, most.audio_ms, most.prompt_tokens, most.searches};
 
-	FACTS_NOTE(&call->facts, FACT_MEDIA, &fact);
+	INPUTS_NOTE(&call->inputs, INPUT_MEDIA, &input);
 }
 
 void recall_note_request(struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 	const struct payload_counts *counts = &payload->counts;
-	const struct fact_request fact = {.bytes = payload_document(payload).size,
+	const struct input_request input = {.bytes = payload_document(payload).size,
 		.output_tokens = counts->output_tokens,
 		.flags = flag_if(counts->output_tokens && !counts->output_bounded, REQUEST_UNBOUNDED) |
 			 flag_if(call->body.survey.reference.data, REQUEST_REFERS) |
@@ -112,12 +112,12 @@ void recall_note_request(struct model_call *call)
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.shadow_api = call->shadow ? payload->api : 0};
 
-	FACTS_NOTE(&call->facts, FACT_REQUEST, &fact);
+	INPUTS_NOTE(&call->inputs, INPUT_REQUEST, &input);
 	if (payload_is_media(payload))
 		note_media(call);
 }
 
-bool recall_request(struct model_call *call, const struct fact_request *request)
+bool recall_request(struct model_call *call, const struct input_request *request)
 {
 	struct payload *payload = &call->payload;
 
@@ -137,34 +137,34 @@ uint64_t recall_prompt_tokens(struct model_call *call)
 {
 	uint64_t by_size = howmany(payload_document(&call->payload).size, USAGE_BYTES_PER_TOKEN), tokens = by_size;
 
-	if (call->facts.replayed)
-		FACTS_FIRST(&call->facts, FACT_PROMPT_TOKENS, &tokens);
+	if (call->inputs.replayed)
+		INPUTS_FIRST(&call->inputs, INPUT_PROMPT_TOKENS, &tokens);
 	else
 		tokens = payload_prompt_tokens(&call->payload);
 	if (tokens != by_size)
-		FACTS_NOTE(&call->facts, FACT_PROMPT_TOKENS, &tokens);
+		INPUTS_NOTE(&call->inputs, INPUT_PROMPT_TOKENS, &tokens);
 	return tokens;
 }
 
 struct usage recall_media_most(const struct model_call *call)
 {
-	struct fact_media fact = {0};
+	struct input_media input = {0};
 
-	if (!call->facts.replayed)
+	if (!call->inputs.replayed)
 		return media_usage_most(&call->payload);
-	FACTS_FIRST(&call->facts, FACT_MEDIA, &fact);
-	return (struct usage){.prompt_tokens = fact.prompt_tokens,
-		.completion_tokens = fact.completion_tokens,
-		.images = fact.images,
-		.characters = fact.characters,
-		.audio_ms = fact.audio_ms,
-		.searches = (uint16_t)fact.searches};
+	INPUTS_FIRST(&call->inputs, INPUT_MEDIA, &input);
+	return (struct usage){.prompt_tokens = input.prompt_tokens,
+		.completion_tokens = input.completion_tokens,
+		.images = input.images,
+		.characters = input.characters,
+		.audio_ms = input.audio_ms,
+		.searches = (uint16_t)input.searches};
 }
 
 void recall_note_bound(struct model_call *call)
 {
 	const struct prompt_bound *bound = &call->body.prompt;
-	const struct fact_bound fact = {.messages = bound->messages,
+	const struct input_bound input = {.messages = bound->messages,
 		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
 			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
 			 flag_if(bound->unbounded.data, BOUND_NONE) | flag_if(call->body.side.refusal, BOUND_NO_SIDE),
@@ -175,27 +175,27 @@ void recall_note_bound(struct model_call *call)
 		.prediction_bytes = bound->prediction_bytes,
 		.side_nusd = (uint64_t)call->body.side.nusd};
 
-	FACTS_NOTE(&call->facts, FACT_BOUND, &fact);
+	INPUTS_NOTE(&call->inputs, INPUT_BOUND, &input);
 }
 
 void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 {
-	struct fact_bound fact = {.messages = 1};
+	struct input_bound input = {.messages = 1};
 
-	call->facts.assumed |= !FACTS_FIRST(&call->facts, FACT_BOUND, &fact);
-	call->budget.price_extras = (uint32_t)fact.price_extras;
-	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(fact.side_nusd, INT64_MAX),
-		.refusal = fact.flags & BOUND_NO_SIDE ? side_refusal : NULL};
-	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - fact.other_bytes,
-		.messages = fact.messages,
-		.images = fact.images,
-		.files = fact.files,
-		.prediction_bytes = fact.prediction_bytes,
-		.has_tools = fact.flags & BOUND_TOOLS,
-		.has_recording = fact.flags & BOUND_RECORDING,
-		.has_unsure_image = fact.flags & BOUND_UNSURE_IMAGE,
-		.fast = fact.flags & BOUND_FAST,
-		.unbounded = fact.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
+	call->inputs.assumed |= !INPUTS_FIRST(&call->inputs, INPUT_BOUND, &input);
+	call->budget.price_extras = (uint32_t)input.price_extras;
+	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(input.side_nusd, INT64_MAX),
+		.refusal = input.flags & BOUND_NO_SIDE ? side_refusal : NULL};
+	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - input.other_bytes,
+		.messages = input.messages,
+		.images = input.images,
+		.files = input.files,
+		.prediction_bytes = input.prediction_bytes,
+		.has_tools = input.flags & BOUND_TOOLS,
+		.has_recording = input.flags & BOUND_RECORDING,
+		.has_unsure_image = input.flags & BOUND_UNSURE_IMAGE,
+		.fast = input.flags & BOUND_FAST,
+		.unbounded = input.flags & BOUND_NONE ? SLICE("messages") : SLICE_NONE};
 }
 
 void recall_note_prefix(struct model_call *call)
@@ -209,7 +209,7 @@ void recall_note_prefix(struct model_call *call)
 
 	if (call->request->id.bytes[6] % PREFIX_ONE_IN || !payload_is_chat(&call->payload))
 		return;
-	hash = facts_name(slice_of_string(call->request->key->id));
+	hash = input_name(slice_of_string(call->request->key->id));
 	for (size_t i = 0; missing && i < sizeof(parts) / sizeof(parts[0]); i++) {
 		json_ref part = json_member(json, 0, slice_of_string(parts[i]));
 		struct slice raw = part == JSON_NONE ? SLICE("") : json_raw(json, part);
@@ -219,18 +219,18 @@ void recall_note_prefix(struct model_call *call)
 	}
 	hash &= UINT16_MAX;
 	if (!missing)
-		FACTS_NOTE(&call->facts, FACT_PREFIX, &hash);
+		INPUTS_NOTE(&call->inputs, INPUT_PREFIX, &hash);
 }
 
 /* ---- usage ---- */
 
-static struct usage_medium medium_of(struct fact_medium fact)
+static struct usage_medium medium_of(struct input_medium input)
 {
 	return (struct usage_medium){
-		(uint32_t)fact.prompt_tokens, (uint32_t)fact.cached_tokens, (uint32_t)fact.completion_tokens};
+		(uint32_t)input.prompt_tokens, (uint32_t)input.cached_tokens, (uint32_t)input.completion_tokens};
 }
 
-struct usage recall_usage(const struct fact_charge *charge)
+struct usage recall_usage(const struct input_charge *charge)
 {
 	return (struct usage){.prompt_tokens = charge->prompt_tokens,
 		.completion_tokens = charge->completion_tokens,

@@ -1,5 +1,5 @@
 /*
- * What routing and pricing read of a request. A call reads its payload and notes the result in its facts; a replay has
+ * What routing and pricing read of a request. A call reads its payload and notes the result in its inputs; a replay has
  * no payload, and recalls it from there.
  */
 #ifndef ROUTE_SERVE_MODEL_REPLAY_RECALL_H
@@ -12,7 +12,7 @@ static inline size_t call_work_bytes(const struct model_call *call)
 {
 	const struct payload *payload = &call->payload;
 
-	if (call->facts.replayed || payload->body.size < OFFLOAD_BYTES)
+	if (call->inputs.replayed || payload->body.size < OFFLOAD_BYTES)
 		return 0;
 	return payload_is_light(payload) && payload->generation == json_generation(payload->json) ? 0
 												  : payload->body.size;
@@ -21,17 +21,17 @@ static inline size_t call_work_bytes(const struct model_call *call)
 /* Marks a refusal as one that another configuration might not give. */
 static inline enum call_step call_note_refusal(struct model_call *call, enum call_step refusal)
 {
-	facts_mark(&call->facts, FACT_REFUSED);
+	inputs_mark(&call->inputs, INPUT_REFUSED);
 	return refusal;
 }
 
 /* recall_request() builds a payload without a document, and returns false when out of memory. */
 void recall_note_request(struct model_call *call);
-bool recall_request(struct model_call *call, const struct fact_request *request);
+bool recall_request(struct model_call *call, const struct input_request *request);
 
 /* These functions need the payload in the view. */
 const struct chat *recall_chat(struct model_call *call); /* as payload_chat(); a replay's has no messages */
-uint64_t recall_shape(struct model_call *call);          /* as in struct fact_chat */
+uint64_t recall_shape(struct model_call *call);          /* as in struct input_chat */
 uint64_t recall_prompt_tokens(struct model_call *call);
 struct usage recall_media_most(const struct model_call *call);
 
@@ -43,7 +43,7 @@ void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 enum { PREFIX_TOKENS = 1024, PREFIX_BYTES = PREFIX_TOKENS * USAGE_BYTES_PER_TOKEN, PREFIX_ONE_IN = 16 };
 void recall_note_prefix(struct model_call *call);
 
-struct usage recall_usage(const struct fact_charge *charge);
+struct usage recall_usage(const struct input_charge *charge);
 
 const struct model_settings *recall_model(const struct settings *settings, uint64_t name); /* or NULL */
 

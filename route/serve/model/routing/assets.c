@@ -55,7 +55,7 @@ static int find_files(struct records_work *work)
 		struct asset asset;
 		char *memory;
 		int err = asset_find(work->store, &assets->owner, assets->files.ids[i], &asset, &memory);
-		uint64_t credential = err ? assets->credential : facts_name(asset.credential);
+		uint64_t credential = err ? assets->credential : input_name(asset.credential);
 
 		free(memory);
 		if (err && err != -ENOENT)
@@ -120,7 +120,7 @@ bool assets_allow(struct model_call *call, const struct candidate *candidate)
 		return deny(call, SLICE("This model's provider has no batches of this API, and a batch is never "
 					"translated. Use another model."));
 	if (!assets->credential ||
-		assets->credential == facts_name(slice_of_string(candidate->option->of->credential->name)))
+		assets->credential == input_name(slice_of_string(candidate->option->of->credential->name)))
 		return true;
 	return deny(call, assets->line
 				  ? SLICE("This model is not served by the credential that the batch or its files "

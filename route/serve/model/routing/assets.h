@@ -14,7 +14,7 @@ struct call_assets {
 	struct model_call *call;
 	const struct dialect *batch_dialect; /* of its line */
 	struct line *line;                   /* ../line.h; NULL: the call is no line of a batch */
-	uint64_t credential;                 /* facts_name() of the only one that may serve; 0: any */
+	uint64_t credential;                 /* input_name() of the only one that may serve; 0: any */
 	struct file_references files;
 	bool looked_up, all_known;
 	struct asset_owner owner;

@@ -84,17 +84,17 @@ uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_
 
 static uint64_t ranked_latency_ns(struct model_call *call, const struct deployment_option *option)
 {
-	bool recalled = call->facts.replayed && facts_have(&call->facts, FACT_RANKED);
-	struct fact_latency fact = {.latency_ns = recalled ? 0 : auto_latency_ns(call, option)};
+	bool recalled = call->inputs.replayed && inputs_have(&call->inputs, INPUT_RANKED);
+	struct input_latency input = {.latency_ns = recalled ? 0 : auto_latency_ns(call, option)};
 
-	if (!recalled && !fact.latency_ns)
+	if (!recalled && !input.latency_ns)
 		return 0;
-	fact.deployment = plan_fact_name(option);
+	input.deployment = plan_fact_name(option);
 	if (recalled)
-		FACTS_FIND(&call->facts, FACT_LATENCY, &fact);
+		INPUTS_FIND(&call->inputs, INPUT_LATENCY, &input);
 	else
-		FACTS_NOTE(&call->facts, FACT_LATENCY, &fact);
-	return fact.latency_ns;
+		INPUTS_NOTE(&call->inputs, INPUT_LATENCY, &input);
+	return input.latency_ns;
 }
 
 static uint64_t fastest_in_ns(struct model_call *call, struct deployment_options span)
@@ -209,20 +209,20 @@ static unsigned place_among(
 }
 
 /* Notes that models are ranked. Returns what the conversation's earlier turns mean for their order. */
-static struct fact_ranked begin_ranking(struct model_call *call)
+static struct input_ranked begin_ranking(struct model_call *call)
 {
-	struct fact_ranked fact = {prompt_cache_unranked_bytes(call), prompt_cache_recall_model(call)};
+	struct input_ranked input = {prompt_cache_unranked_bytes(call), prompt_cache_recall_model(call)};
 
-	if (call->facts.replayed)
-		FACTS_FIRST(&call->facts, FACT_RANKED, &fact);
-	FACTS_NOTE(&call->facts, FACT_RANKED, &fact);
-	return fact;
+	if (call->inputs.replayed)
+		INPUTS_FIRST(&call->inputs, INPUT_RANKED, &input);
+	INPUTS_NOTE(&call->inputs, INPUT_RANKED, &input);
+	return input;
 }
 
 static const struct model_settings *find_named(const struct rank_model *models, unsigned count, uint64_t name)
 {
 	for (unsigned i = 0; name && i < count; i++)
-		if (facts_name(slice_of_string(models[i].model->id)) == name)
+		if (input_name(slice_of_string(models[i].model->id)) == name)
 			return models[i].model;
 	return NULL;
 }
@@ -265,7 +265,7 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 		.latency_ns = choice->latency_ns,
 		.tokens = wanted->tokens + asked_output_tokens(call)};
 	const struct settings *settings = call->request->settings;
-	const struct fact_ranked earlier = begin_ranking(call);
+	const struct input_ranked earlier = begin_ranking(call);
 	uint64_t prompt_tokens = ranked_tokens(call, earlier.later_bytes);
 	unsigned count = 0, fit;
 	struct rank_model *models = arena_alloc(&call->request->arena, settings->model_count * sizeof(*models));

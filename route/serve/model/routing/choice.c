@@ -107,8 +107,8 @@ void choice_score(struct model_call *call)
 	struct analysis_shape shape;
 	struct analysis *analysis;
 
-	if (chat && call->facts.replayed) {
-		call->facts.assumed |= !FACTS_FIRST(&call->facts, FACT_BUCKET, &bucket);
+	if (chat && call->inputs.replayed) {
+		call->inputs.assumed |= !INPUTS_FIRST(&call->inputs, INPUT_BUCKET, &bucket);
 		call->choice.score.bucket = (enum route_bucket)(bucket % ROUTE_BUCKETS);
 		return;
 	}
@@ -122,23 +122,23 @@ void choice_score(struct model_call *call)
 	score_analysis(analysis, &call->choice.score);
 	call->choice.scored = true;
 	bucket = call->choice.score.bucket;
-	FACTS_NOTE(&call->facts, FACT_BUCKET, &bucket);
+	INPUTS_NOTE(&call->inputs, INPUT_BUCKET, &bucket);
 }
 
 /* ---- rules ---- */
 
 /* The endpoint's own rules come first. */
-static const struct rule_settings *match(struct model_call *call, const struct rule_facts *facts)
+static const struct rule_settings *match(struct model_call *call, const struct rule_facts *inputs)
 {
 	const struct routing_features *routing = &call->request->settings->routing.more;
 	const struct endpoint_settings *endpoint = call->base.endpoint ? call->base.endpoint->settings : NULL;
-	const struct rule_settings *rule = endpoint ? rules_match(endpoint->rules, endpoint->rule_count, facts) : NULL;
+	const struct rule_settings *rule = endpoint ? rules_match(endpoint->rules, endpoint->rule_count, inputs) : NULL;
 
 	if (rule) {
 		call->choice.rule = (unsigned)(rule - endpoint->rules) + 1;
 		return rule;
 	}
-	rule = rules_match(routing->rules, routing->rule_count, facts);
+	rule = rules_match(routing->rules, routing->rule_count, inputs);
 	if (rule)
 		call->choice.rule = (unsigned)(rule - routing->rules) + 1;
 	return rule;
@@ -162,8 +162,8 @@ static bool rules_need(const struct model_call *call, bool (*need)(const struct 
 /* A call notes its shape for future rules. A replay recalls the shape only if a rule needs it. */
 static void apply_rules(struct model_call *call)
 {
-	uint64_t shape = call->facts.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
-	const struct rule_facts facts = {.model = call->model_name,
+	uint64_t shape = call->inputs.replayed && !rules_need(call, rules_need_shape) ? 0 : recall_shape(call);
+	const struct rule_facts inputs = {.model = call->model_name,
 		.region = slice_of_string(call->request->settings->region),
 		.input_tokens = payload_tokens_by_size(&call->payload),
 		.bucket = call->choice.score.bucket,
@@ -173,7 +173,7 @@ static void apply_rules(struct model_call *call)
 		.has_tools = shape & SHAPE_TOOLS,
 		.has_images = shape & SHAPE_IMAGES,
 		.has_schema = shape & SHAPE_SCHEMA};
-	const struct rule_settings *rule = match(call, &facts);
+	const struct rule_settings *rule = match(call, &inputs);
 
 	if (rule && rule->use_priority >= 0)
 		call->choice.priority = (enum route_priority)rule->use_priority;
@@ -194,7 +194,7 @@ json_ref choice_hint(const struct model_call *call, struct slice name)
 	return value != JSON_NONE && json_type(json, value) == JSON_NULL ? JSON_NONE : value;
 }
 
-static bool read_priority(const struct model_call *call, struct fact_hints *hints)
+static bool read_priority(const struct model_call *call, struct input_hints *hints)
 {
 	const struct json_parser *json = call->payload.json;
 	json_ref value = choice_hint(call, SLICE("priority"));
@@ -228,7 +228,7 @@ static enum call_step refuse_hint(struct model_call *call, struct slice param, s
 	return call_refuse(&call->base, api_error_of(400, SLICE("invalid_value"), message, param));
 }
 
-static void apply_hints(struct call_choice *choice, const struct fact_hints *hints)
+static void apply_hints(struct call_choice *choice, const struct input_hints *hints)
 {
 	if (hints->given & HINT_PRIORITY && hints->priority <= PRIORITY_QUALITY)
 		choice->priority = (enum route_priority)hints->priority;
@@ -243,7 +243,7 @@ static void apply_hints(struct call_choice *choice, const struct fact_hints *hin
 static enum call_step read_hints(struct model_call *call)
 {
 	double latency_ms = NAN, quality = NAN;
-	struct fact_hints hints = {0};
+	struct input_hints hints = {0};
 
 	if (!read_priority(call, &hints))
 		return refuse_hint(call, SLICE("x-routing-hints.priority"),
@@ -262,7 +262,7 @@ static enum call_step read_hints(struct model_call *call)
 		hints.given |= HINT_QUALITY;
 		hints.quality_milli = (uint32_t)(quality * 1000);
 	}
-	FACTS_NOTE(&call->facts, FACT_HINTS, &hints);
+	INPUTS_NOTE(&call->inputs, INPUT_HINTS, &hints);
 	apply_hints(&call->choice, &hints);
 	return CALL_NEXT;
 }
@@ -273,7 +273,7 @@ enum call_step choice_make(struct model_call *call)
 	const struct routing_defaults defaults =
 		routing_defaults(settings, call->request->workspace, call->request->key);
 	struct call_choice *choice = &call->choice;
-	struct fact_hints hints;
+	struct input_hints hints;
 
 	choice->model = call->model_name;
 	choice->priority = defaults.priority;
@@ -290,7 +290,7 @@ enum call_step choice_make(struct model_call *call)
 		apply_rules(call);
 	choice->automatic = slice_equal(choice->model, SLICE("auto"));
 	choice->quality_milli = rank_quality_milli(choice->score.bucket, defaults.quality_threshold_milli);
-	if (call->facts.replayed && FACTS_FIRST(&call->facts, FACT_HINTS, &hints))
+	if (call->inputs.replayed && INPUTS_FIRST(&call->inputs, INPUT_HINTS, &hints))
 		apply_hints(choice, &hints);
 	return call->payload.asked.hints == JSON_NONE ? CALL_NEXT : read_hints(call);
 }

@@ -52,14 +52,14 @@ static unsigned place_in(const struct json_parser *json, json_ref list, const ch
 static uint8_t hinted_rank(struct model_call *call, json_ref exclude, json_ref prefer, const char *name)
 {
 	const struct json_parser *json = call->payload.json;
-	struct fact_provider_hint hint = {facts_name(slice_of_string(name)), place_in(json, prefer, name)};
+	struct input_provider_hint hint = {input_name(slice_of_string(name)), place_in(json, prefer, name)};
 
 	hint.rank = place_in(json, exclude, name) == UINT_MAX ? MIN(hint.rank, PLAN_PROVIDER_UNRANKED)
 							      : PLAN_PROVIDER_EXCLUDED;
-	if (call->facts.replayed)
-		FACTS_FIND(&call->facts, FACT_PROVIDER_HINT, &hint);
+	if (call->inputs.replayed)
+		INPUTS_FIND(&call->inputs, INPUT_PROVIDER_HINT, &hint);
 	else if (hint.rank != PLAN_PROVIDER_UNRANKED)
-		FACTS_NOTE(&call->facts, FACT_PROVIDER_HINT, &hint);
+		INPUTS_NOTE(&call->inputs, INPUT_PROVIDER_HINT, &hint);
 	call->body.survey.excludes |= hint.rank == PLAN_PROVIDER_EXCLUDED;
 	return (uint8_t)hint.rank;
 }
@@ -73,7 +73,7 @@ static enum call_step rank_providers(struct model_call *call)
 	json_ref prefer = choice_hint(call, SLICE("prefer_providers"));
 	uint8_t *ranks;
 
-	if (exclude == JSON_NONE && prefer == JSON_NONE && !facts_have(&call->facts, FACT_PROVIDER_HINT) &&
+	if (exclude == JSON_NONE && prefer == JSON_NONE && !inputs_have(&call->inputs, INPUT_PROVIDER_HINT) &&
 		settings->routing.more.allowed_providers.count == 0 &&
 		settings->routing.more.blocked_providers.count == 0 &&
 		!key_has_preferences(call->request->workspace, call->request->key))
@@ -122,13 +122,13 @@ static enum call_step add_chain(struct model_call *call, const struct plan_reque
 {
 	const struct json_parser *json = call->payload.json;
 
-	facts_mark(&call->facts, FACT_CHAINED);
+	inputs_mark(&call->inputs, INPUT_CHAINED);
 	for (json_ref m = json_first(json, chain); m != JSON_NONE; m = json_next(json, m)) {
 		const struct model_settings *model =
 			model_index_find(call->request->snapshot->model_index, json_string(json, m));
-		uint64_t name = model ? facts_name(slice_of_string(model->id)) : 0;
+		uint64_t name = model ? input_name(slice_of_string(model->id)) : 0;
 
-		FACTS_NOTE(&call->facts, FACT_CHAIN, &name);
+		INPUTS_NOTE(&call->inputs, INPUT_CHAIN, &name);
 		if (!add_named(call, wanted, json_string(json, m), SLICE("x-fallback-chain")))
 			return CALL_REFUSE;
 	}
@@ -139,7 +139,7 @@ static enum call_step add_recalled_chain(struct model_call *call, const struct p
 {
 	uint64_t name;
 
-	for (size_t at = 0; FACTS_NEXT(&call->facts, FACT_CHAIN, &name, &at);) {
+	for (size_t at = 0; INPUTS_NEXT(&call->inputs, INPUT_CHAIN, &name, &at);) {
 		const struct model_settings *model = recall_model(call->request->settings, name);
 
 		if (!add_named(call, wanted, slice_of_string(model ? model->id : ""), SLICE("x-fallback-chain")))
@@ -178,7 +178,7 @@ static enum call_step add_with_fallbacks(struct model_call *call, const struct p
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
-	if (facts_have(&call->facts, FACT_CHAINED))
+	if (inputs_have(&call->inputs, INPUT_CHAINED))
 		return add_recalled_chain(call, wanted);
 	if (defaults.fallback_enabled) {
 		add_declared(call, wanted, &model->fallback);
@@ -297,7 +297,7 @@ static void stay_as_recalled(struct model_call *call, const struct plan_request 
 {
 	uint64_t name;
 
-	if (!FACTS_FIRST(&call->facts, FACT_STAYED, &name))
+	if (!INPUTS_FIRST(&call->inputs, INPUT_STAYED, &name))
 		return;
 	for (unsigned i = 0; i < call->plan.candidate_count; i++)
 		if (plan_fact_name(call->plan.candidates[i].option) == name)
@@ -335,7 +335,7 @@ static void stay_with_credential(struct model_call *call, const struct plan_requ
 	if ((common.end - common.first) + (own.end - own.first) < 2 || !payload_is_chat(payload) ||
 		plan->candidates[0].option->filled_first || call->shadow)
 		return;
-	if (call->facts.replayed) {
+	if (call->inputs.replayed) {
 		stay_as_recalled(call, wanted);
 		return;
 	}
@@ -396,7 +396,7 @@ static void survey_payload(struct model_call *call)
 	struct payload *payload = &call->payload;
 	struct survey *survey = &call->body.survey;
 
-	facts_begin(&call->facts); /* again after the cache's choice, or after planning a form that is now buffered */
+	inputs_begin(&call->inputs); /* again after the cache's choice, or after planning a form that is now buffered */
 	if (payload->body.size >= PREFIX_BYTES && stored_allows_conversations(call->request->workspace))
 		recall_note_prefix(call);
 	*survey = (struct survey){.reference = find_reference(call), .messages = raw_messages(payload)};
@@ -414,7 +414,7 @@ enum call_step plan_survey(struct call *base)
 	plan_begin(&call->plan);
 	if (payload_view(&call->payload) < 0)
 		return call_refuse_memory(base);
-	if (!call->facts.replayed) {
+	if (!call->inputs.replayed) {
 		survey_payload(call);
 		if (side_survey_models(call) == CALL_REFUSE)
 			return CALL_REFUSE;
@@ -441,7 +441,7 @@ enum call_step plan_candidates(struct model_call *call)
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
 		.seed = seed_of(&request->id),
-		.facts = &call->facts,
+		.facts = &call->inputs,
 		.api = call->payload.api,
 		.stream = call->payload.stream,
 		.tokens = payload_tokens_by_size(&call->payload),
@@ -520,8 +520,8 @@ static enum call_step make_plan(struct call *base)
 	for (unsigned i = 0; i < plan->verdict_count; i++)
 		base->receipt.candidates[i] = plan->verdicts[i];
 	base->receipt.candidate_count = plan->verdict_count;
-	/* No fact holds a name from a request, so a replay leaves these refusals as they were. */
-	if (!call->facts.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
+	/* No input holds a name from a request, so a replay leaves these refusals as they were. */
+	if (!call->inputs.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
 	if (plan->candidate_count > 0) {
 		sample_call(call);
@@ -529,7 +529,7 @@ static enum call_step make_plan(struct call *base)
 	}
 	if (api_traits[call->payload.api].counts && plan->verdict_count &&
 		plan->verdicts[0].verdict == VERDICT_NO_CAPABILITY)
-		return call->facts.replayed
+		return call->inputs.replayed
 			       ? send_estimate(base)
 			       : call_offload(base, call->payload.body.size, write_estimate, send_estimate);
 	return call_note_refusal(call, plan_refuse_empty(call));

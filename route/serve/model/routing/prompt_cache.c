@@ -21,7 +21,7 @@ void prompt_cache_survey(struct model_call *call, bool may_be_automatic)
 	const struct payload *payload = &call->payload;
 	json_ref messages;
 
-	if (call->facts.replayed || !call->request->key)
+	if (call->inputs.replayed || !call->request->key)
 		return;
 	messages = payload_messages(payload);
 	call->prompt_cache.conversation = sticky_opening(payload->json, messages, call->request->key->id);
@@ -69,5 +69,5 @@ void prompt_cache_remember_model(const struct model_call *call, const struct mod
 {
 	if (call->choice.automatic && remembers_models(call))
 		sticky_remember(call->request->snapshot->deployments->sticky, name_in_table(call),
-			(uint32_t)facts_name(slice_of_string(model->id)));
+			(uint32_t)input_name(slice_of_string(model->id)));
 }

@@ -41,7 +41,7 @@ static inline uint64_t prompt_cache_unranked_bytes(const struct model_call *call
 	return call->prompt_cache.keeps_model ? call->prompt_cache.later_bytes : 0;
 }
 
-/* For `auto`: the facts_name() of the model that served the conversation last, or 0. */
+/* For `auto`: the input_name() of the model that served the conversation last, or 0. */
 uint64_t prompt_cache_recall_model(const struct model_call *call);
 void prompt_cache_remember_model(const struct model_call *call, const struct model_settings *model);
 

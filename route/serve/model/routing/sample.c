@@ -136,10 +136,10 @@ static __attribute__((noinline)) uint64_t hash_whole(const struct model_call *ca
 void sample_call(struct model_call *call)
 {
 	struct slice messages = call->body.survey.messages;
-	struct fact_sketch sketch = {0};
+	struct input_sketch sketch = {0};
 	bool sampled;
 
-	if (call->facts.replayed || call->shadow || !api_traits[call->payload.api].cached)
+	if (call->inputs.replayed || call->shadow || !api_traits[call->payload.api].cached)
 		return;
 	sampled = take_ration(call);
 	if (sampled)
@@ -151,5 +151,5 @@ void sample_call(struct model_call *call)
 		sketch.previous_end = hash_previous_turn(call);
 	if (sampled && !call->cache)
 		sketch.whole = hash_whole(call);
-	FACTS_NOTE(&call->facts, FACT_SKETCH, &sketch);
+	INPUTS_NOTE(&call->inputs, INPUT_SKETCH, &sketch);
 }

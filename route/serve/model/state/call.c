@@ -18,8 +18,8 @@ struct model_call *model_call_make(struct request *request, enum api api)
 		return NULL;
 	call_init(&call->base, shard->kind, request);
 	memset((char *)call + from, 0, to - from);
-	facts_begin(&call->facts);
-	call->facts.arena = &request->arena;
+	inputs_begin(&call->inputs);
+	call->inputs.arena = &request->arena;
 	call->request = call->payload.request = request;
 	call->shard = shard;
 	call->payload.json = request->worker->json;

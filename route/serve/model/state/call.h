@@ -145,7 +145,7 @@ struct model_call {
 	struct model_limits limits;
 	struct plan plan;
 	struct attempt first_attempt;
-	struct facts facts;
+	struct replay_inputs inputs;
 };
 
 #define model_call_of(call) container_of(call, struct model_call, base)

@@ -1,74 +1,74 @@
 /*
- * The kinds of fact. Each is a struct of numbers, with those last that are usually 0. None holds text: names are
- * facts_name() hashes. Stores keep facts for ever, so kinds, members and flags are only ever appended.
+ * The kinds of input. Each is a struct of numbers, with those last that are usually 0. None holds text: names are
+ * input_name() hashes. Stores keep inputs for ever, so kinds, members and flags are only ever appended.
  */
-#ifndef ROUTE_ROUTING_FACTS_KINDS_H
-#define ROUTE_ROUTING_FACTS_KINDS_H
+#ifndef ROUTE_ROUTING_REPLAY_INPUTS_KINDS_H
+#define ROUTE_ROUTING_REPLAY_INPUTS_KINDS_H
 
 #include <stdint.h>
 
-enum fact_kind {
+enum input_kind {
 	/* These have no numbers. */
-	FACT_OVERFLOW, /* some facts did not fit */
-	FACT_CACHED,   /* the cache had the answer before the plan */
-	FACT_RANKED,   /* models were ranked, so no FACT_LATENCY means no latency; it has gained a struct */
-	FACT_CHAINED,  /* the request has a fallback chain, which may be empty */
-	FACT_REFUSED,  /* the call was refused for its plan or its price */
+	INPUT_OVERFLOW, /* some inputs did not fit */
+	INPUT_CACHED,   /* the cache had the answer before the plan */
+	INPUT_RANKED,   /* models were ranked, so no INPUT_LATENCY means no latency; it has gained a struct */
+	INPUT_CHAINED,  /* the request has a fallback chain, which may be empty */
+	INPUT_REFUSED,  /* the call was refused for its plan or its price */
 	/* These have one. */
-	FACT_CHAIN,         /* the next model of that chain */
-	FACT_BUCKET,        /* enum route_bucket */
-	FACT_PROMPT_TOKENS, /* as limits count them, where the size does not tell */
-	FACT_AFFINITY,      /* 16 bits of a hash of the prompt's beginning */
-	FACT_PREFIX,        /* likewise, of as much as a provider would cache */
-	FACT_STAYED,        /* the deployment whose credential had the conversation */
-	FACT_CREDIT,        /* of the workspace's balance, in nano-USD */
-	FACT_HEDGED,        /* the slow deployment that caused a hedge */
-	FACT_NO_RETRY,      /* the retry budget was used up after so many attempts */
+	INPUT_CHAIN,         /* the next model of that chain */
+	INPUT_BUCKET,        /* enum route_bucket */
+	INPUT_PROMPT_TOKENS, /* as limits count them, where the size does not tell */
+	INPUT_AFFINITY,      /* 16 bits of a hash of the prompt's beginning */
+	INPUT_PREFIX,        /* likewise, of as much as a provider would cache */
+	INPUT_STAYED,        /* the deployment whose credential had the conversation */
+	INPUT_CREDIT,        /* of the workspace's balance, in nano-USD */
+	INPUT_HEDGED,        /* the slow deployment that caused a hedge */
+	INPUT_NO_RETRY,      /* the retry budget was used up after so many attempts */
 	/* These have the struct of their name. */
-	FACT_REQUEST,
-	FACT_CHAT,
-	FACT_HINTS,
-	FACT_PROVIDER_HINT,
-	FACT_BOUND,
-	FACT_MEDIA,
-	FACT_HEALTH,
-	FACT_LOAD,
-	FACT_LATENCY,
-	FACT_LEVEL,
-	FACT_GUESS,
-	FACT_SKIP,
-	FACT_FAILURE,
-	FACT_CHARGE,
-	FACT_EARLIER_CHARGE, /* struct fact_charge */
-	FACT_AGREEMENT,
-	FACT_RATES_FIRST, /* without numbers: a cluster asks limits before budgets, and they refused */
-	FACT_SKETCH,      /* struct fact_sketch */
-	FACT_KINDS
+	INPUT_REQUEST,
+	INPUT_CHAT,
+	INPUT_HINTS,
+	INPUT_PROVIDER_HINT,
+	INPUT_BOUND,
+	INPUT_MEDIA,
+	INPUT_HEALTH,
+	INPUT_LOAD,
+	INPUT_LATENCY,
+	INPUT_LEVEL,
+	INPUT_GUESS,
+	INPUT_SKIP,
+	INPUT_FAILURE,
+	INPUT_CHARGE,
+	INPUT_EARLIER_CHARGE, /* struct input_charge */
+	INPUT_AGREEMENT,
+	INPUT_RATES_FIRST, /* without numbers: a cluster asks limits before budgets, and they refused */
+	INPUT_SKETCH,      /* struct input_sketch */
+	INPUT_KINDS
 };
 
 /* ---- the request ---- */
 
 enum { REQUEST_UNBOUNDED = 1, REQUEST_REFERS = 2, REQUEST_SHADOW = 4 };
-struct fact_request {
+struct input_request {
 	uint64_t bytes, output_tokens, flags, more_answers, more_prompts, output_cap_tokens;
 	uint64_t shadow_api; /* its receipt names the original's */
 };
 
 enum { SHAPE_TOOLS = 1, SHAPE_IMAGES = 2, SHAPE_SCHEMA = 4, SHAPE_PREFIX = 8, SHAPE_EFFORT = 16, SHAPE_INVALID = 32 };
-struct fact_chat {
+struct input_chat {
 	uint64_t max_tokens, needs, shape;
 };
 
 enum { HINT_PRIORITY = 1, HINT_LATENCY = 2, HINT_QUALITY = 4 };
-struct fact_hints {
+struct input_hints {
 	uint64_t given, priority, quality_milli, latency_ns;
 };
 
-struct fact_ranked { /* zeros unless the call is a later turn under `prompt_cache` */
+struct input_ranked { /* zeros unless the call is a later turn under `prompt_cache` */
 	uint64_t later_bytes, stayed_model;
 };
 
-struct fact_provider_hint {
+struct input_provider_hint {
 	uint64_t provider, rank;
 };
 
@@ -80,50 +80,50 @@ enum {
 	BOUND_NONE = 16,
 	BOUND_NO_SIDE = 32 /* what its provider may do besides has no bound */
 };
-struct fact_bound {
+struct input_bound {
 	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
 };
 
 /* Hashes of 20 bits under a secret of the process, which tell repeats but nothing of a prompt: serve/model/sample.h. */
 enum { SKETCH_UNCACHED = 2 };
-struct fact_sketch {
+struct input_sketch {
 	uint64_t end;          /* of the size of the messages, and their last bytes */
 	uint64_t previous_end; /* the `end` of the conversation's previous turn; 0: none, or it needs no cache marks */
 	uint64_t whole;        /* of its cache key, or SKETCH_UNCACHED; 0: the call is no sample */
 };
 
-struct fact_media { /* the most that it can use */
+struct input_media { /* the most that it can use */
 	uint64_t completion_tokens, images, characters, audio_ms, prompt_tokens, searches;
 };
 
 /* ---- deployments, as the call's shard saw them ---- */
 
-struct fact_health { /* not noted for a healthy deployment */
+struct input_health { /* not noted for a healthy deployment */
 	uint64_t deployment, verdict, ends, last_resort, probe_due, overloaded;
 };
 
-struct fact_load {
+struct input_load {
 	uint64_t deployment, latency_ns, age_ns, in_flight, cold_percent;
 };
 
-struct fact_latency {
+struct input_latency {
 	uint64_t deployment, latency_ns;
 };
 
 /* ---- limits and budgets ---- */
 
 /* How much of a limit other calls had taken: route/serve/model/replay/levels.h. */
-struct fact_level {
+struct input_level {
 	uint64_t line, below /* 0: no bound */, least;
 };
 
-struct fact_guess { /* the estimated tokens of an answer that has no bound */
+struct input_guess { /* the estimated tokens of an answer that has no bound */
 	uint64_t deployment /* 0: for the key's limits */, tokens;
 };
 
 /* ---- what providers did ---- */
 
-struct fact_skip {
+struct input_skip {
 	uint64_t deployment, verdict; /* VERDICT_CHOSEN: its time was over */
 };
 
@@ -136,15 +136,15 @@ enum {
 	FAILED_OUTRUN = 32,
 	FAILED_BILLED = 64 /* before any content */
 };
-struct fact_failure {
+struct input_failure {
 	uint64_t deployment, flags, took_ns, status /* that a client would get */;
 };
 
 /* Not noted for a served call whose receipt already holds all of this. */
-struct fact_charge {
+struct input_charge {
 	uint64_t deployment, prompt_tokens, completion_tokens, took_ns, cached_tokens, cache_write_tokens;
 	uint64_t reasoning_tokens, cache_write_1h_tokens, tier, web_searches, images, characters, audio_ms;
-	struct fact_medium {
+	struct input_medium {
 		uint64_t prompt_tokens, cached_tokens, completion_tokens;
 	} audio, image;
 	/* Where the tokens at the model's price were not the cost, before the fee: */
@@ -154,7 +154,7 @@ struct fact_charge {
 	uint64_t searches;
 };
 
-struct fact_agreement { /* of a shadow's answer with the one that the client got */
+struct input_agreement { /* of a shadow's answer with the one that the client got */
 	uint64_t model, permille;
 };
 

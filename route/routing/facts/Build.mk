@@ -1,2 +1,0 @@
-obj-y += facts.o
-test-y += facts_test

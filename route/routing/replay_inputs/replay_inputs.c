@@ -1,0 +1,149 @@
+/* See facts.h. */
+#include "route/routing/replay_inputs/replay_inputs.h"
+
+#include "core/arena.h"
+#include "core/pack.h"
+
+#include <assert.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum {
+	KINDS_MAX = 32,
+	NUMBERS_MAX = 24,
+	HEAD_BYTES_MAX = 2,
+	NUMBER_BYTES_MAX = 10,
+	INPUT_BYTES_MAX = HEAD_BYTES_MAX + NUMBERS_MAX * NUMBER_BYTES_MAX,
+	/* A plan can have thousands of these inputs. They must leave room for the inputs after the plan. */
+	PLENTIFUL =
+		1 << INPUT_CHAIN | 1 << INPUT_PROVIDER_HINT | 1 << INPUT_HEALTH | 1 << INPUT_LOAD | 1 << INPUT_LATENCY,
+	PLENTIFUL_END = RECEIPT_FACTS_BYTES_MAX - 3 * INPUT_BYTES_MAX,
+	END = RECEIPT_FACTS_BYTES_MAX - INPUT_BYTES_MAX - 1,
+};
+
+static_assert((int)INPUT_KINDS <= (int)KINDS_MAX, "a kind has five bits");
+static_assert(sizeof(struct input_charge) <= NUMBERS_MAX * sizeof(uint64_t), "the largest fact fits");
+
+uint64_t input_name(struct slice name)
+{
+	return XXH3_64bits(name.data, name.size) >> 36 | 1;
+}
+
+/* As pack_varint(), where the room was checked before. */
+static char *put(char *at, uint64_t value)
+{
+	for (; value >= 0x80; value >>= 7)
+		*at++ = (char)(value | 0x80);
+	*at = (char)value;
+	return at + 1;
+}
+
+static bool leave_first(struct replay_inputs *inputs)
+{
+	bool temporary;
+	char *bytes;
+
+	if (!inputs->arena)
+		return false;
+	temporary = arena_use_temporary(inputs->arena, false);
+	bytes = arena_alloc(inputs->arena, RECEIPT_FACTS_BYTES_MAX);
+	arena_use_temporary(inputs->arena, temporary);
+	if (bytes)
+		inputs->bytes = memcpy(bytes, inputs->first, inputs->size);
+	return bytes != NULL;
+}
+
+static inline void append(struct replay_inputs *inputs, enum input_kind kind, const uint64_t *numbers, size_t count)
+{
+	char *bytes = inputs->bytes, *at = put(bytes + inputs->size, count * KINDS_MAX + kind);
+
+	for (size_t i = 0; i < count; i++)
+		at = put(at, numbers[i]);
+	inputs->size = (uint16_t)(at - bytes);
+	inputs->kinds |= 1u << kind;
+}
+
+/* Not inlined, so that the usual case saves no registers. */
+static __attribute__((noinline)) void append_beyond_first(
+	struct replay_inputs *inputs, enum input_kind kind, const uint64_t *numbers, size_t count)
+{
+	size_t end = PLENTIFUL >> kind & 1 ? PLENTIFUL_END : END;
+
+	if (inputs->bytes == inputs->first ? leave_first(inputs) : inputs->size <= end)
+		append(inputs, kind, numbers, count);
+	else if (!inputs_have(inputs, INPUT_OVERFLOW))
+		append(inputs, INPUT_OVERFLOW, NULL, 0);
+}
+
+void inputs_write(struct replay_inputs *inputs, enum input_kind kind, const uint64_t *numbers, size_t count)
+{
+	if (inputs->replayed)
+		return;
+	/* One byte always stays free, for INPUT_OVERFLOW. */
+	if (inputs->size + HEAD_BYTES_MAX + count * NUMBER_BYTES_MAX < INPUTS_FIRST_BYTES)
+		append(inputs, kind, numbers, count);
+	else
+		append_beyond_first(inputs, kind, numbers, count);
+}
+
+/* Returns its kind. */
+static unsigned read_fact(struct unpacker *in, uint64_t numbers[static NUMBERS_MAX], size_t size)
+{
+	uint64_t head = unpack_varint(in), count = head / KINDS_MAX;
+
+	memset(numbers, 0, size);
+	in->bad |= count > NUMBERS_MAX;
+	for (unsigned i = 0; i < count && !in->bad; i++)
+		numbers[i] = unpack_varint(in);
+	return head % KINDS_MAX;
+}
+
+bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
+{
+	uint64_t numbers[NUMBERS_MAX];
+	uint32_t kinds = 0;
+	struct unpacker in;
+
+	inputs_begin(inputs);
+	inputs->replayed = true;
+	if (!bytes.data || bytes.size > RECEIPT_FACTS_BYTES_MAX)
+		return false;
+	in = unpacker_over(bytes);
+	while (in.at < in.end && !in.bad)
+		kinds |= 1u << read_fact(&in, numbers, 0);
+	if (in.bad)
+		return false;
+	inputs->bytes = (char *)(uintptr_t)bytes.data; /* nothing is written in a replay */
+	inputs->size = (uint16_t)bytes.size;
+	inputs->kinds = kinds;
+	inputs->assumed = inputs_have(inputs, INPUT_OVERFLOW);
+	return true;
+}
+
+bool inputs_next(const struct replay_inputs *inputs, enum input_kind kind, void *input, size_t size, size_t *at)
+{
+	struct unpacker in = {inputs->bytes + *at, inputs->bytes + inputs->size, false};
+	uint64_t numbers[NUMBERS_MAX];
+
+	while (inputs_have(inputs, kind) && in.at < in.end) {
+		if (read_fact(&in, numbers, size) != kind)
+			continue;
+		memcpy(input, numbers, size);
+		*at = (size_t)(in.at - inputs->bytes);
+		return true;
+	}
+	return false;
+}
+
+bool inputs_find(const struct replay_inputs *inputs, enum input_kind kind, void *input, size_t size)
+{
+	uint64_t numbers[NUMBERS_MAX];
+
+	for (size_t at = 0; inputs_next(inputs, kind, numbers, size, &at);) {
+		if (numbers[0] != *(const uint64_t *)input)
+			continue;
+		memcpy(input, numbers, size);
+		return true;
+	}
+	return false;
+}
