@@ -10,7 +10,7 @@
 
 enum record_table {
 	RECORDS_AUDIT = 'a',
-	RECORDS_ASSETS = 'A', /* route/content/assets/asset.h */
+	RECORDS_ASSETS = 'A', /* route/content/provider_objects/provider_object.h */
 	RECORDS_JOBS = 'B',   /* route/serve/batches/job_record.h */
 	RECORDS_BUDGETS = 'b', /* route/metering/limits/budget_states.h */
 	RECORDS_CONNECTIONS = 'c',

@@ -13,7 +13,7 @@
 enum {
 	GROUP_RECEIPTS = 128, /* are committed before more are appended, so that the journal keeps room for calls */
 	ID_HASH_AT = 8,
-	REASON_BYTES = 64 + API_ERROR_NAME_BYTES_MAX + ASSET_ID_BYTES_MAX,
+	REASON_BYTES = 64 + API_ERROR_NAME_BYTES_MAX + OBJECT_ID_BYTES_MAX,
 };
 
 struct booking {
@@ -229,20 +229,20 @@ static void read_next_file(struct round *round)
 {
 	const struct news *news = &round->news;
 	unsigned file = round->booking->next_file++;
-	struct errand_ask ask = {.kind = news->asset.kind, .id = news->asset.id, .suffix = SLICE("/results")};
+	struct errand_ask ask = {.kind = news->object.kind, .id = news->object.id, .suffix = SLICE("/results")};
 
 	/* The first file has all that was served. */
 	if ((file || !news->has_results) && round->booking->count < news->result_count) {
 		round_fail(round, "the provider has sent fewer results than it counts");
 		return;
 	}
-	if (file == (ask.kind == ASSET_OPENAI_BATCH ? news->file_count : 1)) {
+	if (file == (ask.kind == OBJECT_OPENAI_BATCH ? news->file_count : 1)) {
 		round_drop_job(round);
 		return;
 	}
-	if (ask.kind == ASSET_OPENAI_BATCH)
+	if (ask.kind == OBJECT_OPENAI_BATCH)
 		ask = (struct errand_ask){
-			.kind = ASSET_OPENAI_FILE, .id = news->files[file].id, .suffix = SLICE("/content")};
+			.kind = OBJECT_OPENAI_FILE, .id = news->files[file].id, .suffix = SLICE("/content")};
 	round->errand.data = on_results;
 	round_ask(round, ask, book_lines);
 }

@@ -8,27 +8,27 @@
 
 #include "route/serve/batches/job.h"
 
-struct asset_call;
-typedef enum call_step asset_step(struct asset_call *call);
+struct object_call;
+typedef enum call_step object_step(struct object_call *call);
 
-struct asset_call {
+struct object_call {
 	struct call base;
-	enum asset_kind kind;
+	enum provider_object_kind kind;
 	struct slice id;     /* in the path; empty: none */
 	struct slice origin; /* the gateway's, as the client has called it */
 	/* What it waits for. */
-	asset_step *then;
+	object_step *then;
 	unsigned pending; /* messages that are under way */
 	struct records_work work;
 	struct job_message message;
 	struct errand errand;
 	bool begun, asked_provider;
 	/* What it has found. */
-	struct asset found;
+	struct provider_object found;
 	char *found_memory;
 	bool job_is_open; /* that of `found` */
 	struct news news;
-	struct asset_page page;
+	struct provider_object_page page;
 	bool page_is_reversed;
 	/* What it brings. */
 	struct intake *intake; /* NULL: its body does not stream */
@@ -38,28 +38,28 @@ struct asset_call {
 	unsigned part_count;
 };
 
-static inline struct asset_call *asset_call_of(const struct call *call)
+static inline struct object_call *object_call_of(const struct call *call)
 {
-	return container_of((struct call *)(uintptr_t)call, struct asset_call, base);
+	return container_of((struct call *)(uintptr_t)call, struct object_call, base);
 }
 
-static inline struct asset_call *asset_call_of_work(struct records_work *work)
+static inline struct object_call *object_call_of_work(struct records_work *work)
 {
-	return container_of(work, struct asset_call, work);
+	return container_of(work, struct object_call, work);
 }
 
-static inline const struct dialect *asset_dialect(enum asset_kind kind)
+static inline const struct dialect *object_dialect(enum provider_object_kind kind)
 {
-	return kind < ASSET_ANTHROPIC_FILE ? &dialect_openai : &dialect_anthropic;
+	return kind < OBJECT_ANTHROPIC_FILE ? &dialect_openai : &dialect_anthropic;
 }
 
-static inline enum call_step asset_refuse(
-	struct asset_call *call, struct slice code, struct slice message, struct slice param)
+static inline enum call_step object_refuse(
+	struct object_call *call, struct slice code, struct slice message, struct slice param)
 {
 	return call_fail(&call->base, api_error_of(400, code, message, param));
 }
 
-static inline enum call_step asset_fail_memory(struct asset_call *call)
+static inline enum call_step object_fail_memory(struct object_call *call)
 {
 	return call_fail(&call->base, api_error_no_memory());
 }
@@ -67,39 +67,41 @@ static inline enum call_step asset_fail_memory(struct asset_call *call)
 /* ---- waits.c ---- */
 
 /* Runs call->then unless a message is under way. That must bear being run before what it waits for. */
-void asset_wake(struct asset_call *call);
-void asset_replied(struct asset_call *call); /* to a message that holds the request */
+void object_wake(struct object_call *call);
+void object_replied(struct object_call *call); /* to a message that holds the request */
 
 /* For a step to return. */
-enum call_step asset_store(struct asset_call *call, int (*work)(struct records_work *work), asset_step *then);
-enum call_step asset_tell_job(struct asset_call *call, enum job_event event, const struct ulid *id, asset_step *then);
-enum call_step asset_fail_store(struct asset_call *call);
+enum call_step object_store(struct object_call *call, int (*work)(struct records_work *work), object_step *then);
+enum call_step object_tell_job(
+	struct object_call *call, enum job_event event, const struct ulid *id, object_step *then);
+enum call_step object_fail_store(struct object_call *call);
 
-bool asset_ask(struct asset_call *call, struct errand_ask ask); /* as errand_start(); its end wakes the call */
+bool object_ask(struct object_call *call, struct errand_ask ask); /* as errand_start(); its end wakes the call */
 
 /* ---- verbs.c ---- */
 
-/* Looks for the caller's asset with call->id. then() begins with asset_take_found(), which sets the errand's option. */
-enum call_step asset_look_up(struct asset_call *call, asset_step *then);
-enum call_step asset_take_found(struct asset_call *call, enum asset_kind kind); /* CALL_NEXT or CALL_FAIL */
+/* Looks for the caller's object with call->id. then() begins with object_take_found(), which sets the errand's option.
+ */
+enum call_step object_look_up(struct object_call *call, object_step *then);
+enum call_step object_take_found(struct object_call *call, enum provider_object_kind kind); /* CALL_NEXT or CALL_FAIL */
 
-enum call_step asset_serve_json(struct asset_call *call, const struct text *json);
-enum call_step asset_serve_object(struct asset_call *call, struct slice object); /* padded */
-asset_step verb_find, verb_find_idle, verb_retrieve, verb_cancel, verb_delete, verb_download, verb_downloaded;
+enum call_step object_serve_json(struct object_call *call, const struct text *json);
+enum call_step object_serve_object(struct object_call *call, struct slice object); /* padded */
+object_step verb_find, verb_find_idle, verb_retrieve, verb_cancel, verb_delete, verb_download, verb_downloaded;
 void download_drained(struct request *request);
 
 /* ---- list.c ---- */
 
-asset_step list_begin, list_finish;
+object_step list_begin, list_finish;
 
 /* Appends a padded object, with the gateway's own results_url. It grows by less than `origin` and this. */
-enum { OBJECT_SLACK_BYTES = 64 + ASSET_ID_BYTES_MAX };
-void add_object(const struct asset_call *call, struct slice id, struct slice object, struct text *json);
+enum { OBJECT_SLACK_BYTES = 64 + OBJECT_ID_BYTES_MAX };
+void add_object(const struct object_call *call, struct slice id, struct slice object, struct text *json);
 
 /* ---- create.c ---- */
 
-asset_step create_read, create_finish;
-bool create_encode(struct asset_call *call);  /* call->record into call->row; false: out of memory */
-void create_release(struct asset_call *call); /* what it has reserved; may be repeated */
+object_step create_read, create_finish;
+bool create_encode(struct object_call *call);  /* call->record into call->row; false: out of memory */
+void create_release(struct object_call *call); /* what it has reserved; may be repeated */
 
 #endif

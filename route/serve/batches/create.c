@@ -11,13 +11,13 @@
 #include "route/routing/deployments/allowed.h"
 
 struct reservation_part {
-	struct asset_call *call;
+	struct object_call *call;
 	struct limit_subject subject;
 	struct limit_price price;
 	struct limit_request limit;
 };
 
-bool create_encode(struct asset_call *call)
+bool create_encode(struct object_call *call)
 {
 	char *memory = arena_alloc(&call->base.request->arena, job_record_bytes(&call->record));
 
@@ -27,7 +27,7 @@ bool create_encode(struct asset_call *call)
 }
 
 /* NULL: out of memory. */
-static const struct limit_subject *subject_of_model(struct asset_call *call, unsigned index)
+static const struct limit_subject *subject_of_model(struct object_call *call, unsigned index)
 {
 	const struct model_settings *model =
 		model_index_find(call->base.request->snapshot->model_index, call->record.models[index].id);
@@ -38,13 +38,13 @@ static const struct limit_subject *subject_of_model(struct asset_call *call, uns
 
 /* ---- OpenAI's request, which names a file that was checked when it was uploaded ---- */
 
-static enum call_step refuse_file(struct asset_call *call, struct slice message)
+static enum call_step refuse_file(struct object_call *call, struct slice message)
 {
-	return asset_refuse(call, SLICE("invalid_input_file"), message, SLICE("input_file_id"));
+	return object_refuse(call, SLICE("invalid_input_file"), message, SLICE("input_file_id"));
 }
 
 /* Another key of the workspace may have uploaded the file, or this one under other rules. */
-static enum call_step check_key(struct asset_call *call)
+static enum call_step check_key(struct object_call *call)
 {
 	const struct request *request = call->base.request;
 	const struct job_record *draft = &call->record;
@@ -52,7 +52,7 @@ static enum call_step check_key(struct asset_call *call)
 	const struct limit_subject *subject = subject_of_model(call, 0);
 
 	if (!subject)
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	if (!model || !errand_may_use(request, call->errand.option->provider) ||
 		!lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
 			request->key, model))
@@ -71,22 +71,22 @@ static enum call_step check_key(struct asset_call *call)
 	return CALL_NEXT;
 }
 
-static enum call_step take_file(struct asset_call *call)
+static enum call_step take_file(struct object_call *call)
 {
 	enum api api = call->record.api;
 
-	if (asset_take_found(call, ASSET_OPENAI_FILE) != CALL_NEXT)
+	if (object_take_found(call, OBJECT_OPENAI_FILE) != CALL_NEXT)
 		return CALL_FAIL;
 	if (!job_record_decode(call->found.lines, &call->record))
 		return refuse_file(call, SLICE("This file was not uploaded with the purpose 'batch'."));
 	if (call->record.api != api)
-		return asset_refuse(call, SLICE("invalid_value"),
+		return object_refuse(call, SLICE("invalid_value"),
 			SLICE("'endpoint' has to be the 'url' of the file's lines."), SLICE("endpoint"));
 	call->record.input_file_id = call->found.id;
 	return check_key(call);
 }
 
-enum call_step create_read(struct asset_call *call)
+enum call_step create_read(struct object_call *call)
 {
 	struct request *request = call->base.request;
 	struct json_parser *json = request->worker->json;
@@ -94,22 +94,22 @@ enum call_step create_read(struct asset_call *call)
 
 	call->body = arena_copy_padded(&request->arena, request->http->body);
 	if (!call->body.data)
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	if (json_parse(json, call->body, &error) < 0 || !json_is(json, 0, JSON_OBJECT) || json_find_repeats(json) != 0)
-		return asset_refuse(call, SLICE("invalid_json"),
+		return object_refuse(call, SLICE("invalid_json"),
 			SLICE("The body has to be a JSON object without repeated names."), SLICE_NONE);
 	if (!lines_find_api(chat_member_text(json, 0, SLICE("endpoint")), &call->record.api))
-		return asset_refuse(call, SLICE("invalid_value"),
+		return object_refuse(call, SLICE("invalid_value"),
 			SLICE("'endpoint' has to be the 'url' of the file's lines."), SLICE("endpoint"));
 	call->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("input_file_id")));
 	if (!call->id.size)
 		return refuse_file(call, SLICE("'input_file_id' has to be the id of a file."));
-	return asset_look_up(call, take_file);
+	return object_look_up(call, take_file);
 }
 
 /* ---- the provider's response ---- */
 
-static enum call_step keep_error(struct asset_call *call)
+static enum call_step keep_error(struct object_call *call)
 {
 	(void)call;
 	return CALL_FAIL;
@@ -117,42 +117,42 @@ static enum call_step keep_error(struct asset_call *call)
 
 static int write_job_row(struct records_work *work)
 {
-	const struct asset_call *call = asset_call_of_work(work);
+	const struct object_call *call = object_call_of_work(work);
 	const struct record row = job_row(&call->record.id, call->row);
 
 	return records_write_now(work, &row, 1);
 }
 
-static enum call_step withdraw(struct asset_call *call)
+static enum call_step withdraw(struct object_call *call)
 {
-	return asset_tell_job(call, JOB_REFUSED, &call->record.id, keep_error);
+	return object_tell_job(call, JOB_REFUSED, &call->record.id, keep_error);
 }
 
 /* The job finds out. A client that tried again by itself might pay for two batches. */
-static enum call_step leave_in_doubt(struct asset_call *call)
+static enum call_step leave_in_doubt(struct object_call *call)
 {
 	call->base.error.final = true;
-	return asset_tell_job(call, JOB_SENT, &call->record.id, keep_error);
+	return object_tell_job(call, JOB_SENT, &call->record.id, keep_error);
 }
 
-static enum call_step serve_batch(struct asset_call *call)
+static enum call_step serve_batch(struct object_call *call)
 {
-	return asset_serve_object(call, call->news.asset.object);
+	return object_serve_object(call, call->news.object.object);
 }
 
 static int add_batch(struct records_work *work)
 {
-	const struct asset_call *call = asset_call_of_work(work);
+	const struct object_call *call = object_call_of_work(work);
 	const struct record row = job_row(&call->record.id, call->row);
-	int err = asset_add(work, &call->news.asset, &row);
+	int err = provider_object_add(work, &call->news.object, &row);
 
 	return err ? err : news_save(work, &call->news);
 }
 
-static enum call_step after_adding(struct asset_call *call)
+static enum call_step after_adding(struct object_call *call)
 {
 	if (call->work.result == 0)
-		return asset_tell_job(call, JOB_SENT, &call->record.id, serve_batch);
+		return object_tell_job(call, JOB_SENT, &call->record.id, serve_batch);
 	call->base.error = call_error_not_stored(&call->base,
 		SLICE("The provider has the batch, but the gateway could not store its id. It will be billed."));
 	return leave_in_doubt(call);
@@ -164,38 +164,38 @@ static bool may_have_created(const struct errand *errand)
 	return errand->http.handed_over && errand->status / 100 != 4 && errand->status != 503 && errand->status != 529;
 }
 
-static enum call_step take_batch(struct asset_call *call)
+static enum call_step take_batch(struct object_call *call)
 {
 	struct errand *errand = &call->errand;
 
 	if (errand->running)
 		return CALL_WAIT;
-	call->news.asset.place = call->news.asset.job = call->record.id;
+	call->news.object.place = call->news.object.job = call->record.id;
 	if (news_read(&call->news, errand)) {
-		call->record.batch_id = call->news.asset.id;
+		call->record.batch_id = call->news.object.id;
 		if (create_encode(call))
-			return asset_store(call, add_batch, after_adding);
+			return object_store(call, add_batch, after_adding);
 	}
 	call->base.error = errand_error(errand);
 	if (may_have_created(errand))
 		return leave_in_doubt(call);
 	call->row = SLICE_NONE;
-	return asset_store(call, write_job_row, withdraw);
+	return object_store(call, write_job_row, withdraw);
 }
 
 /* ---- the way there ---- */
 
-static enum call_step ask_provider(struct asset_call *call)
+static enum call_step ask_provider(struct object_call *call)
 {
 	struct errand *errand = &call->errand;
 
 	if (call->work.result < 0) {
-		asset_fail_store(call);
+		object_fail_store(call);
 		return withdraw(call);
 	}
 	call->then = take_batch;
 	if (!call->intake) {
-		asset_ask(call, (struct errand_ask){.method = "POST", .content_type = MEDIA_JSON, .body = call->body});
+		object_ask(call, (struct errand_ask){.method = "POST", .content_type = MEDIA_JSON, .body = call->body});
 	} else if (!errand->running || !errand_write(errand, SLICE("]}")) || !errand_end_body(errand)) {
 		errand_cancel(errand);
 		errand->http.handed_over = false; /* the provider never had all of it */
@@ -203,7 +203,7 @@ static enum call_step ask_provider(struct asset_call *call)
 	return take_batch(call);
 }
 
-static enum call_step after_holding(struct asset_call *call)
+static enum call_step after_holding(struct object_call *call)
 {
 	create_release(call);
 	if (call->message.crowded)
@@ -214,16 +214,16 @@ static enum call_step after_holding(struct asset_call *call)
 	if (!call->message.taken)
 		return call_fail(&call->base, api_error_overloaded(SLICE("gateway_overloaded"),
 						      SLICE("The gateway cannot take on a batch now. Try again.")));
-	return asset_store(call, write_job_row, ask_provider);
+	return object_store(call, write_job_row, ask_provider);
 }
 
-static enum call_step hand_to_job(struct asset_call *call)
+static enum call_step hand_to_job(struct object_call *call)
 {
 	const struct request *request = call->base.request;
 	struct job_record *record = &call->record;
 
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
-	record->owner = call->news.asset.owner;
+	record->owner = call->news.object.owner;
 	record->kind = call->kind;
 	record->workspace = slice_of_string(request->key->workspace);
 	record->team = slice_of_string(request->key->team);
@@ -232,15 +232,15 @@ static enum call_step hand_to_job(struct asset_call *call)
 	record->tags = call->base.tags_header;
 	record->credential = errand_credential(&call->errand);
 	if (!create_encode(call))
-		return asset_fail_memory(call);
-	return asset_tell_job(call, JOB_CREATING, &record->id, after_holding);
+		return object_fail_memory(call);
+	return object_tell_job(call, JOB_CREATING, &record->id, after_holding);
 }
 
 /* ---- the reservation, model by model, since each may have bounds of its own ---- */
 
 static void on_decided(struct limit_request *limit)
 {
-	asset_replied(container_of(limit, struct reservation_part, limit)->call);
+	object_replied(container_of(limit, struct reservation_part, limit)->call);
 }
 
 static void on_settled(struct limit_request *limit)
@@ -248,7 +248,7 @@ static void on_settled(struct limit_request *limit)
 	request_release(container_of(limit, struct reservation_part, limit)->call->base.request);
 }
 
-void create_release(struct asset_call *call)
+void create_release(struct object_call *call)
 {
 	for (unsigned i = 0; i < call->part_count; i++)
 		if (call->parts[i]->limit.admitted)
@@ -257,7 +257,7 @@ void create_release(struct asset_call *call)
 }
 
 /* The call has passed its rate limits already, so a part asks the budgets alone. NULL: out of memory. */
-static struct reservation_part *make_part(struct asset_call *call)
+static struct reservation_part *make_part(struct object_call *call)
 {
 	const struct limit_subject *subject = subject_of_model(call, call->part_count);
 	struct reservation_part *part = arena_zalloc(&call->base.request->arena, sizeof(*part));
@@ -276,7 +276,7 @@ static struct reservation_part *make_part(struct asset_call *call)
 	return call->parts[call->part_count++] = part;
 }
 
-static enum call_step reserve_next(struct asset_call *call)
+static enum call_step reserve_next(struct object_call *call)
 {
 	struct reservation_part *part = call->part_count ? call->parts[call->part_count - 1] : NULL;
 	int result = 1;
@@ -287,7 +287,7 @@ static enum call_step reserve_next(struct asset_call *call)
 		return hand_to_job(call);
 	part = make_part(call);
 	if (!part)
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	if (part->subject.budget_count)
 		result = limits_ask(&call->base, &part->limit, NULL,
 			(struct limit_ask){.prices = &part->price, .price_count = 1, .nusd = part->price.nusd});
@@ -298,10 +298,10 @@ static enum call_step reserve_next(struct asset_call *call)
 	return result == 0 ? CALL_WAIT : reserve_next(call);
 }
 
-enum call_step create_finish(struct asset_call *call)
+enum call_step create_finish(struct object_call *call)
 {
 	if (call_run_has_budget(&call->base))
-		return asset_refuse(call, SLICE("unsupported_feature"),
+		return object_refuse(call, SLICE("unsupported_feature"),
 			SLICE("This call belongs to a run with a budget, and a batch outlives its run."), SLICE_NONE);
 	call->base.limits.advice = "Send fewer requests, or give each a lower limit on its output";
 	call->then = reserve_next;

@@ -196,7 +196,8 @@ struct api_error errand_error(struct errand *errand)
 
 static struct slice write_path(const struct errand *errand, const struct errand_ask *ask)
 {
-	static const char *const collections[ASSET_KINDS] = {"/files", "/batches", "/files", "/messages/batches"};
+	static const char *const collections[PROVIDER_OBJECT_KINDS] = {
+		"/files", "/batches", "/files", "/messages/batches"};
 	struct text path = arena_text(&errand->request->arena, PATH_BYTES);
 	char memory[PATH_BYTES / 2];
 	struct text resource = text_over(memory, sizeof(memory));

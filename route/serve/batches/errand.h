@@ -3,11 +3,11 @@
 #define ROUTE_SERVE_BATCHES_ERRAND_H
 
 #include "proto/http/client.h"
-#include "route/content/assets/asset.h"
+#include "route/content/provider_objects/provider_object.h"
 #include "route/providers/dialects/upstream.h"
 #include "route/serve/request/request.h"
 
-enum { ERRAND_WINDOW_BYTES = 64 * 1024, ASSET_ID_BYTES_MAX = 200 };
+enum { ERRAND_WINDOW_BYTES = 64 * 1024, OBJECT_ID_BYTES_MAX = 200 };
 
 struct errand {
 	struct request *request; /* held while the errand runs */
@@ -31,7 +31,7 @@ struct errand {
 
 struct errand_ask {
 	const char *method;
-	enum asset_kind kind;
+	enum provider_object_kind kind;
 	struct slice id;     /* empty: the collection */
 	struct slice suffix; /* of the path, or its query */
 	struct slice content_type, body;

@@ -7,10 +7,10 @@ enum { SNIFF_BYTES = 1 << 20 };
 
 static void on_line_done(struct line *line)
 {
-	asset_replied(container_of(line, struct intake, line)->call);
+	object_replied(container_of(line, struct intake, line)->call);
 }
 
-static bool refuse_size(struct asset_call *call)
+static bool refuse_size(struct object_call *call)
 {
 	struct text message = arena_text(&call->base.request->arena, 128);
 
@@ -22,12 +22,12 @@ static bool refuse_size(struct asset_call *call)
 	return false;
 }
 
-bool intake_open(struct asset_call *call)
+bool intake_open(struct object_call *call)
 {
 	struct request *request = call->base.request;
 	const struct http_head *head = &request->http->head;
 	struct intake *intake = arena_zalloc(&request->arena, sizeof(*intake));
-	bool is_form = call->kind != ASSET_ANTHROPIC_BATCH;
+	bool is_form = call->kind != OBJECT_ANTHROPIC_BATCH;
 
 	if (!intake) {
 		call->base.error = api_error_no_memory();
@@ -40,8 +40,8 @@ bool intake_open(struct asset_call *call)
 	if (is_form)
 		multipart_boundary(request_header(request, SLICE("content-type")), &intake->form.boundary);
 	intake->call = call;
-	intake->mode = !is_form ? INTAKE_LINES : call->kind == ASSET_ANTHROPIC_FILE ? INTAKE_PLAIN : INTAKE_UNDECIDED;
-	intake->line = (struct line){.dialect = asset_dialect(call->kind), .api = API_MESSAGES, .done = on_line_done};
+	intake->mode = !is_form ? INTAKE_LINES : call->kind == OBJECT_ANTHROPIC_FILE ? INTAKE_PLAIN : INTAKE_UNDECIDED;
+	intake->line = (struct line){.dialect = object_dialect(call->kind), .api = API_MESSAGES, .done = on_line_done};
 	call->record.seed = rand_u64(&request->worker->shard->rand);
 	call->intake = intake;
 	return true;
@@ -51,7 +51,7 @@ bool intake_open(struct asset_call *call)
 
 static bool take(struct intake *intake, struct slice piece)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	struct request *request = call->base.request;
 	uint64_t before = intake->received_bytes;
 
@@ -72,7 +72,7 @@ static bool take(struct intake *intake, struct slice piece)
 					      call->errand.upload.sending.capacity);
 }
 
-void intake_add(struct asset_call *call, struct slice piece, bool last)
+void intake_add(struct object_call *call, struct slice piece, bool last)
 {
 	call->intake->ended = last;
 	if (!take(call->intake, piece)) {
@@ -80,32 +80,32 @@ void intake_add(struct asset_call *call, struct slice piece, bool last)
 	} else if (call->base.step != CALL_ATTEMPT || call->pending) {
 		http_pause_body(call->base.request->http);
 	} else {
-		asset_wake(call);
+		object_wake(call);
 	}
 }
 
 /* ---- what leaves ---- */
 
-static enum call_step choose_provider(struct asset_call *call)
+static enum call_step choose_provider(struct object_call *call)
 {
 	struct request *request = call->base.request;
 	struct slice name = request_header(request, SLICE("x-gateway-provider"));
 
-	call->errand.option = errand_choose_option(request, asset_dialect(call->kind), name);
+	call->errand.option = errand_choose_option(request, object_dialect(call->kind), name);
 	if (call->errand.option)
 		return CALL_NEXT;
 	if (name.size)
-		return asset_refuse(call, SLICE("unknown_provider"),
+		return object_refuse(call, SLICE("unknown_provider"),
 			SLICE("X-Gateway-Provider has to name a provider that stores files of this API, and that serves "
 			      "a model which this API key may use."),
 			SLICE("X-Gateway-Provider"));
-	return asset_refuse(call, SLICE("unsupported_feature"),
+	return object_refuse(call, SLICE("unsupported_feature"),
 		SLICE("No provider that this API key may use stores files of this API."), SLICE_NONE);
 }
 
 enum call_step intake_connect(struct intake *intake)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	const struct http_head *head = &call->base.request->http->head;
 	bool is_form = intake->form.boundary.data != NULL;
 	const struct errand_ask ask = {.method = "POST",
@@ -117,10 +117,10 @@ enum call_step intake_connect(struct intake *intake)
 		return CALL_NEXT;
 	if (!call->errand.option && choose_provider(call) != CALL_NEXT)
 		return CALL_FAIL;
-	if (!asset_ask(call, ask))
+	if (!object_ask(call, ask))
 		return call_fail(&call->base, errand_error(&call->errand));
 	if (!errand_write(&call->errand, is_form ? text_slice(&intake->form.head) : SLICE("{\"requests\":[")))
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	return CALL_NEXT;
 }
 
@@ -162,7 +162,7 @@ static enum call_step pass_plain(struct intake *intake)
 	if (intake_connect(intake) != CALL_NEXT)
 		return CALL_FAIL;
 	if (!errand_write(errand, splitter_rest(&intake->content)))
-		return asset_fail_memory(intake->call);
+		return object_fail_memory(intake->call);
 	splitter_drop(&intake->content);
 	if (intake->ended)
 		return CALL_NEXT;
@@ -178,7 +178,7 @@ static enum split next_item(struct intake *intake, struct slice *item)
 
 static enum call_step pass_lines(struct intake *intake)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	uint64_t line_bytes_max = call->base.request->settings->http.max_body_bytes;
 	enum call_step next = intake->line.call ? lines_end_one(intake) : CALL_NEXT;
 	enum split split = SPLIT_ITEM;
@@ -201,7 +201,7 @@ static enum call_step pass_lines(struct intake *intake)
 	if (next != CALL_NEXT)
 		return next == CALL_WAIT ? hold_client(intake) : next;
 	if (split == SPLIT_BAD)
-		return asset_refuse(call, SLICE("invalid_json"),
+		return object_refuse(call, SLICE("invalid_json"),
 			SLICE("The body has to be {\"requests\": [...]}, with at least one object and no other field."),
 			SLICE("requests"));
 	if (split == SPLIT_END)
@@ -209,7 +209,7 @@ static enum call_step pass_lines(struct intake *intake)
 	return errand_is_behind(&call->errand) ? hold_client(intake) : await_client(intake);
 }
 
-enum call_step intake_pump(struct asset_call *call)
+enum call_step intake_pump(struct object_call *call)
 {
 	struct intake *intake = call->intake;
 

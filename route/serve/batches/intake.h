@@ -19,7 +19,7 @@ struct upload_form {
 };
 
 struct intake {
-	struct asset_call *call;
+	struct object_call *call;
 	uint64_t received_bytes;
 	bool ended;
 	enum { INTAKE_UNDECIDED, INTAKE_PLAIN, INTAKE_LINES } mode;
@@ -35,9 +35,9 @@ struct intake {
 
 /* ---- intake.c ---- */
 
-bool intake_open(struct asset_call *call); /* false: base.error */
-void intake_add(struct asset_call *call, struct slice piece, bool last);
-asset_step intake_pump;
+bool intake_open(struct object_call *call); /* false: base.error */
+void intake_add(struct object_call *call, struct slice piece, bool last);
+object_step intake_pump;
 
 /* Sends what precedes the content, unless that was done. Returns CALL_NEXT or CALL_FAIL. */
 enum call_step intake_connect(struct intake *intake);
@@ -46,7 +46,7 @@ enum call_step intake_connect(struct intake *intake);
 
 bool form_add(struct intake *intake, struct slice piece); /* false: base.error */
 bool form_end(struct intake *intake);                     /* likewise */
-asset_step upload_finish;
+object_step upload_finish;
 
 /* ---- lines.c ---- */
 

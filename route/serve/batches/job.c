@@ -221,8 +221,8 @@ int jobs_open(struct call_shard *calls, struct shard_snapshot *const *current)
 	list_init(&calls->jobs->jobs);
 	if (!services->store)
 		return 0;
-	if (assets_exist(services->store))
-		atomic_store(&services->has_assets, true);
+	if (objects_exist(services->store))
+		atomic_store(&services->has_objects, true);
 	err = records_read(services->store, RECORDS_JOBS, SLICE(""), false, load_job, &loading);
 	return err ? err : loading.err;
 }

@@ -77,7 +77,7 @@ bool job_record_decode(struct slice row, struct job_record *record)
 	record->seed = unpack_u64(&u);
 	record->hash_sum = unpack_u64(&u);
 	record->model_count = unpack_u8(&u);
-	if (record->kind >= ASSET_KINDS || record->api >= API_COUNT || record->model_count > JOB_MODELS_MAX)
+	if (record->kind >= PROVIDER_OBJECT_KINDS || record->api >= API_COUNT || record->model_count > JOB_MODELS_MAX)
 		return false;
 	for (unsigned i = 0; i < record->model_count; i++) {
 		record->models[i].id = unpack_string(&u);

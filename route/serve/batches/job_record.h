@@ -5,15 +5,15 @@
 #ifndef ROUTE_SERVE_BATCHES_JOB_RECORD_H
 #define ROUTE_SERVE_BATCHES_JOB_RECORD_H
 
-#include "route/content/assets/asset.h"
+#include "route/content/provider_objects/provider_object.h"
 
 enum { JOB_MODELS_MAX = 16 };
 
 struct job_record {
 	struct ulid id;
-	struct asset_owner owner;
-	enum asset_kind kind; /* of the batch */
-	enum api api;         /* of its lines */
+	struct object_owner owner;
+	enum provider_object_kind kind; /* of the batch */
+	enum api api;                   /* of its lines */
 	struct slice workspace, team, key_id, user, tags;
 	struct slice credential; /* "provider/credential" */
 	struct slice input_file_id;

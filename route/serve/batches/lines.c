@@ -13,7 +13,7 @@ enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, CUSTOM_ID_BYTES_M
 
 static bool is_file(const struct intake *intake)
 {
-	return intake->call->kind == ASSET_OPENAI_FILE;
+	return intake->call->kind == OBJECT_OPENAI_FILE;
 }
 
 bool lines_find_api(struct slice url, enum api *api)
@@ -44,7 +44,7 @@ static struct slice copy(struct arena *arena, struct slice text)
 /* The error may lie in the line's own memory. */
 static enum call_step fail_line(struct intake *intake, const struct api_error *error)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	struct arena *arena = &call->base.request->arena;
 	struct text message = arena_text(arena, FRAME_BYTES + error->message.size);
 
@@ -53,7 +53,7 @@ static enum call_step fail_line(struct intake *intake, const struct api_error *e
 	text_literal(&message, ": ");
 	text_add(&message, error->message);
 	if (message.full)
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	return call_fail(&call->base, (struct api_error){.status = error->status,
 					      .type = copy(arena, error->type),
 					      .code = copy(arena, error->code),
@@ -113,7 +113,7 @@ static bool open_envelope(struct intake *intake, const struct json_parser *json,
 
 enum call_step lines_begin_one(struct intake *intake, struct slice line)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	struct json_parser *json = call->base.request->worker->json;
 	struct slice body_name = is_file(intake) ? SLICE("body") : SLICE("params");
 	struct json_error error;
@@ -140,7 +140,7 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 	intake->hash = job_line_hash(&call->record, json_string(json, custom_id));
 	if (!open_envelope(intake, json, json_raw(json, custom_id)) ||
 		!line_start(&intake->line, &call->base, json_raw(json, body)))
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	if (!intake->line.busy)
 		return lines_end_one(intake);
 	call->pending++;
@@ -161,7 +161,7 @@ static enum call_step count_line(struct intake *intake)
 		return refuse_line(intake, SLICE("A batch of OpenAI has one model, and one of Anthropic at most 16."),
 			SLICE("model"));
 	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->entries, sizeof(entry)))
-		return asset_fail_memory(intake->call);
+		return object_fail_memory(intake->call);
 	entry = job_mixed_entry(intake->hash, model);
 	text_add(&intake->entries, slice_of(&entry, sizeof(entry)));
 	record->hash_sum += intake->hash;
@@ -176,7 +176,7 @@ static enum call_step count_line(struct intake *intake)
 /* A hook's reply may have line ends, which in JSON are only ever white space. */
 static enum call_step pass_line(struct intake *intake)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	const struct line *line = &intake->line;
 	struct text *written = &intake->written;
 
@@ -184,12 +184,12 @@ static enum call_step pass_line(struct intake *intake)
 	if (intake_connect(intake) != CALL_NEXT)
 		return CALL_FAIL;
 	if (!arena_text_reserve(&call->base.request->arena, written, iovec_bytes(line->body, line->body_count) + 2))
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	text_add_pieces(written, line->body, line->body_count);
 	for (char *at = written->data; (at = memchr(at, '\n', (size_t)(written->data + written->size - at)));)
 		*at = ' ';
 	text_string(written, is_file(intake) ? "}\n" : "}");
-	return errand_write(&call->errand, text_slice(written)) ? CALL_NEXT : asset_fail_memory(call);
+	return errand_write(&call->errand, text_slice(written)) ? CALL_NEXT : object_fail_memory(call);
 }
 
 enum call_step lines_end_one(struct intake *intake)
@@ -214,17 +214,17 @@ static int compare_entries(const void *a, const void *b)
 /* Results are told apart by their custom_id, so two requests with one would be billed as one. */
 enum call_step lines_close(struct intake *intake)
 {
-	struct asset_call *call = intake->call;
+	struct object_call *call = intake->call;
 	struct job_record *record = &call->record;
 	uint64_t *entries = (uint64_t *)(void *)intake->entries.data;
 	struct packer mixed = packer_over(entries, intake->entries.size);
 
 	if (!record->line_count)
-		return asset_refuse(call, SLICE("invalid_batch_line"), SLICE("The file has no lines."), SLICE("file"));
+		return object_refuse(call, SLICE("invalid_batch_line"), SLICE("The file has no lines."), SLICE("file"));
 	qsort(entries, record->line_count, sizeof(*entries), compare_entries);
 	for (size_t i = 1; i < record->line_count; i++)
 		if (entries[i] / JOB_MODELS_MAX == entries[i - 1] / JOB_MODELS_MAX)
-			return asset_refuse(call, SLICE("duplicate_custom_id"),
+			return object_refuse(call, SLICE("duplicate_custom_id"),
 				SLICE("Two requests of the batch have the same 'custom_id'."), SLICE("custom_id"));
 	for (size_t i = 0; i < record->line_count; i++)
 		if (entries[i] % JOB_MODELS_MAX)

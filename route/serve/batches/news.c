@@ -6,12 +6,12 @@
 
 #include <ctype.h>
 
-bool asset_id_is_plain(struct slice id)
+bool provider_object_id_is_plain(struct slice id)
 {
 	for (size_t i = 0; i < id.size; i++)
 		if (!isalnum((unsigned char)id.data[i]) && id.data[i] != '-' && id.data[i] != '_')
 			return false;
-	return id.size && id.size <= ASSET_ID_BYTES_MAX;
+	return id.size && id.size <= OBJECT_ID_BYTES_MAX;
 }
 
 bool batch_has_ended(const struct json_parser *json, json_ref batch)
@@ -45,9 +45,9 @@ uint64_t batch_count_requests(const struct json_parser *json, json_ref batch)
 }
 
 /* An OpenAI batch that has failed as a whole has no output. */
-static uint64_t count_results(const struct json_parser *json, enum asset_kind kind)
+static uint64_t count_results(const struct json_parser *json, enum provider_object_kind kind)
 {
-	if (kind == ASSET_ANTHROPIC_BATCH)
+	if (kind == OBJECT_ANTHROPIC_BATCH)
 		return batch_count_requests(json, 0);
 	if (slice_equal(chat_member_text(json, 0, SLICE("status")), SLICE("failed")))
 		return 0;
@@ -58,57 +58,57 @@ static uint64_t count_results(const struct json_parser *json, enum asset_kind ki
 static bool add_output(struct news *news, struct request *request, struct slice member, const char *name_end)
 {
 	struct slice id = chat_member_text(request->worker->json, 0, member);
-	struct asset *file = &news->files[news->file_count];
+	struct provider_object *file = &news->files[news->file_count];
 	struct text object;
 
 	if (!id.size)
 		return true;
-	object = arena_text(&request->arena, 256 + 2 * ASSET_ID_BYTES_MAX);
+	object = arena_text(&request->arena, 256 + 2 * OBJECT_ID_BYTES_MAX);
 	text_char(&object, '{');
 	json_put_text(&object, "id", id);
 	json_put_string(&object, "object", "file");
 	json_put_u64(&object, "bytes", 0);
 	json_put_u64(&object, "created_at", request->received_wall_ns / NS_PER_S);
 	text_char(json_put(&object, "filename"), '"');
-	text_add(&object, news->asset.id);
+	text_add(&object, news->object.id);
 	text_string(&object, name_end);
 	text_literal(&object, "\",\"purpose\":\"batch_output\",\"status\":\"processed\"}");
-	*file = news->asset;
-	file->kind = ASSET_OPENAI_FILE;
+	*file = news->object;
+	file->kind = OBJECT_OPENAI_FILE;
 	file->place = ulid_make(&request->worker->shard->rand, request->received_wall_ns);
 	file->id = arena_copy(&request->arena, id);
 	file->purpose = SLICE("batch_output");
 	file->object = text_slice(&object);
 	news->file_count++;
-	return asset_id_is_plain(file->id) && !object.full;
+	return provider_object_id_is_plain(file->id) && !object.full;
 }
 
 bool news_read(struct news *news, const struct errand *errand)
 {
 	struct request *request = errand->request;
 	const struct json_parser *json = request->worker->json;
-	struct asset *asset = &news->asset;
+	struct provider_object *object = &news->object;
 	json_ref expiry;
 	int64_t expires_s;
 
 	if (!errand_parse(errand))
 		return false;
-	asset->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("id")));
-	asset->purpose = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("purpose")));
-	asset->object = arena_copy_padded(&request->arena, json_raw(json, 0));
-	asset->credential = errand_credential(errand);
+	object->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("id")));
+	object->purpose = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("purpose")));
+	object->object = arena_copy_padded(&request->arena, json_raw(json, 0));
+	object->credential = errand_credential(errand);
 	expiry = json_member(json, 0, SLICE("expires_at"));
-	if (asset->kind == ASSET_OPENAI_FILE && json_is(json, expiry, JSON_INTEGER) &&
+	if (object->kind == OBJECT_OPENAI_FILE && json_is(json, expiry, JSON_INTEGER) &&
 		json_integer(json, expiry, &expires_s))
-		asset->expires_s = (uint64_t)expires_s;
+		object->expires_s = (uint64_t)expires_s;
 	news->ended = batch_has_ended(json, 0);
-	news->result_count = count_results(json, asset->kind);
+	news->result_count = count_results(json, object->kind);
 	news->has_results =
-		asset->kind != ASSET_OPENAI_BATCH || chat_member_text(json, 0, SLICE("output_file_id")).size;
+		object->kind != OBJECT_OPENAI_BATCH || chat_member_text(json, 0, SLICE("output_file_id")).size;
 	news->file_count = 0;
-	if (!asset_id_is_plain(asset->id) || !asset->object.data)
+	if (!provider_object_id_is_plain(object->id) || !object->object.data)
 		return false;
-	return asset->kind != ASSET_OPENAI_BATCH ||
+	return object->kind != OBJECT_OPENAI_BATCH ||
 	       (add_output(news, request, SLICE("output_file_id"), "_output.jsonl") &&
 		       add_output(news, request, SLICE("error_file_id"), "_error.jsonl"));
 }
@@ -118,6 +118,6 @@ int news_save(struct records_work *work, const struct news *news)
 	int err = 0;
 
 	for (unsigned i = 0; !err && i < news->file_count; i++)
-		err = asset_add(work, &news->files[i], NULL);
-	return err ? err : asset_update(work, &news->asset);
+		err = provider_object_add(work, &news->files[i], NULL);
+	return err ? err : provider_object_update(work, &news->object);
 }

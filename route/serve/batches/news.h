@@ -1,4 +1,4 @@
-/* What a provider's object says of a file or a batch, and how that gets into the rows of assets. */
+/* What a provider's object says of a file or a batch, and how that gets into the rows of objects. */
 #ifndef ROUTE_SERVE_BATCHES_NEWS_H
 #define ROUTE_SERVE_BATCHES_NEWS_H
 
@@ -7,23 +7,23 @@
 enum { NEWS_FILES_MAX = 2 };
 
 struct news {
-	struct asset asset;
+	struct provider_object object;
 	bool ended;            /* the batch has all the results that it will get */
 	bool has_results;      /* false: an OpenAI batch that names no output file */
 	uint64_t result_count; /* of a batch that has ended: the lines of its results, or of OpenAI's output file */
 	unsigned file_count;   /* of an OpenAI batch: its output and its errors */
-	struct asset files[NEWS_FILES_MAX];
+	struct provider_object files[NEWS_FILES_MAX];
 };
 
 /* Whether an id is safe in paths, headers and JSON as it is. */
-bool asset_id_is_plain(struct slice id);
+bool provider_object_id_is_plain(struct slice id);
 
 bool batch_has_ended(const struct json_parser *json, json_ref batch);
 uint64_t batch_count_requests(const struct json_parser *json, json_ref batch); /* of Anthropic's, in any state */
 
-/* Reads the errand's response. The caller has set the asset's owner, kind and job. False: it is no such object. */
+/* Reads the errand's response. The caller has set the object's owner, kind and job. False: it is no such object. */
 bool news_read(struct news *news, const struct errand *errand);
 
-int news_save(struct records_work *work, const struct news *news); /* of an asset that has its row */
+int news_save(struct records_work *work, const struct news *news); /* of an object that has its row */
 
 #endif

@@ -75,7 +75,7 @@ struct result result_read(const struct round *round, struct slice line, struct a
 	}
 	result.hash = job_line_hash(record, result.custom_id);
 	result.custom_id = arena_copy(arena, api_error_excerpt(result.custom_id, API_ERROR_NAME_BYTES_MAX));
-	response = record->kind == ASSET_OPENAI_BATCH ? read_openai(json, &result) : read_anthropic(json, &result);
+	response = record->kind == OBJECT_OPENAI_BATCH ? read_openai(json, &result) : read_anthropic(json, &result);
 	result.error_code = arena_copy(arena, api_error_excerpt(result.error_code, API_ERROR_NAME_BYTES_MAX));
 	if (json_is(json, response, JSON_OBJECT))
 		result.response = json_raw(json, response);

@@ -156,7 +156,8 @@ static int save_news(struct records_work *work)
 
 static void take_batch(struct round *round)
 {
-	if (!news_read(&round->news, &round->errand) || !slice_equal(round->news.asset.id, round->job->record.batch_id))
+	if (!news_read(&round->news, &round->errand) ||
+		!slice_equal(round->news.object.id, round->job->record.batch_id))
 		round_fail(round, round->errand.cause);
 	else
 		round_store(round, save_news, round->news.ended ? booking_start : round_end);
@@ -166,7 +167,7 @@ static void ask_provider(struct round *round)
 {
 	const struct job_record *record = &round->job->record;
 
-	round->news.asset = (struct asset){.owner = record->owner, .kind = record->kind, .job = record->id};
+	round->news.object = (struct provider_object){.owner = record->owner, .kind = record->kind, .job = record->id};
 	round->errand.option = errand_find_option(round->call.request, record->credential);
 	if (!round->errand.option)
 		round_fail(round, "no model has its credential any more");

@@ -23,14 +23,14 @@ enum { PAGES_MAX = 30 };
 
 struct find {
 	struct find *next;
-	struct asset asset;
+	struct provider_object object;
 	bool ended;
 };
 
 struct batch_search {
 	unsigned page_count;
 	struct find *finds; /* from the oldest; those that are still to be judged */
-	const struct asset *match;
+	const struct provider_object *match;
 	/* Of the first find's results. */
 	struct splitter lines;
 	uint64_t line_count, hash_sum;
@@ -50,7 +50,7 @@ static uint64_t created_ns(const struct json_parser *json, json_ref batch)
 
 static bool fits(const struct job_record *record, const struct json_parser *json, json_ref batch)
 {
-	if (record->kind == ASSET_OPENAI_BATCH)
+	if (record->kind == OBJECT_OPENAI_BATCH)
 		return slice_equal(chat_member_text(json, batch, SLICE("input_file_id")), record->input_file_id);
 	return batch_count_requests(json, batch) == record->line_count &&
 	       created_ns(json, batch) <= ulid_wall_ns(&record->id) + CREATED_MAX_NS;
@@ -61,18 +61,18 @@ static bool note_find(struct round *round, json_ref batch)
 	struct request *request = round->call.request;
 	const struct json_parser *json = request->worker->json;
 	struct find *find = arena_alloc(&request->arena, sizeof(*find));
-	struct asset asset = round->news.asset;
+	struct provider_object object = round->news.object;
 
 	if (!find)
 		return false;
-	asset.place = round->job->record.id;
-	asset.credential = errand_credential(&round->errand);
-	asset.id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
-	asset.object =
-		arena_copy(&request->arena, asset.kind == ASSET_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
-	*find = (struct find){.next = round->search->finds, .asset = asset, .ended = batch_has_ended(json, batch)};
+	object.place = round->job->record.id;
+	object.credential = errand_credential(&round->errand);
+	object.id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
+	object.object =
+		arena_copy(&request->arena, object.kind == OBJECT_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
+	*find = (struct find){.next = round->search->finds, .object = object, .ended = batch_has_ended(json, batch)};
 	round->search->finds = find;
-	return asset_id_is_plain(asset.id) && asset.object.data;
+	return provider_object_id_is_plain(object.id) && object.object.data;
 }
 
 /* ---- claiming ---- */
@@ -81,9 +81,9 @@ static int claim(struct records_work *work)
 {
 	const struct round *round = round_of_work(work);
 	const struct record row = job_row(&round->job->record.id, round->row);
-	int known = asset_is_known(work->store, round->search->match->id);
+	int known = provider_object_is_known(work->store, round->search->match->id);
 
-	return known ? -EEXIST : asset_add(work, round->search->match, &row);
+	return known ? -EEXIST : provider_object_add(work, round->search->match, &row);
 }
 
 static void end_hurried(struct round *round)
@@ -139,7 +139,7 @@ static void on_results(struct errand *errand, struct slice piece)
 static void judge_find(struct round *round)
 {
 	struct batch_search *search = round->search;
-	const struct asset *found = &search->finds->asset;
+	const struct provider_object *found = &search->finds->object;
 	bool matches;
 
 	sum_lines(round);
@@ -168,7 +168,7 @@ static void read_next_find(struct round *round)
 	round->errand.data = on_results;
 	round_ask(round,
 		(struct errand_ask){
-			.kind = ASSET_ANTHROPIC_BATCH, .id = search->finds->asset.id, .suffix = SLICE("/results")},
+			.kind = OBJECT_ANTHROPIC_BATCH, .id = search->finds->object.id, .suffix = SLICE("/results")},
 		judge_find);
 }
 
@@ -176,8 +176,8 @@ static void judge_finds(struct round *round)
 {
 	const struct find *find = round->search->finds;
 
-	if (round->job->record.kind == ASSET_OPENAI_BATCH) {
-		round->search->match = find ? &find->asset : NULL;
+	if (round->job->record.kind == OBJECT_OPENAI_BATCH) {
+		round->search->match = find ? &find->object : NULL;
 		conclude(round);
 		return;
 	}
@@ -192,7 +192,7 @@ static void judge_finds(struct round *round)
 static int drop_claimed(struct records_work *work)
 {
 	for (struct find **link = &round_of_work(work)->search->finds; *link;) {
-		int known = asset_is_known(work->store, (*link)->asset.id);
+		int known = provider_object_is_known(work->store, (*link)->object.id);
 
 		if (known < 0)
 			return known;
@@ -215,13 +215,13 @@ static void take_page(struct round *round);
 
 static void ask_page(struct round *round, struct slice after)
 {
-	enum asset_kind kind = round->job->record.kind;
-	char memory[64 + ASSET_ID_BYTES_MAX];
+	enum provider_object_kind kind = round->job->record.kind;
+	char memory[64 + OBJECT_ID_BYTES_MAX];
 	struct text query = text_over(memory, sizeof(memory));
 
 	text_literal(&query, "?limit=100");
 	if (after.size)
-		text_string(&query, kind == ASSET_OPENAI_BATCH ? "&after=" : "&after_id=");
+		text_string(&query, kind == OBJECT_OPENAI_BATCH ? "&after=" : "&after_id=");
 	text_add(&query, after);
 	round_ask(round, (struct errand_ask){.kind = kind, .suffix = text_slice(&query)}, take_page);
 }
@@ -245,7 +245,7 @@ static void take_page(struct round *round)
 	if (!sound) {
 		round_fail(round, round->errand.cause);
 	} else if (batch == JSON_NONE && json_is(json, json_member(json, 0, SLICE("has_more")), JSON_TRUE)) {
-		if (asset_id_is_plain(last) && ++round->search->page_count < PAGES_MAX)
+		if (provider_object_id_is_plain(last) && ++round->search->page_count < PAGES_MAX)
 			ask_page(round, last);
 		else
 			round_fail(round, "the provider's list of batches is too long to be searched");

@@ -2,7 +2,7 @@
 #include "route/serve/batches/batches.h"
 
 #include "route/serve/batches/intake.h"
-#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/provider_objects.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -13,7 +13,7 @@ enum verb { UPLOAD, CREATE, CREATE_INLINE, LIST, RETRIEVE, CANCEL, DELETE, DOWNL
 
 /* clang-format off */
 static const struct verb_row {
-	asset_step *begin, *finish;
+	object_step *begin, *finish;
 } verbs[] = {
 	[UPLOAD]        = {intake_pump,    upload_finish},
 	[CREATE]        = {create_read,    create_finish},
@@ -59,11 +59,11 @@ static struct slice origin_of(struct request *request)
 /* A finish may run when the client has left, so what it needs of the head is copied. */
 static enum call_step accept_head(struct call *base)
 {
-	struct asset_call *call = asset_call_of(base);
+	struct object_call *call = object_call_of(base);
 	struct request *request = base->request;
 	struct errand *errand = &call->errand;
 
-	call->news.asset = (struct asset){.owner = request_asset_owner(request), .kind = call->kind};
+	call->news.object = (struct provider_object){.owner = request_object_owner(request), .kind = call->kind};
 	call->id = arena_copy(&request->arena, request->argument);
 	call->origin = origin_of(request);
 	errand->anthropic_version = arena_copy(&request->arena, request_header(request, SLICE("anthropic-version")));
@@ -81,7 +81,7 @@ static enum call_step accept_head(struct call *base)
 
 static enum call_step receive(struct call *base)
 {
-	if (!asset_call_of(base)->intake)
+	if (!object_call_of(base)->intake)
 		return CALL_WAIT;
 	base->request->http->passing = !base->request->has_waited; /* else the server may have gathered a beginning */
 	return step_received(base);
@@ -89,23 +89,23 @@ static enum call_step receive(struct call *base)
 
 static enum call_step begin(struct call *base)
 {
-	asset_call_of(base)->begun = true;
-	return verb_of(base)->begin(asset_call_of(base));
+	object_call_of(base)->begun = true;
+	return verb_of(base)->begin(object_call_of(base));
 }
 
 static enum call_step finish(struct call *base)
 {
-	return verb_of(base)->finish(asset_call_of(base));
+	return verb_of(base)->finish(object_call_of(base));
 }
 
 static enum call_step go_on(struct call *base)
 {
-	return asset_call_of(base)->then(asset_call_of(base));
+	return object_call_of(base)->then(object_call_of(base));
 }
 
 static void cancel(struct call *base)
 {
-	errand_cancel(&asset_call_of(base)->errand);
+	errand_cancel(&object_call_of(base)->errand);
 }
 
 static enum call_step fail(struct call *base)
@@ -145,7 +145,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 
 static enum call_work work(const struct call *base)
 {
-	const struct asset_call *call = asset_call_of(base);
+	const struct object_call *call = object_call_of(base);
 
 	return call->asked_provider ? WORK_UPSTREAM : call->begun ? WORK_CACHED : WORK_NONE;
 }
@@ -159,16 +159,16 @@ static bool can_be_cut(const struct call *base)
 static void settle(struct call *base, struct limit_use *use)
 {
 	(void)use;
-	create_release(asset_call_of(base));
+	create_release(object_call_of(base));
 }
 
 static void fill_receipt(struct call *base)
 {
-	const struct asset_call *call = asset_call_of(base);
+	const struct object_call *call = object_call_of(base);
 	const struct deployment_option *option = call->errand.option;
 
 	if (base->outcome == OUTCOME_SERVED)
-		base->receipt.reason = call->news.asset.id.size ? call->news.asset.id : call->found.id;
+		base->receipt.reason = call->news.object.id.size ? call->news.object.id : call->found.id;
 	if (!call->asked_provider)
 		return;
 	base->receipt.provider = slice_of_string(option->provider->name);
@@ -179,7 +179,7 @@ static void fill_receipt(struct call *base)
 
 static void on_body_piece(struct request *request, struct slice piece)
 {
-	struct asset_call *call = request->handler;
+	struct object_call *call = request->handler;
 
 	if (!call->intake || !call_is_open(&call->base))
 		return;
@@ -191,7 +191,7 @@ static void on_body_piece(struct request *request, struct slice piece)
 
 static void on_body_end(struct request *request)
 {
-	struct asset_call *call = request->handler;
+	struct object_call *call = request->handler;
 
 	if (!call->intake)
 		call_wake(&call->base, CALL_RECEIVE);
@@ -208,7 +208,7 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	struct asset_call *call = request->handler;
+	struct object_call *call = request->handler;
 
 	if (call->intake)
 		line_end(&call->intake->line);
@@ -218,13 +218,13 @@ static void on_freed(struct request *request)
 }
 
 /* Both APIs have /v1/files, and only Anthropic's clients send their version. */
-static enum asset_kind kind_of(const struct request *request)
+static enum provider_object_kind kind_of(const struct request *request)
 {
 	if (request->route->subject == API_FILES)
-		return request_header(request, SLICE("anthropic-version")).data ? ASSET_ANTHROPIC_FILE
-										: ASSET_OPENAI_FILE;
-	return slice_starts_with(request->route->path, SLICE("/v1/messages/")) ? ASSET_ANTHROPIC_BATCH
-									       : ASSET_OPENAI_BATCH;
+		return request_header(request, SLICE("anthropic-version")).data ? OBJECT_ANTHROPIC_FILE
+										: OBJECT_OPENAI_FILE;
+	return slice_starts_with(request->route->path, SLICE("/v1/messages/")) ? OBJECT_ANTHROPIC_BATCH
+									       : OBJECT_OPENAI_BATCH;
 }
 
 static void on_head(struct request *request)
@@ -241,9 +241,9 @@ static void on_head(struct request *request)
 		.broken = call_client_left,
 		.done = on_done,
 		.freed = on_freed};
-	struct asset_call *call = arena_zalloc(&request->arena, sizeof(*call));
+	struct object_call *call = arena_zalloc(&request->arena, sizeof(*call));
 
-	request->dialect = asset_dialect(kind_of(request));
+	request->dialect = object_dialect(kind_of(request));
 	if (!call) {
 		request_refuse_memory(request);
 		return;

@@ -126,7 +126,7 @@ bool form_end(struct intake *intake)
 			break;
 	if (more != 0)
 		return refuse_malformed(intake);
-	if (intake->call->kind == ASSET_OPENAI_FILE && intake->mode != INTAKE_UNDECIDED &&
+	if (intake->call->kind == OBJECT_OPENAI_FILE && intake->mode != INTAKE_UNDECIDED &&
 		(intake->mode == INTAKE_LINES) != slice_equal(form->purpose, SLICE("batch")))
 		return refuse(intake,
 			SLICE("The first line of a large file tells whether it is a batch's, and 'purpose' says "
@@ -139,15 +139,15 @@ bool form_end(struct intake *intake)
 
 static int add_row(struct records_work *work)
 {
-	return asset_add(work, &asset_call_of_work(work)->news.asset, NULL);
+	return provider_object_add(work, &object_call_of_work(work)->news.object, NULL);
 }
 
-static enum call_step after_adding(struct asset_call *call)
+static enum call_step after_adding(struct object_call *call)
 {
-	return call->work.result < 0 ? asset_fail_store(call) : asset_serve_object(call, call->news.asset.object);
+	return call->work.result < 0 ? object_fail_store(call) : object_serve_object(call, call->news.object.object);
 }
 
-static enum call_step take_file(struct asset_call *call)
+static enum call_step take_file(struct object_call *call)
 {
 	struct request *request = call->base.request;
 
@@ -155,20 +155,20 @@ static enum call_step take_file(struct asset_call *call)
 		return CALL_WAIT;
 	if (!news_read(&call->news, &call->errand))
 		return call_fail(&call->base, errand_error(&call->errand));
-	call->news.asset.place = request->id;
+	call->news.object.place = request->id;
 	if (call->intake->mode == INTAKE_LINES) {
 		if (!create_encode(call))
-			return asset_fail_memory(call);
-		call->news.asset.lines = call->row;
+			return object_fail_memory(call);
+		call->news.object.lines = call->row;
 	}
-	atomic_store(&request->worker->services->has_assets, true);
-	return asset_store(call, add_row, after_adding);
+	atomic_store(&request->worker->services->has_objects, true);
+	return object_store(call, add_row, after_adding);
 }
 
-enum call_step upload_finish(struct asset_call *call)
+enum call_step upload_finish(struct object_call *call)
 {
 	call->then = take_file;
 	if (!errand_write(&call->errand, text_slice(&call->intake->form.tail)) || !errand_end_body(&call->errand))
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	return CALL_WAIT;
 }

@@ -8,8 +8,9 @@
 
 static int find_row(struct records_work *work)
 {
-	struct asset_call *call = asset_call_of_work(work);
-	int err = asset_find(work->store, &call->news.asset.owner, call->id, &call->found, &call->found_memory);
+	struct object_call *call = object_call_of_work(work);
+	int err = provider_object_find(
+		work->store, &call->news.object.owner, call->id, &call->found, &call->found_memory);
 	char *job = NULL;
 	size_t size;
 
@@ -21,10 +22,10 @@ static int find_row(struct records_work *work)
 	return err == -ENOENT ? 0 : err;
 }
 
-static enum call_step refuse_unknown(struct asset_call *call, enum asset_kind kind)
+static enum call_step refuse_unknown(struct object_call *call, enum provider_object_kind kind)
 {
 	const struct request *request = call->base.request;
-	bool is_file = kind == ASSET_OPENAI_FILE || kind == ASSET_ANTHROPIC_FILE;
+	bool is_file = kind == OBJECT_OPENAI_FILE || kind == OBJECT_ANTHROPIC_FILE;
 	struct text message = arena_text(&call->base.request->arena, 192);
 
 	text_string(&message, is_file ? "This workspace has no file" : "This workspace has no batch");
@@ -36,18 +37,18 @@ static enum call_step refuse_unknown(struct asset_call *call, enum asset_kind ki
 					      kind == call->kind ? SLICE_NONE : SLICE("input_file_id")));
 }
 
-enum call_step asset_look_up(struct asset_call *call, asset_step *then)
+enum call_step object_look_up(struct object_call *call, object_step *then)
 {
-	return asset_store(call, find_row, then);
+	return object_store(call, find_row, then);
 }
 
-enum call_step asset_take_found(struct asset_call *call, enum asset_kind kind)
+enum call_step object_take_found(struct object_call *call, enum provider_object_kind kind)
 {
 	if (call->work.result == -ENOENT || (call->work.result == 0 && call->found.kind != kind))
 		return refuse_unknown(call, kind);
 	if (call->work.result < 0)
-		return asset_fail_store(call);
-	call->news.asset.job = call->found.job;
+		return object_fail_store(call);
+	call->news.object.job = call->found.job;
 	call->errand.option = errand_find_option(call->base.request, call->found.credential);
 	if (!call->errand.option)
 		return call_fail(&call->base,
@@ -57,17 +58,17 @@ enum call_step asset_take_found(struct asset_call *call, enum asset_kind kind)
 	return CALL_NEXT;
 }
 
-static enum call_step take_found(struct asset_call *call)
+static enum call_step take_found(struct object_call *call)
 {
-	return asset_take_found(call, call->kind);
+	return object_take_found(call, call->kind);
 }
 
-enum call_step verb_find(struct asset_call *call)
+enum call_step verb_find(struct object_call *call)
 {
-	return asset_look_up(call, take_found);
+	return object_look_up(call, take_found);
 }
 
-static enum call_step refuse_busy(struct asset_call *call)
+static enum call_step refuse_busy(struct object_call *call)
 {
 	struct api_error error = api_error_of(409, SLICE("batch_not_booked"),
 		SLICE("This cannot be deleted until the batch has ended and the gateway has booked its results. Try "
@@ -79,32 +80,32 @@ static enum call_step refuse_busy(struct asset_call *call)
 }
 
 /* Results that are deleted before they are booked would be free. */
-static enum call_step take_idle(struct asset_call *call)
+static enum call_step take_idle(struct object_call *call)
 {
 	enum call_step next = take_found(call);
 
 	return next == CALL_NEXT && call->job_is_open
-		       ? asset_tell_job(call, JOB_SEEN_ENDED, &call->found.job, refuse_busy)
+		       ? object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, refuse_busy)
 		       : next;
 }
 
-enum call_step verb_find_idle(struct asset_call *call)
+enum call_step verb_find_idle(struct object_call *call)
 {
-	return asset_look_up(call, take_idle);
+	return object_look_up(call, take_idle);
 }
 
 /* ---- asking its provider ---- */
 
-enum call_step asset_serve_object(struct asset_call *call, struct slice object)
+enum call_step object_serve_object(struct object_call *call, struct slice object)
 {
 	struct request *request = call->base.request;
 	struct text json = arena_text(&request->arena, object.size + call->origin.size + OBJECT_SLACK_BYTES);
 
-	add_object(call, call->news.asset.id, object, &json);
-	return asset_serve_json(call, &json);
+	add_object(call, call->news.object.id, object, &json);
+	return object_serve_json(call, &json);
 }
 
-enum call_step asset_serve_json(struct asset_call *call, const struct text *json)
+enum call_step object_serve_json(struct object_call *call, const struct text *json)
 {
 	struct response *response = &call->base.response;
 
@@ -112,83 +113,83 @@ enum call_step asset_serve_json(struct asset_call *call, const struct text *json
 	response_set_body(response, call->base.request, text_or(json, SLICE_NONE));
 	limit_add_headers(&call->base, &response->headers);
 	if (response->headers.full)
-		return asset_fail_memory(call);
+		return object_fail_memory(call);
 	call->base.outcome = OUTCOME_SERVED;
 	return CALL_NEXT;
 }
 
-static enum call_step ask_then(struct asset_call *call, const char *method, struct slice suffix, asset_step *then)
+static enum call_step ask_then(struct object_call *call, const char *method, struct slice suffix, object_step *then)
 {
 	call->then = then;
-	asset_ask(call, (struct errand_ask){.method = method, .id = call->id, .suffix = suffix});
+	object_ask(call, (struct errand_ask){.method = method, .id = call->id, .suffix = suffix});
 	return then(call);
 }
 
-static enum call_step serve_news(struct asset_call *call)
+static enum call_step serve_news(struct object_call *call)
 {
-	return asset_serve_object(call, call->news.asset.object);
+	return object_serve_object(call, call->news.object.object);
 }
 
-static enum call_step after_saving(struct asset_call *call)
+static enum call_step after_saving(struct object_call *call)
 {
 	if (call->work.result < 0)
-		return asset_fail_store(call);
+		return object_fail_store(call);
 	if (call->news.ended && call->job_is_open)
-		return asset_tell_job(call, JOB_SEEN_ENDED, &call->found.job, serve_news);
+		return object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, serve_news);
 	return serve_news(call);
 }
 
 static int save_news(struct records_work *work)
 {
-	return news_save(work, &asset_call_of_work(work)->news);
+	return news_save(work, &object_call_of_work(work)->news);
 }
 
-static enum call_step take_object(struct asset_call *call)
+static enum call_step take_object(struct object_call *call)
 {
 	if (call->errand.running)
 		return CALL_WAIT;
-	if (!news_read(&call->news, &call->errand) || !slice_equal(call->news.asset.id, call->id))
+	if (!news_read(&call->news, &call->errand) || !slice_equal(call->news.object.id, call->id))
 		return call_fail(&call->base, errand_error(&call->errand));
-	return asset_store(call, save_news, after_saving);
+	return object_store(call, save_news, after_saving);
 }
 
-enum call_step verb_retrieve(struct asset_call *call)
+enum call_step verb_retrieve(struct object_call *call)
 {
 	return ask_then(call, "GET", SLICE_NONE, take_object);
 }
 
-enum call_step verb_cancel(struct asset_call *call)
+enum call_step verb_cancel(struct object_call *call)
 {
 	return ask_then(call, "POST", SLICE("/cancel"), take_object);
 }
 
 static int delete_row(struct records_work *work)
 {
-	const struct asset *found = &asset_call_of_work(work)->found;
+	const struct provider_object *found = &object_call_of_work(work)->found;
 
-	return asset_update(work, &(struct asset){.owner = found->owner, .id = found->id});
+	return provider_object_update(work, &(struct provider_object){.owner = found->owner, .id = found->id});
 }
 
-static enum call_step after_deleting(struct asset_call *call)
+static enum call_step after_deleting(struct object_call *call)
 {
 	if (call->work.result < 0)
-		return asset_fail_store(call);
+		return object_fail_store(call);
 	if (!errand_parse(&call->errand))
 		return call_fail(&call->base, errand_error(&call->errand));
-	return asset_serve_json(call, &call->errand.body);
+	return object_serve_json(call, &call->errand.body);
 }
 
 /* What the provider does not know any more leaves the lists too. */
-static enum call_step take_deletion(struct asset_call *call)
+static enum call_step take_deletion(struct object_call *call)
 {
 	if (call->errand.running)
 		return CALL_WAIT;
 	if (!errand_succeeded(&call->errand) && call->errand.status != 404)
 		return call_fail(&call->base, errand_error(&call->errand));
-	return asset_store(call, delete_row, after_deleting);
+	return object_store(call, delete_row, after_deleting);
 }
 
-enum call_step verb_delete(struct asset_call *call)
+enum call_step verb_delete(struct object_call *call)
 {
 	return ask_then(call, "DELETE", SLICE_NONE, take_deletion);
 }
@@ -196,7 +197,7 @@ enum call_step verb_delete(struct asset_call *call)
 /* ---- its content ---- */
 
 /* The content is a client's own, so no browser is to show it as a page of the gateway. False: out of memory. */
-static bool begin_download(struct asset_call *call)
+static bool begin_download(struct object_call *call)
 {
 	const struct http_head *head = &call->errand.head;
 	struct slice type = http_header(head, SLICE("content-type"));
@@ -219,7 +220,7 @@ static bool begin_download(struct asset_call *call)
 
 static void on_content(struct errand *errand, struct slice piece)
 {
-	struct asset_call *call = container_of(errand, struct asset_call, errand);
+	struct object_call *call = container_of(errand, struct object_call, errand);
 
 	if (!begin_download(call))
 		call_interrupt(&call->base, call_refuse_memory(&call->base));
@@ -229,38 +230,38 @@ static void on_content(struct errand *errand, struct slice piece)
 
 void download_drained(struct request *request)
 {
-	struct asset_call *call = request->handler;
+	struct object_call *call = request->handler;
 
 	if (call->errand.running)
 		http_call_resume(&call->errand.http);
 }
 
-static enum call_step take_content_end(struct asset_call *call)
+static enum call_step take_content_end(struct object_call *call)
 {
 	if (call->errand.running)
 		return CALL_WAIT;
 	if (!errand_succeeded(&call->errand))
 		return call_fail(&call->base, errand_error(&call->errand));
-	return begin_download(call) ? CALL_NEXT : asset_fail_memory(call);
+	return begin_download(call) ? CALL_NEXT : object_fail_memory(call);
 }
 
-static enum call_step ask_for_content(struct asset_call *call)
+static enum call_step ask_for_content(struct object_call *call)
 {
 	enum call_step next = take_found(call);
 
 	if (next != CALL_NEXT)
 		return next;
 	call->errand.data = on_content;
-	return ask_then(call, "GET", call->kind == ASSET_ANTHROPIC_BATCH ? SLICE("/results") : SLICE("/content"),
+	return ask_then(call, "GET", call->kind == OBJECT_ANTHROPIC_BATCH ? SLICE("/results") : SLICE("/content"),
 		take_content_end);
 }
 
-enum call_step verb_download(struct asset_call *call)
+enum call_step verb_download(struct object_call *call)
 {
-	return asset_look_up(call, ask_for_content);
+	return object_look_up(call, ask_for_content);
 }
 
-enum call_step verb_downloaded(struct asset_call *call)
+enum call_step verb_downloaded(struct object_call *call)
 {
 	call->base.outcome = OUTCOME_SERVED;
 	return CALL_NEXT;

@@ -1,7 +1,7 @@
 /* How a call waits for the store, a job or a provider. See call.h. */
 #include "route/serve/batches/call.h"
 
-void asset_wake(struct asset_call *call)
+void object_wake(struct object_call *call)
 {
 	enum call_step step = call->base.step;
 
@@ -9,14 +9,14 @@ void asset_wake(struct asset_call *call)
 		call_wake(&call->base, step);
 }
 
-void asset_replied(struct asset_call *call)
+void object_replied(struct object_call *call)
 {
 	call->pending--;
-	asset_wake(call);
+	object_wake(call);
 	request_release(call->base.request);
 }
 
-static enum call_step await_reply(struct asset_call *call, asset_step *then)
+static enum call_step await_reply(struct object_call *call, object_step *then)
 {
 	call->then = then;
 	call->pending++;
@@ -26,10 +26,10 @@ static enum call_step await_reply(struct asset_call *call, asset_step *then)
 
 static void on_stored(struct records_work *work)
 {
-	asset_replied(asset_call_of_work(work));
+	object_replied(object_call_of_work(work));
 }
 
-enum call_step asset_store(struct asset_call *call, int (*work)(struct records_work *work), asset_step *then)
+enum call_step object_store(struct object_call *call, int (*work)(struct records_work *work), object_step *then)
 {
 	const struct worker *worker = call->base.request->worker;
 
@@ -38,7 +38,7 @@ enum call_step asset_store(struct asset_call *call, int (*work)(struct records_w
 	return await_reply(call, then);
 }
 
-enum call_step asset_fail_store(struct asset_call *call)
+enum call_step object_fail_store(struct object_call *call)
 {
 	return call_fail(&call->base, api_error_overloaded(SLICE("store_failed"),
 					      SLICE("The gateway cannot use its store at the moment. Try again.")));
@@ -46,10 +46,10 @@ enum call_step asset_fail_store(struct asset_call *call)
 
 static void on_told(struct job_message *message)
 {
-	asset_replied(container_of(message, struct asset_call, message));
+	object_replied(container_of(message, struct object_call, message));
 }
 
-enum call_step asset_tell_job(struct asset_call *call, enum job_event event, const struct ulid *id, asset_step *then)
+enum call_step object_tell_job(struct object_call *call, enum job_event event, const struct ulid *id, object_step *then)
 {
 	call->message = (struct job_message){.event = event, .id = *id, .row = call->row, .done = on_told};
 	job_tell(call->base.request, &call->message);
@@ -58,10 +58,10 @@ enum call_step asset_tell_job(struct asset_call *call, enum job_event event, con
 
 static void on_errand(struct errand *errand)
 {
-	asset_wake(container_of(errand, struct asset_call, errand));
+	object_wake(container_of(errand, struct object_call, errand));
 }
 
-bool asset_ask(struct asset_call *call, struct errand_ask ask)
+bool object_ask(struct object_call *call, struct errand_ask ask)
 {
 	ask.kind = call->kind;
 	call->errand.done = call->errand.room = on_errand;

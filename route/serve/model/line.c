@@ -2,7 +2,7 @@
 #include "route/serve/model/line.h"
 
 #include "route/metering/money/hourly.h"
-#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/intake/intake.h"
@@ -124,7 +124,7 @@ static enum call_step write_line(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	const struct candidate *candidate = &call->plan.candidates[0];
-	struct line *line = call->assets->line;
+	struct line *line = call->objects->line;
 
 	line->option = candidate->option;
 	line->most_nusd = base->limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
@@ -145,7 +145,7 @@ static void tell(struct letter *letter)
 static enum call_step finish(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	struct line *line = call->assets->line;
+	struct line *line = call->objects->line;
 	struct shard *shard = call->request->worker->shard;
 
 	line->error = base->step == CALL_REFUSE ? &base->error : NULL;
@@ -166,7 +166,7 @@ static enum call_step finish(struct call *base)
 static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_READ]    = {read_line,  NULL,              TO(REFUSE)},
 	[CALL_GUARD]   = {step_guard, step_guard_woken,  TO(REFUSE)},
-	[CALL_PLAN]    = {step_plan,  step_assets_found, TO(REFUSE)},
+	[CALL_PLAN]    = {step_plan,  step_objects_found, TO(REFUSE)},
 	[CALL_PRICE]   = {price_line, NULL,              TO(REFUSE)},
 	[CALL_ATTEMPT] = {write_line, NULL,              TO(REFUSE)},
 	[CALL_SETTLE]  = {finish,     NULL,              TO(DONE)},
@@ -179,8 +179,8 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	static const struct call_kind kind = {.steps = steps, .offload = model_offload};
 	static const struct request_events events = {.freed = model_call_free};
 	struct request *request = request_open_internal(batch->request, body);
-	struct call_assets *assets = request ? arena_zalloc(&request->arena, sizeof(*assets)) : NULL;
-	struct model_call *call = assets ? model_call_make(request, line->api) : NULL;
+	struct call_objects *objects = request ? arena_zalloc(&request->arena, sizeof(*objects)) : NULL;
+	struct model_call *call = objects ? model_call_make(request, line->api) : NULL;
 
 	assert(!line->call);
 	if (!call) {
@@ -189,11 +189,11 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 		return false;
 	}
 	request->events = &events;
-	assets->line = line;
-	assets->batch_dialect = line->dialect;
+	objects->line = line;
+	objects->batch_dialect = line->dialect;
 	if (line->option)
-		assets->credential = input_name(slice_of_string(line->option->of->credential->name));
-	call->assets = assets;
+		objects->credential = input_name(slice_of_string(line->option->of->credential->name));
+	call->objects = objects;
 	call->base.kind = &kind;
 	call->base.user = batch->user;
 	call->base.receipt.user = batch->receipt.user;

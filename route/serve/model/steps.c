@@ -8,7 +8,7 @@
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/intake/intake.h"
-#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/routing.h"
 
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
@@ -36,7 +36,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
-	[CALL_PLAN] = {step_plan, step_assets_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
+	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
 	/* The most that each candidate can cost, and the tokens that limits count. */
 	[CALL_PRICE] = {step_price, NULL, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},

@@ -24,7 +24,7 @@ ORDERS = {
     "route/metering": "money escrow limits cluster_limits runs",
     "route/routing": "health replay_inputs deployments auto",
     "route/control": "access tenancy endpoints snapshot",
-    "route/content": "semantic memo guardrails stored assets cache",
+    "route/content": "semantic memo guardrails stored provider_objects cache",
     "route/outputs": "cluster_hints notify telemetry sinks",
     "route/serve": "request residency call attempt model batches mcp_servers mcp websocket realtime proxy local",
     "route/serve/model": "state replay billing intake routing response guardrails conversations cache * tests",

@@ -393,7 +393,7 @@ void storage_works(int error)
 	work->done(work);
 }
 
-/* Limits, assets and tenants link these, and call none of them in a call that has no real store. */
+/* Limits, objects and tenants link these, and call none of them in a call that has no real store. */
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 const struct recent *store_recent(

@@ -3,7 +3,7 @@
 #include "route/serve/model/intake/intake.h"
 #include "route/serve/model/routing/routing.h"
 
-#include "route/serve/model/routing/assets.h"
+#include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/routing/sample.h"
@@ -174,7 +174,7 @@ static enum call_step add_with_fallbacks(struct model_call *call, const struct p
 	if (!model)
 		return CALL_REFUSE;
 	call->choice.named = model;
-	if (call->shadow || (call->assets && call->assets->line))
+	if (call->shadow || (call->objects && call->objects->line))
 		return CALL_NEXT;
 	if (chain != JSON_NONE && json_type(call->payload.json, chain) == JSON_ARRAY)
 		return add_chain(call, wanted, chain);
@@ -242,13 +242,13 @@ static struct slice find_any_reference(const struct payload *payload)
 static struct slice find_reference(struct model_call *call)
 {
 	const struct request *request = call->request;
-	bool has_assets = atomic_load_explicit(&request->worker->services->has_assets, memory_order_relaxed);
+	bool has_objects = atomic_load_explicit(&request->worker->services->has_objects, memory_order_relaxed);
 	struct slice found;
 
-	if (!has_assets && tenant_workspace_count(request->snapshot->keys) < 2)
+	if (!has_objects && tenant_workspace_count(request->snapshot->keys) < 2)
 		return SLICE_NONE;
 	found = find_any_reference(&call->payload);
-	return found.data && has_assets ? assets_sift_references(call) : found;
+	return found.data && has_objects ? objects_sift_references(call) : found;
 }
 
 /* Whether another workspace can use the candidate's credential. */
@@ -275,7 +275,7 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	struct slice reference = call->body.survey.reference;
 
 	choose_dialect(call, candidate);
-	if (!can_serve(call, candidate) || (call->assets && !assets_allow(call, candidate)))
+	if (!can_serve(call, candidate) || (call->objects && !objects_allow(call, candidate)))
 		return VERDICT_NO_CAPABILITY;
 	if (!reference.data || !is_shared(call->request, candidate))
 		return VERDICT_CHOSEN;
@@ -512,8 +512,8 @@ static enum call_step make_plan(struct call *base)
 	struct model_call *call = model_call_of(base);
 	const struct plan *plan = &call->plan;
 
-	if (assets_need_lookup(call))
-		return assets_look_up(call);
+	if (objects_need_lookup(call))
+		return objects_look_up(call);
 	recall_note_request(call);
 	if (plan_candidates(call) == CALL_REFUSE)
 		return call_note_refusal(call, CALL_REFUSE);

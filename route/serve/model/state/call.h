@@ -133,8 +133,8 @@ struct model_call {
 	struct session *session;
 	struct background *background;
 	struct call_semantic *semantic;
-	struct shadow *shadow;      /* set if this call is a shadow */
-	struct call_assets *assets; /* the files that it names, or its batch: assets.h */
+	struct shadow *shadow;        /* set if this call is a shadow */
+	struct call_objects *objects; /* the files that it names, or its batch: provider_objects.h */
 	struct call_choice choice;
 	struct call_prompt_cache prompt_cache;
 	struct call_budget budget;

@@ -40,7 +40,7 @@ void serve(unsigned upstream);      /* checks that the client gets the provider'
 int driver_tests(void);
 int intake_tests(void);
 int admission_tests(void);
-int assets_tests(void);
+int objects_tests(void);
 int attempts_tests(void);
 int background_tests(void);
 int bodies_tests(void);

@@ -7,7 +7,7 @@
 
 static void ask_with_file(void)
 {
-	calls.worker.services->has_assets = true;
+	calls.worker.services->has_objects = true;
 	chat("free", WITH_FILE);
 }
 
@@ -35,7 +35,7 @@ SPEC(a_lookup_that_outlasts_its_client_buys_nothing)
 	assert_int_equal(upstream_count, 0);
 }
 
-int assets_tests(void)
+int objects_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(plan_goes_on_when_the_files_are_looked_up),

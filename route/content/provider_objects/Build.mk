@@ -1,0 +1,1 @@
+obj-y += provider_object.o
