@@ -22,15 +22,15 @@ static struct shard *shard_of(const struct flight *flight)
 static void reply(struct flight *follower)
 {
 	list_remove(&follower->link);
-	follower->news = follower->leader->news;
+	follower->update = follower->leader->update;
 	post(&follower->message, shard_of(follower->leader), shard_of(follower), on_reply);
 }
 
-static bool has_news(const struct flight *follower)
+static bool has_update(const struct flight *follower)
 {
-	const struct flight_news *news = &follower->leader->news;
+	const struct flight_update *update = &follower->leader->update;
 
-	return news->state != FLIGHT_RUNNING || news->entry.answer.size > follower->seen_bytes;
+	return update->state != FLIGHT_RUNNING || update->entry.answer.size > follower->seen_bytes;
 }
 
 void flight_publish(struct flight *leader)
@@ -39,7 +39,7 @@ void flight_publish(struct flight *leader)
 		struct flight *follower = container_of(link, struct flight, link);
 
 		next = link->next;
-		if (has_news(follower))
+		if (has_update(follower))
 			reply(follower);
 	}
 }
@@ -58,7 +58,7 @@ static void on_poll(struct letter *message)
 {
 	struct flight *follower = container_of(message, struct flight, message);
 
-	if (has_news(follower))
+	if (has_update(follower))
 		reply(follower);
 	else
 		list_append(&follower->leader->polls, &follower->link);
@@ -153,8 +153,8 @@ static void send_leaving(struct flight *flight)
 		return;
 	}
 	post(&flight->leaving, shard_of(flight), flight->owner, on_forget);
-	if (flight->news.state == FLIGHT_RUNNING)
-		flight->news.state = FLIGHT_FAILED;
+	if (flight->update.state == FLIGHT_RUNNING)
+		flight->update.state = FLIGHT_FAILED;
 	flight_publish(flight);
 }
 

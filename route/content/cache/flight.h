@@ -30,7 +30,7 @@ enum flight_state {
 };
 
 /* Published bytes never change. A running flight's entry lacks finish, usage and cost. */
-struct flight_news {
+struct flight_update {
 	enum flight_state state;
 	struct cache_entry entry;
 };
@@ -49,7 +49,7 @@ struct flight {
 	unsigned follower_count;
 	struct list polls;
 	/* A follower lends these to the leader's shard with its message. */
-	struct flight_news news;
+	struct flight_update update;
 	size_t seen_bytes;
 	struct flight *leader;
 	struct list link; /* in the owner's table, or in the leader's polls */
@@ -63,7 +63,7 @@ void flight_join(struct flight *flight);
 /* In place of flight_join(), if the call's own shard owns the key and has no leader for it. False: nothing happened. */
 bool flight_lead_at_once(struct flight *flight);
 
-void flight_publish(struct flight *leader); /* Call after changing leader->news. */
+void flight_publish(struct flight *leader); /* Call after changing leader->update. */
 
 /* The reply comes when the flight has ended, or has more than `seen_bytes`. */
 void flight_poll(struct flight *follower, size_t seen_bytes);

@@ -1,7 +1,7 @@
 # A client's calls.
 obj-y += create.o intake.o lines.o list.o steps.o upload.o verbs.o waits.o
 # The jobs that see batches through.
-obj-y += booking.o job.o job_record.o result.o round.o search.o
+obj-y += booking.o job.o job_record.o result.o poll.o search.o
 # What both use.
-obj-y += errand.o news.o splitter.o
+obj-y += errand.o batch_status.o splitter.o
 test-y += splitter_test

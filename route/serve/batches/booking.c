@@ -17,7 +17,7 @@ enum {
 };
 
 struct booking {
-	struct round *round;
+	struct poll *poll;
 	uint64_t *booked; /* an open table of the lines' hashes */
 	size_t capacity, count;
 	struct store_query query;
@@ -28,7 +28,7 @@ struct booking {
 	unsigned appended;
 	struct booking_ticket {
 		struct store_ticket ticket;
-		struct round *round;
+		struct poll *poll;
 	} tickets[GROUP_RECEIPTS];
 	struct receipt receipt;
 };
@@ -60,11 +60,11 @@ static struct slice optional(struct slice text)
 	return text.size ? text : SLICE_NONE;
 }
 
-static void fill_receipt(struct round *round, const struct result *result, unsigned model, struct receipt *receipt)
+static void fill_receipt(struct poll *poll, const struct result *result, unsigned model, struct receipt *receipt)
 {
-	const struct job_record *record = &round->job->record;
-	const struct request *request = round->call.request;
-	const struct deployment_option *option = round->errand.option;
+	const struct job_record *record = &poll->job->record;
+	const struct request *request = poll->call.request;
+	const struct deployment_option *option = poll->errand.option;
 
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->request_id = request->id;
@@ -76,7 +76,7 @@ static void fill_receipt(struct round *round, const struct result *result, unsig
 	receipt->team = optional(slice_of_string(request->key->team));
 	receipt->key_id = record->key_id;
 	receipt->user = optional(record->user);
-	receipt->tag_count = call_tags(&round->call, receipt->tags);
+	receipt->tag_count = call_tags(&poll->call, receipt->tags);
 	receipt->api = API_BATCH;
 	receipt->strategy = receipt->bucket = SLICE("direct");
 	receipt->requested_model = receipt->model = record->models[model].id;
@@ -86,69 +86,69 @@ static void fill_receipt(struct round *round, const struct result *result, unsig
 
 static void on_durable(struct store_ticket *ticket, int result)
 {
-	struct round *round = container_of(ticket, struct booking_ticket, ticket)->round;
+	struct poll *poll = container_of(ticket, struct booking_ticket, ticket)->poll;
 
-	round->stopped |= result < 0;
-	round_replied(round);
+	poll->stopped |= result < 0;
+	poll_replied(poll);
 }
 
-static bool append(struct round *round, unsigned model)
+static bool append(struct poll *poll, unsigned model)
 {
-	struct booking *booking = round->booking;
-	struct worker *worker = round->call.request->worker;
-	struct call_metrics *metrics = &round->call.shard->metrics;
+	struct booking *booking = poll->booking;
+	struct worker *worker = poll->call.request->worker;
+	struct call_metrics *metrics = &poll->call.shard->metrics;
 	struct booking_ticket *ticket = &booking->tickets[booking->appended++];
-	const struct limit_subject *subject = round->models[model].subject;
+	const struct limit_subject *subject = poll->models[model].subject;
 	int64_t nusd = receipt_total_nusd(&booking->receipt);
 	uint64_t accounts[LIMIT_BUDGETS_MAX];
 	int result;
 
-	*ticket = (struct booking_ticket){{.shard = worker->shard, .done = on_durable}, round};
+	*ticket = (struct booking_ticket){{.shard = worker->shard, .done = on_durable}, poll};
 	booking->receipt.accounts = limit_subject_accounts(subject, accounts);
 	if (!store_writable(worker->services->store))
 		return false;
 	result = store_append(worker->services->store, worker->shard, &booking->receipt, &ticket->ticket);
 	if (result < 0)
 		return false;
-	round->pending += result == 0;
-	limit_hold_book(&round->job->holds[model], worker->limits, subject, nusd);
+	poll->pending += result == 0;
+	limit_hold_book(&poll->job->holds[model], worker->limits, subject, nusd);
 	metric_add(&metrics->requests[API_BATCH][status_class(booking->receipt.status)], 1);
 	metric_add(&metrics->cost_nusd, (uint64_t)nusd);
 	return true;
 }
 
 /* Whether the download has ended within this line. */
-static bool lacks_end(const struct round *round, struct slice line)
+static bool lacks_end(const struct poll *poll, struct slice line)
 {
-	const struct text *all = &round->booking->lines.text;
+	const struct text *all = &poll->booking->lines.text;
 
 	return line.data + line.size == all->data + all->size &&
-	       line.size <= round->call.request->settings->http.max_body_bytes;
+	       line.size <= poll->call.request->settings->http.max_body_bytes;
 }
 
 /* False: the store takes no receipt. */
-static bool book_line(struct round *round, struct slice line)
+static bool book_line(struct poll *poll, struct slice line)
 {
-	const struct job_record *record = &round->job->record;
-	struct receipt *receipt = &round->booking->receipt;
+	const struct job_record *record = &poll->job->record;
+	struct receipt *receipt = &poll->booking->receipt;
 	char memory[REASON_BYTES];
 	struct text reason = text_over(memory, sizeof(memory));
 	struct result result;
 	struct arena arena;
 	bool booked = true;
 
-	arena_init(&arena, round->call.request->arena.pool, REQUEST_ARENA_BYTES_MAX);
-	result = result_read(round, line, &arena);
-	if (!(result.unreadable && lacks_end(round, line)) && mark_booked(round->booking, result.hash)) {
+	arena_init(&arena, poll->call.request->arena.pool, REQUEST_ARENA_BYTES_MAX);
+	result = result_read(poll, line, &arena);
+	if (!(result.unreadable && lacks_end(poll, line)) && mark_booked(poll->booking, result.hash)) {
 		unsigned model = job_model_of_line(record, result.hash);
 
 		text_add(&reason, record->batch_id);
 		text_string(&reason, result.unreadable ? ": a result that could not be read" : ": ");
 		text_add(&reason, result.custom_id);
-		fill_receipt(round, &result, model, receipt);
+		fill_receipt(poll, &result, model, receipt);
 		receipt->reason = text_slice(&reason);
-		result_charge(round, &result, model, &arena, receipt);
-		booked = append(round, model);
+		result_charge(poll, &result, model, &arena, receipt);
+		booked = append(poll, model);
 	}
 	arena_fini(&arena);
 	return booked;
@@ -156,7 +156,7 @@ static bool book_line(struct round *round, struct slice line)
 
 /* ---- the results ---- */
 
-static void read_next_file(struct round *round);
+static void read_next_file(struct poll *poll);
 
 static int do_nothing(struct records_work *work)
 {
@@ -164,87 +164,87 @@ static int do_nothing(struct records_work *work)
 	return 0;
 }
 
-static void book_lines(struct round *round);
+static void book_lines(struct poll *poll);
 
 /* Any work waits for the receipts before it. */
-static void await_commit(struct round *round, void (*then)(struct round *round))
+static void await_commit(struct poll *poll, void (*then)(struct poll *poll))
 {
-	round->booking->appended = 0;
-	if (round->errand.running)
-		http_call_pause(&round->errand.http);
-	round_store(round, do_nothing, then);
+	poll->booking->appended = 0;
+	if (poll->errand.running)
+		http_call_pause(&poll->errand.http);
+	poll_store(poll, do_nothing, then);
 }
 
 /* Takes the next line that is to be booked. Of one that is too long, that is its beginning. */
-static enum split next_line(struct round *round, struct slice *line)
+static enum split next_line(struct poll *poll, struct slice *line)
 {
-	struct booking *booking = round->booking;
+	struct booking *booking = poll->booking;
 	enum split split;
 	bool skipped;
 
 	do {
 		skipped = booking->skipping;
-		split = splitter_next_line(&booking->lines, !round->errand.running, line);
+		split = splitter_next_line(&booking->lines, !poll->errand.running, line);
 		booking->skipping = split == SPLIT_MORE &&
-				    (skipped || line->size > round->call.request->settings->http.max_body_bytes);
+				    (skipped || line->size > poll->call.request->settings->http.max_body_bytes);
 		if (booking->skipping)
 			splitter_drop(&booking->lines);
 	} while (split == SPLIT_ITEM && (skipped || !line->size));
 	return booking->skipping && !skipped ? SPLIT_ITEM : split;
 }
 
-static void book_lines(struct round *round)
+static void book_lines(struct poll *poll)
 {
-	struct errand *errand = &round->errand;
+	struct errand *errand = &poll->errand;
 	enum split split = SPLIT_ITEM;
 	struct slice line;
 
 	if (!errand->running && !errand_succeeded(errand)) {
-		round_fail(round, errand->cause);
+		poll_fail(poll, errand->cause);
 		return;
 	}
-	while (round->booking->appended < GROUP_RECEIPTS && (split = next_line(round, &line)) == SPLIT_ITEM) {
-		if (!book_line(round, line)) {
-			round_end(round);
+	while (poll->booking->appended < GROUP_RECEIPTS && (split = next_line(poll, &line)) == SPLIT_ITEM) {
+		if (!book_line(poll, line)) {
+			poll_end(poll);
 			return;
 		}
 	}
-	if (split != SPLIT_MORE || round->pending)
-		await_commit(round, split == SPLIT_END ? read_next_file : book_lines);
+	if (split != SPLIT_MORE || poll->pending)
+		await_commit(poll, split == SPLIT_END ? read_next_file : book_lines);
 	else
 		http_call_resume(&errand->http);
 }
 
 static void on_results(struct errand *errand, struct slice piece)
 {
-	struct round *round = container_of(errand, struct round, errand);
+	struct poll *poll = container_of(errand, struct poll, errand);
 
-	if (!splitter_add(&round->booking->lines, &errand->request->arena, piece))
-		round_fail(round, "the gateway is out of memory");
-	else if (!round->pending)
-		book_lines(round);
+	if (!splitter_add(&poll->booking->lines, &errand->request->arena, piece))
+		poll_fail(poll, "the gateway is out of memory");
+	else if (!poll->pending)
+		book_lines(poll);
 }
 
-static void read_next_file(struct round *round)
+static void read_next_file(struct poll *poll)
 {
-	const struct news *news = &round->news;
-	unsigned file = round->booking->next_file++;
-	struct errand_ask ask = {.kind = news->object.kind, .id = news->object.id, .suffix = SLICE("/results")};
+	const struct batch_status *status = &poll->status;
+	unsigned file = poll->booking->next_file++;
+	struct errand_ask ask = {.kind = status->object.kind, .id = status->object.id, .suffix = SLICE("/results")};
 
 	/* The first file has all that was served. */
-	if ((file || !news->has_results) && round->booking->count < news->result_count) {
-		round_fail(round, "the provider has sent fewer results than it counts");
+	if ((file || !status->has_results) && poll->booking->count < status->result_count) {
+		poll_fail(poll, "the provider has sent fewer results than it counts");
 		return;
 	}
-	if (file == (ask.kind == OBJECT_OPENAI_BATCH ? news->file_count : 1)) {
-		round_drop_job(round);
+	if (file == (ask.kind == OBJECT_OPENAI_BATCH ? status->file_count : 1)) {
+		poll_drop_job(poll);
 		return;
 	}
 	if (ask.kind == OBJECT_OPENAI_BATCH)
 		ask = (struct errand_ask){
-			.kind = OBJECT_OPENAI_FILE, .id = news->files[file].id, .suffix = SLICE("/content")};
-	round->errand.data = on_results;
-	round_ask(round, ask, book_lines);
+			.kind = OBJECT_OPENAI_FILE, .id = status->files[file].id, .suffix = SLICE("/content")};
+	poll->errand.data = on_results;
+	poll_ask(poll, ask, book_lines);
 }
 
 /* ---- what was booked before ---- */
@@ -262,7 +262,7 @@ static void print_line(const struct receipt *receipt, struct text *text)
 static void on_followed(struct store_query *query)
 {
 	struct booking *booking = container_of(query, struct booking, query);
-	struct round *round = booking->round;
+	struct poll *poll = booking->poll;
 	struct slice rest = slice_of(query->json, query->result == 0 ? query->json_size : 0);
 
 	while (rest.size) {
@@ -271,19 +271,19 @@ static void on_followed(struct store_query *query)
 
 		memcpy(&hash, rest.data, sizeof(hash));
 		rest = slice_after(rest, sizeof(hash) + strlen("\n"));
-		if (slice_equal(batch_id, round->job->record.batch_id))
+		if (slice_equal(batch_id, poll->job->record.batch_id))
 			mark_booked(booking, hash);
 	}
-	round->stopped |= query->result < 0;
+	poll->stopped |= query->result < 0;
 	store_query_fini(query);
-	round_replied(round);
+	poll_replied(poll);
 }
 
 /* The cursor 0 finds the present. */
-static void follow(struct round *round, uint64_t cursor, void (*then)(struct round *round))
+static void follow(struct poll *poll, uint64_t cursor, void (*then)(struct poll *poll))
 {
-	const struct worker *worker = round->call.request->worker;
-	struct store_query *query = &round->booking->query;
+	const struct worker *worker = poll->call.request->worker;
+	struct store_query *query = &poll->booking->query;
 
 	*query = (struct store_query){.shard = worker->shard,
 		.done = on_followed,
@@ -292,58 +292,58 @@ static void follow(struct round *round, uint64_t cursor, void (*then)(struct rou
 		.limit = STORE_LIST_MAX,
 		.format = STORE_FORMAT_JSONL,
 		.print = print_line};
-	query->filter.equals[DIMENSION_KEY] = round->job->record.key_id;
+	query->filter.equals[DIMENSION_KEY] = poll->job->record.key_id;
 	query->filter.equals[DIMENSION_API] = receipt_api_name(API_BATCH);
-	round->then = then;
-	round->pending++;
+	poll->then = then;
+	poll->pending++;
 	store_query_start(worker->services->store, query);
 }
 
-static void read_back(struct round *round)
+static void read_back(struct poll *poll)
 {
-	uint64_t cursor = round->booking->query.next_cursor;
+	uint64_t cursor = poll->booking->query.next_cursor;
 
-	if (cursor < round->booking->end_cursor)
-		follow(round, cursor, read_back);
+	if (cursor < poll->booking->end_cursor)
+		follow(poll, cursor, read_back);
 	else
-		read_next_file(round);
+		read_next_file(poll);
 }
 
 static int save_row(struct records_work *work)
 {
-	const struct round *round = round_of_work(work);
-	const struct record row = job_row(&round->job->record.id, round->row);
+	const struct poll *poll = poll_of_work(work);
+	const struct record row = job_row(&poll->job->record.id, poll->row);
 
 	return records_write_now(work, &row, 1);
 }
 
-static void take_present(struct round *round)
+static void take_present(struct poll *poll)
 {
-	struct job_record record = round->job->record;
+	struct job_record record = poll->job->record;
 
-	round->booking->end_cursor = round->booking->query.next_cursor;
+	poll->booking->end_cursor = poll->booking->query.next_cursor;
 	if (record.cursor) {
-		follow(round, record.cursor, read_back);
+		follow(poll, record.cursor, read_back);
 		return;
 	}
-	record.cursor = round->booking->end_cursor;
-	round_store_record(round, &record, save_row, read_next_file);
+	record.cursor = poll->booking->end_cursor;
+	poll_store_record(poll, &record, save_row, read_next_file);
 }
 
 /* It follows a work, so the present lies behind every receipt of an earlier booking. */
-void booking_start(struct round *round)
+void booking_start(struct poll *poll)
 {
-	struct booking *booking = arena_zalloc(&round->call.request->arena, sizeof(*booking));
+	struct booking *booking = arena_zalloc(&poll->call.request->arena, sizeof(*booking));
 
-	job_count_lines(&round->job->record, round->line_counts);
-	round->booking = booking;
+	job_count_lines(&poll->job->record, poll->line_counts);
+	poll->booking = booking;
 	if (booking) {
-		booking->round = round;
-		booking->capacity = 2 * round->job->record.line_count + 1;
+		booking->poll = poll;
+		booking->capacity = 2 * poll->job->record.line_count + 1;
 		booking->booked = calloc(booking->capacity, sizeof(*booking->booked));
 	}
 	if (booking && booking->booked)
-		follow(round, 0, take_present);
+		follow(poll, 0, take_present);
 	else
-		round_end(round);
+		poll_end(poll);
 }

@@ -27,7 +27,7 @@ struct object_call {
 	struct provider_object found;
 	char *found_memory;
 	bool job_is_open; /* that of `found` */
-	struct news news;
+	struct batch_status status;
 	struct provider_object_page page;
 	bool page_is_reversed;
 	/* What it brings. */

@@ -137,16 +137,16 @@ static enum call_step leave_in_doubt(struct object_call *call)
 
 static enum call_step serve_batch(struct object_call *call)
 {
-	return object_serve_object(call, call->news.object.object);
+	return object_serve_object(call, call->status.object.object);
 }
 
 static int add_batch(struct records_work *work)
 {
 	const struct object_call *call = object_call_of_work(work);
 	const struct record row = job_row(&call->record.id, call->row);
-	int err = provider_object_add(work, &call->news.object, &row);
+	int err = provider_object_add(work, &call->status.object, &row);
 
-	return err ? err : news_save(work, &call->news);
+	return err ? err : batch_status_save(work, &call->status);
 }
 
 static enum call_step after_adding(struct object_call *call)
@@ -170,9 +170,9 @@ static enum call_step take_batch(struct object_call *call)
 
 	if (errand->running)
 		return CALL_WAIT;
-	call->news.object.place = call->news.object.job = call->record.id;
-	if (news_read(&call->news, errand)) {
-		call->record.batch_id = call->news.object.id;
+	call->status.object.place = call->status.object.job = call->record.id;
+	if (batch_status_read(&call->status, errand)) {
+		call->record.batch_id = call->status.object.id;
 		if (create_encode(call))
 			return object_store(call, add_batch, after_adding);
 	}
@@ -223,7 +223,7 @@ static enum call_step hand_to_job(struct object_call *call)
 	struct job_record *record = &call->record;
 
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
-	record->owner = call->news.object.owner;
+	record->owner = call->status.object.owner;
 	record->kind = call->kind;
 	record->workspace = slice_of_string(request->key->workspace);
 	record->team = slice_of_string(request->key->team);

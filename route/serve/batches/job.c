@@ -1,4 +1,4 @@
-/* The jobs of a shard: where they come from, and when each has its next round. See job.h. */
+/* The jobs of a shard: where they come from, and when each has its next poll. See job.h. */
 #include "route/serve/batches/job.h"
 
 #include "core/clock.h"
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { ROUNDS_MAX = 16, WORKSPACE_BYTES_MAX = 256 };
+enum { POLLS_MAX = 16, WORKSPACE_BYTES_MAX = 256 };
 
 #define WAIT_FIRST_NS (500 * NS_PER_MS)
 #define WAIT_MAX_NS (15 * NS_PER_S)
@@ -18,9 +18,9 @@ static struct shard *shard_of(const struct job *job)
 	return job->shard->calls->worker.shard;
 }
 
-static void plan_round(struct job *job, uint64_t after_ns)
+static void plan_poll(struct job *job, uint64_t after_ns)
 {
-	if (!job->round && !job->creating && !job->shard->paused)
+	if (!job->poll && !job->creating && !job->shard->paused)
 		timer_arm(&shard_of(job)->timers, &job->timer, shard_now_ns(shard_of(job)) + after_ns);
 }
 
@@ -29,17 +29,17 @@ static void on_due(struct timer *timer)
 	struct job *job = container_of(timer, struct job, timer);
 
 	job->hurried = false;
-	if (job->shard->round_count < ROUNDS_MAX && round_start(job))
-		job->shard->round_count++;
+	if (job->shard->poll_count < POLLS_MAX && poll_start(job))
+		job->shard->poll_count++;
 	else
-		plan_round(job, WAIT_FIRST_NS);
+		plan_poll(job, WAIT_FIRST_NS);
 }
 
 static void end_job(struct job *job)
 {
 	job->ended = true;
-	if (job->round) {
-		round_end(job->round);
+	if (job->poll) {
+		poll_end(job->poll);
 		return;
 	}
 	for (unsigned i = 0; i < job->record.model_count; i++)
@@ -50,15 +50,15 @@ static void end_job(struct job *job)
 	free(job);
 }
 
-void job_round_ended(struct job *job)
+void job_poll_ended(struct job *job)
 {
-	job->round = NULL;
-	job->shard->round_count--;
+	job->poll = NULL;
+	job->shard->poll_count--;
 	job->wait_ns = MIN(job->wait_ns + job->wait_ns / 2, WAIT_MAX_NS);
 	if (job->ended)
 		end_job(job);
 	else
-		plan_round(job, job->hurried ? 0 : job->wait_ns);
+		plan_poll(job, job->hurried ? 0 : job->wait_ns);
 }
 
 bool job_set_row(struct job *job, struct slice row)
@@ -87,7 +87,7 @@ static struct job *add_job(struct job_shard *jobs, struct slice row, unsigned mo
 	job->wait_ns = WAIT_FIRST_NS;
 	timer_init(&job->timer, on_due);
 	list_append(&jobs->jobs, &job->link);
-	if (job_set_row(job, row) && round_hold(job))
+	if (job_set_row(job, row) && poll_hold(job))
 		return job;
 	end_job(job);
 	return NULL;
@@ -140,10 +140,10 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 	} else if (job && message->event == JOB_SENT) {
 		job_set_row(job, message->row); /* without memory, it searches for its batch */
 		job->creating = false;
-		plan_round(job, job->wait_ns);
+		plan_poll(job, job->wait_ns);
 	} else if (job) {
 		job->hurried = true;
-		plan_round(job, 0);
+		plan_poll(job, 0);
 	}
 	return job != NULL;
 }
@@ -202,7 +202,7 @@ static bool load_job(void *context, struct slice id, struct slice row)
 		return true;
 	job = add_job(loading->jobs, row, record.model_count);
 	if (job)
-		plan_round(job, 0);
+		plan_poll(job, 0);
 	else
 		loading->err = -ENOMEM;
 	return job != NULL;
@@ -238,13 +238,13 @@ static void each_job(struct job_shard *jobs, void (*function)(struct job *job))
 static void pause_job(struct job *job)
 {
 	timer_disarm(&shard_of(job)->timers, &job->timer);
-	if (job->round)
-		round_end(job->round);
+	if (job->poll)
+		poll_end(job->poll);
 }
 
 static void resume_job(struct job *job)
 {
-	plan_round(job, 0);
+	plan_poll(job, 0);
 }
 
 void jobs_pause(struct job_shard *jobs)

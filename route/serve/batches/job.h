@@ -1,6 +1,6 @@
 /*
  * A job sees one batch through, from its reservation to its last receipt, whether or not a client asks. It lives on the
- * shard that owns its workspace's budgets. Each round holds the money anew, asks the provider, and books what has
+ * shard that owns its workspace's budgets. Each poll holds the money anew, asks the provider, and books what has
  * ended.
  */
 #ifndef ROUTE_SERVE_BATCHES_JOB_H
@@ -8,7 +8,7 @@
 
 #include "route/metering/limits/hold.h"
 #include "route/serve/batches/job_record.h"
-#include "route/serve/batches/news.h"
+#include "route/serve/batches/batch_status.h"
 #include "route/serve/call/shared.h"
 
 /* Each job asks its provider again and again, maybe on a credential that others share. */
@@ -18,7 +18,7 @@ struct job_shard {
 	struct call_shard *calls;
 	struct shard_snapshot *const *current;
 	struct list jobs;
-	unsigned round_count;
+	unsigned poll_count;
 	bool paused, stopped;
 };
 
@@ -27,32 +27,32 @@ struct job {
 	struct job_shard *shard;
 	struct job_record record;
 	char *memory; /* that the record points into */
-	struct round *round;
+	struct poll *poll;
 	struct timer timer;
 	uint64_t wait_ns;
 	bool creating; /* a call is asking the provider for the batch, and alone writes the row */
-	bool hurried;  /* a client has seen it end during a round */
+	bool hurried;  /* a client has seen it end during a poll */
 	bool ended;
 	bool warned;
 	struct limit_hold holds[]; /* by model */
 };
 
-struct round {
+struct poll {
 	struct call call; /* for its user and its budgets */
 	struct job *job;
 	struct errand errand;
-	struct news news;
+	struct batch_status status;
 	struct batch_search *search;
 	struct booking *booking;
 	/* What it waits for. */
-	void (*then)(struct round *round);
+	void (*then)(struct poll *poll);
 	unsigned pending; /* messages that are under way */
 	bool stopped;
 	struct timer timer;
 	struct records_work work;
 	struct limit_extension extension;
 	struct slice row; /* the job's next */
-	struct round_model {
+	struct poll_model {
 		const struct model_settings *settings; /* NULL: it is not configured any more */
 		const struct limit_subject *subject;
 	} models[JOB_MODELS_MAX];
@@ -76,35 +76,35 @@ struct job_message {
 void job_tell(struct request *request, struct job_message *message);
 
 bool job_set_row(struct job *job, struct slice row); /* copies it; false: out of memory */
-void job_round_ended(struct job *job);
+void job_poll_ended(struct job *job);
 
-/* ---- round.c ---- */
+/* ---- poll.c ---- */
 
-bool round_hold(struct job *job);  /* only holds the money; false: out of memory */
-bool round_start(struct job *job); /* job_round_ended() follows, in a later turn; false: out of memory */
+bool poll_hold(struct job *job);  /* only holds the money; false: out of memory */
+bool poll_start(struct job *job); /* job_poll_ended() follows, in a later turn; false: out of memory */
 
-void round_end(struct round *round); /* also from outside; may be repeated */
-void round_fail(struct round *round, const char *cause);
-void round_replied(struct round *round); /* to one of its `pending` messages */
+void poll_end(struct poll *poll); /* also from outside; may be repeated */
+void poll_fail(struct poll *poll, const char *cause);
+void poll_replied(struct poll *poll); /* to one of its `pending` messages */
 
 /* then() follows if the work succeeds. */
-void round_store(struct round *round, int (*work)(struct records_work *work), void (*then)(struct round *round));
-void round_store_record(struct round *round, const struct job_record *record, int (*work)(struct records_work *work),
-	void (*then)(struct round *round)); /* sets round->row first */
-void round_ask(struct round *round, struct errand_ask ask, void (*then)(struct round *round));
+void poll_store(struct poll *poll, int (*work)(struct records_work *work), void (*then)(struct poll *poll));
+void poll_store_record(struct poll *poll, const struct job_record *record, int (*work)(struct records_work *work),
+	void (*then)(struct poll *poll)); /* sets poll->row first */
+void poll_ask(struct poll *poll, struct errand_ask ask, void (*then)(struct poll *poll));
 
-static inline struct round *round_of_work(struct records_work *work)
+static inline struct poll *poll_of_work(struct records_work *work)
 {
-	return container_of(work, struct round, work);
+	return container_of(work, struct poll, work);
 }
 
-void round_drop_job(struct round *round);                                          /* removes the row, and ends both */
-void round_give_up(struct round *round, struct slice batch_id, const char *cause); /* likewise, and logs an error */
+void poll_drop_job(struct poll *poll);                                          /* removes the row, and ends both */
+void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause); /* likewise, and logs an error */
 
-/* ---- search.c, booking.c: each ends the round ---- */
+/* ---- search.c, booking.c: each ends the poll ---- */
 
-void search_start(struct round *round);
-void booking_start(struct round *round);
+void search_start(struct poll *poll);
+void booking_start(struct poll *poll);
 void booking_free(struct booking *booking); /* accepts NULL */
 
 /* ---- result.c ---- */
@@ -119,13 +119,13 @@ struct result {
 };
 
 /* Parses a padded line, and returns its custom_id, which lies in the shard's parser. NULL data: it has none. */
-struct slice result_read_id(const struct round *round, struct slice line);
+struct slice result_read_id(const struct poll *poll, struct slice line);
 
 /* Its texts are in `arena` or in `line`, which is padded. */
-struct result result_read(const struct round *round, struct slice line, struct arena *arena);
+struct result result_read(const struct poll *poll, struct slice line, struct arena *arena);
 
 /* Fills in the receipt's outcome, tokens and cost. */
-void result_charge(const struct round *round, const struct result *result, unsigned model, struct arena *arena,
+void result_charge(const struct poll *poll, const struct result *result, unsigned model, struct arena *arena,
 	struct receipt *receipt);
 
 #endif

@@ -95,7 +95,7 @@ enum call_step list_begin(struct object_call *call)
 	struct request *request = call->base.request;
 	struct slice rest = request->http->head.query, name, value;
 
-	call->page = (struct provider_object_page){.owner = call->news.object.owner,
+	call->page = (struct provider_object_page){.owner = call->status.object.owner,
 		.kind = call->kind,
 		.limit = call->kind == OBJECT_OPENAI_FILE ? LIMIT_MAX : LIMIT_USUAL,
 		.now_s = request->received_wall_ns / NS_PER_S};

@@ -51,9 +51,9 @@ static json_ref read_anthropic(const struct json_parser *json, struct result *re
 	return json_member(json, outcome, SLICE("message"));
 }
 
-struct slice result_read_id(const struct round *round, struct slice line)
+struct slice result_read_id(const struct poll *poll, struct slice line)
 {
-	const struct request *request = round->call.request;
+	const struct request *request = poll->call.request;
 	struct json_error error;
 
 	if (line.size > request->settings->http.max_body_bytes || json_parse(request->worker->json, line, &error) < 0)
@@ -61,11 +61,11 @@ struct slice result_read_id(const struct round *round, struct slice line)
 	return chat_member_text(request->worker->json, 0, SLICE("custom_id"));
 }
 
-struct result result_read(const struct round *round, struct slice line, struct arena *arena)
+struct result result_read(const struct poll *poll, struct slice line, struct arena *arena)
 {
-	const struct job_record *record = &round->job->record;
-	struct json_parser *json = round->call.request->worker->json;
-	struct result result = {.status = 200, .custom_id = result_read_id(round, line)};
+	const struct job_record *record = &poll->job->record;
+	struct json_parser *json = poll->call.request->worker->json;
+	struct result result = {.status = 200, .custom_id = result_read_id(poll, line)};
 	json_ref response;
 
 	result.unreadable = !result.custom_id.data;
@@ -84,19 +84,18 @@ struct result result_read(const struct round *round, struct slice line, struct a
 
 /* ---- the cost ---- */
 
-static struct cost cost_at(const struct round *round, const struct price_settings *price, const struct usage *usage)
+static struct cost cost_at(const struct poll *poll, const struct price_settings *price, const struct usage *usage)
 {
-	const struct price_settings batch = price_of_batch(price, ulid_wall_ns(&round->job->record.id));
+	const struct price_settings batch = price_of_batch(price, ulid_wall_ns(&poll->job->record.id));
 
-	return price_cost(&batch, usage, call_fee_ppm(&round->call));
+	return price_cost(&batch, usage, call_fee_ppm(&poll->call));
 }
 
 /* Compactions and advisors are billed beside the usage. The view holds the response. */
-static void add_items(
-	const struct round *round, const struct price_settings *own, struct arena *arena, struct cost *cost)
+static void add_items(const struct poll *poll, const struct price_settings *own, struct arena *arena, struct cost *cost)
 {
-	const struct dialect *dialect = dialect_of_api(round->job->record.api);
-	const struct request *request = round->call.request;
+	const struct dialect *dialect = dialect_of_api(poll->job->record.api);
+	const struct request *request = poll->call.request;
 	struct usage_items items = {0};
 
 	cost->incomplete |= !dialect->read_items || dialect->read_items(request->worker->json, arena, &items) < 0 ||
@@ -108,18 +107,18 @@ static void add_items(
 		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
 			continue;
 		if (item->kind == USAGE_ITEM_ADVICE)
-			price = price_of_name(request->settings, round->errand.option->deployment, item->model);
-		cost_add(cost, cost_at(round, price ? price : own, &item->usage));
+			price = price_of_name(request->settings, poll->errand.option->deployment, item->model);
+		cost_add(cost, cost_at(poll, price ? price : own, &item->usage));
 		cost->incomplete |= !price;
 	}
 }
 
 /* False: the response does not say what it used, or the model has left the configuration. */
-static bool read_cost(const struct round *round, const struct result *result, const struct model_settings *model,
+static bool read_cost(const struct poll *poll, const struct result *result, const struct model_settings *model,
 	struct arena *arena, struct receipt *receipt, struct cost *cost)
 {
-	enum api api = round->job->record.api;
-	struct json_parser *json = round->call.request->worker->json;
+	enum api api = poll->job->record.api;
+	struct json_parser *json = poll->call.request->worker->json;
 	struct json_error error;
 	struct api_answer answer;
 
@@ -133,16 +132,16 @@ static bool read_cost(const struct round *round, const struct result *result, co
 	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
 	if (!model || !(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
 		return false;
-	*cost = cost_at(round, &model->price, &answer.usage);
+	*cost = cost_at(poll, &model->price, &answer.usage);
 	if (answer.usage.itemized)
-		add_items(round, &model->price, arena, cost);
+		add_items(poll, &model->price, arena, cost);
 	return true;
 }
 
-void result_charge(const struct round *round, const struct result *result, unsigned model, struct arena *arena,
+void result_charge(const struct poll *poll, const struct result *result, unsigned model, struct arena *arena,
 	struct receipt *receipt)
 {
-	const struct job_record *record = &round->job->record;
+	const struct job_record *record = &poll->job->record;
 	struct cost cost;
 
 	receipt->status = result->status;
@@ -153,9 +152,9 @@ void result_charge(const struct round *round, const struct result *result, unsig
 		return;
 	}
 	receipt->winner = receipt->model;
-	if (!read_cost(round, result, round->models[model].settings, arena, receipt, &cost))
+	if (!read_cost(poll, result, poll->models[model].settings, arena, receipt, &cost))
 		cost = (struct cost){
-			.provider_nusd = record->models[model].reserved_nusd / MAX(round->line_counts[model], 1),
+			.provider_nusd = record->models[model].reserved_nusd / MAX(poll->line_counts[model], 1),
 			.incomplete = true};
 	receipt->provider_cost_nusd = cost.provider_nusd;
 	receipt->platform_fee_nusd = cost.fee_nusd;

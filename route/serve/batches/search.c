@@ -56,22 +56,22 @@ static bool fits(const struct job_record *record, const struct json_parser *json
 	       created_ns(json, batch) <= ulid_wall_ns(&record->id) + CREATED_MAX_NS;
 }
 
-static bool note_find(struct round *round, json_ref batch)
+static bool note_find(struct poll *poll, json_ref batch)
 {
-	struct request *request = round->call.request;
+	struct request *request = poll->call.request;
 	const struct json_parser *json = request->worker->json;
 	struct find *find = arena_alloc(&request->arena, sizeof(*find));
-	struct provider_object object = round->news.object;
+	struct provider_object object = poll->status.object;
 
 	if (!find)
 		return false;
-	object.place = round->job->record.id;
-	object.credential = errand_credential(&round->errand);
+	object.place = poll->job->record.id;
+	object.credential = errand_credential(&poll->errand);
 	object.id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
 	object.object =
 		arena_copy(&request->arena, object.kind == OBJECT_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
-	*find = (struct find){.next = round->search->finds, .object = object, .ended = batch_has_ended(json, batch)};
-	round->search->finds = find;
+	*find = (struct find){.next = poll->search->finds, .object = object, .ended = batch_has_ended(json, batch)};
+	poll->search->finds = find;
 	return provider_object_id_is_plain(object.id) && object.object.data;
 }
 
@@ -79,119 +79,118 @@ static bool note_find(struct round *round, json_ref batch)
 
 static int claim(struct records_work *work)
 {
-	const struct round *round = round_of_work(work);
-	const struct record row = job_row(&round->job->record.id, round->row);
-	int known = provider_object_is_known(work->store, round->search->match->id);
+	const struct poll *poll = poll_of_work(work);
+	const struct record row = job_row(&poll->job->record.id, poll->row);
+	int known = provider_object_is_known(work->store, poll->search->match->id);
 
-	return known ? -EEXIST : provider_object_add(work, round->search->match, &row);
+	return known ? -EEXIST : provider_object_add(work, poll->search->match, &row);
 }
 
-static void end_hurried(struct round *round)
+static void end_hurried(struct poll *poll)
 {
-	round->job->hurried = true;
-	round_end(round);
+	poll->job->hurried = true;
+	poll_end(poll);
 }
 
-static void conclude(struct round *round)
+static void conclude(struct poll *poll)
 {
-	struct job_record record = round->job->record;
+	struct job_record record = poll->job->record;
 
-	if (round->search->match) {
-		record.batch_id = round->search->match->id;
-		round_store_record(round, &record, claim, end_hurried);
-	} else if (round->call.request->received_wall_ns > ulid_wall_ns(&record.id) + APPEAR_NS) {
-		round_drop_job(round);
+	if (poll->search->match) {
+		record.batch_id = poll->search->match->id;
+		poll_store_record(poll, &record, claim, end_hurried);
+	} else if (poll->call.request->received_wall_ns > ulid_wall_ns(&record.id) + APPEAR_NS) {
+		poll_drop_job(poll);
 	} else {
-		round_end(round);
+		poll_end(poll);
 	}
 }
 
 /* ---- judging ---- */
 
-static void read_next_find(struct round *round);
+static void read_next_find(struct poll *poll);
 
-static void sum_lines(struct round *round)
+static void sum_lines(struct poll *poll)
 {
-	struct batch_search *search = round->search;
+	struct batch_search *search = poll->search;
 	struct slice line;
 
-	while (splitter_next_line(&search->lines, !round->errand.running, &line) == SPLIT_ITEM) {
-		struct slice custom_id = result_read_id(round, line);
+	while (splitter_next_line(&search->lines, !poll->errand.running, &line) == SPLIT_ITEM) {
+		struct slice custom_id = result_read_id(poll, line);
 
 		search->line_count += custom_id.data != NULL;
-		search->hash_sum += custom_id.data ? job_line_hash(&round->job->record, custom_id) : 0;
+		search->hash_sum += custom_id.data ? job_line_hash(&poll->job->record, custom_id) : 0;
 	}
 }
 
 static void on_results(struct errand *errand, struct slice piece)
 {
-	struct round *round = container_of(errand, struct round, errand);
-	struct splitter *lines = &round->search->lines;
+	struct poll *poll = container_of(errand, struct poll, errand);
+	struct splitter *lines = &poll->search->lines;
 
 	if (splitter_rest(lines).size > errand->request->settings->http.max_body_bytes ||
 		!splitter_add(lines, &errand->request->arena, piece))
-		round_fail(round, "a result is too large");
+		poll_fail(poll, "a result is too large");
 	else
-		sum_lines(round);
+		sum_lines(poll);
 }
 
 /* In a cluster, the client may have sent the same batch again, to a node that bills it too. */
-static void judge_find(struct round *round)
+static void judge_find(struct poll *poll)
 {
-	struct batch_search *search = round->search;
+	struct batch_search *search = poll->search;
 	const struct provider_object *found = &search->finds->object;
 	bool matches;
 
-	sum_lines(round);
-	matches = search->hash_sum == round->job->record.hash_sum;
-	if (!errand_succeeded(&round->errand) || search->line_count != round->job->record.line_count) {
-		round_fail(round, round->errand.cause);
-	} else if (matches && (search->match || round->call.request->worker->services->cluster)) {
-		round_give_up(
-			round, found->id, "its creation was not confirmed, and this batch may be somebody else's");
+	sum_lines(poll);
+	matches = search->hash_sum == poll->job->record.hash_sum;
+	if (!errand_succeeded(&poll->errand) || search->line_count != poll->job->record.line_count) {
+		poll_fail(poll, poll->errand.cause);
+	} else if (matches && (search->match || poll->call.request->worker->services->cluster)) {
+		poll_give_up(poll, found->id, "its creation was not confirmed, and this batch may be somebody else's");
 	} else {
 		search->match = matches ? found : search->match;
 		search->finds = search->finds->next;
-		read_next_find(round);
+		read_next_find(poll);
 	}
 }
 
-static void read_next_find(struct round *round)
+static void read_next_find(struct poll *poll)
 {
-	struct batch_search *search = round->search;
+	struct batch_search *search = poll->search;
 
 	if (!search->finds) {
-		conclude(round);
+		conclude(poll);
 		return;
 	}
 	search->line_count = search->hash_sum = 0;
-	round->errand.data = on_results;
-	round_ask(round,
+	poll->errand.data = on_results;
+	poll_ask(poll,
 		(struct errand_ask){
 			.kind = OBJECT_ANTHROPIC_BATCH, .id = search->finds->object.id, .suffix = SLICE("/results")},
 		judge_find);
 }
 
-static void judge_finds(struct round *round)
+static void judge_finds(struct poll *poll)
 {
-	const struct find *find = round->search->finds;
+	const struct find *find = poll->search->finds;
 
-	if (round->job->record.kind == OBJECT_OPENAI_BATCH) {
-		round->search->match = find ? &find->object : NULL;
-		conclude(round);
+	if (poll->job->record.kind == OBJECT_OPENAI_BATCH) {
+		poll->search->match = find ? &find->object : NULL;
+		conclude(poll);
 		return;
 	}
 	while (find && find->ended)
 		find = find->next;
 	if (find)
-		round_end(round);
+		poll_end(poll);
 	else
-		read_next_find(round);
+		read_next_find(poll);
 }
 
 static int drop_claimed(struct records_work *work)
 {
-	for (struct find **link = &round_of_work(work)->search->finds; *link;) {
+	for (struct find **link = &poll_of_work(work)->search->finds; *link;) {
 		int known = provider_object_is_known(work->store, (*link)->object.id);
 
 		if (known < 0)
@@ -206,16 +205,16 @@ static int drop_claimed(struct records_work *work)
 
 static void on_waited(struct timer *timer)
 {
-	round_store(container_of(timer, struct round, timer), drop_claimed, judge_finds);
+	poll_store(container_of(timer, struct poll, timer), drop_claimed, judge_finds);
 }
 
 /* ---- listing ---- */
 
-static void take_page(struct round *round);
+static void take_page(struct poll *poll);
 
-static void ask_page(struct round *round, struct slice after)
+static void ask_page(struct poll *poll, struct slice after)
 {
-	enum provider_object_kind kind = round->job->record.kind;
+	enum provider_object_kind kind = poll->job->record.kind;
 	char memory[64 + OBJECT_ID_BYTES_MAX];
 	struct text query = text_over(memory, sizeof(memory));
 
@@ -223,15 +222,15 @@ static void ask_page(struct round *round, struct slice after)
 	if (after.size)
 		text_string(&query, kind == OBJECT_OPENAI_BATCH ? "&after=" : "&after_id=");
 	text_add(&query, after);
-	round_ask(round, (struct errand_ask){.kind = kind, .suffix = text_slice(&query)}, take_page);
+	poll_ask(poll, (struct errand_ask){.kind = kind, .suffix = text_slice(&query)}, take_page);
 }
 
-static void take_page(struct round *round)
+static void take_page(struct poll *poll)
 {
-	const struct job_record *record = &round->job->record;
-	struct request *request = round->call.request;
+	const struct job_record *record = &poll->job->record;
+	struct request *request = poll->call.request;
 	const struct json_parser *json = request->worker->json;
-	json_ref list = errand_parse(&round->errand) ? json_member(json, 0, SLICE("data")) : JSON_NONE, batch;
+	json_ref list = errand_parse(&poll->errand) ? json_member(json, 0, SLICE("data")) : JSON_NONE, batch;
 	struct slice last = SLICE_NONE;
 	bool sound = json_is(json, list, JSON_ARRAY);
 
@@ -240,26 +239,26 @@ static void take_page(struct round *round)
 		if (created_ns(json, batch) + CLOCK_SKEW_NS < ulid_wall_ns(&record->id))
 			break;
 		last = chat_member_text(json, batch, SLICE("id"));
-		sound = !fits(record, json, batch) || note_find(round, batch);
+		sound = !fits(record, json, batch) || note_find(poll, batch);
 	}
 	if (!sound) {
-		round_fail(round, round->errand.cause);
+		poll_fail(poll, poll->errand.cause);
 	} else if (batch == JSON_NONE && json_is(json, json_member(json, 0, SLICE("has_more")), JSON_TRUE)) {
-		if (provider_object_id_is_plain(last) && ++round->search->page_count < PAGES_MAX)
-			ask_page(round, last);
+		if (provider_object_id_is_plain(last) && ++poll->search->page_count < PAGES_MAX)
+			ask_page(poll, last);
 		else
-			round_fail(round, "the provider's list of batches is too long to be searched");
+			poll_fail(poll, "the provider's list of batches is too long to be searched");
 	} else {
-		timer_init(&round->timer, on_waited);
-		timer_arm(request_timers(request), &round->timer, request_now_ns(request) + CLAIM_WAIT_NS);
+		timer_init(&poll->timer, on_waited);
+		timer_arm(request_timers(request), &poll->timer, request_now_ns(request) + CLAIM_WAIT_NS);
 	}
 }
 
-void search_start(struct round *round)
+void search_start(struct poll *poll)
 {
-	round->search = arena_zalloc(&round->call.request->arena, sizeof(*round->search));
-	if (round->search)
-		ask_page(round, SLICE_NONE);
+	poll->search = arena_zalloc(&poll->call.request->arena, sizeof(*poll->search));
+	if (poll->search)
+		ask_page(poll, SLICE_NONE);
 	else
-		round_end(round);
+		poll_end(poll);
 }

@@ -63,7 +63,7 @@ static enum call_step accept_head(struct call *base)
 	struct request *request = base->request;
 	struct errand *errand = &call->errand;
 
-	call->news.object = (struct provider_object){.owner = request_object_owner(request), .kind = call->kind};
+	call->status.object = (struct provider_object){.owner = request_object_owner(request), .kind = call->kind};
 	call->id = arena_copy(&request->arena, request->argument);
 	call->origin = origin_of(request);
 	errand->anthropic_version = arena_copy(&request->arena, request_header(request, SLICE("anthropic-version")));
@@ -168,7 +168,7 @@ static void fill_receipt(struct call *base)
 	const struct deployment_option *option = call->errand.option;
 
 	if (base->outcome == OUTCOME_SERVED)
-		base->receipt.reason = call->news.object.id.size ? call->news.object.id : call->found.id;
+		base->receipt.reason = call->status.object.id.size ? call->status.object.id : call->found.id;
 	if (!call->asked_provider)
 		return;
 	base->receipt.provider = slice_of_string(option->provider->name);

@@ -139,12 +139,12 @@ bool form_end(struct intake *intake)
 
 static int add_row(struct records_work *work)
 {
-	return provider_object_add(work, &object_call_of_work(work)->news.object, NULL);
+	return provider_object_add(work, &object_call_of_work(work)->status.object, NULL);
 }
 
 static enum call_step after_adding(struct object_call *call)
 {
-	return call->work.result < 0 ? object_fail_store(call) : object_serve_object(call, call->news.object.object);
+	return call->work.result < 0 ? object_fail_store(call) : object_serve_object(call, call->status.object.object);
 }
 
 static enum call_step take_file(struct object_call *call)
@@ -153,13 +153,13 @@ static enum call_step take_file(struct object_call *call)
 
 	if (call->errand.running)
 		return CALL_WAIT;
-	if (!news_read(&call->news, &call->errand))
+	if (!batch_status_read(&call->status, &call->errand))
 		return call_fail(&call->base, errand_error(&call->errand));
-	call->news.object.place = request->id;
+	call->status.object.place = request->id;
 	if (call->intake->mode == INTAKE_LINES) {
 		if (!create_encode(call))
 			return object_fail_memory(call);
-		call->news.object.lines = call->row;
+		call->status.object.lines = call->row;
 	}
 	atomic_store(&request->worker->services->has_objects, true);
 	return object_store(call, add_row, after_adding);

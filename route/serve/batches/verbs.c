@@ -10,7 +10,7 @@ static int find_row(struct records_work *work)
 {
 	struct object_call *call = object_call_of_work(work);
 	int err = provider_object_find(
-		work->store, &call->news.object.owner, call->id, &call->found, &call->found_memory);
+		work->store, &call->status.object.owner, call->id, &call->found, &call->found_memory);
 	char *job = NULL;
 	size_t size;
 
@@ -48,7 +48,7 @@ enum call_step object_take_found(struct object_call *call, enum provider_object_
 		return refuse_unknown(call, kind);
 	if (call->work.result < 0)
 		return object_fail_store(call);
-	call->news.object.job = call->found.job;
+	call->status.object.job = call->found.job;
 	call->errand.option = errand_find_option(call->base.request, call->found.credential);
 	if (!call->errand.option)
 		return call_fail(&call->base,
@@ -101,7 +101,7 @@ enum call_step object_serve_object(struct object_call *call, struct slice object
 	struct request *request = call->base.request;
 	struct text json = arena_text(&request->arena, object.size + call->origin.size + OBJECT_SLACK_BYTES);
 
-	add_object(call, call->news.object.id, object, &json);
+	add_object(call, call->status.object.id, object, &json);
 	return object_serve_json(call, &json);
 }
 
@@ -125,32 +125,32 @@ static enum call_step ask_then(struct object_call *call, const char *method, str
 	return then(call);
 }
 
-static enum call_step serve_news(struct object_call *call)
+static enum call_step serve_status(struct object_call *call)
 {
-	return object_serve_object(call, call->news.object.object);
+	return object_serve_object(call, call->status.object.object);
 }
 
 static enum call_step after_saving(struct object_call *call)
 {
 	if (call->work.result < 0)
 		return object_fail_store(call);
-	if (call->news.ended && call->job_is_open)
-		return object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, serve_news);
-	return serve_news(call);
+	if (call->status.ended && call->job_is_open)
+		return object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, serve_status);
+	return serve_status(call);
 }
 
-static int save_news(struct records_work *work)
+static int save_status(struct records_work *work)
 {
-	return news_save(work, &object_call_of_work(work)->news);
+	return batch_status_save(work, &object_call_of_work(work)->status);
 }
 
 static enum call_step take_object(struct object_call *call)
 {
 	if (call->errand.running)
 		return CALL_WAIT;
-	if (!news_read(&call->news, &call->errand) || !slice_equal(call->news.object.id, call->id))
+	if (!batch_status_read(&call->status, &call->errand) || !slice_equal(call->status.object.id, call->id))
 		return call_fail(&call->base, errand_error(&call->errand));
-	return object_store(call, save_news, after_saving);
+	return object_store(call, save_status, after_saving);
 }
 
 enum call_step verb_retrieve(struct object_call *call)

@@ -102,12 +102,12 @@ static struct mcp_call *find_call(struct mcp_shard *shard, const struct mcp_enve
 	return NULL;
 }
 
-static bool spread(struct request *request, const struct mcp_news *news, mcp_news_spread *done)
+static bool spread(struct request *request, const struct mcp_update *update, mcp_update_spread *done)
 {
 	struct mcp_envelope envelope = {
-		.verb = MCP_VERB_NEWS, .key_id = news->key_id, .number = news->kind, .body = news->body};
+		.verb = MCP_VERB_UPDATE, .key_id = update->key_id, .number = update->kind, .body = update->body};
 
-	memcpy(envelope.to.name, news->name.data, sizeof(envelope.to.name));
+	memcpy(envelope.to.name, update->name.data, sizeof(envelope.to.name));
 	return mcp_post(request, &envelope, MCP_POST_WAIT_NS, done);
 }
 
@@ -116,12 +116,12 @@ mcp_spread *mcp_spread_of(const struct request *request)
 	return CONFIG(CLUSTER) && request->worker->services->cluster ? spread : NULL;
 }
 
-static bool take_news(struct worker *worker, struct mcp_delivery *delivery, const struct mcp_envelope *envelope)
+static bool take_update(struct worker *worker, struct mcp_delivery *delivery, const struct mcp_envelope *envelope)
 {
-	const struct mcp_news news = {envelope->number, envelope->key_id,
+	const struct mcp_update update = {envelope->number, envelope->key_id,
 		slice_of(envelope->to.name, sizeof(envelope->to.name)), envelope->body};
 
-	if (!mcp_hear_news(worker, &news))
+	if (!mcp_hear_update(worker, &update))
 		return false;
 	mcp_delivery_reply(delivery, SLICE_NONE);
 	return true;
@@ -136,8 +136,8 @@ bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const str
 		mcp_take_note(shard, envelope);
 		return false;
 	}
-	if (envelope->verb == MCP_VERB_NEWS)
-		return take_news(worker, delivery, envelope);
+	if (envelope->verb == MCP_VERB_UPDATE)
+		return take_update(worker, delivery, envelope);
 	if (!call)
 		return false;
 	if (envelope->verb == MCP_VERB_RETRY)

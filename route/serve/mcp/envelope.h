@@ -11,7 +11,7 @@ enum mcp_verb {
 	MCP_VERB_CANCEL = 2, /* the client has cancelled the call */
 	MCP_VERB_ANSWER = 3, /* a legacy client's response to the question of that number */
 	MCP_VERB_RETRY = 4,  /* a new client's `inputResponses`; the reply is the call's next response */
-	MCP_VERB_NEWS = 5,   /* to every shard: struct mcp_news, whose kind is the number */
+	MCP_VERB_UPDATE = 5, /* to every shard: struct mcp_update, whose kind is the number */
 };
 
 struct mcp_address {

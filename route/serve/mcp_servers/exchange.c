@@ -1,5 +1,5 @@
 /* Sends the caller's request once handshake.c has found the revision and the session, and follows it to its end. */
-#include "route/serve/mcp_servers/errand.h"
+#include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/exchange_internal.h"
 
 enum { REFUSALS_MAX = 3, NOTICE_BYTES = 256 + MCP_ID_BYTES_MAX };
@@ -38,7 +38,7 @@ static void end(struct mcp_exchange *exchange)
 
 	note_progress(exchange);
 	if (exchange->phase == CONFIRMING && exchange->report.session.id.size)
-		mcp_errand_delete(exchange->server, &exchange->report.session);
+		mcp_notification_delete(exchange->server, &exchange->report.session);
 	mcp_handshake_give_up_claim(exchange);
 	exchange->phase = ENDED;
 	timer_disarm(timers, &exchange->deadline);
@@ -66,7 +66,7 @@ void mcp_exchange_cancel(struct mcp_exchange *exchange)
 			"{\"jsonrpc\":\"2.0\",\"method\":\"notifications/cancelled\",\"params\":{\"requestId\":");
 		text_add(&notice, exchange->report.id);
 		text_literal(&notice, "}}");
-		mcp_errand_post(exchange->server, &exchange->report.session, text_slice(&notice));
+		mcp_notification_post(exchange->server, &exchange->report.session, text_slice(&notice));
 	}
 	end(exchange);
 }
@@ -311,7 +311,7 @@ void mcp_exchange_refuse(struct mcp_exchange *exchange, const struct mcp_message
 	if (message->kind != MCP_REQUEST || !is_legacy(exchange))
 		return;
 	mcp_error_print(&reply, message->id, &error);
-	mcp_errand_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
+	mcp_notification_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
 }
 
 static void answer_ping(struct mcp_exchange *exchange, struct slice id)
@@ -322,7 +322,7 @@ static void answer_ping(struct mcp_exchange *exchange, struct slice id)
 	text_literal(&reply, "{\"jsonrpc\":\"2.0\",\"result\":{},\"id\":");
 	text_add(&reply, id);
 	text_char(&reply, '}');
-	mcp_errand_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
+	mcp_notification_post(exchange->server, &exchange->report.session, text_or(&reply, SLICE_NONE));
 }
 
 static void on_message(struct mcp_transfer *transfer, const struct mcp_message *message)

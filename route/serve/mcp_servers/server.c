@@ -4,7 +4,7 @@
 #include "core/seeded_hash.h"
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/control/snapshot/backends.h"
-#include "route/serve/mcp_servers/errand.h"
+#include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/sessions.h"
 
 #include <assert.h>
@@ -136,7 +136,7 @@ struct mcp_servers *mcp_servers_open(
 	own->current = current;
 	list_init(&own->all);
 	list_init(&own->waits);
-	list_init(&own->errands);
+	list_init(&own->notifications);
 	list_init(&own->streams);
 	timer_init(&own->stream_timer, mcp_streams_tick);
 	return own;
@@ -213,8 +213,8 @@ bool mcp_servers_finish(struct mcp_servers *own)
 		drop(server, is_late);
 	}
 	if (is_late)
-		mcp_errands_cancel(own);
-	return list_empty(&own->all) && list_empty(&own->errands);
+		mcp_notifications_cancel(own);
+	return list_empty(&own->all) && list_empty(&own->notifications);
 }
 
 void mcp_servers_close(struct mcp_servers *own)

@@ -15,8 +15,8 @@ struct mcp_servers {
 	struct list all;
 	struct mcp_server *buckets[MCP_SERVER_BUCKETS]; /* by name */
 	struct mcp_session *session_copies[MCP_SESSION_COPIES];
-	struct list waits, errands, streams;
-	unsigned errand_count;
+	struct list waits, notifications, streams;
+	unsigned notification_count;
 	struct timer stream_timer;
 	bool draining;
 	uint64_t finish_by_ns; /* 0: requests may still run */

@@ -1,7 +1,7 @@
 #include "route/serve/mcp_servers/sessions.h"
 
 #include "core/seeded_hash.h"
-#include "route/serve/mcp_servers/errand.h"
+#include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/server.h"
 
 #include <assert.h>
@@ -153,7 +153,7 @@ static void end(struct mcp_server *server, struct mcp_session *kept)
 	if (kept) {
 		const struct mcp_server_session session = session_of(server, kept);
 
-		mcp_errand_delete(server, &session);
+		mcp_notification_delete(server, &session);
 		free(kept);
 	}
 }
@@ -254,7 +254,7 @@ void mcp_sessions_end(struct mcp_server *server, const struct mcp_caller *caller
 	const struct mcp_server_session *brought = mcp_caller_session(caller, server);
 
 	if (brought)
-		mcp_errand_delete(server, brought);
+		mcp_notification_delete(server, brought);
 	end(server, withdraw(server, caller, SLICE_NONE));
 }
 
@@ -278,7 +278,7 @@ void mcp_sessions_end_idle(struct mcp_server *server, uint64_t idle_ns)
 {
 	struct mcp_session *idle;
 
-	while (server->own->errand_count < SWEEP_ERRANDS_MAX && (idle = take_idle(server, idle_ns)))
+	while (server->own->notification_count < SWEEP_ERRANDS_MAX && (idle = take_idle(server, idle_ns)))
 		end(server, idle);
 }
 

@@ -41,18 +41,18 @@ static void refuse(const struct subscribing *own, int32_t code, struct slice mes
 	mcp_answer_error(own->request, 200, own->id, code, message);
 }
 
-static bool tell(struct request *request, const struct mcp_subscriber_key *client, enum mcp_news_kind kind,
-	struct slice uri, mcp_spread *spread, mcp_news_spread *done)
+static bool tell(struct request *request, const struct mcp_subscriber_key *client, enum mcp_update_kind kind,
+	struct slice uri, mcp_spread *spread, mcp_update_spread *done)
 {
 	struct slice project = slice_of(client->project->id, strlen(client->project->id) + 1);
 	struct text body = arena_text(&request->arena, project.size + uri.size);
-	struct mcp_news news = {kind, slice_of_string(client->caller->key_id),
+	struct mcp_update update = {kind, slice_of_string(client->caller->key_id),
 		slice_of(client->caller->name, MCP_CLIENT_NAME_BYTES), SLICE_NONE};
 
 	text_add(&body, project);
 	text_add(&body, uri);
-	news.body = text_slice(&body);
-	return !body.full && spread(request, &news, done);
+	update.body = text_slice(&body);
+	return !body.full && spread(request, &update, done);
 }
 
 static void answer_or_look_again(struct subscribing *own, bool is_served)
@@ -79,7 +79,7 @@ static void look(struct timer *timer)
 	struct subscribing *own = container_of(timer, struct subscribing, timer);
 	const struct mcp_subscriber_key client = client_of(own->request, own->project, own->caller);
 
-	if (!own->spread || !tell(own->request, &client, MCP_NEWS_AWAITED, SLICE_NONE, own->spread, on_asked))
+	if (!own->spread || !tell(own->request, &client, MCP_UPDATE_AWAITED, SLICE_NONE, own->spread, on_asked))
 		answer_or_look_again(own, mcp_subscriber_is_served(&client));
 }
 
@@ -103,7 +103,7 @@ static void note(struct subscribing *own)
 		request_refuse_memory(own->request);
 	else if (!own->spread)
 		look(&own->timer);
-	else if (!tell(own->request, &client, subscribes ? MCP_NEWS_SUBSCRIBED : MCP_NEWS_UNSUBSCRIBED,
+	else if (!tell(own->request, &client, subscribes ? MCP_UPDATE_SUBSCRIBED : MCP_UPDATE_UNSUBSCRIBED,
 			 own->asked.subject, own->spread, on_told))
 		request_refuse_memory(own->request);
 }
@@ -232,27 +232,27 @@ void mcp_client_end(struct request *request, const struct project_settings *proj
 			mcp_sessions_end(server, caller);
 	}
 	if (spread)
-		tell(request, &client, MCP_NEWS_ENDED, SLICE_NONE, spread, NULL);
+		tell(request, &client, MCP_UPDATE_ENDED, SLICE_NONE, spread, NULL);
 }
 
-bool mcp_hear_news(struct worker *worker, const struct mcp_news *news)
+bool mcp_hear_update(struct worker *worker, const struct mcp_update *update)
 {
 	struct mcp_servers *own = call_shard_of(worker)->mcp_servers;
 	const struct snapshot *current = own->current->shared;
-	const struct key_settings *key = key_find_by_id(current->keys, news->key_id);
-	struct slice uri = news->body, project_id = slice_cut(&uri, '\0');
+	const struct key_settings *key = key_find_by_id(current->keys, update->key_id);
+	struct slice uri = update->body, project_id = slice_cut(&uri, '\0');
 	struct mcp_caller caller = {.key_id = key ? key->id : NULL};
 	const struct mcp_subscriber_key client = {own->registry,
 		key ? project_find(current->endpoints, project_id, key) : NULL, &caller, mcp_now_ns(own)};
 
-	if (!client.project || news->name.size != sizeof(caller.name))
+	if (!client.project || update->name.size != sizeof(caller.name))
 		return false;
-	memcpy(caller.name, news->name.data, sizeof(caller.name));
-	if (news->kind == MCP_NEWS_AWAITED)
+	memcpy(caller.name, update->name.data, sizeof(caller.name));
+	if (update->kind == MCP_UPDATE_AWAITED)
 		return !mcp_subscriber_is_served(&client);
-	if (news->kind == MCP_NEWS_ENDED)
+	if (update->kind == MCP_UPDATE_ENDED)
 		mcp_subscriber_end(&client);
-	else if (is_uri(uri) && (news->kind == MCP_NEWS_SUBSCRIBED || news->kind == MCP_NEWS_UNSUBSCRIBED))
-		mcp_subscriber_change(&client, uri, news->kind == MCP_NEWS_SUBSCRIBED);
+	else if (is_uri(uri) && (update->kind == MCP_UPDATE_SUBSCRIBED || update->kind == MCP_UPDATE_UNSUBSCRIBED))
+		mcp_subscriber_change(&client, uri, update->kind == MCP_UPDATE_SUBSCRIBED);
 	return false;
 }

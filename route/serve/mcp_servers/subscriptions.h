@@ -24,23 +24,28 @@ void mcp_stream_open(struct request *request, const struct project_settings *pro
 	mcp_relay *relay, void *context);
 
 /* What the other nodes are told of a legacy client, since any of them may have its stream. These go over the wire. */
-enum mcp_news_kind { MCP_NEWS_SUBSCRIBED = 1, MCP_NEWS_UNSUBSCRIBED = 2, MCP_NEWS_ENDED = 3, MCP_NEWS_AWAITED = 4 };
+enum mcp_update_kind {
+	MCP_UPDATE_SUBSCRIBED = 1,
+	MCP_UPDATE_UNSUBSCRIBED = 2,
+	MCP_UPDATE_ENDED = 3,
+	MCP_UPDATE_AWAITED = 4
+};
 
-struct mcp_news {
-	enum mcp_news_kind kind;
+struct mcp_update {
+	enum mcp_update_kind kind;
 	struct slice key_id, name;
 	struct slice body; /* the project's id, a NUL and a URI */
 };
 
 /*
- * Takes news to mcp_hear_news() on all nodes. `done` may be NULL; its `result` is 0 if that returned true on any of
+ * Takes an update to mcp_hear_update() on all nodes. `done` may be NULL; its `result` is 0 if that returned true on any of
  * them. False: out of memory.
  */
-typedef void mcp_news_spread(struct request *request, int result, struct slice reply);
-typedef bool mcp_spread(struct request *request, const struct mcp_news *news, mcp_news_spread *done);
+typedef void mcp_update_spread(struct request *request, int result, struct slice reply);
+typedef bool mcp_spread(struct request *request, const struct mcp_update *update, mcp_update_spread *done);
 
-/* True only for MCP_NEWS_AWAITED, while the client's stream here does not yet serve its subscriptions. */
-bool mcp_hear_news(struct worker *worker, const struct mcp_news *news);
+/* True only for MCP_UPDATE_AWAITED, while the client's stream here does not yet serve its subscriptions. */
+bool mcp_hear_update(struct worker *worker, const struct mcp_update *update);
 
 /* resources/subscribe and resources/unsubscribe of a legacy client. `spread` is NULL without a cluster. */
 void mcp_subscribe(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,

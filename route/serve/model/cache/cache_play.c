@@ -151,15 +151,15 @@ static enum call_step play_events(struct model_call *call, bool complete)
 }
 
 /* Returns false if the stream broke, or was continued by a model that this caller may not use. */
-static bool take_news(struct model_call *call, const struct flight_news *news)
+static bool take_update(struct model_call *call, const struct flight_update *update)
 {
 	struct cache_entry *entry = &call->cache->entry;
 	bool same_origin =
-		slice_equal(entry->model, news->entry.model) && slice_equal(entry->provider, news->entry.provider);
+		slice_equal(entry->model, update->entry.model) && slice_equal(entry->provider, update->entry.provider);
 
-	if (news->state != FLIGHT_RUNNING && news->state != FLIGHT_DONE)
+	if (update->state != FLIGHT_RUNNING && update->state != FLIGHT_DONE)
 		return false;
-	*entry = news->entry;
+	*entry = update->entry;
 	return same_origin || cache_accepts(call, true);
 }
 
@@ -168,14 +168,14 @@ enum call_step step_play_on(struct call *base)
 	struct model_call *call = model_call_of(base);
 	const struct flight *flight = call->cache->flight;
 
-	if (flight && !take_news(call, &flight->news))
+	if (flight && !take_update(call, &flight->update))
 		return call_fail(base,
 			failure_error(&(struct failure){.kind = FAILURE_BROKEN_STREAM,
 				.message = SLICE(
 					"The request whose stream this one shared has ended early. Try again.")}));
 	if (!call->cache->entry.streamed)
 		return end(call);
-	return play_events(call, !flight || flight->news.state == FLIGHT_DONE);
+	return play_events(call, !flight || flight->update.state == FLIGHT_DONE);
 }
 
 static int begin_playback(struct model_call *call)

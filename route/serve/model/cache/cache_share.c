@@ -102,7 +102,7 @@ void cache_land(struct model_call *call, enum flight_state state, const struct c
 	struct flight *flight = call->cache->flight;
 
 	if (flight)
-		flight->news = (struct flight_news){state, *entry};
+		flight->update = (struct flight_update){state, *entry};
 	cache_leave_flight(call);
 }
 
@@ -116,13 +116,13 @@ bool cache_record(struct model_call *call, struct slice bytes)
 	if (!flight)
 		return false;
 	if (cache->recorder.cut) {
-		cache_land(call, FLIGHT_UNSHARED, &flight->news.entry);
+		cache_land(call, FLIGHT_UNSHARED, &flight->update.entry);
 		on_followers_changed(call->request);
 		return false;
 	}
-	if (!flight->news.entry.streamed || call->attempts.broken)
-		flight->news.entry = cache_entry_of(call);
-	cache_recorder_fill(&cache->recorder, &flight->news.entry);
+	if (!flight->update.entry.streamed || call->attempts.broken)
+		flight->update.entry = cache_entry_of(call);
+	cache_recorder_fill(&cache->recorder, &flight->update.entry);
 	flight_publish(flight);
 	return is_followed(cache);
 }
@@ -173,7 +173,7 @@ enum call_step step_share(struct call *base)
 	return call_is_cached(call) ? CALL_PLAY : join(call);
 }
 
-static enum call_step await_news(struct model_call *call, size_t seen_bytes)
+static enum call_step await_update(struct model_call *call, size_t seen_bytes)
 {
 	if (call->payload.stream)
 		client_stream_open(call);
@@ -185,14 +185,14 @@ static enum call_step await_news(struct model_call *call, size_t seen_bytes)
 static enum call_step follow(struct model_call *call)
 {
 	struct call_cache *cache = call->cache;
-	const struct flight_news *news = &cache->flight->news;
-	enum flight_state state = news->state;
+	const struct flight_update *update = &cache->flight->update;
+	enum flight_state state = update->state;
 
 	metric_add(&call->shard->cache->followers, !cache->follows);
 	cache->follows = true;
-	if (state == FLIGHT_RUNNING && (!call->payload.stream || !news->entry.answer.size))
-		return await_news(call, call->payload.stream ? 0 : SIZE_MAX);
-	cache->entry = news->entry;
+	if (state == FLIGHT_RUNNING && (!call->payload.stream || !update->entry.answer.size))
+		return await_update(call, call->payload.stream ? 0 : SIZE_MAX);
+	cache->entry = update->entry;
 	if ((state == FLIGHT_RUNNING || state == FLIGHT_DONE) && cache_accepts(call, state == FLIGHT_DONE)) {
 		cache->status = CACHE_SHARED;
 		return CALL_PLAY;

@@ -70,7 +70,7 @@ static void follow_stream(void)
 	ask(CHAT_PATH, STREAM("solo"));
 	other_joins();
 	miss();
-	other.news.entry = entry_of(true, OPENING WORDS("Hello"));
+	other.update.entry = entry_of(true, OPENING WORDS("Hello"));
 	flight_publish(&other);
 	deliver();
 	assert_contains(client.body, "Hello");
@@ -300,7 +300,7 @@ SPEC(a_leader_without_a_client_serves_its_follower)
 		assert_int_equal(storage.receipt.provider_cost_nusd, found ? 0 : 20000);
 		flight_poll(&other, 0);
 		deliver();
-		assert_int_equal(other.news.state, FLIGHT_DONE);
+		assert_int_equal(other.update.state, FLIGHT_DONE);
 		flight_leave(&other);
 	}
 }
@@ -309,10 +309,10 @@ SPEC(a_slow_follower_takes_no_more_until_it_has_drained)
 {
 	follow_stream();
 	client.slow = true;
-	other.news.entry = entry_of(true, OPENING WORDS("Hello") WORDS("my"));
+	other.update.entry = entry_of(true, OPENING WORDS("Hello") WORDS("my"));
 	flight_publish(&other);
 	deliver();
-	other.news = (struct flight_news){
+	other.update = (struct flight_update){
 		FLIGHT_DONE, entry_of(true, OPENING WORDS("Hello") WORDS("my") WORDS("friend") CLOSING)};
 	flight_leave(&other);
 	deliver();

@@ -1,18 +1,18 @@
 /* What a provider's object says of a file or a batch, and how that gets into the rows of objects. */
-#ifndef ROUTE_SERVE_BATCHES_NEWS_H
-#define ROUTE_SERVE_BATCHES_NEWS_H
+#ifndef ROUTE_SERVE_BATCHES_BATCH_STATUS_H
+#define ROUTE_SERVE_BATCHES_BATCH_STATUS_H
 
 #include "route/serve/batches/errand.h"
 
-enum { NEWS_FILES_MAX = 2 };
+enum { BATCH_FILES_MAX = 2 };
 
-struct news {
+struct batch_status {
 	struct provider_object object;
 	bool ended;            /* the batch has all the results that it will get */
 	bool has_results;      /* false: an OpenAI batch that names no output file */
 	uint64_t result_count; /* of a batch that has ended: the lines of its results, or of OpenAI's output file */
 	unsigned file_count;   /* of an OpenAI batch: its output and its errors */
-	struct provider_object files[NEWS_FILES_MAX];
+	struct provider_object files[BATCH_FILES_MAX];
 };
 
 /* Whether an id is safe in paths, headers and JSON as it is. */
@@ -22,8 +22,8 @@ bool batch_has_ended(const struct json_parser *json, json_ref batch);
 uint64_t batch_count_requests(const struct json_parser *json, json_ref batch); /* of Anthropic's, in any state */
 
 /* Reads the errand's response. The caller has set the object's owner, kind and job. False: it is no such object. */
-bool news_read(struct news *news, const struct errand *errand);
+bool batch_status_read(struct batch_status *status, const struct errand *errand);
 
-int news_save(struct records_work *work, const struct news *news); /* of an object that has its row */
+int batch_status_save(struct records_work *work, const struct batch_status *status); /* of an object that has its row */
 
 #endif

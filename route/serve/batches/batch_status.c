@@ -1,5 +1,5 @@
-/* See news.h. */
-#include "route/serve/batches/news.h"
+/* See batch_status.h. */
+#include "route/serve/batches/batch_status.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
@@ -55,10 +55,10 @@ static uint64_t count_results(const struct json_parser *json, enum provider_obje
 }
 
 /* Until a client asks for the file itself, lists show what the batch tells of it. */
-static bool add_output(struct news *news, struct request *request, struct slice member, const char *name_end)
+static bool add_output(struct batch_status *status, struct request *request, struct slice member, const char *name_end)
 {
 	struct slice id = chat_member_text(request->worker->json, 0, member);
-	struct provider_object *file = &news->files[news->file_count];
+	struct provider_object *file = &status->files[status->file_count];
 	struct text object;
 
 	if (!id.size)
@@ -70,24 +70,24 @@ static bool add_output(struct news *news, struct request *request, struct slice 
 	json_put_u64(&object, "bytes", 0);
 	json_put_u64(&object, "created_at", request->received_wall_ns / NS_PER_S);
 	text_char(json_put(&object, "filename"), '"');
-	text_add(&object, news->object.id);
+	text_add(&object, status->object.id);
 	text_string(&object, name_end);
 	text_literal(&object, "\",\"purpose\":\"batch_output\",\"status\":\"processed\"}");
-	*file = news->object;
+	*file = status->object;
 	file->kind = OBJECT_OPENAI_FILE;
 	file->place = ulid_make(&request->worker->shard->rand, request->received_wall_ns);
 	file->id = arena_copy(&request->arena, id);
 	file->purpose = SLICE("batch_output");
 	file->object = text_slice(&object);
-	news->file_count++;
+	status->file_count++;
 	return provider_object_id_is_plain(file->id) && !object.full;
 }
 
-bool news_read(struct news *news, const struct errand *errand)
+bool batch_status_read(struct batch_status *status, const struct errand *errand)
 {
 	struct request *request = errand->request;
 	const struct json_parser *json = request->worker->json;
-	struct provider_object *object = &news->object;
+	struct provider_object *object = &status->object;
 	json_ref expiry;
 	int64_t expires_s;
 
@@ -101,23 +101,23 @@ bool news_read(struct news *news, const struct errand *errand)
 	if (object->kind == OBJECT_OPENAI_FILE && json_is(json, expiry, JSON_INTEGER) &&
 		json_integer(json, expiry, &expires_s))
 		object->expires_s = (uint64_t)expires_s;
-	news->ended = batch_has_ended(json, 0);
-	news->result_count = count_results(json, object->kind);
-	news->has_results =
+	status->ended = batch_has_ended(json, 0);
+	status->result_count = count_results(json, object->kind);
+	status->has_results =
 		object->kind != OBJECT_OPENAI_BATCH || chat_member_text(json, 0, SLICE("output_file_id")).size;
-	news->file_count = 0;
+	status->file_count = 0;
 	if (!provider_object_id_is_plain(object->id) || !object->object.data)
 		return false;
 	return object->kind != OBJECT_OPENAI_BATCH ||
-	       (add_output(news, request, SLICE("output_file_id"), "_output.jsonl") &&
-		       add_output(news, request, SLICE("error_file_id"), "_error.jsonl"));
+	       (add_output(status, request, SLICE("output_file_id"), "_output.jsonl") &&
+		       add_output(status, request, SLICE("error_file_id"), "_error.jsonl"));
 }
 
-int news_save(struct records_work *work, const struct news *news)
+int batch_status_save(struct records_work *work, const struct batch_status *status)
 {
 	int err = 0;
 
-	for (unsigned i = 0; !err && i < news->file_count; i++)
-		err = provider_object_add(work, &news->files[i], NULL);
-	return err ? err : provider_object_update(work, &news->object);
+	for (unsigned i = 0; !err && i < status->file_count; i++)
+		err = provider_object_add(work, &status->files[i], NULL);
+	return err ? err : provider_object_update(work, &status->object);
 }

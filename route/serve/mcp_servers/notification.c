@@ -1,4 +1,4 @@
-#include "route/serve/mcp_servers/errand.h"
+#include "route/serve/mcp_servers/notification.h"
 
 #include "core/clock.h"
 #include "core/seeded_hash.h"
@@ -6,10 +6,10 @@
 
 #include <stdlib.h>
 
-enum { ERRANDS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
-#define ERRAND_NS (10 * NS_PER_S)
+enum { NOTIFICATIONS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
+#define NOTIFICATION_NS (10 * NS_PER_S)
 
-struct errand {
+struct notification {
 	struct mcp_transfer transfer;
 	struct mcp_servers *own;
 	uint64_t workspace; /* a hash of its id */
@@ -19,13 +19,13 @@ struct errand {
 
 static void end(struct mcp_transfer *transfer)
 {
-	struct errand *errand = container_of(transfer, struct errand, transfer);
+	struct notification *notification = container_of(transfer, struct notification, transfer);
 
 	mcp_transfer_close(transfer);
-	list_remove(&errand->link);
-	errand->own->errand_count--;
-	arena_fini(&errand->arena);
-	free(errand);
+	list_remove(&notification->link);
+	notification->own->notification_count--;
+	arena_fini(&notification->arena);
+	free(notification);
 }
 
 static void on_events(struct mcp_transfer *transfer)
@@ -53,9 +53,9 @@ static bool has_room(const struct mcp_servers *own, uint64_t workspace)
 {
 	unsigned count = 0;
 
-	for (const struct list *link = own->errands.next; link != &own->errands; link = link->next)
-		count += container_of(link, struct errand, link)->workspace == workspace;
-	return count < ERRANDS_MAX - own->errand_count;
+	for (const struct list *link = own->notifications.next; link != &own->notifications; link = link->next)
+		count += container_of(link, struct notification, link)->workspace == workspace;
+	return count < NOTIFICATIONS_MAX - own->notification_count;
 }
 
 static void start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
@@ -65,40 +65,41 @@ static void start(struct mcp_server *server, enum http_method method, const stru
 	struct mcp_servers *own = server->own;
 	uint64_t workspace =
 		seeded_hash(own->worker->services->sketch_seed, slice_of_string(server->project->workspace));
-	struct errand *errand = message.data && has_room(own, workspace) ? malloc(sizeof(*errand)) : NULL;
+	struct notification *notification =
+		message.data && has_room(own, workspace) ? malloc(sizeof(*notification)) : NULL;
 	struct mcp_outgoing outgoing = {.method = method, .session = *session};
 
-	if (!errand)
+	if (!notification)
 		return;
-	errand->own = own;
-	errand->workspace = workspace;
-	list_append(&own->errands, &errand->link);
-	own->errand_count++;
-	arena_init(&errand->arena, &own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
-	mcp_transfer_init(&errand->transfer, server, &errand->arena, &handler);
-	errand->transfer.timeout_ns = ERRAND_NS;
-	errand->transfer.message_bytes_max = RESPONSE_BYTES_MAX;
-	outgoing.session.id = arena_copy(&errand->arena, session->id);
+	notification->own = own;
+	notification->workspace = workspace;
+	list_append(&own->notifications, &notification->link);
+	own->notification_count++;
+	arena_init(&notification->arena, &own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	mcp_transfer_init(&notification->transfer, server, &notification->arena, &handler);
+	notification->transfer.timeout_ns = NOTIFICATION_NS;
+	notification->transfer.message_bytes_max = RESPONSE_BYTES_MAX;
+	outgoing.session.id = arena_copy(&notification->arena, session->id);
 	if (outgoing.session.id.data)
-		outgoing.body = arena_copy(&errand->arena, message);
-	mcp_transfer_start(&errand->transfer, &outgoing);
+		outgoing.body = arena_copy(&notification->arena, message);
+	mcp_transfer_start(&notification->transfer, &outgoing);
 }
 
-void mcp_errand_post(struct mcp_server *server, const struct mcp_server_session *session, struct slice message)
+void mcp_notification_post(struct mcp_server *server, const struct mcp_server_session *session, struct slice message)
 {
 	start(server, HTTP_POST, session, message);
 }
 
-void mcp_errand_delete(struct mcp_server *server, const struct mcp_server_session *session)
+void mcp_notification_delete(struct mcp_server *server, const struct mcp_server_session *session)
 {
 	start(server, HTTP_DELETE, session, SLICE(""));
 }
 
-void mcp_errands_cancel(struct mcp_servers *own)
+void mcp_notifications_cancel(struct mcp_servers *own)
 {
-	for (struct list *link = own->errands.next, *next; link != &own->errands; link = next) {
+	for (struct list *link = own->notifications.next, *next; link != &own->notifications; link = next) {
 		next = link->next;
-		end(&container_of(link, struct errand, link)->transfer);
+		end(&container_of(link, struct notification, link)->transfer);
 	}
 }
 
@@ -108,5 +109,5 @@ void mcp_server_post(struct request *request, const struct project_settings *pro
 	struct mcp_server *known = mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, server);
 
 	if (known)
-		mcp_errand_post(known, session, message);
+		mcp_notification_post(known, session, message);
 }

@@ -1,0 +1,337 @@
+/* One poll of a job, under the current configuration. It runs as a request that no client has sent. See job.h. */
+#include "route/serve/batches/job.h"
+
+#include "core/clock.h"
+#include "route/metering/limits/user.h"
+
+#include <sys/param.h>
+
+#define GIVE_UP_NS (7 * NS_PER_DAY)
+
+static struct poll *poll_of(struct call *call)
+{
+	return container_of(call, struct poll, call);
+}
+
+/* ---- waiting, and the end ---- */
+
+static void free_poll(struct timer *timer)
+{
+	struct poll *poll = container_of(timer, struct poll, timer);
+
+	booking_free(poll->booking);
+	job_poll_ended(poll->job);
+	request_release(poll->call.request);
+}
+
+void poll_end(struct poll *poll)
+{
+	struct request *request = poll->call.request;
+
+	poll->stopped = true;
+	errand_cancel(&poll->errand);
+	timer_disarm(request_timers(request), &poll->timer);
+	timer_init(&poll->timer, free_poll);
+	if (!poll->pending)
+		timer_arm(request_timers(request), &poll->timer, request_now_ns(request));
+}
+
+void poll_replied(struct poll *poll)
+{
+	poll->pending--;
+	if (poll->stopped)
+		poll_end(poll);
+	else if (!poll->pending)
+		poll->then(poll);
+}
+
+static void say(
+	const struct poll *poll, enum log_level level, const char *message, struct slice batch_id, const char *cause)
+{
+	const struct job_record *record = &poll->job->record;
+	struct log_writer *log = poll->call.request->worker->log;
+
+	if (log)
+		log_event(log, level, message, LOG_TEXT("batch", batch_id), LOG_TEXT("workspace", record->workspace),
+			LOG_TEXT("credential", record->credential), LOG_TEXT("cause", slice_of_string(cause)),
+			LOG_INT("status", poll->errand.status));
+}
+
+void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause)
+{
+	say(poll, LOG_ERROR, "a batch is given up, and the rest of its results are not booked", batch_id, cause);
+	poll_drop_job(poll);
+}
+
+void poll_fail(struct poll *poll, const char *cause)
+{
+	struct job *job = poll->job;
+
+	errand_cancel(&poll->errand);
+	if (!poll->pending && poll->call.request->received_wall_ns > ulid_wall_ns(&job->record.id) + GIVE_UP_NS) {
+		poll_give_up(poll, job->record.batch_id, cause);
+		return;
+	}
+	if (!job->warned)
+		say(poll, LOG_WARN, "a batch cannot be followed at the moment; its money stays reserved",
+			job->record.batch_id, cause);
+	job->warned = true;
+	poll_end(poll);
+}
+
+static void on_stored(struct records_work *work)
+{
+	struct poll *poll = poll_of_work(work);
+
+	if (work->result < 0 || (poll->row.size && !job_set_row(poll->job, poll->row)))
+		poll->stopped = true;
+	poll->row = SLICE_NONE;
+	poll_replied(poll);
+}
+
+void poll_store(struct poll *poll, int (*work)(struct records_work *work), void (*then)(struct poll *poll))
+{
+	const struct worker *worker = poll->call.request->worker;
+
+	poll->then = then;
+	poll->pending++;
+	poll->work = (struct records_work){.shard = worker->shard, .work = work, .done = on_stored};
+	records_work_start(worker->services->store, &poll->work);
+}
+
+void poll_store_record(struct poll *poll, const struct job_record *record, int (*work)(struct records_work *work),
+	void (*then)(struct poll *poll))
+{
+	char *memory = arena_alloc(&poll->call.request->arena, job_record_bytes(record));
+
+	if (!memory) {
+		poll_end(poll);
+		return;
+	}
+	poll->row = job_record_encode(record, memory);
+	poll_store(poll, work, then);
+}
+
+static int remove_row(struct records_work *work)
+{
+	const struct record row = job_row(&poll_of_work(work)->job->record.id, SLICE_NONE);
+
+	return records_write_now(work, &row, 1);
+}
+
+static void end_with_job(struct poll *poll)
+{
+	poll->job->ended = true;
+	poll_end(poll);
+}
+
+void poll_drop_job(struct poll *poll)
+{
+	poll_store(poll, remove_row, end_with_job);
+}
+
+static void on_errand_done(struct errand *errand)
+{
+	struct poll *poll = container_of(errand, struct poll, errand);
+
+	if (!poll->pending)
+		poll->then(poll);
+}
+
+void poll_ask(struct poll *poll, struct errand_ask ask, void (*then)(struct poll *poll))
+{
+	ask.method = "GET";
+	poll->then = then;
+	poll->errand.done = on_errand_done;
+	if (!errand_start(&poll->errand, &ask))
+		poll_fail(poll, poll->errand.cause);
+}
+
+/* ---- asking for the batch ---- */
+
+static int save_status(struct records_work *work)
+{
+	return batch_status_save(work, &poll_of_work(work)->status);
+}
+
+static void take_batch(struct poll *poll)
+{
+	if (!batch_status_read(&poll->status, &poll->errand) ||
+		!slice_equal(poll->status.object.id, poll->job->record.batch_id))
+		poll_fail(poll, poll->errand.cause);
+	else
+		poll_store(poll, save_status, poll->status.ended ? booking_start : poll_end);
+}
+
+static void ask_provider(struct poll *poll)
+{
+	const struct job_record *record = &poll->job->record;
+
+	poll->status.object = (struct provider_object){.owner = record->owner, .kind = record->kind, .job = record->id};
+	poll->errand.option = errand_find_option(poll->call.request, record->credential);
+	if (!poll->errand.option)
+		poll_fail(poll, "no model has its credential any more");
+	else if (!record->batch_id.size)
+		search_start(poll);
+	else
+		poll_ask(poll, (struct errand_ask){.kind = record->kind, .id = record->batch_id}, take_batch);
+}
+
+/* ---- the money ---- */
+
+/* NULL: out of memory. */
+static const struct limit_subject *with_held_key(
+	struct poll *poll, const struct limit_subject *subject, const struct limit_hold *hold)
+{
+	struct limit_subject *joined = arena_alloc(&poll->call.request->arena, sizeof(*joined));
+
+	if (joined) {
+		*joined = *subject;
+		limit_hold_keep_key(hold, joined);
+	}
+	return joined;
+}
+
+/* What is held follows the key's present budgets, and the present day. False: out of memory. */
+static bool hold_money(struct poll *poll)
+{
+	struct job *job = poll->job;
+	const struct request *request = poll->call.request;
+	const struct limit_subject *subject = limits_subject(&poll->call);
+
+	for (unsigned i = 0; subject && i < job->record.model_count; i++) {
+		struct poll_model *model = &poll->models[i];
+		struct limit_hold *hold = &job->holds[i];
+
+		model->settings = model_index_find(request->snapshot->model_index, job->record.models[i].id);
+		model->subject =
+			model->settings ? call_subject_for_model(&poll->call, subject, model->settings) : subject;
+		if (model->subject)
+			model->subject = with_held_key(poll, model->subject, hold);
+		if (!model->subject)
+			return false;
+		limit_hold_set(hold, model->subject, request->received_wall_ns,
+			hold->moment ? hold->nusd : job->record.models[i].reserved_nusd);
+	}
+	return subject != NULL;
+}
+
+static void on_rights(struct limit_extension *extension)
+{
+	if (extension->granted)
+		limit_extension_give_back(extension); /* on the owner shard, so at once */
+	poll_replied(container_of(extension, struct poll, extension));
+}
+
+/* A hold asks nobody. Asking for the least amount beside it makes this node borrow what it lacks for both. */
+static void borrow_rights(struct poll *poll)
+{
+	const struct request *request = poll->call.request;
+
+	poll->extension = (struct limit_extension){.subject = poll->models[0].subject,
+		.shard = request->worker->limits,
+		.nusd = 1,
+		.moment = call_moment(&poll->call),
+		.decided = on_rights};
+	poll->pending++;
+	if (limit_extension_start(&poll->extension) == 1)
+		on_rights(&poll->extension);
+}
+
+/* ---- the start ---- */
+
+static enum call_step find_user(struct call *call)
+{
+	struct slice user = poll_of(call)->job->record.user;
+
+	return user.size && call->request->workspace ? call_find_user(call, user) : CALL_NEXT;
+}
+
+/* A user for whom there is no room any more has no budget, and is still named on the receipts. */
+static enum call_step go_on(struct call *call)
+{
+	struct poll *poll = poll_of(call);
+
+	if (call->step == CALL_REFUSE)
+		call->user = NULL;
+	poll->then = ask_provider;
+	if (poll->stopped || !hold_money(poll))
+		poll->stopped = true;
+	else if (call->request->worker->limits->clustered && poll->models[0].subject->budget_count)
+		borrow_rights(poll);
+	poll_replied(poll);
+	return CALL_DONE;
+}
+
+/* A key that has left the configuration still pays, through its team and its workspace. */
+static const struct key_settings *find_key(struct request *request, const struct job_record *record)
+{
+	const struct key_settings *key = key_find_by_id(request->snapshot->keys, record->key_id);
+	struct key_settings *gone;
+
+	if (key && slice_equal(slice_of_string(key->workspace), record->workspace))
+		return key;
+	gone = arena_zalloc(&request->arena, sizeof(*gone));
+	if (!gone)
+		return NULL;
+	memcpy(gone->id, record->key_id.data, MIN(record->key_id.size, sizeof(gone->id) - 1));
+	gone->workspace = (char *)(uintptr_t)arena_copy(&request->arena, record->workspace).data;
+	gone->team = record->team.size ? (char *)(uintptr_t)arena_copy(&request->arena, record->team).data : NULL;
+	return gone->workspace ? gone : NULL;
+}
+
+static struct poll *make_poll(struct job *job)
+{
+	static const struct call_step_row steps[CALL_DONE] = {
+		[CALL_USER] = {find_user, step_user_found, TO(REFUSE)},
+		[CALL_ATTEMPT] = {go_on, NULL, TO(DONE)},
+		[CALL_REFUSE] = {go_on, NULL, TO(DONE)},
+	};
+	static const struct call_kind kind = {.steps = steps};
+	struct request *request = request_open_background(&job->shard->calls->worker, *job->shard->current);
+	struct poll *poll = request ? arena_zalloc(&request->arena, sizeof(*poll)) : NULL;
+	const struct key_settings *key = poll ? find_key(request, &job->record) : NULL;
+	struct slice tags = key ? arena_copy(&request->arena, job->record.tags) : SLICE_NONE;
+
+	if (!tags.data) {
+		if (request)
+			request_release(request);
+		return NULL;
+	}
+	request_set_key(request, key);
+	call_init(&poll->call, &kind, request);
+	poll->call.tags_header = tags;
+	poll->job = job;
+	poll->errand.request = request;
+	return poll;
+}
+
+bool poll_start(struct job *job)
+{
+	job->poll = make_poll(job);
+	if (!job->poll)
+		return false;
+	job->poll->pending = 1;
+	call_start(&job->poll->call, CALL_USER);
+	return true;
+}
+
+/* A user who has not called since the start gets their part with the first poll. */
+bool poll_hold(struct job *job)
+{
+	struct poll *poll = make_poll(job);
+	struct request *request;
+	struct slice user;
+	bool held;
+
+	if (!poll)
+		return false;
+	request = poll->call.request;
+	user = arena_copy(&request->arena, job->record.user);
+	held = !user.size || !request->workspace ||
+	       !limit_user_find(request->worker->limits->book, request->workspace->id, user.data) ||
+	       call_bind_user(&poll->call, user) == 0;
+	held = held && hold_money(poll);
+	request_release(request);
+	return held;
+}
