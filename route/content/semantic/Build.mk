@@ -6,7 +6,7 @@ obj-y += bert_absent.o
 else
 obj-y += bert.o
 endif
-obj-y += gist.o gist_ideas.o gist_relations.o ideas.o lexicon_english.o lexicon_others.o stems.o
+obj-y += parsed_question.o question_concepts.o question_relations.o concepts.o lexicon_english.o lexicon_others.o stems.o
 sim-y += bert_absent.o
 instructions-y += bert_absent.o
-test-y += embedder_test encoder_test gist_test vetoes_test index_test
+test-y += embedder_test encoder_test parsed_question_test vetoes_test index_test

@@ -14,7 +14,7 @@ struct lexicon {
 	struct lexeme slots[SLOTS];
 };
 
-static const struct gist_lists *const lists[LANGUAGES] = {
+static const struct lexicon_lists *const lists[LANGUAGES] = {
 	[LANGUAGE_ENGLISH] = &lexicon_english,
 	[LANGUAGE_GERMAN] = &lexicon_german,
 	[LANGUAGE_FRENCH] = &lexicon_french,

@@ -57,7 +57,7 @@ enum light_class {
 };
 
 enum lexicon_list {
-	LIST_TERMS,    /* lexicon_words, for terms.h. The others are for gist.h. */
+	LIST_TERMS,    /* lexicon_words, for terms.h. The others are for parsed_question.h. */
 	LIST_PHRASES,  /* found as they are written */
 	LIST_SYNONYMS, /* found by their stems */
 	LIST_PAST,     /* irregular past forms and participles, under their verb */
@@ -70,18 +70,18 @@ enum lexicon_list {
  * "_". Apostrophes and hyphens separate words too, so "don't" is don_t. "{a,b}" is either word, and "{,a}" is that word
  * or none. A group's head is its first phrase, or what stands before a colon.
  *
- * For a gist, the head lists the senses of the group's phrases, joined by "+". A sense that ends in "?" may be missing
- * from the other text, and an empty head marks fillers. Senses have English names in every language.
+ * For a parsed question, the head lists the senses of the group's phrases, joined by "+". A sense that ends in "?" may
+ * be missing from the other text, and an empty head marks fillers. Senses have English names in every language.
  */
 extern const char *const lexicon_words[LANGUAGES][TERM_KINDS];
 extern const char *const lexicon_senses[SENSE_KINDS];
 extern const char *const lexicon_light[LIGHT_CLASSES];
 
 /* NULL ends each array. */
-struct gist_lists {
+struct lexicon_lists {
 	const char *const *phrases, *const *synonyms, *const *past;
 };
-extern const struct gist_lists lexicon_english, lexicon_german, lexicon_french, lexicon_spanish;
+extern const struct lexicon_lists lexicon_english, lexicon_german, lexicon_french, lexicon_spanish;
 
 struct lexeme {
 	uint64_t hash;

@@ -1,4 +1,4 @@
-/* The senses that gist.h knows, and their English phrases and synonyms. The format is in lexicon.h. */
+/* The senses that parsed_question.h knows, and their English phrases and synonyms. The format is in lexicon.h. */
 #include "route/content/semantic/lexicon.h"
 
 const char *const lexicon_senses[SENSE_KINDS] = {
@@ -224,4 +224,4 @@ static const char *const past[] = {
 	NULL,
 };
 
-const struct gist_lists lexicon_english = {phrases, synonyms, past};
+const struct lexicon_lists lexicon_english = {phrases, synonyms, past};

@@ -1,4 +1,4 @@
-/* The German, French and Spanish phrases and synonyms that gist.h knows. The format is in lexicon.h. */
+/* The German, French and Spanish phrases and synonyms that parsed_question.h knows. The format is in lexicon.h. */
 #include "route/content/semantic/lexicon.h"
 
 static const char *const german_phrases[] = {
@@ -126,6 +126,6 @@ static const char *const spanish_past[] = {
 	NULL,
 };
 
-const struct gist_lists lexicon_german = {german_phrases, german_synonyms, german_past};
-const struct gist_lists lexicon_french = {french_phrases, french_synonyms, french_past};
-const struct gist_lists lexicon_spanish = {spanish_phrases, spanish_synonyms, spanish_past};
+const struct lexicon_lists lexicon_german = {german_phrases, german_synonyms, german_past};
+const struct lexicon_lists lexicon_french = {french_phrases, french_synonyms, french_past};
+const struct lexicon_lists lexicon_spanish = {spanish_phrases, spanish_synonyms, spanish_past};

@@ -1,7 +1,7 @@
 /* Strict terms must be equal, shared terms in the same order, and the remaining words harmless. */
 #include "route/content/semantic/vetoes.h"
 
-#include "route/content/semantic/gist_vetoes.h"
+#include "route/content/semantic/question_vetoes.h"
 #include "route/routing/auto/agreement.h"
 
 enum {
@@ -149,21 +149,22 @@ static bool may_be_reworded(const struct terms *a, const struct terms *b)
 const char *vetoes_objection(const struct vetoes *vetoes, const struct terms *a, const struct terms *b)
 {
 	const char *objection = terms_objection(vetoes, a, b);
-	struct gist left, right;
+	struct parsed_question left, right;
 
 	if (!objection || !vetoes->contextual || !may_be_reworded(a, b))
 		return objection;
-	if (!gist_read(&left, vetoes->lexicon, a->text) || !gist_read(&right, vetoes->lexicon, b->text))
+	if (!parsed_question_read(&left, vetoes->lexicon, a->text) ||
+		!parsed_question_read(&right, vetoes->lexicon, b->text))
 		return objection;
 	if (left.language != right.language || (vetoes->english_only && left.language != LANGUAGE_ENGLISH))
 		return objection;
-	objection = gist_ideas_objection(&left, &right);
+	objection = question_concepts_objection(&left, &right);
 	if (objection)
 		return objection;
 	/* Repeated words are paired from one side, so the texts' order must not choose the side. */
 	if (slice_compare(a->text, b->text) < 0)
-		return gist_relations_objection(&left, &right);
-	return gist_relations_objection(&right, &left);
+		return question_relations_objection(&left, &right);
+	return question_relations_objection(&right, &left);
 }
 
 static bool facts_differ(const struct lexicon *lexicon, struct slice a, struct slice b)

@@ -1,7 +1,7 @@
 /*
  * Catches what a threshold cannot: "turn on" is as near to "turn off" as to any paraphrase. The vetoes compare two
  * texts, and name the first reason why they must not share a response. The texts pass if their terms are the same. With
- * a contextual model they also pass if their gists are. Pure and symmetric.
+ * a contextual model they also pass if their parsed questions are. Pure and symmetric.
  */
 #ifndef ROUTE_CONTENT_SEMANTIC_VETOES_H
 #define ROUTE_CONTENT_SEMANTIC_VETOES_H

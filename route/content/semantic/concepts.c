@@ -1,5 +1,5 @@
-/* At each word, the longest phrase of the lexicon wins. A word that begins none is an idea by itself. */
-#include "route/content/semantic/ideas.h"
+/* At each word, the longest phrase of the lexicon wins. A word that begins none is a concept by itself. */
+#include "route/content/semantic/concepts.h"
 
 #include "core/seeded_hash.h"
 #include "route/content/semantic/terms.h"
@@ -19,10 +19,10 @@ struct word {
 struct reader {
 	const struct lexicon *lexicon;
 	enum language language;
-	struct ideas *ideas;
+	struct concepts *concepts;
 	bool begins_clause, overflowed;
 	unsigned count;
-	struct word words[IDEAS_MAX];
+	struct word words[CONCEPTS_MAX];
 };
 
 struct match {
@@ -129,58 +129,58 @@ static void find_longest(const struct reader *reader, enum lexicon_list list, un
 	}
 }
 
-static enum light_class light_class_of(const struct lexicon *lexicon, const struct idea *idea)
+static enum light_class light_class_of(const struct lexicon *lexicon, const struct concept_entry *entry)
 {
-	enum light_class class = lexicon_find(lexicon, LIST_LIGHT, LANGUAGE_ENGLISH, word_hash(idea->text))->kind;
+	enum light_class class = lexicon_find(lexicon, LIST_LIGHT, LANGUAGE_ENGLISH, word_hash(entry->text))->kind;
 
 	if (class != NOT_LIGHT)
 		return class;
-	class = lexicon_find(lexicon, LIST_LIGHT, LANGUAGE_ENGLISH, idea->sense)->kind;
+	class = lexicon_find(lexicon, LIST_LIGHT, LANGUAGE_ENGLISH, entry->sense)->kind;
 	return class <= LIGHT_CATEGORY ? class : NOT_LIGHT;
 }
 
-static void add(struct reader *reader, struct idea idea)
+static void add(struct reader *reader, struct concept_entry entry)
 {
-	struct ideas *ideas = reader->ideas;
+	struct concepts *concepts = reader->concepts;
 
-	if (reader->language == LANGUAGE_ENGLISH && !idea.name)
-		idea.light = light_class_of(reader->lexicon, &idea);
-	idea.begins_clause = reader->begins_clause;
+	if (reader->language == LANGUAGE_ENGLISH && !entry.name)
+		entry.light = light_class_of(reader->lexicon, &entry);
+	entry.begins_clause = reader->begins_clause;
 	reader->begins_clause = false;
-	if (ideas->count < IDEAS_MAX)
-		ideas->list[ideas->count++] = idea;
+	if (concepts->count < CONCEPTS_MAX)
+		concepts->list[concepts->count++] = entry;
 	else
 		reader->overflowed = true;
 }
 
-static void add_sense(struct reader *reader, struct slice name, struct idea idea)
+static void add_sense(struct reader *reader, struct slice name, struct concept_entry entry)
 {
-	idea.optional = slice_ends_with(name, SLICE("?"));
-	idea.text = slice_of(name.data, name.size - idea.optional);
-	idea.sense = stem_of(LANGUAGE_ENGLISH, idea.text).hash;
-	idea.kind = lexicon_find(reader->lexicon, LIST_SENSES, LANGUAGE_ENGLISH, word_hash(idea.text))->kind;
-	add(reader, idea);
+	entry.optional = slice_ends_with(name, SLICE("?"));
+	entry.text = slice_of(name.data, name.size - entry.optional);
+	entry.sense = stem_of(LANGUAGE_ENGLISH, entry.text).hash;
+	entry.kind = lexicon_find(reader->lexicon, LIST_SENSES, LANGUAGE_ENGLISH, word_hash(entry.text))->kind;
+	add(reader, entry);
 }
 
 /* A word with one sense keeps its spelling, since the other text may have it in a phrase or as a name. */
 static void add_match(struct reader *reader, const struct word *word, struct match match)
 {
 	struct slice senses = lexeme_head(match.lexeme);
-	struct idea idea = {.forms = match.forms | FORM_BASE};
+	struct concept_entry entry = {.forms = match.forms | FORM_BASE};
 
 	if (match.words == 1 && !slice_contains(senses, SLICE("+"))) {
-		idea.spelling = word->stem.singular;
-		idea.name = word->term.name;
-		idea.ends_in_s = word->stem.singular != word->term.meaning;
-		idea.forms = is_name(reader, word) ? 0 : idea.forms;
+		entry.spelling = word->stem.singular;
+		entry.name = word->term.name;
+		entry.ends_in_s = word->stem.singular != word->term.meaning;
+		entry.forms = is_name(reader, word) ? 0 : entry.forms;
 	}
 	while (senses.size)
-		add_sense(reader, slice_cut(&senses, '+'), idea);
+		add_sense(reader, slice_cut(&senses, '+'), entry);
 }
 
 static void add_word(struct reader *reader, const struct word *word)
 {
-	add(reader, (struct idea){.text = word->term.text,
+	add(reader, (struct concept_entry){.text = word->term.text,
 			    .spelling = word->stem.singular,
 			    .sense = word->stem.hash,
 			    .forms = word->stem.forms,
@@ -193,18 +193,19 @@ static void add_prefix(struct reader *reader, struct slice prefix)
 {
 	uint64_t spelling = word_hash(prefix);
 
-	add(reader, (struct idea){.text = prefix, .spelling = spelling, .sense = spelling, .kind = SENSE_MOVABLE});
+	add(reader,
+		(struct concept_entry){.text = prefix, .spelling = spelling, .sense = spelling, .kind = SENSE_MOVABLE});
 }
 
-bool ideas_read(struct ideas *ideas, const struct lexicon *lexicon, struct slice text)
+bool concepts_read(struct concepts *concepts, const struct lexicon *lexicon, struct slice text)
 {
-	struct reader reader = {.lexicon = lexicon, .ideas = ideas};
+	struct reader reader = {.lexicon = lexicon, .concepts = concepts};
 	struct terms terms;
 
-	if (!terms_split(&terms, lexicon, LIST_PHRASES, text) || terms.count > IDEAS_MAX)
+	if (!terms_split(&terms, lexicon, LIST_PHRASES, text) || terms.count > CONCEPTS_MAX)
 		return false;
-	ideas->count = 0;
-	ideas->language = reader.language = terms.language;
+	concepts->count = 0;
+	concepts->language = reader.language = terms.language;
 	read_words(&reader, &terms);
 	for (unsigned at = 0; at < reader.count;) {
 		const struct word *word = &reader.words[at];

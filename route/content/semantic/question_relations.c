@@ -1,5 +1,6 @@
-/* Pairs the ideas of two gists. No two pairs may have swapped places, and the marks of each must be compatible. */
-#include "route/content/semantic/gist_vetoes.h"
+/* Pairs the concepts of two parsed questions. No two pairs may have swapped places, and the marks of each must be
+ * compatible. */
+#include "route/content/semantic/question_vetoes.h"
 
 /* A longer text has too many ways to be misread, so nothing may move in it. */
 enum { MOVING_PAIRS_MAX = 10 };
@@ -22,30 +23,30 @@ static const struct like_roles {
 static const char like_infinitive[] = ",for,on,in,about";
 
 struct pair {
-	const struct idea *a, *b;
+	const struct concept_entry *a, *b;
 	bool moved; /* it has changed sides with another pair */
 };
 
 struct comparison {
-	const struct gist *a, *b;
+	const struct parsed_question *a, *b;
 	bool english, voices_differ;
 	unsigned count;
-	struct pair pairs[IDEAS_MAX]; /* in the order of `a` */
+	struct pair pairs[CONCEPTS_MAX]; /* in the order of `a` */
 };
 
 /* A repeated word pairs with its repetitions in turn. */
 static void make_pairs(struct comparison *comparison)
 {
-	const struct gist *a = comparison->a, *b = comparison->b;
-	bool taken[IDEAS_MAX] = {0};
+	const struct parsed_question *a = comparison->a, *b = comparison->b;
+	bool taken[CONCEPTS_MAX] = {0};
 
-	for (const struct idea *idea = a->ideas; idea < a->ideas + a->count; idea++) {
-		for (unsigned i = 0; i < b->count && !idea->optional; i++) {
-			if (taken[i] || b->ideas[i].optional || !ideas_agree(idea, &b->ideas[i]))
+	for (const struct concept_entry *entry = a->concepts; entry < a->concepts + a->count; entry++) {
+		for (unsigned i = 0; i < b->count && !entry->optional; i++) {
+			if (taken[i] || b->concepts[i].optional || !concepts_agree(entry, &b->concepts[i]))
 				continue;
 			taken[i] = true;
-			comparison->pairs[comparison->count++] = (struct pair){idea, &b->ideas[i], false};
-			comparison->voices_differ |= idea->voice != b->ideas[i].voice;
+			comparison->pairs[comparison->count++] = (struct pair){entry, &b->concepts[i], false};
+			comparison->voices_differ |= entry->voice != b->concepts[i].voice;
 			break;
 		}
 	}
@@ -109,7 +110,7 @@ static bool enters_condition(const struct pair *pair)
 /* "Can my boss read my mail?", "Can I read my boss's mail?" */
 static bool changes_subject(const struct pair *verb, const struct pair *noun)
 {
-	const struct idea *without_pronoun = verb->a->has_subject ? noun->b : noun->a;
+	const struct concept_entry *without_pronoun = verb->a->has_subject ? noun->b : noun->a;
 
 	return verb->a->has_subject != verb->b->has_subject && verb->a->voice == verb->b->voice &&
 	       without_pronoun->noun && !without_pronoun->role.size && !is_noun(verb) && ever_has_role(noun);
@@ -164,12 +165,12 @@ static bool are_alternatives(const struct comparison *comparison, const struct p
 
 /* In a text of one clause, a contraction before all words stands for any place: "Why isn't it on?", "Why is it not on?"
  */
-static bool negates_all(const struct gist *gist, const struct idea *negation)
+static bool negates_all(const struct parsed_question *question, const struct concept_entry *negation)
 {
-	for (const struct idea *idea = gist->ideas; idea < negation; idea++)
-		if (idea->kind == SENSE_WORD)
+	for (const struct concept_entry *entry = question->concepts; entry < negation; entry++)
+		if (entry->kind == SENSE_WORD)
 			return false;
-	return gist->clauses == 1 && !negation->spelling;
+	return question->clauses == 1 && !negation->spelling;
 }
 
 /* Outside English the negation moves with the verb, past the nouns of its clause. */
@@ -235,15 +236,15 @@ bool is_lasting_role(struct slice role)
 	return is_among(role, "without,before,after,than,against,under,over,until,since,out_of");
 }
 
-static bool has_like_role(const struct idea *idea, const struct idea *other)
+static bool has_like_role(const struct concept_entry *entry, const struct concept_entry *other)
 {
 	/* "the limit for cards" is "the limit on cards", but "I pay for delivery" is not "I pay on delivery". */
-	if (sense_is(idea->role, "for") && is_among(other->role, "in,on") && !idea->after_verb && !other->after_verb)
+	if (sense_is(entry->role, "for") && is_among(other->role, "in,on") && !entry->after_verb && !other->after_verb)
 		return true;
-	if (sense_is(idea->role, "to") && !idea->after_preposition && is_among(other->role, like_infinitive))
+	if (sense_is(entry->role, "to") && !entry->after_preposition && is_among(other->role, like_infinitive))
 		return true;
 	for (size_t i = 0; i < sizeof(like_roles) / sizeof(like_roles[0]); i++)
-		if (sense_is(idea->role, like_roles[i].role))
+		if (sense_is(entry->role, like_roles[i].role))
 			return is_among(other->role, like_roles[i].others);
 	return false;
 }
@@ -267,20 +268,20 @@ static bool roles_agree(const struct comparison *comparison, const struct pair *
 	return comparison->english && (has_like_role(pair->a, pair->b) || has_like_role(pair->b, pair->a));
 }
 
-static bool is_speaker_for_listener(const struct idea *idea, const struct idea *other)
+static bool is_speaker_for_listener(const struct concept_entry *entry, const struct concept_entry *other)
 {
-	return is_among(idea->person, "i,my") && is_among(other->person, "you,your");
+	return is_among(entry->person, "i,my") && is_among(other->person, "you,your");
 }
 
 /* "What is my PIN?" and "What is your policy?" ask for no definition. */
-static bool loses_owner(const struct idea *idea, const struct idea *other)
+static bool loses_owner(const struct concept_entry *entry, const struct concept_entry *other)
 {
 	return !other->person.size &&
-	       (sense_is(idea->person, "my") || (sense_is(idea->person, "your") && sense_is(other->article, "a")));
+	       (sense_is(entry->person, "my") || (sense_is(entry->person, "your") && sense_is(other->article, "a")));
 }
 
 /* Instructions are the same for everybody, and so is the answer to "Can you eat it raw?" */
-static bool is_about_anybody(const struct gist *a, const struct gist *b)
+static bool is_about_anybody(const struct parsed_question *a, const struct parsed_question *b)
 {
 	if (either_has(a, b, "how_to"))
 		return !(a->has_my && a->has_your) && !(b->has_my && b->has_your);
@@ -288,23 +289,25 @@ static bool is_about_anybody(const struct gist *a, const struct gist *b)
 }
 
 /* "Where can I rent my car?", "Where can I rent a car?" */
-static bool is_mine_for_any(const struct idea *idea, const struct idea *other)
+static bool is_mine_for_any(const struct concept_entry *entry, const struct concept_entry *other)
 {
-	return sense_is(idea->person, "my") && sense_is(other->article, "a");
+	return sense_is(entry->person, "my") && sense_is(other->article, "a");
 }
 
-static bool persons_agree(const struct comparison *comparison, const struct idea *a, const struct idea *b)
+static bool persons_agree(
+	const struct comparison *comparison, const struct concept_entry *a, const struct concept_entry *b)
 {
 	if (is_mine_for_any(a, b) || is_mine_for_any(b, a))
 		return either_has(comparison->a, comparison->b, "how_to");
 	if (is_speaker_for_listener(a, b) || is_speaker_for_listener(b, a))
 		return is_about_anybody(comparison->a, comparison->b);
-	return !(loses_owner(a, b) || loses_owner(b, a)) || !gist_asks_for_definition(comparison->a) ||
-	       !gist_asks_for_definition(comparison->b);
+	return !(loses_owner(a, b) || loses_owner(b, a)) || !question_asks_for_definition(comparison->a) ||
+	       !question_asks_for_definition(comparison->b);
 }
 
 /* Outside English an article tells gender and case: "le livre" and "la livre", "der Hund" and "den Hund". */
-static bool articles_agree(const struct comparison *comparison, const struct idea *a, const struct idea *b)
+static bool articles_agree(
+	const struct comparison *comparison, const struct concept_entry *a, const struct concept_entry *b)
 {
 	return comparison->english || comparison->voices_differ || is_among(a->article, ",a") ||
 	       is_among(b->article, ",a") || slice_equal(a->article, b->article) || a->spelling != b->spelling ||
@@ -312,13 +315,13 @@ static bool articles_agree(const struct comparison *comparison, const struct ide
 }
 
 /* "What was your best trip?" is "What is your best trip?" */
-static bool tenses_agree(const struct gist *a, const struct gist *b)
+static bool tenses_agree(const struct parsed_question *a, const struct parsed_question *b)
 {
 	return (a->tenses & b->tenses) ||
 	       (both_have(a, b, "what") && (both_have(a, b, "best") || both_have(a, b, "most")));
 }
 
-const char *gist_relations_objection(const struct gist *a, const struct gist *b)
+const char *question_relations_objection(const struct parsed_question *a, const struct parsed_question *b)
 {
 	struct comparison comparison = {.a = a, .b = b, .english = a->language == LANGUAGE_ENGLISH};
 	const struct pair *pairs = comparison.pairs;

@@ -30,7 +30,7 @@ static const char *objection_to(const struct vetoes *vetoes, const char *a, cons
 	return objection ? objection : PASSES;
 }
 
-/* No example passes without a contextual model, so each one is decided by its gist. */
+/* No example passes without a contextual model, so each one is decided by its parsed question. */
 static void expect_all(const struct lexicon *lexicon, const struct example *examples, bool english)
 {
 	const struct vetoes table = {.lexicon = lexicon}, provider = {.lexicon = lexicon, .contextual = true};

@@ -1,14 +1,14 @@
 /*
- * Turns the words of a short text into ideas: it takes off inflections, and replaces phrases and synonyms by their
- * senses. gist.h then reads the grammar. Pure.
+ * Turns the words of a short text into concepts: it takes off inflections, and replaces phrases and synonyms by their
+ * senses. parsed_question.h then reads the grammar. Pure.
  */
-#ifndef ROUTE_CONTENT_SEMANTIC_IDEAS_H
-#define ROUTE_CONTENT_SEMANTIC_IDEAS_H
+#ifndef ROUTE_CONTENT_SEMANTIC_CONCEPTS_H
+#define ROUTE_CONTENT_SEMANTIC_CONCEPTS_H
 
 #include "route/content/semantic/stems.h"
 
 /* In a longer text, one word hardly moves a model's vector. */
-enum { IDEAS_MAX = 48 };
+enum { CONCEPTS_MAX = 48 };
 
 enum voice {
 	VOICE_ACTIVE,
@@ -18,7 +18,7 @@ enum voice {
 	VOICE_BARE,       /* "Who was sacked?" */
 };
 
-struct idea {
+struct concept_entry {
 	struct slice text; /* borrowed: the word, or the name of its sense */
 	uint64_t spelling; /* of the word; 0 for a phrase */
 	uint64_t sense;    /* the stem of `text` */
@@ -31,7 +31,7 @@ struct idea {
 	bool may_be_derived; /* an English word that the lexicon does not list */
 	bool begins_clause;
 
-	/* gist.h sets the rest. */
+	/* parsed_question.h sets the rest. */
 	struct slice role, person, article; /* the senses that mark it, or empty */
 	enum voice voice;
 	bool noun;              /* it is a name, or follows an article or an owner */
@@ -40,14 +40,14 @@ struct idea {
 	bool has_subject;       /* a pronoun does it */
 };
 
-struct ideas {
+struct concepts {
 	enum language language;
 	unsigned count;
-	struct idea list[IDEAS_MAX];
+	struct concept_entry list[CONCEPTS_MAX];
 };
 
 /* False: the text is too long. */
-bool ideas_read(struct ideas *ideas, const struct lexicon *lexicon, struct slice text);
+bool concepts_read(struct concepts *concepts, const struct lexicon *lexicon, struct slice text);
 
 static inline bool sense_is(struct slice sense, const char *name)
 {
