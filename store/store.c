@@ -180,7 +180,7 @@ static int open_threads(struct store *store, const struct store_options *options
 	store->reader_made = true;
 	rc = writer_start(&store->writer);
 	if (rc == 0)
-		rc = keeper_start(&store->keeper, options->spawner);
+		rc = vault_thread_start(&store->keeper, options->spawner);
 	if (rc == 0)
 		rc = spawner_defer(options->spawner, &store->reader);
 	if (rc < 0)
@@ -262,7 +262,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 	if (rc == 0)
 		rc = copy_recents(made, why, why_bytes);
 	if (rc == 0)
-		rc = keeper_open(&made->keeper, options, made->sealed, made->kv, why, why_bytes);
+		rc = vault_thread_open(&made->keeper, options, made->sealed, made->kv, why, why_bytes);
 	if (rc == 0)
 		rc = open_threads(made, options, why, why_bytes);
 	if (rc < 0) {
@@ -276,7 +276,7 @@ int store_open(struct store **store, const struct store_options *options, char *
 
 void store_close(struct store *store)
 {
-	keeper_close(&store->keeper);
+	vault_thread_close(&store->keeper);
 	close_threads(store);
 	journals_close(&store->journals);
 	free(store->data_dir);

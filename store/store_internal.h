@@ -3,7 +3,7 @@
 #define STORE_STORE_INTERNAL_H
 
 #include "core/shard_pause.h"
-#include "store/vault/keeper.h"
+#include "store/vault/vault_thread.h"
 #include "store/writer.h"
 
 /* Holders' queries that the reader has at a time. Further ones end with -EBUSY. */
@@ -27,7 +27,7 @@ struct store {
 	struct sealed *sealed;
 	struct retention *retention;
 	_Atomic uint64_t expired; /* receipts; for store_counts() */
-	struct keeper keeper;
+	struct vault_thread keeper;
 	char *data_dir;
 	uint64_t started_wall_ns;
 	struct journals journals;

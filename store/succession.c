@@ -181,7 +181,7 @@ static void perform(void *context)
 {
 	struct store_sealed *asked = context;
 
-	keeper_perform(&asked->store->keeper, asked);
+	vault_thread_perform(&asked->store->keeper, asked);
 }
 
 int store_sealed_perform(struct store *store, struct store_sealed *asked)

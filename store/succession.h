@@ -26,7 +26,7 @@ int store_release(struct store *store, char *why, size_t why_bytes);
 /* Undoes store_release(). On failure the store stays released. Returns -EBUSY if another process has it. */
 int store_reclaim(struct store *store, char *why, size_t why_bytes);
 
-/* Resumes the threads without the databases: queries and records get -EIO. `forward` runs on the keeper's thread. */
+/* Resumes the threads without the databases: queries and records get -EIO. `forward` runs on the vault's thread. */
 void store_retire(struct store *store, int (*forward)(void *context, struct store_sealed *asked), void *context);
 
 /* Performs an operation that a retired process has forwarded. */

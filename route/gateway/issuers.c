@@ -71,9 +71,9 @@ struct source {
 	struct record records[DOCUMENTS];
 };
 
-static struct shard *keeper_of(const struct source *source)
+static struct shard *thread_of(const struct source *source)
 {
-	return source->issuer.keeper;
+	return source->issuer.key_fetch_thread;
 }
 
 /* ---- documents ---- */
@@ -169,7 +169,7 @@ static void on_saved(struct records_write *write)
 static void save(struct source *source)
 {
 	source->write =
-		(struct records_write){.shard = keeper_of(source), .done = on_saved, .records = source->records};
+		(struct records_write){.shard = thread_of(source), .done = on_saved, .records = source->records};
 	for (enum document which = 0; which < DOCUMENTS; which++)
 		if (source->documents[which].data)
 			source->records[source->write.count++] = (struct record){.table = RECORDS_ISSUERS,
@@ -197,14 +197,14 @@ static void reply(struct signature_check *check)
 	if (check->fault == TOKEN_UNKNOWN_KEY && atomic_load(&check->issuer->failing))
 		check->fault = TOKEN_ISSUER_DOWN;
 	check->letter.open = check->done;
-	shard_post(check->shard, &check->letter, check->issuer->keeper);
+	shard_post(check->shard, &check->letter, check->issuer->key_fetch_thread);
 }
 
 /* A suspect does not wait out the pause between fetches, so that a flood holds no requests. */
 static void judge(struct signature_check *check)
 {
 	struct source *source = source_of(check);
-	bool pauses = source->keys && shard_now_ns(keeper_of(source)) < source->next_allowed_ns;
+	bool pauses = source->keys && shard_now_ns(thread_of(source)) < source->next_allowed_ns;
 
 	verify(check);
 	if (check->fault != TOKEN_UNKNOWN_KEY || (check->suspect && pauses)) {
@@ -218,11 +218,11 @@ static void judge(struct signature_check *check)
 static void on_suspects_turn(struct timer *timer)
 {
 	struct issuers *issuers = container_of(timer, struct issuers, suspects_turn);
-	struct shard *keeper = &issuers->courier->shard;
+	struct shard *thread = &issuers->courier->shard;
 
 	if (list_empty(&issuers->suspects))
 		return;
-	timer_arm(&keeper->timers, timer, shard_now_ns(keeper) + SUSPECT_PAUSE_NS);
+	timer_arm(&thread->timers, timer, shard_now_ns(thread) + SUSPECT_PAUSE_NS);
 	judge(container_of(list_take_first(&issuers->suspects), struct signature_check, link));
 }
 
@@ -244,15 +244,15 @@ static void on_check(struct letter *letter)
 
 static void plan_fetch(struct source *source)
 {
-	struct shard *keeper = keeper_of(source);
+	struct shard *thread = thread_of(source);
 	uint64_t wait_ns = source->failures ? MIN(NS_PER_S << MIN(source->failures - 1, 8), RETRY_MAX_NS) : REFRESH_NS;
 	bool is_wanted = source->asked_again || !list_empty(&source->wanting);
 
 	if (source->fetching || source->saving || source->owner->stopped)
 		return;
 	if (is_wanted || atomic_load(&source->issuer.users))
-		timer_arm(&keeper->timers, &source->due,
-			is_wanted ? source->next_allowed_ns : shard_now_ns(keeper) + wait_ns);
+		timer_arm(&thread->timers, &source->due,
+			is_wanted ? source->next_allowed_ns : shard_now_ns(thread) + wait_ns);
 }
 
 static void log_change(struct source *source)
@@ -299,7 +299,7 @@ static void go_on(struct source *source, const char *why)
 		snprintf(source->why, sizeof(source->why), "%s: %s",
 			source->asked == KEYS ? "its key set" : "its discovery document", why);
 	else if (source->asked == DISCOVERY)
-		source->discovered_ns = shard_now_ns(keeper_of(source));
+		source->discovered_ns = shard_now_ns(thread_of(source));
 	if (source->asked == DISCOVERY && knows_keys_url && !source->owner->stopped)
 		ask(source, KEYS);
 	else
@@ -370,7 +370,7 @@ static void ask(struct source *source, enum document which)
 static void fetch(struct timer *due)
 {
 	struct source *source = container_of(due, struct source, due);
-	uint64_t now_ns = shard_now_ns(keeper_of(source));
+	uint64_t now_ns = shard_now_ns(thread_of(source));
 	bool discovers = source->needs_discovery && (!source->discovered_ns || source->failures ||
 							    now_ns >= source->discovered_ns + DISCOVERY_KEPT_NS);
 
@@ -468,7 +468,7 @@ static struct source *add(struct issuers *issuers, const struct issuer_settings 
 	if (!source)
 		return NULL;
 	source->owner = issuers;
-	source->issuer.keeper = &issuers->courier->shard;
+	source->issuer.key_fetch_thread = &issuers->courier->shard;
 	source->issuer.check = on_check;
 	source->wake.open = on_wake;
 	pthread_mutex_init(&source->issuer.lock, NULL);
@@ -503,7 +503,7 @@ bool issuers_bind(struct issuers *issuers, struct caller_settings *callers)
 			atomic_fetch_add(&source->issuer.users, 1);
 		settings->state = &source->issuer;
 		if (!atomic_exchange(&source->waking, true))
-			shard_post(keeper_of(source), &source->wake, NULL);
+			shard_post(thread_of(source), &source->wake, NULL);
 	}
 	return true;
 }

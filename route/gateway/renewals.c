@@ -46,7 +46,7 @@ struct renewal {
 	bool running, opened_ask;
 };
 
-static struct shard *keeper_of(const struct renewal *renewal)
+static struct shard *thread_of(const struct renewal *renewal)
 {
 	return &renewal->owner->courier->shard;
 }
@@ -76,11 +76,11 @@ static void log_outcome(const struct renewal *renewal, enum log_level level, con
 static uint64_t take_token(struct renewal *renewal)
 {
 	const struct token_exchange *exchange = &renewal->exchange;
-	uint64_t life_ns = exchange->token.life_ns, spent_ns = shard_now_ns(keeper_of(renewal)) - renewal->asked_ns;
+	uint64_t life_ns = exchange->token.life_ns, spent_ns = shard_now_ns(thread_of(renewal)) - renewal->asked_ns;
 	uint64_t after_ns = token_renew_after_ns(life_ns);
 
 	if (token_slot_write(&renewal->slot, &exchange->token, life_ns ? renewal->asked_ns + life_ns : UINT64_MAX))
-		deployments_hear_renewal(renewal->owner->deployments, &renewal->slot, keeper_of(renewal));
+		deployments_hear_renewal(renewal->owner->deployments, &renewal->slot, thread_of(renewal));
 	if (renewal->failures)
 		log_outcome(renewal, LOG_INFO, "a credential was renewed again", NULL);
 	renewal->failures = 0;
@@ -91,11 +91,11 @@ static uint64_t take_token(struct renewal *renewal)
 
 static uint64_t backoff_ns(const struct renewal *renewal)
 {
-	struct shard *keeper = keeper_of(renewal);
+	struct shard *thread = thread_of(renewal);
 	uint64_t wait_ns = MIN(RETRY_FIRST_NS << MIN(renewal->failures - 1, 8), RETRY_MAX_NS);
-	uint64_t expires_ns = atomic_load(&renewal->slot.expires_ns), now_ns = shard_now_ns(keeper);
+	uint64_t expires_ns = atomic_load(&renewal->slot.expires_ns), now_ns = shard_now_ns(thread);
 
-	wait_ns -= rand_below(&keeper->rand, wait_ns / 4);
+	wait_ns -= rand_below(&thread->rand, wait_ns / 4);
 	if (expires_ns > now_ns) /* tries again before the old token ends */
 		wait_ns = MIN(wait_ns, MAX((expires_ns - now_ns) / 2, RETRY_FIRST_NS));
 	return MAX(wait_ns, MIN(renewal->post.retry_after_s * NS_PER_S, RETRY_AFTER_MAX_NS));
@@ -106,7 +106,7 @@ static uint64_t take_failure(struct renewal *renewal, bool sent)
 {
 	const struct token_exchange *exchange = &renewal->exchange;
 	bool quick =
-		shard_now_ns(keeper_of(renewal)) - renewal->asked_ns < NS_PER_S && renewal->post.retry_after_s <= 1;
+		shard_now_ns(thread_of(renewal)) - renewal->asked_ns < NS_PER_S && renewal->post.retry_after_s <= 1;
 	bool calls_wait = ++renewal->failures < TRIES_WHILE_CALLS_WAIT && exchange->may_pass && quick;
 
 	if (token_slot_fail(&renewal->slot, exchange->why, !calls_wait))
@@ -116,13 +116,13 @@ static uint64_t take_failure(struct renewal *renewal, bool sent)
 
 static void finish(struct renewal *renewal, bool sent)
 {
-	struct shard *keeper = keeper_of(renewal);
+	struct shard *thread = thread_of(renewal);
 
 	if (!renewal->owner->stopped) {
 		uint64_t wait_ns = renewal->exchange.state == TOKEN_EXCHANGE_DONE ? take_token(renewal)
 										  : take_failure(renewal, sent);
 
-		timer_arm(&keeper->timers, &renewal->due, shard_now_ns(keeper) + wait_ns);
+		timer_arm(&thread->timers, &renewal->due, shard_now_ns(thread) + wait_ns);
 	}
 	token_exchange_end(&renewal->exchange);
 	renewal->running = false;
@@ -143,7 +143,7 @@ static void on_response(struct post *post)
 		token_exchange_unanswered(&renewal->exchange, post->status ? "cancelled" : post->failure);
 	else
 		token_exchange_read(
-			&renewal->exchange, post->status, text_slice(&post->answer), shard_wall_ns(keeper_of(renewal)));
+			&renewal->exchange, post->status, text_slice(&post->answer), shard_wall_ns(thread_of(renewal)));
 	if (CONFIG(TLS) && !post->status) /* the CA file may have been replaced */
 		tls_client_give(&renewal->issuers);
 	if (post->answer.data)
@@ -186,7 +186,7 @@ static bool send_request(struct renewal *renewal)
 		.keeps_answer = true,
 		.done = on_response};
 	renewal->post.head = write_head(renewal);
-	renewal->asked_ns = shard_now_ns(keeper_of(renewal));
+	renewal->asked_ns = shard_now_ns(thread_of(renewal));
 	if (renewal->exchange.state == TOKEN_EXCHANGE_ASKS && post_start(&renewal->post))
 		return true;
 	token_exchange_unanswered(&renewal->exchange, renewal->post.failure);
@@ -201,15 +201,15 @@ static void go_on(struct renewal *renewal)
 
 static void begin(struct renewal *renewal)
 {
-	struct shard *keeper = keeper_of(renewal);
+	struct shard *thread = thread_of(renewal);
 
 	if (renewal->running || renewal->owner->stopped)
 		return;
-	timer_disarm(&keeper->timers, &renewal->due);
+	timer_disarm(&thread->timers, &renewal->due);
 	renewal->running = true;
-	renewal->asked_ns = shard_now_ns(keeper);
+	renewal->asked_ns = shard_now_ns(thread);
 	renewal->post.retry_after_s = 0;
-	token_exchange_begin(&renewal->exchange, &renewal->settings, &token_exchange_this_host, shard_wall_ns(keeper));
+	token_exchange_begin(&renewal->exchange, &renewal->settings, &token_exchange_this_host, shard_wall_ns(thread));
 	if (renewal->exchange.state == TOKEN_EXCHANGE_ASKS)
 		go_on(renewal);
 	else
@@ -281,7 +281,7 @@ static struct renewal *add(struct renewals *renewals, const struct credential_se
 	if (!renewal)
 		return NULL;
 	renewal->owner = renewals;
-	renewal->slot.keeper = &renewals->courier->shard;
+	renewal->slot.renewal_thread = &renewals->courier->shard;
 	renewal->slot.ask.open = on_ask;
 	pthread_mutex_init(&renewal->slot.why_lock, NULL);
 	timer_init(&renewal->due, on_due);
@@ -368,7 +368,7 @@ bool renewals_stop(struct renewals *renewals)
 	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
 		struct renewal *renewal = container_of(at, struct renewal, link);
 
-		timer_disarm(&keeper_of(renewal)->timers, &renewal->due);
+		timer_disarm(&thread_of(renewal)->timers, &renewal->due);
 		if (renewal->running)
 			post_cancel(&renewal->post);
 		idle &= !renewal->running;

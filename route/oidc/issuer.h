@@ -1,6 +1,6 @@
 /*
- * What all threads see of one issuer. Its keys belong to one thread, the keeper, so a shard that meets a new token
- * sends its signature there. An issuer outlives reloads, and lives as long as its node.
+ * What all threads see of one issuer. Its keys belong to one thread, the key fetch thread, so a shard that meets a new
+ * token sends its signature there. An issuer outlives reloads, and lives as long as its node.
  */
 #ifndef ROUTE_OIDC_ISSUER_H
 #define ROUTE_OIDC_ISSUER_H
@@ -16,13 +16,13 @@ struct issuer {
 	atomic_uint users;           /* configurations that name it */
 	atomic_bool failing;         /* the latest fetch of its keys failed */
 	metric fetches;
-	struct shard *keeper;
-	void (*check)(struct letter *letter); /* opens a signature_check on the keeper's thread */
-	pthread_mutex_t lock;                 /* of `discovery`, which the keeper alone writes */
+	struct shard *key_fetch_thread;
+	void (*check)(struct letter *letter); /* opens a signature_check on the key fetch thread */
+	pthread_mutex_t lock;                 /* of `discovery`, which the key fetch thread alone writes */
 	struct discovery discovery;
 };
 
-/* It is embedded in its owner, and the keeper's until done() runs on `shard`. */
+/* It is embedded in its owner, and the key fetch thread's until done() runs on `shard`. */
 struct signature_check {
 	struct letter letter;
 	struct shard *shard;
@@ -33,7 +33,7 @@ struct signature_check {
 	/* The reply. */
 	enum token_fault fault;
 	uint64_t generation; /* of the keys that decided */
-	struct list link;    /* the keeper's own */
+	struct list link;    /* the key fetch thread's own */
 };
 
 void signature_check_start(struct signature_check *check);

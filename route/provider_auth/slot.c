@@ -1,4 +1,5 @@
-/* See slot.h. A reader that the keeper has overtaken sees another generation after copying, and copies again. */
+/* See slot.h. A reader that the renewal thread has overtaken sees another generation after copying, and copies again.
+ */
 #include "route/provider_auth/slot.h"
 
 #include "core/clock.h"
@@ -55,7 +56,7 @@ const struct credential_settings *token_slot_read(
 void token_slot_ask(struct token_slot *slot, struct shard *from)
 {
 	if (!atomic_exchange(&slot->asked, true))
-		shard_post(slot->keeper, &slot->ask, from);
+		shard_post(slot->renewal_thread, &slot->ask, from);
 }
 
 bool token_slot_reject(struct token_slot *slot, uint64_t generation, struct shard *from)

@@ -1,6 +1,7 @@
 /*
- * Where calls find a credential's current token. One thread, the slot's keeper, writes it. Any thread reads it without
- * a lock, and is never held up by the keeper: the keeper fills the other of two copies and then switches.
+ * Where calls find a credential's current token. One thread, the renewal thread, writes it. Any thread reads it without
+ * a lock, and is never held up by the renewal thread: the renewal thread fills the other of two copies and then
+ * switches.
  */
 #ifndef ROUTE_PROVIDER_AUTH_SLOT_H
 #define ROUTE_PROVIDER_AUTH_SLOT_H
@@ -27,8 +28,8 @@ struct token_slot {
 	_Atomic uint64_t next_ask_ns;
 	atomic_uint users; /* credentials of snapshots */
 	metric renewals, failures;
-	struct shard *keeper;
-	struct letter ask; /* the keeper sets `open` */
+	struct shard *renewal_thread;
+	struct letter ask; /* the renewal thread sets `open` */
 	pthread_mutex_t why_lock;
 	char why[TOKEN_EXCHANGE_WHY_BYTES];
 	struct token_copy copies[2];
@@ -55,16 +56,17 @@ const struct credential_settings *token_slot_read(
  */
 bool token_slot_reject(struct token_slot *slot, uint64_t generation, struct shard *from);
 
-/* Has the keeper renew now, unless it has been asked already. `from` may be NULL. */
+/* Has the renewal thread renew now, unless it has been asked already. `from` may be NULL. */
 void token_slot_ask(struct token_slot *slot, struct shard *from);
 
 /* The reason of the latest failure. It takes a lock, so it is not for calls. */
 void token_slot_why(struct token_slot *slot, char why[static TOKEN_EXCHANGE_WHY_BYTES]);
 
-/* The credentials of `settings` stop using their slots, which the keeper frees later. */
+/* The credentials of `settings` stop using their slots, which the renewal thread frees later. */
 void token_slots_give(const struct settings *settings);
 
-/* For the keeper. The first returns whether the token differs from the one before, the second whether `why` does. */
+/* For the renewal thread. The first returns whether the token differs from the one before, the second whether `why`
+ * does. */
 bool token_slot_write(struct token_slot *slot, const struct token *token, uint64_t expires_ns);
 bool token_slot_fail(struct token_slot *slot, const char *why, bool give_up);
 

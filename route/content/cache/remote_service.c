@@ -1,4 +1,4 @@
-/* The server side of remote.h. Requests arrive on the cluster's thread and are processed on the keeper's. */
+/* The server side of remote.h. Requests arrive on the cluster's thread and are processed on the vault's. */
 #include "route/content/cache/remote.h"
 
 #include "route/content/cache/entry.h"

@@ -57,15 +57,15 @@ static void test_reading_beside_the_keeper(void **state)
 {
 	struct token_slot *slot = calloc(1, sizeof(*slot));
 	struct arena_pool pool;
-	pthread_t keeper;
+	pthread_t renewal_thread;
 
 	(void)state;
 	arena_pool_init(&pool, 8);
 	write_generation(slot, 1);
-	assert_int_equal(pthread_create(&keeper, NULL, write_all, slot), 0);
+	assert_int_equal(pthread_create(&renewal_thread, NULL, write_all, slot), 0);
 	while (check_read(slot, &pool) < WRITES)
 		continue;
-	pthread_join(keeper, NULL);
+	pthread_join(renewal_thread, NULL);
 	arena_pool_fini(&pool);
 	free(slot);
 }

@@ -55,7 +55,7 @@ static int unpack_found(struct unpacker u, struct vault_found *found)
 	return result;
 }
 
-/* Runs on the keeper's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
+/* Runs on the vault's thread. A function cannot be sent, so the response cache's work fails, as on a full disk. */
 int retired_forward_kept(void *control, struct store_sealed *asked)
 {
 	size_t bytes = asked->row.value.size + STORED_FIELDS_BYTES;

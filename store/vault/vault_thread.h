@@ -1,13 +1,13 @@
 /* The vault's thread. Receipts never wait for it: not for a large row, a stalled database, or a rescue. */
-#ifndef STORE_VAULT_KEEPER_H
-#define STORE_VAULT_KEEPER_H
+#ifndef STORE_VAULT_VAULT_THREAD_H
+#define STORE_VAULT_VAULT_THREAD_H
 
 #include "core/metrics.h"
 #include "store/store.h"
 
 struct spawner;
 
-struct keeper {
+struct vault_thread {
 	struct shard shard;
 	bool shard_open;
 	struct vault *vault;
@@ -21,13 +21,13 @@ struct keeper {
 	metric rows, bytes, expired, evicted, damaged;
 };
 
-/* `keeper` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
-int keeper_open(struct keeper *keeper, const struct store_options *options, const struct sealed *keys,
+/* `vault thread` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
+int vault_thread_open(struct vault_thread *thread, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes);
-int keeper_start(struct keeper *keeper, struct spawner *spawner);
-void keeper_close(struct keeper *keeper);
+int vault_thread_start(struct vault_thread *thread, struct spawner *spawner);
+void vault_thread_close(struct vault_thread *thread);
 
-/* Runs on the keeper's thread, and sets asked->result. */
-void keeper_perform(struct keeper *keeper, struct store_sealed *asked);
+/* Runs on the vault's thread, and sets asked->result. */
+void vault_thread_perform(struct vault_thread *thread, struct store_sealed *asked);
 
 #endif

@@ -1,0 +1,208 @@
+/* The vault's thread: the shards' messages, the sweep of what has expired, and recovery after a failure. */
+#include "store/vault/vault_thread.h"
+
+#include "core/clock.h"
+#include "core/log.h"
+#include "core/spawner.h"
+#include "store/retention.h"
+#include "store/store_internal.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+enum { ROWS_A_SWEEP = 256 };
+
+#define SWEEP_NS (60 * NS_PER_S)
+
+static uint64_t wall_s(const struct vault_thread *thread)
+{
+	return shard_wall_ns(&thread->shard) / NS_PER_S;
+}
+
+static void publish_counts(struct vault_thread *thread)
+{
+	struct vault_counts counts = vault_counts(thread->vault);
+
+	metric_set(&thread->rows, counts.rows);
+	metric_set(&thread->bytes, counts.bytes);
+	metric_set(&thread->expired, counts.expired);
+	metric_set(&thread->evicted, counts.evicted);
+	metric_set(&thread->damaged, counts.damaged);
+}
+
+/* A vault that accepts no rows gets no messages, so it is checked each second until it accepts them again. */
+static void plan_sweep(struct vault_thread *thread, uint64_t after_ns)
+{
+	bool takes_rows = vault_takes_rows(thread->vault);
+	uint64_t due_ns = shard_now_ns(&thread->shard) + (takes_rows || after_ns < NS_PER_S ? after_ns : NS_PER_S);
+
+	atomic_store(&thread->takes_rows, takes_rows);
+	if (!timer_armed(&thread->sweep) || due_ns < thread->sweep.deadline_ns)
+		timer_arm(&thread->shard.timers, &thread->sweep, due_ns);
+}
+
+/* Tries at most once a second, since a full disk fails again at once. */
+static bool recover(struct vault_thread *thread)
+{
+	if (shard_now_ns(&thread->shard) < thread->recover_after_ns)
+		return false;
+	thread->recover_after_ns = shard_now_ns(&thread->shard) + NS_PER_S;
+	return vault_recover(thread->vault, wall_s(thread)) == 0;
+}
+
+static void sweep(struct timer *timer)
+{
+	struct vault_thread *thread = container_of(timer, struct vault_thread, sweep);
+	uint64_t trusted_s = thread->trusted_s;
+	int count = vault_expire(thread->vault, MIN(trusted_s, wall_s(thread)), ROWS_A_SWEEP);
+
+	if (count == -EIO)
+		recover(thread);
+	publish_counts(thread);
+	plan_sweep(thread, count == ROWS_A_SWEEP ? 0 : SWEEP_NS);
+}
+
+static void on_start(struct shard *shard)
+{
+	struct vault_thread *thread = container_of(shard, struct vault_thread, shard);
+
+	timer_init(&thread->sweep, sweep);
+	plan_sweep(thread, SWEEP_NS);
+}
+
+/* ---- messages ---- */
+
+static int perform(struct vault_thread *thread, struct store_sealed *asked)
+{
+	switch (asked->kind) {
+	case STORE_SEALED_PUT:
+		return vault_put(thread->vault, &asked->row, wall_s(thread));
+	case STORE_SEALED_CLAIM:
+		return vault_claim(thread->vault, &asked->row, wall_s(thread), asked->replaces, &asked->found);
+	case STORE_SEALED_GET:
+		return vault_get(thread->vault, &asked->row.name, wall_s(thread), asked->with_inherited, &asked->found);
+	case STORE_SEALED_REMOVE:
+		return vault_remove(thread->vault, &asked->row.name);
+	case STORE_SEALED_WORK:
+		return asked->work(asked, thread->vault, wall_s(thread));
+	}
+	return -EINVAL;
+}
+
+static void on_reply(struct letter *message)
+{
+	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
+
+	asked->done(asked);
+}
+
+void vault_thread_perform(struct vault_thread *thread, struct store_sealed *asked)
+{
+	asked->result = perform(thread, asked);
+	if (asked->result == -EIO && recover(thread))
+		asked->result = perform(thread, asked);
+	if (asked->result == -EIO || asked->result == -ENOSPC)
+		plan_sweep(thread, SWEEP_NS);
+	publish_counts(thread);
+}
+
+static void on_message(struct letter *message)
+{
+	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
+	struct vault_thread *thread = &asked->store->thread;
+
+	if (thread->forward)
+		asked->result = thread->forward(thread->forward_context, asked);
+	else
+		vault_thread_perform(thread, asked);
+	message->open = on_reply;
+	shard_post(asked->shard, message, &thread->shard);
+}
+
+void store_trust_time(struct store *store, uint64_t wall_ns)
+{
+	store->thread.trusted_s = wall_ns / NS_PER_S;
+}
+
+bool store_keeps_content(const struct store *store)
+{
+	return atomic_load_explicit(&store->thread.takes_rows, memory_order_relaxed);
+}
+
+bool store_lacks_cached(const struct store *store, struct slice id)
+{
+	return vault_lacks_cached(store->thread.vault, id);
+}
+
+void store_sealed_start(struct store *store, struct store_sealed *sealed)
+{
+	sealed->store = store;
+	sealed->found = (struct vault_found){0};
+	sealed->letter.open = on_message;
+	shard_post(&store->thread.shard, &sealed->letter, sealed->shard);
+}
+
+void store_sealed_fini(struct store_sealed *sealed)
+{
+	vault_found_fini(&sealed->found);
+}
+
+/* ---- opening and closing ---- */
+
+static void warn(void *context, const char *message, const char *detail)
+{
+	const struct vault_thread *thread = context;
+	const struct log_field field = LOG_TEXT("detail", slice_of_string(detail));
+
+	if (thread->log)
+		log_say(thread->log, LOG_WARN, message, &field, 1);
+}
+
+int vault_thread_open(struct vault_thread *thread, const struct store_options *options, const struct sealed *keys,
+	struct kv *receipts, char *why, size_t why_bytes)
+{
+	const struct vault_options vault = {.data_dir = options->data_dir,
+		.keys = keys,
+		.reserve_bytes = options->disk_reserve_bytes,
+		.sync = options->durability == DURABILITY_POWER,
+		.warn = warn,
+		.context = thread};
+	const struct shard_options thread = {
+		.name = "store-keeper", .cpu = -1, .ring = store_service_ring(options), .on_start = on_start};
+	uint64_t now_s = clock_wall_ns() / NS_PER_S;
+	int rc;
+
+	thread->log = options->log ? log_writer_open(options->log) : NULL;
+	thread->vault = vault_open(&vault, now_s);
+	if (!thread->vault || (options->log && !thread->log)) {
+		snprintf(why, why_bytes, "out of memory");
+		return -ENOMEM;
+	}
+	vault_adopt(thread->vault, receipts, 0); /* the clock is not trusted yet: expired rows are left to the sweep */
+	publish_counts(thread);
+	atomic_store(&thread->takes_rows, vault_takes_rows(thread->vault));
+	rc = shard_open(&thread->shard, &thread, why, why_bytes);
+	thread->shard_open = rc == 0;
+	return rc;
+}
+
+/* Rows on the disk must expire, and a vault that takes none must be watched. */
+int vault_thread_start(struct vault_thread *thread, struct spawner *spawner)
+{
+	bool idle = vault_is_unmade(thread->vault) && atomic_load(&thread->takes_rows);
+
+	return idle ? spawner_defer(spawner, &thread->shard) : shard_start(&thread->shard);
+}
+
+void vault_thread_close(struct vault_thread *thread)
+{
+	if (thread->shard.running) {
+		shard_stop(&thread->shard);
+		shard_join(&thread->shard);
+	}
+	if (thread->shard_open)
+		shard_close(&thread->shard);
+	if (thread->vault)
+		vault_close(thread->vault);
+}
