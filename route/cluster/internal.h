@@ -9,7 +9,7 @@
 #include "route/cluster/lifecycle.h"
 #include "route/cluster/problems.h"
 #include "route/cluster/rpc.h"
-#include "route/cluster/strangers.h"
+#include "route/cluster/unknown_peers.h"
 #include "route/cluster/voters.h"
 #include "route/settings/cluster.h"
 #include "tls/client.h"
@@ -76,7 +76,7 @@ struct cluster_server {
 	} services[CLUSTER_SERVICES];
 	struct accepting accepting;
 	struct tls_listener tls;
-	struct strangers strangers;
+	struct unknown_peers unknown_peers;
 	struct list connections;
 	unsigned unanswered;
 };

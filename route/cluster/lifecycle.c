@@ -358,7 +358,7 @@ int cluster_open(struct cluster **cluster, const struct cluster_options *options
 	timer_init(&made->life.timer, advance);
 	list_init(&made->outbound);
 	list_init(&made->server.connections);
-	strangers_init(&made->server.strangers, shard.seed);
+	unknown_peers_init(&made->server.unknown_peers, shard.seed);
 	return open_parts(made, why, why_bytes);
 }
 

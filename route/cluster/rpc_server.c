@@ -20,7 +20,7 @@ struct inbound {
 	struct cluster *cluster;
 	struct timer timer;
 	struct gossip_address address;
-	bool from_stranger;
+	bool from_unknown_peer;
 	uint64_t from, to; /* `from` is 0 until HELLO */
 	unsigned service, unanswered;
 	uint64_t last_number;
@@ -145,8 +145,8 @@ static void read_hello(struct inbound *inbound, const struct cluster_frame *fram
 		cluster_connection_close(&inbound->connection);
 		return;
 	}
-	if (inbound->from_stranger)
-		strangers_exempt(&inbound->cluster->server.strangers, &inbound->address);
+	if (inbound->from_unknown_peer)
+		unknown_peers_exempt(&inbound->cluster->server.unknown_peers, &inbound->address);
 	arm(inbound, IDLE_NS);
 }
 
@@ -201,24 +201,26 @@ static void on_timeout(struct timer *timer)
 		cluster_connection_close(&inbound->connection);
 }
 
-/* Closes the oldest connections if too many await their HELLO. Strangers count separately and displace no member. */
-static void limit_waiting(struct cluster *cluster, bool of_strangers)
+/* Closes the oldest connections if too many await their HELLO. Unknown peers count separately and displace no member.
+ */
+static void limit_waiting(struct cluster *cluster, bool of_unknown_peers)
 {
 	struct list *all = &cluster->server.connections;
-	unsigned count = 0, most = of_strangers ? STRANGERS_WAITING_MAX : MEMBERS_WAITING_MAX;
+	unsigned count = 0, most = of_unknown_peers ? UNKNOWN_PEERS_WAITING_MAX : MEMBERS_WAITING_MAX;
 
 	for (struct list *link = all->prev; link != all; link = link->prev) {
 		struct inbound *inbound = container_of(link, struct inbound, link);
 		bool waits = !inbound->from && !inbound->connection.stream.closing;
 
-		if (waits && inbound->from_stranger == of_strangers && ++count > most) {
+		if (waits && inbound->from_unknown_peer == of_unknown_peers && ++count > most) {
 			metric_add(&cluster->metrics.refused_connections, 1);
 			cluster_connection_close(&inbound->connection);
 		}
 	}
 }
 
-static void open_inbound(struct cluster *cluster, int socket, const struct gossip_address *address, bool from_stranger)
+static void open_inbound(
+	struct cluster *cluster, int socket, const struct gossip_address *address, bool from_unknown_peer)
 {
 	static const struct cluster_connection_handler handler = {
 		.received = on_received, .closed = on_closed, .body_max_bytes = CLUSTER_BODY_MAX_BYTES};
@@ -235,11 +237,11 @@ static void open_inbound(struct cluster *cluster, int socket, const struct gossi
 	}
 	inbound->cluster = cluster;
 	inbound->address = *address;
-	inbound->from_stranger = from_stranger;
+	inbound->from_unknown_peer = from_unknown_peer;
 	timer_init(&inbound->timer, on_timeout);
 	arm(inbound, HELLO_TIMEOUT_NS);
 	list_append(&cluster->server.connections, &inbound->link);
-	limit_waiting(cluster, from_stranger);
+	limit_waiting(cluster, from_unknown_peer);
 	if (!cluster_listens(cluster))
 		dismiss(inbound, FRAME_GOAWAY);
 }
@@ -247,14 +249,14 @@ static void open_inbound(struct cluster *cluster, int socket, const struct gossi
 static void admit(struct cluster *cluster, int socket, const struct sockaddr_storage *peer)
 {
 	struct gossip_address address = cluster_address_of(peer);
-	bool from_stranger = strangers_include(&cluster->server.strangers, cluster->gossip, &address);
+	bool from_unknown_peer = unknown_peers_include(&cluster->server.unknown_peers, cluster->gossip, &address);
 
-	if (from_stranger && !strangers_admit(&cluster->server.strangers, peer, cluster_now_ns(cluster))) {
+	if (from_unknown_peer && !unknown_peers_admit(&cluster->server.unknown_peers, peer, cluster_now_ns(cluster))) {
 		metric_add(&cluster->metrics.refused_connections, 1);
 		ring_close_socket(cluster->shard.ring, socket, true);
 		return;
 	}
-	open_inbound(cluster, socket, &address, from_stranger);
+	open_inbound(cluster, socket, &address, from_unknown_peer);
 }
 
 static void on_accepted(struct op *op, int result, uint32_t flags, struct buffer *buffer)

@@ -24,7 +24,7 @@ static inline bool fit_wants_reasoning(const struct fit *fit)
 	return fit->target->traits.wants_reasoning_back && fit->rules->takes_reasoning_content;
 }
 
-/* words.c: each returns its argument where that fits. */
+/* identifiers.c: each returns its argument where that fits. */
 struct slice fit_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
 struct slice fit_declared_name(struct fit *fit, struct slice name, const struct chat_tool_origin *origin);
 struct slice fit_id(struct fit *fit, struct slice id, enum chat_part_kind kind); /* once for each call and result */

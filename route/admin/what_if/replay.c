@@ -35,7 +35,7 @@ static void release(struct rerun *rerun)
 	if (--rerun->request.holds)
 		return;
 	if (rerun->call)
-		spares_give(&rerun->call->shard->spare_calls, rerun->call);
+		freelist_give(&rerun->call->shard->spare_calls, rerun->call);
 	arena_fini(&rerun->request.arena);
 	free(rerun);
 }

@@ -73,7 +73,7 @@ void world_close(struct world *world)
 	if (world->book)
 		limit_book_close(world->book);
 	json_parser_close(world->calls.worker.json);
-	spares_fini(&world->models.spare_calls);
+	freelist_fini(&world->models.spare_calls);
 	arena_pool_fini(&world->shard.arenas);
 	free(world);
 }

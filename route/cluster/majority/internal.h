@@ -81,8 +81,8 @@ void majority_on_lease_message(struct majority *majority, uint64_t from, uint8_t
 /* vote.c. It changes `own`, which the caller writes. */
 void majority_vote(struct majority *majority);
 
-/* wishes.c */
-bool majority_wish(const struct majority *majority, struct majority_decree *decree); /* false: nothing to propose */
+/* proposals.c */
+bool majority_proposal(const struct majority *majority, struct majority_decree *decree); /* false: nothing to propose */
 /* The nodes that any member's `join` names. Returns false until each of them has heard from all of its own list. */
 bool majority_find_first(const struct majority *majority, struct majority_voters *voters);
 

@@ -139,21 +139,21 @@ static bool is_turn(const struct majority *majority, const struct majority_decre
 	return majority->now_ns >= due_ns;
 }
 
-/* A decree that anybody has proposed may be decided already, so it goes before this node's wish. */
+/* A decree that anybody has proposed may be decided already, so it goes before this node's proposal. */
 static void propose(struct majority *majority, struct majority_vote *highest)
 {
 	struct majority_vote *own = &majority->own.vote;
-	struct majority_decree decree = highest->decree, wish;
-	bool wishes = majority_wish(majority, &wish);
+	struct majority_decree decree = highest->decree, proposal;
+	bool proposes = majority_proposal(majority, &proposal);
 
-	if (!majority_reached(majority) || !(wishes || (highest->proposed.round && is_acceptor(majority)))) {
+	if (!majority_reached(majority) || !(proposes || (highest->proposed.round && is_acceptor(majority)))) {
 		majority->wanted_ns = 0;
 		return;
 	}
 	if (!majority->wanted_ns)
 		majority->wanted_ns = majority->now_ns;
 	if (!highest->proposed.round)
-		decree = wish;
+		decree = proposal;
 	if (highest->promised.node == majority->self &&
 		majority_ballot_is_higher(highest->promised, highest->proposed) &&
 		quorum_has(majority, &decree, has_promised, highest->promised)) {

@@ -7,7 +7,7 @@
 
 #include "core/list.h"
 #include "core/mailbox.h"
-#include "core/spares.h"
+#include "core/freelist.h"
 #include "route/metering/cluster_limits/node.h"
 
 enum { QUOTA_CACHE_SETS = 256, QUOTA_CACHE_WAYS = 4 };
@@ -57,7 +57,7 @@ struct quota_lease_cache {
 	const struct quota_lease_cache_hooks *hooks;
 	unsigned shard_count;
 	struct list leases, singles;
-	struct spares spares;
+	struct freelist spares;
 	struct quota_cache_entry table[QUOTA_CACHE_SETS][QUOTA_CACHE_WAYS];
 };
 

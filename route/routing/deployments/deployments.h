@@ -16,7 +16,7 @@
 #include "route/routing/deployments/pool_limit.h"
 #include "route/routing/deployments/rate_room.h"
 #include "route/routing/deployments/sticky.h"
-#include "route/routing/deployments/witnesses.h"
+#include "route/routing/deployments/recent_workspaces.h"
 #include "route/routing/health/health.h"
 #include "route/routing/health/retry_budget.h"
 #include "route/settings/settings.h"
@@ -71,7 +71,7 @@ struct deployment_state {
 	uint32_t forbidden;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
-	struct witnesses served, failed; /* where there are several workspaces: route/serve/attempt/deployment.c */
+	struct recent_workspaces served, failed; /* where there are several workspaces: route/serve/attempt/deployment.c */
 };
 
 struct deployment {

@@ -123,8 +123,8 @@ static bool serves_others(const struct attempt *attempt, uint64_t workspace)
 	uint64_t served_ns = 0, failed_ns = 0;
 
 	for (unsigned i = 0; i < attempt->request->snapshot->deployments->shard_count; i++) {
-		served_ns = MAX(served_ns, witnesses_other_ns(&states[i].served, workspace));
-		failed_ns = MAX(failed_ns, witnesses_other_ns(&states[i].failed, workspace));
+		served_ns = MAX(served_ns, recent_workspaces_other_ns(&states[i].served, workspace));
+		failed_ns = MAX(failed_ns, recent_workspaces_other_ns(&states[i].failed, workspace));
 	}
 	return served_ns > failed_ns && served_ns + SERVED_COUNTS_NS > request_now_ns(attempt->request);
 }
@@ -137,10 +137,10 @@ static __attribute__((noinline)) enum deployment_outcome weigh_workspace(
 	uint64_t now_ns = request_now_ns(attempt->request);
 
 	if (outcome == DEPLOYMENT_SERVED)
-		witnesses_note(&state_of(attempt)->served, workspace, now_ns);
+		recent_workspaces_note(&state_of(attempt)->served, workspace, now_ns);
 	if (outcome != DEPLOYMENT_FAULT)
 		return outcome;
-	witnesses_note(&state_of(attempt)->failed, workspace, now_ns);
+	recent_workspaces_note(&state_of(attempt)->failed, workspace, now_ns);
 	return may_be_provoked(attempt) && serves_others(attempt, workspace) ? DEPLOYMENT_ABANDONED : DEPLOYMENT_FAULT;
 }
 

@@ -136,5 +136,5 @@ void call_shard_fini(struct call_shard *shard)
 {
 	guard_tools_close(shard->guard_tools);
 	guard_tools_close(shard->offload_guard_tools);
-	spares_fini(&shard->worker.spare_requests);
+	freelist_fini(&shard->worker.spare_requests);
 }

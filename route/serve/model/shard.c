@@ -27,7 +27,7 @@ void model_shard_fini(struct model_shard *shard)
 	cache_shard_close(shard->cache);
 	memo_close(shard->memo);
 	analysis_terms_free(shard->terms);
-	spares_fini(&shard->spare_calls);
+	freelist_fini(&shard->spare_calls);
 }
 
 void model_shard_abort(struct model_shard *shard)

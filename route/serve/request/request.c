@@ -22,7 +22,7 @@ bool request_id_parse(struct slice text, struct ulid *id)
 
 static struct request *make(struct worker *worker, struct shard_snapshot *snapshot, uint64_t received_ns)
 {
-	struct request *request = spares_take(&worker->spare_requests, sizeof(*request));
+	struct request *request = freelist_take(&worker->spare_requests, sizeof(*request));
 
 	if (!request)
 		return NULL;
@@ -123,7 +123,7 @@ void request_release(struct request *request)
 	arena_fini(&request->arena);
 	metric_add(&request->worker->metrics.in_flight, (uint64_t)-1);
 	shard_snapshot_give(request->shard_snapshot);
-	spares_give(&request->worker->spare_requests, request);
+	freelist_give(&request->worker->spare_requests, request);
 }
 
 static void break_off(struct request *request, unsigned status)

@@ -4,7 +4,7 @@
 
 #include "core/metrics.h"
 #include "core/offload.h"
-#include "core/spares.h"
+#include "core/freelist.h"
 #include "route/settings/settings.h"
 
 #include <stdatomic.h>
@@ -67,7 +67,7 @@ struct worker {
 	struct tenancy_shard *tenancy;
 	struct limit_shard *limits;
 	struct health_shard *health;
-	struct spares spare_requests;
+	struct freelist spare_requests;
 	struct worker_metrics metrics;
 };
 

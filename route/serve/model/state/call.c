@@ -10,7 +10,7 @@
 struct model_call *model_call_make(struct request *request, enum api api)
 {
 	struct model_shard *shard = call_shard_of(request->worker)->models;
-	struct model_call *call = spares_take(&shard->spare_calls, sizeof(*call));
+	struct model_call *call = freelist_take(&shard->spare_calls, sizeof(*call));
 	size_t from = offsetof(struct model_call, request), to = offsetof(struct model_call, limits.extension);
 
 	request->dialect = dialect_of_api(api);
@@ -37,7 +37,7 @@ void model_call_free(struct request *request)
 	if (call->attempts.latest)
 		attempt_forget_answer(call->attempts.latest);
 	call_fini(&call->base);
-	spares_give(&call->shard->spare_calls, call);
+	freelist_give(&call->shard->spare_calls, call);
 }
 
 /* `default` gets a date when it is first changed, and is the same workspace before and after. */

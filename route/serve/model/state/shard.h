@@ -23,7 +23,7 @@ struct model_shard {
 	struct analysis_terms *terms;
 	struct memo *memo; /* the offload thread uses it too */
 	struct cache_shard *cache;
-	struct spares spare_calls;
+	struct freelist spare_calls;
 	unsigned shadow_count; /* shadows in flight */
 	struct content_shard content;
 	struct model_metrics metrics;

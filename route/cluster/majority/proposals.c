@@ -54,7 +54,7 @@ static bool is_changing(const struct majority *majority)
 	       majority_is_voter(majority, majority->change.node) != majority->change.votes;
 }
 
-static bool wish_first_voters(const struct majority *majority, struct majority_voters *voters)
+static bool propose_first_voters(const struct majority *majority, struct majority_voters *voters)
 {
 	if (!majority_find_first(majority, voters))
 		return false;
@@ -75,7 +75,7 @@ static uint64_t find_departed(const struct majority *majority)
 	return 0;
 }
 
-static bool wish_change(const struct majority *majority, struct majority_voters *voters)
+static bool propose_change(const struct majority *majority, struct majority_voters *voters)
 {
 	*voters = majority->state.voters;
 	/* The voters would not accept it yet, and it would hold up the decisions behind it. */
@@ -92,17 +92,17 @@ static bool wish_change(const struct majority *majority, struct majority_voters 
 	return voters->count != majority->state.voters.count;
 }
 
-bool majority_wish(const struct majority *majority, struct majority_decree *decree)
+bool majority_proposal(const struct majority *majority, struct majority_decree *decree)
 {
 	*decree = (struct majority_decree){0};
 	if (!majority->state.voters.count)
-		return wish_first_voters(majority, &decree->voters);
+		return propose_first_voters(majority, &decree->voters);
 	/* A successor must be replaceable itself, and should not be about to stop. */
 	if (majority_pledged(majority, majority->self, majority->own.pledge) && is_fit(majority, majority->self))
 		decree->ended = majority_find_missed(majority);
 	if (decree->ended)
 		decree->successor = majority->self;
-	return decree->ended || wish_change(majority, &decree->voters);
+	return decree->ended || propose_change(majority, &decree->voters);
 }
 
 static enum majority_refusal check_change(const struct majority *majority, uint64_t node, bool votes)

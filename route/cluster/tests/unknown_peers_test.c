@@ -1,5 +1,5 @@
 /* Tests connections that never prove a ring key, alongside the connections of members. */
-#include "route/cluster/strangers.h"
+#include "route/cluster/unknown_peers.h"
 #include "route/cluster/tests/world.h"
 
 enum { HOSTS = 40, PEERS = 2000, WAITING = 1000 };
@@ -55,17 +55,17 @@ static unsigned open_from(unsigned first)
 	return count;
 }
 
-static void strangers_have_a_rate_by_address_and_in_all(void **state)
+static void unknown_peers_have_a_rate_by_address_and_in_all(void **state)
 {
 	(void)state;
 	open_world(1);
 	connect_from(hosts[0], 100);
 	world_run(&world, 100);
-	assert_int_equal(open_from(0), STRANGERS_PER_ADDRESS_PER_S);
+	assert_int_equal(open_from(0), UNKNOWN_PEERS_PER_ADDRESS_PER_S);
 	for (unsigned i = 1; i < HOSTS; i++)
 		connect_from(hosts[i], 10);
 	world_run(&world, 100);
-	assert_in_range(open_from(100), STRANGERS_PER_S - STRANGERS_PER_ADDRESS_PER_S, STRANGERS_PER_S + 5);
+	assert_in_range(open_from(100), UNKNOWN_PEERS_PER_S - UNKNOWN_PEERS_PER_ADDRESS_PER_S, UNKNOWN_PEERS_PER_S + 5);
 	world_run(&world, 11000);
 	assert_int_equal(open_from(0), 0);
 	world_close(&world);
@@ -76,7 +76,7 @@ static void on_done(struct cluster_call *call)
 	free(call->reply);
 }
 
-static void strangers_do_not_shut_members_out(void **state)
+static void unknown_peers_do_not_shut_members_out(void **state)
 {
 	struct cluster_call call = {
 		.done = on_done, .service = CLUSTER_SERVICE_QUERY, .timeout_ns = NS_PER_S, .result = WAITING};
@@ -96,15 +96,15 @@ static void strangers_do_not_shut_members_out(void **state)
 	world_run(&world, 100);
 	assert_int_equal(call.result, ECHO_RESULT);
 	assert_true(sim_peer_open(&peers[0]));
-	assert_int_equal(open_from(1), STRANGERS_WAITING_MAX);
+	assert_int_equal(open_from(1), UNKNOWN_PEERS_WAITING_MAX);
 	world_close(&world);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(strangers_have_a_rate_by_address_and_in_all),
-		cmocka_unit_test(strangers_do_not_shut_members_out),
+		cmocka_unit_test(unknown_peers_have_a_rate_by_address_and_in_all),
+		cmocka_unit_test(unknown_peers_do_not_shut_members_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
