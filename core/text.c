@@ -9,11 +9,30 @@
 #include "core/hex.h"
 #include "core/simd.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 enum { DECIMAL_BYTES_MAX = 20, NUSD_PER_USD = 1000000000, NUSD_PER_USD_DIGITS = 9 };
 
 void text_string(struct text *t, const char *string)
 {
 	text_add(t, slice_of_string(string));
+}
+
+void text_format(struct text *t, const char *format, ...)
+{
+	size_t room = t->capacity - t->size;
+	va_list arguments;
+	int size;
+
+	if (t->full)
+		return;
+	va_start(arguments, format);
+	size = vsnprintf(room ? t->data + t->size : NULL, room, format, arguments);
+	va_end(arguments);
+	t->full = size < 0 || (size_t)size >= room;
+	if (!t->full)
+		t->size += (size_t)size;
 }
 
 void text_char(struct text *t, char c)

@@ -1,6 +1,6 @@
 /*
- * Formatting without printf: appends to a caller's memory and never past it. An overflow sets `full`, appends nothing
- * more and is checked once at the end. Used on the request path, for heads, JSON and logs alike.
+ * Formatting: appends to a caller's memory and never past it. An overflow sets `full`, appends nothing more and is
+ * checked once at the end. Used on the request path, for heads, JSON and logs alike.
  */
 #ifndef CORE_TEXT_H
 #define CORE_TEXT_H
@@ -41,6 +41,12 @@ void text_char(struct text *t, char c);
 void text_u64(struct text *t, uint64_t value);
 void text_i64(struct text *t, int64_t value);
 void text_hex(struct text *t, const void *bytes, size_t size);
+
+/* As printf, so not for the request path. It needs room for one byte more than it appends. */
+void text_format(struct text *t, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* The two arguments of "%.*s". Unlike text_add(), that ends at a NUL. */
+#define SLICE_ARGUMENTS(s) (int)(s).size, (s).size ? (s).data : ""
 
 /*
  * Bytes of the UTF-8 character that starts at `bytes_at` (Unicode, table 3-7: well-formed byte sequences); 0 when it is

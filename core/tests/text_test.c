@@ -160,6 +160,21 @@ static void test_json(void **state)
 }
 
 /* In memory one byte too small each form must say full; the byte behind stays as it was. */
+static void test_format(void **state)
+{
+	char memory[] = "........";
+	struct text t = text_over(memory, 7);
+
+	(void)state;
+	text_format(&t, "%.*s%.*s%u", SLICE_ARGUMENTS(SLICE("ab")), SLICE_ARGUMENTS(SLICE_NONE), 12u);
+	text_format(&t, "%s", "cd");
+	assert_text(&t, "ab12cd");
+	text_format(&t, "%s", "e");
+	assert_true(t.full);
+	assert_int_equal(t.size, 6);
+	assert_int_equal(memory[7], '.');
+}
+
 static void test_full(void **state)
 {
 	char memory[64];
@@ -227,6 +242,7 @@ int main(void)
 		cmocka_unit_test(test_json),
 		cmocka_unit_test(test_json_places),
 		cmocka_unit_test(test_json_blocks),
+		cmocka_unit_test(test_format),
 		cmocka_unit_test(test_full),
 	};
 
