@@ -110,7 +110,7 @@ void vault_thread_perform(struct vault_thread *thread, struct store_sealed *aske
 static void on_message(struct letter *message)
 {
 	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
-	struct vault_thread *thread = &asked->store->thread;
+	struct vault_thread *thread = &asked->store->keeper;
 
 	if (thread->forward)
 		asked->result = thread->forward(thread->forward_context, asked);
@@ -122,17 +122,17 @@ static void on_message(struct letter *message)
 
 void store_trust_time(struct store *store, uint64_t wall_ns)
 {
-	store->thread.trusted_s = wall_ns / NS_PER_S;
+	store->keeper.trusted_s = wall_ns / NS_PER_S;
 }
 
 bool store_keeps_content(const struct store *store)
 {
-	return atomic_load_explicit(&store->thread.takes_rows, memory_order_relaxed);
+	return atomic_load_explicit(&store->keeper.takes_rows, memory_order_relaxed);
 }
 
 bool store_lacks_cached(const struct store *store, struct slice id)
 {
-	return vault_lacks_cached(store->thread.vault, id);
+	return vault_lacks_cached(store->keeper.vault, id);
 }
 
 void store_sealed_start(struct store *store, struct store_sealed *sealed)
@@ -140,7 +140,7 @@ void store_sealed_start(struct store *store, struct store_sealed *sealed)
 	sealed->store = store;
 	sealed->found = (struct vault_found){0};
 	sealed->letter.open = on_message;
-	shard_post(&store->thread.shard, &sealed->letter, sealed->shard);
+	shard_post(&store->keeper.shard, &sealed->letter, sealed->shard);
 }
 
 void store_sealed_fini(struct store_sealed *sealed)
@@ -168,7 +168,7 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 		.sync = options->durability == DURABILITY_POWER,
 		.warn = warn,
 		.context = thread};
-	const struct shard_options thread = {
+	const struct shard_options shard = {
 		.name = "store-keeper", .cpu = -1, .ring = store_service_ring(options), .on_start = on_start};
 	uint64_t now_s = clock_wall_ns() / NS_PER_S;
 	int rc;
@@ -182,7 +182,7 @@ int vault_thread_open(struct vault_thread *thread, const struct store_options *o
 	vault_adopt(thread->vault, receipts, 0); /* the clock is not trusted yet: expired rows are left to the sweep */
 	publish_counts(thread);
 	atomic_store(&thread->takes_rows, vault_takes_rows(thread->vault));
-	rc = shard_open(&thread->shard, &thread, why, why_bytes);
+	rc = shard_open(&thread->shard, &shard, why, why_bytes);
 	thread->shard_open = rc == 0;
 	return rc;
 }
