@@ -6,11 +6,10 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "proto/http/proxy.h"
 #include "route/serve/attempt/failure.h"
 #include "route/providers/dialects/aws_region.h"
 #include "route/providers/dialects/errors.h"
-#include "route/providers/dialects/upstream.h"
+#include "route/serve/upstream/upstream.h"
 #include "route/routing/deployments/secrets.h"
 #include "route/control/tenancy/connection.h"
 #include "route/control/tenancy/tenant_index.h"
@@ -32,9 +31,7 @@ struct connection_test {
 	struct iovec body;
 	unsigned status; /* 0: there was no answer */
 	uint64_t started_ns, latency_ns;
-	struct http_call call;
-	int error; /* of a call that failed */
-	struct http_head answer_head;
+	struct upstream_call upstream;
 };
 
 /* ---- what is asked ------------------------------------------------------------------------------------------ */
@@ -114,29 +111,29 @@ static void print_failure(struct text *json, struct slice kind, struct slice mes
 	text_char(json, '}');
 }
 
-static void print_transport_failure(const struct connection_test *test, struct text *json, struct slice kind)
+static void print_transport_failure(const struct connection_test *test, struct text *json,
+	const struct upstream_failure *failure)
 {
-	char memory[HTTP_PROXY_FAILURE_BYTES + 64];
+	char memory[UPSTREAM_CAUSE_BYTES + 64];
 	struct text message = text_over(memory, sizeof(memory));
+	struct slice kind = slice_of_string(failure_kind_name((enum failure_kind)failure->http));
 
-	if (test->call.failed_proxy) {
-		text_literal(&message, "The provider could not be reached: ");
-		http_proxy_describe_failure(&message, test->call.failed_proxy, test->error, test->call.proxy_status);
-		text_char(&message, '.');
+	if (test->upstream.http.failed_proxy) {
+		text_format(&message, "The provider could not be reached: %s.", failure->cause);
 	} else {
 		text_literal(&message, "The provider could not be reached, or sent invalid HTTP.");
 	}
 	print_failure(json, kind, text_slice(&message));
 }
 
-/* `failure` is empty when there was an answer. */
-static void answer(struct connection_test *test, struct slice failure)
+/* `failure` is NULL when there was an answer. */
+static void answer(struct connection_test *test, const struct upstream_failure *failure)
 {
 	struct request *request = test->request;
 	struct text json = arena_text(&request->arena, ANSWER_BYTES);
 	bool ok = test->status / 100 == 2;
 
-	if (!json.data) {
+	if (!json.data || (failure && failure->problem)) {
 		request_refuse_memory(request);
 		return;
 	}
@@ -150,7 +147,7 @@ static void answer(struct connection_test *test, struct slice failure)
 	text_literal(&json, ",\"error\":");
 	if (ok)
 		text_literal(&json, "null");
-	else if (failure.size)
+	else if (failure)
 		print_transport_failure(test, &json, failure);
 	else
 		print_provider_error(test, &json);
@@ -158,7 +155,7 @@ static void answer(struct connection_test *test, struct slice failure)
 	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }
 
-static void end(struct connection_test *test, struct slice failure)
+static void end(struct connection_test *test, const struct upstream_failure *failure)
 {
 	struct request *request = test->request;
 
@@ -168,62 +165,46 @@ static void end(struct connection_test *test, struct slice failure)
 	request_release(request);
 }
 
-static void on_head(struct http_call *call)
+static struct connection_test *test_of(struct upstream_call *upstream)
 {
-	((struct connection_test *)call->user)->status = call->head->status;
+	return container_of(upstream, struct connection_test, upstream);
 }
 
-static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
+static void on_data(struct upstream_call *upstream, struct slice data)
 {
-	struct connection_test *test = call->user;
-
-	(void)buffer;
-	text_add(&test->answer, data);
+	text_add(&test_of(upstream)->answer, data);
 }
 
-static void on_end(struct http_call *call)
+static void on_end(struct upstream_call *upstream)
 {
-	end(call->user, SLICE_NONE);
+	test_of(upstream)->status = upstream->head.status;
+	end(test_of(upstream), NULL);
 }
 
-static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	struct connection_test *test = call->user;
-
-	(void)detail;
-	test->error = error;
-	test->status = 0;
-	end(test, slice_of_string(failure_kind_name((enum failure_kind)failure)));
+	end(test_of(upstream), failure);
 }
-
-static const struct http_call_handler handler = {
-	.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
 
 /* ---- from the route ----------------------------------------------------------------------------------------- */
 
-static void start(struct connection_test *test, struct http_origin *origin)
+static void start(struct connection_test *test, unsigned provider)
 {
+	static const struct upstream_handler handler = {.on_data = on_data, .on_end = on_end, .on_failed = on_failed};
 	struct request *request = test->request;
+	const struct upstream_options options = {.handler = &handler,
+		.snapshot = request->shard_snapshot,
+		.provider = {.provider = test->provider, .credential = &test->credential},
+		.provider_index = provider,
+		.lines = text_slice(&test->head),
+		.body = slice_of(test->body.iov_base, test->body.iov_len),
+		.timeouts = {test->provider->connect_ns, TEST_TIMEOUT_NS, TEST_TIMEOUT_NS, TEST_TIMEOUT_NS},
+		.body_bytes_max = request->settings->http.max_body_bytes,
+		.head_bytes_max = HEAD_BYTES};
 
-	if (!origin) {
-		request_refuse_memory(request);
-		return;
-	}
-	test->call = (struct http_call){.handler = &handler,
-		.origin = origin,
-		.request_head = text_slice(&test->head),
-		.body = &test->body,
-		.body_count = test->deployment ? 1 : 0,
-		.timeouts = {.connect_ns = test->provider->connect_ns,
-			.head_ns = TEST_TIMEOUT_NS,
-			.idle_ns = TEST_TIMEOUT_NS,
-			.total_ns = TEST_TIMEOUT_NS},
-		.limits = {HEAD_BYTES, HTTP_HEADERS_MAX, request->settings->http.max_body_bytes},
-		.head = &test->answer_head,
-		.user = test};
 	request_hold(request);
 	test->started_ns = request_now_ns(request);
-	http_call_start(request->worker->client, &test->call);
+	upstream_start(&test->upstream, &options);
 }
 
 static void prepare(struct request *request, const struct connection_settings *connection, unsigned provider)
@@ -266,7 +247,7 @@ static void prepare(struct request *request, const struct connection_settings *c
 		page_refuse(request, 400, SLICE("head_too_long"),
 			SLICE("The request's headers would be too long: shorten the secrets."), SLICE_NONE);
 	else
-		start(test, shard_snapshot_origin(request->shard_snapshot, provider, &test->credential));
+		start(test, provider);
 }
 
 static void admin_connection_test(struct request *request)

@@ -6,14 +6,11 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "core/kconfig.h"
 #include "proto/http/path.h"
-#include "proto/http/proxy.h"
 #include "route/control/endpoints/endpoint_table.h"
-#include "route/control/snapshot/backend_access.h"
 #include "route/serve/mcp_servers/lists.h"
 #include "route/serve/request/page_events.h"
-#include "tls/cause.h"
+#include "route/serve/upstream/upstream.h"
 
 #include <sys/param.h>
 
@@ -107,13 +104,10 @@ static void test_servers(struct request *request, const struct project_settings 
 
 struct probe {
 	struct route_test *test;
-	struct backend_access access;
-	struct http_call http;
-	struct http_head head;
+	struct upstream_call upstream;
 	unsigned status;    /* 0: there was no response */
 	struct slice error; /* NULL data: none */
 	uint64_t latency_ns;
-	bool runs;
 };
 
 struct route_test {
@@ -138,7 +132,7 @@ static void answer_route(const struct route_test *test)
 	json_put_array(&json, "upstreams");
 	for (const struct probe *probe = test->probes; probe < test->probes + test->count; probe++) {
 		json_put_object(&json, NULL);
-		json_put_text(&json, "upstream", probe->access.backend->authority);
+		json_put_text(&json, "upstream", probe->upstream.options.backend->authority);
 		json_put_bool(&json, "ok", !probe->error.data);
 		if (json_put_known(&json, "status", probe->status))
 			text_u64(&json, probe->status);
@@ -161,80 +155,50 @@ static void release(struct route_test *test)
 
 static void end_probe(struct probe *probe, struct slice error)
 {
-	probe->runs = false;
 	probe->error = error;
 	probe->latency_ns = request_now_ns(probe->test->request) - probe->test->started_ns;
 	release(probe->test);
 }
 
 /* Any other status shows a server that works, since the path may be one that it lacks. */
-static void on_head(struct http_call *http)
+static void on_head(struct upstream_call *upstream)
 {
-	struct probe *probe = container_of(http, struct probe, http);
-	unsigned status = probe->status = http->head->status;
+	struct probe *probe = container_of(upstream, struct probe, upstream);
+	unsigned status = probe->status = upstream->head.status;
 
-	http_call_cancel(http);
+	upstream_cancel(upstream);
 	if (status == 401 || status == 403)
 		end_probe(probe, SLICE("it does not accept the route's headers or identity"));
 	else
 		end_probe(probe, status >= 500 && status != 501 ? SLICE("it reports an error of its own") : SLICE_NONE);
 }
 
-static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	struct probe *probe = container_of(http, struct probe, http);
-	struct text cause = arena_text(&probe->test->request->arena, HTTP_PROXY_FAILURE_BYTES);
+	struct probe *probe = container_of(upstream, struct probe, upstream);
+	struct slice cause = arena_copy(&probe->test->request->arena, slice_of_string(failure->cause));
 
-	(void)detail;
-	if (CONFIG(TLS) && http->tls_cause)
-		text_string(&cause, tls_cause_text(http->tls_cause));
-	else if (http->failed_proxy)
-		http_proxy_describe_failure(&cause, http->failed_proxy, error, http->proxy_status);
-	else
-		text_string(&cause, http_failure_name(failure));
-	end_probe(probe, text_or(&cause, SLICE("the request failed")));
+	end_probe(probe, cause.data ? cause : SLICE("the request failed"));
 }
 
-static struct slice write_head(const struct probe *probe)
+static void send_probe(struct route_test *test, struct probe *probe, const struct backend *backend)
 {
-	const struct route_test *test = probe->test;
-	const char *base = probe->access.backend->url->path;
-	struct text head = arena_text(
-		&test->request->arena, 128 + strlen(base) + test->path.size + backend_headers_bytes(&probe->access));
-
-	text_string(&head, test->method);
-	text_char(&head, ' ');
-	text_string(&head, base);
-	text_add(&head, test->path);
-	text_literal(&head, " HTTP/1.1\r\n");
-	backend_add_headers(&probe->access, &head);
-	text_literal(&head, "\r\n");
-	return text_or(&head, SLICE_NONE);
-}
-
-static void send_probe(struct backend_access *access)
-{
-	static const struct http_call_handler handler = {.on_head = on_head, .on_failed = on_failed};
-	struct probe *probe = container_of(access, struct probe, access);
-	const struct route_test *test = probe->test;
+	static const struct upstream_handler handler = {.on_head = on_head, .on_failed = on_failed};
 	const struct upstream_settings *settings = &test->route->upstream;
-	struct slice head = access->problem == BACKEND_READY ? write_head(probe) : SLICE_NONE;
+	const struct upstream_options options = {.handler = &handler,
+		.snapshot = test->request->shard_snapshot,
+		.arena = &test->request->arena,
+		.backend = backend,
+		.method = slice_of_string(test->method),
+		.path = test->path,
+		.lines = SLICE(""),
+		.timeouts = {settings->connect_ns, MIN(settings->timeout_ns, PROBE_TIMEOUT_NS), 0, PROBE_TIMEOUT_NS},
+		.wait_max_ns = PROBE_TIMEOUT_NS,
+		.body_bytes_max = INT64_MAX,
+		.head_bytes_max = HEAD_BYTES};
 
-	if (!head.data) {
-		end_probe(probe,
-			slice_of_string(backend_problem_text(access->problem ? access->problem : BACKEND_NO_MEMORY)));
-		return;
-	}
-	probe->http = (struct http_call){.handler = &handler,
-		.request_head = head,
-		.head_request = strcmp(test->method, "HEAD") == 0,
-		.timeouts = {.connect_ns = settings->connect_ns,
-			.head_ns = MIN(settings->timeout_ns, PROBE_TIMEOUT_NS),
-			.total_ns = PROBE_TIMEOUT_NS},
-		.limits = {HEAD_BYTES, HTTP_HEADERS_MAX, INT64_MAX},
-		.head = &probe->head};
-	backend_aim(access, &probe->http);
-	http_call_start(test->request->worker->client, &probe->http);
+	probe->test = test;
+	upstream_start(&probe->upstream, &options);
 }
 
 /* Nobody would read the result, and a drain would wait for it. */
@@ -244,10 +208,9 @@ static void stop_probes(struct request *request, unsigned status)
 
 	page_broken(request, status);
 	for (struct probe *probe = test->probes; probe < test->probes + test->count; probe++) {
-		if (!probe->runs)
+		if (!upstream_is_running(&probe->upstream))
 			continue;
-		backend_access_cancel(&probe->access);
-		http_call_cancel(&probe->http);
+		upstream_cancel(&probe->upstream);
 		end_probe(probe, SLICE("the test was cancelled"));
 	}
 }
@@ -264,22 +227,9 @@ static void start_probes(struct route_test *test)
 	request->events = &events;
 	request_hold(request);
 	test->started_ns = request_now_ns(request);
-	test->count = group->count;
-	test->holds = group->count + 1;
-	for (unsigned i = 0; i < group->count; i++) {
-		struct probe *probe = &test->probes[i];
-
-		probe->test = test;
-		probe->runs = true;
-		probe->access = (struct backend_access){.snapshot = request->shard_snapshot,
-			.backend = &group->backends[i],
-			.arena = &request->arena,
-			.wait_max_ns = PROBE_TIMEOUT_NS,
-			.ready = send_probe};
-		if (backend_access_open(&probe->access))
-			send_probe(&probe->access);
-	}
-	release(test);
+	test->count = test->holds = group->count;
+	for (unsigned i = 0; i < group->count; i++)
+		send_probe(test, &test->probes[i], &group->backends[i]);
 }
 
 static bool refuse(struct request *request, struct slice code, struct slice param, struct slice message)

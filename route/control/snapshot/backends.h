@@ -1,6 +1,6 @@
 /*
  * A backend is one URL of a project: an MCP server, or one of the upstreams of an HTTP route. A snapshot has the table
- * of all of them, which is read-only but for what is indexed by shard. backend_access.h says how a shard calls one.
+ * of all of them, which is read-only but for what is indexed by shard. backend_address.h says how a shard finds one.
  */
 #ifndef ROUTE_CONTROL_SNAPSHOT_BACKENDS_H
 #define ROUTE_CONTROL_SNAPSHOT_BACKENDS_H

@@ -2,7 +2,7 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
-#include "route/control/snapshot/backend_access.h"
+#include "route/control/snapshot/backend_address.h"
 #include "route/control/snapshot/tls.h"
 #include "route/settings/proxy.h"
 

@@ -18,7 +18,7 @@ struct shard_snapshots {
 	struct resolver *resolver; /* NULL: only literal addresses work */
 	struct list all;           /* the current one last */
 	bool draining;
-	struct backend_host *backend_hosts; /* see backend_access.c */
+	struct backend_host *backend_hosts; /* see backend_address.c */
 	uint32_t backend_queries;           /* names of these that are being resolved */
 };
 

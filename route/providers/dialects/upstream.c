@@ -154,23 +154,18 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 	text_literal(head, "\r\n");
 }
 
-void upstream_head_at(const struct upstream_request *request, const char *method, struct slice path, struct text *head)
+void upstream_add_headers(const struct upstream_request *request, bool has_body, struct text *head)
 {
-	text_string(head, method);
-	text_char(head, ' ');
-	text_add(head, path);
-	text_literal(head, " HTTP/1.1\r\n");
 	add_host(request, head);
 	request->dialect->authorize(request, head);
 	add_line(head, SLICE("Content-Type"), request->content_type);
 	if (request->body_bytes == UPSTREAM_CHUNKED) {
 		text_literal(head, "Transfer-Encoding: chunked\r\n");
-	} else if (strcmp(method, "POST") == 0) {
+	} else if (has_body) {
 		text_literal(head, "Content-Length: ");
 		text_u64(head, request->body_bytes);
 		text_literal(head, "\r\n");
 	}
 	text_literal(head, "Accept: */*\r\nUser-Agent: tollgate/" TOLLGATE_VERSION "\r\n");
 	add_configured(request, head);
-	text_literal(head, "\r\n");
 }

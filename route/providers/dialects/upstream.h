@@ -43,8 +43,8 @@ size_t upstream_configured_bytes(const struct upstream_request *request);
 /* Request line, headers and the empty line. */
 void upstream_head(const struct upstream_request *request, struct text *head);
 
-/* For any method at the whole `path`. A body has a content_type, and is chunked if its length is UPSTREAM_CHUNKED. */
+/* The headers of a request that is no model call. A body has a content_type, and is chunked if its length is UPSTREAM_CHUNKED. */
 #define UPSTREAM_CHUNKED SIZE_MAX
-void upstream_head_at(const struct upstream_request *request, const char *method, struct slice path, struct text *head);
+void upstream_add_headers(const struct upstream_request *request, bool has_body, struct text *head);
 
 #endif

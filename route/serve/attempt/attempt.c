@@ -4,12 +4,10 @@
 #include "route/serve/attempt/token.h"
 #include "route/serve/attempt/trace.h"
 #include "route/serve/attempt/upload.h"
-#include "route/providers/dialects/upstream.h"
+#include "route/serve/upstream/upstream.h"
 
 #include <assert.h>
 #include <errno.h>
-
-enum { ANSWER_HEAD_BYTES_MAX = 65536 };
 
 static const struct http_call_handler http_handler;
 static void catch_up(struct attempt *attempt);
@@ -207,7 +205,8 @@ static bool send_request(struct attempt *attempt)
 		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
 			attempt->candidate->credential),
 		.timeouts = timeouts_of(attempt),
-		.limits = {ANSWER_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, UINT64_MAX}, /* collect.c bounds a whole body */
+		.limits = {UPSTREAM_RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX,
+			UINT64_MAX}, /* collect.c bounds a whole body */
 		.head = &attempt->head,
 		.user = attempt};
 	if (!attempt->http.origin)

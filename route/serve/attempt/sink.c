@@ -5,7 +5,7 @@
 #include "route/serve/attempt/internal.h"
 
 #include "core/kconfig.h"
-#include "proto/http/proxy.h"
+#include "route/serve/upstream/upstream.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -45,29 +45,24 @@ void attempt_fail_size(struct attempt *attempt, enum failure_kind kind, struct s
 		attempt->output_bytes += unread_bytes < UNREAD_BYTES_MAX ? unread_bytes : UNREAD_BYTES_MAX;
 }
 
-static void fail_tls(struct attempt *attempt, enum tls_cause cause)
+static void fail_with_cause(struct attempt *attempt, const char *opening, enum http_failure failure, int error)
 {
-	enum { NAME_BYTES = 64, MESSAGE_BYTES = 256 };
-	struct text name = arena_text(&attempt->request->arena, NAME_BYTES);
-	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
+	struct text message = arena_text(&attempt->request->arena, UPSTREAM_CAUSE_BYTES + 64);
 
-	text_literal(&name, "tls_");
-	text_string(&name, tls_cause_name(cause));
-	text_literal(&message, "No secure connection to the provider: ");
-	text_string(&message, tls_cause_text(cause));
-	text_char(&message, '.');
-	attempt_fail(attempt, FAILURE_TLS, text_or(&message, SLICE_NONE));
-	attempt->failure.name = text_or(&name, SLICE_NONE);
-}
-
-static void fail_proxy(struct attempt *attempt, enum http_failure failure, int error)
-{
-	struct text message = arena_text(&attempt->request->arena, HTTP_PROXY_FAILURE_BYTES + 64);
-
-	text_literal(&message, "The provider could not be reached: ");
-	http_proxy_describe_failure(&message, attempt->http.failed_proxy, error, attempt->http.proxy_status);
+	text_string(&message, opening);
+	upstream_describe_failure(&message, &attempt->http, failure, error);
 	text_char(&message, '.');
 	attempt_fail(attempt, (enum failure_kind)failure, text_or(&message, SLICE_NONE));
+}
+
+static void fail_tls(struct attempt *attempt, int error)
+{
+	struct text name = arena_text(&attempt->request->arena, 64);
+
+	text_literal(&name, "tls_");
+	text_string(&name, tls_cause_name(attempt->http.tls_cause));
+	fail_with_cause(attempt, "No secure connection to the provider: ", HTTP_FAILURE_TLS, error);
+	attempt->failure.name = text_or(&name, SLICE_NONE);
 }
 
 static bool is_out_of_sockets(int error)
@@ -80,9 +75,9 @@ void attempt_fail_http(struct attempt *attempt, enum http_failure failure, int e
 	if (failure == HTTP_FAILURE_CONNECT && is_out_of_sockets(error))
 		attempt_fail(attempt, FAILURE_NO_SOCKET, SLICE_NONE);
 	else if (attempt->http.failed_proxy)
-		fail_proxy(attempt, failure, error);
+		fail_with_cause(attempt, "The provider could not be reached: ", failure, error);
 	else if (CONFIG(TLS) && failure == HTTP_FAILURE_TLS)
-		fail_tls(attempt, attempt->http.tls_cause);
+		fail_tls(attempt, error);
 	else
 		attempt_fail(attempt, (enum failure_kind)failure, SLICE_NONE);
 }

@@ -1,26 +1,19 @@
-/*
- * See token.h. Waiting is rare: it follows a start, a new identity or a 401. So an attempt looks again every few
- * milliseconds, and no message has to find it.
- */
+/* See token.h. */
 #include "route/serve/attempt/token.h"
 
-#include "core/clock.h"
-#include "route/provider_auth/slot.h"
 #include "route/serve/attempt/internal.h"
 
 #include <sys/param.h>
 
-#define LOOK_AGAIN_NS (5 * NS_PER_MS)
-#define WAIT_MAX_NS (10 * NS_PER_S)
-
-/* The token that the provider has rejected in this call; NULL: none. */
-static const struct attempt_token *rejected_before(const struct attempt *attempt)
+/* A token that the provider has rejected in an earlier attempt of the call counts for this one too. */
+static void inherit_rejection(struct attempt *attempt)
 {
-	for (const struct attempt *earlier = attempt->earlier; earlier; earlier = earlier->earlier)
-		if (earlier->candidate->credential == attempt->candidate->credential && earlier->token &&
-			earlier->token->rejected)
-			return earlier->token;
-	return NULL;
+	struct upstream_token *sent = &attempt->token->sent;
+
+	for (const struct attempt *earlier = attempt->earlier; earlier && !sent->rejected_generation;
+		earlier = earlier->earlier)
+		if (earlier->candidate->credential == attempt->candidate->credential && earlier->token)
+			sent->rejected_generation = earlier->token->sent.rejected_generation;
 }
 
 static bool open_token(struct attempt *attempt, timer_expired *again)
@@ -33,15 +26,6 @@ static bool open_token(struct attempt *attempt, timer_expired *again)
 	return true;
 }
 
-static bool is_worth_waiting(const struct attempt *attempt, const struct token_slot *slot, uint64_t now_ns)
-{
-	const struct attempt_token *rejected = rejected_before(attempt);
-
-	if (!token_slot_is_valid(slot, now_ns))
-		return !token_slot_is_down(slot, now_ns);
-	return rejected && atomic_load(&slot->asked) && rejected->generation == atomic_load(&slot->generation);
-}
-
 /* False: the attempt has waited long enough. */
 static bool wait_more(struct attempt *attempt, uint64_t now_ns)
 {
@@ -50,10 +34,10 @@ static bool wait_more(struct attempt *attempt, uint64_t now_ns)
 	if (!token->wait_until_ns)
 		token->wait_until_ns =
 			now_ns +
-			MIN(WAIT_MAX_NS, attempt_time_left_ns(attempt->payload, attempt->candidate->provider) / 2);
+			MIN(TOKEN_WAIT_NS, attempt_time_left_ns(attempt->payload, attempt->candidate->provider) / 2);
 	if (now_ns >= token->wait_until_ns)
 		return false;
-	timer_arm(request_timers(attempt->request), &token->wait, now_ns + LOOK_AGAIN_NS);
+	timer_arm(request_timers(attempt->request), &token->wait, now_ns + UPSTREAM_LOOK_AGAIN_NS);
 	return true;
 }
 
@@ -65,19 +49,6 @@ static bool fail_without_token(struct attempt *attempt)
 	return false;
 }
 
-static bool copy_token(struct attempt *attempt, const struct token_slot *slot)
-{
-	struct attempt_token *token = attempt->token;
-
-	token->wait_until_ns = 0;
-	if (!token->credential || token->generation != atomic_load(&slot->generation)) /* batches share a copy */
-		token->credential =
-			token_slot_read(attempt->candidate->credential, &attempt->request->arena, &token->generation);
-	if (!token->credential)
-		attempt_fail_memory(attempt);
-	return token->credential != NULL;
-}
-
 bool token_take(struct attempt *attempt, timer_expired *again)
 {
 	const struct token_slot *slot = attempt->candidate->credential->slot;
@@ -87,9 +58,16 @@ bool token_take(struct attempt *attempt, timer_expired *again)
 		attempt_fail_memory(attempt);
 		return false;
 	}
-	if (is_worth_waiting(attempt, slot, now_ns) && wait_more(attempt, now_ns))
+	inherit_rejection(attempt);
+	if (upstream_token_is_coming(&attempt->token->sent, slot, now_ns) && wait_more(attempt, now_ns))
 		return false;
-	return token_slot_is_valid(slot, now_ns) ? copy_token(attempt, slot) : fail_without_token(attempt);
+	if (!token_slot_is_valid(slot, now_ns))
+		return fail_without_token(attempt);
+	attempt->token->wait_until_ns = 0;
+	if (upstream_token_read(&attempt->token->sent, attempt->candidate->credential, &attempt->request->arena))
+		return true;
+	attempt_fail_memory(attempt);
+	return false;
 }
 
 /* A call tries one newer token. If there is none, the credential is left out like a fixed key, until there is. */
@@ -99,8 +77,8 @@ void token_rejected(struct attempt *attempt)
 	struct attempt_token *token = attempt->token;
 
 	token->rejected = true;
-	token->excused = !rejected_before(attempt) &&
-			 token_slot_reject(slot, token->generation, attempt->request->worker->shard);
+	inherit_rejection(attempt);
+	token->excused = upstream_token_reject(&token->sent, attempt->request->worker->shard);
 	attempt->failure.try_same_again = token->excused && attempt->options.may_repeat && !attempt->payload->upload;
 	if (!token->excused)
 		atomic_store(&attempt->candidate->option->of->credential->rejected_token, slot);

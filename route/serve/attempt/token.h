@@ -3,11 +3,11 @@
 #define ROUTE_SERVE_ATTEMPT_TOKEN_H
 
 #include "route/serve/attempt/attempt.h"
+#include "route/serve/upstream/token.h"
 
 struct attempt_token {
 	struct attempt *attempt;
-	const struct credential_settings *credential; /* a copy with the token; NULL: there is none yet */
-	uint64_t generation;
+	struct upstream_token sent;
 	struct timer wait;
 	uint64_t wait_until_ns;
 	bool rejected; /* the provider did not accept the token */
@@ -17,7 +17,7 @@ struct attempt_token {
 /* The credential as it is sent. NULL: the provider needs none. */
 static inline const struct credential_settings *attempt_credential(const struct attempt *attempt)
 {
-	return attempt->token ? attempt->token->credential : attempt->candidate->credential;
+	return attempt->token ? attempt->token->sent.credential : attempt->candidate->credential;
 }
 
 /*

@@ -3,5 +3,5 @@ obj-y += create.o intake.o lines.o list.o steps.o upload.o verbs.o waits.o
 # The jobs that see batches through.
 obj-y += booking.o job.o job_record.o result.o poll.o search.o
 # What both use.
-obj-y += errand.o batch_status.o splitter.o
+obj-y += batch_status.o credentials.o splitter.o transfer.o
 test-y += splitter_test

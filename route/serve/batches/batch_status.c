@@ -83,20 +83,20 @@ static bool add_output(struct batch_status *status, struct request *request, str
 	return provider_object_id_is_plain(file->id) && !object.full;
 }
 
-bool batch_status_read(struct batch_status *status, const struct errand *errand)
+bool batch_status_read(struct batch_status *status, const struct transfer *transfer)
 {
-	struct request *request = errand->request;
+	struct request *request = transfer->request;
 	const struct json_parser *json = request->worker->json;
 	struct provider_object *object = &status->object;
 	json_ref expiry;
 	int64_t expires_s;
 
-	if (!errand_parse(errand))
+	if (!transfer_parse(transfer))
 		return false;
 	object->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("id")));
 	object->purpose = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("purpose")));
 	object->object = arena_copy_padded(&request->arena, json_raw(json, 0));
-	object->credential = errand_credential(errand);
+	object->credential = transfer_credential(transfer);
 	expiry = json_member(json, 0, SLICE("expires_at"));
 	if (object->kind == OBJECT_OPENAI_FILE && json_is(json, expiry, JSON_INTEGER) &&
 		json_integer(json, expiry, &expires_s))

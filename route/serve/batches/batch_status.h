@@ -2,7 +2,7 @@
 #ifndef ROUTE_SERVE_BATCHES_BATCH_STATUS_H
 #define ROUTE_SERVE_BATCHES_BATCH_STATUS_H
 
-#include "route/serve/batches/errand.h"
+#include "route/serve/batches/transfer.h"
 
 enum { BATCH_FILES_MAX = 2 };
 
@@ -21,8 +21,8 @@ bool provider_object_id_is_plain(struct slice id);
 bool batch_has_ended(const struct json_parser *json, json_ref batch);
 uint64_t batch_count_requests(const struct json_parser *json, json_ref batch); /* of Anthropic's, in any state */
 
-/* Reads the errand's response. The caller has set the object's owner, kind and job. False: it is no such object. */
-bool batch_status_read(struct batch_status *status, const struct errand *errand);
+/* Reads the transfer's response. The caller has set the object's owner, kind and job. False: it is no such object. */
+bool batch_status_read(struct batch_status *status, const struct transfer *transfer);
 
 int batch_status_save(struct records_work *work, const struct batch_status *status); /* of an object that has its row */
 

@@ -64,7 +64,7 @@ static void fill_receipt(struct poll *poll, const struct result *result, unsigne
 {
 	const struct job_record *record = &poll->job->record;
 	const struct request *request = poll->call.request;
-	const struct deployment_option *option = poll->errand.option;
+	const struct deployment_option *option = poll->transfer.option;
 
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->request_id = request->id;
@@ -170,8 +170,7 @@ static void book_lines(struct poll *poll);
 static void await_commit(struct poll *poll, void (*then)(struct poll *poll))
 {
 	poll->booking->appended = 0;
-	if (poll->errand.running)
-		http_call_pause(&poll->errand.http);
+	upstream_pause(&poll->transfer.upstream, true);
 	poll_store(poll, do_nothing, then);
 }
 
@@ -184,7 +183,7 @@ static enum split next_line(struct poll *poll, struct slice *line)
 
 	do {
 		skipped = booking->skipping;
-		split = splitter_next_line(&booking->lines, !poll->errand.running, line);
+		split = splitter_next_line(&booking->lines, !poll->transfer.running, line);
 		booking->skipping = split == SPLIT_MORE &&
 				    (skipped || line->size > poll->call.request->settings->http.max_body_bytes);
 		if (booking->skipping)
@@ -195,12 +194,12 @@ static enum split next_line(struct poll *poll, struct slice *line)
 
 static void book_lines(struct poll *poll)
 {
-	struct errand *errand = &poll->errand;
+	struct transfer *transfer = &poll->transfer;
 	enum split split = SPLIT_ITEM;
 	struct slice line;
 
-	if (!errand->running && !errand_succeeded(errand)) {
-		poll_fail(poll, errand->cause);
+	if (!transfer->running && !transfer_succeeded(transfer)) {
+		poll_fail(poll, transfer->cause);
 		return;
 	}
 	while (poll->booking->appended < GROUP_RECEIPTS && (split = next_line(poll, &line)) == SPLIT_ITEM) {
@@ -212,14 +211,14 @@ static void book_lines(struct poll *poll)
 	if (split != SPLIT_MORE || poll->pending)
 		await_commit(poll, split == SPLIT_END ? read_next_file : book_lines);
 	else
-		http_call_resume(&errand->http);
+		upstream_pause(&transfer->upstream, false);
 }
 
-static void on_results(struct errand *errand, struct slice piece)
+static void on_results(struct transfer *transfer, struct slice piece)
 {
-	struct poll *poll = container_of(errand, struct poll, errand);
+	struct poll *poll = container_of(transfer, struct poll, transfer);
 
-	if (!splitter_add(&poll->booking->lines, &errand->request->arena, piece))
+	if (!splitter_add(&poll->booking->lines, &transfer->request->arena, piece))
 		poll_fail(poll, "the gateway is out of memory");
 	else if (!poll->pending)
 		book_lines(poll);
@@ -229,7 +228,7 @@ static void read_next_file(struct poll *poll)
 {
 	const struct batch_status *status = &poll->status;
 	unsigned file = poll->booking->next_file++;
-	struct errand_ask ask = {.kind = status->object.kind, .id = status->object.id, .suffix = SLICE("/results")};
+	struct transfer_ask ask = {.kind = status->object.kind, .id = status->object.id, .suffix = SLICE("/results")};
 
 	/* The first file has all that was served. */
 	if ((file || !status->has_results) && poll->booking->count < status->result_count) {
@@ -241,9 +240,9 @@ static void read_next_file(struct poll *poll)
 		return;
 	}
 	if (ask.kind == OBJECT_OPENAI_BATCH)
-		ask = (struct errand_ask){
+		ask = (struct transfer_ask){
 			.kind = OBJECT_OPENAI_FILE, .id = status->files[file].id, .suffix = SLICE("/content")};
-	poll->errand.data = on_results;
+	poll->transfer.data = on_results;
 	poll_ask(poll, ask, book_lines);
 }
 

@@ -21,7 +21,7 @@ struct object_call {
 	unsigned pending; /* messages that are under way */
 	struct records_work work;
 	struct job_message message;
-	struct errand errand;
+	struct transfer transfer;
 	bool begun, asked_provider;
 	/* What it has found. */
 	struct provider_object found;
@@ -76,11 +76,12 @@ enum call_step object_tell_job(
 	struct object_call *call, enum job_event event, const struct ulid *id, object_step *then);
 enum call_step object_fail_store(struct object_call *call);
 
-bool object_ask(struct object_call *call, struct errand_ask ask); /* as errand_start(); its end wakes the call */
+void object_ask(struct object_call *call, struct transfer_ask ask); /* as transfer_start(); its end wakes the call */
 
 /* ---- verbs.c ---- */
 
-/* Looks for the caller's object with call->id. then() begins with object_take_found(), which sets the errand's option.
+/* Looks for the caller's object with call->id. then() begins with object_take_found(), which sets the transfer's
+ * option.
  */
 enum call_step object_look_up(struct object_call *call, object_step *then);
 enum call_step object_take_found(struct object_call *call, enum provider_object_kind kind); /* CALL_NEXT or CALL_FAIL */

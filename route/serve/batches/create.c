@@ -53,7 +53,7 @@ static enum call_step check_key(struct object_call *call)
 
 	if (!subject)
 		return object_fail_memory(call);
-	if (!model || !errand_may_use(request, call->errand.option->provider) ||
+	if (!model || !credentials_may_use(request, call->transfer.option->provider) ||
 		!lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
 			request->key, model))
 		return call_fail(&call->base,
@@ -159,25 +159,26 @@ static enum call_step after_adding(struct object_call *call)
 }
 
 /* 503 and Anthropic's 529 say that the provider has not taken the request on. */
-static bool may_have_created(const struct errand *errand)
+static bool may_have_created(const struct transfer *transfer)
 {
-	return errand->http.handed_over && errand->status / 100 != 4 && errand->status != 503 && errand->status != 529;
+	return transfer->upstream.http.handed_over && transfer->status / 100 != 4 && transfer->status != 503 &&
+	       transfer->status != 529;
 }
 
 static enum call_step take_batch(struct object_call *call)
 {
-	struct errand *errand = &call->errand;
+	struct transfer *transfer = &call->transfer;
 
-	if (errand->running)
+	if (transfer->running)
 		return CALL_WAIT;
 	call->status.object.place = call->status.object.job = call->record.id;
-	if (batch_status_read(&call->status, errand)) {
+	if (batch_status_read(&call->status, transfer)) {
 		call->record.batch_id = call->status.object.id;
 		if (create_encode(call))
 			return object_store(call, add_batch, after_adding);
 	}
-	call->base.error = errand_error(errand);
-	if (may_have_created(errand))
+	call->base.error = transfer_error(transfer);
+	if (may_have_created(transfer))
 		return leave_in_doubt(call);
 	call->row = SLICE_NONE;
 	return object_store(call, write_job_row, withdraw);
@@ -187,7 +188,7 @@ static enum call_step take_batch(struct object_call *call)
 
 static enum call_step ask_provider(struct object_call *call)
 {
-	struct errand *errand = &call->errand;
+	struct transfer *transfer = &call->transfer;
 
 	if (call->work.result < 0) {
 		object_fail_store(call);
@@ -195,10 +196,11 @@ static enum call_step ask_provider(struct object_call *call)
 	}
 	call->then = take_batch;
 	if (!call->intake) {
-		object_ask(call, (struct errand_ask){.method = "POST", .content_type = MEDIA_JSON, .body = call->body});
-	} else if (!errand->running || !errand_write(errand, SLICE("]}")) || !errand_end_body(errand)) {
-		errand_cancel(errand);
-		errand->http.handed_over = false; /* the provider never had all of it */
+		object_ask(
+			call, (struct transfer_ask){.method = "POST", .content_type = MEDIA_JSON, .body = call->body});
+	} else if (!transfer->running || !transfer_write(transfer, SLICE("]}")) || !transfer_end_body(transfer)) {
+		transfer_cancel(transfer);
+		transfer->upstream.http.handed_over = false; /* the provider never had all of it */
 	}
 	return take_batch(call);
 }
@@ -230,7 +232,7 @@ static enum call_step hand_to_job(struct object_call *call)
 	record->key_id = slice_of_string(request->key->id);
 	record->user = call->base.receipt.user;
 	record->tags = call->base.tags_header;
-	record->credential = errand_credential(&call->errand);
+	record->credential = transfer_credential(&call->transfer);
 	if (!create_encode(call))
 		return object_fail_memory(call);
 	return object_tell_job(call, JOB_CREATING, &record->id, after_holding);

@@ -58,7 +58,7 @@ static bool take(struct intake *intake, struct slice piece)
 	intake->received_bytes += piece.size;
 	if (intake->received_bytes > request->settings->http.max_file_bytes)
 		return refuse_size(call);
-	if (before / ERRAND_WINDOW_BYTES != intake->received_bytes / ERRAND_WINDOW_BYTES)
+	if (before / TRANSFER_WINDOW_BYTES != intake->received_bytes / TRANSFER_WINDOW_BYTES)
 		http_restart_body_timeout(request->http);
 	if (intake->form.boundary.data) {
 		if (!form_add(intake, piece) || (intake->ended && !form_end(intake)))
@@ -68,8 +68,8 @@ static bool take(struct intake *intake, struct slice piece)
 		return false;
 	}
 	return body_hold(&call->base, intake->content.text.capacity + intake->written.capacity +
-					      call->errand.upload.filling.capacity +
-					      call->errand.upload.sending.capacity);
+					      call->transfer.upload.filling.capacity +
+					      call->transfer.upload.sending.capacity);
 }
 
 void intake_add(struct object_call *call, struct slice piece, bool last)
@@ -91,8 +91,8 @@ static enum call_step choose_provider(struct object_call *call)
 	struct request *request = call->base.request;
 	struct slice name = request_header(request, SLICE("x-gateway-provider"));
 
-	call->errand.option = errand_choose_option(request, object_dialect(call->kind), name);
-	if (call->errand.option)
+	call->transfer.option = credentials_choose(request, object_dialect(call->kind), name);
+	if (call->transfer.option)
 		return CALL_NEXT;
 	if (name.size)
 		return object_refuse(call, SLICE("unknown_provider"),
@@ -108,18 +108,17 @@ enum call_step intake_connect(struct intake *intake)
 	struct object_call *call = intake->call;
 	const struct http_head *head = &call->base.request->http->head;
 	bool is_form = intake->form.boundary.data != NULL;
-	const struct errand_ask ask = {.method = "POST",
+	const struct transfer_ask ask = {.method = "POST",
 		.content_type = is_form ? http_header(head, SLICE("content-type")) : MEDIA_JSON,
 		.streamed_bytes =
 			intake->mode == INTAKE_PLAIN && head->has_length ? head->content_length : UPSTREAM_CHUNKED};
 
 	if (call->asked_provider)
 		return CALL_NEXT;
-	if (!call->errand.option && choose_provider(call) != CALL_NEXT)
+	if (!call->transfer.option && choose_provider(call) != CALL_NEXT)
 		return CALL_FAIL;
-	if (!object_ask(call, ask))
-		return call_fail(&call->base, errand_error(&call->errand));
-	if (!errand_write(&call->errand, is_form ? text_slice(&intake->form.head) : SLICE("{\"requests\":[")))
+	object_ask(call, ask);
+	if (!transfer_write(&call->transfer, is_form ? text_slice(&intake->form.head) : SLICE("{\"requests\":[")))
 		return object_fail_memory(call);
 	return CALL_NEXT;
 }
@@ -157,16 +156,16 @@ static enum call_step hold_client(struct intake *intake)
 
 static enum call_step pass_plain(struct intake *intake)
 {
-	struct errand *errand = &intake->call->errand;
+	struct transfer *transfer = &intake->call->transfer;
 
 	if (intake_connect(intake) != CALL_NEXT)
 		return CALL_FAIL;
-	if (!errand_write(errand, splitter_rest(&intake->content)))
+	if (!transfer_write(transfer, splitter_rest(&intake->content)))
 		return object_fail_memory(intake->call);
 	splitter_drop(&intake->content);
 	if (intake->ended)
 		return CALL_NEXT;
-	return errand_is_behind(errand) ? hold_client(intake) : await_client(intake);
+	return transfer_is_behind(transfer) ? hold_client(intake) : await_client(intake);
 }
 
 static enum split next_item(struct intake *intake, struct slice *item)
@@ -185,7 +184,7 @@ static enum call_step pass_lines(struct intake *intake)
 	struct slice item;
 
 	while (next == CALL_NEXT && split == SPLIT_ITEM) {
-		if (call->errand.upload.filling.size >= ERRAND_WINDOW_BYTES && errand_is_behind(&call->errand))
+		if (call->transfer.upload.filling.size >= TRANSFER_WINDOW_BYTES && transfer_is_behind(&call->transfer))
 			return hold_client(intake);
 		split = next_item(intake, &item);
 		if (split != SPLIT_ITEM)
@@ -206,7 +205,7 @@ static enum call_step pass_lines(struct intake *intake)
 			SLICE("requests"));
 	if (split == SPLIT_END)
 		return lines_close(intake);
-	return errand_is_behind(&call->errand) ? hold_client(intake) : await_client(intake);
+	return transfer_is_behind(&call->transfer) ? hold_client(intake) : await_client(intake);
 }
 
 enum call_step intake_pump(struct object_call *call)
@@ -214,8 +213,8 @@ enum call_step intake_pump(struct object_call *call)
 	struct intake *intake = call->intake;
 
 	call->then = intake_pump;
-	if (call->asked_provider && !call->errand.running)
-		return call_fail(&call->base, errand_error(&call->errand));
+	if (call->asked_provider && !call->transfer.running)
+		return call_fail(&call->base, transfer_error(&call->transfer));
 	if (intake->form.boundary.data && intake->form.part == FORM_HEAD)
 		return await_client(intake);
 	if (intake->mode == INTAKE_UNDECIDED && !decide(intake))

@@ -40,7 +40,7 @@ struct job {
 struct poll {
 	struct call call; /* for its user and its budgets */
 	struct job *job;
-	struct errand errand;
+	struct transfer transfer;
 	struct batch_status status;
 	struct batch_search *search;
 	struct booking *booking;
@@ -91,7 +91,7 @@ void poll_replied(struct poll *poll); /* to one of its `pending` messages */
 void poll_store(struct poll *poll, int (*work)(struct records_work *work), void (*then)(struct poll *poll));
 void poll_store_record(struct poll *poll, const struct job_record *record, int (*work)(struct records_work *work),
 	void (*then)(struct poll *poll)); /* sets poll->row first */
-void poll_ask(struct poll *poll, struct errand_ask ask, void (*then)(struct poll *poll));
+void poll_ask(struct poll *poll, struct transfer_ask ask, void (*then)(struct poll *poll));
 
 static inline struct poll *poll_of_work(struct records_work *work)
 {

@@ -180,7 +180,7 @@ static enum call_step pass_line(struct intake *intake)
 	const struct line *line = &intake->line;
 	struct text *written = &intake->written;
 
-	call->errand.option = line->option;
+	call->transfer.option = line->option;
 	if (intake_connect(intake) != CALL_NEXT)
 		return CALL_FAIL;
 	if (!arena_text_reserve(&call->base.request->arena, written, iovec_bytes(line->body, line->body_count) + 2))
@@ -189,7 +189,7 @@ static enum call_step pass_line(struct intake *intake)
 	for (char *at = written->data; (at = memchr(at, '\n', (size_t)(written->data + written->size - at)));)
 		*at = ' ';
 	text_string(written, is_file(intake) ? "}\n" : "}");
-	return errand_write(&call->errand, text_slice(written)) ? CALL_NEXT : object_fail_memory(call);
+	return transfer_write(&call->transfer, text_slice(written)) ? CALL_NEXT : object_fail_memory(call);
 }
 
 enum call_step lines_end_one(struct intake *intake)

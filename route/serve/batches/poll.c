@@ -29,7 +29,7 @@ void poll_end(struct poll *poll)
 	struct request *request = poll->call.request;
 
 	poll->stopped = true;
-	errand_cancel(&poll->errand);
+	transfer_cancel(&poll->transfer);
 	timer_disarm(request_timers(request), &poll->timer);
 	timer_init(&poll->timer, free_poll);
 	if (!poll->pending)
@@ -54,7 +54,7 @@ static void say(
 	if (log)
 		log_event(log, level, message, LOG_TEXT("batch", batch_id), LOG_TEXT("workspace", record->workspace),
 			LOG_TEXT("credential", record->credential), LOG_TEXT("cause", slice_of_string(cause)),
-			LOG_INT("status", poll->errand.status));
+			LOG_INT("status", poll->transfer.status));
 }
 
 void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause)
@@ -67,7 +67,7 @@ void poll_fail(struct poll *poll, const char *cause)
 {
 	struct job *job = poll->job;
 
-	errand_cancel(&poll->errand);
+	transfer_cancel(&poll->transfer);
 	if (!poll->pending && poll->call.request->received_wall_ns > ulid_wall_ns(&job->record.id) + GIVE_UP_NS) {
 		poll_give_up(poll, job->record.batch_id, cause);
 		return;
@@ -130,21 +130,20 @@ void poll_drop_job(struct poll *poll)
 	poll_store(poll, remove_row, end_with_job);
 }
 
-static void on_errand_done(struct errand *errand)
+static void on_transfer_done(struct transfer *transfer)
 {
-	struct poll *poll = container_of(errand, struct poll, errand);
+	struct poll *poll = container_of(transfer, struct poll, transfer);
 
 	if (!poll->pending)
 		poll->then(poll);
 }
 
-void poll_ask(struct poll *poll, struct errand_ask ask, void (*then)(struct poll *poll))
+void poll_ask(struct poll *poll, struct transfer_ask ask, void (*then)(struct poll *poll))
 {
 	ask.method = "GET";
 	poll->then = then;
-	poll->errand.done = on_errand_done;
-	if (!errand_start(&poll->errand, &ask))
-		poll_fail(poll, poll->errand.cause);
+	poll->transfer.done = on_transfer_done;
+	transfer_start(&poll->transfer, &ask);
 }
 
 /* ---- asking for the batch ---- */
@@ -156,9 +155,9 @@ static int save_status(struct records_work *work)
 
 static void take_batch(struct poll *poll)
 {
-	if (!batch_status_read(&poll->status, &poll->errand) ||
+	if (!batch_status_read(&poll->status, &poll->transfer) ||
 		!slice_equal(poll->status.object.id, poll->job->record.batch_id))
-		poll_fail(poll, poll->errand.cause);
+		poll_fail(poll, poll->transfer.cause);
 	else
 		poll_store(poll, save_status, poll->status.ended ? booking_start : poll_end);
 }
@@ -168,13 +167,13 @@ static void ask_provider(struct poll *poll)
 	const struct job_record *record = &poll->job->record;
 
 	poll->status.object = (struct provider_object){.owner = record->owner, .kind = record->kind, .job = record->id};
-	poll->errand.option = errand_find_option(poll->call.request, record->credential);
-	if (!poll->errand.option)
+	poll->transfer.option = credentials_find(poll->call.request, record->credential);
+	if (!poll->transfer.option)
 		poll_fail(poll, "no model has its credential any more");
 	else if (!record->batch_id.size)
 		search_start(poll);
 	else
-		poll_ask(poll, (struct errand_ask){.kind = record->kind, .id = record->batch_id}, take_batch);
+		poll_ask(poll, (struct transfer_ask){.kind = record->kind, .id = record->batch_id}, take_batch);
 }
 
 /* ---- the money ---- */
@@ -302,7 +301,7 @@ static struct poll *make_poll(struct job *job)
 	call_init(&poll->call, &kind, request);
 	poll->call.tags_header = tags;
 	poll->job = job;
-	poll->errand.request = request;
+	poll->transfer.request = request;
 	return poll;
 }
 

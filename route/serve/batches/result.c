@@ -107,7 +107,7 @@ static void add_items(const struct poll *poll, const struct price_settings *own,
 		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
 			continue;
 		if (item->kind == USAGE_ITEM_ADVICE)
-			price = price_of_name(request->settings, poll->errand.option->deployment, item->model);
+			price = price_of_name(request->settings, poll->transfer.option->deployment, item->model);
 		cost_add(cost, cost_at(poll, price ? price : own, &item->usage));
 		cost->incomplete |= !price;
 	}

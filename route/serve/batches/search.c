@@ -66,7 +66,7 @@ static bool note_find(struct poll *poll, json_ref batch)
 	if (!find)
 		return false;
 	object.place = poll->job->record.id;
-	object.credential = errand_credential(&poll->errand);
+	object.credential = transfer_credential(&poll->transfer);
 	object.id = arena_copy(&request->arena, chat_member_text(json, batch, SLICE("id")));
 	object.object =
 		arena_copy(&request->arena, object.kind == OBJECT_OPENAI_BATCH ? json_raw(json, batch) : SLICE(""));
@@ -115,7 +115,7 @@ static void sum_lines(struct poll *poll)
 	struct batch_search *search = poll->search;
 	struct slice line;
 
-	while (splitter_next_line(&search->lines, !poll->errand.running, &line) == SPLIT_ITEM) {
+	while (splitter_next_line(&search->lines, !poll->transfer.running, &line) == SPLIT_ITEM) {
 		struct slice custom_id = result_read_id(poll, line);
 
 		search->line_count += custom_id.data != NULL;
@@ -123,13 +123,13 @@ static void sum_lines(struct poll *poll)
 	}
 }
 
-static void on_results(struct errand *errand, struct slice piece)
+static void on_results(struct transfer *transfer, struct slice piece)
 {
-	struct poll *poll = container_of(errand, struct poll, errand);
+	struct poll *poll = container_of(transfer, struct poll, transfer);
 	struct splitter *lines = &poll->search->lines;
 
-	if (splitter_rest(lines).size > errand->request->settings->http.max_body_bytes ||
-		!splitter_add(lines, &errand->request->arena, piece))
+	if (splitter_rest(lines).size > transfer->request->settings->http.max_body_bytes ||
+		!splitter_add(lines, &transfer->request->arena, piece))
 		poll_fail(poll, "a result is too large");
 	else
 		sum_lines(poll);
@@ -144,8 +144,8 @@ static void judge_find(struct poll *poll)
 
 	sum_lines(poll);
 	matches = search->hash_sum == poll->job->record.hash_sum;
-	if (!errand_succeeded(&poll->errand) || search->line_count != poll->job->record.line_count) {
-		poll_fail(poll, poll->errand.cause);
+	if (!transfer_succeeded(&poll->transfer) || search->line_count != poll->job->record.line_count) {
+		poll_fail(poll, poll->transfer.cause);
 	} else if (matches && (search->match || poll->call.request->worker->services->cluster)) {
 		poll_give_up(poll, found->id, "its creation was not confirmed, and this batch may be somebody else's");
 	} else {
@@ -164,9 +164,9 @@ static void read_next_find(struct poll *poll)
 		return;
 	}
 	search->line_count = search->hash_sum = 0;
-	poll->errand.data = on_results;
+	poll->transfer.data = on_results;
 	poll_ask(poll,
-		(struct errand_ask){
+		(struct transfer_ask){
 			.kind = OBJECT_ANTHROPIC_BATCH, .id = search->finds->object.id, .suffix = SLICE("/results")},
 		judge_find);
 }
@@ -222,7 +222,7 @@ static void ask_page(struct poll *poll, struct slice after)
 	if (after.size)
 		text_string(&query, kind == OBJECT_OPENAI_BATCH ? "&after=" : "&after_id=");
 	text_add(&query, after);
-	poll_ask(poll, (struct errand_ask){.kind = kind, .suffix = text_slice(&query)}, take_page);
+	poll_ask(poll, (struct transfer_ask){.kind = kind, .suffix = text_slice(&query)}, take_page);
 }
 
 static void take_page(struct poll *poll)
@@ -230,7 +230,7 @@ static void take_page(struct poll *poll)
 	const struct job_record *record = &poll->job->record;
 	struct request *request = poll->call.request;
 	const struct json_parser *json = request->worker->json;
-	json_ref list = errand_parse(&poll->errand) ? json_member(json, 0, SLICE("data")) : JSON_NONE, batch;
+	json_ref list = transfer_parse(&poll->transfer) ? json_member(json, 0, SLICE("data")) : JSON_NONE, batch;
 	struct slice last = SLICE_NONE;
 	bool sound = json_is(json, list, JSON_ARRAY);
 
@@ -242,7 +242,7 @@ static void take_page(struct poll *poll)
 		sound = !fits(record, json, batch) || note_find(poll, batch);
 	}
 	if (!sound) {
-		poll_fail(poll, poll->errand.cause);
+		poll_fail(poll, poll->transfer.cause);
 	} else if (batch == JSON_NONE && json_is(json, json_member(json, 0, SLICE("has_more")), JSON_TRUE)) {
 		if (provider_object_id_is_plain(last) && ++poll->search->page_count < PAGES_MAX)
 			ask_page(poll, last);

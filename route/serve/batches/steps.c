@@ -61,14 +61,14 @@ static enum call_step accept_head(struct call *base)
 {
 	struct object_call *call = object_call_of(base);
 	struct request *request = base->request;
-	struct errand *errand = &call->errand;
+	struct transfer *transfer = &call->transfer;
 
 	call->status.object = (struct provider_object){.owner = request_object_owner(request), .kind = call->kind};
 	call->id = arena_copy(&request->arena, request->argument);
 	call->origin = origin_of(request);
-	errand->anthropic_version = arena_copy(&request->arena, request_header(request, SLICE("anthropic-version")));
-	errand->anthropic_beta = arena_copy(&request->arena, request_header(request, SLICE("anthropic-beta")));
-	if (!call->id.data || !call->origin.data || !errand->anthropic_version.data || !errand->anthropic_beta.data)
+	transfer->anthropic_version = arena_copy(&request->arena, request_header(request, SLICE("anthropic-version")));
+	transfer->anthropic_beta = arena_copy(&request->arena, request_header(request, SLICE("anthropic-beta")));
+	if (!call->id.data || !call->origin.data || !transfer->anthropic_version.data || !transfer->anthropic_beta.data)
 		return call_refuse_memory(base);
 	if (verb_of(base)->begin == intake_pump)
 		return intake_open(call) ? CALL_NEXT : CALL_REFUSE;
@@ -105,7 +105,7 @@ static enum call_step go_on(struct call *base)
 
 static void cancel(struct call *base)
 {
-	errand_cancel(&object_call_of(base)->errand);
+	transfer_cancel(&object_call_of(base)->transfer);
 }
 
 static enum call_step fail(struct call *base)
@@ -165,7 +165,7 @@ static void settle(struct call *base, struct limit_use *use)
 static void fill_receipt(struct call *base)
 {
 	const struct object_call *call = object_call_of(base);
-	const struct deployment_option *option = call->errand.option;
+	const struct deployment_option *option = call->transfer.option;
 
 	if (base->outcome == OUTCOME_SERVED)
 		base->receipt.reason = call->status.object.id.size ? call->status.object.id : call->found.id;
@@ -250,7 +250,7 @@ static void on_head(struct request *request)
 	}
 	call_init(&call->base, &kind, request);
 	call->kind = kind_of(request);
-	call->errand.request = request;
+	call->transfer.request = request;
 	request->events = &events;
 	call_start(&call->base, CALL_AUTHENTICATE);
 }

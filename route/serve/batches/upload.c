@@ -151,10 +151,10 @@ static enum call_step take_file(struct object_call *call)
 {
 	struct request *request = call->base.request;
 
-	if (call->errand.running)
+	if (call->transfer.running)
 		return CALL_WAIT;
-	if (!batch_status_read(&call->status, &call->errand))
-		return call_fail(&call->base, errand_error(&call->errand));
+	if (!batch_status_read(&call->status, &call->transfer))
+		return call_fail(&call->base, transfer_error(&call->transfer));
 	call->status.object.place = request->id;
 	if (call->intake->mode == INTAKE_LINES) {
 		if (!create_encode(call))
@@ -168,7 +168,8 @@ static enum call_step take_file(struct object_call *call)
 enum call_step upload_finish(struct object_call *call)
 {
 	call->then = take_file;
-	if (!errand_write(&call->errand, text_slice(&call->intake->form.tail)) || !errand_end_body(&call->errand))
+	if (!transfer_write(&call->transfer, text_slice(&call->intake->form.tail)) ||
+		!transfer_end_body(&call->transfer))
 		return object_fail_memory(call);
 	return CALL_WAIT;
 }

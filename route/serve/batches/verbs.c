@@ -49,8 +49,8 @@ enum call_step object_take_found(struct object_call *call, enum provider_object_
 	if (call->work.result < 0)
 		return object_fail_store(call);
 	call->status.object.job = call->found.job;
-	call->errand.option = errand_find_option(call->base.request, call->found.credential);
-	if (!call->errand.option)
+	call->transfer.option = credentials_find(call->base.request, call->found.credential);
+	if (!call->transfer.option)
 		return call_fail(&call->base,
 			api_error_of(410, SLICE("credential_gone"),
 				SLICE("The credential that this is stored under serves no model any more."),
@@ -121,8 +121,8 @@ enum call_step object_serve_json(struct object_call *call, const struct text *js
 static enum call_step ask_then(struct object_call *call, const char *method, struct slice suffix, object_step *then)
 {
 	call->then = then;
-	object_ask(call, (struct errand_ask){.method = method, .id = call->id, .suffix = suffix});
-	return then(call);
+	object_ask(call, (struct transfer_ask){.method = method, .id = call->id, .suffix = suffix});
+	return CALL_WAIT;
 }
 
 static enum call_step serve_status(struct object_call *call)
@@ -146,10 +146,10 @@ static int save_status(struct records_work *work)
 
 static enum call_step take_object(struct object_call *call)
 {
-	if (call->errand.running)
+	if (call->transfer.running)
 		return CALL_WAIT;
-	if (!batch_status_read(&call->status, &call->errand) || !slice_equal(call->status.object.id, call->id))
-		return call_fail(&call->base, errand_error(&call->errand));
+	if (!batch_status_read(&call->status, &call->transfer) || !slice_equal(call->status.object.id, call->id))
+		return call_fail(&call->base, transfer_error(&call->transfer));
 	return object_store(call, save_status, after_saving);
 }
 
@@ -174,18 +174,18 @@ static enum call_step after_deleting(struct object_call *call)
 {
 	if (call->work.result < 0)
 		return object_fail_store(call);
-	if (!errand_parse(&call->errand))
-		return call_fail(&call->base, errand_error(&call->errand));
-	return object_serve_json(call, &call->errand.body);
+	if (!transfer_parse(&call->transfer))
+		return call_fail(&call->base, transfer_error(&call->transfer));
+	return object_serve_json(call, &call->transfer.body);
 }
 
 /* What the provider does not know any more leaves the lists too. */
 static enum call_step take_deletion(struct object_call *call)
 {
-	if (call->errand.running)
+	if (call->transfer.running)
 		return CALL_WAIT;
-	if (!errand_succeeded(&call->errand) && call->errand.status != 404)
-		return call_fail(&call->base, errand_error(&call->errand));
+	if (!transfer_succeeded(&call->transfer) && call->transfer.status != 404)
+		return call_fail(&call->base, transfer_error(&call->transfer));
 	return object_store(call, delete_row, after_deleting);
 }
 
@@ -199,7 +199,7 @@ enum call_step verb_delete(struct object_call *call)
 /* The content is a client's own, so no browser is to show it as a page of the gateway. False: out of memory. */
 static bool begin_download(struct object_call *call)
 {
-	const struct http_head *head = &call->errand.head;
+	const struct http_head *head = &call->transfer.upstream.head;
 	struct slice type = http_header(head, SLICE("content-type"));
 	struct response *response = &call->base.response;
 	struct request *request = call->base.request;
@@ -218,30 +218,29 @@ static bool begin_download(struct object_call *call)
 	return true;
 }
 
-static void on_content(struct errand *errand, struct slice piece)
+static void on_content(struct transfer *transfer, struct slice piece)
 {
-	struct object_call *call = container_of(errand, struct object_call, errand);
+	struct object_call *call = container_of(transfer, struct object_call, transfer);
 
 	if (!begin_download(call))
 		call_interrupt(&call->base, call_refuse_memory(&call->base));
-	else if (!request_write(errand->request, piece))
-		http_call_pause(&errand->http);
+	else if (!request_write(transfer->request, piece))
+		upstream_pause(&transfer->upstream, true);
 }
 
 void download_drained(struct request *request)
 {
 	struct object_call *call = request->handler;
 
-	if (call->errand.running)
-		http_call_resume(&call->errand.http);
+	upstream_pause(&call->transfer.upstream, false);
 }
 
 static enum call_step take_content_end(struct object_call *call)
 {
-	if (call->errand.running)
+	if (call->transfer.running)
 		return CALL_WAIT;
-	if (!errand_succeeded(&call->errand))
-		return call_fail(&call->base, errand_error(&call->errand));
+	if (!transfer_succeeded(&call->transfer))
+		return call_fail(&call->base, transfer_error(&call->transfer));
 	return begin_download(call) ? CALL_NEXT : object_fail_memory(call);
 }
 
@@ -251,7 +250,7 @@ static enum call_step ask_for_content(struct object_call *call)
 
 	if (next != CALL_NEXT)
 		return next;
-	call->errand.data = on_content;
+	call->transfer.data = on_content;
 	return ask_then(call, "GET", call->kind == OBJECT_ANTHROPIC_BATCH ? SLICE("/results") : SLICE("/content"),
 		take_content_end);
 }

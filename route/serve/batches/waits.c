@@ -56,15 +56,15 @@ enum call_step object_tell_job(struct object_call *call, enum job_event event, c
 	return await_reply(call, then);
 }
 
-static void on_errand(struct errand *errand)
+static void on_transfer(struct transfer *transfer)
 {
-	object_wake(container_of(errand, struct object_call, errand));
+	object_wake(container_of(transfer, struct object_call, transfer));
 }
 
-bool object_ask(struct object_call *call, struct errand_ask ask)
+void object_ask(struct object_call *call, struct transfer_ask ask)
 {
 	ask.kind = call->kind;
-	call->errand.done = call->errand.room = on_errand;
+	call->transfer.done = call->transfer.room = on_transfer;
 	call->asked_provider = true;
-	return errand_start(&call->errand, &ask);
+	transfer_start(&call->transfer, &ask);
 }

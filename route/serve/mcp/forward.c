@@ -89,7 +89,7 @@ struct api_error mcp_server_error(
 
 	if (failure == MCP_FAILURE_MEMORY)
 		return api_error_no_memory();
-	message = arena_text(&call->request->arena, 512);
+	message = arena_text(&call->request->arena, 256 + strlen(why));
 	text_literal(&message, "The server '");
 	text_string(&message, server->upstream.name);
 	text_literal(&message, "' failed: ");

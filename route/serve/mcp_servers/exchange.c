@@ -28,8 +28,8 @@ static void note_progress(struct mcp_exchange *exchange)
 	if (exchange->phase != ASKING)
 		return;
 	exchange->report.sent = mcp_transfer_was_sent(transfer);
-	exchange->report.sent_ns = transfer->call.sent_ns;
-	exchange->report.head_received_ns = transfer->call.head_received_ns;
+	exchange->report.sent_ns = transfer->upstream.http.sent_ns;
+	exchange->report.head_received_ns = transfer->upstream.http.head_received_ns;
 }
 
 static void end(struct mcp_exchange *exchange)
@@ -77,7 +77,7 @@ void mcp_exchange_fail(struct mcp_exchange *exchange, enum mcp_failure failure, 
 
 	/* Its tools leave the list as soon as a caller finds it gone. */
 	if (failure == MCP_FAILURE_UNREACHABLE && exchange->ask.caller->key_id &&
-		!mcp_server_cached(server, MCP_TOOLS)->problem)
+		!mcp_server_cached(server, MCP_TOOLS)->failed)
 		mcp_shared_expire_all(server->own->registry, server->shared);
 	mcp_exchange_cancel(exchange);
 	exchange->handler->on_failed(exchange->owner, failure, why);
@@ -129,8 +129,7 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 		outgoing.lines[0] = exchange->ask.headers;
 		outgoing.lines[1] = is_legacy(exchange) ? SLICE_NONE : exchange->ask.param_headers;
 	}
-	outgoing.body =
-		mcp_request_write(exchange->transfer.access.arena, request, outgoing.session.revision, outgoing.id);
+	outgoing.body = mcp_request_write(exchange->transfer.arena, request, outgoing.session.revision, outgoing.id);
 	if (!outgoing.session.id.data)
 		outgoing.body = SLICE_NONE;
 	exchange->phase = phase;
@@ -275,9 +274,7 @@ static void on_end(struct mcp_transfer *transfer, const struct mcp_message *resp
 {
 	struct mcp_exchange *exchange = exchange_of(transfer);
 
-	if (transfer->status == 401 && exchange->refusals++ < REFUSALS_MAX && backend_reject_token(&transfer->access))
-		mcp_transfer_start(transfer, &transfer->outgoing);
-	else if (transfer->status == 401 || transfer->status == 403)
+	if (transfer->status == 401 || transfer->status == 403)
 		mcp_exchange_fail_by_status(exchange);
 	else if (exchange->phase < CHECKING)
 		mcp_handshake_continue(exchange, response);

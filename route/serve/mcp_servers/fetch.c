@@ -3,6 +3,7 @@
 #include "route/serve/mcp_servers/view.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { PAGES_MAX = 1000, CURSOR_BYTES_MAX = 8192, WARNINGS_MAX = 8 };
@@ -105,10 +106,11 @@ static void finish(struct mcp_fetch *fetch, const char *problem)
 		mcp_list_give(result->list);
 		result->list = NULL;
 		result->status = fetch->exchange ? mcp_exchange_report(fetch->exchange)->status : 0;
-		if (mcp_server_cached(server, fetch->kind)->problem != problem)
+		if (strcmp(mcp_server_cached(server, fetch->kind)->problem, problem) != 0)
 			warn(fetch, "an MCP server gave no list", SLICE_NONE, problem);
 	}
-	result->problem = problem;
+	result->failed = problem != NULL;
+	snprintf(result->problem, sizeof(result->problem), "%s", problem ? problem : "");
 	result->finished_ns = mcp_now_ns(server->own);
 	if (problem || result->ttl_ns < MCP_TTL_MIN_NS)
 		result->ttl_ns = MCP_TTL_MIN_NS;

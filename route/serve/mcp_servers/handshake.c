@@ -18,7 +18,7 @@ void mcp_handshake_give_up_claim(struct mcp_exchange *exchange)
 static void use(struct mcp_exchange *exchange, enum mcp_revision revision, struct slice id)
 {
 	exchange->report.session = (struct mcp_server_session){
-		exchange->server->tag, revision, id.size ? arena_copy(exchange->transfer.access.arena, id) : SLICE("")};
+		exchange->server->tag, revision, id.size ? arena_copy(exchange->transfer.arena, id) : SLICE("")};
 }
 
 static void ask_in(struct mcp_exchange *exchange, enum mcp_revision revision, struct slice session_id)

@@ -177,10 +177,10 @@ void mcp_server_print_state(struct request *request, const struct project_settin
 		return;
 	}
 	revision = server->shared->revision;
-	json_put_string(json, "state", !tools->version ? "unknown" : tools->problem ? "down" : "up");
+	json_put_string(json, "state", !tools->version ? "unknown" : tools->failed ? "down" : "up");
 	json_put_text_or_null(
 		json, "revision", revision == MCP_REVISION_UNKNOWN ? SLICE_NONE : mcp_revision_name(revision));
-	json_put_string(json, "error", tools->problem);
+	json_put_string(json, "error", tools->failed ? tools->problem : NULL);
 	if (json_put_known(json, "status", tools->status))
 		text_u64(json, tools->status);
 	if (tools->version)
@@ -188,11 +188,11 @@ void mcp_server_print_state(struct request *request, const struct project_settin
 	else
 		json_put_null(json, "checked_at");
 	if (with_tools)
-		print_tools(tools->problem ? NULL : tools->list, json);
+		print_tools(tools->failed ? NULL : tools->list, json);
 	for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++) {
 		const struct mcp_cached *cached = mcp_server_cached(server, kind);
 
-		if (json_put_known(json, count_names[kind], cached->list && !cached->problem))
+		if (json_put_known(json, count_names[kind], cached->list && !cached->failed))
 			text_u64(json, cached->list->count);
 	}
 }

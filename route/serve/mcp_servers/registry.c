@@ -127,7 +127,7 @@ bool mcp_shared_publish(struct mcp_registry *registry, struct mcp_shared *shared
 	bool is_new = false;
 
 	pthread_mutex_lock(&registry->lock);
-	shared->list_failures += next.problem != NULL;
+	shared->list_failures += next.failed;
 	if (next.started_ns >= cached->started_ns)
 		is_new = replace(cached, &next);
 	shared->lists[kind].version = cached->version;
@@ -163,14 +163,14 @@ static const struct mcp_cached *last_fetch(const struct mcp_shared *shared)
 
 static uint64_t is_up(const struct mcp_shared *shared)
 {
-	return !last_fetch(shared)->problem;
+	return !last_fetch(shared)->failed;
 }
 
 static uint64_t count_tools(const struct mcp_shared *shared)
 {
 	const struct mcp_cached *tools = &shared->lists[MCP_TOOLS].cached;
 
-	return tools->list && !tools->problem ? tools->list->count : 0;
+	return tools->list && !tools->failed ? tools->list->count : 0;
 }
 
 static uint64_t count_sessions(const struct mcp_shared *shared)

@@ -5,6 +5,7 @@
 #include "route/serve/mcp_servers/exchange.h"
 #include "route/serve/mcp_servers/list.h"
 #include "route/serve/mcp_servers/servers.h"
+#include "route/serve/upstream/upstream.h"
 
 #include <pthread.h>
 
@@ -26,8 +27,9 @@ struct mcp_changes {
 struct mcp_cached {
 	uint64_t version;      /* 0: there was none */
 	struct mcp_list *list; /* a reference to the last good one; NULL: none */
-	const char *problem;   /* static; NULL: it succeeded */
-	unsigned status;       /* the HTTP status of a failure; 0: none */
+	bool failed;
+	char problem[UPSTREAM_CAUSE_BYTES]; /* why it failed */
+	unsigned status;                    /* the HTTP status of a failure; 0: none */
 	uint64_t started_ns, finished_ns, ttl_ns;
 	struct mcp_changes changes; /* when it started */
 	uint64_t unseen_changes;    /* announcements after which the list was the same */

@@ -44,7 +44,7 @@ static uint64_t digest_inputs(const struct mcp_stream *stream, const struct mcp_
 			const struct mcp_cached *cached = mcp_server_cached(server, kind);
 
 			digest = mix(digest, (cached->list ? cached->list->digest : 1) + 2 * cached->unseen_changes +
-						     (cached->problem != NULL));
+						     cached->failed);
 		}
 	}
 	return digest;

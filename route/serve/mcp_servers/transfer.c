@@ -16,6 +16,11 @@ static const char too_large[] = "a message is larger than max_response_bytes";
 static const char not_json_rpc[] = "it sent something that is no JSON-RPC message";
 static const char no_memory[] = "out of memory";
 
+static struct mcp_transfer *transfer_of(struct upstream_call *upstream)
+{
+	return container_of(upstream, struct mcp_transfer, upstream);
+}
+
 static struct timers *timers_of(const struct mcp_transfer *transfer)
 {
 	return &transfer->worker->shard->timers;
@@ -26,9 +31,8 @@ void mcp_transfer_stop(struct mcp_transfer *transfer)
 	if (transfer->stopped)
 		*transfer->stopped = true;
 	transfer->stopped = NULL;
-	timer_disarm(timers_of(transfer), &transfer->timer);
-	backend_access_cancel(&transfer->access);
-	http_call_cancel(&transfer->call);
+	timer_disarm(timers_of(transfer), &transfer->linger);
+	upstream_cancel(&transfer->upstream);
 }
 
 static void fail(struct mcp_transfer *transfer, enum mcp_failure failure, const char *why)
@@ -46,7 +50,7 @@ static bool gather(struct mcp_transfer *transfer, struct slice bytes)
 		fail(transfer, MCP_FAILURE_TOO_LARGE, too_large);
 		return false;
 	}
-	if (!arena_text_reserve(transfer->access.arena, &transfer->document, bytes.size + BUFFER_PADDING_BYTES)) {
+	if (!arena_text_reserve(transfer->arena, &transfer->document, bytes.size + BUFFER_PADDING_BYTES)) {
 		fail(transfer, MCP_FAILURE_MEMORY, no_memory);
 		return false;
 	}
@@ -132,7 +136,7 @@ static void note_resumption(struct mcp_transfer *transfer)
 		return;
 	transfer->last_event_id.size = 0;
 	if (fields->id.size <= EVENT_ID_BYTES_MAX && is_visible_ascii(fields->id) &&
-		arena_text_reserve(transfer->access.arena, &transfer->last_event_id, fields->id.size))
+		arena_text_reserve(transfer->arena, &transfer->last_event_id, fields->id.size))
 		text_add(&transfer->last_event_id, fields->id);
 }
 
@@ -152,7 +156,7 @@ static void take_event(struct mcp_transfer *transfer, const struct sse_event *ev
 		fail_to_read(transfer, rc);
 	} else if (is_response(transfer, &message)) {
 		transfer->has_response = true;
-		timer_arm(timers_of(transfer), &transfer->timer, shard_now_ns(transfer->worker->shard) + LINGER_NS);
+		timer_arm(timers_of(transfer), &transfer->linger, shard_now_ns(transfer->worker->shard) + LINGER_NS);
 	} else if (message.kind == MCP_REQUEST || message.kind == MCP_NOTIFICATION) {
 		transfer->handler->on_message(transfer, &message);
 	}
@@ -184,13 +188,13 @@ static void take_events(struct mcp_transfer *transfer, struct slice bytes)
 /* False: it has failed. */
 static bool take_session_id(struct mcp_transfer *transfer)
 {
-	struct slice id = http_header(&transfer->head, SLICE("mcp-session-id"));
+	struct slice id = http_header(&transfer->upstream.head, SLICE("mcp-session-id"));
 
 	if (id.size > MCP_SESSION_ID_BYTES_MAX || !is_visible_ascii(id)) {
 		fail(transfer, MCP_FAILURE_MALFORMED, "its session id is not at most 1024 visible ASCII characters");
 		return false;
 	}
-	transfer->session_id = arena_copy(transfer->access.arena, id);
+	transfer->session_id = arena_copy(transfer->arena, id);
 	if (!transfer->session_id.data) {
 		fail(transfer, MCP_FAILURE_MEMORY, no_memory);
 		return false;
@@ -198,11 +202,11 @@ static bool take_session_id(struct mcp_transfer *transfer)
 	return true;
 }
 
-static void on_head(struct http_call *call)
+static void on_head(struct upstream_call *upstream)
 {
-	struct mcp_transfer *transfer = container_of(call, struct mcp_transfer, call);
+	struct mcp_transfer *transfer = transfer_of(upstream);
 	const struct mcp_request *request = transfer->outgoing.request;
-	const struct http_head *head = &transfer->head;
+	const struct http_head *head = &transfer->upstream.head;
 
 	transfer->status = head->status;
 	if (request && request->method == MCP_INITIALIZE && !take_session_id(transfer))
@@ -212,7 +216,7 @@ static void on_head(struct http_call *call)
 		const struct text pending = transfer->events.pending, joined = transfer->events.joined;
 
 		/* A stream that is resumed again and again keeps its memory. */
-		sse_init_growing(&transfer->events, transfer->access.arena, joined.data, joined.capacity);
+		sse_init_growing(&transfer->events, transfer->arena, joined.data, joined.capacity);
 		transfer->events.pending = text_over(pending.data, pending.capacity);
 		transfer->events.event_max = transfer->message_bytes_max;
 		transfer->events.resumption = &transfer->resumption;
@@ -222,43 +226,55 @@ static void on_head(struct http_call *call)
 	}
 }
 
-static void on_data(struct http_call *call, struct slice data, struct buffer *buffer)
+static void on_data(struct upstream_call *upstream, struct slice data)
 {
-	struct mcp_transfer *transfer = container_of(call, struct mcp_transfer, call);
+	struct mcp_transfer *transfer = transfer_of(upstream);
 
-	(void)buffer;
 	if (transfer->is_stream)
 		take_events(transfer, data);
 	else
 		gather(transfer, data);
 }
 
-static void on_end(struct http_call *call)
+static void on_end(struct upstream_call *upstream)
 {
-	finish(container_of(call, struct mcp_transfer, call));
+	finish(transfer_of(upstream));
 }
 
-static void on_failed(struct http_call *call, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	struct mcp_transfer *transfer = container_of(call, struct mcp_transfer, call);
+	struct mcp_transfer *transfer = transfer_of(upstream);
 
-	(void)error;
-	(void)detail;
-	if (transfer->is_stream && (transfer->has_response || failure == HTTP_FAILURE_TRUNCATED))
+	if (transfer->is_stream && (transfer->has_response || failure->http == HTTP_FAILURE_TRUNCATED))
 		finish(transfer);
-	else if (failure == HTTP_FAILURE_PROTOCOL)
+	else if (failure->problem == UPSTREAM_NO_MEMORY)
+		fail(transfer, MCP_FAILURE_MEMORY, failure->cause);
+	else if (failure->http == HTTP_FAILURE_PROTOCOL)
 		fail(transfer, MCP_FAILURE_MALFORMED, "its response is not HTTP/1.1");
+	else if (failure->problem || failure->http < HTTP_FAILURE_SEND)
+		fail(transfer, MCP_FAILURE_UNREACHABLE, failure->cause);
 	else
-		fail(transfer, failure < HTTP_FAILURE_SEND ? MCP_FAILURE_UNREACHABLE : MCP_FAILURE_BROKEN,
-			http_failure_name(failure));
+		fail(transfer, MCP_FAILURE_BROKEN, failure->cause);
+}
+
+static void on_linger_over(struct timer *timer)
+{
+	finish(container_of(timer, struct mcp_transfer, linger));
 }
 
 /* ---- the request ---- */
 
-static void write_message_headers(const struct mcp_transfer *transfer, struct text *head)
+/* NULL data: out of memory. */
+static struct slice write_headers(struct mcp_transfer *transfer)
 {
 	const struct mcp_outgoing *outgoing = &transfer->outgoing;
+	struct text *head = &transfer->lines;
 
+	head->size = 0;
+	if (!arena_text_reserve(transfer->arena, head,
+		    HEAD_LITERAL_BYTES + mcp_headers_bytes(outgoing->request) + outgoing->session.id.size +
+			    transfer->last_event_id.size + outgoing->lines[0].size + outgoing->lines[1].size))
+		return SLICE_NONE;
 	if (outgoing->method == HTTP_POST) {
 		text_literal(head, "Accept: application/json, text/event-stream\r\nContent-Type: application/json\r\n");
 		header_add_number(head, SLICE("Content-Length: "), outgoing->body.size);
@@ -273,68 +289,32 @@ static void write_message_headers(const struct mcp_transfer *transfer, struct te
 		header_add(head, SLICE("Last-Event-ID: "), text_slice(&transfer->last_event_id));
 	text_add(head, outgoing->lines[0]);
 	text_add(head, outgoing->lines[1]);
+	return text_or(head, SLICE_NONE);
 }
 
-static bool write_head(struct mcp_transfer *transfer)
+static void send_request(struct mcp_transfer *transfer)
 {
-	static const struct slice verbs[] = {[HTTP_GET] = SLICE_INIT("GET "),
-		[HTTP_POST] = SLICE_INIT("POST "),
-		[HTTP_DELETE] = SLICE_INIT("DELETE ")};
+	static const struct upstream_handler handler = {on_head, on_data, NULL, on_end, on_failed};
+	static const struct slice methods[] = {
+		[HTTP_GET] = SLICE_INIT("GET"), [HTTP_POST] = SLICE_INIT("POST"), [HTTP_DELETE] = SLICE_INIT("DELETE")};
 	const struct mcp_outgoing *outgoing = &transfer->outgoing;
-	struct text *head = &transfer->request_head;
+	uint64_t connect_ns = transfer->backend->settings->connect_ns;
+	const struct upstream_options options = {.handler = &handler,
+		.snapshot = transfer->snapshot,
+		.arena = transfer->arena,
+		.backend = transfer->backend,
+		.method = methods[outgoing->method],
+		.path = SLICE(""),
+		.lines = outgoing->body.data ? write_headers(transfer) : SLICE_NONE,
+		.body = outgoing->body,
+		.timeouts = {.connect_ns = connect_ns, .total_ns = transfer->timeout_ns},
+		.wait_max_ns = connect_ns,
+		.body_bytes_max = UINT64_MAX,
+		.head_bytes_max = RESPONSE_HEAD_BYTES_MAX,
+		.once = outgoing->once,
+		.paused = transfer->paused};
 
-	head->size = 0;
-	if (!arena_text_reserve(transfer->access.arena, head,
-		    HEAD_LITERAL_BYTES + transfer->path.size + backend_headers_bytes(&transfer->access) +
-			    mcp_headers_bytes(outgoing->request) + outgoing->session.id.size +
-			    transfer->last_event_id.size + outgoing->lines[0].size + outgoing->lines[1].size))
-		return false;
-	text_add(head, verbs[outgoing->method]);
-	text_add(head, transfer->path);
-	text_literal(head, " HTTP/1.1\r\n");
-	backend_add_headers(&transfer->access, head);
-	write_message_headers(transfer, head);
-	text_literal(head, "\r\n");
-	return !head->full;
-}
-
-static void send_request(struct backend_access *access)
-{
-	static const struct http_call_handler handler = {
-		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_failed = on_failed};
-	struct mcp_transfer *transfer = container_of(access, struct mcp_transfer, access);
-
-	if (access->problem == BACKEND_READY && (!transfer->outgoing.body.data || !write_head(transfer)))
-		access->problem = BACKEND_NO_MEMORY;
-	if (access->problem != BACKEND_READY) {
-		timer_arm(timers_of(transfer), &transfer->timer, shard_now_ns(transfer->worker->shard));
-		return;
-	}
-	transfer->body = iovec_of(transfer->outgoing.body);
-	transfer->call = (struct http_call){.handler = &handler,
-		.request_head = text_slice(&transfer->request_head),
-		.body = &transfer->body,
-		.body_count = transfer->body.iov_len > 0,
-		.timeouts = {.connect_ns = access->wait_max_ns, .total_ns = transfer->timeout_ns},
-		.limits = {RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, UINT64_MAX},
-		.head = &transfer->head,
-		.once = transfer->outgoing.once};
-	backend_aim(access, &transfer->call);
-	http_call_start(transfer->worker->client, &transfer->call);
-	if (transfer->paused)
-		http_call_pause(&transfer->call);
-}
-
-static void on_timer(struct timer *timer)
-{
-	struct mcp_transfer *transfer = container_of(timer, struct mcp_transfer, timer);
-	enum backend_problem problem = transfer->access.problem;
-
-	if (transfer->has_response)
-		finish(transfer);
-	else
-		fail(transfer, problem == BACKEND_NO_MEMORY ? MCP_FAILURE_MEMORY : MCP_FAILURE_UNREACHABLE,
-			backend_problem_text(problem));
+	upstream_start(&transfer->upstream, &options);
 }
 
 void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing *outgoing)
@@ -342,41 +322,32 @@ void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing
 	transfer->outgoing = *outgoing;
 	transfer->status = 0;
 	transfer->document.size = 0;
-	transfer->is_stream = transfer->has_response = transfer->call.handed_over = false;
+	transfer->is_stream = transfer->has_response = false;
 	if (!outgoing->resumes)
 		transfer->last_event_id.size = 0;
-	if (backend_access_open(&transfer->access))
-		send_request(&transfer->access);
+	send_request(transfer);
 }
 
 void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused)
 {
 	transfer->paused = paused;
-	if (transfer->call.active && paused)
-		http_call_pause(&transfer->call);
-	else if (transfer->call.active)
-		http_call_resume(&transfer->call);
+	upstream_pause(&transfer->upstream, paused);
 }
 
 void mcp_transfer_init(struct mcp_transfer *transfer, const struct mcp_server *server, struct arena *arena,
 	const struct mcp_transfer_handler *handler)
 {
-	const struct upstream_settings *upstream = &server->settings->upstream;
-
 	*transfer = (struct mcp_transfer){.handler = handler,
 		.worker = server->own->worker,
+		.arena = arena,
 		.message_bytes_max = server->settings->max_response_bytes,
-		.path = slice_of_string(upstream->urls[0].path),
-		.access = {.snapshot = shard_snapshot_borrow(server->snapshot),
-			.backend = server->backend,
-			.arena = arena,
-			.wait_max_ns = upstream->connect_ns,
-			.ready = send_request}};
-	timer_init(&transfer->timer, on_timer);
+		.snapshot = shard_snapshot_borrow(server->snapshot),
+		.backend = server->backend};
+	timer_init(&transfer->linger, on_linger_over);
 }
 
 void mcp_transfer_close(struct mcp_transfer *transfer)
 {
 	mcp_transfer_stop(transfer);
-	shard_snapshot_give(transfer->access.snapshot);
+	shard_snapshot_give(transfer->snapshot);
 }

@@ -3,13 +3,14 @@
 #define ROUTE_SERVE_MCP_SERVERS_TRANSFER_H
 
 #include "proto/http/sse.h"
-#include "route/control/snapshot/backend_access.h"
 #include "route/serve/mcp_servers/exchange.h"
+#include "route/serve/upstream/upstream.h"
 
 struct mcp_server;
 struct mcp_transfer;
 
-/* Any of these may stop the transfer, start it again, or free it once it is closed. Messages lie in the view. */
+/* Any of these may stop the transfer, start it again, or free it once it is closed. Messages lie in the view,
+ * and `why` lasts only for the callback. */
 struct mcp_transfer_handler {
 	void (*on_events)(struct mcp_transfer *transfer); /* a stream has begun */
 	void (*on_message)(struct mcp_transfer *transfer, const struct mcp_message *message);
@@ -32,6 +33,7 @@ struct mcp_outgoing {
 struct mcp_transfer {
 	const struct mcp_transfer_handler *handler;
 	struct worker *worker;
+	struct arena *arena;
 	uint64_t message_bytes_max, timeout_ns; /* 0: the owner watches the time */
 	/* What the server has said. */
 	unsigned status;
@@ -41,15 +43,13 @@ struct mcp_transfer {
 	uint64_t retry_ms; /* 0: it named none */
 	/* Private. */
 	struct mcp_outgoing outgoing;
-	struct backend_access access;
-	struct slice path;
-	struct http_call call;
-	struct http_head head;
-	struct text request_head;
-	struct iovec body;
+	struct shard_snapshot *snapshot;
+	const struct backend *backend;
+	struct upstream_call upstream;
+	struct text lines; /* of the request's head */
 	struct sse_parser events;
 	struct sse_resumption resumption;
-	struct timer timer;
+	struct timer linger;
 	uint64_t generation; /* of the view, when it held `document` */
 	bool *stopped;       /* tells a loop over events to leave the transfer alone */
 	bool is_stream, has_response, paused;
@@ -68,7 +68,7 @@ void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused);
 /* Whether any byte of the last request may have left. */
 static inline bool mcp_transfer_was_sent(const struct mcp_transfer *transfer)
 {
-	return transfer->call.handed_over;
+	return transfer->upstream.http.handed_over;
 }
 
 #endif

@@ -65,7 +65,7 @@ static void maintain(struct mcp_server *server, enum mcp_list_kind kind)
 	const struct mcp_cached *cached = mcp_server_cached(server, kind);
 	uint64_t ttl_ns = cached->ttl_ns > BACKGROUND_TTL_NS ? cached->ttl_ns : BACKGROUND_TTL_NS;
 
-	if (is_stale(server, kind, cached->problem ? BACKGROUND_RETRY_NS : ttl_ns))
+	if (is_stale(server, kind, cached->failed ? BACKGROUND_RETRY_NS : ttl_ns))
 		mcp_fetch_start(server, kind);
 }
 
@@ -74,7 +74,7 @@ static uint64_t renew(
 	struct mcp_server *server, enum mcp_list_kind kind, uint64_t ttl_ns, uint64_t since_ns, uint64_t patience_ns)
 {
 	const struct mcp_cached *cached = mcp_server_cached(server, kind);
-	bool has_failed_since = cached->problem && cached->finished_ns > since_ns;
+	bool has_failed_since = cached->failed && cached->finished_ns > since_ns;
 	uint64_t started_ns;
 
 	if (has_failed_since || cached->started_ns > since_ns ||
@@ -83,7 +83,7 @@ static uint64_t renew(
 	started_ns = mcp_fetch_start(server, kind);
 	if (!started_ns)
 		return 0;
-	return (started_ns < since_ns ? started_ns : since_ns) + (cached->problem ? SHORT_PATIENCE_NS : patience_ns);
+	return (started_ns < since_ns ? started_ns : since_ns) + (cached->failed ? SHORT_PATIENCE_NS : patience_ns);
 }
 
 static uint64_t later(uint64_t a_ns, uint64_t b_ns)
@@ -232,7 +232,7 @@ void mcp_view_line_up(const struct mcp_view *view, enum mcp_list_kind kind, stru
 		if (!cached)
 			continue;
 		lineup->lists[i] = cached->list;
-		lineup->is_down[i] = cached->problem != NULL;
+		lineup->is_down[i] = cached->failed;
 		lineup->unseen_changes[i] = cached->unseen_changes;
 		end_ns = later(cached->finished_ns + cached->ttl_ns, now_ns);
 		if (end_ns - now_ns < lineup->ttl_ns)

@@ -94,8 +94,7 @@ enum call_step proxy_receive(struct call *base)
 
 static void push(struct proxy_call *call)
 {
-	if (call->attempt.http.active)
-		http_call_push(&call->attempt.http);
+	upstream_push(&call->attempt.upstream);
 	if (call->body.upload.filling.size >= WINDOW_BYTES)
 		http_pause_body(call->base.request->http);
 }

@@ -202,21 +202,6 @@ static void add_forwarded(const struct request *request, struct text *text)
 		header_add(text, SLICE("X-Forwarded-Host: "), host);
 }
 
-static void add_request_line(const struct proxy_call *call, struct slice base, struct text *text)
-{
-	const struct http_head *head = proxy_request_head(call);
-
-	text_add(text, head->method_name);
-	text_literal(text, " ");
-	text_add(text, base);
-	text_add(text, base.size || call->path.size ? call->path : SLICE("/"));
-	if (head->query.size) {
-		text_literal(text, "?");
-		text_add(text, head->query);
-	}
-	text_literal(text, " HTTP/1.1\r\n");
-}
-
 /* RFC 9110, 9.3.1: a server may leave such a body unread, and would then take it for a request that passed no route. */
 static bool has_unexpected_body(const struct proxy_call *call)
 {
@@ -242,25 +227,18 @@ static void add_framing(const struct proxy_call *call, struct text *text)
 		header_add_number(text, SLICE("Content-Length: "), call->body.whole.size);
 }
 
-struct slice proxy_write_request_head(struct proxy_call *call)
+struct slice proxy_write_request_headers(struct proxy_call *call)
 {
 	struct request *request = call->base.request;
 	const struct http_head *head = &request->http->head;
-	const struct backend_access *access = &call->attempt.access;
-	struct slice base = slice_of_string(access->backend->url->path);
-	struct text text =
-		arena_text(&request->arena, OWN_REQUEST_BYTES + base.size + call->path.size + head->query.size +
-						    backend_headers_bytes(access) + lines_bytes(head));
+	struct text text = arena_text(&request->arena, OWN_REQUEST_BYTES + lines_bytes(head));
 
-	add_request_line(call, base, &text);
-	backend_add_headers(access, &text);
 	if (request_is_traced(request))
 		add_trace(request, &text);
 	add_callers_headers(call, &text);
 	add_via(head, &text);
 	add_forwarded(request, &text);
 	add_framing(call, &text);
-	text_literal(&text, "\r\n");
 	return text_or(&text, SLICE_NONE);
 }
 
@@ -297,7 +275,7 @@ static bool take_origin(struct slice *url, const struct backend *backend, struct
 /* A URL below the upstream's base is the project's. Any other path of the upstream must not become the gateway's. */
 static void add_location(const struct proxy_call *call, const struct http_header *header, struct text *text)
 {
-	const struct backend *backend = call->attempt.access.backend;
+	const struct backend *backend = proxy_backend(call);
 	struct slice scheme = backend->url->tls ? SLICE("https:") : SLICE("http:"), path = header->value;
 
 	if (!take_origin(&path, backend, scheme)) {
@@ -339,12 +317,12 @@ static void add_upstreams_header(
 
 static size_t response_bytes(const struct proxy_call *call)
 {
-	const struct http_head *head = &call->attempt.head;
+	const struct http_head *head = &call->attempt.upstream.head;
 	size_t bytes = OWN_RESPONSE_BYTES + lines_bytes(head) + head->header_count * strlen("Upstream-");
 
 	for (unsigned i = 0; i < head->header_count; i++)
 		if (is_location(head->headers[i].name))
-			bytes += strlen("https://") + call->attempt.access.backend->authority.size +
+			bytes += strlen("https://") + proxy_backend(call)->authority.size +
 				 call->base.endpoint->name.size;
 	return bytes;
 }
@@ -353,7 +331,7 @@ static size_t response_bytes(const struct proxy_call *call)
 struct text proxy_write_response_headers(const struct proxy_call *call, const struct header_set *hop_headers)
 {
 	struct request *request = call->base.request;
-	const struct http_head *head = &call->attempt.head;
+	const struct http_head *head = &call->attempt.upstream.head;
 	struct text text = arena_text(&request->arena, response_bytes(call));
 	bool limited;
 

@@ -2,7 +2,7 @@
 #ifndef ROUTE_SERVE_PROXY_INTERNAL_H
 #define ROUTE_SERVE_PROXY_INTERNAL_H
 
-#include "route/control/snapshot/backend_access.h"
+#include "route/serve/upstream/upstream.h"
 #include "route/serve/websocket/client.h"
 
 #define PROXY_PREFIX "/api/"
@@ -21,10 +21,7 @@ struct proxy_body {
 
 /* One request to one upstream. */
 struct proxy_attempt {
-	struct backend_access access;
-	struct http_call http;
-	struct http_head head;
-	struct iovec body;
+	struct upstream_call upstream;
 	uint64_t started_ns;
 	bool counted, probe; /* health_begin() was called and health_end() was not; and what the first returned */
 };
@@ -61,6 +58,11 @@ static inline const struct http_head *proxy_request_head(const struct proxy_call
 	return &call->base.request->http->head;
 }
 
+static inline const struct backend *proxy_backend(const struct proxy_call *call)
+{
+	return call->attempt.upstream.options.backend;
+}
+
 /* ---- steps.c ---- */
 
 /* Ends an open call with base.error from outside its steps, also after its response has begun. */
@@ -77,9 +79,9 @@ enum call_step proxy_refuse_large_body(struct proxy_call *call);
 void proxy_body_piece(struct request *request, struct slice piece);
 void proxy_body_end(struct request *request);
 
-/* ---- upstream.c ---- */
+/* ---- attempts.c ---- */
 
-call_step_function proxy_attempt, proxy_send;
+call_step_function proxy_attempt;
 void proxy_cancel_attempt(struct proxy_call *call);
 
 /* ---- headers.c ---- */
@@ -88,7 +90,7 @@ void proxy_cancel_attempt(struct proxy_call *call);
 bool proxy_find_hop_headers(const struct http_head *head, struct header_set *set);
 
 /* Both have NULL data or are full when out of memory. */
-struct slice proxy_write_request_head(struct proxy_call *call);
+struct slice proxy_write_request_headers(struct proxy_call *call);
 struct text proxy_write_response_headers(const struct proxy_call *call, const struct header_set *hop_headers);
 
 /* ---- response.c ---- */

@@ -29,7 +29,7 @@ static bool upgrade(struct proxy_call *call)
 {
 	struct request *request = call->base.request;
 
-	if (!websocket_is_named(&call->attempt.head)) {
+	if (!websocket_is_named(&call->attempt.upstream.head)) {
 		call->base.error = api_error_of(502, SLICE("upstream_error"),
 			SLICE("The upstream switched to another protocol than WebSocket."), SLICE_NONE);
 		return false;
@@ -37,7 +37,7 @@ static bool upgrade(struct proxy_call *call)
 	proxy_charge(call);
 	call->response.sized = false;
 	call->body.upload.left = UINT64_MAX;
-	call->attempt.http.upload = &call->body.upload;
+	call->attempt.upstream.http.upload = &call->body.upload;
 	call->base.receipt.stream = request->head_sent = true;
 	http_upgrade(request->http, text_slice(&call->base.response.headers));
 	revocation_watch_token(&call->base);
@@ -46,8 +46,8 @@ static bool upgrade(struct proxy_call *call)
 
 bool proxy_response_begin(struct proxy_call *call)
 {
-	const struct http_head *head = &call->attempt.head;
-	bool has_body = !call->attempt.http.head_request && head->status != 204 && head->status != 304;
+	const struct http_head *head = &call->attempt.upstream.head;
+	bool has_body = !call->attempt.upstream.http.head_request && head->status != 204 && head->status != 304;
 	struct header_set hop_headers;
 
 	call->response = (struct proxy_response){head->status, head->has_length, head->content_length, 0};
@@ -88,15 +88,14 @@ void proxy_response_data(struct proxy_call *call, struct slice data)
 	}
 	send_head(call);
 	if (!request_write(request, data))
-		http_call_pause(&call->attempt.http);
+		upstream_pause(&call->attempt.upstream, true);
 }
 
 void proxy_response_drained(struct request *request)
 {
 	struct proxy_call *call = request->handler;
 
-	if (call->attempt.http.active)
-		http_call_resume(&call->attempt.http);
+	upstream_pause(&call->attempt.upstream, false);
 }
 
 enum call_step proxy_settle(struct call *base)

@@ -27,7 +27,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_PRICE]         = {set_price,          NULL,                 TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},
-	[CALL_ATTEMPT]       = {proxy_attempt,      proxy_send,           TO(ATTEMPT) | TO(FAIL)},
+	[CALL_ATTEMPT]       = {proxy_attempt,      NULL,                 0},
 	[CALL_AWAIT]         = {step_wait,          after_await,          TO(ATTEMPT) | TO(FAIL)},
 	[CALL_SETTLE]        = {proxy_settle,       NULL,                 0},
 	[CALL_RECEIPT]       = {step_receipt,       step_go_on,           0},
@@ -62,7 +62,7 @@ static bool is_endless(const struct call *base)
 static void cancel(struct call *base)
 {
 	struct proxy_call *call = proxy_call_of(base);
-	const struct http_call *http = &call->attempt.http;
+	const struct http_call *http = &call->attempt.upstream.http;
 
 	if (base->outcome == OUTCOME_ABANDONED && http->active && http->handed_over && !call->body.upload.left)
 		proxy_charge(call);
@@ -71,7 +71,7 @@ static void cancel(struct call *base)
 
 static void fill_receipt(struct call *base)
 {
-	const struct backend *backend = proxy_call_of(base)->attempt.access.backend;
+	const struct backend *backend = proxy_backend(proxy_call_of(base));
 
 	if (backend)
 		base->receipt.provider = backend->authority;

@@ -1,12 +1,8 @@
 /* From the query of a handshake to an open socket at a provider. The model's deployments are tried in order. */
 #include "route/serve/realtime/session.h"
 
-#include "route/provider_auth/slot.h"
-#include "route/providers/dialects/upstream.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/request/parameters.h"
-
-enum { RESPONSE_HEAD_BYTES_MAX = 65536 };
 
 static const struct api_error no_deployment = {.status = 503,
 	.code = SLICE_INIT("no_deployment"),
@@ -109,9 +105,9 @@ enum call_step session_plan(struct call *call)
 
 /* ---- the provider's events ---- */
 
-static struct realtime_session *session_of_http(struct http_call *http)
+static struct realtime_session *session_of_upstream(struct upstream_call *upstream)
 {
-	return container_of(http, struct realtime_session, provider.http);
+	return container_of(upstream, struct realtime_session, provider.upstream);
 }
 
 /* A deployment counts a session as a call only until its handshake has ended. */
@@ -125,7 +121,7 @@ static void leave_deployment(struct realtime_session *session, enum deployment_o
 
 void session_cancel_connect(struct realtime_session *session)
 {
-	http_call_cancel(&session->provider.http);
+	upstream_cancel(&session->provider.upstream);
 	leave_deployment(session, DEPLOYMENT_ABANDONED);
 }
 
@@ -142,13 +138,14 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 	struct receipt *receipt = &call->receipt;
 	struct text message = arena_text(&call->request->arena, 128 + cause.size);
 
+	session->provider.asked = session->provider.candidate;
 	if (receipt->attempt_count < RECEIPT_ATTEMPTS_MAX)
 		receipt->attempts[receipt->attempt_count++] = (struct receipt_attempt){
 			.provider = slice_of_string(session->provider.candidate->provider->name),
 			.model = slice_of_string(session->model->id),
-			.error = cause,
+			.error = arena_copy(&call->request->arena, cause),
 			.status = (uint16_t)status,
-			.latency_ns = request_now_ns(call->request) - session->provider.http.started_ns};
+			.latency_ns = request_now_ns(call->request) - session->provider.upstream.http.started_ns};
 	text_literal(&message, "The provider did not open the session: ");
 	text_add(&message, cause);
 	if (status) {
@@ -168,23 +165,21 @@ static enum deployment_outcome outcome_of(struct realtime_session *session, unsi
 {
 	const struct credential_settings *credential = session->provider.candidate->credential;
 
-	if (status == 401 && credential && credential->slot) {
-		token_slot_ask(credential->slot, session_request(session)->worker->shard);
+	if (status == 401 && credential && credential->slot)
 		return DEPLOYMENT_ABANDONED;
-	}
 	if (status == 401 || status == 429)
 		return status == 401 ? DEPLOYMENT_REJECTED : DEPLOYMENT_THROTTLED;
 	return status >= 500 || status == 101 ? DEPLOYMENT_FAULT : DEPLOYMENT_ANSWERED;
 }
 
-static void on_head(struct http_call *http)
+static void on_head(struct upstream_call *upstream)
 {
-	struct realtime_session *session = session_of_http(http);
+	struct realtime_session *session = session_of_upstream(upstream);
 	struct provider_socket *provider = &session->provider;
-	unsigned status = http->head->status;
+	unsigned status = upstream->head.status;
 
-	if (status != 101 || !websocket_is_accepted(http->head, slice_of(provider->key, sizeof(provider->key)))) {
-		http_call_cancel(http);
+	if (status != 101 || !websocket_is_accepted(&upstream->head, slice_of(provider->key, sizeof(provider->key)))) {
+		upstream_cancel(upstream);
 		leave_deployment(session, outcome_of(session, status));
 		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status);
 		return;
@@ -193,7 +188,7 @@ static void on_head(struct http_call *http)
 		deployment_call_accepted(&provider->deployment_call, session_request(session)->worker->health);
 	leave_deployment(session, DEPLOYMENT_ANSWERED);
 	if (!client_socket_open(&session->client, HTTP_GET)) {
-		http_call_cancel(http);
+		upstream_cancel(upstream);
 		end_await(session, call_fail(&session->client.call, api_error_no_memory()));
 		return;
 	}
@@ -201,20 +196,19 @@ static void on_head(struct http_call *http)
 	provider_socket_open(session);
 }
 
-static void on_data(struct http_call *http, struct slice bytes, struct buffer *buffer)
+static void on_data(struct upstream_call *upstream, struct slice bytes)
 {
-	(void)buffer;
-	provider_socket_received(session_of_http(http), bytes);
+	provider_socket_received(session_of_upstream(upstream), bytes);
 }
 
-static void on_room(struct http_call *http)
+static void on_room(struct upstream_call *upstream)
 {
-	provider_socket_sent(session_of_http(http));
+	provider_socket_sent(session_of_upstream(upstream));
 }
 
-static void on_end(struct http_call *http)
+static void on_end(struct upstream_call *upstream)
 {
-	struct realtime_session *session = session_of_http(http);
+	struct realtime_session *session = session_of_upstream(upstream);
 
 	provider_socket_drop(session);
 	session_fail(session, api_error_of(502, SLICE("upstream_error"),
@@ -222,18 +216,20 @@ static void on_end(struct http_call *http)
 	session_advance(session);
 }
 
-static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	struct realtime_session *session = session_of_http(http);
+	struct realtime_session *session = session_of_upstream(upstream);
 
-	(void)error;
-	(void)detail;
 	if (session->provider.open) {
-		on_end(http);
-		return;
+		on_end(upstream);
+	} else if (failure->problem) { /* the gateway lacks something, so the candidate is skipped */
+		leave_deployment(session, DEPLOYMENT_ABANDONED);
+		session->provider.candidate = session->provider.asked;
+		end_await(session, CALL_ATTEMPT);
+	} else {
+		leave_deployment(session, DEPLOYMENT_FAULT);
+		fail_attempt(session, slice_of_string(failure->cause), 0);
 	}
-	leave_deployment(session, DEPLOYMENT_FAULT);
-	fail_attempt(session, slice_of_string(http_failure_name(failure)), 0);
 }
 
 /* ---- an attempt ---- */
@@ -254,64 +250,50 @@ static struct slice write_path(struct arena *arena, const struct candidate *cand
 	return text_or(&path, SLICE_NONE);
 }
 
-static struct slice write_head(struct realtime_session *session, const struct credential_settings *credential)
+static struct slice write_headers(struct realtime_session *session)
 {
-	enum { FIXED_BYTES = 256 + WEBSOCKET_HEADERS_BYTES };
 	struct request *request = session_request(session);
 	struct provider_socket *provider = &session->provider;
-	const struct candidate *candidate = provider->candidate;
 	struct rand *rand = &request->worker->shard->rand;
 	const uint64_t nonce[] = {rand_u64(rand), rand_u64(rand)};
-	const struct upstream_request upstream = {.provider = candidate->provider,
-		.credential = credential,
-		.dialect = candidate->dialect,
-		.api = API_REALTIME};
-	struct slice path = write_path(&request->arena, candidate);
-	struct text head =
-		arena_text(&request->arena, FIXED_BYTES + path.size + strlen(candidate->provider->host) +
-						    slice_of_string(credential ? credential->api_key : NULL).size +
-						    upstream_configured_bytes(&upstream));
+	struct text lines = arena_text(&request->arena, WEBSOCKET_HEADERS_BYTES);
 
-	upstream_head_at(&upstream, "GET", path, &head);
-	if (!path.data || head.full)
-		return SLICE_NONE;
-	head.size -= strlen("\r\n");
 	websocket_make_key((const uint8_t *)nonce, provider->key);
-	websocket_add_request_headers(&head, slice_of(provider->key, sizeof(provider->key)));
-	text_literal(&head, "\r\n");
-	return text_or(&head, SLICE_NONE);
+	websocket_add_request_headers(&lines, slice_of(provider->key, sizeof(provider->key)));
+	return text_or(&lines, SLICE_NONE);
+}
+
+static void send_handshake(struct realtime_session *session, const struct candidate *candidate)
+{
+	static const struct upstream_handler handler = {on_head, on_data, on_room, on_end, on_failed};
+	struct request *request = session_request(session);
+	const struct upstream_options options = {.handler = &handler,
+		.snapshot = request->shard_snapshot,
+		.arena = &request->arena,
+		.provider = {candidate->provider, candidate->credential, candidate->dialect, .api = API_REALTIME},
+		.provider_index = candidate->deployment->provider,
+		.method = SLICE("GET"),
+		.path = write_path(&request->arena, candidate),
+		.lines = write_headers(session),
+		.timeouts = {.connect_ns = candidate->provider->connect_ns,
+			.head_ns = candidate->provider->first_token_ns},
+		.wait_max_ns = TOKEN_WAIT_NS,
+		.upgrade = true};
+
+	upstream_start(&session->provider.upstream, &options);
 }
 
 /* False: the candidate is skipped. */
 static bool start_attempt(struct realtime_session *session, const struct candidate *candidate)
 {
-	static const struct http_call_handler handler = {
-		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_room = on_room, .on_failed = on_failed};
-	struct request *request = session_request(session);
-	struct provider_socket *provider = &session->provider;
-	const struct credential_settings *credential = candidate->credential;
-	uint64_t generation;
+	const struct request *request = session_request(session);
 	bool full;
 
-	if (credential && credential->slot &&
-		(!token_slot_is_valid(credential->slot, request_now_ns(request)) ||
-			!(credential = token_slot_read(credential, &request->arena, &generation))))
+	session->provider.candidate = candidate;
+	if (!deployment_call_begin(&session->provider.deployment_call, request->snapshot->deployments,
+		    candidate->option, candidate->last_resort, 0, request->worker->health, &full))
 		return false;
-	provider->candidate = candidate;
-	provider->http = (struct http_call){.handler = &handler,
-		.origin = shard_snapshot_origin(
-			request->shard_snapshot, candidate->deployment->provider, candidate->credential),
-		.request_head = write_head(session, credential),
-		.upgrade = true,
-		.timeouts = {.connect_ns = candidate->provider->connect_ns,
-			.head_ns = candidate->provider->first_token_ns},
-		.limits = {RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, 0},
-		.head = &provider->head};
-	if (!provider->http.origin || !provider->http.request_head.data ||
-		!deployment_call_begin(&provider->deployment_call, request->snapshot->deployments, candidate->option,
-			candidate->last_resort, 0, request->worker->health, &full))
-		return false;
-	http_call_start(request->worker->client, &provider->http);
+	send_handshake(session, candidate);
 	return true;
 }
 

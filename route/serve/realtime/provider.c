@@ -14,7 +14,7 @@ void provider_socket_open(struct realtime_session *session)
 
 	provider->open = true;
 	provider->upload.left = UINT64_MAX;
-	provider->http.upload = &provider->upload;
+	provider->upstream.http.upload = &provider->upload;
 	provider->reader = (struct websocket_reader){
 		.pool = pool_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
 }
@@ -22,7 +22,7 @@ void provider_socket_open(struct realtime_session *session)
 void provider_socket_drop(struct realtime_session *session)
 {
 	session->provider.open = false;
-	http_call_cancel(&session->provider.http);
+	upstream_cancel(&session->provider.upstream);
 }
 
 static void drop_for_memory(struct realtime_session *session)
@@ -58,7 +58,7 @@ static void send_frame(
 	for (unsigned i = 0; i < count; offset += pieces[i++].iov_len)
 		websocket_add_masked(
 			frames, slice_of(pieces[i].iov_base, pieces[i].iov_len), (const uint8_t *)&mask, offset);
-	http_call_push(&provider->http);
+	upstream_push(&provider->upstream);
 }
 
 void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count)
@@ -91,7 +91,7 @@ void provider_socket_sent(struct realtime_session *session)
 
 	if (!upload->filling.size)
 		large_text_free(pool_of(session), &upload->filling);
-	if (!http_call_is_sending(&session->provider.http))
+	if (!http_call_is_sending(&session->provider.upstream.http))
 		large_text_free(pool_of(session), &upload->sending);
 	session_advance(session);
 }
@@ -142,8 +142,8 @@ void provider_socket_read_on(struct realtime_session *session)
 	}
 	if (provider->open && !websocket_keep(&provider->reader))
 		drop_for_memory(session);
-	if (provider->open && provider->http.paused == reads(session))
-		(provider->http.paused ? http_call_resume : http_call_pause)(&provider->http);
+	if (provider->open && provider->upstream.http.paused == reads(session))
+		upstream_pause(&provider->upstream, !reads(session));
 }
 
 void provider_socket_received(struct realtime_session *session, struct slice bytes)

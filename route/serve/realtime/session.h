@@ -11,6 +11,7 @@
 
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
+#include "route/serve/upstream/upstream.h"
 #include "route/serve/websocket/client.h"
 
 enum { PARTS_MAX = 64 }; /* then the client is not read; the provider may begin as many more */
@@ -45,9 +46,9 @@ struct part {
 
 struct provider_socket {
 	const struct candidate *candidate;
+	const struct candidate *asked; /* the last one that failed after it was called; NULL: none */
 	struct deployment_call deployment_call;
-	struct http_call http;
-	struct http_head head;
+	struct upstream_call upstream;
 	struct http_upload upload;
 	struct websocket_reader reader;
 	struct slice held_event; /* goes to the client once `waits_for` has decided */

@@ -4,21 +4,15 @@
  */
 #include "route/serve/proxy/internal.h"
 
-#include "core/clock.h"
-#include "core/kconfig.h"
-#include "proto/http/proxy.h"
-
 #include <assert.h>
 
-enum { RESPONSE_HEAD_BYTES_MAX = 65536, MESSAGE_BYTES = HTTP_PROXY_FAILURE_BYTES + 192 };
-
-#define TOKEN_WAIT_NS (10 * NS_PER_S)
+enum { MESSAGE_BYTES = UPSTREAM_CAUSE_BYTES + 192 };
 
 static_assert((int)ROUTE_UPSTREAMS_MAX <= (int)BALANCE_OPTIONS_MAX, "all upstreams of a route are balanced");
 
-static struct proxy_call *call_of(struct http_call *http)
+static struct proxy_call *call_of(struct upstream_call *upstream)
 {
-	return container_of(http, struct proxy_call, attempt.http);
+	return container_of(upstream, struct proxy_call, attempt.upstream);
 }
 
 static unsigned shard_index(const struct proxy_call *call)
@@ -78,7 +72,7 @@ static bool take_retry(const struct proxy_call *call)
 	struct balance_option options[ROUTE_UPSTREAMS_MAX];
 	unsigned indexes[ROUTE_UPSTREAMS_MAX];
 
-	if (call->attempt.http.handed_over && !is_repeatable(call))
+	if (call->attempt.upstream.http.handed_over && !is_repeatable(call))
 		return false;
 	return call->attempt_count < routing->max_attempts && list_options(call, false, options, indexes) &&
 	       retry_budget_take(&call->upstreams->retry_budgets[shard_index(call)], routing->retry_budget_percent,
@@ -91,7 +85,7 @@ static void end_health(struct proxy_call *call, enum health_outcome outcome)
 {
 	const struct request *request = call->base.request;
 	struct proxy_attempt *attempt = &call->attempt;
-	struct named_health *named = attempt->access.backend->health;
+	struct named_health *named = proxy_backend(call)->health;
 	const struct health_end end = {.outcome = outcome,
 		.probe = attempt->probe,
 		.took_ns = request_now_ns(request) - attempt->started_ns,
@@ -107,8 +101,7 @@ void proxy_cancel_attempt(struct proxy_call *call)
 {
 	if (!call->attempt_count)
 		return;
-	backend_access_cancel(&call->attempt.access);
-	http_call_cancel(&call->attempt.http);
+	upstream_cancel(&call->attempt.upstream);
 	end_health(call, HEALTH_ABANDONED);
 }
 
@@ -118,7 +111,7 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 
 	if (receipt->attempt_count < RECEIPT_ATTEMPTS_MAX)
 		receipt->attempts[receipt->attempt_count++] =
-			(struct receipt_attempt){.provider = call->attempt.access.backend->authority,
+			(struct receipt_attempt){.provider = proxy_backend(call)->authority,
 				.error = error,
 				.status = (uint16_t)status,
 				.latency_ns = request_now_ns(call->base.request) - call->attempt.started_ns};
@@ -126,7 +119,7 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 
 static enum call_step fail(struct proxy_call *call, unsigned status, struct slice cause)
 {
-	bool sent = call->attempt.http.handed_over;
+	bool sent = call->attempt.upstream.http.handed_over;
 	struct text message = arena_text(&call->base.request->arena, MESSAGE_BYTES);
 	struct api_error error = {.status = status, .code = SLICE("upstream_unreachable")};
 
@@ -142,11 +135,10 @@ static enum call_step fail(struct proxy_call *call, unsigned status, struct slic
 	return call_fail(&call->base, error);
 }
 
-/* `cause` lives as long as the call. */
 static enum call_step after_fault(struct proxy_call *call, unsigned status, struct slice cause)
 {
 	end_health(call, HEALTH_FAULT);
-	note_failure(call, cause, 0);
+	note_failure(call, arena_copy(&call->base.request->arena, cause), 0);
 	return !call->response.status && take_retry(call) ? CALL_ATTEMPT : fail(call, status, cause);
 }
 
@@ -171,135 +163,100 @@ static bool retries_status(struct proxy_call *call, unsigned status)
 {
 	if (status != 401)
 		return status >= 502 && status <= 504 && take_retry(call);
-	if (!backend_reject_token(&call->attempt.access) || !is_repeatable(call))
+	if (!call->attempt.upstream.has_newer_token || !is_repeatable(call))
 		return false;
-	call->tried &= ~(1u << (call->attempt.access.backend - call->upstreams->backends));
+	call->tried &= ~(1u << (proxy_backend(call) - call->upstreams->backends));
 	return true;
 }
 
-static void on_head(struct http_call *http)
+static void on_head(struct upstream_call *upstream)
 {
-	struct proxy_call *call = call_of(http);
-	unsigned status = http->head->status;
+	struct proxy_call *call = call_of(upstream);
+	unsigned status = upstream->head.status;
 
 	end_health(call, outcome_of(call, status));
 	if (retries_status(call, status)) {
 		note_failure(call, SLICE("error status"), status);
-		http_call_cancel(http);
+		upstream_cancel(upstream);
 		end_await(call, CALL_ATTEMPT);
 	} else if (!proxy_response_begin(call)) {
-		http_call_cancel(http);
+		upstream_cancel(upstream);
 		end_await(call, CALL_FAIL);
 	}
 }
 
-static void on_data(struct http_call *http, struct slice data, struct buffer *buffer)
+static void on_data(struct upstream_call *upstream, struct slice data)
 {
-	(void)buffer;
-	proxy_response_data(call_of(http), data);
+	proxy_response_data(call_of(upstream), data);
 }
 
-static void on_end(struct http_call *http)
+static void on_end(struct upstream_call *upstream)
 {
-	end_await(call_of(http), CALL_NEXT);
+	end_await(call_of(upstream), CALL_NEXT);
 }
 
-static void on_room(struct http_call *http)
+static void on_room(struct upstream_call *upstream)
 {
-	http_resume_body(call_of(http)->base.request->http);
+	http_resume_body(call_of(upstream)->base.request->http);
 }
 
-static struct slice cause_of(struct proxy_call *call, enum http_failure failure, int error)
+static enum call_step after_failure(struct proxy_call *call, const struct upstream_failure *failure)
 {
-	const struct http_call *http = &call->attempt.http;
-	struct text cause;
+	struct slice cause = slice_of_string(failure->cause);
+	enum upstream_problem problem = failure->problem;
+	bool timed_out = failure->http == HTTP_FAILURE_CONNECT_TIMEOUT || failure->http == HTTP_FAILURE_HEAD_TIMEOUT ||
+			 failure->http == HTTP_FAILURE_IDLE_TIMEOUT;
 
-	if (CONFIG(TLS) && http->tls_cause)
-		return slice_of_string(tls_cause_text(http->tls_cause));
-	if (!http->failed_proxy)
-		return slice_of_string(http_failure_name(failure));
-	cause = arena_text(&call->base.request->arena, HTTP_PROXY_FAILURE_BYTES);
-	http_proxy_describe_failure(&cause, http->failed_proxy, error, http->proxy_status);
-	return text_or(&cause, SLICE("the proxy failed"));
-}
-
-static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)
-{
-	struct proxy_call *call = call_of(http);
-	bool timed_out = failure == HTTP_FAILURE_CONNECT_TIMEOUT || failure == HTTP_FAILURE_HEAD_TIMEOUT ||
-			 failure == HTTP_FAILURE_IDLE_TIMEOUT;
-
-	(void)detail;
-	end_await(call, after_fault(call, timed_out ? 504 : 502, cause_of(call, failure, error)));
-}
-
-/* ---- the steps ---- */
-
-static enum call_step after_problem(struct proxy_call *call, enum backend_problem problem)
-{
-	struct slice cause = slice_of_string(backend_problem_text(problem));
-
-	if (problem == BACKEND_UNRESOLVED || problem == BACKEND_FORBIDDEN)
-		return after_fault(call, 502, cause);
+	if (problem == UPSTREAM_READY || problem == UPSTREAM_UNRESOLVED || problem == UPSTREAM_FORBIDDEN)
+		return after_fault(call, timed_out ? 504 : 502, cause);
 	end_health(call, HEALTH_ABANDONED); /* the gateway itself lacks something */
-	return problem == BACKEND_NO_MEMORY ? call_fail(&call->base, api_error_no_memory()) : fail(call, 502, cause);
+	return problem == UPSTREAM_NO_MEMORY ? call_fail(&call->base, api_error_no_memory()) : fail(call, 502, cause);
 }
 
-enum call_step proxy_send(struct call *base)
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	static const struct http_call_handler handler = {
-		.on_head = on_head, .on_data = on_data, .on_end = on_end, .on_room = on_room, .on_failed = on_failed};
-	struct proxy_call *call = proxy_call_of(base);
-	struct proxy_attempt *attempt = &call->attempt;
-	struct http_call *http = &attempt->http;
-	const struct http_route_settings *route = call->route;
-
-	if (attempt->access.problem != BACKEND_READY)
-		return after_problem(call, attempt->access.problem);
-	http->request_head = proxy_write_request_head(call);
-	if (!http->request_head.data)
-		return after_problem(call, BACKEND_NO_MEMORY);
-	attempt->body = iovec_of(call->body.whole);
-	http->handler = &handler;
-	http->body = &attempt->body;
-	http->body_count = 1;
-	http->upload = call->body.streams ? &call->body.upload : NULL;
-	http->head_request = proxy_request_head(call)->method == HTTP_HEAD;
-	http->upgrade = call->websocket;
-	http->once = !is_repeatable(call);
-	http->timeouts = (struct http_timeouts){.connect_ns = route->upstream.connect_ns,
-		.head_ns = route->upstream.timeout_ns,
-		.idle_ns = route->idle_ns};
-	http->limits = (struct http_limits){RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX, INT64_MAX};
-	http->head = &attempt->head;
-	backend_aim(&attempt->access, http);
-	http_call_start(base->request->worker->client, http);
-	return CALL_NEXT;
+	end_await(call_of(upstream), after_failure(call_of(upstream), failure));
 }
 
-static void on_ready(struct backend_access *access)
+/* ---- the step ---- */
+
+static void send_to(struct proxy_call *call, const struct backend *backend)
 {
-	call_wake(&container_of(access, struct proxy_call, attempt.access)->base, CALL_ATTEMPT);
+	static const struct upstream_handler handler = {on_head, on_data, on_room, on_end, on_failed};
+	struct request *request = call->base.request;
+	const struct upstream_settings *settings = &call->route->upstream;
+	const struct upstream_options options = {.handler = &handler,
+		.snapshot = request->shard_snapshot,
+		.arena = &request->arena,
+		.backend = backend,
+		.method = proxy_request_head(call)->method_name,
+		.path = call->path.size ? call->path : SLICE(""),
+		.query = proxy_request_head(call)->query,
+		.lines = proxy_write_request_headers(call),
+		.body = call->body.whole,
+		.upload = call->body.streams ? &call->body.upload : NULL,
+		.timeouts = {settings->connect_ns, settings->timeout_ns, call->route->idle_ns, 0},
+		.wait_max_ns = settings->credential.identity.given ? TOKEN_WAIT_NS : settings->connect_ns,
+		.body_bytes_max = INT64_MAX,
+		.upgrade = call->websocket,
+		.once = !is_repeatable(call),
+		.owner_repeats = true};
+
+	upstream_start(&call->attempt.upstream, &options);
 }
 
 enum call_step proxy_attempt(struct call *base)
 {
 	struct proxy_call *call = proxy_call_of(base);
 	struct proxy_attempt *attempt = &call->attempt;
-	struct backend_access *access = &attempt->access;
-	struct request *request = base->request;
-	const struct upstream_settings *settings = &call->route->upstream;
+	const struct backend *backend = choose(call);
 
+	assert(!attempt->counted && !call->response.status);
 	if (call->attempt_count++ == 0)
-		retry_budget_request(&call->upstreams->retry_budgets[shard_index(call)], request_now_ns(request));
-	access->snapshot = request->shard_snapshot;
-	access->backend = choose(call);
-	access->arena = &request->arena;
-	access->wait_max_ns = settings->credential.identity.given ? TOKEN_WAIT_NS : settings->connect_ns;
-	access->ready = on_ready;
-	attempt->http.handed_over = false;
-	attempt->started_ns = request_now_ns(request);
-	attempt->probe = health_begin(&access->backend->health->health, request->worker->health);
+		retry_budget_request(&call->upstreams->retry_budgets[shard_index(call)], request_now_ns(base->request));
+	attempt->started_ns = request_now_ns(base->request);
+	attempt->probe = health_begin(&backend->health->health, base->request->worker->health);
 	attempt->counted = true;
-	return backend_access_open(access) ? proxy_send(base) : CALL_WAIT;
+	send_to(call, backend);
+	return CALL_NEXT;
 }

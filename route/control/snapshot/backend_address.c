@@ -1,12 +1,10 @@
 /*
- * See backend_access.h. A shard keeps one host for each origin, over all snapshots. Its name is resolved when a call
- * finds the addresses old, so an unused backend costs no query and no timer. Waiting is rare: an access looks again
- * every few milliseconds, and no message has to find it.
+ * See backend_address.h. A shard keeps one host for each origin, over all snapshots. Its name is resolved when a call
+ * finds the addresses old, so an unused backend costs no query and no timer.
  */
-#include "route/control/snapshot/backend_access.h"
+#include "route/control/snapshot/backend_address.h"
 
 #include "core/clock.h"
-#include "route/provider_auth/slot.h"
 #include "route/settings/projects.h"
 #include "route/settings/proxy.h"
 #include "route/settings/webhook_rule.h"
@@ -16,14 +14,13 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#define LOOK_AGAIN_NS (2 * NS_PER_MS)
 #define STALE_USE_NS (60 * NS_PER_S) /* for so long after their time, addresses serve while new ones are asked for */
 
 struct backend_host {
 	struct backend_host *next;
 	struct http_origin *configured; /* through the proxy that the rules choose; it identifies the host */
 	struct http_origin *origin;     /* the one in use: a proxy is not asked for a loopback address */
-	enum backend_problem problem;
+	enum upstream_problem problem;
 	uint64_t expires_ns;              /* 0: there has been no answer */
 	char tunnel_to[INET6_ADDRSTRLEN]; /* the checked address for the proxy; empty: none */
 	/* While its name is being resolved. */
@@ -89,7 +86,7 @@ static struct backend_host *find_host(const struct shard_snapshot *snapshot, con
 	if (!host)
 		return NULL;
 	host->configured = origin;
-	host->problem = BACKEND_UNRESOLVED;
+	host->problem = UPSTREAM_UNRESOLVED;
 	host->next = snapshot->owner->backend_hosts;
 	snapshot->owner->backend_hosts = host;
 	return host;
@@ -124,11 +121,11 @@ static uint64_t answer_expires_ns(const struct backend_host *host)
 }
 
 /* A name that has no address now keeps those that it had. */
-static void end_resolving(struct backend_host *host, enum backend_problem problem)
+static void end_resolving(struct backend_host *host, enum upstream_problem problem)
 {
 	struct shard_snapshot *snapshot = host->snapshot;
 
-	if (problem != BACKEND_UNRESOLVED || host->problem != BACKEND_READY)
+	if (problem != UPSTREAM_UNRESOLVED || host->problem != UPSTREAM_READY)
 		host->problem = problem;
 	host->expires_ns = answer_expires_ns(host);
 	if (host->expires_ns > host->name_expires_ns)
@@ -143,12 +140,12 @@ static void use_addresses(struct backend_host *host, struct http_origin *origin)
 	const struct resolve_query *query = &host->query;
 
 	if (!origin || query->result != 0 || !query->count) {
-		end_resolving(host, origin ? BACKEND_UNRESOLVED : BACKEND_NO_MEMORY);
+		end_resolving(host, origin ? UPSTREAM_UNRESOLVED : UPSTREAM_NO_MEMORY);
 		return;
 	}
 	host->origin = origin;
 	http_origin_set_addresses(origin, query->addresses, query->count);
-	end_resolving(host, BACKEND_READY);
+	end_resolving(host, UPSTREAM_READY);
 }
 
 /* The next hop is the proxy if there is one, and else the URL's host. */
@@ -169,7 +166,7 @@ static void on_guarded_resolved(struct resolve_query *query)
 	host->name_expires_ns = answer_expires_ns(host);
 	webhook_keep_allowed(host->backend->allow, query);
 	if (!query->count)
-		end_resolving(host, has_address ? BACKEND_FORBIDDEN : BACKEND_UNRESOLVED);
+		end_resolving(host, has_address ? UPSTREAM_FORBIDDEN : UPSTREAM_UNRESOLVED);
 	else if (!proxy)
 		use_addresses(host, host->configured);
 	else if (webhook_choose_tunnel(query, host->tunnel_to))
@@ -194,155 +191,38 @@ static void begin_resolving(struct backend_host *host, struct shard_snapshot *sn
 		resolve(host, backend->url->host, backend->url->port, on_hop_resolved);
 }
 
-static bool awaits_address(const struct backend_access *access, uint64_t now_ns)
+/* ---- for a call ---- */
+
+enum upstream_problem backend_address_open(
+	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
 {
-	struct backend_host *host = access->host;
+	struct backend_host **host = &backend->hosts[snapshot->owner->shard->index];
+
+	if (backend->settings->lacks_secrets)
+		return UPSTREAM_NO_SECRETS;
+	if (backend->url->tls && !backend->issuers)
+		return UPSTREAM_NO_TLS;
+	if (!*host)
+		*host = find_host(snapshot, backend);
+	*address = (struct backend_address){.snapshot = snapshot, .backend = backend, .host = *host};
+	return *host ? UPSTREAM_READY : UPSTREAM_NO_MEMORY;
+}
+
+bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)
+{
+	struct backend_host *host = address->host;
 
 	if (now_ns < host->expires_ns)
 		return false;
 	if (!host->snapshot)
-		begin_resolving(host, access->snapshot, access->backend);
-	return host->snapshot && (host->problem != BACKEND_READY || now_ns >= host->expires_ns + STALE_USE_NS);
+		begin_resolving(host, address->snapshot, address->backend);
+	return host->snapshot && (host->problem != UPSTREAM_READY || now_ns >= host->expires_ns + STALE_USE_NS);
 }
 
-/* ---- tokens ---- */
-
-static const struct credential_settings *identity_of(const struct backend_access *access)
+enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call)
 {
-	const struct credential_settings *credential = &access->backend->settings->credential;
-
-	return credential->identity.given ? credential : NULL;
-}
-
-static bool awaits_token(const struct backend_access *access, uint64_t now_ns)
-{
-	const struct token_slot *slot = access->backend->settings->credential.slot;
-
-	if (!slot)
-		return false;
-	if (!token_slot_is_valid(slot, now_ns))
-		return !token_slot_is_down(slot, now_ns);
-	return access->token_was_rejected && atomic_load(&slot->asked) &&
-	       access->token_generation == atomic_load(&slot->generation);
-}
-
-static enum backend_problem take_token(struct backend_access *access, uint64_t now_ns)
-{
-	const struct credential_settings *credential = identity_of(access);
-
-	access->token = SLICE_NONE;
-	if (!credential)
-		return BACKEND_READY;
-	if (!credential->slot || !token_slot_is_valid(credential->slot, now_ns))
-		return BACKEND_NO_TOKEN;
-	credential = token_slot_read(credential, access->arena, &access->token_generation);
-	if (!credential)
-		return BACKEND_NO_MEMORY;
-	access->token = slice_of_string(credential->api_key);
-	return BACKEND_READY;
-}
-
-bool backend_reject_token(struct backend_access *access)
-{
-	bool first = !access->token_was_rejected;
-
-	access->token_was_rejected = true;
-	return first && access->token.data &&
-	       token_slot_reject(identity_of(access)->slot, access->token_generation, access->snapshot->owner->shard);
-}
-
-/* ---- an access ---- */
-
-/* False: the access waits. */
-static bool decide(struct backend_access *access)
-{
-	struct shard *shard = access->snapshot->owner->shard;
-	uint64_t now_ns = shard_now_ns(shard);
-
-	if ((awaits_address(access, now_ns) || awaits_token(access, now_ns)) && now_ns < access->wait_until_ns) {
-		timer_arm(&shard->timers, &access->wait, now_ns + LOOK_AGAIN_NS);
-		return false;
-	}
-	access->problem = access->host->problem == BACKEND_READY ? take_token(access, now_ns) : access->host->problem;
-	if (access->host->tunnel_to[0]) /* the host's may change while the call connects */
-		memcpy(access->tunnel_to, access->host->tunnel_to, sizeof(access->tunnel_to));
-	else
-		access->tunnel_to[0] = '\0';
-	return true;
-}
-
-static void look_again(struct timer *timer)
-{
-	struct backend_access *access = container_of(timer, struct backend_access, wait);
-
-	if (decide(access))
-		access->ready(access);
-}
-
-bool backend_access_open(struct backend_access *access)
-{
-	const struct backend *backend = access->backend;
-	const struct shard *shard = access->snapshot->owner->shard;
-	struct backend_host **host = &backend->hosts[shard->index];
-
-	if (backend->settings->lacks_secrets) {
-		access->problem = BACKEND_NO_SECRETS;
-		return true;
-	}
-	if (backend->url->tls && !backend->issuers) {
-		access->problem = BACKEND_NO_TLS;
-		return true;
-	}
-	if (!*host)
-		*host = find_host(access->snapshot, backend);
-	access->host = *host;
-	if (!*host) {
-		access->problem = BACKEND_NO_MEMORY;
-		return true;
-	}
-	access->wait_until_ns = shard_now_ns(shard) + access->wait_max_ns;
-	timer_init(&access->wait, look_again);
-	return decide(access);
-}
-
-void backend_access_cancel(struct backend_access *access)
-{
-	if (access->host)
-		timer_disarm(&access->snapshot->owner->shard->timers, &access->wait);
-}
-
-size_t backend_headers_bytes(const struct backend_access *access)
-{
-	return access->backend->header_lines.size + strlen("Authorization: Bearer \r\n") + access->token.size;
-}
-
-void backend_add_headers(const struct backend_access *access, struct text *head)
-{
-	text_add(head, access->backend->header_lines);
-	if (!access->token.data)
-		return;
-	text_literal(head, "Authorization: Bearer ");
-	text_add(head, access->token);
-	text_literal(head, "\r\n");
-}
-
-void backend_aim(const struct backend_access *access, struct http_call *call)
-{
-	call->origin = access->host->origin;
-	call->tunnel_to = access->tunnel_to[0] ? slice_of_string(access->tunnel_to) : SLICE_NONE;
-}
-
-const char *backend_problem_text(enum backend_problem problem)
-{
-	static const char *const texts[] = {
-		[BACKEND_READY] = "it is ready",
-		[BACKEND_UNRESOLVED] = "its name has no address",
-		[BACKEND_FORBIDDEN] = "its address is private and not in webhooks.allow",
-		[BACKEND_NO_TLS] = "the gateway has no trusted CA certificates",
-		[BACKEND_NO_TOKEN] = "its identity has no valid token",
-		[BACKEND_NO_SECRETS] = "the values of its headers have not reached this node",
-		[BACKEND_NO_MEMORY] = "the gateway is out of memory",
-	};
-
-	return texts[problem];
+	memcpy(address->tunnel_to, address->host->tunnel_to, sizeof(address->tunnel_to));
+	call->origin = address->host->origin;
+	call->tunnel_to = address->tunnel_to[0] ? slice_of_string(address->tunnel_to) : SLICE_NONE;
+	return address->host->problem;
 }

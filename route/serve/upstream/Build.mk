@@ -1,0 +1,1 @@
+obj-y += token.o upstream.o
