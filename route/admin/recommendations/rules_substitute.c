@@ -66,9 +66,8 @@ bool substitute_is_open_to(const struct traffic *traffic, const struct caller_tr
 	for (unsigned i = 0; i < other->deployment_count; i++) {
 		const struct provider_settings *at = &settings->providers[other->deployments[i].provider];
 
-		if ((!provider || strcmp(provider, at->name) == 0) && routing_allows_provider(settings, at->name) &&
-			workspace_allows_provider(caller->workspace, at) &&
-			(!caller->key || key_allows_provider(NULL, caller->key, at->name)))
+		if ((!provider || strcmp(provider, at->name) == 0) &&
+			provider_verdict(&settings->routing.more, caller->workspace, caller->key, at) == VERDICT_CHOSEN)
 			return true;
 	}
 	return false;

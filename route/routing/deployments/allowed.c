@@ -186,33 +186,26 @@ bool lists_allow_every_model(
 	       lists_none(&settings->routing.more.allowed_models, &settings->routing.more.blocked_models);
 }
 
-bool routing_allows_provider(const struct settings *settings, const char *name)
+static bool lists_admit(const struct strings *allowed, const struct strings *blocked, const char *name)
 {
-	const struct routing_features *routing = &settings->routing.more;
-
-	return (!routing->allowed_providers.count || is_among(&routing->allowed_providers, name)) &&
-	       !is_among(&routing->blocked_providers, name);
+	return (!allowed->count || is_among(allowed, name)) && !is_among(blocked, name);
 }
 
 static bool preferences_allow_provider(const struct routing_preferences *routing, const char *name)
 {
-	return (!routing->allowed_providers.count || is_among(&routing->allowed_providers, name)) &&
-	       !is_among(&routing->blocked_providers, name);
+	return lists_admit(&routing->allowed_providers, &routing->blocked_providers, name);
 }
 
-bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name)
+enum receipt_verdict provider_verdict(const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key,
+	const struct provider_settings *provider)
 {
-	return preferences_allow_provider(&key->routing, name) &&
-	       (!workspace || preferences_allow_provider(&workspace->routing, name));
-}
-
-bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider)
-{
-	if (!workspace)
-		return true;
-	if (workspace->residency && (!provider->region || strcmp(workspace->residency, provider->region) != 0))
-		return false;
-	return preferences_allow_provider(&workspace->routing, provider->name);
+	if ((routing && !lists_admit(&routing->allowed_providers, &routing->blocked_providers, provider->name)) ||
+		(workspace && !preferences_allow_provider(&workspace->routing, provider->name)) ||
+		(key && !preferences_allow_provider(&key->routing, provider->name)))
+		return VERDICT_NOT_ALLOWED;
+	return provider_is_resident(provider, workspace ? workspace->residency : NULL) ? VERDICT_CHOSEN
+										       : VERDICT_RESIDENCY;
 }
 
 static void override(struct routing_defaults *defaults, const struct routing_preferences *own)

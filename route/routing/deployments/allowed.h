@@ -5,6 +5,7 @@
 #include "core/glob.h"
 #include "core/slice.h"
 #include "route/routing/deployments/model_index.h"
+#include "store/receipt.h"
 
 /* Checks the key's `models` and its preferences. A list may use any of a model's names. */
 bool key_allows_model(
@@ -27,11 +28,18 @@ bool list_entry_is_idle(const struct model_index *index, const char *entry);
 /* Reports each entry of a configuration that matches no model, at most 20. */
 void lists_review(const struct settings *settings, void (*say)(void *context, const char *line), void *context);
 
-bool key_allows_provider(const struct workspace_settings *workspace, const struct key_settings *key, const char *name);
-bool workspace_allows_provider(const struct workspace_settings *workspace, const struct provider_settings *provider);
+/*
+ * Whether a caller may use a provider: VERDICT_CHOSEN, VERDICT_NOT_ALLOWED by a list, or else VERDICT_RESIDENCY. Each
+ * of the first three that is NULL restricts nothing.
+ */
+enum receipt_verdict provider_verdict(const struct routing_features *routing,
+	const struct workspace_settings *workspace, const struct key_settings *key,
+	const struct provider_settings *provider);
 
-/* What routing.allowed_providers and routing.blocked_providers leave in use. */
-bool routing_allows_provider(const struct settings *settings, const char *name);
+static inline bool provider_is_resident(const struct provider_settings *provider, const char *residency /* or NULL */)
+{
+	return !residency || (provider->region && strcmp(residency, provider->region) == 0);
+}
 
 /* Whether no list of the key, its workspace or the gateway could keep it from a model. */
 bool lists_allow_every_model(

@@ -2,6 +2,7 @@
 #include "route/provider_auth/slot.h"
 #include "route/routing/deployments/plan.h"
 
+#include "route/routing/deployments/allowed.h"
 #include "route/routing/deployments/affinity.h"
 #include "route/routing/deployments/rejection.h"
 
@@ -38,7 +39,7 @@ static enum receipt_verdict judge_settings(
 
 	if (!dialect || !dialect_path(dialect, r->api))
 		return VERDICT_NO_CAPABILITY;
-	if (r->residency && (!provider->region || strcmp(r->residency, provider->region) != 0))
+	if (!provider_is_resident(provider, r->residency))
 		return VERDICT_RESIDENCY;
 	if (r->provider_ranks && r->provider_ranks[option->deployment->provider] == PLAN_PROVIDER_EXCLUDED)
 		return VERDICT_EXCLUDED;

@@ -47,11 +47,8 @@ static bool is_open_at(const struct request *request, const struct deployment_op
 
 bool credentials_may_use(const struct request *request, const struct provider_settings *provider)
 {
-	const char *residency = request->workspace ? request->workspace->residency : NULL;
-
-	return routing_allows_provider(request->settings, provider->name) &&
-	       key_allows_provider(request->workspace, request->key, provider->name) &&
-	       (!residency || (provider->region && strcmp(residency, provider->region) == 0));
+	return provider_verdict(&request->settings->routing.more, request->workspace, request->key, provider) ==
+	       VERDICT_CHOSEN;
 }
 
 const struct deployment_option *credentials_choose(

@@ -38,12 +38,9 @@ static enum call_step find_model(struct realtime_session *session)
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
 	const struct request *request = context;
-	const char *name = candidate->provider->name;
 
-	return routing_allows_provider(request->settings, name) &&
-			       key_allows_provider(request->workspace, request->key, name)
-		       ? VERDICT_CHOSEN
-		       : VERDICT_NOT_ALLOWED;
+	return provider_verdict(
+		&request->settings->routing.more, request->workspace, request->key, candidate->provider);
 }
 
 static struct api_error error_of_empty_plan(const struct plan *plan)

@@ -197,7 +197,9 @@ static void test_routing(void **state)
 		assert_int_equal(lists_allow_model(index, &settings.routing.more, NULL, NULL,
 			 &(struct model_settings){.id = (char[]){"a/b"}}), rows[i].model);
 		model_index_free(index);
-		assert_int_equal(routing_allows_provider(&settings, rows[i].name), rows[i].provider);
+		assert_int_equal(provider_verdict(&settings.routing.more, NULL, NULL,
+					 &(struct provider_settings){.name = (char *)rows[i].name}),
+			rows[i].provider ? VERDICT_CHOSEN : VERDICT_NOT_ALLOWED);
 	}
 }
 

@@ -210,9 +210,9 @@ static const struct provider_settings *allowed_provider(const struct request *re
 
 	for (const struct provider_settings *p = settings->providers;
 		p < settings->providers + settings->provider_count; p++)
-		if (slice_equal(slice_of_string(p->name), name) && routing_allows_provider(settings, p->name) &&
-			workspace_allows_provider(request->workspace, p) &&
-			key_allows_provider(request->workspace, request->key, p->name))
+		if (slice_equal(slice_of_string(p->name), name) &&
+			provider_verdict(&settings->routing.more, request->workspace, request->key, p) ==
+				VERDICT_CHOSEN)
 			return p;
 	return NULL;
 }

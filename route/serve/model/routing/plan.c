@@ -86,11 +86,11 @@ static enum call_step rank_providers(struct model_call *call)
 	if (!ranks)
 		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < settings->provider_count; i++) {
-		const char *name = settings->providers[i].name;
+		const struct provider_settings *provider = &settings->providers[i];
 
-		ranks[i] = hinted_rank(call, exclude, prefer, name);
-		if (!routing_allows_provider(settings, name) ||
-			!key_allows_provider(call->request->workspace, call->request->key, name))
+		ranks[i] = hinted_rank(call, exclude, prefer, provider->name);
+		if (provider_verdict(&settings->routing.more, call->request->workspace, call->request->key, provider) ==
+			VERDICT_NOT_ALLOWED)
 			ranks[i] = PLAN_PROVIDER_EXCLUDED;
 	}
 	call->body.survey.provider_ranks = ranks;
@@ -263,7 +263,7 @@ static bool is_shared(const struct request *request, const struct candidate *can
 		if (other->built_in && !request->snapshot->default_has_keys)
 			continue;
 		if (strcmp(other->id, request->key->workspace) != 0 &&
-			workspace_allows_provider(other, candidate->provider))
+			provider_verdict(NULL, other, NULL, candidate->provider) == VERDICT_CHOSEN)
 			return true;
 	}
 	return false;

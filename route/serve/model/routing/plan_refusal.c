@@ -94,7 +94,8 @@ static bool preferences_exclude(const struct model_call *call)
 	const struct settings *settings = call->request->settings;
 
 	for (unsigned i = 0; i < settings->provider_count; i++)
-		if (!key_allows_provider(call->request->workspace, call->request->key, settings->providers[i].name))
+		if (provider_verdict(NULL, call->request->workspace, call->request->key, &settings->providers[i]) ==
+			VERDICT_NOT_ALLOWED)
 			return true;
 	return false;
 }
