@@ -342,12 +342,10 @@ static void prepare_post(struct source *source, enum document which)
 		.keeps_answer = true,
 		.done = on_response};
 	url_split(text_slice(&url), &post->url); /* both were checked when they were read */
-	text_string(&head, slice_starts_with(post->url.path, SLICE("/")) ? "GET " : "GET /");
-	text_add(&head, post->url.path);
-	text_literal(&head, " HTTP/1.1\r\nAccept: application/json\r\n");
+	post_begin_head(&head, "GET", post->url.path);
+	text_literal(&head, "Accept: application/json\r\n");
 	post_end_head(post, &head);
 	assert(!url.full && !head.full);
-	post->head = text_slice(&head);
 }
 
 static void ask(struct source *source, enum document which)

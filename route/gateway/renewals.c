@@ -153,19 +153,15 @@ static void on_response(struct post *post)
 	go_on(renewal);
 }
 
-static struct slice write_head(struct renewal *renewal)
+static void write_head(struct renewal *renewal)
 {
 	const struct token_exchange_request *request = &renewal->exchange.request;
 	struct text head = token_exchange_text(&renewal->exchange,
 		HEAD_FRAME_BYTES + request->url.path.size + request->url.host.size + request->headers.size);
 
-	text_string(&head, request->method);
-	text_char(&head, ' ');
-	text_add(&head, request->url.path);
-	text_literal(&head, " HTTP/1.1\r\n");
+	post_begin_head(&head, request->method, request->url.path);
 	text_add(&head, text_slice(&request->headers));
 	post_end_head(&renewal->post, &head);
-	return text_slice(&head);
 }
 
 /* False: the token exchange has failed. */
@@ -185,7 +181,7 @@ static bool send_request(struct renewal *renewal)
 		.timeout_ns = REQUEST_TIMEOUT_NS,
 		.keeps_answer = true,
 		.done = on_response};
-	renewal->post.head = write_head(renewal);
+	write_head(renewal);
 	renewal->asked_ns = shard_now_ns(thread_of(renewal));
 	if (renewal->exchange.state == TOKEN_EXCHANGE_ASKS && post_start(&renewal->post))
 		return true;

@@ -10,13 +10,23 @@
 
 enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
 
-void post_end_head(const struct post *post, struct text *head)
+void post_begin_head(struct text *head, const char *method, struct slice target)
+{
+	text_string(head, method);
+	text_string(head, slice_starts_with(target, SLICE("/")) ? " " : " /");
+	text_add(head, target);
+	text_literal(head, " HTTP/1.1\r\n");
+}
+
+bool post_end_head(struct post *post, struct text *head)
 {
 	text_literal(head, "Host: ");
 	url_add_authority(&post->url, head);
 	text_literal(head, "\r\nUser-Agent: tollgate\r\nContent-Length: ");
 	text_u64(head, post->body.size);
 	text_literal(head, "\r\n\r\n");
+	post->head = text_slice(head);
+	return !head->full;
 }
 
 static void fail(struct post *post, const char *failure)

@@ -38,8 +38,12 @@ struct post {
 	char tunnel_to[INET6_ADDRSTRLEN], proxy_failure[HTTP_PROXY_FAILURE_BYTES];
 };
 
-/* Appends the header lines Host, User-Agent and Content-Length, and the empty line. */
-void post_end_head(const struct post *post, struct text *head);
+/*
+ * The owner writes its own header lines between these two. The second adds Host, User-Agent and Content-Length for the
+ * post's URL and body, and sets post->head. False: the head does not fit.
+ */
+void post_begin_head(struct text *head, const char *method, struct slice target);
+bool post_end_head(struct post *post, struct text *head);
 
 /* False: post->failure says why, and done() does not follow. Otherwise done() may run before this returns. */
 bool post_start(struct post *post);

@@ -124,9 +124,8 @@ bool webhook_write_head(struct post *post, const struct snapshot *snapshot, cons
 
 	if (!is_signed)
 		return false;
-	text_literal(&head, "POST ");
-	text_add(&head, post->url.path.size ? post->url.path : SLICE("/"));
-	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/json\r\nX-Tollgate-Signature: sha256=");
+	post_begin_head(&head, "POST", post->url.path);
+	text_literal(&head, "Content-Type: application/json\r\nX-Tollgate-Signature: sha256=");
 	text_add(&head, slice_of(signature, sizeof(signature)));
 	text_literal(&head, "\r\n");
 	for (unsigned i = 0; hook && i < hook->header_count; i++) {
@@ -135,9 +134,7 @@ bool webhook_write_head(struct post *post, const struct snapshot *snapshot, cons
 		text_string(&head, hook->headers[i].value);
 		text_literal(&head, "\r\n");
 	}
-	post_end_head(post, &head);
-	post->head = text_slice(&head);
-	return !head.full;
+	return post_end_head(post, &head);
 }
 
 /* ---- the call, and the next ---- */

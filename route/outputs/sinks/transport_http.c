@@ -41,7 +41,6 @@ static void send_lines(struct transport *transport, struct slice lines)
 	http->post.body = lines;
 	post_end_head(&http->post, &head);
 	assert(!head.full);
-	http->post.head = text_slice(&head);
 	if (!post_start(&http->post))
 		on_posted(&http->post);
 }
@@ -67,9 +66,8 @@ static void start_head(struct http_transport *http, const char *authorization)
 	struct text *head = &http->head_start;
 
 	*head = text_over(http->head, sizeof(http->head));
-	text_string(head, slice_starts_with(http->post.url.path, SLICE("/")) ? "POST " : "POST /");
-	text_add(head, http->post.url.path);
-	text_literal(head, " HTTP/1.1\r\nContent-Type: application/x-ndjson\r\n");
+	post_begin_head(head, "POST", http->post.url.path);
+	text_literal(head, "Content-Type: application/x-ndjson\r\n");
 	if (!authorization)
 		return;
 	text_literal(head, "Authorization: ");

@@ -195,22 +195,22 @@ static struct slice base_path(struct slice path)
 static void write_head(struct exporter *exporter)
 {
 	const struct export_target *target = exporter->target;
-	struct text head = text_over(exporter->head, sizeof(exporter->head));
+	char memory[2 * TEXT_BYTES];
+	struct text head = text_over(exporter->head, sizeof(exporter->head)), url = text_over(memory, sizeof(memory));
 	struct slice query = target->url.path, path = slice_cut(&query, '?');
 
 	exporter->post.url = target->url;
 	exporter->post.issuers = target->issuers;
 	exporter->post.trust = slice_of_string(target->trust);
-	text_literal(&head, "POST ");
-	text_add(&head, base_path(path));
-	text_string(&head, paths[exporter->signal]);
-	text_string(&head, query.size ? "?" : "");
-	text_add(&head, query);
-	text_literal(&head, " HTTP/1.1\r\nContent-Type: application/x-protobuf\r\n");
+	text_add(&url, base_path(path));
+	text_string(&url, paths[exporter->signal]);
+	text_string(&url, query.size ? "?" : "");
+	text_add(&url, query);
+	post_begin_head(&head, "POST", text_slice(&url));
+	text_literal(&head, "Content-Type: application/x-protobuf\r\n");
 	text_add(&head, text_slice(&target->headers));
 	post_end_head(&exporter->post, &head);
-	assert(!head.full);
-	exporter->post.head = text_slice(&head);
+	assert(!url.full && !head.full);
 }
 
 /* ---- sending ---- */
