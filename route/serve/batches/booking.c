@@ -8,6 +8,7 @@
 
 #include "route/serve/batches/splitter.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum {
@@ -44,6 +45,7 @@ static bool mark_booked(struct booking *booking, uint64_t hash)
 {
 	size_t at = hash % booking->capacity;
 
+	assert(booking->count < booking->capacity);
 	while (booking->booked[at] && booking->booked[at] != hash)
 		at = (at + 1) % booking->capacity;
 	if (booking->booked[at] || booking->count + 1 == booking->capacity)
@@ -103,6 +105,8 @@ static bool append(struct poll *poll, unsigned model)
 	uint64_t accounts[LIMIT_BUDGETS_MAX];
 	int result;
 
+	assert(booking->appended <= GROUP_RECEIPTS && model < poll->job->record.model_count);
+	assert(nusd >= 0);
 	*ticket = (struct booking_ticket){{.shard = worker->shard, .done = on_durable}, poll};
 	booking->receipt.accounts = limit_subject_accounts(subject, accounts);
 	if (!store_writable(worker->services->store))

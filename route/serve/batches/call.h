@@ -11,6 +11,7 @@
 struct object_call;
 typedef enum call_step object_step(struct object_call *call);
 
+/* It lies in its request's arena. Each pending message and a running transfer hold that request. */
 struct object_call {
 	struct call base;
 	enum provider_object_kind kind;

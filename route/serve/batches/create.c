@@ -10,6 +10,8 @@
 
 #include "route/routing/deployments/allowed.h"
 
+#include <assert.h>
+
 struct reservation_part {
 	struct object_call *call;
 	struct limit_subject subject;
@@ -224,6 +226,7 @@ static enum call_step hand_to_job(struct object_call *call)
 	const struct request *request = call->base.request;
 	struct job_record *record = &call->record;
 
+	assert(!call->pending);
 	record->id = ulid_make(&request->worker->shard->rand, shard_wall_ns(request->worker->shard));
 	record->owner = call->status.object.owner;
 	record->kind = call->kind;
@@ -266,6 +269,7 @@ static struct reservation_part *make_part(struct object_call *call)
 
 	if (!subject || !part)
 		return NULL;
+	assert(call->part_count < JOB_MODELS_MAX);
 	part->call = call;
 	part->subject = *subject;
 	part->subject.scope_count = 0;

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/serve/batches/batches.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -28,6 +29,7 @@ static void on_due(struct timer *timer)
 {
 	struct job *job = container_of(timer, struct job, timer);
 
+	assert(!job->poll && !job->creating);
 	job->hurried = false;
 	if (job->shard->poll_count < POLLS_MAX && poll_start(job))
 		job->shard->poll_count++;
@@ -52,6 +54,7 @@ static void end_job(struct job *job)
 
 void job_poll_ended(struct job *job)
 {
+	assert(job->poll && job->shard->poll_count > 0);
 	job->poll = NULL;
 	job->shard->poll_count--;
 	job->wait_ns = MIN(job->wait_ns + job->wait_ns / 2, WAIT_MAX_NS);
@@ -70,6 +73,7 @@ bool job_set_row(struct job *job, struct slice row)
 		free(memory);
 		return false;
 	}
+	assert(!job->memory || record.model_count == job->record.model_count);
 	free(job->memory);
 	job->memory = memory;
 	job->record = record;
@@ -136,8 +140,10 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 	if (message->event == JOB_CREATING) {
 		job = create_job(jobs, message);
 	} else if (job && message->event == JOB_REFUSED) {
+		assert(job->creating && !job->poll);
 		end_job(job);
 	} else if (job && message->event == JOB_SENT) {
+		assert(job->creating);
 		job_set_row(job, message->row); /* without memory, it searches for its batch */
 		job->creating = false;
 		plan_poll(job, job->wait_ns);

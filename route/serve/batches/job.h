@@ -22,6 +22,7 @@ struct job_shard {
 	bool paused, stopped;
 };
 
+/* Creating, then waiting for its timer and polling in turn, until it has ended. job.c frees it after its last poll. */
 struct job {
 	struct list link;
 	struct job_shard *shard;
@@ -37,6 +38,7 @@ struct job {
 	struct limit_hold holds[]; /* by model */
 };
 
+/* It runs until it is `stopped`, and lies in its request's arena. A timer lets that go once nothing is `pending`. */
 struct poll {
 	struct call call; /* for its user and its budgets */
 	struct job *job;

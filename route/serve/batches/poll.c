@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "route/metering/limits/user.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 #define GIVE_UP_NS (7 * NS_PER_DAY)
@@ -19,6 +20,7 @@ static void free_poll(struct timer *timer)
 {
 	struct poll *poll = container_of(timer, struct poll, timer);
 
+	assert(poll->stopped && !poll->pending && !poll->transfer.running);
 	booking_free(poll->booking);
 	job_poll_ended(poll->job);
 	request_release(poll->call.request);
@@ -38,6 +40,7 @@ void poll_end(struct poll *poll)
 
 void poll_replied(struct poll *poll)
 {
+	assert(poll->pending > 0);
 	poll->pending--;
 	if (poll->stopped)
 		poll_end(poll);

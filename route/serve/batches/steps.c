@@ -4,6 +4,7 @@
 #include "route/serve/batches/intake.h"
 #include "route/serve/model/routing/provider_objects.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <stdlib.h>
 
@@ -210,6 +211,7 @@ static void on_freed(struct request *request)
 {
 	struct object_call *call = request->handler;
 
+	assert(!call->pending && !call->transfer.running);
 	if (call->intake)
 		line_end(&call->intake->line);
 	free(call->found_memory);

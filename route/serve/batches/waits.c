@@ -1,6 +1,8 @@
 /* How a call waits for the store, a job or a provider. See call.h. */
 #include "route/serve/batches/call.h"
 
+#include <assert.h>
+
 void object_wake(struct object_call *call)
 {
 	enum call_step step = call->base.step;
@@ -11,6 +13,7 @@ void object_wake(struct object_call *call)
 
 void object_replied(struct object_call *call)
 {
+	assert(call->pending > 0);
 	call->pending--;
 	object_wake(call);
 	request_release(call->base.request);
@@ -18,6 +21,7 @@ void object_replied(struct object_call *call)
 
 static enum call_step await_reply(struct object_call *call, object_step *then)
 {
+	assert(!call->pending);
 	call->then = then;
 	call->pending++;
 	request_hold(call->base.request);

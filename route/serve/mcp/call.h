@@ -42,6 +42,10 @@ struct mcp_upstream {
 	bool is_running, was_reached, has_error, needs_input;
 };
 
+/*
+ * It lies in its request's arena. While it waits for a server it is listed, and may be detached from its client: it
+ * then holds the request itself, until mcp_unlist_call().
+ */
 struct mcp_call {
 	struct call base;
 	/* The rest starts zeroed. */

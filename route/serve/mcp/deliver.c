@@ -3,6 +3,8 @@
 
 #include "route/cluster/members.h"
 
+#include <assert.h>
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -25,6 +27,7 @@ void mcp_list_call(struct mcp_call *call)
 	const struct cluster *cluster = call->request->worker->services->cluster;
 	struct rand *rand = &call->request->worker->shard->rand;
 
+	assert(list_empty(&call->link));
 	if (call->client.has_session)
 		mcp_address_of(call, call->id, &call->address);
 	else
@@ -40,6 +43,7 @@ bool mcp_detach(struct mcp_call *call)
 	struct slice key_id = slice_of_string(call->request->key->id);
 	struct tally *detached = &call->shard->detached;
 
+	assert(!call->is_detached);
 	if (call->shard->aborting || tally_get(detached, key_id) >= DETACHED_MAX || !tally_add(detached, key_id, 1))
 		return false;
 	call->is_detached = true;

@@ -3,6 +3,8 @@
 
 #include "route/serve/call/trace.h"
 
+#include <assert.h>
+
 /* ---- money ---- */
 
 static struct cost price_of(const struct mcp_call *call)
@@ -40,6 +42,7 @@ static void note_end(struct mcp_call *call)
 	struct mcp_upstream *upstream = &call->upstream;
 	const struct mcp_exchange_report *report = mcp_exchange_report(upstream->exchange);
 
+	assert(upstream->is_running);
 	if (!upstream->was_reached && report->sent_ns > call->request->received_ns)
 		call->base.overhead_ns = report->sent_ns - call->request->received_ns;
 	upstream->was_reached |= report->sent;
@@ -213,6 +216,7 @@ enum call_step mcp_start_exchange(struct mcp_call *call)
 	static const struct mcp_exchange_handler handler = {on_message, on_response, on_failed};
 	struct mcp_upstream *upstream = &call->upstream;
 
+	assert(!upstream->is_running);
 	upstream->exchange = mcp_exchange_start(call->request, call->project,
 		(unsigned)(upstream->server - call->project->servers), &upstream->ask, &handler, call);
 	upstream->is_running = upstream->exchange != NULL;

@@ -1,6 +1,8 @@
 /* What the four ways of input.h have in common. */
 #include "route/serve/mcp/input.h"
 
+#include <assert.h>
+
 struct mcp_input *mcp_input_of(struct mcp_call *call)
 {
 	if (!call->input && (call->input = arena_zalloc(&call->request->arena, sizeof(*call->input))))
@@ -30,6 +32,7 @@ struct mcp_question *mcp_add_question(struct mcp_call *call, enum mcp_method met
 
 void mcp_remove_question(struct mcp_input *input, struct mcp_question *question)
 {
+	assert(question >= input->questions && question < input->questions + input->question_count);
 	*question = input->questions[--input->question_count];
 }
 

@@ -23,7 +23,7 @@ struct mcp_question {
 	struct slice params; /* JSON */
 };
 
-/* Of a call between two revisions. */
+/* A call's open questions, when client and server speak different MCP revisions. It lies in the request's arena. */
 struct mcp_input {
 	struct mcp_call *call;
 	struct mcp_question questions[MCP_QUESTIONS_MAX]; /* those without an answer */

@@ -5,6 +5,7 @@
 #include "route/cluster/rpc.h"
 #include "route/serve/mcp/shard.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -21,6 +22,7 @@ struct mcp_delivery {
 	size_t reply_bytes;
 };
 
+/* It goes through the shards, and then waits for other nodes. It lies in the arena of a request that it holds. */
 struct post {
 	struct mcp_delivery delivery;
 	struct request *request;
@@ -140,6 +142,7 @@ static void on_node_replied(struct cluster_call *rpc)
 {
 	struct post *post = container_of(rpc, struct node_call, rpc)->post;
 
+	assert(post->waiting_count > 0);
 	post->waiting_count--;
 	take_reply(post, rpc->result, rpc->reply, rpc->reply_bytes);
 	finish_if_last(post);

@@ -9,6 +9,7 @@
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/serve/mcp_servers/subscriptions.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #define FANOUT_WAIT_NS (2 * NS_PER_S)
@@ -68,6 +69,7 @@ struct mcp_fanout {
 
 static void on_end(struct mcp_call *call)
 {
+	assert(call->fanout->running_count > 0);
 	if (--call->fanout->running_count == 0)
 		call_wake(&call->base, call->fanout->waiting_step);
 }

@@ -3,6 +3,7 @@
 
 #include "route/providers/dialects/mcp.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -184,7 +185,10 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	call_fini(request->handler);
+	struct mcp_call *call = request->handler;
+
+	assert(!call->upstream.is_running && list_empty(&call->link) && !timer_armed(&call->client.keepalive));
+	call_fini(&call->base);
 }
 
 static void on_head(struct request *request)

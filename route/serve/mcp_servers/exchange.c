@@ -2,6 +2,8 @@
 #include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/exchange_internal.h"
 
+#include <assert.h>
+
 enum { REFUSALS_MAX = 3, NOTICE_BYTES = 256 + MCP_ID_BYTES_MAX };
 #define RESUME_DEFAULT_NS (250 * NS_PER_MS)
 #define RESUME_MIN_NS (20 * NS_PER_MS)
@@ -36,6 +38,7 @@ static void end(struct mcp_exchange *exchange)
 {
 	struct timers *timers = mcp_timers(exchange->server->own);
 
+	assert(exchange->phase != ENDED && exchange->server->holds > 0);
 	note_progress(exchange);
 	if (exchange->phase == CONFIRMING && exchange->report.session.id.size)
 		mcp_notification_delete(exchange->server, &exchange->report.session);
@@ -132,6 +135,7 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 	outgoing.body = mcp_request_write(exchange->transfer.arena, request, outgoing.session.revision, outgoing.id);
 	if (!outgoing.session.id.data)
 		outgoing.body = SLICE_NONE;
+	assert(exchange->phase != ENDED);
 	exchange->phase = phase;
 	mcp_transfer_start(&exchange->transfer, &outgoing);
 }

@@ -18,6 +18,7 @@ struct refusal {
 	char check_id[ID_BYTES];
 };
 
+/* It lies in its owner's arena. Its phases run in order, but for a new start after a refusal; ENDED is final. */
 struct mcp_exchange {
 	struct mcp_transfer transfer;
 	struct mcp_server *server; /* held until the end */

@@ -3,6 +3,7 @@
 #include "core/json_write.h"
 #include "route/serve/mcp_servers/sessions.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { LISTEN_FRAME_BYTES = 128, ARENA_BYTES_MAX = 8 * 1024 * 1024 };
@@ -185,6 +186,7 @@ void mcp_feed_close(struct mcp_feed *feed)
 	timer_disarm(mcp_timers(feed->server->own), &feed->timer);
 	list_remove(&feed->link);
 	arena_fini(&feed->arena);
+	assert(feed->server->holds > 0);
 	feed->server->holds--;
 	free((void *)(uintptr_t)feed->uris.data);
 	free(feed);

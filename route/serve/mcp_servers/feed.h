@@ -16,6 +16,7 @@ struct mcp_feed_handler {
 	void (*on_change)(struct mcp_feed *feed, bool is_open); /* it has opened or failed */
 };
 
+/* Opening, open, and pausing after a failure, in turn. Its owner frees it with mcp_feed_close(). */
 struct mcp_feed {
 	struct mcp_server *server; /* held */
 	void *owner;

@@ -2,6 +2,7 @@
 #include "core/clock.h"
 #include "route/serve/mcp_servers/view.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@ enum { PAGES_MAX = 1000, CURSOR_BYTES_MAX = 8192, WARNINGS_MAX = 8 };
 /* Some servers list a tool only to a client that can answer its questions. */
 const struct mcp_caller mcp_gateway_caller = {.capabilities = MCP_CAN_ALL};
 
+/* It asks for one page after another. close_fetch() frees it after the last one, a failure or a stop. */
 struct mcp_fetch {
 	struct mcp_server *server; /* held */
 	enum mcp_list_kind kind;
@@ -33,6 +35,7 @@ struct mcp_fetch {
 
 static void close_fetch(struct mcp_fetch *fetch)
 {
+	assert(fetch->server->fetches[fetch->kind] == fetch && fetch->server->holds > 0);
 	mcp_exchange_cancel(fetch->exchange);
 	arena_fini(&fetch->arena);
 	fetch->server->fetches[fetch->kind] = NULL;

@@ -4,11 +4,13 @@
 #include "core/seeded_hash.h"
 #include "route/serve/mcp_servers/transfer.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { NOTIFICATIONS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
 #define NOTIFICATION_NS (10 * NS_PER_S)
 
+/* It is freed at the first response, at a failure, or when the shard stops. */
 struct notification {
 	struct mcp_transfer transfer;
 	struct mcp_servers *own;
@@ -23,6 +25,7 @@ static void end(struct mcp_transfer *transfer)
 
 	mcp_transfer_close(transfer);
 	list_remove(&notification->link);
+	assert(notification->own->notification_count > 0);
 	notification->own->notification_count--;
 	arena_fini(&notification->arena);
 	free(notification);

@@ -68,6 +68,7 @@ bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, b
 	bool given, last;
 
 	pthread_mutex_lock(&registry->lock);
+	assert(shared->users > 0);
 	given = at_once || shared->users > 1 || !shared->session_count;
 	last = given && --shared->users == 0;
 	if (last)

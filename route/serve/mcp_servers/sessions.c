@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { SESSIONS_MAX = 4096, KEY_SESSIONS_MAX = 256, SWEEP_ERRANDS_MAX = 64 };
+enum { SESSIONS_MAX = 4096, KEY_SESSIONS_MAX = 256, SWEEP_NOTIFICATIONS_MAX = 64 };
 #define COPY_NS (10 * NS_PER_S)
 
 /* It has no padding, and is compared as bytes. */
@@ -103,6 +103,7 @@ static struct mcp_session *find(const struct mcp_server *server, const struct ho
 static struct mcp_session *take(struct mcp_shared *shared, struct mcp_session *kept)
 {
 	list_remove(&kept->link);
+	assert(shared->session_count > 0);
 	shared->session_count--;
 	return kept;
 }
@@ -278,7 +279,7 @@ void mcp_sessions_end_idle(struct mcp_server *server, uint64_t idle_ns)
 {
 	struct mcp_session *idle;
 
-	while (server->own->notification_count < SWEEP_ERRANDS_MAX && (idle = take_idle(server, idle_ns)))
+	while (server->own->notification_count < SWEEP_NOTIFICATIONS_MAX && (idle = take_idle(server, idle_ns)))
 		end(server, idle);
 }
 

@@ -77,7 +77,7 @@ static void notify(struct mcp_stream *stream, enum mcp_method method, struct sli
 	arena_fini(&arena);
 }
 
-/* It grants the URIs that have a feed. From now on the stream asks for no others. */
+/* Confirms the subscription, and drops the URIs that no server watches. */
 static void acknowledge(struct mcp_stream *stream)
 {
 	struct arena arena = scratch_of(stream);

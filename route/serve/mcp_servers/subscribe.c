@@ -12,6 +12,7 @@
 
 #define LOOK_NS (20 * NS_PER_MS)
 
+/* It waits for the lists, and then for the server or the client's stream. It lies in its request's arena. */
 struct subscribing {
 	struct request *request;
 	const struct project_settings *project;

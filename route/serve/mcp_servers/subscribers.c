@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "core/seeded_hash.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -55,6 +56,7 @@ static void drop(struct mcp_subscriber *subscriber)
 	list_remove(&subscriber->bucket_link);
 	free(subscriber->uris);
 	free(subscriber);
+	assert(audience->count > audience->idle_count);
 	if (--audience->count == 0) {
 		list_remove(&audience->link);
 		free(audience);
@@ -154,6 +156,7 @@ static int attach(const struct mcp_subscriber_key *client, bool replaces, struct
 
 static void end_stream(struct mcp_registry *registry, struct mcp_subscriber *subscriber)
 {
+	assert(subscriber->audience->stream_count > 0 && registry->stream_count > 0);
 	subscriber->stream = 0;
 	subscriber->audience->stream_count--;
 	registry->stream_count--;
@@ -214,6 +217,7 @@ void mcp_subscriber_detach(
 	pthread_mutex_lock(&registry->lock);
 	if (subscriber->stream == stream)
 		end_stream(registry, subscriber);
+	assert(subscriber->holds > 0);
 	subscriber->holds--;
 	settle(subscriber, now_ns);
 	pthread_mutex_unlock(&registry->lock);

@@ -54,6 +54,7 @@ static const struct backend *choose(struct proxy_call *call)
 			count = list_options(call, true, options, indexes);
 		index = indexes[balance_choose(options, count, &shard->rand, shard_now_ns(shard))];
 	}
+	assert(!(call->tried >> index & 1));
 	call->tried |= 1u << index;
 	return &call->upstreams->backends[index];
 }

@@ -32,6 +32,7 @@ struct proxy_response {
 	uint64_t length, received_bytes;
 };
 
+/* It makes attempts until one's response is passed on (response.status). It lies in its request's arena. */
 struct proxy_call {
 	struct call base;
 	const struct http_route_settings *route;

@@ -6,6 +6,8 @@
 
 #include "route/serve/call/revocation.h"
 
+#include <assert.h>
+
 void proxy_charge(struct proxy_call *call)
 {
 	if (call->response.status < 400)
@@ -50,6 +52,7 @@ bool proxy_response_begin(struct proxy_call *call)
 	bool has_body = !call->attempt.upstream.http.head_request && head->status != 204 && head->status != 304;
 	struct header_set hop_headers;
 
+	assert(!call->response.status && !call->base.request->head_sent);
 	call->response = (struct proxy_response){head->status, head->has_length, head->content_length, 0};
 	if (!proxy_find_hop_headers(head, &hop_headers)) {
 		call->base.error = api_error_of(502, SLICE("upstream_error"),
@@ -77,6 +80,7 @@ void proxy_response_data(struct proxy_call *call, struct slice data)
 	struct proxy_response *response = &call->response;
 	struct request *request = call->base.request;
 
+	assert(response->status);
 	response->received_bytes += data.size;
 	if (response->sized && response->received_bytes == response->length) {
 		call->base.last_bytes = arena_copy(&request->arena, data);
@@ -100,6 +104,7 @@ void proxy_response_drained(struct request *request)
 
 enum call_step proxy_settle(struct call *base)
 {
+	assert(proxy_call_of(base)->response.status);
 	proxy_charge(proxy_call_of(base));
 	base->outcome = OUTCOME_SERVED;
 	return CALL_NEXT;

@@ -3,6 +3,8 @@
 
 #include "route/serve/proxy/proxy.h"
 
+#include <assert.h>
+
 static enum call_step set_price(struct call *base)
 {
 	struct proxy_call *call = proxy_call_of(base);
@@ -112,7 +114,10 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	call_fini(request->handler);
+	struct proxy_call *call = request->handler;
+
+	assert(!upstream_is_running(&call->attempt.upstream) && !call->attempt.counted);
+	call_fini(&call->base);
 }
 
 static void on_head(struct request *request)

@@ -3,6 +3,7 @@
 
 #include "proto/llm/chat/chat.h"
 
+#include <assert.h>
 #include <errno.h>
 
 enum { EVENT_ID_BYTES_MAX = 512 };           /* as at OpenAI */
@@ -89,6 +90,7 @@ static void start_part(struct realtime_session *session, const struct client_eve
 
 	if (part && event->id.data)
 		part->event_id = arena_copy(&part->arena, event->id);
+	assert(!session->client_waits_for);
 	session->client_waits_for = part;
 }
 

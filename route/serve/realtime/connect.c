@@ -4,6 +4,8 @@
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/request/parameters.h"
 
+#include <assert.h>
+
 static const struct api_error no_deployment = {.status = 503,
 	.code = SLICE_INIT("no_deployment"),
 	.message = SLICE_INIT("No deployment of this model can serve the call at the moment."),
@@ -286,6 +288,7 @@ static bool start_attempt(struct realtime_session *session, const struct candida
 	const struct request *request = session_request(session);
 	bool full;
 
+	assert(!session->provider.open && !session->provider.deployment_call.deployment);
 	session->provider.candidate = candidate;
 	if (!deployment_call_begin(&session->provider.deployment_call, request->snapshot->deployments,
 		    candidate->option, candidate->last_resort, 0, request->worker->health, &full))

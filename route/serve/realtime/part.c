@@ -58,6 +58,8 @@ static void part_free(struct part *part)
 {
 	struct arena arena = part->arena;
 
+	assert(part->session->part_count > 0);
+	assert(part->session->client_waits_for != part && part->session->provider.waits_for != part);
 	list_remove(&part->link);
 	part->session->part_count--;
 	arena_fini(&arena);
@@ -76,6 +78,7 @@ void part_settle(struct part *part)
 		estimate_output(part);
 	part->over = true;
 	if (state == PART_ADMITTED) {
+		assert(part->call);
 		part->state = PART_SETTLING;
 		call_wake(part->call, CALL_AWAIT);
 	} else if (state == PART_UNPAID) {
@@ -123,6 +126,7 @@ static void forward(struct part *part)
 	struct realtime_session *session = part->session;
 	const struct iovec piece = iovec_of(part->forward);
 
+	assert(part->state == PART_ADMITTED && !part->id.data);
 	session->client_waits_for = NULL;
 	part->over = part->kind == PART_EVENT || session->end.code;
 	if (session->end.code)
@@ -145,7 +149,7 @@ static void on_head(struct http_inner *inner, unsigned status, struct slice head
 	part->status = status;
 	if (status != 200)
 		return;
-	assert(part->call);
+	assert(part->call && part->state == PART_ASKING);
 	part->state = PART_ADMITTED;
 	if (session->client_waits_for == part)
 		forward(part);

@@ -3,6 +3,8 @@
 
 #include "route/serve/call/guard.h"
 
+#include <assert.h>
+
 static enum call_step find_model(struct call *base)
 {
 	struct part_call *call = part_call_of(base);
@@ -37,6 +39,7 @@ static enum call_step settle(struct call *base)
 	struct part_call *call = part_call_of(base);
 	const struct part *part = call->part;
 
+	assert(part->state == PART_SETTLING && part->over);
 	if (part->kind != PART_EVENT && !part->id.data)
 		return call_fail(base, api_error_of(400, SLICE("upstream_error"),
 					       SLICE("The provider did not do what was asked."), SLICE_NONE));
@@ -140,6 +143,7 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
+	assert(!part_call_of(request->handler)->part);
 	call_fini(request->handler);
 }
 

@@ -1,6 +1,8 @@
 /* The frames of the provider's socket. Nothing here calls session_advance(), but for the two events from outside. */
 #include "route/serve/realtime/session.h"
 
+#include <assert.h>
+
 enum { WINDOW_BYTES = 64 * 1024 }; /* so much waits for the provider before the client is held */
 
 static struct large_pool *pool_of(const struct realtime_session *session)
@@ -12,6 +14,7 @@ void provider_socket_open(struct realtime_session *session)
 {
 	struct provider_socket *provider = &session->provider;
 
+	assert(!provider->open && provider->upstream.http.active);
 	provider->open = true;
 	provider->upload.left = UINT64_MAX;
 	provider->upstream.http.upload = &provider->upload;

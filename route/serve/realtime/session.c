@@ -5,6 +5,8 @@
 #include "route/serve/call/guard.h"
 #include "route/serve/realtime/realtime.h"
 
+#include <assert.h>
+
 /* For the provider's last usage. After that, parts are charged by their estimates. */
 #define LINGER_NS (5 * NS_PER_S)
 #define LINGER_IN_DRAIN_NS NS_PER_S
@@ -89,6 +91,7 @@ static void finish(struct realtime_session *session)
 {
 	struct request *request = session_request(session);
 
+	assert(!session->end.finished && !upstream_is_running(&session->provider.upstream));
 	session->end.finished = true;
 	timer_disarm(request_timers(request), &session->end.timer);
 	provider_socket_free(session);

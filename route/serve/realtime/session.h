@@ -20,6 +20,10 @@ enum { PARTS_MAX = 64 }; /* then the client is not read; the provider may begin 
 enum part_kind { PART_EVENT, PART_RESPONSE, PART_TRANSCRIPTION };
 enum part_state { PART_ASKING, PART_ADMITTED, PART_UNPAID, PART_SETTLING };
 
+/*
+ * Asking, then admitted and settling, or else unpaid. part.c frees it when its inner request ends, or an unpaid one
+ * when it is over.
+ */
 struct part {
 	struct list link;
 	struct arena arena; /* the part lies in it */
@@ -93,6 +97,10 @@ struct session_end {
 	struct timer timer; /* the provider has until then to report and close */
 };
 
+/*
+ * Connecting, open, ending (end.code) and finished. It lies in its request's arena, and pins that request while it is
+ * open or ending.
+ */
 struct realtime_session {
 	struct client_socket client;
 	const struct model_settings *model;

@@ -28,6 +28,7 @@ struct lane {
 	bool busy;
 };
 
+/* Opening, `opened`, perhaps `upgraded`, and `ended`. It lies in its request's arena. */
 struct forward {
 	struct request *request;
 	const char *region;

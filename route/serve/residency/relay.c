@@ -20,6 +20,7 @@ struct residency {
 	struct list relays[][BUCKETS]; /* of each shard, by id */
 };
 
+/* Open, `ended` when the response is whole, and `closing`. It is freed when its stream has closed. */
 struct relay {
 	struct list link;
 	struct worker *worker;

@@ -120,6 +120,7 @@ void client_socket_close(struct client_socket *client, unsigned code, struct sli
 
 static void report_closed(struct client_socket *client)
 {
+	assert(client->state != SOCKET_HANDSHAKE);
 	if (client->state == SOCKET_CLOSED)
 		return;
 	client->state = SOCKET_CLOSED;
@@ -240,6 +241,7 @@ static void on_tick(struct timer *timer)
 	const struct settings *settings = client->call.request->settings;
 	uint64_t now_ns = request_now_ns(client->call.request), timeout_ns = settings->http.body_timeout_ns;
 
+	assert(client->state != SOCKET_CLOSED);
 	arm_tick(client);
 	if (settings->http.keepalive_ns && !client->blocked)
 		send_control(client, WEBSOCKET_PING, SLICE_NONE);
@@ -281,7 +283,10 @@ static void on_done(struct request *request)
 
 static void on_freed(struct request *request)
 {
-	call_fini(request->handler);
+	struct client_socket *client = request->handler;
+
+	assert(client->state == SOCKET_HANDSHAKE || client->state == SOCKET_CLOSED);
+	call_fini(&client->call);
 }
 
 static const struct request_events events = {
@@ -357,6 +362,7 @@ bool client_socket_open(struct client_socket *client, enum http_method inner_met
 	char memory[2 * WEBSOCKET_HEADERS_BYTES];
 	struct text headers = text_over(memory, sizeof(memory));
 
+	assert(client->state == SOCKET_HANDSHAKE);
 	if (!inner_headers)
 		return false;
 	websocket_add_response_headers(&headers, &http->head);

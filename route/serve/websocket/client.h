@@ -27,6 +27,7 @@ struct client_socket_handler {
 
 enum client_socket_state { SOCKET_HANDSHAKE, SOCKET_OPEN, SOCKET_CLOSING, SOCKET_CLOSED };
 
+/* It passes these states in order, and may skip any after the first. It lies in its request's arena. */
 struct client_socket {
 	struct call call; /* first, so request->handler points to both */
 	const struct client_socket_handler *handler;

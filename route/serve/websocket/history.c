@@ -3,6 +3,8 @@
 
 #include "proto/llm/responses/responses.h"
 
+#include <assert.h>
+
 enum { SHARD_BYTES_MAX = 128 << 20, WORKSPACE_BYTES_MAX = SHARD_BYTES_MAX / 2 };
 
 static struct slice workspace_of(const struct call *call)
@@ -28,6 +30,7 @@ void lane_history_drop(struct responses_socket *owner, struct lane_history *hist
 	const struct call *call = &owner->client.call;
 
 	if (history->id.size) {
+		assert(call->shard->histories.bytes >= history->memory.capacity);
 		tally_subtract(&call->shard->histories.by_workspace, workspace_of(call), history->memory.capacity);
 		call->shard->histories.bytes -= history->memory.capacity;
 	}

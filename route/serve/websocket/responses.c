@@ -4,6 +4,8 @@
 #include "route/serve/request/page_events.h"
 #include "route/serve/websocket/turn.h"
 
+#include <assert.h>
+
 static struct responses_socket *owner_of(struct client_socket *client)
 {
 	return container_of(client, struct responses_socket, client);
@@ -115,7 +117,7 @@ static enum call_step open_socket(struct call *call)
 
 static enum call_step end_call(struct call *call)
 {
-	(void)call;
+	assert(client_socket_of(call)->state == SOCKET_CLOSED);
 	return CALL_DONE;
 }
 

@@ -3,6 +3,8 @@
 
 #include "proto/llm/responses/responses.h"
 
+#include <assert.h>
+
 enum { BODY_FRAME_BYTES = 128 + RESPONSES_KEPT_FRAME_BYTES };
 
 static bool is_open(const struct turn *turn)
@@ -15,6 +17,7 @@ static void count_bytes(struct turn *turn, size_t bytes)
 {
 	struct client_socket *client = &turn->owner->client;
 
+	assert(client->queued_bytes >= turn->counted_bytes);
 	client->queued_bytes = client->queued_bytes - turn->counted_bytes + bytes;
 	turn->counted_bytes = bytes;
 }
@@ -69,11 +72,13 @@ void turn_end(struct turn *turn)
 	if (turn->error.status)
 		client_socket_send_error(&owner->client, &turn->error, turn->message.lane_member);
 	if (turn->started) {
+		assert(turn->lane->busy && owner->running_count > 0);
 		turn->lane->busy = false;
 		owner->running_count--;
 	}
 	count_bytes(turn, 0);
 	list_remove(&turn->link);
+	assert(owner->turn_count > owner->running_count);
 	owner->turn_count--;
 	arena_fini(&arena);
 	request_release(request);
@@ -110,6 +115,7 @@ static struct lane *find_lane(struct turn *turn)
 
 static void queue(struct turn *turn)
 {
+	assert(turn->owner->reading);
 	turn->owner->reading = false;
 	if (!turn->error.status && is_open(turn))
 		turn->lane = find_lane(turn);
@@ -126,6 +132,7 @@ void turn_receive(struct responses_socket *owner, struct slice text)
 	struct arena arena;
 	struct turn *turn;
 
+	assert(!owner->reading && owner->turn_count < TURNS_MAX);
 	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
 	turn = arena_alloc(&arena, sizeof(*turn));
 	text = arena_copy_padded(&arena, text);
@@ -198,6 +205,7 @@ static bool take_memory(struct turn *turn)
 
 void turn_start(struct turn *turn)
 {
+	assert(!turn->started && !turn->lane->busy);
 	turn->started = turn->lane->busy = true;
 	turn->owner->running_count++;
 	if (!take_memory(turn))

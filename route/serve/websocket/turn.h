@@ -44,6 +44,7 @@ struct turn_message {
 	char lane_memory[sizeof(",\"stream_id\":\"\"") + LANE_NAME_BYTES_MAX];
 };
 
+/* Being read, then queued in its lane, then `started`. turn_end() frees it, from any of these states. */
 struct turn {
 	struct list link;
 	struct arena arena; /* the turn lies in it */

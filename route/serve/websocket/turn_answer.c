@@ -5,6 +5,8 @@
 #include "proto/json/arena.h"
 #include "proto/llm/chat/chat.h"
 
+#include <assert.h>
+
 static struct turn *turn_of(struct http_inner *inner)
 {
 	return container_of(inner, struct turn, inner);
@@ -117,6 +119,7 @@ static void on_head(struct http_inner *inner, unsigned status, struct slice head
 	struct turn *turn = turn_of(inner);
 	const struct request *request = inner->request->user;
 
+	assert(turn->started);
 	turn->status = status;
 	if (status != 200) {
 		turn->refusal_members = print_headers(&turn->arena, headers);

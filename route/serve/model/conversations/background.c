@@ -25,6 +25,7 @@ enum phase {
 	ENDED
 };
 
+/* Its phases run in the order above. It lies in the arena of its call's request. */
 struct background {
 	struct model_call *call;
 	struct list link; /* in shard->backgrounds, until the call has its receipt */

@@ -120,6 +120,7 @@ struct call_bill {
 	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };
 
+/* Its state is base.step. model_call_free() gives it back to its shard when its request is freed. */
 struct model_call {
 	struct call base;        /* first, so request->handler points to both */
 	struct request *request; /* the same as base.request */
