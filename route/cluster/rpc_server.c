@@ -201,8 +201,7 @@ static void on_timeout(struct timer *timer)
 		cluster_connection_close(&inbound->connection);
 }
 
-/* Closes the oldest connections if too many await their HELLO. Unknown peers count separately and displace no member.
- */
+/* Closes the oldest connections if too many await their HELLO. Unknown peers count apart, and displace no member. */
 static void limit_waiting(struct cluster *cluster, bool of_unknown_peers)
 {
 	struct list *all = &cluster->server.connections;

@@ -1,5 +1,4 @@
-/* Azure Entra ID, in the order of azure-identity's DefaultAzureCredential: secret, workload identity, managed identity.
- */
+/* Entra ID, in the order of azure-identity's DefaultAzureCredential: secret, workload identity, managed identity. */
 #include "route/provider_auth/source.h"
 
 static const char *variable(struct token_exchange *exchange, const char *name)

@@ -1,5 +1,4 @@
-/* See slot.h. A reader that the renewal thread has overtaken sees another generation after copying, and copies again.
- */
+/* See slot.h. A reader that the writer has overtaken sees another generation after copying, and copies again. */
 #include "route/provider_auth/slot.h"
 
 #include "core/clock.h"

@@ -1,7 +1,6 @@
 /*
- * Where calls find a credential's current token. One thread, the renewal thread, writes it. Any thread reads it without
- * a lock, and is never held up by the renewal thread: the renewal thread fills the other of two copies and then
- * switches.
+ * Where calls find a credential's current token. Only the renewal thread writes it. Any thread reads it without a lock,
+ * and is never held up: the writer fills the other of two copies and then switches.
  */
 #ifndef ROUTE_PROVIDER_AUTH_SLOT_H
 #define ROUTE_PROVIDER_AUTH_SLOT_H
@@ -65,8 +64,7 @@ void token_slot_why(struct token_slot *slot, char why[static TOKEN_EXCHANGE_WHY_
 /* The credentials of `settings` stop using their slots, which the renewal thread frees later. */
 void token_slots_give(const struct settings *settings);
 
-/* For the renewal thread. The first returns whether the token differs from the one before, the second whether `why`
- * does. */
+/* For the writer. The first returns whether the token differs from the one before, the second whether `why` does. */
 bool token_slot_write(struct token_slot *slot, const struct token *token, uint64_t expires_ns);
 bool token_slot_fail(struct token_slot *slot, const char *why, bool give_up);
 

@@ -78,7 +78,7 @@ bool draft_print_answer(struct draft *draft, unsigned status); /* shows draft->i
 bool draft_change_section(struct draft *draft);
 
 /* Whether a team or a workspace is referred to. True: refused, with the first that would be left without it. */
-bool draft_may_take_workspace_id(struct draft *d, const char *id); /* these two: past.c */
+bool draft_may_take_workspace_id(struct draft *d, const char *id); /* these two: workspace_reuse.c */
 bool draft_may_delete_workspace(struct draft *d, const char *id);
 bool draft_is_used(struct draft *draft, const char *id);
 

@@ -174,7 +174,7 @@ void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask);
 void tenancy_prune(struct tenancy *tenancy, void (*done)(struct tenancy *tenancy)); /* by sweep.now_ns */
 
-/* past.c: whether a workspace of that id has, or may have, a ledger or receipts. */
+/* workspace_reuse.c: whether a workspace of that id has, or may have, a ledger or receipts. */
 bool tenancy_workspace_has_past(const struct tenancy *tenancy, struct slice id);
 
 #endif

@@ -1,4 +1,4 @@
-/* See facts.h. */
+/* See replay_inputs.h. */
 #include "route/routing/replay_inputs/replay_inputs.h"
 
 #include "core/arena.h"
