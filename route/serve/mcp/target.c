@@ -3,8 +3,10 @@
 
 #include "core/json_write.h"
 #include "proto/mcp/headers.h"
+#include "route/serve/upstream/upstream.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 static const struct noun {
 	struct slice code, unknown;
@@ -75,6 +77,15 @@ static bool rewrite_reference(struct mcp_call *call, struct slice own_name)
 	return !member.full && mcp_view_members(call) && mcp_replace_member(call, SLICE("ref"), text_slice(&member));
 }
 
+static enum call_step fail_unlisted(struct mcp_call *call, const struct mcp_found *found)
+{
+	char why[64 + UPSTREAM_CAUSE_BYTES];
+
+	snprintf(why, sizeof(why), "it has not listed what it has%s%s", *found->problem ? ": " : "", found->problem);
+	return call_fail(&call->base,
+		mcp_server_error(call, &call->project->servers[found->server], MCP_FAILURE_UNREACHABLE, why));
+}
+
 static enum call_step take_target(struct mcp_call *call)
 {
 	struct mcp_upstream *upstream = &call->upstream;
@@ -84,8 +95,7 @@ static enum call_step take_target(struct mcp_call *call)
 	if (err == -ENOENT)
 		return refuse_unknown(call);
 	if (err)
-		return call_fail(&call->base, mcp_server_error(call, &call->project->servers[found.server],
-						      MCP_FAILURE_UNREACHABLE, "it has not listed what it has"));
+		return fail_unlisted(call, &found);
 	upstream->server = &call->project->servers[found.server];
 	if (call->asked.method == MCP_COMPLETE && !rewrite_reference(call, found.name))
 		return call_refuse_memory(&call->base);

@@ -40,9 +40,10 @@ void mcp_server_print_state(struct request *request, const struct project_settin
 	bool with_tools, struct text *json);
 
 struct mcp_found {
-	unsigned server;    /* an index into the project's servers */
-	struct slice name;  /* the server's own: the end of the slice that was asked for */
-	struct slice marks; /* of a tool, as mcp_marks_read() wrote them; valid until the next call of this module */
+	unsigned server;     /* an index into the project's servers */
+	struct slice name;   /* the server's own: the end of the slice that was asked for */
+	struct slice marks;  /* of a tool, as mcp_marks_read() wrote them; valid until the next call of this module */
+	const char *problem; /* with -EHOSTDOWN, and valid as long: why the last fetch failed; empty: none has */
 };
 
 /*

@@ -165,15 +165,17 @@ int mcp_view_find(const struct mcp_view *view, enum mcp_list_kind kind, struct s
 	if (find_listed(view, kind, name, found))
 		return 0;
 	*found = (struct mcp_found){
-		kind == MCP_RESOURCES ? only_server_of_resources(view) : MCP_NO_SERVER, name, SLICE_NONE};
+		.server = kind == MCP_RESOURCES ? only_server_of_resources(view) : MCP_NO_SERVER, .name = name};
 	if (found->server != MCP_NO_SERVER)
 		return 0;
 	for (found->server = 0; found->server < view->project->server_count; found->server++) {
 		struct mcp_server *server = candidate(view, kind, found->server, name, &found->name);
 
 		/* A URI has no prefix, so a server that is down would be blamed for every unknown one. */
-		if (server && mcp_list_traits[kind].has_prefix && !mcp_server_cached(server, kind)->list)
+		if (server && mcp_list_traits[kind].has_prefix && !mcp_server_cached(server, kind)->list) {
+			found->problem = mcp_server_cached(server, kind)->problem;
 			return -EHOSTDOWN;
+		}
 	}
 	return -ENOENT;
 }
