@@ -1,8 +1,9 @@
 /* The handshake of websocket.h: RFC 6455, section 4. */
 #include "proto/http/websocket.h"
 
+#include "core/base64.h"
+
 #include <wolfssl/options.h>
-#include <wolfssl/wolfcrypt/coding.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
 #include <assert.h>
@@ -11,27 +12,18 @@
 
 enum { ACCEPT_BYTES = 28 };
 
-static void encode(const uint8_t *bytes, word32 size, char *code, size_t code_bytes)
-{
-	byte memory[ACCEPT_BYTES + 1];
-	word32 written = sizeof(memory);
-	int err = Base64_Encode_NoNl(bytes, size, memory, &written);
-
-	assert(!err && written == code_bytes);
-	memcpy(code, memory, code_bytes);
-}
-
 static struct slice accept_of(struct slice key, char accept[static ACCEPT_BYTES])
 {
 	uint8_t joined[WEBSOCKET_KEY_BYTES + sizeof(GUID) - 1], digest[WC_SHA_DIGEST_SIZE];
+	struct text code = text_over(accept, ACCEPT_BYTES);
 	int err;
 
 	assert(key.size == WEBSOCKET_KEY_BYTES);
 	memcpy(mempcpy(joined, key.data, key.size), GUID, sizeof(GUID) - 1);
 	err = wc_ShaHash(joined, sizeof(joined), digest);
 	assert(!err); /* it allocates nothing */
-	encode(digest, sizeof(digest), accept, ACCEPT_BYTES);
-	return slice_of(accept, ACCEPT_BYTES);
+	base64_encode(&code, slice_of(digest, sizeof(digest)));
+	return text_slice(&code);
 }
 
 static bool is_key(struct slice key)
@@ -83,7 +75,9 @@ void websocket_add_response_headers(struct text *headers, const struct http_head
 
 void websocket_make_key(const uint8_t nonce[static WEBSOCKET_NONCE_BYTES], char key[static WEBSOCKET_KEY_BYTES])
 {
-	encode(nonce, WEBSOCKET_NONCE_BYTES, key, WEBSOCKET_KEY_BYTES);
+	struct text code = text_over(key, WEBSOCKET_KEY_BYTES);
+
+	base64_encode(&code, slice_of(nonce, WEBSOCKET_NONCE_BYTES));
 }
 
 bool websocket_is_accepted(const struct http_head *response, struct slice key)

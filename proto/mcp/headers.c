@@ -4,10 +4,9 @@
  */
 #include "proto/mcp/headers.h"
 
-#include <errno.h>
-#include <wolfssl/options.h>
+#include "core/base64.h"
 
-#include <wolfssl/wolfcrypt/coding.h>
+#include <errno.h>
 
 #define MARK SLICE("x-mcp-header")
 #define PARAM_HEADER SLICE("Mcp-Param-")
@@ -32,25 +31,11 @@ static bool needs_encoding(struct slice value)
 	return slice_trim(value).size != value.size || looks_encoded(value);
 }
 
-/* Takes up to three bytes from `*value`, and returns their base64. */
-static struct slice encode_group(struct slice *value, char code[static GROUP_CHARACTERS + 1])
-{
-	word32 bytes = value->size < GROUP_BYTES ? (word32)value->size : GROUP_BYTES, size = GROUP_CHARACTERS + 1;
-
-	if (Base64_Encode_NoNl((const byte *)value->data, bytes, (byte *)code, &size) != 0)
-		size = 0;
-	*value = slice_after(*value, bytes);
-	return slice_of(code, size);
-}
-
 static void write_value(struct text *head, struct slice value)
 {
-	char code[GROUP_CHARACTERS + 1];
-
 	if (needs_encoding(value)) {
 		text_add(head, ENCODED_BEGIN);
-		while (value.size)
-			text_add(head, encode_group(&value, code));
+		base64_encode(head, value);
 		text_add(head, ENCODED_END);
 	} else {
 		text_add(head, value);
@@ -61,13 +46,15 @@ static void write_value(struct text *head, struct slice value)
 /* The value is encoded and not the header decoded, so only strict base64 agrees. */
 static bool header_says(struct slice header, struct slice value)
 {
-	char code[GROUP_CHARACTERS + 1];
-
 	if (!looks_encoded(header))
 		return header.data && slice_equal(header, value);
 	header = slice_after(header, ENCODED_BEGIN.size);
-	while (value.size) {
-		if (!slice_starts_with(header, encode_group(&value, code)))
+	for (; value.size; value = slice_after(value, GROUP_BYTES)) {
+		char memory[GROUP_CHARACTERS];
+		struct text code = text_over(memory, sizeof(memory));
+
+		base64_encode(&code, slice_of(value.data, value.size < GROUP_BYTES ? value.size : GROUP_BYTES));
+		if (!slice_starts_with(header, text_slice(&code)))
 			return false;
 		header = slice_after(header, GROUP_CHARACTERS);
 	}

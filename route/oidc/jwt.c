@@ -1,6 +1,8 @@
 /* See jwt.h. A header's `jku`, `jwk`, `x5u` and `x5c` are never looked at: only the issuer's own keys count. */
 #include "route/oidc/jwt.h"
 
+#include "core/base64.h"
+
 #include <errno.h>
 
 /* Neither `none` nor HMAC: a public key would do as the secret of the latter (RFC 8725 section 2.1). */
@@ -17,41 +19,6 @@ static const struct jwt_algorithm algorithms[] = {
 	{"EdDSA", JWT_EDDSA, 512, "Ed25519"},
 	{"Ed25519", JWT_EDDSA, 512, "Ed25519"},
 };
-
-static int digit_value(char c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	return c == '-' ? 62 : c == '_' ? 63 : -1;
-}
-
-struct slice jwt_decode(struct slice encoded, void *memory, size_t capacity)
-{
-	unsigned char *bytes = memory;
-	unsigned pending = 0, pending_bits = 0;
-	size_t size = 0;
-
-	if (!encoded.size || encoded.size % 4 == 1 || encoded.size * 3 / 4 > capacity)
-		return SLICE_NONE;
-	for (size_t i = 0; i < encoded.size; i++) {
-		int value = digit_value(encoded.data[i]);
-
-		if (value < 0)
-			return SLICE_NONE;
-		pending = pending << 6 | (unsigned)value;
-		pending_bits += 6;
-		if (pending_bits < 8)
-			continue;
-		pending_bits -= 8;
-		bytes[size++] = (unsigned char)(pending >> pending_bits);
-		pending &= (1u << pending_bits) - 1;
-	}
-	return pending ? SLICE_NONE : slice_of(memory, size);
-}
 
 struct slice jwt_member_text(const struct json_parser *json, json_ref object, struct slice name)
 {
@@ -114,13 +81,13 @@ enum token_fault jwt_read(struct slice token, struct json_parser *json, char *me
 	if (token.size > JWT_BYTES_MAX || jwt->signed_part.size >= token.size)
 		return TOKEN_MALFORMED;
 	memset(memory, 0, jwt_memory_bytes(token));
-	fault = parse_object(json, jwt_decode(header, parts, header.size));
+	fault = parse_object(json, base64_decode_url(header, parts, header.size));
 	if (!fault)
 		fault = read_header(json, memory, jwt);
 	if (fault)
 		return fault;
-	jwt->signature = jwt_decode(signature, parts + jwt->signed_part.size, signature.size);
+	jwt->signature = base64_decode_url(signature, parts + jwt->signed_part.size, signature.size);
 	if (!jwt->signature.data)
 		return TOKEN_MALFORMED;
-	return parse_object(json, jwt_decode(claims, parts + header.size, claims.size));
+	return parse_object(json, base64_decode_url(claims, parts + header.size, claims.size));
 }

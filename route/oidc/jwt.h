@@ -36,7 +36,4 @@ enum token_fault jwt_read(struct slice token, struct json_parser *json, char *me
 /* A member that is a string; NULL data: there is none such. */
 struct slice jwt_member_text(const struct json_parser *json, json_ref object, struct slice name);
 
-/* Decodes base64url without padding, in its one canonical spelling. NULL data: it is not that, or does not fit. */
-struct slice jwt_decode(struct slice encoded, void *memory, size_t capacity);
-
 #endif

@@ -1,6 +1,7 @@
 /* See key_set.h. Keys are held as their numbers, and wolfSSL imports one for each signature. */
 #include "route/oidc/key_set.h"
 
+#include "core/base64.h"
 #include "tls/entropy.h"
 
 #include <stdlib.h>
@@ -56,7 +57,7 @@ struct key_set {
 
 static size_t read_number(const struct json_parser *json, json_ref jwk, struct slice name, struct number *number)
 {
-	number->size = jwt_decode(jwt_member_text(json, jwk, name), number->bytes, sizeof(number->bytes)).size;
+	number->size = base64_decode_url(jwt_member_text(json, jwk, name), number->bytes, sizeof(number->bytes)).size;
 	return number->size;
 }
 

@@ -1,6 +1,7 @@
 /* The requests of a token exchange: see source.h. */
 #include "route/provider_auth/source.h"
 
+#include "core/base64.h"
 #include "route/providers/dialects/upstream.h"
 
 #include <arpa/inet.h>
@@ -74,21 +75,9 @@ void token_exchange_form(struct token_exchange *exchange, const char *name, cons
 /* RFC 4648: section 4, or section 5 without padding. */
 char *token_exchange_base64(struct token_exchange *exchange, struct slice bytes, bool for_url)
 {
-	const char *digits = for_url ? "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-				     : "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-	struct text text = token_exchange_text(exchange, (bytes.size + 2) / 3 * 4);
+	struct text text = token_exchange_text(exchange, BASE64_BYTES(bytes.size));
 
-	for (; bytes.size; bytes = slice_after(bytes, 3)) {
-		uint32_t group = 0;
-
-		for (size_t i = 0; i < 3; i++)
-			group = group << 8 | (i < bytes.size ? (unsigned char)bytes.data[i] : 0);
-		for (size_t i = 0; i < 4; i++)
-			if (i <= bytes.size)
-				text_char(&text, digits[group >> (18 - 6 * i) & 63]);
-			else if (!for_url)
-				text_char(&text, '=');
-	}
+	(for_url ? base64_encode_url : base64_encode)(&text, bytes);
 	return text.data;
 }
 

@@ -1,5 +1,6 @@
 #include "route/settings/proxy.h"
 
+#include "core/base64.h"
 #include "core/resolve.h"
 #include "route/settings/load.h"
 #include "route/settings/networks.h"
@@ -7,8 +8,6 @@
 #include "route/settings/webhook_rule.h"
 
 #include <stdlib.h>
-#include <wolfssl/options.h>
-#include <wolfssl/wolfcrypt/coding.h>
 
 enum { AUTHORITY_BYTES_MAX = HTTP_PROXY_HOST_BYTES + 16 };
 
@@ -27,18 +26,18 @@ static bool split_authority(struct slice authority, char url[static AUTHORITY_BY
 static bool encode_login(struct slice login, struct http_proxy *proxy)
 {
 	char decoded[HTTP_PROXY_LOGIN_BYTES_MAX];
-	word32 basic_bytes = sizeof(proxy->basic);
+	struct text basic = text_over(proxy->basic, sizeof(proxy->basic) - 1);
 	size_t size;
-	bool encoded;
 
 	if (login.size >= sizeof(decoded))
 		return false;
 	size = text_percent_decode(login, decoded);
 	if (!memchr(login.data, ':', login.size))
 		decoded[size++] = ':';
-	encoded = Base64_Encode_NoNl((const byte *)decoded, (word32)size, (byte *)proxy->basic, &basic_bytes) == 0;
+	base64_encode(&basic, slice_of(decoded, size));
+	proxy->basic[basic.size] = '\0';
 	explicit_bzero(decoded, sizeof(decoded));
-	return encoded;
+	return !basic.full;
 }
 
 /* Parses [http://][USER:PASSWORD@]HOST[:PORT][/]. The last "@" ends the password, which may therefore contain one. */

@@ -1,6 +1,8 @@
 /* See seal.h. The base64 stands for a nonce, a tag, and the text under ChaCha20-Poly1305. */
 #include "route/content/guardrails/seal.h"
 
+#include "core/base64.h"
+
 #include <errno.h>
 #include <wolfssl/options.h>
 
@@ -40,19 +42,18 @@ struct slice seal_text(
 	const struct seal *seal, struct arena *arena, struct slice mark, const struct iovec *plain, unsigned count)
 {
 	const size_t plain_bytes = iovec_bytes(plain, count);
-	word32 code_bytes = (word32)((HEAD_BYTES + plain_bytes + 2) / 3 * 4 + 1);
-	byte *sealed = arena_alloc(arena, HEAD_BYTES + plain_bytes), *out = arena_alloc(arena, mark.size + code_bytes);
-	struct text text;
+	byte *sealed = arena_alloc(arena, HEAD_BYTES + plain_bytes);
+	struct text out = arena_text(arena, mark.size + BASE64_BYTES(HEAD_BYTES + plain_bytes)), text;
 
-	if (!sealed || !out)
+	if (!sealed || out.full)
 		return SLICE_NONE;
 	text = text_over((char *)sealed + HEAD_BYTES, plain_bytes);
 	text_add_pieces(&text, plain, count);
-	memcpy(out, mark.data, mark.size);
-	if (encrypt(seal, text_slice(&text), sealed) &&
-		Base64_Encode_NoNl(sealed, (word32)(HEAD_BYTES + plain_bytes), out + mark.size, &code_bytes) == 0)
-		return slice_of(out, mark.size + code_bytes);
-	return SLICE_NONE;
+	if (!encrypt(seal, text_slice(&text), sealed))
+		return SLICE_NONE;
+	text_add(&out, mark);
+	base64_encode(&out, slice_of(sealed, HEAD_BYTES + plain_bytes));
+	return text_slice(&out);
 }
 
 int seal_open(const struct seal *seal, struct arena *arena, struct slice code, struct slice *plain)

@@ -4,14 +4,13 @@
  */
 #include "tools/tollgate/litellm/internal.h"
 
+#include "core/base64.h"
 #include "route/settings/projects.h"
 #include "route/settings/text.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <wolfssl/options.h>
-#include <wolfssl/wolfcrypt/coding.h>
 
 #define PROJECT "tools"
 
@@ -119,11 +118,13 @@ static void add_header(struct adapter *a, struct item *server, const char *name,
 
 static const char *in_base64(struct adapter *a, const char *text)
 {
-	word32 bytes = (word32)(strlen(text) / 3 * 4 + 8);
-	char *code = config_alloc(a->memory, bytes + 1, 1);
+	size_t bytes = BASE64_BYTES(strlen(text));
+	struct text code = text_over(config_alloc(a->memory, bytes + 1, 1), bytes);
 
-	return code && Base64_Encode_NoNl((const byte *)text, (word32)strlen(text), (byte *)code, &bytes) == 0 ? code
-													       : "";
+	if (!code.data)
+		return "";
+	base64_encode(&code, slice_of_string(text));
+	return code.data;
 }
 
 /* The functions below return why the server is left out, or NULL. */
