@@ -1,5 +1,7 @@
 #include "core/metrics_print.h"
 
+#include <inttypes.h>
+
 /* Upper bounds of the buckets shown, in microseconds; the histograms themselves are finer. */
 static const uint64_t bounds_us[] = {10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10000, 25000, 50000, 100000, 250000,
 	500000, 1000000, 2500000, 5000000, 10000000, 30000000, 60000000, 120000000, 300000000, 600000000};
@@ -21,23 +23,12 @@ uint64_t metrics_sum(struct metrics_shards shards, size_t offset)
 
 void metrics_print_head(struct text *text, const char *name, enum metrics_type type, const char *help)
 {
-	text_literal(text, "# HELP ");
-	text_string(text, name);
-	text_char(text, ' ');
-	text_string(text, help);
-	text_literal(text, "\n# TYPE ");
-	text_string(text, name);
-	text_char(text, ' ');
-	text_string(text, type_names[type]);
-	text_char(text, '\n');
+	text_format(text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type_names[type]);
 }
 
 void metrics_print_sample(struct text *text, const char *name, uint64_t value)
 {
-	text_string(text, name);
-	text_char(text, ' ');
-	text_u64(text, value);
-	text_char(text, '\n');
+	text_format(text, "%s %" PRIu64 "\n", name, value);
 }
 
 /* The text format has these three escapes and no others. */
@@ -61,14 +52,9 @@ void metrics_print_label_value(struct text *text, const char *value)
 
 void metrics_print_labelled(struct text *text, const char *name, const char *label, const char *value, uint64_t number)
 {
-	text_string(text, name);
-	text_char(text, '{');
-	text_string(text, label);
-	text_char(text, '=');
+	text_format(text, "%s{%s=", name, label);
 	metrics_print_label_value(text, value);
-	text_literal(text, "} ");
-	text_u64(text, number);
-	text_char(text, '\n');
+	text_format(text, "} %" PRIu64 "\n", number);
 }
 
 void metrics_print_billionths(struct text *text, uint64_t value)
@@ -78,15 +64,14 @@ void metrics_print_billionths(struct text *text, uint64_t value)
 
 static void print_decimal_sample(struct text *text, const char *name, uint64_t billionths)
 {
-	text_string(text, name);
-	text_char(text, ' ');
+	text_format(text, "%s ", name);
 	metrics_print_billionths(text, billionths);
 	text_char(text, '\n');
 }
 
 static void print_histogram(struct text *text, struct metrics_shards shards, const char *name, size_t offset)
 {
-	uint64_t below = 0;
+	uint64_t below = 0, count;
 	unsigned bucket = 0;
 
 	for (unsigned b = 0; b < sizeof(bounds_us) / sizeof(bounds_us[0]); b++) {
@@ -94,25 +79,14 @@ static void print_histogram(struct text *text, struct metrics_shards shards, con
 		while (bucket + 1 < HISTOGRAM_BUCKETS && histogram_bucket_floor(bucket + 1) <= bounds_us[b] * 1000)
 			below += metrics_sum(
 				shards, offset + offsetof(struct histogram, buckets) + bucket++ * sizeof(metric));
-		text_string(text, name);
-		text_literal(text, "_bucket{le=\"");
+		text_format(text, "%s_bucket{le=\"", name);
 		metrics_print_billionths(text, bounds_us[b] * 1000);
-		text_literal(text, "\"} ");
-		text_u64(text, below);
-		text_char(text, '\n');
+		text_format(text, "\"} %" PRIu64 "\n", below);
 	}
-	text_string(text, name);
-	text_literal(text, "_bucket{le=\"+Inf\"} ");
-	text_u64(text, metrics_sum(shards, offset + offsetof(struct histogram, count)));
-	text_char(text, '\n');
-	text_string(text, name);
-	text_literal(text, "_sum ");
+	count = metrics_sum(shards, offset + offsetof(struct histogram, count));
+	text_format(text, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n%s_sum ", name, count, name);
 	metrics_print_billionths(text, metrics_sum(shards, offset + offsetof(struct histogram, sum)));
-	text_char(text, '\n');
-	text_string(text, name);
-	text_literal(text, "_count ");
-	text_u64(text, metrics_sum(shards, offset + offsetof(struct histogram, count)));
-	text_char(text, '\n');
+	text_format(text, "\n%s_count %" PRIu64 "\n", name, count);
 }
 
 /* Metrics with the same label value are one series, which is printed with the first of them. */

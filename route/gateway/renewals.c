@@ -10,6 +10,7 @@
 #include "tls/client.h"
 #include "tls/secret.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -260,11 +261,9 @@ static const char *name_of(struct config_memory *memory, const char *provider, c
 {
 	size_t bytes = strlen(provider) + strlen(credential) + 2;
 	char *name = config_alloc(memory, bytes, 1);
-	struct text text = text_over(name, name ? bytes : 0);
 
-	text_string(&text, provider);
-	text_char(&text, '/');
-	text_string(&text, credential);
+	if (name)
+		snprintf(name, bytes, "%s/%s", provider, credential);
 	return name;
 }
 

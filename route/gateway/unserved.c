@@ -29,9 +29,7 @@ static struct slice print_message(struct request *request, unsigned allowed)
 	const struct http_head *head = &request->http->head;
 	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "This gateway does not serve ");
-	text_add(&message, head->method_name);
-	text_char(&message, ' ');
+	text_format(&message, "This gateway does not serve %.*s ", SLICE_ARGUMENTS(head->method_name));
 	text_add(&message, head->path.size <= PATH_BYTES_MAX ? head->path : SLICE("at this path"));
 	if (allowed) {
 		text_literal(&message, ". The path accepts only ");

@@ -6,6 +6,8 @@
 #include "route/settings/declared.h"
 #include "route/settings/tables.h"
 
+#include <stdio.h>
+
 enum { RULES_MAX = 1024, PREFIX_BYTES_MAX = 128, CERTIFICATE_NAME_BYTES_MAX = 160 };
 
 /* ---- tables ---- */
@@ -233,12 +235,9 @@ static char *default_prefix(struct settings_load *load, const struct issuer_sett
 {
 	size_t bytes = strlen(issuer->url) + sizeof("#");
 	char *prefix = config_alloc(load->walk.memory, bytes, 1);
-	struct text text = text_over(prefix, prefix ? bytes : 0);
 
-	if (load->settings->access.callers.issuer_count > 1) {
-		text_string(&text, issuer->url);
-		text_char(&text, '#');
-	}
+	if (prefix && load->settings->access.callers.issuer_count > 1)
+		snprintf(prefix, bytes, "%s#", issuer->url);
 	return prefix;
 }
 

@@ -6,6 +6,7 @@
 #include "route/settings/text.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
 enum { URL_BYTES_MAX = 2048, PATH_BYTES_MAX = 1024, PREFIX_BYTES_MAX = 65 /* a name and "_" */ };
 
@@ -60,15 +61,12 @@ bool check_route_path(struct slice text)
 
 static char *join(struct settings_load *load, const char *first, const char *second, const char *third)
 {
-	size_t bytes = strlen(first) + strlen(second) + strlen(third);
-	struct text text = text_over(config_alloc(load->walk.memory, bytes + 1, 1), bytes);
+	size_t bytes = strlen(first) + strlen(second) + strlen(third) + 1;
+	char *joined = config_alloc(load->walk.memory, bytes, 1);
 
-	if (!text.data)
-		return NULL;
-	text_string(&text, first);
-	text_string(&text, second);
-	text_string(&text, third);
-	return text.data;
+	if (joined)
+		snprintf(joined, bytes, "%s%s%s", first, second, third);
+	return joined;
 }
 
 static void derive_urls(struct settings_load *load, struct upstream_settings *upstream, char *const *texts,

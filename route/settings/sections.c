@@ -105,9 +105,7 @@ void section_print(enum section section, const struct settings *settings, struct
 {
 	const struct schema_field *row = section_row(section);
 
-	text_literal(json, "{\"object\":\"");
-	text_string(json, row->name);
-	text_literal(json, "\",");
+	text_format(json, "{\"object\":\"%s\",", row->name);
 	schema_print_members(row->object, (const char *)settings + row->offset, json);
 	text_literal(json, "}\n");
 }

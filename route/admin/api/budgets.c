@@ -12,6 +12,8 @@
 #include "route/metering/limits/reset.h"
 #include "route/serve/request/authenticate.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { WORK_A_PAGE = 1000 }; /* counts owners examined plus rows printed */
@@ -145,15 +147,10 @@ static void print_endpoints(
 	struct page *page, const struct project_settings *project, const struct limit_subject *subjects)
 {
 	for (unsigned i = 0; i < project->endpoint_count; i++) {
-		char memory[2 * RECORD_ID_BYTES_MAX + 2];
-		struct text id = text_over(memory, sizeof(memory));
+		char id[2 * RECORD_ID_BYTES_MAX + 2];
 
-		text_string(&id, project->id);
-		text_char(&id, '/');
-		text_string(&id, project->endpoints[i].slug);
-		text_char(&id, '\0');
-		print_budgets(
-			page, &subjects[i], (struct owner){BUDGET_ENDPOINT, memory, NULL, project->workspace, NULL});
+		snprintf(id, sizeof(id), "%s/%s", project->id, project->endpoints[i].slug);
+		print_budgets(page, &subjects[i], (struct owner){BUDGET_ENDPOINT, id, NULL, project->workspace, NULL});
 	}
 	for (unsigned i = 0; i < project->route_count; i++)
 		print_budgets(page, &subjects[i],
@@ -199,9 +196,7 @@ static void print_page(const struct request *request, struct text *json)
 		text_literal(json, "],\"next_cursor\":null}\n");
 		return;
 	}
-	text_literal(json, "],\"next_cursor\":\"");
-	text_u64(json, page.cursor.part);
-	text_char(json, '.');
+	text_format(json, "],\"next_cursor\":\"%" PRIu64 ".", page.cursor.part);
 	text_add(json, page.cursor.after); /* an id needs no escapes */
 	text_literal(json, "\"}\n");
 }

@@ -167,9 +167,7 @@ static void print_percentiles(const struct histogram *now, const struct histogra
 	for (unsigned i = 0; i < HISTOGRAM_BUCKETS; i++)
 		metric_set(&between.buckets[i], metric_get(&now->buckets[i]) - metric_get(&before->buckets[i]));
 	for (size_t i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
-		text_string(json, i ? ",\"p" : "{\"p");
-		text_u64(json, percents[i]);
-		text_literal(json, "\":");
+		text_format(json, "%c\"p%u\":", i ? ',' : '{', percents[i]);
 		text_milli(json, histogram_percentile(&between, percents[i] * 10000) / NS_PER_US);
 	}
 	text_char(json, '}');

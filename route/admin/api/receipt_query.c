@@ -173,14 +173,10 @@ static void refuse_value(struct request *request, const struct receipt_parameter
 {
 	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "The value of '");
-	text_string(&message, row->name);
-	text_literal(&message, "' is not valid. Expected: ");
-	text_string(&message, row->names ? "one of " : row->meaning);
-	for (const char *const *name = row->names; name && *name; name++) {
-		text_string(&message, *name);
-		text_string(&message, name[1] ? ", " : ".");
-	}
+	text_format(&message, "The value of '%s' is not valid. Expected: %s", row->name,
+		row->names ? "one of " : row->meaning);
+	for (const char *const *name = row->names; name && *name; name++)
+		text_format(&message, "%s%s", *name, name[1] ? ", " : ".");
 	request_refuse_invalid(request, SLICE("invalid_query"), text_slice(&message), slice_of_string(row->name));
 }
 

@@ -6,6 +6,7 @@
 #include "route/admin/api/receipt_query.h"
 #include "route/routing/auto/decision.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
 
 enum { RECEIPTS_DEFAULT = 100, HISTOGRAM_DAYS = 7, BUCKETS_WANTED = 200 };
@@ -27,13 +28,10 @@ static void answer_list(struct request *request, const struct store_query *query
 
 	text_char(&json, '{');
 	text_add(json_put(&json, "data"), slice_of(query->json, query->json_size));
-	if (query->next_cursor) {
-		text_literal(&json, ",\"next_cursor\":\"");
-		text_u64(&json, query->next_cursor);
-		text_literal(&json, "\"}");
-	} else {
+	if (query->next_cursor)
+		text_format(&json, ",\"next_cursor\":\"%" PRIu64 "\"}", query->next_cursor);
+	else
 		text_literal(&json, ",\"next_cursor\":null}");
-	}
 	request_answer_json(request, &json);
 }
 

@@ -8,6 +8,8 @@
 #include "store/export/receipt_csv.h"
 #include "store/export/spend_row.h"
 
+#include <inttypes.h>
+
 enum { PIECE_ROWS = 500 };
 
 #define POLL_NS (250 * NS_PER_MS)
@@ -95,9 +97,7 @@ static bool write_position(struct sending *sending)
 	if (now_ns < sending->keepalive_at_ns)
 		return true;
 	sending->keepalive_at_ns = now_ns + KEEPALIVE_NS;
-	text_literal(&event, "id: ");
-	text_u64(&event, sending->query.next_cursor);
-	text_literal(&event, "\n\n");
+	text_format(&event, "id: %" PRIu64 "\n\n", sending->query.next_cursor);
 	return page_write(sending->request, text_slice(&event));
 }
 

@@ -204,9 +204,7 @@ static void print_member(const struct merging *merging, json_ref member, size_t 
 	} else if (slice_equal(name, SLICE("has_more"))) {
 		text_string(out, merging->has_more || to < merging->count ? "true" : "false");
 	} else if (slice_equal(name, SLICE("next_cursor")) && to < merging->count) {
-		text_char(out, '"');
-		text_u64(out, to);
-		text_char(out, '"');
+		text_format(out, "\"%zu\"", to);
 	} else {
 		text_add(out, json_raw(merging->json, member));
 	}

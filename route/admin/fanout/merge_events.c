@@ -5,6 +5,8 @@
  */
 #include "route/admin/fanout/internal.h"
 
+#include <inttypes.h>
+
 enum { EVENT_BYTES_MAX = 8 << 20, CURSOR_BYTES = 40 };
 
 #define RETRY_SILENT_NS (10 * NS_PER_S)
@@ -39,12 +41,9 @@ static void write_id(struct fanout *fanout)
 	char memory[CURSOR_BYTES * (CONFIG_CLUSTER_MAX_NODES + 1)];
 	struct text id = text_over(memory, sizeof(memory));
 
-	for (unsigned i = 0; i < fanout->count; i++) {
-		text_string(&id, i ? "." : "id: ");
-		text_u64(&id, short_id(&fanout->sources[i]));
-		text_char(&id, '-');
-		text_u64(&id, fanout->sources[i].position);
-	}
+	for (unsigned i = 0; i < fanout->count; i++)
+		text_format(&id, "%s%" PRIu64 "-%" PRIu64, i ? "." : "id: ", short_id(&fanout->sources[i]),
+			fanout->sources[i].position);
 	text_char(&id, '\n');
 	fanout_write(fanout, text_slice(&id));
 }

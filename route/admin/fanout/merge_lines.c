@@ -3,6 +3,8 @@
 
 #include "core/json_write.h"
 
+#include <inttypes.h>
+
 enum { LINE_BYTES_MAX = 8 << 20 };
 
 /* Forwards one member's response unchanged. */
@@ -156,13 +158,8 @@ bool list_cursor_read(struct slice text, struct list_cursor *cursor)
 
 static void print_cursor(const struct list_cursor *cursor, struct text *json)
 {
-	const uint64_t numbers[] = {cursor->time_us, cursor->node >> 32, cursor->node & UINT32_MAX, cursor->ties};
-
-	text_char(json, '"');
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-		text_u64(json, numbers[i]);
-		text_char(json, '-');
-	}
+	text_format(json, "\"%" PRIu64 "-%" PRIu64 "-%" PRIu64 "-%" PRIu64 "-", cursor->time_us, cursor->node >> 32,
+		cursor->node & UINT32_MAX, cursor->ties);
 	text_add(json, slice_of(cursor->id, sizeof(cursor->id)));
 	text_char(json, '"');
 }

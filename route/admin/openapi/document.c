@@ -96,12 +96,9 @@ static void print_access(const struct route *route, struct text *json)
 	}
 	if (route->access != ACCESS_ADMIN)
 		return;
-	for (enum admin_role role = ROLE_OWNER; role--;) {
-		if (!role_may(role, route->permission))
-			continue;
-		text_literal(json, ", ");
-		text_string(json, role_name(role));
-	}
+	for (enum admin_role role = ROLE_OWNER; role--;)
+		if (role_may(role, route->permission))
+			text_format(json, ", %s", role_name(role));
 	text_literal(json, ".\"");
 }
 

@@ -28,19 +28,14 @@ static void end_member(const char *meaning, struct text *yaml)
 
 static void begin_schema(const char *name, const char *suffix, struct text *yaml)
 {
-	text_literal(yaml, "\n    ");
-	text_string(yaml, name);
-	text_string(yaml, suffix);
-	text_literal(yaml, ": ");
+	text_format(yaml, "\n    %s%s: ", name, suffix);
 }
 
 static void print_choice(const char *const *names, const char *otherwise, struct text *yaml)
 {
 	text_string(yaml, names ? "" : otherwise);
-	for (size_t i = 0; names && names[i]; i++) {
-		text_string(yaml, i ? " | =" : "=");
-		text_string(yaml, names[i]);
-	}
+	for (size_t i = 0; names && names[i]; i++)
+		text_format(yaml, "%s=%s", i ? " | " : "", names[i]);
 }
 
 /* ---- settings: each table gives NAMESettings as it is shown, NAMEInput to create, and NAMEPatch to change ---- */

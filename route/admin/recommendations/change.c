@@ -23,14 +23,11 @@ const char *const change_target_names[TARGETS] = {"keys", "teams", "workspaces",
 bool change_add(struct change *change, const struct change_setting *setting)
 {
 	size_t used = strlen(change->settings);
-	struct text line = text_over(change->settings + used, sizeof(change->settings) - used - 1);
+	struct text line = text_over(change->settings + used, sizeof(change->settings) - used);
 
-	text_char(&line, setting->append ? '+' : '=');
-	text_add(&line, setting->path);
-	text_char(&line, '\t');
-	text_add(&line, setting->value);
-	text_char(&line, '\n');
-	line.data[line.full ? 0 : line.size] = '\0';
+	text_format(&line, "%c%.*s\t%.*s\n", setting->append ? '+' : '=', SLICE_ARGUMENTS(setting->path),
+		SLICE_ARGUMENTS(setting->value));
+	line.data[line.size] = '\0';
 	return !line.full;
 }
 

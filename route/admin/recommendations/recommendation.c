@@ -170,13 +170,8 @@ void recommendation_print_action(const struct change *change, const char *patch,
 		text_literal(json, "null");
 		return;
 	}
-	text_literal(json, "{\"method\":\"PATCH\",\"path\":\"/admin/");
-	text_string(json, change_target_names[change->target]);
-	text_string(json, change->id[0] ? "/" : "");
-	text_string(json, change->id);
-	text_literal(json, "\",\"body\":");
-	text_string(json, patch);
-	text_char(json, '}');
+	text_format(json, "{\"method\":\"PATCH\",\"path\":\"/admin/%s%s%s\",\"body\":%s}",
+		change_target_names[change->target], change->id[0] ? "/" : "", change->id, patch);
 }
 
 static void print_change(const struct change *change, struct text *json)
@@ -221,9 +216,7 @@ void recommendation_print(const struct recommendation *r, bool measured, struct 
 	json_put_string(json, "title", r->title);
 	json_put_string(json, "description", r->description);
 	open_figure(rule, r->estimate, json_put(json, "estimate"));
-	text_literal(json, "},\"evidence\":{");
-	text_string(json, r->evidence);
-	text_char(json, '}');
+	text_format(json, "},\"evidence\":{%s}", r->evidence);
 	json_put_string(json, "quality", r->trial ? "unverified" : NULL);
 	recommendation_print_action(&r->change, r->patch, json_put(json, "action"));
 	if (json_put_known(json, "change", r->change.settings[0]))

@@ -84,13 +84,9 @@ void weekly_print_metrics(const struct weekly *weekly, struct text *text)
 {
 	metrics_print_head(text, "tollgate_recommendations_open", METRICS_GAUGE,
 		"Open recommendations, when they were last looked for.");
-	for (unsigned type = 0; type < RECOMMENDATION_TYPES; type++) {
-		text_literal(text, "tollgate_recommendations_open{type=\"");
-		text_string(text, recommendation_types[type]);
-		text_literal(text, "\"} ");
-		text_u64(text, weekly ? weekly->counts[type] : 0);
-		text_char(text, '\n');
-	}
+	for (unsigned type = 0; type < RECOMMENDATION_TYPES; type++)
+		metrics_print_labelled(text, "tollgate_recommendations_open", "type", recommendation_types[type],
+			weekly ? weekly->counts[type] : 0);
 }
 
 /* ---- the record ---- */

@@ -60,7 +60,7 @@ static void set_headers(struct backend_table *table, struct backend *backend)
 	const struct upstream_settings *settings = backend->settings;
 	const struct url_parts url = {
 		.https = backend->url->tls, .host = slice_of_string(backend->url->host), .port = backend->url->port};
-	size_t bytes = strlen("Host: \r\n") + AUTHORITY_BYTES;
+	size_t bytes = strlen("Host: \r\n") + AUTHORITY_BYTES + 1; /* text_format() needs one more */
 	struct text lines;
 
 	for (unsigned i = 0; i < settings->header_count; i++)
@@ -72,12 +72,8 @@ static void set_headers(struct backend_table *table, struct backend *backend)
 	url_add_authority(&url, &lines);
 	backend->authority = slice_after(text_slice(&lines), strlen("Host: "));
 	text_literal(&lines, "\r\n");
-	for (unsigned i = 0; i < settings->header_count; i++) {
-		text_string(&lines, settings->headers[i].name);
-		text_literal(&lines, ": ");
-		text_string(&lines, settings->headers[i].value);
-		text_literal(&lines, "\r\n");
-	}
+	for (unsigned i = 0; i < settings->header_count; i++)
+		text_format(&lines, "%s: %s\r\n", settings->headers[i].name, settings->headers[i].value);
 	backend->header_lines = text_slice(&lines);
 }
 

@@ -119,13 +119,8 @@ int project_unseal(struct project_settings *project, struct slice sealed, struct
 /* Counts the line's bytes, and writes it if the text has memory. */
 static size_t add_line(struct text *text, char letter, const char *first, const char *second)
 {
-	if (text->data) {
-		text_char(text, letter);
-		text_string(text, first);
-		text_string(text, second ? " " : "");
-		text_string(text, second ? second : "");
-		text_char(text, '\n');
-	}
+	if (text->data)
+		text_format(text, "%c%s%s%s\n", letter, first, second ? " " : "", second ? second : "");
 	return 2 + strlen(first) + (second ? 1 + strlen(second) : 0);
 }
 
@@ -149,7 +144,7 @@ static size_t add_lines(struct text *text, const struct project_settings *projec
 int project_seal(struct project_settings *project, struct config_memory *memory)
 {
 	size_t bytes = add_lines(&(struct text){0}, project);
-	struct text text = text_over(bytes ? config_alloc(memory, bytes + 1, 1) : NULL, bytes);
+	struct text text = text_over(bytes ? config_alloc(memory, bytes + 1, 1) : NULL, bytes + 1);
 
 	add_lines(&text, project);
 	project->sealed = text.data; /* the memory is zeroed */

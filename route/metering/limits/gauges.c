@@ -42,16 +42,10 @@ static void print_scope(struct printing *printing, const struct budget_scope *sc
 			printing->truncated = true;
 			return;
 		}
-		text_string(text, printing->gauge->name);
-		text_literal(text, "{scope=\"");
-		text_string(text, budget_scope_name(scope->place));
-		text_literal(text, "\",id=\"");
-		text_string(text, scope->place == BUDGET_WORKSPACE ? workspace : scope->meter->id);
-		text_literal(text, "\",workspace=\"");
-		text_string(text, workspace);
-		text_literal(text, "\",window=\"");
-		text_string(text, budget_window_name(window));
-		text_literal(text, "\"} ");
+		text_format(text, "%s{scope=\"%s\",id=\"%s\",workspace=\"%s\",window=\"%s\"} ", printing->gauge->name,
+			budget_scope_name(scope->place),
+			scope->place == BUDGET_WORKSPACE ? workspace : scope->meter->id, workspace,
+			budget_window_name(window));
 		text_usd(text, printing->gauge->value_nusd(scope, window, printing->moment));
 		text_char(text, '\n');
 	}

@@ -42,9 +42,7 @@ static void print_unaccounted(const struct limit_book *book, struct text *text)
 	metrics_print_head(text, "tollgate_budget_unaccounted_usd", METRICS_GAUGE,
 		"Held back in this month's budgets for calls that were under way when the gateway died.");
 	for (enum budget_place place = 0; place < BUDGET_BALANCE; place++) {
-		text_literal(text, "tollgate_budget_unaccounted_usd{scope=\"");
-		text_string(text, budget_scope_name(place));
-		text_literal(text, "\"} ");
+		text_format(text, "tollgate_budget_unaccounted_usd{scope=\"%s\"} ", budget_scope_name(place));
 		text_usd(text, limit_book_lost_nusd(book, place));
 		text_char(text, '\n');
 	}

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/text.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 struct live_feed *live_feed_open(uint64_t wall_ns)
@@ -25,11 +26,7 @@ void live_feed_add(struct live_feed *feed, const char *name, struct slice json)
 	struct live_slot *slot = &feed->slots[id % LIVE_EVENTS];
 	struct text event = text_over(words, sizeof(words));
 
-	text_literal(&event, "id: ");
-	text_u64(&event, id);
-	text_literal(&event, "\nevent: ");
-	text_string(&event, name);
-	text_literal(&event, "\ndata: ");
+	text_format(&event, "id: %" PRIu64 "\nevent: %s\ndata: ", id, name);
 	text_add(&event, json);
 	text_literal(&event, "\n\n");
 	if (event.full)

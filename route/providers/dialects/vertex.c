@@ -17,28 +17,20 @@ void vertex_write_url(const struct provider_settings *provider, struct text *url
 {
 	const char *location = location_of(provider);
 
-	text_literal(url, "https://");
-	if (strcmp(location, "global") == 0) {
-		text_literal(url, "aiplatform");
-	} else if (strcmp(location, "us") == 0 || strcmp(location, "eu") == 0) {
-		text_literal(url, "aiplatform.");
-		text_string(url, location);
-		text_literal(url, ".rep");
-	} else {
-		text_string(url, location);
-		text_literal(url, "-aiplatform");
-	}
-	text_literal(url, ".googleapis.com");
+	if (strcmp(location, "global") == 0)
+		text_literal(url, "https://aiplatform.googleapis.com");
+	else if (strcmp(location, "us") == 0 || strcmp(location, "eu") == 0)
+		text_format(url, "https://aiplatform.%s.rep.googleapis.com", location);
+	else
+		text_format(url, "https://%s-aiplatform.googleapis.com", location);
 }
 
 void vertex_extend_path(const struct provider_settings *provider, struct text *path)
 {
 	if (!slice_ends_with(text_slice(path), SLICE("/v1")) && !slice_ends_with(text_slice(path), SLICE("/v1beta1")))
 		text_literal(path, "/v1");
-	text_literal(path, "/projects/");
-	text_add(path, slice_of_string(provider->project));
-	text_literal(path, "/locations/");
-	text_string(path, location_of(provider));
+	text_format(
+		path, "/projects/%s/locations/%s", provider->project ? provider->project : "", location_of(provider));
 }
 
 /* A model's version follows an "@", which the SDKs do not encode. */

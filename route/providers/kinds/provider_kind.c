@@ -35,16 +35,13 @@ void provider_default_url(const struct provider_settings *provider, struct text 
 	const struct provider_kind *kind = provider->kind;
 	const char *region = provider_aws_region(provider);
 
-	if (region) {
-		text_add(url, slice_of(kind->url, strlen(kind->url) - strlen("{region}")));
-		text_string(url, region);
-		text_char(url, '.');
-		text_string(url, aws_region_domain(region));
-	} else if (kind->write_url) {
+	if (region)
+		text_format(url, "%.*s%s.%s", (int)(strlen(kind->url) - strlen("{region}")), kind->url, region,
+			aws_region_domain(region));
+	else if (kind->write_url)
 		kind->write_url(provider, url);
-	} else if (kind->url) {
+	else if (kind->url)
 		text_string(url, kind->url);
-	}
 }
 
 bool provider_is_unversioned(const struct provider_settings *provider)

@@ -3,6 +3,8 @@
 
 #include "store/receipt.h"
 
+#include <inttypes.h>
+
 static const char *class_label(unsigned index)
 {
 	static const char *const names[STATUS_CLASSES] = {"gone", "1xx", "2xx", "3xx", "4xx", "5xx"};
@@ -60,15 +62,10 @@ static void print_requests(struct metrics_shards shards, struct text *text)
 		uint64_t value =
 			metrics_sum(shards, offsetof(struct call_shard, metrics.requests) + i * sizeof(metric));
 
-		if (!value)
-			continue;
-		text_literal(text, "tollgate_requests_total{api=\"");
-		text_add(text, receipt_api_name(i / STATUS_CLASSES));
-		text_literal(text, "\",class=\"");
-		text_string(text, class_label(i % STATUS_CLASSES));
-		text_literal(text, "\"} ");
-		text_u64(text, value);
-		text_char(text, '\n');
+		if (value)
+			text_format(text, "tollgate_requests_total{api=\"%.*s\",class=\"%s\"} %" PRIu64 "\n",
+				SLICE_ARGUMENTS(receipt_api_name(i / STATUS_CLASSES)), class_label(i % STATUS_CLASSES),
+				value);
 	}
 }
 

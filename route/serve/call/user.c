@@ -39,9 +39,7 @@ static enum call_step refuse_header(struct call *call, const char *header)
 {
 	struct text message = arena_text(&call->request->arena, 256);
 
-	text_literal(&message, "The header ");
-	text_string(&message, header);
-	text_literal(&message, " has to name the end user, once, in " EXPECTED_LABEL ".");
+	text_format(&message, "The header %s has to name the end user, once, in %s.", header, EXPECTED_LABEL);
 	if (message.full)
 		return call_refuse_memory(call);
 	return call_refuse(

@@ -35,10 +35,10 @@ static void refuse_expired_receipt(struct request *request, uint32_t days)
 {
 	struct text message = arena_text(&request->arena, ERROR_BYTES);
 
-	text_literal(&message, "There is no receipt with this id any more: they are kept for ");
-	text_u64(&message, days);
-	text_string(&message, request->workspace ? " days here" : " days in one of the workspaces");
-	text_literal(&message, " ('retention.receipts_days'), and its request is older.");
+	text_format(&message,
+		"There is no receipt with this id any more: they are kept for %u days %s "
+		"('retention.receipts_days'), and its request is older.",
+		days, request->workspace ? "here" : "in one of the workspaces");
 	page_refuse(request, 404, SLICE("receipt_expired"), text_slice(&message), SLICE_NONE);
 }
 

@@ -121,10 +121,8 @@ static bool refuse_shared_name(struct client *client, const char *name, const st
 	char memory[SHOWN_IDS_MAX * (KEY_ID_SIZE + sizeof(", "))];
 	struct text list = text_over(memory, sizeof(memory));
 
-	for (unsigned i = 0; i < ids->count && i < SHOWN_IDS_MAX; i++) {
-		text_string(&list, i ? ", " : "");
-		text_string(&list, ids->first[i]);
-	}
+	for (unsigned i = 0; i < ids->count && i < SHOWN_IDS_MAX; i++)
+		text_format(&list, "%s%s", i ? ", " : "", ids->first[i]);
 	return client_fail(client, "%u keys are called \"%s\" (give one of their ids: %.*s%s)", ids->count, name,
 		(int)list.size, memory, ids->count > SHOWN_IDS_MAX ? ", ..." : "");
 }

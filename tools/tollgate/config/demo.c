@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,11 +54,9 @@ static struct reply make_reply(const struct json_parser *json, json_ref messages
 static void begin_object(const struct demo *demo, bool is_event, struct text *out)
 {
 	text_string(out, is_event ? "data: {\"object\":\"chat.completion.chunk\"" : "{\"object\":\"chat.completion\"");
-	text_literal(out, ",\"id\":\"chatcmpl-demo");
-	text_u64(out, demo->answer_count);
-	text_literal(out, "\",\"created\":");
-	text_u64(out, shard_wall_ns(&demo->shard) / NS_PER_S);
-	text_literal(out, ",\"model\":\"demo\",\"choices\":[");
+	text_format(out,
+		",\"id\":\"chatcmpl-demo%" PRIu64 "\",\"created\":%" PRIu64 ",\"model\":\"demo\",\"choices\":[",
+		demo->answer_count, (uint64_t)(shard_wall_ns(&demo->shard) / NS_PER_S));
 }
 
 static void end_choice(const struct reply *reply, struct text *out)
@@ -68,13 +67,10 @@ static void end_choice(const struct reply *reply, struct text *out)
 
 static void end_with_usage(const struct reply *reply, struct text *out)
 {
-	text_literal(out, "],\"usage\":{\"prompt_tokens\":");
-	text_u64(out, reply->prompt_tokens);
-	text_literal(out, ",\"completion_tokens\":");
-	text_u64(out, reply->completion_tokens);
-	text_literal(out, ",\"total_tokens\":");
-	text_u64(out, reply->prompt_tokens + reply->completion_tokens);
-	text_literal(out, "}}");
+	text_format(out,
+		"],\"usage\":{\"prompt_tokens\":%" PRIu64 ",\"completion_tokens\":%" PRIu64 ",\"total_tokens\":%" PRIu64
+		"}}",
+		reply->prompt_tokens, reply->completion_tokens, reply->prompt_tokens + reply->completion_tokens);
 }
 
 static void write_whole(const struct demo *demo, const struct reply *reply, struct text *out)

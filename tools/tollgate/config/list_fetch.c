@@ -83,9 +83,7 @@ static void add_model(struct list_fetch *fetch, json_ref model)
 	}
 	if (!name.size || memchr(name.data, '\n', name.size) || memchr(name.data, '\0', name.size))
 		return;
-	text_u64(&fetch->models, context_window_of(fetch->json, model));
-	text_char(&fetch->models, ' ');
-	text_add(&fetch->models, name);
+	text_format(&fetch->models, "%u %.*s", context_window_of(fetch->json, model), SLICE_ARGUMENTS(name));
 	text_char(&fetch->models, '\n');
 }
 

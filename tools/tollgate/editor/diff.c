@@ -68,20 +68,11 @@ static size_t compare(struct lines a, struct lines b, struct step *steps)
 	}
 }
 
-static void print_range(const char *opening, size_t from, size_t to, struct text *text)
-{
-	text_string(text, opening);
-	text_u64(text, from + (to > from));
-	text_char(text, ',');
-	text_u64(text, to - from);
-}
-
 static void print_hunk(const struct step *step, const struct step *end, struct text *text)
 {
 	text_string(text, text->size ? "" : "--- current\n+++ new\n");
-	print_range("@@ -", step->before, end->before, text);
-	print_range(" +", step->after, end->after, text);
-	text_literal(text, " @@\n");
+	text_format(text, "@@ -%zu,%zu +%zu,%zu @@\n", step->before + (end->before > step->before),
+		end->before - step->before, step->after + (end->after > step->after), end->after - step->after);
 	for (; step < end; step++) {
 		text_char(text, step->sign);
 		text_add(text, step->line);

@@ -184,9 +184,7 @@ static void write_rates(const struct genai_reader *reader, const json_ref *rates
 			!json_number(reader->json, rates[u], &usd))
 			continue;
 		written = units[u].name;
-		text_literal(yaml, ", ");
-		text_string(yaml, written);
-		text_literal(yaml, ": ");
+		text_format(yaml, ", %s: ", written);
 		text_usd(yaml, units[u].divisor ? (int64_t)(usd * 1e9 / units[u].divisor + 0.5)
 						: (int64_t)(usd * 1e6 + 0.5) * 1000);
 	}
@@ -221,7 +219,5 @@ void genai_write_price(struct genai_reader *reader, const json_ref *layers, unsi
 		write_rates(reader, price.above, &fields);
 		text_literal(&fields, " }");
 	}
-	text_literal(yaml, "price: {");
-	text_add(yaml, slice_after(text_slice(&fields), 1));
-	text_literal(yaml, " }");
+	text_format(yaml, "price: {%.*s }", SLICE_ARGUMENTS(slice_after(text_slice(&fields), 1)));
 }

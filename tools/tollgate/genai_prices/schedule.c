@@ -215,16 +215,14 @@ static void write_price_at(const struct schedule *schedule, struct moment moment
 
 static void write_variant(struct schedule *schedule, struct moment moment, int until_minute, struct text *yaml)
 {
-	char field[64];
-
 	text_string(yaml, schedule->variant_count++ ? ", { " : ", price_variants: [{ ");
-	snprintf(field, sizeof(field), "service_tier: %s, ", tiers[moment.tier].name);
-	text_string(yaml, moment.tier != STANDARD ? field : "");
-	snprintf(field, sizeof(field), "since: %s, ", moment.day);
-	text_string(yaml, moment.day != schedule->reader->conversion->day ? field : "");
-	snprintf(field, sizeof(field), "hours: %02d:%02d-%02d:%02d, ", moment.minute / 60, moment.minute % 60,
-		until_minute / 60, until_minute % 60);
-	text_string(yaml, moment.minute != NO_MINUTE ? field : "");
+	if (moment.tier != STANDARD)
+		text_format(yaml, "service_tier: %s, ", tiers[moment.tier].name);
+	if (moment.day != schedule->reader->conversion->day)
+		text_format(yaml, "since: %s, ", moment.day);
+	if (moment.minute != NO_MINUTE)
+		text_format(yaml, "hours: %02d:%02d-%02d:%02d, ", moment.minute / 60, moment.minute % 60,
+			until_minute / 60, until_minute % 60);
 	write_price_at(schedule, moment, yaml);
 	text_literal(yaml, " }");
 }

@@ -49,14 +49,12 @@ static void write_text(struct text *yaml, const char *text, bool plain)
 	for (struct slice rest = slice_of_string(text); rest.size;) {
 		size_t size = text_utf8_bytes(rest.data, rest.size);
 		unsigned code = size ? (unsigned char)*rest.data & (0xffu >> size) : 0xfffd;
-		char escape[2 * ESCAPE_BYTES];
 
 		for (size_t i = 1; i < size; i++)
 			code = code << 6 | (rest.data[i] & 0x3f);
 		if (code < ' ' || (code >= 0x7f && code < 0xa0) || code == 0x2028 || code == 0x2029 ||
 			(code >= 0xfffd && code <= 0xffff)) {
-			snprintf(escape, sizeof(escape), "\\u%04x", code);
-			text_string(yaml, escape);
+			text_format(yaml, "\\u%04x", code);
 		} else {
 			text_string(yaml, code == '"' || code == '\\' ? "\\" : "");
 			text_add(yaml, slice_of(rest.data, size));
@@ -74,10 +72,8 @@ static void end_line(struct writer *writer, const struct item *item, struct adap
 		write_text(&writer->yaml, item->text, item->plain);
 	else if (!item->first)
 		text_string(&writer->yaml, item->kind == CONFIG_MAP ? "{}" : "[]");
-	if (item->note) {
-		text_literal(&writer->yaml, "  # ");
-		text_string(&writer->yaml, item->note);
-	}
+	if (item->note)
+		text_format(&writer->yaml, "  # %s", item->note);
 	text_char(&writer->yaml, '\n');
 	writer->result->origins[writer->result->line_count++] = place;
 }

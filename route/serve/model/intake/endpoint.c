@@ -6,6 +6,7 @@
 #include "route/content/stored/session.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 enum { MESSAGE_BYTES = 512 };
 
@@ -16,9 +17,7 @@ static enum call_step refuse_unknown(struct model_call *call)
 	struct slice plain = SLICE("There is no endpoint at this path: /api/PROJECT/SLUG.");
 	struct text message = arena_text(&request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "There is no endpoint at this path. Did you mean /api/");
-	text_add(&message, near);
-	text_char(&message, '?');
+	text_format(&message, "There is no endpoint at this path. Did you mean /api/%.*s?", SLICE_ARGUMENTS(near));
 	return call_refuse(&call->base, api_error_of(404, SLICE("endpoint_not_found"),
 						near.data ? text_or(&message, plain) : plain, SLICE_NONE));
 }
@@ -153,16 +152,12 @@ static enum call_step refuse_tokens(struct model_call *call, uint64_t prompt_tok
 {
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "A request of this endpoint may use ");
-	text_u64(&message, call->base.endpoint->settings->request_tokens_max);
-	text_literal(&message, " tokens, and this one needs about ");
-	text_u64(&message, prompt_tokens);
-	text_literal(&message, " for its prompt");
-	if (output_tokens) {
-		text_literal(&message, " and ");
-		text_u64(&message, output_tokens);
-		text_literal(&message, " for its response");
-	}
+	text_format(&message,
+		"A request of this endpoint may use %" PRIu64 " tokens, and this one needs about %" PRIu64
+		" for its prompt",
+		(uint64_t)call->base.endpoint->settings->request_tokens_max, prompt_tokens);
+	if (output_tokens)
+		text_format(&message, " and %" PRIu64 " for its response", output_tokens);
 	text_literal(&message, ". Send less, or allow fewer output tokens.");
 	call->base.error = (struct api_error){.status = 422,
 		.type = SLICE("budget_exceeded"),

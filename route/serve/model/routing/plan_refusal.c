@@ -52,13 +52,11 @@ enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, s
 	text_add(&message, shown);
 	if (shown.size < name.size)
 		text_literal(&message, "...");
-	if (model_index_suggest(call->request->snapshot->model_index, shown, &near) && !near.full) {
-		text_literal(&message, "\". Near names: ");
-		text_add(&message, text_slice(&near));
-		text_literal(&message, ". GET /v1/models lists them all.");
-	} else {
+	if (model_index_suggest(call->request->snapshot->model_index, shown, &near) && !near.full)
+		text_format(&message, "\". Near names: %.*s. GET /v1/models lists them all.",
+			SLICE_ARGUMENTS(text_slice(&near)));
+	else
 		text_literal(&message, "\". GET /v1/models lists the models.");
-	}
 	return call_refuse(&call->base,
 		api_error_of(404, SLICE("model_not_found"),
 			text_or(&message, SLICE("No model has this name. GET /v1/models lists them.")), param));
@@ -115,9 +113,8 @@ static enum call_step refuse_lacking(struct model_call *call)
 			SLICE("This model lacks the capability 'streaming'. Leave 'stream' out, or use another model.");
 		return call_refuse(&call->base, error);
 	}
-	text_literal(&message, "This model does not offer this API: it lacks the capability '");
-	text_string(&message, api_traits[call->payload.api].capability);
-	text_literal(&message, "'. Use another model.");
+	text_format(&message, "This model does not offer this API: it lacks the capability '%s'. Use another model.",
+		api_traits[call->payload.api].capability);
 	error.message = text_or(&message, error.message);
 	return call_refuse(&call->base, error);
 }
