@@ -15,15 +15,6 @@ static bool has_tag(const struct receipt_tag *tags, unsigned count, struct slice
 	return false;
 }
 
-static struct slice trim(struct slice s)
-{
-	while (s.size && (s.data[0] == ' ' || s.data[0] == '\t'))
-		s = slice_after(s, 1);
-	while (s.size && (s.data[s.size - 1] == ' ' || s.data[s.size - 1] == '\t'))
-		s.size--;
-	return s;
-}
-
 unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEIPT_TAGS_MAX])
 {
 	const struct key_settings *key = call->request->key;
@@ -34,9 +25,9 @@ unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEI
 	for (unsigned i = 0; i < key->tag_count; i++)
 		add_tag(tags, &count, slice_of_string(key->tags[i].name), slice_of_string(key->tags[i].value));
 	while (rest.size) {
-		struct slice value = slice_cut(&rest, ','), name = trim(slice_cut(&value, '='));
+		struct slice value = slice_cut(&rest, ','), name = slice_trim(slice_cut(&value, '='));
 
-		value = value.data ? trim(value) : SLICE("");
+		value = value.data ? slice_trim(value) : SLICE("");
 		if (!has_tag(tags, count, name, value)) /* spend would count the call for each copy */
 			add_tag(tags, &count, name, value);
 	}
