@@ -151,12 +151,6 @@ static enum call_work work(const struct call *base)
 	return call->asked_provider ? WORK_UPSTREAM : call->begun ? WORK_CACHED : WORK_NONE;
 }
 
-static bool can_be_cut(const struct call *base)
-{
-	(void)base;
-	return true;
-}
-
 static void settle(struct call *base, struct limit_use *use)
 {
 	(void)use;
@@ -200,13 +194,6 @@ static void on_body_end(struct request *request)
 		intake_add(call, request->http->body, true);
 }
 
-static void on_done(struct request *request)
-{
-	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
-
-	call_done(request->handler, fields, 0);
-}
-
 static void on_freed(struct request *request)
 {
 	struct object_call *call = request->handler;
@@ -233,7 +220,6 @@ static void on_head(struct request *request)
 {
 	static const struct call_kind kind = {.steps = steps,
 		.work = work,
-		.can_be_cut = can_be_cut,
 		.cancel = cancel,
 		.accept_head = accept_head,
 		.settle = settle,
@@ -241,7 +227,7 @@ static void on_head(struct request *request)
 	static const struct request_events events = {.body = on_body_piece,
 		.drained = download_drained,
 		.broken = call_client_left,
-		.done = on_done,
+		.done = call_request_done,
 		.freed = on_freed};
 	struct object_call *call = arena_zalloc(&request->arena, sizeof(*call));
 

@@ -20,7 +20,7 @@ enum call_step step_refuse(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN && !call->request->head_sent);
 	call->outcome = OUTCOME_REFUSED;
-	call->kind->cancel(call); /* the body may have been passing upstream */
+	call_cancel(call); /* the body may have been passing upstream */
 	prepare_error(call);
 	return CALL_RECEIPT;
 }
@@ -37,7 +37,7 @@ enum call_step step_abandon(struct call *call)
 {
 	assert(call->outcome == OUTCOME_OPEN);
 	call->outcome = OUTCOME_ABANDONED;
-	call->kind->cancel(call);
+	call_cancel(call);
 	return CALL_RECEIPT;
 }
 

@@ -22,13 +22,13 @@ enum call_work { WORK_NONE, WORK_CACHED, WORK_UPSTREAM };
 struct call_kind {
 	const struct call_step_row *steps; /* CALL_DONE rows; the driver skips the empty ones */
 	enum call_work (*work)(const struct call *call);
-	/* Whether the end of its key ends an open call at once. */
-	bool (*can_be_cut)(const struct call *call);
-	/* Stops what runs upstream. If the outcome is OUTCOME_ABANDONED, it charges what was used. */
-	void (*cancel)(struct call *call);
 
 	/* The others may be NULL. */
 
+	/* Whether the end of its key ends an open call at once. NULL: it does. */
+	bool (*can_be_cut)(const struct call *call);
+	/* Stops what runs upstream. If the outcome is OUTCOME_ABANDONED, it charges what was used. */
+	void (*cancel)(struct call *call);
 	/* The key is accepted, and the body has not been read. Returns CALL_NEXT or CALL_REFUSE. */
 	call_step_function *accept_head;
 	/* True: the open call goes on although its client has left. */
@@ -143,6 +143,12 @@ void call_client_left(struct request *request, unsigned status); /* for request_
 static inline bool call_is_open(const struct call *call)
 {
 	return call->step < CALL_SETTLE;
+}
+
+static inline void call_cancel(struct call *call)
+{
+	if (call->kind->cancel)
+		call->kind->cancel(call);
 }
 
 /* ---- for a step to return ---- */

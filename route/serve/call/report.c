@@ -132,3 +132,10 @@ void call_done(struct call *call, struct log_field fields[static REQUEST_LOG_FIE
 	if (call->idempotency)
 		idempotency_close(call->idempotency);
 }
+
+void call_request_done(struct request *request)
+{
+	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
+
+	call_done(request->handler, fields, 0);
+}

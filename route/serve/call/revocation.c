@@ -73,7 +73,7 @@ static bool cut_if_ended(struct call *call, enum key_end end)
 
 static bool can_be_cut(const struct call *call)
 {
-	return call_is_open(call) && call->kind->can_be_cut(call);
+	return call_is_open(call) && (!call->kind->can_be_cut || call->kind->can_be_cut(call));
 }
 
 static void check_token(struct call *call)
@@ -164,6 +164,6 @@ enum call_step step_cut(struct call *call)
 	if (call->kind->work(call) != WORK_UPSTREAM && !call->request->head_sent)
 		return CALL_REFUSE;
 	call->outcome = OUTCOME_ABANDONED;
-	call->kind->cancel(call);
+	call_cancel(call);
 	return CALL_FAIL;
 }

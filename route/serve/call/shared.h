@@ -163,5 +163,6 @@ struct receipt_error receipt_error_of(struct call *call); /* for a call whose st
  * fields of its own into `fields`, fewer than it holds. The call may still wait for the store.
  */
 void call_done(struct call *call, struct log_field fields[static REQUEST_LOG_FIELDS_MAX], unsigned count);
+void call_request_done(struct request *request); /* the same for a kind that logs no fields of its own */
 
 #endif

@@ -63,12 +63,6 @@ static enum call_work work(const struct call *base)
 	return upstream->was_reached || upstream->is_running ? WORK_UPSTREAM : WORK_NONE;
 }
 
-static bool can_be_cut(const struct call *base)
-{
-	(void)base;
-	return true;
-}
-
 static void cancel(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
@@ -116,7 +110,6 @@ static void fill_receipt(struct call *base)
 
 static const struct call_kind kind = {.steps = steps,
 	.work = work,
-	.can_be_cut = can_be_cut,
 	.cancel = cancel,
 	.accept_head = mcp_accept_head,
 	.outlives_client = outlives_client,

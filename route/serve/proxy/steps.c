@@ -48,12 +48,6 @@ static enum call_work work(const struct call *base)
 	return proxy_call_of(base)->attempt_count ? WORK_UPSTREAM : WORK_NONE;
 }
 
-static bool can_be_cut(const struct call *base)
-{
-	(void)base;
-	return true;
-}
-
 /* A WebSocket, or a response without a length. */
 static bool is_endless(const struct call *base)
 {
@@ -124,7 +118,6 @@ static void on_head(struct request *request)
 {
 	static const struct call_kind kind = {.steps = steps,
 		.work = work,
-		.can_be_cut = can_be_cut,
 		.cancel = cancel,
 		.accept_head = proxy_match,
 		.is_endless = is_endless,

@@ -97,11 +97,6 @@ static bool can_be_cut(const struct call *base)
 	return false;
 }
 
-static void cancel(struct call *base)
-{
-	(void)base; /* nothing runs before the admission */
-}
-
 static uint64_t tokens(const struct call *base, const struct limit_request *limit)
 {
 	(void)limit;
@@ -132,10 +127,9 @@ static void fill_receipt(struct call *base)
 static void on_done(struct request *request)
 {
 	struct part_call *call = request->handler;
-	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
 
 	if (call->part->kind != PART_EVENT || call->base.outcome != OUTCOME_SERVED)
-		call_done(&call->base, fields, 0);
+		call_request_done(request);
 	else if (call->base.guard)
 		call_count_guardrails(&call->base);
 	call->part = NULL;
@@ -152,7 +146,6 @@ void part_call_begin(struct request *request, struct part *part)
 	static const struct call_kind kind = {.steps = steps,
 		.work = work,
 		.can_be_cut = can_be_cut,
-		.cancel = cancel,
 		.tokens = tokens,
 		.settle = settle_use,
 		.fill_receipt = fill_receipt};

@@ -163,13 +163,6 @@ static void on_closed(struct client_socket *client)
 	session_advance(session);
 }
 
-static void on_done(struct request *request)
-{
-	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
-
-	call_done(request->handler, fields, 0);
-}
-
 /* ---- its call ---- */
 
 static enum call_step check_guardrails(struct call *call)
@@ -277,7 +270,7 @@ static void begin_session(struct request *request)
 		.winding_down = on_winding_down,
 		.expired = on_expired,
 		.closed = on_closed,
-		.done = on_done,
+		.done = call_request_done,
 		.numbers_events = true};
 	struct realtime_session *session = arena_zalloc(&request->arena, sizeof(*session));
 

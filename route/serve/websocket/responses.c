@@ -100,10 +100,8 @@ static void on_closed(struct client_socket *client)
 
 static void on_done(struct request *request)
 {
-	struct log_field fields[REQUEST_LOG_FIELDS_MAX];
-
 	if (client_socket_of(request->handler)->state == SOCKET_HANDSHAKE)
-		call_done(request->handler, fields, 0);
+		call_request_done(request);
 	else
 		page_done(request);
 }
@@ -157,18 +155,10 @@ static bool can_be_cut(const struct call *call)
 	return owner_of(client_socket_of(call))->close_code != WEBSOCKET_POLICY;
 }
 
-static void cancel(struct call *call)
-{
-	(void)call; /* nothing runs during the handshake */
-}
-
 static void on_head(struct request *request)
 {
-	static const struct call_kind kind = {.steps = steps,
-		.work = work,
-		.can_be_cut = can_be_cut,
-		.cancel = cancel,
-		.accept_head = client_socket_accept_head};
+	static const struct call_kind kind = {
+		.steps = steps, .work = work, .can_be_cut = can_be_cut, .accept_head = client_socket_accept_head};
 	static const struct client_socket_handler handler = {.message = on_message,
 		.drained = on_drained,
 		.winding_down = on_winding_down,

@@ -53,12 +53,6 @@ static enum call_work work(const struct call *call)
 	return tool_call_of(call)->started ? WORK_UPSTREAM : WORK_NONE;
 }
 
-static bool can_be_cut(const struct call *call)
-{
-	(void)call;
-	return true;
-}
-
 static void fill_receipt(struct call *call)
 {
 	call->receipt.provider = SLICE("toolbox");
@@ -90,11 +84,8 @@ static void on_freed(struct request *request)
 
 static void on_head(struct request *request)
 {
-	static const struct call_kind kind = {.steps = steps,
-		.work = work,
-		.can_be_cut = can_be_cut,
-		.cancel = stop_tool,
-		.fill_receipt = fill_receipt};
+	static const struct call_kind kind = {
+		.steps = steps, .work = work, .cancel = stop_tool, .fill_receipt = fill_receipt};
 	static const struct request_events events = {
 		.body = on_body_piece, .broken = call_client_left, .done = on_done, .freed = on_freed};
 	struct tool_call *tool = arena_zalloc(&request->arena, sizeof(*tool));
