@@ -1,6 +1,5 @@
 /* See problems.h. This file also finds the problems that the list of members shows. */
 #include "core/json_write.h"
-#include "core/metrics_print.h"
 #include "route/cluster/internal.h"
 
 #include <inttypes.h>

@@ -1,7 +1,6 @@
 #include "store/export/feed.h"
 
 #include "core/json_write.h"
-#include "store/commit.h"
 #include "core/pack.h"
 #include "store/store_internal.h"
 

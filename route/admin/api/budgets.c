@@ -6,7 +6,6 @@
  */
 #include "route/admin/api/admin.h"
 
-#include "core/clock.h"
 #include "core/json_write.h"
 #include "route/metering/limits/limits.h"
 #include "route/metering/limits/reset.h"

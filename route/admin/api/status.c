@@ -7,8 +7,6 @@
 #include "route/serve/model/shard.h"
 #include "route/outputs/notify/webhook.h"
 
-#include <errno.h>
-
 static void print_totals(const struct services *services, struct text *text)
 {
 	uint64_t requests = 0;

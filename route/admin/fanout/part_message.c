@@ -1,6 +1,5 @@
 #include "route/admin/fanout/part_message.h"
 
-#include "route/control/tenancy/replication/object.h"
 #include "core/pack.h"
 
 #include <stdlib.h>

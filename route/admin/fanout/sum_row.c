@@ -1,7 +1,5 @@
 #include "route/admin/fanout/sum_row.h"
 
-#include <sys/param.h>
-
 enum { USD_DIGITS = 9 };
 
 static const char *figure_name(unsigned figure)

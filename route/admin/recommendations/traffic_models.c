@@ -1,7 +1,6 @@
 /* What was asked of each model, and how its deployments did: see traffic.h. */
 #include "route/admin/recommendations/traffic.h"
 
-#include "route/routing/deployments/allowed.h"
 #include "route/serve/model/routing/sample.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/admin/what_if/outcome.h"

@@ -1,6 +1,5 @@
 #include "route/content/cache/soundness.h"
 
-#include "proto/json/arena.h"
 #include "proto/llm/repair/judge.h"
 #include "route/content/cache/playback.h"
 

@@ -6,8 +6,6 @@
 #include "route/settings/proxy.h"
 #include "route/settings/webhook_rule.h"
 
-#include <stdlib.h>
-
 enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 /* beyond an edited copy of the body */ };
 
 void post_begin_head(struct text *head, const char *method, struct slice target)

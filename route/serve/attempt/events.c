@@ -7,7 +7,6 @@
 #include "proto/llm/repair/judge.h"
 #include "route/content/stored/conversation.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
 enum { LEAD_BYTES = 128 };

@@ -1,7 +1,6 @@
 /* What the metrics, the trace and the access log report of a call that has ended. */
 #include "route/serve/call/shared.h"
 
-#include "core/clock.h"
 #include "route/content/stored/idempotency.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/call/trace.h"

@@ -4,7 +4,6 @@
  */
 #include "route/serve/mcp/input.h"
 
-#include "proto/json/arena.h"
 #include "proto/mcp/members.h"
 
 #include <errno.h>

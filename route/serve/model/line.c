@@ -7,7 +7,6 @@
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/intake/intake.h"
 #include "route/serve/model/routing/routing.h"
-#include "route/serve/model/steps.h"
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/side_calls.h"
 

@@ -4,12 +4,10 @@
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/steps.h"
 
-#include "core/clock.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/billing/cost.h"
 #include "route/serve/model/replay/levels.h"
 #include "route/serve/model/billing/output.h"
-#include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/state/shadow.h"
 #include "route/serve/model/billing/unfinished.h"

@@ -1,8 +1,6 @@
 /* See token.h. */
 #include "route/serve/upstream/token.h"
 
-#include "route/settings/settings.h"
-
 #include <assert.h>
 
 bool upstream_token_is_coming(const struct upstream_token *token, const struct token_slot *slot, uint64_t now_ns)

@@ -3,7 +3,6 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
-#include "proto/llm/chat/chat.h"
 
 #include <assert.h>
 

@@ -9,7 +9,6 @@
 #include "route/control/tenancy/project_secrets.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 /* The functions that take this struct return 0, -ENOMEM, -EIO, or another -errno if the object is unreadable. */
 struct applying {

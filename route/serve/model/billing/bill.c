@@ -3,7 +3,6 @@
 #include "route/serve/model/billing/billing.h"
 
 #include "route/serve/model/billing/cost.h"
-#include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/savings.h"
 #include "route/metering/money/hourly.h"
 

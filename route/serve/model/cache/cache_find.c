@@ -3,7 +3,6 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
-#include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/state/shadow.h"
 #include "route/content/stored/conversation.h"

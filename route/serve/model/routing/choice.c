@@ -1,6 +1,5 @@
 /* What a call is routed by: its score, the rule that applies, and its own hints, each overriding the one before. */
 #include "route/serve/model/routing/routing.h"
-#include "route/serve/model/routing/sample.h"
 #include "route/serve/model/replay/levels.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
