@@ -4,6 +4,7 @@
 
 #include "route/serve/attempt/tests/samples.h"
 #include "route/serve/call/tests/fixture.h"
+#include "route/serve/model/shard.h"
 #include "route/serve/model/state/call.h"
 
 extern struct model_shard models;
