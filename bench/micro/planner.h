@@ -2,6 +2,7 @@
 #ifndef BENCH_MICRO_PLANNER_H
 #define BENCH_MICRO_PLANNER_H
 
+#include "route/serve/model/shard.h"
 #include "route/serve/model/state/call.h"
 
 struct planner {
