@@ -1,6 +1,7 @@
 #include "route/admin/api/rows.h"
 
 #include "core/clock.h"
+#include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/capture.h"
 #include "route/serve/request/page_events.h"
