@@ -6,6 +6,7 @@ import fs from "node:fs";
 import net from "node:net";
 import os from "node:os";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
 export const KEY = "demo-key-for-tests-0123456789";
 export const OTHER_KEY = "other-key-for-tests-0123456789";
@@ -256,6 +257,15 @@ export async function eventually(check, what, timeoutMs = 10000) {
     if (Date.now() > deadline) throw new Error(`did not happen in ${timeoutMs} ms: ${what}`);
     await new Promise((next) => setTimeout(next, 10));
   }
+}
+
+// Three quarters of a test's timeout, so that a test which fails can still say what it has waited for.
+const UNTIL_TIMEOUT_MS = 0.75 * Number(process.env.E2E_TIMEOUT_MS ?? 120000);
+
+// As eventually(), for what may take long: a cluster's agreement, an upgrade or a batch. After a second it asks less often.
+export function until(check, what) {
+  const slowFromMs = Date.now() + 1000;
+  return eventually(async () => (await check()) || (Date.now() > slowFromMs && sleep(50)), what, UNTIL_TIMEOUT_MS);
 }
 
 export async function sse(response) {

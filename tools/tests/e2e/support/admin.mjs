@@ -1,0 +1,36 @@
+// What tests ask a gateway with the master key: the admin API, metrics and receipts. A `node` is anything with a `base` or a `port`.
+import assert from "node:assert/strict";
+import { MASTER_KEY, until } from "./harness.mjs";
+import { send } from "./http_project.mjs";
+
+// Resolves with the response's `status`, `headers`, `body` and `json`, and an error's `code`. It opens a new connection, because the gateway
+// may be closing an idle one.
+export function admin(node, method, path, body) {
+  const { hostname, port } = new URL(node.base ?? `http://127.0.0.1:${node.port}`);
+  return send({ port }, method, path,
+    { host: hostname, agent: false, key: MASTER_KEY, body: JSON.stringify(body), headers: { "content-type": "application/json" } });
+}
+
+// A name without labels finds the first series of that name.
+export async function metric(node, series) {
+  const lines = `${(await admin(node, "GET", "/metrics")).body}`.split("\n");
+  const line = lines.find((each) => each.startsWith(`${series} `) || each.startsWith(`${series}{`));
+  assert.ok(line, `there is no metric ${series}`);
+  return Number(line.split(" ").at(-1));
+}
+
+// `call` is a request's id, or the response that fetch() gave. Without `wait` the receipt has to be there already.
+export function receiptOf(node, call, { wait = true } = {}) {
+  const id = call instanceof Response ? call.headers.get("x-request-id") : call;
+  return until(async () => {
+    const { status, json } = await admin(node, "GET", `/admin/receipts/${id}`);
+    assert.ok(wait || status === 200, `${id} has no receipt: status ${status}`);
+    return status === 200 && json;
+  }, `the receipt of ${id}`);
+}
+
+// Resolves with the receipts that have the tag NAME=VALUE, once there are so many.
+export const receiptsTagged = (node, tag, count = 1) => until(async () => {
+  const { data } = (await admin(node, "GET", `/admin/receipts?tag=${tag}`)).json;
+  return data.length >= count && data;
+}, `${count} receipts of ${tag}`);
