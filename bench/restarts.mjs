@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backUpUnderLoad } from "../tools/tests/e2e/support/backups.mjs";
-import { call, expectReceiptsOnce, expectSound, isRunning, startLoad, until, withGenerations } from "../tools/tests/e2e/support/generations.mjs";
-import { chat, freePort, start, startMock } from "../tools/tests/e2e/support/harness.mjs";
+import { call, expectReceiptsOnce, expectSound, isRunning, startLoad, withGenerations } from "../tools/tests/e2e/support/generations.mjs";
+import { chat, freePort, start, startMock, until } from "../tools/tests/e2e/support/harness.mjs";
 
 const [build, scenario, ...numbers] = process.argv.slice(2);
 const UPGRADE_EVERY_MS = 10000, STREAM_SECONDS = [2, 7, 17, 29, 43];

@@ -1,6 +1,6 @@
 // What each node sends to the others. Messages of all kinds share datagrams, so a kind's cost is what its load adds.
 import { setTimeout as sleep } from "node:timers/promises";
-import { metric } from "../../tools/tests/e2e/support/cluster_calls.mjs";
+import { metric } from "../../tools/tests/e2e/support/admin.mjs";
 
 const IP_AND_UDP_BYTES = 28;
 

@@ -8,8 +8,8 @@ import { randomUUID } from "node:crypto";
 import path from "node:path";
 import { ask, count, openCalls, saying, spread } from "../../tools/tests/e2e/support/cluster_calls.mjs";
 import { Load } from "../../tools/tests/e2e/support/cluster_renewal.mjs";
-import { CHAT, DONE, call, expectReceiptsOnce, expectSound, until } from "../../tools/tests/e2e/support/generations.mjs";
-import { MASTER_KEY, startMock } from "../../tools/tests/e2e/support/harness.mjs";
+import { CHAT, DONE, call, expectReceiptsOnce, expectSound } from "../../tools/tests/e2e/support/generations.mjs";
+import { MASTER_KEY, startMock, until } from "../../tools/tests/e2e/support/harness.mjs";
 
 const [build, oldBuild] = process.argv.slice(2).map((folder) => path.resolve(folder));
 assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD");

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { issue } from "../e2e/support/certificates.mjs";
-import { freePort, run, start } from "../e2e/support/harness.mjs";
-import { confirmed, failing, idsOf, makeCalls, readTopic, until, withSink } from "../e2e/support/sinks.mjs";
+import { freePort, run, start, until } from "../e2e/support/harness.mjs";
+import { confirmed, failing, idsOf, makeCalls, readTopic, withSink } from "../e2e/support/sinks.mjs";
 import { watchedSuite } from "../e2e/support/watched.mjs";
 
 const build = path.resolve(process.argv[2]);
