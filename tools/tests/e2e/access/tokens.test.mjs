@@ -6,12 +6,13 @@ import fs from "node:fs";
 import https from "node:https";
 import { SignJWT, UnsecuredJWT } from "jose";
 import { WebSocketServer } from "ws";
-import { batchClients, fileOf, line, many, until } from "../support/batch_world.mjs";
+import { admin, metric } from "../support/admin.mjs";
+import { batchClients, fileOf, line, many } from "../support/batch_world.mjs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { issue } from "../support/certificates.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock } from "../support/harness.mjs";
-import { admin, open, openProjects, read, send } from "../support/http_project.mjs";
+import { KEY, MASTER_KEY, chat, eventually, freePort, run, startMock, until } from "../support/harness.mjs";
+import { open, openProjects, read, send } from "../support/http_project.mjs";
 import { makeKey, nowS, startIssuer } from "../support/issuers.mjs";
 import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { connect } from "../support/sockets.mjs";
@@ -23,7 +24,6 @@ const post = (node, path, body, key, { headers, ...more } = {}) => send(node, "P
 const ask = (node, key, options) => post(node, CHAT, chat("m"), key, options);
 const outcome = ({ status, code }) => (code ? `${status} ${code}` : `${status}`);
 const receipt = async (node, { id }) => (await admin(node, "GET", `/admin/receipts/${id}`)).json;
-const metric = async (node, name) => Number(`${(await send(node, "GET", "/metrics")).body}`.match(new RegExp(`^${name}\\S* (\\d+)`, "m"))[1]);
 const keyId = async (node, name) => (await admin(node, "GET", "/admin/keys")).json.data.find((key) => key.name === name).id;
 
 async function takeTurn(socket) {

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import { AzureOpenAI } from "openai";
-import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, refuses, request, secretOf, until } from "../support/batch_world.mjs";
-import { raw } from "../support/harness.mjs";
+import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, refuses, request, secretOf } from "../support/batch_world.mjs";
+import { raw, until } from "../support/harness.mjs";
 
 const BUDGET = "budget: { monthly_usd: 10 }";
 const NAMES = ["openai", "azure", "apis", "anthropic", "cancel", "capped", "deleter", "doubt", "refused"];

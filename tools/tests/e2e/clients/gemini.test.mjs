@@ -1,8 +1,9 @@
 // Google's JavaScript SDK over every kind of provider, and what a client of Gemini's API gets of keys, limits and the cache.
 import assert from "node:assert/strict";
 import { GoogleGenAI } from "@google/genai";
+import { receiptOf } from "../support/admin.mjs";
 import { CHAT_MODELS, EMBEDDING_MODELS, THINKING_MODELS, openGeminiWorld } from "../support/gemini_world.mjs";
-import { KEY, MASTER_KEY, OTHER_KEY, eventually, post } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, OTHER_KEY, post } from "../support/harness.mjs";
 import { checkEach } from "../support/providers.mjs";
 
 const WORDS = /^(\w{5} ){25}\w{5} ?$/;
@@ -15,7 +16,6 @@ const google = (world, apiKey = KEY, apiVersion) => new GoogleGenAI({ apiKey, ht
 const call = (world, target, body, key = KEY, headers = {}) =>
   post(world, `/v1beta/models/${target}`, body, { key: null, headers: { "x-goog-api-key": key, ...headers } });
 const sent = async (world) => (await fetch(`${world.mock.base}/mock/last`)).json();
-const admin = async (world, path) => (await fetch(`${world.base}/admin/${path}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
 const chunksOf = (text) => text.split("\n\n").filter(Boolean).map((event) => JSON.parse(/^data: (.*)$/.exec(event)[1]));
 const partsOf = (chunks) => chunks.flatMap(({ candidates }) => candidates[0].content?.parts ?? []);
 const detail = (error, type) => error.details.find((each) => each["@type"] === `type.googleapis.com/google.rpc.${type}`);
@@ -138,7 +138,7 @@ const tests = {
   async "a stream has no comment and no [DONE], and its last chunk has the summary"(world) {
     for (const model of ["gemini/gemini-2.5-flash", "openai/gpt-4o"]) {
       const answer = await call(world, `${model}:streamGenerateContent?alt=sse`, HELLO), last = chunksOf(await answer.text()).at(-1);
-      const receipt = await admin(world, `receipts/${answer.headers.get("x-request-id")}`);
+      const receipt = await receiptOf(world, answer.headers.get("x-request-id"), { wait: false });
       assert.equal(last.candidates[0].finishReason, "STOP");
       assert.ok(receipt.cost.total_usd > 0);
       assert.deepEqual([last["x-llm-gateway"].cost_usd, last.usageMetadata.promptTokenCount, "gemini.generate_content"],
@@ -205,7 +205,7 @@ const tests = {
 
   async "the cache answers an equal request, however it is spelled"(world) {
     const key = await makeKey(world, "cached", { cache: { cache_enabled: true } });
-    const settled = (answer) => eventually(async () => (await admin(world, `receipts/${answer.headers.get("x-request-id")}`)).api, "the receipt");
+    const settled = (answer) => receiptOf(world, answer.headers.get("x-request-id"));
     for (const model of ["gemini/gemini-3.1-pro-preview", "anthropic/claude-opus-5-5"]) {
       for (const method of ["generateContent", "streamGenerateContent?alt=sse"]) {
         const contents = [{ parts: [{ text: "Weather? [mock-thinking-tool]" }] }], seen = [];

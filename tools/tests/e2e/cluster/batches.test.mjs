@@ -1,9 +1,9 @@
 // A batch in a cluster, and through a hand-over to a new process.
 import assert from "node:assert/strict";
 import { openBatchProvider } from "../support/batch_provider.mjs";
-import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, request, secretOf, until, upstream } from "../support/batch_world.mjs";
+import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY } from "../support/harness.mjs";
+import { MASTER_KEY, until } from "../support/harness.mjs";
 
 const LINES = 2000; // They reserve more than half of the budget.
 

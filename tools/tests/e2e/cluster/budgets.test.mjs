@@ -1,9 +1,9 @@
 // Budgets, balances and allowances over real nodes. Faults of the network and of time are in fuzz/cluster/budgets.c.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { FREE_TOKENS, TOKENS_A_USD, call, rightsOf, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
+import { FREE_TOKENS, TOKENS_A_USD, call, rightsOf, served, tokensOf, useUp, withMoney } from "../support/cluster_money.mjs";
 import { ringKey } from "../support/cluster_world.mjs";
-import { KEY, post, run } from "../support/harness.mjs";
+import { KEY, post, run, until } from "../support/harness.mjs";
 
 const budget = (tokens) => `budget: { monthly_usd: ${tokens / TOKENS_A_USD} }`;
 const key = (name, more) => `  - { name: ${name}, secret: ${name}-key${more ? `, ${more}` : ""} }\n`;
@@ -12,8 +12,8 @@ const deposit = (node, body) => node.admin("POST", "/admin/workspaces/default/de
 const read = async (node, what) => (await node.admin("GET", `/admin/workspaces/default/${what}`)).body;
 const rehome = (node, body) => node.admin("POST", "/admin/cluster/rehome", body);
 const retryHints = ({ headers, text }) => [headers.get("x-should-retry"), headers.get("retry-after"), JSON.parse(text).error.retry_after_seconds];
-const seenDown = (node, id) => until("the node is down", async () =>
-  !(await node.status()).members.some((one) => one.id === id && ["alive", "suspect"].includes(one.state)));
+const seenDown = (node, id) => until(async () =>
+  !(await node.status()).members.some((one) => one.id === id && ["alive", "suspect"].includes(one.state)), "the node is down");
 
 function setBudget(node, tokens) {
   node.options.extra = key("app", budget(tokens));
@@ -32,7 +32,7 @@ const tests = {
         const answer = await call(node, APP, 300);
         if (!answer.ok) refusals.push(answer.text);
       });
-      await Promise.race([racing, until("each call is refused or held", () => refusals.length + provider.held.length === 320)]);
+      await Promise.race([racing, until(() => refusals.length + provider.held.length === 320, "each call is refused or held")]);
       const [, spent, reserved] = refusals[0].match(/([\d.]+) USD are spent and ([\d.]+) USD are reserved/);
       assert.ok(tokensOf(spent) + tokensOf(reserved) >= 99500, refusals[0]);
       assert.equal(provider.billedTokens + 300 * provider.held.length, 99900, "by the provider's count");
@@ -58,9 +58,9 @@ workspaces:
       const statuses = [];
       for (const node of [...nodes, ...nodes]) statuses.push((await post(node, "/api/shop/ask", { input: "hello" })).status);
       assert.deepEqual(statuses, [200, 200, 200, 200, 200, 422]);
-      await until("a node without calls shows their spend", async () =>
-        (await nodes[0].admin("GET", "/admin/budgets")).body.data.some(({ id, spent_usd }) => id === "small" && spent_usd === 0.012));
-      await until("both alerts", () => provider.hooks.length >= 2);
+      await until(async () =>
+        (await nodes[0].admin("GET", "/admin/budgets")).body.data.some(({ id, spent_usd }) => id === "small" && spent_usd === 0.012), "a node without calls shows their spend");
+      await until(() => provider.hooks.length >= 2, "both alerts");
       assert.deepEqual(provider.hooks.map(({ type, node, scope_id }) => `${type} ${node} ${scope_id}`).sort(),
         ["budget.exceeded n1 small", "budget.threshold n1 small"]);
       assert.match(await (await fetch(`${nodes[1].base}/metrics`)).text(), /^tollgate_cluster_borrows_total [1-9]/m);
@@ -77,16 +77,16 @@ workspaces:
       await Promise.all([1, 2].map(() => deposit(nodes[2], { amount_usd: 0.005 })));
       assert.equal(await useUp(nodes, KEY, 100, HOSTED), 2000);
 
-      await until("a refusal has the home reload", async () => (await call(nodes[2], "auto-key", 30000, HOSTED)).ok);
-      await until("another node has the reload", async () => (await call(nodes[1], "auto-key", 30000, HOSTED)).ok);
-      await until("the spend of both has it reload again", () => provider.hooks.length >= 2);
+      await until(async () => (await call(nodes[2], "auto-key", 30000, HOSTED)).ok, "a refusal has the home reload");
+      await until(async () => (await call(nodes[1], "auto-key", 30000, HOSTED)).ok, "another node has the reload");
+      await until(() => provider.hooks.length >= 2, "the spend of both has it reload again");
       assert.deepEqual(provider.hooks.map(({ id }) => id), ["auto_reload_1", "auto_reload_2"]);
 
       for (const node of nodes) {
-        await until("the balance has all nodes' calls", async () => {
+        await until(async () => {
           const { credited_usd, balance_usd, free_allowances } = await read(node, "balance");
           return credited_usd === 0.02 && balance_usd === 0 && free_allowances[0].used_tokens === free + free / 100; // and the prompts
-        });
+        }, "the balance has all nodes' calls");
         const { data } = await read(node, "transactions");
         assert.deepEqual(data.filter(({ type }) => type === "deposit").map(({ id }) => id).sort(), ["txn_1", "txn_2", "txn_3"]);
         assert.equal(tokensOf(data.reduce((sum, line) => sum + line.amount_usd, 0)), 0);
@@ -101,7 +101,7 @@ workspaces:
         await node.admin("GET", "/admin/receipts"); // commits them
         await setBudget(node, 1000);
       }
-      await until("the home knows of both", async () => /0\.006 USD are spent/.test((await call(home, APP, 2000)).text));
+      await until(async () => /0\.006 USD are spent/.test((await call(home, APP, 2000)).text), "the home knows of both");
       assert.equal(await useUp([home], APP, 100), 400);
       await setBudget(other, 100000);
       await served(other, APP, 100);
@@ -122,7 +122,7 @@ workspaces:
       await cluster.joined();
       assert.equal(await useUp([second], APP, 100), 300);
       assert.equal((await deposit(second, { amount_usd: 0.02, reference: "old" })).body.repeated, true);
-      await until("the old spend shows", async () => (await read(second, "balance")).balance_usd === 0.013);
+      await until(async () => (await read(second, "balance")).balance_usd === 0.013, "the old spend shows");
       assert.equal(await useUp([second], KEY, 100, HOSTED), 1300);
     }),
 
@@ -147,7 +147,7 @@ workspaces:
         assert.match((await stream()).text, /"finish_reason":"stop"/);
         provider.holdFrom = 0;
         const retired = stream();
-        await until("the stream is at the provider", () => provider.held.length);
+        await until(() => provider.held.length, "the stream is at the provider");
         await other.handOver();
         provider.release();
         assert.match((await retired).text, /"finish_reason":"stop"/);
@@ -158,7 +158,7 @@ workspaces:
         assert.equal((await rightsOf(other)).deputy, "n2");
         await home.start();
         await cluster.joined();
-        await until("the home is back", async () => (await rightsOf(home)).deputy === null);
+        await until(async () => (await rightsOf(home)).deputy === null, "the home is back");
         await served(other, APP, 100);
         await other.stop();
         assert.equal(await useUp([home], APP, 100), 10000 - 6200);
@@ -181,7 +181,7 @@ workspaces:
       await served(second, APP, 1000);
       assert.equal((await run(`${build}/tollgate`, ["backup", backup, "-d", second.store])).code, 0);
       await served(second, APP, 1000);
-      await until("the spend is known", async () => /0\.02 USD are spent/.test((await call(first, APP, 20000)).text));
+      await until(async () => /0\.02 USD are spent/.test((await call(first, APP, 20000)).text), "the spend is known");
       await second.kill();
       fs.rmSync(second.store, { recursive: true });
       assert.equal((await run(`${build}/tollgate`, ["restore", backup, "-d", second.store])).code, 0);
@@ -211,7 +211,7 @@ workspaces:
 projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { monthly_usd: 0.005, reserve_output_tokens: 100 } }] }]
 ` }, async ({ nodes: [home, other] }) => {
       await deposit(home, { amount_usd: 0.001 });
-      await until("the deposit is known", async () => (await read(other, "balance")).balance_usd === 0.001);
+      await until(async () => (await read(other, "balance")).balance_usd === 0.001, "the deposit is known");
       await other.reload({ keys: [ringKey()], lease_wait_ms: 50 });
       const chat = { model: "till/own", max_tokens: 100, messages: [{ role: "user", content: "hello" }] };
       const monthly = (scope) => ({ type: "overloaded", kind: "monthly", scope }), balance = { type: "overloaded", kind: null, scope: "balance" };
@@ -242,19 +242,19 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
     withMoney(build, { extra: key("app", budget(10000)), cluster: { epsilon_percent: 20, max_nodes: 4 } }, async (cluster) => {
       const [home, other] = cluster.nodes;
       await served(home, APP, 4000);
-      await until("the spend is known", async () => /0\.04 USD are spent/.test((await call(other, APP, 20000)).text));
+      await until(async () => /0\.04 USD are spent/.test((await call(other, APP, 20000)).text), "the spend is known");
       other.options.extra += `${key("new", `workspace: new, ${budget(1000)}`)}workspaces: [{ id: default }, { id: new }]\n`;
       await other.reload({ keys: [ringKey()], lease_wait_ms: 100 });
       assert.match((await call(other, "new-key", 100)).text, /no owner node yet/);
       assert.equal(await useUp([other], APP, 100), 0);
       for (const [mode, tokens] of [["bounded", 500], ["observe", 5500]]) {
         await other.reload({ budget_mode: mode });
-        await until("the mode is current", async () => (await call(other, APP, 100)).ok);
+        await until(async () => (await call(other, APP, 100)).ok, "the mode is current");
         assert.equal(100 + await useUp([other], APP, 100), tokens);
       }
       await other.reload({ keys: [cluster.key], budget_mode: "strict", lease_wait_ms: 30000 });
       await served(other, "new-key", 100);
-      await until("the home knows of the debt", async () => /0\.1 USD are spent/.test((await call(home, APP, 20000)).text));
+      await until(async () => /0\.1 USD are spent/.test((await call(home, APP, 20000)).text), "the home knows of the debt");
       assert.equal(await useUp(cluster.nodes, APP, 100), 0);
     }),
 
@@ -267,14 +267,14 @@ projects: [{ id: shop, endpoints: [{ slug: ask, model: till/own, budget: { month
         assert.equal((await call(node, APP, 10, long)).ok, false);
         await node.reload({ budget_mode: "bounded" });
         provider.promptTokens = 3000;
-        await until("the estimate fits", async () => (await call(node, APP, 10, long)).ok);
-        await until("all of it is booked", async () => /0\.0301 USD are spent/.test((await call(node, APP, 10, long)).text));
+        await until(async () => (await call(node, APP, 10, long)).ok, "the estimate fits");
+        await until(async () => /0\.0301 USD are spent/.test((await call(node, APP, 10, long)).text), "all of it is booked");
         assert.equal(await overruns(), "0");
         assert.equal((await call(node, "capped-key", 10, long)).ok, false);
         assert.equal((await call(node, KEY, 10, { ...long, model: "till/hosted-reader" })).ok, false);
         provider.promptTokens = 5000;
         await served(node, "rich-key", 10, long);
-        await until("more than the worst case is an overrun", async () => await overruns() === "1");
+        await until(async () => await overruns() === "1", "more than the worst case is an overrun");
       }),
 };
 

@@ -2,11 +2,10 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { PATIENCE_MS, clusterSuite } from "../support/cluster_world.mjs";
+import { clusterSuite } from "../support/cluster_world.mjs";
 import { call } from "../support/generations.mjs";
-import { eventually } from "../support/harness.mjs";
+import { until } from "../support/harness.mjs";
 
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const use = async (node, key) => (await call(node.base, "/v1/models", undefined, { key })).json.error?.code ?? "ok";
 const secretOf = ({ name }) => `the-secret-in-the-file-of-${name}`;
 const declare = (name, node) => `  - { name: ${name}, secret: ${secretOf(node)} }\n`;

@@ -1,12 +1,10 @@
 // Voters outlive their home: budgets and rate limits go on, and stay exact. bench/cluster/deaths.mjs measures the times.
 import assert from "node:assert/strict";
 import { ask, count, openCalls, saying, spread } from "../support/cluster_calls.mjs";
-import { PATIENCE_MS } from "../support/cluster_world.mjs";
-import { eventually } from "../support/harness.mjs";
+import { until } from "../support/harness.mjs";
 
 const RPH = 160, MARGIN = RPH / 16;
 const BUDGET_USD = 500, TOKEN_USD = 0.001;
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const use = (node, key, tokens = 1) => ask(node, key, saying("Hello.", { max_tokens: tokens }));
 const homeAt = async (node) => (await node.status()).rights.workspaces.find(({ workspace }) => workspace === "default");
 

@@ -1,7 +1,9 @@
 // What one node learns of providers and clients reaches the others, and all nodes route a conversation alike.
 import assert from "node:assert/strict";
-import { ask, metric, openCalls, saying, secretOf } from "../support/cluster_calls.mjs";
-import { CHAT, call, until } from "../support/generations.mjs";
+import { metric } from "../support/admin.mjs";
+import { ask, openCalls, saying, secretOf } from "../support/cluster_calls.mjs";
+import { CHAT, call } from "../support/generations.mjs";
+import { until } from "../support/harness.mjs";
 
 const pair = (name) => ({ name, credentials: ["a", "b"].map((own) => ({ name: own, api_key: `${name}-${own}-secret` })) });
 const settings = {

@@ -1,7 +1,8 @@
 // Cache entries, idempotency keys, sessions and responses are found from every node. The first node starts without a cluster.
 import assert from "node:assert/strict";
 import { ask, count, openCalls, saying, secretOf, settled, spread } from "../support/cluster_calls.mjs";
-import { call, until } from "../support/generations.mjs";
+import { call } from "../support/generations.mjs";
+import { until } from "../support/harness.mjs";
 
 const settings = {
   models: ["m", "e"].map((name) => ({ id: `own/${name}`, aliases: [name], provider: "own", upstream_model: name })),

@@ -1,7 +1,8 @@
 // Rate limits over three nodes, of which the first is the home. What needs time is in fuzz/cluster/quotas.c.
 import assert from "node:assert/strict";
-import { ask, count, metric, openCalls, saying, spread, untilServed } from "../support/cluster_calls.mjs";
-import { until } from "../support/generations.mjs";
+import { metric } from "../support/admin.mjs";
+import { ask, count, openCalls, saying, spread, untilServed } from "../support/cluster_calls.mjs";
+import { until } from "../support/harness.mjs";
 
 const remaining = (answer) => Number(answer.headers["x-ratelimit-remaining-requests"]);
 const hourly = (rph) => ({ limits: { rph } });

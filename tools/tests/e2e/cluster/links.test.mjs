@@ -5,16 +5,15 @@ import { once } from "node:events";
 import fs from "node:fs";
 import os from "node:os";
 import tls from "node:tls";
+import { metric } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
-import { metric } from "../support/cluster_calls.mjs";
-import { PATIENCE_MS, clusterSuite, withCluster } from "../support/cluster_world.mjs";
-import { eventually, freePort } from "../support/harness.mjs";
+import { clusterSuite, withCluster } from "../support/cluster_world.mjs";
+import { freePort, until } from "../support/harness.mjs";
 
 // Of route/cluster/connection.h and rpc.h.
 const HEAD_BYTES = 17, HELLO = 1, REQUEST = 2, REPLY = 3, IDENTITY = 1, UNKNOWN = 200;
 const ciphers = "TLS_AES_128_GCM_SHA256";
 
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const pskOf = ({ key }) => Buffer.from(crypto.hkdfSync("sha256", Buffer.from(key, "base64"), "", "tollgate psk", 32));
 const hasIpv6 = Object.values(os.networkInterfaces()).flat().some(({ address }) => address === "::1");
 

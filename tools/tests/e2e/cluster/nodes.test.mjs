@@ -4,13 +4,12 @@ import { once } from "node:events";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
-import { PATIENCE_MS, clusterSuite, ringKey } from "../support/cluster_world.mjs";
+import { clusterSuite, ringKey } from "../support/cluster_world.mjs";
 import { CHAT, call, expectSound } from "../support/generations.mjs";
-import { MASTER_KEY, chat, eventually, post, run } from "../support/harness.mjs";
+import { MASTER_KEY, chat, post, run, until } from "../support/harness.mjs";
 
 const tollgate = (node, ...words) => run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
 const memberAt = async (node, name) => (await node.status()).members.find((member) => member.node === name);
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 
 async function succeeds(...args) {
   const { code, stdout, stderr } = await tollgate(...args);

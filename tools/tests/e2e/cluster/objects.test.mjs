@@ -5,14 +5,13 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
-import { PATIENCE_MS, openCluster, ringKey } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, OTHER_KEY, chat, eventually, post, run } from "../support/harness.mjs";
+import { openCluster, ringKey } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, OTHER_KEY, chat, post, run, until } from "../support/harness.mjs";
 import { here, tar } from "../release/stores.mjs";
 
 const DEPLOYMENT = "mock/primary/mock-tool";
 const SECRET = "a-secret-of-the-workspace";
 const PLAN = "plans: { gold: { rpm: 1000 } }\n";
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const unknownKey = () => `gw_virt_${crypto.randomBytes(32).toString("base64url")}`;
 
 async function ok(node, method, target, body) {

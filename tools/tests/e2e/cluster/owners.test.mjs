@@ -1,8 +1,9 @@
 // How many requests a lookup makes, and where rows lie. Each node seals under a key of its own.
 import assert from "node:assert/strict";
 import fs from "node:fs/promises";
-import { ask, metric, openCalls, saying, settled } from "../support/cluster_calls.mjs";
-import { until } from "../support/generations.mjs";
+import { metric } from "../support/admin.mjs";
+import { ask, openCalls, saying, settled } from "../support/cluster_calls.mjs";
+import { until } from "../support/harness.mjs";
 
 const cache = { cache_enabled: true }, scopes = ["chat", "embeddings", "responses", "endpoints"];
 const talking = { model: "m", user_template: "{{input.text}}", sessions: { enabled: true } };

@@ -1,7 +1,7 @@
 // Any node answers for all: receipts, spend, the audit log and purges, and who did not answer.
 import assert from "node:assert/strict";
-import { PATIENCE_MS, openCluster } from "../support/cluster_world.mjs";
-import { KEY, MASTER_KEY, PATIENT, chat, eventually, post, run } from "../support/harness.mjs";
+import { openCluster } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, PATIENT, chat, post, run, until } from "../support/harness.mjs";
 import { assertLatencies } from "../support/percentiles.mjs";
 
 const CALLS = 450; // each node's receipts take several pieces
@@ -12,7 +12,6 @@ workspaces: [{ id: default, users: { header: X-User } }, { id: lab, retention: {
 routing: { rules: [{ when: { model: test/mock-split }, use: { model: test/dear } }, { when: { model: test/nowhere }, use: { model: test/mock } }], ${PATIENT} }
 `;
 const DEAR = "  - { id: test/dear, provider: mock, upstream_model: mock, price: { input: 9, output: 9 } }\n";
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const nusd = (usd) => Math.round(usd * 1e9);
 const sum = (rows, figure) => rows.reduce((total, row) => total + figure(row), 0);
 const idsOf = (receipts) => receipts.map(({ request_id }) => request_id);

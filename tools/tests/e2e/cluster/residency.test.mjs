@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
-import { ask, metric, openCalls, saying, secretOf } from "../support/cluster_calls.mjs";
+import { metric } from "../support/admin.mjs";
+import { ask, openCalls, saying, secretOf } from "../support/cluster_calls.mjs";
 import { CHAT, DONE, begin, call } from "../support/generations.mjs";
 import { startGateway } from "../support/harness.mjs";
 import { connect } from "../support/sockets.mjs";

@@ -1,8 +1,8 @@
 // A run whose calls go to any node: its bounds hold over all of them, also when one dies or is upgraded.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { tokensOf, until, withMoney } from "../support/cluster_money.mjs";
-import { chat, post } from "../support/harness.mjs";
+import { tokensOf, withMoney } from "../support/cluster_money.mjs";
+import { chat, post, until } from "../support/harness.mjs";
 
 async function agentOf(node, runs) {
   const { body } = await node.admin("POST", "/admin/keys", { name: "agent", runs });
@@ -15,12 +15,12 @@ async function agentOf(node, runs) {
 // Returns how many calls were served until each loop was told to stop.
 async function loop(call, nodes, name, more) {
   let served = 0;
-  await Promise.all([...nodes, ...nodes, ...nodes].map((node) => until("the run's end", async () => {
+  await Promise.all([...nodes, ...nodes, ...nodes].map((node) => until(async () => {
     const { status, final, text } = await call(node, name, more);
     assert.ok(status === 200 || /run_exceeded|budget_unreachable/.test(text), text);
     served += status === 200;
     return final;
-  })));
+  }, "the run's end")));
   return served;
 }
 
@@ -40,32 +40,32 @@ const tests = {
 
   "a node that is upgraded or dies takes nothing of a run with it": inCluster(async ({ nodes: [first, second, third] }, provider) => {
     const call = await agentOf(first, { budget_usd: 0.01 });
-    await until("the first call", async () => (await call(second, "a")).status === 200);
+    await until(async () => (await call(second, "a")).status === 200, "the first call");
     await second.handOver();
     provider.holdFrom = provider.calls;
     const open = call(third, "a", { max_tokens: 300 }).catch(() => null);
-    await until("the held call", () => provider.held.length);
+    await until(() => provider.held.length, "the held call");
     await third.kill();
     await open;
     provider.release();
     let served = 0;
-    await until("the run's end", async () => {
+    await until(async () => {
       const { status } = await call([first, second][served % 2], "a");
       served += status === 200;
       return status === 402;
-    });
+    }, "the run's end");
     assert.equal(served, 6);
     await third.start();
-    await until("the refusal", async () => (await call(third, "a")).final);
+    await until(async () => (await call(third, "a")).final, "the refusal");
   }, { voters: true }),
 
   "without voters, a member that seems dead stops bounded runs unless the mode allows an overspend": inCluster(async ({ nodes: [first, second] }) => {
     const call = await agentOf(first, { max_calls: 5 });
     await second.kill();
-    await until("its death", async () => (await first.status()).members.some(({ state }) => state === "dead"));
+    await until(async () => (await first.status()).members.some(({ state }) => state === "dead"), "its death");
     assert.match((await call(first, "a")).text, /budget_unreachable/);
     await first.reload({ budget_mode: "observe" });
-    await until("a call", async () => (await call(first, "a")).status === 200);
+    await until(async () => (await call(first, "a")).status === 200, "a call");
   }, { nodes: 2 }),
 
   "a voter that cannot store runs is no part of a majority": inCluster(async ({ nodes: [first, ...others] }) => {

@@ -1,13 +1,13 @@
 // Two nodes have no majority, so a node without its home serves from its standing shares. fuzz/cluster/shares.c has new windows and crashes.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { TOKENS_A_USD, call, rightsOf, served, until, withMoney } from "../support/cluster_money.mjs";
-import { KEY } from "../support/harness.mjs";
+import { metric } from "../support/admin.mjs";
+import { TOKENS_A_USD, call, rightsOf, served, withMoney } from "../support/cluster_money.mjs";
+import { KEY, until } from "../support/harness.mjs";
 
 const IDLE_MS = 70000, SHARE_USD = 1.5;
 const key = (name) => `  - { name: ${name}, secret: ${name}-key, budget: { monthly_usd: 500 } }\n`;
-const holds = (node, usd) => until(`${node.name} holds ${usd} USD`, async () => Math.abs((await rightsOf(node)).held_usd - usd) < 0.1);
-const metric = async (node, name) => (await (await fetch(`${node.base}/metrics`)).text()).match(new RegExp(`^tollgate_cluster_${name} (\\d+)`, "m"))[1];
+const holds = (node, usd) => until(async () => Math.abs((await rightsOf(node)).held_usd - usd) < 0.1, `${node.name} holds ${usd} USD`);
 
 const tests = {
   "quiet budgets are served after the home is killed": ({ build }) =>
@@ -20,9 +20,9 @@ workspaces: [{ id: default, users: { header: X-User, budget: { monthly_usd: 500 
       await served(home, "far-key", 100);
       await served(home, KEY, 100, ann);
       await holds(other, 6 * SHARE_USD);
-      const borrows = await metric(other, "borrows_total");
+      const borrows = await metric(other, "tollgate_cluster_borrows_total");
       await sleep(IDLE_MS);
-      assert.equal(await metric(other, "borrows_total"), borrows);
+      assert.equal(await metric(other, "tollgate_cluster_borrows_total"), borrows);
 
       await home.kill();
       await other.reload({ lease_wait_ms: 50 });
@@ -36,7 +36,7 @@ workspaces: [{ id: default, users: { header: X-User, budget: { monthly_usd: 500 
     withMoney(build, { nodes: 2, extra: key("app") }, async ({ nodes: [home, other] }) => {
       await holds(other, SHARE_USD);
       await other.stop();
-      await until("nothing is held elsewhere", async () => (await rightsOf(home)).held_elsewhere_usd === 0);
+      await until(async () => (await rightsOf(home)).held_elsewhere_usd === 0, "nothing is held elsewhere");
       await other.start();
       await holds(other, SHARE_USD);
       await served(home, "app-key", 500 * TOKENS_A_USD);

@@ -2,18 +2,17 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { PATIENCE_MS, ringKey, withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, eventually, freePort, run } from "../support/harness.mjs";
+import { ringKey, withCluster } from "../support/cluster_world.mjs";
+import { MASTER_KEY, freePort, run, until } from "../support/harness.mjs";
 
 const tollgate = (node, ...words) => run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
-const until = (what, check) => eventually(check, what, PATIENCE_MS);
 const votersAt = async (node) => (await node.status()).voters.map((voter) => voter.node).sort().join();
 const memberAt = async (node, name) => (await node.status()).members.find((member) => member.node === name);
 const problemAt = async (node, name) => (await node.status()).problems.find(({ alarm }) => alarm === name);
 const workspaceAt = async (node) => (await node.status()).rights.workspaces[0];
 const metrics = async (node) => (await fetch(`${node.base}/metrics`)).text();
 const change = (node, body) => node.admin("POST", "/admin/cluster/voters", body);
-const logs = (node, pattern) => until(`${pattern} in the log`, () => pattern.test(node.gateway.child.output()));
+const logs = (node, pattern) => until(() => pattern.test(node.gateway.child.output()), `${pattern} in the log`);
 
 async function succeeds(...args) {
   const { code, stdout, stderr } = await tollgate(...args);
@@ -22,7 +21,7 @@ async function succeeds(...args) {
 }
 
 async function expectProblem(node, name, subject) {
-  await until(name, () => problemAt(node, name));
+  await until(() => problemAt(node, name), name);
   const { message, ...problem } = await problemAt(node, name);
   assert.deepEqual(problem, { alarm: name, node: null, workspace: null, ...subject });
   assert.ok((await node.status()).alarms.includes(name));
@@ -34,7 +33,7 @@ async function expectProblem(node, name, subject) {
 }
 
 async function expectEnd(node, name) {
-  await until(`the end of ${name}`, async () => !(await problemAt(node, name)));
+  await until(async () => !(await problemAt(node, name)), `the end of ${name}`);
   assert.match(await metrics(node), new RegExp(`^tollgate_cluster_problems\\{alarm="${name}"\\} 0$`, "m"));
   await logs(node, new RegExp(`"cluster alarm has ended".*"${name}"`));
 }
@@ -54,7 +53,7 @@ const tests = {
     await n3.stop();
     await n3.start();
     await cluster.voting();
-    for (const node of cluster.nodes) await until("the new voters", async () => await votersAt(node) === "n1,n3,n4");
+    for (const node of cluster.nodes) await until(async () => await votersAt(node) === "n1,n3,n4", "the new voters");
     assert.match(await metrics(n3), /^tollgate_cluster_voters 3$/m);
     const audit = JSON.stringify((await n1.admin("GET", "/admin/audit")).body);
     assert.ok(audit.includes("add_voter") && audit.includes("remove_voter"), audit);
@@ -66,14 +65,14 @@ const tests = {
 
     await succeeds(n4, "cluster", "leave", "n4");
     await n4.gateway.child.ended;
-    await until("the removal of a voter that left", async () => await votersAt(n2) === "n1,n3");
+    await until(async () => await votersAt(n2) === "n1,n3", "the removal of a voter that left");
     assert.match(await succeeds(n2, "cluster"), /Takeover is off/);
   }),
 
   "a join of one node has no voters until an operator adds them": ({ build }) => withCluster(build, { nodes: 3 }, async (cluster) => {
     const [n1, n2] = cluster.nodes, { voters, takeover } = await n2.status();
     assert.deepEqual({ voters, takeover }, { voters: [], takeover: "off" });
-    await until("a second voter", async () => (await change(n2, { add: "n2" })).status === 200);
+    await until(async () => (await change(n2, { add: "n2" })).status === 200, "a second voter");
     assert.equal(await votersAt(n2), "n1,n2");
     assert.equal((await change(n2, { add: "n3" })).status, 200);
     await cluster.voting();
@@ -120,12 +119,12 @@ const tests = {
     await home.kill();
     await home.start();
     assert.equal(await votersAt(home), home.name);
-    await until("a working home", async () => (await workspaceAt(home)).state === "ready");
+    await until(async () => (await workspaceAt(home)).state === "ready", "a working home");
   }),
 
   "a dead home shows where nobody can take over, and a clean stop differs from a crash": ({ build }) => withCluster(build, {}, async (cluster) => {
     const [n1, n2] = cluster.nodes;
-    await until("a home", async () => (await workspaceAt(n2)).state === "ready");
+    await until(async () => (await workspaceAt(n2)).state === "ready", "a home");
     await n1.kill();
     await expectProblem(n2, "home_dead", { node: "n1", workspace: "default" });
     assert.equal((await workspaceAt(n2)).state, "unreachable");
@@ -135,10 +134,10 @@ const tests = {
 
     await cluster.joined();
     await n2.stop();
-    await until("news of the stop", async () => (await memberAt(n1, "n2")).stopped);
+    await until(async () => (await memberAt(n1, "n2")).stopped, "news of the stop");
     assert.match(await succeeds(n1, "cluster"), /^n2 +\S+ +stopped /m);
     await n2.start();
-    await until("news of the start", async () => !(await memberAt(n1, "n2")).stopped);
+    await until(async () => !(await memberAt(n1, "n2")).stopped, "news of the start");
   }),
 
   "a misnamed home, a workspace without a home and equal names show until they are corrected": ({ build }) =>

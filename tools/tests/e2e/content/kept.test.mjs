@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { metric } from "../support/admin.mjs";
 import { MASTER_KEY, chat, eventually, freePort, post, run, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 async function open(build) {
@@ -49,7 +50,6 @@ async function keep(world, key, count, bytes) {
 }
 
 const statuses = (world, key, ids) => Promise.all(ids.map(async (id) => (await ask(world, key, id)).status));
-const metric = async (world, name) => Number((await (await fetch(`${world.base}/metrics`)).text()).match(`\n${name} (\\d+)`)[1]);
 const questions = async (world, id) =>
   (await ask(world, "large", `${id}/input_items`)).body.data.filter((item) => item.role === "user").map((item) => item.content);
 const check = (world) => run(path.join(world.build, "tollgate"), ["check", "--receipts", "-d", world.data]);

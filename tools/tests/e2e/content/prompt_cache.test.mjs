@@ -1,8 +1,9 @@
 // `prompt_cache: auto`, against a simulator that bills its prompt cache as Claude does.
 import assert from "node:assert/strict";
+import { admin, receiptOf } from "../support/admin.mjs";
 import { clusterSuite } from "../support/cluster_world.mjs";
 import { DIALECTS } from "../support/dialects.mjs";
-import { MASTER_KEY, eventually, post } from "../support/harness.mjs";
+import { eventually, post } from "../support/harness.mjs";
 import { checkEach, openProviders } from "../support/providers.mjs";
 
 const { chat, messages, responses } = DIALECTS;
@@ -37,16 +38,10 @@ projects:
   - { id: p, workspace: agents, endpoints: [{ slug: e, model: fails, sessions: { enabled: true }, failover: ["pair/one:claude-sonnet-4-0"] }] }\n`,
 };
 
-async function admin(world, method, target, body) {
-  const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
-  const answer = await fetch(`${world.base}${target}`, { method, headers, body: JSON.stringify(body) });
-  return { ...(await answer.json()), http: answer.status };
-}
-
 let count = 0;
 async function keyWith(world, settings) {
-  const key = await admin(world, "POST", "/admin/keys", { name: `key-${++count}`, ...settings });
-  assert.equal(key.http, 201, JSON.stringify(key));
+  const { status, json: key } = await admin(world, "POST", "/admin/keys", { name: `key-${++count}`, ...settings });
+  assert.equal(status, 201, JSON.stringify(key));
   return key.secret;
 }
 
@@ -73,7 +68,7 @@ async function send(world, key, dialect, body) {
   const answer = await post(world, PATHS.get(dialect), body, { key, headers: { connection: "close" } });
   const text = await answer.text();
   assert.equal(answer.status, 200, text);
-  const receipt = await admin(world, "GET", `/admin/receipts/${answer.headers.get("x-request-id")}`);
+  const receipt = await receiptOf(world, answer, { wait: false });
   return { ...receipt, ...receipt.execution, headers: answer.headers, text, sent: await world.mock.last() };
 }
 
@@ -211,16 +206,16 @@ const marking = {
       return marked;
     };
     for (const value of ["auto", "off"])
-      assert.equal((await admin(world, "POST", "/admin/workspaces", { id: `says-${value}`, prompt_cache: value })).prompt_cache, value);
+      assert.equal((await admin(world, "POST", "/admin/workspaces", { id: `says-${value}`, prompt_cache: value })).json.prompt_cache, value);
     assert.deepEqual(await marks({}), [false, true, false]);
     assert.deepEqual(await marks({ workspace: "says-auto" }), [true, true, false]);
     assert.deepEqual(await marks({ workspace: "says-off" }), [false, false, false]);
     assert.deepEqual(await marks({ workspace: "says-auto", prompt_cache: "off" }), [false, false, false]);
     assert.deepEqual(await marks({ workspace: "says-off", prompt_cache: "auto" }), [true, true, true]);
-    assert.equal((await admin(world, "PATCH", "/admin/workspaces/says-auto", { prompt_cache: null })).prompt_cache, null);
+    assert.equal((await admin(world, "PATCH", "/admin/workspaces/says-auto", { prompt_cache: null })).json.prompt_cache, null);
     assert.deepEqual(await marks({ workspace: "says-auto" }), [false, true, false]);
-    const { http, error } = await admin(world, "POST", "/admin/keys", { name: "wrong", prompt_cache: "on" });
-    assert.deepEqual([http, error.param], [400, "prompt_cache"]);
+    const { status, json: { error } } = await admin(world, "POST", "/admin/keys", { name: "wrong", prompt_cache: "on" });
+    assert.deepEqual([status, error.param], [400, "prompt_cache"]);
   },
 
   async "after a failover each provider gets only its own additions"(world) {
@@ -284,8 +279,8 @@ const marking = {
   async "under auto a conversation keeps its model, and after a failover the new one"(world) {
     const models = ["ranked/*"], key = await keyWith(world, { models, prompt_cache: "auto" }), bodies = changingConversation();
     const toggle = async (verb) => {
-      for (const { deployment } of (await admin(world, "GET", "/admin/deployments")).data.filter((each) => each.deployment.includes("claude-sonnet-4-6")))
-        assert.equal((await admin(world, "POST", `/admin/deployments/${verb}`, { deployment })).http, 200);
+      for (const { deployment } of (await admin(world, "GET", "/admin/deployments")).json.data.filter((each) => each.deployment.includes("claude-sonnet-4-6")))
+        assert.equal((await admin(world, "POST", `/admin/deployments/${verb}`, { deployment })).status, 200);
     };
     assert.equal(distinct(await play(world, await keyWith(world, { models, prompt_cache: "off" }), chat, bodies), "model").length, 3);
     const turns = await play(world, key, chat, bodies);
@@ -316,7 +311,7 @@ const marking = {
   },
 
   async "a replay makes the same decisions"(world) {
-    const { replayed, differences } = await admin(world, "POST", "/admin/what-if", { config: null });
+    const { replayed, differences } = (await admin(world, "POST", "/admin/what-if", { config: null })).json;
     assert.deepEqual(differences, []);
     assert.deepEqual(replayed.what_if, replayed.past);
   },

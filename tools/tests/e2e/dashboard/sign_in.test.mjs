@@ -1,8 +1,9 @@
 // Signing in at oidc-provider, in Chromium: the dashboard, and the official MCP client.
 import assert from "node:assert/strict";
 import { Client, StreamableHTTPClientTransport, UnauthorizedError } from "@modelcontextprotocol/client";
+import { admin } from "../support/admin.mjs";
 import { eventually } from "../support/harness.mjs";
-import { admin, openProjects, send } from "../support/http_project.mjs";
+import { openProjects, send } from "../support/http_project.mjs";
 import { startRealIssuer } from "../support/issuers.mjs";
 import { startMcpServer, tool } from "../support/mcp_server.mjs";
 import { browserSuite } from "./browser.mjs";

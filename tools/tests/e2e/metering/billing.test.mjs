@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { admin, metric, receiptOf } from "../support/admin.mjs";
 import { KEY, MASTER_KEY, PATIENT, eventually, freePort, post, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 import { openWithProvider } from "../support/own_provider.mjs";
 
@@ -87,15 +88,13 @@ const CLIENTS = {
 };
 const [CHAT, MESSAGES] = Object.keys(CLIENTS);
 
-const admin = (world, method, target, body) => post(world, target, body, { method, key: MASTER_KEY });
-
-async function receiptOf(world, response) {
-  const text = await response.text();
-  return { text, ...await (await admin(world, "GET", `/admin/receipts/${response.headers.get("x-request-id")}`)).json() };
+// Resolves with the request's receipt, and the response's `text`.
+async function ask(world, target, body, key) {
+  const response = await post(world, target, body, { key });
+  return { text: await response.text(), ...await receiptOf(world, response, { wait: false }) };
 }
 
-const call = async (world, model, option, { target = CHAT, key, ...more } = {}) =>
-  receiptOf(world, await post(world, target, { model, ...CLIENTS[target](`[mock-${option}]`), ...more }, { key }));
+const call = (world, model, option, { target = CHAT, key, ...more } = {}) => ask(world, target, { model, ...CLIENTS[target](`[mock-${option}]`), ...more }, key);
 
 // Only what `expected` names is compared.
 function check({ status, text, cost, execution: { tokens } }, expected, where = "") {
@@ -111,15 +110,12 @@ const everyWay = (rows, targets = Object.keys(CLIENTS)) => async (world) => {
       for (const stream of [false, true]) check(await call(world, model, option, { target, stream }), expected, `${model} ${option} ${target} ${stream}`);
 };
 
-async function overruns(world) {
-  const metrics = await (await admin(world, "GET", "/metrics")).text();
-  return Number(metrics.match(/^tollgate_budget_overruns_total (\d+)/m)[1]);
-}
+const overruns = (world) => metric(world, "tollgate_budget_overruns_total");
 
 async function whatIf(world, config) {
   const answer = await admin(world, "POST", "/admin/what-if", { config, limit: 1000 });
   assert.equal(answer.status, 200);
-  return answer.json();
+  return answer.json;
 }
 
 const tests = {
@@ -158,7 +154,7 @@ const tests = {
     ["unlisted", "cost-byok", { usd: 0, source: null, incomplete: true }],
   ]),
   async "it needs no tokens"(world) {
-    const receipt = await receiptOf(world, await post(world, "/v1/images/generations", { model: "painter", prompt: "A gate." }));
+    const receipt = await ask(world, "/v1/images/generations", { model: "painter", prompt: "A gate." });
     check(receipt, { usd: 0.02, source: "provider", estimated: true });
   },
   async "the fee comes on top, and a cached answer saves it all"(world) {
@@ -177,7 +173,7 @@ const tests = {
   },
   async "a balance pays it whole, and goes below 0 for it once"(world) {
     const key = keyOf("prepaid"), balance = async () => (await (await post(world, "/v1/balance", undefined, { method: "GET", key })).json()).balance_usd;
-    assert.ok((await admin(world, "POST", "/admin/workspaces/prepaid/deposits", { amount_usd: 0.01, reference: "first" })).ok);
+    assert.ok((await admin(world, "POST", "/admin/workspaces/prepaid/deposits", { amount_usd: 0.01, reference: "first" })).status < 300);
     check(await call(world, "listed-hosted", "cost-number", { key }), { usd: 0.0145476, source: "provider" });
     await eventually(async () => await balance() === -0.0045476, "the balance");
     assert.equal((await call(world, "listed-hosted", "cost-number", { key })).status, 402);
@@ -226,7 +222,7 @@ const tests = {
     assert.equal(await overruns(world), before);
   },
   async "and a balance pays for its own attempt alone"(world) {
-    assert.ok((await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).ok);
+    assert.ok((await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).status < 300);
     check(await call(world, "hosted", ""), { status: 502, usd: 0.003 });
     await eventually(async () => (await (await post(world, "/v1/balance", undefined, { method: "GET" })).json()).balance_usd === 0.997, "the balance");
   },
@@ -271,8 +267,8 @@ const threeBatches = (last) => ({ model: "vectors", input: [...Array(192).fill("
 
 const batchTests = {
   async "those before one that fails are billed"(world) {
-    check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("text"))), { tokens: [193, 0], usd: 0.000193 });
-    check(await receiptOf(world, await post(world, "/v1/embeddings", threeBatches("fail"))), { status: 400, tokens: [192, 0], usd: 0.000192 });
+    check(await ask(world, "/v1/embeddings", threeBatches("text")), { tokens: [193, 0], usd: 0.000193 });
+    check(await ask(world, "/v1/embeddings", threeBatches("fail")), { status: 400, tokens: [192, 0], usd: 0.000192 });
   },
   async "so are those before the client leaves, and the one under way by estimate"(world) {
     const leaving = new AbortController();

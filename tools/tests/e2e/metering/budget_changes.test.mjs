@@ -1,8 +1,8 @@
 // Budgets that are set, lowered or raised while they are in use, what is free under them, and their gauges.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { call, served, until, useUp, withMoney } from "../support/cluster_money.mjs";
-import { eventually } from "../support/harness.mjs";
+import { call, served, useUp, withMoney } from "../support/cluster_money.mjs";
+import { eventually, until } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const CALL_USD = 0.01; // the provider reports one token of output
@@ -114,16 +114,16 @@ const inCluster = {
       const key = await clusterKey(nodes[0]);
       provider.holdFrom = 0;
       const running = Array.from({ length: CALLS }, () => served(nodes[1], key.secret, 100));
-      await until("the provider has all calls", () => provider.held.length === CALLS);
+      await until(() => provider.held.length === CALLS, "the provider has all calls");
       await key.set({ monthly_usd: 0.01 });
       provider.release();
       await Promise.all(running);
-      await until("the other node counts them", async () => (await nodes[0].admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.005);
+      await until(async () => (await nodes[0].admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.005, "the other node counts them");
       assert.equal(await useUp(nodes, key.secret, 100), 500);
-      await until("two alerts", () => provider.hooks.length >= 2);
+      await until(() => provider.hooks.length >= 2, "two alerts");
       await key.set({ monthly_usd: 0.0305 });
       assert.equal(await useUp(nodes, key.secret, 100), 2000);
-      await until("two more", () => provider.hooks.length >= 4);
+      await until(() => provider.hooks.length >= 4, "two more");
       assert.deepEqual(provider.hooks.map(({ type, budget_usd }) => `${budget_usd} ${type}`).sort(),
         ["0.01 budget.exceeded", "0.01 budget.threshold", "0.0305 budget.exceeded", "0.0305 budget.threshold"]);
     }),
@@ -135,8 +135,8 @@ const inCluster = {
       const key = await clusterKey(nodes[0], { budget: { daily_usd: 0.003 } });
       for (const day of [30, 31, 0, 1, 2]) {
         setDay(day);
-        await until("the node is in that day", async () =>
-          Date.parse((await nodes[0].admin("GET", "/admin/budgets")).body.data[0].starts_at) === Date.UTC(2031, 2, 10 + day));
+        await until(async () =>
+          Date.parse((await nodes[0].admin("GET", "/admin/budgets")).body.data[0].starts_at) === Date.UTC(2031, 2, 10 + day), "the node is in that day");
         await eventually(async () => (await call(nodes[0], key.secret, 100)).ok, `a call on day ${day}`);
         assert.equal(await useUp(nodes, key.secret, 100), 200, `day ${day}`);
       }
@@ -151,12 +151,12 @@ const inCluster = {
       const budget = async () => (await node.admin("GET", "/admin/budgets")).body.data[0];
       for (let i = 0; i < 10; i++) await served(node, key.secret, 800);
       setDay(2);
-      await until("the node is in that day", async () => (await budget()).starts_at.startsWith("2031-03-12"));
+      await until(async () => (await budget()).starts_at.startsWith("2031-03-12"), "the node is in that day");
       await eventually(async () => (await call(node, key.secret, 100)).ok, "a call on the wrong day");
       setDay(0);
       let tokens = 8000;
       for (const end = Date.now() + 2000; Date.now() < end;) tokens += (await call(node, key.secret, 1)).ok; // across the recount
-      await until("the day's spend is back", async () => (await budget()).spent_usd > 0.05);
+      await until(async () => (await budget()).spent_usd > 0.05, "the day's spend is back");
       const { spent_usd } = await budget();
       assert.ok(Math.round(spent_usd * 1e5) <= tokens, `${tokens} tokens count as ${spent_usd} USD`);
     }).finally(clock.close);

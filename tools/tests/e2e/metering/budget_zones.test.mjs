@@ -1,8 +1,8 @@
 // Budgets in time zones, bounds by model and resets: on one node and on a cluster, across crashes.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { call, rightsOf, served, tokensOf, until, useUp, withMoney } from "../support/cluster_money.mjs";
-import { KEY, MASTER_KEY, eventually, run } from "../support/harness.mjs";
+import { call, rightsOf, served, tokensOf, useUp, withMoney } from "../support/cluster_money.mjs";
+import { KEY, MASTER_KEY, eventually, run, until } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS;
@@ -40,7 +40,7 @@ function withClock(build, options, firstMs, body) {
   return withMoney(build, { ...options, env: clock.env }, (cluster, provider) => body(cluster, provider, async (atMs) => {
     set(atMs);
     for (const node of cluster.running())
-      await until("the clock has stepped", async () => Math.abs(Date.parse((await fetch(`${node.base}/healthz`)).headers.get("date")) - atMs) < 10 * MINUTE_MS);
+      await until(async () => Math.abs(Date.parse((await fetch(`${node.base}/healthz`)).headers.get("date")) - atMs) < 10 * MINUTE_MS, "the clock has stepped");
   })).finally(clock.close);
 }
 
@@ -56,7 +56,7 @@ function holdsOverChanges(build, nodeCount, changes) {
     for (const [zone, time, hours] of changes) {
       const [start, end] = boundsByIntl(zone, "daily", Date.parse(time));
       const takes = async (key) => {
-        await until("a call is served", async () => (await call(nodes[0], key.secret, 100)).ok);
+        await until(async () => (await call(nodes[0], key.secret, 100)).ok, "a call is served");
         return 100 + await useUp(nodes, key.secret, 100);
       };
       assert.equal((end - start) / HOUR_MS, hours, zone);
@@ -64,7 +64,7 @@ function holdsOverChanges(build, nodeCount, changes) {
       const key = await makeKey(nodes[0], { daily_usd: 0.005, monthly_usd: 1, time_zone: zone });
       assert.equal(await takes(key), 500, `the day before in ${zone}`);
       await goTo(start + MINUTE_MS);
-      await until("a call is served", async () => (await call(nodes[0], key.secret, 200)).ok);
+      await until(async () => (await call(nodes[0], key.secret, 200)).ok, "a call is served");
       await goTo(end - 12 * MINUTE_MS);
       if (nodeCount === 1) await crash(nodes[0]);
       for (const node of nodes) {
@@ -92,7 +92,7 @@ const inTime = {
       const { nodes } = cluster, key = await makeKey(nodes[0], { daily_usd: 0.003 });
       const expectBounds = async (...times) => {
         for (const node of nodes)
-          await until(`${node.name} has ${times}`, async () => `${boundsOf((await rowsOf(node, key.id))[0] ?? {})}` === `${times.map(Date.parse)}`);
+          await until(async () => `${boundsOf((await rowsOf(node, key.id))[0] ?? {})}` === `${times.map(Date.parse)}`, `${node.name} has ${times}`);
       };
       assert.equal(await useUp(nodes, key.secret, 100), 300);
       await nodes[0].admin("PATCH", `/admin/keys/${key.id}`, { budget: { time_zone: "Europe/Berlin" } }); // where it is June 11
@@ -144,7 +144,7 @@ const inTime = {
       await served(node, key.secret, 300);
       provider.holdFrom = 0;
       const running = served(node, key.secret, 200);
-      await until("the provider has the call", () => provider.held.length === 1);
+      await until(() => provider.held.length === 1, "the provider has the call");
       const { body } = await reset(node, row);
       assert.deepEqual([body.spent_usd, body.reserved_usd, body.limit_usd], [0, 0.002, 0.005]);
       provider.release();
@@ -171,7 +171,7 @@ const inTime = {
       await nodes[1].start();
       await cluster.joined();
       assert.equal(await useUp(nodes, key.secret, 100), 1000);
-      for (const node of nodes) await until("it shows the spend", async () => (await rowsOf(node, key.id))[0].spent_usd === 0.01);
+      for (const node of nodes) await until(async () => (await rowsOf(node, key.id))[0].spent_usd === 0.01, "it shows the spend");
     }),
 
   "a reset names the node that is down, which gets it once when it is back": ({ build }) =>
@@ -232,18 +232,18 @@ async function loseHome(cluster) {
   return cluster.nodes;
 }
 
-const seenDown = (node, { name }) => until("the node is down", async () =>
-  (await node.admin("POST", "/admin/cluster/rehome", { lost: name, dry_run: true })).status === 200);
+const seenDown = (node, { name }) => until(async () =>
+  (await node.admin("POST", "/admin/cluster/rehome", { lost: name, dry_run: true })).status === 200, "the node is down");
 
 async function useAll(nodes) {
-  for (const node of nodes) await until("the home is ready", async () => (await rightsOf(node)).state === "ready");
-  await until("a call is served", async () => (await statusOf(nodes[0], 1000)) === 200);
+  for (const node of nodes) await until(async () => (await rightsOf(node)).state === "ready", "the home is ready");
+  await until(async () => (await statusOf(nodes[0], 1000)) === 200, "a call is served");
   return 1000 + await useUp(nodes, APP, 1000);
 }
 
 async function spendAllKnown(nodes) {
   assert.equal(await useAll(nodes), 10000);
-  for (const node of nodes) await until("it knows the spend", async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.1);
+  for (const node of nodes) await until(async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.1, "it knows the spend");
 }
 
 // It is June 11 in Kiritimati. With `late`, the survivor's file gets the budget only after the takeover.
@@ -254,7 +254,7 @@ const freezesTomorrow = (late) => ({ build }) =>
       return node.reload({});
     };
     await addApp(cluster.nodes[0]);
-    await until("a call is served", async () => (await statusOf(cluster.nodes[0], 100)) === 200);
+    await until(async () => (await statusOf(cluster.nodes[0], 100)) === 200, "a call is served");
     const [home, other] = await loseHome(cluster);
     await seenDown(other, home);
     await rehome(other, { lost: home.name });
@@ -262,7 +262,7 @@ const freezesTomorrow = (late) => ({ build }) =>
     await assertUnreachable(other, 6000);
     await goTo(Date.parse("2031-06-11T10:01Z"));
     await crash(other); // on its own, a node follows such a step of the clock only by a restart
-    await until("the next day has its money", async () => (await statusOf(other, 10000)) === 200);
+    await until(async () => (await statusOf(other, 10000)) === 200, "the next day has its money");
   });
 
 const homeAway = {
@@ -271,8 +271,8 @@ const homeAway = {
 
   "a forfeit frees a day that has ended in UTC alone": ({ build }) =>
     withClock(build, { nodes: 2, extra: appIn("America/Los_Angeles") }, Date.parse("2031-06-11T02:00Z"), async (cluster) => {
-      for (const node of cluster.nodes) await until("a call is served", async () => (await statusOf(node, 1000)) === 200);
-      for (const node of cluster.nodes) await until("it knows the spend", async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.02);
+      for (const node of cluster.nodes) await until(async () => (await statusOf(node, 1000)) === 200, "a call is served");
+      for (const node of cluster.nodes) await until(async () => (await node.admin("GET", "/admin/budgets")).body.data[0].spent_usd === 0.02, "it knows the spend");
       const [home, other] = await loseHome(cluster);
       await seenDown(other, home);
       assert.ok((await rehome(other, { lost: home.name, forfeit: true })).at_risk_usd > 0);
@@ -317,7 +317,7 @@ const homeAway = {
       await spendAllKnown(cluster.nodes);
       const [home, ...others] = await loseHome(cluster);
       await Promise.all(others.map(resetApp));
-      await until("another node is the home", async () => (await rightsOf(others[0])).home !== home.name);
+      await until(async () => (await rightsOf(others[0])).home !== home.name, "another node is the home");
       assert.equal(await useAll(others), 10000);
       await home.start();
       await cluster.joined();

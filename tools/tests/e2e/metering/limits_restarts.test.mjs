@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import fs from "node:fs";
-import { ask, count, metric, openCalls, saying, spread } from "../support/cluster_calls.mjs";
+import { metric } from "../support/admin.mjs";
+import { ask, count, openCalls, saying, spread } from "../support/cluster_calls.mjs";
 
 const served = async (nodes, calls, ...args) => count(await spread(nodes, calls, (node) => ask(node, ...args)), 200);
 const ways = {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
+import { admin, receiptOf } from "../support/admin.mjs";
 import { MASTER_KEY, configuration, eventually, freePort, post, run, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 import { chatAnswer, openWithProvider } from "../support/own_provider.mjs";
 import { PROVIDERS, USUAL_MODELS } from "../support/providers.mjs";
@@ -11,14 +12,7 @@ const ANSWER_TOKENS = 3000;
 const PRICE = "price: { input: 5, output: 25 }";
 const say = [{ role: "user", content: "Say hello." }];
 
-async function admin(world, method, path, body) {
-  const headers = { authorization: `Bearer ${MASTER_KEY}`, "content-type": "application/json" };
-  const answer = await fetch(world.base + path, { method, headers, body: JSON.stringify(body) });
-  return answer.ok && answer.json();
-}
-
-const keyWith = async (world, budget, more) => (await admin(world, "POST", "/admin/keys", { name: "test", budget, ...more })).secret;
-const receiptOf = (world, id) => eventually(() => admin(world, "GET", `/admin/receipts/${id}`), `a receipt of ${id}`);
+const keyWith = async (world, budget, more) => (await admin(world, "POST", "/admin/keys", { name: "test", budget, ...more })).json.secret;
 const overruns = async (world) => (await (await fetch(`${world.base}/metrics`)).text()).match(/^tollgate_budget_overruns_total (\d+)/m)[1];
 
 // Each asks through its official SDK, and tells whether the answer ended for its length.
@@ -225,16 +219,16 @@ const kinds = {
     const capOf = async (key, stream = false) => (await ask(world, "responses", key, { model: "openai/gpt-5", stream })).header;
     const budget = { monthly_usd: 5000 };
     const [unset, chosen] = [await admin(world, "POST", "/admin/keys", { name: "unset", budget }),
-      await admin(world, "POST", "/admin/keys", { name: "chosen", budget: { ...budget, reserve_output_tokens: 1024 } })];
+      await admin(world, "POST", "/admin/keys", { name: "chosen", budget: { ...budget, reserve_output_tokens: 1024 } })].map(({ json }) => json);
     const echoed = await keyWith(world, unset.budget), brief = await keyWith(world, { ...budget, reserve_output_tokens: 300 });
-    for (const { id } of [unset, chosen]) assert.ok(await admin(world, "PATCH", `/admin/keys/${id}`, { budget: { daily_usd: 4000 } }));
+    for (const { id } of [unset, chosen]) assert.equal((await admin(world, "PATCH", `/admin/keys/${id}`, { budget: { daily_usd: 4000 } })).status, 200);
     await world.restart();
     assert.deepEqual([await capOf(unset.secret), await capOf(echoed), await capOf(chosen.secret), await capOf("chosen-key"), await capOf(brief)],
       [null, null, 1024, 1024, 300]);
     assert.equal(await capOf(brief, true), null);
     for (const [{ id, secret }, cap] of [[unset, null], [chosen, 1024]]) {
-      const path = `/admin/keys/${id}`, shown = await admin(world, "GET", path);
-      assert.ok(await admin(world, "PATCH", path, { budget: shown.budget }));
+      const path = `/admin/keys/${id}`, shown = (await admin(world, "GET", path)).json;
+      assert.equal((await admin(world, "PATCH", path, { budget: shown.budget })).status, 200);
       assert.equal(await capOf(secret), cap, "what was read is written back");
     }
     for (const tokens of [null, 1024]) {

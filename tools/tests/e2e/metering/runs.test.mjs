@@ -1,8 +1,9 @@
 // Runs: their names, their bounds on several shards and over a crash, a reload and an upgrade, and where they are shown.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { CHAT, expectSound, generationsSuite, until } from "../support/generations.mjs";
-import { KEY, MASTER_KEY, chat, raw, run } from "../support/harness.mjs";
+import { receiptOf } from "../support/admin.mjs";
+import { CHAT, expectSound, generationsSuite } from "../support/generations.mjs";
+import { KEY, MASTER_KEY, chat, raw, run, until } from "../support/harness.mjs";
 
 // A token of the answer costs 0.001 USD, and an answer that is not held has one.
 async function agentOf(world, runs, more) {
@@ -23,13 +24,12 @@ function assertStopped({ status, headers, json }, kind, message) {
   assert.match(json.error.message, message);
 }
 
-const receiptOf = async (world, id) => (await world.admin(`/admin/receipts/${id}`)).json;
 const outputLimit = ({ provider: { last } }) => last.max_tokens ?? last.max_completion_tokens;
 
 const tests = {
   async "a run is named by its own header, or else by an agent's"(world) {
     await world.start({ more: "projects: [{ id: p, endpoints: [{ slug: e, model: m }] }]" });
-    const named = async (headers, target = CHAT, body = chat("m")) => (await receiptOf(world, (await world.call(target, body, { headers })).id)).run;
+    const named = async (headers, target = CHAT, body = chat("m")) => (await receiptOf(world, (await world.call(target, body, { headers })).id, { wait: false })).run;
     for (const header of ["X-Gateway-Run", "x-claude-code-session-id", "session-id", "x-session-id"]) assert.equal(await named({ [header]: "a b" }), "a b");
     assert.equal(await named({ "x-session-id": "1", "session-id": "2", "x-gateway-run": "3", "x-claude-code-session-id": "4" }), "3");
     assert.equal(await named({ "session-id": "x".repeat(129), "x-gateway-ru2": "a" }), null);
@@ -83,7 +83,7 @@ const tests = {
       for (const [runs, budget] of [[{}, { monthly_usd: 2 }], [{ budget_usd: 2 }, {}], [{ budget_usd: 2 }, { monthly_usd: 1e6 }]]) {
         const answer = await (await agentOf(world, runs, { budget })).call("a", body);
         assert.equal(answer.status, 200, answer.text);
-        sent.push([outputLimit(world), (await receiptOf(world, answer.id)).execution.model]);
+        sent.push([outputLimit(world), (await receiptOf(world, answer.id, { wait: false })).execution.model]);
       }
       for (const [tokens, model] of sent) assert.ok(Math.abs(tokens - sent[0][0]) <= 1 && model === "own/m", `${JSON.stringify(body)}: ${sent}`);
     }

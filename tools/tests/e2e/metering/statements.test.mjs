@@ -1,8 +1,8 @@
 // A month's statement: its rows add up to the receipts, to the nano-dollar, on one node and on a cluster.
 import assert from "node:assert/strict";
 import { ownClock } from "../../faults/host.mjs";
-import { call, served, until, withMoney } from "../support/cluster_money.mjs";
-import { KEY, MASTER_KEY, chat, post, run } from "../support/harness.mjs";
+import { call, served, withMoney } from "../support/cluster_money.mjs";
+import { KEY, MASTER_KEY, chat, post, run, until } from "../support/harness.mjs";
 import { openWeek } from "../support/week.mjs";
 
 const MINUTE_MS = 60000, TOKEN_NUSD = 10000n;
@@ -43,10 +43,10 @@ const addsUp = (nodeCount) => ({ build }) => {
     for (let i = 0; i < 36; i++) await spend("three-key", Array.from({ length: 15 }, (_, k) => `many=${i}.${k}`).join(",")); // more rows than one piece has
     const december = total;
     setTime("2032-01-01T01:00Z");
-    await until("it is January", async () => (await get(nodes[0], "status")).headers.get("date").includes("Jan"));
+    await until(async () => (await get(nodes[0], "status")).headers.get("date").includes("Jan"), "it is January");
     turn = 0;
     await spend("one-key", "job=a");
-    await until("January has its call", async () => (await rowsOf(nodes[0], "statement?month=2032-01")).length === 1);
+    await until(async () => (await rowsOf(nodes[0], "statement?month=2032-01")).length === 1, "January has its call");
 
     const names = async (query, ...columns) => {
       const rows = await rowsOf(nodes.at(-1), `statement?month=2031-12&${query}`);
@@ -71,7 +71,7 @@ function withClock(build, nodeCount, extra, firstMs, body) {
   return withMoney(build, { nodes: nodeCount, cluster: { enabled: nodeCount > 1 }, env: clock.env, extra }, ({ nodes }) => body(nodes, async (atMs) => {
     set(atMs);
     for (const node of nodes)
-      await until("the clock has stepped", async () => Math.abs(Date.parse((await get(node, "status")).headers.get("date")) - atMs) < 5 * MINUTE_MS);
+      await until(async () => Math.abs(Date.parse((await get(node, "status")).headers.get("date")) - atMs) < 5 * MINUTE_MS, "the clock has stepped");
   })).finally(clock.close);
 }
 
@@ -92,15 +92,15 @@ const agreesWithBudget = (nodeCount) => ({ build }) =>
         await goTo(atMs);
         const node = nodes[turn++ % nodeCount], tokens = 2 ** turn % 1009, headers = { "x-gateway-tags": `site=x,job=${zone}` };
         let answer;
-        await until("a call is served", async () => (answer = await call(node, made.body.secret, tokens, { headers })).ok); // a cluster's time follows late
+        await until(async () => (answer = await call(node, made.body.secret, tokens, { headers })).ok, "a call is served"); // a cluster's time follows late
         await served(nodes[turn % nodeCount], "three-key", 1);
         return nusdOf(answer.headers.get("x-gateway-cost-usd"));
       };
       await spendAt(Date.parse(start) - 10 * MINUTE_MS);
       let spent = 0n;
       for (const atMs of [Date.parse(start) + 2000, Date.parse(`${month}-15T12:00Z`), Date.parse(end) - 10 * MINUTE_MS]) spent += await spendAt(atMs);
-      await until("the budget shows it", async () =>
-        (await nodes[0].admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === made.body.id).spent_usd === Number(spent) / 1e9);
+      await until(async () =>
+        (await nodes[0].admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === made.body.id).spent_usd === Number(spent) / 1e9, "the budget shows it");
       await spendAt(Date.parse(end) + 2000);
       for (const [by, column, name] of [["team", "team", "search"], ["tag&tag=job", "value", zone], ["key", "key_name", zone], ["workspace", "workspace", "default"]]) {
         const rows = await rowsOf(nodes.at(-1), `statement?month=${month}&by=${by}&time_zone=${zone}`);

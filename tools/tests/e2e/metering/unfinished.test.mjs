@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import zlib from "node:zlib";
+import { receiptsTagged } from "../support/admin.mjs";
 import { KEY, eventually, freePort, post } from "../support/harness.mjs";
 import { EVENTS, STREAM, chunk, openScripted } from "../support/scripted_world.mjs";
 
@@ -61,15 +62,11 @@ const completion = (content) => ({ id: "c", choices: [{ index: 0, text: content,
 
 let callCount = 0;
 const newTag = () => `call=${++callCount}`;
-async function receiptOf(world, tag) {
-  let receipt;
-  await eventually(async () => ([receipt] = (await world.admin("GET", `/receipts?tag=${tag}`)).json.data).length, `the receipt of ${tag}`);
-  return { ...receipt, usd: receipt.cost.total_usd, estimated: receipt.execution.tokens.estimated };
-}
+const withBill = ([receipt]) => ({ ...receipt, usd: receipt.cost.total_usd, estimated: receipt.execution.tokens.estimated });
 
 async function ask(world, target, body, key = KEY) {
   const tag = newTag(), answer = await world.ask(target, body, { key, headers: { "x-gateway-tags": tag } });
-  return { ...answer, receipt: await receiptOf(world, tag) };
+  return { ...answer, receipt: await receiptsTagged(world, tag).then(withBill) };
 }
 
 // Sends a call, and leaves once the provider has its request number `nth`. Returns when the gateway has seen that, with the
@@ -83,7 +80,7 @@ async function leave(world, target, body, key, { nth = 1, before = null, header 
   socket.once("data", () => resolve(null));
   const response = await promise;
   await once(socket.end(), "close");
-  return { response, receipt: () => receiptOf(world, tag) };
+  return { response, receipt: () => receiptsTagged(world, tag).then(withBill) };
 }
 
 const finish = (response, body) => response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));

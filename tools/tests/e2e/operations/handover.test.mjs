@@ -8,8 +8,8 @@ import net from "node:net";
 import path from "node:path";
 import { issue } from "../support/certificates.mjs";
 import { source } from "../docs/pages.mjs";
-import { CHAT, DONE, call, expectReceiptsOnce, expectSound, generationsSuite, isRunning, until } from "../support/generations.mjs";
-import { MASTER_KEY, chat, freePort, run } from "../support/harness.mjs";
+import { CHAT, DONE, call, expectReceiptsOnce, expectSound, generationsSuite, isRunning } from "../support/generations.mjs";
+import { MASTER_KEY, chat, freePort, run, until } from "../support/harness.mjs";
 
 const ended = (pid) => until(() => !isRunning(pid), `the end of process ${pid}`);
 const journals = (world) => fs.readdirSync(world.data).filter((name) => /^journal-\d+$/.test(name));

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import net from "node:net";
 import path from "node:path";
-import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning, until } from "../support/generations.mjs";
-import { KEY, chat, run } from "../support/harness.mjs";
+import { CHAT, DONE, expectReceiptsOnce, generationsSuite, isRunning } from "../support/generations.mjs";
+import { KEY, chat, run, until } from "../support/harness.mjs";
 
 const denying = (...options) => [path.join(import.meta.dirname, "../../without_io_uring"), ...options];
 const warnings = (text) => text.match(/using epoll instead of.*/g) ?? [];

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { backUp, withRestored } from "../support/backups.mjs";
-import { CHAT, generationsSuite, until } from "../support/generations.mjs";
-import { chat, run } from "../support/harness.mjs";
+import { CHAT, generationsSuite } from "../support/generations.mjs";
+import { chat, run, until } from "../support/harness.mjs";
 
 const ON_DEMAND = ["courier", "offload", "sinks", "store-keeper", "store-reader"];
 

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
+import { receiptOf } from "../support/admin.mjs";
 import { KEY, MASTER_KEY, OTHER_KEY, eventually, freePort, post, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 import { admin } from "../support/mixed_traffic.mjs";
 
@@ -68,7 +69,6 @@ async function call(world, model, said, { key, ...more } = {}) {
   return { status: response.status, message: body.choices?.[0].message, id: response.headers.get("x-request-id") };
 }
 
-const receiptOf = async (world, ...request) => admin(world, "GET", `/receipts/${(await call(world, ...request)).id}`);
 const together = (count, one) => Promise.all(Array.from({ length: count }, (_, n) => one(n)));
 async function inTurn(count, one) {
   const results = [];
@@ -131,14 +131,15 @@ const tests = {
     assert.match(trial.description, /less than a day/);
     await click(world, trial, "apply");
     await assertMissing(world, "cost", /compared 0 of 20/);
-    assert.equal((await receiptOf(world, "large", trivial(0))).execution.model, "large");
+    assert.equal((await receiptOf(world, (await call(world, "large", trivial(0))).id, { wait: false })).execution.model, "large");
     await eventually(async () => (await inTurn(4, ask), await openOnes(world, "cheaper_model")).length, "the trial's result", 100000);
     const verified = await theOne(world, "cheaper_model", "cost");
     assert.deepEqual([verified.subject, verified.quality], ["small large", null]);
     await click(world, verified, "apply");
     await inTurn(16, ask);
     await assertEffect(world, verified);
-    const models = () => inTurn(3, async (n) => (await receiptOf(world, ["large", "big", "large"][n], [trivial, trivial, hard][n](n))).execution.model);
+    const models = () => inTurn(3, async (n) =>
+      (await receiptOf(world, (await call(world, ["large", "big", "large"][n], [trivial, trivial, hard][n](n))).id, { wait: false })).execution.model);
     assert.deepEqual(await models(), ["small", "small", "large"]);
     await click(world, verified, "undo");
     assert.deepEqual(await models(), ["large", "large", "large"]);
@@ -158,7 +159,7 @@ const tests = {
 
   "performance: the standby deployment is faster": withModels([
     `id: spread, upstream_model: mock, ${ONE}, deployments: [{ provider: slow }, { provider: quick, weight: 0 }]`], async (world) => {
-    const provider = async () => (await receiptOf(world, "spread", hard(0))).execution.provider;
+    const provider = async () => (await receiptOf(world, (await call(world, "spread", hard(0))).id, { wait: false })).execution.provider;
     await together(12, (n) => call(world, "spread", hard(n)));
     await assertMissing(world, "performance", /0 of 10 requests to spread at quick/);
     await inTurn(20, (n) => call(world, "spread", hard(n), { "x-routing-hints": { prefer_providers: ["quick"] } }));
@@ -193,7 +194,7 @@ const tests = {
     await inTurn(30, (n) => call(world, "far", hard(n)));
     await assertEffect(world, faster);
     await click(world, faster, "undo");
-    assert.equal((await receiptOf(world, "far", hard(0))).execution.model, "far");
+    assert.equal((await receiptOf(world, (await call(world, "far", hard(0))).id, { wait: false })).execution.model, "far");
   }),
 
   "reliability: every fifth call fails": withModels([`id: shaky, provider: flaky, ${ONE}`, SPARE], async (world) => {
@@ -240,7 +241,7 @@ const tests = {
     await round(300, 5);
     await assertEffect(world, cache);
     await click(world, cache, "undo");
-    assert.equal((await receiptOf(world, "small", hard(300))).cache.status, "bypass");
+    assert.equal((await receiptOf(world, (await call(world, "small", hard(300))).id, { wait: false })).cache.status, "bypass");
   }),
 
   "usage: not for requests that only end alike, nor where a workspace keeps no content": withModels([...PRICED, CLAUDE], async (world) => {

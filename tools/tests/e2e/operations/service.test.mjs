@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import http from "node:http";
 import path from "node:path";
-import { CHAT, DONE, generationsSuite, until } from "../support/generations.mjs";
-import { chat, freePort, start } from "../support/harness.mjs";
+import { CHAT, DONE, generationsSuite } from "../support/generations.mjs";
+import { chat, freePort, start, until } from "../support/harness.mjs";
 
 // Node has neither Unix datagrams nor exec.
 const MANAGER = `

@@ -1,7 +1,7 @@
 // How the cache, end users' budgets and the stream of receipts fare across `tollgate upgrade`.
 import assert from "node:assert/strict";
-import { CHAT, DONE, begin, generationsSuite, isRunning, until } from "../support/generations.mjs";
-import { MASTER_KEY, chat } from "../support/harness.mjs";
+import { CHAT, DONE, begin, generationsSuite, isRunning } from "../support/generations.mjs";
+import { MASTER_KEY, chat, until } from "../support/harness.mjs";
 
 export const suites = [generationsSuite("upgrades and features", {
   async "an end user's old stream keeps its reservation, and is charged once"(world) {

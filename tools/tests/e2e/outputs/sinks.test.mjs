@@ -4,8 +4,8 @@ import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import { issue } from "../support/certificates.mjs";
-import { freePort, run, start, startGateway } from "../support/harness.mjs";
-import { confirmed, failing, idsOf, makeCalls, readTopic, sinkMetric, until, withSink } from "../support/sinks.mjs";
+import { freePort, run, start, startGateway, until } from "../support/harness.mjs";
+import { confirmed, failing, idsOf, makeCalls, readTopic, sinkMetric, withSink } from "../support/sinks.mjs";
 import { startOn, watchedSuite } from "../support/watched.mjs";
 
 // It takes a batch with `status` 200, and leaves it unanswered with null. A body above `bytesMax` gets 413.

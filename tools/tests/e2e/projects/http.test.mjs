@@ -5,18 +5,15 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import net from "node:net";
+import { admin, receiptOf } from "../support/admin.mjs";
 import { openCloud } from "../support/cloud.mjs";
 import { KEY, MASTER_KEY, eventually, raw } from "../support/harness.mjs";
-import { admin, open, projectSuite, read, send, startUpstream } from "../support/http_project.mjs";
+import { open, projectSuite, read, send, startUpstream } from "../support/http_project.mjs";
 import { oauth2Of } from "../support/identities.mjs";
 
 const secretOf = (name) => `${name}-key-for-tests-0123456789`;
 const project = (id, routes) => ({ id, kind: "http", routes });
 const route = (name, upstreams, more) => ({ name, path: `/${name}/**`, upstreams: upstreams.map((one) => one.url ?? one), ...more });
-const receiptOf = (world, id) => eventually(async () => {
-  const { status, json } = await admin(world, "GET", `/admin/receipts/${id}`);
-  return status === 200 && json;
-}, "the receipt");
 const metrics = async (world) => (await send(world, "GET", "/metrics", { key: MASTER_KEY })).body.toString();
 const arrival = (upstream) => new Promise((resolve) => (upstream.handle = (request, response) => resolve({ request, response })));
 

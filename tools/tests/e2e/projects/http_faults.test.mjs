@@ -1,8 +1,9 @@
 // Clients and upstreams of an HTTP route break off at random points, while the configuration changes. SEED repeats the choices.
 import assert from "node:assert/strict";
+import { admin } from "../support/admin.mjs";
 import { seeded } from "../support/damage.mjs";
 import { KEY, MASTER_KEY, eventually } from "../support/harness.mjs";
-import { admin, open, projectSuite, read, send } from "../support/http_project.mjs";
+import { open, projectSuite, read, send } from "../support/http_project.mjs";
 
 const CALLS = 600, AT_ONCE = 24, SIZES = [0, 10, 20000, 70000, 400000], BYTES = Buffer.alloc(400000, "0123456789");
 const SEED = Number(process.env.SEED ?? Math.floor(Math.random() * 2 ** 31));

@@ -7,6 +7,7 @@ import fs from "node:fs";
 import https from "node:https";
 import os from "node:os";
 import path from "node:path";
+import { admin } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
 import { KEY, MASTER_KEY, chat, post, start, startGateway } from "../support/harness.mjs";
 
@@ -48,7 +49,6 @@ const config = JSON.stringify({
 });
 const gateway = await startGateway(build, { dataDir: folder, config, env: { SSL_CERT_FILE: at("issuer.pem") } });
 const world = { base: "http://127.0.0.1:8080" };
-const admin = (target, body, method = "POST") => post(world, target, body, { key: MASTER_KEY, method });
 
 const read = (region, target) => new Promise((resolve, reject) => {
   https.get(`https://${hostOf(region)}${target}`, { ca: fs.readFileSync(at("issuer.pem")) }, async (answer) =>
@@ -68,20 +68,20 @@ for (const round of ["start", "reload"]) {
   for (const [model, { region = "us-west-2" }] of Object.entries(CREDENTIALS)) await assertReaches(model, region);
 }
 
-const connect = (provider, region) => admin("/admin/connections", { name: "ours", workspace: "default", provider, ...KEYS, region });
+const connect = (provider, region) => admin(world, "POST", "/admin/connections", { name: "ours", workspace: "default", provider, ...KEYS, region });
 for (const [provider, region, objection] of [["fixed", "eu-central-1", /base_url serves one region/], ["resident", "us-west-2", /residency/],
   ["aws", "xx-other-1", /does not know/], ["aws", "bucket.s3", /does not know/]]) {
-  const { error } = await (await connect(provider, region)).json();
+  const { error } = (await connect(provider, region)).json;
   assert.equal(error.param, "region");
   assert.match(error.message, objection);
 }
 
-const { id } = await (await connect("aws", "ap-south-1")).json();
+const { id } = (await connect("aws", "ap-south-1")).json;
 await assertReaches("first", "ap-south-1");
-assert.equal((await (await admin(`/admin/connections/${id}/test`, {})).json()).status, 200);
-assert.equal((await admin(`/admin/connections/${id}`, { region: "xx-new-1" }, "PATCH")).status, 200);
+assert.equal((await admin(world, "POST", `/admin/connections/${id}/test`, {})).json.status, 200);
+assert.equal((await admin(world, "PATCH", `/admin/connections/${id}`, { region: "xx-new-1" })).status, 200);
 await assertReaches("first", "xx-new-1");
-assert.equal((await admin(`/admin/connections/${id}`, { region: "xx-other-1" }, "PATCH")).status, 400);
+assert.equal((await admin(world, "PATCH", `/admin/connections/${id}`, { region: "xx-other-1" })).status, 400);
 
 // A reload takes the connection's region away. No other region's host gets a request that is signed for it.
 const shrunk = JSON.parse(config);
@@ -90,10 +90,10 @@ await gateway.reload(JSON.stringify(shrunk));
 const requestsAtFirst = async () => JSON.parse(await read("us-west-2", "/mock/stats")).requests;
 const before = await requestsAtFirst();
 await assertReaches("first", "us-west-2");
-const tested = await admin(`/admin/connections/${id}/test`, {});
+const tested = await admin(world, "POST", `/admin/connections/${id}/test`, {});
 assert.equal(await requestsAtFirst() - before, 1, "the configured credential's request alone");
-assert.deepEqual([tested.status, (await tested.json()).error.param], [409, "region"]);
-assert.equal((await admin(`/admin/connections/${id}`, { region: "ap-south-1" }, "PATCH")).status, 200);
+assert.deepEqual([tested.status, tested.json.error.param], [409, "region"]);
+assert.equal((await admin(world, "PATCH", `/admin/connections/${id}`, { region: "ap-south-1" })).status, 200);
 await assertReaches("first", "ap-south-1");
 
 assert.equal((await gateway.stop()).code, 0, gateway.child.output());

@@ -3,12 +3,13 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { metric } from "../support/admin.mjs";
 import { fileOf, line, request } from "../support/batch_world.mjs";
 import { issue } from "../support/certificates.mjs";
 import { openCloud } from "../support/cloud.mjs";
 import { certificateIn, startGuardedUpstream } from "../support/guarded_upstream.mjs";
 import { KEY, chat, eventually, temporaryFolder } from "../support/harness.mjs";
-import { admin, openProjects } from "../support/http_project.mjs";
+import { openProjects } from "../support/http_project.mjs";
 import { oauth2Of } from "../support/identities.mjs";
 import { Client } from "../support/mcp_client.mjs";
 import { MODERN } from "../support/mcp_server.mjs";
@@ -28,7 +29,6 @@ function settingsOf({ cloud, upstream }, { scope = "first", proxy } = {}) {
   };
 }
 
-const metric = async (gateway, name) => Number(`${(await admin(gateway, "GET", "/metrics")).body}`.match(`\n${name} (\\d+)`)[1]);
 const tokensFetched = (gateway, count) =>
   eventually(async () => (await metric(gateway, 'tollgate_credential_renewals_total{credential="openai/default"}')) >= count, `the gateway has token ${count}`);
 

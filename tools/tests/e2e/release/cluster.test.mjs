@@ -3,14 +3,12 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { PATIENCE_MS } from "../support/cluster_world.mjs";
 import { CHAT, call, expectSound } from "../support/generations.mjs";
-import { chat, eventually } from "../support/harness.mjs";
+import { chat, until } from "../support/harness.mjs";
 import { clusterBooks, withRecordedCluster } from "./clusters.mjs";
 import { ASKED_AT, here } from "./stores.mjs";
 
 const { key, revoked, books } = JSON.parse(fs.readFileSync(path.join(here, "0.1.1/cluster.json")));
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 const statusOf = async (node, secret) => (await call(node.base, CHAT, chat("own/hosted", { max_tokens: 5 }), { key: secret })).status;
 const homeAt = async (node) => (await node.status()).rights.workspaces.find(({ workspace }) => workspace === "acme").home;
 

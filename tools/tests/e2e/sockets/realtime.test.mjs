@@ -3,8 +3,10 @@ import assert from "node:assert/strict";
 import OpenAI from "openai";
 import { OpenAIRealtimeWebSocket } from "openai/realtime/websocket";
 import { OpenAIRealtimeWS } from "openai/realtime/ws";
-import { admin, openProjects } from "../support/http_project.mjs";
-import { PROVIDER_KEY, RESPONSE_USD, connect, newKey, socketSettings, until } from "../support/sockets.mjs";
+import { admin } from "../support/admin.mjs";
+import { until } from "../support/harness.mjs";
+import { openProjects } from "../support/http_project.mjs";
+import { PROVIDER_KEY, RESPONSE_USD, connect, newKey, socketSettings } from "../support/sockets.mjs";
 
 const CANCELLED_USD = (10 * 4 + 2 * 16) / 1e6;
 const CREATE = { type: "response.create" };

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import OpenAI from "openai";
 import { ResponsesWS } from "openai/resources/responses/ws";
-import { KEY } from "../support/harness.mjs";
-import { admin, openProjects, send } from "../support/http_project.mjs";
-import { connect, newKey, socketSettings, until } from "../support/sockets.mjs";
+import { admin } from "../support/admin.mjs";
+import { KEY, until } from "../support/harness.mjs";
+import { openProjects, send } from "../support/http_project.mjs";
+import { connect, newKey, socketSettings } from "../support/sockets.mjs";
 
 const PATH = "/v1/responses";
 const create = (input, more) => ({ type: "response.create", model: "m", input, store: false, ...more });

@@ -6,10 +6,11 @@ import http from "node:http";
 import net from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WebSocketServer } from "ws";
+import { admin } from "../support/admin.mjs";
 import { issue } from "../support/certificates.mjs";
-import { KEY, freePort, startGateway } from "../support/harness.mjs";
-import { admin, openProjects } from "../support/http_project.mjs";
-import { PROVIDER_KEY, RESPONSE_USD, connect, newKey, socketSettings, startRealtimeProvider, until } from "../support/sockets.mjs";
+import { KEY, freePort, startGateway, until } from "../support/harness.mjs";
+import { openProjects } from "../support/http_project.mjs";
+import { PROVIDER_KEY, RESPONSE_USD, connect, newKey, socketSettings, startRealtimeProvider } from "../support/sockets.mjs";
 
 const RESPONSES = "/v1/responses", REALTIME = "/v1/realtime?model=voice", ECHO = "/api/chat/echo";
 const MESSAGE_BYTES_MAX = 1 << 20, MB = 1e6;

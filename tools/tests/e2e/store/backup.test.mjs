@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { backUp, backUpUnderLoad, withRestored } from "../support/backups.mjs";
-import { CHAT, expectReceiptsOnce, generationsSuite, until } from "../support/generations.mjs";
-import { chat } from "../support/harness.mjs";
+import { CHAT, expectReceiptsOnce, generationsSuite } from "../support/generations.mjs";
+import { chat, until } from "../support/harness.mjs";
 
 const tables = (folder) => fs.readdirSync(folder, { recursive: true }).filter((name) => name.endsWith(".sst")).map((name) => path.join(folder, name));
 

@@ -1,8 +1,8 @@
 // A batch is billed exactly once, wherever the gateway is killed, and in bounded memory.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, request, until } from "../support/batch_world.mjs";
-import { MASTER_KEY } from "../support/harness.mjs";
+import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, request } from "../support/batch_world.mjs";
+import { MASTER_KEY, until } from "../support/harness.mjs";
 
 const LINES = 50000, MEMORY_MAX_KB = 100000;
 const BUDGET = "budget: { monthly_usd: 1000 }";

@@ -1,7 +1,8 @@
 // A workspace pays for its own batch, whole and once, also if the provider's word is lost or incomplete.
 import assert from "node:assert/strict";
 import fs from "node:fs";
-import { LINE_NUSD, costOf, line, many, nusd, openBatchWorld, refuses, request, until } from "../support/batch_world.mjs";
+import { LINE_NUSD, costOf, line, many, nusd, openBatchWorld, refuses, request } from "../support/batch_world.mjs";
+import { until } from "../support/harness.mjs";
 
 const NAMES = ["own", "twin", "openai", "anthropic", "late", "share"];
 const BUDGET = "budget: { monthly_usd: 10 }";

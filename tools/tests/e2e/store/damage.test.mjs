@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
+import { metric } from "../support/admin.mjs";
 import { backUp } from "../support/backups.mjs";
 import { DAMAGES, SETTINGS, contentsOf, copyStore, expectAlarm, expectKeysAndMoney, expectRefusal, familyOf, filesOf, flipBit, makeChanges,
-  metric, readTheRest, seeded } from "../support/damage.mjs";
+  readTheRest, seeded } from "../support/damage.mjs";
 import { CHAT, expectSound, generationsSuite, withGenerations } from "../support/generations.mjs";
 import { chat, run } from "../support/harness.mjs";
 

@@ -4,10 +4,9 @@ import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
 import OpenAI from "openai";
 import { USAGE, openBatchProvider } from "./batch_provider.mjs";
-import { MASTER_KEY, eventually, freePort, startGateway, temporaryFolder } from "./harness.mjs";
+import { MASTER_KEY, freePort, startGateway, temporaryFolder, until } from "./harness.mjs";
 
 export const secretOf = (name) => `${name}-key-for-tests-0123456789`;
-export const until = (check, what) => eventually(async () => (await check()) || new Promise((next) => setTimeout(next, 50)), what, 240000);
 
 // Half of the models' prices, in nano-USD. That of `big` is ten times as much.
 export const LINE_NUSD = (USAGE.input * 2000 + USAGE.output * 8000) / 2;

@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import http from "node:http";
+import { metric } from "./admin.mjs";
 import { openCluster } from "./cluster_world.mjs";
-import { CHAT, begin, call, until } from "./generations.mjs";
-import { MASTER_KEY } from "./harness.mjs";
+import { CHAT, begin, call } from "./generations.mjs";
+import { MASTER_KEY, until } from "./harness.mjs";
 import { chatAnswer } from "./own_provider.mjs";
 
 export const secretOf = (name) => `${name}-key-for-tests-0123456789`;
@@ -12,11 +13,6 @@ export const saying = (content, more) => ({ model: "m", messages: [{ role: "user
 export const ask = (node, key, body = saying("Hello."), headers = {}, target = CHAT) => call(node.base, target, body, { key: secretOf(key), headers });
 export const count = (answers, status) => answers.filter((answer) => answer.status === status).length;
 export const spread = (nodes, calls, each) => Promise.all(Array.from({ length: calls }, (_, n) => each(nodes[n % nodes.length], n)));
-
-export async function metric(node, name) {
-  const { text } = await call(node.base, "/metrics", undefined, { key: MASTER_KEY });
-  return Number(text.split("\n").find((line) => line.startsWith(`${name} `)).slice(name.length));
-}
 
 const event = (more) => `data: ${JSON.stringify({ id: "c", object: "chat.completion.chunk", created: 1, model: "m", ...more })}\n\n`;
 

@@ -4,12 +4,11 @@ import { once } from "node:events";
 import http from "node:http";
 import { json } from "node:stream/consumers";
 import { PATIENCE_MS, withCluster } from "./cluster_world.mjs";
-import { chat, eventually, post } from "./harness.mjs";
+import { chat, post } from "./harness.mjs";
 
 export const TOKENS_A_USD = 100000;
 export const FREE_TOKENS = 1000;
 export const tokensOf = (usd) => Math.round(usd * TOKENS_A_USD);
-export const until = (what, check) => eventually(check, what, PATIENCE_MS);
 
 class Provider {
   calls = 0;

@@ -5,12 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ownClock } from "../../faults/host.mjs";
-import { PATIENCE_MS, withCluster } from "./cluster_world.mjs";
+import { withCluster } from "./cluster_world.mjs";
 import { CHAT, DONE, call, expectReceiptsOnce, expectSound } from "./generations.mjs";
-import { MASTER_KEY, chat, eventually } from "./harness.mjs";
+import { MASTER_KEY, chat, until } from "./harness.mjs";
 import { ASKED_AT, here, tar } from "../release/stores.mjs";
-
-const until = (check, what) => eventually(check, what, PATIENCE_MS);
 
 // Calls go round the nodes that are in the pool, as behind a load balancer, and none is tried again.
 export class Load {

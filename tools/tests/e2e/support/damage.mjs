@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import crypto from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { CHAT, until } from "./generations.mjs";
-import { chat } from "./harness.mjs";
+import { metric } from "./admin.mjs";
+import { CHAT } from "./generations.mjs";
+import { chat, until } from "./harness.mjs";
 
 export const SETTINGS = {
   shards: 1,
@@ -131,10 +132,6 @@ export async function readTheRest(world, promised) {
     if (headers["x-gateway-cache"] !== "hit") failed.push(text);
   }
   return failed;
-}
-
-export async function metric(world, name) {
-  return Number((await world.call("/metrics")).text.match(`\n${name} (\\d+)`)[1]);
 }
 
 export async function expectAlarm(world, child) {

@@ -6,12 +6,11 @@ import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import path from "node:path";
-import { KEY, MASTER_KEY, chat, eventually, freePort, run, temporaryFolder } from "./harness.mjs";
+import { KEY, MASTER_KEY, chat, freePort, run, temporaryFolder, until } from "./harness.mjs";
 import { chatAnswer } from "./own_provider.mjs";
 
 export const CHAT = "/v1/chat/completions";
 export const DONE = /data: \[DONE\]\n\n$/;
-export const until = (check, what) => eventually(check, what, 60000);
 
 export function isRunning(pid) {
   try {

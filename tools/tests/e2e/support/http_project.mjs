@@ -34,9 +34,6 @@ export async function read(request) {
 
 export const send = (node, method, path, { body, ...options } = {}) => read(open(node, method, path, options).end(body));
 
-export const admin = (node, method, path, body) =>
-  send(node, method, path, { key: MASTER_KEY, body: JSON.stringify(body), headers: { "content-type": "application/json" } });
-
 // `settingsOf(world)` gives the file's sections. The world has the upstreams `a` and `b`, and `dead`, a URL where nobody listens.
 export async function openProjects(build, settingsOf) {
   const folder = temporaryFolder(), port = await freePort();

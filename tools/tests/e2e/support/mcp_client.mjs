@@ -5,6 +5,7 @@ import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
+import { receiptsTagged } from "./admin.mjs";
 import { MASTER_KEY, eventually, freePort, startGateway, temporaryFolder } from "./harness.mjs";
 import { META, MODERN } from "./mcp_server.mjs";
 
@@ -162,11 +163,7 @@ export async function openMcpGateway(build, settings) {
     logged: (part) => world.gateway.child.output().split("\n").filter((line) => line.includes(part)),
     metrics: async () => (await fetch(`${base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text(),
     receipts: async (query) => (await adminGet(base, `/admin/receipts?${query}`)).data,
-    // Resolves with the receipts of a tag, once there are so many.
-    tagged: (tag, count = 1) => eventually(async () => {
-      const found = await world.receipts(`tag=test=${tag}`);
-      return found.length >= count && found;
-    }, `${count} receipts of ${tag}`),
+    tagged: (tag, count) => receiptsTagged(world, `test=${tag}`, count),
     async stop() {
       const { code, signal } = await world.gateway.stop();
       assert.equal(code, 0, `the gateway ended with ${code ?? signal}:\n${world.gateway.child.output().slice(-4000)}`);

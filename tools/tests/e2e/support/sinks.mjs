@@ -1,10 +1,9 @@
 // What the tests of receipt sinks share, over the world of watched.mjs.
 import assert from "node:assert/strict";
-import { eventually, run } from "./harness.mjs";
+import { run, until } from "./harness.mjs";
 
 export const withSink = (world, members) => world.settings(`receipt_sinks: { far: { interval_ms: 10, ${members} } }`);
 export const sinkMetric = (world, name) => world.metric(`tollgate_sink_${name}{sink="far"}`);
-export const until = (check, what) => eventually(check, what, 90000);
 export const confirmed = (world, count) => until(async () => (await sinkMetric(world, "receipts_total")) >= count, `${count} confirmed receipts`);
 export const failing = (world) => until(() => sinkMetric(world, "failures_total"), "a failed batch");
 export const idsOf = (receipts) => receipts.map((receipt) => receipt.request_id).sort();

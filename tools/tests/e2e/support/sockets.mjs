@@ -4,10 +4,8 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { WebSocket, WebSocketServer } from "ws";
-import { KEY, eventually } from "./harness.mjs";
-import { admin } from "./http_project.mjs";
-
-export const until = (check, what) => eventually(check, what, 60000);
+import { admin } from "./admin.mjs";
+import { KEY, until } from "./harness.mjs";
 
 // Resolves with the open socket, or with the `status` and `error` of a refused handshake.
 export function connect({ port }, path, { key = KEY, headers, protocols, scheme = "ws", ...options } = {}) {

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, eventually, post, startGateway } from "../support/harness.mjs";
+import { admin, receiptOf } from "../support/admin.mjs";
+import { KEY, eventually, post, startGateway } from "../support/harness.mjs";
 import { USUAL_MODELS, checkEach, idsOf, openProviders } from "../support/providers.mjs";
 
 const client = (world, apiKey = KEY) => new OpenAI({ apiKey, baseURL: `${world.base}/v1`, maxRetries: 0 });
@@ -12,11 +13,7 @@ const ended = (world, id, key) => eventually(async () => {
   const response = await client(world, key).responses.retrieve(id);
   return response.status !== "in_progress" && response;
 }, `the end of ${id}`, 30000);
-const admin = async (world, target) => (await fetch(`${world.base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
-const receiptOf = (world, id) => eventually(async () => {
-  const receipt = await admin(world, `receipts/${id.replace("resp_", "req_")}`);
-  return receipt.request_id && receipt;
-}, `the receipt of ${id}`, 30000);
+const requestIdOf = (responseId) => responseId.replace("resp_", "req_");
 const runsUpstream = (world, count) => eventually(async () => (await world.mock.stats()).active === count, `${count} calls at the provider`, 30000);
 
 async function restart(world, how) {
@@ -32,7 +29,7 @@ const tests = {
       const { id, status, background, output_text, usage } = await ended(world, begun.id);
       assert.deepEqual([id, status, background], [begun.id, "completed", true]);
       assert.doesNotMatch(await world.mock.last(), /background/);
-      const receipt = await receiptOf(world, id);
+      const receipt = await receiptOf(world, requestIdOf(id));
       assert.deepEqual([receipt.status, receipt.cost.total_usd], [200, (usage.input_tokens + 2 * usage.output_tokens) / 1e6]);
       await ended(world, (await begin(world, model, { previous_response_id: id })).id);
       assert.ok((await world.mock.last()).includes(output_text));
@@ -44,9 +41,9 @@ const tests = {
     const ask = async () => (await post(world, "/v1/responses", { model: "brief", input: "large ".repeat(60_000), background: true }, { headers: { "idempotency-key": "once" } })).json();
     const { id } = await ask();
     assert.equal((await ask()).id, id);
-    assert.ok((await receiptOf(world, id)).cost.total_usd > 0);
+    assert.ok((await receiptOf(world, requestIdOf(id))).cost.total_usd > 0);
     assert.equal((await ask()).id, id);
-    assert.equal((await admin(world, "receipts?model=brief")).data.filter(({ cost }) => cost.total_usd).length, 1);
+    assert.equal((await admin(world, "GET", "/admin/receipts?model=brief")).json.data.filter(({ cost }) => cost.total_usd).length, 1);
   },
 
   async "cancelling or deleting it hangs up on the provider, and bills what had come"(world) {
@@ -58,7 +55,7 @@ const tests = {
       assert.deepEqual(await refusal(client(world, "rich-key").responses[verb](id)), [404, "response_not_found"]);
       await openai.responses[verb](id);
       await runsUpstream(world, 0);
-      const { status, cost } = await receiptOf(world, id);
+      const { status, cost } = await receiptOf(world, requestIdOf(id));
       assert.ok(status === 499 && cost.total_usd > 0);
       if (verb === "delete") assert.deepEqual(await refusal(openai.responses.retrieve(id)), [404, "response_not_found"]);
       else assert.deepEqual([(await openai.responses.retrieve(id)).status, (await openai.responses.cancel(id)).status], ["cancelled", "cancelled"]);
@@ -72,7 +69,7 @@ const tests = {
     let id;
     for await (const event of await begin(world, "paced", { stream: true })) if ((id = event.response.id)) break;
     assert.equal((await ended(world, id)).status, "completed");
-    assert.equal((await receiptOf(world, id)).status, 200);
+    assert.equal((await receiptOf(world, requestIdOf(id))).status, 200);
     const reading = async () => {
       for await (const event of await begin(world, "endless", { stream: true })) {
         if (event.type === "response.created") await client(world).responses.cancel(event.response.id);
@@ -89,7 +86,7 @@ const tests = {
     const { id } = await begin(world, "endless", {}, "single-key");
     assert.equal((await refusal(begin(world, "brief", {}, "single-key")))[0], 429);
     await client(world, "single-key").responses.cancel(id);
-    await receiptOf(world, id);
+    await receiptOf(world, requestIdOf(id));
     assert.equal((await refusal(begin(world, "test/mock-status-400")))[0], 400);
     const repeatable = await post(world, "/v1/responses", { model: "test/mock-status-400", input: "Hello", background: true }, { headers: { "idempotency-key": "refused" } });
     for (const begun of [await repeatable.json(), await begin(world, "test/mock-cut")]) {
@@ -122,7 +119,7 @@ const tests = {
       await restart(world, how);
       const { status, error } = await client(world).responses.retrieve(id);
       assert.deepEqual([status, error.message], ["failed", "The gateway stopped before this response was complete."], how);
-      if (how === "stop") assert.ok((await receiptOf(world, id)).cost.total_usd > 0);
+      if (how === "stop") assert.ok((await receiptOf(world, requestIdOf(id))).cost.total_usd > 0);
       await runsUpstream(world, 0);
     }
   },

@@ -1,17 +1,14 @@
 // Compaction, token counts and /v1/conversations, with OpenAI's client, over every kind of provider.
 import assert from "node:assert/strict";
 import OpenAI from "openai";
-import { KEY, MASTER_KEY, eventually, post } from "../support/harness.mjs";
+import { receiptOf } from "../support/admin.mjs";
+import { KEY, post } from "../support/harness.mjs";
 import { USUAL_MODELS, checkEach, idsOf, openProviders } from "../support/providers.mjs";
 
 const MODELS = { ...USUAL_MODELS, "azure-v1": ["gpt-5.4"], vertex: ["gemini-2.5-flash", "claude-opus-5-5"] };
 const ALL = idsOf(MODELS), OPENAI = "openai/gpt-4o", CLAUDE = "anthropic/claude-haiku-4-5", NATIVE = [OPENAI, "azure-v1/gpt-5.4"];
 const client = (world, apiKey = KEY) => new OpenAI({ apiKey, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const refusal = (promise) => promise.then(() => assert.fail("it was not refused"), (error) => [error.status, error.code]);
-const receiptOf = (world, response) => eventually(async () => {
-  const answer = await fetch(`${world.base}/admin/receipts/${response.headers.get("x-request-id")}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
-  return answer.ok && answer.json();
-}, "the receipt");
 const user = (content) => ({ role: "user", content });
 const HISTORY = [user("Find the toll."), { type: "function_call", call_id: "call_1", name: "look", arguments: "{}" },
   { type: "function_call_output", call_id: "call_1", output: "a long tariff" }, { role: "assistant", content: "Two coins." }];

@@ -1,15 +1,12 @@
 // Image edits, audio translations and rerank: what passes to each kind of provider, and what it costs.
 import assert from "node:assert/strict";
 import OpenAI, { toFile } from "openai";
-import { KEY, MASTER_KEY, eventually, post } from "../support/harness.mjs";
+import { receiptOf } from "../support/admin.mjs";
+import { KEY, post } from "../support/harness.mjs";
 import { checkEach, openProviders } from "../support/providers.mjs";
 
 const client = (world, apiKey = KEY) => new OpenAI({ apiKey, baseURL: `${world.base}/v1`, maxRetries: 0 });
 const refusal = (promise) => promise.then(() => assert.fail("it was not refused"), (error) => error);
-const receiptOf = (world, response) => eventually(async () => {
-  const answer = await fetch(`${world.base}/admin/receipts/${response.headers.get("x-request-id")}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } });
-  return answer.ok && answer.json();
-}, "the receipt");
 const file = (name, bytes = 2000) => toFile(Buffer.alloc(bytes, 0xff), name);
 const DOCUMENTS = ["A bridge is free.", "The gate costs two coins.", "It rains."];
 const rank = (world, model, more, options) => post(world, "/v2/rerank", { model, query: "gate", documents: DOCUMENTS, ...more }, options);
