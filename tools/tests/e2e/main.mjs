@@ -19,7 +19,7 @@ const LONG = [...ALONE, ...[
   "sockets/python",
   // These are slow.
   "clients/gemini",
-  "sockets/realtime", "sockets/transport",
+  "sockets/transport",
   "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
@@ -37,7 +37,7 @@ const LONG = [...ALONE, ...[
   "content/semantic_encoder",
   "operations/on_demand",
   "providers/identity",
-  "projects/http", "projects/http_cluster", "projects/http_faults", "projects/http_large",
+  "projects/http_cluster", "projects/http_faults", "projects/http_large",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "metering/savings", "operations/recommendations_apply", "operations/recommended", "store/retention",
 ].map(fileOf)];
