@@ -23,7 +23,7 @@ const LONG = [...ALONE, ...[
   "access/tokens", "dashboard/sign_in",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
-  "cluster/standing",
+  "cluster/budgets", "cluster/standing",
   "access/names", "access/holder",
   "translation/background", "translation/conversations",
   "cluster/voters",
