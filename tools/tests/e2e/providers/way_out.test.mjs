@@ -1,5 +1,5 @@
 // What every kind of call does on its way to an upstream: it waits for a token, renews a rejected one, and says why it could not connect.
-// Each situation meets each kind, in a gateway of its own.
+// Each situation meets each kind. Every test has its own upstream, providers and identity, so it inherits no token, list, breaker or batch.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,7 +8,7 @@ import { fileOf, line, request } from "../support/batch_world.mjs";
 import { issue } from "../support/certificates.mjs";
 import { openCloud } from "../support/cloud.mjs";
 import { certificateIn, startGuardedUpstream } from "../support/guarded_upstream.mjs";
-import { KEY, chat, eventually, temporaryFolder } from "../support/harness.mjs";
+import { KEY, chat, eventually } from "../support/harness.mjs";
 import { openProjects } from "../support/http_project.mjs";
 import { oauth2Of } from "../support/identities.mjs";
 import { Client } from "../support/mcp_client.mjs";
@@ -16,12 +16,11 @@ import { MODERN } from "../support/mcp_server.mjs";
 import { connect } from "../support/sockets.mjs";
 
 // All credentials have the same identity, so they share one token. Another `scope` makes another identity.
-function settingsOf({ cloud, upstream }, { scope = "first", proxy } = {}) {
-  const identity = oauth2Of(cloud, { scope }), way = { tls: { ca: cloud.ca }, proxy };
-  const provider = (name, kind, path) => ({ name, kind, base_url: upstream.url + path, credentials: [{ identity }], ...way });
-  const model = (id, name, upstream_model) => ({ id, provider: name, upstream_model, price: { input: 1, output: 1 } });
+function settingsOf({ cloud, upstream, number }, { scope = "first", proxy } = {}) {
+  const identity = oauth2Of(cloud, { scope, audience: `test-${number}` }), way = { tls: { ca: cloud.ca }, proxy };
+  const provider = (name, kind, path) => ({ name: `${name}-${number}`, kind, base_url: upstream.url + path, credentials: [{ identity }], ...way });
+  const model = (id, name, upstream_model) => ({ id, provider: `${name}-${number}`, upstream_model, price: { input: 1, output: 1 } });
   return {
-    shards: 1,
     providers: [provider("openai", "openai", "/openai/v1"), provider("anthropic", "anthropic", "/anthropic/v1"), provider("voice", "openai", "/v1")],
     models: [model("gpt", "openai", "up-gpt"), model("claude", "anthropic", "up-claude"), model("voice", "voice", "gpt-realtime")],
     projects: [{ id: "web", kind: "http", routes: [{ name: "all", upstreams: [upstream.url], identity, ...way }] },
@@ -29,8 +28,8 @@ function settingsOf({ cloud, upstream }, { scope = "first", proxy } = {}) {
   };
 }
 
-const tokensFetched = (gateway, count) =>
-  eventually(async () => (await metric(gateway, 'tollgate_credential_renewals_total{credential="openai/default"}')) >= count, `the gateway has token ${count}`);
+const tokensFetched = ({ gateway, number }, count) =>
+  eventually(async () => (await metric(gateway, `tollgate_credential_renewals_total{credential="openai-${number}/default"}`)) >= count, `the gateway has token ${count}`);
 
 // ---- the kinds of call: each resolves with its `status`, and with the `code` and `message` of an error ----
 
@@ -111,11 +110,12 @@ const SITUATIONS = {
     assert.deepEqual(new Set(world.upstream.seen.map(({ token }) => world.cloud.issued.get(token).owner)), new Set(["client second"]));
   },
 
-  async "renews a rejected token, and succeeds"({ world: { cloud, upstream }, gateway, kind, call }) {
+  async "renews a rejected token, and succeeds"({ world, kind, call }) {
+    const { cloud, upstream } = world;
     cloud.revoke("client first");
     if (kind.streamed) {
       expectError(await call(), kind.rejected);
-      await tokensFetched(gateway, 2);
+      await tokensFetched(world, 2);
       assert.equal(upstream.seen.length, 1);
     }
     expectSuccess(await call());
@@ -146,28 +146,26 @@ const SITUATIONS = {
 };
 
 async function meet(shared, situation, kind) {
-  const world = { ...shared, upstream: await startGuardedUpstream(shared.cloud, shared.trusted) };
+  const world = { ...shared, number: ++shared.testCount, upstream: await startGuardedUpstream(shared.cloud, shared.trusted) }, { gateway } = world;
   world.cloud.gate = null;
-  const gateway = await openProjects(world.build, () => settingsOf(world));
-  gateway.closers.push(world.upstream);
   try {
-    await tokensFetched(gateway, 1);
+    await gateway.reload(settingsOf(world));
+    await tokensFetched(world, 1);
     const earlier = await kind.before?.(gateway);
     if (earlier) expectSuccess(earlier);
     world.upstream.seen.length = 0;
     await situation({ world, gateway, kind, call: () => kind.call(gateway, earlier) });
   } finally {
-    await gateway.close();
+    world.upstream.close();
   }
 }
 
 async function open(build) {
-  const folder = temporaryFolder(), other = fs.mkdtempSync(`${folder}/other-`), cloud = await openCloud(folder);
+  const gateway = await openProjects(build, () => ({ shards: 1 })), { folder } = gateway;
+  const cloud = await openCloud(folder), other = fs.mkdtempSync(`${folder}/other-`);
   issue(other, "localhost", { names: "IP:127.0.0.1" });
-  return { build, cloud, trusted: certificateIn(folder), untrusted: certificateIn(other), close() {
-    cloud.close();
-    fs.rmSync(folder, { recursive: true });
-  } };
+  gateway.closers.push(cloud);
+  return { gateway, cloud, testCount: 0, trusted: certificateIn(folder), untrusted: certificateIn(other), close: gateway.close };
 }
 
 const tests = Object.fromEntries(Object.entries(SITUATIONS).flatMap(([does, situation]) =>
