@@ -214,7 +214,7 @@ const tests = {
     }
     assert.deepEqual([...new Set(proxy.tunnels)], [`127.0.0.1:${servers.tunnelled.port}`]);
     assert.ok(!servers.secure.requests.some(({ headers }) => headers["x-token"] === "of-untrusted"));
-    assert.match(await eventually(() => front.logged("secure/untrusted")[0], "the warning"), /no secure connection/);
+    assert.match(await eventually(() => front.logged("secure/untrusted")[0], "the warning"), /the peer's certificate was issued by nobody who is trusted/);
   },
 
   "a server that takes no answers does not hold up another workspace's": async ({ front, servers: { deaf } }) => {
