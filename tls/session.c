@@ -141,6 +141,13 @@ void tls_session_accept(struct tls_session *s, struct tls_listener *listener)
 	*s = (struct tls_session){.worker = listener->worker, .listener = listener};
 }
 
+static int on_ticket(WOLFSSL *ssl, const unsigned char *ticket, int bytes, void *session)
+{
+	(void)ssl, (void)ticket, (void)bytes;
+	((struct tls_session *)session)->got_ticket = true;
+	return 0;
+}
+
 int tls_session_connect(struct tls_session *s, struct tls_worker *worker, struct tls_target *target)
 {
 	int rc;
@@ -148,6 +155,8 @@ int tls_session_connect(struct tls_session *s, struct tls_worker *worker, struct
 	*s = (struct tls_session){.worker = worker, .target = target};
 	tls_entropy_use(worker->entropy);
 	rc = adopt(s, tls_target_open(target));
+	if (rc == 0)
+		wolfSSL_set_SessionTicket_cb(s->ssl, on_ticket, s);
 	tls_entropy_use(NULL);
 	return rc;
 }
@@ -398,9 +407,11 @@ int tls_session_read(struct tls_session *s, struct buffer **plain)
 	s->opened = NULL;
 	*plain = join_small_records(s, first);
 	if (s->target && !s->learnt) {
-		/* A server sends its tickets before its first answer. */
+		/* A server sends its tickets before its first answer. Without a new one, a session of TLS 1.3 would pair
+		 * the ticket that was offered with this connection's secret, and no server accepts that. */
 		s->learnt = true;
-		tls_target_learn(s->target, s->ssl);
+		if (s->got_ticket || wolfSSL_version(s->ssl) != TLS1_3_VERSION)
+			tls_target_learn(s->target, s->ssl);
 	}
 	return (int)(*plain)->used_bytes;
 }

@@ -23,6 +23,7 @@ struct tls_session {
 	enum tls_cause cause; /* what made it fail */
 	bool established;
 	bool learnt;           /* client: the target has its session */
+	bool got_ticket;       /* client: the server has sent one on this connection */
 	struct slice identity; /* server: who the client has proved to be, see identity.h; empty: none was asked for */
 	/* The session's own: sealed bytes that were not used yet. */
 	struct buffer *in_first, *in_last;
