@@ -6,7 +6,7 @@
 #define ROUTE_SERVE_MODEL_GUARDRAILS_GUARD_H
 
 #include "route/serve/call/guard.h"
-#include "route/serve/model/state/call.h"
+#include "route/serve/model/response/response.h"
 #include "route/content/guardrails/events.h"
 #include "route/content/guardrails/personal.h"
 
@@ -35,10 +35,18 @@ call_step_function step_guard, step_guard_woken; /* guard_request.c */
 /* guard_answer.c */
 call_step_function step_guard_answer, step_guard_answer_woken;
 void guard_watch_answer(struct model_call *call);
-bool guard_write_stream(
-	struct model_call *call, struct slice bytes); /* as client_stream_send(), through the guardrails */
-void guard_screen_error(struct model_call *call);     /* screens call->base.error */
+struct slice guard_pass_events(struct model_call *call, struct slice bytes); /* returns the bytes to send now */
+void guard_screen_error(struct model_call *call);                            /* screens call->base.error */
 struct slice guard_pass_error(struct model_call *call, struct slice event);
 void guard_mask_content(struct model_call *call, struct content *content);
+
+/* As client_stream_send(), but through the guardrails. */
+static inline bool guard_write_stream(struct model_call *call, struct slice bytes)
+{
+	if (!guard_watches_answer(call))
+		return client_stream_send(call, bytes);
+	bytes = guard_pass_events(call, bytes);
+	return !bytes.size || client_stream_send(call, bytes);
+}
 
 #endif

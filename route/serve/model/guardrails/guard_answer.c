@@ -1,8 +1,6 @@
 /* Guardrails on the response: a stream's events as they pass, and the step for a whole response or a stream's end. */
 #include "route/serve/model/guardrails/guard.h"
 
-#include "route/serve/model/response/response.h"
-
 enum { HELD_BYTES_MAX = 16 << 20, MAP_GRACE_S = 10 };
 
 static bool has_hook(const struct guard *guard, enum hook_moment when)
@@ -62,7 +60,7 @@ static struct slice restore_events(struct call_guard *own, struct slice bytes)
 }
 
 /* After a refusal nothing passes. The provider's stream runs to its end, since other calls may share it. */
-static struct slice guard_pass_events(struct model_call *call, struct slice bytes)
+struct slice guard_pass_events(struct model_call *call, struct slice bytes)
 {
 	struct call_guard *own = call->base.guard;
 	struct guard *guard = &own->guard;
@@ -150,14 +148,6 @@ static struct slice edit_content(struct model_call *call, struct pii_editor *edi
 	bool parsed = guard_parse(&call->base.guard->guard, call->payload.json, call->base.guard->content);
 
 	return parsed ? edit_document(&editor->editor, call->payload.json) : SLICE_NONE;
-}
-
-bool guard_write_stream(struct model_call *call, struct slice bytes)
-{
-	if (!guard_watches_answer(call))
-		return client_stream_send(call, bytes);
-	bytes = guard_pass_events(call, bytes);
-	return !bytes.size || client_stream_send(call, bytes);
 }
 
 /* ---- the step ---- */
