@@ -195,7 +195,8 @@ static void send_probe(struct route_test *test, struct probe *probe, const struc
 		.timeouts = {settings->connect_ns, MIN(settings->timeout_ns, PROBE_TIMEOUT_NS), 0, PROBE_TIMEOUT_NS},
 		.wait_max_ns = PROBE_TIMEOUT_NS,
 		.body_bytes_max = INT64_MAX,
-		.head_bytes_max = HEAD_BYTES};
+		.head_bytes_max = HEAD_BYTES,
+		.on_401 = UPSTREAM_REPORT};
 
 	probe->test = test;
 	upstream_start(&probe->upstream, &options);

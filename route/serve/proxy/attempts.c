@@ -241,7 +241,7 @@ static void send_to(struct proxy_call *call, const struct backend *backend)
 		.body_bytes_max = INT64_MAX,
 		.upgrade = call->websocket,
 		.once = !is_repeatable(call),
-		.owner_repeats = true};
+		.on_401 = UPSTREAM_RENEW};
 
 	upstream_start(&call->attempt.upstream, &options);
 }

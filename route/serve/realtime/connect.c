@@ -120,6 +120,7 @@ static void leave_deployment(struct realtime_session *session, enum deployment_o
 
 void session_cancel_connect(struct realtime_session *session)
 {
+	session->provider.candidate = session_candidate(session);
 	upstream_cancel(&session->provider.upstream);
 	leave_deployment(session, DEPLOYMENT_ABANDONED);
 }
@@ -171,6 +172,15 @@ static enum deployment_outcome outcome_of(struct realtime_session *session, unsi
 	return status >= 500 || status == 101 ? DEPLOYMENT_FAULT : DEPLOYMENT_ANSWERED;
 }
 
+/* The same candidate gets the new token, unless that would take the last attempt from another one. */
+static bool may_repeat(const struct realtime_session *session)
+{
+	const struct call *call = &session->client.call;
+
+	return session->tried_count == session->candidate_count ||
+	       call->receipt.attempt_count + 2u < call->request->settings->routing.max_attempts;
+}
+
 static void on_head(struct upstream_call *upstream)
 {
 	struct realtime_session *session = session_of_upstream(upstream);
@@ -180,6 +190,7 @@ static void on_head(struct upstream_call *upstream)
 	if (status != 101 || !websocket_is_accepted(&upstream->head, slice_of(provider->key, sizeof(provider->key)))) {
 		upstream_cancel(upstream);
 		leave_deployment(session, outcome_of(session, status));
+		session->tried_count -= upstream->has_newer_token && may_repeat(session);
 		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status);
 		return;
 	}
@@ -277,7 +288,8 @@ static void send_handshake(struct realtime_session *session, const struct candid
 		.timeouts = {.connect_ns = candidate->provider->connect_ns,
 			.head_ns = candidate->provider->first_token_ns},
 		.wait_max_ns = TOKEN_WAIT_NS,
-		.upgrade = true};
+		.upgrade = true,
+		.on_401 = UPSTREAM_RENEW};
 
 	upstream_start(&session->provider.upstream, &options);
 }

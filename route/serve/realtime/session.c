@@ -230,7 +230,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 
 static enum call_work work(const struct call *call)
 {
-	return session_of(call)->provider.candidate ? WORK_UPSTREAM : WORK_NONE;
+	return session_candidate(session_of(call)) ? WORK_UPSTREAM : WORK_NONE;
 }
 
 /* So the client's socket is still open, and the session cannot finish inside cut(). */

@@ -126,6 +126,12 @@ static inline struct request *session_request(const struct realtime_session *ses
 	return session->client.call.request;
 }
 
+/* The last candidate that was called, or NULL. One whose token is still awaited does not count. */
+static inline const struct candidate *session_candidate(const struct realtime_session *session)
+{
+	return upstream_is_waiting(&session->provider.upstream) ? session->provider.asked : session->provider.candidate;
+}
+
 /* ---- session.c ---- */
 
 /* The first end counts. With `cancels` running responses are stopped, and otherwise waited for. */

@@ -37,8 +37,9 @@ static void on_head(struct http_call *http)
 	struct upstream_call *call = call_of(http);
 
 	call->has_newer_token = call->head.status == 401 && call->token.credential &&
+				call->options.on_401 != UPSTREAM_REPORT &&
 				upstream_token_reject(&call->token, shard_of(call));
-	if (call->has_newer_token && !call->options.owner_repeats && !call->options.upload) {
+	if (call->has_newer_token && call->options.on_401 == UPSTREAM_REPEAT && !call->options.upload) {
 		http_call_cancel(http);
 		begin_waiting(call);
 	} else if (call->options.handler->on_head) {
@@ -255,7 +256,7 @@ void upstream_start(struct upstream_call *call, const struct upstream_options *o
 
 void upstream_cancel(struct upstream_call *call)
 {
-	if (timer_armed(&call->timer))
+	if (upstream_is_waiting(call))
 		timer_disarm(&shard_of(call)->timers, &call->timer);
 	http_call_cancel(&call->http);
 }

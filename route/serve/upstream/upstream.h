@@ -32,6 +32,13 @@ struct upstream_handler {
 	void (*on_failed)(struct upstream_call *call, const struct upstream_failure *failure);
 };
 
+/* What follows a 401 for a credential that renews itself. */
+enum upstream_on_401 {
+	UPSTREAM_REPEAT, /* a renewal and, unless there is an upload, one more try that the owner does not see */
+	UPSTREAM_RENEW,  /* only the renewal: the owner gets the response, and decides by `has_newer_token` */
+	UPSTREAM_REPORT, /* nothing: the owner gets the response */
+};
+
 struct upstream_options {
 	const struct upstream_handler *handler;
 	struct shard_snapshot *snapshot;
@@ -50,7 +57,7 @@ struct upstream_options {
 	uint32_t head_bytes_max; /* likewise; 0: UPSTREAM_RESPONSE_HEAD_BYTES_MAX */
 	bool upgrade, once;      /* as in struct http_call */
 	bool paused;             /* as after upstream_pause() */
-	bool owner_repeats;      /* the owner gets each 401, and decides by `has_newer_token` */
+	enum upstream_on_401 on_401;
 };
 
 struct upstream_call {
@@ -73,9 +80,14 @@ void upstream_cancel(struct upstream_call *call);             /* accepts an idle
 void upstream_pause(struct upstream_call *call, bool paused); /* the response's body */
 void upstream_push(struct upstream_call *call);               /* more was given to the upload */
 
+static inline bool upstream_is_waiting(const struct upstream_call *call)
+{
+	return timer_armed(&call->timer);
+}
+
 static inline bool upstream_is_running(const struct upstream_call *call)
 {
-	return call->http.active || timer_armed(&call->timer);
+	return call->http.active || upstream_is_waiting(call);
 }
 
 /* Appends why a call failed: what TLS or the outbound proxy found, or else the name of the failure. */
