@@ -3,14 +3,14 @@
 
 #include "store/receipt.h"
 
-struct stored_content {
+struct kept {
 	struct receipt receipt;
 	char bytes[RECEIPT_BYTES_MAX];
 };
 
 static void *open_receipt(void)
 {
-	struct stored_content *kept = calloc(1, sizeof(*kept));
+	struct kept *kept = calloc(1, sizeof(*kept));
 	struct receipt *r;
 
 	if (!kept)
@@ -47,7 +47,7 @@ static void *open_receipt(void)
 
 static void run_encode(void *state, uint64_t times)
 {
-	struct stored_content *kept = state;
+	struct kept *kept = state;
 
 	while (times--)
 		micro_expect(
@@ -56,7 +56,7 @@ static void run_encode(void *state, uint64_t times)
 
 static void run_print(void *state, uint64_t times)
 {
-	struct stored_content *kept = state;
+	struct kept *kept = state;
 
 	while (times--) {
 		struct text json = text_over(kept->bytes, sizeof(kept->bytes));

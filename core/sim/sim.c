@@ -7,7 +7,7 @@
 enum { START_S = 1000 };                        /* monotonic time at the start: hosts were up before */
 #define WALL_DEFAULT_NS (1767225600 * NS_PER_S) /* 2026-01-01 */
 
-struct stored_content {
+struct kept {
 	struct list link;
 	void *memory;
 	void (*release)(void *memory);
@@ -122,7 +122,7 @@ void sim_close(struct sim *sim)
 		return;
 	assert(!sim->stepping);
 	for (struct list *link; (link = list_take_first(&sim->kept));) {
-		struct stored_content *kept = container_of(link, struct stored_content, link);
+		struct kept *kept = container_of(link, struct kept, link);
 
 		if (kept->release)
 			kept->release(kept->memory);
@@ -144,7 +144,7 @@ void sim_close(struct sim *sim)
 
 int sim_keep(struct sim *sim, void *memory, void (*release)(void *memory))
 {
-	struct stored_content *kept = calloc(1, sizeof(*kept));
+	struct kept *kept = calloc(1, sizeof(*kept));
 
 	if (!kept)
 		return -ENOMEM;

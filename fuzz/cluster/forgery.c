@@ -9,7 +9,7 @@
 
 enum { NODES = 3, KEPT = 64, WRITES = 36 };
 
-struct stored_content {
+struct datagram_copy {
 	unsigned from, to;
 	uint32_t boots; /* the sum of both nodes' boots */
 	size_t size;
@@ -20,7 +20,7 @@ struct forger {
 	struct rand rand;
 	bool across_restarts;
 	bool replays; /* a node has counted a replay */
-	struct stored_content kept[KEPT];
+	struct datagram_copy kept[KEPT];
 	size_t count;
 };
 
@@ -34,7 +34,7 @@ static uint32_t boot_in(struct slice datagram)
 static void keep(struct core *from, struct core *to, struct slice datagram)
 {
 	struct forger *forger = to->network->context;
-	struct stored_content *kept =
+	struct datagram_copy *kept =
 		&forger->kept[forger->count < KEPT ? forger->count++ : rand_below(&forger->rand, KEPT)];
 
 	kept->from = from->index;
@@ -52,7 +52,7 @@ static void forge(struct core *from, struct core *to, struct slice datagram)
 
 	keep(from, to, datagram);
 	for (int how = 0; how < 3; how++) {
-		struct stored_content bad = forger->kept[rand_below(&forger->rand, forger->count)];
+		struct datagram_copy bad = forger->kept[rand_below(&forger->rand, forger->count)];
 		size_t at = rand_below(&forger->rand, bad.size);
 		bool restarted = bad.boots != cores[bad.from].identity.boot + cores[bad.to].identity.boot;
 

@@ -2,8 +2,9 @@
  * One token exchange: from a credential's settings to a token. It makes no call itself. It says which request is due
  * and reads the response, as often as its source needs; variables and files come from its host.
  *
- *   token_exchange_begin() -> while it is TOKEN_EXCHANGE_ASKS: send `request`, then token_exchange_read() ->
- * token_exchange_end()
+ *   token_exchange_begin()
+ *   while it is TOKEN_EXCHANGE_ASKS: send `request`, then token_exchange_read()
+ *   token_exchange_end()
  */
 #ifndef ROUTE_PROVIDER_AUTH_TOKEN_EXCHANGE_H
 #define ROUTE_PROVIDER_AUTH_TOKEN_EXCHANGE_H

@@ -21,7 +21,7 @@ struct vault_thread {
 	metric rows, bytes, expired, evicted, damaged;
 };
 
-/* `vault thread` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
+/* `thread` must be zeroed. Call this before anything else writes to `receipts`, and close it even on failure. */
 int vault_thread_open(struct vault_thread *thread, const struct store_options *options, const struct sealed *keys,
 	struct kv *receipts, char *why, size_t why_bytes);
 int vault_thread_start(struct vault_thread *thread, struct spawner *spawner);

@@ -24,7 +24,7 @@ void quota_lease_cache_fini(struct quota_lease_cache *cache)
 
 	while ((link = list_take_first(&cache->leases)) || (link = list_take_first(&cache->singles)))
 		free(container_of(link, struct quota_lease, link));
-	freelist_fini(&cache->spares);
+	freelist_fini(&cache->free_leases);
 }
 
 /* ---- a lease's messages ---- */
@@ -49,7 +49,7 @@ bool quota_lease_serve(struct quota_lease *lease, struct quota_node *node)
 static struct quota_lease *order(
 	struct quota_lease_cache *cache, struct quota_ticket *ticket, struct quota_cache_entry *entry)
 {
-	struct quota_lease *lease = freelist_take(&cache->spares, sizeof(*lease));
+	struct quota_lease *lease = freelist_take(&cache->free_leases, sizeof(*lease));
 
 	if (!lease)
 		return NULL;
@@ -277,7 +277,7 @@ void quota_lease_returned(struct quota_lease *lease, uint64_t now_ns)
 	if (lease->last) {
 		assert(lease->in_flight == 0); /* every call that it admitted has settled */
 		list_remove(&lease->link);
-		freelist_give(&cache->spares, lease);
+		freelist_give(&cache->free_leases, lease);
 	}
 	if (waiter)
 		cache->hooks->decided(waiter);

@@ -57,7 +57,7 @@ struct quota_lease_cache {
 	const struct quota_lease_cache_hooks *hooks;
 	unsigned shard_count;
 	struct list leases, singles;
-	struct freelist spares;
+	struct freelist free_leases;
 	struct quota_cache_entry table[QUOTA_CACHE_SETS][QUOTA_CACHE_WAYS];
 };
 

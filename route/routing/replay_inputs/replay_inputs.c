@@ -87,7 +87,7 @@ void inputs_write(struct replay_inputs *inputs, enum input_kind kind, const uint
 }
 
 /* Returns its kind. */
-static unsigned read_fact(struct unpacker *in, uint64_t numbers[static NUMBERS_MAX], size_t size)
+static unsigned read_input(struct unpacker *in, uint64_t numbers[static NUMBERS_MAX], size_t size)
 {
 	uint64_t head = unpack_varint(in), count = head / KINDS_MAX;
 
@@ -110,7 +110,7 @@ bool inputs_load(struct replay_inputs *inputs, struct slice bytes)
 		return false;
 	in = unpacker_over(bytes);
 	while (in.at < in.end && !in.bad)
-		kinds |= 1u << read_fact(&in, numbers, 0);
+		kinds |= 1u << read_input(&in, numbers, 0);
 	if (in.bad)
 		return false;
 	inputs->bytes = (char *)(uintptr_t)bytes.data; /* nothing is written in a replay */
@@ -126,7 +126,7 @@ bool inputs_next(const struct replay_inputs *inputs, enum input_kind kind, void 
 	uint64_t numbers[NUMBERS_MAX];
 
 	while (inputs_have(inputs, kind) && in.at < in.end) {
-		if (read_fact(&in, numbers, size) != kind)
+		if (read_input(&in, numbers, size) != kind)
 			continue;
 		memcpy(input, numbers, size);
 		*at = (size_t)(in.at - inputs->bytes);

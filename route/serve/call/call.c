@@ -54,17 +54,17 @@ bool call_wake(struct call *call, enum call_step step)
 	return true;
 }
 
-static void on_kept(struct stored_content *stored)
+static void on_stored(struct stored_content *stored)
 {
 	struct call *call = ((struct request *)stored->scope.user)->handler;
 
-	call_wake(call, call->kept_step);
+	call_wake(call, call->stored_step);
 }
 
 stored_done *call_stored_waker(struct call *call)
 {
-	call->kept_step = (uint8_t)call->step;
-	return on_kept;
+	call->stored_step = (uint8_t)call->step;
+	return on_stored;
 }
 
 void call_resume(struct call *call, call_step_function *function)

@@ -95,8 +95,8 @@ struct call {
 	enum call_step step;
 	bool waiting;
 	bool counts_as_socket;
-	uint8_t kept_step; /* enum call_step: see call_stored_waker() */
-	struct list link;  /* in shard->revocation */
+	uint8_t stored_step; /* enum call_step: see call_stored_waker() */
+	struct list link;    /* in shard->revocation */
 	struct call_body body;
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
 	struct slice own_tag;     /* the gateway's own tag, with the value "true"; empty: none */

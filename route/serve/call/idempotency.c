@@ -16,7 +16,7 @@ static enum call_step hash_request(struct call *call)
 
 static enum call_step claim_key(struct call *call)
 {
-	return step_after_kept(
+	return step_after_stored(
 		idempotency_claim(call->idempotency, idempotency_key(call), call_stored_waker(call), &call->error));
 }
 

@@ -45,7 +45,7 @@ static inline struct api_error call_error_not_stored(const struct call *call, st
 		.final = true};
 }
 
-static inline enum call_step step_after_kept(enum stored_progress progress)
+static inline enum call_step step_after_stored(enum stored_progress progress)
 {
 	static const enum call_step steps[] = {
 		[STORED_READY] = CALL_NEXT, [STORED_WAITING] = CALL_WAIT, [STORED_REFUSED] = CALL_REFUSE};

@@ -33,8 +33,8 @@ struct mcp_exchange_handler {
 	void (*on_message)(void *owner, const struct mcp_message *message);
 	/* A result or an error, whose document lasts as long as the arena. NULL for MCP_INITIALIZE. */
 	void (*on_response)(void *owner, const struct mcp_message *message);
-	void (*on_failed)(void *owner, enum mcp_failure failure,
-		const char *why); /* valid only during the call: "connect timeout" */
+	/* `why`, such as "connect timeout", lasts only for this callback. */
+	void (*on_failed)(void *owner, enum mcp_failure failure, const char *why);
 };
 
 /* A session with a legacy server. */

@@ -62,7 +62,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_CACHE_STORE] = {step_cache_store, NULL, TO(FAIL) | TO(RECEIPT)},
 	/* The turn of a conversation or a session is stored. Compactions, and vectors for Gemini, take their last
 	   shape. */
-	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_kept, TO(FAIL)},
+	[CALL_KEEP_TURN] = {step_keep_turn, step_turn_stored, TO(FAIL)},
 	/* The turn is added to the object of /v1/conversations that it names. */
 	[CALL_EXTEND_CONVERSATION] = {step_extend_conversation, step_conversation_replied, TO(FAIL)},
 	/* The response is stored for its Idempotency-Key. If that fails, it is still sent and the key is freed. */

@@ -52,7 +52,7 @@ static struct slice id_of(const struct model_call *call)
 }
 
 /* The row is on this node. */
-static struct stored_content local_kept(struct request *request)
+static struct stored_content local_stored(struct request *request)
 {
 	struct stored_content stored = {.scope = request_stored_scope(request)};
 
@@ -73,7 +73,7 @@ static bool open_watch(struct background *background)
 	struct request *request = background->call->request;
 
 	arena_init(&background->watch_arena, &request->worker->shard->arenas, WATCH_BYTES_MAX);
-	background->watch = local_kept(request);
+	background->watch = local_stored(request);
 	background->watch.scope.arena = &background->watch_arena;
 	if (stored_name(&background->watch, SEALED_RESPONSE, id_of(background->call)))
 		return true;
@@ -259,7 +259,7 @@ static __attribute__((noinline)) enum call_step begin(struct model_call *call)
 	background = arena_alloc(&call->request->arena, sizeof(*background));
 	if (!background)
 		return call_refuse_memory(&call->base);
-	*background = (struct background){.call = call, .end = local_kept(call->request)};
+	*background = (struct background){.call = call, .end = local_stored(call->request)};
 	timer_init(&background->timer, look);
 	list_init(&background->link);
 	list_append(&call->shard->backgrounds, &background->link);

@@ -32,7 +32,7 @@ static enum call_step find_reference(struct call *base)
 
 	if (payload_view(&call->payload) < 0)
 		return call_refuse_memory(base);
-	return step_after_kept(conversation_read(call->payload.conversation, &base->error));
+	return step_after_stored(conversation_read(call->payload.conversation, &base->error));
 }
 
 static enum call_step ask_for_reference(struct call *base)
@@ -229,7 +229,7 @@ enum call_step step_keep_turn(struct call *base)
 	return CALL_NEXT;
 }
 
-enum call_step step_turn_kept(struct call *base)
+enum call_step step_turn_stored(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	const struct stored_content *stored =

@@ -6,7 +6,7 @@
 
 /* keep.c */
 call_step_function step_expand_references, step_references_expanded;
-call_step_function step_keep_turn, step_turn_kept, step_model_keep_replay;
+call_step_function step_keep_turn, step_turn_stored, step_model_keep_replay;
 void keep_content(struct model_call *call);
 
 call_step_function step_extend_conversation, step_conversation_replied; /* keep_conversation.c */

@@ -112,7 +112,7 @@ static enum call_step open_session(struct call *base)
 	if (!call->session)
 		return call_refuse_memory(base);
 	*call->session = (struct session){.stored.scope = request_stored_scope(request), .endpoint = base->endpoint};
-	next = step_after_kept(session_open(call->session, id, call_stored_waker(base), &base->error));
+	next = step_after_stored(session_open(call->session, id, call_stored_waker(base), &base->error));
 	return next == CALL_NEXT ? continue_session(call) : next;
 }
 
