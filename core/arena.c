@@ -4,10 +4,12 @@
  */
 #include "core/arena.h"
 
+#include "core/poison.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
-enum { ALIGN_BYTES = 16 };
+enum { ALIGN_BYTES = 16, RED_ZONE_BYTES = REUSE_MEMORY ? 0 : ALIGN_BYTES };
 
 struct arena_block {
 	struct arena_block *next;
@@ -17,7 +19,7 @@ struct arena_block {
 
 void arena_pool_init(struct arena_pool *pool, uint32_t kept_max)
 {
-	*pool = (struct arena_pool){.kept_max = kept_max};
+	*pool = (struct arena_pool){.kept_max = REUSE_MEMORY ? kept_max : 0};
 	large_pool_init(&pool->large, CONFIG_LARGE_BLOCKS_KEPT_BYTES);
 }
 
@@ -85,7 +87,7 @@ void arena_make_temporary(struct arena *arena, const void *memory)
 {
 	assert(!arena->temporary);
 	for (struct arena_block **link = &arena->blocks; *link; link = &(*link)->next) {
-		if ((*link)->size > ARENA_BLOCK_BYTES && (*link)->bytes == memory) {
+		if ((*link)->size > ARENA_BLOCK_BYTES && (*link)->bytes + RED_ZONE_BYTES == memory) {
 			push(&arena->other.blocks, pop(link));
 			return;
 		}
@@ -149,7 +151,7 @@ static void *alloc_from_new_block(struct arena *arena, size_t size)
 	return block->bytes;
 }
 
-void *arena_alloc(struct arena *arena, size_t size)
+static void *cut(struct arena *arena, size_t size)
 {
 	char *memory = arena->next;
 
@@ -160,6 +162,27 @@ void *arena_alloc(struct arena *arena, size_t size)
 		return alloc_from_new_block(arena, size);
 	arena->next += size;
 	return memory;
+}
+
+/*
+ * Under AddressSanitizer the piece that was cut only counts against the bound, which so stays where it is in other builds.
+ * The caller gets a block that ends with its last byte.
+ */
+static void *alloc_with_red_zones(struct arena *arena, size_t size)
+{
+	struct arena_block *block = cut(arena, size) ? malloc(sizeof(*block) + RED_ZONE_BYTES + size) : NULL;
+
+	if (!block)
+		return NULL;
+	block->size = sizeof(*block) + size;
+	push(&arena->blocks, block);
+	POISON(block->bytes, RED_ZONE_BYTES);
+	return block->bytes + RED_ZONE_BYTES;
+}
+
+void *arena_alloc(struct arena *arena, size_t size)
+{
+	return REUSE_MEMORY ? cut(arena, size) : alloc_with_red_zones(arena, size);
 }
 
 void *arena_zalloc(struct arena *arena, size_t size)

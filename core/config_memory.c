@@ -1,6 +1,8 @@
 /* Memory of one configuration: a chain of pieces, wiped and freed together. */
 #include "core/config_memory.h"
 
+#include "core/poison.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -42,7 +44,7 @@ void config_memory_fini(struct config_memory *memory)
 static bool add_piece(struct config_memory *memory, size_t least_bytes)
 {
 	enum { PACKED_BYTES = 16384 };
-	size_t bytes = memory->packed && least_bytes < PACKED_BYTES ? PACKED_BYTES : least_bytes;
+	size_t bytes = REUSE_MEMORY && memory->packed && least_bytes < PACKED_BYTES ? PACKED_BYTES : least_bytes;
 	struct config_piece *piece = calloc(1, sizeof(*piece) + bytes);
 
 	if (!piece)
@@ -62,7 +64,7 @@ void *config_alloc(struct config_memory *memory, size_t count, size_t size)
 		memory->failed = true;
 		return NULL;
 	}
-	taken_bytes = memory->packed ? (bytes + 15) & ~(size_t)15 : bytes;
+	taken_bytes = REUSE_MEMORY && memory->packed ? (bytes + 15) & ~(size_t)15 : bytes;
 	if (taken_bytes < memory->spare_bytes) {
 		memory->spare_bytes -= (uint32_t)taken_bytes;
 		memory->pieces->size += taken_bytes;

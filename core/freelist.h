@@ -2,6 +2,8 @@
 #ifndef CORE_FREELIST_H
 #define CORE_FREELIST_H
 
+#include "core/poison.h"
+
 #include <stdint.h>
 #include <stdlib.h>
 
@@ -26,7 +28,7 @@ static inline void *freelist_take(struct freelist *list, size_t size_bytes)
 
 static inline void freelist_give(struct freelist *list, void *piece)
 {
-	if (list->count == FREELIST_MAX) {
+	if (!REUSE_MEMORY || list->count == FREELIST_MAX) {
 		free(piece);
 		return;
 	}

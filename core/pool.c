@@ -1,6 +1,8 @@
 /* The region and its free list: see pool.h. */
 #include "core/pool.h"
 
+#include "core/poison.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdbool.h>
@@ -8,7 +10,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-enum { ALIGN_BYTES = 64 };
+enum { ALIGN_BYTES = REUSE_MEMORY ? 64 : 1 };
 
 int pool_open(struct pool *pool, size_t piece_bytes, uint32_t piece_count)
 {
@@ -41,7 +43,7 @@ void *pool_take(struct pool *pool)
 		memcpy(&pool->free, piece, sizeof(void *));
 		return piece;
 	}
-	if (pool->untouched_count)
+	if (REUSE_MEMORY && pool->untouched_count)
 		return pool->memory + pool->piece_bytes * (pool->piece_count - pool->untouched_count--);
 	return malloc(pool->piece_bytes);
 }

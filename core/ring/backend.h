@@ -8,6 +8,7 @@
 #define CORE_RING_BACKEND_H
 
 #include "core/clock.h"
+#include "core/poison.h"
 #include "core/ring/ring.h"
 
 #include <assert.h>
@@ -142,6 +143,8 @@ static inline struct buffer *ring_hold_buffer(struct ring *ring, struct buffer *
 	buffer->references = 1;
 	buffer->used_bytes = used_bytes;
 	ring->buffers_held++;
+	UNPOISON(buffer->data, used_bytes + BUFFER_PADDING_BYTES);
+	POISON(buffer->data + used_bytes + BUFFER_PADDING_BYTES, ring->buffer_bytes - used_bytes);
 	return buffer;
 }
 

@@ -20,6 +20,7 @@ static void release_buffer(struct buffer *buffer)
 
 	assert(ring->buffers_held > 0);
 	ring->buffers_held--;
+	POISON(buffer->data, ring->buffer_bytes + BUFFER_PADDING_BYTES);
 	keep_buffer(ring, buffer);
 }
 
@@ -50,7 +51,9 @@ int ring_make_buffers(struct ring *ring)
 
 void ring_free_buffers(struct ring *ring)
 {
-	if (ring->buffer_memory)
+	if (ring->buffer_memory) {
+		UNPOISON(ring->buffer_memory, ring->buffer_memory_bytes);
 		munmap(ring->buffer_memory, ring->buffer_memory_bytes);
+	}
 	free(ring->buffers);
 }

@@ -91,6 +91,7 @@ static void attempt_receive(struct epoll_ring *epoll, struct op *op, struct watc
 			list_append(&ring->starved, &op->link);
 			return;
 		}
+		UNPOISON(buffer->data, ring->buffer_bytes); /* the sanitizer checks what recv() writes */
 		bytes = recv(op->socket, buffer->data, ring->buffer_bytes, MSG_DONTWAIT);
 		if (bytes <= 0) {
 			on_nothing_read(epoll, op, watched, bytes < 0 ? -errno : 0);

@@ -4,22 +4,12 @@
  */
 #include "core/sim/ring_sim.h"
 
+#include "core/poison.h"
+
 #include <errno.h>
 #include <stdlib.h>
 
-#if defined(__SANITIZE_ADDRESS__)
-#include <sanitizer/asan_interface.h>
-#elif defined(__has_feature)
-#if __has_feature(address_sanitizer)
-#include <sanitizer/asan_interface.h>
-#endif
-#endif
-#ifndef ASAN_POISON_MEMORY_REGION
-#define ASAN_POISON_MEMORY_REGION(address, size) ((void)(address), (void)(size))
-#define ASAN_UNPOISON_MEMORY_REGION(address, size) ((void)(address), (void)(size))
-#endif
-
-enum { POISON = 0xdb, STRIDE_ALIGN = 64 };
+enum { STALE_BYTE = 0xdb, STRIDE_ALIGN = 64 };
 
 static void put_free(struct ring *ring, struct buffer *buffer)
 {
@@ -32,8 +22,8 @@ static void release_buffer(struct buffer *buffer)
 
 	assert(ring->buffers_held > 0);
 	ring->buffers_held--;
-	memset(buffer->data, POISON, buffer->used_bytes);
-	ASAN_POISON_MEMORY_REGION(buffer->data, ring->buffer_stride);
+	memset(buffer->data, STALE_BYTE, buffer->used_bytes);
+	POISON(buffer->data, ring->buffer_stride);
 	buffer->next = ring->returned;
 	ring->returned = buffer;
 }
@@ -63,14 +53,14 @@ int ring_sim_make_buffers(struct ring *ring)
 			.index = i};
 		put_free(ring, &ring->buffers[i]);
 	}
-	ASAN_POISON_MEMORY_REGION(ring->buffer_memory, ring->buffer_stride * ring->buffer_count);
+	POISON(ring->buffer_memory, ring->buffer_stride * ring->buffer_count);
 	return 0;
 }
 
 void ring_sim_free_buffers(struct ring *ring)
 {
 	if (ring->buffer_memory)
-		ASAN_UNPOISON_MEMORY_REGION(ring->buffer_memory, ring->buffer_stride * ring->buffer_count);
+		UNPOISON(ring->buffer_memory, ring->buffer_stride * ring->buffer_count);
 	free(ring->buffer_memory);
 	free(ring->free_indexes);
 	free(ring->buffers);
@@ -86,7 +76,7 @@ struct buffer *ring_sim_take_buffer(struct ring *ring)
 	ring->free_first = (ring->free_first + 1) & (ring->buffer_count - 1);
 	ring->free_count--;
 	assert(buffer->references == 0);
-	ASAN_UNPOISON_MEMORY_REGION(buffer->data, ring->buffer_stride);
+	UNPOISON(buffer->data, ring->buffer_stride);
 	return buffer;
 }
 

@@ -1,7 +1,7 @@
 /* Arenas: alignment, the bound, blocks that come back to the pool. */
 #include "core/arena.h"
 
-#include "core/kconfig.h"
+#include "core/poison.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -30,7 +30,7 @@ static void test_aligned_and_apart(void **state)
 			assert_int_equal(kept[i][b], i);
 	assert_true(arena.used_bytes <= 1 << 20);
 	arena_fini(&arena);
-	assert_int_equal(pool.free_count, 4);
+	assert_int_equal(pool.free_count, REUSE_MEMORY ? 4 : 0);
 	assert_int_equal(arena.used_bytes, 0);
 	arena_pool_fini(&pool);
 }
@@ -67,6 +67,8 @@ static void test_large_keeps_current_block(void **state)
 	char *a, *b;
 
 	(void)state;
+	if (!REUSE_MEMORY)
+		skip();
 	arena_pool_init(&pool, 1);
 	arena_init(&arena, &pool, 1 << 20);
 	a = arena_alloc(&arena, 16);
@@ -121,17 +123,17 @@ static void test_temporary_part_is_freed_alone(void **state)
 	assert_false(arena_use_temporary(&arena, true));
 	memset(arena_alloc(&arena, 100), 'x', 100);
 	assert_true(arena_use_temporary(&arena, false));
-	assert_ptr_equal(arena_alloc(&arena, 1), kept.data + 16);
+	assert_true(arena_alloc(&arena, 1) == kept.data + 16 || !REUSE_MEMORY);
 	arena_make_temporary(&arena, kept.data);
 	arena_make_temporary(&arena, arena_alloc(&arena, 100000));
 	temporary = arena_split_temporary(&arena);
 	arena_fini(&temporary);
-	assert_int_equal(pool.free_count, 1);
+	assert_int_equal(pool.free_count, REUSE_MEMORY);
 	assert_int_equal(pool.free_small_count, 0);
 	assert_int_equal(pool.large.kept_bytes, CONFIG(SANITIZE) || CONFIG(VALGRIND) ? 0 : 128 * 1024);
 	assert_string_equal(kept.data, "kept");
 	arena_fini(&arena);
-	assert_int_equal(pool.free_small_count, 1);
+	assert_int_equal(pool.free_small_count, REUSE_MEMORY);
 	arena_pool_fini(&pool);
 }
 

@@ -17,6 +17,8 @@ static void test_last_given_is_taken_first(void **state)
 	(void)state;
 	freelist_give(&list, first);
 	freelist_give(&list, second);
+	if (!REUSE_MEMORY)
+		skip();
 	for (unsigned i = 0; i < 2; i++) {
 		void *piece = freelist_take(&list, PIECE_BYTES);
 
@@ -33,7 +35,7 @@ static void test_no_more_than_the_bound_are_kept(void **state)
 	(void)state;
 	for (unsigned i = 0; i < FREELIST_MAX + 2; i++)
 		freelist_give(&list, malloc(PIECE_BYTES));
-	assert_int_equal(list.count, FREELIST_MAX);
+	assert_int_equal(list.count, REUSE_MEMORY ? FREELIST_MAX : 0);
 	freelist_fini(&list);
 	assert_int_equal(list.count, 0);
 	assert_null(list.first);

@@ -1,6 +1,8 @@
 /* Pools: pieces lie apart, come back, and go on beyond the region. */
 #include "core/pool.h"
 
+#include "core/poison.h"
+
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -38,6 +40,8 @@ static void test_last_given_is_taken_first(void **state)
 	void *first, *second;
 
 	(void)state;
+	if (!REUSE_MEMORY)
+		skip();
 	assert_int_equal(pool_open(&pool, BYTES, PIECES), 0);
 	first = pool_take(&pool);
 	second = pool_take(&pool);

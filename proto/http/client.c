@@ -2,6 +2,7 @@
 #include "proto/http/client_internal.h"
 
 #include "core/kconfig.h"
+#include "core/poison.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -261,7 +262,7 @@ void http_client_release(struct http_connection *connection)
 	assert(connection->state == CONNECTION_CLOSING && !connection->call);
 	assert(!connection->head_buffer && !connection->held_buffer);
 	client->counts.connections--;
-	if (client->closing || client->spare_count >= client->idle_connections_max) {
+	if (!REUSE_MEMORY || client->closing || client->spare_count >= client->idle_connections_max) {
 		free_connection(connection);
 		return;
 	}

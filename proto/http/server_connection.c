@@ -7,6 +7,7 @@
 #include "proto/http/server_internal.h"
 
 #include "core/kconfig.h"
+#include "core/poison.h"
 #include "tls/secure.h"
 
 #include <assert.h>
@@ -259,7 +260,7 @@ static void on_closed(struct stream *stream)
 		if (x->ended)
 			http_exchange_release(x);
 	}
-	if (server->free_connection_count < CONNECTIONS_KEPT) {
+	if (REUSE_MEMORY && server->free_connection_count < CONNECTIONS_KEPT) {
 		list_append(&server->free_connections, &c->link);
 		server->free_connection_count++;
 	} else {

@@ -5,6 +5,8 @@
  */
 #include "proto/http/server_output.h"
 
+#include "core/poison.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -23,11 +25,11 @@ enum { KEPT_MAX = 512 }; /* free pieces of each kind that stay: 2 MiB of chunks 
 
 static void give_piece(struct output_pool *pool, struct output_piece *piece)
 {
-	if (piece->kind == KIND_CHUNK && pool->chunk_count < KEPT_MAX) {
+	if (REUSE_MEMORY && piece->kind == KIND_CHUNK && pool->chunk_count < KEPT_MAX) {
 		piece->next = pool->chunks;
 		pool->chunks = piece;
 		pool->chunk_count++;
-	} else if (piece->kind == KIND_REFERENCE && pool->reference_count < KEPT_MAX) {
+	} else if (REUSE_MEMORY && piece->kind == KIND_REFERENCE && pool->reference_count < KEPT_MAX) {
 		piece->next = pool->references;
 		pool->references = piece;
 		pool->reference_count++;

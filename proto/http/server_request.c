@@ -5,6 +5,8 @@
  */
 #include "proto/http/server_internal.h"
 
+#include "core/poison.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -150,7 +152,7 @@ void http_exchange_release(struct http_exchange *x)
 	if (x->inner)
 		http_inner_released(x->inner, x->broken);
 	server->exchange_count--;
-	if (server->free_exchange_count >= EXCHANGES_KEPT) {
+	if (!REUSE_MEMORY || server->free_exchange_count >= EXCHANGES_KEPT) {
 		http_parser_close(x->parser);
 		free(x);
 		return;

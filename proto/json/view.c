@@ -5,6 +5,7 @@
  */
 #include "proto/json/view.h"
 
+#include "core/poison.h"
 #include "proto/json/error.h"
 
 #include <assert.h>
@@ -51,19 +52,19 @@ void json_parser_close(struct json_parser *p)
 	free(p);
 }
 
-static void drop_large(struct json_parser *p)
+static void drop_larger(struct json_parser *p, size_t max_bytes)
 {
-	if (p->node_capacity > CAPACITY_KEPT / 2) {
+	if (p->node_capacity > max_bytes / 2) {
 		free(p->nodes);
 		p->nodes = NULL;
 		p->node_capacity = 0;
 	}
-	if (p->text_capacity > CAPACITY_KEPT / 2) {
+	if (p->text_capacity > max_bytes / 2) {
 		free(p->texts);
 		p->texts = NULL;
 		p->text_capacity = 0;
 	}
-	if (p->text_bytes_capacity > CAPACITY_KEPT) {
+	if (p->text_bytes_capacity > max_bytes) {
 		free(p->text_bytes);
 		p->text_bytes = NULL;
 		p->text_bytes_capacity = 0;
@@ -75,11 +76,13 @@ static int reserve(struct json_parser *p, size_t size)
 	size_t capacity = CAPACITY_LEAST;
 	int rc;
 
+	if (!REUSE_MEMORY)
+		drop_larger(p, 0);
 	if (size <= p->capacity_bytes && (p->capacity_bytes <= CAPACITY_KEPT || size > CAPACITY_KEPT))
 		return 0;
 	while (capacity < size)
 		capacity *= 2;
-	drop_large(p);
+	drop_larger(p, CAPACITY_KEPT);
 	rc = json_engine_resize(p->engine, capacity);
 	p->capacity_bytes = rc < 0 ? 0 : capacity;
 	return rc;

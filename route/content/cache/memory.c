@@ -1,6 +1,7 @@
 #include "route/content/cache/memory.h"
 
 #include "core/heap.h"
+#include "core/poison.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -53,6 +54,8 @@ void cache_memory_put(struct cache_memory *memory, const struct cache_key *key, 
 	if (room < sizeof(record) + value.size)
 		memory->head += room;
 	at = memory->ring + offset_of(memory, memory->head);
+	POISON(memory->ring, memory->bytes); /* what cache_memory_get() has returned is no longer valid */
+	UNPOISON(at, sizeof(record) + value.size);
 	memcpy(at, &record, sizeof(record));
 	memcpy(at + sizeof(record), value.data, value.size);
 	*slot_of(memory, key) = 1 + memory->head;
@@ -69,8 +72,10 @@ struct slice cache_memory_get(
 	if (!slot || since_bytes > memory->bytes || since_bytes > window_bytes)
 		return SLICE_NONE;
 	at = memory->ring + offset_of(memory, slot - 1);
+	UNPOISON(at, sizeof(record));
 	memcpy(&record, at, sizeof(record));
 	if (!cache_key_equal(&record.key, key) || record.version != version)
 		return SLICE_NONE;
+	UNPOISON(at + sizeof(record), record.size);
 	return slice_of(at + sizeof(record), record.size);
 }
