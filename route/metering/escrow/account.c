@@ -255,6 +255,7 @@ void escrow_account_close(struct escrow_account *account)
 {
 	uint8_t bytes[ESCROW_ID_BYTES];
 
+	assert(list_empty(&account->claims));
 	trie_remove(&account->escrow->accounts, escrow_id_write(&account->terms.id, bytes));
 }
 
@@ -287,6 +288,7 @@ static bool write_row(struct escrow_account *account, struct slice value)
 		.value = value};
 	int rc;
 
+	assert(escrow->phase != ESCROW_SILENT); /* the rights belong to another process */
 	count_own(escrow, id, record.id, -1);
 	rc = gossip_write(escrow->gossip, &record, &escrow->seq);
 	count_own(escrow, id, record.id, 1);
@@ -324,6 +326,7 @@ bool escrow_account_save(struct escrow_account *account)
 		return true;
 	if (account->escrow->running) /* between steps, only an alert's mark is saved */
 		assert_bounds(account);
+	assert(row->charged >= account->saved.charged && account->own.lent >= account->saved.lent);
 	row->ceiling_count = escrow_write_ceilings(account, NULL);
 	capacity += row->ceiling_count * ESCROW_CEILING_BYTES_MAX;
 	writer = packer_over(malloc(capacity), capacity);

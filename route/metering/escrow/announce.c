@@ -2,6 +2,8 @@
 #include "core/seeded_hash.h"
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
+
 /* The borrower is kept waiting meanwhile, and any majority will do. So a far voter gets time to answer. */
 #define REPEAT_NS (100 * NS_PER_MS)
 
@@ -130,6 +132,8 @@ void escrow_on_witness(struct escrow_account *account, struct escrow_holder *fro
 		witnesses += has_witnessed(account, voters->ids[i]);
 	if (witnesses <= voters->count / 2)
 		return;
+	assert(account->announcement.agreed <= account->announcement.proposed);
+	assert(account->announcement.proposed <= account->announcement.ceiling);
 	account->announcement.agreed = account->announcement.proposed;
 	account->announcement.digest = 0;
 }

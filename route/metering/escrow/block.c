@@ -183,6 +183,7 @@ static bool promise(struct escrow_account *account, struct escrow_claim *claim, 
 {
 	int64_t taken;
 
+	assert(!claim->promised && claim->amount > 0);
 	if (escrow_own_taken(account) + claim->amount > allowed)
 		return false;
 	claim->terms.meter.share->promised += claim->amount;
@@ -258,12 +259,14 @@ void escrow_trim(struct escrow_account *account, int64_t excess)
 {
 	int64_t spare;
 
+	assert(excess > 0); /* a burn is never taken back */
 	if (escrow_held(&account->own) - escrow_block(&account->own) < excess)
 		escrow_shrink_block(account);
 	spare = escrow_held(&account->own) - escrow_block(&account->own);
 	if (spare <= 0 || gossip_cloned(account->escrow->gossip))
 		return;
 	account->own.row.burnt = escrow_add(account->own.row.burnt, escrow_min(spare, excess));
+	assert(escrow_debt(&account->own) == 0); /* no burnt right is one that calls may spend */
 	account->dirty = true;
 }
 
@@ -280,6 +283,7 @@ static void follow_sync(struct escrow_account *account)
 			return;
 		if (account->pending_seq)
 			account->durable_charged = account->pending_charged;
+		assert(account->durable_charged <= account->own.row.charged);
 		account->pending_seq = 0;
 		if (account->saved.charged <= account->durable_charged)
 			return;

@@ -2,6 +2,8 @@
 #include "route/metering/escrow/internal.h"
 #include "route/metering/money/calendar.h"
 
+#include <assert.h>
+
 enum { PEERS_ASKED = 3, PRELEND_MS = 60000 };
 #define AHEAD_PAUSE_NS NS_PER_S
 
@@ -112,6 +114,7 @@ static void send_borrow(struct escrow_account *account)
 	const struct escrow_holder *home = node ? escrow_holder_of(account, node) : NULL;
 	struct escrow_message message = describe(account);
 
+	assert(account->borrow.number && (account->borrow.ahead || !list_empty(&account->claims)));
 	account->borrow.sent_ns = account->escrow->now_ns;
 	if (home && !escrow_is_frozen(account))
 		ask(account, home, message);

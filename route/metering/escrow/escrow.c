@@ -1,6 +1,7 @@
 /* The escrow's loop and its messages. Events only mark accounts as due; step() does the work, in a fixed order. */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum { SLICE_ITEMS = 2048 };
@@ -382,6 +383,7 @@ uint64_t escrow_run(struct escrow *escrow)
 {
 	bool works = escrow_may_write(escrow);
 
+	assert(!escrow->running); /* a step inside a step would promise the same rights twice */
 	read_clock(escrow);
 	escrow->running = true;
 	if (works)

@@ -76,6 +76,7 @@ static void answer(struct escrow_account *account, struct escrow_holder *borrowe
 		.lent = escrow_lent(&account->own, borrower->node),
 		.spare = escrow_max(0, pool_for(account, borrower))};
 
+	assert(borrower->ask.number); /* a BORROW is answered once */
 	FOR_EACH_HOLDER (holder, account)
 		message.spent = escrow_add(message.spent, holder == borrower ? 0 : holder->row.spent);
 	borrower->ask.number = 0;
@@ -88,6 +89,7 @@ static bool lend(struct escrow_account *account, const struct escrow_holder *bor
 	struct escrow_holder *own = &account->own;
 	const struct escrow_entry loan = {.node = borrower->node, .lent = escrow_lent(own, borrower->node) + amount};
 
+	assert(amount >= 0); /* a loan is never taken back */
 	if (own->lent + amount > ESCROW_AMOUNT_MAX || !escrow_merge_entry(account, own, &loan))
 		return false;
 	account->dirty = true;
@@ -108,6 +110,7 @@ static void lend_own(struct escrow_account *account, struct escrow_holder *borro
 		spare = escrow_held(&account->own) - escrow_block(&account->own);
 		if (spare >= ask->least && lend(account, borrower, escrow_min(spare, escrow_max(ask->need, spare / 2))))
 			answer(account, borrower, 0);
+		assert(spare < 0 || escrow_debt(&account->own) == 0); /* what calls may spend was not lent */
 	}
 	ask->number = 0;
 }
@@ -134,6 +137,7 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 {
 	struct escrow_ask *ask = &borrower->ask;
 	int64_t pool = pool_for(account, borrower), room = room_for(account, borrower), more, amount;
+	int64_t held = escrow_held(&account->own);
 
 	deduct_cushion(ask, pool);
 	more = top_up(account, ask, pool - ask->need);
@@ -150,6 +154,9 @@ static void mint(struct escrow_account *account, struct escrow_holder *borrower)
 	if (escrow_has_voters(account->escrow))
 		account->own.row.announced += amount;
 	assert(escrow_held(borrower) <= room);
+	assert(borrower == &account->own || escrow_held(&account->own) == held); /* all that was minted is lent */
+	assert(!escrow_has_voters(account->escrow) ||
+		escrow_settled_ceiling(&account->own.row) <= account->announcement.agreed);
 	borrower->served_ns = account->escrow->now_ns;
 	answer(account, borrower, 0);
 }
@@ -206,6 +213,7 @@ static void deny_all(struct escrow_account *account)
 {
 	uint8_t flags = ESCROW_DENIED;
 
+	assert(account->recall.number); /* only a recall can show that nothing is left */
 	FOR_EACH_HOLDER (holder, account)
 		flags |= holder->recalled ? ESCROW_INCOMPLETE : 0;
 	FOR_EACH_HOLDER (holder, account)

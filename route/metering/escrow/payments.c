@@ -8,6 +8,7 @@
  */
 #include "route/metering/escrow/service_internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -144,6 +145,7 @@ static void publish(struct escrow_service *service, struct escrow_tenant *tenant
 
 static void start_post(struct payment *payment, void (*done)(struct ledger_post *post))
 {
+	assert(payment->service->speaks && !payment->service->stopping); /* a stop waits only for earlier posts */
 	payment->post.done = done;
 	payment->service->posting++;
 	ledger_post_start(payment->service->options.store, &payment->post);
@@ -153,6 +155,7 @@ static struct payment *end_post(struct ledger_post *post)
 {
 	struct payment *payment = container_of(post, struct payment, post);
 
+	assert(payment->service->posting > 0);
 	payment->service->posting--;
 	payment->tenant->published = false;
 	return payment;
@@ -170,6 +173,7 @@ static void on_copied(struct ledger_post *post)
 {
 	struct payment *copy = end_post(post);
 
+	assert(copy->tenant->copying); /* one copy at a time, so that none is booked twice */
 	copy->tenant->copying = false;
 	if (post->result == -ERANGE || post->repeated)
 		drop_copy(copy);

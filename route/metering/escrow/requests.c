@@ -1,6 +1,8 @@
 /* Requests for rights, from their start to their verdict. */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
+
 /*
  * A request may wait this long past its deadline for what surely ends soon: this node's start, its disk, a planned move
  * of the home, or the work of a lender that keeps answering.
@@ -106,6 +108,8 @@ static bool is_decided(const struct escrow *escrow, struct escrow_request *reque
 static void finish(struct escrow *escrow, struct escrow_request *request)
 {
 	for (struct escrow_claim *claim = request->claims; claim < request->claims + request->count; claim++) {
+		assert(request->verdict != ESCROW_GRANTED || claim->promised);
+		assert(!claim->account || claim->account->claim_count > 0);
 		list_remove(&claim->link);
 		if (claim->account)
 			claim->account->claim_count--;

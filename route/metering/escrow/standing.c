@@ -10,6 +10,7 @@
  */
 #include "route/metering/escrow/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 enum {
@@ -186,6 +187,7 @@ static void leave_part(struct standing *standing)
 	list_remove(&standing->age);
 	if (!standing->part)
 		return;
+	assert(standing->part->count > 0 && *places_of(standing->workspace, standing->part) > 0);
 	standing->part->count--;
 	--*places_of(standing->workspace, standing->part);
 }
@@ -195,6 +197,7 @@ static void join_part(struct standing *standing, struct escrow_standing_part *pa
 	leave_part(standing);
 	standing->part = part;
 	part->count++;
+	assert(part->count <= ESCROW_STANDING_MAX);
 	++*places_of(standing->workspace, part);
 	(standing->used_ns ? list_append : list_prepend)(&part->ages, &standing->age);
 }

@@ -268,6 +268,7 @@ static void lose(struct reservation *kept, enum budget_window window, uint32_t p
 
 int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment)
 {
+	assert(!meter->kept); /* or the calls of this process would count as lost */
 	for (unsigned i = 0; i < 2; i++) {
 		uint32_t of_day = atomic_load_explicit(&kept->under_way[i].day, memory_order_relaxed);
 		int64_t nusd = atomic_load_explicit(&kept->under_way[i].nusd, memory_order_relaxed);

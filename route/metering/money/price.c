@@ -6,6 +6,8 @@
 
 #include "core/clock.h"
 
+#include <assert.h>
+
 enum { PUSD_PER_NUSD = 1000, FEE_WHOLE_PPM = 1000000, MINUTES_PER_DAY = 24 * 60 };
 
 static const unsigned __int128 pusd_max = (unsigned __int128)INT64_MAX * PUSD_PER_NUSD;
@@ -177,6 +179,7 @@ struct cost price_cost(const struct price_settings *price, const struct usage *u
 	cost.total_nusd = total_nusd(provider, fee_ppm);
 	cost.provider_nusd = (int64_t)divide_up(provider, PUSD_PER_NUSD);
 	cost.fee_nusd = cost.total_nusd - cost.provider_nusd;
+	assert(cost.provider_nusd >= 0 && cost.fee_nusd >= 0);
 	return cost;
 }
 
