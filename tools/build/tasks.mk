@@ -64,6 +64,8 @@ test-long:
 	$(Q)tools/build/setup/packages install test-long
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions
+	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc) unit-tests $B/fuzz-gcc/sim)
+	$(Q)ln -sf ../embedder.table ../encoder.model $B/fuzz-gcc
 	$(Q)$(MAKE) fuzz-builds
 	-$(Q)$(remake) -k plants
 	$(Q)tools/tests/all $B long $(began_s)
@@ -221,7 +223,8 @@ bench-keep bench-compare: bench-%:
 
 fuzz-programs: $(fuzz_programs)
 
-# Builds of their own, with sanitizers: for the corpora with gcc, for libFuzzer with clang where there is one.
+# Builds of their own, with sanitizers: for the corpora with gcc, for libFuzzer with clang where there is one. test-long also
+# makes the unit tests and the simulation in the first.
 fuzz_build = { [ -f $1/.config ] || $(MAKE) B=$1 debug_defconfig; } && $(MAKE) B=$1 DEPS=$(DEPS) $2 \
 	$(if $(filter -j% --jobserver%,$(MAKEFLAGS)),,-j$(shell nproc)) fuzz-programs
 fuzz_gcc := CC=gcc CXX=g++
