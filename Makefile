@@ -170,7 +170,7 @@ llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(C
 libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
-quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
+quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))
 
 # Rewritten only when the flags change, so that they are a prerequisite like any other.
 flags_now := $(CC) $(CXX) $(AR) $(c_flags) $(cc_flags) $(links) $(libs)
