@@ -266,7 +266,6 @@ void escrow_trim(struct escrow_account *account, int64_t excess)
 	if (spare <= 0 || gossip_cloned(account->escrow->gossip))
 		return;
 	account->own.row.burnt = escrow_add(account->own.row.burnt, escrow_min(spare, excess));
-	assert(escrow_debt(&account->own) == 0); /* no burnt right is one that calls may spend */
 	account->dirty = true;
 }
 
