@@ -67,4 +67,29 @@ static inline struct list *list_take_first(struct list *head)
 	return first;
 }
 
+/* For the loops below: the struct that has `link` at `offset`. NULL if `link` is `end`. */
+static inline void *list_item(struct list *link, const struct list *end, size_t offset)
+{
+	return link == end ? NULL : (char *)link - offset;
+}
+
+/* These loops declare `item`, a pointer to each `type` that is linked by its `member`. They evaluate `head` often. */
+#define list_for_each(item, head, type, member)                                                                        \
+	for (type *item = list_item((head)->next, head, offsetof(type, member)); item;                                 \
+		item = list_item(item->member.next, head, offsetof(type, member)))
+
+#define list_for_each_reverse(item, head, type, member)                                                                \
+	for (type *item = list_item((head)->prev, head, offsetof(type, member)); item;                                 \
+		item = list_item(item->member.prev, head, offsetof(type, member)))
+
+/* The body may unlink or free `item`, but not the one after it. */
+#define list_for_each_safe(item, head, type, member)                                                                   \
+	for (type *item = list_item((head)->next, head, offsetof(type, member)), *item##_after = NULL;                 \
+		item && (item##_after = list_item(item->member.next, head, offsetof(type, member)), true);             \
+		item = item##_after)
+
+/* Unlinks the first item before each pass, until the list is empty. The body may change the list. */
+#define list_take_each(item, head, type, member)                                                                       \
+	for (type *item; (item = list_item(list_take_first(head), NULL, offsetof(type, member)));)
+
 #endif

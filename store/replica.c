@@ -58,9 +58,7 @@ static struct row *queue_row(struct replica *replica, size_t key_bytes, size_t v
 
 static void free_rows(struct replica *replica, struct list *rows)
 {
-	for (struct list *link; (link = list_take_first(rows));) {
-		struct row *row = container_of(link, struct row, link);
-
+	list_take_each (row, rows, struct row, link) {
 		replica->unsynced_bytes -= row->key_bytes + row->value_bytes;
 		free(row);
 	}
@@ -283,8 +281,7 @@ static int write_rows(struct store *store, const struct list *rows)
 
 	if (!batch)
 		return -EIO;
-	for (struct list *link = rows->next; link != rows; link = link->next) {
-		const struct row *row = container_of(link, struct row, link);
+	list_for_each (row, rows, const struct row, link) {
 		struct slice key = slice_of(row->bytes, row->key_bytes);
 
 		if (row->value_bytes)
@@ -320,8 +317,7 @@ static void on_commit(struct letter *message)
 void replica_commit(struct replica *replica, void (*done)(void *context, int result), void *context)
 {
 	assert(!replica->message.open);
-	for (struct list *link; (link = list_take_first(&replica->queued));)
-		list_append(&replica->writing, link);
+	list_append_all(&replica->writing, &replica->queued);
 	replica->result = replica->error;
 	replica->done = done;
 	replica->context = context;

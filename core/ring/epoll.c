@@ -134,8 +134,8 @@ static void submit(struct epoll_ring *epoll)
 	struct ring *ring = &epoll->ring;
 
 	list_append_all(&epoll->started, &epoll->retrying);
-	for (struct list *link; (link = list_take_first(&epoll->started));)
-		epoll_attempt(epoll, container_of(link, struct op, link));
+	list_take_each (op, &epoll->started, struct op, link)
+		epoll_attempt(epoll, op);
 	if (list_empty(&ring->starved))
 		return;
 	if (!ring->spare) {
@@ -169,8 +169,8 @@ static void run_ready(struct epoll_ring *epoll)
 	list_init(&due);
 	list_append_all(&due, &epoll->ready);
 	ring_end_finished(&epoll->ring);
-	for (struct list *link; (link = list_take_first(&due));) {
-		epoll_attempt(epoll, container_of(link, struct op, link));
+	list_take_each (op, &due, struct op, link) {
+		epoll_attempt(epoll, op);
 		ring_end_finished(&epoll->ring);
 	}
 }

@@ -19,9 +19,7 @@ struct packet {
 
 void sim_datagrams_free(struct sim *sim)
 {
-	for (struct list *link; (link = list_take_first(&sim->packets));) {
-		struct packet *packet = container_of(link, struct packet, link);
-
+	list_take_each (packet, &sim->packets, struct packet, link) {
 		sim_event_cancel(sim, &packet->arrival);
 		free(packet);
 	}
@@ -29,12 +27,9 @@ void sim_datagrams_free(struct sim *sim)
 
 static struct sim_socket *find_bound(const struct sim_host *host, uint16_t port)
 {
-	for (struct list *link = host->bound.next; link != &host->bound; link = link->next) {
-		struct sim_socket *socket = container_of(link, struct sim_socket, udp.link);
-
+	list_for_each (socket, &host->bound, struct sim_socket, udp.link)
 		if (socket->udp.port == port)
 			return socket;
-	}
 	return NULL;
 }
 
@@ -59,8 +54,8 @@ int ring_bind_datagrams(struct ring *ring, const struct sockaddr_storage *addres
 void sim_udp_close(struct sim_socket *socket)
 {
 	list_remove(&socket->udp.link);
-	for (struct list *link; (link = list_take_first(&socket->udp.packets));)
-		free(container_of(link, struct packet, link));
+	list_take_each (packet, &socket->udp.packets, struct packet, link)
+		free(packet);
 }
 
 static void deliver(struct sim_socket *socket)
@@ -163,12 +158,10 @@ void sim_udp_receive(struct sim_socket *socket, struct op *op)
 
 void sim_udp_cancel(struct sim_socket *socket, const struct op *op)
 {
-	for (struct list *link = socket->udp.receives.next; link != &socket->udp.receives; link = link->next) {
-		struct op *waiting = container_of(link, struct op, link);
-
+	list_for_each (waiting, &socket->udp.receives, struct op, link) {
 		if (waiting != op)
 			continue;
-		list_remove(link);
+		list_remove(&waiting->link);
 		ring_sim_post(socket->ring, &(struct completion){.op = waiting, .result = -ECANCELED});
 		return;
 	}

@@ -123,8 +123,8 @@ void gossip_start(struct gossip *gossip)
 
 static void free_soft(struct list *rows)
 {
-	for (struct list *link; (link = list_take_first(rows));)
-		free(container_of(link, struct row, soft.link));
+	list_take_each (row, rows, struct row, soft.link)
+		free(row);
 }
 
 void gossip_close(struct gossip *gossip)

@@ -46,8 +46,8 @@ struct slice connection_certificate(const struct connection *c)
 
 bool http_server_any_unanswered(const struct http_server *server, bool (*matches)(const struct http_request *request))
 {
-	for (struct list *link = server->connections.next; link != &server->connections; link = link->next) {
-		const struct http_exchange *x = container_of(link, struct connection, link)->exchange;
+	list_for_each (connection, &server->connections, struct connection, link) {
+		const struct http_exchange *x = connection->exchange;
 
 		if (x && x->introduced && !x->answered && matches(&x->request))
 			return true;

@@ -30,8 +30,8 @@ bool http_is_winding_down(const struct http_request *request)
 
 void http_tell_wind_down(struct http_server *server)
 {
-	for (struct list *link = server->connections.next; link != &server->connections; link = link->next) {
-		struct http_exchange *x = container_of(link, struct connection, link)->exchange;
+	list_for_each (connection, &server->connections, struct connection, link) {
+		struct http_exchange *x = connection->exchange;
 
 		if (x && x->upgraded && !x->ended && server->service->on_wind_down)
 			server->service->on_wind_down(server->context, &x->request);

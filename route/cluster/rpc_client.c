@@ -135,23 +135,18 @@ static void on_connected(struct cluster_connection *connection)
 	outbound->connected = true;
 	outbound->waiting_since_ns = 0;
 	send_hello(outbound);
-	for (struct list *link = outbound->calls.next, *next; link != &outbound->calls; link = next) {
-		next = link->next;
-		send_request(container_of(link, struct pending, link));
-	}
+	list_for_each_safe (pending, &outbound->calls, struct pending, link)
+		send_request(pending);
 }
 
 /* Calls that the server will not see on this connection move to a new one. */
 static void retire(struct outbound *outbound, uint64_t last_served)
 {
 	outbound->retiring = true;
-	for (struct list *link = outbound->calls.next, *next; link != &outbound->calls; link = next) {
-		struct pending *pending = container_of(link, struct pending, link);
-
-		next = link->next;
+	list_for_each_safe (pending, &outbound->calls, struct pending, link) {
 		if (pending->number <= last_served || (pending->call->connection && outbound->takes_follow_ups))
 			continue;
-		list_remove(link);
+		list_remove(&pending->link);
 		route(pending, &outbound->address);
 	}
 	close_if_done(outbound);
@@ -159,9 +154,9 @@ static void retire(struct outbound *outbound, uint64_t last_served)
 
 static struct pending *find_call(struct outbound *outbound, uint64_t number)
 {
-	for (struct list *link = outbound->calls.next; link != &outbound->calls; link = link->next)
-		if (container_of(link, struct pending, link)->number == number)
-			return container_of(link, struct pending, link);
+	list_for_each (pending, &outbound->calls, struct pending, link)
+		if (pending->number == number)
+			return pending;
 	return NULL;
 }
 
@@ -189,8 +184,8 @@ static void on_closed(struct cluster_connection *connection)
 {
 	struct outbound *outbound = container_of(connection, struct outbound, connection);
 
-	for (struct list *link; (link = list_take_first(&outbound->calls));)
-		fail(container_of(link, struct pending, link), outbound->connected ? -ECONNRESET : -EHOSTUNREACH);
+	list_take_each (pending, &outbound->calls, struct pending, link)
+		fail(pending, outbound->connected ? -ECONNRESET : -EHOSTUNREACH);
 	timer_disarm(&outbound->cluster->shard.timers, &outbound->connect_timer);
 	list_remove(&outbound->link);
 	free(outbound);
@@ -249,11 +244,7 @@ static bool still_leads_to(const struct outbound *outbound, const struct gossip_
 
 static struct outbound *find_outbound(const struct cluster_call *call, const struct gossip_address *address)
 {
-	struct list *all = &call->cluster->outbound;
-
-	for (struct list *link = all->next; link != all; link = link->next) {
-		struct outbound *outbound = container_of(link, struct outbound, link);
-
+	list_for_each (outbound, &call->cluster->outbound, struct outbound, link) {
 		if (outbound->node != call->node || outbound->service != call->service)
 			continue;
 		if (outbound->id == call->connection && outbound->takes_follow_ups)
@@ -282,18 +273,15 @@ static void route(struct pending *pending, const struct gossip_address *address)
 
 void cluster_calls_abort(struct cluster *cluster, uint64_t node)
 {
-	for (struct list *link = cluster->outbound.next; link != &cluster->outbound; link = link->next) {
-		struct outbound *outbound = container_of(link, struct outbound, link);
-
+	list_for_each (outbound, &cluster->outbound, struct outbound, link)
 		if (!node || outbound->node == node)
 			cluster_connection_close(&outbound->connection);
-	}
 }
 
 void cluster_calls_reconnect(struct cluster *cluster)
 {
-	for (struct list *link = cluster->outbound.next; link != &cluster->outbound; link = link->next)
-		retire(container_of(link, struct outbound, link), UINT64_MAX);
+	list_for_each (outbound, &cluster->outbound, struct outbound, link)
+		retire(outbound, UINT64_MAX);
 }
 
 /* ---- calls to this node ---- */

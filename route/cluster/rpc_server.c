@@ -204,11 +204,9 @@ static void on_timeout(struct timer *timer)
 /* Closes the oldest connections if too many await their HELLO. Unknown peers count apart, and displace no member. */
 static void limit_waiting(struct cluster *cluster, bool of_unknown_peers)
 {
-	struct list *all = &cluster->server.connections;
 	unsigned count = 0, most = of_unknown_peers ? UNKNOWN_PEERS_WAITING_MAX : MEMBERS_WAITING_MAX;
 
-	for (struct list *link = all->prev; link != all; link = link->prev) {
-		struct inbound *inbound = container_of(link, struct inbound, link);
+	list_for_each_reverse (inbound, &cluster->server.connections, struct inbound, link) {
 		bool waits = !inbound->from && !inbound->connection.stream.closing;
 
 		if (waits && inbound->from_unknown_peer == of_unknown_peers && ++count > most) {
@@ -279,27 +277,18 @@ void cluster_server_accept(struct cluster *cluster)
 
 void cluster_server_dismiss(struct cluster *cluster)
 {
-	struct list *all = &cluster->server.connections;
-
-	for (struct list *link = all->next; link != all; link = link->next)
-		dismiss(container_of(link, struct inbound, link), FRAME_GOAWAY);
+	list_for_each (inbound, &cluster->server.connections, struct inbound, link)
+		dismiss(inbound, FRAME_GOAWAY);
 }
 
 void cluster_server_hand_over(struct cluster *cluster)
 {
-	struct list *all = &cluster->server.connections;
-
-	for (struct list *link = all->next; link != all; link = link->next) {
-		struct inbound *inbound = container_of(link, struct inbound, link);
-
+	list_for_each (inbound, &cluster->server.connections, struct inbound, link)
 		dismiss(inbound, inbound->service == CLUSTER_SERVICE_FORWARD ? FRAME_RETIRED : FRAME_GOAWAY);
-	}
 }
 
 void cluster_server_abort(struct cluster *cluster)
 {
-	struct list *all = &cluster->server.connections;
-
-	for (struct list *link = all->next; link != all; link = link->next)
-		cluster_connection_close(&container_of(link, struct inbound, link)->connection);
+	list_for_each (inbound, &cluster->server.connections, struct inbound, link)
+		cluster_connection_close(&inbound->connection);
 }

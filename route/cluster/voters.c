@@ -158,15 +158,12 @@ static void end_change(struct voter_change *change)
 
 static void end_changes(struct cluster_voters *voters, bool all)
 {
-	for (struct list *at = voters->changes.next, *next; at != &voters->changes; at = next) {
-		struct voter_change *change = container_of(at, struct voter_change, link);
-
-		next = at->next;
+	list_for_each_safe (change, &voters->changes, struct voter_change, link) {
 		change->timed_out = majority_is_voter(voters->majority, change->id) != change->votes ||
 				    !majority_stored(voters->majority);
 		if (change->timed_out && !all && cluster_now_ns(voters->cluster) < change->until_ns)
 			continue;
-		list_remove(at);
+		list_remove(&change->link);
 		end_change(change);
 	}
 }

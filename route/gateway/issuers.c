@@ -276,10 +276,7 @@ static void finish(struct source *source, bool has_fresh_keys)
 	source->failures = source->why[0] ? source->failures + 1 : 0;
 	atomic_store(&source->issuer.failing, !has_fresh_keys);
 	log_change(source);
-	while (!list_empty(&source->waiting)) {
-		struct signature_check *check =
-			container_of(list_take_first(&source->waiting), struct signature_check, link);
-
+	list_take_each (check, &source->waiting, struct signature_check, link) {
 		verify(check);
 		reply(check);
 	}

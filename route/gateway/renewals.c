@@ -248,12 +248,9 @@ static void on_due(struct timer *timer)
 
 static struct renewal *find(struct renewals *renewals, const struct credential_settings *settings)
 {
-	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
-		struct renewal *renewal = container_of(at, struct renewal, link);
-
+	list_for_each (renewal, &renewals->all, struct renewal, link)
 		if (token_exchange_settings_equal(&renewal->settings, settings))
 			return renewal;
-	}
 	return NULL;
 }
 
@@ -360,9 +357,7 @@ bool renewals_stop(struct renewals *renewals)
 
 	renewals->stopped = true;
 	pthread_mutex_lock(&renewals->lock);
-	for (struct list *at = renewals->all.next; at != &renewals->all; at = at->next) {
-		struct renewal *renewal = container_of(at, struct renewal, link);
-
+	list_for_each (renewal, &renewals->all, struct renewal, link) {
 		timer_disarm(&thread_of(renewal)->timers, &renewal->due);
 		if (renewal->running)
 			post_cancel(&renewal->post);
@@ -376,12 +371,8 @@ void renewals_close(struct renewals *renewals)
 {
 	if (!renewals)
 		return;
-	while (!list_empty(&renewals->all)) {
-		struct renewal *renewal = container_of(renewals->all.next, struct renewal, link);
-
-		list_remove(&renewal->link);
+	list_take_each (renewal, &renewals->all, struct renewal, link)
 		free_renewal(renewal);
-	}
 	pthread_mutex_destroy(&renewals->lock);
 	free(renewals);
 }

@@ -137,8 +137,8 @@ static void on_visit(struct letter *message)
 	struct worker *worker = atomic_load(&census->services->workers[census->shard_index]);
 	struct list *calls = &container_of(worker, struct call_shard, worker)->revocation.calls;
 
-	for (struct list *link = calls->next; link != calls; link = link->next)
-		if (!insert(census, container_of(link, struct call, link)))
+	list_for_each (call, calls, struct call, link)
+		if (!insert(census, call))
 			break;
 	census->shard_index++;
 	send_on(census, worker->shard);

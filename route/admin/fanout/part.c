@@ -243,14 +243,12 @@ static struct part *open_part(
 static struct part *find_part(
 	struct part_server *server, struct worker *worker, uint64_t from, struct part_message *message)
 {
-	const struct list *parts = &server->parts[worker->shard->index];
 	unsigned count = 0;
 
-	for (struct list *link = parts->next; link != parts; link = link->next, count++) {
-		struct part *part = container_of(link, struct part, link);
-
+	list_for_each (part, &server->parts[worker->shard->index], struct part, link) {
 		if (part->session == message->session && part->from == from)
 			return part;
+		count++;
 	}
 	return message->verb == PART_OPEN && count < PARTS_A_SHARD_MAX ? open_part(server, worker, from, message)
 								       : NULL;

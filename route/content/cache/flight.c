@@ -35,13 +35,9 @@ static bool has_update(const struct flight *follower)
 
 void flight_publish(struct flight *leader)
 {
-	for (struct list *link = leader->polls.next, *next; link != &leader->polls; link = next) {
-		struct flight *follower = container_of(link, struct flight, link);
-
-		next = link->next;
+	list_for_each_safe (follower, &leader->polls, struct flight, link)
 		if (has_update(follower))
 			reply(follower);
-	}
 }
 
 static void on_follow(struct letter *message)
@@ -88,12 +84,9 @@ static struct flight *find_or_enter(struct flight *flight)
 {
 	struct list *bucket = &flight->table->buckets[cache_key_word(&flight->key, KEY_WORD_FLIGHT) % FLIGHT_BUCKETS];
 
-	for (struct list *link = bucket->next; link != bucket; link = link->next) {
-		struct flight *leader = container_of(link, struct flight, link);
-
+	list_for_each (leader, bucket, struct flight, link)
 		if (cache_key_equal(&leader->key, &flight->key))
 			return leader;
-	}
 	list_append(bucket, &flight->link);
 	return NULL;
 }

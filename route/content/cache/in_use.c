@@ -11,12 +11,9 @@ void cache_in_use_init(struct cache_in_use *table)
 /* Compares bytes, since a key's entry may have been replaced. Different entries differ early, in their timestamp. */
 static struct cache_copy *find(struct list *bucket, struct slice value)
 {
-	for (struct list *link = bucket->next; link != bucket; link = link->next) {
-		struct cache_copy *copy = container_of(link, struct cache_copy, link);
-
+	list_for_each (copy, bucket, struct cache_copy, link)
 		if (slice_equal(copy->value, value))
 			return copy;
-	}
 	return NULL;
 }
 

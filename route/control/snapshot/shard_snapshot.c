@@ -61,8 +61,8 @@ static bool local_is_resolving(const struct shard_snapshot *snapshot)
 
 bool shard_snapshots_resolving(const struct shard_snapshots *owner)
 {
-	for (struct list *l = owner->all.next; l != &owner->all; l = l->next)
-		if (local_is_resolving(container_of(l, struct shard_snapshot, link)))
+	list_for_each (local, &owner->all, struct shard_snapshot, link)
+		if (local_is_resolving(local))
 			return true;
 	return owner->backend_queries > 0;
 }

@@ -114,13 +114,12 @@ bool draft_check_section_patterns(struct draft *d, struct stored_section *sectio
 
 void tenancy_resume_waiting(struct tenancy *tenancy)
 {
-	for (struct list *at = tenancy->waiting.next, *next; at != &tenancy->waiting && !tenancy->busy; at = next) {
-		struct waiting_ask *waiting = container_of(at, struct waiting_ask, link);
-
-		next = at->next;
+	list_for_each_safe (waiting, &tenancy->waiting, struct waiting_ask, link) {
+		if (tenancy->busy)
+			break;
 		if (waiting->awaited->state == PATTERNS_PENDING)
 			continue;
-		list_remove(at);
+		list_remove(&waiting->link);
 		tenancy_work(tenancy, waiting->ask);
 		tenant_give(&waiting->tenant);
 		stored_section_give(&waiting->section);

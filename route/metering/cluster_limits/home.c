@@ -145,16 +145,13 @@ static void decide(struct home_grant *grant)
 
 void quota_decide_waiting(struct home_meter *meter)
 {
-	struct list waiting, *link;
+	struct list waiting;
 
 	if (home_meter_is_counting(meter))
 		return;
 	list_init(&waiting);
-	while ((link = list_take_first(&meter->waiting)))
-		list_append(&waiting, link);
-	while ((link = list_take_first(&waiting))) {
-		struct home_grant *grant = container_of(link, struct home_grant, link);
-
+	list_append_all(&waiting, &meter->waiting);
+	list_take_each (grant, &waiting, struct home_grant, link) {
 		decide(grant);
 		if (grant->reply.verdict != QUOTA_COUNTING)
 			reply(grant);

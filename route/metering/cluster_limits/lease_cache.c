@@ -92,9 +92,7 @@ static void end(struct quota_lease *lease)
 
 void quota_lease_cache_tick(struct quota_lease_cache *cache, uint64_t now_ns)
 {
-	for (struct list *link = cache->leases.next; link != &cache->leases; link = link->next) {
-		struct quota_lease *lease = container_of(link, struct quota_lease, link);
-
+	list_for_each (lease, &cache->leases, struct quota_lease, link) {
 		if (lease->entry && lease->decided && now_ns >= lease->order.until_ns)
 			end(lease);
 		report(lease);

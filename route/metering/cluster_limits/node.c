@@ -39,10 +39,8 @@ struct quota_node *quota_node_open(const struct quota_host *host, uint64_t id, u
 
 void quota_node_close(struct quota_node *node)
 {
-	struct list *link;
-
-	while ((link = list_take_first(&node->to_self)))
-		free(container_of(link, struct own_message, link));
+	list_take_each (message, &node->to_self, struct own_message, link)
+		free(message);
 	trie_fini(&node->loans);
 	trie_fini(&node->own_meters);
 	trie_fini(&node->grants);
@@ -112,13 +110,9 @@ void quota_node_receive(struct quota_node *node, uint64_t from, uint8_t type, st
 
 uint64_t quota_node_run(struct quota_node *node)
 {
-	struct list *link;
-
 	quota_read_time(node);
 	timers_run(&node->timers, node->time.now_ns);
-	while ((link = list_take_first(&node->to_self))) {
-		struct own_message *message = container_of(link, struct own_message, link);
-
+	list_take_each (message, &node->to_self, struct own_message, link) {
 		quota_node_receive(node, node->id, (uint8_t)message->type, slice_of(message->body, message->size));
 		free(message);
 	}

@@ -101,12 +101,9 @@ static struct job *add_job(struct job_shard *jobs, struct slice row, unsigned mo
 
 static struct job *find_job(struct job_shard *jobs, const struct ulid *id)
 {
-	for (struct list *link = jobs->jobs.prev; link != &jobs->jobs; link = link->prev) {
-		struct job *job = container_of(link, struct job, link);
-
+	list_for_each_reverse (job, &jobs->jobs, struct job, link)
 		if (memcmp(&job->record.id, id, sizeof(*id)) == 0)
 			return job;
-	}
 	return NULL;
 }
 
@@ -114,8 +111,8 @@ static unsigned count_jobs(const struct job_shard *jobs, struct slice workspace)
 {
 	unsigned count = 0;
 
-	for (struct list *link = jobs->jobs.next; link != &jobs->jobs; link = link->next)
-		count += slice_equal(container_of(link, struct job, link)->record.workspace, workspace);
+	list_for_each (job, &jobs->jobs, struct job, link)
+		count += slice_equal(job->record.workspace, workspace);
 	return count;
 }
 
@@ -235,10 +232,8 @@ int jobs_open(struct call_shard *calls, struct shard_snapshot *const *current)
 
 static void each_job(struct job_shard *jobs, void (*function)(struct job *job))
 {
-	for (struct list *link = jobs->jobs.next, *next; link != &jobs->jobs; link = next) {
-		next = link->next;
-		function(container_of(link, struct job, link));
-	}
+	list_for_each_safe (job, &jobs->jobs, struct job, link)
+		function(job);
 }
 
 static void pause_job(struct job *job)

@@ -110,9 +110,7 @@ static void check_calls(struct timer *timer)
 {
 	struct list *calls = &container_of(timer, struct revocation, timer)->calls;
 
-	for (struct list *link = calls->next; link != calls; link = link->next) {
-		struct call *call = container_of(link, struct call, link);
-
+	list_for_each (call, calls, struct call, link) {
 		if (call->request->offloaded)
 			check_within(call->shard, CHECK_DELAY_NS);
 		else if (can_be_cut(call))
@@ -122,14 +120,9 @@ static void check_calls(struct timer *timer)
 
 void revocation_check_by(struct call_shard *shard, key_judge *judge, void *context)
 {
-	struct list *calls = &shard->revocation.calls;
-
-	for (struct list *link = calls->next; link != calls; link = link->next) {
-		struct call *call = container_of(link, struct call, link);
-
+	list_for_each (call, &shard->revocation.calls, struct call, link)
 		if (!call->request->offloaded && can_be_cut(call))
 			cut_if_ended(call, judge(context, call->request->key));
-	}
 }
 
 void revocation_init(struct revocation *revocation)

@@ -80,13 +80,10 @@ static void abandon(struct mcp_call *call)
 void mcp_shard_abort(struct call_shard *calls)
 {
 	calls->mcp->aborting = true;
-	for (struct list *bucket = calls->mcp->calls; bucket < calls->mcp->calls + MCP_CALL_BUCKETS; bucket++) {
-		for (struct list *link = bucket->next, *next; link != bucket; link = next) {
-			next = link->next;
-			if (container_of(link, struct mcp_call, link)->is_detached)
-				abandon(container_of(link, struct mcp_call, link));
-		}
-	}
+	for (struct list *bucket = calls->mcp->calls; bucket < calls->mcp->calls + MCP_CALL_BUCKETS; bucket++)
+		list_for_each_safe (call, bucket, struct mcp_call, link)
+			if (call->is_detached)
+				abandon(call);
 }
 
 /* ---- posts ---- */
@@ -95,14 +92,11 @@ static struct mcp_call *find_call(struct mcp_shard *shard, const struct mcp_enve
 {
 	struct list *bucket = bucket_of(shard, &envelope->to);
 
-	for (struct list *link = bucket->next; link != bucket; link = link->next) {
-		struct mcp_call *call = container_of(link, struct mcp_call, link);
-
+	list_for_each (call, bucket, struct mcp_call, link)
 		if (memcmp(call->address.name, envelope->to.name, sizeof(envelope->to.name)) == 0 &&
 			call_is_open(&call->base) &&
 			slice_equal(slice_of_string(call->request->key->id), envelope->key_id))
 			return call;
-	}
 	return NULL;
 }
 

@@ -82,8 +82,8 @@ void mcp_lists_cancel(struct mcp_lists_wait *wait)
 
 void mcp_lists_wake(struct mcp_servers *own)
 {
-	for (struct list *link = own->waits.next; link != &own->waits; link = link->next)
-		timer_arm(mcp_timers(own), &container_of(link, struct mcp_lists_wait, link)->timer, mcp_now_ns(own));
+	list_for_each (wait, &own->waits, struct mcp_lists_wait, link)
+		timer_arm(mcp_timers(own), &wait->timer, mcp_now_ns(own));
 }
 
 int mcp_lists_find(struct request *request, const struct project_settings *project, enum mcp_list_kind kind,

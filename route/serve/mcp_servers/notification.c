@@ -56,8 +56,8 @@ static bool has_room(const struct mcp_servers *own, uint64_t workspace)
 {
 	unsigned count = 0;
 
-	for (const struct list *link = own->notifications.next; link != &own->notifications; link = link->next)
-		count += container_of(link, struct notification, link)->workspace == workspace;
+	list_for_each (notification, &own->notifications, struct notification, link)
+		count += notification->workspace == workspace;
 	return count < NOTIFICATIONS_MAX - own->notification_count;
 }
 
@@ -100,10 +100,8 @@ void mcp_notification_delete(struct mcp_server *server, const struct mcp_server_
 
 void mcp_notifications_cancel(struct mcp_servers *own)
 {
-	for (struct list *link = own->notifications.next, *next; link != &own->notifications; link = next) {
-		next = link->next;
-		end(&container_of(link, struct notification, link)->transfer);
-	}
+	list_for_each_safe (notification, &own->notifications, struct notification, link)
+		end(&notification->transfer);
 }
 
 void mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,

@@ -36,11 +36,9 @@ static struct mcp_shared *find_or_add(struct mcp_registry *registry, const char 
 	size_t name_bytes = strlen(name) + 1;
 	struct mcp_shared *shared;
 
-	for (struct list *link = registry->servers.next; link != &registry->servers; link = link->next) {
-		shared = container_of(link, struct mcp_shared, link);
-		if (shared->fingerprint == fingerprint && strcmp(shared->name, name) == 0)
-			return shared;
-	}
+	list_for_each (known, &registry->servers, struct mcp_shared, link)
+		if (known->fingerprint == fingerprint && strcmp(known->name, name) == 0)
+			return known;
 	shared = calloc(1, sizeof(*shared) + name_bytes);
 	if (!shared)
 		return NULL;
@@ -212,13 +210,10 @@ void mcp_registry_print_metrics(struct mcp_registry *registry, struct text *text
 	pthread_mutex_lock(&registry->lock);
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		metrics_print_head(text, rows[i].name, rows[i].type, rows[i].help);
-		for (struct list *link = registry->servers.next; link != &registry->servers; link = link->next) {
-			const struct mcp_shared *shared = container_of(link, struct mcp_shared, link);
-
+		list_for_each (shared, &registry->servers, const struct mcp_shared, link)
 			if (last_fetch(shared)->version && !has_successor(registry, shared))
 				metrics_print_labelled(
 					text, rows[i].name, "server", shared->name, rows[i].value(shared));
-		}
 	}
 	metrics_print_head(
 		text, "tollgate_mcp_streams", METRICS_GAUGE, "Open streams of notifications to MCP clients.");

@@ -147,9 +147,7 @@ void mcp_servers_configure(struct mcp_servers *own, struct shard_snapshot *curre
 	own->current = current;
 	own->configuration_count++;
 	own->registry->generation++;
-	for (struct list *link = own->all.next; link != &own->all; link = link->next) {
-		struct mcp_server *server = container_of(link, struct mcp_server, link);
-
+	list_for_each (server, &own->all, struct mcp_server, link) {
 		follow_current(server);
 		if (reloaded)
 			mcp_shared_expire_all(own->registry, server->shared);
@@ -191,8 +189,8 @@ void mcp_servers_sweep(struct mcp_servers *own)
 void mcp_servers_drain(struct mcp_servers *own)
 {
 	own->draining = true;
-	for (struct list *link = own->all.next; link != &own->all; link = link->next)
-		mcp_watch_stop(container_of(link, struct mcp_server, link));
+	list_for_each (server, &own->all, struct mcp_server, link)
+		mcp_watch_stop(server);
 }
 
 bool mcp_servers_finish(struct mcp_servers *own)
@@ -204,10 +202,7 @@ bool mcp_servers_finish(struct mcp_servers *own)
 		own->finish_by_ns = mcp_now_ns(own) + FINISH_NS;
 	is_late = mcp_now_ns(own) >= own->finish_by_ns;
 	timer_disarm(mcp_timers(own), &own->stream_timer);
-	for (struct list *link = own->all.next, *next; link != &own->all; link = next) {
-		struct mcp_server *server = container_of(link, struct mcp_server, link);
-
-		next = link->next;
+	list_for_each_safe (server, &own->all, struct mcp_server, link) {
 		mcp_fetch_stop(server);
 		assert(!server->holds);
 		drop(server, is_late);

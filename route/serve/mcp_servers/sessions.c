@@ -89,14 +89,9 @@ bool mcp_sessions_recall(struct mcp_server *server, const struct mcp_caller *cal
 
 static struct mcp_session *find(const struct mcp_server *server, const struct holder *holder)
 {
-	struct list *sessions = &server->shared->sessions;
-
-	for (struct list *link = sessions->prev; link != sessions; link = link->prev) {
-		struct mcp_session *kept = container_of(link, struct mcp_session, link);
-
+	list_for_each_reverse (kept, &server->shared->sessions, struct mcp_session, link)
 		if (memcmp(&kept->holder, holder, sizeof(*holder)) == 0)
 			return kept;
-	}
 	return NULL;
 }
 
@@ -121,9 +116,7 @@ static struct mcp_session *take_surplus(struct mcp_shared *shared, const struct 
 	struct mcp_session *oldest = NULL, *oldest_own = NULL;
 	unsigned own_count = 0;
 
-	for (struct list *link = shared->sessions.prev; link != &shared->sessions; link = link->prev) {
-		struct mcp_session *kept = container_of(link, struct mcp_session, link);
-
+	list_for_each_reverse (kept, &shared->sessions, struct mcp_session, link) {
 		if (!kept->id_bytes)
 			continue;
 		oldest = kept;
@@ -285,8 +278,6 @@ void mcp_sessions_end_idle(struct mcp_server *server, uint64_t idle_ns)
 
 void mcp_sessions_free(struct list *sessions)
 {
-	for (struct list *link = sessions->next, *next; link != sessions; link = next) {
-		next = link->next;
-		free(container_of(link, struct mcp_session, link));
-	}
+	list_for_each_safe (session, sessions, struct mcp_session, link)
+		free(session);
 }

@@ -31,8 +31,8 @@ void mcp_answer_error(struct request *request, unsigned status, struct slice id,
 static void set_congested(struct mcp_stream *stream, bool is_congested)
 {
 	stream->is_congested = is_congested;
-	for (struct list *link = stream->feeds.next; link != &stream->feeds; link = link->next)
-		mcp_feed_pause(container_of(link, struct mcp_feed, link), is_congested);
+	list_for_each (feed, &stream->feeds, struct mcp_feed, link)
+		mcp_feed_pause(feed, is_congested);
 }
 
 static void write_bytes(struct mcp_stream *stream, struct slice bytes)
@@ -84,8 +84,8 @@ static void acknowledge(struct mcp_stream *stream)
 	struct text json = arena_text(&arena, FRAME_BYTES + MCP_URIS_JSON_BYTES(stream->uris));
 	struct text granted = text_over((void *)(uintptr_t)stream->uris.data, stream->uris.size);
 
-	for (struct list *link = stream->feeds.next; link != &stream->feeds; link = link->next)
-		text_add(&granted, container_of(link, struct mcp_feed, link)->uris);
+	list_for_each (feed, &stream->feeds, struct mcp_feed, link)
+		text_add(&granted, feed->uris);
 	stream->uris = text_slice(&granted);
 	json_put_object(&json, "notifications");
 	for (unsigned kind = 0; kind < MCP_TEMPLATES; kind++)
@@ -202,12 +202,10 @@ const struct mcp_feed_handler mcp_stream_feed_handler = {on_feed_message, on_fee
 static void release(struct mcp_stream *stream)
 {
 	struct mcp_servers *own = mcp_servers_of(stream->request);
-	struct list *link;
 
 	if (!stream->subscriber)
 		return;
-	while ((link = list_take_first(&stream->feeds))) {
-		struct mcp_feed *feed = container_of(link, struct mcp_feed, link);
+	list_take_each (feed, &stream->feeds, struct mcp_feed, link) {
 		struct mcp_server *server = feed->server;
 
 		mcp_feed_close(feed);
@@ -321,10 +319,8 @@ void mcp_streams_tick(struct timer *timer)
 {
 	struct mcp_servers *own = container_of(timer, struct mcp_servers, stream_timer);
 
-	for (struct list *link = own->streams.next, *next; link != &own->streams; link = next) {
-		next = link->next;
-		tick(container_of(link, struct mcp_stream, link));
-	}
+	list_for_each_safe (stream, &own->streams, struct mcp_stream, link)
+		tick(stream);
 	if (!list_empty(&own->streams))
 		timer_arm(mcp_timers(own), timer, mcp_now_ns(own) + TICK_NS);
 }

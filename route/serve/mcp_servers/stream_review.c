@@ -72,9 +72,9 @@ static uint64_t digest_list(const struct mcp_view *view, enum mcp_list_kind kind
 
 static struct mcp_feed *find_feed(struct list *feeds, const struct mcp_server *server)
 {
-	for (struct list *link = feeds->next; link != feeds; link = link->next)
-		if (container_of(link, struct mcp_feed, link)->server == server)
-			return container_of(link, struct mcp_feed, link);
+	list_for_each (feed, feeds, struct mcp_feed, link)
+		if (feed->server == server)
+			return feed;
 	return NULL;
 }
 
@@ -99,7 +99,7 @@ static bool arrange_feeds(
 {
 	unsigned owners[MCP_URIS_MAX], count = 0;
 	char memory[MCP_URIS_BYTES_MAX];
-	struct list old, *link;
+	struct list old;
 	bool has_memory = true;
 
 	for (struct slice rest = uris; rest.size; count++) {
@@ -124,8 +124,8 @@ static bool arrange_feeds(
 		if (its.size || (server && is_seen[i] && mcp_caller_session(&stream->caller, server)))
 			has_memory = keep_feed(stream, &old, server, text_slice(&its));
 	}
-	while ((link = list_take_first(&old)))
-		mcp_feed_close(container_of(link, struct mcp_feed, link));
+	list_take_each (feed, &old, struct mcp_feed, link)
+		mcp_feed_close(feed);
 	return has_memory;
 }
 
@@ -160,8 +160,8 @@ int mcp_stream_review(struct mcp_stream *stream, const struct mcp_view *view)
 		changed = review_all(stream, view);
 	stream->inputs = inputs;
 	stream->is_settling = false;
-	for (struct list *link = stream->feeds.next; link != &stream->feeds; link = link->next)
-		stream->is_settling |= !container_of(link, struct mcp_feed, link)->was_tried;
+	list_for_each (feed, &stream->feeds, struct mcp_feed, link)
+		stream->is_settling |= !feed->was_tried;
 	if (!stream->is_settling)
 		stream->subscriber->applied = stream->version;
 	return changed;

@@ -31,14 +31,11 @@ static struct mcp_subscriber *find(const struct mcp_subscriber_key *client)
 {
 	struct list *bucket = bucket_of(client);
 
-	for (struct list *link = bucket->next; link != bucket; link = link->next) {
-		struct mcp_subscriber *subscriber = container_of(link, struct mcp_subscriber, bucket_link);
-
+	list_for_each (subscriber, bucket, struct mcp_subscriber, bucket_link)
 		if (memcmp(subscriber->name, client->caller->name, MCP_CLIENT_NAME_BYTES) == 0 &&
 			strcmp(subscriber->key_id, client->caller->key_id) == 0 &&
 			strcmp(subscriber->audience->project, client->project->id) == 0)
 			return subscriber;
-	}
 	return NULL;
 }
 
@@ -81,15 +78,11 @@ static void settle(struct mcp_subscriber *subscriber, uint64_t now_ns)
 /* Each new subscriber pays for one that is too old in each project, and for one too many in its own. */
 static void prune(const struct mcp_subscriber_key *client)
 {
-	struct list *audiences = &client->registry->audiences;
-
-	for (struct list *link = audiences->next, *next; link != audiences; link = next) {
-		struct mcp_audience *audience = container_of(link, struct mcp_audience, link);
+	list_for_each_safe (audience, &client->registry->audiences, struct mcp_audience, link) {
 		struct mcp_subscriber *oldest =
 			audience->idle_count ? container_of(audience->idle.next, struct mcp_subscriber, idle_link)
 					     : NULL;
 
-		next = link->next;
 		if (oldest && (oldest->idle_since_ns + IDLE_NS <= client->now_ns ||
 				      (audience->idle_count >= client->project->max_streams &&
 					      strcmp(audience->project, client->project->id) == 0)))
@@ -103,11 +96,9 @@ static struct mcp_audience *audience_of(const struct mcp_subscriber_key *client)
 	size_t id_bytes = strlen(client->project->id) + 1;
 	struct mcp_audience *audience;
 
-	for (struct list *link = audiences->next; link != audiences; link = link->next) {
-		audience = container_of(link, struct mcp_audience, link);
-		if (strcmp(audience->project, client->project->id) == 0)
-			return audience;
-	}
+	list_for_each (known, audiences, struct mcp_audience, link)
+		if (strcmp(known->project, client->project->id) == 0)
+			return known;
 	audience = calloc(1, sizeof(*audience) + id_bytes);
 	if (!audience)
 		return NULL;
@@ -281,11 +272,7 @@ void mcp_subscriber_end(const struct mcp_subscriber_key *client)
 
 void mcp_subscribers_free(struct mcp_registry *registry)
 {
-	for (unsigned i = 0; i < MCP_SUBSCRIBER_BUCKETS; i++) {
-		for (struct list *bucket = &registry->subscribers[i], *link = bucket->next, *next; link != bucket;
-			link = next) {
-			next = link->next;
-			drop(container_of(link, struct mcp_subscriber, bucket_link));
-		}
-	}
+	for (unsigned i = 0; i < MCP_SUBSCRIBER_BUCKETS; i++)
+		list_for_each_safe (subscriber, &registry->subscribers[i], struct mcp_subscriber, bucket_link)
+			drop(subscriber);
 }

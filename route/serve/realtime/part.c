@@ -250,12 +250,9 @@ struct part *part_start(struct realtime_session *session, enum part_kind kind, s
 
 struct part *part_find(const struct realtime_session *session, enum part_kind kind, struct slice id)
 {
-	for (struct list *link = session->parts.next; link != &session->parts; link = link->next) {
-		struct part *part = container_of(link, struct part, link);
-
+	list_for_each (part, &session->parts, struct part, link)
 		if (part->kind == kind && part_is_running(part) && !part->id.data == !id.data &&
 			slice_equal(part->id, id))
 			return part;
-	}
 	return NULL;
 }

@@ -183,12 +183,11 @@ static struct part *take_error(struct realtime_session *session, const struct js
 {
 	struct slice event_id = chat_member_text(json, json_member(json, 0, SLICE("error")), SLICE("event_id"));
 
-	for (struct list *link = session->parts.next; event_id.data && link != &session->parts; link = link->next) {
-		struct part *part = container_of(link, struct part, link);
-
+	if (!event_id.data)
+		return NULL;
+	list_for_each (part, &session->parts, struct part, link)
 		if (part_is_running(part) && !part->id.data && slice_equal(part->event_id, event_id))
 			return end_part(part);
-	}
 	return NULL;
 }
 

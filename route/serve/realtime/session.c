@@ -47,8 +47,8 @@ void session_end(struct realtime_session *session, unsigned code, struct slice r
 		return;
 	end->cancels = true;
 	linger(session);
-	for (struct list *link = session->parts.next; link != &session->parts; link = link->next)
-		part_cancel(container_of(link, struct part, link));
+	list_for_each (part, &session->parts, struct part, link)
+		part_cancel(part);
 }
 
 static unsigned close_code_of(unsigned status)
@@ -78,13 +78,9 @@ void session_fail(struct realtime_session *session, struct api_error error)
 
 static void settle_by_estimates(struct realtime_session *session)
 {
-	for (struct list *link = session->parts.next, *next; link != &session->parts; link = next) {
-		struct part *part = container_of(link, struct part, link);
-
-		next = link->next;
+	list_for_each_safe (part, &session->parts, struct part, link)
 		if (part_is_running(part))
 			part_settle(part);
-	}
 }
 
 static void finish(struct realtime_session *session)

@@ -116,8 +116,8 @@ static void on_looked_up(struct replicator_lookup *lookup)
 
 	slot->denied = lookup->outcome == LOOKUP_DENIED;
 	slot->until_ns = lookup->outcome == LOOKUP_FOUND ? 0 : shard_now_ns(lookup->shard) + UNKNOWN_KEPT_NS;
-	while (!list_empty(&slot->waiters))
-		end_wait(container_of(list_take_first(&slot->waiters), struct waiter, link));
+	list_take_each (waiter, &slot->waiters, struct waiter, link)
+		end_wait(waiter);
 }
 
 /* Addresses that are locked out get half of the slots, so that they cannot keep others from asking. */

@@ -192,12 +192,9 @@ static struct relay *find_relay(const struct worker *worker, uint64_t from, uint
 {
 	struct list *bucket = bucket_of(worker, id);
 
-	for (struct list *link = bucket->next; link != bucket; link = link->next) {
-		struct relay *relay = container_of(link, struct relay, link);
-
+	list_for_each (relay, bucket, struct relay, link)
 		if (relay->id == id && relay->from == from)
 			return relay;
-	}
 	return NULL;
 }
 

@@ -25,13 +25,9 @@ void responses_socket_advance(struct responses_socket *owner)
 
 	if (client->state != SOCKET_OPEN)
 		return;
-	for (struct list *link = owner->turns.next, *next; link != &owner->turns; link = next) {
-		struct turn *turn = container_of(link, struct turn, link);
-
-		next = link->next;
+	list_for_each_safe (turn, &owner->turns, struct turn, link)
 		if (!turn->started && !turn->lane->busy && owner->running_count < TURNS_RUNNING_MAX)
 			turn_start(turn);
-	}
 	client_socket_hold(client, !takes_more(owner));
 	if (!owner->close_code || owner->turn_count)
 		return;
@@ -59,8 +55,8 @@ static void on_drained(struct client_socket *client)
 {
 	struct list *turns = &owner_of(client)->turns;
 
-	for (struct list *link = turns->next; link != turns; link = link->next)
-		http_inner_pause(&container_of(link, struct turn, link)->inner, false);
+	list_for_each (turn, turns, struct turn, link)
+		http_inner_pause(&turn->inner, false);
 }
 
 static void on_winding_down(struct client_socket *client)
@@ -84,10 +80,7 @@ static void on_closed(struct client_socket *client)
 {
 	struct responses_socket *owner = owner_of(client);
 
-	for (struct list *link = owner->turns.next, *next; link != &owner->turns; link = next) {
-		struct turn *turn = container_of(link, struct turn, link);
-
-		next = link->next;
+	list_for_each_safe (turn, &owner->turns, struct turn, link) {
 		if (turn->started)
 			http_inner_cancel(&turn->inner);
 		else

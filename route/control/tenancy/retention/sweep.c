@@ -39,11 +39,7 @@ void tenancy_sweep_show(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 static void answer_asks(struct tenancy *tenancy, bool whole)
 {
-	struct list *first;
-
-	while ((first = list_take_first(&tenancy->sweep.asks))) {
-		struct tenancy_ask *ask = container_of(first, struct tenancy_ask, link);
-
+	list_take_each (ask, &tenancy->sweep.asks, struct tenancy_ask, link) {
 		if (whole)
 			tenancy_print_answer(tenancy, ask, 200, print_state, &tenancy->sweep);
 		else
@@ -106,12 +102,10 @@ static void sweep_receipts(struct tenancy *tenancy)
 void tenancy_sweep_if_due(struct tenancy *tenancy)
 {
 	struct tenancy_sweep *sweep = &tenancy->sweep;
-	struct list *first;
 
 	if (sweep->running || (list_empty(&sweep->next_asks) && tenancy->retention.since_sweep_ns < SWEEP_NS))
 		return;
-	while ((first = list_take_first(&sweep->next_asks)))
-		list_append(&sweep->asks, first);
+	list_append_all(&sweep->asks, &sweep->next_asks);
 	tenancy_retention_learn(tenancy, !list_empty(&sweep->asks));
 	sweep->running = true;
 	sweep->now_ns = trusted_clock_ns(&tenancy->retention.clock, tenancy_wall_ns(tenancy));

@@ -110,8 +110,8 @@ void unfinished_end(struct model_call *call)
 
 void unfinished_abort(struct model_shard *shard)
 {
-	for (struct list *link = shard->usage_waits.next; link != &shard->usage_waits; link = link->next)
-		end_wait_soon(container_of(link, struct usage_wait, link));
+	list_for_each (wait, &shard->usage_waits, struct usage_wait, link)
+		end_wait_soon(wait);
 }
 
 /*

@@ -161,8 +161,8 @@ static void look(struct timer *timer)
 
 void background_abort(struct model_shard *shard)
 {
-	for (struct list *link = shard->backgrounds.next; link != &shard->backgrounds; link = link->next)
-		wake_in(container_of(link, struct background, link), 0);
+	list_for_each (background, &shard->backgrounds, struct background, link)
+		wake_in(background, 0);
 }
 
 bool background_outlives_client(struct model_call *call)
