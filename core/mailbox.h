@@ -6,6 +6,8 @@
 #ifndef CORE_MAILBOX_H
 #define CORE_MAILBOX_H
 
+#include "core/list.h"
+
 #include <stdatomic.h>
 #include <stdbool.h>
 
@@ -13,6 +15,15 @@ struct letter {
 	_Atomic(struct letter *) next;
 	void (*open)(struct letter *letter); /* run by the receiving thread */
 };
+
+/* Defines `name` as the open() of a reply: it calls done() of the `type` whose `member` the letter is. */
+#define DEFINE_REPLY(name, type, member)                                                                               \
+	static void name(struct letter *letter)                                                                        \
+	{                                                                                                              \
+		type *asked = container_of(letter, type, member);                                                      \
+                                                                                                                       \
+		asked->done(asked);                                                                                    \
+	}
 
 struct mailbox {
 	_Atomic(struct letter *) posted; /* newest first; taken whole */

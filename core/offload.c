@@ -51,12 +51,7 @@ void offload_close(struct offload *offload)
 	free(offload->threads);
 }
 
-static void finish(struct letter *message)
-{
-	struct offload_job *job = container_of(message, struct offload_job, message);
-
-	job->done(job);
-}
+DEFINE_REPLY(finish, struct offload_job, message)
 
 static void run(struct letter *message)
 {
@@ -66,13 +61,11 @@ static void run(struct letter *message)
 	job->run(job);
 	if (!replies)
 		return;
-	message->open = finish;
-	shard_post(job->shard, message, NULL); /* a wake-up through the ring would wait for the next jobs */
+	shard_send(job->shard, message, finish, NULL); /* a wake-up through the ring would wait for the next jobs */
 }
 
 void offload_start(const struct offload *offload, struct shard *shard, struct offload_job *job)
 {
 	job->shard = shard;
-	job->message.open = run;
-	shard_post(offload_thread(offload, shard), &job->message, shard);
+	shard_send(offload_thread(offload, shard), &job->message, run, shard);
 }

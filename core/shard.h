@@ -114,6 +114,14 @@ void shard_post(struct shard *shard, struct letter *letter, struct shard *from);
 /* The same, but it wakes the shard whatever its mailbox says: a sender that is paused or has ended may owe the wake-up. */
 void shard_post_surely(struct shard *shard, struct letter *letter);
 
+/* As shard_post(), and `open` is what `shard` runs for the letter. */
+static inline void shard_send(
+	struct shard *shard, struct letter *letter, void (*open)(struct letter *), struct shard *from)
+{
+	letter->open = open;
+	shard_post(shard, letter, from);
+}
+
 /* Asks for hook->run() at the end of this turn (of the next one, when asked by a hook); asking twice is once. */
 void shard_at_turn_end(struct shard *shard, struct turn_hook *hook);
 

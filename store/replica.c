@@ -310,8 +310,7 @@ static void on_commit(struct letter *message)
 
 	if (replica->result == 0 && !list_empty(&replica->writing))
 		replica->result = write_rows(replica->store, &replica->writing);
-	message->open = on_committed;
-	shard_post(replica->shard, message, &replica->store->writer.shard);
+	shard_send(replica->shard, message, on_committed, &replica->store->writer.shard);
 }
 
 void replica_commit(struct replica *replica, void (*done)(void *context, int result), void *context)
@@ -321,6 +320,5 @@ void replica_commit(struct replica *replica, void (*done)(void *context, int res
 	replica->result = replica->error;
 	replica->done = done;
 	replica->context = context;
-	replica->message.open = on_commit;
-	shard_post(&replica->store->writer.shard, &replica->message, replica->shard);
+	shard_send(&replica->store->writer.shard, &replica->message, on_commit, replica->shard);
 }

@@ -121,8 +121,7 @@ int cluster_reload(struct cluster *cluster, const struct cluster_settings *setti
 	config = make_config(cluster, settings);
 	if (!config)
 		return -ENOMEM;
-	config->message.open = use_config;
-	shard_post(&cluster->shard, &config->message, NULL);
+	shard_send(&cluster->shard, &config->message, use_config, NULL);
 	return 0;
 }
 

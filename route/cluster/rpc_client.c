@@ -39,18 +39,12 @@ static void route(struct pending *pending, const struct gossip_address *address)
 
 /* ---- the end of a call ---- */
 
-static void on_done(struct letter *message)
-{
-	struct cluster_call *call = container_of(message, struct cluster_call, message);
-
-	call->done(call);
-}
+DEFINE_REPLY(on_done, struct cluster_call, message)
 
 static void hand_back(struct cluster_call *call, int result)
 {
 	call->result = result;
-	call->message.open = on_done;
-	shard_post(call->shard, &call->message, &call->cluster->shard);
+	shard_send(call->shard, &call->message, on_done, &call->cluster->shard);
 }
 
 static void count_failure(const struct cluster_call *call)
@@ -370,6 +364,5 @@ static void on_call(struct letter *message)
 void cluster_call_start(struct cluster *cluster, struct cluster_call *call)
 {
 	call->cluster = cluster;
-	call->message.open = on_call;
-	shard_post(&cluster->shard, &call->message, call->shard);
+	shard_send(&cluster->shard, &call->message, on_call, call->shard);
 }

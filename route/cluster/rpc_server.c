@@ -86,8 +86,7 @@ void cluster_reply(struct cluster_request *request, struct shard *from, int resu
 	served->result = fits ? result : -E2BIG;
 	served->reply = body;
 	served->reply_bytes = body && fits ? body_bytes : 0;
-	served->reply_message.open = on_reply;
-	shard_post(&served->cluster->shard, &served->reply_message, from);
+	shard_send(&served->cluster->shard, &served->reply_message, on_reply, from);
 }
 
 /* ---- connections ---- */

@@ -115,27 +115,20 @@ static struct text make_status(const struct cluster *cluster)
 	return text_over(NULL, 0);
 }
 
-static void on_status_made(struct letter *message)
-{
-	struct cluster_status *status = container_of(message, struct cluster_status, message);
-
-	status->done(status);
-}
+DEFINE_REPLY(on_status_made, struct cluster_status, message)
 
 static void on_status_asked(struct letter *message)
 {
 	struct cluster_status *status = container_of(message, struct cluster_status, message);
 
 	status->json = make_status(status->cluster);
-	message->open = on_status_made;
-	shard_post(status->shard, message, &status->cluster->shard);
+	shard_send(status->shard, message, on_status_made, &status->cluster->shard);
 }
 
 void cluster_status_start(struct cluster *cluster, struct cluster_status *status)
 {
 	status->cluster = cluster;
-	status->message.open = on_status_asked;
-	shard_post(&cluster->shard, &status->message, status->shard);
+	shard_send(&cluster->shard, &status->message, on_status_asked, status->shard);
 }
 
 /* ---- metrics ---- */

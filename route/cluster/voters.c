@@ -142,18 +142,12 @@ static uint64_t find_node(const struct cluster *cluster, const struct voter_chan
 	return (change->votes ? !member : voter) ? voter : member;
 }
 
-static void on_change_ended(struct letter *message)
-{
-	struct voter_change *change = container_of(message, struct voter_change, message);
-
-	change->done(change);
-}
+DEFINE_REPLY(on_change_ended, struct voter_change, message)
 
 static void end_change(struct voter_change *change)
 {
 	cluster_voters_print(change->cluster, &change->json);
-	change->message.open = on_change_ended;
-	shard_post(change->shard, &change->message, &change->cluster->shard);
+	shard_send(change->shard, &change->message, on_change_ended, &change->cluster->shard);
 }
 
 static void end_changes(struct cluster_voters *voters, bool all)
@@ -191,8 +185,7 @@ void cluster_change_voter(struct cluster *cluster, struct voter_change *change)
 {
 	change->cluster = cluster;
 	change->timed_out = false;
-	change->message.open = on_change_asked;
-	shard_post(&cluster->shard, &change->message, change->shard);
+	shard_send(&cluster->shard, &change->message, on_change_asked, change->shard);
 }
 
 /* ---- the majority's host, and the cluster's user ---- */

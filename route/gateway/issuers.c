@@ -196,8 +196,7 @@ static void reply(struct signature_check *check)
 {
 	if (check->fault == TOKEN_UNKNOWN_KEY && atomic_load(&check->issuer->failing))
 		check->fault = TOKEN_ISSUER_DOWN;
-	check->letter.open = check->done;
-	shard_post(check->shard, &check->letter, check->issuer->key_fetch_thread);
+	shard_send(check->shard, &check->letter, check->done, check->issuer->key_fetch_thread);
 }
 
 /* A suspect does not wait out the pause between fetches, so that a flood holds no requests. */

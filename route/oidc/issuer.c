@@ -3,8 +3,7 @@
 
 void signature_check_start(struct signature_check *check)
 {
-	check->letter.open = check->issuer->check;
-	shard_post(check->issuer->key_fetch_thread, &check->letter, check->shard);
+	shard_send(check->issuer->key_fetch_thread, &check->letter, check->issuer->check, check->shard);
 }
 
 void issuer_discovery(struct issuer *issuer, struct discovery *copy)

@@ -90,12 +90,7 @@ static int perform(struct vault_thread *thread, struct store_sealed *asked)
 	return -EINVAL;
 }
 
-static void on_reply(struct letter *message)
-{
-	struct store_sealed *asked = container_of(message, struct store_sealed, letter);
-
-	asked->done(asked);
-}
+DEFINE_REPLY(on_reply, struct store_sealed, letter)
 
 void vault_thread_perform(struct vault_thread *thread, struct store_sealed *asked)
 {
@@ -116,8 +111,7 @@ static void on_message(struct letter *message)
 		asked->result = thread->forward(thread->forward_context, asked);
 	else
 		vault_thread_perform(thread, asked);
-	message->open = on_reply;
-	shard_post(asked->shard, message, &thread->shard);
+	shard_send(asked->shard, message, on_reply, &thread->shard);
 }
 
 void store_trust_time(struct store *store, uint64_t wall_ns)
@@ -139,8 +133,7 @@ void store_sealed_start(struct store *store, struct store_sealed *sealed)
 {
 	sealed->store = store;
 	sealed->found = (struct vault_found){0};
-	sealed->letter.open = on_message;
-	shard_post(&store->keeper.shard, &sealed->letter, sealed->shard);
+	shard_send(&store->keeper.shard, &sealed->letter, on_message, sealed->shard);
 }
 
 void store_sealed_fini(struct store_sealed *sealed)

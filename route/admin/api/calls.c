@@ -126,8 +126,7 @@ static void send_on(struct census *census, struct shard *from)
 			return;
 		}
 	}
-	census->message.open = on_reply;
-	shard_post(census->home, &census->message, from);
+	shard_send(census->home, &census->message, on_reply, from);
 }
 
 /* A shard lists its calls in the order of their arrival. */

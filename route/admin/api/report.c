@@ -49,8 +49,7 @@ static void on_reply(struct letter *message)
 static void reply(struct report *report)
 {
 	tenant_tables_fini(&report->stored);
-	report->message.open = on_reply;
-	shard_post(report->request->worker->shard, &report->message, report->services->tenancy_thread);
+	shard_send(report->request->worker->shard, &report->message, on_reply, report->services->tenancy_thread);
 }
 
 static void join(struct letter *message)
@@ -66,8 +65,7 @@ static void *run(void *context)
 	struct report *report = context;
 
 	report->err = report->work(report);
-	report->message.open = join;
-	shard_post(report->services->tenancy_thread, &report->message, NULL);
+	shard_send(report->services->tenancy_thread, &report->message, join, NULL);
 	return NULL;
 }
 
@@ -88,8 +86,7 @@ static void on_committed(struct store_query *barrier)
 	struct report *report = container_of(barrier, struct report, barrier);
 
 	store_query_fini(barrier);
-	report->message.open = spawn;
-	shard_post(report->services->tenancy_thread, &report->message, report->request->worker->shard);
+	shard_send(report->services->tenancy_thread, &report->message, spawn, report->request->worker->shard);
 }
 
 void report_start(struct report *report)

@@ -6,12 +6,6 @@
 static void on_reply(struct letter *message);
 static void on_left(struct letter *message);
 
-static void post(struct letter *message, struct shard *from, struct shard *to, void (*open)(struct letter *message))
-{
-	message->open = open;
-	shard_post(to, message, from);
-}
-
 static struct shard *shard_of(const struct flight *flight)
 {
 	return flight->scope->shard;
@@ -23,7 +17,7 @@ static void reply(struct flight *follower)
 {
 	list_remove(&follower->link);
 	follower->update = follower->leader->update;
-	post(&follower->message, shard_of(follower->leader), shard_of(follower), on_reply);
+	shard_send(shard_of(follower), &follower->message, on_reply, shard_of(follower->leader));
 }
 
 static bool has_update(const struct flight *follower)
@@ -65,7 +59,7 @@ static void on_unfollow(struct letter *message)
 	struct flight *follower = container_of(message, struct flight, leaving), *leader = follower->leader;
 
 	list_remove(&follower->link);
-	post(message, shard_of(leader), shard_of(follower), on_left);
+	shard_send(shard_of(follower), message, on_left, shard_of(leader));
 	if (--leader->follower_count == 0 && !leader->left)
 		leader->followers_changed(leader->scope->user);
 	leader->scope->release(leader->scope->user);
@@ -97,9 +91,9 @@ static void on_join(struct letter *message)
 
 	flight->leader = find_or_enter(flight);
 	if (flight->leader)
-		post(message, flight->owner, shard_of(flight->leader), on_follow);
+		shard_send(shard_of(flight->leader), message, on_follow, flight->owner);
 	else
-		post(message, flight->owner, shard_of(flight), on_reply);
+		shard_send(shard_of(flight), message, on_reply, flight->owner);
 }
 
 static void on_forget(struct letter *message)
@@ -107,7 +101,7 @@ static void on_forget(struct letter *message)
 	struct flight *leader = container_of(message, struct flight, leaving);
 
 	list_remove(&leader->link);
-	post(message, leader->owner, shard_of(leader), on_left);
+	shard_send(shard_of(leader), message, on_left, leader->owner);
 }
 
 /* ---- the call's own shard ---- */
@@ -117,7 +111,7 @@ void flight_join(struct flight *flight)
 	list_init(&flight->polls);
 	list_init(&flight->link);
 	flight->scope->hold(flight->scope->user);
-	post(&flight->message, shard_of(flight), flight->owner, on_join);
+	shard_send(flight->owner, &flight->message, on_join, shard_of(flight));
 }
 
 bool flight_lead_at_once(struct flight *flight)
@@ -135,17 +129,17 @@ void flight_poll(struct flight *follower, size_t seen_bytes)
 	assert(follower->joined && !follower->leads && !follower->polling && !follower->left);
 	follower->polling = true;
 	follower->seen_bytes = seen_bytes;
-	post(&follower->message, shard_of(follower), shard_of(follower->leader), on_poll);
+	shard_send(shard_of(follower->leader), &follower->message, on_poll, shard_of(follower));
 }
 
 /* Notify the owner first, so that followers that retry do not find this leader. */
 static void send_leaving(struct flight *flight)
 {
 	if (!flight->leads) {
-		post(&flight->leaving, shard_of(flight), shard_of(flight->leader), on_unfollow);
+		shard_send(shard_of(flight->leader), &flight->leaving, on_unfollow, shard_of(flight));
 		return;
 	}
-	post(&flight->leaving, shard_of(flight), flight->owner, on_forget);
+	shard_send(flight->owner, &flight->leaving, on_forget, shard_of(flight));
 	if (flight->update.state == FLIGHT_RUNNING)
 		flight->update.state = FLIGHT_FAILED;
 	flight_publish(flight);

@@ -203,8 +203,7 @@ static void end_copy(struct letter *message)
 
 static void return_copy(struct copy *copy)
 {
-	copy->message.open = end_copy;
-	shard_post(copy->batch->access.scope.shard, &copy->message, copy->rpc.shard);
+	shard_send(copy->batch->access.scope.shard, &copy->message, end_copy, copy->rpc.shard);
 }
 
 static void on_copied(struct cluster_call *rpc)

@@ -252,8 +252,7 @@ static void reply(struct semantic_job *job, struct semantic_workspace *workspace
 		job->found = 0;
 		metric_add(&workspace->figures[SEMANTIC_EMBEDDING_FAILURES], 1);
 	}
-	job->offload.message.open = on_reply;
-	shard_post(job->offload.shard, &job->offload.message, NULL);
+	shard_send(job->offload.shard, &job->offload.message, on_reply, NULL);
 }
 
 static bool wait_for_encoder(struct semantic_job *job, struct encoding_queue *queue, struct encoding_line *line)

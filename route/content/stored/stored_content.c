@@ -113,8 +113,7 @@ static void start(struct stored_content *stored, struct store_sealed operation, 
 	if (!CONFIG(CLUSTER) || !continues_remote_row(stored)) {
 		store_sealed_start(stored->scope.store, &stored->sealed);
 	} else if (!stored_remote_start(stored, PEERS_ONE)) {
-		stored->sealed.letter.open = on_failed;
-		shard_post(stored->scope.shard, &stored->sealed.letter, stored->scope.shard);
+		shard_send(stored->scope.shard, &stored->sealed.letter, on_failed, stored->scope.shard);
 	}
 }
 

@@ -106,8 +106,7 @@ static void on_spread(struct letter *message)
 	spread->result =
 		tenancy->hooks->configure(tenancy->context, spread->shard->index, tenancy->config, spread->spare);
 	spread->spare = NULL;
-	message->open = on_spread_reply;
-	shard_post(&spread->tenancy->shard, message, spread->shard);
+	shard_send(&spread->tenancy->shard, message, on_spread_reply, spread->shard);
 }
 
 /* From here on nothing can be refused: new requests see the change. Shards read `config` until they reply.
@@ -133,8 +132,7 @@ static void spread(struct tenancy *tenancy)
 		struct tenancy_spread *one = &tenancy->spreads[i];
 
 		one->shard = tenancy->hooks->shard(tenancy->context, i);
-		one->message.open = on_spread;
-		shard_post(one->shard, &one->message, &tenancy->shard);
+		shard_send(one->shard, &one->message, on_spread, &tenancy->shard);
 	}
 }
 

@@ -131,8 +131,7 @@ static void on_lease_back(struct letter *message)
 
 static void send_back(struct quota *quota, struct quota_lease *lease)
 {
-	lease->message.open = on_lease_back;
-	shard_post(shard_of(lease)->shard, &lease->message, cluster_thread(quota->cluster));
+	shard_send(shard_of(lease)->shard, &lease->message, on_lease_back, cluster_thread(quota->cluster));
 }
 
 static void on_lease(struct letter *message)
@@ -292,8 +291,7 @@ static void post(struct quota_lease *lease)
 {
 	struct quota_shard *own = shard_of(lease);
 
-	lease->message.open = on_lease;
-	shard_post(cluster_thread(own->quota->cluster), &lease->message, own->shard);
+	shard_send(cluster_thread(own->quota->cluster), &lease->message, on_lease, own->shard);
 	plan_tick(own);
 }
 

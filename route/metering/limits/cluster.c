@@ -38,8 +38,8 @@ static void reply(struct limit_rights *rights, const struct escrow_request *requ
 	rights->verdict = (uint8_t)request->verdict;
 	rights->refused = (uint8_t)request->refused;
 	rights->spare = request->spare;
-	rights->message.open = limit_rights_answered;
-	shard_post(rights->owner->shard, &rights->message, cluster_thread(rights->owner->book->cluster));
+	shard_send(rights->owner->shard, &rights->message, limit_rights_answered,
+		cluster_thread(rights->owner->book->cluster));
 }
 
 static void ask_successor(struct limit_book *book, const struct escrow_request *request)

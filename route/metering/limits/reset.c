@@ -21,17 +21,11 @@ void limit_reset_prepare(
 		.value = packed(&value)};
 }
 
-static void on_reply(struct letter *message)
-{
-	struct limit_reset *reset = container_of(message, struct limit_reset, message);
-
-	reset->done(reset);
-}
+DEFINE_REPLY(on_reply, struct limit_reset, message)
 
 void limit_reset_reply(struct limit_reset *reset)
 {
-	reset->message.open = on_reply;
-	shard_post(reset->shard, &reset->message, reset->thread);
+	shard_send(reset->shard, &reset->message, on_reply, reset->thread);
 }
 
 static void apply(struct letter *message)
@@ -51,6 +45,5 @@ void limit_reset_start(
 	reset->book = book;
 	reset->shard = shard;
 	reset->thread = CONFIG(CLUSTER) && book->cluster ? cluster_thread(book->cluster) : tenancy_thread;
-	reset->message.open = apply;
-	shard_post(reset->thread, &reset->message, shard);
+	shard_send(reset->thread, &reset->message, apply, shard);
 }

@@ -144,8 +144,7 @@ static int borrow(struct limit_rights *rights)
 
 	if (!rights->begun_ns)
 		rights->begun_ns = shard_now_ns(owner->shard);
-	rights->message.open = limit_rights_borrow;
-	shard_post(cluster_thread(owner->book->cluster), &rights->message, owner->shard);
+	shard_send(cluster_thread(owner->book->cluster), &rights->message, limit_rights_borrow, owner->shard);
 	return 0;
 }
 

@@ -40,18 +40,12 @@ static uint32_t now_s(void)
 
 /* ---- asking ---- */
 
-static void on_ended(struct letter *message)
-{
-	struct run_exchange *exchange = container_of(message, struct run_exchange, message);
-
-	exchange->done(exchange);
-}
+DEFINE_REPLY(on_ended, struct run_exchange, message)
 
 static void end(struct run_exchange *exchange, bool reached)
 {
 	exchange->reached = reached;
-	exchange->message.open = on_ended;
-	shard_post(exchange->shard, &exchange->message, cluster_thread(exchange->cluster));
+	shard_send(exchange->shard, &exchange->message, on_ended, cluster_thread(exchange->cluster));
 }
 
 static void advance(struct round *round)
@@ -197,8 +191,7 @@ static void begin(struct letter *message)
 void run_exchange_start(struct run_exchange *exchange)
 {
 	exchange->too_early = false;
-	exchange->message.open = begin;
-	shard_post(cluster_thread(exchange->cluster), &exchange->message, exchange->shard);
+	shard_send(cluster_thread(exchange->cluster), &exchange->message, begin, exchange->shard);
 }
 
 /* ---- replying ---- */

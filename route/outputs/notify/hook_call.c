@@ -18,8 +18,7 @@ static void reply(struct post *post)
 {
 	struct hook_call *hook_call = container_of(post, struct hook_call, post);
 
-	hook_call->message.open = on_replied;
-	shard_post(hook_call->shard, &hook_call->message, &post->courier->shard);
+	shard_send(hook_call->shard, &hook_call->message, on_replied, &post->courier->shard);
 }
 
 static void on_asked(struct letter *message)
@@ -42,6 +41,5 @@ static void on_asked(struct letter *message)
 
 void hook_call_send(struct hook_call *hook_call)
 {
-	hook_call->message.open = on_asked;
-	shard_post(&hook_call->post.courier->shard, &hook_call->message, hook_call->shard);
+	shard_send(&hook_call->post.courier->shard, &hook_call->message, on_asked, hook_call->shard);
 }

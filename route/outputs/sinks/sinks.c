@@ -112,8 +112,7 @@ void sinks_configure(struct sink_set *set)
 	atomic_store(&set->sinks->had_sinks, true);
 	courier_change_send(set->change);
 	set->change = NULL;
-	set->message.open = on_set;
-	shard_post(&set->sinks->courier->shard, &set->message, NULL);
+	shard_send(&set->sinks->courier->shard, &set->message, on_set, NULL);
 }
 
 static bool flush_all(const struct sinks *sinks)

@@ -351,8 +351,7 @@ void exporter_configure(struct exporter *exporter, struct export_target *target)
 		return;
 	}
 	atomic_store(&exporter->had_endpoint, true);
-	target->message.open = on_target;
-	shard_post(exporter->shard, &target->message, NULL);
+	shard_send(exporter->shard, &target->message, on_target, NULL);
 }
 
 struct exporter *exporter_open(struct telemetry *telemetry, struct courier *courier)

@@ -151,12 +151,7 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 	return job != NULL;
 }
 
-static void on_reply(struct letter *letter)
-{
-	struct job_message *message = container_of(letter, struct job_message, letter);
-
-	message->done(message);
-}
+DEFINE_REPLY(on_reply, struct job_message, letter)
 
 static void on_message(struct letter *letter)
 {
@@ -164,8 +159,7 @@ static void on_message(struct letter *letter)
 	struct job_shard *jobs = call_shard_of(message->to)->jobs;
 
 	message->taken = jobs && !jobs->stopped && take_event(jobs, message);
-	letter->open = on_reply;
-	shard_post(message->from->shard, letter, message->to->shard);
+	shard_send(message->from->shard, letter, on_reply, message->to->shard);
 }
 
 void job_tell(struct request *request, struct job_message *message)
@@ -176,8 +170,8 @@ void job_tell(struct request *request, struct job_message *message)
 	message->to =
 		atomic_load(&worker->services->workers[limit_hold_owner(worker->limits, request->key->workspace)]);
 	message->taken = false;
-	message->letter.open = message->to ? on_message : on_reply;
-	shard_post(message->to ? message->to->shard : worker->shard, &message->letter, worker->shard);
+	shard_send(message->to ? message->to->shard : worker->shard, &message->letter,
+		message->to ? on_message : on_reply, worker->shard);
 }
 
 /* ---- the shard ---- */

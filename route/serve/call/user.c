@@ -31,8 +31,7 @@ static void bind_user(struct letter *message)
 
 	user->result = limit_user_bind(
 		worker->limits->book, worker->services->store, request->workspace, user->name, &user->entry);
-	message->open = on_bound;
-	shard_post(worker->shard, message, worker->services->tenancy_thread);
+	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
 }
 
 static enum call_step refuse_header(struct call *call, const char *header)

@@ -231,8 +231,7 @@ static void bind_user(struct letter *message)
 
 	binding->result = limit_user_bind(worker->limits->book, worker->services->store, request->workspace,
 		request->person->user, &binding->user);
-	message->open = on_bound;
-	shard_post(worker->shard, message, worker->services->tenancy_thread);
+	shard_send(worker->shard, message, on_bound, worker->services->tenancy_thread);
 }
 
 static void page_me(struct request *request)

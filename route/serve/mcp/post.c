@@ -49,8 +49,8 @@ static void send_back(struct mcp_delivery *delivery, struct shard *from)
 		free(delivery);
 		return;
 	}
-	delivery->message.open = on_returned;
-	shard_post(container_of(delivery, struct post, delivery)->request->worker->shard, &delivery->message, from);
+	shard_send(container_of(delivery, struct post, delivery)->request->worker->shard, &delivery->message,
+		on_returned, from);
 }
 
 void mcp_delivery_reply(struct mcp_delivery *delivery, struct slice reply)

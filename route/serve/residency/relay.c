@@ -249,8 +249,7 @@ static void serve(void *context, struct cluster_request *request)
 		return;
 	}
 	request->user = worker;
-	request->message.open = on_request;
-	shard_post(worker->shard, &request->message, thread);
+	shard_send(worker->shard, &request->message, on_request, thread);
 }
 
 bool residency_relays(const struct residency *residency, const struct shard *shard)

@@ -49,6 +49,5 @@ void replicator_confirm(struct replicator *replicator, struct tenancy_ask *ask)
 	if (stored_object_read(tenancy, &tenancy->tables, ask->replication.name, &stored) < 0)
 		object_free(&stored.object); /* nobody confirms it, and a scan publishes it later */
 	ask->replication.object = stored.object;
-	ask->replication.message.open = on_change;
-	shard_post(cluster_thread(replicator->cluster), &ask->replication.message, &tenancy->shard);
+	shard_send(cluster_thread(replicator->cluster), &ask->replication.message, on_change, &tenancy->shard);
 }

@@ -59,18 +59,12 @@ void replicator_serve(void *context, struct cluster_request *request)
 
 /* ---- fetching ---- */
 
-static void on_lookup_reply(struct letter *message)
-{
-	struct replicator_lookup *lookup = container_of(message, struct replicator_lookup, message);
-
-	lookup->done(lookup);
-}
+DEFINE_REPLY(on_lookup_reply, struct replicator_lookup, message)
 
 static void reply_to_lookup(struct replicator_lookup *lookup, enum lookup_outcome outcome)
 {
 	lookup->outcome = outcome;
-	lookup->message.open = on_lookup_reply;
-	shard_post(lookup->shard, &lookup->message, cluster_thread(lookup->replicator->cluster));
+	shard_send(lookup->shard, &lookup->message, on_lookup_reply, cluster_thread(lookup->replicator->cluster));
 }
 
 static void release(struct fetch *fetch)
@@ -192,8 +186,7 @@ static void on_lookup(struct letter *message)
 void replicator_lookup_start(struct tenancy *tenancy, struct replicator_lookup *lookup)
 {
 	lookup->replicator = tenancy->replicator;
-	lookup->message.open = on_lookup;
-	shard_post(cluster_thread(tenancy->replicator->cluster), &lookup->message, lookup->shard);
+	shard_send(cluster_thread(tenancy->replicator->cluster), &lookup->message, on_lookup, lookup->shard);
 }
 
 /* Chooses the object's last writer for the first attempt, else any live member. NULL: there is none. */
