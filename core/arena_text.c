@@ -2,6 +2,9 @@
 
 #include "core/buffer.h"
 
+#include <stdarg.h>
+#include <stdio.h>
+
 enum { FIRST_BYTES = 4096, ESCAPE_BYTES_MAX = 6 /* \u001f */ };
 
 size_t iovec_bytes(const struct iovec *pieces, unsigned count)
@@ -56,6 +59,24 @@ struct slice arena_copy_padded(struct arena *arena, struct slice bytes)
 	const struct iovec piece = iovec_of(bytes);
 
 	return arena_join_padded(arena, &piece, 1);
+}
+
+struct slice arena_format(struct arena *arena, struct slice fallback, const char *format, ...)
+{
+	va_list arguments;
+	char *memory;
+	int size;
+
+	va_start(arguments, format);
+	size = vsnprintf(NULL, 0, format, arguments);
+	va_end(arguments);
+	memory = size < 0 ? NULL : arena_alloc(arena, (size_t)size + 1);
+	if (!memory)
+		return fallback;
+	va_start(arguments, format);
+	vsnprintf(memory, (size_t)size + 1, format, arguments);
+	va_end(arguments);
+	return slice_of(memory, (size_t)size);
 }
 
 struct slice arena_quote(struct arena *arena, struct slice string)

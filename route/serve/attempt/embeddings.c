@@ -8,6 +8,7 @@
 #include "route/serve/request/parameters.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <sys/param.h>
 
 enum { BATCHES_MAX = 256, BATCH_TOKENS_MAX = 999999999 };
@@ -68,22 +69,19 @@ static uint64_t vector_bytes(const struct attempt *attempt)
 
 int vectors_check_size(struct attempt *attempt)
 {
-	enum { MESSAGE_BYTES = 256 };
 	uint64_t each_bytes = vector_bytes(attempt), inputs = attempt->payload->counts.prompts;
 	uint64_t max_bytes = attempt->request->settings->http.max_body_bytes;
-	struct text message;
+	struct slice message;
 
 	if (inputs * each_bytes <= max_bytes)
 		return 0;
-	message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
-	text_literal(&message, "The response would have at least ");
-	text_u64(&message, inputs * each_bytes);
-	text_literal(&message, " bytes, and http.max_body_bytes allows ");
-	text_u64(&message, max_bytes);
-	text_literal(&message, ". Send fewer texts in 'input', or ask the gateway's operator to raise that setting.");
-	if (message.full)
+	message = arena_format(&attempt->request->arena, SLICE_NONE,
+		"The response would have at least %" PRIu64 " bytes, and http.max_body_bytes allows %" PRIu64
+		". Send fewer texts in 'input', or ask the gateway's operator to raise that setting.",
+		inputs * each_bytes, max_bytes);
+	if (!message.data)
 		return -ENOMEM;
-	return chat_refuse(&attempt->payload->problem, SLICE("body_too_large"), text_slice(&message), SLICE("input"));
+	return chat_refuse(&attempt->payload->problem, SLICE("body_too_large"), message, SLICE("input"));
 }
 
 static int choose_batch(struct vectors *vectors, struct api_problem *problem)

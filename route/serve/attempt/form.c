@@ -22,16 +22,10 @@ bool form_refuse_memory(struct api_error *refusal)
 
 bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader)
 {
-	enum { MESSAGE_BYTES = 256 };
-	struct text message = arena_text(arena, MESSAGE_BYTES);
+	struct slice message = arena_format(arena, SLICE("The form is malformed."),
+		"The form is malformed at byte %zu: expected %s.", reader->at, reader->problem);
 
-	text_literal(&message, "The form is malformed at byte ");
-	text_u64(&message, reader->at);
-	text_literal(&message, ": expected ");
-	text_string(&message, reader->problem);
-	text_literal(&message, ".");
-	return form_refuse(
-		refusal, SLICE("invalid_multipart"), text_or(&message, SLICE("The form is malformed.")), SLICE_NONE);
+	return form_refuse(refusal, SLICE("invalid_multipart"), message, SLICE_NONE);
 }
 
 bool form_refuse_second_recording(struct api_error *refusal)

@@ -30,15 +30,11 @@ static struct api_error error_of_parse(struct request *request, int err, const s
 	if (err == -ENOMEM || message.full)
 		return api_error_no_memory();
 	if (err == -ERANGE) {
-		text_literal(&message, "The body has more than ");
-		text_u64(&message, request->settings->http.max_json_values);
-		text_literal(&message, " JSON values. Send fewer in one request.");
+		text_format(&message, "The body has more than %u JSON values. Send fewer in one request.",
+			request->settings->http.max_json_values);
 		return api_error_of(413, SLICE("too_many_values"), text_slice(&message), SLICE_NONE);
 	}
-	text_literal(&message, "The body is not valid JSON, at byte ");
-	text_u64(&message, error->offset);
-	text_literal(&message, ": ");
-	text_string(&message, error->message);
+	text_format(&message, "The body is not valid JSON, at byte %zu: %s", error->offset, error->message);
 	return api_error_of(400, SLICE("invalid_json"), text_slice(&message), SLICE_NONE);
 }
 

@@ -144,13 +144,10 @@ static void name_model(struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "The provider ");
-	text_string(&message, candidate->provider->name);
-	text_literal(&message, " has no model \"");
-	text_string(&message, candidate->deployment->upstream_model);
-	text_literal(&message, "\", which serves ");
-	text_string(&message, candidate->model->id);
-	text_literal(&message, " here. Use another model, and tell the gateway's operator.");
+	text_format(&message,
+		"The provider %s has no model \"%s\", which serves %s here. "
+		"Use another model, and tell the gateway's operator.",
+		candidate->provider->name, candidate->deployment->upstream_model, candidate->model->id);
 	attempt->failure.message = text_or(&message, SLICE_NONE);
 }
 
@@ -176,11 +173,8 @@ static void name_address(struct attempt *attempt)
 {
 	struct text message = arena_text(&attempt->request->arena, MESSAGE_BYTES);
 
-	text_literal(&message, "The provider ");
-	text_string(&message, attempt->candidate->provider->name);
-	text_literal(&message, " answered ");
-	text_u64(&message, attempt->head.status);
-	text_literal(&message, " at ");
+	text_format(
+		&message, "The provider %s answered %u at ", attempt->candidate->provider->name, attempt->head.status);
 	print_address(attempt, &message);
 	text_literal(
 		&message, ". Ask the gateway's operator to check its base_url, which has to include the version path.");

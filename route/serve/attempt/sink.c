@@ -57,12 +57,11 @@ static void fail_with_cause(struct attempt *attempt, const char *opening, enum h
 
 static void fail_tls(struct attempt *attempt, int error)
 {
-	struct text name = arena_text(&attempt->request->arena, 64);
+	struct slice name =
+		arena_format(&attempt->request->arena, SLICE_NONE, "tls_%s", tls_cause_name(attempt->http.tls_cause));
 
-	text_literal(&name, "tls_");
-	text_string(&name, tls_cause_name(attempt->http.tls_cause));
 	fail_with_cause(attempt, "No secure connection to the provider: ", HTTP_FAILURE_TLS, error);
-	attempt->failure.name = text_or(&name, SLICE_NONE);
+	attempt->failure.name = name;
 }
 
 static bool is_out_of_sockets(int error)

@@ -1,6 +1,7 @@
 /* Moves a streamed body along, as fast as the checks of its lines and the provider take it. See intake.h. */
 #include "route/serve/batches/intake.h"
 
+#include <inttypes.h>
 #include <sys/param.h>
 
 enum { SNIFF_BYTES = 1 << 20 };
@@ -12,13 +13,12 @@ static void on_line_done(struct line *line)
 
 static bool refuse_size(struct object_call *call)
 {
-	struct text message = arena_text(&call->base.request->arena, 128);
+	struct request *request = call->base.request;
+	struct slice message = arena_format(&request->arena, SLICE("The body is too large."),
+		"The body is larger than the %" PRIu64 " bytes of http.max_file_bytes.",
+		request->settings->http.max_file_bytes);
 
-	text_literal(&message, "The body is larger than the ");
-	text_u64(&message, call->base.request->settings->http.max_file_bytes);
-	text_literal(&message, " bytes of http.max_file_bytes.");
-	call->base.error = api_error_of(
-		413, SLICE("body_too_large"), text_or(&message, SLICE("The body is too large.")), SLICE_NONE);
+	call->base.error = api_error_of(413, SLICE("body_too_large"), message, SLICE_NONE);
 	return false;
 }
 

@@ -91,7 +91,7 @@ struct api_error transfer_error(struct transfer *transfer)
 {
 	struct arena *arena = &transfer->request->arena;
 	struct api_error error = {.status = 502, .code = SLICE("upstream_error")};
-	struct text message = arena_text(arena, 64 + sizeof(transfer->cause));
+	const struct slice plain = SLICE("The provider failed.");
 	struct provider_error told = {0};
 
 	if (transfer->status / 100 == 4 && transfer->status != 401 && transfer->status != 403) {
@@ -106,15 +106,10 @@ struct api_error transfer_error(struct transfer *transfer)
 		error.code = told.code.size ? arena_copy(arena, told.code) : error.code;
 		return error.message.data ? error : api_error_no_memory();
 	}
-	if (transfer->status >= 300) {
-		text_literal(&message, "The provider responded with status ");
-		text_u64(&message, transfer->status);
-	} else {
-		text_literal(&message, "The provider failed: ");
-		text_string(&message, transfer->cause);
-	}
-	text_char(&message, '.');
-	error.message = text_or(&message, SLICE("The provider failed."));
+	if (transfer->status >= 300)
+		error.message = arena_format(arena, plain, "The provider responded with status %u.", transfer->status);
+	else
+		error.message = arena_format(arena, plain, "The provider failed: %s.", transfer->cause);
 	return error;
 }
 

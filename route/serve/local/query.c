@@ -8,8 +8,6 @@
 
 #include <errno.h>
 
-enum { ERROR_BYTES = 256 };
-
 struct page_query {
 	struct store_query query;
 	struct request *request;
@@ -33,13 +31,12 @@ static uint32_t receipts_days(const struct request *request)
 
 static void refuse_expired_receipt(struct request *request, uint32_t days)
 {
-	struct text message = arena_text(&request->arena, ERROR_BYTES);
-
-	text_format(&message,
+	struct slice message = arena_format(&request->arena, SLICE_NONE,
 		"There is no receipt with this id any more: they are kept for %u days %s "
 		"('retention.receipts_days'), and its request is older.",
 		days, request->workspace ? "here" : "in one of the workspaces");
-	page_refuse(request, 404, SLICE("receipt_expired"), text_slice(&message), SLICE_NONE);
+
+	page_refuse(request, 404, SLICE("receipt_expired"), message, SLICE_NONE);
 }
 
 static void refuse_receipt(struct request *request)

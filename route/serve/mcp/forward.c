@@ -88,19 +88,13 @@ struct api_error mcp_server_error(
 		[MCP_FAILURE_MALFORMED] = SLICE_INIT("malformed"),
 		[MCP_FAILURE_TOO_LARGE] = SLICE_INIT("too_large")};
 	struct api_error error = api_error_of(502, SLICE("upstream_error"), SLICE("The server failed."), SLICE_NONE);
-	struct text message;
 
 	if (failure == MCP_FAILURE_MEMORY)
 		return api_error_no_memory();
-	message = arena_text(&call->request->arena, 256 + strlen(why));
-	text_literal(&message, "The server '");
-	text_string(&message, server->upstream.name);
-	text_literal(&message, "' failed: ");
-	text_string(&message, why);
-	text_char(&message, '.');
 	if (failure == MCP_FAILURE_TIMEOUT)
 		error = api_error_of(504, SLICE("upstream_timeout"), error.message, SLICE_NONE);
-	error.message = text_or(&message, error.message);
+	error.message = arena_format(
+		&call->request->arena, error.message, "The server '%s' failed: %s.", server->upstream.name, why);
 	error.kind = kinds[failure];
 	return error;
 }
@@ -116,13 +110,11 @@ static void on_failed(void *owner, enum mcp_failure failure, const char *why)
 /* The server's message may quote the arguments, so the receipt has only its code. */
 static void note_error(struct mcp_call *call, int32_t code)
 {
-	struct text message = arena_text(&call->request->arena, 64);
+	struct slice message =
+		arena_format(&call->request->arena, SLICE(""), "The server responded with the error %d.", code);
 
-	text_literal(&message, "The server responded with the error ");
-	text_i64(&message, code);
-	text_char(&message, '.');
 	call->base.error = api_error_of(code == MCP_INVALID_PARAMS || code == MCP_CAPABILITY_MISSING ? 400 : 502,
-		SLICE("upstream_error"), text_or(&message, SLICE("")), SLICE_NONE);
+		SLICE("upstream_error"), message, SLICE_NONE);
 	call->base.error.kind = SLICE("rpc_error");
 	call->upstream.has_error = true;
 	if (!mcp_client_is_legacy(call) && (code == MCP_CAPABILITY_MISSING || code == MCP_METHOD_NOT_FOUND))

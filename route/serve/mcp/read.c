@@ -81,16 +81,10 @@ enum call_step mcp_accept_head(struct call *base)
 
 static enum call_step refuse_json(struct mcp_call *call, const struct json_error *error)
 {
-	struct text message = arena_text(&call->request->arena, 256);
+	struct slice message = arena_format(&call->request->arena, SLICE("The body is not JSON."),
+		"The body is not JSON at byte %zu: %s.", error->offset, error->message);
 
-	text_literal(&message, "The body is not JSON at byte ");
-	text_u64(&message, error->offset);
-	text_literal(&message, ": ");
-	text_string(&message, error->message);
-	text_char(&message, '.');
-	return mcp_refuse(call, 400,
-		(struct mcp_error){
-			.code = MCP_PARSE_ERROR, .message = text_or(&message, SLICE("The body is not JSON."))});
+	return mcp_refuse(call, 400, (struct mcp_error){.code = MCP_PARSE_ERROR, .message = message});
 }
 
 /* May run on the offload thread. What is wrong with `params` waits until the revision and method are checked. */

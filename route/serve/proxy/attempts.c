@@ -6,8 +6,6 @@
 
 #include <assert.h>
 
-enum { MESSAGE_BYTES = UPSTREAM_CAUSE_BYTES + 192 };
-
 static_assert((int)ROUTE_UPSTREAMS_MAX <= (int)BALANCE_OPTIONS_MAX, "all upstreams of a route are balanced");
 
 static struct proxy_call *call_of(struct upstream_call *upstream)
@@ -121,17 +119,16 @@ static void note_failure(struct proxy_call *call, struct slice error, unsigned s
 static enum call_step fail(struct proxy_call *call, unsigned status, struct slice cause)
 {
 	bool sent = call->attempt.upstream.http.handed_over;
-	struct text message = arena_text(&call->base.request->arena, MESSAGE_BYTES);
 	struct api_error error = {.status = status, .code = SLICE("upstream_unreachable")};
 
 	if (status == 504)
 		error.code = SLICE("upstream_timeout");
 	else if (sent)
 		error.code = SLICE("upstream_error");
-	text_string(&message, sent ? "The upstream failed: " : "The upstream could not be reached: ");
-	text_add(&message, cause);
-	text_string(&message, sent ? ". It may have received the request." : ". The request was not sent.");
-	error.message = text_or(&message, SLICE("The upstream failed."));
+	error.message = arena_format(&call->base.request->arena, SLICE("The upstream failed."),
+		sent ? "The upstream failed: %.*s. It may have received the request."
+		     : "The upstream could not be reached: %.*s. The request was not sent.",
+		SLICE_ARGUMENTS(cause));
 	error.final = sent && !is_repeatable(call);
 	return call_fail(&call->base, error);
 }

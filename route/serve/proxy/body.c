@@ -6,18 +6,17 @@
 
 #include "proto/http/chunked.h"
 
+#include <inttypes.h>
+
 /* The most that is gathered, and that waits for an upstream. Each such part has the time of http.body_timeout_ms. */
 enum { WINDOW_BYTES = 64 * 1024 };
 
 enum call_step proxy_refuse_large_body(struct proxy_call *call)
 {
-	struct text message = arena_text(&call->base.request->arena, 128);
+	struct slice message = arena_format(&call->base.request->arena, SLICE("The body is too large."),
+		"The body is larger than the %" PRIu64 " bytes that this route accepts.", call->route->max_body_bytes);
 
-	text_literal(&message, "The body is larger than the ");
-	text_u64(&message, call->route->max_body_bytes);
-	text_literal(&message, " bytes that this route accepts.");
-	return call_refuse(&call->base, api_error_of(413, SLICE("body_too_large"),
-						text_or(&message, SLICE("The body is too large.")), SLICE_NONE));
+	return call_refuse(&call->base, api_error_of(413, SLICE("body_too_large"), message, SLICE_NONE));
 }
 
 /* Each of these returns false with base.error. */

@@ -13,14 +13,10 @@ static enum call_step refuse(struct proxy_call *call, unsigned status, struct sl
 
 static enum call_step refuse_target(struct proxy_call *call, const char *objection, const char *part)
 {
-	struct text message = arena_text(&call->base.request->arena, MESSAGE_BYTES);
+	struct slice message = arena_format(&call->base.request->arena, SLICE("This path is not passed on."),
+		"The %s has %s. The gateway does not pass that on.", part, objection);
 
-	text_literal(&message, "The ");
-	text_string(&message, part);
-	text_literal(&message, " has ");
-	text_string(&message, objection);
-	text_literal(&message, ". The gateway does not pass that on.");
-	return refuse(call, 400, SLICE("invalid_path"), text_or(&message, SLICE("This path is not passed on.")));
+	return refuse(call, 400, SLICE("invalid_path"), message);
 }
 
 static enum call_step refuse_unknown(struct proxy_call *call)

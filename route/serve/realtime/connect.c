@@ -146,12 +146,9 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 			.error = arena_copy(&call->request->arena, cause),
 			.status = (uint16_t)status,
 			.latency_ns = request_now_ns(call->request) - session->provider.upstream.http.started_ns};
-	text_literal(&message, "The provider did not open the session: ");
-	text_add(&message, cause);
-	if (status) {
-		text_char(&message, ' ');
-		text_u64(&message, status);
-	}
+	text_format(&message, "The provider did not open the session: %.*s", SLICE_ARGUMENTS(cause));
+	if (status)
+		text_format(&message, " %u", status);
 	text_char(&message, '.');
 	call->error = (struct api_error){.status = status == 429 ? 429 : 502,
 		.code = status == 429 ? SLICE("upstream_rate_limited") : SLICE("upstream_error"),

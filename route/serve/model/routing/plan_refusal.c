@@ -4,8 +4,6 @@
 #include "core/clock.h"
 #include "route/routing/deployments/retry_after.h"
 
-enum { MESSAGE_BYTES = 256 };
-
 /* Verdicts that time may change, as bits. */
 enum {
 	RATE_LIMITED = 1u << VERDICT_COOLING | 1u << VERDICT_LIMITED,
@@ -101,7 +99,6 @@ static bool preferences_exclude(const struct model_call *call)
 static enum call_step refuse_lacking(struct model_call *call)
 {
 	struct api_error error = lasting[VERDICT_NO_CAPABILITY];
-	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
 	if (call->payload.chat_error == -ENOMEM)
 		return call_refuse_memory(&call->base);
@@ -113,9 +110,9 @@ static enum call_step refuse_lacking(struct model_call *call)
 			SLICE("This model lacks the capability 'streaming'. Leave 'stream' out, or use another model.");
 		return call_refuse(&call->base, error);
 	}
-	text_format(&message, "This model does not offer this API: it lacks the capability '%s'. Use another model.",
+	error.message = arena_format(&call->request->arena, error.message,
+		"This model does not offer this API: it lacks the capability '%s'. Use another model.",
 		api_traits[call->payload.api].capability);
-	error.message = text_or(&message, error.message);
 	return call_refuse(&call->base, error);
 }
 
