@@ -137,11 +137,6 @@ static enum call_step leave_in_doubt(struct object_call *call)
 	return object_tell_job(call, JOB_SENT, &call->record.id, keep_error);
 }
 
-static enum call_step serve_batch(struct object_call *call)
-{
-	return object_serve_object(call, call->status.object.object);
-}
-
 static int add_batch(struct records_work *work)
 {
 	const struct object_call *call = object_call_of_work(work);
@@ -154,7 +149,7 @@ static int add_batch(struct records_work *work)
 static enum call_step after_adding(struct object_call *call)
 {
 	if (call->work.result == 0)
-		return object_tell_job(call, JOB_SENT, &call->record.id, serve_batch);
+		return object_tell_job(call, JOB_SENT, &call->record.id, object_serve_status);
 	call->base.error = call_error_not_stored(&call->base,
 		SLICE("The provider has the batch, but the gateway could not store its id. It will be billed."));
 	return leave_in_doubt(call);

@@ -125,7 +125,7 @@ static enum call_step ask_then(struct object_call *call, const char *method, str
 	return CALL_WAIT;
 }
 
-static enum call_step serve_status(struct object_call *call)
+enum call_step object_serve_status(struct object_call *call)
 {
 	return object_serve_object(call, call->status.object.object);
 }
@@ -135,8 +135,8 @@ static enum call_step after_saving(struct object_call *call)
 	if (call->work.result < 0)
 		return object_fail_store(call);
 	if (call->status.ended && call->job_is_open)
-		return object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, serve_status);
-	return serve_status(call);
+		return object_tell_job(call, JOB_SEEN_ENDED, &call->found.job, object_serve_status);
+	return object_serve_status(call);
 }
 
 static int save_status(struct records_work *work)

@@ -90,6 +90,17 @@ void call_client_left(struct request *request, unsigned status)
 		call_interrupt(call, CALL_ABANDON);
 }
 
+void call_end_await(struct call *call, enum call_step next)
+{
+	call->after_await = (uint8_t)next;
+	call_wake(call, CALL_AWAIT);
+}
+
+enum call_step step_after_await(struct call *call)
+{
+	return call->after_await;
+}
+
 enum call_step step_wait(struct call *call)
 {
 	(void)call;

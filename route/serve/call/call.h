@@ -96,6 +96,7 @@ struct call {
 	bool waiting;
 	bool counts_as_socket;
 	uint8_t stored_step; /* enum call_step: see call_stored_waker() */
+	uint8_t after_await; /* enum call_step: see call_end_await() */
 	struct list link;    /* in shard->revocation */
 	struct call_body body;
 	struct slice tags_header; /* a copy: the receipt may be written after the client has left */
@@ -131,6 +132,9 @@ void call_start(struct call *call, enum call_step first);
 /* What `step` waited for has happened. False: the call does not wait there any more. */
 bool call_wake(struct call *call, enum call_step step);
 void call_resume(struct call *call, call_step_function *function); /* in place of the row's, for call_offload() */
+
+/* Wakes CALL_AWAIT in a kind whose row resumes with step_after_await(). The call goes on at `next`. */
+void call_end_await(struct call *call, enum call_step next);
 
 /* Returns the done() for an operation on a stored row. It wakes the current step, if the call still waits there. */
 stored_done *call_stored_waker(struct call *call);

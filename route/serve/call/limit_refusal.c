@@ -93,7 +93,7 @@ static enum call_step refuse_rate(struct call *call, const struct limit_request 
 	return CALL_REFUSE;
 }
 
-static void print_usd(struct text *message, const char *before, int64_t nusd)
+void limit_add_usd(struct text *message, const char *before, int64_t nusd)
 {
 	text_string(message, before);
 	text_usd(message, nusd);
@@ -131,13 +131,14 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 	const struct budget_refusal *refusal = &limit->answer.budget;
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
-	print_usd(&message, "This model is paid from the workspace's balance, and this request may cost up to ",
+	limit_add_usd(&message, "This model is paid from the workspace's balance, and this request may cost up to ",
 		limit->ask.nusd);
-	print_usd(&message, ": of ", refusal->limit_nusd);
-	print_usd(&message, " paid in, ", refusal->used_nusd);
+	limit_add_usd(&message, ": of ", refusal->limit_nusd);
+	limit_add_usd(&message, " paid in, ", refusal->used_nusd);
 	if (refusal->lost_nusd)
-		print_usd(&message, " are used, ", refusal->lost_nusd);
-	print_usd(&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
+		limit_add_usd(&message, " are used, ", refusal->lost_nusd);
+	limit_add_usd(
+		&message, refusal->lost_nusd ? " are unaccounted and " : " are used and ", refusal->reserved_nusd);
 	text_literal(&message, " are reserved for requests in flight. ");
 	text_string(&message, advice(call, limit));
 	text_literal(&message, ", or make a deposit.");
@@ -182,13 +183,13 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 		text_literal(&message, " for the models ");
 		text_string(&message, refusal->meter->match);
 	}
-	print_usd(&message, " has no room for this request, which may cost up to ", limit->ask.nusd);
-	print_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
-	print_usd(&message, ", ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
-	print_usd(&message, " are spent and ", refusal->reserved_nusd);
+	limit_add_usd(&message, " has no room for this request, which may cost up to ", limit->ask.nusd);
+	limit_add_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
+	limit_add_usd(&message, ", ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
+	limit_add_usd(&message, " are spent and ", refusal->reserved_nusd);
 	text_literal(&message, " are reserved for requests in flight");
 	if (refusal->lost_nusd) {
-		print_usd(&message, ", and ", refusal->lost_nusd);
+		limit_add_usd(&message, ", and ", refusal->lost_nusd);
 		text_literal(&message, " are unaccounted, for requests cut off by a crash");
 	}
 	text_literal(&message, ". ");
@@ -239,10 +240,10 @@ enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd)
 	const struct limit_subject *subject = call->limits.key.subject;
 	struct text message = arena_text(&call->request->arena, MESSAGE_BYTES);
 
-	print_usd(&message, "This request may cost up to ", least_nusd);
+	limit_add_usd(&message, "This request may cost up to ", least_nusd);
 	text_literal(&message, ", and one request of ");
 	text_string(&message, budget_place_name(subject->per_request_place));
-	print_usd(&message, " may cost ", subject->per_request_nusd);
+	limit_add_usd(&message, " may cost ", subject->per_request_nusd);
 	text_literal(&message, ". Send less, allow fewer output tokens, or use a cheaper model.");
 	return over_budget(call, subject->per_request_place, "per_request", &message);
 }

@@ -56,22 +56,15 @@ static bool ask_run(struct call *call, const struct run_ask *ask, void (*decided
 
 /* ---- refusals ---- */
 
-static void print_usd(struct text *message, const char *before, int64_t nusd)
-{
-	text_string(message, before);
-	text_usd(message, nusd);
-	text_literal(message, " USD");
-}
-
 static void print_money(const struct call *call, struct text *message)
 {
 	const struct run_claim *claim = &call->run->claim;
 	const struct run_totals *totals = &claim->totals;
 
-	print_usd(message, " has no room for this call in its budget of ", claim->bounds->budget_nusd);
-	print_usd(message, ". The call may cost up to ", call->limits.key.ask.nusd);
-	print_usd(message, ", ", totals->used.nusd);
-	print_usd(message, " are spent and ", totals->taken.nusd - totals->used.nusd);
+	limit_add_usd(message, " has no room for this call in its budget of ", claim->bounds->budget_nusd);
+	limit_add_usd(message, ". The call may cost up to ", call->limits.key.ask.nusd);
+	limit_add_usd(message, ", ", totals->used.nusd);
+	limit_add_usd(message, " are spent and ", totals->taken.nusd - totals->used.nusd);
 	text_literal(message, " are reserved for calls in flight.");
 }
 

@@ -153,6 +153,7 @@ enum call_step limits_count_refusal(struct call *call);
 
 enum call_step limit_refuse(struct call *call, const struct limit_request *limit);
 enum call_step limit_refuse_per_request(struct call *call, int64_t least_nusd);
+void limit_add_usd(struct text *message, const char *before, int64_t nusd); /* with its unit */
 void limit_add_headers(const struct call *call, struct text *headers);
 struct receipt_error receipt_error_of(struct call *call); /* for a call whose status is 400 or above */
 

@@ -64,7 +64,7 @@ struct call_step_row {
 
 #define TO(step) (UINT64_C(1) << CALL_##step)
 
-call_step_function step_wait, step_go_on;                      /* call.c */
+call_step_function step_wait, step_go_on, step_after_await;    /* call.c */
 call_step_function step_authenticate, step_received;           /* intake.c */
 call_step_function step_user, step_user_found;                 /* user.c */
 call_step_function step_claim, step_claimed, step_keep_replay; /* idempotency.c */

@@ -140,12 +140,6 @@ static enum call_step after_fault(struct proxy_call *call, unsigned status, stru
 	return !call->response.status && take_retry(call) ? CALL_ATTEMPT : fail(call, status, cause);
 }
 
-static void end_await(struct proxy_call *call, enum call_step next)
-{
-	call->after_await = next;
-	call_wake(&call->base, CALL_AWAIT);
-}
-
 /* ---- the upstream's events ---- */
 
 /* The time of an upload is its client's, so it is no sample of the upstream's latency. */
@@ -176,10 +170,10 @@ static void on_head(struct upstream_call *upstream)
 	if (retries_status(call, status)) {
 		note_failure(call, SLICE("error status"), status);
 		upstream_cancel(upstream);
-		end_await(call, CALL_ATTEMPT);
+		call_end_await(&call->base, CALL_ATTEMPT);
 	} else if (!proxy_response_begin(call)) {
 		upstream_cancel(upstream);
-		end_await(call, CALL_FAIL);
+		call_end_await(&call->base, CALL_FAIL);
 	}
 }
 
@@ -190,7 +184,7 @@ static void on_data(struct upstream_call *upstream, struct slice data)
 
 static void on_end(struct upstream_call *upstream)
 {
-	end_await(call_of(upstream), CALL_NEXT);
+	call_end_await(&call_of(upstream)->base, CALL_NEXT);
 }
 
 static void on_room(struct upstream_call *upstream)
@@ -213,7 +207,9 @@ static enum call_step after_failure(struct proxy_call *call, const struct upstre
 
 static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
 {
-	end_await(call_of(upstream), after_failure(call_of(upstream), failure));
+	struct proxy_call *call = call_of(upstream);
+
+	call_end_await(&call->base, after_failure(call, failure));
 }
 
 /* ---- the step ---- */

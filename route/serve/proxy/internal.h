@@ -45,7 +45,6 @@ struct proxy_call {
 	struct proxy_response response;
 	uint32_t tried; /* a bit for each upstream */
 	unsigned attempt_count;
-	enum call_step after_await;
 	struct proxy_attempt attempt; /* the latest */
 };
 

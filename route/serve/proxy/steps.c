@@ -16,11 +16,6 @@ static enum call_step set_price(struct call *base)
 	return limits_set_price(base, call->price.total_nusd);
 }
 
-static enum call_step after_await(struct call *base)
-{
-	return proxy_call_of(base)->after_await;
-}
-
 /* clang-format off */
 static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_AUTHENTICATE]  = {step_authenticate,  NULL,                 TO(REFUSE)},
@@ -30,7 +25,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},
 	[CALL_ATTEMPT]       = {proxy_attempt,      NULL,                 0},
-	[CALL_AWAIT]         = {step_wait,          after_await,          TO(ATTEMPT) | TO(FAIL)},
+	[CALL_AWAIT]         = {step_wait,          step_after_await,     TO(ATTEMPT) | TO(FAIL)},
 	[CALL_SETTLE]        = {proxy_settle,       NULL,                 0},
 	[CALL_RECEIPT]       = {step_receipt,       step_go_on,           0},
 	[CALL_ANSWER]        = {proxy_answer,       NULL,                 0},
@@ -83,8 +78,7 @@ void proxy_stop(struct proxy_call *call)
 		return;
 	}
 	proxy_cancel_attempt(call);
-	call->after_await = CALL_FAIL;
-	call_wake(&call->base, CALL_AWAIT);
+	call_end_await(&call->base, CALL_FAIL);
 }
 
 /* ---- the request ---- */

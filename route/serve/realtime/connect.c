@@ -125,12 +125,6 @@ void session_cancel_connect(struct realtime_session *session)
 	leave_deployment(session, DEPLOYMENT_ABANDONED);
 }
 
-static void end_await(struct realtime_session *session, enum call_step next)
-{
-	session->after_await = next;
-	call_wake(&session->client.call, CALL_AWAIT);
-}
-
 /* `status` is the provider's, or 0. Its words are not passed on, since they may quote the credential. */
 static void fail_attempt(struct realtime_session *session, struct slice cause, unsigned status)
 {
@@ -154,7 +148,7 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 		.code = status == 429 ? SLICE("upstream_rate_limited") : SLICE("upstream_error"),
 		.message = text_or(&message, SLICE("The provider did not open the session.")),
 		.retry_after_s = status == 429};
-	end_await(session, CALL_ATTEMPT);
+	call_end_await(&session->client.call, CALL_ATTEMPT);
 }
 
 /* A token may only have expired early, which says nothing of its credential. */
@@ -196,7 +190,7 @@ static void on_head(struct upstream_call *upstream)
 	leave_deployment(session, DEPLOYMENT_ANSWERED);
 	if (!client_socket_open(&session->client, HTTP_GET)) {
 		upstream_cancel(upstream);
-		end_await(session, call_fail(&session->client.call, api_error_no_memory()));
+		call_end_await(&session->client.call, call_fail(&session->client.call, api_error_no_memory()));
 		return;
 	}
 	http_pin(session_request(session)->http); /* until the session has finished, which may be after its client */
@@ -232,7 +226,7 @@ static void on_failed(struct upstream_call *upstream, const struct upstream_fail
 	} else if (failure->problem) { /* the gateway lacks something, so the candidate is skipped */
 		leave_deployment(session, DEPLOYMENT_ABANDONED);
 		session->provider.candidate = session->provider.asked;
-		end_await(session, CALL_ATTEMPT);
+		call_end_await(&session->client.call, CALL_ATTEMPT);
 	} else {
 		leave_deployment(session, DEPLOYMENT_FAULT);
 		fail_attempt(session, slice_of_string(failure->cause), 0);

@@ -91,8 +91,7 @@ static void finish(struct realtime_session *session)
 	session->end.finished = true;
 	timer_disarm(request_timers(request), &session->end.timer);
 	provider_socket_free(session);
-	session->after_await = CALL_NEXT;
-	call_wake(&session->client.call, CALL_AWAIT);
+	call_end_await(&session->client.call, CALL_NEXT);
 	http_unpin(request->http);
 }
 
@@ -175,11 +174,6 @@ static enum call_step set_price(struct call *call)
 	return realtime_set_price(call, model, &most);
 }
 
-static enum call_step after_await(struct call *call)
-{
-	return session_of(call)->after_await;
-}
-
 static enum call_step settle(struct call *call)
 {
 	call->outcome = OUTCOME_SERVED;
@@ -213,7 +207,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},
 	[CALL_ATTEMPT]       = {session_connect,    NULL,                 TO(FAIL)},
-	[CALL_AWAIT]         = {step_wait,          after_await,          TO(ATTEMPT) | TO(FAIL)},
+	[CALL_AWAIT]         = {step_wait,          step_after_await,     TO(ATTEMPT) | TO(FAIL)},
 	[CALL_SETTLE]        = {settle,             NULL,                 0},
 	[CALL_RECEIPT]       = {step_receipt,       step_go_on,           0},
 	[CALL_ANSWER]        = {answer,             NULL,                 0},

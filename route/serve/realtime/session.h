@@ -106,7 +106,6 @@ struct realtime_session {
 	const struct model_settings *model;
 	struct candidate *candidates;
 	unsigned candidate_count, tried_count;
-	enum call_step after_await;
 	struct provider_socket provider;
 	struct list parts;
 	unsigned part_count;
