@@ -1,6 +1,5 @@
 #include "core/array.h"
 
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -20,4 +19,19 @@ bool array_grow(void *items_pointer, size_t *capacity, size_t needed, size_t ite
 	*capacity = wanted;
 	/* cppcheck-suppress memleak ; memcpy() stored the pointer. */
 	return true;
+}
+
+bool array_has_u64(const uint64_t *items, size_t count, uint64_t wanted)
+{
+	for (size_t i = 0; i < count; i++)
+		if (items[i] == wanted)
+			return true;
+	return false;
+}
+
+int array_compare_u64(const void *left, const void *right)
+{
+	uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
+
+	return (a > b) - (a < b);
 }

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <yaml.h>
 
 enum { TAG_DIRECTIVES_MAX = 100 };
@@ -401,4 +402,10 @@ bool config_is_null(const struct config_node *node)
 	return !node || (node->kind == CONFIG_SCALAR && node->plain &&
 				(node->text.size == 0 || slice_equal(node->text, SLICE("~")) ||
 					slice_equal_nocase(node->text, SLICE("null"))));
+}
+
+const char *config_getenv(void *context, const char *name)
+{
+	(void)context;
+	return getenv(name);
 }

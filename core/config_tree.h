@@ -43,6 +43,7 @@ struct config_node {
 
 /* The value of an environment variable, NULL when it is not set. `name` is NUL-terminated. */
 typedef const char *config_lookup(void *context, const char *name);
+config_lookup config_getenv; /* of this process; it needs no context */
 
 struct config_source {
 	struct slice yaml;

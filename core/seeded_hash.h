@@ -15,4 +15,9 @@ static inline uint64_t seeded_hash(uint64_t seed, struct slice name)
 	return hash;
 }
 
+static inline uint64_t seeded_hash_u64(uint64_t seed, uint64_t number)
+{
+	return seeded_hash(seed, slice_of(&number, sizeof(number)));
+}
+
 #endif

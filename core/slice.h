@@ -38,6 +38,12 @@ static inline struct slice slice_of_string(const char *string)
 	return string ? slice_of(string, strlen(string)) : slice_of(NULL, 0);
 }
 
+/* Absent if the string is NULL or empty. */
+static inline struct slice slice_of_nonempty(const char *string)
+{
+	return slice_of_string(string && string[0] ? string : NULL);
+}
+
 static inline bool slice_equal(struct slice a, struct slice b)
 {
 	return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
@@ -101,6 +107,16 @@ static inline struct slice slice_trim(struct slice s)
 	return s;
 }
 
+/* Removes `characters`, and NUL, from both ends. */
+static inline struct slice slice_strip(struct slice s, const char *characters)
+{
+	while (s.size && strchr(characters, s.data[0]))
+		s = slice_after(s, 1);
+	while (s.size && strchr(characters, s.data[s.size - 1]))
+		s.size--;
+	return s;
+}
+
 /* Reads 1 to `digits_max` decimal digits and nothing else. `digits_max` is at most 19, so the number fits. */
 static inline bool slice_decimal(struct slice digits, size_t digits_max, uint64_t *number)
 {
@@ -113,6 +129,14 @@ static inline bool slice_decimal(struct slice digits, size_t digits_max, uint64_
 		*number = *number * 10 + (uint64_t)(digits.data[i] - '0');
 	}
 	return true;
+}
+
+/* Whether `s` equals one of `names`. The list ends with NULL, or is NULL. */
+static inline bool slice_is_among(struct slice s, const char *const *names)
+{
+	while (names && *names && !slice_equal(s, slice_of_string(*names)))
+		names++;
+	return names && *names;
 }
 
 #endif

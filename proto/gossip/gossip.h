@@ -33,6 +33,11 @@ struct gossip_address {
 	uint16_t port;  /* in host order */
 };
 
+static inline bool gossip_same_ip(const struct gossip_address *a, const struct gossip_address *b)
+{
+	return memcmp(a->ip, b->ip, sizeof(a->ip)) == 0;
+}
+
 enum gossip_state { GOSSIP_ALIVE, GOSSIP_SUSPECT, GOSSIP_DEAD, GOSSIP_LEFT };
 
 /* What a node says about itself. */
@@ -108,7 +113,7 @@ enum gossip_reject {
 };
 
 struct gossip_counters {
-	uint64_t datagrams_sent, datagrams_received, frames_sent, frames_received;
+	uint64_t datagrams_sent, datagrams_received;
 	uint64_t sent_bytes, wan_sent_bytes, received_bytes; /* datagrams and frames, without IP, UDP, TCP and TLS */
 	uint64_t rejected[GOSSIP_REJECTS];
 	uint64_t alarms[GOSSIP_ALARMS];

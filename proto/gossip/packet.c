@@ -124,7 +124,6 @@ void gossip_post_frame(struct gossip *gossip, struct peer *to, uint8_t type, str
 	pack_u64(&frame, own_id(gossip));
 	pack_u64(&frame, gossip->peers->member.is.instance);
 	put_message(&frame, type, body);
-	gossip->counters.frames_sent++;
 	gossip->counters.sent_bytes += packed_bytes(&frame);
 	if (to->member.wan)
 		gossip->counters.wan_sent_bytes += packed_bytes(&frame);
@@ -262,20 +261,16 @@ static enum gossip_reject authenticate(struct gossip *gossip, struct packet *pac
 	return open_packet(gossip, &peer->session, packet);
 }
 
-static bool same_ip(const struct gossip_address *a, const struct gossip_address *b)
-{
-	return memcmp(a->ip, b->ip, sizeof(a->ip)) == 0;
-}
-
 /* Decryption is not rate-limited for known sources: a forger could use up the limit and shut out the member. */
 static bool source_is_known(const struct gossip *gossip, const struct arrival *from)
 {
 	const struct peer *peer = from->peer;
 
-	if (peer && (same_ip(from->address, &peer->source) || same_ip(from->address, &peer->member.is.address)))
+	if (peer && (gossip_same_ip(from->address, &peer->source) ||
+			    gossip_same_ip(from->address, &peer->member.is.address)))
 		return true;
 	for (size_t i = 0; i < gossip->seed_count; i++)
-		if (same_ip(from->address, &gossip->seeds[i]))
+		if (gossip_same_ip(from->address, &gossip->seeds[i]))
 			return true;
 	return false;
 }
@@ -363,7 +358,6 @@ void gossip_receive_frame(struct gossip *gossip, struct slice frame)
 	} else if (!from.peer || from.peer->session.instance != instance) {
 		gossip->counters.rejected[GOSSIP_REJECT_STRANGER]++;
 	} else {
-		gossip->counters.frames_received++;
 		gossip->counters.received_bytes += frame.size;
 		gossip_dispatch(gossip, &from, unpack_rest(&reader));
 	}

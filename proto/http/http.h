@@ -31,6 +31,16 @@ struct http_head {
 	struct http_header *headers; /* the parser's memory */
 };
 
+/* The size of the head's headers when each is written as a line. */
+static inline size_t http_header_lines_bytes(const struct http_head *head)
+{
+	size_t bytes = 0;
+
+	for (unsigned i = 0; i < head->header_count; i++)
+		bytes += head->headers[i].name.size + strlen(": \r\n") + head->headers[i].value.size;
+	return bytes;
+}
+
 struct http_limits {
 	uint32_t max_head_bytes, max_headers;
 	uint64_t max_body_bytes;

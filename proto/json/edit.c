@@ -186,3 +186,13 @@ unsigned json_edited(struct json_edits *edits, struct slice document, struct iov
 	}
 	return put(iov, used, size, slice_of(document.data + at, document.size - at));
 }
+
+bool json_is_edited(const struct json_edits *edits, const struct json_parser *p, json_ref value)
+{
+	size_t at = (size_t)(json_raw(p, value).data - json_document(p).data);
+
+	for (unsigned i = 0; i < edits->count; i++)
+		if (edits->list[i].begin <= at && at < edits->list[i].end)
+			return true;
+	return false;
+}

@@ -101,6 +101,8 @@ void json_rename(struct json_edits *edits, const struct json_parser *p, json_ref
  * that keeps no member of its own. */
 void json_insert(struct json_edits *edits, const struct json_parser *p, json_ref object, struct slice members);
 
+bool json_is_edited(const struct json_edits *edits, const struct json_parser *p, json_ref value);
+
 /* Fills iov (capacity 2 * JSON_EDITS_MAX + 1) and returns its count; *size is the edited document's size. */
 unsigned json_edited(struct json_edits *edits, struct slice document, struct iovec *iov, size_t *size);
 

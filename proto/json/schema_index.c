@@ -135,13 +135,6 @@ static int add_names(struct schema_index *index, json_ref value)
 /* An `$id` counts only in a schema, and not in data such as a `const`. */
 enum content { CONTENT_DATA, CONTENT_SCHEMA, CONTENT_NAMED_SCHEMAS };
 
-static bool is_among(struct slice name, const char *const *names)
-{
-	while (*names && !slice_equal(name, slice_of_string(*names)))
-		names++;
-	return *names;
-}
-
 static enum content content_of(struct slice keyword)
 {
 	static const char *const schemas[] = {"allOf", "anyOf", "oneOf", "not", "if", "then", "else", "items",
@@ -150,9 +143,9 @@ static enum content content_of(struct slice keyword)
 	static const char *const named[] = {
 		"$defs", "definitions", "properties", "patternProperties", "dependentSchemas", "dependencies", NULL};
 
-	return is_among(keyword, schemas) ? CONTENT_SCHEMA
-	       : is_among(keyword, named) ? CONTENT_NAMED_SCHEMAS
-					  : CONTENT_DATA;
+	return slice_is_among(keyword, schemas) ? CONTENT_SCHEMA
+	       : slice_is_among(keyword, named) ? CONTENT_NAMED_SCHEMAS
+						: CONTENT_DATA;
 }
 
 static int visit(struct schema_index *index, json_ref value, enum content content)

@@ -1,14 +1,9 @@
 #include "route/cluster/unknown_peers.h"
 
-static bool same_host(const struct gossip_address *a, const struct gossip_address *b)
-{
-	return memcmp(a->ip, b->ip, sizeof(a->ip)) == 0;
-}
-
 static bool is_proven(const struct unknown_peers *unknown_peers, const struct gossip_address *from)
 {
 	for (unsigned i = 0; i < GOSSIP_MEMBERS_MAX; i++)
-		if (same_host(&unknown_peers->proven[i], from))
+		if (gossip_same_ip(&unknown_peers->proven[i], from))
 			return true;
 	return false;
 }
@@ -25,7 +20,7 @@ bool unknown_peers_include(
 	const struct unknown_peers *unknown_peers, const struct gossip *gossip, const struct gossip_address *from)
 {
 	for (size_t i = 0; i < gossip_member_count(gossip); i++)
-		if (same_host(&gossip_member_at(gossip, i)->is.address, from))
+		if (gossip_same_ip(&gossip_member_at(gossip, i)->is.address, from))
 			return false;
 	return !is_proven(unknown_peers, from);
 }

@@ -5,11 +5,6 @@
  */
 #include "route/provider_auth/aws.h"
 
-static const char *variable(struct token_exchange *exchange, const char *name)
-{
-	return token_exchange_setting(exchange, NULL, name);
-}
-
 static bool take_keys(
 	struct token_exchange *exchange, const char *where, const char *id, const char *secret, const char *session)
 {
@@ -30,9 +25,10 @@ static bool take_keys(
 
 static bool from_environment(struct token_exchange *exchange)
 {
-	return take_keys(exchange, "the environment", variable(exchange, "AWS_ACCESS_KEY_ID"),
-		variable(exchange, "AWS_SECRET_ACCESS_KEY"),
-		token_exchange_setting(exchange, variable(exchange, "AWS_SECURITY_TOKEN"), "AWS_SESSION_TOKEN"));
+	return take_keys(exchange, "the environment", token_exchange_variable(exchange, "AWS_ACCESS_KEY_ID"),
+		token_exchange_variable(exchange, "AWS_SECRET_ACCESS_KEY"),
+		token_exchange_setting(
+			exchange, token_exchange_variable(exchange, "AWS_SECURITY_TOKEN"), "AWS_SESSION_TOKEN"));
 }
 
 static void add_role(struct token_exchange *exchange, struct aws_role role)
@@ -94,7 +90,7 @@ static bool from_profile_keys(struct token_exchange *exchange, const char *profi
 static const char *variable_or_value(struct token_exchange *exchange, const char *name, const char *profile,
 	const char *setting, bool with_variables)
 {
-	const char *value = with_variables ? variable(exchange, name) : NULL;
+	const char *value = with_variables ? token_exchange_variable(exchange, name) : NULL;
 
 	return value ? value : value_of(exchange, profile, setting);
 }
@@ -157,7 +153,7 @@ static bool from_profile_role(struct token_exchange *exchange, const char *profi
 
 static struct slice read_shared_file(struct token_exchange *exchange, const char *name, const char *in_home)
 {
-	const char *path = variable(exchange, name);
+	const char *path = token_exchange_variable(exchange, name);
 
 	if (path && slice_starts_with(slice_of_string(path), SLICE("~/")))
 		path = token_exchange_in_home(exchange, path + 2);

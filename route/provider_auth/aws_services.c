@@ -5,11 +5,6 @@
 #include "proto/llm/bedrock/sigv4.h"
 #include "route/providers/dialects/aws_region.h"
 
-static const char *variable(struct token_exchange *exchange, const char *name)
-{
-	return token_exchange_setting(exchange, NULL, name);
-}
-
 typedef struct slice field_reader(struct token_exchange *exchange, struct slice body, const char *name);
 
 static void take_keys(struct token_exchange *exchange, struct slice body, field_reader *field, const char *session_name)
@@ -38,8 +33,8 @@ static void read_sts(struct token_exchange *exchange, struct slice body)
 
 static void ask_sts(struct token_exchange *exchange, const char *action, const struct aws_role *role)
 {
-	const char *url =
-		token_exchange_setting(exchange, variable(exchange, "AWS_ENDPOINT_URL_STS"), "AWS_ENDPOINT_URL");
+	const char *url = token_exchange_setting(
+		exchange, token_exchange_variable(exchange, "AWS_ENDPOINT_URL_STS"), "AWS_ENDPOINT_URL");
 
 	if (!url)
 		url = token_exchange_print(
@@ -130,10 +125,10 @@ static bool is_agent(struct slice host)
 
 bool aws_ask_container(struct token_exchange *exchange)
 {
-	const char *relative = variable(exchange, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+	const char *relative = token_exchange_variable(exchange, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
 	const char *url = relative ? token_exchange_print(exchange, "http://169.254.170.2%s", relative)
-				   : variable(exchange, "AWS_CONTAINER_CREDENTIALS_FULL_URI");
-	const char *file = variable(exchange, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+				   : token_exchange_variable(exchange, "AWS_CONTAINER_CREDENTIALS_FULL_URI");
+	const char *file = token_exchange_variable(exchange, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
 	const struct url_parts *parts = &exchange->request.url;
 
 	if (!url)
@@ -147,7 +142,7 @@ bool aws_ask_container(struct token_exchange *exchange)
 	token_exchange_header(exchange, "Accept", "application/json");
 	token_exchange_header(exchange, "Authorization",
 		file ? token_exchange_file_line(exchange, "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", file)
-		     : variable(exchange, "AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+		     : token_exchange_variable(exchange, "AWS_CONTAINER_AUTHORIZATION_TOKEN"));
 	return true;
 }
 
@@ -185,12 +180,12 @@ static void read_instance_token(struct token_exchange *exchange, struct slice bo
 
 static bool variable_is(struct token_exchange *exchange, const char *name, struct slice value)
 {
-	return slice_equal_nocase(slice_of_string(variable(exchange, name)), value);
+	return slice_equal_nocase(slice_of_string(token_exchange_variable(exchange, name)), value);
 }
 
 void aws_ask_instance(struct token_exchange *exchange)
 {
-	const char *url = variable(exchange, "AWS_EC2_METADATA_SERVICE_ENDPOINT");
+	const char *url = token_exchange_variable(exchange, "AWS_EC2_METADATA_SERVICE_ENDPOINT");
 	bool v6 = variable_is(exchange, "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE", SLICE("ipv6"));
 	struct aws *aws = exchange->progress;
 

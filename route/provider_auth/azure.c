@@ -1,11 +1,6 @@
 /* Entra ID, in the order of azure-identity's DefaultAzureCredential: secret, workload identity, managed identity. */
 #include "route/provider_auth/source.h"
 
-static const char *variable(struct token_exchange *exchange, const char *name)
-{
-	return token_exchange_setting(exchange, NULL, name);
-}
-
 static const char *client_id(struct token_exchange *exchange)
 {
 	return token_exchange_setting(exchange, exchange->credential->identity.client_id, "AZURE_CLIENT_ID");
@@ -13,7 +8,7 @@ static const char *client_id(struct token_exchange *exchange)
 
 static const char *token_url(struct token_exchange *exchange, const char *tenant)
 {
-	const char *given = variable(exchange, "AZURE_AUTHORITY_HOST");
+	const char *given = token_exchange_variable(exchange, "AZURE_AUTHORITY_HOST");
 	const char *authority = given ? given : "login.microsoftonline.com";
 
 	return token_exchange_print(exchange, "%s%s/%s/oauth2/v2.0/token", strstr(authority, "://") ? "" : "https://",
@@ -58,13 +53,13 @@ static void ask_managed(struct token_exchange *exchange, const char *peer, const
 
 static void unsupported(struct token_exchange *exchange, const char *name, const char *what)
 {
-	if (variable(exchange, name))
+	if (token_exchange_variable(exchange, name))
 		token_exchange_fail(exchange, "%s asks for %s, which the gateway does not support", name, what);
 }
 
 static void ask_instance(struct token_exchange *exchange)
 {
-	const char *given = variable(exchange, "AZURE_POD_IDENTITY_AUTHORITY_HOST");
+	const char *given = token_exchange_variable(exchange, "AZURE_POD_IDENTITY_AUTHORITY_HOST");
 	const char *host = token_exchange_without_slash(exchange, given ? given : "http://169.254.169.254");
 
 	unsupported(exchange, "IMDS_ENDPOINT", "Azure Arc");
@@ -79,7 +74,8 @@ static void ask_instance(struct token_exchange *exchange)
 
 static void begin_managed(struct token_exchange *exchange)
 {
-	const char *endpoint = variable(exchange, "IDENTITY_ENDPOINT"), *header = variable(exchange, "IDENTITY_HEADER");
+	const char *endpoint = token_exchange_variable(exchange, "IDENTITY_ENDPOINT"),
+		   *header = token_exchange_variable(exchange, "IDENTITY_HEADER");
 
 	if (!endpoint || !header) {
 		ask_instance(exchange);

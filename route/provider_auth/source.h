@@ -35,6 +35,11 @@ char *token_exchange_without_slash(struct token_exchange *exchange, const char *
 
 /* `own`, or else the variable's value. NULL: both are unset or empty. */
 const char *token_exchange_setting(struct token_exchange *exchange, const char *own, const char *variable);
+
+static inline const char *token_exchange_variable(struct token_exchange *exchange, const char *name)
+{
+	return token_exchange_setting(exchange, NULL, name);
+}
 const char *token_exchange_in_home(struct token_exchange *exchange, const char *path); /* NULL: HOME is unset */
 
 /*

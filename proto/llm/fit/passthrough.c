@@ -79,19 +79,9 @@ static struct slice json_of(const struct root *root, enum field field)
 	return chat_given(root->passthrough.p, value) ? json_raw(root->passthrough.p, value) : SLICE_NONE;
 }
 
-static bool is_edited(const struct root *root, json_ref value)
-{
-	size_t at = (size_t)(json_raw(root->passthrough.p, value).data - json_document(root->passthrough.p).data);
-
-	for (unsigned i = 0; i < root->edits->count; i++)
-		if (root->edits->list[i].begin <= at && at < root->edits->list[i].end)
-			return true;
-	return false;
-}
-
 static inline void edit(struct root *root, json_ref member, struct slice mapped)
 {
-	if (!mapped.data || member == JSON_NONE || is_edited(root, member))
+	if (!mapped.data || member == JSON_NONE || json_is_edited(root->edits, root->passthrough.p, member))
 		return;
 	if (mapped.size)
 		json_replace(root->edits, root->passthrough.p, member, mapped);
@@ -117,7 +107,7 @@ static void find_fields(struct root *root, const struct api_request *request)
 		if (v == request->model_value || v == request->stream_value || v == request->stream_options)
 			continue;
 		key = json_key(p, v);
-		if (known && !fit_is_listed(known, key) && !is_edited(root, v)) {
+		if (known && !fit_is_listed(known, key) && !json_is_edited(root->edits, root->passthrough.p, v)) {
 			edit(root, v, fit_map_drop(&root->passthrough, v));
 			continue;
 		}

@@ -2,6 +2,7 @@
 #include "route/admin/fanout/internal.h"
 
 #include "core/json_write.h"
+#include "route/admin/api/rows.h"
 #include "route/outputs/telemetry/live_feed.h"
 #include "route/serve/model/shard.h"
 #include "route/serve/request/authenticate.h"
@@ -308,9 +309,7 @@ static bool has_statuses(struct fanout *fanout)
 
 static bool caller_stands(const struct request *request)
 {
-	const struct snapshot *current = container_of(request->worker, struct call_shard, worker)->revocation.current;
-
-	return request->key || request_admin_stands(request, current ? current->settings : request->settings);
+	return request->key || admin_caller_stands(request);
 }
 
 static void merge(struct fanout *fanout)

@@ -1,5 +1,7 @@
 #include "route/cluster/majority/formats.h"
 
+#include "core/array.h"
+
 /* Beyond this many endings, those that a later one of the same node follows are dropped. The record stays small. */
 enum { ENDINGS_KEPT = 32 };
 
@@ -7,10 +9,7 @@ enum { ENDINGS_KEPT = 32 };
 
 bool majority_voters_have(const struct majority_voters *voters, uint64_t node)
 {
-	for (unsigned i = 0; i < voters->count; i++)
-		if (voters->ids[i] == node)
-			return true;
-	return false;
+	return array_has_u64(voters->ids, voters->count, node);
 }
 
 void majority_voters_add(struct majority_voters *voters, uint64_t node)

@@ -1,6 +1,8 @@
 /* Both sides of the lease: a node asks each voter once a second, and a voter grants and reports whom it misses. */
 #include "route/cluster/majority/internal.h"
 
+#include "core/array.h"
+
 enum { MESSAGE_RENEW = MAJORITY_FIRST_MESSAGE, MESSAGE_GRANT, MESSAGE_BYTES_MAX = 32 + 8 * SILENT_MAX };
 
 #define RENEW_EVERY_NS NS_PER_S
@@ -37,10 +39,7 @@ static struct request read_request(struct unpacker *reader)
 
 static bool lists(const struct majority_silent *silent, uint64_t node)
 {
-	for (unsigned i = 0; i < silent->count; i++)
-		if (silent->ids[i] == node)
-			return true;
-	return false;
+	return array_has_u64(silent->ids, silent->count, node);
 }
 
 /* ---- as a voter ---- */

@@ -42,11 +42,7 @@ void cache_policy_resolve(struct cache_policy *policy)
 
 static struct slice trim(struct slice text)
 {
-	while (text.size && strchr(" \t\"", text.data[0]))
-		text = slice_after(text, 1);
-	while (text.size && strchr(" \t\"", text.data[text.size - 1]))
-		text.size--;
-	return text;
+	return slice_strip(text, " \t\"");
 }
 
 /* An invalid number counts as 0, as RFC 9111 section 4.2.1 advises for responses. */

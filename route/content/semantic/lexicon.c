@@ -33,11 +33,6 @@ static uint64_t root_of(enum lexicon_list list, enum language language)
 	return list * LANGUAGES + language;
 }
 
-static uint64_t extend(uint64_t phrase, uint64_t word)
-{
-	return seeded_hash(phrase, slice_of(&word, sizeof(word)));
-}
-
 static size_t slot_of(const struct lexicon *lexicon, uint64_t hash)
 {
 	size_t at = hash % SLOTS;
@@ -50,12 +45,12 @@ static size_t slot_of(const struct lexicon *lexicon, uint64_t hash)
 const struct lexeme *lexicon_find(
 	const struct lexicon *lexicon, enum lexicon_list list, enum language language, uint64_t word)
 {
-	return &lexicon->slots[slot_of(lexicon, extend(root_of(list, language), word))];
+	return &lexicon->slots[slot_of(lexicon, seeded_hash_u64(root_of(list, language), word))];
 }
 
 const struct lexeme *lexicon_follow(const struct lexicon *lexicon, const struct lexeme *phrase, uint64_t word)
 {
-	return &lexicon->slots[slot_of(lexicon, extend(phrase->hash, word))];
+	return &lexicon->slots[slot_of(lexicon, seeded_hash_u64(phrase->hash, word))];
 }
 
 static struct lexeme *add_word(
@@ -63,7 +58,7 @@ static struct lexeme *add_word(
 {
 	bool by_stem = group->list == LIST_SYNONYMS || (group->list == LIST_LIGHT && group->kind <= LIGHT_CATEGORY);
 	uint64_t key = by_stem ? stem_of(group->language, word).hash : word_hash(word);
-	uint64_t hash = extend(before->hash, key);
+	uint64_t hash = seeded_hash_u64(before->hash, key);
 	struct lexeme *lexeme = &lexicon->slots[slot_of(lexicon, hash)];
 
 	lexicon->count += !lexeme->hash;

@@ -1,6 +1,8 @@
 /* A node's life, its messages, and the arithmetic that both of its roles use. */
 #include "route/metering/cluster_limits/node_internal.h"
 
+#include "core/array.h"
+
 #include <assert.h>
 #include <stdlib.h>
 
@@ -70,10 +72,7 @@ bool quota_is_majority(const struct quota_node *node, unsigned voter_count)
 
 bool quota_is_live(const struct quota_node *node, uint64_t id)
 {
-	for (unsigned i = 0; i < node->member_count; i++)
-		if (node->members[i] == id)
-			return true;
-	return false;
+	return array_has_u64(node->members, node->member_count, id);
 }
 
 /* A message to this node waits for quota_node_run(), so that no role is entered twice. Any message may be lost. */

@@ -1,6 +1,7 @@
 /* See peers.h. All but the start and the end of an exchange runs on the cluster's thread. */
 #include "route/metering/runs/peers.h"
 
+#include "core/array.h"
 #include "core/clock.h"
 #include "route/cluster/rpc.h"
 #include "route/cluster/voters.h"
@@ -99,10 +100,7 @@ struct quorum {
 
 static bool is_in(const struct quorum *quorum, uint64_t node)
 {
-	for (unsigned i = 0; node && i < quorum->count; i++)
-		if (quorum->ids[i] == node)
-			return true;
-	return false;
+	return node && array_has_u64(quorum->ids, quorum->count, node);
 }
 
 /* A new node that is cut off has not learnt the voters. It takes its seeds for them, which the first voters are. */

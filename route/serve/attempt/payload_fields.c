@@ -43,13 +43,6 @@ static const char *const api_lists[] = {"messages", "input", "system", "content"
 static const char *const api_objects[] = {"source", "file", "container", "conversation", "prompt", "cache_control",
 	"thinking", "stream_options", "svg", NULL};
 
-static bool is_one_of(struct slice name, const char *const *names)
-{
-	while (*names && !slice_equal(name, slice_of_string(*names)))
-		names++;
-	return *names != NULL;
-}
-
 static void add_to_path(struct text *path, struct slice name, uint32_t index)
 {
 	if (name.data) {
@@ -75,7 +68,7 @@ static bool find_guarded(const struct json_parser *json, json_ref container, str
 
 		if (repeat)
 			wanted = container == 0 ? guarded_in_root : guarded_below;
-		if (name.data && !is_one_of(name, wanted))
+		if (name.data && !slice_is_among(name, wanted))
 			continue;
 		add_to_path(path, name, index);
 		if (repeat || find_guarded(json, v, path))
@@ -90,8 +83,8 @@ static struct slice code_of_repeat(const struct request *request, struct slice p
 {
 	static const char *const own[] = {"messages", "input", "model", "stream", NULL};
 
-	return request->route->subject == API_ENDPOINT && is_one_of(path, own) ? SLICE("invalid_value")
-									       : SLICE("duplicate_field");
+	return request->route->subject == API_ENDPOINT && slice_is_among(path, own) ? SLICE("invalid_value")
+										    : SLICE("duplicate_field");
 }
 
 bool payload_check_repeats(const struct payload *payload, struct api_error *refusal)
@@ -217,16 +210,6 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal)
 
 /* ---- lower limits ---- */
 
-static bool has_edit(const struct json_parser *json, json_ref value, const struct json_edits *edits)
-{
-	size_t at = (size_t)(json_raw(json, value).data - json_document(json).data);
-
-	for (unsigned i = 0; i < edits->count; i++)
-		if (edits->list[i].begin <= at && at < edits->list[i].end)
-			return true;
-	return false;
-}
-
 int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct json_edits *edits)
 {
 	enum { DIGITS_MAX = 20 };
@@ -241,7 +224,7 @@ int payload_lower_limits(const struct payload *payload, uint64_t tokens, struct 
 		double number;
 
 		if (value != JSON_NONE && json_number(json, value, &number) && number > (double)tokens &&
-			!has_edit(json, value, edits))
+			!json_is_edited(edits, json, value))
 			json_replace(edits, json, value, text_slice(&lowered));
 	}
 	return 0;

@@ -10,21 +10,14 @@
 
 enum { NAMES_BYTES = 256 };
 
-static bool is_listed(const char *const *names, struct slice name)
-{
-	while (names && *names && !slice_equal(name, slice_of_string(*names)))
-		names++;
-	return names && *names;
-}
-
 /* The rules of a provider's kind may know more than the API does. */
 static bool is_known(const struct attempt *attempt, json_ref member)
 {
 	const struct fit_rules *rules = attempt->candidate->provider->kind->rules;
 	struct slice name = json_key(attempt->payload->json, member);
 
-	return member_is_known(attempt->payload->api, name) || is_listed(rules->own_fields, name) ||
-	       is_listed(rules->fields, name);
+	return member_is_known(attempt->payload->api, name) || slice_is_among(name, rules->own_fields) ||
+	       slice_is_among(name, rules->fields);
 }
 
 /* Lists the unknown members as the dropped names of `unknown`. The names point into the JSON view. */

@@ -168,8 +168,6 @@ static int do_nothing(struct records_work *work)
 	return 0;
 }
 
-static void book_lines(struct poll *poll);
-
 /* Any work waits for the receipts before it. */
 static void await_commit(struct poll *poll, void (*then)(struct poll *poll))
 {

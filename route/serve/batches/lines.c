@@ -4,6 +4,7 @@
  */
 #include "route/serve/batches/intake.h"
 
+#include "core/array.h"
 #include "core/pack.h"
 
 #include <stdlib.h>
@@ -204,13 +205,6 @@ enum call_step lines_end_one(struct intake *intake)
 
 /* ---- all of them ---- */
 
-static int compare_entries(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return (x > y) - (x < y);
-}
-
 /* Results are told apart by their custom_id, so two requests with one would be billed as one. */
 enum call_step lines_close(struct intake *intake)
 {
@@ -221,7 +215,7 @@ enum call_step lines_close(struct intake *intake)
 
 	if (!record->line_count)
 		return object_refuse(call, SLICE("invalid_batch_line"), SLICE("The file has no lines."), SLICE("file"));
-	qsort(entries, record->line_count, sizeof(*entries), compare_entries);
+	qsort(entries, record->line_count, sizeof(*entries), array_compare_u64);
 	for (size_t i = 1; i < record->line_count; i++)
 		if (entries[i] / JOB_MODELS_MAX == entries[i - 1] / JOB_MODELS_MAX)
 			return object_refuse(call, SLICE("duplicate_custom_id"),

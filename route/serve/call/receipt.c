@@ -10,11 +10,6 @@
 
 enum { REFUSALS_PER_S = 10 };
 
-static struct slice optional(const char *string)
-{
-	return slice_of_string(string && string[0] ? string : NULL);
-}
-
 static void fill_caller(const struct call *call, struct receipt *receipt)
 {
 	const struct request *request = call->request;
@@ -22,9 +17,9 @@ static void fill_caller(const struct call *call, struct receipt *receipt)
 	receipt->request_id = request->id;
 	receipt->wall_ns = request->received_wall_ns;
 	receipt->node = request->worker->services->node;
-	receipt->region = optional(request->settings->region);
+	receipt->region = slice_of_nonempty(request->settings->region);
 	receipt->workspace = slice_of_string(request->key->workspace);
-	receipt->team = optional(request->key->team);
+	receipt->team = slice_of_nonempty(request->key->team);
 	receipt->key_id = slice_of_string(request->key->id);
 	receipt->client_certificate = request->client_certificate;
 	receipt->api = request->route->subject;

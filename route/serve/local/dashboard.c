@@ -15,15 +15,6 @@ static const char common_headers[] = "; base-uri 'none'; form-action 'none'; fra
 				     "Referrer-Policy: no-referrer\r\n"
 				     "Vary: Accept-Encoding\r\n";
 
-static struct slice trim(struct slice text, const char *characters)
-{
-	while (text.size && strchr(characters, text.data[0]))
-		text = slice_after(text, 1);
-	while (text.size && strchr(characters, text.data[text.size - 1]))
-		text.size--;
-	return text;
-}
-
 /* Whether Accept-Encoding names the coding with a weight above 0. */
 static bool accepts(const struct request *request, struct slice coding)
 {
@@ -32,8 +23,8 @@ static bool accepts(const struct request *request, struct slice coding)
 	while (list.size) {
 		struct slice weight = slice_cut(&list, ','), name = slice_cut(&weight, ';');
 
-		if (slice_equal_nocase(trim(name, " \t"), coding))
-			return !slice_equal_nocase(trim(weight, " \t0."), SLICE("q="));
+		if (slice_equal_nocase(slice_strip(name, " \t"), coding))
+			return !slice_equal_nocase(slice_strip(weight, " \t0."), SLICE("q="));
 	}
 	return false;
 }

@@ -189,11 +189,10 @@ static void print_me(const struct request *request, struct text *json)
 	json_put_string(json, "name", key->name);
 	json_put_string(json, "workspace", key->workspace);
 	json_put_string(json, "team", key->team);
-	if (json_put_known(json, "expires_at", key->expires_at_ns)) {
-		text_char(json, '"');
-		text_rfc3339(json, key->expires_at_ns);
-		text_char(json, '"');
-	}
+	if (key->expires_at_ns)
+		json_put_time(json, "expires_at", key->expires_at_ns);
+	else
+		json_put_null(json, "expires_at");
 	text_char(json, '}');
 	if (json_put_known(json, "user", person && person->user[0])) {
 		text_char(json, '{');

@@ -6,11 +6,6 @@
 
 #include <errno.h>
 
-static uint64_t mix(uint64_t digest, uint64_t number)
-{
-	return seeded_hash(digest, slice_of(&number, sizeof(number)));
-}
-
 static bool needs(const struct mcp_stream *stream, enum mcp_list_kind kind)
 {
 	return stream->wants[kind] || (stream->uris.size && !mcp_list_traits[kind].has_prefix);
@@ -35,7 +30,8 @@ bool mcp_stream_has_lists(const struct mcp_stream *stream, const struct mcp_view
 
 static uint64_t digest_inputs(const struct mcp_stream *stream, const struct mcp_view *view)
 {
-	uint64_t digest = mix(mix(1, view->own->configuration_count), stream->subscriber->version);
+	uint64_t digest =
+		seeded_hash_u64(seeded_hash_u64(1, view->own->configuration_count), stream->subscriber->version);
 
 	for (unsigned i = 0; i < view->project->server_count; i++) {
 		struct mcp_server *server = mcp_view_server(view, i);
@@ -43,8 +39,8 @@ static uint64_t digest_inputs(const struct mcp_stream *stream, const struct mcp_
 		for (unsigned kind = 0; server && kind < MCP_LIST_KINDS; kind++) {
 			const struct mcp_cached *cached = mcp_server_cached(server, kind);
 
-			digest = mix(digest, (cached->list ? cached->list->digest : 1) + 2 * cached->unseen_changes +
-						     cached->failed);
+			digest = seeded_hash_u64(digest, (cached->list ? cached->list->digest : 1) +
+								 2 * cached->unseen_changes + cached->failed);
 		}
 	}
 	return digest;
@@ -62,7 +58,8 @@ static uint64_t digest_list(const struct mcp_view *view, enum mcp_list_kind kind
 
 		for (uint32_t k = 0; list && k < list->count; k++) {
 			if (mcp_lineup_shows(&lineup, i, &list->entries[k])) {
-				digest = mix(digest, list->entries[k].digest + lineup.unseen_changes[i] + 1);
+				digest =
+					seeded_hash_u64(digest, list->entries[k].digest + lineup.unseen_changes[i] + 1);
 				is_seen[i] = true;
 			}
 		}

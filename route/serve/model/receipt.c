@@ -13,14 +13,9 @@
 #include "route/serve/model/billing/unfinished.h"
 #include "route/serve/request/unpriced.h"
 
-static struct slice optional(const char *string)
-{
-	return slice_of_string(string && string[0] ? string : NULL);
-}
-
 static struct slice credential_name(const struct candidate *candidate)
 {
-	return candidate->credential ? optional(candidate->credential->name) : SLICE_NONE;
+	return candidate->credential ? slice_of_nonempty(candidate->credential->name) : SLICE_NONE;
 }
 
 static uint64_t failure_flags(const struct model_call *call, const struct attempt *attempt)

@@ -95,15 +95,6 @@ static bool is_of_hop(const struct http_head *head, unsigned index, const struct
 	return named->words[index / 64] >> index % 64 & 1 || is_listed(head->headers[index].name, of_one_hop);
 }
 
-static size_t lines_bytes(const struct http_head *head)
-{
-	size_t bytes = 0;
-
-	for (unsigned i = 0; i < head->header_count; i++)
-		bytes += head->headers[i].name.size + strlen(": \r\n") + head->headers[i].value.size;
-	return bytes;
-}
-
 static void add_line(struct text *text, const struct http_header *header)
 {
 	text_add(text, header->name);
@@ -231,7 +222,7 @@ struct slice proxy_write_request_headers(struct proxy_call *call)
 {
 	struct request *request = call->base.request;
 	const struct http_head *head = &request->http->head;
-	struct text text = arena_text(&request->arena, OWN_REQUEST_BYTES + lines_bytes(head));
+	struct text text = arena_text(&request->arena, OWN_REQUEST_BYTES + http_header_lines_bytes(head));
 
 	if (request_is_traced(request))
 		add_trace(request, &text);
@@ -318,7 +309,7 @@ static void add_upstreams_header(
 static size_t response_bytes(const struct proxy_call *call)
 {
 	const struct http_head *head = &call->attempt.upstream.head;
-	size_t bytes = OWN_RESPONSE_BYTES + lines_bytes(head) + head->header_count * strlen("Upstream-");
+	size_t bytes = OWN_RESPONSE_BYTES + http_header_lines_bytes(head) + head->header_count * strlen("Upstream-");
 
 	for (unsigned i = 0; i < head->header_count; i++)
 		if (is_location(head->headers[i].name))

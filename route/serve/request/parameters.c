@@ -27,15 +27,10 @@ bool request_next_parameter(struct request *request, struct slice *rest, struct 
 
 bool parameter_u64(struct slice s, uint64_t *number)
 {
-	uint64_t value = 0;
+	uint64_t value;
 
-	if (s.size == 0 || s.size > 19)
+	if (!slice_decimal(s, 19, &value))
 		return false;
-	for (size_t i = 0; i < s.size; i++) {
-		if (s.data[i] < '0' || s.data[i] > '9')
-			return false;
-		value = value * 10 + (uint64_t)(s.data[i] - '0');
-	}
 	*number = value;
 	return true;
 }

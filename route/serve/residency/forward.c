@@ -129,15 +129,6 @@ static bool is_of_hop(struct slice name)
 	return false;
 }
 
-static size_t header_bytes(const struct http_head *head)
-{
-	size_t bytes = HEAD_FRAME_BYTES;
-
-	for (unsigned i = 0; i < head->header_count; i++)
-		bytes += head->headers[i].name.size + head->headers[i].value.size + strlen(": \r\n");
-	return bytes;
-}
-
 static void print_headers(const struct http_head *head, struct text *text)
 {
 	for (unsigned i = 0; i < head->header_count; i++) {
@@ -157,7 +148,7 @@ static void pass_head(struct forward *forward, struct slice rest)
 {
 	struct request *request = forward->request;
 	const struct http_head *head = &forward->answer;
-	struct text headers = arena_text(&request->arena, header_bytes(head));
+	struct text headers = arena_text(&request->arena, HEAD_FRAME_BYTES + http_header_lines_bytes(head));
 	bool upgrades = head->status == 101 && !websocket_objection(&request->http->head);
 
 	print_headers(head, &headers);
@@ -356,7 +347,8 @@ static bool queue_head(struct forward *forward)
 {
 	struct request *request = forward->request;
 	const struct http_head *head = &request->http->head;
-	struct text text = arena_text(&request->arena, head->target.size + header_bytes(head));
+	struct text text =
+		arena_text(&request->arena, head->target.size + HEAD_FRAME_BYTES + http_header_lines_bytes(head));
 	char client[STORED_FIELDS_BYTES];
 	struct packer p = PACKER(client);
 

@@ -188,7 +188,7 @@ int files_each(int folder, int (*each)(void *context, const char *name), void *c
 	return rc;
 }
 
-static int remove_entry(void *folder, const char *name)
+int files_remove_entry(void *folder, const char *name)
 {
 	return files_remove_tree(*(int *)folder, name);
 }
@@ -202,6 +202,6 @@ int files_remove_tree(int parent, const char *name)
 	folder = errno == EISDIR ? files_open_folder(parent, name) : -errno;
 	if (folder < 0)
 		return folder;
-	rc = close_with(folder, files_each(folder, remove_entry, &folder));
+	rc = close_with(folder, files_each(folder, files_remove_entry, &folder));
 	return rc < 0 ? rc : checked(unlinkat(parent, name, AT_REMOVEDIR));
 }

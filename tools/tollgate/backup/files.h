@@ -26,6 +26,7 @@ int files_link(int from, int to, const char *path);
 /* Calls `each` for every name in the folder, until it returns nonzero. Returns that value. */
 int files_each(int folder, int (*each)(void *context, const char *name), void *context);
 
-int files_remove_tree(int parent, const char *name); /* a missing name is no error */
+int files_remove_tree(int parent, const char *name);    /* a missing name is no error */
+int files_remove_entry(void *parent, const char *name); /* the same for files_each(); `parent` points to an int */
 
 #endif

@@ -67,21 +67,16 @@ static int check_empty(struct restore *restore)
 		      : CLI_DONE;
 }
 
-static int remove_from(void *folder, const char *name)
-{
-	return files_remove_tree(*(int *)folder, name);
-}
-
 /* Removes what an earlier restore had moved up, and only then the record of those names. */
 static int empty_draft(struct restore *restore)
 {
 	int moved = files_open_folder(restore->draft, moved_name);
-	int rc = moved < 0 ? 0 : files_each(moved, remove_from, &restore->target);
+	int rc = moved < 0 ? 0 : files_each(moved, files_remove_entry, &restore->target);
 
 	close_descriptor(&moved);
 	if (rc == 0 && fsync(restore->target) < 0)
 		rc = -errno;
-	return rc < 0 ? rc : files_each(restore->draft, remove_from, &restore->draft);
+	return rc < 0 ? rc : files_each(restore->draft, files_remove_entry, &restore->draft);
 }
 
 /* The lock keeps a gateway from starting an empty store here until the draft exists and blocks it. */

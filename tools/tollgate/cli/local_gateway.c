@@ -13,12 +13,6 @@
 
 enum { TREE_BYTES_MAX = 256 << 20 };
 
-static const char *look_up(void *context, const char *name)
-{
-	(void)context;
-	return getenv(name);
-}
-
 static bool data_dir_in(const struct config_node *root, char data_dir[static PATH_MAX])
 {
 	const struct config_node *node = config_member(root, "data_dir");
@@ -33,7 +27,7 @@ static bool data_dir_in(const struct config_node *root, char data_dir[static PAT
 
 bool data_dir_of_file(const char *path, char data_dir[static PATH_MAX])
 {
-	struct config_source source = {.lookup = look_up, .unset_later = true};
+	struct config_source source = {.lookup = config_getenv, .unset_later = true};
 	struct config_memory memory;
 	struct config_report errors;
 	char *data = NULL;

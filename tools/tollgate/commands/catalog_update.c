@@ -29,17 +29,11 @@ struct update {
 	char yaml[YAML_BYTES_MAX], unused[UNUSED_BYTES_MAX], body[RELOAD_BODY_BYTES];
 };
 
-static const char *look_up(void *context, const char *name)
-{
-	(void)context;
-	return getenv(name);
-}
-
 static const struct http_proxy *proxy_of_environment(const char *url, struct config_memory *memory)
 {
 	const char *unusable;
 	const struct proxy_rules *rules =
-		proxy_rules_of_environment(&(struct config_source){.lookup = look_up}, memory, &unusable);
+		proxy_rules_of_environment(&(struct config_source){.lookup = config_getenv}, memory, &unusable);
 	struct url_parts parts;
 
 	if (unusable)

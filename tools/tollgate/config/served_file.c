@@ -8,12 +8,6 @@
 
 enum { SECRET_MEMORY_BYTES = 1 << 20, REFERENCE_BYTES_MAX = 128 };
 
-static const char *look_up(void *context, const char *name)
-{
-	(void)context;
-	return getenv(name);
-}
-
 /* Encrypts the value of "${NAME}", as the secret of a configuration that has nothing else. */
 static bool add_encrypted(struct slice reference, const char *data_dir, struct text *yaml)
 {
@@ -28,7 +22,8 @@ static bool add_encrypted(struct slice reference, const char *data_dir, struct t
 	text_add(&text, reference);
 	config_memory_init(&scratch, SECRET_MEMORY_BYTES);
 	config_report_init(&errors, &scratch);
-	root = config_parse(&(struct config_source){.yaml = text_slice(&text), .lookup = look_up}, &scratch, &errors);
+	root = config_parse(
+		&(struct config_source){.yaml = text_slice(&text), .lookup = config_getenv}, &scratch, &errors);
 	if (root && !errors.count) {
 		struct config_node *secret = root->first->value->first->value;
 

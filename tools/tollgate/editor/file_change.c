@@ -7,8 +7,6 @@
 #include "route/admin/recommendations/change.h"
 #include "route/routing/deployments/model_index.h"
 
-#include <stdlib.h>
-
 enum { ESCAPED_BYTES = 6, PATH_BYTES = 1024 };
 
 struct job {
@@ -19,15 +17,9 @@ struct job {
 	struct slice path; /* of the setting at hand, within the target */
 };
 
-static const char *look_up(void *context, const char *name)
-{
-	(void)context;
-	return getenv(name);
-}
-
 struct yaml_patch edit_patch(struct edit *edit)
 {
-	return (struct yaml_patch){edit->file.text, &edit->memory, look_up, " cannot be edited"};
+	return (struct yaml_patch){edit->file.text, &edit->memory, config_getenv, " cannot be edited"};
 }
 
 static bool has_member(const struct config_node *map, const char *name, const char *value, const char *fallback)

@@ -1,6 +1,7 @@
 /* The tree and the schema show which values are secret, and libyaml's tokens show where their bytes are. */
 #include "tools/tollgate/editor/secrets.h"
 
+#include "core/array.h"
 #include "route/settings/tables.h"
 #include "store/receipt_block.h"
 #include "tools/tollgate/config/encrypted.h"
@@ -165,13 +166,6 @@ static struct slice take_up_to(struct survey *survey, size_t index)
 	return slice_of(survey->yaml.data + from, survey->offset - from);
 }
 
-static int compare_places(const void *left, const void *right)
-{
-	uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-
-	return (a > b) - (a < b);
-}
-
 /* A block scalar ends with newlines. */
 static struct slice trim_end(struct slice text)
 {
@@ -187,7 +181,7 @@ static void take_scalar(struct survey *survey, const yaml_token_t *token, uint64
 
 	search_comments(survey, take_up_to(survey, token->start_mark.index));
 	bytes = trim_end(take_up_to(survey, token->end_mark.index));
-	if (!bsearch(&place, survey->places, survey->place_count, sizeof(place), compare_places)) {
+	if (!bsearch(&place, survey->places, survey->place_count, sizeof(place), array_compare_u64)) {
 		if (bytes.size && strchr("|>", bytes.data[0])) /* a block's header may have a comment */
 			search_comments(survey, slice_cut(&bytes, '\n'));
 		return;
@@ -239,7 +233,7 @@ static bool find_secrets(struct survey *survey, struct config_report *errors)
 	if (!survey->places)
 		return false;
 	note_map(survey, &settings_schema, root);
-	qsort(survey->places, survey->place_count, sizeof(*survey->places), compare_places);
+	qsort(survey->places, survey->place_count, sizeof(*survey->places), array_compare_u64);
 	survey->found = config_alloc(
 		memory, survey->place_count + survey->yaml.size / LABELLED_BYTES_LEAST + 1, sizeof(*survey->found));
 	return survey->found && scan(survey);
