@@ -182,6 +182,5 @@ void mcp_error_print(struct text *json, struct slice id, const struct mcp_error 
 /* Frames a message as a server-sent event. Its line breaks, which are white space, become spaces. */
 enum { MCP_EVENT_FRAME_BYTES = 32 };
 struct slice mcp_event_write(struct arena *arena, struct slice message); /* passes NULL data on */
-void mcp_event_print(struct text *event, struct slice message);
 
 #endif

@@ -191,7 +191,7 @@ static void replace_by_spaces(char *at, const char *end, char byte)
 		*at = ' ';
 }
 
-void mcp_event_print(struct text *event, struct slice message)
+static void mcp_event_print(struct text *event, struct slice message)
 {
 	text_literal(event, "event: message\ndata: ");
 	text_add(event, message);

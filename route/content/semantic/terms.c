@@ -254,7 +254,8 @@ static unsigned look_up(const struct terms *terms, const struct lexicon *lexicon
 	return words;
 }
 
-enum term_kind terms_kind_of_word(const struct lexicon *lexicon, uint64_t word)
+/* The strictest kind that any language gives a word, since texts mix languages and the guess can be wrong. */
+static enum term_kind terms_kind_of_word(const struct lexicon *lexicon, uint64_t word)
 {
 	enum term_kind kind = TERM_WORD;
 

@@ -31,7 +31,4 @@ bool terms_read(struct terms *terms, const struct lexicon *lexicon, struct slice
  */
 bool terms_split(struct terms *terms, const struct lexicon *lexicon, enum lexicon_list list, struct slice text);
 
-/* The strictest kind that any language gives a word, since texts mix languages and the guess can be wrong. */
-enum term_kind terms_kind_of_word(const struct lexicon *lexicon, uint64_t word);
-
 #endif

@@ -96,7 +96,8 @@ enum call_step verb_find_idle(struct object_call *call)
 
 /* ---- asking its provider ---- */
 
-enum call_step object_serve_object(struct object_call *call, struct slice object)
+/* `object` is padded. */
+static enum call_step object_serve_object(struct object_call *call, struct slice object)
 {
 	struct request *request = call->base.request;
 	struct text json = arena_text(&request->arena, object.size + call->origin.size + OBJECT_SLACK_BYTES);

@@ -81,7 +81,7 @@ bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, b
 	return given;
 }
 
-void mcp_shared_expire(struct mcp_registry *registry, struct mcp_shared *shared, enum mcp_list_kind kind)
+static void mcp_shared_expire(struct mcp_registry *registry, struct mcp_shared *shared, enum mcp_list_kind kind)
 {
 	shared->lists[kind].changes++;
 	registry->generation++;

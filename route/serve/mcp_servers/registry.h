@@ -69,7 +69,6 @@ struct mcp_shared *mcp_shared_borrow(struct mcp_registry *registry, const char *
 /* False: the caller is its last user and keeps it, since it has sessions to end. `at_once` forgets them. */
 bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, bool at_once);
 
-void mcp_shared_expire(struct mcp_registry *registry, struct mcp_shared *shared, enum mcp_list_kind kind);
 void mcp_shared_expire_all(struct mcp_registry *registry, struct mcp_shared *shared);
 
 /* Does nothing unless `method` says that a list has changed. Only the server's watch counts as an announcement. */

@@ -26,7 +26,7 @@ static struct timers *timers_of(const struct mcp_transfer *transfer)
 	return &transfer->worker->shard->timers;
 }
 
-void mcp_transfer_stop(struct mcp_transfer *transfer)
+static void mcp_transfer_stop(struct mcp_transfer *transfer)
 {
 	if (transfer->stopped)
 		*transfer->stopped = true;

@@ -62,7 +62,6 @@ void mcp_transfer_close(struct mcp_transfer *transfer);
 
 /* No callback comes from inside these. */
 void mcp_transfer_start(struct mcp_transfer *transfer, const struct mcp_outgoing *outgoing);
-void mcp_transfer_stop(struct mcp_transfer *transfer);
 void mcp_transfer_pause(struct mcp_transfer *transfer, bool paused);
 
 /* Whether any byte of the last request may have left. */

@@ -19,7 +19,8 @@ static bool allows(const struct mcp_view *view, unsigned index, struct slice own
 	return !view->key || project_allows(view->project, view->key, &view->project->servers[index], own_name);
 }
 
-bool mcp_view_has_resources(const struct mcp_view *view, unsigned index)
+/* Whether the key may use that server's resources. */
+static bool mcp_view_has_resources(const struct mcp_view *view, unsigned index)
 {
 	return allows(view, index, SLICE_NONE);
 }

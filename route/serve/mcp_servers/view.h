@@ -30,8 +30,6 @@ static inline struct mcp_server *mcp_view_server(const struct mcp_view *view, un
 	return mcp_server_get(view->own, view->snapshot, view->project, index);
 }
 
-bool mcp_view_has_resources(const struct mcp_view *view, unsigned index); /* the key may use that server's */
-
 /*
  * These start the fetches that are due for a caller who has waited since `since_ns`. They return until when it should
  * wait for them, which is in the past if it need not. The first is for a whole list, the second for one name.
