@@ -88,7 +88,8 @@ enum call_step object_look_up(struct object_call *call, object_step *then);
 enum call_step object_take_found(struct object_call *call, enum provider_object_kind kind); /* CALL_NEXT or CALL_FAIL */
 
 enum call_step object_serve_json(struct object_call *call, const struct text *json);
-enum call_step object_serve_status(struct object_call *call); /* the object of call->status */
+enum call_step object_serve_object(struct object_call *call, struct slice object); /* padded */
+enum call_step object_serve_status(struct object_call *call);                      /* the object of call->status */
 object_step verb_find, verb_find_idle, verb_retrieve, verb_cancel, verb_delete, verb_download, verb_downloaded;
 void download_drained(struct request *request);
 

@@ -144,7 +144,7 @@ static int add_row(struct records_work *work)
 
 static enum call_step after_adding(struct object_call *call)
 {
-	return call->work.result < 0 ? object_fail_store(call) : object_serve_status(call);
+	return call->work.result < 0 ? object_fail_store(call) : object_serve_object(call, call->status.object.object);
 }
 
 static enum call_step take_file(struct object_call *call)

@@ -26,15 +26,13 @@ static enum call_step refuse_unknown(struct object_call *call, enum provider_obj
 {
 	const struct request *request = call->base.request;
 	bool is_file = kind == OBJECT_OPENAI_FILE || kind == OBJECT_ANTHROPIC_FILE;
-	struct text message = arena_text(&call->base.request->arena, 192);
+	struct slice message = arena_format(&call->base.request->arena, SLICE("There is no such id."),
+		"This workspace has no %s with this id.%s", is_file ? "file" : "batch",
+		request->worker->services->cluster ? " In a cluster, only the node that handed an id out knows it."
+						   : "");
 
-	text_string(&message, is_file ? "This workspace has no file" : "This workspace has no batch");
-	text_literal(&message, " with this id.");
-	if (request->worker->services->cluster)
-		text_literal(&message, " In a cluster, only the node that handed an id out knows it.");
 	return call_fail(&call->base, api_error_of(404, is_file ? SLICE("file_not_found") : SLICE("batch_not_found"),
-					      text_or(&message, SLICE("There is no such id.")),
-					      kind == call->kind ? SLICE_NONE : SLICE("input_file_id")));
+					      message, kind == call->kind ? SLICE_NONE : SLICE("input_file_id")));
 }
 
 enum call_step object_look_up(struct object_call *call, object_step *then)
@@ -96,8 +94,7 @@ enum call_step verb_find_idle(struct object_call *call)
 
 /* ---- asking its provider ---- */
 
-/* `object` is padded. */
-static enum call_step object_serve_object(struct object_call *call, struct slice object)
+enum call_step object_serve_object(struct object_call *call, struct slice object)
 {
 	struct request *request = call->base.request;
 	struct text json = arena_text(&request->arena, object.size + call->origin.size + OBJECT_SLACK_BYTES);
