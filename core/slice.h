@@ -5,6 +5,7 @@
 #ifndef CORE_SLICE_H
 #define CORE_SLICE_H
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -137,6 +138,15 @@ static inline bool slice_is_among(struct slice s, const char *const *names)
 	while (names && *names && !slice_equal(s, slice_of_string(*names)))
 		names++;
 	return names && *names;
+}
+
+/* Whether `s` has only letters, digits and the characters of `besides`. */
+static inline bool slice_is_alnum_or(struct slice s, const char *besides)
+{
+	for (size_t i = 0; i < s.size; i++)
+		if (!isalnum((unsigned char)s.data[i]) && (!s.data[i] || !strchr(besides, s.data[i])))
+			return false;
+	return true;
 }
 
 #endif

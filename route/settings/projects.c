@@ -5,20 +5,11 @@
 #include "route/settings/identity.h"
 #include "route/settings/text.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
 enum { URL_BYTES_MAX = 2048, PATH_BYTES_MAX = 1024, PREFIX_BYTES_MAX = 65 /* a name and "_" */ };
 
 /* ---- single fields ---- */
-
-static bool made_of(struct slice text, const char *besides)
-{
-	for (size_t i = 0; i < text.size; i++)
-		if (!isalnum((unsigned char)text.data[i]) && (!text.data[i] || !strchr(besides, text.data[i])))
-			return false;
-	return true;
-}
 
 bool check_upstream_url(struct slice text)
 {
@@ -32,7 +23,7 @@ bool check_server_url(struct slice text)
 
 bool check_tool_prefix(struct slice text)
 {
-	return text.size <= PREFIX_BYTES_MAX && made_of(text, "._-");
+	return text.size <= PREFIX_BYTES_MAX && slice_is_alnum_or(text, "._-");
 }
 
 static bool is_segment(struct slice segment, bool last)
@@ -41,7 +32,7 @@ static bool is_segment(struct slice segment, bool last)
 		return last;
 	if (slice_equal(segment, SLICE(".")) || slice_equal(segment, SLICE("..")))
 		return false;
-	return slice_equal(segment, SLICE("*")) || made_of(segment, "-._~!$&'()+,=:@");
+	return slice_equal(segment, SLICE("*")) || slice_is_alnum_or(segment, "-._~!$&'()+,=:@");
 }
 
 bool check_route_path(struct slice text)

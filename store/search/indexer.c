@@ -191,8 +191,7 @@ static int check_segments(struct kv *kv, struct kv_walk *walk, struct segment_bu
 		segment_builder_clear(builder);
 		rc = fill_from(builder, kv, &block, segment.last_block, INT_MAX);
 		/* A gap at the segment's end may since have merged into the next gap, along with its later time. */
-		if (builder->segment.committed_ns < segment.committed_ns)
-			builder->segment.committed_ns = segment.committed_ns;
+		builder->segment.committed_ns = MAX(builder->segment.committed_ns, segment.committed_ns);
 		if (rc >= 0)
 			rc = segment_encode(builder, compare_row, &different);
 		if (rc < 0 || different.count)

@@ -6,7 +6,6 @@
 #include "route/admin/what_if/outcome.h"
 #include "route/admin/what_if/rows.h"
 
-#include <ctype.h>
 #include <sys/param.h>
 
 static bool is_chat(const struct receipt *receipt)
@@ -19,10 +18,7 @@ static bool is_chat(const struct receipt *receipt)
 /* A client may choose the name, and a rule would carry it into the configuration. */
 static bool is_plain_name(struct slice name)
 {
-	for (size_t i = 0; i < name.size; i++)
-		if (!isalnum((unsigned char)name.data[i]) && !memchr("._-/:@+ ", name.data[i], 8))
-			return false;
-	return name.size < MODEL_NAME_BYTES;
+	return slice_is_alnum_or(name, "._-/:@+ ") && name.size < MODEL_NAME_BYTES;
 }
 
 /* Returns whether the name is listed now. */

@@ -134,8 +134,7 @@ void attempt_count_partial_usage(struct attempt *attempt)
 		usage->audio = reported.audio;
 		usage->image = reported.image;
 	}
-	if (usage->completion_tokens < reported.completion_tokens)
-		usage->completion_tokens = reported.completion_tokens;
+	usage->completion_tokens = MAX(usage->completion_tokens, reported.completion_tokens);
 	if (attempt->cut) /* the provider continued after the cost that it last reported */
 		usage->cost = USAGE_COST_UNTOLD;
 	usage->present = true; /* final: it is not estimated again */

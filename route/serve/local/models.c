@@ -48,14 +48,12 @@ static struct slice parameter(const struct request *request, struct slice wanted
 static bool read_limit(struct slice text, unsigned *limit)
 {
 	enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 1000, DIGITS_MAX = 4 };
+	uint64_t number = LIMIT_DEFAULT;
 
-	*limit = text.size ? 0 : LIMIT_DEFAULT;
-	for (size_t i = 0; i < text.size; i++) {
-		if (i == DIGITS_MAX || text.data[i] < '0' || text.data[i] > '9')
-			return false;
-		*limit = *limit * 10 + (unsigned)(text.data[i] - '0');
-	}
-	return *limit > 0 && *limit <= LIMIT_MAX;
+	if (text.size && !slice_decimal(text, DIGITS_MAX, &number))
+		return false;
+	*limit = (unsigned)number;
+	return number > 0 && number <= LIMIT_MAX;
 }
 
 /* Returns false if the cursor names a model that the list does not show. */

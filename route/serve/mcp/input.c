@@ -83,8 +83,7 @@ void mcp_end_input(struct mcp_call *call)
 {
 	struct mcp_input *input = call->input;
 
-	if (timer_armed(&input->deadline))
-		timer_disarm(request_timers(call->request), &input->deadline);
+	timer_disarm(request_timers(call->request), &input->deadline);
 	if (input->retry)
 		mcp_delivery_reply(input->retry, call->base.outcome == OUTCOME_ABANDONED ? SLICE_NONE : call->reply);
 }

@@ -78,8 +78,7 @@ static enum call_step repeat_request(struct mcp_call *call)
 	struct text members =
 		arena_text(&call->request->arena, 64 + input->members.size + input->responses.size + input->state.size);
 
-	if (timer_armed(&input->deadline))
-		timer_disarm(request_timers(call->request), &input->deadline);
+	timer_disarm(request_timers(call->request), &input->deadline);
 	text_add(&members, input->members);
 	if (input->responses.size) {
 		members_add(&members, SLICE("\"inputResponses\":{"));

@@ -96,8 +96,7 @@ void mcp_start_keepalive(struct mcp_call *call)
 
 void mcp_stop_keepalive(struct mcp_call *call)
 {
-	if (timer_armed(&call->client.keepalive))
-		timer_disarm(request_timers(call->request), &call->client.keepalive);
+	timer_disarm(request_timers(call->request), &call->client.keepalive);
 }
 
 /* ---- the response ---- */

@@ -3,7 +3,6 @@
 
 #include "proto/llm/responses/responses.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 static bool refuse(struct turn *turn, const char *code, const char *message, const char *param)
@@ -31,10 +30,7 @@ static bool parse(struct turn *turn, struct json_parser *json, struct slice docu
 
 static bool is_lane_name(struct slice name)
 {
-	for (size_t i = 0; i < name.size; i++)
-		if (!isalnum((unsigned char)name.data[i]) && !memchr("_.-", name.data[i], 3))
-			return false;
-	return name.size && name.size <= LANE_NAME_BYTES_MAX;
+	return slice_is_alnum_or(name, "_.-") && name.size && name.size <= LANE_NAME_BYTES_MAX;
 }
 
 static bool read_lane(struct turn *turn, const struct json_parser *json)

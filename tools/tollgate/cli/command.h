@@ -70,4 +70,9 @@ int command_error(const struct arguments *arguments, const char *format, ...) __
 
 bool words_contain(const char *words, const char *word);
 
+static inline bool verb_is(const struct arguments *arguments, const char *verb)
+{
+	return strcmp(arguments->verb, verb) == 0;
+}
+
 #endif

@@ -181,15 +181,15 @@ static int show_catalog(const struct arguments *arguments)
 
 static int run(const struct arguments *arguments)
 {
-	if (strcmp(arguments->verb, "update") == 0)
+	if (verb_is(arguments, "update"))
 		return catalog_update(arguments);
-	if (strcmp(arguments->verb, "reset") == 0)
+	if (verb_is(arguments, "reset"))
 		return catalog_reset(arguments);
 	for (unsigned i = 0; i < arguments->count; i++)
 		if (!arguments->given[i].option->verbs) /* the other verbs call no gateway */
 			return usage_error(
 				arguments, "%s does not take --%s", arguments->verb, arguments->given[i].option->name);
-	return strcmp(arguments->verb, "convert") == 0 ? catalog_convert(arguments) : show_catalog(arguments);
+	return verb_is(arguments, "convert") ? catalog_convert(arguments) : show_catalog(arguments);
 }
 
 static const struct command_verb verbs[] = {

@@ -248,13 +248,13 @@ static bool change(struct client *client, const struct arguments *arguments)
 {
 	bool good;
 
-	if (strcmp(arguments->verb, "rehome") == 0)
+	if (verb_is(arguments, "rehome"))
 		good = rehome(client, arguments);
-	else if (strcmp(arguments->verb, "add-voter") == 0)
+	else if (verb_is(arguments, "add-voter"))
 		good = change_voter(client, arguments, "add");
-	else if (strcmp(arguments->verb, "remove-voter") == 0)
+	else if (verb_is(arguments, "remove-voter"))
 		good = change_voter(client, arguments, "remove");
-	else if (strcmp(arguments->verb, "leave") == 0)
+	else if (verb_is(arguments, "leave"))
 		good = stop_node(client, arguments->operand, "/admin/cluster/leave");
 	else
 		good = stop_node(client, arguments->operand, "/admin/drain");
@@ -268,11 +268,11 @@ static int manage_cluster(const struct arguments *arguments)
 	struct client client;
 	bool good;
 
-	if (strcmp(arguments->verb, "rehome") == 0 && !arguments->operand && !argument(arguments, "lost"))
+	if (verb_is(arguments, "rehome") && !arguments->operand && !argument(arguments, "lost"))
 		return usage_error(arguments, "rehome needs WORKSPACE or --lost");
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;
-	good = strcmp(arguments->verb, "status") == 0 ? status(&client) : change(&client, arguments);
+	good = verb_is(arguments, "status") ? status(&client) : change(&client, arguments);
 	client_close(&client);
 	return good ? CLI_DONE : CLI_FAILED;
 }

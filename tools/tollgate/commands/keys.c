@@ -175,29 +175,24 @@ static int create(struct client *client, const struct arguments *arguments)
 	return status;
 }
 
-static bool is(const struct arguments *arguments, const char *verb)
-{
-	return strcmp(arguments->verb, verb) == 0;
-}
-
 static int run_verb(struct client *client, const struct arguments *arguments)
 {
 	char path[CLIENT_PATH_BYTES], id[KEY_NAMES_ID_BYTES];
 
-	if (is(arguments, "list"))
+	if (verb_is(arguments, "list"))
 		return list(client, arguments);
-	if (is(arguments, "create"))
+	if (verb_is(arguments, "create"))
 		return create(client, arguments);
 	if (!key_id_of(client, arguments->operand, id))
 		return CLI_FAILED;
 	if (!client_is_id(id))
 		return usage_error(arguments, "no key is called \"%s\" (see `tollgate keys list`)", id);
-	snprintf(path, sizeof(path), "/admin/keys/%s%s", id, is(arguments, "rotate") ? "/rotate" : "");
-	if (is(arguments, "show"))
+	snprintf(path, sizeof(path), "/admin/keys/%s%s", id, verb_is(arguments, "rotate") ? "/rotate" : "");
+	if (verb_is(arguments, "show"))
 		return ask(client, arguments, "GET", path);
-	if (is(arguments, "revoke"))
+	if (verb_is(arguments, "revoke"))
 		return ask(client, arguments, "DELETE", path);
-	return ask(client, arguments, is(arguments, "update") ? "PATCH" : "POST", path);
+	return ask(client, arguments, verb_is(arguments, "update") ? "PATCH" : "POST", path);
 }
 
 static int manage_keys(const struct arguments *arguments)
@@ -205,9 +200,9 @@ static int manage_keys(const struct arguments *arguments)
 	struct client client;
 	int status;
 
-	if (is(arguments, "create") && !argument(arguments, "name"))
+	if (verb_is(arguments, "create") && !argument(arguments, "name"))
 		return usage_error(arguments, "create needs --name");
-	if (is(arguments, "update") && !tenant_options_given(arguments))
+	if (verb_is(arguments, "update") && !tenant_options_given(arguments))
 		return usage_error(arguments, "update needs something to change (see `tollgate help keys`)");
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;

@@ -37,23 +37,18 @@ static const struct column columns[] = {
 	{0},
 };
 
-static bool is(const struct arguments *arguments, const char *verb)
-{
-	return strcmp(arguments->verb, verb) == 0;
-}
-
 static bool run_verb(struct client *client, const struct arguments *arguments)
 {
 	const struct client_filter filters[] = {{"workspace", argument(arguments, "workspace")}, {0}};
-	const char *method = is(arguments, "show") ? "GET" : is(arguments, "update") ? "PATCH" : "DELETE";
+	const char *method = verb_is(arguments, "show") ? "GET" : verb_is(arguments, "update") ? "PATCH" : "DELETE";
 	char path[CLIENT_PATH_BYTES];
 
-	if (is(arguments, "list"))
+	if (verb_is(arguments, "list"))
 		return listing_print(client,
 			&(struct listing){.path = "/admin/teams?limit=1000", .filters = filters, .columns = columns});
 	snprintf(path, sizeof(path), "/admin/teams/%s", arguments->operand);
-	if (is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)
-				    : !tenant_ask(client, arguments, method, path, NULL))
+	if (verb_is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)
+					 : !tenant_ask(client, arguments, method, path, NULL))
 		return false;
 	client_show(client, 0);
 	return true;
@@ -67,7 +62,7 @@ static int manage_teams(const struct arguments *arguments)
 	if (arguments->operand && !check_name(slice_of_string(arguments->operand)))
 		return usage_error(
 			arguments, "a team cannot be called \"%s\" (expected " EXPECTED_NAME ")", arguments->operand);
-	if (is(arguments, "update") && !tenant_options_given(arguments))
+	if (verb_is(arguments, "update") && !tenant_options_given(arguments))
 		return usage_error(arguments, "update needs something to change (see `tollgate help teams`)");
 	if (!client_open(&client, arguments))
 		return CLI_USAGE;

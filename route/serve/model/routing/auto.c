@@ -126,8 +126,7 @@ static uint8_t preference_of(const struct model_settings *model, const uint8_t *
 	if (!provider_ranks)
 		return PLAN_PROVIDER_UNRANKED;
 	for (unsigned i = 0; i < model->deployment_count; i++)
-		if (provider_ranks[model->deployments[i].provider] < best)
-			best = provider_ranks[model->deployments[i].provider];
+		best = MIN(best, provider_ranks[model->deployments[i].provider]);
 	return best;
 }
 
