@@ -71,6 +71,11 @@ void json_put_string(struct text *json, const char *name, const char *value)
 	json_put_text_or_null(json, name, slice_of_string(value));
 }
 
+void json_put_nonempty(struct text *json, const char *name, const char *value)
+{
+	json_put_text_or_null(json, name, slice_of_nonempty(value));
+}
+
 void json_put_strings(struct text *json, const char *name, char *const *values, size_t count)
 {
 	json_put_array(json, name);

@@ -29,6 +29,7 @@ void json_put_strings(struct text *json, const char *name, char *const *values, 
 /* These write null for a NULL string, and for a slice whose data is NULL. */
 void json_put_string(struct text *json, const char *name, const char *value);
 void json_put_text_or_null(struct text *json, const char *name, struct slice value);
+void json_put_nonempty(struct text *json, const char *name, const char *value); /* null for "" too */
 
 /* Writes the name, and null unless `known`. Returns `known`: the caller then writes the value. */
 bool json_put_known(struct text *json, const char *name, bool known);

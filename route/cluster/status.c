@@ -17,12 +17,6 @@ static const char *alarm_name(unsigned index)
 
 /* ---- GET /admin/cluster ---- */
 
-/* An empty value is written as null. */
-static void print_string(struct text *json, const char *name, const char *value)
-{
-	json_put_string(json, name, value[0] ? value : NULL);
-}
-
 static void print_hex(struct text *json, const char *name, uint64_t value, size_t bytes)
 {
 	uint64_t big_endian = htobe64(value);
@@ -39,15 +33,15 @@ static void print_member(struct text *json, const struct cluster *cluster, const
 
 	format_address(&address, address_text);
 	json_put_object(json, NULL);
-	print_string(json, "node", member->is.name);
+	json_put_nonempty(json, "node", member->is.name);
 	print_hex(json, "id", member->is.id, 8);
-	print_string(json, "region", member->is.region);
-	print_string(json, "address", address_text);
-	print_string(json, "state", gossip_state_names[member->state]);
+	json_put_nonempty(json, "region", member->is.region);
+	json_put_nonempty(json, "address", address_text);
+	json_put_nonempty(json, "state", gossip_state_names[member->state]);
 	json_put_bool(json, "draining", member->draining);
 	json_put_bool(json, "stopped", cluster_has_stopped(cluster, member->is.id));
 	json_put_bool(json, "bridge", member->bridge);
-	print_string(json, "version", member->is.version);
+	json_put_nonempty(json, "version", member->is.version);
 	json_put_u64(json, "lag", cluster_lag(cluster->gossip, member->is.id));
 	if (json_put_known(json, "rtt_ms", member->rtt_ns))
 		text_milli(json, member->rtt_ns / NS_PER_US);
@@ -62,7 +56,7 @@ static void print_head(struct text *json, struct gossip_head head)
 {
 	json_put_object(json, NULL);
 	print_hex(json, "origin", head.origin, 8);
-	print_string(json, "log", "durable");
+	json_put_string(json, "log", "durable");
 	json_put_u64(json, "have", head.have);
 	json_put_u64(json, "known", head.known);
 	print_hex(json, "hash", head.hash, 8);
@@ -76,9 +70,9 @@ static void print_status(struct text *json, const struct cluster *cluster)
 
 	text_char(json, '{');
 	json_put_bool(json, "enabled", true);
-	print_string(json, "node", self->name);
+	json_put_nonempty(json, "node", self->name);
 	print_hex(json, "id", self->id, 8);
-	print_string(json, "region", self->region);
+	json_put_nonempty(json, "region", self->region);
 	if (cluster_restored_from(cluster))
 		print_hex(json, "restored_from", cluster_restored_from(cluster), 8);
 	json_put_array(json, "members");
@@ -90,7 +84,7 @@ static void print_status(struct text *json, const struct cluster *cluster)
 	text_literal(json, "],\"alarms\":[");
 	for (unsigned i = 0; i < CLUSTER_ALARMS; i++)
 		if (i < GOSSIP_ALARMS ? gossip_counters(gossip)->alarms[i] : metric_get(&cluster->metrics.alarms[i]))
-			print_string(json, NULL, alarm_name(i));
+			json_put_nonempty(json, NULL, alarm_name(i));
 	text_char(json, ']');
 	cluster_problems_print(cluster, json);
 	cluster_voters_print(cluster, json);

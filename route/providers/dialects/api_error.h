@@ -70,4 +70,11 @@ bool api_error_has_member(struct slice name);
 /* The member alone, `"error":{...}`, for another envelope. */
 void api_error_print_member(const struct api_error *error, struct slice request_id, struct text *json);
 
+/* For a function that returns false with its error: sets that to api_error_no_memory(), and returns false. */
+static inline bool api_error_refuse_memory(struct api_error *error)
+{
+	*error = api_error_no_memory();
+	return false;
+}
+
 #endif

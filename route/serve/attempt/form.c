@@ -14,12 +14,6 @@ bool form_refuse(struct api_error *refusal, struct slice code, struct slice mess
 	return false;
 }
 
-bool form_refuse_memory(struct api_error *refusal)
-{
-	*refusal = api_error_no_memory();
-	return false;
-}
-
 bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader)
 {
 	struct slice message = arena_format(arena, SLICE("The form is malformed."),
@@ -135,7 +129,7 @@ static bool write_value(const struct form *form, struct request *request, const 
 	int err = ours ? json_parse_copy(parser, &request->arena, part->content) : 0;
 
 	if (err == -ENOMEM)
-		return form_refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	if (err)
 		return form_refuse(refusal, SLICE("invalid_json"), SLICE("This field has to be JSON."), part->name);
 	if (ours || is_stream_flag(part) || is_image_count(form, part))
@@ -165,7 +159,7 @@ bool form_write_document(struct form *form, struct request *request, struct api_
 		return form_refuse_too_large(refusal);
 	json = text_over(arena_zalloc(&request->arena, capacity), capacity);
 	if (!json.data)
-		return form_refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	text_char(&json, '{');
 	for (unsigned i = 0; i < form->count; i++) {
 		if (form_part_is_file(form, &form->parts[i]))
@@ -205,7 +199,7 @@ struct form *form_read(struct request *request, struct slice body, bool has_imag
 	struct form *form = arena_zalloc(&request->arena, sizeof(*form));
 
 	if (!form) {
-		form_refuse_memory(refusal);
+		api_error_refuse_memory(refusal);
 		return NULL;
 	}
 	form->has_images = has_images;

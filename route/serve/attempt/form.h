@@ -42,6 +42,5 @@ bool form_refuse(struct api_error *refusal, struct slice code, struct slice mess
 bool form_refuse_malformed(struct api_error *refusal, struct arena *arena, const struct multipart *reader);
 bool form_refuse_second_recording(struct api_error *refusal);
 bool form_refuse_too_large(struct api_error *refusal);
-bool form_refuse_memory(struct api_error *refusal);
 
 #endif

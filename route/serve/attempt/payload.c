@@ -50,18 +50,12 @@ static bool parse(struct payload *payload, struct api_error *refusal)
 	return err == 0;
 }
 
-static bool refuse_memory(struct api_error *refusal)
-{
-	*refusal = api_error_no_memory();
-	return false;
-}
-
 static bool drop_repeats(struct payload *payload, struct api_error *refusal)
 {
 	char *copy = arena_alloc(&payload->request->arena, payload->body.size + BUFFER_PADDING_BYTES);
 
 	if (!copy)
-		return refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	payload->body = slice_of(copy, json_copy_without_repeats(payload->json, copy));
 	memset(copy + payload->body.size, 0, BUFFER_PADDING_BYTES);
 	return parse(payload, refusal);
@@ -77,7 +71,7 @@ bool payload_parse(struct payload *payload, struct api_error *refusal)
 	if (repeats == 0)
 		return true;
 	if (repeats < 0)
-		return refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	if (!payload_check_repeats(payload, refusal))
 		return false;
 	return payload->form ? true : drop_repeats(payload, refusal); /* a form writes a list by repeating its name */
@@ -127,7 +121,7 @@ static bool name_model(struct payload *payload, struct slice model, struct api_e
 	struct slice named = body_with_model(payload, model);
 
 	if (!named.data)
-		return refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	payload->body = named;
 	return parse(payload, refusal);
 }

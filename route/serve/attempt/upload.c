@@ -106,7 +106,7 @@ static bool open_tail(struct upload *upload, struct api_error *refusal)
 		return form_refuse_too_large(refusal);
 	upload->tail = arena_text(&upload->request->arena, (size_t)upload->body.left);
 	if (upload->tail.full)
-		return form_refuse_memory(refusal);
+		return api_error_refuse_memory(refusal);
 	text_add(&upload->tail, slice_of(upload->content.delimiter, upload->content.size));
 	return true;
 }

@@ -19,16 +19,10 @@ static bool refuse_malformed(struct intake *intake)
 		SLICE("file"));
 }
 
-static bool refuse_memory(struct intake *intake)
-{
-	intake->call->base.error = api_error_no_memory();
-	return false;
-}
-
 static bool append(struct intake *intake, struct text *text, struct slice bytes)
 {
 	if (!arena_text_reserve(&intake->call->base.request->arena, text, bytes.size + 1))
-		return refuse_memory(intake);
+		return api_error_refuse_memory(&intake->call->base.error);
 	text_add(text, bytes);
 	return true;
 }
@@ -99,7 +93,7 @@ bool form_add(struct intake *intake, struct slice piece)
 
 		if (result == MULTIPART_CONTENT_PIECE &&
 			!splitter_add(&intake->content, &intake->call->base.request->arena, content))
-			return refuse_memory(intake);
+			return api_error_refuse_memory(&intake->call->base.error);
 		if (result != MULTIPART_CONTENT_END)
 			continue;
 		form->part = FORM_TAIL;

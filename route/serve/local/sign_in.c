@@ -21,11 +21,6 @@ void sign_in_print_origins(const struct caller_settings *callers, struct text *t
 	}
 }
 
-static void put_url(struct text *json, const char *name, const char *url)
-{
-	json_put_string(json, name, url[0] ? url : NULL);
-}
-
 static void print_issuer(const struct issuer_settings *issuer, struct text *json)
 {
 	struct discovery discovery;
@@ -36,9 +31,9 @@ static void print_issuer(const struct issuer_settings *issuer, struct text *json
 	json_put_string(json, "client_id", issuer->client_id);
 	json_put_strings(json, "audience", issuer->audiences.list, issuer->audiences.count);
 	json_put_strings(json, "scopes", issuer->scopes.list, issuer->scopes.count);
-	put_url(json, "authorization_endpoint", discovery.authorization);
-	put_url(json, "token_endpoint", discovery.token);
-	put_url(json, "end_session_endpoint", discovery.end_session);
+	json_put_nonempty(json, "authorization_endpoint", discovery.authorization);
+	json_put_nonempty(json, "token_endpoint", discovery.token);
+	json_put_nonempty(json, "end_session_endpoint", discovery.end_session);
 	json_put_object(json, "parameters");
 	for (unsigned i = 0; i < issuer->parameter_count; i++)
 		text_json(json_put_key(json, slice_of_string(issuer->parameters[i].name)),

@@ -16,18 +16,12 @@ static bool refuse(struct call *call, unsigned status, const char *code, const c
 	return false;
 }
 
-static bool refuse_memory(struct call *call)
-{
-	call->error = api_error_no_memory();
-	return false;
-}
-
 static bool replace_string(struct call *call, struct json_edits *edits, json_ref value, struct slice with)
 {
 	struct slice quoted = arena_quote(&call->request->arena, with);
 
 	json_replace(edits, call_parser(call), value, quoted);
-	return quoted.data || refuse_memory(call);
+	return quoted.data || api_error_refuse_memory(&call->error);
 }
 
 /* ---- models ---- */
@@ -135,7 +129,7 @@ static bool edit_event_id(struct call *call, struct json_edits *edits)
 	text_literal(&member, "\"event_id\":");
 	text_json(&member, request_id(call->request));
 	json_insert(edits, json, 0, text_slice(&member));
-	return !member.full || refuse_memory(call);
+	return !member.full || api_error_refuse_memory(&call->error);
 }
 
 enum call_step part_edit_event(struct call *call)
