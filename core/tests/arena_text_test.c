@@ -92,6 +92,16 @@ static void test_null_data_means_no_memory(void **state)
 	assert_null(arena_quote(&arena, slice_of(large, sizeof(large))).data);
 }
 
+static void test_format_is_whole_or_falls_back(void **state)
+{
+	const struct slice plain = SLICE("plain");
+
+	(void)state;
+	assert_true(slice_equal(arena_format(&arena, plain, "%s at %d.", "byte", -7), SLICE("byte at -7.")));
+	assert_int_equal(arena_format(&arena, plain, "%9000d", 1).size, 9000);
+	assert_ptr_equal(arena_format(&arena, plain, "%*d", 2 * ARENA_BYTES, 1).data, plain.data);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -99,6 +109,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_reserve_moves_only_when_it_must, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_join_pads_used_memory_with_zeros, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_quote_has_room_for_the_longest_escapes, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(test_format_is_whole_or_falls_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(test_null_data_means_no_memory, set_up, tear_down),
 	};
 
