@@ -2,8 +2,8 @@
 #ifndef BENCH_MICRO_PLANNER_H
 #define BENCH_MICRO_PLANNER_H
 
+#include "route/serve/model/routing/routing.h"
 #include "route/serve/model/shard.h"
-#include "route/serve/model/state/call.h"
 
 struct planner {
 	struct services services;

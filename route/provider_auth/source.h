@@ -40,6 +40,7 @@ static inline const char *token_exchange_variable(struct token_exchange *exchang
 {
 	return token_exchange_setting(exchange, NULL, name);
 }
+
 const char *token_exchange_in_home(struct token_exchange *exchange, const char *path); /* NULL: HOME is unset */
 
 /*
