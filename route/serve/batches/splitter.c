@@ -54,8 +54,9 @@ static bool scan_frame(struct splitter *s, char c)
 {
 	bool after_item = s->after_item;
 
-	if (c == ' ' || c == '\t' || c == '\n' || c == '\r')
+	if (!s->in_string && (c == ' ' || c == '\t' || c == '\n' || c == '\r'))
 		return true;
+	s->in_string ^= c == '"';
 	if (*s->expected)
 		return c == *s->expected++;
 	if (s->closed)

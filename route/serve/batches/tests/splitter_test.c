@@ -70,7 +70,8 @@ static void test_what_is_no_list_of_requests(void **state)
 {
 	static const char *const inputs[] = {"", "[]", "{\"request\":[{}]}", "{\"requests\":[]}", "{\"requests\":[1]}",
 		"{\"requests\":[{},]}", "{\"requests\":[{}{}]}", "{\"requests\":[{}]", "{\"requests\":[{}]}{",
-		"{\"requests\":[{}],\"requests\":[{}]}", "{\"requests\":[{\"a\":\"}]}", NULL};
+		"{\"requests\":[{}],\"requests\":[{}]}", "{\"requests\":[{\"a\":\"}]}", "{\"req uests\":[{}]}",
+		"{\" requests\":[{}]}", "{\"requests \":[{}]}", NULL};
 
 	(void)state;
 	for (const char *const *input = inputs; *input; input++)
