@@ -78,7 +78,17 @@ static bool add_head(struct intake *intake, struct slice *piece)
 	form->head.size = content_at;
 	form->part = FORM_CONTENT;
 	multipart_content_init(&form->content, form->boundary);
+	form->unmatched = slice_after(slice_of(form->content.delimiter, form->content.size), strlen("\r\n"));
 	return true;
+}
+
+/* Where the boundary stands right behind the head, some readers see an empty file and then another part. */
+static bool begins_with_boundary(struct upload_form *form, struct slice piece)
+{
+	piece.size = MIN(piece.size, form->unmatched.size);
+	form->unmatched =
+		slice_starts_with(form->unmatched, piece) ? slice_after(form->unmatched, piece.size) : SLICE_NONE;
+	return form->unmatched.data && !form->unmatched.size;
 }
 
 bool form_add(struct intake *intake, struct slice piece)
@@ -88,6 +98,8 @@ bool form_add(struct intake *intake, struct slice piece)
 
 	if (form->part == FORM_HEAD && piece.size && !add_head(intake, &piece))
 		return false;
+	if (begins_with_boundary(form, piece))
+		return refuse_malformed(intake);
 	while (piece.size && form->part == FORM_CONTENT) {
 		enum multipart_content_result result = multipart_content_next(&form->content, &piece, &content);
 
