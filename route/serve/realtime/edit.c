@@ -57,10 +57,15 @@ static bool edit_transcriber(struct call *call, json_ref object, struct json_edi
 	struct part *part = part_call_of(call)->part;
 	const struct json_parser *json = call_parser(call);
 	json_ref transcription = realtime_transcription(json, object);
+	json_ref of_preview = json_member(json, object, SLICE("input_audio_transcription"));
 	struct slice name = chat_member_text(json, transcription, SLICE("model")), upstream;
 
 	if (transcription == JSON_NONE)
 		return true;
+	if (transcription != of_preview && json_is(json, of_preview, JSON_OBJECT)) /* the provider might read either */
+		return refuse(call, 400, "invalid_value",
+			"Send 'audio.input.transcription' or 'input_audio_transcription', not both.",
+			"input_audio_transcription");
 	if (!name.data)
 		return refuse(call, 400, "missing_required_parameter",
 			"Name the model of the transcription, which sets its price.", "transcription.model");
