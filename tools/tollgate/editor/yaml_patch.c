@@ -18,6 +18,7 @@ enum { STEPS_MAX = YAML_STEPS_MAX, INDENT_BYTES = 2, ESCAPED_BYTES = 6, FRAME_BY
 #define ANCHORED " has a YAML anchor, so a change could reach other settings too"
 #define UNEXPECTED " is not written in the file as expected"
 #define TOO_ODD " is written in a way that the gateway cannot edit"
+#define TOUCHES_TEXT " cannot be edited without changing the block of text before it"
 
 struct span {
 	size_t start, end;
@@ -436,9 +437,24 @@ static bool confirm(struct yaml_patch *patch, const struct yaml_setting *setting
 	return find_value(patch, setting, &trail) || fail(patch, TOO_ODD);
 }
 
+/*
+ * Whether the last scalar before the entry `end` of `old` is the same in `new`. A block scalar gains or loses a line
+ * break where the file ends without one, and takes in an indented comment that comes to lie behind it.
+ */
+static bool ends_alike(const struct config_node *old, const struct config_node *new, const struct config_entry *end)
+{
+	const struct config_entry *before = old->first, *after = new->first;
+
+	if (before == end)
+		return old->kind != CONFIG_SCALAR || slice_equal(old->text, new->text);
+	for (; after && before->next != end; after = after->next)
+		before = before->next;
+	return after && ends_alike(before->value, after->value, NULL);
+}
+
 bool yaml_put(struct yaml_patch *patch, const struct yaml_setting *setting, struct text *undo)
 {
-	struct trail trail;
+	struct trail trail, after;
 
 	if (find_value(patch, setting, &trail))
 		return true;
@@ -447,7 +463,11 @@ bool yaml_put(struct yaml_patch *patch, const struct yaml_setting *setting, stru
 	text_char(undo, (char)('0' + trail.count));
 	if (config_is_null(trail.nodes[trail.count]) || (!trail.rest.size && !setting->append))
 		return replace_value(patch, &trail, setting, undo) && confirm(patch, setting);
-	return add_entry(patch, &trail, setting) && confirm(patch, setting);
+	if (!add_entry(patch, &trail, setting))
+		return false;
+	if (!find_value(patch, setting, &after))
+		return fail(patch, TOO_ODD);
+	return ends_alike(trail.nodes[trail.count], after.nodes[trail.count], NULL) || fail(patch, TOUCHES_TEXT);
 }
 
 bool yaml_put_before(struct yaml_patch *patch, const struct yaml_setting *setting, struct slice step, struct text *undo)
@@ -535,19 +555,22 @@ static bool remove_entry(struct yaml_patch *patch, const struct trail *trail, un
 bool yaml_remove(struct yaml_patch *patch, struct slice path)
 {
 	const char *space = memrchr(path.data, ' ', path.size);
-	struct trail trail;
-	unsigned level, count;
+	struct trail trail, after;
+	unsigned level;
 
 	if (!follow(patch, path, &trail))
 		return false;
 	if (trail.rest.size)
 		return true;
 	level = trail.count - 1;
-	count = trail.nodes[level]->count;
 	if (!remove_entry(patch, &trail, level) ||
-		!follow(patch, slice_of(path.data, space ? (size_t)(space - path.data) : 0), &trail))
+		!follow(patch, slice_of(path.data, space ? (size_t)(space - path.data) : 0), &after))
 		return false;
-	return trail.count < level || trail.nodes[level]->count == count - 1 || fail(patch, TOO_ODD);
+	if (after.count < level)
+		return true;
+	if (after.nodes[level]->count != trail.nodes[level]->count - 1)
+		return fail(patch, TOO_ODD);
+	return ends_alike(trail.nodes[level], after.nodes[level], trail.entries[level]) || fail(patch, TOUCHES_TEXT);
 }
 
 struct pick {
