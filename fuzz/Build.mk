@@ -37,6 +37,7 @@ fuzz-y += replay_main.o json_reference.o fixture.o
 fuzzed_rooms := types providers settings cluster metering routing control/tenancy control/endpoints content/semantic \
 	content/memo content/guardrails content/cache provider_auth oidc control/snapshot
 
+$B/fuzz/caller_fuzz: $B/route/control/access/client_address.o
 $B/fuzz/cluster_frames_fuzz: $B/route/cluster/connection.o
 $B/fuzz/cache_remote_fuzz: $B/route/content/stored/wire.o
 $B/fuzz/editor_fuzz: $B/tools/tollgate/editor/secrets.o $B/tools/tollgate/editor/diff.o
