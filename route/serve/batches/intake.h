@@ -15,9 +15,8 @@ struct upload_form {
 	struct slice boundary;
 	struct text head, tail; /* all before the file's content, and all behind it */
 	struct multipart_content content;
-	struct slice
-		unmatched; /* the rest of a boundary with which the content may still begin; NULL data: it does not */
-	struct slice purpose; /* NULL data: it has not come */
+	struct slice unmatched; /* of a boundary that the content may still begin with; NULL data: it does not */
+	struct slice purpose;   /* NULL data: it has not come */
 };
 
 struct intake {
