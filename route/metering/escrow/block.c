@@ -218,10 +218,7 @@ void escrow_serve_claims(struct escrow_account *account)
 
 	raise_limit(account);
 	allowed = escrow_allowed(account);
-	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
-		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
-
-		next = at->next;
+	list_for_each_safe (claim, &account->claims, struct escrow_claim, link) {
 		if (!account->terms.meter.share)
 			escrow_refuse(claim, ESCROW_ELSEWHERE, 0);
 		else if (!promise(account, claim, allowed) && escrow_observes(account))

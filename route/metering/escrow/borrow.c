@@ -25,9 +25,7 @@ static struct escrow_message describe(const struct escrow_account *account)
 		.least = ESCROW_AMOUNT_MAX,
 		.spare = escrow_held(&account->own) - escrow_own_taken(account)};
 
-	for (const struct list *at = account->claims.next; at != &account->claims; at = at->next) {
-		const struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
-
+	list_for_each (claim, &account->claims, const struct escrow_claim, link) {
 		ask.need = escrow_add(ask.need, claim->amount);
 		ask.least = escrow_min(ask.least, claim->amount);
 	}
@@ -132,12 +130,9 @@ void escrow_begin_borrow(struct escrow_account *account)
 	account->borrow.ahead = list_empty(&account->claims);
 	if (!account->borrow.silent_ns && !account->borrow.ahead)
 		account->borrow.silent_ns = escrow->now_ns;
-	for (struct list *at = account->claims.next; at != &account->claims; at = at->next) {
-		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
-
+	list_for_each (claim, &account->claims, struct escrow_claim, link)
 		if (claim->terms.limit <= account->terms.limit) /* a denial says nothing about a higher limit */
 			claim->ask = account->borrow.number;
-	}
 	metric_add(&escrow->metrics.borrows, 1);
 	send_borrow(account);
 }
@@ -232,13 +227,9 @@ static void deny(struct escrow_account *account, const struct escrow_message *me
 	int64_t taken = escrow_own_taken(account), here = escrow_max(0, escrow_held(&account->own) - taken);
 	int64_t spare = escrow_max(message->spare - escrow_debt(&account->own) + here, escrow_allowed(account) - taken);
 
-	for (struct list *at = account->claims.next, *next; at != &account->claims; at = next) {
-		struct escrow_claim *claim = container_of(at, struct escrow_claim, link);
-
-		next = at->next;
+	list_for_each_safe (claim, &account->claims, struct escrow_claim, link)
 		if (claim->ask == message->number && claim->amount > spare)
 			escrow_refuse(claim, verdict, spare);
-	}
 }
 
 void escrow_on_lend(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)

@@ -119,17 +119,14 @@ void escrow_tell_durably(struct escrow_account *account, uint64_t node, struct e
 
 static void send_durable(struct escrow *escrow)
 {
-	for (struct list *at = escrow->outbox.next, *next; at != &escrow->outbox; at = next) {
-		struct held_message *held = container_of(at, struct held_message, link);
-
-		next = at->next;
+	list_for_each_safe (held, &escrow->outbox, struct held_message, link) {
 		if (!gossip_durable(escrow->gossip, held->seq))
 			continue;
 		if (held->node == ESCROW_TO_HOST)
 			escrow_fire_alert(escrow, &held->message);
 		else
 			escrow_send(escrow, held->node, &held->message);
-		list_remove(at);
+		list_remove(&held->link);
 		free(held);
 	}
 }

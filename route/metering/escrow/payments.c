@@ -271,14 +271,11 @@ static void reply(struct payment *payment)
 
 void escrow_payments_answer(struct escrow_service *service)
 {
-	for (struct list *at = service->payments.next, *next; at != &service->payments; at = next) {
-		struct payment *payment = container_of(at, struct payment, link);
-
-		next = at->next;
+	list_for_each_safe (payment, &service->payments, struct payment, link) {
 		if (service->speaks && shard_now_ns(service->thread) < payment->until_ns &&
 			!is_confirmed(escrow_gossip(service), payment->barrier))
 			continue;
-		list_remove(at);
+		list_remove(&payment->link);
 		reply(payment);
 	}
 }
@@ -364,8 +361,7 @@ static void find_home(struct timer *timer)
 		timer_arm(&service->thread->timers, timer, now_ns + CLUSTER_TICK_MS * NS_PER_MS);
 		return;
 	}
-	payment->message.open = forward;
-	shard_post(payment->post->shard, &payment->message, service->thread);
+	shard_send(payment->post->shard, &payment->message, forward, service->thread);
 }
 
 static void on_pay(struct letter *message)

@@ -56,12 +56,9 @@ static void queue(struct escrow *escrow, struct escrow_claim *claim)
 
 void escrow_queue_requests(struct escrow *escrow)
 {
-	for (struct list *at = escrow->requests.next; at != &escrow->requests; at = at->next) {
-		struct escrow_request *request = container_of(at, struct escrow_request, link);
-
+	list_for_each (request, &escrow->requests, struct escrow_request, link)
 		for (unsigned i = 0; i < request->count && !request->claims[i].account; i++)
 			queue(escrow, &request->claims[i]);
-	}
 }
 
 static bool has_grace(const struct escrow *escrow, const struct escrow_claim *claim)
@@ -124,11 +121,7 @@ static void finish(struct escrow *escrow, struct escrow_request *request)
 
 void escrow_finish_requests(struct escrow *escrow)
 {
-	for (struct list *at = escrow->requests.next, *next; at != &escrow->requests; at = next) {
-		struct escrow_request *request = container_of(at, struct escrow_request, link);
-
-		next = at->next;
+	list_for_each_safe (request, &escrow->requests, struct escrow_request, link)
 		if (is_decided(escrow, request))
 			finish(escrow, request);
-	}
 }

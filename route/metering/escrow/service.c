@@ -122,12 +122,7 @@ static void look_at_tenants(struct escrow_service *service, size_t count)
 
 /* ---- an operator's moves ---- */
 
-static void on_move_reply(struct letter *message)
-{
-	struct escrow_move *move = container_of(message, struct escrow_move, message);
-
-	move->done(move);
-}
+DEFINE_REPLY(on_move_reply, struct escrow_move, message)
 
 /* Lists the members that have not confirmed the move. True while a live one or this node's disk is awaited. */
 static bool awaits_members(struct escrow_move *move)
@@ -184,17 +179,13 @@ static bool advance_move(struct escrow_move *move)
 
 static void advance_moves(struct escrow_service *service)
 {
-	for (struct list *at = service->moves.next, *next; at != &service->moves; at = next) {
-		struct escrow_move *move = container_of(at, struct escrow_move, link);
-
-		next = at->next;
+	list_for_each_safe (move, &service->moves, struct escrow_move, link) {
 		if (!advance_move(move))
 			continue;
 		if (move->rehome.workspace)
 			move->home = escrow_home(service->escrow, move->rehome.workspace);
-		list_remove(at);
-		move->message.open = on_move_reply;
-		shard_post(move->shard, &move->message, service->thread);
+		list_remove(&move->link);
+		shard_send(move->shard, &move->message, on_move_reply, service->thread);
 	}
 }
 
@@ -216,8 +207,7 @@ void escrow_move_start(struct escrow_service *service, struct escrow_move *move)
 	move->service = service;
 	move->barrier = 0;
 	move->begun = false;
-	move->message.open = on_move;
-	shard_post(service->thread, &move->message, move->shard);
+	shard_send(service->thread, &move->message, on_move, move->shard);
 }
 
 /* ---- the escrow's host ---- */

@@ -230,9 +230,7 @@ static void claim_place(struct escrow *escrow, struct escrow_workspace *workspac
 
 	if (part->count < ESCROW_STANDING_MAX || *places_of(workspace, part) >= equal)
 		return;
-	for (struct list *at = part->ages.next; at != &part->ages; at = at->next) {
-		const struct standing *standing = container_of(at, struct standing, age);
-
+	list_for_each (standing, &part->ages, const struct standing, age) {
 		if (*places_of(standing->workspace, part) > equal) {
 			drop(escrow, standing);
 			return;

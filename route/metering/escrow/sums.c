@@ -88,11 +88,8 @@ struct escrow_sums escrow_sums(const struct escrow *escrow)
 	struct escrow_sums sums = {0};
 
 	add_sums(&sums, escrow->windows, today + 1, UINT32_MAX);
-	for (const struct list *at = escrow->behind.next; at != &escrow->behind; at = at->next) {
-		const struct escrow_workspace *workspace = container_of(at, struct escrow_workspace, behind);
-
+	list_for_each (workspace, &escrow->behind, const struct escrow_workspace, behind)
 		add_sums(&sums, workspace->windows, next_end_day(escrow, workspace), today);
-	}
 	return sums;
 }
 
