@@ -3,7 +3,6 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "route/serve/model/cache/cache.h"
-#include "route/serve/model/shard.h"
 #include "route/routing/deployments/deployment_metrics.h"
 #include "route/routing/deployments/parts.h"
 #include "route/outputs/telemetry/live_feed.h"

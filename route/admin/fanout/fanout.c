@@ -4,9 +4,6 @@
 #include "core/json_write.h"
 #include "route/admin/api/rows.h"
 #include "route/outputs/telemetry/live_feed.h"
-#include "route/serve/model/shard.h"
-#include "route/serve/request/authenticate.h"
-#include "route/serve/request/offload.h"
 #include "route/serve/request/page_events.h"
 
 #include <netinet/in.h>

@@ -12,7 +12,6 @@
 #include "route/serve/request/respond.h"
 #include "route/serve/request/route.h"
 #include "route/serve/residency/tunnel.h"
-#include "route/control/tenancy/shard.h"
 
 #include <errno.h>
 
