@@ -62,9 +62,7 @@ static void describe_refusal(struct text *text, const struct http_proxy *proxy, 
 		text_string(text, status >= 500 ? " could not open the tunnel" : " refused the tunnel");
 	else
 		text_string(text, proxy->basic[0] ? " rejected the user and password" : " wants a user and a password");
-	text_literal(text, " (status ");
-	text_u64(text, status);
-	text_char(text, ')');
+	text_format(text, " (status %u)", status);
 }
 
 void http_proxy_describe_failure(struct text *text, const struct http_proxy *proxy, int error, unsigned status)

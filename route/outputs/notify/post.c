@@ -10,10 +10,8 @@ enum { ANSWER_HEAD_BYTES_MAX = 16384, ANSWER_BYTES_MAX = 1 << 20 /* beyond an ed
 
 void post_begin_head(struct text *head, const char *method, struct slice target)
 {
-	text_string(head, method);
-	text_string(head, slice_starts_with(target, SLICE("/")) ? " " : " /");
-	text_add(head, target);
-	text_literal(head, " HTTP/1.1\r\n");
+	text_format(head, "%s %s%.*s HTTP/1.1\r\n", method, slice_starts_with(target, SLICE("/")) ? "" : "/",
+		SLICE_ARGUMENTS(target));
 }
 
 bool post_end_head(struct post *post, struct text *head)

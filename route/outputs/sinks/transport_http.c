@@ -68,11 +68,8 @@ static void start_head(struct http_transport *http, const char *authorization)
 	*head = text_over(http->head, sizeof(http->head));
 	post_begin_head(head, "POST", http->post.url.path);
 	text_literal(head, "Content-Type: application/x-ndjson\r\n");
-	if (!authorization)
-		return;
-	text_literal(head, "Authorization: ");
-	text_string(head, authorization);
-	text_literal(head, "\r\n");
+	if (authorization)
+		text_format(head, "Authorization: %s\r\n", authorization);
 }
 
 static bool load_issuers(struct http_transport *http, const char *ca, char *why, size_t why_bytes)

@@ -196,10 +196,8 @@ static void write_head(struct exporter *exporter)
 	exporter->post.url = target->url;
 	exporter->post.issuers = target->issuers;
 	exporter->post.trust = slice_of_string(target->trust);
-	text_add(&url, base_path(path));
-	text_string(&url, paths[exporter->signal]);
-	text_string(&url, query.size ? "?" : "");
-	text_add(&url, query);
+	text_format(&url, "%.*s%s%s%.*s", SLICE_ARGUMENTS(base_path(path)), paths[exporter->signal],
+		query.size ? "?" : "", SLICE_ARGUMENTS(query));
 	post_begin_head(&head, "POST", text_slice(&url));
 	text_literal(&head, "Content-Type: application/x-protobuf\r\n");
 	text_add(&head, text_slice(&target->headers));

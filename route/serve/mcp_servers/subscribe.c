@@ -138,9 +138,7 @@ static void on_failed(void *owner, enum mcp_failure failure, const char *why)
 		note(own);
 		return;
 	}
-	text_literal(&message, "The resource's server did not take the subscription: ");
-	text_string(&message, why);
-	text_char(&message, '.');
+	text_format(&message, "The resource's server did not take the subscription: %s.", why);
 	refuse(own, MCP_INTERNAL_ERROR, text_slice(&message));
 }
 
