@@ -179,11 +179,8 @@ int64_t escrow_lost(const struct escrow_account *account)
 static void free_account(void *value)
 {
 	struct escrow_account *account = value;
-	struct list *first;
 
-	while ((first = list_take_first(&account->holders))) {
-		struct escrow_holder *holder = container_of(first, struct escrow_holder, link);
-
+	list_take_each (holder, &account->holders, struct escrow_holder, link) {
 		for (struct escrow_loan *loan = holder->loans, *next; loan; loan = next) {
 			next = loan->next;
 			free(loan);

@@ -488,12 +488,10 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 
 void escrow_close(struct escrow *escrow)
 {
-	struct list *first;
-
-	while ((first = list_take_first(&escrow->notices)))
-		free(container_of(first, struct queued_notice, link));
-	while ((first = list_take_first(&escrow->outbox)))
-		free(container_of(first, struct held_message, link));
+	list_take_each (notice, &escrow->notices, struct queued_notice, link)
+		free(notice);
+	list_take_each (message, &escrow->outbox, struct held_message, link)
+		free(message);
 	trie_fini(&escrow->accounts);
 	trie_fini(&escrow->standing.names);
 	trie_fini(&escrow->workspaces);

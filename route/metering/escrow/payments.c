@@ -234,10 +234,8 @@ static void changed(void *context, const struct gossip_record *record, const str
 
 void escrow_payments_free(struct escrow_tenant *tenant)
 {
-	struct list *first;
-
-	while ((first = list_take_first(&tenant->copies)))
-		free(container_of(first, struct payment, link));
+	list_take_each (payment, &tenant->copies, struct payment, link)
+		free(payment);
 	trie_fini(&tenant->payments);
 }
 
