@@ -221,10 +221,11 @@ void seal_write(struct seal *seal, struct slice plain, struct bytes *out)
 
 	assert(seal->session.established);
 	sim_process_enter(seal->trust->process);
-	while (cursor.count && seal->state != SEAL_FAILED)
+	while (cursor.count && seal->state != SEAL_FAILED) {
 		if (tls_session_seal(&seal->session, &cursor) < 0)
 			seal->state = SEAL_FAILED;
-	take_output(seal, out);
+		take_output(seal, out); /* the session holds no more than 512 KiB */
+	}
 	sim_process_leave();
 }
 
