@@ -5,13 +5,13 @@
 #include <stdio.h>
 
 #include "fuzz/sim/tongue.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/look.h"
 #include "fuzz/sim/repeats.h"
 
-#define WRONG(s, call, invariant, ...) wrong((s), (call), (invariant), __VA_ARGS__)
+#define WRONG(s, call, invariant, ...) answer_wrong((s), (call), (invariant), __VA_ARGS__)
 
-static __attribute__((format(printf, 4, 5))) void wrong(
-	struct scenario *s, const struct call *call, const char *invariant, const char *format, ...)
+void answer_wrong(struct scenario *s, const struct call *call, const char *invariant, const char *format, ...)
 {
 	char what[512];
 	va_list arguments;
@@ -25,7 +25,7 @@ static __attribute__((format(printf, 4, 5))) void wrong(
 
 static bool is_streaming(const struct call *call)
 {
-	return call_is_stream(call) && call->status == 200;
+	return call_is_stream(call) && call->kind != CALL_BACKGROUND && call->status == 200;
 }
 
 static void note_cost(struct scenario *s, struct call *call, struct slice value)
@@ -69,6 +69,8 @@ void answer_head(struct scenario *s, struct call *call, struct answer *answer, c
 	if (is_streaming(call) && !slice_starts_with(wire_header(wire, "content-type"), SLICE("text/event-stream")))
 		WRONG(s, call, "answers are well-formed", "a stream is not text/event-stream");
 	note_cost(s, call, wire_header(wire, "x-gateway-cost-usd"));
+	if (kind_of(call) && kind_of(call)->read_head)
+		kind_of(call)->read_head(s, call, wire);
 }
 
 static const struct tongue *tongue_of(const struct call *call)
@@ -93,7 +95,7 @@ static const struct attempt *attempt_numbered(struct scenario *s, struct call *c
 }
 
 /* "sim-<call>-<attempt>" of an answer or event: whose it is, and of which attempt. */
-static const struct attempt *attempt_by_id(struct scenario *s, struct call *call, struct slice id)
+const struct attempt *answer_find_attempt(struct scenario *s, struct call *call, struct slice id)
 {
 	unsigned number = 0;
 	uint32_t marker;
@@ -135,7 +137,7 @@ static bool has_own_id(const struct scenario *s, const struct call *call, struct
 
 static const struct attempt *find_attempt(struct scenario *s, struct call *call, const struct said *said, bool own_id)
 {
-	return own_id ? attempt_by_text(s, call, said->text) : attempt_by_id(s, call, said->id);
+	return own_id ? attempt_by_text(s, call, said->text) : answer_find_attempt(s, call, said->id);
 }
 
 /* False when another attempt has spoken before. */
@@ -235,6 +237,11 @@ static void check_error(struct scenario *s, struct call *call, struct slice json
 	if (!look_string(look_member(error, "type")).size || !look_string(look_member(error, "message")).size ||
 		!look_member(error, "code").data || !look_member(error, "param").data)
 		WRONG(s, call, "answers are well-formed", "an error without type, message, code or param");
+}
+
+void answer_check_error(struct scenario *s, struct call *call, struct slice body)
+{
+	check_error(s, call, look_valid(body) ? body : SLICE("{}"));
 }
 
 static void check_receipt_page(struct scenario *s, struct call *call, struct slice json)
@@ -356,7 +363,7 @@ static void take_said(struct scenario *s, struct call *call, struct answer *answ
 		take_end(s, call, answer);
 }
 
-static void take_data(
+void answer_event(
 	struct scenario *s, struct call *call, struct answer *answer, struct slice name, struct slice data)
 {
 	const char *problem;
@@ -419,7 +426,7 @@ static void take_events(struct scenario *s, struct call *call, struct answer *an
 
 		rest = slice_after(rest, event.size + 2);
 		if (take_name(&event, &name))
-			take_data(s, call, answer, name, slice_after(event, 6));
+			answer_event(s, call, answer, name, slice_after(event, 6));
 		else if (slice_starts_with(event, SLICE(":")))
 			take_comment(s, call, answer, slice_after(event, 1));
 		else
@@ -441,7 +448,9 @@ void answer_end(struct scenario *s, struct call *call, struct answer *answer)
 	struct slice body = bytes_slice(&answer->body);
 
 	call->outcome = OUTCOME_WHOLE;
-	if (!is_streaming(call))
+	if (kind_of(call) && !is_streaming(call))
+		kind_of(call)->read_body(s, call, body);
+	else if (!is_streaming(call))
 		check_unary(s, call, answer, body);
 	else if (body.size || (!call->got_done && !call->error_event))
 		WRONG(s, call, "answers are well-formed", "a stream ends with neither [DONE] nor an error");

@@ -24,4 +24,17 @@ void answer_body(struct scenario *scenario, struct call *call, struct answer *an
 void answer_end(struct scenario *scenario, struct call *call, struct answer *answer);
 void answer_free(struct answer *answer);
 
+/* For the other kinds of call. */
+
+void answer_event(struct scenario *scenario, struct call *call, struct answer *answer, struct slice name,
+	struct slice data); /* one event of a stream */
+void answer_check_error(struct scenario *scenario, struct call *call, struct slice body);
+
+/* By "sim-CALL-ATTEMPT". NULL: an invariant is broken, since the call had no such attempt. */
+const struct attempt *answer_find_attempt(struct scenario *scenario, struct call *call, struct slice id);
+
+/* Breaks an invariant, and names the call. */
+void answer_wrong(struct scenario *scenario, const struct call *call, const char *invariant, const char *format, ...)
+	__attribute__((format(printf, 4, 5)));
+
 #endif

@@ -40,6 +40,26 @@ enum sim_call_kind {
 	CALL_PAGES_END, /* of those that are drawn */
 	CALL_DEPOSIT = CALL_PAGES_END,
 	CALL_COSTLY_PATTERN, /* a new key with one */
+	/* Of the other kinds: kinds/kinds.h. */
+	CALL_HTTP_GET,
+	CALL_HTTP_POST,
+	CALL_MCP_INITIALIZE,
+	CALL_TOOL,
+	CALL_LEGACY_TOOL,
+	CALL_UPLOAD,
+	CALL_BATCH, /* creates one */
+	CALL_BATCH_LINE,
+	CALL_BATCH_POLL,
+	CALL_BATCH_RESULTS,
+	CALL_SOCKET, /* the handshake of a socket for turns */
+	CALL_TURN,
+	CALL_SESSION, /* that of a realtime session */
+	CALL_REALTIME_TEXT,
+	CALL_REALTIME_SPEECH,
+	CALL_BACKGROUND,
+	CALL_BACKGROUND_STREAM,
+	CALL_BACKGROUND_POLL,
+	CALL_BACKGROUND_CANCEL,
 	CALL_KINDS
 };
 
@@ -55,7 +75,17 @@ enum tongue_name {
 	TONGUES
 };
 
-enum { MODEL_ONE, MODEL_TWO, MODEL_BOTH, MODEL_EMBED, MODEL_MODERATE, MODEL_HOSTED /* of hostile.h */, MODELS };
+enum {
+	MODEL_ONE,
+	MODEL_TWO,
+	MODEL_BOTH,
+	MODEL_EMBED,
+	MODEL_MODERATE,
+	MODEL_HOSTED, /* of hostile.h */
+	MODEL_BATCH,
+	MODEL_VOICE,
+	MODELS
+};
 enum { PROVIDERS = 2, ID_BYTES = 4 + 26 };
 
 struct figures { /* tokens */
@@ -76,6 +106,11 @@ struct attempt {
 	unsigned deltas;   /* of a stream, all */
 	unsigned delta_bytes;
 	struct figures figures;
+	/* Of the other kinds. */
+	unsigned status;
+	char credential;             /* which of its provider's two */
+	bool stored;                 /* its provider has it: a file, a batch or the result of a line */
+	uint64_t created_s, ends_ns; /* of a batch: by its provider's clock, and by the world's */
 };
 
 enum call_outcome {
@@ -83,7 +118,11 @@ enum call_outcome {
 	OUTCOME_WHOLE,  /* an answer with its end */
 	OUTCOME_BROKEN, /* the connection ended before that */
 	OUTCOME_LEFT,   /* the client went away */
+	OUTCOME_ACCEPTED, /* no client waits for its work: a line of a batch, or a response in the background */
 };
+
+/* What clients were last told of a batch, or of a response in the background. */
+enum progress { PROGRESS_RUNNING, PROGRESS_COMPLETED, PROGRESS_FAILED, PROGRESS_CANCELLED, PROGRESS_LOST };
 
 /* What a call of the hostile workspace tries: hostile.h. */
 enum abuse { ABUSE_NONE, ABUSE_HUGE, ABUSE_LEAVE, ABUSE_PROVOKE, ABUSES };
@@ -98,6 +137,9 @@ struct call {
 	bool of_other;             /* workspace */
 	enum abuse abuse;
 	size_t text_bytes;
+	uint32_t parent;     /* of the other kinds: the handshake, upload, batch or response that it belongs to */
+	unsigned line_count; /* of an upload; its lines follow it in the book */
+	bool followed;       /* a client has sent its last step: a file's batch, a download, or a cancellation */
 	/* As the client saw it. */
 	enum call_outcome outcome;
 	bool sent_whole; /* all of the request was given to the network */
@@ -117,6 +159,8 @@ struct call {
 	char request_id[ID_BYTES];
 	uint32_t served_by; /* number of the attempt whose answer it got; 0: none */
 	int64_t cost_nusd;  /* as told; -1: not told */
+	enum progress progress;
+	uint64_t progress_ns;
 	/* As the providers saw it. */
 	uint32_t attempt_count, last_attempt; /* index in attempts */
 	uint64_t asked_ns;                    /* in a race: when a provider had it first; 0: none had */
@@ -142,14 +186,36 @@ void book_free(struct book *book);
 /* The number behind "sim-" in a text; false when there is none. */
 bool book_find_marker(struct slice text, uint32_t *call);
 
+static inline bool call_is_background(const struct call *call)
+{
+	return call->kind == CALL_BACKGROUND || call->kind == CALL_BACKGROUND_STREAM;
+}
+
+/* What it is to a provider of models. */
+static inline enum sim_call_kind call_model_kind(const struct call *call)
+{
+	return call->kind == CALL_TURN || call_is_background(call) ? CALL_CHAT_STREAM : call->kind;
+}
+
 static inline bool call_is_stream(const struct call *call)
 {
-	return call->kind == CALL_CHAT_STREAM || call->kind == CALL_COMPLETION_STREAM;
+	return call_model_kind(call) == CALL_CHAT_STREAM || call->kind == CALL_COMPLETION_STREAM;
+}
+
+static inline bool call_is_handshake(const struct call *call)
+{
+	return call->kind == CALL_SOCKET || call->kind == CALL_SESSION;
+}
+
+/* On a WebSocket. */
+static inline bool call_is_message(const struct call *call)
+{
+	return call->kind == CALL_TURN || call->kind == CALL_REALTIME_TEXT || call->kind == CALL_REALTIME_SPEECH;
 }
 
 static inline bool call_is_served(const struct call *call)
 {
-	return call->kind < CALL_SERVED;
+	return call_model_kind(call) < CALL_SERVED;
 }
 
 static inline bool call_is_chat(const struct call *call)

@@ -9,7 +9,10 @@
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/invariants.h"
+#include "fuzz/sim/kinds/frames.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/line.h"
+#include "fuzz/sim/look.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/request.h"
 #include "fuzz/sim/seal.h"
@@ -39,6 +42,9 @@ struct client {
 	unsigned gate, life, on_connection;
 	unsigned left, refusals;
 	struct wire wire;
+	bool upgraded;      /* the connection is a WebSocket, */
+	uint32_t handshake; /* since this call */
+	struct frames frames;
 	struct answer answer;
 	uint32_t queue[PIPELINE_MAX];
 	unsigned queued;
@@ -82,6 +88,7 @@ void client_free(struct client *client)
 	wire_free(&client->wire);
 	answer_free(&client->answer);
 	bytes_free(&client->rest);
+	frames_free(&client->frames);
 	free(client);
 }
 
@@ -134,6 +141,8 @@ static void think(struct client *client)
 	}
 	if (chance(s, 6000))
 		most_ns = chance(s, 32768) ? 2 * NS_PER_S : s->terms.keepalive_ms * NS_PER_MS * 2;
+	if (client->upgraded && most_ns > 2 * NS_PER_S) /* a socket has no idle timeout to wait for */
+		most_ns = 2 * NS_PER_S;
 	sim_after(s->sim, &client->next, pick(s, 0, most_ns));
 }
 
@@ -142,11 +151,19 @@ void client_start(struct client *client)
 	think(client);
 }
 
+void client_ask_once_more(struct client *client)
+{
+	client->left = 1;
+	client->closing = client->connected;
+	sim_after(client->scenario->sim, &client->next, pick(client->scenario, 0, NS_PER_S));
+}
+
 /* ---- The connection's end, as the calls on it see it ---- */
 
 static void forget_connection(struct client *client)
 {
-	client->connected = client->closing = false;
+	client->connected = client->closing = client->upgraded = false;
+	frames_free(&client->frames);
 	client->queued = 0;
 	client->misdeed = MISDEED_NONE;
 	sim_event_cancel(client->scenario->sim, &client->conduct);
@@ -161,6 +178,8 @@ static void end_calls(struct client *client, enum call_outcome outcome)
 	for (unsigned i = 0; i < client->queued; i++) {
 		struct call *call = call_at(client, i);
 
+		if (i == 0 && kind_of(call) && kind_of(call)->read_part)
+			kind_of(call)->read_part(client->scenario, call, bytes_slice(&client->answer.body));
 		call->outcome = outcome;
 		call->ended_ns = sim_now_ns(client->scenario->sim);
 		sim_note(client->scenario->sim, client->host, outcome == OUTCOME_LEFT ? "leaves" : "broken", call->id,
@@ -174,6 +193,19 @@ static void end_calls(struct client *client, enum call_outcome outcome)
 	think(client);
 }
 
+/* On a WebSocket it says so first, unless it is in the middle of a frame. */
+static void close_in_order(struct client *client)
+{
+	struct bytes frame = {0};
+
+	if (client->upgraded && !client->rest.size) {
+		frames_add_close(&frame, CLOSE_NORMAL, FROM_CLIENT);
+		line_send(&client->line, frame.data, frame.size);
+		bytes_free(&frame);
+	}
+	line_close(&client->line);
+}
+
 static void leave(struct client *client)
 {
 	struct scenario *s = client->scenario;
@@ -183,7 +215,7 @@ static void leave(struct client *client)
 	else if (s->terms.client_tls && chance(s, 32768))
 		line_cut(&client->line);
 	else
-		line_close(&client->line);
+		close_in_order(client);
 	end_calls(client, OUTCOME_LEFT);
 }
 
@@ -313,6 +345,8 @@ static struct call *add_call(struct client *client)
 	struct scenario *s = client->scenario;
 	struct call *call = s->terms.hostile ? hostile_add_call(s, client->index) : NULL;
 
+	if (s->terms.all_kinds)
+		call = client->upgraded ? kinds_add_message(s, client->handshake) : kinds_add_call(s);
 	if (call)
 		return call;
 	return book_call_add(&s->book, is_race(s) ? race_draw_kind(s, last_of(client)) : request_draw_kind(s));
@@ -332,13 +366,17 @@ static bool ask_one(struct client *client, bool last, struct bytes *bytes)
 	call->life = client->life;
 	call->sent_whole = true;
 	call->spoilt = call->kind == CALL_TOO_LARGE || call->kind == CALL_BAD_HTTP;
-	call->reused = client->on_connection++ > 0;
+	call->reused = client->on_connection++ > 0 && !client->upgraded; /* a socket says why it closes */
 	call->sent_ns = sim_now_ns(s->sim);
 	/* What is refused may end the connection, so nothing is sent behind it. */
 	if (call->spoilt || call->kind == CALL_UNKNOWN_KEY || !call_is_served(call))
 		last = true;
-	client->closing = client->closing || call->kind == CALL_BAD_HTTP || (last && chance(s, 5000));
-	request_write(s, call, about, client->closing, bytes);
+	client->closing = client->closing || call->kind == CALL_BAD_HTTP ||
+			  (last && !call_is_handshake(call) && chance(s, client->upgraded ? 20000 : 5000));
+	if (kind_of(call))
+		kinds_write_request(s, call, client->closing, bytes);
+	else
+		request_write(s, call, about, client->closing, bytes);
 	client->queue[client->queued++] = call->id;
 	sim_note(s->sim, client->host, "asks", call->id, call->kind);
 	client->left--;
@@ -374,7 +412,7 @@ static void on_next(struct sim_event *event)
 	if (client->queued)
 		return;
 	if (client->connected && (client->left == 0 || client->closing || client->on_connection >= CONNECTED_MAX)) {
-		line_close(&client->line);
+		close_in_order(client);
 		forget_connection(client);
 	}
 	if (client->left == 0)
@@ -396,8 +434,12 @@ static void end_call(struct client *client)
 	answer_end(s, call, &client->answer);
 	sim_note(s->sim, client->host, "has", call->id, call->status);
 	invariants_call_whole(s, call);
-	if (call->decided && call->status == 200)
+	if (call->decided && call->status == 200 && !kind_of(call))
 		client->found = call->id;
+	if (call->status == 101) {
+		client->upgraded = true;
+		client->handshake = call->id;
+	}
 	client->queued--;
 	memmove(client->queue, client->queue + 1, client->queued * sizeof(*client->queue));
 	if (client->misdeed == MISDEED_LEAVE_AT_BYTES)
@@ -434,16 +476,73 @@ static bool after_piece(struct client *client)
 	return true;
 }
 
+/* A message that was sent meanwhile is not answered any more, but one whose answer has begun has to be. */
+static void take_close(struct client *client)
+{
+	struct scenario *s = client->scenario;
+	const struct call *last = client->queued ? call_at(client, 0) : last_of(client);
+
+	if (!kinds_close_is_explained(s, last, client->frames.close_code))
+		answer_wrong(s, last, "statuses are what the contract says", "its socket was closed with %u",
+			client->frames.close_code);
+	for (unsigned i = 0; i < client->queued; i++)
+		call_at(client, i)->spoilt |= !call_at(client, i)->answer_begun;
+	close_in_order(client);
+	end_calls(client, OUTCOME_BROKEN);
+}
+
+static void take_message(struct client *client, struct slice json)
+{
+	struct scenario *s = client->scenario;
+	const struct kind *kind = kind_of(book_call(&s->book, client->handshake));
+	struct call *call = client->queued ? call_at(client, 0) : NULL;
+
+	if (!look_valid(json)) {
+		scenario_break(s, "answers are well-formed", "client %u got a message that is not JSON", client->index);
+		return;
+	}
+	if (kind->read_message(s, call, &client->answer, json)) {
+		end_call(client);
+	} else if (call) {
+		call->answer_begun = call->status != 0;
+		call->answer_bytes += json.size;
+		after_piece(client);
+	}
+}
+
+static void take_frames(struct client *client, struct slice bytes)
+{
+	struct scenario *s = client->scenario;
+
+	bytes_add(&client->frames.input, bytes);
+	while (!s->broken && client->upgraded) {
+		switch (frames_next(&client->frames, FROM_SERVER)) {
+		case FRAMES_MORE:
+			return;
+		case FRAMES_TEXT:
+			take_message(client, bytes_slice(&client->frames.message));
+			break;
+		case FRAMES_CLOSE:
+			take_close(client);
+			break;
+		case FRAMES_BAD:
+			scenario_break(s, "answers are well-formed", "client %u: %s", client->index,
+				client->frames.problem);
+			break;
+		}
+	}
+}
+
 static void on_received(struct line *line, const char *bytes, size_t size)
 {
 	struct client *client = line->user;
 	struct scenario *s = client->scenario;
 	struct slice rest = slice_of(bytes, size), piece;
 
-	if (!client->queued)
+	if (!client->queued && !client->upgraded)
 		scenario_break(s, client->closing ? "nothing is sent after close" : "nothing is answered twice",
 			"client %u got %zu bytes that it did not ask for", client->index, size);
-	while (!s->broken && client->queued) {
+	while (!s->broken && client->queued && !client->upgraded) {
 		struct call *call = call_at(client, 0);
 
 		switch (wire_next(&client->wire, &rest, &piece)) {
@@ -466,7 +565,9 @@ static void on_received(struct line *line, const char *bytes, size_t size)
 			return;
 		}
 	}
-	if (!s->broken && rest.size)
+	if (client->upgraded)
+		take_frames(client, rest);
+	else if (!s->broken && rest.size)
 		scenario_break(s, "nothing is answered twice", "client %u got %zu bytes behind its last answer",
 			client->index, rest.size);
 }

@@ -10,6 +10,7 @@
 struct client *client_open(struct scenario *scenario, unsigned index);
 void client_free(struct client *client);
 void client_start(struct client *client);
+void client_ask_once_more(struct client *client); /* after it was done, and on a new connection */
 
 bool client_is_done(const struct client *client); /* has asked all it had to, and waits for nothing */
 

@@ -6,6 +6,7 @@
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/client.h"
 #include "fuzz/sim/hostile.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/request.h"
@@ -64,7 +65,7 @@ static bool memory_is_bounded(struct scenario *s, struct gate *gate, char *how, 
 		const struct call *call = client_waiting(s->clients[i]);
 		uint64_t taken;
 
-		if (!call || !call_is_stream(call))
+		if (!call || !call_is_stream(call) || call->kind == CALL_BACKGROUND)
 			continue;
 		for (unsigned p = 0; p < PROVIDERS; p++) {
 			taken = provider_sent_bytes(s->providers[p], call->id);
@@ -258,17 +259,20 @@ static bool ended_well(const struct gate *gate, const struct call *call)
 	return gate->lives[life_of(gate, call) - 1].end == LIFE_DRAINED;
 }
 
-/* What a provider was asked for was bought, whoever has left since. */
+bool invariants_work_has_receipt(const struct scenario *s, const struct call *call)
+{
+	return !s->was_full && ended_well(s->gates[call->gate], call) && invariants_receipt_due(s, call);
+}
+
+/* What a provider was asked for was bought, whoever has left since. Two kinds of work have their own rules. */
 static bool calls_have_receipts(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)
 {
 	(void)gate;
-	if (s->was_full)
-		return true;
 	for (size_t i = 0; i < s->book.call_count; i++) {
 		const struct call *call = &s->book.calls[i];
 
-		if (call->receipt_count || call->attempt_count == 0 || !ended_well(s->gates[call->gate], call) ||
-			!invariants_receipt_due(s, call))
+		if (call->receipt_count || call->attempt_count == 0 || call->kind == CALL_BATCH_LINE ||
+			kind_of(call) == &kind_realtime || !invariants_work_has_receipt(s, call))
 			continue;
 		snprintf(how, how_bytes, "call %u (%s) was made to a provider %u times, and has no receipt", call->id,
 			call_kind_name(call->kind), call->attempt_count);
@@ -339,7 +343,7 @@ void invariants_at_end(struct scenario *s)
 
 /* ---- A call's end ---- */
 
-static bool gate_was_disturbed(const struct scenario *s, const struct call *call)
+bool invariants_gate_was_disturbed(const struct scenario *s, const struct call *call)
 {
 	const struct gate *gate = s->gates[call->gate];
 
@@ -358,13 +362,15 @@ static bool gate_was_killed(const struct scenario *s, const struct call *call)
  */
 static bool may_have_crossed(const struct scenario *s, const struct call *call)
 {
-	return !call->answer_begun && (call->reused || gate_was_disturbed(s, call));
+	return !call->answer_begun && (call->reused || invariants_gate_was_disturbed(s, call));
 }
 
 void invariants_call_broken(struct scenario *s, const struct call *call)
 {
 	if (s->terms.resets || scenario_is_held_up(s) || call->spoilt || gate_was_killed(s, call) ||
 		may_have_crossed(s, call))
+		return;
+	if (kind_of(call) && kind_of(call)->explains_break && kind_of(call)->explains_break(s, call))
 		return;
 	scenario_break(s, "no exchange is lost", "call %u (%s): its connection was closed %s", call->id,
 		call_kind_name(call->kind), call->answer_begun ? "in the middle of its answer" : "without an answer");
@@ -376,25 +382,49 @@ static bool is_trouble(unsigned status)
 	       status == 504;
 }
 
+bool invariants_had_trouble(const struct scenario *s, const struct call *call)
+{
+	const struct terms *t = &s->terms;
+
+	return t->misery || t->bad_names || t->outages || scenario_is_held_up(s) || t->resets || call->spoilt;
+}
+
+bool invariants_upstream_was_heard(const struct scenario *s, const struct call *call)
+{
+	return !s->terms.resets && !scenario_is_held_up(s) && !gate_was_killed(s, call);
+}
+
+/* Where all kinds are sent. A realtime response that the provider has begun may be refused too. */
+static bool limit_explains(const struct scenario *s, const struct call *call)
+{
+	return (call->status == 402 ? s->terms.scarce_money : call->status == 429 && s->terms.calls_at_once) &&
+	       call_goes_upstream(call) && (call->attempt_count == 0 || call->kind == CALL_REALTIME_SPEECH);
+}
+
 static bool status_is_explained(const struct scenario *s, const struct call *call)
 {
 	const struct terms *t = &s->terms;
-	bool trouble = t->misery || t->bad_names || t->outages || scenario_is_held_up(s) || t->resets || call->spoilt;
+	const struct kind *kind = kind_of(call);
 
-	if (call->status == 503 && (s->was_full || gate_was_disturbed(s, call)))
+	if ((kind && kind->explains_status && kind->explains_status(s, call)) ||
+		(t->all_kinds && limit_explains(s, call)))
+		return true;
+	if (call->status == 502 && call_may_have_met_close(call))
+		return true;
+	if (call->status == 503 && (s->was_full || invariants_gate_was_disturbed(s, call)))
 		return true;
 	if (call_is_hostile(s, call) && call_is_served(call))
 		return call->status == 402 || call->status == 503 || /* hostile_check_call() judges a closed model */ (call->status == 502 && call->abuse != ABUSE_LEAVE && call->abuse != ABUSE_NONE);
 	if (call->status == 408)
 		return scenario_is_held_up(s) || call->spoilt;
-	if (call->status == 402 && t->budget_nusd && call->attempt_count == 0)
+	if (call->status == 402 && t->budget_nusd && !t->all_kinds && call->attempt_count == 0)
 		return call_is_served(call);
 	if (call->status == 429 && (t->calls_a_day || t->race.on) && call->attempt_count == 0)
 		return call_is_served(call) || call->body_bytes > 32 * 1024; /* whose refusal counts as a request */
 	if (call->kind == CALL_RECEIPT && call->status == 404)
-		return s->was_full || gate_was_disturbed(s, call) || call->life > 1 ||
+		return s->was_full || invariants_gate_was_disturbed(s, call) || call->life > 1 ||
 		       t->repeats /* another workspace's */;
-	return call_is_served(call) && trouble && is_trouble(call->status);
+	return call_goes_upstream(call) && invariants_had_trouble(s, call) && is_trouble(call->status);
 }
 
 #define IN_TIME_NS (700 * NS_PER_MS)
@@ -405,7 +435,7 @@ static bool has_to_come_in_time(const struct scenario *s, const struct call *cal
 	const struct terms *t = &s->terms;
 
 	return !scenario_is_held_up(s) && !t->flood && !s->was_full && !call->spoilt && !call->pipelined &&
-	       !gate_was_disturbed(s, call) && !sim_ring_faults(s->sim)->receive_starved;
+	       !invariants_gate_was_disturbed(s, call) && !sim_ring_faults(s->sim)->receive_starved;
 }
 
 /* Behind the provider's last byte, or behind the request when it went to none. */
@@ -414,7 +444,7 @@ static void check_time(struct scenario *s, const struct call *call)
 	const struct attempt *attempt = book_attempt(&s->book, call->id, call->served_by);
 	uint64_t since_ns = attempt ? attempt->whole_ns : call->sent_ns;
 
-	if ((call_is_served(call) && (!attempt || !attempt->whole_ns)) || !has_to_come_in_time(s, call) ||
+	if ((call_goes_upstream(call) && (!attempt || !attempt->whole_ns)) || !has_to_come_in_time(s, call) ||
 		call->ended_ns - since_ns <= IN_TIME_NS)
 		return;
 	scenario_break(s, "answers come in time", "call %u (%s): %llu ms after %s", call->id,
@@ -439,7 +469,7 @@ void invariants_call_whole(struct scenario *s, const struct call *call)
 	if (s->terms.hostile)
 		hostile_check_call(s, call);
 	check_time(s, call);
-	if (call->attempt_count > 1)
+	if (call->attempt_count > 1 && call->outcome == OUTCOME_WHOLE)
 		look_at_upstreams_of(s, call);
 	if (call->status != expected && !status_is_explained(s, call))
 		scenario_break(s, "statuses are what the contract says", "call %u (%s) got %u, not %u", call->id,
@@ -450,11 +480,19 @@ void invariants_call_left(struct scenario *s, const struct call *call)
 {
 	if (s->terms.repeats) /* others may wait for its answer */
 		return;
-	if (s->terms.budget_nusd && !call_is_stream(call)) /* the gateway waits for the usage */
+	if (s->terms.budget_nusd && !call_is_stream(call) && !kind_of(call)) /* the gateway waits for the usage */
+		return;
+	if (call_outlives_client(call))
 		return;
 	/* Else the gateway may not read on, and so not hear of it, before it has answered the first. */
 	if (!call->pipelined)
 		look_at_upstreams_of(s, call);
+}
+
+void invariants_call_cancelled(struct scenario *s, struct call *call)
+{
+	call->ended_ns = sim_now_ns(s->sim);
+	look_at_upstreams_of(s, call);
 }
 
 void invariants_free(struct scenario *s)
@@ -468,6 +506,11 @@ static bool power_was_cut_since(const struct gate *gate, unsigned life)
 		if (gate->lives[i].end == LIFE_POWER_CUT)
 			return true;
 	return false;
+}
+
+bool invariants_power_cut_may_lose(const struct scenario *s, const struct call *call)
+{
+	return s->terms.durability != DURABILITY_POWER && power_was_cut_since(s->gates[call->gate], call->life);
 }
 
 /* A power cut, then or later, takes what only `power` keeps; a death what `relaxed` has not committed within a second.

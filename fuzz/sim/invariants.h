@@ -16,6 +16,18 @@ void invariants_at_end(struct scenario *scenario); /* of the whole history: ever
 void invariants_call_whole(struct scenario *scenario, const struct call *call);
 void invariants_call_broken(struct scenario *scenario, const struct call *call);
 void invariants_call_left(struct scenario *scenario, const struct call *call);
+void invariants_call_cancelled(struct scenario *scenario, struct call *call); /* its client was just told so */
+
+/* What may explain how a call went. */
+bool invariants_had_trouble(const struct scenario *scenario, const struct call *call); /* with a peer or the network */
+bool invariants_gate_was_disturbed(const struct scenario *scenario, const struct call *call);
+bool invariants_power_cut_may_lose(const struct scenario *scenario, const struct call *call); /* what it has stored */
+
+/* Neither the network nor the end of its gateway kept what its upstream sent from the gateway. */
+bool invariants_upstream_was_heard(const struct scenario *scenario, const struct call *call);
+
+/* Whether what an upstream did for it has to have a receipt, whatever its client got. */
+bool invariants_work_has_receipt(const struct scenario *scenario, const struct call *call);
 
 void invariants_free(struct scenario *scenario);
 

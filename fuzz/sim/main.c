@@ -17,6 +17,7 @@
 
 #include "core/kconfig.h"
 #include "fuzz/sim/certificates.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/scenario.h"
 
 enum {
@@ -45,6 +46,8 @@ struct worker {
 struct totals {
 	uint64_t seeds, failed, requests, served, crashes, receipts, outrun, hedging, events;
 	uint64_t first_failed;
+	bool all_kinds;
+	struct kind_count kinds[OTHER_KINDS];
 };
 
 static const char help[] =
@@ -162,6 +165,8 @@ static _Noreturn void run_one(const char *program, const struct options *options
 	verdict = scenario_run(options->from, options->certificates, options->trace ? stdout : NULL, true);
 	if (verdict.broken[0])
 		say_failed(program, options->from, &verdict);
+	if (verdict.all_kinds)
+		kinds_print_counts(verdict.kinds, stdout);
 	printf("seed %" PRIu64 ": %" PRIu64 " requests, %" PRIu64 " served, %" PRIu64 " receipts, %" PRIu64
 	       " outrun, %" PRIu64 " crashes, %" PRIu64 " events, hash %016" PRIx64 "\n",
 		options->from, verdict.requests, verdict.served, verdict.receipts, verdict.outrun, verdict.crashes,
@@ -253,6 +258,11 @@ static void add(struct totals *totals, const struct verdict *verdict)
 	totals->outrun += verdict->outrun;
 	totals->hedging += verdict->outrun != 0;
 	totals->events += verdict->events;
+	totals->all_kinds |= verdict->all_kinds;
+	for (unsigned i = 0; i < OTHER_KINDS; i++) {
+		totals->kinds[i].served += verdict->kinds[i].served;
+		totals->kinds[i].failed += verdict->kinds[i].failed;
+	}
 }
 
 static void note_failure(struct totals *totals, const char *program, uint64_t seed, const struct verdict *verdict)
@@ -342,6 +352,8 @@ static int run_many(const char *program, const struct options *options)
 	} while (true);
 	if (isatty(STDERR_FILENO))
 		fprintf(stderr, "\n");
+	if (totals.all_kinds)
+		kinds_print_counts(totals.kinds, stdout);
 	printf("%" PRIu64 " requests simulated (%" PRIu64 " served, %" PRIu64 " receipts, %" PRIu64
 	       " attempts outrun in %" PRIu64 " seeds, %" PRIu64 " crashes of gateways) in %" PRIu64
 	       " seeds, %.1f s: %" PRIu64 " seeds broke an invariant\n",

@@ -1,4 +1,4 @@
-/* See plan.h. A plan is a good answer, or one of the bad days of the table below. */
+/* See plan.h. A plan is a good answer, or one of the bad days of plan.h. */
 #include "fuzz/sim/plan.h"
 
 #include <stdlib.h>
@@ -8,22 +8,6 @@
 #include "fuzz/sim/tongue.h"
 
 enum { HUGE_EVENT_BYTES = 260 << 10 }; /* the gateway takes 256 KiB, whatever its bound of bodies */
-
-enum day {
-	DAY_GOOD,
-	DAY_STATUS,      /* an error status */
-	DAY_SILENT,      /* never a byte */
-	DAY_HANGS_UP,    /* closes without a byte */
-	DAY_RESETS,      /* or breaks the connection */
-	DAY_STALLS,      /* stops in the middle */
-	DAY_TRUNCATES,   /* closes in the middle */
-	DAY_BREAKS,      /* breaks the connection in the middle */
-	DAY_NONSENSE,    /* a body that is no answer */
-	DAY_NO_HTTP,     /* bytes that are no HTTP */
-	DAY_NO_END,      /* a stream without its finish reason */
-	DAY_ERROR_EVENT, /* a stream with an error in it */
-	DAYS
-};
 
 /* How an answer is framed. */
 enum framing { FRAMED_LENGTH, FRAMED_CHUNKS, FRAMED_CLOSE };
@@ -87,7 +71,7 @@ static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 
 static struct answer_told draw_told(struct scenario *s, const struct call *call, struct attempt *attempt)
 {
-	return (struct answer_told){.kind = call->kind,
+	return (struct answer_told){.kind = call_model_kind(call),
 		.attempt = attempt,
 		.model = model_terms[attempt->model].upstream[attempt->provider],
 		.usage = draw_usage(s, attempt)};
@@ -158,12 +142,12 @@ static void stream_body(
 		add_event(body, tongue, &told, TOLD_END, count);
 }
 
-static unsigned bad_status(struct scenario *s, const struct call *call)
+static unsigned bad_status(struct scenario *s, enum abuse abuse)
 {
 	static const unsigned statuses[] = {
 		400, 401, 403, 404, 408, 409, 413, 422, 429, 429, 500, 502, 503, 504, 529, 302};
 
-	if (call->abuse == ABUSE_PROVOKE)
+	if (abuse == ABUSE_PROVOKE)
 		return 500;
 	return statuses[pick(s, 0, sizeof(statuses) / sizeof(*statuses) - 1)];
 }
@@ -226,7 +210,7 @@ static void note_whole(struct plan *plan, const struct tongue *tongue, bool stre
 static void write_answer(
 	struct plan *plan, struct scenario *s, const struct call *call, struct attempt *attempt, enum day day)
 {
-	unsigned status = day == DAY_STATUS ? bad_status(s, call) : 200;
+	unsigned status = day == DAY_STATUS ? bad_status(s, call->abuse) : 200;
 	const struct tongue *tongue = tongue_of(s, call, attempt);
 	bool stream = call_is_stream(call) && status == 200;
 	enum framing framing = stream ? FRAMED_CHUNKS : FRAMED_LENGTH;
@@ -320,6 +304,21 @@ static void end_too_early(struct plan *plan, struct scenario *s)
 	}
 }
 
+static void write_no_http(struct plan *plan, struct scenario *s)
+{
+	bytes_add(&plan->bytes,
+		chance(s, 32768) ? SLICE("SSH-2.0-OpenSSH_9.2\r\n\r\n") : SLICE("HTTP/1.1 200\x01OK\r\n\r\n"));
+	plan->end = PLAN_CLOSE;
+}
+
+static void draw_pauses(struct plan *plan, struct scenario *s)
+{
+	if (!chance(s, 24000))
+		return;
+	plan->pause_max_ns = pick(s, 1, chance(s, 8000) ? 50 * NS_PER_MS : NS_PER_MS);
+	plan->piece_max_bytes = plan->bytes.size / pick(s, 1, 12) + 1;
+}
+
 void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	enum day day = draw_day(s, call);
@@ -327,13 +326,10 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 	*plan = (struct plan){.piece_max_bytes = 1};
 	draw_figures(s, call, attempt);
 	attempt->good = day == DAY_GOOD;
-	if (day == DAY_NO_HTTP) {
-		bytes_add(&plan->bytes,
-			chance(s, 32768) ? SLICE("SSH-2.0-OpenSSH_9.2\r\n\r\n") : SLICE("HTTP/1.1 200\x01OK\r\n\r\n"));
-		plan->end = PLAN_CLOSE;
-	} else {
+	if (day == DAY_NO_HTTP)
+		write_no_http(plan, s);
+	else
 		write_answer(plan, s, call, attempt, day);
-	}
 	cut(plan, s, day);
 	attempt->good = attempt->good || (plan->done && plan->end_at >= plan->whole_at);
 	if (day == DAY_TRUNCATES)
@@ -351,8 +347,74 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 		plan->delay_ns += pick(s, 0, 30 * NS_PER_MS);
 	if (s->terms.hedge_percent)
 		plan->delay_ns *= 1 + 3 * attempt->provider; /* one is slow */
-	if (chance(s, 24000)) {
-		plan->pause_max_ns = pick(s, 1, chance(s, 8000) ? 50 * NS_PER_MS : NS_PER_MS);
-		plan->piece_max_bytes = plan->bytes.size / pick(s, 1, 12) + 1;
+	draw_pauses(plan, s);
+	if (call_is_background(call) && chance(s, 32768)) { /* for seconds, so that polls and crashes meet it */
+		plan->pause_max_ns = 400 * NS_PER_MS;
+		plan->piece_max_bytes = plan->bytes.size / 4 + 1;
 	}
+}
+
+/* ---- Replies of the other kinds ---- */
+
+/* At the end of a history all days are good, so that work in the background can end. */
+void plan_draw_day(struct plan *plan, struct scenario *s)
+{
+	enum day day = !s->ending && chance(s, s->terms.misery) ? (enum day)pick(s, DAY_GOOD + 1, DAYS - 1) : DAY_GOOD;
+
+	if (day == DAY_NONSENSE || day == DAY_NO_END || day == DAY_ERROR_EVENT) /* they are about a model's answer */
+		day = DAY_STATUS;
+	*plan = (struct plan){
+		.piece_max_bytes = 1, .day = day, .refusal = day == DAY_STATUS ? bad_status(s, ABUSE_NONE) : 0};
+}
+
+static void write_reply(struct plan *plan, struct scenario *s, const struct reply *reply)
+{
+	enum framing framing = chance(s, 40000) ? FRAMED_LENGTH : chance(s, 16384) ? FRAMED_CLOSE : FRAMED_CHUNKS;
+	struct body body = {0};
+
+	for (struct slice rest = bytes_slice(&reply->body); rest.size;) {
+		size_t size = pick(s, 1, rest.size);
+
+		bytes_add(&body.bytes, slice_of(rest.data, size));
+		end_piece(&body);
+		rest = slice_after(rest, size);
+	}
+	bytes_print(&plan->bytes, "HTTP/1.1 %u Whatever\r\nContent-Type: %s\r\n", reply->status, reply->type);
+	bytes_add(&plan->bytes, bytes_slice(&reply->headers));
+	frame(plan, &body, framing);
+	bytes_free(&body.bytes);
+	free(body.pieces);
+	if (framing == FRAMED_CLOSE || chance(s, 2500))
+		plan->end = PLAN_CLOSE;
+}
+
+static void write_frames(struct plan *plan, const struct reply *reply)
+{
+	if (reply->status)
+		bytes_print(&plan->bytes, "HTTP/1.1 101 Switching\r\n%.*s\r\n", (int)reply->headers.size,
+			reply->headers.data);
+	bytes_add(&plan->bytes, bytes_slice(&reply->body));
+}
+
+void plan_reply(struct plan *plan, struct scenario *s, const struct reply *reply)
+{
+	bool websocket = reply->status == 0 || reply->status == 101;
+
+	if (plan->day == DAY_NO_HTTP)
+		write_no_http(plan, s);
+	else if (websocket)
+		write_frames(plan, reply);
+	else
+		write_reply(plan, s, reply);
+	plan->whole_at = plan->bytes.size;
+	cut(plan, s, plan->day);
+	if (plan->day == DAY_TRUNCATES)
+		end_too_early(plan, s);
+	if (websocket && plan->end == PLAN_STALL) /* the gateway lets a session be silent for an hour */
+		plan->end = PLAN_RESET_LATER;
+	if (reply->attempt != NO_ATTEMPT)
+		s->book.attempts[reply->attempt].good = plan->day == DAY_GOOD;
+	/* Often for as long as a client takes to leave. */
+	plan->delay_ns = pick(s, 0, (chance(s, 4000) ? 500 : chance(s, 20000) ? 40 : 5) * NS_PER_MS);
+	draw_pauses(plan, s);
 }

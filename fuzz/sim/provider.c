@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "core/kconfig.h"
+#include "fuzz/sim/kinds/frames.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/line.h"
 #include "fuzz/sim/look.h"
 #include "fuzz/sim/plan.h"
@@ -13,8 +15,6 @@
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/wire.h"
-
-enum { NO_ATTEMPT = UINT32_MAX };
 
 /* How a provider that speaks TLS meets a connection. */
 enum greeting {
@@ -38,6 +38,8 @@ struct upstream { /* one connection */
 	struct plan plan;
 	size_t sent; /* of the plan's bytes */
 	bool asked;  /* a request is whole, its answer is not */
+	const struct kind *socket; /* the connection is a WebSocket of this kind; NULL: it speaks HTTP */
+	struct frames frames;
 };
 
 struct provider {
@@ -83,6 +85,7 @@ static void upstream_free(struct upstream *u)
 	u->provider->count--;
 	wire_free(&u->wire);
 	bytes_free(&u->body);
+	frames_free(&u->frames);
 	free(u);
 }
 
@@ -105,6 +108,7 @@ static struct sim_peer *on_accept(struct sim_listener *listener, const struct so
 	u = sim_grown(NULL, sizeof(*u));
 	*u = (struct upstream){.provider = provider, .attempt = NO_ATTEMPT};
 	u->wire.requests = true;
+	u->wire.any_method = s->terms.all_kinds;
 	u->line.received = on_received;
 	u->line.closed = on_closed;
 	u->line.user = u;
@@ -218,10 +222,17 @@ static bool has_credential(const struct upstream *u)
 	return slice_starts_with(wire_header(&u->wire, tongue->credential), slice_of_string(wanted));
 }
 
+static struct slice method_of(const struct upstream *u)
+{
+	struct slice head = bytes_slice(&u->wire.head);
+
+	return slice_cut(&head, ' ');
+}
+
 /* Between the first line's two spaces. */
 static struct slice target_of(const struct upstream *u)
 {
-	struct slice head = slice_after(bytes_slice(&u->wire.head), sizeof("POST ") - 1);
+	struct slice head = slice_after(bytes_slice(&u->wire.head), method_of(u).size + 1);
 	const char *end = memchr(head.data, ' ', head.size);
 
 	return slice_of(head.data, end ? (size_t)(end - head.data) : 0);
@@ -279,6 +290,8 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 	struct call *call;
 	uint32_t id;
 
+	if (!slice_equal(method_of(u), SLICE("POST")))
+		return wrong(u, "a model call that is no POST"), NULL;
 	if (!has_credential(u))
 		return wrong(u, "a request without the provider's credential"), NULL;
 	if (!look_valid(body))
@@ -304,9 +317,74 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 	return call;
 }
 
+/* A request, or a message on a WebSocket, of another kind than a model call. A message may need no reply. */
+static void serve_kind(struct upstream *u, const struct kind *kind, struct slice body)
+{
+	struct scenario *s = u->provider->scenario;
+	struct incoming request = {.provider = u->provider->index,
+		.head = &u->wire,
+		.method = method_of(u),
+		.target = target_of(u),
+		.body = body};
+	struct reply reply = {.attempt = NO_ATTEMPT, .type = "application/json"};
+	const char *problem;
+
+	plan_draw_day(&u->plan, s);
+	request.refusal = u->plan.refusal;
+	if (!u->socket)
+		reply.status = request.refusal ? request.refusal : 200;
+	problem = (u->socket ? kind->serve_message : kind->serve)(s, &request, &reply);
+	if (problem) {
+		wrong(u, problem);
+	} else if (reply.status || reply.body.size) {
+		plan_reply(&u->plan, s, &reply);
+		u->attempt = reply.attempt;
+		u->asked = true;
+		u->sent = 0;
+		u->socket = reply.status == 101 ? kind : u->socket;
+		sim_note(s->sim, u->provider->host, kind->name, attempt_of(u) ? attempt_of(u)->call : 0,
+			(uint64_t)u->plan.day * 1000 + reply.status);
+		sim_after(s->sim, &u->event, u->plan.delay_ns);
+	}
+	bytes_free(&reply.headers);
+	bytes_free(&reply.body);
+}
+
+static void close_socket(struct upstream *u, unsigned code)
+{
+	struct bytes frame = {0};
+
+	frames_add_close(&frame, code, FROM_SERVER);
+	line_send(&u->line, frame.data, frame.size);
+	bytes_free(&frame);
+	line_close(&u->line);
+	upstream_free(u);
+}
+
+/* One at a time: the others wait until the reply is sent. It may free the upstream. */
+static void take_messages(struct upstream *u)
+{
+	while (!u->asked && !u->provider->scenario->broken) {
+		switch (frames_next(&u->frames, FROM_CLIENT)) {
+		case FRAMES_MORE:
+			return;
+		case FRAMES_TEXT:
+			serve_kind(u, u->socket, bytes_slice(&u->frames.message));
+			break;
+		case FRAMES_CLOSE:
+			close_socket(u, CLOSE_NORMAL);
+			return;
+		case FRAMES_BAD:
+			wrong(u, u->frames.problem);
+			return;
+		}
+	}
+}
+
 static void take_request(struct upstream *u)
 {
 	struct scenario *s = u->provider->scenario;
+	const struct kind *kind = s->terms.all_kinds ? kind_serving(target_of(u)) : NULL;
 	struct call *call;
 	struct attempt *attempt;
 	unsigned model;
@@ -317,6 +395,11 @@ static void take_request(struct upstream *u)
 	}
 	if (u->greeting == GREETING_STRANGER) {
 		wrong(u, "a request to a host whose certificate is another's");
+		return;
+	}
+	if (kind) {
+		serve_kind(u, kind, bytes_slice(&u->body));
+		u->body.size = 0;
 		return;
 	}
 	call = read_request(u, &model);
@@ -357,6 +440,11 @@ static void on_received(struct line *line, const char *bytes, size_t size)
 		greet(u);
 		return;
 	}
+	if (u->socket) {
+		bytes_add(&u->frames.input, rest);
+		take_messages(u);
+		return;
+	}
 	for (;;) {
 		switch (wire_next(&u->wire, &rest, &piece)) {
 		case WIRE_MORE:
@@ -368,6 +456,8 @@ static void on_received(struct line *line, const char *bytes, size_t size)
 			break;
 		case WIRE_END:
 			take_request(u);
+			if (u->socket)
+				return; /* the head stays, for its messages */
 			break;
 		case WIRE_BAD:
 			wrong(u, u->wire.problem);
@@ -396,6 +486,10 @@ static void end_answer(struct upstream *u)
 	switch (u->plan.end) {
 	case PLAN_STALL:
 		return; /* until the gateway has enough */
+	case PLAN_RESET_LATER:
+		u->plan.end = PLAN_RESET;
+		sim_after(s->sim, &u->event, pick(s, 0, 20 * NS_PER_S));
+		return;
 	case PLAN_RESET:
 		line_reset(&u->line);
 		upstream_free(u);
@@ -410,9 +504,11 @@ static void end_answer(struct upstream *u)
 		return;
 	case PLAN_KEEP:
 		end_attempt(u);
-		/* An idle connection may end at any time. */
-		if (chance(s, 8000))
+		/* An idle connection may end at any time, but a session only on a bad day. */
+		if (chance(s, u->socket ? s->terms.misery / 4 : 8000))
 			sim_after(s->sim, &u->event, pick(s, 0, chance(s, 32768) ? NS_PER_S : 5 * NS_PER_MS));
+		if (u->socket)
+			take_messages(u);
 		return;
 	}
 }
@@ -421,6 +517,10 @@ static void end_idle(struct upstream *u)
 {
 	struct scenario *s = u->provider->scenario;
 
+	if (u->socket) {
+		close_socket(u, CLOSE_FAILED);
+		return;
+	}
 	if (wire_begun(&u->wire))
 		return;
 	/* As some servers say it; a call that crosses with it takes it for its answer. */
@@ -438,6 +538,7 @@ static void end_idle(struct upstream *u)
 static void send_piece(struct upstream *u)
 {
 	struct scenario *s = u->provider->scenario;
+	struct attempt *attempt = attempt_of(u); /* NULL: the request is the gateway's own */
 	size_t left = u->plan.end_at - u->sent;
 	size_t size = u->plan.pause_max_ns ? pick(s, 1, u->plan.piece_max_bytes) : left;
 
@@ -445,12 +546,12 @@ static void send_piece(struct upstream *u)
 		size = left;
 	if (size && line_send(&u->line, u->plan.bytes.data + u->sent, size) < 0)
 		return; /* closed() follows */
-	if (size && !u->sent)
-		attempt_of(u)->begun_ns = sim_now_ns(s->sim);
+	if (attempt && size && !u->sent)
+		attempt->begun_ns = sim_now_ns(s->sim);
 	u->sent += size;
-	if (u->sent >= u->plan.whole_at && !attempt_of(u)->sent_whole) {
-		attempt_of(u)->sent_whole = true;
-		attempt_of(u)->whole_ns = sim_now_ns(s->sim);
+	if (attempt && u->sent >= u->plan.whole_at && !attempt->sent_whole) {
+		attempt->sent_whole = true;
+		attempt->whole_ns = sim_now_ns(s->sim);
 	}
 	if (u->sent == u->plan.end_at)
 		end_answer(u);

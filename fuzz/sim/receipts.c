@@ -3,6 +3,7 @@
 
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/hostile.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "store/kv.h"
@@ -37,7 +38,7 @@ static void check_served(struct scenario *s, const struct call *call, const stru
 	if (!slice_equal(receipt->model, slice_of_string(model_terms[attempt->model].id)))
 		WRONG(s, "call %u: its receipt names the model %.*s", call->id, (int)receipt->model.size,
 			receipt->model.data);
-	if (call->cost_nusd != bill_cost_nusd(receipt))
+	if (call->cost_nusd != bill_cost_nusd(receipt) && (call->cost_nusd >= 0 || !kind_of(call)))
 		WRONG(s, "call %u: the client was told %lld nano-USD, the receipt says %lld", call->id,
 			(long long)call->cost_nusd, (long long)bill_cost_nusd(receipt));
 	if (call->source == call->id)
@@ -98,12 +99,15 @@ static void add_hosted(struct scenario *s, const struct gate *gate, const struct
 static void check(struct scenario *s, const struct gate *gate, const struct receipt *receipt)
 {
 	struct call *call = call_of(s, receipt);
+	const struct kind *kind = call ? kind_of(call) : NULL;
 	bool told_failure;
 
 	if (!call) {
 		WRONG(s, "%s has a receipt of no call", gate->name);
 		return;
 	}
+	if (kind && kind->find_billed && !(call = kind->find_billed(s, call, receipt)))
+		return;
 	call->receipt_count++;
 	count(s, gate, receipt);
 	add_up(s, gate, receipt);
@@ -113,7 +117,7 @@ static void check(struct scenario *s, const struct gate *gate, const struct rece
 			call_kind_name(call->kind), call->status, call->outcome, receipt->status);
 	if (call_is_hostile(s, call))
 		hostile_check_receipt(s, call, receipt);
-	bill_check(s, call, receipt);
+	(kind && kind->check_receipt ? kind->check_receipt : bill_check)(s, call, receipt);
 	if (call->outcome != OUTCOME_WHOLE)
 		return;
 	/* A receipt that was made and could not be committed in time is kept, while its client was told a failure. */

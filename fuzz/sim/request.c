@@ -52,6 +52,9 @@ unsigned request_expected_status(enum sim_call_kind kind)
 		return 413;
 	case CALL_WRONG_TYPE:
 		return 415;
+	case CALL_SOCKET:
+	case CALL_SESSION:
+		return 101;
 	default:
 		return 200;
 	}

@@ -12,10 +12,12 @@
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/intruder.h"
 #include "fuzz/sim/invariants.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/seal.h"
 #include "fuzz/sim/words.h"
+#include "route/gateway/shard.h"
 
 enum { HALF = 32768 }; /* of 65,536 */
 #define OUTAGE_MAX_NS (8 * NS_PER_S)
@@ -132,6 +134,14 @@ static void cut_off(struct scenario *s, struct gate *gate)
 		sim_path_cut(other, gate->host, draw_outage_ns(s));
 }
 
+static void step_clock(struct scenario *s, struct gate *gate)
+{
+	int64_t by_ns = ((int64_t)pick(s, 0, 7200) - 3600) * (int64_t)NS_PER_S;
+
+	sim_step_wall(gate->host, by_ns);
+	s->clock_behind_ns = by_ns < s->clock_behind_ns ? s->clock_behind_ns - by_ns : 0;
+}
+
 static void act(struct scenario *s, enum weather weather)
 {
 	struct gate *gate = s->gates[pick(s, 0, s->terms.gate_count - 1)];
@@ -166,8 +176,7 @@ static void act(struct scenario *s, enum weather weather)
 		break;
 	case WEATHER_CLOCK:
 		if (t->clock_steps)
-			sim_step_wall(
-				gate->host, (int64_t)pick(s, 0, 7200) * (int64_t)NS_PER_S - 3600 * (int64_t)NS_PER_S);
+			step_clock(s, gate);
 		break;
 	case WEATHER_CUT:
 		if (t->cuts)
@@ -333,6 +342,31 @@ static void say_waiting(struct scenario *s)
 	scenario_break(s, "the world comes to rest", "clients do not get done");
 }
 
+static bool nothing_is_reserved(const struct scenario *s)
+{
+	return limit_book_reserved_nusd(node_gateway(s->gates[0]->node)->limits) == 0;
+}
+
+/* What goes on without a client has to end by itself. A drain would end it, and give its money back. */
+static bool finish_open_work(struct scenario *s)
+{
+	uint64_t until_ns = sim_now_ns(s->sim) + 600 * NS_PER_S;
+
+	s->following_up = true;
+	sim_step_wall(s->gates[0]->host, s->clock_behind_ns); /* a search for a batch lasts a minute by that clock */
+	if (!run_until(s, 600 * NS_PER_S, nothing_is_reserved))
+		scenario_break(s, "every reservation comes home", "money is reserved ten minutes after the last call");
+	while (!s->broken && background_find_open(s)) {
+		client_ask_once_more(s->clients[0]);
+		if (!run_until(s, 600 * NS_PER_S, clients_are_done))
+			say_waiting(s);
+		else if (sim_now_ns(s->sim) > until_ns && background_find_open(s))
+			scenario_break(s, "every call ends", "call %u is still in progress",
+				background_find_open(s)->id);
+	}
+	return !s->broken;
+}
+
 /* The life of the world; returns how many receipts it left. */
 static uint64_t live(struct scenario *s)
 {
@@ -347,6 +381,8 @@ static uint64_t live(struct scenario *s)
 		scenario_break(s, "the world comes to rest", "a gateway does not get up");
 		return 0;
 	}
+	if (s->terms.all_kinds && !finish_open_work(s))
+		return 0;
 	s->closing = true;
 	for (unsigned i = 0; i < s->terms.gate_count; i++)
 		gate_drain(s->gates[i]);
@@ -361,6 +397,7 @@ static uint64_t live(struct scenario *s)
 	uint64_t receipts = check_stores(s);
 
 	invariants_at_end(s);
+	kinds_check_end(s);
 	return receipts;
 }
 
@@ -372,6 +409,8 @@ static void sum_up(const struct scenario *s, struct verdict *verdict)
 	for (unsigned g = 0; g < s->terms.gate_count; g++)
 		for (unsigned l = 0; l < s->gates[g]->life_count; l++)
 			verdict->crashes += s->gates[g]->lives[l].end >= LIFE_KILLED;
+	verdict->all_kinds = s->terms.all_kinds;
+	kinds_count(s, verdict->kinds);
 	verdict->outrun = s->outrun;
 	verdict->events = sim_trace_count(s->sim);
 	verdict->hash = sim_trace_hash(s->sim);

@@ -23,6 +23,7 @@ enum {
 	GATES_MAX = 2,
 	CLIENTS_MAX = 64,
 	BROKEN_BYTES = 1024,
+	OTHER_KINDS = 6, /* kinds/kinds.h */
 	BODY_MAX_BYTES = 128 << 10,
 	SIM_OUTPUT_RESERVED = 2048 /* tokens, more than a stream has bytes */
 };
@@ -55,6 +56,7 @@ struct terms {
 	bool mixed;   /* chats alone, of clients of all dialects */
 	bool repeats; /* repeats.h */
 	bool hostile; /* hostile.h */
+	bool all_kinds, scarce_money; /* kinds/kinds.h; the second: their budget may run out */
 	enum tongue_name provider_tongues[PROVIDERS];
 	bool crashes, drains, reloads, full_disks, bad_names, outages, clock_steps;
 	/* Configuration. */
@@ -83,11 +85,13 @@ struct scenario {
 	unsigned weather_left, disks_full;
 	bool ending;  /* no new trouble */
 	bool closing; /* gateways that end stay down */
+	bool following_up; /* clients only ask what has become of work in the background */
 	struct {      /* calls that ended while more than their answer may be under way, by their times: invariants.c */
 		uint32_t *calls;
 		size_t count, capacity, looked_at;
 	} left;
 	bool was_full, was_unresolved;
+	int64_t clock_behind_ns; /* of a single gateway: behind the latest time that its clock has shown */
 	uint64_t outrun; /* attempts, as the receipts tell */
 	struct {         /* while a store is read: calls to providers on the last day in it */
 		uint64_t day, calls;
@@ -103,15 +107,25 @@ struct scenario {
 		bool deposited;
 		int64_t spent_nusd; /* by the receipts that were read so far */
 	} hostile;
+	struct {
+		char client_session[512];                 /* the last id that a client got */
+		uint32_t sessions_opened, sessions_ended; /* by the legacy server, which ends them in order */
+	} mcp;
 	uint64_t ended_ns;
 	/* The first invariant that was broken, by name. */
 	const char *broken;
 	char how[BROKEN_BYTES];
 };
 
+struct kind_count {
+	uint64_t served, failed;
+};
+
 /* How a seed went. */
 struct verdict {
 	uint64_t requests, served, crashes, receipts, outrun, events, hash;
+	bool all_kinds;
+	struct kind_count kinds[OTHER_KINDS];
 	char broken[64];
 	char how[BROKEN_BYTES];
 };

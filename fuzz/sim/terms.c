@@ -7,6 +7,7 @@
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/hostile.h"
+#include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/request.h"
@@ -25,6 +26,8 @@ const struct model_terms model_terms[MODELS] = {
 	[MODEL_EMBED] = {"sim/embed", {NULL, "embed-at-1"}, 20000, 20000, 0},
 	[MODEL_MODERATE] = {"sim/moderate", {"moderate-at-0", NULL}, 0, 0, 0},
 	[MODEL_HOSTED] = {"sim/hosted", {NULL, "hosted-at-1"}, 3000000, 3000000, 15000000},
+	[MODEL_BATCH] = {"sim/batch", {"batch-at-0", NULL}, 1000000, 1000000, 4000000}, /* half its standard price */
+	[MODEL_VOICE] = {"sim/voice", {"voice-at-0", NULL}, 4000000, 400000, 64000000}, /* whose output is audio */
 };
 
 int64_t scenario_cost_nusd(const struct scenario *s, unsigned model, const struct figures *f)
@@ -146,6 +149,8 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 	print_provider(s, 0, "provider.sim:8000/v1", yaml);
 	print_provider(s, 1, "10.0.2.2:8000/v1", yaml);
 	print_models(&t->race, yaml);
+	if (t->all_kinds)
+		kinds_print_models(yaml);
 	if (t->hostile)
 		bytes_add(yaml, SLICE("  - { id: sim/hosted, hosted: true, provider: p1, upstream_model: hosted-at-1, "
 				      "price: { input: 3, output: 15 } }\n"));
@@ -168,6 +173,8 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 		repeats_print_cache(s, yaml);
 	if (t->hostile)
 		bytes_add(yaml, SLICE("  - { name: other, secret: " KEY_OF_OTHER ", workspace: other }\n"));
+	if (t->all_kinds)
+		kinds_print_projects(s, yaml);
 }
 
 /* ---- What is drawn at the start ---- */
@@ -380,7 +387,9 @@ void terms_draw(struct scenario *s)
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= HOSTILE_FROM)
+	if (s->seed >= KINDS_FROM)
+		kinds_draw(s);
+	else if (s->seed >= HOSTILE_FROM)
 		hostile_draw(s);
 	else if (s->seed >= REPEATS_FROM)
 		repeats_draw(s);

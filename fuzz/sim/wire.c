@@ -86,7 +86,8 @@ static bool lines_are_good(struct slice head, size_t at)
 static bool first_line_is_good(struct wire *wire, struct slice line)
 {
 	if (wire->requests)
-		return line.size > 13 && memcmp(line.data, "POST /", 6) == 0 &&
+		return line.size > 13 &&
+		       (wire->any_method ? slice_contains(line, SLICE(" /")) : memcmp(line.data, "POST /", 6) == 0) &&
 		       memcmp(line.data + line.size - 9, " HTTP/1.1", 9) == 0;
 	if (line.size < 13 || memcmp(line.data, "HTTP/1.1 ", 9) != 0 || line.data[12] != ' ')
 		return false;

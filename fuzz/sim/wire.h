@@ -11,6 +11,7 @@ enum wire_found { WIRE_MORE, WIRE_HEAD, WIRE_BODY, WIRE_END, WIRE_BAD };
 
 struct wire { /* zeroed is ready; `requests` says what is read */
 	bool requests;
+	bool any_method; /* of requests; otherwise each has to be a POST */
 	bool no_body; /* set by its owner at WIRE_HEAD: the answer to a HEAD */
 	enum {
 		WIRE_IN_HEAD,
