@@ -137,6 +137,11 @@ static void cut(struct model_call *call, struct api_error error)
 	call_interrupt(&call->base, CALL_CUT);
 }
 
+static struct api_error error_of_stop(void)
+{
+	return api_error_overloaded(SLICE("draining"), SLICE("The gateway stopped before this response was complete."));
+}
+
 static void look(struct timer *timer)
 {
 	struct background *background = container_of(timer, struct background, timer);
@@ -146,8 +151,7 @@ static void look(struct timer *timer)
 	if (request_postpones(call->request, timer) || !call_is_open(&call->base))
 		return;
 	if (call->shard->aborting)
-		cut(call, api_error_overloaded(
-				  SLICE("draining"), SLICE("The gateway stopped before this response was complete.")));
+		cut(call, error_of_stop());
 	else if (background->client)
 		background_accept(call);
 	else if (background->cancelled && !(attempt && unfinished_is_worth_waiting(call, attempt)))
@@ -433,14 +437,17 @@ static enum call_step store_failure(struct model_call *call)
 {
 	struct background *background = call->background;
 	struct call *base = &call->base;
+	const struct api_error stop = error_of_stop(), *error = &base->error;
 
+	if (base->outcome == OUTCOME_ABANDONED) /* a drain that times out drops the client of a stream */
+		error = call->shard->aborting ? &stop : NULL;
 	if (base->outcome == OUTCOME_SERVED)
 		withhold(base,
 			base->receipt_lost
 				? SLICE("The request's receipt could not be stored, so the response was withheld.")
 				: SLICE("The response could not be stored."));
-	background->row = background_stopped_row(&call->request->arena, call->request->worker->json,
-		background->running_row, base->outcome == OUTCOME_ABANDONED ? NULL : &base->error);
+	background->row =
+		background_stopped_row(&call->request->arena, call->request->worker->json, background->running_row, error);
 	return background->row.data ? store_row(call) : answer(base);
 }
 
