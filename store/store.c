@@ -21,6 +21,7 @@
 #include "store/schema.h"
 #include "store/spend.h"
 #include "store/store_internal.h"
+#include "store/succession.h"
 
 #define DAY_NS (86400 * NS_PER_S)
 
@@ -99,6 +100,11 @@ const char *store_damage(const struct store *store)
 	if (kv_damage(store->kv))
 		return kv_damage(store->kv);
 	return store->damage.noted[0] ? store->damage.noted : NULL;
+}
+
+bool store_is_retired(const struct store *store)
+{
+	return atomic_load(&store->writer.retired);
 }
 
 uint64_t store_oldest_start_ns(const struct store *store)

@@ -4,7 +4,7 @@
  *
  *   store_flush() -> store_release() -> store_retire() if the successor started, else store_reclaim()
  *
- * All calls are the control thread's, and block.
+ * The calls are the control thread's and block, unless they say otherwise.
  */
 #ifndef STORE_SUCCESSION_H
 #define STORE_SUCCESSION_H
@@ -28,6 +28,7 @@ int store_reclaim(struct store *store, char *why, size_t why_bytes);
 
 /* Resumes the threads without the databases: queries and records get -EIO. `forward` runs on the vault's thread. */
 void store_retire(struct store *store, int (*forward)(void *context, struct store_sealed *asked), void *context);
+bool store_is_retired(const struct store *store); /* any thread; does not block */
 
 /* Performs an operation that a retired process has forwarded. */
 int store_sealed_perform(struct store *store, struct store_sealed *asked);

@@ -38,7 +38,7 @@ struct writer {
 	struct port *ports;
 	struct journals *journals; /* the first are the ports' */
 	uint64_t reap_ns;          /* followed journals are not looked over before */
-	bool retired;              /* another process commits the journals (store/succession.h) */
+	atomic_bool retired;       /* another process commits the journals (store/succession.h) */
 	struct journal *spool;     /* then it takes what journals in memory hold; NULL: they are files */
 	struct indexer indexer;
 	struct timer timer, index_timer;

@@ -1,6 +1,7 @@
 #include "route/content/stored/background.h"
 
 #include "core/hex.h"
+#include "store/succession.h"
 
 #define RUNNING_LEAD "{\"process\":\""
 #define STOPPED_LEAD "{\"response\":"
@@ -17,18 +18,23 @@ enum background_state background_state_of(struct slice row)
 	return slice_starts_with(row, SLICE(STOPPED_LEAD)) ? BACKGROUND_STOPPED : BACKGROUND_COMPLETE;
 }
 
-/* During an upgrade the row's process may be an older one that still runs, or a newer one. */
-void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, uint64_t oldest_ns)
+/*
+ * During an upgrade the row's process may be an older one that still runs, or a newer one. Without a successor, a later
+ * start means that the clock has been set back since.
+ */
+void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, const struct store *store)
 {
 	const size_t at = strlen(RUNNING_LEAD);
-	uint64_t process_ns = 0;
+	uint64_t process_ns = 0, oldest_ns = store_oldest_start_ns(store);
 
 	if (size < at + PROCESS_DIGITS || background_state_of(slice_of(row, size)) != BACKGROUND_RUNNING)
 		return;
 	for (size_t i = 0; i < PROCESS_DIGITS; i++)
 		process_ns = process_ns << 4 | ((uint64_t)hex_number(row + at + i, 1) & 15);
-	if (process_ns < (oldest_ns && oldest_ns < own_ns ? oldest_ns : own_ns))
-		memset(row + at, '0', PROCESS_DIGITS);
+	if (process_ns == own_ns || (oldest_ns && process_ns >= oldest_ns) ||
+		(process_ns > own_ns && store_is_retired(store)))
+		return;
+	memset(row + at, '0', PROCESS_DIGITS);
 }
 
 struct slice background_running_row(struct arena *arena, struct slice response, uint64_t process_ns)

@@ -12,12 +12,14 @@
 #include "proto/json/arena.h"
 #include "route/providers/dialects/api_error.h"
 
+struct store;
+
 enum background_state { BACKGROUND_RUNNING, BACKGROUND_LOST, BACKGROUND_STOPPED, BACKGROUND_COMPLETE };
 
 enum background_state background_state_of(struct slice row);
 
-/* On the row's own node. The times are those of this process and of store_oldest_start_ns(). */
-void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, uint64_t oldest_ns);
+/* On the row's own node. `own_ns` is when this process began. */
+void background_mark_if_lost(char *row, size_t size, uint64_t own_ns, const struct store *store);
 
 /* These return a padded row, with NULL data if out of memory. */
 struct slice background_running_row(struct arena *arena, struct slice response, uint64_t process_ns);

@@ -210,8 +210,7 @@ static void on_performed(struct store_sealed *sealed)
 		idempotency_is_abandoned(row, service->started_wall_ns, store_oldest_start_ns(service->store)))
 		sealed->result = -ENOENT;
 	if (row.data && sealed->row.name.purpose == SEALED_RESPONSE && !sealed->found.inherited_size)
-		background_mark_if_lost(
-			sealed->found.bytes, row.size, service->started_wall_ns, store_oldest_start_ns(service->store));
+		background_mark_if_lost(sealed->found.bytes, row.size, service->started_wall_ns, service->store);
 	if (row.data && sealed->result == 0)
 		reply_row(served);
 	else

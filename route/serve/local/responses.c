@@ -118,7 +118,7 @@ static enum background_state state_of(const struct request *request, const struc
 
 	if (!stored->owner) /* another node has marked its own row */
 		background_mark_if_lost((char *)(uintptr_t)stored->found.data, stored->found.size,
-			services->started_wall_ns, store_oldest_start_ns(services->store));
+			services->started_wall_ns, services->store);
 	return background_state_of(stored->found);
 }
 
