@@ -33,6 +33,7 @@ struct background {
 	bool detached; /* The request has no client, and the call owns its first hold. */
 	bool pinned;   /* The client has left a stream. */
 	bool cancelled;
+	bool row_runs;               /* Its row says that it runs. If that outlasts the call, it holds the request. */
 	struct http_request *client; /* of a detached call: pinned until it is answered, then NULL */
 	struct slice client_headers;
 	struct timer timer;
@@ -360,8 +361,52 @@ enum call_step step_background_stored(struct call *base)
 	if (background->phase == STORING_REPLAY) /* A repeat gets the id, so the first request does too. */
 		tell_id(background);
 	background->phase = RUNNING;
+	background->row_runs = true;
 	wake_in(background, call->shard->aborting ? 0 : background->client ? REFUSAL_WAIT_NS : LOOK_NS);
 	return CALL_NEXT;
+}
+
+/* ---- an end that the store could not take: the row is failed once the store can, or else by the next start ---- */
+
+static bool store_failed(const struct stored_content *stored)
+{
+	return stored->result < 0 && stored->result != -ENOENT && stored->result != -ESTALE;
+}
+
+static void on_retried(struct stored_content *stored)
+{
+	struct background *background = container_of(stored, struct background, watch);
+
+	arena_fini(&background->watch_arena);
+	if (store_failed(stored))
+		wake_in(background, LOOK_NS);
+	else
+		request_release(background->call->request);
+}
+
+static void on_read_again(struct stored_content *stored)
+{
+	static const struct api_error error = {.message = SLICE_INIT("The response could not be stored.")};
+	const struct request *request = container_of(stored, struct background, watch)->call->request;
+	struct slice row = SLICE_NONE;
+
+	if (stored->result == 0 && background_state_of(stored->found) == BACKGROUND_RUNNING)
+		row = background_stopped_row(stored->scope.arena, request->worker->json, stored->found, &error);
+	if (row.data)
+		stored_replace(stored, row, stored_responses_ttl_s(request->workspace), on_retried);
+	else
+		on_retried(stored);
+}
+
+static void retry_end(struct timer *timer)
+{
+	struct background *background = container_of(timer, struct background, timer);
+	struct request *request = background->call->request;
+
+	if (!atomic_load(&request->worker->services->draining) && open_watch(background))
+		stored_get(&background->watch, on_read_again);
+	else
+		request_release(request);
 }
 
 /* ---- its end: the result is stored after the receipt, so whoever sees it finds it billed ---- */
@@ -371,9 +416,13 @@ static void release(struct timer *timer)
 {
 	struct background *background = container_of(timer, struct background, timer);
 
+	if (background->row_runs) {
+		timer_init(timer, retry_end);
+		wake_in(background, LOOK_NS);
+	}
 	if (background->detached)
 		request_done(background->call->request);
-	else
+	else if (background->pinned)
 		http_unpin(background->call->request->http);
 }
 
@@ -395,9 +444,12 @@ static enum call_step answer(struct call *base)
 	struct background *background = model_call_of(base)->background;
 
 	background->phase = ENDED;
+	background->row_runs &= store_failed(&background->end);
+	if (background->row_runs)
+		request_hold(base->request);
 	if (background->client)
 		tell_end(background);
-	if (background->detached || background->pinned) {
+	if (background->detached || background->pinned || background->row_runs) {
 		timer_init(&background->timer, release);
 		wake_in(background, 0);
 	}
@@ -446,8 +498,8 @@ static enum call_step store_failure(struct model_call *call)
 			base->receipt_lost
 				? SLICE("The request's receipt could not be stored, so the response was withheld.")
 				: SLICE("The response could not be stored."));
-	background->row =
-		background_stopped_row(&call->request->arena, call->request->worker->json, background->running_row, error);
+	background->row = background_stopped_row(
+		&call->request->arena, call->request->worker->json, background->running_row, error);
 	return background->row.data ? store_row(call) : answer(base);
 }
 
