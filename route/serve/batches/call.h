@@ -31,6 +31,7 @@ struct object_call {
 	struct batch_status status;
 	struct provider_object_page page;
 	bool page_is_reversed;
+	uint64_t downloaded_bytes;
 	/* What it brings. */
 	struct intake *intake; /* NULL: its body does not stream */
 	struct job_record record;

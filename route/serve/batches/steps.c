@@ -117,8 +117,9 @@ static enum call_step fail(struct call *base)
 
 static enum call_step answer(struct call *base)
 {
-	if (base->outcome != OUTCOME_SERVED || !base->request->head_sent)
+	if (base->outcome != OUTCOME_SERVED || !base->request->head_sent || base->receipt_lost)
 		return step_answer(base);
+	request_write(base->request, base->last_bytes);
 	request_end(base->request);
 	return CALL_NEXT;
 }

@@ -216,13 +216,18 @@ static bool begin_download(struct object_call *call)
 	return true;
 }
 
+/* The last piece of a body whose length is known ends the response, so it waits for the receipt, memory permitting. */
 static void on_content(struct transfer *transfer, struct slice piece)
 {
 	struct object_call *call = container_of(transfer, struct object_call, transfer);
+	const struct http_head *head = &transfer->upstream.head;
 
+	call->downloaded_bytes += piece.size;
+	if (head->has_length && call->downloaded_bytes == head->content_length)
+		call->base.last_bytes = arena_copy(&transfer->request->arena, piece);
 	if (!begin_download(call))
 		call_interrupt(&call->base, call_refuse_memory(&call->base));
-	else if (!request_write(transfer->request, piece))
+	else if (!call->base.last_bytes.data && !request_write(transfer->request, piece))
 		upstream_pause(&transfer->upstream, true);
 }
 
