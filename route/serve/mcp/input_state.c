@@ -210,7 +210,7 @@ bool mcp_ask_new_client(struct mcp_call *call, const struct mcp_message *request
 				SLICE_NONE));
 		return true;
 	}
-	mcp_exchange_resume(call->upstream.exchange);
+	mcp_exchange_pause(call->upstream.exchange, false);
 	send_questions(call);
 	return true;
 }

@@ -70,7 +70,7 @@ bool mcp_send_event(struct mcp_call *call, struct slice message)
 		for (struct slice line = slice_cut(&message, '\n'); line.data;)
 			request_write(call->request, slice_cut(&line, '\r'));
 	if (!request_write(call->request, SLICE("\n\n")) && call->upstream.is_running)
-		mcp_exchange_pause(call->upstream.exchange);
+		mcp_exchange_pause(call->upstream.exchange, true);
 	return true;
 }
 

@@ -136,7 +136,7 @@ static void on_drained(struct request *request)
 	struct mcp_call *call = request->handler;
 
 	if (call->upstream.is_running)
-		mcp_exchange_resume(call->upstream.exchange);
+		mcp_exchange_pause(call->upstream.exchange, false);
 }
 
 static void on_broken(struct request *request, unsigned status)

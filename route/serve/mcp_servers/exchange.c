@@ -388,14 +388,9 @@ struct mcp_exchange *mcp_exchange_start(struct request *request, const struct pr
 	return known ? mcp_exchange_open(known, &request->arena, ask, handler, owner) : NULL;
 }
 
-void mcp_exchange_pause(struct mcp_exchange *exchange)
+void mcp_exchange_pause(struct mcp_exchange *exchange, bool paused)
 {
-	mcp_transfer_pause(&exchange->transfer, true);
-}
-
-void mcp_exchange_resume(struct mcp_exchange *exchange)
-{
-	mcp_transfer_pause(&exchange->transfer, false);
+	mcp_transfer_pause(&exchange->transfer, paused);
 }
 
 void mcp_exchange_set_timeout(struct mcp_exchange *exchange, uint64_t wait_ns)

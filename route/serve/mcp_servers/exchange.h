@@ -88,8 +88,7 @@ struct mcp_exchange *mcp_exchange_start(struct request *request, const struct pr
 void mcp_exchange_cancel(struct mcp_exchange *exchange);
 
 /* For a client that reads slowly. Messages of the piece that is being read still come, and the timeout goes on. */
-void mcp_exchange_pause(struct mcp_exchange *exchange);
-void mcp_exchange_resume(struct mcp_exchange *exchange);
+void mcp_exchange_pause(struct mcp_exchange *exchange, bool paused);
 
 /* Gives the server `wait_ns` from now, as while it waits for a person's answer. 0: its timeout_ms. */
 void mcp_exchange_set_timeout(struct mcp_exchange *exchange, uint64_t wait_ns);

@@ -195,8 +195,6 @@ void mcp_feed_close(struct mcp_feed *feed)
 void mcp_feed_pause(struct mcp_feed *feed, bool paused)
 {
 	feed->paused = paused;
-	if (feed->exchange && paused)
-		mcp_exchange_pause(feed->exchange);
-	else if (feed->exchange)
-		mcp_exchange_resume(feed->exchange);
+	if (feed->exchange)
+		mcp_exchange_pause(feed->exchange, paused);
 }
