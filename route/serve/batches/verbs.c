@@ -209,7 +209,7 @@ static bool begin_download(struct object_call *call)
 	limit_add_headers(&call->base, &response->headers);
 	if (response->headers.full)
 		return false;
-	if (head->has_length)
+	if (head->has_length && head->content_length) /* a length of 0 would end it before its receipt */
 		request_send_sized_head(request, response, head->content_length);
 	else
 		request_send_head(request, response);
