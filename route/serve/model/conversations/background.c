@@ -368,9 +368,9 @@ enum call_step step_background_stored(struct call *base)
 
 /* ---- an end that the store could not take: the row is failed once the store can, or else by the next start ---- */
 
-static bool store_failed(const struct stored_content *stored)
+static bool may_succeed_later(const struct stored_content *stored)
 {
-	return stored->result < 0 && stored->result != -ENOENT && stored->result != -ESTALE;
+	return stored->result == -ENOSPC || stored->result == -EIO || stored->result == -ENOMEM;
 }
 
 static void on_retried(struct stored_content *stored)
@@ -378,7 +378,7 @@ static void on_retried(struct stored_content *stored)
 	struct background *background = container_of(stored, struct background, watch);
 
 	arena_fini(&background->watch_arena);
-	if (store_failed(stored))
+	if (may_succeed_later(stored))
 		wake_in(background, LOOK_NS);
 	else
 		request_release(background->call->request);
@@ -444,7 +444,7 @@ static enum call_step answer(struct call *base)
 	struct background *background = model_call_of(base)->background;
 
 	background->phase = ENDED;
-	background->row_runs &= store_failed(&background->end);
+	background->row_runs &= may_succeed_later(&background->end);
 	if (background->row_runs)
 		request_hold(base->request);
 	if (background->client)
