@@ -3,6 +3,7 @@
 #include "route/outputs/notify/hook_call.h"
 #include "store/records.h"
 #include "store/retention.h"
+#include "store/succession.h"
 
 struct client_twin client;
 struct upstream_twin upstreams[UPSTREAMS_MAX];
@@ -298,6 +299,12 @@ uint64_t store_oldest_start_ns(const struct store *store)
 {
 	(void)store;
 	return 0;
+}
+
+bool store_is_retired(const struct store *store)
+{
+	(void)store;
+	return false;
 }
 
 void store_trust_time(struct store *store, uint64_t wall_ns)
