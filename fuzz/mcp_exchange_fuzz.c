@@ -49,12 +49,6 @@ void http_origin_set_addresses(struct http_origin *origin, const struct sockaddr
 	(void)origin, (void)addresses, (void)count;
 }
 
-const char *http_failure_name(enum http_failure failure)
-{
-	(void)failure;
-	return "it failed";
-}
-
 NOT_REACHED(http_origin_set_tls)
 NOT_REACHED(http_call_push)
 NOT_REACHED(http_call_pause)

@@ -1,1 +1,1 @@
-obj-y += token.o upstream.o
+obj-y += cause.o token.o upstream.o

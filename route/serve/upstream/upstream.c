@@ -2,7 +2,6 @@
 #include "route/serve/upstream/upstream.h"
 
 #include "core/arena_text.h"
-#include "core/kconfig.h"
 
 #include <assert.h>
 
@@ -61,16 +60,6 @@ static void on_room(struct http_call *http)
 static void on_end(struct http_call *http)
 {
 	call_of(http)->options.handler->on_end(call_of(http));
-}
-
-void upstream_describe_failure(struct text *cause, const struct http_call *http, enum http_failure failure, int error)
-{
-	if (CONFIG(TLS) && http->tls_cause)
-		text_string(cause, tls_cause_text(http->tls_cause));
-	else if (http->failed_proxy)
-		http_proxy_describe_failure(cause, http->failed_proxy, error, http->proxy_status);
-	else
-		text_string(cause, http_failure_name(failure));
 }
 
 static void on_failed(struct http_call *http, enum http_failure failure, int error, struct slice detail)

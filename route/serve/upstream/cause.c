@@ -1,0 +1,13 @@
+/* The cause of a failure. Model attempts use it without the rest of upstream.h. */
+#include "core/kconfig.h"
+#include "route/serve/upstream/upstream.h"
+
+void upstream_describe_failure(struct text *cause, const struct http_call *http, enum http_failure failure, int error)
+{
+	if (CONFIG(TLS) && http->tls_cause)
+		text_string(cause, tls_cause_text(http->tls_cause));
+	else if (http->failed_proxy)
+		http_proxy_describe_failure(cause, http->failed_proxy, error, http->proxy_status);
+	else
+		text_string(cause, http_failure_name(failure));
+}
