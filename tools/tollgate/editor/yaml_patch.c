@@ -630,6 +630,20 @@ static const struct config_node *find_list(struct yaml_patch *patch, struct slic
 												 : NULL;
 }
 
+/* Whether the items that were not picked end as they did. */
+static bool others_end_alike(const struct config_node *list, const struct config_node *shorter, const struct pick *pick)
+{
+	const struct config_entry *item = list->first;
+
+	for (const struct config_entry *after = shorter->first; after; item = item->next, after = after->next) {
+		for (; item == pick->item; pick++)
+			item = item->next;
+		if (!ends_alike(item->value, after->value, NULL))
+			return false;
+	}
+	return true;
+}
+
 /* The last of the items goes by itself, since its comma may be that of the item before it. */
 size_t yaml_remove_items(struct yaml_patch *patch, const struct slice *paths, size_t count)
 {
@@ -654,7 +668,9 @@ size_t yaml_remove_items(struct yaml_patch *patch, const struct slice *paths, si
 		return 0;
 	qsort(picks, picked, sizeof(*picks), by_place);
 	shorter = cut_items(&draft, list, picks, picked - 1) ? find_list(&draft, name) : NULL;
-	if (!shorter || shorter->count != list->count - (picked - 1) || !yaml_remove(&draft, picks[picked - 1].path))
+	picks[picked - 1].item = NULL; /* ends those that were cut */
+	if (!shorter || shorter->count != list->count - (picked - 1) || !others_end_alike(list, shorter, picks) ||
+		!yaml_remove(&draft, picks[picked - 1].path))
 		return 0;
 	patch->text = draft.text;
 	return picked;

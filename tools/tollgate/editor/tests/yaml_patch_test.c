@@ -264,6 +264,17 @@ static void items_go_together_as_they_do_one_by_one(void **state)
 	assert_true(together > 300);
 }
 
+/* The comment would become a line of the text of a. */
+static void items_do_not_go_together_if_a_block_would_change(void **state)
+{
+	const struct slice paths[] = {SLICE("m id=b"), SLICE("m id=d")};
+
+	(void)state;
+	begin("m:\n  - id: a\n    k: |\n      t\n  - id: b\n      # about b\n  - id: c\n  - id: d\n");
+	assert_int_equal(yaml_remove_items(&patch, paths, COUNT(paths)), 0);
+	assert_false(yaml_remove(&patch, paths[0]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -273,6 +284,7 @@ int main(void)
 		cmocka_unit_test(edits_do_not_disturb_each_other),
 		cmocka_unit_test(entries_are_removed),
 		cmocka_unit_test(items_go_together_as_they_do_one_by_one),
+		cmocka_unit_test(items_do_not_go_together_if_a_block_would_change),
 		cmocka_unit_test(damaged_texts_are_refused_or_restored),
 	};
 	int failed;
