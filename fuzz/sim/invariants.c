@@ -409,7 +409,7 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 	if ((kind && kind->explains_status && kind->explains_status(s, call)) ||
 		(t->all_kinds && limit_explains(s, call)))
 		return true;
-	if (call->status == 502 && call_may_have_met_close(call))
+	if (call->status == 502 && call_may_have_met_close(s, call))
 		return true;
 	if (call->status == 503 && (s->was_full || invariants_gate_was_disturbed(s, call)))
 		return true;

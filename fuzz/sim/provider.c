@@ -89,6 +89,13 @@ static void upstream_free(struct upstream *u)
 	free(u);
 }
 
+/* The provider has ended the connection by itself. */
+static void hang_up(struct upstream *u)
+{
+	u->provider->scenario->hung_up_ns = sim_now_ns(u->provider->scenario->sim);
+	upstream_free(u);
+}
+
 static enum greeting draw_greeting(struct scenario *s)
 {
 	if (!s->terms.provider_tls)
@@ -358,7 +365,7 @@ static void close_socket(struct upstream *u, unsigned code)
 	line_send(&u->line, frame.data, frame.size);
 	bytes_free(&frame);
 	line_close(&u->line);
-	upstream_free(u);
+	hang_up(u);
 }
 
 /* One at a time: the others wait until the reply is sent. It may free the upstream. */
@@ -428,7 +435,7 @@ static void greet(struct upstream *u)
 	if (u->greeting == GREETING_PLAIN)
 		line_send(&u->line, "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\nConnection: close\r\n\r\n", 66);
 	line_close(&u->line);
-	upstream_free(u);
+	hang_up(u);
 }
 
 static void on_received(struct line *line, const char *bytes, size_t size)
@@ -492,15 +499,15 @@ static void end_answer(struct upstream *u)
 		return;
 	case PLAN_RESET:
 		line_reset(&u->line);
-		upstream_free(u);
+		hang_up(u);
 		return;
 	case PLAN_CLOSE:
 		line_close(&u->line);
-		upstream_free(u);
+		hang_up(u);
 		return;
 	case PLAN_CUT:
 		line_cut(&u->line);
-		upstream_free(u);
+		hang_up(u);
 		return;
 	case PLAN_KEEP:
 		end_attempt(u);
@@ -532,7 +539,7 @@ static void end_idle(struct upstream *u)
 		line_cut(&u->line);
 	else
 		line_close(&u->line);
-	upstream_free(u);
+	hang_up(u);
 }
 
 static void send_piece(struct upstream *u)

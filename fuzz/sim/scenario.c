@@ -139,6 +139,7 @@ static void step_clock(struct scenario *s, struct gate *gate)
 	int64_t by_ns = ((int64_t)pick(s, 0, 7200) - 3600) * (int64_t)NS_PER_S;
 
 	sim_step_wall(gate->host, by_ns);
+	s->clock_was_stepped = true;
 	s->clock_behind_ns = by_ns < s->clock_behind_ns ? s->clock_behind_ns - by_ns : 0;
 }
 

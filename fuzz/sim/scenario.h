@@ -90,7 +90,8 @@ struct scenario {
 		uint32_t *calls;
 		size_t count, capacity, looked_at;
 	} left;
-	bool was_full, was_unresolved;
+	bool was_full, was_unresolved, clock_was_stepped;
+	uint64_t hung_up_ns; /* when a provider last ended a connection by itself; 0: never */
 	int64_t clock_behind_ns; /* of a single gateway: behind the latest time that its clock has shown */
 	uint64_t outrun; /* attempts, as the receipts tell */
 	struct {         /* while a store is read: calls to providers on the last day in it */

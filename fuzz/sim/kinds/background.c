@@ -162,6 +162,8 @@ static void read_poll(struct scenario *s, const struct call *poll, struct slice 
 		WRONG_BYTES(s, poll, "the object is another response's, or has no known status");
 		return;
 	}
+	if (poll->kind == CALL_BACKGROUND_CANCEL && progress == PROGRESS_RUNNING)
+		answer_wrong(s, poll, "a cancellation ends a response", "the response is still in progress");
 	take_progress(s, poll, call, progress);
 	if (progress == PROGRESS_COMPLETED)
 		take_result(s, call, json);
@@ -173,6 +175,8 @@ static void read_body(struct scenario *s, struct call *call, struct slice body)
 		answer_check_error(s, call, body);
 		if (call->status == 404 && !call_is_background(call))
 			take_progress(s, call, book_call(&s->book, call->parent), PROGRESS_LOST);
+		if (call->status == 400 && call->kind == CALL_BACKGROUND_CANCEL)
+			take_progress(s, call, book_call(&s->book, call->parent), PROGRESS_COMPLETED);
 	} else if (!call_is_background(call)) {
 		read_poll(s, call, body);
 	} else if (has_id(call, body) && progress_of(body) == PROGRESS_RUNNING) {
@@ -183,7 +187,7 @@ static void read_body(struct scenario *s, struct call *call, struct slice body)
 	}
 }
 
-/* read_body() has judged a 404. A response that has ended cannot be cancelled. */
+/* read_body() has judged a 404, and the 400 by which a cancellation learns that the response is complete. */
 static bool explains_status(const struct scenario *s, const struct call *call)
 {
 	(void)s;

@@ -432,7 +432,7 @@ static void check_end(struct scenario *s, const struct call *batch)
 {
 	const struct call *upload = call_numbered(s, batch->parent);
 
-	if (batch->kind != CALL_BATCH || !object_of(s, batch) || (s->terms.clock_steps && batch->status != 200))
+	if (batch->kind != CALL_BATCH || !object_of(s, batch) || (s->clock_was_stepped && batch->status != 200))
 		return;
 	for (unsigned i = 0; i < upload->line_count; i++)
 		if (!line_of(s, upload, i)->receipt_count)

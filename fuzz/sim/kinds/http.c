@@ -154,8 +154,9 @@ static bool may_pay(const struct scenario *s, const struct call *call)
 {
 	if (call->served_by)
 		return call->status < 400;
-	return call->outcome != OUTCOME_WHOLE || (call->attempt_count && call->status == 503 && s->was_full) ||
-	       (call->attempt_count && call->status == 408);
+	if (call->outcome != OUTCOME_WHOLE)
+		return call->sent_whole || call->attempt_count;
+	return call->attempt_count && (call->status == 408 || (call->status == 503 && s->was_full));
 }
 
 static void check_receipt(struct scenario *s, const struct call *call, const struct receipt *receipt)

@@ -93,7 +93,7 @@ void kind_check_tokens(
 	struct scenario *s, const struct call *call, const struct attempt *attempt, const struct receipt *receipt);
 
 /* An upstream may close an idle connection at any time, and a request that may have an effect is not sent again. */
-bool call_may_have_met_close(const struct call *call);
+bool call_may_have_met_close(const struct scenario *s, const struct call *call);
 
 /* The client's side of a WebSocket's handshake. */
 void kind_write_handshake(struct outgoing *request, const char *target);

@@ -14,6 +14,7 @@
 #include "fuzz/sim/words.h"
 
 #define UPSTREAM_SECRET "up-secret"
+#define CLOSE_TRAVELS_NS (3 * NS_PER_S) /* at most, in a network that stalls */
 #define WIDE_BUDGET_NUSD (INT64_C(100000) * 1000000000)
 
 static const struct kind *const kinds[OTHER_KINDS] = {
@@ -66,9 +67,10 @@ bool call_outlives_client(const struct call *call)
 	return rows[call->kind].flags & OUTLIVES_CLIENT;
 }
 
-bool call_may_have_met_close(const struct call *call)
+bool call_may_have_met_close(const struct scenario *s, const struct call *call)
 {
-	return rows[call->kind].flags & SENT_ONCE && call->attempt_count == 0;
+	return rows[call->kind].flags & SENT_ONCE && call->attempt_count == 0 && s->hung_up_ns &&
+	       s->hung_up_ns + CLOSE_TRAVELS_NS >= call->sent_ns;
 }
 
 /* ---- The terms and the configuration ---- */
@@ -382,14 +384,24 @@ static bool was_served(const struct scenario *s, const struct call *call)
 	return call->outcome == OUTCOME_WHOLE && call->status == 200 && !call->error_event;
 }
 
+/* A client that has left was told of no failure. */
+static bool has_failed(const struct scenario *s, const struct call *call)
+{
+	if (call->kind == CALL_BATCH_LINE)
+		return call->receipt_count && !was_served(s, call);
+	return call->status >= 400 || call->error_event || call->progress == PROGRESS_FAILED;
+}
+
 void kinds_count(const struct scenario *s, struct kind_count counts[static OTHER_KINDS])
 {
 	for (size_t i = 0; i < s->book.call_count; i++) {
 		const struct call *call = &s->book.calls[i];
 
 		for (unsigned k = 0; k < OTHER_KINDS && rows[call->kind].flags & COUNTED; k++)
-			if (kinds[k] == kind_of(call))
-				*(was_served(s, call) ? &counts[k].served : &counts[k].failed) += 1;
+			if (kinds[k] == kind_of(call)) {
+				counts[k].served += was_served(s, call);
+				counts[k].failed += has_failed(s, call);
+			}
 	}
 }
 

@@ -114,7 +114,7 @@ static void read_error(struct scenario *s, struct call *call, struct slice error
 	if (!message.size)
 		answer_wrong(s, call, "answers are well-formed", "a response has neither a result nor an error");
 	else if (call->status == 200 && !invariants_had_trouble(s, call) && !s->was_full &&
-		 !invariants_gate_was_disturbed(s, call) && !call_may_have_met_close(call))
+		 !invariants_gate_was_disturbed(s, call) && !call_may_have_met_close(s, call))
 		answer_wrong(s, call, "statuses are what the contract says", "it failed without a cause: %.*s",
 			(int)message.size, message.data);
 }
@@ -320,7 +320,9 @@ static bool has_to_pay(const struct scenario *s, const struct call *call)
 /* A client that was told of a failure pays nothing, unless the failure was that of the receipt's own commit. */
 static bool may_pay(const struct scenario *s, const struct call *call)
 {
-	return call->served_by || call->outcome != OUTCOME_WHOLE || (call->attempt_count && s->was_full);
+	if (call->outcome != OUTCOME_WHOLE)
+		return call->sent_whole || call->attempt_count;
+	return call->served_by || (call->attempt_count && s->was_full);
 }
 
 static void check_receipt(struct scenario *s, const struct call *call, const struct receipt *receipt)
