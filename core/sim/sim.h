@@ -233,7 +233,6 @@ void sim_peer_connect(struct sim_peer *peer, struct sim_host *host, const struct
 /* Queues a copy, without bound: look at sim_peer_unsent(). Nothing happens on a connection that is over or shut. */
 int sim_peer_send(struct sim_peer *peer, const void *bytes, size_t size);
 size_t sim_peer_unsent(const struct sim_peer *peer); /* queued, and not yet taken by the network */
-size_t sim_peer_unread(const struct sim_peer *peer); /* arrived, and kept back by a pause */
 
 void sim_peer_shutdown(struct sim_peer *peer); /* sends no more once what is queued has gone; still receives */
 void sim_peer_close(struct sim_peer *peer);    /* as close(): what is queued goes; what comes now meets a reset */

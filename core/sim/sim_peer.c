@@ -179,11 +179,6 @@ size_t sim_peer_unsent(const struct sim_peer *peer)
 	return peer->end ? peer->end->out_size : 0;
 }
 
-size_t sim_peer_unread(const struct sim_peer *peer)
-{
-	return peer->end ? sim_end_readable(peer->end) : 0;
-}
-
 void sim_peer_shutdown(struct sim_peer *peer)
 {
 	if (!peer->end)

@@ -6,8 +6,6 @@
  */
 #include "route/serve/attempt/internal.h"
 
-#include <errno.h>
-
 enum {
 	FRAME_BYTES = 4096 /* for the envelope, and what each choice gains */,
 	HELD_MEMBERS_MAX = 4 /* each is an edit */

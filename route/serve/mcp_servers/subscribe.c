@@ -8,8 +8,6 @@
 #include "route/serve/request/page_events.h"
 #include "route/serve/request/respond.h"
 
-#include <errno.h>
-
 #define LOOK_NS (20 * NS_PER_MS)
 
 /* It waits for the lists, and then for the server or the client's stream. It lies in its request's arena. */
