@@ -17,10 +17,17 @@ static bool can_be_polled(const struct call *call)
 	return call_is_background(call) && call->status == 200 && call->outcome != OUTCOME_WAITING;
 }
 
+/* A refused cancellation says that a response is complete, but only a poll shows it. */
+static bool is_open(const struct call *call)
+{
+	return call->progress == PROGRESS_RUNNING ||
+	       (call->progress == PROGRESS_COMPLETED && call->outcome != OUTCOME_WHOLE);
+}
+
 const struct call *background_find_open(const struct scenario *s)
 {
 	for (size_t i = 0; i < s->book.call_count; i++)
-		if (can_be_polled(&s->book.calls[i]) && s->book.calls[i].progress == PROGRESS_RUNNING)
+		if (can_be_polled(&s->book.calls[i]) && is_open(&s->book.calls[i]))
 			return &s->book.calls[i];
 	return NULL;
 }

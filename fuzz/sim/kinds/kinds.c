@@ -14,7 +14,7 @@
 #include "fuzz/sim/words.h"
 
 #define UPSTREAM_SECRET "up-secret"
-#define CLOSE_TRAVELS_NS (3 * NS_PER_S) /* at most, in a network that stalls */
+#define CLOSE_TRAVELS_NS (100 * NS_PER_MS) /* at most, unless the network is held up */
 #define WIDE_BUDGET_NUSD (INT64_C(100000) * 1000000000)
 
 static const struct kind *const kinds[OTHER_KINDS] = {
@@ -70,7 +70,7 @@ bool call_outlives_client(const struct call *call)
 bool call_may_have_met_close(const struct scenario *s, const struct call *call)
 {
 	return rows[call->kind].flags & SENT_ONCE && call->attempt_count == 0 && s->hung_up_ns &&
-	       s->hung_up_ns + CLOSE_TRAVELS_NS >= call->sent_ns;
+	       s->hung_up_ns + CLOSE_TRAVELS_NS + scenario_held_up_ns(s) >= call->sent_ns;
 }
 
 /* ---- The terms and the configuration ---- */
