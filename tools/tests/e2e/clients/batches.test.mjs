@@ -47,6 +47,11 @@ const tests = {
     assert.ok(!world.provider.files.has(first.id) && !(await idsOf(openai.list())).includes(first.id));
   },
 
+  async "the head of an empty download does not end it, since its end waits for the receipt"(world) {
+    const { id } = await upload(world, "free", note(""), "user_data"), response = await world.openai("free").files.content(id);
+    assert.deepEqual([response.headers.get("content-length"), await response.text()], [null, ""]);
+  },
+
   async "a file goes to the provider that a header names, whose complaints pass, but not about its credential"(world) {
     const at = (provider) => world.openai("free", { defaultHeaders: { "X-Gateway-Provider": provider } }).files.create({ file: note(), purpose: "vision" });
     assert.equal(world.provider.files.get((await at("azure")).id).owner, "secret-azure");

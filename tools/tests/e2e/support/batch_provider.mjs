@@ -128,6 +128,7 @@ export async function openBatchProvider() {
   const send = async (response, whole) => {
     const content = provider.spoil?.(whole) ?? whole;
     response.setHeader("content-type", "application/octet-stream");
+    if (!content.length) return response.setHeader("content-length", 0).end();
     response.write(content.subarray(0, content.length >> 1));
     await pause("results");
     response.end(content.subarray(content.length >> 1));
