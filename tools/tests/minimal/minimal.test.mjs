@@ -12,7 +12,7 @@ const output = async (program, ...args) => (await run(program, args)).stdout;
 
 // Each pattern matches symbols of the full program.
 const PARTS = [/^gossip_/, /^cluster_(open|close|self|thread|call_start|hints_.*)$/, /^escrow_/, /^quota_/, /^fanout_/, /^residency_/,
-  /^replicator_(?!is_)/, /^cache_remote_/, /^kept_remote_/, /^limit_rights_/, /^semantic_(open|start|purge_start)$/, /^embedder_/, /^encoder_/, /^lexicon_/,
+  /^replicator_(?!is_)/, /^cache_remote_/, /^stored_remote_/, /^limit_rights_/, /^semantic_(open|start|purge_start)$/, /^embedder_/, /^encoder_/, /^lexicon_/,
   /^language_/, /^hs_/, /^rd_kafka_/, /^tls_(client|server)_make$/];
 
 const REFUSED = [
