@@ -55,7 +55,7 @@ test:
 	@echo 'make test takes up to 10 minutes on two idle cores, build included. make test-long has the longer suites.'
 	$(Q)tools/build/setup/packages install test
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
-	$(Q)$(remake) $(tested) unit-tests minimal plain-twins
+	$(Q)$(remake) $(tested) unit-tests plain-twins
 	-$(Q)timeout 30 tools/build/setup/dependencies $(DEPS) compare
 	$(Q)tools/tests/all $B short $(began_s)
 
@@ -63,7 +63,7 @@ test-long:
 	@echo 'make test-long takes about 20 minutes on two idle cores, after make test.'
 	$(Q)tools/build/setup/packages install test-long
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
-	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions
+	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions minimal
 	+$(Q)$(call fuzz_build,$B/fuzz-gcc,$(fuzz_gcc) unit-tests $B/fuzz-gcc/sim)
 	$(Q)ln -sf ../embedder.table ../encoder.model $B/fuzz-gcc
 	$(Q)$(MAKE) fuzz-builds

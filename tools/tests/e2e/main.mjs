@@ -40,6 +40,8 @@ const LONG = [...ALONE, ...[
   "projects/http_cluster", "projects/http_faults", "projects/http_large",
   "access/tls_chains", "clients/libraries", "cluster/output_caps", "operations/busy", "operations/openapi", "store/exports",
   "metering/savings", "operations/recommendations_apply", "operations/recommended", "store/retention",
+  "cluster/objects", "cluster/queries", "metering/budgets", "metering/limits_restarts", "operations/editor", "operations/handover",
+  "operations/what_if", "outputs/live", "outputs/watch", "providers/engines", "routing/breakers", "store/clocks",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
