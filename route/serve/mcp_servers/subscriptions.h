@@ -38,8 +38,8 @@ struct mcp_update {
 };
 
 /*
- * Takes an update to mcp_hear_update() on all nodes. `done` may be NULL; its `result` is 0 if that returned true on any of
- * them. False: out of memory.
+ * Takes an update to mcp_hear_update() on all nodes. `done` may be NULL; its `result` is 0 if that returned true on any
+ * of them. False: out of memory.
  */
 typedef void mcp_update_spread(struct request *request, int result, struct slice reply);
 typedef bool mcp_spread(struct request *request, const struct mcp_update *update, mcp_update_spread *done);
