@@ -128,7 +128,10 @@ export async function openBatchProvider() {
   const send = async (response, whole) => {
     const content = provider.spoil?.(whole) ?? whole;
     response.setHeader("content-type", "application/octet-stream");
-    if (!content.length) return response.setHeader("content-length", 0).end();
+    if (!content.length) {
+      response.setHeader("content-length", 0).end();
+      return;
+    }
     response.write(content.subarray(0, content.length >> 1));
     await pause("results");
     response.end(content.subarray(content.length >> 1));
