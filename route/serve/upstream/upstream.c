@@ -129,6 +129,8 @@ static struct slice write_head(struct upstream_call *call)
 		return options->lines;
 	if (call->token.credential)
 		request.credential = call->token.credential;
+	if (!head->data) /* no larger than it has to be, since a WebSocket keeps it while it is idle */
+		*head = arena_text(options->arena, head_bytes(options, request.credential));
 	head->size = 0;
 	if (!options->path.data || !options->lines.data ||
 		!arena_text_reserve(options->arena, head, head_bytes(options, request.credential)))
