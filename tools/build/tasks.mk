@@ -60,7 +60,7 @@ test:
 	$(Q)tools/tests/all $B short $(began_s)
 
 test-long:
-	@echo 'make test-long takes about 20 minutes on two idle cores, after make test.'
+	@echo 'make test-long takes up to an hour on two cores, after make test.'
 	$(Q)tools/build/setup/packages install test-long
 	$(Q)$(remake) setup-libraries setup-node setup-encoder
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all $B/instructions minimal
