@@ -102,7 +102,8 @@ static size_t head_bytes(const struct upstream_options *options, const struct cr
 	if (options->backend)
 		return bytes + strlen(options->backend->url->path) + options->backend->header_lines.size;
 	return bytes + strlen(request->provider->host) + upstream_configured_bytes(request) +
-	       request->content_type.size + request->anthropic_version.size + request->anthropic_beta.size;
+	       slice_of_string(request->provider->api_version).size + request->content_type.size +
+	       request->anthropic_version.size + request->anthropic_beta.size;
 }
 
 static void add_request_line(const struct upstream_options *options, struct text *head)
