@@ -1,8 +1,10 @@
-/* The models with their prices and limits, and the keys that may use one. */
+/* The models with their prices and limits, the keys that may use one, and the providers that serve them. */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
 #include "route/metering/money/price.h"
+#include "route/providers/kinds/provider_kind.h"
+#include "route/settings/text.h"
 
 enum { KEYS_A_PAGE = 1000 }; /* keys examined, not keys listed */
 
@@ -165,8 +167,58 @@ static void admin_model_keys(struct request *request)
 			SLICE("Name a model of GET /admin/models: model=ID."), SLICE("model"));
 }
 
+/* As it is called: with the default of its kind, and a version path that the file may leave out. */
+static void print_base_url(const struct provider_settings *provider, struct text *json)
+{
+	const struct url_parts url = {
+		.https = provider->tls, .host = slice_of_string(provider->host), .port = provider->port};
+
+	text_string(json_put(json, "base_url"), url.https ? "\"https://" : "\"http://");
+	url_add_authority(&url, json);
+	text_json_unquoted(json, slice_of_string(provider->path_prefix));
+	text_char(json, '"');
+}
+
+static void print_served(const struct model_settings *model, unsigned provider, struct text *json)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		if (model->deployments[i].provider != provider)
+			continue;
+		json_put_object(json, NULL);
+		json_put_string(json, "id", model->id);
+		json_put_string(json, "credential", model->deployments[i].credential);
+		json_put_string(json, "upstream_model", model->deployments[i].upstream_model);
+		text_char(json, '}');
+	}
+}
+
+static void print_all_providers(const struct request *request, struct text *json)
+{
+	const struct settings *settings = request->settings;
+
+	text_literal(json, "{\"data\":[");
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		json_put_object(json, NULL);
+		json_put_string(json, "name", settings->providers[i].name);
+		json_put_string(json, "kind", settings->providers[i].kind->name);
+		print_base_url(&settings->providers[i], json);
+		json_put_array(json, "models");
+		for (unsigned model = 0; model < settings->model_count; model++)
+			print_served(&settings->models[model], i, json);
+		text_literal(json, "]}");
+	}
+	text_literal(json, "]}\n");
+}
+
+static void admin_providers(struct request *request)
+{
+	request_answer_printed(request, MEDIA_JSON, print_all_providers);
+}
+
 const struct route admin_models_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/models", ACTION_VIEW, admin_models)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/models/keys", ACTION_VIEW_TENANTS, admin_model_keys)},
+	/* An address can name an account, so it is only for the roles that see to the bills. */
+	{ADMIN_ROUTE(HTTP_GET, "/admin/providers", ACTION_VIEW_BALANCE, admin_providers)},
 	{0},
 };

@@ -16,7 +16,7 @@ const LONG = [...ALONE, ...[
   "clients/gemini_python", "clients/batches_python", "clients/python", "clients/sdk_routes", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
   "outputs/sinks", "providers/identity_sdks", "providers/proxy", "providers/wildcards", "store/damage", "translation/threads",
   "mcp/sdks", "clients/more_routes",
-  "sockets/python",
+  "sockets/python", "metering/reconcile_long",
   // These are slow.
   "clients/gemini",
   "sockets/transport",

@@ -19,6 +19,7 @@ extern const struct command command_keys;
 extern const struct command command_manpage;
 extern const struct command command_models;
 extern const struct command command_receipts;
+extern const struct command command_reconcile;
 extern const struct command command_reload;
 extern const struct command command_restore;
 extern const struct command command_run;

@@ -1,4 +1,4 @@
-tollgate-y += channel.o http_get.o
+tollgate-y += channel.o environment_proxy.o http_get.o
 tollgate-$(CONFIG_TLS) += http_tls.o
 loadgen-$(CONFIG_TLS) += http_tls.o
 test-y += http_get_test

@@ -6,6 +6,7 @@
 #include "core/kconfig.h"
 #include "proto/http/parser.h"
 #include "proto/http/proxy.h"
+#include "route/routing/deployments/retry_after.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -210,6 +211,7 @@ static int take_bytes(struct reading *r, struct slice bytes)
 		case HTTP_PARSED_HEAD:
 			r->answer->status = r->head.status;
 			r->answer->incomplete = http_header(&r->head, SLICE("x-gateway-unanswered")).data != NULL;
+			r->answer->retry_after_s = retry_after_read(&r->head, clock_wall_ns());
 			rc = r->head.status < 200 ? -EPROTO : take_piece(r, SLICE("")); /* allocates the body */
 			break;
 		case HTTP_PARSED_BODY:

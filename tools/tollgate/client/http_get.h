@@ -10,7 +10,8 @@ struct http_answer {
 	unsigned status;
 	char *body; /* malloc'ed; HTTP_GET_PADDING readable bytes behind it, the first of them NUL */
 	size_t body_bytes;
-	bool incomplete; /* with a sink: x-gateway-unanswered says that some nodes are missing */
+	bool incomplete;        /* x-gateway-unanswered says that some nodes are missing */
+	unsigned retry_after_s; /* as retry_after_read() gives it */
 };
 
 enum { HTTP_GET_PADDING = 64, HTTP_GET_BYTES_MAX = 64 << 20, HTTP_GET_WHY_BYTES = 256 };

@@ -5,11 +5,11 @@
 #include "route/admin/api/reload.h"
 #include "route/providers/catalog/price_update.h"
 #include "route/settings/load.h"
-#include "route/settings/proxy.h"
 #include "route/settings/text.h"
 #include "tools/tollgate/genai_prices/genai_prices.h"
 #include "tools/tollgate/cli/client.h"
 #include "tools/tollgate/cli/terminal.h"
+#include "tools/tollgate/client/environment_proxy.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
@@ -28,19 +28,6 @@ struct update {
 	struct genai_conversion conversion;
 	char yaml[YAML_BYTES_MAX], unused[UNUSED_BYTES_MAX], body[RELOAD_BODY_BYTES];
 };
-
-static const struct http_proxy *proxy_of_environment(const char *url, struct config_memory *memory)
-{
-	const char *unusable;
-	const struct proxy_rules *rules =
-		proxy_rules_of_environment(&(struct config_source){.lookup = config_getenv}, memory, &unusable);
-	struct url_parts parts;
-
-	if (unusable)
-		fprintf(stderr, "tollgate: warning: %s is ignored (expected " EXPECTED_PROXY_URL ")\n", unusable);
-	return url_split(slice_of_string(url), &parts) ? proxy_choose(rules, parts.https, parts.host, parts.port)
-						       : NULL;
-}
 
 /* The gateway's key and its TLS options do not apply here. */
 static int download_via(const struct arguments *arguments, const struct http_proxy *proxy, struct http_answer *data)
@@ -69,7 +56,7 @@ static int download(const struct arguments *arguments, struct http_answer *data)
 	int rc;
 
 	config_memory_init(&memory, CONFIG_BYTES_MAX);
-	rc = download_via(arguments, proxy_of_environment(arguments->operand, &memory), data);
+	rc = download_via(arguments, environment_proxy(arguments->operand, &memory), data);
 	config_memory_fini(&memory);
 	return rc;
 }

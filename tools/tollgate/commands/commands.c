@@ -19,6 +19,7 @@ const struct command *const commands[] = {
 	&command_explain,
 	&command_spend,
 	&command_statement,
+	&command_reconcile,
 	&command_runs,
 	&command_cluster,
 	&command_what_if,

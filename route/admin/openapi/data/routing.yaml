@@ -43,6 +43,10 @@ Routing:
       summary: List the keys that may use a model
       query: { model: string, cursor?: string }
       answer: { data: [{ id: string, name: string | null, workspace: string, team: string | null }], $with: Page }
+    GET /admin/providers:
+      id: listProviders
+      summary: List providers with their addresses and their names for models
+      answer: { data: [{ name: string, kind: string, base_url: string, models: [{ id: string, credential: string | null, upstream_model: string }] }] }
     GET /admin/deployments: { id: listDeployments, summary: List deployments and their breakers, answer: { object: =list, data: [Deployment] } }
     POST /admin/deployments/disable: { id: disableDeployment, summary: Take a deployment out of use, body: DeploymentName, answer: Deployment }
     POST /admin/deployments/enable: { id: enableDeployment, summary: Put a deployment back, body: DeploymentName, answer: Deployment }

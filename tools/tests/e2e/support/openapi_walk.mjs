@@ -89,7 +89,7 @@ async function receipts(call) {
   for (const by of ["workspace", "team", "key", "user", "project", "endpoint", "model", "provider", "tag", "day"]) await call("GET", `/admin/spend?by=${by}`);
   for (const target of ["receipts?limit=300", "receipts?format=csv", "receipts?format=jsonl&limit=5", "receipts/stream?cursor=1&limit=5", "receipts/histogram",
     "spend?format=jsonl", "spend/breakdown?by=team&then=day", "spend/breakdown?format=csv", "usage", "usage?format=jsonl", "budgets", "statement?month=2026-01", "models",
-    "receipts/latency?by=key&then=day&buckets=true", "keys?search=e", "models/keys?model=media"]) await call("GET", `/admin/${target}`);
+    "receipts/latency?by=key&then=day&buckets=true", "keys?search=e", "models/keys?model=media", "providers"]) await call("GET", `/admin/${target}`);
 }
 
 async function tenants(call) {

@@ -1,0 +1,32 @@
+/* The provider account that is reconciled: what the gateway knows of the provider, and the key to its reports. */
+#ifndef TOOLS_TOLLGATE_RECONCILE_ACCOUNT_H
+#define TOOLS_TOLLGATE_RECONCILE_ACCOUNT_H
+
+#include "core/config_memory.h"
+#include "tools/tollgate/cli/client.h"
+#include "tools/tollgate/reconcile/report_forms.h"
+
+struct account {
+	const char *provider; /* its name at the gateway */
+	const char *part;     /* the provider's project or workspace; NULL: the whole organisation */
+	const struct report_form *form;
+	const char *base_url;
+	const struct http_proxy *proxy; /* may be NULL */
+	struct slice key;               /* in the environment */
+
+	struct served_model {
+		struct slice id, upstream;
+		struct slice credential; /* NULL data: any */
+	} * models;
+	size_t model_count;
+	struct config_memory memory;
+};
+
+/* Returns a cli_status, after a line on stderr unless it is CLI_DONE. The account is to be closed in any case. */
+int account_open(struct account *account, struct client *client, const struct arguments *arguments);
+void account_close(struct account *account);
+
+/* The provider's name for the model of a receipt. It may lie in `id`. */
+struct slice account_upstream_model(const struct account *account, struct slice id, struct slice credential);
+
+#endif

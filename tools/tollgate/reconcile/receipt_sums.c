@@ -1,0 +1,213 @@
+/* See receipt_sums.h. */
+#include "tools/tollgate/reconcile/receipt_sums.h"
+
+#include "core/array.h"
+#include "core/clock.h"
+#include "route/settings/text.h"
+
+#include <stdlib.h>
+
+struct summing {
+	struct client *client;
+	const struct account *account;
+	struct comparison *comparison;
+	uint64_t receipt_count; /* of the provider, whoever paid */
+	char *line;
+	size_t line_bytes, line_capacity;
+	bool failed;
+};
+
+static struct slice field(const struct summing *s, const char *path)
+{
+	return client_text(s->client, 0, path);
+}
+
+static int64_t count_at(const struct client *client, json_ref object, const char *path)
+{
+	uint64_t count;
+
+	return slice_decimal(client_text(client, object, path), 18, &count) ? (int64_t)count : 0;
+}
+
+/* ---- who pays ---- */
+
+/* `call` is a receipt's execution, or one of its earlier attempts. */
+static bool is_at_provider(const struct summing *s, json_ref call)
+{
+	return slice_equal(client_text(s->client, call, "provider"), slice_of_string(s->account->provider));
+}
+
+/* A connection is a workspace's own key, and so another account. Its id is conn_ and a ULID. */
+static bool is_at_account(const struct summing *s, json_ref call)
+{
+	struct slice credential = client_text(s->client, call, "credential");
+
+	return is_at_provider(s, call) &&
+	       !(slice_starts_with(credential, SLICE("conn_")) && credential.size == strlen("conn_") + 26);
+}
+
+static bool may_be_billed(const struct client *client, json_ref attempt)
+{
+	static const char *const unsent[] = {"resolve", "connect", "tls", "proxy", "no_socket", "no_token", NULL};
+
+	for (const char *const *prefix = unsent; *prefix; prefix++)
+		if (slice_starts_with(client_text(client, attempt, "error"), slice_of_string(*prefix)))
+			return false;
+	return count_at(client, attempt, "status") < 300;
+}
+
+/* A receipt has one cost for all its attempts, so it cannot be split between this account and another. */
+static bool is_mixed(const struct summing *s, bool ends_at_account)
+{
+	const struct json_parser *json = s->client->parser;
+	json_ref attempts = client_find(s->client, 0, "fallback.attempts");
+
+	if (!json_is(json, attempts, JSON_ARRAY))
+		return false;
+	for (json_ref attempt = json_first(json, attempts); attempt != JSON_NONE; attempt = json_next(json, attempt))
+		if (is_at_account(s, attempt) != ends_at_account && may_be_billed(s->client, attempt))
+			return true;
+	return false;
+}
+
+/* ---- a receipt ---- */
+
+/* The reports of usage have only models that write. A batch's line of embeddings has no tokens of output. */
+static bool belongs_in_report(const struct summing *s, const int64_t tokens[static TOKEN_KINDS])
+{
+	static const char *const writing[] = {"chat.completions", "completions", "responses", "responses.compact",
+		"messages", "gemini.generate_content", "endpoint", "realtime", NULL};
+
+	return slice_is_among(field(s, "api"), writing) ||
+	       (slice_equal(field(s, "api"), SLICE("batch")) && tokens[TOKENS_COMPLETION]);
+}
+
+static bool add_tokens(const struct summing *s, struct day *day)
+{
+	static const char *const counting[] = {
+		"messages.count_tokens", "responses.input_tokens", "gemini.count_tokens", NULL};
+	const int64_t tokens[TOKEN_KINDS] = {
+		[TOKENS_PROMPT] = count_at(s->client, 0, "execution.tokens.prompt"),
+		[TOKENS_CACHED] = count_at(s->client, 0, "execution.tokens.cached"),
+		[TOKENS_COMPLETION] = count_at(s->client, 0, "execution.tokens.completion"),
+	};
+	struct slice model =
+		account_upstream_model(s->account, field(s, "execution.model"), field(s, "execution.credential"));
+
+	return slice_is_among(field(s, "api"), counting) ||
+	       comparison_add_tokens(s->comparison, day, SIDE_RECEIPTS, model, tokens, belongs_in_report(s, tokens));
+}
+
+static void add_doubt(struct doubt *doubt, bool applies, int64_t nusd)
+{
+	doubt->count += applies;
+	doubt->nusd += applies ? nusd : 0;
+}
+
+static bool add_receipt(struct summing *s, struct day *day, int64_t nusd)
+{
+	static const char *const hits[] = {"hit", "semantic", "shared", NULL};
+	json_ref execution = client_find(s->client, 0, "execution");
+	bool at_account = is_at_account(s, execution);
+	struct comparison *c = s->comparison;
+
+	s->receipt_count += is_at_provider(s, execution);
+	if (slice_is_among(field(s, "cache.status"), hits))
+		return true;
+	add_doubt(&c->mixed, is_mixed(s, at_account), nusd);
+	if (!at_account)
+		return true;
+	add_doubt(&c->incomplete,
+		slice_equal(field(s, "cost.incomplete"), SLICE("true")) ||
+			slice_equal(field(s, "execution.tokens.estimated"), SLICE("true")),
+		nusd);
+	add_doubt(&c->free_tokens, count_at(s->client, 0, "cost.free_allowance_used_tokens") > 0, nusd);
+	return (comparison_add_usd(c, day, SIDE_RECEIPTS, nusd) && add_tokens(s, day)) ||
+	       client_fail(s->client, "the receipts are too many to add up (expected a shorter range)");
+}
+
+static bool read_line(struct summing *s)
+{
+	struct json_error error;
+	struct day *day;
+	uint64_t wall_ns;
+	int64_t nusd;
+
+	if (json_parse(s->client->parser, slice_of(s->line, s->line_bytes), &error) < 0 ||
+		!read_time(field(s, "timestamp"), &wall_ns) ||
+		!amount_read(field(s, "cost.provider_cost_usd"), AMOUNT_DOLLARS, &nusd))
+		return client_fail(
+			s->client, "%.100s did not respond with receipts; is it a tollgate?", s->client->url);
+	s->line_bytes = 0;
+	day = comparison_day(s->comparison, wall_ns / NS_PER_S);
+	return !day || add_receipt(s, day, nusd);
+}
+
+/* ---- all receipts ---- */
+
+static bool extend_line(struct summing *s, struct slice piece)
+{
+	if (!ARRAY_RESERVE(s->line, s->line_capacity, s->line_bytes + piece.size + HTTP_GET_PADDING))
+		return client_fail(s->client, "out of memory");
+	memcpy(s->line + s->line_bytes, piece.data, piece.size);
+	s->line_bytes += piece.size;
+	memset(s->line + s->line_bytes, 0, HTTP_GET_PADDING);
+	return true;
+}
+
+static bool take_lines(void *context, const char *bytes, size_t size)
+{
+	struct summing *s = context;
+
+	for (struct slice rest = slice_of(bytes, size); rest.size && !s->failed;) {
+		struct slice piece = slice_cut(&rest, '\n');
+
+		s->failed = !extend_line(s, piece) || (rest.data && !read_line(s));
+	}
+	return !s->failed;
+}
+
+/* There is no filter by provider: that is the one tried last, and an earlier attempt may have been at ours. */
+static bool read_receipts(struct summing *s)
+{
+	char since[DAY_TEXT_BYTES], until[DAY_TEXT_BYTES];
+	const struct client_filter filters[] = {{"format", "jsonl"},
+		{"since", comparison_day_text(s->comparison, 0, since)},
+		{"until", comparison_day_text(s->comparison, s->comparison->day_count, until)}, {0}};
+	bool good = client_stream(s->client, "/admin/receipts", filters, take_lines, s) && !s->failed;
+
+	s->comparison->lacks_nodes |= s->client->answer.incomplete;
+	free(s->line);
+	return good;
+}
+
+/* The running totals also count the receipts that have expired. */
+static bool count_requests(const struct summing *s, uint64_t *count)
+{
+	char from[DAY_TEXT_BYTES], to[DAY_TEXT_BYTES], cursor[CLIENT_CURSOR_BYTES] = "";
+	const struct client_filter filters[] = {{"from", comparison_day_text(s->comparison, 0, from)},
+		{"to", comparison_day_text(s->comparison, s->comparison->day_count - 1, to)}, {0}};
+	struct client *client = s->client;
+
+	do {
+		if (!client_get_page(client, "/admin/spend?by=provider&limit=1000", filters, cursor))
+			return false;
+		for (json_ref row = client_first_row(client); row != JSON_NONE; row = json_next(client->parser, row))
+			if (is_at_provider(s, row))
+				*count += (uint64_t)count_at(client, row, "requests");
+	} while (*cursor);
+	return true;
+}
+
+bool receipt_sums_read(struct client *client, const struct account *account, struct comparison *comparison)
+{
+	struct summing s = {.client = client, .account = account, .comparison = comparison};
+	uint64_t request_count = 0;
+
+	/* In this order, a request that ends in between does not look like an expired one. */
+	if (!count_requests(&s, &request_count) || !read_receipts(&s))
+		return false;
+	if (request_count > s.receipt_count && !comparison->lacks_nodes)
+		comparison->expired_count = request_count - s.receipt_count;
+	return true;
+}
