@@ -24,8 +24,8 @@ COUNT, SEED = 1000, 1
 RENAMED = {"gemini": "google", "bedrock": "aws", "moonshot": "moonshotai", "xai": "x-ai", "vertex": "google"}
 # In the order of enum usage_tier.
 TIERS = [{}, {"service_tier": "priority"}, {"service_tier": "flex"}, {"processing": "batch"}]
-# by_hand.yaml has another price for these.
-CORRECTED = ["mistral-large-latest"]
+# by_hand.yaml has another price for these, which are a provider and a name.
+CORRECTED = re.compile(r"mistral mistral-large-latest|vertex gemini-2\.5-(pro\*?|flash(-latest|-preview-09-2025)?)")
 
 
 def plain(value: Any) -> Any:
@@ -50,7 +50,9 @@ def groups(catalog: str) -> list[list[tuple[str, list[str]]]]:
     for section in catalog.split('\n- name: "')[1:]:
         provider = section[: section.index('"')]
         for names, fields in re.findall(r'names: "([^"]*)".*?(price: .*)', section):
-            patterns = [name for name in names.split() if name[0] != "!" and name not in CORRECTED]
+            patterns = [name for name in names.split() if name[0] != "!" and not CORRECTED.fullmatch(f"{provider} {name}")]
+            if not patterns:
+                continue
             found.setdefault(provider + re.sub(r"[\d.]", "", fields), []).append((provider, patterns))
     return list(found.values())
 

@@ -7,7 +7,7 @@ const FILES = { TEAM: `Maintainer: ${ADDRESS}\n` };
 
 // List prices in nano-USD a token, apart from the gateway's catalog: input, read from the cache, written to it, output.
 const PRICES = {
-  "claude-opus-5-6": [3000, 300, 3750, 15000], // made up, and configured
+  "claude-opus-5-6": [4000, 200, 5000, 20000],
   "claude-opus-5-5": [4000, 200, 5000, 20000],
   "gpt-6.3-astra": [8000, 400, 10000, 40000],
   "gpt-5.5": [5000, 500, 0, 30000],
@@ -137,10 +137,7 @@ const each = (targets, name, test) => targets.map((target) => [`${name} ${target
 
 const cases = [
   ["Claude Code with its configured model", (build) => finishes(build, CLAUDE, ANTHROPIC)],
-  ["Claude Code with its default model, at a configured price", (build) => finishes(build, {
-    ...CLAUDE,
-    moreModel: "{ id: claude-opus-5-6, provider: anthropic, price: { input: 3, cached_input: 0.3, cache_write: 3.75, output: 15 } }",
-  }, chosen({ ...ANTHROPIC, model: "claude-opus-5-6" }))],
+  ["Claude Code with its default model", (build) => finishes(build, CLAUDE, chosen({ ...ANTHROPIC, model: "claude-opus-5-6" }))],
   ...each([OPENAI, GEMINI, LOCAL], "Claude Code with", (build, target) => finishes(build, CLAUDE, chosen(target))),
   ...each([ANTHROPIC, OPENAI, GEMINI, LOCAL], "Claude Code searches tools with", (build, target) => searchesTools(build, chosen(target))),
 

@@ -16,10 +16,9 @@ function section(heading) {
   return Object.fromEntries(blocks(text).map((block) => [block.kind, block.text]));
 }
 
-function simulated(config, moreModel) {
+function simulated(config) {
   const paths = { anthropic: "v1", openai: "v1", gemini: "v1beta" };
-  return config.replace("models:\n", moreModel ? `models:\n  - ${moreModel}\n` : "$&")
-    .replace(/kind: (anthropic|openai|gemini),/g, (found, kind) => `${found} base_url: "${PROVIDER}/${paths[kind]}",`);
+  return config.replace(/kind: (anthropic|openai|gemini),/g, (found, kind) => `${found} base_url: "${PROVIDER}/${paths[kind]}",`);
 }
 
 async function getJson(url) {
@@ -55,7 +54,7 @@ export async function work(build, task) {
     write(`${home}/script.json`, JSON.stringify(task.script));
     ({ child: provider } = await start(`${build}/mockllm`, ["--listen", new URL(PROVIDER).host, "--script", `${home}/script.json`],
       { ready: /listening/ }));
-    const config = `${simulated(section("The gateway").yaml, task.moreModel)}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
+    const config = `${simulated(section("The gateway").yaml)}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
     gateway = await startGateway(build, {
       dataDir: home, config,
       env: { TOLLGATE_MASTER_KEY: MASTER_KEY, ...Object.fromEntries(captures(config, /(\w+_API_KEY)/g).map((name) => [name, "made-up"])) },

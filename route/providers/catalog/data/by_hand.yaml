@@ -33,6 +33,28 @@ providers:
   models:
   - { names: "claude-*-4-[5-9]* claude-opus-[5-9]* claude-sonnet-[5-9]* claude-haiku-[5-9]* claude-fable-*",
       regional_surcharge_percent: 10 }
+  - { names: "gemini-3.1-flash-lite* gemini-3.1-flash-image* gemini-3.[5-9]* gemini-[4-9]* gemini-helium*",
+      regional_surcharge_percent: 10 }
+  # The Gemini API routes these two to newer models, at whose rates prices.yaml has them. Vertex AI does not.
+  - { names: "!*-tts !*-tts-* gemini-2.5-pro*", price: { input: 1.25, cached_input: 0.125, output: 10, web_search: 0.035,
+      above: { tokens: 200000, input: 2.5, cached_input: 0.25, output: 15 } },
+      price_variants: [{ service_tier: batch, price: { input: 0.625, cached_input: 0.125, output: 5, web_search: 0.035,
+      above: { tokens: 200000, input: 1.25, cached_input: 0.25, output: 7.5 } } }] }
+  - { names: "gemini-2.5-flash gemini-2.5-flash-preview-09-2025",
+      price: { input: 0.3, cached_input: 0.03, output: 2.5, audio_input: 1, cached_audio_input: 0.1, web_search: 0.035 },
+      price_variants: [{ service_tier: batch,
+      price: { input: 0.15, cached_input: 0.03, output: 1.25, audio_input: 0.5, cached_audio_input: 0.1, web_search: 0.035 } }] }
+
+# At OpenAI's regional hosts, the models since 2026-03-05.
+- name: "openai"
+  models:
+  - { names: "gpt-5.[4-9]* gpt-[6-9]* gpt-realtime-2.[1-9]*", regional_surcharge_percent: 10 }
+
+# In Azure's Data Zones, as LiteLLM's table has them. Embeddings cost the same there.
+- name: "azure"
+  models:
+  - { names: "gpt-4o* gpt-4.1* gpt-[5-9]* gpt-chat-* gpt-realtime* o[134] o[134]-* codex-* computer-use-*",
+      regional_surcharge_percent: 10 }
 
 - name: "openai azure"
   models:
@@ -50,6 +72,9 @@ providers:
   - { names: "gpt-5 gpt-5-mini gpt-5-nano", context_window: 272000 }
   # A budget reserves no more than the context window, so that must not be rounded down.
   - { names: "gpt-4.1*", context_window: 1047576 }
+  # As LiteLLM's table has them.
+  - { names: "!gpt-realtime-20* gpt-realtime-[2-9]*", max_output_tokens: 32000 }
+  - { names: "gpt-realtime gpt-realtime-1.5 gpt-realtime-mini gpt-4o*-realtime*", max_output_tokens: 4096 }
   - { names: "*-moderation-*", use: moderations }
   - { names: "whisper* gpt-*transcribe*", use: transcription }
   - { names: "tts-* gpt-*-tts", use: speech }
