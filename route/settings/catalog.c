@@ -168,28 +168,6 @@ void settings_catalog_model(struct schema_walk *walk, const struct catalog_sourc
 	config_memory_fini(&rows);
 }
 
-static void raise_token_rates(struct price_settings *price, uint32_t percent)
-{
-	int64_t *const rates[] = {&price->input_pusd, &price->cached_input_pusd, &price->output_pusd,
-		&price->cache_write_pusd, &price->cache_write_1h_pusd, &price->reasoning_pusd, &price->above_input_pusd,
-		&price->above_cached_input_pusd, &price->above_output_pusd, &price->above_cache_write_pusd,
-		&price->above_cache_write_1h_pusd, &price->audio.input_pusd, &price->audio.cached_input_pusd,
-		&price->audio.output_pusd, &price->image.input_pusd, &price->image.cached_input_pusd,
-		&price->image.output_pusd};
-
-	for (size_t i = 0; i < sizeof(rates) / sizeof(rates[0]); i++)
-		if (*rates[i] > 0) /* others mean that there is no such rate */
-			*rates[i] += *rates[i] * percent / 100;
-	for (unsigned i = 0; i < price->variant_count; i++)
-		raise_token_rates(&price->variants[i].price, percent);
-}
-
-void catalog_model_locate(struct catalog_model *facts, const struct provider_settings *provider)
-{
-	if (provider->location && strcmp(provider->location, "global") != 0)
-		raise_token_rates(&facts->price, facts->regional_surcharge_percent);
-}
-
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct catalog_model *facts)
 {
 	struct config_memory memory;

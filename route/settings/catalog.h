@@ -26,9 +26,6 @@ const struct catalog_source *settings_catalog_load(
 void settings_catalog_model(struct schema_walk *walk, const struct catalog_source *catalog, const char *provider,
 	const char *model, struct catalog_model *facts);
 
-/* Adds the model's surcharge to the rates of its tokens, if the provider's `location` is not the global one. */
-void catalog_model_locate(struct catalog_model *facts, const struct provider_settings *provider);
-
 /* Reads the facts of one row if it has a price, and otherwise none. They are allocated in walk->memory too. */
 void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_row *row, struct catalog_model *facts);
 
@@ -37,6 +34,6 @@ bool catalog_model_allow(const struct catalog_model *facts, const struct provide
 
 /* Tables that the configuration shares. */
 extern const struct schema price_schema, price_variant_schema;
-extern const char *const vendor_names[];
+extern const char *const vendor_names[], *const price_tier_names[];
 
 #endif

@@ -4,6 +4,7 @@
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/settings/catalog.h"
+#include "route/settings/price_review.h"
 #include "route/settings/price_update.h"
 
 const struct provider_settings *settings_provider_of(
@@ -112,8 +113,6 @@ static void derive_capabilities(struct settings_load *load, struct model_setting
 static void fill_model(struct settings_load *load, struct model_settings *model, const struct catalog_model *facts,
 	const struct provider_kind *kind)
 {
-	if (!model->price.known)
-		model->price = facts->price;
 	if (!model->context_window)
 		model->context_window = facts->context_window;
 	if (!model->max_output_tokens)
@@ -144,12 +143,16 @@ static void fill_traits(struct deployment_settings *deployment, const struct mod
 		traits->thinking = THINKING_UNKNOWN;
 }
 
-/* Each deployment has its own traits. The first deployment determines the model's capabilities and price. */
+/* Each deployment has its own traits. The first deployment determines the model's capabilities and list price. */
 static void apply_catalog(struct settings_load *load, const struct catalog_source *catalog,
 	struct model_settings *model, const struct config_node *node)
 {
 	const struct model_settings configured = *model;
+	struct price_factors *factors = config_alloc(load->scratch, model->deployment_count + 1, sizeof(*factors));
+	struct catalog_model first = {0};
 
+	if (!factors)
+		return;
 	for (unsigned i = 0; i < model->deployment_count; i++) {
 		struct deployment_settings *deployment = &model->deployments[i];
 		const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
@@ -160,14 +163,19 @@ static void apply_catalog(struct settings_load *load, const struct catalog_sourc
 		if (!provider || !hint->provider || !name)
 			continue;
 		settings_catalog_model(&load->walk, catalog, hint->provider, name, &facts);
-		catalog_model_locate(&facts, provider);
 		if (hint->model && !facts.served)
 			settings_warning(load, node, "catalog_model", "the catalog has no model \"%s\" at %s", name,
 				hint->provider);
 		fill_traits(deployment, &configured, &facts);
-		if (i == 0 && facts.served)
+		factors[i] = price_factors_of(provider, facts.regional_surcharge_percent);
+		if (i == 0 && facts.served) {
+			first = facts;
 			fill_model(load, model, &facts, provider_kind_of(provider, deployment));
+		}
 	}
+	if (model->price.known && model->id)
+		price_review_model(load, model, node, &first);
+	settings_price_model(load, model, node, &first.price, factors);
 }
 
 /* Quotes the name at load time, so that no call has to. */
@@ -210,7 +218,6 @@ static void derive_model(struct settings_load *load, const struct catalog_source
 	if (!model->context_window)
 		model->context_window = model->listed_context_window;
 	apply_catalog(load, catalog, model, node);
-	settings_derive_price(&model->price);
 	model->id_json = quote_name(load, model->id);
 	for (unsigned i = 0; i < model->deployment_count; i++)
 		model->deployments[i].upstream_json = quote_name(load, model->deployments[i].upstream_model);
@@ -229,4 +236,5 @@ void settings_derive_models(struct settings_load *load)
 	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
 		derive_model(load, catalog, &settings->models[i], entry->value);
 	settings_list_prices(load, catalog);
+	price_review_file(load, catalog);
 }

@@ -4,6 +4,7 @@
 
 #include "route/providers/catalog/model_catalog.h"
 #include "route/settings/load.h"
+#include "route/settings/rates.h"
 
 /* `context_window` is 0 if the provider does not report it. */
 typedef void model_lister_visit(void *context, struct slice name, uint32_t context_window);
@@ -25,8 +26,17 @@ void settings_expand_wildcards(struct settings_load *load, const struct catalog_
 /* Fills in the rates that a price leaves out. */
 void settings_derive_price(struct price_settings *price);
 
+/* Gives the model and its deployments their prices. `listed` is the catalog's, and each deployment has its `factors`.
+ */
+void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
+	const struct price_settings *listed, const struct price_factors *factors);
+
 /* Makes the settings' price_lists, once every deployment has its catalog provider. */
 void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog);
+
+/* The catalog's prices under that name, as the provider charges them. NULL: they were not listed. */
+const struct price_list *settings_price_list(
+	const struct settings *settings, const char *catalog_provider, const struct provider_settings *provider);
 
 /* NULL: no provider has the name that the deployment gives. */
 const struct provider_settings *settings_provider_of(

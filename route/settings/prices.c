@@ -4,6 +4,8 @@
 #include "route/providers/catalog/model_names.h"
 #include "route/settings/catalog.h"
 
+#include <sys/param.h>
+
 void settings_derive_price(struct price_settings *price)
 {
 	if (!price->has_cached_input)
@@ -21,53 +23,152 @@ void settings_derive_price(struct price_settings *price)
 	}
 }
 
-/* Returns the list's new end. */
-static const struct listed_price **list_section(struct settings_load *load, const struct catalog_section *section,
-	unsigned source, const struct listed_price **end)
+/* ---- a configured model ---- */
+
+/* The model still has the price that was written, if any. */
+static struct price_settings price_with(struct settings_load *load, const struct model_settings *model,
+	const struct config_node *node, struct price_settings catalog, struct text *added)
 {
+	struct price_settings price =
+		model->price.known ? rates_complete(&model->price, node, &catalog, load->walk.memory, added) : catalog;
+
+	settings_derive_price(&price);
+	return price;
+}
+
+void settings_price_model(struct settings_load *load, struct model_settings *model, const struct config_node *node,
+	const struct price_settings *listed, const struct price_factors *factors)
+{
+	struct config_memory *memory = load->walk.memory;
+	char bytes[1024];
+	struct text added = text_over(bytes, sizeof(bytes)), nowhere = {.full = true};
+	struct price_factors most = {0};
+	bool is_adjusted = false;
+
+	for (unsigned i = 0; i < model->deployment_count; i++) {
+		most = (struct price_factors){MAX(most.tokens, factors[i].tokens), MAX(most.pieces, factors[i].pieces)};
+		is_adjusted |= !price_factors_are_whole(factors[i]);
+	}
+	for (unsigned i = 0; listed->known && i < model->deployment_count; i++) {
+		bool is_cheaper = factors[i].tokens < most.tokens || factors[i].pieces < most.pieces;
+		struct price_settings *own = is_cheaper ? config_alloc(memory, 1, sizeof(*own)) : NULL;
+
+		if (own)
+			*own = price_with(load, model, node, rates_scale(listed, factors[i], memory), &nowhere);
+		model->deployments[i].price = own;
+	}
+	if (is_adjusted && listed->known && !model->price.known) {
+		struct price_settings *list_price = config_alloc(memory, 1, sizeof(*list_price));
+
+		if (list_price)
+			*list_price = price_with(load, model, node, *listed, &nowhere);
+		model->list_price = list_price;
+	}
+	model->price = price_with(load, model, node, rates_scale(listed, most, memory), &added);
+	if (added.size)
+		model->filled_rates = config_copy(memory, text_slice(&added));
+}
+
+/* ---- names that are known only at call time ---- */
+
+struct listing {
+	struct settings_load *load;
+	const struct catalog_source *catalog;
+	const char *provider;                     /* in the catalog */
+	const struct provider_settings *adjuster; /* NULL: list prices */
+	const struct listed_price **end;
+};
+
+/* Other rows state the surcharge, so it is looked up by the first name of this one. */
+static uint32_t surcharge_percent_of(const struct listing *listing, const char *names)
+{
+	struct schema_walk walk = listing->load->walk;
+	struct slice rest = slice_of_string(names), first = slice_cut(&rest, ' ');
+	struct catalog_model facts;
+	const char *name;
+
+	if (!catalog_provider_is_regional(listing->adjuster))
+		return 0;
+	while (slice_starts_with(first, SLICE("!")))
+		first = slice_cut(&rest, ' ');
+	walk.memory = listing->load->scratch;
+	name = config_copy(walk.memory, slice_after(first, slice_starts_with(first, SLICE("*"))));
+	if (!name)
+		return 0;
+	settings_catalog_model(&walk, listing->catalog, listing->provider, name, &facts);
+	return facts.regional_surcharge_percent;
+}
+
+static void list_section(struct listing *listing, const struct catalog_section *section, unsigned source)
+{
+	struct schema_walk *walk = &listing->load->walk;
+
 	for (const struct catalog_row *row = section->rows; row->names; row++) {
 		struct listed_price *listed;
 		struct catalog_model facts;
 
-		settings_catalog_priced_row(&load->walk, row, &facts);
-		listed = facts.price.known ? config_alloc(load->walk.memory, 1, sizeof(*listed)) : NULL;
+		settings_catalog_priced_row(walk, row, &facts);
+		listed = facts.price.known ? config_alloc(walk->memory, 1, sizeof(*listed)) : NULL;
 		if (!listed)
 			continue;
+		if (listing->adjuster)
+			facts.price = rates_scale(&facts.price,
+				price_factors_of(listing->adjuster, surcharge_percent_of(listing, row->names)),
+				walk->memory);
 		settings_derive_price(&facts.price);
 		*listed = (struct listed_price){.names = facts.names, .source = source, .price = facts.price};
-		*end = listed;
-		end = &listed->next;
+		*listing->end = listed;
+		listing->end = &listed->next;
 	}
-	return end;
 }
 
-static void list_provider(struct settings_load *load, const struct catalog_source *catalog, const char *provider)
+const struct price_list *settings_price_list(
+	const struct settings *settings, const char *catalog_provider, const struct provider_settings *provider)
 {
-	const struct listed_price **end;
-	struct price_list *list;
+	const char *adjusted_for = provider_adjusts_prices(provider) ? provider->name : NULL;
+	const struct price_list *list = settings->price_lists;
 
-	for (const struct price_list *other = load->settings->price_lists; other; other = other->next)
-		if (strcmp(other->provider, provider) == 0)
-			return;
-	list = config_alloc(load->walk.memory, 1, sizeof(*list));
+	while (list && (list->adjusted_for != adjusted_for || strcmp(list->provider, catalog_provider) != 0))
+		list = list->next;
+	return list;
+}
+
+static void list_provider(struct settings_load *load, const struct catalog_source *catalog, const char *name,
+	const struct provider_settings *provider)
+{
+	struct listing listing = {load, catalog, name, provider_adjusts_prices(provider) ? provider : NULL, NULL};
+	struct price_list *list = settings_price_list(load->settings, name, provider)
+					  ? NULL
+					  : config_alloc(load->walk.memory, 1, sizeof(*list));
+
 	if (!list)
 		return;
-	*list = (struct price_list){.provider = provider, .next = load->settings->price_lists};
+	*list = (struct price_list){.provider = name,
+		.adjusted_for = listing.adjuster ? provider->name : NULL,
+		.next = load->settings->price_lists};
 	load->settings->price_lists = list;
-	end = &list->first;
+	listing.end = &list->first;
 	for (unsigned source = 0; catalog[source].name; source++)
 		for (const struct catalog_section *section = catalog[source].sections; section->providers; section++)
-			if (model_patterns_match(section->providers, provider))
-				end = list_section(load, section, source, end);
+			if (model_patterns_match(section->providers, name))
+				list_section(&listing, section, source);
 }
 
 void settings_list_prices(struct settings_load *load, const struct catalog_source *catalog)
 {
-	for (unsigned i = 0; i < load->settings->model_count; i++) {
-		const struct model_settings *model = &load->settings->models[i];
+	const struct settings *settings = load->settings;
 
-		for (unsigned d = 0; d < model->deployment_count; d++)
-			if (model->deployments[d].catalog.provider)
-				list_provider(load, catalog, model->deployments[d].catalog.provider);
+	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++) {
+		for (unsigned d = 0; d < m->deployment_count; d++) {
+			const struct provider_settings *provider = settings_provider_of(settings, &m->deployments[d]);
+
+			if (provider && m->deployments[d].catalog.provider)
+				list_provider(load, catalog, m->deployments[d].catalog.provider, provider);
+		}
 	}
+	/* An endpoint's failover may reach a provider that has no model. */
+	for (const struct provider_settings *p = settings->providers;
+		p < settings->providers + settings->provider_count; p++)
+		if (p->name && provider_adjusts_prices(p))
+			list_provider(load, catalog, catalog_provider_of(p), p);
 }

@@ -130,13 +130,13 @@ static bool parse_hours(struct slice text, void *field, struct config_memory *me
 	return true;
 }
 
-static const char *const tier_names[] = {"standard", "priority", "flex", "batch", NULL}; /* enum usage_tier */
+const char *const price_tier_names[] = {"standard", "priority", "flex", "batch", NULL}; /* enum usage_tier */
 
 static const struct schema_field variant_fields[] = {
 	{.name = "service_tier",
 		.type = SCHEMA_ENUM,
 		MEMBER(struct price_variant, tier),
-		.names = tier_names,
+		.names = price_tier_names,
 		.fallback = "standard",
 		.meaning = "The service tier that the provider reports in its response."},
 	{.name = "since",

@@ -233,6 +233,16 @@ static const struct schema_field provider_fields[] = {
 	ROW_BOOL("drop_logprobs", struct provider_settings, drop_logprobs, "false",
 		"Whether to drop `logprobs` from a chat completion, instead of rejecting it, if this kind of provider "
 		"does not support them."),
+	{.name = "discount_percent",
+		.type = SCHEMA_DECIMAL,
+		MEMBER(struct provider_settings, discount_ppm),
+		.digits = 4,
+		.max = 1000000,
+		.fallback = "0",
+		.meaning = "Lowers every catalog rate at this provider. A model's own `price` and a reported cost stay."},
+	ROW_BOOL("regional_pricing", struct provider_settings, regional_pricing, "false",
+		"Whether the catalog's [regional surcharge](providers.md#discounts-and-surcharges) applies although the "
+		"host does not tell, as in Azure's Data Zones."),
 	ROW_PART("timeouts", timeout_schema, "Timeouts of requests to this provider."),
 	{.name = "max_concurrency",
 		.type = SCHEMA_INTEGER,
@@ -387,7 +397,8 @@ static const struct schema_field model_fields[] = {
 		.offset = offsetof(struct model_settings, price),
 		PRESENT(struct model_settings, price.known),
 		.meaning =
-			"What the model costs. Unset: the catalog's price. A model without a price counts as free, and "
+			"What the model costs. Rates that it leaves out [come from the catalog](providers.md#your-own-price), "
+			"and \"Unset\" below applies where that has none. A model without any price counts as free, and "
 			"keys with a budget cannot call it."},
 	ROW_ITEMS("price_variants", SCHEMA_LIST, struct model_settings, price.variants, price.variant_count,
 		price_variant_schema,

@@ -42,7 +42,8 @@ struct price_variant {
 
 /* The catalog's prices at one provider, in catalog order, for model names that are known only at call time. */
 struct price_list {
-	const char *provider; /* the provider's name in the catalog */
+	const char *provider;     /* the provider's name in the catalog */
+	const char *adjusted_for; /* the configured provider whose discount and surcharge it has; NULL: list prices */
 	const struct listed_price {
 		char *names;     /* patterns */
 		unsigned source; /* the number of its source in the catalog */
@@ -67,6 +68,7 @@ struct deployment_settings {
 	uint32_t weight_milli;
 	struct catalog_hint catalog;
 	struct model_traits traits;
+	const struct price_settings *price; /* NULL: the model's. See deployment_price(). */
 };
 
 /* Default fields for the calls to a model that omit them. The strings are JSON objects; NULL: none. */
@@ -85,7 +87,9 @@ struct model_settings {
 	unsigned deployment_count;            /* at least 1 */
 	struct deployment_settings *deployments;
 	struct strings fallback, aliases, capabilities; /* capabilities.count 0: null */
-	struct price_settings price;
+	struct price_settings price; /* at the dearest of its deployments, so that it bounds a call to any */
+	const struct price_settings *list_price; /* the catalog's, before a provider adjusts it; NULL: see `price` */
+	const char *filled_rates; /* what the catalog added to a configured price, as text; NULL: nothing */
 	uint32_t context_window, max_output_tokens; /* 0: not known */
 	uint32_t listed_context_window;             /* as a wildcard's provider lists it; 0: not listed */
 	uint32_t quality_milli;
@@ -100,5 +104,21 @@ struct model_settings {
 	uint64_t free_tokens_per_month;
 	struct model_defaults defaults;
 };
+
+/* What the model costs at this deployment, with its provider's discount and surcharge. */
+static inline const struct price_settings *deployment_price(
+	const struct model_settings *model, const struct deployment_settings *deployment)
+{
+	return deployment->price ? deployment->price : &model->price;
+}
+
+/* The same for a caller that knows only the provider's name. */
+static inline const struct price_settings *provider_price(const struct model_settings *model, const char *provider)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (model->deployments[i].price && strcmp(model->deployments[i].provider_name, provider) == 0)
+			return model->deployments[i].price;
+	return &model->price;
+}
 
 #endif

@@ -61,6 +61,8 @@ struct provider_settings {
 	bool tls_insecure;
 	char *proxy_url;
 	const struct proxy_rules *proxy_rules; /* its own, or those of all calls: see route/settings/proxy.h */
+	uint32_t discount_ppm;                 /* of the catalog's rates */
+	bool regional_pricing;                 /* as written: see catalog_provider_is_regional() */
 	bool has_gpu;
 	int64_t gpu_price_per_hour_nusd;
 	uint32_t gpu_max_concurrency;

@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "route/metering/money/price.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/settings/rates.h"
 #include "route/settings/text.h"
 
 enum { KEYS_A_PAGE = 1000 }; /* keys examined, not keys listed */
@@ -46,8 +47,28 @@ static void print_price(const struct price_settings *price, struct text *json)
 	text_char(json, '}');
 }
 
+static void print_rates(const struct price_settings *price, struct text *json)
+{
+	json_put_array(json, "rates");
+	for (struct rate rate = {0}; rate_next(&rate);) {
+		if (!rate_is_stated(price, rate))
+			continue;
+		json_put_object(json, NULL);
+		text_char(json_put(json, "name"), '"');
+		rate_print_name(rate, json);
+		text_char(json, '"');
+		json_put_usd(json, "usd", rate_nusd(price, rate));
+		text_char(json, '}');
+	}
+	text_char(json, ']');
+	if (json_put_known(json, "above_tokens", price->above_tokens))
+		text_u64(json, price->above_tokens);
+}
+
 static void print_model(const struct model_settings *model, uint64_t wall_ns, struct text *json)
 {
+	const struct price_settings *price = price_at(deployment_price(model, model->deployments), wall_ns);
+
 	text_char(json, '{');
 	json_put_string(json, "id", model->id);
 	json_put_strings(json, "aliases", model->aliases.list, model->aliases.count);
@@ -55,7 +76,8 @@ static void print_model(const struct model_settings *model, uint64_t wall_ns, st
 	json_put_strings(json, "fallback", model->fallback.list, model->fallback.count);
 	json_put_bool(json, "from_wildcard", model->from_wildcard);
 	if (json_put_known(json, "price", model->price.known))
-		print_price(price_at(&model->price, wall_ns), json);
+		print_price(price, json);
+	print_rates(price, json);
 	if (json_put_known(json, "context_window", model->context_window))
 		text_u64(json, model->context_window);
 	if (json_put_known(json, "max_output_tokens", model->max_output_tokens))

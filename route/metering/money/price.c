@@ -132,7 +132,7 @@ static bool lacks_rate(const struct price_settings *price, const struct usage *u
 
 	if (lacks_audio && !price->from_catalog && !usage->audio_ms && !usage->characters)
 		return true;
-	if (usage->cache_write_1h_tokens && !price->cache_write_1h_pusd)
+	if (usage->cache_write_1h_tokens && !price->cache_write_1h_pusd && price->input_pusd)
 		return true;
 	return usage->web_searches && !price->has_web_search;
 }

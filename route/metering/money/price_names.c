@@ -2,6 +2,7 @@
 #include "route/metering/money/price_names.h"
 
 #include "route/providers/catalog/model_names.h"
+#include "route/settings/models.h"
 
 static const struct price_settings *find_configured(
 	const struct settings *settings, unsigned provider, const char *name)
@@ -10,7 +11,7 @@ static const struct price_settings *find_configured(
 		for (unsigned d = 0; m->price.known && d < m->deployment_count; d++)
 			if (m->deployments[d].provider == provider &&
 				strcmp(m->deployments[d].upstream_model, name) == 0)
-				return &m->price;
+				return deployment_price(m, &m->deployments[d]);
 	return NULL;
 }
 
@@ -35,14 +36,10 @@ static const struct price_settings *find_listed(const struct price_list *list, c
 
 static const struct price_list *list_of(const struct settings *settings, const struct deployment_settings *deployment)
 {
-	const char *provider = deployment->catalog.provider;
-	const struct price_list *list = settings->price_lists;
+	const struct provider_settings *provider = &settings->providers[deployment->provider];
+	const char *name = deployment->catalog.provider; /* NULL: a failover chain made the deployment */
 
-	if (!provider) /* a deployment that a failover chain made */
-		provider = catalog_provider_of(&settings->providers[deployment->provider]);
-	while (list && strcmp(list->provider, provider) != 0)
-		list = list->next;
-	return list;
+	return settings_price_list(settings, name ? name : catalog_provider_of(provider), provider);
 }
 
 const struct price_settings *price_of_name(

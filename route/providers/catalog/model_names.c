@@ -148,3 +148,9 @@ const char *catalog_provider_of(const struct provider_settings *provider)
 			return services[i].name;
 	return provider->kind->name;
 }
+
+bool catalog_provider_is_regional(const struct provider_settings *provider)
+{
+	return provider->regional_pricing || (provider->location && strcmp(provider->location, "global") != 0) ||
+	       (provider->host && model_patterns_match("*.api.openai.com", provider->host));
+}

@@ -31,4 +31,7 @@ bool model_pattern_is_name(struct slice pattern);
 /* The catalog's name of the provider: by its host where that is a well-known one, otherwise its kind's. */
 const char *catalog_provider_of(const struct provider_settings *provider);
 
+/* Whether it keeps data in a region, by its location, its host or `regional_pricing`. Some models cost more there. */
+bool catalog_provider_is_regional(const struct provider_settings *provider);
+
 #endif

@@ -127,8 +127,8 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 		.prompt_cache = failover->replaces->prompt_cache,
 		.hosted = failover->replaces->hosted};
 	if (facts.served) {
-		catalog_model_locate(&facts, provider);
-		model->price = facts.price;
+		model->price = rates_scale(
+			&facts.price, price_factors_of(provider, facts.regional_surcharge_percent), walk.memory);
 		model->context_window = facts.context_window;
 		model->max_output_tokens = facts.traits.max_output_tokens;
 		settings_derive_price(&model->price);
@@ -136,7 +136,40 @@ static bool take_from_catalog(struct failover *failover, const struct provider_s
 	failover->model = model;
 	failover->deployment =
 		(struct deployment_settings){.upstream_model = upstream, .weight_milli = 1000, .traits = facts.traits};
-	return true;
+	return !walk.memory->failed;
+}
+
+/*
+ * The model goes to a provider that it has no deployment at, whose discount and surcharge apply. Where that is dearer
+ * than the model's price, a copy of the model has the price to reserve by. False: out of memory.
+ */
+static bool take_elsewhere(struct failover *failover, const struct provider_settings *provider)
+{
+	const struct model_settings *replaces = failover->replaces;
+	const struct deployment_settings *first = replaces->deployments;
+	struct config_report report;
+	struct schema_walk walk = {.memory = &failover->memory, .errors = &report, .warnings = &report};
+	struct model_settings *copy;
+	struct catalog_model facts;
+
+	failover->model = replaces;
+	failover->deployment = *first;
+	failover->deployment.price = NULL;
+	if (!replaces->price.from_catalog || (!replaces->list_price && !provider_adjusts_prices(provider)))
+		return true;
+	config_report_init(&report, walk.memory);
+	settings_catalog_model(&walk, catalog_built_in, catalog_provider_of(provider),
+		first->catalog.model ? first->catalog.model : first->upstream_model, &facts);
+	copy = config_alloc(walk.memory, 1, sizeof(*copy));
+	if (!copy)
+		return false;
+	*copy = *replaces;
+	copy->price = rates_scale(replaces->list_price ? replaces->list_price : &replaces->price,
+		price_factors_of(provider, facts.regional_surcharge_percent), walk.memory);
+	failover->deployment.price = &copy->price;
+	if (rates_exceed(&copy->price, &replaces->price))
+		failover->model = copy;
+	return !walk.memory->failed;
 }
 
 /* A configured model that has the deployment knows its price best. False: the entry adds nothing. */
@@ -157,8 +190,8 @@ static bool resolve(const struct settings *settings, char *entry, struct failove
 	if (!replaces)
 		return false;
 	if (!upstream || strcmp(upstream, replaces->deployments[0].upstream_model) == 0) {
-		failover->model = replaces;
-		failover->deployment = replaces->deployments[0];
+		if (!take_elsewhere(failover, &settings->providers[provider]))
+			return false;
 	} else if (!take_from_catalog(failover, &settings->providers[provider], upstream)) {
 		return false;
 	}

@@ -397,7 +397,7 @@ void model_index_print_model(const struct model_index *index, const struct model
 	if (model->capabilities.count)
 		json_put_strings(text, "capabilities", model->capabilities.list, model->capabilities.count);
 	if (model->price.known)
-		print_price(price_at(&model->price, wall_ns), text);
+		print_price(price_at(deployment_price(model, model->deployments), wall_ns), text);
 	if (model->hosted)
 		print_hosted(model, text);
 	text_char(text, '}');

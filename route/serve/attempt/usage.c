@@ -31,7 +31,8 @@ static struct slice find_model_name(const struct json_parser *json)
 static void read_answered_price(struct attempt *attempt)
 {
 	const struct candidate *candidate = attempt->candidate;
-	const struct price_settings *price = &candidate->model->price, *answered = NULL;
+	const struct price_settings *price = deployment_price(candidate->model, candidate->deployment),
+				    *answered = NULL;
 	struct slice name;
 
 	if (attempt->notes.answered_price ||

@@ -121,6 +121,7 @@ static bool read_cost(const struct poll *poll, const struct result *result, cons
 	struct json_parser *json = poll->call.request->worker->json;
 	struct json_error error;
 	struct api_answer answer;
+	const struct price_settings *price;
 
 	if (!result->response.data || json_parse(json, result->response, &error) < 0 ||
 		dialect_of_api(api)->read_answer(json, &answer) < 0)
@@ -132,9 +133,10 @@ static bool read_cost(const struct poll *poll, const struct result *result, cons
 	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
 	if (!model || !(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
 		return false;
-	*cost = cost_at(poll, &model->price, &answer.usage);
+	price = provider_price(model, poll->transfer.option->provider->name);
+	*cost = cost_at(poll, price, &answer.usage);
 	if (answer.usage.itemized)
-		add_items(poll, &model->price, arena, cost);
+		add_items(poll, price, arena, cost);
 	return true;
 }
 

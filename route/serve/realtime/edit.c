@@ -10,6 +10,8 @@
 #include "route/control/tenancy/tenant_index.h"
 #include "route/serve/call/guard.h"
 
+#include <assert.h>
+
 static bool refuse(struct call *call, unsigned status, const char *code, const char *message, const char *param)
 {
 	call->error = api_error_of(status, slice_of_string(code), slice_of_string(message), slice_of_string(param));
@@ -118,6 +120,50 @@ static bool check_tools(struct call *call, json_ref object)
 	return true;
 }
 
+static json_ref output_limit_of(const struct json_parser *json, json_ref object)
+{
+	json_ref limit = json_member(json, object, SLICE("max_output_tokens"));
+
+	return limit != JSON_NONE ? limit
+				  : json_member(json, object, SLICE("max_response_output_tokens")); /* preview */
+}
+
+bool realtime_limits_output(const struct json_parser *json, json_ref object)
+{
+	json_ref limit = output_limit_of(json, object);
+	int64_t tokens;
+
+	return json_is(json, limit, JSON_INTEGER) && json_integer(json, limit, &tokens) &&
+	       tokens <= REALTIME_OUTPUT_TOKENS;
+}
+
+/* What is reserved for a model whose longest output is not known is a bound only if the provider is told of it. */
+static void edit_output_limit(struct call *call, json_ref object, struct json_edits *edits)
+{
+	static_assert(REALTIME_OUTPUT_TOKENS == 4096, "the texts below have this number");
+	const struct part *part = part_call_of(call)->part;
+	const struct model_settings *model = part->session->model;
+	const struct limit_subject *subject = request_key_subject(call->request);
+	const struct json_parser *json = call_parser(call);
+	json_ref limit = output_limit_of(json, object);
+	bool takes_limit = part->kind == PART_RESPONSE ||
+			   slice_equal(chat_member_text(json, object, SLICE("type")), SLICE("realtime"));
+
+	if (model->max_output_tokens || realtime_limits_output(json, object) ||
+		!(subject->has_budget || subject->bounds_models || (model->hosted && subject->has_balance)))
+		return;
+	if (limit != JSON_NONE)
+		json_replace(edits, json, limit, SLICE("4096"));
+	else if (!takes_limit || part->session_limits_output)
+		return;
+	else if (json_is(json, object, JSON_OBJECT))
+		json_insert(edits, json, object, SLICE("\"max_output_tokens\":4096"));
+	else if (object != JSON_NONE)
+		json_replace(edits, json, object, SLICE("{\"max_output_tokens\":4096}"));
+	else
+		json_insert(edits, json, 0, SLICE("\"response\":{\"max_output_tokens\":4096}"));
+}
+
 /* The provider names a refused event by its id, so a `response.create` without one gets the request's. */
 static bool edit_event_id(struct call *call, struct json_edits *edits)
 {
@@ -153,6 +199,7 @@ enum call_step part_edit_event(struct call *call)
 	if (!edit_model(call, object, &edits) || !edit_transcriber(call, object, &edits) ||
 		!check_prompt(call, object) || !check_tools(call, object) || !edit_event_id(call, &edits))
 		return CALL_REFUSE;
+	edit_output_limit(call, object, &edits);
 	part->forward = edits.count ? json_edited_copy(&edits, event, &call->request->arena) : event;
 	return part->forward.data ? CALL_NEXT : call_refuse_memory(call);
 }

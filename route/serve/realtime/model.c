@@ -8,7 +8,7 @@
 #include <sys/param.h>
 
 /* Of a model that does not say. */
-enum { CONTEXT_TOKENS = 128000, OUTPUT_TOKENS = 4096 };
+enum { CONTEXT_TOKENS = 128000 };
 
 const struct model_settings *realtime_find_model(struct call *call, struct slice name)
 {
@@ -54,7 +54,7 @@ struct usage realtime_response_most(const struct model_settings *model, uint64_t
 {
 	return (struct usage){
 		.prompt_tokens = MIN(prompt_tokens, model->context_window ? model->context_window : CONTEXT_TOKENS),
-		.completion_tokens = model->max_output_tokens ? model->max_output_tokens : OUTPUT_TOKENS};
+		.completion_tokens = model->max_output_tokens ? model->max_output_tokens : REALTIME_OUTPUT_TOKENS};
 }
 
 static int64_t most_nusd(const struct call *call, const struct model_settings *model, const struct usage *most)
@@ -105,12 +105,15 @@ enum call_step realtime_set_price(struct call *call, const struct model_settings
 	return CALL_NEXT;
 }
 
-void realtime_charge(struct call *call, const struct model_settings *model, const struct usage *usage)
+void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part)
 {
+	const char *provider = part->session->provider.candidate->provider->name;
+	const struct usage *usage = &part->usage;
 	struct cost cost = {.incomplete = true};
 
 	if (model && model->price.known)
-		cost = price_charge(&model->price, usage, call->request->received_wall_ns, call_fee_ppm(call));
+		cost = price_charge(
+			provider_price(model, provider), usage, call->request->received_wall_ns, call_fee_ppm(call));
 	else if (model)
 		unpriced_warn(call->request->worker, model);
 	usage_add_tokens(&call->charge.usage, usage);

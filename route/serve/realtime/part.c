@@ -37,6 +37,7 @@ static void size_response(struct part *part, const struct session_state *state, 
 	uint64_t text_tokens = (state->unreported_text_bytes + event.size) / USAGE_BYTES_PER_TOKEN;
 
 	part->model = part->session->model;
+	part->session_limits_output = state->limits_output;
 	part->most = realtime_response_most(part->model, state->context_tokens + event.size);
 	part->usage = state->context;
 	part->usage.prompt_tokens += realtime_response_most(part->model, text_tokens).prompt_tokens;
@@ -83,7 +84,7 @@ void part_settle(struct part *part)
 		call_wake(part->call, CALL_AWAIT);
 	} else if (state == PART_UNPAID) {
 		if (part->id.data)
-			realtime_charge(&part->session->client.call, part->model, &part->usage);
+			realtime_charge(&part->session->client.call, part->model, part);
 		part_free(part);
 	}
 }

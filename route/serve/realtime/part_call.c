@@ -47,7 +47,7 @@ static enum call_step settle(struct call *base)
 	if (part->kind == PART_EVENT)
 		return CALL_ANSWER;
 	call->began = true;
-	realtime_charge(base, call->model, &part->usage);
+	realtime_charge(base, call->model, part);
 	return CALL_NEXT;
 }
 

@@ -223,6 +223,7 @@ static struct part *take_session(struct realtime_session *session, const struct 
 
 	state->narrow_input = is_narrow(json, json_member(json, audio, SLICE("input")));
 	state->narrow_output = is_narrow(json, json_member(json, audio, SLICE("output")));
+	state->limits_output = realtime_limits_output(json, object);
 	state->transcribes = transcription != JSON_NONE;
 	if (state->transcribes)
 		state->transcriber = find_transcriber(session, chat_member_text(json, transcription, SLICE("model")));

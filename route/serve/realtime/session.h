@@ -17,6 +17,8 @@
 enum { PARTS_MAX = 64 }; /* then the client is not read; the provider may begin as many more */
 
 /* An event that only has to be checked is a part too, without limits or a receipt. */
+enum { REALTIME_OUTPUT_TOKENS = 4096 }; /* assumed of a model that does not say */
+
 enum part_kind { PART_EVENT, PART_RESPONSE, PART_TRANSCRIPTION };
 enum part_state { PART_ASKING, PART_ADMITTED, PART_UNPAID, PART_SETTLING };
 
@@ -37,7 +39,8 @@ struct part {
 	struct usage usage;                 /* an estimate, until the provider reports */
 	uint64_t text_bytes, audio_bytes;   /* of a response's deltas */
 	uint64_t first_delta_ns;
-	bool over; /* nothing more will come of it */
+	bool over;                  /* nothing more will come of it */
+	bool session_limits_output; /* as the session's state was when it began */
 	struct slice finish_reason;
 	struct http_inner inner;
 	unsigned status;
@@ -85,6 +88,7 @@ struct session_state {
 	uint64_t buffered_audio_bytes;    /* in base64, since the last commit */
 	bool narrow_input, narrow_output; /* G.711, not PCM */
 	bool transcribes;
+	bool limits_output; /* to REALTIME_OUTPUT_TOKENS or fewer */
 	const struct model_settings *transcriber, *asked_transcriber;
 };
 
@@ -146,7 +150,7 @@ void session_advance(struct realtime_session *session);
 /* The model of that name in the call's configuration. NULL: call->error says why the call may not use it. */
 const struct model_settings *realtime_find_model(struct call *call, struct slice name);
 enum call_step realtime_set_price(struct call *call, const struct model_settings *model, const struct usage *most);
-void realtime_charge(struct call *call, const struct model_settings *model, const struct usage *usage);
+void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part);
 void realtime_fill_receipt(struct call *call, const struct model_settings *model, const struct candidate *candidate);
 struct usage realtime_response_most(const struct model_settings *model, uint64_t prompt_tokens);
 call_step_function realtime_check_policy; /* after guard_start() */
@@ -207,7 +211,8 @@ static inline struct part_call *part_call_of(const struct call *call)
 	return container_of((struct call *)(uintptr_t)call, struct part_call, base);
 }
 
-call_step_function part_edit_event, part_guard_event;                              /* both set part->forward */
+call_step_function part_edit_event, part_guard_event;                         /* both set part->forward */
+bool realtime_limits_output(const struct json_parser *json, json_ref object); /* to REALTIME_OUTPUT_TOKENS or fewer */
 json_ref realtime_transcription(const struct json_parser *json, json_ref session); /* its object, or JSON_NONE */
 
 #endif

@@ -33,7 +33,7 @@ static const char yaml[] =
 	"  - { id: openai/gpt-4o-mini, provider: openai }\n"
 	"  - { id: mine, provider: openai, upstream_model: gpt-4o-mini, price: { input: 1, output: 2 }, quality: 0.5,\n"
 	"      context_window: 9, max_output_tokens: 8, capabilities: [chat] }\n"
-	"  - { id: own/gpt-4o-mini, provider: own, price: { input: 1 } }\n"
+	"  - { id: own/gpt-4o-mini, provider: own, price: { input: 1, output: 0 } }\n"
 	"  - { id: claude/claude-opus-5-5, provider: claude }\n"
 	"  - { id: google/gemini-3.1-pro-preview, provider: google }\n"
 	"  - { id: openai/text-embedding-3-small, provider: openai }\n"

@@ -77,6 +77,13 @@ static void print_io(enum io_choice choice)
 		printf("; this host would use %s\n", io.on_epoll ? "epoll" : "io_uring");
 }
 
+static void print_filled_rates(const char *path, const struct settings *settings)
+{
+	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++)
+		if (m->filled_rates)
+			printf("%s: note: the catalog completes the price of model %s: %s\n", path, m->id, m->filled_rates);
+}
+
 static int check_config(const char *path, bool strict)
 {
 	struct reader reader = {.path = path};
@@ -95,6 +102,7 @@ static int check_config(const char *path, bool strict)
 	lists_review(settings, warn, &reader);
 	exposure_list(settings, warn_of_exposure, &reader);
 	data_dir_review(settings->data_dir, warn_of_exposure, &reader);
+	print_filled_rates(path, settings);
 	good = !strict || reader.exposures == 0;
 	printf("%s: %s: %u providers, %u models, %u keys", path, good ? "good" : "not safe", settings->provider_count,
 		settings->model_count, settings->key_count);

@@ -6,6 +6,8 @@
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/kinds/provider_kind.h"
 
+#include <stdlib.h>
+
 enum { MATCH_BYTES_MAX = 16 << 20 };
 
 static bool is_wildcard_draft(const struct item *draft)
@@ -42,12 +44,36 @@ static const char *rows_of(struct adapter *a, const struct item *draft)
 	return catalog_provider_of(&(struct provider_settings){.kind = &kind, .host = (char *)(uintptr_t)host});
 }
 
+/* LiteLLM's discount is a fraction, under its own name of the service. */
+static void adapt_discount(struct adapter *a, const struct service *service, struct item *draft)
+{
+	EACH(entry, item_find(a->in, "litellm_settings.cost_discount_config"))
+	{
+		struct item *number = service_find(entry->name) == service ? rules_convert(a, entry, AS_NUMBER) : NULL;
+		double fraction = number ? strtod(number->text, NULL) : 0;
+
+		if (!number)
+			continue;
+		if (fraction < 0 || fraction > 1) {
+			adapt_note(entry, ADAPT_LEFT_OUT, "it is no fraction (expected 0 to 1, such as 0.05 for 5 %)");
+			continue;
+		}
+		item_set(a, draft, "providers.discount_percent", rules_number(a, fraction * 100, entry));
+		if (item_find(draft, "models.price"))
+			adapt_note(entry, ADAPT_CHANGED,
+				"providers.discount_percent; it does not lower a model's own price");
+		else
+			adapt_note(entry, ADAPT_UNDERSTOOD, "providers.discount_percent");
+	}
+}
+
 void prices_complete_draft(struct adapter *a, const struct service *service, struct item *draft)
 {
 	const char *rows = rows_of(a, draft), *name = service->names[0];
 	const struct provider_kind *kind = provider_kind_find(rows);
 	bool is_any_server = kind && kind->credentials_optional;
 
+	adapt_discount(a, service, draft);
 	if (is_any_server && is_priced_at(a, name, draft)) {
 		item_set(a, draft, "deployments.catalog_provider", item_string(a, name, NULL));
 	} else if (!item_find(draft, "models.price") && !is_priced_at(a, rows, draft)) {

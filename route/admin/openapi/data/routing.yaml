@@ -33,6 +33,8 @@ Routing:
             fallback: [string]
             from_wildcard: boolean
             price: Price | null
+            rates: [{ name: string, usd: number }]
+            above_tokens: integer | null
             context_window: integer | null
             max_output_tokens: integer | null
             quality: number

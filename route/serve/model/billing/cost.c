@@ -16,7 +16,7 @@ static const struct price_settings *price_by_name(
 	const struct model_call *call, const struct candidate *candidate, struct slice name)
 {
 	if (candidate->model->price.known && price_name_is_own(candidate->deployment, name))
-		return &candidate->model->price;
+		return deployment_price(candidate->model, candidate->deployment);
 	return price_of_name(call->request->settings, candidate->deployment, name);
 }
 
@@ -96,7 +96,8 @@ struct cost cost_at_price(
 /* Items name their models themselves: the response's name may be that of a fallback. */
 static const struct price_settings *own_price(const struct attempt *attempt)
 {
-	const struct price_settings *price = &attempt->candidate->model->price,
+	const struct price_settings *price =
+					    deployment_price(attempt->candidate->model, attempt->candidate->deployment),
 				    *answered = attempt->notes.answered_price;
 
 	return !answered || (attempt->notes.items && price->known) ? price : answered;
@@ -143,7 +144,7 @@ int64_t cost_saved_by_prompt_cache_nusd(const struct model_call *call, const str
 bool cost_is_plain(const struct attempt *attempt)
 {
 	return attempt->usage.cost != USAGE_COST_REPORTED && !attempt->notes.items &&
-	       own_price(attempt) == &attempt->candidate->model->price;
+	       own_price(attempt) == deployment_price(attempt->candidate->model, attempt->candidate->deployment);
 }
 
 void cost_note(const struct model_call *call, const struct attempt *attempt, struct input_charge *input)
@@ -163,7 +164,8 @@ void cost_note(const struct model_call *call, const struct attempt *attempt, str
 	if (!attempt->notes.items)
 		return;
 	input->items_nusd = nusd + 1;
-	input->by_tokens_nusd = (uint64_t)charge(call, &model->price, &counted).provider_nusd;
+	input->by_tokens_nusd =
+		(uint64_t)charge(call, deployment_price(model, attempt->candidate->deployment), &counted).provider_nusd;
 }
 
 /* Stored inputs may hold any number. */

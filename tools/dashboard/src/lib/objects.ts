@@ -33,6 +33,8 @@ export interface Model {
   fallback: string[];
   from_wildcard: boolean;
   price: { input: number; cached_input: number | null; output: number } | null;
+  rates: { name: string; usd: number }[];
+  above_tokens: number | null;
   context_window: number | null;
   max_output_tokens: number | null;
   quality: number;

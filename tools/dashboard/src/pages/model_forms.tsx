@@ -13,7 +13,51 @@ interface Props {
 
 const CATALOG = "The catalog's";
 
-const modelFields = (others: Model[]): Field[] => [
+const MAIN_RATES = ["input", "cached_input", "output"];
+const RATE_LABELS: Record<string, string> = {
+  input: "Input",
+  cached_input: "Cached",
+  output: "Output",
+  cache_write: "Cache write",
+  cache_write_1h: "Cache write for 1 h",
+  reasoning: "Reasoning",
+  audio_input: "Audio input",
+  cached_audio_input: "Cached audio",
+  audio_output: "Audio output",
+  image_input: "Image input",
+  cached_image_input: "Cached images",
+  image_output: "Image output",
+};
+const PIECE_LABELS: Record<string, string> = {
+  web_search: "Web search (USD each)",
+  image: "Image (USD each)",
+  per_minute: "Audio (USD a minute)",
+  per_million_chars: "Speech (USD a million characters)",
+  per_search: "Rerank (USD each)",
+};
+
+function rateLabel(name: string) {
+  const [base, above] = name.split(".");
+  if (above) return `${RATE_LABELS[above]}, long prompt (USD a million)`;
+  return PIECE_LABELS[name] ?? `${RATE_LABELS[base ?? name]} (USD a million)`;
+}
+
+/** Every rate that the model has, with what it is now. The gateway completes a price from the catalog. */
+function priceFields(model?: Model): Field[] {
+  const now = new Map(model?.rates.map(({ name, usd }) => [name, String(usd)]));
+  const fields = [...new Set([...MAIN_RATES, "cache_write", ...now.keys()])].map((name): Field => ({
+    path: `price.${name}`,
+    label: rateLabel(name),
+    kind: "number",
+    placeholder: now.get(name) ?? (model ? undefined : CATALOG),
+    hint: name === "input" ? "Empty rates follow it as in the catalog" : undefined,
+  }));
+  if (!model?.above_tokens) return fields;
+  const placeholder = String(model.above_tokens);
+  return [...fields, { path: "price.above.tokens", label: "Long prompt (over tokens)", kind: "number", placeholder }];
+}
+
+const modelFields = (others: Model[], model?: Model): Field[] => [
   {
     path: "fallback",
     label: "Fallbacks",
@@ -21,20 +65,20 @@ const modelFields = (others: Model[]): Field[] => [
     choices: others.map(({ id }) => id),
     hint: "These are tried in order when this model fails.",
   },
-  { path: "price.input", label: "Input (USD a million)", kind: "number", placeholder: CATALOG },
-  { path: "price.cached_input", label: "Cached (USD a million)", kind: "number" },
-  { path: "price.output", label: "Output (USD a million)", kind: "number", placeholder: CATALOG },
+  ...priceFields(model),
   { path: "context_window", label: "Context window", kind: "number", placeholder: CATALOG },
   { path: "max_output_tokens", label: "Max output tokens", kind: "number", placeholder: CATALOG },
   { path: "quality", label: "Quality (0 to 1)", kind: "number", placeholder: CATALOG },
 ];
 
-/** A price replaces the catalog's as a whole, so a part that is left out would be free. */
+/** A part that is left out would be free, unless the catalog has it. */
 function checkPrice(values: JsonObject, patch: JsonObject) {
   const price = patch.price && pruned(values.price);
-  const missing = price ? ["input", "output"].find((part) => getPath(price, part) === undefined) : undefined;
-  if (missing)
-    throw new ApiError("Give both the input and the output price, or no price at all.", 0, `price.${missing}`);
+  const has = (part: string) => price && getPath(price, part) !== undefined;
+  const missing = ["input", "output"].some(has) ? ["input", "output"].find((part) => !has(part)) : undefined;
+  if (has("above") && !has("above.tokens"))
+    throw new ApiError("Give the number of tokens over which a prompt is long.", 0, "price.above.tokens");
+  if (missing) throw new ApiError("Give both the input and the output price, or neither.", 0, `price.${missing}`);
 }
 
 export function AddModel({ config, models }: Props) {
@@ -83,7 +127,10 @@ export function ModelActions({ config, models, model }: Props & { model: Model }
       <FormOpener
         label="Edit"
         title={`Edit ${id}`}
-        fields={modelFields(models.filter((other) => other !== model))}
+        fields={modelFields(
+          models.filter((other) => other !== model),
+          model,
+        )}
         object={entry ?? { fallback: model.fallback }}
         submit="Save"
         onSubmit={save}

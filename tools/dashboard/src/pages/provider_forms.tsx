@@ -181,6 +181,14 @@ const PROVIDER_FIELDS: Field[] = [
   { path: "region", label: "Data region", hint: "For workspaces with a residency" },
   { path: "max_concurrency", label: "Max concurrency", kind: "number", placeholder: "No limit" },
   { path: "timeouts.total_ms", label: "Timeout (ms)", kind: "number", placeholder: "600000" },
+  {
+    path: "discount_percent",
+    label: "Discount (%)",
+    kind: "number",
+    placeholder: "0",
+    hint: "On the catalog's prices",
+  },
+  { path: "regional_pricing", label: "Regional pricing", kind: "flag", hint: "For Azure's Data Zones" },
 ];
 
 export const credentialName = ({ name }: CredentialEntry) => name ?? "default";

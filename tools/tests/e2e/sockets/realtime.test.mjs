@@ -82,6 +82,25 @@ const tests = {
     assert.deepEqual([billOf(await receipts(2)), await spentUsd(world, id)], [[[101, CANCELLED_USD], [402, 0]], CANCELLED_USD]);
   },
 
+  async "under a budget, the output limit that is assumed of a model goes to the provider"(world) {
+    const { socket, session } = await open(world, { budget: { daily_usd: 50 } }, "new-voice");
+    const update = (more) => answer(socket, { type: "session.update", session: { type: "realtime", ...more } }, "session.updated");
+    for (const response of [undefined, null, {}, { max_output_tokens: "inf" }, { max_output_tokens: 9 }]) await answer(socket, { ...CREATE, response }, "response.done");
+    await update();
+    await update({ max_output_tokens: 200 });
+    await answer(socket, CREATE, "response.done");
+    assert.deepEqual(session.got.map((event) => (event.response ?? event.session)?.max_output_tokens), [4096, 4096, 4096, 4096, 9, 4096, 200, undefined]);
+    const free = await open(world, {}, "new-voice");
+    await answer(free.socket, CREATE, "response.done");
+    assert.equal(free.session.got[0].response, undefined);
+  },
+
+  async "a response gets the discount of the provider that serves the session"(world) {
+    const { socket, receipts } = await open(world, {}, "cheap-voice");
+    await answer(socket, CREATE, "response.done");
+    assert.equal((await receipts(1))[0].cost.total_usd, (300 * 4 + 100 * 0.4 + 400 * 32 + 200 * 0.4 + 100 * 16 + 200 * 64) / 2e6);
+  },
+
   async "a bound on the model counts its responses"(world) {
     const { socket } = await open(world, { budget: { models: [{ match: "voice", daily_usd: 0.5 }] } });
     await answer(socket, CREATE, "response.done");
@@ -220,4 +239,12 @@ const tests = {
   },
 };
 
-export const suites = [{ name: "realtime", open: (build) => openProjects(build, socketSettings), tests }];
+async function settings(world) {
+  const { providers, models } = await socketSettings(world);
+  providers.push({ ...providers.find(({ name }) => name === "openai"), name: "cheap", discount_percent: 50 });
+  models.push({ id: "new-voice", provider: "openai", upstream_model: "gpt-realtime", catalog_provider: "mistral", price: { input: 4, output: 16 } },
+    { id: "cheap-voice", upstream_model: "gpt-realtime", deployments: [{ provider: "cheap" }, { provider: "openai", weight: 0 }] });
+  return world.settings;
+}
+
+export const suites = [{ name: "realtime", open: (build) => openProjects(build, settings), tests }];

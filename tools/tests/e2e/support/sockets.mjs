@@ -83,7 +83,7 @@ const TRANSCRIPTS = { "whisper-1": { type: "duration", seconds: 30 },
 // One session as OpenAI serves it. With `holds` a response runs until finish() or until it is cancelled, and with `deaf` for ever.
 function serveSession(socket, model) {
   let count = 0, running = null;
-  const config = { type: "realtime", id: "sess_1", model, audio: { input: { format: { type: "audio/pcm", rate: 24000 }, transcription: null } } };
+  const config = { type: "realtime", id: "sess_1", model, max_output_tokens: "inf", audio: { input: { format: { type: "audio/pcm", rate: 24000 }, transcription: null } } };
   const say = (type, more) => socket.send(JSON.stringify({ type, event_id: `event_${++count}`, ...more }));
   const refuse = ({ event_id = null }, code) => say("error", { error: { type: "invalid_request_error", code, message: code, param: null, event_id } });
   const session = {
@@ -105,6 +105,7 @@ function serveSession(socket, model) {
       const transcription = event.session.audio?.input?.transcription;
       if ((event.session.model ?? model) !== model || (transcription && !TRANSCRIPTS[transcription.model])) return refuse(event, "invalid_value");
       if (transcription !== undefined) config.audio.input.transcription = transcription;
+      config.max_output_tokens = event.session.max_output_tokens ?? config.max_output_tokens;
       say("session.updated", { session: config });
     },
     "conversation.item.create": ({ item }) => say("conversation.item.added", { item }),

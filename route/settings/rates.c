@@ -1,0 +1,267 @@
+/* See rates.h. The tables of table_prices.c say which rates there are, so a new rate needs nothing here. */
+#include "route/settings/rates.h"
+
+#include "route/providers/catalog/model_names.h"
+#include "route/settings/catalog.h"
+
+#include <sys/param.h>
+
+enum { WHOLE_PPM = 1000000, WHOLE_FACTOR = 100 * WHOLE_PPM, TOKEN_DIGITS = 6 };
+
+/* ---- one rate ---- */
+
+static const struct schema *table_of(const struct rate *rate)
+{
+	return rate->above ? schema_find(&price_schema, SLICE("above"))->object : &price_schema;
+}
+
+bool rate_next(struct rate *rate)
+{
+	const struct schema *table = table_of(rate);
+
+	rate->field = rate->field ? rate->field + 1 : table->fields;
+	for (; rate->field < table->fields + table->count; rate->field++)
+		if (rate->field->type == SCHEMA_DECIMAL)
+			return true;
+	if (rate->above)
+		return false;
+	*rate = (struct rate){.above = true};
+	return rate_next(rate);
+}
+
+bool rate_is_for_tokens(struct rate rate)
+{
+	return rate.field->digits == TOKEN_DIGITS;
+}
+
+static int64_t get(const struct price_settings *price, struct rate rate)
+{
+	int64_t value;
+
+	memcpy(&value, (const char *)price + rate.field->offset, sizeof(value));
+	return value;
+}
+
+static void set(struct price_settings *price, struct rate rate, int64_t value, bool stated)
+{
+	memcpy((char *)price + rate.field->offset, &value, sizeof(value));
+	if (rate.field->present_at)
+		memcpy((char *)price + rate.field->present_at - 1, &stated, sizeof(stated));
+}
+
+bool rate_is_stated(const struct price_settings *price, struct rate rate)
+{
+	if (rate.field->present_at)
+		return ((const char *)price)[rate.field->present_at - 1];
+	return get(price, rate) > 0 && (!rate.above || price->above_tokens);
+}
+
+static bool has_member(const struct config_node *map, const char *name)
+{
+	return !config_is_null(config_member(map, name));
+}
+
+bool rate_is_written(const struct config_node *price, struct rate rate)
+{
+	return has_member(rate.above ? config_member(price, "above") : price, rate.field->name);
+}
+
+int64_t rate_nusd(const struct price_settings *price, struct rate rate)
+{
+	return get(price, rate) * (rate_is_for_tokens(rate) ? 1000 : 1);
+}
+
+void rate_print_name(struct rate rate, struct text *text)
+{
+	text_string(text, rate.above ? "above." : "");
+	text_string(text, rate.field->name);
+}
+
+bool rates_exceed(const struct price_settings *price, const struct price_settings *other)
+{
+	for (struct rate rate = {0}; rate_next(&rate);)
+		if (get(price, rate) > get(other, rate))
+			return true;
+	return false;
+}
+
+/* Rounded up, so that a rate does not become 0, which would mean that there is none. */
+static int64_t in_ratio(const struct price_settings *price, struct rate rate, int64_t times, int64_t per)
+{
+	__int128 value = per > 0 ? ((__int128)get(price, rate) * times + per - 1) / per : get(price, rate);
+
+	return (int64_t)MIN(value, rate.field->max);
+}
+
+/* ---- a provider's factors ---- */
+
+struct price_factors price_factors_of(const struct provider_settings *provider, uint32_t surcharge_percent)
+{
+	int64_t paid_ppm = WHOLE_PPM - (int64_t)provider->discount_ppm;
+
+	return (struct price_factors){
+		.tokens = paid_ppm * (100 + (catalog_provider_is_regional(provider) ? surcharge_percent : 0)),
+		.pieces = paid_ppm * 100};
+}
+
+bool price_factors_are_whole(struct price_factors factors)
+{
+	return factors.tokens == WHOLE_FACTOR && factors.pieces == WHOLE_FACTOR;
+}
+
+bool provider_adjusts_prices(const struct provider_settings *provider)
+{
+	return provider->discount_ppm || catalog_provider_is_regional(provider);
+}
+
+/* Gives the price variants of its own, which may then be changed. */
+static void copy_variants(struct price_settings *price, const struct price_settings *from, struct config_memory *memory)
+{
+	struct price_variant *variants =
+		from->variant_count ? config_alloc(memory, from->variant_count, sizeof(*variants)) : NULL;
+
+	if (variants)
+		memcpy(variants, from->variants, from->variant_count * sizeof(*variants));
+	price->variant_count = variants ? from->variant_count : 0;
+	price->variants = variants;
+}
+
+struct price_settings rates_scale(
+	const struct price_settings *price, struct price_factors factors, struct config_memory *memory)
+{
+	struct price_settings scaled = *price;
+
+	if (price_factors_are_whole(factors))
+		return scaled;
+	for (struct rate rate = {0}; rate_next(&rate);)
+		if (get(price, rate) > 0)
+			set(&scaled, rate,
+				in_ratio(price, rate, rate_is_for_tokens(rate) ? factors.tokens : factors.pieces,
+					WHOLE_FACTOR),
+				rate_is_stated(price, rate));
+	copy_variants(&scaled, price, memory);
+	for (unsigned i = 0; i < scaled.variant_count; i++)
+		scaled.variants[i].price = rates_scale(&price->variants[i].price, factors, memory);
+	return scaled;
+}
+
+/* ---- what a price leaves out ---- */
+
+/* A rate for tokens would take the place of such a price. */
+static bool is_by_the_piece(const struct config_node *price)
+{
+	return !has_member(price, "input") && !has_member(price, "output") &&
+	       (has_member(price, "image") || has_member(price, "per_minute") ||
+		       has_member(price, "per_million_chars") || has_member(price, "per_search"));
+}
+
+static int64_t missing_rate(const struct price_settings *price, const struct config_node *node,
+	const struct price_settings *catalog, struct rate rate)
+{
+	size_t offset = rate.field->offset;
+	int64_t value = in_ratio(catalog, rate, price->input_pusd, catalog->input_pusd);
+
+	if (offset == offsetof(struct price_settings, input_pusd) ||
+		offset == offsetof(struct price_settings, output_pusd))
+		return get(catalog, rate);
+	if (has_member(node, "input") && !price->input_pusd)
+		return 0;
+	if (offset == offsetof(struct price_settings, above_output_pusd)) /* a long prompt never makes output cheaper */
+		return price->output_pusd ? MAX(value, price->output_pusd) : 0;
+	return value;
+}
+
+/* `node` is the YAML of `price`. The table has `input` and `output` before the rates that depend on them. */
+static void fill(struct price_settings *price, const struct config_node *node, const struct price_settings *catalog,
+	struct text *added)
+{
+	if (!price->has_above) {
+		price->has_above = catalog->has_above;
+		price->above_tokens = catalog->above_tokens;
+	}
+	if (!has_member(node, "min_audio_s"))
+		price->min_audio_s = catalog->min_audio_s;
+	for (struct rate rate = {0}; rate_next(&rate);) {
+		if (rate_is_written(node, rate) || !rate_is_stated(catalog, rate))
+			continue;
+		set(price, rate, missing_rate(price, node, catalog, rate), true);
+		text_string(added, added->size ? ", " : "");
+		rate_print_name(rate, added);
+		text_char(added, ' ');
+		text_usd(added, rate_nusd(price, rate));
+	}
+}
+
+/* Returns `own`, changed as the catalog changes its `standard` price for a service tier. */
+static struct price_settings at_tier(
+	const struct price_settings *own, const struct price_settings *standard, const struct price_settings *tier)
+{
+	struct price_settings price = *own;
+
+	price.variant_count = 0;
+	for (struct rate rate = {0}; rate_next(&rate);) {
+		bool in_standard = rate_is_stated(standard, rate), in_tier = rate_is_stated(tier, rate);
+
+		if (in_standard && in_tier)
+			set(&price, rate, in_ratio(own, rate, get(tier, rate), get(standard, rate)), true);
+		else if (in_standard)
+			set(&price, rate, rate.field->absent, false);
+		else if (rate_is_stated(own, rate) && rate_is_for_tokens(rate))
+			set(&price, rate, in_ratio(own, rate, tier->input_pusd, standard->input_pusd), true);
+		else if (in_tier && !rate_is_stated(own, rate))
+			set(&price, rate, in_ratio(tier, rate, own->input_pusd, standard->input_pusd), true);
+	}
+	return price;
+}
+
+/* The standard price on the first day of a variant. */
+static const struct price_settings *standard_for(const struct price_settings *price, const struct price_variant *of)
+{
+	for (unsigned i = price->variant_count; i-- > 0;) {
+		const struct price_variant *variant = &price->variants[i];
+
+		if (!variant->tier && variant->since_s <= of->since_s &&
+			variant->hours.from_minute == variant->hours.until_minute)
+			return &variant->price;
+	}
+	return price;
+}
+
+/* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its tiers. */
+static void take_variants(struct price_settings *price, const struct price_settings *written,
+	const struct config_node *node, const struct price_settings *catalog, struct text *added)
+{
+	struct text nowhere = {.full = true};
+	unsigned named = 0;
+
+	for (unsigned i = 0; i < price->variant_count; i++) {
+		struct price_variant *variant = &price->variants[i];
+		const struct price_settings *listed = &catalog->variants[i].price,
+					    *standard = variant->tier ? standard_for(catalog, variant) : listed;
+
+		variant->price = *written;
+		fill(&variant->price, node, standard, &nowhere);
+		if (!variant->tier)
+			continue;
+		variant->price = at_tier(&variant->price, standard, listed);
+		if (!(named & 1u << variant->tier))
+			text_format(added, "%sthe %s tier", added->size ? ", " : "", price_tier_names[variant->tier]);
+		named |= 1u << variant->tier;
+	}
+}
+
+struct price_settings rates_complete(const struct price_settings *written, const struct config_node *node,
+	const struct price_settings *catalog, struct config_memory *memory, struct text *added)
+{
+	const struct config_node *rates = config_member(node, "price");
+	struct price_settings price = *written;
+
+	if (!catalog->known || is_by_the_piece(rates))
+		return price;
+	fill(&price, rates, catalog, added);
+	if (written->variant_count)
+		return price;
+	copy_variants(&price, catalog, memory);
+	take_variants(&price, written, rates, catalog, added);
+	return price;
+}
