@@ -79,7 +79,6 @@ typedef int ledger_each_day(void *context, struct slice workspace, ledger_visit_
 struct ledger_elsewhere {
 	ledger_each_day *each_day;
 	void *context;
-	int64_t lost_nusd;
 	int64_t free_tokens[]; /* of each of the query's allowances */
 };
 

@@ -262,16 +262,14 @@ static int print_allowances(struct text *json, struct kv *kv, const struct store
 
 static int print_balance(struct text *json, struct kv *kv, const struct store_query *query, const struct lines *lines)
 {
-	int64_t lost_nusd = query->elsewhere ? query->elsewhere->lost_nusd : 0;
 	int rc;
 
 	text_char(json, '{');
 	json_put_text(json, "workspace", query->workspace);
-	json_put_usd(json, "balance_usd", lines->credit_nusd - add_nusd(lines->used_nusd, lost_nusd));
+	json_put_usd(json, "balance_usd", lines->credit_nusd - add_nusd(lines->used_nusd, query->unaccounted_nusd));
 	json_put_usd(json, "credited_usd", lines->credit_nusd);
 	json_put_usd(json, "used_usd", lines->used_nusd);
-	if (query->elsewhere)
-		json_put_usd(json, "unaccounted_usd", lost_nusd);
+	json_put_usd(json, "unaccounted_usd", query->unaccounted_nusd);
 	rc = print_allowances(json, kv, query);
 	text_literal(json, "}\n");
 	return rc;

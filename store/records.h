@@ -21,7 +21,7 @@ enum record_table {
 	RECORDS_OBJECTS = 'j',  /* route/control/tenancy/replication/stored_object.h */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
-	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, as ids without a value */
+	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, with the id of a declared key */
 	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/outputs/notify/watch.h */
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
 	RECORDS_TOKENS = 'o',

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -29,6 +30,9 @@ struct header {
 static const struct header expected = {"TGRESRV", VERSION, RESERVATIONS_MAX};
 
 struct reservations {
+	struct reservations *next; /* the next file */
+	char *data_dir;
+	unsigned number; /* of the file, from 1 */
 	char *map;
 	bool damaged;
 	struct reservation *slots;
@@ -66,8 +70,12 @@ int reservations_hash_file(const char *path, uint64_t *hash)
 
 int reservations_sync(struct reservations *r, uint64_t *hash)
 {
+	int rc = 0;
+
 	*hash = XXH3_64bits(r->map, FILE_BYTES);
-	return disk_sync_map(r->map, FILE_BYTES);
+	for (; r && rc == 0; r = r->next)
+		rc = disk_sync_map(r->map, FILE_BYTES);
+	return rc;
 }
 
 /* Another version's file, or a broken one, is replaced: what it says is money that was refused rather than spent. */
@@ -103,7 +111,7 @@ static bool is_impossible(const struct reservation *slot)
 
 bool reservations_damaged(const struct reservations *r)
 {
-	return r->damaged;
+	return r->damaged || (r->next && reservations_damaged(r->next));
 }
 
 static uint32_t last_used_day(const struct reservations *r)
@@ -116,6 +124,14 @@ static uint32_t last_used_day(const struct reservations *r)
 	return day;
 }
 
+/* A process asks for a slot once, and may then use it for months. A balance's money belongs to no window. */
+static bool is_forgotten(const struct reservation *slot, uint32_t day)
+{
+	if (slot->lost[0].period == RESERVATION_FOREVER && (slot->lost[0].nusd || slot->under_way[0].nusd))
+		return false;
+	return MAX(slot->last_day, MAX(slot->under_way[0].day, slot->under_way[1].day)) + FORGOTTEN_DAYS < day;
+}
+
 /* A slot is old only beside one that was used later, so that a clock which is ahead forgets nothing. */
 static void index_slots(struct reservations *r, uint32_t today)
 {
@@ -125,7 +141,7 @@ static void index_slots(struct reservations *r, uint32_t today)
 		struct reservation *slot = &r->slots[i];
 
 		r->damaged |= is_impossible(slot);
-		if (is_impossible(slot) || (slot->name && slot->last_day + FORGOTTEN_DAYS < day))
+		if (is_impossible(slot) || (slot->name && is_forgotten(slot, day)))
 			memset(slot, 0, sizeof(*slot));
 		if (slot->name)
 			*place_of(r, slot->name) = i + 1;
@@ -145,38 +161,89 @@ static void cool_free_slots(struct reservations *r)
 		disk_cool(r->map + warm_bytes, FILE_BYTES - warm_bytes);
 }
 
-int reservations_open(
-	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes)
+static int path_of(char path[static PATH_BYTES], const char *data_dir, unsigned number)
+{
+	int bytes = number == 1 ? snprintf(path, PATH_BYTES, "%s/reservations", data_dir)
+				: snprintf(path, PATH_BYTES, "%s/reservations.%u", data_dir, number);
+
+	return bytes < PATH_BYTES ? 0 : -ENAMETOOLONG;
+}
+
+static int open_file(struct reservations **file, const char *data_dir, unsigned number, uint32_t day)
 {
 	struct reservations *made = heap_table(sizeof(*made));
 	char path[PATH_BYTES];
-	int rc = made ? 0 : -ENOMEM;
+	int rc = made && (made->data_dir = strdup(data_dir)) ? path_of(path, data_dir, number) : -ENOMEM;
 
-	*reservations = NULL;
-	if (snprintf(path, sizeof(path), "%s/reservations", data_dir) >= (int)sizeof(path))
-		rc = -ENAMETOOLONG;
 	if (rc == 0)
 		rc = make_file(path, data_dir, &made->damaged);
 	if (rc == 0)
 		rc = disk_map(&made->map, path, FILE_BYTES);
 	if (rc < 0) {
-		snprintf(why, why_bytes, "cannot make or read %s: %s", path, strerror(-rc));
+		free(made ? made->data_dir : NULL);
 		free(made);
 		return rc;
 	}
+	made->number = number;
 	made->slots = (struct reservation *)(void *)(made->map + HEADER_BYTES);
 	index_slots(made, day);
 	cool_free_slots(made);
-	*reservations = made;
+	*file = made;
 	return 0;
+}
+
+int reservations_open(
+	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes)
+{
+	struct reservations **last = reservations;
+	char path[PATH_BYTES];
+
+	*reservations = NULL;
+	for (unsigned number = 1;; number++, last = &(*last)->next) {
+		int rc = path_of(path, data_dir, number);
+
+		if (rc == 0 && number > 1 && check_file(path) == -ENOENT)
+			return 0;
+		if (rc == 0)
+			rc = open_file(last, data_dir, number, day);
+		if (rc < 0) {
+			snprintf(why, why_bytes, "cannot make or read %s: %s", path, strerror(-rc));
+			reservations_close(*reservations);
+			*reservations = NULL;
+			return rc;
+		}
+	}
 }
 
 void reservations_close(struct reservations *r)
 {
 	if (!r)
 		return;
+	reservations_close(r->next);
 	disk_unmap(r->map, FILE_BYTES);
+	free(r->data_dir);
 	free(r);
+}
+
+static bool has_room(struct reservations *r)
+{
+	while (r->next_free < RESERVATIONS_MAX && r->slots[r->next_free].name)
+		r->next_free++;
+	return r->next_free < RESERVATIONS_MAX;
+}
+
+/* The file that has the name, or else the first with room for it. */
+static struct reservations *file_for(struct reservations *first, uint64_t name)
+{
+	struct reservations *r;
+
+	for (r = first; r; r = r->next)
+		if (*place_of(r, name))
+			return r;
+	for (r = first; !has_room(r); r = r->next)
+		if (!r->next && open_file(&r->next, r->data_dir, r->number + 1, 0) < 0)
+			return NULL;
+	return r;
 }
 
 struct reservation *reservations_slot(struct reservations *r, uint64_t name, uint32_t day)
@@ -184,11 +251,10 @@ struct reservation *reservations_slot(struct reservations *r, uint64_t name, uin
 	uint32_t *place;
 
 	name += name == 0; /* 0 is no name */
-	place = place_of(r, name);
-	while (!*place && r->next_free < RESERVATIONS_MAX && r->slots[r->next_free].name)
-		r->next_free++;
-	if (!*place && r->next_free == RESERVATIONS_MAX)
+	r = file_for(r, name);
+	if (!r)
 		return NULL;
+	place = place_of(r, name);
 	if (!*place) {
 		*place = ++r->next_free;
 		r->slots[*place - 1].name = name;

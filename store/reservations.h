@@ -1,12 +1,15 @@
 /*
  * What is reserved of budgets for calls under way, in a file that is mapped into memory: a process that is killed
  * cannot take it along. What such a call had reserved may have been spent, and no receipt says so; the next start finds
- * it here and counts it against the budget for the rest of its windows, as `unaccounted`. A power cut may take the last
- * half minute of it.
+ * it here and counts it against the budget for the rest of its windows, as `unaccounted`. What a call that was cut may
+ * have cost beyond its receipt is kept here too. A power cut may take the last half minute of it.
  *
  *   file:  a page of header (magic, version, slots), then slots of 128 bytes, each a scope's; never two in one line
  *
- * A slot has one writer, the shard that owns the scope's accounts; slots are given out by the control thread.
+ * When all slots are taken, another such file follows: reservations.2, reservations.3 and so on.
+ *
+ * In each process a slot has one writer, the shard that owns the scope's accounts; slots are given out by the control
+ * thread.
  */
 #ifndef STORE_RESERVATIONS_H
 #define STORE_RESERVATIONS_H
@@ -18,7 +21,10 @@
 
 struct reservations;
 
-enum { RESERVATION_WINDOWS = 3, RESERVATIONS_MAX = 16384 };
+enum { RESERVATION_WINDOWS = 3, RESERVATIONS_MAX = 16384 /* in one file */ };
+
+/* The period of a balance, which uses only the first of `under_way` and of `lost`. */
+#define RESERVATION_FOREVER UINT32_MAX
 
 struct reservation {
 	_Alignas(128) uint64_t name; /* a hash of whose it is; 0: the slot is free */
@@ -28,15 +34,15 @@ struct reservation {
 		_Atomic int64_t nusd;
 	} under_way[2]; /* by the day's parity */
 	struct {
-		uint32_t period; /* number of the window */
-		int64_t nusd;
-	} lost[RESERVATION_WINDOWS]; /* found by starts before: day, week, month */
+		_Atomic uint32_t period; /* number of the window */
+		_Atomic int64_t nusd;
+	} lost[RESERVATION_WINDOWS]; /* unaccounted: day, week, month */
 	struct {
 		uint32_t period, limit_hash;
 	} told_full[RESERVATION_WINDOWS]; /* the budget of which `budget.exceeded` was sent last */
 };
 
-/* What an earlier run left, or nothing. What no start has asked for in 62 days is forgotten. 0, -errno and why. */
+/* What an earlier run left, or nothing. What was not used for 62 days is forgotten. 0, -errno and why. */
 int reservations_open(
 	struct reservations **reservations, const char *data_dir, uint32_t day, char *why, size_t why_bytes);
 void reservations_close(struct reservations *reservations); /* NULL: nothing */
@@ -44,11 +50,11 @@ void reservations_close(struct reservations *reservations); /* NULL: nothing */
 /* Whether opening replaced a damaged file, or cleared a slot that cannot be right. Slots have no checksum. */
 bool reservations_damaged(const struct reservations *reservations);
 
-/* The hash of the whole file, which no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
+/* The hash of the first file, which no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
 int reservations_hash_file(const char *path, uint64_t *hash);
 int reservations_sync(struct reservations *reservations, uint64_t *hash); /* likewise, and it is on the disk then */
 
-/* The slot of that name, found or made; NULL: all are taken. */
+/* The slot of that name, found or made; NULL: another file is needed, and cannot be made. */
 struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);
 
 #endif

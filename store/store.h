@@ -112,6 +112,7 @@ struct store_query {
 	/* Of a balance: the workspace's free allowances, and of which month, by its first day and last. */
 	const struct store_allowance *allowances;
 	unsigned allowance_count;
+	int64_t unaccounted_nusd;
 	const struct ledger_elsewhere *elsewhere; /* ledger.h; NULL: there is no cluster */
 	enum store_format format;
 	struct namer namer;     /* for CSV */

@@ -29,6 +29,8 @@ static int remove_directory(void **state)
 	(void)state;
 	snprintf(path, sizeof(path), "%s/reservations", directory);
 	unlink(path);
+	snprintf(path, sizeof(path), "%s/reservations.2", directory);
+	unlink(path);
 	return rmdir(directory);
 }
 
@@ -74,7 +76,7 @@ static void test_a_run_finds_what_another_left(void **state)
 	reservations_close(r);
 }
 
-static void test_all_may_be_taken(void **state)
+static void test_a_full_file_is_followed_by_another(void **state)
 {
 	struct reservations *r = open_on(TODAY);
 	struct reservation *last = NULL;
@@ -82,8 +84,30 @@ static void test_all_may_be_taken(void **state)
 	(void)state;
 	for (uint64_t name = 1; name <= RESERVATIONS_MAX; name++)
 		assert_non_null(last = reservations_slot(r, name * 0x9e3779b97f4a7c15ull, TODAY));
-	assert_null(reservations_slot(r, 3, TODAY));
+	assert_non_null(reservations_slot(r, 3, TODAY));
+	reservations_slot(r, 3, TODAY)->lost[2].nusd = 77;
 	assert_ptr_equal(reservations_slot(r, RESERVATIONS_MAX * 0x9e3779b97f4a7c15ull, TODAY), last);
+	reservations_close(r);
+	r = open_on(TODAY);
+	assert_int_equal(reservations_slot(r, 3, TODAY)->lost[2].nusd, 77);
+	reservations_close(r);
+}
+
+static void test_money_outlasts_a_long_run(void **state)
+{
+	struct reservations *r = open_on(TODAY);
+	struct reservation *budget = reservations_slot(r, 7, TODAY), *balance = reservations_slot(r, 8, TODAY);
+
+	(void)state;
+	budget->under_way[0].day = TODAY + 100;
+	budget->under_way[0].nusd = 12;
+	balance->lost[0].period = RESERVATION_FOREVER;
+	balance->lost[0].nusd = 34;
+	reservations_slot(r, 9, TODAY + 100);
+	reservations_close(r);
+	r = open_on(TODAY + 100);
+	assert_int_equal(reservations_slot(r, 7, TODAY + 100)->under_way[0].nusd, 12);
+	assert_int_equal(reservations_slot(r, 8, TODAY + 100)->lost[0].nusd, 34);
 	reservations_close(r);
 }
 
@@ -119,7 +143,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_a_name_has_one_slot, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(test_a_run_finds_what_another_left, make_directory, remove_directory),
-		cmocka_unit_test_setup_teardown(test_all_may_be_taken, make_directory, remove_directory),
+		cmocka_unit_test_setup_teardown(test_a_full_file_is_followed_by_another, make_directory, remove_directory),
+		cmocka_unit_test_setup_teardown(test_money_outlasts_a_long_run, make_directory, remove_directory),
 		cmocka_unit_test_setup_teardown(
 			test_a_file_of_another_form_is_replaced, make_directory, remove_directory),
 	};

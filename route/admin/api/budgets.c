@@ -2,13 +2,15 @@
  * GET /admin/budgets: each budget's current window, from the accounts that admit calls. Their amounts are atomic, so
  * any shard may read them. A cursor is "PART.AFTER": an index into parts[], and the last id or number looked at.
  *
- * POST /admin/budgets/reset starts one row's window anew. It is stored with its audit record first, and applied then.
+ * POST /admin/budgets/reset starts one row's window anew. POST /admin/budgets/release frees its unaccounted money,
+ * or a balance's. Each is stored with its audit record first, and applied then.
  */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
 #include "route/metering/limits/limits.h"
 #include "route/metering/limits/reset.h"
+#include "route/metering/limits/unaccounted.h"
 #include "route/serve/request/authenticate.h"
 
 #include <inttypes.h>
@@ -226,12 +228,13 @@ static void admin_budgets(struct request *request)
 	request_answer_printed(request, MEDIA_JSON, print_page);
 }
 
-/* ---- a reset ---- */
+/* ---- a reset or a release ---- */
 
 enum { ROW_JSON_BYTES = 4096 };
 
 struct reset {
 	struct request *request;
+	bool releases;
 	const char *scope, *id, *window_name, *workspace, *match; /* of the body; NULL: not given */
 	struct owner owner;
 	const struct limit_subject *subject;
@@ -297,11 +300,19 @@ static bool read_names(struct reset *reset)
 	struct slice scope = slice_of_string(reset->scope), window = slice_of_string(reset->window_name);
 	enum budget_place *place = &reset->owner.place;
 
+	if (reset->releases && slice_equal(scope, SLICE("balance"))) {
+		*place = BUDGET_BALANCE;
+		return !(reset->window_name || reset->match) ||
+		       refuse_field(reset->request, "A balance has no window and no match. Send only scope and id.",
+			       reset->match ? SLICE("match") : SLICE("window"));
+	}
 	while (*place < BUDGET_USER && !slice_equal(scope, slice_of_string(budget_scope_name(*place))))
 		++*place;
 	if (*place == BUDGET_USER)
-		return refuse_field(
-			reset->request, "'scope' has to be key, team, workspace, tag or endpoint.", SLICE("scope"));
+		return refuse_field(reset->request,
+			reset->releases ? "'scope' has to be key, team, workspace, tag, endpoint or balance."
+					: "'scope' has to be key, team, workspace, tag or endpoint.",
+			SLICE("scope"));
 	while (reset->window < BUDGET_WINDOWS &&
 		!slice_equal(window, slice_of_string(budget_window_name(reset->window))))
 		reset->window++;
@@ -377,6 +388,21 @@ static void find_endpoint(struct reset *reset)
 	}
 }
 
+static bool find_balance(struct reset *reset)
+{
+	const struct limit_balance *balance =
+		limit_balance_of(reset->request->snapshot->limits, slice_of_string(reset->id));
+
+	if (!balance || (reset->workspace && strcmp(reset->workspace, reset->id) != 0)) {
+		page_refuse(reset->request, 404, SLICE("budget_not_found"),
+			SLICE("No workspace with a balance has this id."), SLICE("id"));
+		return false;
+	}
+	reset->owner.workspace = reset->id;
+	reset->budget.balance = balance->meter;
+	return true;
+}
+
 static bool find_budget(struct reset *reset)
 {
 	static const enum tenant_kind kinds[] = {
@@ -384,6 +410,8 @@ static bool find_budget(struct reset *reset)
 	enum budget_place place = reset->owner.place;
 	const struct budget_scope *scope;
 
+	if (place == BUDGET_BALANCE)
+		return find_balance(reset);
 	if (place == BUDGET_ENDPOINT)
 		find_endpoint(reset);
 	else if (place != BUDGET_TAG)
@@ -404,12 +432,25 @@ static bool find_budget(struct reset *reset)
 	return false;
 }
 
+static void print_balance(const struct reset *reset, struct text *json)
+{
+	text_literal(json, "{\"scope\":\"balance\"");
+	json_put_string(json, "id", reset->id);
+	json_put_string(json, "workspace", reset->id);
+	json_put_usd(json, "unaccounted_usd",
+		limit_balance_unaccounted_nusd(reset->request->worker->limits->book, reset->budget.balance));
+	text_char(json, '}');
+}
+
 /* NULL data: out of memory. */
 static struct slice row_of(const struct reset *reset)
 {
 	struct text json = arena_text(&reset->request->arena, ROW_JSON_BYTES);
 
-	print_row(&reset->owner, &reset->budget, reset->window, reset->moment, &json);
+	if (reset->budget.balance)
+		print_balance(reset, &json);
+	else
+		print_row(&reset->owner, &reset->budget, reset->window, reset->moment, &json);
 	return text_or(&json, SLICE_NONE);
 }
 
@@ -447,7 +488,18 @@ static void on_stored(struct tenancy_ask *ask)
 	request_release(request);
 }
 
-static void admin_reset(struct request *request)
+static void prepare(struct reset *reset)
+{
+	if (reset->budget.balance)
+		limit_release_prepare_balance(
+			&reset->limit, reset->request->worker->limits->book, reset->budget.balance);
+	else if (reset->releases)
+		limit_release_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
+	else
+		limit_reset_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
+}
+
+static void start(struct request *request, bool releases)
 {
 	struct reset *reset = arena_zalloc(&request->arena, sizeof(*reset));
 	struct tenancy_ask *ask;
@@ -457,16 +509,17 @@ static void admin_reset(struct request *request)
 		return;
 	}
 	reset->request = request;
+	reset->releases = releases;
 	if (!read_body(reset) || !read_names(reset) || !find_budget(reset))
 		return;
 	reset->moment = budget_moment(request->received_wall_ns);
-	limit_reset_prepare(&reset->limit, reset->budget.meter, reset->window, reset->moment);
+	prepare(reset);
 	ask = &reset->ask;
 	*ask = (struct tenancy_ask){.shard = request->worker->shard,
 		.done = on_stored,
 		.verb = TENANCY_NOTE,
 		.note = {.kind = "budget",
-			.verb = "reset",
+			.verb = releases ? "release" : "reset",
 			.object = slice_of_string(reset->id),
 			.before = row_of(reset),
 			.workspace = reset->owner.workspace,
@@ -480,7 +533,18 @@ static void admin_reset(struct request *request)
 	tenancy_ask_start(request->worker->services->tenancy, ask);
 }
 
+static void admin_reset(struct request *request)
+{
+	start(request, false);
+}
+
+static void admin_release(struct request *request)
+{
+	start(request, true);
+}
+
 const struct route admin_budgets_routes[] = {
+	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/release", ACTION_CHANGE_BALANCE, admin_release)},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/reset", ACTION_CHANGE_BALANCE, admin_reset)},
 	{ADMIN_ROUTE(HTTP_GET, "/admin/budgets", ACTION_VIEW_SPEND, admin_budgets)},
 	{0},

@@ -1,9 +1,11 @@
 /*
  * Remembers secrets that no stored row would name after they end: those of declared keys, rotated keys and deleted
  * tokens. A client that presents one is not guessing. They are stored in the background, so that startup and reloads do
- * not depend on a writable store.
+ * not depend on a writable store. A declared key's secret has the key's id as its value, so that a renaming is noticed.
  */
 #include "route/control/tenancy/internal.h"
+
+#include "core/log.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -45,6 +47,32 @@ bool tenancy_remember_secret(struct tenancy *tenancy, const uint8_t *sha256)
 	return write_later(tenancy, RECORDS_SECRETS, id) && trie_put(&tenancy->secrets.known, id, NULL, NULL);
 }
 
+static bool know(struct trie *known, struct slice secret, struct slice key_id)
+{
+	char *value = key_id.size ? strndup(key_id.data, key_id.size) : NULL;
+
+	return (value || !key_id.size) && trie_put(known, secret, value, free);
+}
+
+/* A declared key's id comes from its name and workspace, and its spend is counted by that id. */
+static bool remember_key(struct tenancy *tenancy, const struct key_settings *key)
+{
+	struct slice secret = secret_hash_slice(key->secret_sha256);
+	const char *earlier = trie_get(&tenancy->secrets.known, secret);
+	const struct log_field fields[] = {LOG_TEXT("name", slice_of_string(key->name)),
+		LOG_TEXT("key_id", slice_of_string(key->id)), LOG_TEXT("earlier_key_id", slice_of_string(earlier))};
+
+	if (is_unset(key->secret_sha256) || (earlier && strcmp(earlier, key->id) == 0))
+		return true;
+	if (earlier && tenancy->log)
+		log_say(tenancy->log, LOG_WARN,
+			"a key has a new name or workspace, so its budgets and limits start from zero; change it back to "
+			"keep what it has used",
+			fields, sizeof(fields) / sizeof(fields[0]));
+	return write_later(tenancy, RECORDS_SECRETS, secret) &&
+	       know(&tenancy->secrets.known, secret, slice_of_string(key->id));
+}
+
 /* An override of release 0.1.0 names no secret: it takes the one that its key has now. */
 static bool complete_override(struct tenancy *tenancy, const struct key_settings *key)
 {
@@ -65,8 +93,7 @@ bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *b
 	uint8_t master[SECRET_HASH_BYTES];
 
 	for (unsigned i = 0; i < base->key_count; i++)
-		if (!tenancy_remember_secret(tenancy, base->keys[i].secret_sha256) ||
-			!complete_override(tenancy, &base->keys[i]))
+		if (!remember_key(tenancy, &base->keys[i]) || !complete_override(tenancy, &base->keys[i]))
 			return false;
 	return secret_hash(slice_of_string(base->admin.master_key), master) &&
 	       trie_put(&tenancy->secrets.known, secret_hash_slice(master), NULL, NULL);
@@ -81,8 +108,7 @@ static bool load_secret(void *context, struct slice id, struct slice value)
 {
 	struct loading *loading = context;
 
-	(void)value;
-	loading->good = trie_put(loading->known, id, NULL, NULL);
+	loading->good = know(loading->known, id, value);
 	return loading->good;
 }
 
@@ -121,6 +147,8 @@ static void add_record(const struct tenancy *tenancy, struct secrets_write *batc
 
 	if (record.table == RECORDS_OVERRIDES)
 		tenant_override_print(trie_get(&tenancy->tables.overrides, record.id), &row);
+	else
+		text_add(&row, slice_of_string(trie_get(&tenancy->secrets.known, record.id)));
 	record.value = text_slice(&row);
 	batch->records[i] = record;
 	batch->names[i] = name;

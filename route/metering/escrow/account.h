@@ -83,6 +83,8 @@ struct escrow_account {
 	uint64_t used_ns, heard_ns; /* the times of the last call and the last message; 0: none */
 	uint64_t paced_ns;
 	int64_t paced_spent, pace; /* the spend at the last tick, and since the tick before it */
+	int64_t seen_lost;         /* the meter's unaccounted money when it was last read */
+	bool has_seen_lost;
 	int64_t last_taken, last_amount, last_borrowed;
 	int64_t spent_elsewhere; /* the other nodes' spend, as the home reported it */
 	int64_t highest_limit;   /* the highest limit that any node was seen to have */

@@ -28,10 +28,16 @@ void escrow_note_told(struct escrow_account *account, unsigned marks, int64_t li
 			row->next_alert[i] = escrow_max(row->next_alert[i], escrow_add(limit, 1));
 }
 
+/* Money that was released counts as used, and as forgiven. */
+static int64_t unaccounted(const struct escrow_account *account)
+{
+	return escrow_max(escrow_lost(account) - account->terms.meter.released, 0);
+}
+
 static unsigned reached_marks(const struct escrow_account *account)
 {
 	const struct escrow_terms *terms = &account->terms;
-	int64_t used = escrow_spent(account) - escrow_lost(account);
+	int64_t used = escrow_spent(account) - unaccounted(account);
 	bool refused = account->alert.refused && terms->limit <= account->alert.refused_limit;
 	unsigned marks = refused || used >= terms->limit ? BUDGET_FULL : 0;
 	int64_t forgiven = escrow_min(terms->meter.forgiven, terms->limit);
@@ -50,7 +56,7 @@ static void report(struct escrow_account *account, enum budget_mark mark)
 		.limit = terms->limit,
 		.spent = escrow_spent(account),
 		.reserved = *terms->meter.reserved,
-		.lost = escrow_lost(account),
+		.lost = unaccounted(account),
 		.scope_id = slice_of(terms->scope_id, strnlen(terms->scope_id, ESCROW_SCOPE_ID_BYTES_MAX))};
 
 	account->alert.sent_ns = account->escrow->now_ns;

@@ -63,9 +63,11 @@ static void attach_anew(struct escrow_account *account)
 {
 	const struct escrow_meter *meter = &account->terms.meter;
 	struct escrow_row *row = &account->own.row;
-	int64_t used = escrow_add(*meter->used, 0), settled = escrow_add(used, meter->lost);
-	int64_t block = escrow_block(&account->own), lost;
+	int64_t used = escrow_add(*meter->used, 0), block = escrow_block(&account->own), settled, lost;
 
+	account->seen_lost = escrow_add(*meter->lost, 0);
+	account->has_seen_lost = true;
+	settled = escrow_add(used, account->seen_lost);
 	inherit(account, settled);
 	meter->share->offset = escrow_max(block - settled, -row->inherited);
 	meter->share->attached = true;
@@ -153,6 +155,21 @@ int64_t escrow_allowed(const struct escrow_account *account)
 	return escrow_min(held, left); /* the node may hold rights from a higher limit */
 }
 
+/* The row's amount may be above the meter's by what a crash wrote off of the block, so it follows the meter's steps. */
+static void follow_lost(struct escrow_account *account, int64_t lost)
+{
+	struct escrow_row *row = &account->own.row;
+	int64_t more =
+		escrow_max(account->has_seen_lost ? lost - account->seen_lost : 0, lost - row->inherited - row->lost);
+
+	account->seen_lost = lost;
+	account->has_seen_lost = true;
+	if (more <= 0)
+		return;
+	row->lost = escrow_add(row->lost, more);
+	account->dirty = true;
+}
+
 void escrow_read_meter(struct escrow_account *account)
 {
 	struct escrow_meter *meter = &account->terms.meter;
@@ -164,7 +181,8 @@ void escrow_read_meter(struct escrow_account *account)
 		meter->share = NULL;
 	if (!meter->share)
 		return;
-	spent = escrow_add(add_nusd(*meter->used, meter->lost), meter->share->offset);
+	follow_lost(account, escrow_add(*meter->lost, 0));
+	spent = escrow_add(add_nusd(*meter->used, account->seen_lost), meter->share->offset);
 	taken = escrow_own_taken(account);
 	if (account->used_ns && (spent > row->spent || taken != account->last_taken))
 		account->used_ns = now_ns;
@@ -294,7 +312,7 @@ static void show(const struct escrow_meter *meter, int64_t spent_by_others, int6
 
 	share->elsewhere = spent_by_others + share->offset;
 	share->lost = lost;
-	share->used_elsewhere = add_nusd(share->elsewhere - lost, share->attached ? meter->lost : 0);
+	share->used_elsewhere = add_nusd(share->elsewhere - lost, share->attached ? *meter->lost : 0);
 }
 
 void escrow_show_spend(struct escrow *escrow, const struct escrow_id *id, int64_t spent, int64_t lost, int64_t own_lost)

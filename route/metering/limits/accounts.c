@@ -38,7 +38,7 @@ struct own_account {
 	struct escrow_share shares[];
 };
 
-static_assert(sizeof(struct budget_accounts) == 240 && sizeof(struct balance_meter) == 48 &&
+static_assert(sizeof(struct budget_accounts) == 240 && offsetof(struct balance_meter, paid_nusd) == 48 &&
 		      sizeof(struct allowance_meter) == 48 && sizeof(struct escrow_share) == 64,
 	"another form needs another CHANNEL_VERSION, and has to fit LIMIT_ACCOUNT_BYTES");
 

@@ -17,24 +17,39 @@ static bool hosts_any(const struct settings *settings)
 	return false;
 }
 
-/* What the ledger and the receipts say; NULL when memory is out. Without the store's word there is nothing to spend. */
-static struct balance_meter *make_balance(
-	struct limit_book *book, const struct store *store, const char *workspace, uint64_t hash)
+/* The workspace's budget has the entry's hash as the name of its slot. */
+static void keep_balance(
+	struct limit_book *book, const struct store *store, struct limit_entry *entry, enum account_state found)
+{
+	entry->balance_kept = store_reservation(store, ~entry->hash, (uint32_t)(clock_wall_ns() / LIMIT_DAY_NS));
+	if (entry->balance_kept) {
+		entry->balance_kept->lost[0].period = RESERVATION_FOREVER;
+		if (found == ACCOUNT_NEW) /* or else the calls of a retired process still go on */
+			balance_keep(entry->balance, entry->balance_kept, book->cluster != NULL);
+	}
+	entry->next_balance = book->balances;
+	book->balances = entry;
+}
+
+/* What the ledger and the receipts say, unless memory is out. Without the store's word there is nothing to spend. */
+static void make_balance(struct limit_book *book, const struct store *store, struct limit_entry *entry)
 {
 	enum account_state found;
-	struct balance_meter *meter = limit_accounts_take(&book->accounts, ACCOUNT_BALANCE, hash, &found);
-	struct slice name = slice_of_string(workspace);
+	struct balance_meter *meter = limit_accounts_take(&book->accounts, ACCOUNT_BALANCE, entry->hash, &found);
+	struct slice name = slice_of_string(limit_entry_workspace(entry));
 	struct ledger_state state;
 	int64_t missing_nusd;
 
+	entry->balance = meter;
 	if (!meter || !store || ledger_state(store, name, &state) < 0)
-		return meter;
+		return;
 	balance_credit(meter, state.number, state.credit_nusd);
+	budget_states_restore_balance(book, entry->hash, meter);
 	meter->reloading = false; /* a retired process cannot credit what it asked for */
 	missing_nusd = store_total_nusd(store, COUNTER_HOSTED, name, SLICE("")) - meter->used_nusd;
 	if (found != ACCOUNT_CURRENT && missing_nusd > 0)
 		meter->used_nusd += missing_nusd;
-	return meter;
+	keep_balance(book, store, entry, found);
 }
 
 static bool bind_balance(
@@ -43,12 +58,13 @@ static bool bind_balance(
 	struct limit_entry *entry = limit_entry_of(book, store, LIMIT_PLAN, workspace, "");
 
 	if (entry && !entry->balance)
-		entry->balance = make_balance(book, store, workspace, entry->hash);
+		make_balance(book, store, entry);
 	if (!entry || !entry->balance)
 		return false;
 	balance->workspace = workspace;
 	balance->owner = limit_owner_of_workspace(book, workspace);
 	balance->meter = entry->balance;
+	balance->kept = entry->balance_kept;
 	return true;
 }
 

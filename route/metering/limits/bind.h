@@ -16,6 +16,8 @@ struct limit_entry {
 	struct limit_meter meter;
 	struct limit_debtor *debtors;      /* NULL: nobody asks for it by itself */
 	struct balance_meter *balance;     /* of a workspace, once there was a hosted model; NULL: none */
+	struct reservation *balance_kept;
+	struct limit_entry *next_balance;
 	struct budget_meter *budget;       /* NULL: it never had one; once it did, all that it spends is counted */
 	struct allowance_meter *allowance; /* of a workspace and a hosted model; NULL: none */
 	uint32_t user_count;               /* of a workspace, in its user without a name */
@@ -48,7 +50,9 @@ struct limit_book {
 	unsigned shard_count;
 	bool bounds_runs; /* some key does, or did */
 	_Atomic(struct limit_shard *) shards[SETTINGS_SHARDS_MAX]; /* NULL: not open */
-	_Atomic int64_t lost_nusd[BUDGET_PLACES];                  /* of this month, as the start found it */
+	/* These lists only grow, at their heads (unaccounted.h). */
+	_Atomic(struct budget_meter *) watched;
+	_Atomic(struct limit_entry *) balances;
 	struct trie entries;
 	struct budget_states states;
 	struct {

@@ -5,6 +5,7 @@
 #include "core/text.h"
 #include "route/metering/limits/recount.h"
 #include "route/metering/limits/terms.h"
+#include "route/metering/limits/unaccounted.h"
 #include "store/store.h"
 
 #include <assert.h>
@@ -103,15 +104,35 @@ static int64_t spend_before_nusd(const struct limit_binding *b, uint64_t name, u
 	return nusd;
 }
 
+/* A tag has no counter on a day with too many tags, and receipts from before its budget do not name its account. */
+static int64_t tag_budget_spend_nusd(
+	const struct limit_binding *b, const struct limit_entry *entry, uint32_t from_day, uint32_t to_day)
+{
+	int64_t nusd = 0;
+
+	for (uint32_t day = from_day; day <= to_day; day++) {
+		int64_t by_tag_nusd = tag_spend_nusd(b, entry->budget->id, day, day);
+		int64_t by_account_nusd = account_spend_nusd(b, entry->hash, day, day);
+
+		nusd = add_nusd(nusd, MAX(by_tag_nusd, by_account_nusd));
+	}
+	return nusd;
+}
+
 int64_t limit_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
 {
 	const struct budget_meter *meter = entry->budget;
 	uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
 	uint32_t from_day = start / BUDGET_QUARTERS_A_DAY, day = budget_utc_day(moment);
-	int64_t nusd = meter->match ? account_spend_nusd(b, entry->hash, from_day, day)
-				    : scope_spend_nusd(b, entry->budget_place, meter->id, from_day, day);
+	int64_t nusd;
 
+	if (meter->match)
+		nusd = account_spend_nusd(b, entry->hash, from_day, day);
+	else if (entry->budget_place == BUDGET_TAG)
+		nusd = tag_budget_spend_nusd(b, entry, from_day, day);
+	else
+		nusd = scope_spend_nusd(b, entry->budget_place, meter->id, from_day, day);
 	return nusd - spend_before_nusd(b, entry->hash, start);
 }
 
@@ -123,15 +144,14 @@ bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_
 }
 
 /* What calls had reserved that an earlier process did not bring to an end. Those of a retired one still go on. */
-static int64_t bring_back_lost(
-	struct budget_meter *meter, enum account_state found, struct reservation *kept, uint32_t moment)
+static void bring_back_lost(struct limit_book *book, struct budget_meter *meter, enum account_state found,
+	struct reservation *kept, uint32_t moment)
 {
-	uint32_t month = budget_period(BUDGET_MONTHLY, budget_day(meter, BUDGET_MONTHLY, moment));
-
 	if (found == ACCOUNT_NEW)
-		return budget_keep(meter, kept, moment);
+		budget_keep(meter, kept, moment);
 	meter->kept = kept;
-	return kept->lost[BUDGET_MONTHLY].period == month ? kept->lost[BUDGET_MONTHLY].nusd : 0;
+	if (budget_meter_reserved(meter) || budget_unaccounted_nusd(meter, BUDGET_MONTHLY, moment))
+		limit_watch(book, meter);
 }
 
 static bool make_budget(
@@ -148,21 +168,18 @@ static bool make_budget(
 	entry->budget = meter;
 	meter->accounts = accounts;
 	meter->id = limit_entry_id(entry);
+	meter->place = entry->budget_place;
 	meter->match = match;
 	meter->calendar = calendar;
 	meter->shares = b->book->cluster ? limit_accounts_shares(&b->book->accounts, accounts) : NULL;
 	if (!b->store)
 		return true;
-	budget_states_restore(b->book, entry->hash, accounts);
+	budget_states_restore(b->book, entry->hash, meter);
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, moment, limit_spend_nusd(b, entry, window, moment));
-	/* There are few slots, and clients must not use them up by naming users. */
-	kept = entry->budget_place == BUDGET_USER ? NULL : store_reservation(b->store, entry->hash, budget_utc_day(moment));
-	if (kept) {
-		int64_t lost_nusd = bring_back_lost(meter, found, kept, moment);
-
-		b->book->lost_nusd[entry->budget_place] += match ? 0 : lost_nusd; /* a bound's is its parent's too */
-	}
+	kept = store_reservation(b->store, entry->hash, budget_utc_day(moment));
+	if (kept)
+		bring_back_lost(b->book, meter, found, kept, moment);
 	return true;
 }
 
@@ -331,8 +348,8 @@ bool limit_bind_caller(struct limit_binding *b)
 			limit_subject_add(subject, &subject->tags[t]);
 	subject->has_balance = subject->balance != NULL;
 	if (subject->balance) /* behind the budgets, where a request for a hosted model finds it */
-		subject->budgets[subject->budget_count] =
-			(struct budget_scope){.place = BUDGET_BALANCE, .balance = subject->balance->meter};
+		subject->budgets[subject->budget_count] = (struct budget_scope){
+			.place = BUDGET_BALANCE, .balance = subject->balance->meter, .kept = subject->balance->kept};
 	if (!subject->has_budget)
 		subject->reserve_output_tokens = budget_set_output_tokens(&b->workspace->budget);
 	subject->key = b->key;

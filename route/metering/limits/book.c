@@ -67,11 +67,6 @@ int64_t limit_book_reserved_nusd(const struct limit_book *book)
 	return reserved_nusd;
 }
 
-int64_t limit_book_lost_nusd(const struct limit_book *book, enum budget_place place)
-{
-	return atomic_load_explicit(&book->lost_nusd[place], memory_order_relaxed);
-}
-
 uint64_t limit_book_in_flight(const struct limit_book *book)
 {
 	uint64_t in_flight = 0;

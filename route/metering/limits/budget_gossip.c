@@ -6,6 +6,7 @@
  *
  * The node that is asked knows the others' spend some seconds late. So each node answers a new round with its own spend
  * at that moment. The sum of these is forgiven, or the asker's total while answers are missing.
+ * A release asks for no parts: it frees what the operator saw.
  */
 #include "route/cluster/confirmation.h"
 #include "route/metering/limits/terms.h"
@@ -30,8 +31,9 @@ static struct shared_reset read_reset(const struct gossip_record *record)
 }
 
 /* All nodes' records of the latest window; `own_nusd` is the sum of the latest round's parts. */
-static struct shared_reset merged_reset(const struct gossip *gossip, struct slice id, enum budget_window window)
+static struct shared_reset merged_reset(const struct gossip *gossip, struct slice id, unsigned part)
 {
+	enum budget_window window = budget_part_window(part);
 	struct shared_reset all = {0};
 
 	for (const struct gossip_record *at = gossip_first(gossip, CLASS_BUDGET, id); at; at = gossip_next(at)) {
@@ -52,12 +54,19 @@ static struct shared_reset merged_reset(const struct gossip *gossip, struct slic
 	return all;
 }
 
+/* 0: never. */
+static uint32_t end_day_of(const struct budget_reset *reset)
+{
+	return reset->part == BUDGET_PART_BALANCE ? 0
+						  : budget_next_day(budget_part_window(reset->part), reset->first_day);
+}
+
 /* Returns the write's seq; 0: out of memory. */
 static uint64_t write_record(struct limit_book *book, struct slice id, struct slice value, uint32_t end_day)
 {
 	const struct gossip_record record = {.class = CLASS_BUDGET,
 		.urgent = true,
-		.expires_s = (end_day + KEPT_DAYS) * DAY_S,
+		.expires_s = end_day ? (end_day + KEPT_DAYS) * DAY_S : 0,
 		.id = id,
 		.value = value};
 	uint64_t seq = 0;
@@ -69,12 +78,13 @@ static uint64_t write_record(struct limit_book *book, struct slice id, struct sl
 static int64_t own_part_nusd(const struct limit_book *book, const struct budget_reset *reset)
 {
 	struct budget_accounts *accounts = limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, reset->name);
-	uint32_t period = budget_period(reset->window, reset->first_day);
+	enum budget_window window = budget_part_window(reset->part);
+	uint32_t period = budget_period(window, reset->first_day);
 	struct escrow_terms terms;
 
-	if (!accounts || accounts->of[reset->window][period & 1].period != period)
+	if (!accounts || accounts->of[window][period & 1].period != period)
 		return 0;
-	limit_terms_find(book, accounts, (enum escrow_kind)reset->window, reset->first_day, &terms);
+	limit_terms_find(book, accounts, (enum escrow_kind)window, reset->first_day, &terms);
 	if (terms.meter.share->first_day != reset->first_day || !terms.meter.share->attached)
 		return cluster_restored_from(book->cluster) ? 0 : *terms.meter.used;
 	return MAX(*terms.meter.used + MIN(terms.meter.share->offset, 0), 0);
@@ -89,20 +99,19 @@ static uint64_t write_reset(struct limit_book *book, const struct budget_reset *
 	pack_varint(&value, round);
 	pack_varint(&value, (uint64_t)reset->nusd);
 	pack_varint(&value, round ? (uint64_t)own_part_nusd(book, reset) : 0);
-	return write_record(book, budget_record_id(id, reset->name, reset->window), packed(&value),
-		budget_next_day(reset->window, reset->first_day));
+	return write_record(book, budget_record_id(id, reset->name, reset->part), packed(&value), end_day_of(reset));
 }
 
-static void follow_reset(struct limit_book *book, struct slice id, uint64_t name, enum budget_window window)
+static void follow_reset(struct limit_book *book, struct slice id, uint64_t name, unsigned part)
 {
 	const struct gossip *gossip = cluster_gossip(book->cluster);
-	struct shared_reset all = merged_reset(gossip, id, window);
+	struct shared_reset all = merged_reset(gossip, id, part);
 	struct shared_reset own = read_reset(gossip_get(gossip, CLASS_BUDGET, id, cluster_self(book->cluster)->id));
-	struct budget_reset reset = {name, window, all.first_day, MAX(all.total_nusd, all.own_nusd), NULL};
+	struct budget_reset reset = {name, part, all.first_day, MAX(all.total_nusd, all.own_nusd), NULL};
 
 	if (all.round && (own.first_day != all.first_day || own.round < all.round) && cluster_speaks(book->cluster) &&
 		write_reset(book, &reset, all.round))
-		reset.nusd = MAX(reset.nusd, merged_reset(gossip, id, window).own_nusd);
+		reset.nusd = MAX(reset.nusd, merged_reset(gossip, id, part).own_nusd);
 	budget_states_take_reset(book, &reset); /* without memory, the next start takes it */
 }
 
@@ -147,13 +156,13 @@ static void share(struct limit_book *book, const struct budget_state *state)
 	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
 
 	share_spans(book, state, today);
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		const struct budget_reset *reset = &state->resets[window];
+	for (unsigned part = 0; part < BUDGET_PART_CALENDAR; part++) {
+		const struct budget_reset *reset = &state->resets[part];
 		char id[BUDGET_RECORD_ID_BYTES];
 		struct shared_reset all =
-			merged_reset(cluster_gossip(book->cluster), budget_record_id(id, state->name, window), window);
+			merged_reset(cluster_gossip(book->cluster), budget_record_id(id, state->name, part), part);
 
-		if (reset->nusd && budget_next_day(window, reset->first_day) >= today &&
+		if (reset->nusd && (part == BUDGET_PART_BALANCE || end_day_of(reset) >= today) &&
 			(all.first_day < reset->first_day ||
 				(all.first_day == reset->first_day && MAX(all.total_nusd, all.own_nusd) < reset->nusd)))
 			write_reset(book, reset, all.first_day == reset->first_day ? all.round : 0);
@@ -195,13 +204,14 @@ static void answer_resets(struct limit_book *book, bool all)
 void budget_gossip_reset(struct limit_reset *reset)
 {
 	struct limit_book *book = reset->book;
-	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.window);
+	struct shared_reset all = merged_reset(cluster_gossip(book->cluster), reset->record.id, reset->forgiven.part);
 
 	if (!cluster_speaks(book->cluster)) { /* the next process shares what the store has */
 		answer_reset(reset);
 		return;
 	}
-	reset->seq = write_reset(book, &reset->forgiven, all.round + 1);
+	reset->seq =
+		write_reset(book, &reset->forgiven, reset->forgiven.part < BUDGET_PART_RELEASES ? all.round + 1 : 0);
 	reset->applied &= reset->seq != 0;
 	reset->deadline_ns = shard_now_ns(reset->thread) + CONFIRMATION_WAIT_NS;
 	list_append(&book->states.resets, &reset->link);

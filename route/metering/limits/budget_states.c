@@ -9,7 +9,7 @@
 
 enum { QUARTER_MAX = UINT16_MAX * BUDGET_QUARTERS_A_DAY };
 
-static const char part_letters[] = "012z";
+static const char part_letters[] = "012dwmbz";
 
 struct published_calendar {
 	struct published_calendar *next;
@@ -142,45 +142,87 @@ static bool merge_spans(struct budget_state *state, const struct budget_span spa
 
 /* ---- resets ---- */
 
-static void forgive(struct budget_accounts *accounts, const struct budget_reset *reset)
+/* The accounts get the sum of a window's reset and release. The meter, which may be NULL, tells the two apart. */
+static void forgive(
+	struct budget_accounts *accounts, struct budget_meter *meter, const struct budget_state *state, unsigned part)
 {
-	if (accounts && reset->nusd)
-		budget_forgive(accounts, reset->window, budget_period(reset->window, reset->first_day), reset->nusd);
+	enum budget_window window = budget_part_window(part);
+	bool is_release = part >= BUDGET_PART_RELEASES;
+	const struct budget_reset *own = &state->resets[part];
+	const struct budget_reset *other =
+		&state->resets[(is_release ? BUDGET_PART_RESETS : BUDGET_PART_RELEASES) + window];
+	uint32_t period = budget_period(window, own->first_day);
+
+	if (!own->nusd || (other->nusd && other->first_day > own->first_day && !is_void(window, other->first_day)))
+		return;
+	if (is_release && meter)
+		budget_release(meter, window, period, own->nusd);
+	budget_forgive(
+		accounts, window, period, add_nusd(own->nusd, other->first_day == own->first_day ? other->nusd : 0));
+}
+
+static void apply(struct limit_book *book, const struct budget_state *state, const struct budget_reset *reset)
+{
+	enum account_kind kind = reset->part == BUDGET_PART_BALANCE ? ACCOUNT_BALANCE : ACCOUNT_BUDGET;
+	void *memory = reset->memory ? reset->memory : limit_accounts_find(&book->accounts, kind, reset->name);
+	struct budget_meter *meter = reset->part >= BUDGET_PART_RELEASES ? book->states.meters : NULL;
+
+	if (!memory)
+		return;
+	if (kind == ACCOUNT_BALANCE) {
+		balance_release(memory, reset->nusd);
+		return;
+	}
+	while (meter && meter->accounts != memory)
+		meter = meter->next;
+	forgive(memory, meter, state, reset->part);
 }
 
 bool budget_states_take_reset(struct limit_book *book, const struct budget_reset *reset)
 {
+	enum budget_window window = budget_part_window(reset->part);
 	struct budget_state *state;
 	struct budget_reset *known;
 
-	if (is_void(reset->window, reset->first_day))
+	if (is_void(window, reset->first_day))
 		return true;
 	pthread_mutex_lock(&book->states.lock);
 	state = state_of(&book->states, reset->name);
-	known = state ? &state->resets[reset->window] : NULL;
-	if (known && (reset->first_day > known->first_day || is_void(known->window, known->first_day) ||
+	known = state ? &state->resets[reset->part] : NULL;
+	if (known && (reset->first_day > known->first_day || is_void(window, known->first_day) ||
 			     (reset->first_day == known->first_day && reset->nusd > known->nusd))) {
-		uint32_t end_day = budget_next_day(reset->window, reset->first_day) + 1; /* in any zone */
+		uint32_t end_day = budget_next_day(window, reset->first_day) + 1; /* in any zone */
 
-		if (reset->nusd && end_day > book->states.reset_end_day)
+		if (reset->nusd && reset->part < BUDGET_PART_RELEASES && end_day > book->states.reset_end_day)
 			book->states.reset_end_day = end_day;
 		*known = *reset;
-		forgive(reset->accounts ? reset->accounts
-					: limit_accounts_find(&book->accounts, ACCOUNT_BUDGET, reset->name),
-			reset);
+		apply(book, state, reset);
 	}
 	pthread_mutex_unlock(&book->states.lock);
 	return state != NULL;
 }
 
-void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_accounts *accounts)
+void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter)
+{
+	const struct budget_state *state;
+
+	pthread_mutex_lock(&book->states.lock);
+	meter->next = book->states.meters;
+	book->states.meters = meter;
+	state = find(&book->states, name);
+	for (unsigned part = 0; state && part < BUDGET_PART_BALANCE; part++)
+		forgive(meter->accounts, meter, state, part);
+	pthread_mutex_unlock(&book->states.lock);
+}
+
+void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance)
 {
 	const struct budget_state *state;
 
 	pthread_mutex_lock(&book->states.lock);
 	state = find(&book->states, name);
-	for (enum budget_window window = 0; state && window < BUDGET_WINDOWS; window++)
-		forgive(accounts, &state->resets[window]);
+	if (state)
+		balance_release(balance, state->resets[BUDGET_PART_BALANCE].nusd);
 	pthread_mutex_unlock(&book->states.lock);
 }
 

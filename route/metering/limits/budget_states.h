@@ -3,9 +3,10 @@
  * change of zone has fixed (money/calendar.h), and what resets have forgiven. Each part merges by a maximum, so nodes
  * agree in whatever order they hear of it. The store has them all (RECORDS_BUDGETS), and budget_gossip.c shares them.
  *
- *   id:    the hash of the budget's name as 16 hex digits, then the part: '0' + window for a reset, 'z' for the
- * calendar reset: varint first day, varint nano-USD          calendar: for each window three varints, then the zone's
- * name
+ *   id:       the hash of the budget's name as 16 hex digits, then the part: '0' + window for a reset, 'd', 'w' or 'm'
+ *             for a release, 'b' for a balance's release, and 'z' for the calendar
+ *   reset:    varint first day, varint nano-USD; a release is the same
+ *   calendar: for each window three varints, then the zone's name
  *
  * The threads of the tenancy and the cluster share the table under a lock. Shards see only what it puts into accounts
  * and calendars. Private to route/metering/limits.
@@ -20,13 +21,13 @@
 
 #include <pthread.h>
 
-enum { BUDGET_PART_CALENDAR = BUDGET_WINDOWS, BUDGET_STATES_A_WRITE = 256, BUDGET_STATE_BYTES = 128 };
+enum { BUDGET_STATES_A_WRITE = 256, BUDGET_STATE_BYTES = 128 };
 
 struct budget_state {
 	uint64_t name;
-	struct budget_reset resets[BUDGET_WINDOWS];
-	char zone_name[ZONE_NAME_BYTES_MAX + 1]; /* empty: UTC */
-	bool has_calendar;                       /* this node has bound it with a zone, at some time */
+	struct budget_reset resets[BUDGET_PART_CALENDAR]; /* by their part */
+	char zone_name[ZONE_NAME_BYTES_MAX + 1];          /* empty: UTC */
+	bool has_calendar;                                /* this node has bound it with a zone, at some time */
 	struct budget_calendar calendar;
 	budget_calendar_slot *slot; /* where meters read it; NULL: it is not bound */
 	struct list unstored, unshared;
@@ -35,6 +36,7 @@ struct budget_state {
 struct budget_states {
 	pthread_mutex_t lock;
 	struct trie states, zones;
+	struct budget_meter *meters; /* all; a release looks for its own among them */
 	struct list unstored, unshared;
 	_Atomic uint32_t reset_end_day;       /* every window that was reset has ended before it */
 	struct published_calendar *published; /* a shard may read any of them until the end */
@@ -61,8 +63,9 @@ bool budget_states_take_reset(struct limit_book *book, const struct budget_reset
 bool budget_states_take_spans(
 	struct limit_book *book, uint64_t name, const struct budget_span spans[static BUDGET_WINDOWS]);
 
-/* Gives a new meter what was forgiven before. */
-void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_accounts *accounts);
+/* Give a new meter or balance what was forgiven before. */
+void budget_states_restore(struct limit_book *book, uint64_t name, struct budget_meter *meter);
+void budget_states_restore_balance(struct limit_book *book, uint64_t name, struct balance_meter *balance);
 
 /*
  * Sets entry->calendar for that zone, which is NULL for UTC. `in_use`: calls have been held against its windows in this

@@ -143,7 +143,7 @@ static bool is_news(const struct escrow_terms *terms, bool is_new)
 {
 	const struct escrow_share *share = terms->meter.share;
 
-	if (!*terms->meter.used && !*terms->meter.reserved && !terms->meter.lost)
+	if (!*terms->meter.used && !*terms->meter.reserved && !*terms->meter.lost)
 		return false;
 	if (share->first_day != terms->id.first_day || !share->attached)
 		return terms->limit >= 0;
@@ -262,12 +262,12 @@ void limit_rights_refused(struct limit_shard *owner, const struct limit_subject 
 {
 	struct limit_book *book = owner->book;
 	struct escrow_notice notice = {.refused = true,
-		.terms = {.limit = refusal->limit_nusd - refusal->forgiven_nusd,
+		.terms = {.limit = refusal->limit_nusd - (refusal->meter ? refusal->forgiven_nusd : 0),
 			.scope_id = refusal->meter ? refusal->meter->id : "",
 			.place = refusal->place}};
 	struct escrow_terms *terms = &notice.terms;
 
-	if (refusal->cause != BUDGET_SPENT)
+	if (refusal->cause != BUDGET_SPENT || (refusal->meter && !budget_refusal_is_alarming(refusal)))
 		return;
 	if (refusal->meter)
 		limit_terms_of_budget(book, refusal->meter, refusal->window, moment, terms);
@@ -335,12 +335,9 @@ struct escrow_service *limit_book_escrow(const struct limit_book *book)
 	return book->escrow;
 }
 
-int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance, int64_t *lost_nusd)
+int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)
 {
-	const struct escrow_share *share = limit_accounts_shares(&book->accounts, balance);
-
-	*lost_nusd = share->lost;
-	return share->elsewhere;
+	return limit_accounts_shares(&book->accounts, balance)->elsewhere;
 }
 
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day)

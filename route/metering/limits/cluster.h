@@ -10,7 +10,7 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 struct escrow_service *limit_book_escrow(const struct limit_book *book); /* NULL: there is no cluster */
 
 /* Any thread: what a balance or an allowance has paid beyond this node's receipts, unaccounted rights included. */
-int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance, int64_t *lost_nusd);
+int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance);
 int64_t limit_allowance_elsewhere(const struct limit_book *book, const struct allowance *allowance, uint32_t day);
 
 #endif

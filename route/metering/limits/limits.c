@@ -4,6 +4,7 @@
 #include "core/kconfig.h"
 #include "route/metering/escrow/escrow.h"
 #include "route/metering/limits/book.h"
+#include "route/metering/limits/unaccounted.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -407,6 +408,9 @@ static void settle_money(
 	const struct budget_scope *balance = &subject->budgets[subject->budget_count];
 
 	assert(!back->allowance || back->free_used_tokens <= back->free_reserved_tokens);
+	if (back->unaccounted_nusd > 0)
+		limit_lose(owner->book, subject->budgets, limit_budget_count(subject, back->hosted && back->balance_pays),
+			back->budget_moment, back->unaccounted_nusd);
 	budget_settle(subject->budgets, subject->budget_count, back->budget_moment, back->reserved_nusd, back->used_nusd);
 	if (back->hosted && subject->has_balance)
 		budget_settle(balance, 1, back->budget_moment, back->balance_reserved_nusd, back->balance_used_nusd);
@@ -470,6 +474,8 @@ static struct limit_return return_of(const struct limit_request *request, const 
 		.hosted = request->ask.hosted,
 		.balance_reserved_nusd = limit_ask_balance_nusd(&request->ask),
 		.balance_used_nusd = use->hosted && !use->undone ? use->nusd : 0,
+		.unaccounted_nusd = use->undone ? 0 : use->unaccounted_nusd,
+		.balance_pays = use->hosted,
 		.allowance = request->ask.allowance,
 		.free_reserved_tokens = request->ask.allowance ? request->ask.allowance_tokens : 0,
 		.free_used_tokens = use->undone ? 0 : use->free_tokens};
@@ -479,7 +485,7 @@ static struct limit_return return_of(const struct limit_request *request, const 
 static bool tells_anything(const struct limit_return *back)
 {
 	return back->requests || back->tokens || back->excess_tokens || back->ended || back->reserved_nusd ||
-	       back->used_nusd || back->balance_used_nusd || back->free_reserved_tokens;
+	       back->used_nusd || back->balance_used_nusd || back->free_reserved_tokens || back->unaccounted_nusd;
 }
 
 int limit_request_settle(struct limit_request *request, const struct limit_use *use)

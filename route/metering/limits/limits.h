@@ -58,6 +58,7 @@ struct limit_balance {
 	const char *workspace;
 	unsigned owner; /* the shard's index */
 	struct balance_meter *meter;
+	struct reservation *kept;     /* NULL: nowhere */
 	struct allowance *allowances; /* of the workspace */
 	unsigned allowance_count;
 };
@@ -70,9 +71,6 @@ struct limit_accounts *limit_book_accounts(struct limit_book *book);
 /* Over all meters, and what is reserved of allowances; when no shard runs any more. */
 uint64_t limit_book_in_flight(const struct limit_book *book);
 int64_t limit_book_reserved_nusd(const struct limit_book *book);
-
-/* Any thread: what the budgets of keys, teams or workspaces hold back this month for calls that a death cut off. */
-int64_t limit_book_lost_nusd(const struct limit_book *book, enum budget_place place);
 
 /*
  * Calls of an endpoint that has limits or a budget are held against those besides the key's own: what both come to, or
@@ -140,6 +138,7 @@ struct limit_use {
 	int64_t nusd;
 	bool undone, hosted;  /* hosted: the balance pays */
 	uint64_t free_tokens; /* that were drawn from ask.allowance */
+	int64_t unaccounted_nusd; /* what the provider may have billed beyond `nusd`; it stays held, as after a crash */
 };
 int limit_request_settle(struct limit_request *request, const struct limit_use *use);
 

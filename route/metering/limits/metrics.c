@@ -1,5 +1,6 @@
 /* The metrics of limits and budgets as Prometheus text. */
 #include "route/metering/limits/limits.h"
+#include "route/metering/limits/unaccounted.h"
 
 static const char *kind_label(unsigned kind)
 {
@@ -36,14 +37,16 @@ static const struct metrics_row rows[] = {
 		.offset = offsetof(struct limit_metrics, addresses_shared)},
 };
 
-/* What calls had reserved when a process died: no receipt says what became of it. */
 static void print_unaccounted(const struct limit_book *book, struct text *text)
 {
+	int64_t sums_nusd[BUDGET_PLACES];
+
+	limit_sum_unaccounted(book, budget_moment(clock_wall_ns()), sums_nusd);
 	metrics_print_head(text, "tollgate_budget_unaccounted_usd", METRICS_GAUGE,
-		"Held back in this month's budgets for calls that were under way when the gateway died.");
-	for (enum budget_place place = 0; place < BUDGET_BALANCE; place++) {
+		"Held back in balances and this month's budgets for calls that were cut off.");
+	for (enum budget_place place = 0; place < BUDGET_PLACES; place++) {
 		text_format(text, "tollgate_budget_unaccounted_usd{scope=\"%s\"} ", budget_scope_name(place));
-		text_usd(text, limit_book_lost_nusd(book, place));
+		text_usd(text, sums_nusd[place]);
 		text_char(text, '\n');
 	}
 }

@@ -2,6 +2,8 @@
  * A reset starts a budget's window anew. It forgives what was spent until then: the account goes on counting, and its
  * limit is that much higher for the rest of the window. So receipts, reservations of calls in flight and a cluster's
  * rights all stay as they are.
+ *
+ * A release forgives the unaccounted money of a window, or of a balance, in the same way.
  */
 #ifndef ROUTE_METERING_LIMITS_RESET_H
 #define ROUTE_METERING_LIMITS_RESET_H
@@ -13,13 +15,26 @@ struct limit_book;
 
 enum { BUDGET_RECORD_ID_BYTES = 17 };
 
+/* What a record is about. The resets and the releases have one for each window. */
+enum {
+	BUDGET_PART_RESETS,
+	BUDGET_PART_RELEASES = BUDGET_PART_RESETS + BUDGET_WINDOWS,
+	BUDGET_PART_BALANCE = BUDGET_PART_RELEASES + BUDGET_WINDOWS,
+	BUDGET_PART_CALENDAR,
+};
+
 struct budget_reset {
 	uint64_t name; /* of the account */
-	enum budget_window window;
-	uint32_t first_day;
-	int64_t nusd;                     /* all that is forgiven in this window, by earlier resets too */
-	struct budget_accounts *accounts; /* NULL: they are looked up by name */
+	unsigned part;
+	uint32_t first_day; /* 0 for a balance */
+	int64_t nusd;       /* all that this part has forgiven in this window, earlier too */
+	void *memory;       /* the accounts or the balance; NULL: it is looked up by name */
 };
+
+static inline enum budget_window budget_part_window(unsigned part)
+{
+	return (enum budget_window)(part % BUDGET_WINDOWS);
+}
 
 /* Embedded in who waits for it. */
 struct limit_reset {
@@ -37,9 +52,13 @@ struct limit_reset {
 	char id[BUDGET_RECORD_ID_BYTES], value[20];
 };
 
-/* Fills in `forgiven` and `record`, for the window of `moment`. Any thread. */
+/* These fill in `forgiven` and `record`, for the window of `moment`. Any thread. */
 void limit_reset_prepare(
 	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+void limit_release_prepare(
+	struct limit_reset *reset, const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+void limit_release_prepare_balance(
+	struct limit_reset *reset, const struct limit_book *book, struct balance_meter *balance);
 
 /* done() runs on `shard` once the reset holds here, and a cluster's other nodes have it or have had a second. */
 void limit_reset_start(

@@ -84,7 +84,7 @@ static bool promise_all(const struct limit_rights *rights, const struct escrow_c
 /* The most that the cluster can have left. */
 static int64_t room_in(const struct escrow_terms *terms)
 {
-	int64_t taken = add_nusd(add_nusd(*terms->meter.used, *terms->meter.reserved), terms->meter.lost);
+	int64_t taken = add_nusd(add_nusd(*terms->meter.used, *terms->meter.reserved), *terms->meter.lost);
 
 	taken = add_nusd(taken, limit_terms_elsewhere(terms));
 	return taken < terms->limit ? terms->limit - (taken > 0 ? taken : 0) : 0;
@@ -104,8 +104,10 @@ static void describe(
 	const struct limit_rights *rights, const struct escrow_terms *terms, struct budget_refusal *refusal)
 {
 	const struct limit_subject *subject = rights->subject;
-	int64_t spent = add_nusd(add_nusd(*terms->meter.used, terms->meter.lost), limit_terms_elsewhere(terms));
-	int64_t lost = limit_terms_lost(terms) > terms->meter.lost ? limit_terms_lost(terms) : terms->meter.lost;
+	int64_t spent = add_nusd(add_nusd(*terms->meter.used, *terms->meter.lost), limit_terms_elsewhere(terms));
+	bool of_balance = terms->id.kind == ESCROW_BALANCE;
+	int64_t released = of_balance ? subject->balance->meter->released_nusd : terms->meter.released;
+	int64_t lost = MAX(MAX(limit_terms_lost(terms), *terms->meter.lost) - released, 0);
 
 	*refusal = (struct budget_refusal){.place = terms->place,
 		.window = terms->place == BUDGET_BALANCE ? BUDGET_DAILY : (enum budget_window)terms->id.kind,
@@ -114,7 +116,7 @@ static void describe(
 		.reserved_nusd = *terms->meter.reserved,
 		.lost_nusd = lost,
 		.cause = cause_of(rights),
-		.forgiven_nusd = terms->meter.forgiven};
+		.forgiven_nusd = of_balance ? released : terms->meter.forgiven};
 	if (refusal->cause == BUDGET_SPENT && room_in(terms) > rights->spare) /* the rest is reserved at other nodes */
 		refusal->reserved_nusd += room_in(terms) - rights->spare;
 	for (unsigned i = 0; i < subject->budget_count; i++) {

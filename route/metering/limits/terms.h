@@ -19,23 +19,25 @@ static inline void limit_terms_find(
 	if (kind == ESCROW_BALANCE) {
 		struct balance_meter *balance = memory;
 
-		terms->meter = (struct escrow_meter){shares, &balance->used_nusd, &balance->reserved_nusd, 0, 0};
+		terms->meter = (struct escrow_meter){
+			shares, &balance->used_nusd, &balance->reserved_nusd, &balance->lost_nusd, 0, 0};
 		return;
 	}
 	slot = budget_period(window, day) & 1;
 	terms->id.first_day = budget_first_day(window, day);
 	if (kind == ESCROW_ALLOWANCE) {
+		static const _Atomic int64_t none;
 		struct allowance_meter *meter = memory;
 
 		terms->meter =
 			(struct escrow_meter){&shares[slot], (_Atomic int64_t *)&meter->accounts[slot].used_tokens,
-				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, 0, 0};
+				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, &none, 0, 0};
 	} else {
 		struct budget_account *account = &((struct budget_accounts *)memory)->of[window][slot];
 
-		terms->meter =
-			(struct escrow_meter){&shares[2 * window + slot], &account->used_nusd, &account->reserved_nusd,
-				account->lost_nusd, budget_forgiven_nusd(memory, window, budget_period(window, day))};
+		terms->meter = (struct escrow_meter){&shares[2 * window + slot], &account->used_nusd,
+			&account->reserved_nusd, &account->lost_nusd,
+			budget_forgiven_nusd(memory, window, budget_period(window, day)), 0};
 	}
 }
 
@@ -46,6 +48,8 @@ static inline void limit_terms_of_budget(const struct limit_book *book, const st
 	limit_terms_find(book, meter->accounts, (enum escrow_kind)window, budget_day(meter, window, moment), terms);
 	terms->scope_id = meter->id;
 	terms->calendar = meter->calendar;
+	if (terms->meter.forgiven)
+		terms->meter.released = budget_released_nusd(meter, window, budget_period(window, terms->id.first_day));
 	if (terms->limit >= 0)
 		terms->limit = add_nusd(terms->limit, terms->meter.forgiven);
 }

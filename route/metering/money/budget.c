@@ -105,6 +105,14 @@ static void add_to(_Atomic int64_t *sum_nusd, int64_t nusd)
 		atomic_store(sum_nusd, INT64_MAX);
 }
 
+static void raise_to(_Atomic int64_t *sum_nusd, int64_t nusd)
+{
+	int64_t known_nusd = *sum_nusd;
+
+	while (known_nusd < nusd && !atomic_compare_exchange_weak(sum_nusd, &known_nusd, nusd))
+		;
+}
+
 static uint32_t period_at(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
 	return budget_period(window, budget_day(meter, window, moment));
@@ -151,7 +159,7 @@ static int64_t taken_of(const struct balance_meter *balance)
 {
 	int64_t reserved_nusd = balance->reserved_nusd; /* first: see book() */
 
-	return add_nusd(balance->used_nusd, reserved_nusd);
+	return add_nusd(balance_gone_nusd(balance), reserved_nusd);
 }
 
 static int64_t left_of(const struct balance_meter *balance)
@@ -163,15 +171,33 @@ static int64_t left_of(const struct balance_meter *balance)
 
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd)
 {
-	int64_t known_nusd = balance->credit_nusd;
 	uint64_t known = balance->number;
 
 	/* Both only grow. The sum comes first, so nobody takes a balance that was just paid for to be low. */
-	while (known < number && known_nusd < credit_nusd &&
-		!atomic_compare_exchange_weak(&balance->credit_nusd, &known_nusd, credit_nusd))
-		;
+	if (known <= number)
+		raise_to(&balance->paid_nusd, credit_nusd);
+	raise_to(&balance->credit_nusd, add_nusd(balance->paid_nusd, balance->released_nusd));
 	while (known < number && !atomic_compare_exchange_weak(&balance->number, &known, number))
 		;
+}
+
+void balance_release(struct balance_meter *balance, int64_t nusd)
+{
+	raise_to(&balance->released_nusd, nusd);
+	raise_to(&balance->credit_nusd, add_nusd(balance->paid_nusd, balance->released_nusd));
+}
+
+int64_t balance_unaccounted_nusd(const struct balance_meter *balance)
+{
+	return MAX(balance->lost_nusd - balance->released_nusd, 0);
+}
+
+/* In a refusal, released money counts as spent and forgiven. */
+static void show_released(struct budget_refusal *refusal, int64_t released_nusd)
+{
+	released_nusd = MIN(released_nusd, refusal->lost_nusd);
+	refusal->lost_nusd -= released_nusd;
+	refusal->used_nusd = add_nusd(refusal->used_nusd, released_nusd);
 }
 
 static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct budget_refusal *refusal)
@@ -183,7 +209,10 @@ static bool balance_fits(const struct budget_scope *scope, int64_t nusd, struct 
 	*refusal = (struct budget_refusal){.place = scope->place,
 		.limit_nusd = balance->credit_nusd,
 		.used_nusd = balance->used_nusd,
-		.reserved_nusd = balance->reserved_nusd};
+		.reserved_nusd = balance->reserved_nusd,
+		.lost_nusd = balance->lost_nusd,
+		.forgiven_nusd = balance->released_nusd};
+	show_released(refusal, refusal->forgiven_nusd);
 	return false;
 }
 
@@ -208,6 +237,7 @@ bool budget_fits(
 			*refusal = (struct budget_refusal){scopes[i].place, window, limit, account->used_nusd,
 				account->reserved_nusd, account->lost_nusd, scopes[i].meter, scopes[i].name,
 				BUDGET_SPENT, limit - scopes[i].limits_nusd[window]};
+			show_released(refusal, budget_released_nusd(scopes[i].meter, window, account->period));
 			return false;
 		}
 	}
@@ -235,6 +265,18 @@ int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t 
 	return left;
 }
 
+/* Again if another process or thread has booked meanwhile, whose newer sum this may have overwritten. */
+static inline void keep_sum(
+	_Atomic int64_t *kept_nusd, const _Atomic int64_t *reserved_nusd, const _Atomic int64_t *stored_nusd)
+{
+	int64_t nusd;
+
+	do {
+		nusd = *reserved_nusd - *stored_nusd;
+		*kept_nusd = MAX(nusd, 0);
+	} while (nusd != *reserved_nusd - *stored_nusd);
+}
+
 /* The day's accounts say what is under way. A day that begins takes the place of the one before last, of which nothing
  * is. */
 static void keep(const struct budget_meter *meter, uint32_t moment)
@@ -242,7 +284,6 @@ static void keep(const struct budget_meter *meter, uint32_t moment)
 	struct reservation *kept = meter->kept;
 	uint32_t day = budget_day(meter, BUDGET_DAILY, moment);
 	const struct budget_account *account = &meter->accounts->of[BUDGET_DAILY][day & 1];
-	int64_t nusd;
 
 	if (!kept || account->period != day)
 		return;
@@ -250,10 +291,26 @@ static void keep(const struct budget_meter *meter, uint32_t moment)
 		atomic_store_explicit(&kept->under_way[day & 1].nusd, 0, memory_order_relaxed);
 		atomic_store_explicit(&kept->under_way[day & 1].day, day, memory_order_relaxed);
 	}
-	do { /* again if another process has booked meanwhile, whose newer sum this may have overwritten */
-		nusd = account->reserved_nusd;
-		atomic_store(&kept->under_way[day & 1].nusd, MAX(nusd - meter->stored_nusd[day & 1], 0));
-	} while (nusd != account->reserved_nusd);
+	keep_sum(&kept->under_way[day & 1].nusd, &account->reserved_nusd, &meter->stored_nusd[day & 1]);
+}
+
+static void keep_balance(const struct budget_scope *scope)
+{
+	if (scope->kept)
+		keep_sum(&scope->kept->under_way[0].nusd, &scope->balance->reserved_nusd, &scope->balance->stored_nusd);
+}
+
+void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
+{
+	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++) {
+		if (scope->balance) {
+			scope->balance->stored_nusd += nusd;
+			keep_balance(scope);
+		} else {
+			scope->meter->stored_nusd[budget_day(scope->meter, BUDGET_DAILY, moment) & 1] += nusd;
+			keep(scope->meter, moment);
+		}
+	}
 }
 
 static void lose(struct reservation *kept, enum budget_window window, uint32_t period, int64_t nusd)
@@ -263,7 +320,33 @@ static void lose(struct reservation *kept, enum budget_window window, uint32_t p
 		kept->lost[window].period = period;
 	}
 	if (kept->lost[window].period == period)
-		kept->lost[window].nusd = add_nusd(kept->lost[window].nusd, nusd);
+		add_to(&kept->lost[window].nusd, nusd);
+}
+
+/* The account comes first, so that budget_catch_up() never finds it behind the file. */
+void budget_lose(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
+{
+	assert(nusd >= 0);
+	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++) {
+		if (scope->balance)
+			add_to(&scope->balance->lost_nusd, nusd);
+		if (scope->balance && scope->kept)
+			add_to(&scope->kept->lost[0].nusd, nusd);
+		for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
+			add_to(&account_of(scope->meter, window, moment)->lost_nusd, nusd);
+			if (scope->meter->kept)
+				lose(scope->meter->kept, window, period_at(scope->meter, window, moment), nusd);
+		}
+	}
+}
+
+/* A release proves that so much was lost, even if the file has been replaced. A cluster has its own record. */
+void balance_keep(struct balance_meter *balance, struct reservation *kept, bool clustered)
+{
+	add_to(&kept->lost[0].nusd, MAX(kept->under_way[0].nusd, 0));
+	kept->under_way[0].nusd = 0;
+	raise_to(&kept->lost[0].nusd, clustered ? 0 : balance->released_nusd);
+	balance->lost_nusd = kept->lost[0].nusd;
 }
 
 int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment)
@@ -280,9 +363,17 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 			lose(kept, window, budget_period(window, of_day), nusd);
 		atomic_store_explicit(&kept->under_way[i].nusd, 0, memory_order_relaxed);
 	}
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
-		if (kept->lost[window].period == period_at(meter, window, moment))
-			account_of(meter, window, moment)->lost_nusd = kept->lost[window].nusd;
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint32_t period = period_at(meter, window, moment);
+		int64_t released_nusd = meter->shares ? 0 : budget_released_nusd(meter, window, period);
+
+		if (released_nusd) /* as in balance_keep() */
+			lose(kept, window, period, 0);
+		if (kept->lost[window].period != period)
+			continue;
+		raise_to(&kept->lost[window].nusd, released_nusd);
+		account_of(meter, window, moment)->lost_nusd = kept->lost[window].nusd;
+	}
 	meter->kept = kept;
 	return meter->accounts->of[BUDGET_MONTHLY][period_at(meter, BUDGET_MONTHLY, moment) & 1].lost_nusd;
 }
@@ -306,7 +397,9 @@ bool budget_reserve(const struct budget_scope *scopes, unsigned count, uint32_t 
 			add_to(&account->reserved_nusd, nusd);
 			within &= limit < 0 || taken_in(account) <= budget_ceiling_nusd(&scopes[i], window, account->period);
 		}
-		if (!balance)
+		if (balance)
+			keep_balance(&scopes[i]);
+		else
 			keep(scopes[i].meter, moment);
 	}
 	return within;
@@ -348,10 +441,12 @@ void budget_settle(
 
 			book(&account->reserved_nusd, &account->used_nusd, reserved_nusd, used_nusd);
 		}
-		if (!balance)
-			keep(scopes[i].meter, moment);
-		if (!balance)
-			publish_month(scopes[i].meter);
+		if (balance) {
+			keep_balance(&scopes[i]);
+			continue;
+		}
+		keep(scopes[i].meter, moment);
+		publish_month(scopes[i].meter);
 	}
 }
 
@@ -387,16 +482,18 @@ unsigned budget_reached(const struct budget_scope *scope, enum budget_window win
 {
 	struct budget_account *own = account_of(scope->meter, window, moment);
 	int64_t forgiven_nusd = budget_forgiven_nusd(scope->meter->accounts, window, own->period);
-	int64_t limit = scope->limits_nusd[window];
+	int64_t limit = scope->limits_nusd[window], used_nusd = own->used_nusd;
 	unsigned reached = 0;
 
 	*account = own;
 	if (limit < 0)
 		return 0;
-	if ((__int128)(own->used_nusd - forgiven_nusd) * 100 >= (__int128)limit * percent)
+	if (forgiven_nusd)
+		used_nusd = add_nusd(used_nusd, budget_released_nusd(scope->meter, window, own->period));
+	if ((__int128)(used_nusd - forgiven_nusd) * 100 >= (__int128)limit * percent)
 		reached |= BUDGET_NEAR;
 	limit = add_nusd(limit, forgiven_nusd); /* so each mark is told again after a reset */
-	if (refused || own->used_nusd >= limit)
+	if (refused || used_nusd >= limit)
 		reached |= BUDGET_FULL;
 	if (!reached && !own->told)
 		return 0;
@@ -424,7 +521,7 @@ bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint
 
 	missing_nusd -= account->used_nusd;
 	if (meter->kept && meter->kept->lost[window].period == account->period)
-		account->lost_nusd = meter->kept->lost[window].nusd;
+		raise_to(&account->lost_nusd, meter->kept->lost[window].nusd);
 	if (missing_nusd > 0)
 		add_to(&account->used_nusd, missing_nusd);
 	publish_month(meter);
@@ -440,11 +537,39 @@ int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window 
 		account->period == period ? account->used_nusd : 0, budget_used_elsewhere_nusd(meter, window, period));
 }
 
+int64_t budget_reset_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
+{
+	int64_t forgiven_nusd = budget_forgiven_nusd(meter->accounts, window, period);
+
+	return forgiven_nusd ? MAX(forgiven_nusd - budget_released_nusd(meter, window, period), 0) : 0;
+}
+
 int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
 {
-	int64_t forgiven_nusd = budget_forgiven_nusd(meter->accounts, window, period_at(meter, window, moment));
+	int64_t reset_nusd = budget_reset_nusd(meter, window, period_at(meter, window, moment));
 
-	return MAX(budget_booked_nusd(meter, window, moment) - forgiven_nusd, 0);
+	return MAX(budget_booked_nusd(meter, window, moment) - reset_nusd, 0);
+}
+
+int64_t budget_unaccounted_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)
+{
+	uint32_t period = period_at(meter, window, moment);
+	const struct budget_account *account = &meter->accounts->of[window][period & 1];
+	const struct escrow_share *share = meter->shares ? &meter->shares[2 * window + (period & 1)] : NULL;
+	int64_t lost_nusd = account->period == period ? account->lost_nusd : 0;
+
+	if (share && budget_period(window, share->first_day) == period)
+		lost_nusd = MAX(lost_nusd, share->lost);
+	return MAX(lost_nusd - budget_released_nusd(meter, window, period), 0);
+}
+
+void budget_release(struct budget_meter *meter, enum budget_window window, uint32_t period, int64_t nusd)
+{
+	if (meter->released_period[window] != period) {
+		meter->released_nusd[window] = 0;
+		meter->released_period[window] = (uint16_t)period;
+	}
+	raise_to(&meter->released_nusd[window], nusd);
 }
 
 void budget_forgive(struct budget_accounts *accounts, enum budget_window window, uint32_t period, int64_t nusd)
@@ -481,6 +606,7 @@ void budget_print_window(
 	json_put_usd(json, "limit_usd", scope->limits_nusd[window]);
 	json_put_usd(json, "spent_usd", budget_spent_nusd(meter, window, moment));
 	json_put_usd(json, "reserved_usd", account->period == period ? account->reserved_nusd : 0);
+	json_put_usd(json, "unaccounted_usd", budget_unaccounted_nusd(meter, window, moment));
 	json_put_time(json, "starts_at", span.start * BUDGET_QUARTER_NS);
 	json_put_time(json, "resets_at", span.end * BUDGET_QUARTER_NS);
 }
@@ -506,7 +632,7 @@ static int64_t month_percent(const struct budget_scope *scope, uint32_t month)
 		used = add_nusd(used, account->used_nusd);
 	else if (!used)
 		return 0; /* nothing was spent in it so far */
-	used = MAX(used - budget_forgiven_nusd(meter->accounts, BUDGET_MONTHLY, month), 0);
+	used = MAX(used - budget_reset_nusd(meter, BUDGET_MONTHLY, month), 0);
 	return limit > 0 ? (int64_t)((__int128)used * 100 / limit) : 100;
 }
 

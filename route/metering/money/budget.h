@@ -36,7 +36,7 @@ struct budget_account {
 	_Atomic uint32_t period; /* number of the day, week or month */
 	_Atomic uint8_t told;    /* enum budget_mark: reached before */
 	_Atomic int64_t used_nusd, reserved_nusd;
-	_Atomic int64_t lost_nusd; /* reserved when a process died: perhaps spent, and in no receipt */
+	_Atomic int64_t lost_nusd; /* unaccounted: perhaps billed for calls that were cut, and in no receipt */
 };
 
 enum budget_mark { BUDGET_NEAR = 1, BUDGET_FULL = 2 };
@@ -48,7 +48,7 @@ struct budget_accounts { /* zeroed: nothing was spent */
 	/* What the latest month's account says, for all shards to read. */
 	_Atomic uint32_t month;
 	_Atomic int64_t month_used_nusd;
-	/* What resets have forgiven in one period of each window (route/metering/limits/reset.h). */
+	/* What resets and releases have forgiven in one period of each window (route/metering/limits/reset.h). */
 	_Atomic int64_t forgiven_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t forgiven_period[BUDGET_WINDOWS];
 };
@@ -59,7 +59,7 @@ typedef _Atomic(const struct budget_calendar *) budget_calendar_slot; /* holds N
 struct budget_meter {
 	struct budget_accounts *accounts;
 	struct reservation *kept;              /* what is reserved, where a death does not lose it; NULL: nowhere */
-	int64_t stored_nusd[2];                /* by the day's parity: what a death does not lose (limits/hold.h) */
+	_Atomic int64_t stored_nusd[2];        /* by the day's parity: what a death does not lose (budget_spare()) */
 	const char *id;                        /* of its scope; empty for a workspace */
 	struct budget_meter *_Atomic bounds;   /* the next in the list of its scope's bounds by model, which only grows */
 	const char *match;                     /* the models that it counts; NULL: all */
@@ -67,15 +67,31 @@ struct budget_meter {
 	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
 	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
 	int64_t next_alert_nusd[BUDGET_WINDOWS][BUDGET_MARKS]; /* from this limit on, a told mark is news; 0: unknown */
+	/* The part of what is forgiven that was unaccounted. The accounts' fixed form has no room for it. */
+	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
+	_Atomic uint16_t released_period[BUDGET_WINDOWS];
+	/* For route/metering/limits: the lists of all meters, and of those that may have unaccounted money. */
+	atomic_bool watched;
+	enum budget_place place;
+	struct budget_meter *next, *next_watched;
 };
 
 /* What a workspace has paid in, and what hosted models have cost it; in no window. */
 struct balance_meter {
-	_Atomic uint64_t number; /* of the ledger's transaction up to which credit_nusd is the sum */
-	_Atomic int64_t credit_nusd, used_nusd, reserved_nusd;
+	_Atomic uint64_t number;     /* of the ledger's transaction up to which paid_nusd is the sum */
+	_Atomic int64_t credit_nusd; /* paid_nusd + released_nusd */
+	_Atomic int64_t used_nusd, reserved_nusd;
 	bool reloading; /* more was asked for; and after that was refused, not before: */
 	uint64_t reload_after_ns;
+	/* A process of an older release shares the members above, and leaves these at zero. */
+	_Atomic int64_t paid_nusd, lost_nusd, released_nusd, stored_nusd;
 };
+
+/* What counts against its credit for good. */
+static inline int64_t balance_gone_nusd(const struct balance_meter *balance)
+{
+	return add_nusd(balance->used_nusd, balance->lost_nusd);
+}
 
 /* A scope as one configuration has it: the limits are the configuration's, what was spent outlives it. */
 struct budget_scope {
@@ -84,6 +100,7 @@ struct budget_scope {
 	enum budget_place place;
 	const char *name;              /* of a user, or a tag's "name=value"; for as long as the meter lives */
 	struct balance_meter *balance; /* of BUDGET_BALANCE, instead of a meter and its limits */
+	struct reservation *kept;      /* the balance's, as a meter has one */
 	const struct budget_settings *settings; /* for its bounds by model; NULL: it has none */
 };
 
@@ -144,6 +161,20 @@ static inline int64_t budget_forgiven_nusd(
 
 void budget_forgive(struct budget_accounts *accounts, enum budget_window window, uint32_t period, int64_t nusd);
 
+/* Any thread, as budget_forgiven_nusd(), of which it is a part. */
+static inline int64_t budget_released_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period)
+{
+	int64_t nusd = meter->released_period[window] == period ? meter->released_nusd[window] : 0;
+
+	return nusd && meter->released_period[window] == period ? nusd : 0;
+}
+
+int64_t budget_reset_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t period); /* the rest */
+
+/* Each takes all that was released so far. The caller raises what the budget's accounts have forgiven afterwards. */
+void budget_release(struct budget_meter *meter, enum budget_window window, uint32_t period, int64_t nusd);
+void balance_release(struct balance_meter *balance, int64_t nusd);
+
 /* The most that the period's account may come to: the limit, and what was forgiven. The window must be limited. */
 static inline int64_t budget_ceiling_nusd(const struct budget_scope *scope, enum budget_window window, uint32_t period)
 {
@@ -163,8 +194,16 @@ struct budget_refusal {
 	const struct budget_meter *meter; /* NULL: of a balance */
 	const char *name;                 /* its scope's */
 	enum budget_cause cause;
-	int64_t forgiven_nusd; /* a part of both limit_nusd and used_nusd */
+	int64_t forgiven_nusd; /* a part of both limit_nusd and used_nusd; released money counts as used */
 };
+
+/* Whether half of the budget is gone. Before that, a refusal only says that a call is large. */
+static inline bool budget_refusal_is_alarming(const struct budget_refusal *refusal)
+{
+	int64_t gone_nusd = add_nusd(refusal->used_nusd, refusal->lost_nusd);
+
+	return gone_nusd - refusal->forgiven_nusd >= refusal->limit_nusd - gone_nusd;
+}
 
 /* Whether so much more fits into every account; else *refusal. Changes nothing. */
 bool budget_fits(
@@ -183,6 +222,16 @@ bool budget_claim(
 /* Takes a reservation back, or a part of it, and books what was spent. */
 void budget_settle(
 	const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t reserved_nusd, int64_t used_nusd);
+
+/* A death does not lose so much of what is reserved. A negative amount takes that back. Any thread. */
+void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
+
+/* Holds so much as unaccounted until its windows end. It comes before budget_settle(), so the money is never free. */
+void budget_lose(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd);
+
+/* What all nodes hold as unaccounted in the window of `moment`, less what was released. Any thread. */
+int64_t budget_unaccounted_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment);
+int64_t balance_unaccounted_nusd(const struct balance_meter *balance); /* without a cluster's other nodes */
 
 /*
  * Which marks (enum budget_mark) were reached since it was last asked: so many percent, and all of it, or that a call
@@ -218,6 +267,7 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
  * windows that it belongs to. Returns how much of it is in the month of `moment`.
  */
 int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment);
+void balance_keep(struct balance_meter *balance, struct reservation *kept, bool clustered);
 
 /* Over both periods of the daily accounts; 0 when nothing is under way. */
 int64_t budget_meter_reserved(const struct budget_meter *meter);

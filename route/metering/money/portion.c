@@ -49,7 +49,8 @@ static int64_t portion_of_scope(const struct budget_scope *scope, uint32_t momen
 	int64_t least = ask->wanted;
 
 	if (balance)
-		return portion_of(room_of(balance->credit_nusd, balance->used_nusd, balance->reserved_nusd), ask);
+		return portion_of(
+			room_of(balance->credit_nusd, balance_gone_nusd(balance), balance->reserved_nusd), ask);
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		int64_t own =
 			scope->limits_nusd[window] < 0 ? least : portion_of(window_room(scope, window, moment), ask);

@@ -31,7 +31,7 @@ struct escrow_share { /* zeroed: nothing may be spent */
 	_Atomic int64_t limit;          /* the limit that `cap` was set for */
 	_Atomic int64_t promised;       /* set aside for calls that are about to reserve it */
 	_Atomic int64_t elsewhere;      /* what the cluster has spent beyond this node's meter, at least */
-	_Atomic int64_t lost;           /* the part of the cluster's spend that crashes left without a receipt */
+	_Atomic int64_t lost;           /* the part of the cluster's spend that is unaccounted: it has no receipt */
 	_Atomic int64_t used_elsewhere; /* the part of `elsewhere` that has receipts */
 	_Atomic int64_t offset;         /* what this node's record counts beyond its meter */
 };
@@ -39,18 +39,18 @@ struct escrow_share { /* zeroed: nothing may be spent */
 /* This node's own count of an account (route/metering/money), and its share. */
 struct escrow_meter {
 	struct escrow_share *share;
-	const _Atomic int64_t *used, *reserved;
-	int64_t lost;
-	int64_t forgiven; /* by resets; a part of this window's limit, and of no other's */
+	const _Atomic int64_t *used, *reserved, *lost;
+	int64_t forgiven; /* by resets and releases; a part of this window's limit, and of no other's */
+	int64_t released; /* the part of that which was unaccounted money */
 };
 
-/* An amount moves from promised to reserved to used. Read in that order, it may count twice, but is never missed. */
+/* An amount moves from promised to reserved to used or lost. Read in that order, it is never missed. */
 static inline int64_t escrow_taken(const struct escrow_meter *meter)
 {
-	int64_t taken = add_nusd(meter->lost, meter->share->promised);
+	int64_t taken = meter->share->promised;
 
 	taken = add_nusd(taken, *meter->reserved);
-	return add_nusd(taken, *meter->used);
+	return add_nusd(taken, add_nusd(*meter->used, *meter->lost));
 }
 
 /* Sets the amount aside if the share has room. The caller reserves it in its meter, and then ends the promise. */

@@ -130,7 +130,8 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 	const struct budget_scope *scope, uint32_t moment, const struct budget_refusal *refusal)
 {
 	for (enum budget_window window = 0; !scope->balance && window < BUDGET_WINDOWS; window++) {
-		bool refused = refusal && refusal->meter == scope->meter && refusal->window == window;
+		bool refused = refusal && refusal->meter == scope->meter && refusal->window == window &&
+			       budget_refusal_is_alarming(refusal);
 		const struct budget_account *account;
 		struct budget_account since_reset;
 		struct report report;
@@ -144,7 +145,7 @@ static void alert_budget(struct webhook_shard *own, const struct limit_subject *
 			continue;
 		since_reset = (struct budget_account){.reserved_nusd = account->reserved_nusd,
 			.used_nusd = budget_spent_nusd(scope->meter, window, moment),
-			.lost_nusd = account->lost_nusd};
+			.lost_nusd = budget_unaccounted_nusd(scope->meter, window, moment)};
 		report = (struct report){subject->workspace, scope->meter->id, scope, window,
 			budget_day(scope->meter, window, moment), &since_reset, false};
 		if (reached & BUDGET_NEAR)
@@ -175,7 +176,6 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 		.used_nusd = alert->used_nusd, .reserved_nusd = alert->reserved_nusd, .lost_nusd = alert->lost_nusd};
 	struct budget_scope scope = {.place = alert->place};
 	enum budget_window window = (enum budget_window)alert->id.kind;
-	int64_t lost_nusd;
 
 	if (!subject->workspace)
 		return;
@@ -185,6 +185,6 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 				  alert->id.first_day, &account, alert->mark == BUDGET_FULL});
 	} else if (subject->balance && !own->retired) {
 		auto_reload_look(own, subject->workspace, subject->balance->meter,
-			limit_balance_elsewhere_nusd(limits->book, subject->balance->meter, &lost_nusd));
+			limit_balance_elsewhere_nusd(limits->book, subject->balance->meter));
 	}
 }

@@ -119,7 +119,7 @@ static bool is_low(const struct workspace_settings *workspace, int64_t left_nusd
 void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
 	struct balance_meter *balance, int64_t spent_elsewhere_nusd)
 {
-	int64_t left_nusd = balance->credit_nusd - add_nusd(balance->used_nusd, spent_elsewhere_nusd);
+	int64_t left_nusd = balance->credit_nusd - add_nusd(balance_gone_nusd(balance), spent_elsewhere_nusd);
 	char memory[WEBHOOK_BODY_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
 	struct reload *reload;

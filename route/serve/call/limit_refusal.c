@@ -7,7 +7,7 @@
 
 enum {
 	NEVER_RETRY_S = 60, /* a request above its whole limit never fits, but Retry-After needs a number */
-	MESSAGE_BYTES = 512,
+	MESSAGE_BYTES = 1024,
 	HEADER_BYTES = 64,
 };
 
@@ -126,6 +126,13 @@ static const char *advice(const struct call *call, const struct limit_request *l
 	return call->limits.advice ? call->limits.advice : "Send less";
 }
 
+/* An end user's budget has no row that a release could name. */
+static void name_release(const struct budget_refusal *refusal, struct text *message)
+{
+	if (refusal->lost_nusd && refusal->place != BUDGET_USER)
+		text_literal(message, " An operator can free the unaccounted money with POST /admin/budgets/release.");
+}
+
 static enum call_step refuse_balance(struct call *call, const struct limit_request *limit)
 {
 	const struct budget_refusal *refusal = &limit->answer.budget;
@@ -133,8 +140,8 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 
 	limit_add_usd(&message, "This model is paid from the workspace's balance, and this request may cost up to ",
 		limit->ask.nusd);
-	limit_add_usd(&message, ": of ", refusal->limit_nusd);
-	limit_add_usd(&message, " paid in, ", refusal->used_nusd);
+	limit_add_usd(&message, ": of ", refusal->limit_nusd - refusal->forgiven_nusd);
+	limit_add_usd(&message, " paid in, ", refusal->used_nusd - MIN(refusal->forgiven_nusd, refusal->used_nusd));
 	if (refusal->lost_nusd)
 		limit_add_usd(&message, " are used, ", refusal->lost_nusd);
 	limit_add_usd(
@@ -142,6 +149,7 @@ static enum call_step refuse_balance(struct call *call, const struct limit_reque
 	text_literal(&message, " are reserved for requests in flight. ");
 	text_string(&message, advice(call, limit));
 	text_literal(&message, ", or make a deposit.");
+	name_release(refusal, &message);
 	call->error = (struct api_error){.status = 402,
 		.type = SLICE("insufficient_balance"),
 		.code = SLICE("insufficient_balance"),
@@ -190,11 +198,12 @@ static enum call_step refuse_budget(struct call *call, const struct limit_reques
 	text_literal(&message, " are reserved for requests in flight");
 	if (refusal->lost_nusd) {
 		limit_add_usd(&message, ", and ", refusal->lost_nusd);
-		text_literal(&message, " are unaccounted, for requests cut off by a crash");
+		text_literal(&message, " are unaccounted, for requests that were cut off");
 	}
 	text_literal(&message, ". ");
 	text_string(&message, advice(call, limit));
 	text_literal(&message, ", or raise the budget.");
+	name_release(refusal, &message);
 	return over_budget(call, refusal->place, budget_window_name(refusal->window), &message);
 }
 

@@ -182,7 +182,7 @@ void limits_settle(struct call *call)
 	if (is_overrun(&limits->key, use.nusd) && !limits->overrun_expected)
 		report_overrun(call);
 	if (call->run)
-		call_run_settle(call);
+		call_run_settle(call, use.unaccounted_nusd);
 	if (limits->key.admitted)
 		limits_settle_one(call, &limits->key, limits->key_claim, &use);
 	if (limits->address && limits->address->admitted)

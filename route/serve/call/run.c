@@ -194,10 +194,10 @@ void call_run_trim(struct call *call)
 	run_claim_keep(&call->run->claim, call->limits.key.ask.nusd);
 }
 
-void call_run_settle(struct call *call)
+void call_run_settle(struct call *call, int64_t unaccounted_nusd)
 {
 	struct run_claim *claim = &call->run->claim;
-	const struct run_amount used = {.nusd = MAX(call->charge.cost.total_nusd, 0),
+	const struct run_amount used = {.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd),
 		.calls = call->kind->work(call) == WORK_UPSTREAM ? claim->held.calls : 0};
 
 	if (!claim->settled && !run_claim_settle(claim, used))

@@ -121,7 +121,7 @@ bool call_run_extend(struct call *call, const struct limit_extension *more, void
 int64_t call_run_spare_nusd(const struct call *call);
 void call_run_trim(struct call *call);
 
-void call_run_settle(struct call *call); /* may be repeated */
+void call_run_settle(struct call *call, int64_t unaccounted_nusd); /* may be repeated */
 
 /* ---- limits.c ---- */
 

@@ -3,6 +3,7 @@
 
 #include "core/kconfig.h"
 #include "route/metering/limits/cluster.h"
+#include "route/metering/limits/unaccounted.h"
 
 /* Returns what other nodes have used, or NULL when out of memory. */
 static const struct ledger_elsewhere *used_elsewhere(struct request *request, const struct store_query *query)
@@ -16,8 +17,6 @@ static const struct ledger_elsewhere *used_elsewhere(struct request *request, co
 		return NULL;
 	used->each_day = CONFIG(CLUSTER) ? escrow_each_day_elsewhere : NULL;
 	used->context = limit_book_escrow(book);
-	if (balance)
-		limit_balance_elsewhere_nusd(book, balance->meter, &used->lost_nusd);
 	for (unsigned i = 0; balance && i < query->allowance_count; i++)
 		used->free_tokens[i] = limit_allowance_elsewhere(book, &balance->allowances[i], query->to_day);
 	return used;
@@ -55,6 +54,8 @@ void page_answer_balance(struct request *request, const char *workspace)
 	for (unsigned i = 0; i < count; i++)
 		allowances[i] = (struct store_allowance){
 			slice_of_string(balance->allowances[i].model), balance->allowances[i].tokens_a_month};
+	if (balance)
+		query.unaccounted_nusd = limit_balance_unaccounted_nusd(request->worker->limits->book, balance->meter);
 	page_ask_ledger(request, &query);
 }
 

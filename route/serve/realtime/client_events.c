@@ -80,6 +80,10 @@ static void pass_audio(struct realtime_session *session, const struct client_eve
 	session->state.context_tokens += (bytes + AUDIO_BASE64_BYTES_PER_TOKEN - 1) / AUDIO_BASE64_BYTES_PER_TOKEN;
 	if (slice_equal(event->type, SLICE("input_audio_buffer.clear")))
 		session->state.buffered_audio_bytes = 0;
+	if (bytes) {
+		session->state.has_new_audio = true;
+		session_spare(session, false);
+	}
 	provider_socket_send(session, &piece, 1);
 }
 

@@ -83,10 +83,22 @@ void part_settle(struct part *part)
 		part->state = PART_SETTLING;
 		call_wake(part->call, CALL_AWAIT);
 	} else if (state == PART_UNPAID) {
+		part->session->client.call.charge.cost.incomplete |= part->cut;
 		if (part->id.data)
 			realtime_charge(&part->session->client.call, part->model, part);
 		part_free(part);
 	}
+}
+
+void part_keep_rest(const struct call *call, struct limit_use *use)
+{
+	const struct limit_request *key = &call->limits.key;
+
+	if (!key->admitted || key->ask.nusd <= use->nusd)
+		return;
+	use->unaccounted_nusd = key->ask.nusd - use->nusd;
+	use->hosted = key->ask.hosted;
+	use->undone = false;
 }
 
 void part_cancel(struct part *part)

@@ -40,6 +40,7 @@ static enum call_step settle(struct call *base)
 	const struct part *part = call->part;
 
 	assert(part->state == PART_SETTLING && part->over);
+	base->charge.cost.incomplete |= part->cut;
 	if (part->kind != PART_EVENT && !part->id.data)
 		return call_fail(base, api_error_of(400, SLICE("upstream_error"),
 					       SLICE("The provider did not do what was asked."), SLICE_NONE));
@@ -108,6 +109,8 @@ static void settle_use(struct call *base, struct limit_use *use)
 	const struct part_call *call = part_call_of(base);
 
 	use->hosted = call->began && call->model && call->model->hosted;
+	if (call->part && call->part->cut)
+		part_keep_rest(base, use);
 }
 
 static void fill_receipt(struct call *base)

@@ -80,6 +80,7 @@ static struct part *take_created(struct realtime_session *session, const struct 
 	struct slice id = id_of(json, json_member(json, 0, SLICE("response")), SLICE("id"));
 	struct part *asked = part_find(session, PART_RESPONSE, SLICE_NONE), *part = asked;
 
+	session->state.has_new_audio = false;
 	if (asked)
 		asked->id = arena_copy(&asked->arena, id);
 	if (!asked || !asked->id.data)

@@ -16,6 +16,28 @@ static bool is_draining(const struct realtime_session *session)
 	return atomic_load(&session_request(session)->worker->services->draining);
 }
 
+/* ---- its reservation ---- */
+
+void session_spare(struct realtime_session *session, bool spared)
+{
+	const struct limit_request *key = &session->client.call.limits.key;
+
+	if (spared == session->spared || !key->admitted)
+		return;
+	session->spared = spared;
+	budget_spare(key->subject->budgets, key->subject->budget_count + (key->ask.hosted && key->subject->has_balance),
+		key->ask.moment, spared ? key->ask.nusd : -key->ask.nusd);
+}
+
+/* Whether the provider may have begun work that no part has reserved for. */
+static bool may_owe(const struct realtime_session *session)
+{
+	list_for_each (part, &session->parts, struct part, link)
+		if (part->id.data && (part->state == PART_ASKING || part->state == PART_UNPAID))
+			return true;
+	return session->state.has_new_audio || session->end.cut || session->client.call.charge.cost.total_nusd;
+}
+
 /* ---- the end ---- */
 
 static void on_linger_over(struct timer *timer)
@@ -78,9 +100,13 @@ void session_fail(struct realtime_session *session, struct api_error error)
 
 static void settle_by_estimates(struct realtime_session *session)
 {
-	list_for_each_safe (part, &session->parts, struct part, link)
-		if (part_is_running(part))
-			part_settle(part);
+	list_for_each_safe (part, &session->parts, struct part, link) {
+		if (!part_is_running(part))
+			continue;
+		part->cut = true;
+		session->end.cut |= part->state == PART_UNPAID;
+		part_settle(part);
+	}
 }
 
 static void finish(struct realtime_session *session)
@@ -117,6 +143,7 @@ void session_advance(struct realtime_session *session)
 	if (session->end.finished)
 		return;
 	provider_socket_read_on(session);
+	session_spare(session, !may_owe(session));
 	client_socket_hold(&session->client, session->client_waits_for || session->large.json ||
 						     session->part_count >= PARTS_MAX ||
 						     provider_socket_is_behind(session));
@@ -239,6 +266,9 @@ static void cancel(struct call *call)
 static void settle_use(struct call *call, struct limit_use *use)
 {
 	use->hosted = work(call) == WORK_UPSTREAM && session_of(call)->model->hosted;
+	session_spare(session_of(call), false);
+	if (session_of(call)->end.cut)
+		part_keep_rest(call, use);
 }
 
 static void fill_receipt(struct call *call)

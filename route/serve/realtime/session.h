@@ -4,7 +4,8 @@
  *
  * A response that the client asks for is admitted before the provider hears of it. But the provider also begins
  * responses and transcriptions by itself, and those are admitted afterwards. So the session's own call reserves one
- * response ahead. If such a part is refused, the session cancels it, pays for it, and ends.
+ * response ahead. If such a part is refused, the session cancels it, pays for it, and ends. A crash loses that
+ * reservation only while such a part may be running.
  */
 #ifndef ROUTE_SERVE_REALTIME_SESSION_H
 #define ROUTE_SERVE_REALTIME_SESSION_H
@@ -41,6 +42,7 @@ struct part {
 	uint64_t first_delta_ns;
 	bool over;                  /* nothing more will come of it */
 	bool session_limits_output; /* as the session's state was when it began */
+	bool cut;  /* the provider was gone before it reported */
 	struct slice finish_reason;
 	struct http_inner inner;
 	unsigned status;
@@ -89,6 +91,7 @@ struct session_state {
 	bool narrow_input, narrow_output; /* G.711, not PCM */
 	bool transcribes;
 	bool limits_output; /* to REALTIME_OUTPUT_TOKENS or fewer */
+	bool has_new_audio; /* since the last response began */
 	const struct model_settings *transcriber, *asked_transcriber;
 };
 
@@ -98,6 +101,7 @@ struct session_end {
 	unsigned status; /* of the error event before it; 0: there is none */
 	struct slice error_body;
 	bool cancels, finished;
+	bool cut;           /* a part that was refused is, and the session pays for those */
 	struct timer timer; /* the provider has until then to report and close */
 };
 
@@ -117,6 +121,7 @@ struct realtime_session {
 	struct large_event large;
 	struct session_state state;
 	struct session_end end;
+	bool spared; /* a crash would not lose its reservation */
 };
 
 static inline struct realtime_session *session_of(const struct call *call)
@@ -141,6 +146,8 @@ static inline const struct candidate *session_candidate(const struct realtime_se
 void session_end(struct realtime_session *session, unsigned code, struct slice reason, bool cancels);
 void session_refuse(struct realtime_session *session, unsigned status, struct slice error_body);
 void session_fail(struct realtime_session *session, struct api_error error);
+
+void session_spare(struct realtime_session *session, bool spared); /* see budget_spare() */
 
 /* Every event from outside ends here: it reads on, throttles, and closes what is due. It may free the session. */
 void session_advance(struct realtime_session *session);
@@ -190,7 +197,8 @@ struct part *part_find(
 	const struct realtime_session *session, enum part_kind kind, struct slice id); /* a running one */
 bool part_is_running(const struct part *part);
 void part_cancel(struct part *part);
-void part_settle(struct part *part); /* by its usage; may free it */
+void part_settle(struct part *part);                                 /* by its usage; may free it */
+void part_keep_rest(const struct call *call, struct limit_use *use); /* of a cut call's reservation, as unaccounted */
 
 /* ---- part_call.c, edit.c ---- */
 

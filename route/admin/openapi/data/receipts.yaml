@@ -91,6 +91,7 @@ Own usage:
             limit_usd: number
             spent_usd?: number
             reserved_usd?: number
+            unaccounted_usd?: number
             starts_at?: time
             resets_at?: time
         per_request_usd: number | null
@@ -176,6 +177,16 @@ Money:
         workspace?: string | null -- Needed for a tag that several workspaces have.
         match?: string | null -- Of a bound by model.
       answer: { $with: [BudgetState, Replicated] }
+    POST /admin/budgets/release:
+      id: releaseBudget
+      summary: Free the unaccounted money of a budget's current window, or of a balance
+      body:
+        scope: =workspace | =tag | =team | =endpoint | =key | =balance
+        id: string -- For a balance, its workspace.
+        window?: =daily | =weekly | =monthly -- Needed, except for a balance.
+        workspace?: string | null -- Needed for a tag that several workspaces have.
+        match?: string | null -- Of a bound by model.
+      answer: ReleasedBudget | ReleasedBalance
     GET /admin/alerts:
       id: listAlerts
       summary: Show each workspace's alerts
@@ -236,14 +247,17 @@ Money:
       limit_usd: number
       spent_usd: number
       reserved_usd: number -- For this node's calls under way.
+      unaccounted_usd: number -- Held for calls that were cut off, which the provider may have billed.
       starts_at: time
       resets_at: time
+    ReleasedBudget: { $with: [BudgetState, Replicated] }
+    ReleasedBalance: { scope: =balance, id: string, workspace: string, unaccounted_usd: number, $with: Replicated }
     Balance:
       workspace: string
       balance_usd: number
       credited_usd: number
       used_usd: number
-      unaccounted_usd?: number -- In a cluster, what lost nodes held.
+      unaccounted_usd: number -- Held for calls that were cut off, which the provider may have billed.
       free_allowances: [{ model: string, tokens_per_month: integer, used_tokens: integer, left_tokens: integer }]
     Transaction: { id: string, type: =deposit | =refund | =usage | =auto_reload, amount_usd: number, note?: string | null, reference?: string | null }
     Credit: { amount_usd: number, note?: string, reference?: string -- A repeated one credits nothing. }

@@ -16,7 +16,7 @@ static struct node {
 	struct escrow *escrow;     /* NULL: it is lost */
 	struct majority *majority; /* NULL: the test has no voters */
 	struct escrow_share share;
-	_Atomic int64_t used, reserved;
+	_Atomic int64_t used, reserved, lost;
 	int64_t forgiven;     /* in the window of `account` */
 	uint8_t last_message; /* it is cut off as soon as one of this type has arrived */
 	unsigned alerts;
@@ -50,8 +50,8 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 {
 	struct node *node = context;
 
-	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, 0,
-		id && id->first_day == account.first_day ? node->forgiven : 0};
+	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, &node->lost,
+		id && id->first_day == account.first_day ? node->forgiven : 0, 0};
 	return !id || id->name == account.name;
 }
 
@@ -237,6 +237,20 @@ static void a_deposit_counts_while_older_calls_wait(void **state)
 	start(&after, &nodes[1], 100, LIMIT + 100);
 	assert_false(is_granted(&before));
 	assert_true(is_granted(&after));
+}
+
+static void unaccounted_money_is_not_given_back(void **state)
+{
+	(void)state;
+	assert_true(spends(&nodes[1], 5000, LIMIT));
+	nodes[1].lost = 4000; /* the call was cut */
+	nodes[1].used = 1000;
+	run_ms(120000);
+	assert_int_equal(escrow_sums(nodes[1].escrow).lost_nusd, 4000);
+	assert_false(spends(&nodes[2], LIMIT - 4999, LIMIT));
+	assert_true(spends(&nodes[2], LIMIT - 5000, LIMIT));
+	assert_int_equal(nodes[2].share.lost, 4000);
+	assert_int_equal(nodes[2].share.used_elsewhere, 1000);
 }
 
 static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
@@ -958,6 +972,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(a_deposit_counts_while_older_calls_wait),
+		TEST(unaccounted_money_is_not_given_back),
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
 		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
 		TEST(a_forfeit_outlasts_the_open_account),

@@ -191,6 +191,51 @@ static void test_lost(void **state)
 	assert_int_equal(budget_left(&scope, 1, DAY + 31), 300);
 }
 
+static void test_a_cut_call_stays_held(void **state)
+{
+	struct reservation kept = {.name = 1}, kept_balance = {.name = 2};
+	struct budget_meter meter = EMPTY_METER, next = EMPTY_METER;
+	struct balance_meter balance = {0}, next_balance = {0};
+	struct budget_scope scopes[] = {
+		scope_of(&meter, 100, -1, 300), {.place = BUDGET_BALANCE, .balance = &balance, .kept = &kept_balance}};
+
+	(void)state;
+	budget_keep(&meter, &kept, DAY);
+	balance_credit(&balance, 1, 200);
+	budget_reserve(scopes, 2, DAY, 60 + 7 + 2);
+	budget_spare(scopes, 2, DAY, 2);
+	budget_lose(scopes, 2, DAY, 40);
+	budget_settle(scopes, 2, DAY, 60, 5);
+	assert_false(budget_catch_up(&meter, BUDGET_DAILY, DAY, 5));
+	assert_int_equal(budget_left(scopes, 1, DAY), 100 - 45 - 9);
+	assert_int_equal(budget_left(scopes + 1, 1, DAY), 200 - 45 - 9);
+	assert_int_equal(budget_spent_nusd(&meter, BUDGET_DAILY, DAY), 5);
+	assert_int_equal(budget_unaccounted_nusd(&meter, BUDGET_DAILY, DAY + 1), 0);
+	assert_int_equal(budget_unaccounted_nusd(&meter, BUDGET_MONTHLY, DAY + 1), 40);
+
+	assert_int_equal(budget_keep(&next, &kept, DAY), 47);
+	balance_keep(&next_balance, &kept_balance, false);
+	assert_int_equal(balance_unaccounted_nusd(&next_balance), 47);
+}
+
+static void test_a_release_without_its_file_adds_no_money(void **state)
+{
+	struct reservation kept = {.name = 1}, kept_balance = {.name = 2};
+	struct budget_meter meter = EMPTY_METER;
+	struct balance_meter balance = {0};
+	struct budget_scope scopes[] = {scope_of(&meter, 100, -1, -1), {.place = BUDGET_BALANCE, .balance = &balance}};
+
+	(void)state;
+	budget_release(&meter, BUDGET_DAILY, DAY, 40);
+	budget_forgive(meter.accounts, BUDGET_DAILY, DAY, 40);
+	budget_keep(&meter, &kept, DAY);
+	assert_int_equal(budget_left(scopes, 1, DAY), 100);
+	balance_release(&balance, 40);
+	balance_credit(&balance, 1, 200);
+	balance_keep(&balance, &kept_balance, false);
+	assert_int_equal(budget_left(scopes + 1, 1, DAY), 200);
+}
+
 static void test_future_windows_are_void(void **state)
 {
 	uint32_t today = (uint32_t)(clock_wall_ns() / NS_PER_DAY);
@@ -328,6 +373,8 @@ int main(void)
 		cmocka_unit_test(test_nothing),
 		cmocka_unit_test(test_bring_back),
 		cmocka_unit_test(test_lost),
+		cmocka_unit_test(test_a_cut_call_stays_held),
+		cmocka_unit_test(test_a_release_without_its_file_adds_no_money),
 		cmocka_unit_test(test_future_windows_are_void),
 		cmocka_unit_test(test_catching_up_counts_no_call_twice),
 		cmocka_unit_test(test_balance),

@@ -3,6 +3,7 @@ import { SilentMembers } from "../components/cluster";
 import { Filters } from "../components/filters";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { Declared, Edit } from "../components/objects";
+import { Release } from "../components/release";
 import { ListTable, moneyColumn, textColumn } from "../components/table";
 import { Figures, Money, Time } from "../components/values";
 import { change, toast } from "../lib/api";
@@ -18,7 +19,7 @@ interface Balance {
   balance_usd: Nusd;
   credited_usd: Nusd;
   used_usd: Nusd;
-  unaccounted_usd?: Nusd;
+  unaccounted_usd: Nusd;
   free_allowances: object[];
 }
 
@@ -103,11 +104,15 @@ export function Balances() {
         onSubmit={(values) => addCredit(`${path}/${route}`, values)}
       />
     );
+  const held = balance.data?.unaccounted_usd;
+  const release = !!held && may("POST /admin/budgets/release") && (
+    <Release of={`the balance of ${workspace}`} amount={held} row={{ scope: "balance", id: workspace }} />
+  );
   return (
     <Page
       title="Balances"
       about="Prepaid credit, from which a workspace pays for hosted models."
-      actions={[credit("Refund", "refunds"), credit("Deposit", "deposits")]}
+      actions={[release, credit("Refund", "refunds"), credit("Deposit", "deposits")]}
     >
       <Filters fields={[useWorkspaceField()]} />
       <SilentMembers />

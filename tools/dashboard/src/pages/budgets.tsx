@@ -2,6 +2,7 @@ import { FormOpener } from "../components/actions";
 import { SilentMembers } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
+import { Release } from "../components/release";
 import { ListTable, actionsColumn, moneyColumn, textColumn } from "../components/table";
 import { Badge, Bar, Named } from "../components/values";
 import { change, download } from "../lib/api";
@@ -23,6 +24,7 @@ interface Budget {
   window: string;
   limit_usd: Nusd;
   spent_usd: Nusd;
+  unaccounted_usd: Nusd;
   starts_at: string;
   resets_at: string;
 }
@@ -40,10 +42,11 @@ const ALERT_FIELDS: Field[] = [
   { path: "webhook_url", label: "Webhook", wide: true },
 ];
 
-const share = (budget: Budget) => (budget.limit_usd ? Number(budget.spent_usd) / Number(budget.limit_usd) : 1);
+const gone = (budget: Budget) => budget.spent_usd + budget.unaccounted_usd;
+const share = (budget: Budget) => (budget.limit_usd ? Number(gone(budget)) / Number(budget.limit_usd) : 1);
 
 function outlook(budget: Budget) {
-  if (budget.spent_usd >= budget.limit_usd) return { tone: "bad", text: "spent" } as const;
+  if (gone(budget) >= budget.limit_usd) return { tone: "bad", text: "spent" } as const;
   const endMs = runsOutMs(share(budget), Date.parse(budget.starts_at), Date.now());
   if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
   if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
@@ -77,6 +80,17 @@ function resetBudget({ scope, id, name, workspace, match, window }: Budget) {
     >
       The whole amount can be spent again until the window ends. Receipts and statements stay as they are.
     </FormOpener>
+  );
+}
+
+function releaseBudget({ scope, id, name, workspace, match, window, unaccounted_usd }: Budget) {
+  if (!unaccounted_usd) return null;
+  return (
+    <Release
+      of={`the ${window} budget of ${name ?? id}`}
+      amount={unaccounted_usd}
+      row={{ scope, id, workspace, match, window }}
+    />
   );
 }
 
@@ -160,9 +174,11 @@ export function Budgets() {
               ),
             },
             moneyColumn("Spent", (each) => each.spent_usd),
+            budgets.rows.some((each) => each.unaccounted_usd) &&
+              moneyColumn("Unaccounted", (each) => each.unaccounted_usd),
             moneyColumn("Limit", (each) => each.limit_usd),
             { title: "Outlook", cell: (each) => <Badge tone={outlook(each).tone}>{outlook(each).text}</Badge> },
-            may("POST /admin/budgets/reset") && actionsColumn(resetBudget),
+            may("POST /admin/budgets/reset") && actionsColumn((each) => [releaseBudget(each), resetBudget(each)]),
           ]}
         />
       </Card>

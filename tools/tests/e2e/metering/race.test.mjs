@@ -148,7 +148,7 @@ const crash = {
       assert.ok(lost < CRASH_NUSD, `${lost}`);
       const refused = (await racers(world, "survivor", "test/mock", body)).find(({ status }) => status !== 200);
       assert.equal(refused.status, 402, refused.text);
-      assert.match(refused.text, /are unaccounted, for requests cut off by a crash/);
+      assert.match(refused.text, /are unaccounted, for requests that were cut off/);
 
       const receipts = (await receiptsOf(world, "survivor")).filter(({ status }) => status === 200);
       const each = nusd(receipts[0].cost.total_usd), asked = (await world.mock.stats()).requests;

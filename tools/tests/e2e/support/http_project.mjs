@@ -47,6 +47,7 @@ export async function openProjects(build, settingsOf) {
   return Object.assign(world, {
     reload: (more) => world.gateway.reload(config(more)),
     restart: () => stop().then(start),
+    crash: () => world.gateway.kill().then(start),
     async close() {
       for (const { close } of [world.a, world.b, ...world.closers]) close();
       await stop();

@@ -107,6 +107,7 @@ async function tenants(call) {
     if (change) await call("PATCH", at[kind], change);
     for (const target of [at[kind], `/admin/${kind}?limit=50`]) await call("GET", target);
   }
+  await call("POST", "/admin/budgets/release", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", "/admin/budgets/reset", { scope: "workspace", id: "w", window: "daily" });
   await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
   await call("POST", `${at.connections}/test`);
