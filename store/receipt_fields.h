@@ -155,7 +155,7 @@ struct receipt {
 	STORED(1, flag, r->client_gone) \
 	STORED(1, flag, r->hosted) \
 	FIELD(1, flag, r->cost_incomplete, 65, "cost.incomplete", boolean, \
-		"Whether something that the request used has no price, so the cost may be wrong.") \
+		"Whether the cost may differ from the provider's bill: a price is missing, or the usage is an estimate.") \
 	STORED(1, spare_bits, *r) \
 	FIELD(1, api, r->api, 10, "api", api, "The API that was called.") \
 	FIELD(1, u16, r->status, 12, "status", integer, "The HTTP status; 499 if the client disconnected.") \

@@ -74,6 +74,7 @@ static const struct schema_field fact_fields[] = {
 	TRAIT_FLAG(system_in_place),
 	TRAIT_FLAG(takes_cache_breakpoints),
 	TRAIT_FLAG(lacks_prompt_cache),
+	TRAIT_FLAG(reasons_beyond_limit),
 	TRAIT_FLAG(refuses_stop),
 	TRAIT_FLAG(refuses_penalties),
 	TRAIT_FLAG(refuses_several_answers),

@@ -31,7 +31,7 @@ static const char usage[] =
 	"  --script FILE           answer chats with these steps (see tools/mockllm/script.h)\n"
 	"  --prompt-cache-seconds N  bill Claude's prompt cache, whose entries live so long (really 300)\n"
 	"  --answer-bytes N        text of an answer (156, which makes about 700 bytes of JSON)\n\n"
-	"Models: mock, with any of -events-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
+	"Models: mock, with any of -events-N -words-N -paced-MS -status-NNN -retry-after-S -refuse -reset -stall-head\n"
 	"-stall-body -truncated -invalid-json -drip -cut -no-done -error-event -large-KB -no-usage -tool\n"
 	"-slow-MS -split -parallel -empty-input -thinking -cached -error-first -json -safety -blocked -too-long\n"
 	"-no-finish -wrong-finish -gzip -crlf -multiline -frames\n"

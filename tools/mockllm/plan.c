@@ -8,6 +8,7 @@
 
 enum option {
 	EVENTS,
+	WORDS,
 	PACED,
 	STATUS,
 	RETRY_AFTER,
@@ -33,6 +34,7 @@ static const struct {
 	bool number; /* a number follows */
 } options_table[] = {
 	{SLICE("events-"), EVENTS, true},
+	{SLICE("words-"), WORDS, true},
 	{SLICE("paced-"), PACED, true},
 	{SLICE("status-"), STATUS, true},
 	{SLICE("retry-after-"), RETRY_AFTER, true},
@@ -99,6 +101,9 @@ static void apply(struct mock_plan *plan, enum option option, unsigned number)
 	case EVENTS:
 		plan->words = number;
 		plan->words_fixed = true;
+		break;
+	case WORDS: /* unlike events, these end at the request's limit */
+		plan->words = number;
 		break;
 	case PACED:
 		plan->interval_ns = number * NS_PER_MS;

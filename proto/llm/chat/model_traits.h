@@ -64,6 +64,7 @@ struct model_traits {
 	bool always_thinks;           /* refuses thinking: disabled, a budget of 0 and the effort "none" */
 	bool refuses_budget;          /* adaptive only: refuses thinking: {type: "enabled", budget_tokens} */
 	bool hides_thinking;          /* sends the text of its thoughts only with display: "summarized" */
+	bool reasons_beyond_limit;    /* a request's token limit covers only its visible output */
 	bool reasons_for_minutes;     /* may be silent that long before its first byte */
 	bool wants_reasoning_back;    /* wants reasoning_content in the history after a tool call */
 	bool makes_images;            /* generates images, and accepts them in the history */

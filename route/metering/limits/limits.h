@@ -157,6 +157,9 @@ struct limit_extension {
 	bool flexible;
 	enum portion portion;
 	int64_t held_nusd, counted_nusd; /* all that the request has reserved; what of it counts towards the portion */
+	/* Of what is given back: the part that stays held, and whether the balance holds it too. */
+	int64_t unaccounted_nusd;
+	bool balance_pays;
 	uint64_t priced_tokens;          /* the owner's: what price_nusd pays for */
 	void (*decided)(struct limit_extension *extension);  /* when start() returned 0 */
 	void (*returned)(struct limit_extension *extension); /* when give_back() returned 0 */

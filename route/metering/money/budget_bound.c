@@ -6,6 +6,8 @@
 #include "proto/llm/known/parts.h"
 #include "proto/llm/known/tools.h"
 
+#include <sys/param.h>
+
 enum {
 	MESSAGE_TOKENS = 16, /* around each message: roles and separators, and the priming of the answer */
 	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
@@ -273,13 +275,14 @@ bool prompt_bound_tokens(
 	const struct prompt_bound *bound, const struct provider_kind *kind, uint32_t context_window, uint64_t *tokens)
 {
 	bool has_file = bound->files || (bound->has_unsure_image && kind->image_may_be_recording);
+	uint64_t text_tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + (bound->has_tools ? TOOLS_TOKENS : 0);
+	uint64_t window_tokens = MAX(context_window, bound->asked_window) * bound->prompts;
 
-	*tokens = bound->bytes + bound->messages * MESSAGE_TOKENS + bound->images * kind->image_tokens +
-		  (bound->has_tools ? TOOLS_TOKENS : 0);
+	*tokens = text_tokens + bound->images * kind->image_tokens;
 	if (bound->unbounded.data || (has_file && !context_window))
 		return false;
-	/* What a model cannot read it cannot be paid for; how many tokens a file has nothing else tells. */
-	if (context_window && (has_file || *tokens > context_window * bound->prompts))
-		*tokens = context_window * bound->prompts;
+	/* Only the window bounds a file. Text counts in full, since the real window may be larger than the known one. */
+	if (context_window && (has_file || *tokens > window_tokens))
+		*tokens = MAX(window_tokens, text_tokens);
 	return true;
 }

@@ -14,6 +14,7 @@ struct prompt_bound {
 	uint64_t messages, images, files;
 	uint64_t prompts; /* each may fill a context window; 1, until the caller knows better */
 	uint64_t prediction_bytes;
+	uint32_t asked_window; /* a context window that the request turns on; 0, until the caller knows better */
 	bool has_tools, has_advisor, has_recording;
 	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */
 	bool has_unsure_image;  /* nothing says that it is not sound, video or a document */

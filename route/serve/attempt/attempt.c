@@ -52,8 +52,6 @@ static void report_served(struct attempt *attempt)
 {
 	if (attempt->inflation)
 		body_stop_inflation(attempt);
-	if (attempt->cut)
-		disconnect(attempt);
 	if (attempt->connection.in_use && attempt->connection.pauses)
 		http_call_resume(&attempt->http);
 	deployment_leave(attempt, deployment_outcome_of(attempt));
@@ -80,13 +78,6 @@ void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome)
 	assert(attempt_is_running(attempt));
 	attempt->state = ATTEMPT_CANCELLED;
 	stop(attempt, outcome);
-}
-
-void attempt_cut(struct attempt *attempt)
-{
-	assert(attempt->state == ATTEMPT_STREAMING);
-	events_cut(attempt);
-	report(attempt);
 }
 
 /* ---- large work ---- */

@@ -30,8 +30,6 @@ struct attempt_sink {
 	/* Whole events in the client's dialect, or audio; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
-	/* Called after each event once the output reaches meter_from_bytes. False ends the stream with "length". */
-	bool (*may_go_on)(struct attempt *attempt);
 	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* for one large event; false fails it */
 	void (*served)(struct attempt *attempt);                 /* attempt->answer has what bytes() did not get */
 	void (*failed)(struct attempt *attempt);                 /* attempt->failure says why */
@@ -43,8 +41,6 @@ struct attempt_options {
 	bool may_repeat;                  /* another attempt at this candidate would not take the next one's place */
 	bool first;                       /* this is the request's first attempt */
 	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
-	uint64_t meter_from_bytes;        /* 0: never; its owner may raise it while the attempt runs */
-	uint32_t answer_count;            /* with meter_from_bytes */
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */
 	uint64_t conversation;            /* is to use the provider's prompt cache; 0: the request stays as it is */
 	const struct attempt *continues;  /* the attempt whose stream broke; NULL: none */
@@ -62,7 +58,7 @@ enum attempt_state {
 };
 
 /* Why nothing is read from the provider. */
-enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_BUDGET = 2, PAUSE_UPLOAD = 4, PAUSE_OFFLOAD = 8, PAUSE_INFLATION = 16 };
+enum attempt_pause { PAUSE_CLIENT = 1, PAUSE_UPLOAD = 2, PAUSE_OFFLOAD = 4, PAUSE_INFLATION = 8 };
 
 struct attempt_answer {
 	struct slice media_type; /* of a whole response or audio; set from commit() on */
@@ -106,7 +102,7 @@ struct attempt_stream {
 	struct held_member *report; /* members that wait for the next chunk: see reports.c */
 	struct text held;           /* opening events held until the first content, or the end of audio */
 	uint32_t called, finished;  /* choices, a bit for each */
-	bool usage_sent, cut_deferred;
+	bool usage_sent;
 	bool calls_verbatim; /* the tool calls are of a kind that is not repaired */
 };
 
@@ -141,7 +137,7 @@ struct attempt {
 	uint8_t left_out; /* enum refusable_option: what its deployment is known to refuse */
 	bool unwritten;   /* it failed because its request could not be written */
 	struct postponed postponed;
-	bool committed, cut;         /* cut: its stream was ended here, while the provider went on */
+	bool committed;
 	struct slice model_json;     /* the model's id, quoted */
 	struct slice dropped;        /* names of fields that the provider did not get */
 	struct iovec *body;          /* JSON_PIECES_MAX, in the arena; a stream frees them with its request */
@@ -187,9 +183,6 @@ int attempt_write_body(struct attempt *attempt);
 
 /* Cancels a running attempt; the sink is not called again. The caller holds the request. */
 void attempt_cancel(struct attempt *attempt, enum deployment_outcome outcome);
-
-/* Ends a stream with reason "length"; a finished stream only if more output comes. Never call it from the sink. */
-void attempt_cut(struct attempt *attempt);
 
 /* These do nothing to an attempt that does not run. */
 void attempt_pause(struct attempt *attempt, enum attempt_pause why);

@@ -48,8 +48,7 @@ static void take_figures(struct attempt *attempt, const struct api_chunk *chunk)
 	attempt->output_bytes += chunk->output_bytes;
 	stream->reader.text_seen |= chunk->has_text;
 	attempt_set_finish_reason(attempt, dialect_finish(attempt->candidate->dialect, chunk->finish_reason));
-	if (!stream->writer.id_size &&
-		(chunks_need_id(attempt) || attempt->payload->asked.include_usage || chunk->calls || stream->report))
+	if (!stream->writer.id_size && (attempt->payload->asked.include_usage || chunk->calls || stream->report))
 		chat_openai_take_id(&stream->writer, chat_member_text(json, 0, SLICE("id")));
 	if (!chunk->empty && chunk->usage_value != JSON_NONE && json_type(json, chunk->usage_value) == JSON_OBJECT)
 		stream->usage_sent = true;

@@ -152,7 +152,7 @@ bool deltas_repeat(struct attempt *attempt, struct slice data)
 	struct json_filling filling;
 
 	run->open = run->open && data.size <= DELTA_BYTES_MAX && json_shape_match(&run->shape, data, &filling) &&
-		    filling.values[VALUE_TEXT].size && !(chunks_pass && chunks_need_id(attempt));
+		    filling.values[VALUE_TEXT].size;
 	if (!run->open)
 		return false;
 	run->unused_count = 0;

@@ -51,7 +51,7 @@ void events_begin(struct attempt *attempt)
 	stream->report = NULL;
 	stream->run = (struct repeated_delta){.open = false};
 	stream->called = stream->finished = 0;
-	stream->usage_sent = stream->calls_verbatim = stream->cut_deferred = false;
+	stream->usage_sent = stream->calls_verbatim = false;
 }
 
 static void fail(struct attempt *attempt, struct slice message)
@@ -194,16 +194,6 @@ static void forward(struct attempt *attempt, struct slice data)
 		chunks_forward(attempt, data);
 }
 
-static void meter(struct attempt *attempt)
-{
-	uint64_t from_bytes = attempt->options.meter_from_bytes;
-
-	if (!from_bytes || attempt->output_bytes < from_bytes || attempt->state != ATTEMPT_STREAMING)
-		return;
-	if (!attempt->options.sink->may_go_on(attempt))
-		events_cut(attempt);
-}
-
 /* Prints a binary message as JSON, into the memory in which events are joined. */
 static enum sse_result print_message(
 	struct sse_parser *sse, const struct event_stream_message *message, struct sse_event *event)
@@ -275,7 +265,6 @@ void events_data(struct attempt *attempt, struct slice data)
 			provider_error_line(attempt, event.data);
 		else if (!event.comment && event.data.size)
 			forward(attempt, event.data);
-		meter(attempt);
 	}
 }
 

@@ -1,4 +1,4 @@
-/* How a stream ends: in order, cut short, or with an error. Its last event is left to the sink, which stores first. */
+/* How a stream ends: in order, or with an error. Its last event is left to the sink, which stores first. */
 #include "route/serve/attempt/internal.h"
 
 #include "proto/llm/repair/judge.h"
@@ -110,31 +110,6 @@ void events_end(struct attempt *attempt)
 		write_end(attempt);
 	else
 		events_end_with(attempt, attempt->request->dialect->end_event);
-}
-
-void events_cut(struct attempt *attempt)
-{
-	uint32_t finished = (uint32_t)__builtin_popcount(attempt->stream.finished);
-	struct slice written;
-
-	/* After the last finish reason only the usage should follow, which a cut would replace by an estimate. */
-	if (finished && finished >= attempt->options.answer_count && !attempt->stream.cut_deferred) {
-		attempt->stream.cut_deferred = true;
-		attempt->options.meter_from_bytes = attempt->output_bytes + 1;
-		attempt_resume(attempt, PAUSE_BUDGET);
-		return;
-	}
-	attempt->cut = true;
-	attempt_count_partial_usage(attempt);
-	attempt_set_finish_reason(attempt, SLICE("length"));
-	if (!sink_commit_stream(attempt))
-		return;
-	if (translate_length(attempt, &written) < 0) {
-		attempt_fail_memory(attempt);
-		return;
-	}
-	sink_bytes(attempt, written);
-	write_end(attempt);
 }
 
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena)

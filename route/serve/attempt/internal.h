@@ -135,7 +135,6 @@ int translate_delta(
 /* Reads a passthrough chunk's tool calls and finish. They replace the chunk's own if reader.calls_repaired. */
 int translate_calls(struct attempt *attempt, json_ref choices, struct translated *event);
 int translate_rest(struct attempt *attempt, struct translated *event); /* calls of choices that never finished */
-int translate_length(struct attempt *attempt, struct slice *written);
 int translate_end(struct attempt *attempt, struct slice members, struct slice *written, struct slice *last);
 
 /* events_end.c */
@@ -145,7 +144,6 @@ void events_pass(struct attempt *attempt, const struct translated *event);
 bool events_check_content(struct attempt *attempt); /* at the provider's end; false: the attempt has failed */
 void events_end_with(struct attempt *attempt, struct slice last);
 void events_end(struct attempt *attempt); /* writes the last events of the client's dialect */
-void events_cut(struct attempt *attempt);
 /* A writer that knows what the client has seen of `attempt`, which may be NULL, and of those that it continues. */
 struct chat_writer events_writer_behind(const struct attempt *attempt, struct arena *arena);
 
@@ -158,12 +156,6 @@ void reports_add_held(struct attempt *attempt, struct json_edits *edits); /* to 
  */
 void deltas_remember(struct attempt *attempt, const struct event_out *sent, uint64_t output_bytes);
 bool deltas_repeat(struct attempt *attempt, struct slice data); /* false: it must be parsed */
-
-/* A metered stream may be ended by a chunk of the gateway's own, which has to have the others' id. */
-static inline bool chunks_need_id(const struct attempt *attempt)
-{
-	return attempt->options.meter_from_bytes && !attempt->stream.writer.id_size;
-}
 
 /* chunks.c: OpenAI's chunks that pass. */
 int events_parse(struct attempt *attempt, struct slice *data); /* for any event; a repair moves *data */

@@ -127,6 +127,17 @@ static void take_call(struct translation *translation, struct chat_event *event)
 	event->id = text_slice(&id);
 }
 
+/* The text after its space was counted as thinking. */
+static void take_signature(struct attempt *attempt, struct slice text)
+{
+	size_t bytes = slice_cut(&text, ' ').size;
+
+	attempt->output_bytes += bytes;
+	attempt->notes.signature_bytes += (uint32_t)bytes;
+	attempt->notes.last_content = CHAT_EVENT_SIGNATURE;
+	attempt->notes.thought = true;
+}
+
 static void note_finish(struct attempt *attempt, const struct chat_event *event)
 {
 	if (event->kind == CHAT_EVENT_FINISH && event->choice == 0)
@@ -180,9 +191,9 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 	case CHAT_EVENT_FINISH:
 		take_finish(translation, &event);
 		break;
-	case CHAT_EVENT_SIGNATURE: /* the text after its space was counted as thinking */
+	case CHAT_EVENT_SIGNATURE:
 		translation->result->content = true;
-		attempt->output_bytes += slice_cut(&(struct slice){event.text.data, event.text.size}, ' ').size;
+		take_signature(attempt, event.text);
 		break;
 	case CHAT_EVENT_IMAGE:
 		translation->result->content = true;
@@ -193,6 +204,8 @@ static void on_event(struct chat_sink *sink, const struct chat_event *told)
 			take_call(translation, &event);
 		translation->result->content = true;
 		attempt->output_bytes += event.text.size + event.name.size;
+		attempt->notes.last_content = (uint8_t)event.kind;
+		attempt->notes.thought |= event.kind == CHAT_EVENT_THINKING;
 		break;
 	}
 	if (attempt->changes && !restore_event(translation, &event))
@@ -329,46 +342,4 @@ int translate_end(struct attempt *attempt, struct slice members, struct slice *w
 	*written = slice_of(translation.out.data, translation.out.size - attempt->stream.writer.last_bytes);
 	*last = slice_after(text_slice(&translation.out), written->size);
 	return 0;
-}
-
-/* Writes the "length" chunk of the Completions API, which no chat dialect writes. */
-static void write_completion_length(const struct chat_writer *writer, const struct chat_frame *frame, struct text *out)
-{
-	text_literal(out, "data: {\"id\":");
-	text_json(out, slice_of(writer->id, writer->id_size));
-	text_literal(out, ",\"object\":\"text_completion\",\"created\":");
-	text_u64(out, frame->created_s);
-	text_literal(out, ",\"model\":");
-	text_add(out, frame->model_json);
-	text_literal(
-		out, ",\"choices\":[{\"index\":0,\"text\":\"\",\"logprobs\":null,\"finish_reason\":\"length\"}]}\n\n");
-}
-
-/* Ends each choice that is not known to have ended. The ends of passthrough choices are not tracked. */
-static void write_choices_length(struct translation *translation)
-{
-	const struct attempt *attempt = translation->attempt;
-	struct chat_event finish = {.kind = CHAT_EVENT_FINISH, .finish = CHAT_FINISH_LENGTH, .error = JSON_NONE};
-
-	release_texts(translation);
-	do {
-		if (!(attempt->stream.writer.ended >> finish.choice & 1))
-			write_event(translation, &finish);
-	} while (++finish.choice < attempt->options.answer_count && finish.choice < CHAT_CHOICES_MAX);
-}
-
-int translate_length(struct attempt *attempt, struct slice *written)
-{
-	struct chat_writer *writer = &attempt->stream.writer;
-	struct translation translation;
-
-	begin(&translation, attempt, SLICE_NONE);
-	if (!writer->id_size)
-		set_id(writer, request_id(attempt->request));
-	if (attempt->payload->api == API_COMPLETIONS)
-		write_completion_length(writer, &translation.frame, &translation.out);
-	else
-		write_choices_length(&translation);
-	*written = text_slice(&translation.out);
-	return translation.out.full ? -E2BIG : 0;
 }

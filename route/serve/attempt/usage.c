@@ -116,12 +116,14 @@ void attempt_count_usage(struct attempt *attempt)
 	usage->cost = cost;
 	/* Zero output tokens are not believed if the provider sent output. */
 	if (attempt->output_bytes && !usage->completion_tokens) {
+		attempt->notes.prompt_counted = !usage->estimated;
 		usage->completion_tokens = estimate_output(attempt);
 		usage->estimated = true;
 	}
 }
 
-void attempt_count_partial_usage(struct attempt *attempt)
+/* For a stream that stops before its last report. */
+static void count_partial_usage(struct attempt *attempt)
 {
 	struct usage *usage = &attempt->usage, reported = *usage;
 
@@ -134,19 +136,61 @@ void attempt_count_partial_usage(struct attempt *attempt)
 		usage->cache_write_1h_tokens = reported.cache_write_1h_tokens;
 		usage->audio = reported.audio;
 		usage->image = reported.image;
+		attempt->notes.prompt_counted = true;
 	}
 	usage->completion_tokens = MAX(usage->completion_tokens, reported.completion_tokens);
-	if (attempt->cut) /* the provider continued after the cost that it last reported */
-		usage->cost = USAGE_COST_UNTOLD;
+	usage->reasoning_tokens = reported.reasoning_tokens;
+	usage->cost = USAGE_COST_UNTOLD; /* the provider continued after the cost that it last reported */
 	usage->present = true; /* final: it is not estimated again */
+}
+
+bool attempt_has_finished(const struct attempt *attempt)
+{
+	return attempt->finish_reason_size &&
+	       (uint64_t)__builtin_popcount(attempt->stream.finished) >= payload_answer_count(attempt->payload);
+}
+
+/* A stream may count its prompt in its first event, and its output as it goes. Only its last report is its bill. */
+static bool has_interim_usage(const struct attempt *attempt)
+{
+	return attempt->usage.present && !attempt->usage.estimated && attempt->payload->stream &&
+	       !payload_is_media(attempt->payload) && !attempt->notes.with_error && !attempt_has_finished(attempt) &&
+	       !(attempt->state == ATTEMPT_FAILED && attempt->failure.kind == FAILURE_BAD_ANSWER);
 }
 
 void attempt_count_unfinished_usage(struct attempt *attempt)
 {
 	if (attempt->vectors && attempt->translates && !attempt->committed)
 		vectors_estimate_usage(attempt);
-	else if (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large)
-		attempt_count_partial_usage(attempt);
+	else if (has_interim_usage(attempt) || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
+		count_partial_usage(attempt);
+}
+
+/*
+ * Claude tells of all its thoughts in its own APIs, and their signature holds them whole, encrypted. A shorter signature
+ * than Anthropic's is another server's, and says nothing.
+ */
+static bool shows_thoughts(const struct attempt *attempt)
+{
+	enum { SIGNATURE_BYTES_MIN = 200 };
+	const struct candidate *candidate = attempt->candidate;
+
+	return candidate->deployment->traits.vendor == VENDOR_ANTHROPIC &&
+	       (candidate->dialect->chat->read_event == chat_anthropic.read_event || candidate->dialect->event_stream) &&
+	       (!attempt->notes.thought || attempt->notes.signature_bytes >= SIGNATURE_BYTES_MIN);
+}
+
+bool attempt_shows_output(const struct attempt *attempt)
+{
+	enum chat_event_kind last = attempt->notes.last_content;
+
+	if (!attempt->payload->stream || !attempt->committed || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
+		return false;
+	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER)
+		return true;
+	if (last != CHAT_EVENT_TEXT && last != CHAT_EVENT_TOOL && last != CHAT_EVENT_ARGUMENTS)
+		return false;
+	return attempt->usage.reasoning_tokens || shows_thoughts(attempt);
 }
 
 /* An error in the provider's own words, as a status or inside a 2xx response. */
@@ -174,8 +218,15 @@ bool attempt_may_be_billed(const struct attempt *attempt)
 		return false;
 	if (attempt->state != ATTEMPT_FAILED)
 		return attempt->http.handed_over || attempt_reached_provider(attempt);
-	/* A provider that hangs up without a response has given the request up itself. */
 	return attempt->http.head_received_ns || (attempt->http.sent_ns && timed_out(attempt->failure.kind));
+}
+
+bool attempt_was_hung_up_on(const struct attempt *attempt)
+{
+	enum failure_kind kind = attempt->failure.kind;
+
+	return attempt->state == ATTEMPT_FAILED && attempt->http.sent_ns && !attempt->http.head_received_ns &&
+	       (kind == FAILURE_SEND || kind == FAILURE_PROTOCOL) && !api_traits[attempt->payload->api].counts;
 }
 
 /* A stream's first event may count the prompt already. That is not billed if an error follows before any output. */

@@ -13,6 +13,10 @@ struct usage_notes {
 	/* The price of the model that the response names, or else of the attempt's model. NULL: no name was read. */
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
+	uint32_t signature_bytes; /* of a stream's thoughts */
+	uint8_t last_content;     /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
+	bool thought;             /* a stream has told of thoughts */
+	bool prompt_counted;      /* the prompt of an estimated usage is the provider's own count */
 	bool uses_prompt_cache;   /* the gateway added cache marks or a cache key */
 	bool error_body;          /* its whole response has a 2xx status, and an error instead of a result */
 	bool with_error;          /* the event that ended its stream with an error had the usage */
@@ -21,11 +25,22 @@ struct usage_notes {
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */
 void attempt_count_usage(struct attempt *attempt);
-void attempt_count_partial_usage(struct attempt *attempt);    /* for a stream that stops before its last report */
-void attempt_count_unfinished_usage(struct attempt *attempt); /* adds what the provider did beyond what was read */
+void attempt_count_unfinished_usage(struct attempt *attempt); /* of one that failed, or is about to be cancelled */
+
+/*
+ * Whether a stream's bytes and counts bound what the provider has written so far. They do not before its first content,
+ * nor while reasoning that the provider hides or summarises may be running or is uncounted.
+ */
+bool attempt_shows_output(const struct attempt *attempt);
+
+/* Whether each answer of a stream has its finish reason, so that only the usage is still to come. */
+bool attempt_has_finished(const struct attempt *attempt);
 
 /* Whether the provider may be working on its request, or has done so, and bills that. */
 bool attempt_may_be_billed(const struct attempt *attempt);
+
+/* Whether the connection broke between the request and its response. That is not charged, but may have been billed. */
+bool attempt_was_hung_up_on(const struct attempt *attempt);
 
 /* Whether the provider bills an attempt that failed before any content. */
 bool attempt_failure_is_billed(const struct attempt *attempt);

@@ -10,6 +10,7 @@ enum { MESSAGE_BYTES = 640 };
 struct call_run {
 	struct run_claim claim;
 	struct call *call;
+	int64_t aside_nusd; /* unaccounted money that the call's reservation no longer includes */
 	void (*decided)(struct call *call); /* of the ask that is under way */
 };
 
@@ -176,7 +177,7 @@ enum call_step step_limit_run(struct call *call)
 
 int64_t call_run_spare_nusd(const struct call *call)
 {
-	return call->run->claim.held.nusd - call->limits.key.ask.nusd;
+	return call->run->claim.held.nusd - call->limits.key.ask.nusd - call->run->aside_nusd;
 }
 
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call))
@@ -191,13 +192,19 @@ bool call_run_extend(struct call *call, const struct limit_extension *more, void
 
 void call_run_trim(struct call *call)
 {
-	run_claim_keep(&call->run->claim, call->limits.key.ask.nusd);
+	run_claim_keep(&call->run->claim, call->limits.key.ask.nusd + call->run->aside_nusd);
+}
+
+void call_run_set_aside(struct call *call, int64_t nusd)
+{
+	call->run->aside_nusd += nusd;
+	call_run_trim(call);
 }
 
 void call_run_settle(struct call *call, int64_t unaccounted_nusd)
 {
 	struct run_claim *claim = &call->run->claim;
-	const struct run_amount used = {.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd),
+	const struct run_amount used = {.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd + call->run->aside_nusd),
 		.calls = call->kind->work(call) == WORK_UPSTREAM ? claim->held.calls : 0};
 
 	if (!claim->settled && !run_claim_settle(claim, used))

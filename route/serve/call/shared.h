@@ -120,6 +120,7 @@ call_step_function step_limit_run; /* the beginning of CALL_LIMIT_KEY; it goes o
 bool call_run_extend(struct call *call, const struct limit_extension *more, void (*decided)(struct call *call));
 int64_t call_run_spare_nusd(const struct call *call);
 void call_run_trim(struct call *call);
+void call_run_set_aside(struct call *call, int64_t nusd); /* trims, and keeps so much unaccounted money */
 
 void call_run_settle(struct call *call, int64_t unaccounted_nusd); /* may be repeated */
 

@@ -1,7 +1,8 @@
 obj-y += state/call.o state/shadow.o
 obj-y += replay/levels.o replay/recall.o
 obj-y += billing/bill.o billing/bounds.o billing/budget.o billing/cost.o billing/credential.o billing/limits.o billing/output.o
-obj-y += billing/price.o billing/savings.o billing/side_cost.o billing/side_models.o billing/side_thread.o billing/unfinished.o
+obj-y += billing/price.o billing/savings.o billing/side_cost.o billing/side_models.o billing/side_thread.o
+obj-y += billing/unaccounted.o billing/unfinished.o
 obj-y += intake/endpoint.o intake/endpoint_schema.o intake/read.o
 obj-y += routing/provider_objects.o routing/auto.o routing/choice.o routing/plan.o routing/plan_refusal.o routing/prompt_cache.o routing/sample.o
 obj-y += response/client_stream.o response/headers.o response/summary.o

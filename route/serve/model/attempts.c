@@ -45,7 +45,7 @@ static void keep_only(struct model_call *call, struct attempt *attempt)
 	if (!outrun)
 		return;
 	if (attempt_reached_provider(outrun))
-		bill_charge_earlier(call, outrun);
+		unfinished_charge_earlier(call, outrun);
 	attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
 	receipt_add_attempt(call, outrun);
 }
@@ -100,8 +100,11 @@ static void on_bytes(struct attempt *attempt, struct slice bytes)
 	struct model_call *call = attempt->options.user;
 	bool followed = call->cache && cache_record(call, bytes);
 
+	call->stream.last_content_ns = request_now_ns(call->request);
 	if (!guard_write_stream(call, bytes) && !followed)
 		attempt_pause(attempt, PAUSE_CLIENT);
+	if (call->body.usage_wait && !followed)
+		unfinished_look_again(call, attempt);
 }
 
 static void on_summarize(struct attempt *attempt, struct text *json)
@@ -113,11 +116,6 @@ static void on_summarize(struct attempt *attempt, struct text *json)
 	summary_print(call, attempt, json);
 	if (!json->full)
 		call->bill.summary = slice_after(text_slice(json), from);
-}
-
-static bool on_may_go_on(struct attempt *attempt)
-{
-	return budget_meter_stream(attempt->options.user, attempt);
 }
 
 static bool on_may_hold(struct attempt *attempt, size_t bytes)
@@ -140,7 +138,6 @@ static const struct attempt_sink sink = {
 	.commit = on_commit,
 	.bytes = on_bytes,
 	.summarize = on_summarize,
-	.may_go_on = on_may_go_on,
 	.may_hold = on_may_hold,
 	.served = on_ended,
 	.failed = on_ended,
@@ -196,8 +193,6 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 			      call->attempts.count + 3 <= call->request->settings->routing.max_attempts,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
-		.meter_from_bytes = call->budget.extend_at_bytes,
-		.answer_count = call->budget.answer_count,
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
 			       call_may_pay_twice(call),
 		.conversation = call->prompt_cache.later_bytes ? prompt_cache_for_attempt(call, candidate->model) : 0,
@@ -389,10 +384,10 @@ static enum call_step continue_stream(struct model_call *call, struct attempt *b
 {
 	limits_settle_credential(
 		call, &(struct limit_use){.tokens = broken->usage.prompt_tokens + broken->usage.completion_tokens});
-	if (broken->output_bytes) {
-		attempt_count_partial_usage(broken);
-		bill_charge_earlier(call, broken);
-	}
+	if (broken->output_bytes)
+		unfinished_charge_earlier(call, broken);
+	else
+		unfinished_leave_uncharged(call, broken);
 	if (!attempts_keep_prefill(call))
 		return give_up(call);
 	call->attempts.broken = broken;
@@ -403,10 +398,12 @@ static enum call_step continue_stream(struct model_call *call, struct attempt *b
 /* Content that the client has seen is charged, and no other attempt can restart the response. */
 static enum call_step after_content(struct model_call *call, struct attempt *attempt)
 {
-	if (attempt->recovery.possible)
+	if (attempt->recovery.possible && !call->body.usage_wait)
 		return continue_stream(call, attempt);
 	if (attempt->output_bytes || !attempt->options.continues)
 		unfinished_charge(call, attempt);
+	else
+		unfinished_leave_uncharged(call, attempt);
 	return call->body.usage_wait ? CALL_ABANDON : give_up(call);
 }
 
@@ -418,6 +415,8 @@ static enum call_step before_content(struct model_call *call, struct attempt *at
 	if (unfinished_failure_is_charged(call, attempt)) {
 		unfinished_charge_earlier(call, attempt);
 		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
+	} else {
+		unfinished_leave_uncharged(call, attempt);
 	}
 	if (call->body.usage_wait)
 		return CALL_ABANDON;

@@ -98,10 +98,8 @@ static struct slice fallback_reason(struct model_call *call)
 	return text_or(&reason, fallback);
 }
 
-static struct slice reason_of(struct model_call *call, const struct attempt *attempt)
+static struct slice reason_of(struct model_call *call)
 {
-	if (attempt->cut)
-		return SLICE("the budget ended the stream");
 	if (call->attempts.broken)
 		return SLICE("the next candidate continued a broken stream");
 	if (call->base.outcome == OUTCOME_SERVED && call->base.receipt.attempt_count)
@@ -126,14 +124,14 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 		call_is_at_fallback(call) && (call->base.outcome == OUTCOME_SERVED || call->stream.first_content_ns);
 	if (receipt->cost_incomplete && receipt->cost_source == COST_SOURCE_NONE && !candidate->model->price.known)
 		unpriced_warn(call->request->worker, candidate->model);
-	if (attempt->cut || attempt->options.output_cap_tokens)
+	if (attempt->options.output_cap_tokens)
 		receipt->output_cap_tokens = (uint32_t)output_cap_told(attempt);
 	receipt->strategy = choice_strategy(call);
 	receipt->bucket = choice_bucket(call);
 	receipt->has_score = choice_shows_score(call);
 	receipt->score_milli = call->choice.score.permille;
 	if (!call->shadow) /* a shadow has its reason from the start */
-		receipt->reason = reason_of(call, attempt);
+		receipt->reason = reason_of(call);
 	if (attempt->finish_reason_size && (attempt->state == ATTEMPT_SERVED || call->stream.first_content_ns))
 		receipt->finish_reason = slice_of(attempt->finish_reason, attempt->finish_reason_size);
 	if (call->base.outcome != OUTCOME_SERVED)

@@ -309,7 +309,7 @@ Models:
       fallback_used: boolean
       model?: string
       usage?: { $with: TokenCounts, cached_tokens: integer, reasoning_tokens: integer, estimated: boolean }
-      output_cap?: integer -- The tokens at which the gateway capped or ended the stream.
+      output_cap?: integer -- The tokens at which the gateway capped the stream.
     Texts: { $or: [string, [string], [integer], [[integer]]] }
     IdPage: { first_id: string | null, last_id: string | null, has_more: boolean }
     TokenCounts: { prompt_tokens: integer, completion_tokens: integer, total_tokens: integer }

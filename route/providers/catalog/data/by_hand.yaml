@@ -99,9 +99,10 @@ providers:
   models:
   - { names: "deepseek-chat deepseek-reasoner", context_window: 1000000 }
 
-# What LiteLLM leaves out for these two, because they refuse it.
+# What LiteLLM leaves out for these two, because they refuse it. xAI's API reference says what its limits cover.
 - name: "xai"
   models:
+  - { names: "!*-non-reasoning* !grok-2* !grok-3 !grok-3-latest !grok-3-fast* !grok-imagine-* *", reasons_beyond_limit: true }
   - { names: "!*-non-reasoning* grok-3-mini* grok-4* grok-code-fast*", refuses_stop: true }
   - { names: "!*-non-reasoning* grok-4* grok-code-fast*", refuses_penalties: true }
 

@@ -167,11 +167,6 @@ static void on_summarize(struct attempt *attempt, struct text *json)
 	text_u64(json, attempt->output_bytes);
 }
 
-static bool on_may_go_on(struct attempt *attempt)
-{
-	return attempt->output_bytes < 2 * attempt->options.meter_from_bytes;
-}
-
 static void on_served(struct attempt *attempt)
 {
 	text_add(&heard, attempt->answer.last);
@@ -205,7 +200,6 @@ static unsigned hear_stream(const struct provider *provider, struct attempt_opti
 	static const struct attempt_sink sink = {.commit = on_commit,
 		.bytes = on_bytes,
 		.summarize = on_summarize,
-		.may_go_on = on_may_go_on,
 		.served = on_served,
 		.failed = on_failed};
 	const struct candidate candidate = candidate_for(provider);
@@ -260,9 +254,7 @@ static void compare(const struct provider *provider, const char *path, const cha
 	unsigned repeated_count = 0;
 
 	for (uint64_t seed = 1; seed <= STREAMS; seed++) {
-		const struct attempt_options options = {.meter_from_bytes = seed % 5 ? 0 : seed,
-			.answer_count = 1,
-			.recoverable = seed % 7 == 0 && strstr(body, "messages")};
+		const struct attempt_options options = {.recoverable = seed % 7 == 0 && strstr(body, "messages")};
 
 		rand_seed(&dice, seed);
 		draw_stream(provider);

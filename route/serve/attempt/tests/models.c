@@ -19,4 +19,11 @@ static void close_models(void)
 	model_shard_fini(&models);
 }
 
-const struct fixture_kind fixture_kind = {model_call_routes, open_models, check_idle, close_models};
+/* A call whose client has left may wait for a usage, which does not come. */
+static void end_waits(void)
+{
+	if (!list_empty(&models.usage_waits) && upstream_count && upstreams[upstream_count - 1].http)
+		provider_fails(upstream_count - 1, HTTP_FAILURE_TOTAL_TIMEOUT, 0);
+}
+
+const struct fixture_kind fixture_kind = {model_call_routes, open_models, check_idle, close_models, end_waits};

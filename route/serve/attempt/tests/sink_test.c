@@ -7,7 +7,7 @@ static struct {
 	char reports[CAPTURE_BYTES], bytes[CAPTURE_BYTES];
 	char rest[CAPTURE_BYTES]; /* what served() found in the attempt */
 	bool committed, ended;
-	bool refuses_commit, stops; /* set by the test */
+	bool refuses_commit; /* set by the test */
 } heard;
 static struct payload payload;
 static struct attempt *attempt;
@@ -41,12 +41,6 @@ static void on_summarize(struct attempt *from, struct text *json)
 {
 	hear(from, "summarize");
 	text_literal(json, "{\"sum\":1}");
-}
-
-static bool on_may_go_on(struct attempt *from)
-{
-	hear(from, "may_go_on");
-	return !heard.stops;
 }
 
 static void on_served(struct attempt *from)
@@ -111,7 +105,6 @@ static bool launch(const char *model, struct attempt_options options)
 	static const struct attempt_sink sink = {.commit = on_commit,
 		.bytes = on_bytes,
 		.summarize = on_summarize,
-		.may_go_on = on_may_go_on,
 		.may_hold = on_may_hold,
 		.served = on_served,
 		.failed = on_failed};
@@ -269,78 +262,15 @@ SPEC(a_stream_broken_at_any_byte_fails)
 	}
 }
 
-static void assert_cut(void)
-{
-	assert_contains(heard.bytes, "\"finish_reason\":\"length\"");
-	assert_string_equal(heard.rest, DONE);
-	assert_true(upstreams[0].cancelled);
-	assert_true(attempt->usage.estimated);
-}
-
-static void start_metered(void)
-{
-	read_payload("/v1/chat/completions", STREAM("solo"));
-	assert_true(launch("solo", (struct attempt_options){.meter_from_bytes = 6, .answer_count = 1}));
-	provider_streams(0, OPENING WORDS("12345"));
-}
-
-SPEC(a_metered_stream_ends_where_the_sink_says)
-{
-	start_metered();
-	provider_sends(0, WORDS("6"));
-	heard.stops = true;
-	provider_sends(0, WORDS("last") WORDS("surplus"));
-	assert_heard("commit bytes may_go_on bytes may_go_on bytes served");
-	assert_contains(heard.bytes, "last");
-	assert_lacks(heard.bytes, "surplus");
-	assert_cut();
-}
-
-SPEC(a_paused_stream_can_be_cut)
-{
-	start_metered();
-	attempt_pause(attempt, PAUSE_BUDGET);
-	attempt_cut(attempt);
-	assert_heard("commit bytes bytes served");
-	assert_cut();
-}
-
-#define LAST_WORDS(text)                                                                                               \
-	"data: {\"choices\":[{\"index\":0,\"delta\":{\"content\":\"" text "\"},\"finish_reason\":\"stop\"}]}\n\n"
-
-static void finish_without_money(void)
-{
-	start_metered();
-	heard.stops = true;
-	provider_sends(0, LAST_WORDS("6"));
-	assert_false(heard.ended);
-}
-
-SPEC(a_finished_stream_is_read_to_its_usage)
-{
-	finish_without_money();
-	provider_sends(0, "data: {\"choices\":[],\"usage\":{\"prompt_tokens\":1,\"completion_tokens\":6}}\n\n" DONE);
-	provider_ends(0);
-	assert_lacks(heard.bytes, "length");
-	assert_int_equal(attempt->usage.completion_tokens, 6);
-}
-
-SPEC(a_stream_that_goes_on_behind_its_finish_is_cut)
-{
-	finish_without_money();
-	provider_sends(0, LAST_WORDS("7") LAST_WORDS("surplus"));
-	assert_lacks(heard.bytes, "surplus");
-	assert_cut();
-}
-
 SPEC(reading_resumes_when_no_reason_to_pause_is_left)
 {
-	start_metered();
+	start_chat("solo", STREAM("solo"));
+	provider_streams(0, OPENING WORDS("12345"));
 	attempt_pause(attempt, PAUSE_CLIENT);
-	attempt_pause(attempt, PAUSE_BUDGET);
+	attempt_pause(attempt, PAUSE_UPLOAD);
 	attempt_resume(attempt, PAUSE_CLIENT);
 	assert_true(upstreams[0].paused);
-	attempt_resume(attempt, PAUSE_BUDGET);
+	attempt_resume(attempt, PAUSE_UPLOAD);
 	assert_false(upstreams[0].paused);
 	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
 }
@@ -499,10 +429,6 @@ int main(void)
 		TEST(a_stream_has_its_summary_in_the_usage_chunk),
 		TEST(a_stream_split_at_any_byte_is_the_same),
 		TEST(a_stream_broken_at_any_byte_fails),
-		TEST(a_metered_stream_ends_where_the_sink_says),
-		TEST(a_paused_stream_can_be_cut),
-		TEST(a_finished_stream_is_read_to_its_usage),
-		TEST(a_stream_that_goes_on_behind_its_finish_is_cut),
 		TEST(reading_resumes_when_no_reason_to_pause_is_left),
 		TEST(nothing_follows_a_cancel),
 		TEST(a_continuation_does_not_begin_again),

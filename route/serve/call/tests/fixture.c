@@ -251,6 +251,8 @@ void fixture_settle(void)
 
 	if (client.request)
 		client_close();
+	if (fixture_kind.end_waits)
+		fixture_kind.end_waits();
 	if (storage.work)
 		storage_works(0);
 	while (storage.sealed)

@@ -68,6 +68,7 @@ struct store_twin {
 extern const struct fixture_kind {
 	const struct route *const *routes;
 	void (*open)(void), (*check_idle)(void), (*close)(void);
+	void (*end_waits)(void); /* of calls that go on without their clients */
 } fixture_kind;
 
 extern struct call_shard calls;

@@ -3,7 +3,7 @@
 #include "route/serve/model/billing/billing.h"
 
 #include "route/serve/model/billing/cost.h"
-#include "route/serve/model/billing/savings.h"
+#include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
 
 const struct allowance *bill_allowance(const struct model_call *call, const struct model_settings *model)
@@ -80,6 +80,16 @@ void bill_charge(struct model_call *call, struct attempt *attempt)
 	attempt_count_usage(attempt);
 	bill_add(call, attempt, bill_cost(call, attempt));
 	call->bill.charged = attempt;
+	call->bill.unaccounted_nusd = call->bill.earlier_unaccounted_nusd;
+	if (attempt->usage.estimated)
+		unaccounted_hold(call, attempt, true);
+}
+
+void bill_keep_charge(struct model_call *call)
+{
+	call->bill.charged = NULL;
+	call->bill.earlier = call->base.charge;
+	call->bill.earlier_unaccounted_nusd = call->bill.unaccounted_nusd;
 }
 
 void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt)
@@ -105,15 +115,4 @@ void bill_note_charge(struct model_call *call, enum input_kind kind, const struc
 
 	cost_note(call, attempt, &input);
 	INPUTS_NOTE(&call->inputs, kind, &input);
-}
-
-void bill_charge_earlier(struct model_call *call, struct attempt *attempt)
-{
-	bill_charge(call, attempt);
-	bill_note_charge(call, INPUT_EARLIER_CHARGE, attempt);
-	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
-		call->base.receipt.routing_cost_nusd +=
-			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);
-	call->bill.charged = NULL;
-	call->bill.earlier = call->base.charge;
 }

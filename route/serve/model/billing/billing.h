@@ -11,7 +11,7 @@ enum admission { ADMITTED, ADMISSION_PENDING /* CALL_ATTEMPT is woken */, ADMISS
 const struct allowance *bill_allowance(
 	const struct model_call *call, const struct model_settings *model); /* NULL: none */
 void bill_charge(struct model_call *call, struct attempt *attempt);         /* replaces the previous charge */
-void bill_charge_earlier(struct model_call *call, struct attempt *attempt); /* permanent: later charges add to it */
+void bill_keep_charge(struct model_call *call); /* makes it permanent: later charges add to it */
 void bill_note_charge(struct model_call *call, enum input_kind kind, const struct attempt *attempt); /* for a replay */
 
 /* The two halves of bill_charge(), for an attempt whose usage is complete. A replay runs them by themselves. */
@@ -36,17 +36,18 @@ int64_t price_most_nusd(const struct model_call *call, const struct model_settin
 	uint64_t output_tokens);
 
 /* budget.c */
-enum { BUDGET_STEP_TOKENS = 256 }; /* a stream reserves this many more when only this many are left */
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
-bool budget_meter_stream(struct model_call *call, struct attempt *attempt); /* false: there is no more money */
 
-/* Reserves free tokens for an output of `output_tokens`. A replay never caps or cuts an output. */
+/* Reserves free tokens for an output of `output_tokens`. A replay never caps an output. */
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens);
 
 /* bounds.c */
 bool bounds_find(struct model_call *call); /* sets budget.bounded and each candidate's subject; false: out of memory */
 bool bounds_differ(const struct model_call *call, const struct candidate *candidate); /* from those reserved in */
-/* Gives back all that is reserved, and holds the call against the candidate's subject. False: out of memory. */
+/*
+ * Gives back all that is reserved but for what is unaccounted, and holds the call against the candidate's subject.
+ * False: out of memory.
+ */
 bool bounds_move(struct model_call *call, const struct candidate *candidate);
 
 #endif

@@ -1,7 +1,6 @@
 /*
- * Extends the reservation of an admitted call: for a more expensive candidate, for more than the least output
- * (output.h), and for a stream, which reserves as it goes and ends when no money is left. Only one extension is in
- * flight at a time.
+ * Extends the reservation of an admitted call before an attempt: for a more expensive candidate, and for more than the
+ * least output (output.h). Only one extension is in flight at a time.
  */
 #include "route/serve/model/billing/billing.h"
 
@@ -23,16 +22,6 @@ static void add_to_reservation(struct model_call *call)
 		reserved->allowance_tokens += extension->allowance_tokens;
 		budget->drawn_nusd += extension->price_nusd;
 	}
-	budget->output_tokens += budget->asked_tokens;
-	budget->extend_at_bytes += budget->asked_tokens;
-}
-
-static void let_stream_go_on(const struct model_call *call, struct attempt *attempt)
-{
-	const struct call_budget *budget = &call->budget;
-
-	attempt->options.meter_from_bytes = budget->output_tokens < budget->end_tokens ? budget->extend_at_bytes : 0;
-	attempt_resume(attempt, PAUSE_BUDGET);
 }
 
 static enum admission take_decision(struct model_call *call, bool granted)
@@ -45,19 +34,10 @@ static enum admission take_decision(struct model_call *call, bool granted)
 	return granted ? ADMITTED : ADMISSION_REFUSED;
 }
 
-/* Wakes what has waited for the extension, unless that is still pending. */
 static void go_on(struct model_call *call, enum admission admission)
 {
-	struct attempt *attempt = call->attempts.latest;
-
-	if (admission == ADMISSION_PENDING)
-		return;
-	if (!attempt || attempt->state != ATTEMPT_STREAMING)
+	if (admission != ADMISSION_PENDING)
 		call_wake(&call->base, CALL_ATTEMPT);
-	else if (admission == ADMITTED)
-		let_stream_go_on(call, attempt);
-	else
-		attempt_cut(attempt);
 }
 
 static void returned(struct limit_extension *extension)
@@ -133,12 +113,14 @@ static const struct allowance *allowance_of(const struct model_call *call, const
 {
 	const struct charge *earlier = &call->bill.earlier;
 
-	return earlier->cost.total_nusd || earlier->free_tokens ? NULL : bill_allowance(call, candidate->model);
+	if (earlier->cost.total_nusd || earlier->free_tokens || call->bill.earlier_unaccounted_nusd)
+		return NULL;
+	return bill_allowance(call, candidate->model);
 }
 
 static int64_t least_nusd(const struct model_call *call, const struct candidate *candidate)
 {
-	return add_nusd(call->bill.earlier.cost.total_nusd, candidate->most_nusd);
+	return add_nusd(call->bill.earlier.cost.total_nusd + call->bill.earlier_unaccounted_nusd, candidate->most_nusd);
 }
 
 /* What the budget for one request allows beyond the candidate's least output. */
@@ -146,7 +128,7 @@ static int64_t allowed_nusd(const struct model_call *call, const struct candidat
 {
 	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 
-	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate);
+	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate) - call->bill.moved_unaccounted_nusd;
 }
 
 /* What is reserved beyond the candidate's least output. Attempts of two payers may have reserved more than is allowed.
@@ -203,13 +185,22 @@ static bool changes_payer(const struct model_call *call, const struct candidate 
 	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
 }
 
+/* What an earlier attempt may have cost is held by those who would have paid for it. */
+static bool needs_move(const struct model_call *call, const struct candidate *candidate)
+{
+	if (bounds_differ(call, candidate))
+		return true;
+	return call->bill.unaccounted_nusd &&
+	       price_is_hosted(call, candidate) != price_is_hosted(call, call->attempts.latest->candidate);
+}
+
 static enum admission reserve_least(struct model_call *call, const struct candidate *candidate)
 {
 	struct call_budget *budget = &call->budget;
 	enum admission admission = ADMISSION_REFUSED;
 	bool may_pay = !changes_payer(call, candidate) && allowed_nusd(call, candidate) >= 0;
 
-	if (may_pay && bounds_differ(call, candidate))
+	if (may_pay && needs_move(call, candidate))
 		may_pay = bounds_move(call, candidate);
 	if (may_pay && !needs_more(call, candidate, &call->limits.extension))
 		return ADMITTED;
@@ -238,7 +229,7 @@ static bool ask_for_output(
 	const struct model_settings *model = candidate->model;
 	const struct limit_request *key = &call->base.limits.key;
 	struct limit_extension *more = &call->limits.extension;
-	uint64_t wanted = output_wanted_tokens(call, candidate);
+	uint64_t wanted = output_whole_tokens(call, candidate->model);
 	uint64_t allowed = output_paid_tokens(call, model, most_nusd);
 
 	wanted = MIN(wanted, allowed);
@@ -275,7 +266,7 @@ static enum admission reserve_output(struct model_call *call, const struct candi
 		return ADMITTED;
 	}
 	tokens = output_paid_tokens(call, candidate->model, spare_nusd(call, candidate));
-	if (call->budget.widened_for != candidate && tokens < output_wanted_tokens(call, candidate)) {
+	if (call->budget.widened_for != candidate && tokens < output_whole_tokens(call, candidate->model)) {
 		call->budget.widened_for = candidate;
 		if (ask_for_output(call, candidate, tokens, allowed_nusd(call, candidate)) &&
 			extend(call) == ADMISSION_PENDING)
@@ -295,54 +286,27 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 		return ADMITTED;
 	if (budget->extending)
 		return ADMISSION_PENDING;
-	budget->asked_tokens = 0;
 	admission = reserve_least(call, candidate);
 	if (admission != ADMITTED || !budget->open_ended || call->inputs.replayed)
 		return admission;
 	return reserve_output(call, candidate);
 }
 
-/* ---- a stream ---- */
-
-/* A token has at least one byte. Reserve whole steps, so that one step is left beyond the bytes received. */
-static uint64_t wanted_tokens(const struct call_budget *budget, uint64_t output_bytes)
-{
-	uint64_t wanted = output_bytes + BUDGET_STEP_TOKENS, have = budget->output_tokens;
-	uint64_t steps = wanted > have ? (wanted - have + BUDGET_STEP_TOKENS - 1) / BUDGET_STEP_TOKENS : 1;
-
-	return MIN(steps * BUDGET_STEP_TOKENS, budget->end_tokens - have);
-}
-
-static enum admission extend_by(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
-{
-	const struct model_settings *model = candidate->model;
-	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
-	struct call_budget *budget = &call->budget;
-	int64_t nusd = price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens + tokens) -
-		       price_most_nusd(call, model, budget->prompt_tokens, budget->output_tokens);
-
-	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
-		return ADMISSION_REFUSED;
-	budget->asked_tokens = tokens;
-	ask_for_tokens(call, candidate, tokens, nusd);
-	return extend(call);
-}
+/* ---- a replay ---- */
 
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens)
 {
-	if (call->budget.open_ended && output_tokens > call->budget.output_tokens && allowance_of(call, candidate))
-		extend_by(call, candidate, output_tokens - call->budget.output_tokens);
-}
+	struct call_budget *budget = &call->budget;
+	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
+	int64_t nusd;
 
-bool budget_meter_stream(struct model_call *call, struct attempt *attempt)
-{
-	enum admission admission = ADMISSION_PENDING;
-
-	if (!call->budget.extending)
-		admission = extend_by(call, attempt->candidate, wanted_tokens(&call->budget, attempt->output_bytes));
-	if (admission == ADMITTED)
-		let_stream_go_on(call, attempt);
-	else if (admission == ADMISSION_PENDING && attempt->output_bytes >= call->budget.output_tokens)
-		attempt_pause(attempt, PAUSE_BUDGET); /* the output so far may have used up the reservation */
-	return admission != ADMISSION_REFUSED;
+	if (!budget->open_ended || output_tokens <= budget->output_tokens || !allowance_of(call, candidate))
+		return;
+	nusd = price_most_nusd(call, candidate->model, budget->prompt_tokens, output_tokens) -
+	       price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens);
+	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
+		return;
+	ask_for_tokens(call, candidate, output_tokens - budget->output_tokens, nusd);
+	if (extend(call) == ADMITTED)
+		budget->output_tokens = output_tokens;
 }

@@ -75,6 +75,7 @@ void model_settle(struct call *base, struct limit_use *use)
 	struct call_limits *limits = &base->limits;
 
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
+	use->unaccounted_nusd = call->bill.unaccounted_nusd;
 	limits->overrun_expected =
 		limits->key.admitted && use->nusd > limits->key.ask.nusd && is_expected(call, use->nusd);
 	learn_output(call, &limits->key);

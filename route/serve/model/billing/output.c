@@ -21,17 +21,6 @@ static uint64_t lower(uint64_t tokens, uint64_t bound)
 
 /* ---- the least ---- */
 
-static bool asks_for_reasoning(const struct json_parser *json)
-{
-	json_ref thinking = json_member(json, 0, SLICE("thinking"));
-
-	if (chat_given(json, thinking) &&
-		!slice_equal(chat_member_text(json, thinking, SLICE("type")), SLICE("disabled")))
-		return true;
-	return chat_member_json(json, 0, SLICE("reasoning")).data ||
-	       chat_member_json(json, 0, SLICE("reasoning_effort")).data;
-}
-
 static void bound_unlimited(struct model_call *call)
 {
 	struct call_budget *budget = &call->budget;
@@ -44,14 +33,12 @@ static void bound_unlimited(struct model_call *call)
 	budget->open_ended = call->payload.stream || !set_tokens;
 	if (!budget->open_ended)
 		budget->output_cap_tokens = tokens;
-	if (call->payload.stream && !call->inputs.replayed)
-		budget->reasoning_asked = asks_for_reasoning(call->payload.json);
 }
 
 bool output_may_lower_limit(const struct payload *payload)
 {
 	return payload->stream && payload_wants_text(payload) && payload->counts.output_bounded &&
-	       payload->counts.output_tokens > BUDGET_STEP_TOKENS;
+	       payload->counts.output_tokens > STREAM_LEAST_TOKENS;
 }
 
 /* A provider's own compaction takes no limit. */
@@ -71,7 +58,7 @@ void output_bound(struct model_call *call)
 	budget->endpoint_cap_tokens = budget->output_cap_tokens;
 	if (payload->counts.output_bounded) {
 		budget->open_ended = output_may_lower_limit(payload);
-		budget->least_tokens = budget->open_ended ? BUDGET_STEP_TOKENS : payload->counts.output_tokens;
+		budget->least_tokens = budget->open_ended ? STREAM_LEAST_TOKENS : payload->counts.output_tokens;
 	} else if (refuses_cap(call)) {
 		budget->least_tokens = UNKNOWN_OUTPUT_TOKENS; /* the price counts no more than the model can write */
 	} else {
@@ -81,6 +68,13 @@ void output_bound(struct model_call *call)
 }
 
 /* ---- the most ---- */
+
+uint64_t output_model_tokens(const struct model_settings *model)
+{
+	if (model->max_output_tokens)
+		return model->max_output_tokens;
+	return model->context_window ? model->context_window : UNKNOWN_OUTPUT_TOKENS;
+}
 
 /* The output's limit apart from any budget, or UINT64_MAX if none is known. */
 static uint64_t known_end_tokens(const struct model_call *call, const struct model_settings *model)
@@ -94,43 +88,11 @@ static uint64_t known_end_tokens(const struct model_call *call, const struct mod
 	return lower(lower(tokens, model->defaults.max_tokens), call->budget.endpoint_cap_tokens);
 }
 
-static uint64_t whole_tokens(const struct model_call *call, const struct model_settings *model)
+uint64_t output_whole_tokens(const struct model_call *call, const struct model_settings *model)
 {
 	uint64_t tokens = known_end_tokens(call, model);
 
 	return MAX(tokens == UINT64_MAX ? UNKNOWN_OUTPUT_TOKENS : tokens, call->budget.least_tokens);
-}
-
-/* Providers bill reasoning that they summarise or leave out, so a stream's bytes do not bound it. */
-static bool may_reason_unseen(const struct model_call *call, const struct candidate *candidate)
-{
-	const struct model_traits *traits = &candidate->deployment->traits;
-
-	if (traits->thinking == THINKING_NEVER)
-		return false;
-	if (call->budget.reasoning_asked || candidate->model->defaults.written)
-		return true;
-	if (traits->thinking == THINKING_UNKNOWN) /* its provider may refuse a limit that is added */
-		return false;
-	return traits->vendor != VENDOR_ANTHROPIC || traits->thinking != THINKING_BY_BUDGET;
-}
-
-/*
- * A meter sees an event only after it is billed, and one event may hold the whole output. So a meter is used only where
- * a cap would do more harm: for a stream of completions that sets no limit.
- */
-static bool can_meter(const struct model_call *call, const struct candidate *candidate)
-{
-	const struct payload *payload = &call->payload;
-
-	return payload->stream && !payload->counts.output_bounded &&
-	       (payload->api == API_CHAT_COMPLETIONS || payload->api == API_COMPLETIONS) &&
-	       !may_reason_unseen(call, candidate);
-}
-
-uint64_t output_wanted_tokens(const struct model_call *call, const struct candidate *candidate)
-{
-	return can_meter(call, candidate) ? call->budget.least_tokens : whole_tokens(call, candidate->model);
 }
 
 /* ---- money ---- */
@@ -159,7 +121,7 @@ int64_t output_extra_nusd(const struct model_call *call, const struct model_sett
 
 uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd)
 {
-	uint64_t paid = call->budget.least_tokens, too_many = whole_tokens(call, model);
+	uint64_t paid = call->budget.least_tokens, too_many = output_whole_tokens(call, model);
 	/* A price at the ceiling may stand for any higher one. */
 	int64_t nusd = MIN(add_nusd(price_nusd(call, model, paid), spare_nusd), BUDGET_REQUEST_MAX_NUSD - 1);
 
@@ -188,7 +150,7 @@ int64_t output_ample_nusd(const struct model_call *call, const struct candidate 
 	if (!call->budget.open_ended || subject->reserve_output_tokens || call->request->settings->cluster.enabled ||
 		candidate->model->hosted || call_run_has_budget(&call->base) || !output_is_priced(call, candidate))
 		return 0;
-	extra_nusd = output_extra_nusd(call, candidate->model, whole_tokens(call, candidate->model));
+	extra_nusd = output_extra_nusd(call, candidate->model, output_whole_tokens(call, candidate->model));
 	ask.wanted = candidate->most_nusd + extra_nusd;
 	if (subject->per_request_nusd >= 0 && ask.wanted > subject->per_request_nusd)
 		return 0;
@@ -216,7 +178,6 @@ static uint64_t acceptable_cap_tokens(
 void output_leave_open(struct model_call *call)
 {
 	call->budget.output_cap_tokens = call->budget.endpoint_cap_tokens;
-	call->budget.extend_at_bytes = 0;
 }
 
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens)
@@ -226,23 +187,14 @@ void output_limit(struct model_call *call, const struct candidate *candidate, ui
 
 	output_leave_open(call);
 	budget->output_tokens = tokens * budget->answer_count;
-	if (tokens >= end_tokens)
-		return;
-	if (can_meter(call, candidate)) {
-		budget->end_tokens = end_tokens == UINT64_MAX ? UINT64_MAX : end_tokens * budget->answer_count;
-		budget->extend_at_bytes =
-			budget->output_tokens > BUDGET_STEP_TOKENS ? budget->output_tokens - BUDGET_STEP_TOKENS : 1;
-	} else if (end_tokens != UINT64_MAX || tokens < UNKNOWN_OUTPUT_TOKENS) {
+	if (tokens < end_tokens && (end_tokens != UINT64_MAX || tokens < UNKNOWN_OUTPUT_TOKENS))
 		budget->output_cap_tokens = acceptable_cap_tokens(call, candidate->model, tokens);
-	}
 }
 
 uint64_t output_cap_told(const struct attempt *attempt)
 {
 	uint64_t cap = attempt ? attempt->options.output_cap_tokens : 0;
 
-	if (attempt && attempt->cut)
-		return MAX(attempt->usage.completion_tokens, 1);
 	if (!cap || !payload_wants_text(attempt->payload) || defaults_output_cap_tokens(attempt) < cap)
 		return 0;
 	return lower(cap + 1, attempt->candidate->model->max_output_tokens) > cap ? cap : 0;

@@ -1,15 +1,16 @@
 /*
  * How long an answer may be under a budget. A call is admitted for the least useful output. Before each attempt it
- * reserves more, as far as there is room (budget.c). An answer that could still exceed its reservation is metered while
- * it streams, or else the provider gets a cap. Token counts here are per answer.
+ * reserves more, as far as there is room (budget.c). If the answer could still exceed its reservation, the provider
+ * gets a cap. Token counts here are per answer.
  */
 #ifndef ROUTE_SERVE_MODEL_BILLING_OUTPUT_H
 #define ROUTE_SERVE_MODEL_BILLING_OUTPUT_H
 
 #include "route/serve/model/state/call.h"
 
-/* Whether the request's own limit may be lowered to what is reserved. Such a call is admitted for BUDGET_STEP_TOKENS.
- */
+enum { STREAM_LEAST_TOKENS = 256 };
+
+/* Whether the request's own limit may be lowered to what is reserved. It is then admitted for STREAM_LEAST_TOKENS. */
 bool output_may_lower_limit(const struct payload *payload);
 
 /* Sets call->budget's least output. The view holds the payload. */
@@ -24,17 +25,20 @@ int64_t output_extra_nusd(const struct model_call *call, const struct model_sett
 /* The extra cost of the model's longest output, if that is a tiny part of the budgets; otherwise 0. */
 int64_t output_ample_nusd(const struct model_call *call, const struct candidate *candidate);
 
-/* The output tokens that an attempt should have reserved when it begins. */
-uint64_t output_wanted_tokens(const struct model_call *call, const struct candidate *candidate);
+/* The longest output that the model is taken to have. */
+uint64_t output_model_tokens(const struct model_settings *model);
+
+/* The longest output that the request and the model allow. */
+uint64_t output_whole_tokens(const struct model_call *call, const struct model_settings *model);
 
 /* How many tokens the model may write, from the least to all, with `spare_nusd` beyond the least. */
 uint64_t output_paid_tokens(const struct model_call *call, const struct model_settings *model, int64_t spare_nusd);
 
-/* Sets the cap or the meter of the next attempt, for which `tokens` are reserved. */
+/* Sets the cap of the next attempt, for which `tokens` are reserved. */
 void output_limit(struct model_call *call, const struct candidate *candidate, uint64_t tokens);
 void output_leave_open(struct model_call *call); /* for an attempt whose output no budget pays for */
 
-/* The token count at which the gateway cut or capped the output; 0: it did neither, or `attempt` is NULL. */
+/* The token count at which the gateway capped the output; 0: it did not, or `attempt` is NULL. */
 uint64_t output_cap_told(const struct attempt *attempt);
 
 #endif

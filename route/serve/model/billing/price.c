@@ -34,6 +34,15 @@ static uint32_t find_extras(const struct model_call *call)
 	return 0;
 }
 
+static uint32_t asked_window(const struct model_call *call)
+{
+	enum { LONG_WINDOW_TOKENS = 1000000 };
+	const struct slice beta = SLICE("context-1m");
+	struct slice betas = request_header(call->request, SLICE("anthropic-beta"));
+
+	return betas.size && memmem(betas.data, betas.size, beta.data, beta.size) ? LONG_WINDOW_TOKENS : 0;
+}
+
 static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 {
 	const struct payload *payload = &call->payload;
@@ -43,6 +52,8 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 	} else {
 		prompt_bound_read(payload->json, payload_document(payload).size, prompt);
 		prompt->bytes -= payload->media.given_bytes; /* images are counted by the piece */
+		if (prompt->files || prompt->images)
+			prompt->asked_window = asked_window(call);
 		call->budget.price_extras = find_extras(call);
 		side_bound(call);
 		recall_note_bound(call);
@@ -69,16 +80,25 @@ static int64_t pieces_nusd(const struct model_call *call, const struct model_set
 		.total_nusd;
 }
 
+/* What the provider may bill as output beside what a request's limit covers, for one answer. */
+static uint64_t unlimited_tokens(const struct model_call *call, const struct model_settings *model)
+{
+	for (unsigned i = 0; i < model->deployment_count; i++)
+		if (model->deployments[i].traits.reasons_beyond_limit && payload_wants_text(&call->payload))
+			return call->budget.predicted_tokens + output_model_tokens(model);
+	return call->budget.predicted_tokens;
+}
+
 int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
 	uint64_t output_tokens)
 {
 	uint64_t model_most = (uint64_t)model->max_output_tokens * call->budget.answer_count;
-	uint64_t predicted = call->budget.predicted_tokens * call->budget.answer_count;
+	uint64_t unlimited = unlimited_tokens(call, model) * call->budget.answer_count;
 	int64_t nusd;
 
 	if (model_most && output_tokens > model_most)
 		output_tokens = model_most;
-	if (__builtin_add_overflow(output_tokens, predicted, &output_tokens)) /* stored inputs may hold any number */
+	if (__builtin_add_overflow(output_tokens, unlimited, &output_tokens)) /* stored inputs may hold any number */
 		output_tokens = UINT64_MAX;
 	nusd = price_bound_nusd(&model->price,
 		&(struct price_bound){

@@ -278,7 +278,7 @@ static __attribute__((noinline)) struct side_bound bound_of(struct model_call *c
 	if (bound.nusd && !sides->refusal && output_may_lower_limit(&call->payload))
 		bound.growing = copy_sides(&call->request->arena, sides);
 	if (bound.growing)
-		bound.nusd = most_nusd(call, sides, BUDGET_STEP_TOKENS);
+		bound.nusd = most_nusd(call, sides, STREAM_LEAST_TOKENS);
 	return bound;
 }
 

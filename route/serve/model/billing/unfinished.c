@@ -2,7 +2,8 @@
 
 #include "route/serve/model/state/cache.h"
 #include "route/serve/model/billing/billing.h"
-#include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/savings.h"
+#include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
 
 #include <sys/param.h>
@@ -10,30 +11,31 @@
 /* ---- the estimate ---- */
 
 /* Caps an estimate at the reservation, unless the client received the content: that is charged in full. */
-static void cap_estimate(struct model_call *call, const struct attempt *attempt, int64_t earlier_nusd)
+static void cap_estimate(struct model_call *call, const struct attempt *attempt)
 {
 	struct cost *cost = &call->base.charge.cost;
 	bool delivered = attempt->committed && !(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large);
 
 	if (attempt->usage.estimated && !delivered && attempt->candidate->most_nusd)
-		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, earlier_nusd));
+		*cost = hourly_cap(*cost, MAX(call->base.limits.key.ask.nusd, call->bill.earlier.cost.total_nusd));
 }
 
 void unfinished_charge(struct model_call *call, struct attempt *attempt)
 {
 	attempt_count_unfinished_usage(attempt);
 	bill_charge(call, attempt);
-	cap_estimate(call, attempt, call->bill.earlier.cost.total_nusd);
+	cap_estimate(call, attempt);
+	unaccounted_hold(call, attempt, false);
 }
 
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt)
 {
-	int64_t earlier_nusd = call->bill.earlier.cost.total_nusd;
-
-	attempt_count_unfinished_usage(attempt);
-	bill_charge_earlier(call, attempt);
-	cap_estimate(call, attempt, earlier_nusd);
-	call->bill.earlier = call->base.charge;
+	unfinished_charge(call, attempt);
+	bill_note_charge(call, INPUT_EARLIER_CHARGE, attempt);
+	if (attempt->state != ATTEMPT_FAILED) /* it lost a hedge */
+		call->base.receipt.routing_cost_nusd +=
+			savings_unmarked_nusd(&call->base.charge) - savings_unmarked_nusd(&call->bill.earlier);
+	bill_keep_charge(call);
 }
 
 static bool is_only_presumed(const struct attempt *attempt)
@@ -70,6 +72,12 @@ bool unfinished_failure_is_charged(const struct model_call *call, const struct a
 	       !(is_only_presumed(attempt) && charge_bars_fallback(call, attempt->candidate));
 }
 
+void unfinished_leave_uncharged(struct model_call *call, const struct attempt *attempt)
+{
+	if (attempt_may_be_billed(attempt) || attempt_was_hung_up_on(attempt))
+		unaccounted_hold_uncharged(call, attempt);
+}
+
 /* ---- the wait ---- */
 
 /* The wait pins the request's head and body, which the attempt still reads. */
@@ -88,7 +96,7 @@ static void end_wait(struct timer *timer)
 
 	if (request_postpones(call->request, timer))
 		return;
-	if (!wait->ended) { /* the shard aborts; a call that has its usage ends by itself */
+	if (!wait->ended) { /* the shard aborts, or waiting is over; a call that has its usage ends by itself */
 		if (call->base.step == CALL_AWAIT)
 			call_interrupt(&call->base, CALL_ABANDON);
 		return;
@@ -114,21 +122,35 @@ void unfinished_abort(struct model_shard *shard)
 		end_wait_soon(wait);
 }
 
+static bool is_paid_by_the_token(const struct candidate *candidate)
+{
+	const struct price_settings *price = &candidate->model->price;
+
+	return price->known && (price->input_pusd || price->output_pusd || candidate->most_nusd) &&
+	       !hourly_applies(candidate->provider, candidate->model);
+}
+
 /*
- * Hanging up stops a stream, and so saves its owner money. But the operator pays for a hosted model, and only the usage
- * reports reasoning tokens. Speech is priced by its request, and batches of embeddings would buy more.
+ * Hanging up stops a stream, and so saves its owner money, once its bytes bound what it has cost. A balance has no window
+ * at whose end a bound is freed, so it always gets the usage. Speech is priced by its request, and batches of embeddings
+ * would buy more.
  */
 bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {
 	const struct payload *payload = &call->payload;
 	const struct candidate *candidate = attempt->candidate;
 
-	if (!attempt_is_running(attempt) || !attempt_may_be_billed(attempt) || !candidate->most_nusd ||
-		!output_is_priced(call, candidate))
+	if (!attempt_is_running(attempt) || !attempt_may_be_billed(attempt) || !is_paid_by_the_token(candidate))
 		return false;
 	if (payload_wants_binary(payload) || payload->upload || (attempt->vectors && attempt->translates))
 		return false;
-	return !payload->stream || price_is_hosted(call, candidate);
+	return !attempt_shows_output(attempt) || attempt_has_finished(attempt) || price_is_hosted(call, candidate);
+}
+
+void unfinished_look_again(struct model_call *call, const struct attempt *attempt)
+{
+	if (attempt_is_running(attempt) && !unfinished_is_worth_waiting(call, attempt))
+		end_wait_soon(call->body.usage_wait);
 }
 
 static bool begin_wait(struct model_call *call)
@@ -156,10 +178,12 @@ bool unfinished_await_usage(struct model_call *call)
 
 	if (call->body.usage_wait) /* a keep-alive or content has overwritten the status */
 		call->request->status = STATUS_CLIENT_GONE;
-	if (!attempt || call->request->internal || call->shard->aborting || !unfinished_is_worth_waiting(call, attempt))
+	if (!attempt || call->request->internal || call->shard->aborting || call->attempts.rival ||
+		!unfinished_is_worth_waiting(call, attempt))
 		return false;
 	if (!call->body.usage_wait && !begin_wait(call))
 		return false;
+	timer_disarm(request_timers(call->request), &call->attempts.hedge_timer);
 	attempt_resume(attempt, PAUSE_CLIENT);
 	return true;
 }

@@ -1,22 +1,28 @@
 /*
  * What is paid for an attempt whose response does not reach its client. A provider bills such a request all the same.
- * Where money is reserved and hanging up would not stop the provider, the call waits for the provider's usage.
- * Otherwise it pays an estimate, which never exceeds its reservation.
+ * The call waits for the provider's usage where hanging up would not stop the provider, or would leave its reasoning
+ * uncounted. Otherwise it pays an estimate, and the rest of what it may have cost stays held (unaccounted.h).
  */
 #ifndef ROUTE_SERVE_MODEL_BILLING_UNFINISHED_H
 #define ROUTE_SERVE_MODEL_BILLING_UNFINISHED_H
 
 #include "route/serve/model/state/call.h"
 
-/* As bill_charge() and bill_charge_earlier(), for an attempt that failed or is about to be cancelled. */
+/* As bill_charge(), for an attempt that failed or is about to be cancelled. Later charges add to the second's. */
 void unfinished_charge(struct model_call *call, struct attempt *attempt);
 void unfinished_charge_earlier(struct model_call *call, struct attempt *attempt);
 
 /* Whether an attempt that failed before any content is charged. A presumed bill is dropped if it bars a fallback. */
 bool unfinished_failure_is_charged(const struct model_call *call, const struct attempt *attempt);
 
+/* Call for such an attempt if it is not. It keeps a bound held, unless it was not sent or got an error. */
+void unfinished_leave_uncharged(struct model_call *call, const struct attempt *attempt);
+
 /* Call when the client has left. Returns true if the running attempt goes on; the call then makes no other. */
 bool unfinished_await_usage(struct model_call *call);
+
+/* Call when more of the awaited stream has come. The wait ends once the stream shows what it has cost. */
+void unfinished_look_again(struct model_call *call, const struct attempt *attempt);
 
 /* Call when the awaited attempt has succeeded. Returns the next step. */
 enum call_step unfinished_take_usage(struct model_call *call);

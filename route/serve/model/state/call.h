@@ -67,14 +67,10 @@ struct call_budget {
 	uint64_t least_tokens;                 /* per answer; the call is admitted for this many */
 	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
 	uint64_t endpoint_cap_tokens;          /* the cap that the endpoint set */
-	uint64_t extend_at_bytes;              /* a stream extends its reservation at this size; 0: never */
-	uint64_t end_tokens;                   /* the most output that a metered stream can have */
-	uint64_t asked_tokens;                 /* what a stream's latest extension asked for */
 	int64_t drawn_nusd; /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras; /* enum price_extra */
 	bool open_ended;       /* the answer may be longer than the least */
-	bool reasoning_asked;
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool extending;                      /* the owner shard's reply is awaited */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
@@ -108,6 +104,7 @@ struct call_attempts {
 struct client_stream {
 	bool opened;
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
+	uint64_t last_content_ns;  /* when the provider's bytes last came */
 	uint64_t last_write_ns;
 	struct timer keepalive_timer;
 	struct recording recording; /* for a session or stored content; bytes_max 0: not recorded */
@@ -116,6 +113,9 @@ struct client_stream {
 /* The parts of the call's charge: bill.c. */
 struct call_bill {
 	struct charge earlier;         /* for attempts that lost a hedge or were continued */
+	/* What the provider may have billed beyond the charge (unaccounted.h): for all attempts, and for `earlier`. */
+	int64_t unaccounted_nusd, earlier_unaccounted_nusd;
+	int64_t moved_unaccounted_nusd; /* more, which other budgets or another payer hold already: bounds.c */
 	struct slice summary;          /* as written into a non-streamed response */
 	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
 };

@@ -74,52 +74,14 @@ SPEC(attempt_reserves_more_for_a_dearer_candidate)
 	leave_at(CALL_ATTEMPT);
 }
 
-/* The keys reserve 300 tokens at first, and a byte may be a token. */
-static void send_400_bytes(void)
+SPEC(a_stream_without_a_limit_gets_what_is_reserved_as_its_cap)
 {
-	char event[1024];
-
-	snprintf(event, sizeof(event), WORDS("%0400d"), 0);
-	provider_sends(0, event);
-}
-
-static void outgrow_reservation(const char *key)
-{
-	chat(key, STREAM("solo"));
-	owner_replies();
-	provider_streams(0, OPENING);
-	send_400_bytes();
-}
-
-SPEC(a_stream_pauses_until_more_is_reserved)
-{
-	outgrow_reservation("rich");
-	assert_true(upstreams[0].paused);
-	owner_replies();
-	provider_sends(0, CLOSING);
+	chat("capped", STREAM("solo"));
+	assert_contains(upstreams[0].request, "\"max_completion_tokens\":");
+	provider_streams(0, OPENING WORDS("Hello") CLOSING);
 	provider_ends(0);
-	assert_answer(200, "\"finish_reason\":\"stop\"");
-	outgrow_reservation("rich");
-	leave_at(CALL_AWAIT);
-}
-
-SPEC(a_stream_ends_where_its_budget_does)
-{
-	outgrow_reservation("poor");
-	owner_replies();
-	assert_answer(200, "\"finish_reason\":\"length\"");
-	assert_contains(storage.receipt_json, "the budget ended the stream");
-}
-
-SPEC(a_stream_with_only_a_budget_per_request_needs_no_owner_shard)
-{
-	outgrow_reservation("capped");
-	assert_false(upstreams[0].paused);
-	send_400_bytes();
-	assert_waits(CALL_AWAIT);
-	send_400_bytes();
-	assert_answer(200, "\"finish_reason\":\"length\"");
-	assert_int_equal(calls.worker.limits->metrics.messages, 0);
+	assert_true(storage.receipt.output_cap_tokens > 0);
+	assert_int_equal(calls.worker.limits->metrics.messages, 0); /* a budget per request needs no owner shard */
 }
 
 static void ignore_decision(struct limit_extension *extension)
@@ -170,9 +132,7 @@ int admission_tests(void)
 		TEST(attempt_asks_the_owner_shard_of_its_credential),
 		TEST(limit_key_skips_candidates_over_budget),
 		TEST(attempt_reserves_more_for_a_dearer_candidate),
-		TEST(a_stream_pauses_until_more_is_reserved),
-		TEST(a_stream_ends_where_its_budget_does),
-		TEST(a_stream_with_only_a_budget_per_request_needs_no_owner_shard),
+		TEST(a_stream_without_a_limit_gets_what_is_reserved_as_its_cap),
 		TEST(a_negative_extension_reserves_nothing),
 		TEST(output_and_prediction_that_overflow_cost_the_most),
 	};

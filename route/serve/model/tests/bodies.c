@@ -228,6 +228,7 @@ static void leave_and_expect_estimate(const char *body, bool in_advance)
 	assert_int_equal(current_call()->first_attempt.notes.prompt_estimate, in_advance ? tokens : 0);
 	provider_head(0, 200, "application/json");
 	client_close();
+	fixture_kind.end_waits();
 	snprintf(charged, sizeof(charged), "\"prompt\":%u,", (unsigned)tokens);
 	assert_contains(storage.receipt_json, charged);
 }

@@ -46,6 +46,7 @@ SPEC(a_stream_that_breaks_pays_the_same_without_its_body)
 	for (unsigned late = 0; late < 2; late++) {
 		chat("rich", CHAT_WITH("solo", WITH_TOOLS));
 		owner_replies();
+		owner_replies(); /* for more than the least output */
 		provider_streams(0, OPENING WORDS("Hello"));
 		assert_int_equal(has_body_after(late ? 1001 : 900), !late);
 		provider_fails(0, HTTP_FAILURE_TRUNCATED, 0);

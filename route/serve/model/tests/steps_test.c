@@ -73,6 +73,7 @@ void leave_at(enum call_step step)
 		assert_int_equal(trace[CALL_ABANDON], 0);
 		return;
 	}
+	fixture_kind.end_waits();
 	assert_went(CALL_ABANDON, CALL_RECEIPT);
 	fixture_settle();
 	assert_int_equal(storage.receipt_count, 1);

@@ -39,7 +39,7 @@ const suite = {
       port, mockPort: mock.port, dataDir: path.join(dataDir, "data"), shards: 2,
       extraModels: `  - { id: own/free, provider: mock, upstream_model: mock, hosted: true, free_tokens_per_month: ${FREE}, ${price} }
   - { id: own/slow, provider: mock, upstream_model: mock-slow-150, hosted: true, free_tokens_per_month: ${FREE}, ${price} }
-  - { id: own/streamed, provider: mock, upstream_model: mock-events-300, hosted: true, free_tokens_per_month: ${STREAM_FREE}, ${price} }
+  - { id: own/streamed, provider: mock, upstream_model: mock-words-300, hosted: true, free_tokens_per_month: ${STREAM_FREE}, ${price} }
 `,
       extra: `  - { name: tenant, secret: tenant-key, workspace: tenant }
   - { name: mate, secret: mate-key, workspace: tenant, budget: { monthly_usd: 1 } }
@@ -78,7 +78,7 @@ workspaces: [{ id: tenant, platform_fee_percent: 10, budget: { reserve_output_to
       assert.equal((await allowance(world, "own/slow")).used_tokens, 0);
     },
 
-    async "a stream draws on as it goes, then the balance has to pay"(world) {
+    async "a stream is capped where its free tokens end, then the balance has to pay"(world) {
       const cut = await call(world, "own/streamed", { max_tokens: undefined, stream: true });
       assert.match(cut.text, /"finish_reason":"length"/);
       const receipt = await (await fetch(`${world.base}/admin/receipts/${cut.id}`, admin)).json();

@@ -204,7 +204,7 @@ const tests = {
     ["gemini", "malformed-call", { status: 502, tokens: [7, 0], usd: 0.000007 }],
   ]),
   "one that it did not count costs an estimate, unless it is an error": everyWay([
-    ["own", "done-only", { status: 502, estimated: true, source: "configured" }],
+    ["own", "done-only", { status: 502, estimated: true, incomplete: true, source: "configured" }],
     ["own", "status-500", { status: 502, tokens: [0, 0], usd: 0, source: null }],
   ]),
   async "a stream whose provider reports an error behind its count of the prompt is free"(world) {
@@ -278,7 +278,7 @@ const batchTests = {
     leaving.abort();
     await left;
     const receipt = await eventually(async () => (await world.admin("GET", "/admin/receipts")).data.find(({ status }) => status === 499), "the receipt");
-    check({ text: "", ...receipt }, { status: 499, tokens: [194, 0], usd: 0.000194, estimated: true });
+    check({ text: "", ...receipt }, { status: 499, tokens: [194, 0], usd: 0.000194, estimated: true, incomplete: true });
   },
 };
 

@@ -1,4 +1,4 @@
-// How long an answer may be under a budget: whole where there is room, and else metered or capped, which the gateway says.
+// How long an answer may be under a budget: whole where there is room, and else capped, which the gateway says.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import Anthropic from "@anthropic-ai/sdk";
@@ -102,7 +102,7 @@ const shortStreams = (dialect) => async (world) => {
     const told = JSON.stringify({ model, limit, ...answer, text: undefined });
     assert.ok(answer.short && answer.cap > 0 && answer.usd <= 0.06, told);
     assert.equal(answer.summary, answer.cap, told);
-    assert.equal(answer.header ?? answer.tokens, answer.cap, told);
+    assert.equal(answer.header, answer.cap, told);
   }
 };
 
@@ -113,15 +113,6 @@ const kinds = {
   "a stream that outgrows its money ends properly and says so, at every kind: chat": shortStreams("chat"),
   "a stream that outgrows its money ends properly and says so, at every kind: Responses": shortStreams("responses"),
   "a stream that outgrows its money ends properly and says so, at every kind: Messages": shortStreams("messages"),
-
-  async "a chat stream without a limit that shows all of its output reserves as it goes"(world) {
-    for (const model of ["openai/gpt-4o", "anthropic/claude-haiku-4-5"]) {
-      const whole = await ask(world, "chat", await keyWith(world, { daily_usd: 0.5 }), { model, stream: true });
-      assert.deepEqual([whole.short, whole.cap], [false, null], model);
-      const cut = await ask(world, "chat", await keyWith(world, { daily_usd: 0.1 }), { model, stream: true });
-      assert.deepEqual([cut.short, cut.header, cut.summary], [true, null, cut.tokens], model);
-    }
-  },
 
   async "a unary answer gets a 32nd of what is left, which header, receipt and explain name"(world) {
     const answer = await ask(world, "chat", await keyWith(world, { daily_usd: 2 }), { model: "openai/gpt-5" });
@@ -297,7 +288,7 @@ const greedy = {
   },
 
   async "streams whose whole text comes in one event overspend nothing together"(world) {
-    const shapes = [["chat", 16000], ["messages", 16000], ["responses", 16000], ["responses", undefined]];
+    const shapes = [["chat", 16000], ["messages", 16000], ["responses", 16000], ["responses", undefined], ["chat", undefined]];
     for (const [dialect, limit] of shapes) {
       const key = await keyWith(world, { daily_usd: 0.5 }), before = world.billedNusd;
       world.holding = true;

@@ -84,20 +84,22 @@ async function leave(world, target, body, key, { nth = 1, before = null, header 
 }
 
 const finish = (response, body) => response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(body));
+const finishStream = (response) =>
+  response.writeHead(200, EVENTS).end(STREAM.replace("data: [DONE]", `data: ${JSON.stringify({ choices: [], usage: USAGE })}\n\n$&`));
 
 const leaving = {
-  "a client that leaves before the response pays an estimate, in every API": async (world) => {
+  "a client that leaves pays an estimate if no usage comes in time, in every API": async (world) => {
     const calls = [...Object.entries({ ...TEXT_APIS, ...OTHER_APIS }), ...Object.entries(TEXT_APIS).map(([api, body]) => [api, { ...body, stream: true }])];
     for (const [api, body] of calls) {
-      const left = await leave(world, api, { model: "chat", ...body }, KEY), receipt = await left.receipt();
-      assert.deepEqual([api, receipt.status, receipt.estimated, world.calls.length], [api, 499, true, 1]);
+      const left = await leave(world, api, { model: "hasty", ...body }, KEY), receipt = await left.receipt();
+      assert.deepEqual([api, receipt.status, receipt.estimated, receipt.cost.incomplete, world.calls.length], [api, 499, true, true, 1]);
       assert.ok(receipt.usd >= 0.0009 && receipt.usd < 0.02, `${api}: ${receipt.usd}`);
       await eventually(() => left.response.destroyed, "the provider's connection to close");
     }
   },
 
   "a prompt of token ids is estimated by their number": async (world) => {
-    const left = await leave(world, "/v1/embeddings", { model: "alone", input: [Array(500).fill(1234), Array(500).fill(7)] }, KEY);
+    const left = await leave(world, "/v1/embeddings", { model: "hasty", input: [Array(500).fill(1234), Array(500).fill(7)] }, KEY);
     assert.equal(Math.round((await left.receipt()).usd * 1e4), 10);
   },
 
@@ -153,7 +155,7 @@ const leaving = {
   "a hosted stream is read to its end": async (world) => {
     assert.ok((await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).status < 300);
     const left = await leave(world, CHAT, { model: "hosted", stream: true, ...TEXT_APIS[CHAT] }, KEY);
-    left.response.writeHead(200, EVENTS).end(STREAM.replace("data: [DONE]", `data: ${JSON.stringify({ choices: [], usage: USAGE })}\n\n$&`));
+    finishStream(left.response);
     const receipt = await left.receipt();
     assert.deepEqual([receipt.status, receipt.estimated, receipt.usd], [499, false, 0.00108]);
   },
@@ -165,6 +167,7 @@ const leaving = {
         const left = await leave(world, CHAT, { model: "alone", stream: kind === "stream", ...TEXT_APIS[CHAT] }, keyOf(kind));
         if (!left.response) break;
         if (kind === "unary") finish(left.response, completion("Hello"));
+        else finishStream(left.response);
         usd += (await left.receipt()).usd;
       }
       assert.ok(sent > 0 && sent <= 10 && usd <= 0.01, `${kind}: ${sent} calls for ${usd} USD`);

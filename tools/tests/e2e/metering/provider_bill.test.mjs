@@ -1,0 +1,297 @@
+// Budgets against a provider that keeps its own bill. It reasons unseen, finishes what it has received, and ignores a limit
+// where the real one does.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import net from "node:net";
+import { admin, receiptsTagged } from "../support/admin.mjs";
+import { eventually, startGateway } from "../support/harness.mjs";
+import { EVENTS, chunk, event, openScripted } from "../support/scripted_world.mjs";
+
+const PRICE = "price: { input: 1, cached_input: 0.1, output: 10 }";
+const provider = (name, kind, more = "") => `{ name: ${name}, kind: ${kind}, base_url: ORIGIN/v1, credentials: [{ api_key: ${name} }]${more} }`;
+const CONFIGURATION = `drain_timeout_ms: 100
+providers:
+  - ${provider("openai", "openai")}
+  - ${provider("hasty", "openai", ", timeouts: { head_ms: 100, first_token_ms: 100 }")}
+  - ${provider("xai", "xai")}
+  - ${provider("anthropic", "anthropic")}
+  - ${provider("gemini", "gemini")}
+models:
+  - { id: thinker, provider: openai, upstream_model: gpt-5, ${PRICE} }
+  - { id: writer, provider: openai, upstream_model: gpt-4o, ${PRICE} }
+  - { id: hosted, provider: openai, upstream_model: gpt-4.1, hosted: true, ${PRICE} }
+  - { id: hasty, provider: hasty, upstream_model: gpt-5, ${PRICE} }
+  - { id: hasty-own, provider: hasty, upstream_model: gpt-5-mini, fallback: [hosted], ${PRICE} }
+  - { id: hasty-hosted, provider: hasty, upstream_model: gpt-5-nano, hosted: true, fallback: [writer], ${PRICE} }
+  - { id: new, provider: openai, upstream_model: a-model-of-next-year, ${PRICE} }
+  - { id: grok, provider: xai, upstream_model: grok-4-fast-reasoning, max_output_tokens: 4000, ${PRICE} }
+  - { id: claude, provider: anthropic, upstream_model: claude-sonnet-4-5, ${PRICE} }
+  - { id: gemini, provider: gemini, upstream_model: gemini-2.5-pro, ${PRICE} }
+`;
+const CHAT = "/v1/chat/completions", messages = [{ role: "user", content: "Think." }];
+const usd = (promptTokens, outputTokens) => (promptTokens + 10 * outputTokens) / 1e6;
+const near = (a, b) => Math.abs(a - b) < 1e-9;
+
+// A key with a budget of its own, and what its provider has billed.
+async function openAccount(world, budgetUsd) {
+  const budget = budgetUsd ? { monthly_usd: budgetUsd } : undefined;
+  const { id, secret } = (await admin(world, "POST", "/admin/keys", { name: "test", budget })).json;
+  const tag = `account=${id}`;
+  return { id, budgetUsd, tag, billUsd: 0, calls: 0, options: { key: secret, headers: { "x-gateway-tags": tag } } };
+}
+
+async function booksOf(world, account) {
+  const receipts = await receiptsTagged(world, `${account.tag}&limit=1000`, account.calls);
+  const row = await eventually(async () => {
+    const found = (await admin(world, "GET", "/admin/budgets")).json.data.find(({ id }) => id === account.id) ?? {};
+    return !found.reserved_usd && found;
+  }, "the reservations to be settled");
+  return { receipts, receiptsUsd: receipts.reduce((sum, { cost }) => sum + cost.total_usd, 0), heldUsd: row.unaccounted_usd ?? 0 };
+}
+
+// The bill is within the budget, and within the receipts and what is held. It equals them unless one is incomplete.
+async function judge(world, account) {
+  const books = await booksOf(world, account), { billUsd, budgetUsd } = account;
+  const told = `billed ${billUsd.toFixed(4)} of ${budgetUsd} USD; receipts ${books.receiptsUsd.toFixed(4)}, unaccounted ${books.heldUsd}`;
+  books.exact = !books.receipts.some(({ cost }) => cost.incomplete);
+  assert.ok(billUsd > 0 && billUsd <= (budgetUsd ?? Infinity), told);
+  assert.ok(billUsd <= books.receiptsUsd + books.heldUsd + 1e-9, told);
+  if (books.exact) assert.ok(near(billUsd, books.receiptsUsd) && books.heldUsd === 0, told);
+  return books;
+}
+
+const limitOf = (body) => body.max_completion_tokens ?? body.max_tokens ?? body.max_output_tokens ?? Infinity;
+const chatUsage = (prompt, output, reasoning) =>
+  ({ prompt_tokens: prompt, completion_tokens: output, total_tokens: prompt + output, completion_tokens_details: { reasoning_tokens: reasoning } });
+const chatEnd = (usage) => `${chunk({}, "stop")}${event({ choices: [], usage })}data: [DONE]\n\n`;
+const chatAnswer = (usage) => ({ id: "c", choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }], usage });
+
+// Bills a request that wants `tokens` of output, nearly all unseen, and returns its usage.
+function think(account, body, tokens) {
+  const output = Math.min(tokens, limitOf(body));
+  account.billUsd += usd(10, output);
+  return chatUsage(10, output, output - 1);
+}
+
+// Sends a call whose provider writes `opening`, and hangs up at that or, without one, once the provider has the request.
+// Resolves with the provider's request and open response; or with null, if the gateway refused the call.
+async function hangUp(world, account, target, body, opening) {
+  const json = JSON.stringify(body), arrived = Promise.withResolvers();
+  await world.answer((call, response) => {
+    if (opening) response.writeHead(200, EVENTS).write(opening);
+    arrived.resolve({ ...call, response });
+    return response;
+  });
+  const socket = net.connect(world.port, "127.0.0.1"), first = once(socket, "data");
+  socket.write(`POST ${target} HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer ${account.options.key}\r\nX-Gateway-Tags: ${account.tag}\r\n` +
+    `Content-Type: application/json\r\nContent-Length: ${json.length}\r\n\r\n${json}`);
+  const head = await (opening ? first : Promise.race([first, arrived.promise.then(() => "HTTP/1.1 200")]));
+  await once(socket.end(), "close");
+  if (!`${head}`.startsWith("HTTP/1.1 200")) return null;
+  account.calls++;
+  return arrived.promise;
+}
+
+// Calls one after the other, until the budget refuses.
+async function askUntilRefused(world, account, most, body) {
+  while (account.calls < most) {
+    const { status, text } = await world.ask(CHAT, { messages, ...body }, account.options);
+    if (status === 402) return;
+    assert.ok([200, 502, 504].includes(status), text);
+    account.calls++;
+  }
+}
+
+const named = (type, members) => `event: ${type}\n${event({ type, ...members })}`;
+const claudeStart = named("message_start", { message: { id: "msg_1", type: "message", role: "assistant", content: [],
+  usage: { input_tokens: 10, cache_read_input_tokens: 50000, output_tokens: 1 } } });
+const claudeThought = (signatureBytes) => named("content_block_start", { index: 0, content_block: { type: "thinking", thinking: "" } }) +
+  named("content_block_delta", { index: 0, delta: { type: "thinking_delta", thinking: "A summary." } }) +
+  (signatureBytes ? named("content_block_delta", { index: 0, delta: { type: "signature_delta", signature: "A".repeat(signatureBytes) } }) +
+    named("content_block_stop", { index: 0 }) : "");
+const claudeText = (index) => named("content_block_start", { index, content_block: { type: "text", text: "" } }) +
+  named("content_block_delta", { index, delta: { type: "text_delta", text: "Hello" } });
+const claudeEnd = (index, tokens) => named("content_block_stop", { index }) +
+  named("message_delta", { delta: { stop_reason: "end_turn" }, usage: { output_tokens: tokens } }) + named("message_stop");
+const TURN = { model: "claude", stream: true, max_tokens: 64000, messages: [{ role: "user", content: "word ".repeat(40000) }] };
+const CACHED_PROMPT_USD = usd(10 + 5000, 0);
+
+const cut = {
+  async "streams whose client hangs up at the first text, after hidden reasoning, are read on to their usage"(world) {
+    const account = await openAccount(world, 1);
+    for (let i = 0; i < 60; i++) {
+      const call = await hangUp(world, account, CHAT, { model: "thinker", messages, stream: true, max_completion_tokens: 8001 }, chunk({ content: "Hi" }));
+      if (!call) break;
+      call.response.end(chatEnd(think(account, call.body, 8001)));
+      await booksOf(world, account);
+    }
+    assert.ok((await judge(world, account)).exact);
+  },
+
+  async "cancelled background responses are too"(world) {
+    const account = await openAccount(world, 1), open = [];
+    const object = { id: "resp_1", object: "response", model: "gpt-5", output: [] };
+    await world.answer((call, response) => {
+      response.writeHead(200, EVENTS).write(named("response.created", { response: { ...object, status: "in_progress" } }));
+      open.push({ ...call, response });
+      return response;
+    });
+    const ids = [];
+    while (ids.length < 30) {
+      const { status, json } = await world.ask("/v1/responses", { model: "thinker", input: "Think.", background: true, max_output_tokens: 8000 }, account.options);
+      if (status === 402) break;
+      ids.push(json.id);
+    }
+    await eventually(() => open.length === ids.length, "all responses to run");
+    for (const id of ids) assert.equal((await world.ask(`/v1/responses/${id}/cancel`, {}, account.options)).json.status, "cancelled");
+    // The gateway looks at a background response once a second.
+    await new Promise((looked) => setTimeout(looked, 1500));
+    for (const { body, response } of open) {
+      const usage = { input_tokens: 10, output_tokens: think(account, body, 8000).completion_tokens };
+      const last = { ...object, status: "incomplete", incomplete_details: { reason: "max_output_tokens" }, usage };
+      response.end(body.stream ? named("response.incomplete", { response: last }) : undefined);
+    }
+    account.calls = ids.length;
+    await judge(world, account);
+  },
+
+  async "a call that a timeout ends, or whose connection breaks, keeps its bound held"(world) {
+    const endings = [["hasty", false, () => {}], ["hasty", true, () => {}], ["thinker", false, (response) => response.destroy()],
+      ["thinker", true, (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy())]];
+    for (const [model, stream, end] of endings) {
+      const account = await openAccount(world, 1);
+      await world.answer(({ body }, response) => (think(account, body, 30000), end(response), response));
+      await askUntilRefused(world, account, 4, { model, stream, max_completion_tokens: 30000 });
+      assert.ok(!(await judge(world, account)).exact);
+    }
+  },
+
+  async "so do calls that outlast a drain, after the next start"(world) {
+    const account = await openAccount(world, 1), body = { model: "thinker", max_completion_tokens: 30000 };
+    await world.answer((call, response) => (think(account, call.body, 30000), response));
+    const calls = [1, 2, 3].map(() => world.ask(CHAT, { ...body, messages }, account.options).catch(() => {}));
+    await eventually(() => world.calls.length === calls.length, "the calls to reach the provider");
+    await Promise.all([world.gateway.stop(), ...calls]);
+    account.calls = calls.length;
+    world.gateway = await startGateway(world.build, world);
+    await world.answer((call) => [200, chatAnswer(think(account, call.body, 30000))]);
+    await askUntilRefused(world, account, 10, body);
+    await judge(world, account);
+  },
+
+  async "a timeout's bound is held by its own payer when a fallback of another serves"(world) {
+    await admin(world, "POST", "/admin/workspaces/default/deposits", { amount_usd: 1, reference: "first" });
+    for (const [model, balanceHeld] of [["hasty-own", false], ["hasty-hosted", true]]) {
+      const account = await openAccount(world, 1);
+      await world.answer(({ body }, response) => {
+        const usage = think(account, body, 30000);
+        return world.calls.length === 1 ? response : [200, chatAnswer(usage)];
+      });
+      await askUntilRefused(world, account, 1, { model, max_completion_tokens: 30000 });
+      const { heldUsd, receipts } = await judge(world, account);
+      assert.equal(receipts[0].status, 200);
+      const balance = (await world.ask("/v1/balance", undefined, { ...account.options, method: "GET" })).json;
+      assert.equal(balance.unaccounted_usd ?? 0, balanceHeld ? heldUsd : 0, model);
+    }
+  },
+
+  async "an error status holds nothing"(world) {
+    const account = await openAccount(world, 1);
+    await world.answer(() => [500, { error: { message: "Something broke." } }]);
+    await askUntilRefused(world, account, 4, { model: "thinker", max_completion_tokens: 30000 });
+    const { receipts, receiptsUsd, heldUsd } = await booksOf(world, account);
+    assert.deepEqual([receipts.length, receiptsUsd, heldUsd, receipts[0].cost.incomplete], [4, 0, 0, false]);
+  },
+
+  async "a client without a budget that leaves pays the provider's usage"(world) {
+    const account = await openAccount(world);
+    const call = await hangUp(world, account, CHAT, { model: "writer", messages });
+    call.response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(chatAnswer(think(account, call.body, 16000))));
+    assert.ok((await judge(world, account)).exact);
+  },
+
+  async "a stream that shows all of its output is stopped when its client leaves, and holds little"(world) {
+    const gemini = event({ candidates: [{ content: { role: "model", parts: [{ text: "Hello" }] } }],
+      usageMetadata: { promptTokenCount: 10, candidatesTokenCount: 1, thoughtsTokenCount: 8000, totalTokenCount: 8011 } });
+    const streams = [
+      [CHAT, { model: "writer", messages, stream: true, max_tokens: 16000 }, chunk({ content: "Hello" }), usd(10, 100)],
+      [CHAT, { model: "gemini", messages, stream: true, max_tokens: 64000 }, gemini, usd(10, 8100)],
+      ["/v1/messages", TURN, claudeStart + claudeText(0), CACHED_PROMPT_USD + usd(0, 100)],
+      ["/v1/messages", TURN, claudeStart + claudeThought(3000) + claudeText(1), CACHED_PROMPT_USD + usd(0, 1000)],
+    ];
+    for (const [target, body, opening, billUsd] of streams) {
+      const account = await openAccount(world, 5), { response } = await hangUp(world, account, target, body, opening);
+      await eventually(() => response.destroyed, "the provider's connection to close");
+      account.billUsd = billUsd;
+      const { receiptsUsd, heldUsd, exact } = await judge(world, account);
+      assert.ok(!exact && receiptsUsd <= billUsd && heldUsd < usd(0, body.max_tokens) / 2, `${body.model}: ${receiptsUsd}, and ${heldUsd} held`);
+    }
+  },
+
+  async "a stream that is left while Claude thinks is stopped at its first text"(world) {
+    const account = await openAccount(world, 5), { response } = await hangUp(world, account, "/v1/messages", TURN, claudeStart + claudeThought(0));
+    response.write(named("content_block_delta", { index: 0, delta: { type: "signature_delta", signature: "A".repeat(3000) } }) +
+      named("content_block_stop", { index: 0 }) + claudeText(1));
+    await eventually(() => response.destroyed, "the provider's connection to close");
+    account.billUsd = CACHED_PROMPT_USD + usd(0, 1000);
+    assert.ok((await judge(world, account)).heldUsd < usd(0, TURN.max_tokens) / 2);
+  },
+
+  async "a signature that is too short to hold the thoughts bounds nothing"(world) {
+    const account = await openAccount(world, 5);
+    const { response } = await hangUp(world, account, "/v1/messages", TURN, claudeStart + claudeThought(36) + claudeText(1));
+    response.end(claudeEnd(1, 8000));
+    account.billUsd = CACHED_PROMPT_USD + usd(0, 8000);
+    assert.ok((await judge(world, account)).exact);
+  },
+};
+
+const reserved = {
+  async "streams without a limit to a model that the catalog lacks, or whose text comes in one event"(world) {
+    for (const model of ["new", "writer"]) {
+      const account = await openAccount(world, 1), open = [];
+      let ended = 0;
+      await world.answer((call, response) => (open.push({ ...call, response }), response));
+      const calls = Array.from({ length: 40 }, () => world.ask(CHAT, { model, messages, stream: true }, account.options).finally(() => ended++));
+      await eventually(() => open.length + ended === calls.length, "all calls to be decided");
+      for (const { body, response } of open) {
+        const usage = think(account, body, model === "new" ? 20000 : 16000);
+        if (model === "writer") usage.completion_tokens_details.reasoning_tokens = 0;
+        response.writeHead(200, EVENTS).end(chunk({ content: "a".repeat(model === "new" ? 1 : usage.completion_tokens) }) + chatEnd(usage));
+      }
+      await Promise.all(calls);
+      account.calls = open.length;
+      assert.ok((await judge(world, account)).exact);
+    }
+  },
+
+  async "calls at xAI, whose limit leaves reasoning out"(world) {
+    const account = await openAccount(world, 0.2), open = [];
+    let ended = 0;
+    await world.answer((_, response) => (open.push(response), response));
+    const calls = Array.from({ length: 60 }, () => world.ask(CHAT, { model: "grok", messages, max_tokens: 200 }, account.options).finally(() => ended++));
+    await eventually(() => open.length + ended === calls.length, "all calls to be decided");
+    for (const response of open) response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(chatAnswer(think(account, {}, 2000))));
+    await Promise.all(calls);
+    account.calls = open.length;
+    assert.ok((await judge(world, account)).exact);
+  },
+
+  async "a prompt or a file beyond the catalog's window"(world) {
+    const file = [{ type: "document", source: { type: "base64", media_type: "application/pdf", data: "JVBERi0=" } }];
+    for (const content of ["x".repeat(750000), file]) for (const [budgetUsd, status] of [[0.7, 402], [10, 200]]) {
+      const account = await openAccount(world, budgetUsd);
+      await world.answer();
+      const options = { ...account.options, headers: { "anthropic-beta": "context-1m-2025-08-07" } };
+      const answer = await world.ask("/v1/messages", { model: "claude", max_tokens: 100, messages: [{ role: "user", content }] }, options);
+      assert.equal(answer.status, status, `750,000 tokens cost at least 0.75 USD, and the budget is ${budgetUsd}`);
+    }
+  },
+};
+
+const open = (build) => openScripted(build, CONFIGURATION);
+
+export const suites = [
+  { name: "the provider's bill, for calls that are cut", open, tests: cut },
+  { name: "the provider's bill, against reservations", open, tests: reserved },
+];
