@@ -3,6 +3,8 @@
  * record of that. Each one's reason begins with the batch's id, its own id ends in the hash of its line's custom_id,
  * and the job's row says where in the store they begin. So a booking that was cut off reads back what it had done, in
  * whatever order the provider sends the lines next time.
+ *
+ * A batch that is given up gets one more receipt for each model, in the same way: for what is left of its reservation.
  */
 #include "route/serve/batches/job.h"
 
@@ -10,6 +12,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 enum {
 	GROUP_RECEIPTS = 128, /* are committed before more are appended, so that the journal keeps room for calls */
@@ -21,6 +24,8 @@ struct booking {
 	struct poll *poll;
 	uint64_t *booked; /* an open table of the lines' hashes */
 	size_t capacity, count;
+	int64_t earlier_nusd[JOB_MODELS_MAX]; /* what earlier bookings have booked */
+	char job_id[ULID_TEXT_BYTES];
 	struct store_query query;
 	uint64_t end_cursor;
 	unsigned next_file;
@@ -40,19 +45,38 @@ void booking_free(struct booking *booking)
 		free(booking->booked);
 }
 
-/* False: it was there. A provider that sends twice as many results as it got requests is not paid for more. */
-static bool mark_booked(struct booking *booking, uint64_t hash)
+/* Where the hash is, or would be. */
+static size_t place_of(const struct booking *booking, uint64_t hash)
 {
 	size_t at = hash % booking->capacity;
 
 	assert(booking->count < booking->capacity);
 	while (booking->booked[at] && booking->booked[at] != hash)
 		at = (at + 1) % booking->capacity;
+	return at;
+}
+
+/* False: it was there. A provider that sends twice as many results as it got requests is not paid for more. */
+static bool mark_booked(struct booking *booking, uint64_t hash)
+{
+	size_t at = place_of(booking, hash);
+
 	if (booking->booked[at] || booking->count + 1 == booking->capacity)
 		return false;
 	booking->booked[at] = hash;
 	booking->count++;
 	return true;
+}
+
+/* The batch's id, or the job's if the provider never named one. */
+static struct slice name_of(struct booking *booking)
+{
+	const struct job_record *record = &booking->poll->job->record;
+
+	if (record->batch_id.size)
+		return record->batch_id;
+	ulid_print(&record->id, booking->job_id);
+	return slice_of(booking->job_id, sizeof(booking->job_id));
 }
 
 /* ---- one line ---- */
@@ -62,7 +86,7 @@ static struct slice optional(struct slice text)
 	return text.size ? text : SLICE_NONE;
 }
 
-static void fill_receipt(struct poll *poll, const struct result *result, unsigned model, struct receipt *receipt)
+static void fill_receipt(struct poll *poll, uint64_t hash, unsigned model, struct receipt *receipt)
 {
 	const struct job_record *record = &poll->job->record;
 	const struct request *request = poll->call.request;
@@ -70,7 +94,7 @@ static void fill_receipt(struct poll *poll, const struct result *result, unsigne
 
 	memset(receipt, 0, offsetof(struct receipt, candidates));
 	receipt->request_id = request->id;
-	memcpy(receipt->request_id.bytes + ID_HASH_AT, &result->hash, sizeof(result->hash));
+	memcpy(receipt->request_id.bytes + ID_HASH_AT, &hash, sizeof(hash));
 	receipt->wall_ns = request->received_wall_ns;
 	receipt->node = request->worker->services->node;
 	receipt->region = optional(slice_of_string(request->settings->region));
@@ -82,8 +106,15 @@ static void fill_receipt(struct poll *poll, const struct result *result, unsigne
 	receipt->api = API_BATCH;
 	receipt->strategy = receipt->bucket = SLICE("direct");
 	receipt->requested_model = receipt->model = record->models[model].id;
-	receipt->provider = slice_of_string(option->provider->name);
-	receipt->credential = option->credential ? optional(slice_of_string(option->credential->name)) : SLICE_NONE;
+	if (option) {
+		receipt->provider = slice_of_string(option->provider->name);
+		receipt->credential =
+			option->credential ? optional(slice_of_string(option->credential->name)) : SLICE_NONE;
+	} else {
+		receipt->credential = record->credential;
+		receipt->provider = slice_cut(&receipt->credential, '/');
+		receipt->credential = optional(receipt->credential);
+	}
 }
 
 static void on_durable(struct store_ticket *ticket, int result)
@@ -149,7 +180,7 @@ static bool book_line(struct poll *poll, struct slice line)
 		text_add(&reason, record->batch_id);
 		text_string(&reason, result.unreadable ? ": a result that could not be read" : ": ");
 		text_add(&reason, result.custom_id);
-		fill_receipt(poll, &result, model, receipt);
+		fill_receipt(poll, result.hash, model, receipt);
 		receipt->reason = text_slice(&reason);
 		result_charge(poll, &result, model, &arena, receipt);
 		booked = append(poll, model);
@@ -248,16 +279,84 @@ static void read_next_file(struct poll *poll)
 	poll_ask(poll, ask, book_lines);
 }
 
+/* ---- a batch that is given up ---- */
+
+/* It stands in for a line's hash. A client cannot give a line the same one, since it does not know the seed. */
+static uint64_t rest_hash(const struct job_record *record, unsigned model)
+{
+	return (job_line_hash(record, slice_of(&record->id, sizeof(record->id))) | JOB_MODELS_MAX) ^ model;
+}
+
+/* False: the store takes no receipt. */
+static bool book_rest_of_model(struct poll *poll, unsigned model)
+{
+	const struct job_record *record = &poll->job->record;
+	struct booking *booking = poll->booking;
+	struct receipt *receipt = &booking->receipt;
+	char memory[REASON_BYTES];
+	struct text reason = text_over(memory, sizeof(memory));
+
+	if (!mark_booked(booking, rest_hash(record, model)))
+		return true;
+	text_add(&reason, name_of(booking));
+	text_literal(&reason, ": the batch was given up");
+	fill_receipt(poll, rest_hash(record, model), model, receipt);
+	receipt->reason = text_slice(&reason);
+	receipt->winner = receipt->model;
+	receipt->status = 502;
+	receipt->error = (struct receipt_error){.code = SLICE("upstream_error"),
+		.message = SLICE("The results of this batch could not be had. The cost is the rest of its reservation.")};
+	receipt->provider_cost_nusd = MAX(record->models[model].reserved_nusd - booking->earlier_nusd[model], 0);
+	receipt->cost_incomplete = true;
+	return append(poll, model);
+}
+
+/* The first model's receipt is written first, and tells a later booking that the results are paid for. */
+static bool was_given_up(const struct booking *booking)
+{
+	return booking->booked[place_of(booking, rest_hash(&booking->poll->job->record, 0))] != 0;
+}
+
+static void book_rest(struct poll *poll)
+{
+	const struct job_record *record = &poll->job->record;
+	bool lacks_lines = poll->booking->count < record->line_count || was_given_up(poll->booking);
+
+	for (unsigned model = 0; lacks_lines && model < record->model_count; model++) {
+		if (!book_rest_of_model(poll, model)) {
+			poll_end(poll);
+			return;
+		}
+	}
+	poll_store(poll, do_nothing, poll_drop_job);
+}
+
+void booking_give_up(struct poll *poll)
+{
+	poll->given_up = true;
+	poll_store(poll, do_nothing, booking_start);
+}
+
 /* ---- what was booked before ---- */
 
-/* Prints "BATCH_ID:" and the bytes of the line's hash. */
+static void book_missing(struct poll *poll)
+{
+	if (poll->given_up || was_given_up(poll->booking))
+		book_rest(poll);
+	else
+		read_next_file(poll);
+}
+
+/* Prints "BATCH_ID:", and the bytes of the line's hash and of its cost. */
 static void print_line(const struct receipt *receipt, struct text *text)
 {
 	struct slice reason = receipt->reason;
+	int64_t nusd = receipt_total_nusd(receipt);
 
 	text_add(text, slice_cut(&reason, ':'));
 	text_char(text, ':');
 	text_add(text, slice_of(receipt->request_id.bytes + ID_HASH_AT, sizeof(uint64_t)));
+	text_add(text, slice_of(&nusd, sizeof(nusd)));
 }
 
 static void on_followed(struct store_query *query)
@@ -269,11 +368,13 @@ static void on_followed(struct store_query *query)
 	while (rest.size) {
 		struct slice batch_id = slice_cut(&rest, ':');
 		uint64_t hash;
+		int64_t nusd;
 
 		memcpy(&hash, rest.data, sizeof(hash));
-		rest = slice_after(rest, sizeof(hash) + strlen("\n"));
-		if (slice_equal(batch_id, poll->job->record.batch_id))
-			mark_booked(booking, hash);
+		memcpy(&nusd, rest.data + sizeof(hash), sizeof(nusd));
+		rest = slice_after(rest, sizeof(hash) + sizeof(nusd) + strlen("\n"));
+		if (slice_equal(batch_id, name_of(booking)) && mark_booked(booking, hash))
+			booking->earlier_nusd[job_model_of_line(&poll->job->record, hash)] += nusd;
 	}
 	poll->stopped |= query->result < 0;
 	store_query_fini(query);
@@ -307,7 +408,7 @@ static void read_back(struct poll *poll)
 	if (cursor < poll->booking->end_cursor)
 		follow(poll, cursor, read_back);
 	else
-		read_next_file(poll);
+		book_missing(poll);
 }
 
 static int save_row(struct records_work *work)
@@ -328,7 +429,7 @@ static void take_present(struct poll *poll)
 		return;
 	}
 	record.cursor = poll->booking->end_cursor;
-	poll_store_record(poll, &record, save_row, read_next_file);
+	poll_store_record(poll, &record, save_row, book_missing);
 }
 
 /* It follows a work, so the present lies behind every receipt of an earlier booking. */
@@ -337,6 +438,7 @@ void booking_start(struct poll *poll)
 	struct booking *booking = arena_zalloc(&poll->call.request->arena, sizeof(*booking));
 
 	job_count_lines(&poll->job->record, poll->line_counts);
+	booking_free(poll->booking);
 	poll->booking = booking;
 	if (booking) {
 		booking->poll = poll;

@@ -61,6 +61,11 @@ static inline enum call_step object_refuse(
 	return call_fail(&call->base, api_error_of(400, code, message, param));
 }
 
+static inline enum call_step object_refuse_file(struct object_call *call, struct slice message)
+{
+	return object_refuse(call, SLICE("invalid_input_file"), message, SLICE("input_file_id"));
+}
+
 static inline enum call_step object_fail_memory(struct object_call *call)
 {
 	return call_fail(&call->base, api_error_no_memory());
@@ -101,6 +106,11 @@ object_step list_begin, list_finish;
 /* Appends a padded object, with the gateway's own results_url. It grows by less than `origin` and this. */
 enum { OBJECT_SLACK_BYTES = 64 + OBJECT_ID_BYTES_MAX };
 void add_object(const struct object_call *call, struct slice id, struct slice object, struct text *json);
+
+/* ---- file_price.c ---- */
+
+/* Gives call->record, which is a file's draft, the present price of its model. CALL_NEXT or CALL_FAIL. */
+enum call_step file_price(struct object_call *call, const struct model_settings *model, bool has_budget);
 
 /* ---- create.c ---- */
 

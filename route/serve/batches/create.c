@@ -40,11 +40,6 @@ static const struct limit_subject *subject_of_model(struct object_call *call, un
 
 /* ---- OpenAI's request, which names a file that was checked when it was uploaded ---- */
 
-static enum call_step refuse_file(struct object_call *call, struct slice message)
-{
-	return object_refuse(call, SLICE("invalid_input_file"), message, SLICE("input_file_id"));
-}
-
 /* Another key of the workspace may have uploaded the file, or this one under other rules. */
 static enum call_step check_key(struct object_call *call)
 {
@@ -62,12 +57,14 @@ static enum call_step check_key(struct object_call *call)
 			api_error_of(403, SLICE("model_not_allowed"),
 				SLICE("This API key may not use the model of this file."), SLICE("input_file_id")));
 	if (request->key->guardrails.active && !slice_equal(draft->key_id, slice_of_string(request->key->id)))
-		return refuse_file(
+		return object_refuse_file(
 			call, SLICE("This API key has guardrails of its own, so it has to upload the file itself."));
 	if (subject->has_budget && draft->dearest_nusd < 0)
-		return refuse_file(
+		return object_refuse_file(
 			call, SLICE("This API key has a budget, and the file was uploaded without one. Upload "
 				    "it again with this key."));
+	if (file_price(call, model, subject->has_budget) != CALL_NEXT)
+		return CALL_FAIL;
 	if (subject->per_request_nusd >= 0 && draft->dearest_nusd > subject->per_request_nusd)
 		return limit_refuse_per_request(&call->base, draft->dearest_nusd);
 	return CALL_NEXT;
@@ -80,7 +77,7 @@ static enum call_step take_file(struct object_call *call)
 	if (object_take_found(call, OBJECT_OPENAI_FILE) != CALL_NEXT)
 		return CALL_FAIL;
 	if (!job_record_decode(call->found.lines, &call->record))
-		return refuse_file(call, SLICE("This file was not uploaded with the purpose 'batch'."));
+		return object_refuse_file(call, SLICE("This file was not uploaded with the purpose 'batch'."));
 	if (call->record.api != api)
 		return object_refuse(call, SLICE("invalid_value"),
 			SLICE("'endpoint' has to be the 'url' of the file's lines."), SLICE("endpoint"));
@@ -105,7 +102,7 @@ enum call_step create_read(struct object_call *call)
 			SLICE("'endpoint' has to be the 'url' of the file's lines."), SLICE("endpoint"));
 	call->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("input_file_id")));
 	if (!call->id.size)
-		return refuse_file(call, SLICE("'input_file_id' has to be the id of a file."));
+		return object_refuse_file(call, SLICE("'input_file_id' has to be the id of a file."));
 	return object_look_up(call, take_file);
 }
 

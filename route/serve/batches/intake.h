@@ -32,6 +32,8 @@ struct intake {
 	struct text written; /* the current line, for the provider */
 	struct text entries; /* job_mixed_entry() of each line */
 	uint64_t hash;       /* of the current line */
+	struct text advisor; /* the model that the current line asks for advice; empty: none */
+	struct text advisors;
 };
 
 /* ---- intake.c ---- */

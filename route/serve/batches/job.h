@@ -50,6 +50,7 @@ struct poll {
 	void (*then)(struct poll *poll);
 	unsigned pending; /* messages that are under way */
 	bool stopped;
+	bool given_up; /* its booking takes the reservation for the results */
 	struct timer timer;
 	struct records_work work;
 	struct limit_extension extension;
@@ -100,13 +101,15 @@ static inline struct poll *poll_of_work(struct records_work *work)
 	return container_of(work, struct poll, work);
 }
 
-void poll_drop_job(struct poll *poll);                                          /* removes the row, and ends both */
-void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause); /* likewise, and logs an error */
+void poll_drop_job(struct poll *poll); /* removes the row, and ends both */
+/* Likewise, but first it logs an error and books what is left of the reservation. */
+void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause);
 
 /* ---- search.c, booking.c: each ends the poll ---- */
 
 void search_start(struct poll *poll);
 void booking_start(struct poll *poll);
+void booking_give_up(struct poll *poll);
 void booking_free(struct booking *booking); /* accepts NULL */
 
 /* ---- result.c ---- */

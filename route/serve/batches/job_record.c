@@ -2,12 +2,13 @@
 #include "route/serve/batches/job_record.h"
 
 #include "core/pack.h"
+#include "route/metering/money/price.h"
 
 #include <assert.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-enum { ROW_VERSION = 1, FRAME_BYTES = 256 + JOB_MODELS_MAX * 2 * PACK_VARINT_BYTES_MAX };
+enum { ROW_VERSION = 1, FRAME_BYTES = 384 + JOB_MODELS_MAX * 3 * PACK_VARINT_BYTES_MAX };
 
 #define AT(member) offsetof(struct job_record, member)
 
@@ -23,13 +24,48 @@ static struct slice text_at(const struct job_record *record, unsigned index)
 
 size_t job_record_bytes(const struct job_record *record)
 {
-	size_t bytes = FRAME_BYTES;
+	size_t bytes = FRAME_BYTES + record->advisors.size + record->upstream_model.size;
 
 	for (unsigned i = 0; i < TEXT_COUNT; i++)
 		bytes += text_at(record, i).size;
 	for (unsigned i = 0; i < record->model_count; i++)
-		bytes += record->models[i].id.size;
+		bytes += record->models[i].id.size + record->models[i].price.size;
 	return bytes;
+}
+
+/* This part ends the row. Earlier releases neither write it nor read that far. */
+static void pack_prices(struct packer *p, const struct job_record *record)
+{
+	const struct job_tokens *tokens = &record->tokens;
+
+	for (unsigned i = 0; i < record->model_count; i++)
+		pack_string(p, record->models[i].price);
+	pack_string(p, record->advisors);
+	pack_u32(p, record->fee_ppm);
+	pack_string(p, record->upstream_model);
+	pack_varint(p, tokens->prompt);
+	pack_varint(p, tokens->output);
+	pack_varint(p, tokens->longest_prompt);
+	pack_varint(p, tokens->longest_output);
+	pack_u32(p, tokens->extras);
+	pack_u8(p, tokens->has_side_calls);
+}
+
+static void unpack_prices(struct unpacker *u, struct job_record *record)
+{
+	struct job_tokens *tokens = &record->tokens;
+
+	for (unsigned i = 0; i < record->model_count; i++)
+		record->models[i].price = unpack_string(u);
+	record->advisors = unpack_string(u);
+	record->fee_ppm = unpack_u32(u);
+	record->upstream_model = unpack_string(u);
+	tokens->prompt = unpack_varint(u);
+	tokens->output = unpack_varint(u);
+	tokens->longest_prompt = unpack_varint(u);
+	tokens->longest_output = unpack_varint(u);
+	tokens->extras = unpack_u32(u);
+	tokens->has_side_calls = unpack_u8(u);
 }
 
 struct slice job_record_encode(const struct job_record *record, char *memory)
@@ -53,6 +89,7 @@ struct slice job_record_encode(const struct job_record *record, char *memory)
 		pack_string(&p, record->models[i].id);
 		pack_varint(&p, (uint64_t)record->models[i].reserved_nusd);
 	}
+	pack_prices(&p, record);
 	assert(!p.full);
 	return packed(&p);
 }
@@ -65,6 +102,7 @@ bool job_record_decode(struct slice row, struct job_record *record)
 
 	if (!names || version != ROW_VERSION)
 		return false;
+	*record = (struct job_record){0};
 	memcpy(&record->id, names, sizeof(record->id));
 	memcpy(&record->owner, names + sizeof(record->id), sizeof(record->owner));
 	record->kind = unpack_u8(&u);
@@ -83,8 +121,90 @@ bool job_record_decode(struct slice row, struct job_record *record)
 		record->models[i].id = unpack_string(&u);
 		record->models[i].reserved_nusd = (int64_t)(unpack_varint(&u) & INT64_MAX);
 	}
+	if (unpack_has_more(&u))
+		unpack_prices(&u, record);
 	return !u.bad && record->model_count && record->line_count && record->line_count <= UINT32_MAX;
 }
+
+/* ---- prices ---- */
+
+#define PART(member) {offsetof(struct price_settings, member), sizeof(((struct price_settings *)0)->member)}
+
+/* In the order in which they are stored, so a new one goes to the end. */
+static const struct {
+	size_t at, bytes;
+} price_parts[] = {PART(known), PART(input_pusd), PART(cached_input_pusd), PART(output_pusd), PART(cache_write_pusd),
+	PART(reasoning_pusd), PART(has_cached_input), PART(has_cache_write), PART(has_reasoning), PART(has_above),
+	PART(image_nusd), PART(per_minute_nusd), PART(per_million_chars_nusd), PART(per_search_nusd), PART(min_audio_s),
+	PART(above_tokens), PART(above_input_pusd), PART(above_cached_input_pusd), PART(above_output_pusd),
+	PART(above_cache_write_pusd), PART(cache_write_1h_pusd), PART(above_cache_write_1h_pusd),
+	PART(audio.input_pusd), PART(audio.cached_input_pusd), PART(audio.output_pusd), PART(image.input_pusd),
+	PART(image.cached_input_pusd), PART(image.output_pusd), PART(web_search_nusd), PART(has_web_search),
+	PART(incomplete), PART(from_catalog)};
+
+enum { PRICE_PARTS = sizeof(price_parts) / sizeof(price_parts[0]), PRICE_BYTES = PRICE_PARTS * PACK_VARINT_BYTES_MAX };
+
+static_assert(sizeof(struct price_settings) == 224, "a new rate needs a place in price_parts");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "a short part is the low end of a number");
+
+struct slice job_price_encode(const struct price_settings *price, uint64_t wall_ns, struct arena *arena)
+{
+	const struct price_settings rates = price_of_batch(price, wall_ns);
+	char memory[PRICE_BYTES];
+	struct packer p = PACKER(memory);
+
+	for (unsigned i = 0; i < PRICE_PARTS; i++) {
+		uint64_t value = 0;
+
+		memcpy(&value, (const char *)&rates + price_parts[i].at, price_parts[i].bytes);
+		pack_varint(&p, value);
+	}
+	return arena_copy(arena, packed(&p));
+}
+
+bool job_price_decode(struct slice bytes, struct price_settings *rates)
+{
+	struct unpacker u = unpacker_over(bytes);
+
+	*rates = (struct price_settings){0};
+	for (unsigned i = 0; i < PRICE_PARTS && unpack_has_more(&u); i++) {
+		uint64_t value = unpack_varint(&u);
+
+		if (price_parts[i].bytes == sizeof(bool))
+			value = value != 0;
+		memcpy((char *)rates + price_parts[i].at, &value, price_parts[i].bytes);
+	}
+	return bytes.size && !u.bad;
+}
+
+bool job_add_advisor(struct text *advisors, struct slice name, struct slice price, struct arena *arena)
+{
+	size_t bytes = name.size + price.size + 2 * PACK_VARINT_BYTES_MAX;
+	struct packer p;
+
+	if (!arena_text_reserve(arena, advisors, bytes))
+		return false;
+	p = packer_over(advisors->data + advisors->size, bytes);
+	pack_string(&p, name);
+	pack_string(&p, price);
+	advisors->size += packed_bytes(&p);
+	return true;
+}
+
+struct slice job_advisor_price(struct slice advisors, struct slice name)
+{
+	struct unpacker u = unpacker_over(advisors);
+
+	while (!u.bad && unpack_has_more(&u)) {
+		struct slice listed = unpack_string(&u), price = unpack_string(&u);
+
+		if (slice_equal(listed, name))
+			return price;
+	}
+	return SLICE_NONE;
+}
+
+/* ---- lines ---- */
 
 uint64_t job_line_hash(const struct job_record *record, struct slice custom_id)
 {

@@ -1,13 +1,24 @@
 /*
- * What is stored of a batch until its results are booked: who pays, what is reserved, and how far it has come. The row
- * is in RECORDS_JOBS under the job's id. A checked input file keeps such a record too, as the draft of its batches'.
+ * What is stored of a batch until its results are booked: who pays, at what prices, what is reserved, and how far it
+ * has come. The row is in RECORDS_JOBS under the job's id. A checked input file keeps such a record too, as the draft
+ * of its batches'.
  */
 #ifndef ROUTE_SERVE_BATCHES_JOB_RECORD_H
 #define ROUTE_SERVE_BATCHES_JOB_RECORD_H
 
+#include "core/arena_text.h"
 #include "route/content/provider_objects/provider_object.h"
+#include "route/types/model.h"
 
 enum { JOB_MODELS_MAX = 16 };
+
+/* The most that the lines can use. Zeroed: they were checked without a budget. */
+struct job_tokens {
+	uint64_t prompt, output;                 /* of all lines */
+	uint64_t longest_prompt, longest_output; /* of one */
+	uint32_t extras;                         /* enum price_extra */
+	bool has_side_calls;                     /* which these counts leave out */
+};
 
 struct job_record {
 	struct ulid id;
@@ -28,12 +39,25 @@ struct job_record {
 	struct job_model {
 		struct slice id;
 		int64_t reserved_nusd;
+		struct slice price; /* job_price_encode(); empty in a row of an earlier release, as all that follows */
 	} models[JOB_MODELS_MAX];
+	struct slice advisors; /* job_add_advisor() */
+	uint32_t fee_ppm;
+	struct slice upstream_model; /* that a file's lines name */
+	struct job_tokens tokens;
 };
 
 size_t job_record_bytes(const struct job_record *record); /* at most */
 struct slice job_record_encode(const struct job_record *record, char *memory);
 bool job_record_decode(struct slice row, struct job_record *record); /* it points into `row` */
+
+/* A price is stored as the rates of a batch at `wall_ns`. Equal rates have equal bytes. NULL data: out of memory. */
+struct slice job_price_encode(const struct price_settings *price, uint64_t wall_ns, struct arena *arena);
+bool job_price_decode(struct slice bytes, struct price_settings *rates); /* false: there is none */
+
+/* Appends the price of an advisor's model to a list. False: out of memory. */
+bool job_add_advisor(struct text *advisors, struct slice name, struct slice price, struct arena *arena);
+struct slice job_advisor_price(struct slice advisors, struct slice name); /* empty: it is not listed */
 
 static inline struct record job_row(const struct ulid *id, struct slice value)
 {

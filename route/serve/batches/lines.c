@@ -6,11 +6,14 @@
 
 #include "core/array.h"
 #include "core/pack.h"
+#include "proto/llm/known/tools.h"
+#include "route/metering/money/price_names.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
 enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, CUSTOM_ID_BYTES_MAX = 4096, FRAME_BYTES = 128 };
+enum { ADVISORS_BYTES_MAX = 4096 }; /* several dozen models; any further one is priced when it is booked */
 
 static bool is_file(const struct intake *intake)
 {
@@ -112,6 +115,24 @@ static bool open_envelope(struct intake *intake, const struct json_parser *json,
 	return true;
 }
 
+/* A request has at most one. False: out of memory. */
+static bool note_advisor(struct intake *intake, const struct json_parser *json, json_ref body)
+{
+	struct slice name = SLICE("");
+
+	for (json_ref tool = chat_first(json, json_member(json, body, SLICE("tools"))); tool != JSON_NONE;
+		tool = json_next(json, tool))
+		if (tool_runner_of(json, tool) == TOOL_ADVISOR)
+			name = chat_member_text(json, tool, SLICE("model"));
+	intake->advisor.size = 0;
+	if (!name.size)
+		return true;
+	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->advisor, name.size))
+		return false;
+	text_add(&intake->advisor, name);
+	return true;
+}
+
 enum call_step lines_begin_one(struct intake *intake, struct slice line)
 {
 	struct object_call *call = intake->call;
@@ -139,7 +160,7 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 	if (is_file(intake) && read_url(intake, json) != CALL_NEXT)
 		return CALL_FAIL;
 	intake->hash = job_line_hash(&call->record, json_string(json, custom_id));
-	if (!open_envelope(intake, json, json_raw(json, custom_id)) ||
+	if (!open_envelope(intake, json, json_raw(json, custom_id)) || !note_advisor(intake, json, body) ||
 		!line_start(&intake->line, &call->base, json_raw(json, body)))
 		return object_fail_memory(call);
 	if (!intake->line.busy)
@@ -147,6 +168,44 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 	call->pending++;
 	request_hold(call->base.request);
 	return CALL_WAIT;
+}
+
+/* False: out of memory. */
+static bool keep_advisor_price(struct intake *intake)
+{
+	struct request *request = intake->call->base.request;
+	struct slice name = text_slice(&intake->advisor), bytes;
+	const struct price_settings *price;
+
+	if (!name.size || intake->advisors.size > ADVISORS_BYTES_MAX ||
+		job_advisor_price(text_slice(&intake->advisors), name).size)
+		return true;
+	price = price_of_name(request->settings, intake->line.option->deployment, name);
+	if (!price)
+		return true;
+	bytes = job_price_encode(price, request->received_wall_ns, &request->arena);
+	return bytes.data && job_add_advisor(&intake->advisors, name, bytes, &request->arena);
+}
+
+/* False: out of memory. */
+static bool keep_prices(struct intake *intake, struct job_model *model)
+{
+	struct request *request = intake->call->base.request;
+	const struct deployment_option *option = intake->line.option;
+
+	if (!model->price.data)
+		model->price = job_price_encode(&option->model->price, request->received_wall_ns, &request->arena);
+	return model->price.data && keep_advisor_price(intake);
+}
+
+static void count_tokens(struct job_tokens *tokens, const struct line *line)
+{
+	tokens->prompt += line->most.prompt_tokens;
+	tokens->output += line->most.completion_tokens;
+	tokens->longest_prompt = MAX(tokens->longest_prompt, line->most.prompt_tokens);
+	tokens->longest_output = MAX(tokens->longest_output, line->most.completion_tokens);
+	tokens->extras |= line->most.extras;
+	tokens->has_side_calls |= line->has_side_calls;
 }
 
 static enum call_step count_line(struct intake *intake)
@@ -161,7 +220,8 @@ static enum call_step count_line(struct intake *intake)
 	if (model == (is_file(intake) ? 1 : JOB_MODELS_MAX))
 		return refuse_line(intake, SLICE("A batch of OpenAI has one model, and one of Anthropic at most 16."),
 			SLICE("model"));
-	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->entries, sizeof(entry)))
+	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->entries, sizeof(entry)) ||
+		!keep_prices(intake, &record->models[model]))
 		return object_fail_memory(intake->call);
 	entry = job_mixed_entry(intake->hash, model);
 	text_add(&intake->entries, slice_of(&entry, sizeof(entry)));
@@ -169,6 +229,8 @@ static enum call_step count_line(struct intake *intake)
 	record->model_count = MAX(record->model_count, model + 1);
 	record->models[model].id = id;
 	record->models[model].reserved_nusd += MAX(intake->line.most_nusd, 0);
+	if (intake->line.most_nusd >= 0)
+		count_tokens(&record->tokens, &intake->line);
 	record->dearest_nusd =
 		record->line_count++ ? MAX(record->dearest_nusd, intake->line.most_nusd) : intake->line.most_nusd;
 	return CALL_NEXT;
@@ -224,6 +286,9 @@ enum call_step lines_close(struct intake *intake)
 		if (entries[i] % JOB_MODELS_MAX)
 			pack_u64(&mixed, entries[i]);
 	record->mixed = packed(&mixed);
+	record->advisors = text_slice(&intake->advisors);
+	record->fee_ppm = call_fee_ppm(&call->base);
+	record->upstream_model = slice_of_string(intake->line.option->deployment->upstream_model);
 	record->api = intake->line.api;
 	record->key_id = slice_of_string(call->base.request->key->id);
 	return CALL_NEXT;

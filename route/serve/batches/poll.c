@@ -62,8 +62,8 @@ static void say(
 
 void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause)
 {
-	say(poll, LOG_ERROR, "a batch is given up, and the rest of its results are not booked", batch_id, cause);
-	poll_drop_job(poll);
+	say(poll, LOG_ERROR, "a batch is given up, and the rest of its reservation is booked", batch_id, cause);
+	booking_give_up(poll);
 }
 
 void poll_fail(struct poll *poll, const char *cause)

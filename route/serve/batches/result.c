@@ -2,6 +2,7 @@
 #include "route/serve/batches/job.h"
 
 #include "route/metering/money/price_names.h"
+#include "route/providers/catalog/model_names.h"
 
 #include <sys/param.h>
 
@@ -84,11 +85,31 @@ struct result result_read(const struct poll *poll, struct slice line, struct are
 
 /* ---- the cost ---- */
 
-static struct cost cost_at(const struct poll *poll, const struct price_settings *price, const struct usage *usage)
+/* Where the job has stored no price, as one of an earlier release, the configuration's stands in. False: nor that. */
+static bool find_rates(const struct poll *poll, struct slice stored, const struct price_settings *configured,
+	struct price_settings *rates)
 {
-	const struct price_settings batch = price_of_batch(price, ulid_wall_ns(&poll->job->record.id));
+	if (job_price_decode(stored, rates) && rates->known)
+		return true;
+	if (configured)
+		*rates = price_of_batch(configured, ulid_wall_ns(&poll->job->record.id));
+	return configured != NULL;
+}
 
-	return price_cost(&batch, usage, call_fee_ppm(&poll->call));
+/* A result may add a date to the name that its request gave. */
+static bool find_advisor_rates(const struct poll *poll, struct slice name, struct price_settings *rates)
+{
+	struct slice advisors = poll->job->record.advisors, stored = job_advisor_price(advisors, name);
+
+	return find_rates(poll, stored.size ? stored : job_advisor_price(advisors, model_name_without_date(name)),
+		price_of_name(poll->call.request->settings, poll->transfer.option->deployment, name), rates);
+}
+
+static struct cost cost_at(const struct poll *poll, const struct price_settings *rates, const struct usage *usage)
+{
+	const struct job_record *record = &poll->job->record;
+
+	return price_cost(rates, usage, record->models[0].price.size ? record->fee_ppm : call_fee_ppm(&poll->call));
 }
 
 /* Compactions and advisors are billed beside the usage. The view holds the response. */
@@ -102,26 +123,27 @@ static void add_items(const struct poll *poll, const struct price_settings *own,
 			    items.incomplete;
 	for (unsigned i = 0; i < items.count; i++) {
 		const struct usage_item *item = &items.list[i];
-		const struct price_settings *price = own;
+		struct price_settings advisor;
+		bool is_advice = item->kind == USAGE_ITEM_ADVICE, is_priced;
 
 		if (item->kind == USAGE_ITEM_ANSWER || item->waived)
 			continue;
-		if (item->kind == USAGE_ITEM_ADVICE)
-			price = price_of_name(request->settings, poll->transfer.option->deployment, item->model);
-		cost_add(cost, cost_at(poll, price ? price : own, &item->usage));
-		cost->incomplete |= !price;
+		is_priced = is_advice && find_advisor_rates(poll, item->model, &advisor);
+		cost_add(cost, cost_at(poll, is_priced ? &advisor : own, &item->usage));
+		cost->incomplete |= is_advice && !is_priced;
 	}
 }
 
-/* False: the response does not say what it used, or the model has left the configuration. */
-static bool read_cost(const struct poll *poll, const struct result *result, const struct model_settings *model,
+/* False: the response does not say what it used, or no price is left for it. */
+static bool read_cost(const struct poll *poll, const struct result *result, unsigned model,
 	struct arena *arena, struct receipt *receipt, struct cost *cost)
 {
 	enum api api = poll->job->record.api;
 	struct json_parser *json = poll->call.request->worker->json;
 	struct json_error error;
 	struct api_answer answer;
-	const struct price_settings *price;
+	const struct model_settings *settings = poll->models[model].settings;
+	struct price_settings rates;
 
 	if (!result->response.data || json_parse(json, result->response, &error) < 0 ||
 		dialect_of_api(api)->read_answer(json, &answer) < 0)
@@ -131,12 +153,13 @@ static bool read_cost(const struct poll *poll, const struct result *result, cons
 	receipt->completion_tokens = answer.usage.completion_tokens;
 	receipt->cached_tokens = answer.usage.cached_tokens;
 	receipt->reasoning_tokens = answer.usage.reasoning_tokens;
-	if (!model || !(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
+	if (!find_rates(poll, poll->job->record.models[model].price,
+		    settings ? provider_price(settings, poll->transfer.option->provider->name) : NULL, &rates) ||
+		!(answer.usage.present || answer.usage.itemized || api == API_MODERATIONS))
 		return false;
-	price = provider_price(model, poll->transfer.option->provider->name);
-	*cost = cost_at(poll, price, &answer.usage);
+	*cost = cost_at(poll, &rates, &answer.usage);
 	if (answer.usage.itemized)
-		add_items(poll, price, arena, cost);
+		add_items(poll, &rates, arena, cost);
 	return true;
 }
 
@@ -154,7 +177,7 @@ void result_charge(const struct poll *poll, const struct result *result, unsigne
 		return;
 	}
 	receipt->winner = receipt->model;
-	if (!read_cost(poll, result, poll->models[model].settings, arena, receipt, &cost))
+	if (!read_cost(poll, result, model, arena, receipt, &cost))
 		cost = (struct cost){
 			.provider_nusd = record->models[model].reserved_nusd / MAX(poll->line_counts[model], 1),
 			.incomplete = true};

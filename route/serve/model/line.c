@@ -12,6 +12,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 static enum call_step refuse(struct call *base, struct slice message, struct slice param)
 {
@@ -102,6 +103,20 @@ static int64_t bound_nusd(struct model_call *call, const struct candidate *candi
 	return price_most_nusd(call, &model, call->budget.prompt_tokens, call->budget.output_tokens);
 }
 
+/* A file outlives the prices of its upload. It needs bound_nusd() first, which settles the output's limit. */
+static void count_tokens(const struct model_call *call, const struct model_settings *model, struct line *line)
+{
+	const struct call_budget *budget = &call->budget;
+	uint64_t output_tokens = budget->output_tokens;
+
+	if (model->max_output_tokens)
+		output_tokens = MIN(output_tokens, (uint64_t)model->max_output_tokens * budget->answer_count);
+	line->most = (struct price_bound){.prompt_tokens = budget->prompt_tokens,
+		.completion_tokens = output_tokens + budget->predicted_tokens * budget->answer_count,
+		.extras = budget->price_extras};
+	line->has_side_calls = call->body.side.nusd > 0;
+}
+
 static enum call_step write_body(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -127,6 +142,8 @@ static enum call_step write_line(struct call *base)
 
 	line->option = candidate->option;
 	line->most_nusd = base->limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
+	if (line->most_nusd >= 0)
+		count_tokens(call, candidate->model, line);
 	attempt_init(&call->first_attempt, &call->shard->attempts, &call->payload, candidate,
 		&(struct attempt_options){.output_cap_tokens = call->budget.output_cap_tokens});
 	return call_offload(base, call->payload.body.size, write_body, NULL);

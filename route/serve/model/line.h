@@ -5,6 +5,7 @@
 #ifndef ROUTE_SERVE_MODEL_LINE_H
 #define ROUTE_SERVE_MODEL_LINE_H
 
+#include "route/metering/money/price.h"
 #include "route/routing/deployments/deployments.h"
 #include "route/serve/call/call.h"
 
@@ -19,6 +20,8 @@ struct line {
 	const struct iovec *body;
 	unsigned body_count;
 	int64_t most_nusd; /* at the batch price; -1 without a budget */
+	struct price_bound most; /* the tokens that most_nusd pays for, beside any side calls */
+	bool has_side_calls;
 	/* Its own. */
 	struct model_call *call;
 	bool busy, started;
