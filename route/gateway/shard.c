@@ -8,6 +8,7 @@
 #include "route/control/snapshot/tls.h"
 #include "route/gateway/service.h"
 #include "route/metering/cluster_limits/quota.h"
+#include "route/metering/limits/hold.h"
 #include "route/serve/batches/batches.h"
 #include "route/serve/request/token.h"
 #include "route/serve/mcp/shard.h"
@@ -211,6 +212,7 @@ static void second_expired(struct timer *timer)
 	struct gateway_shard *gs = container_of(timer, struct gateway_shard, second);
 
 	copy_counts(gs);
+	limit_holds_move(&gs->limits, 0); /* so that budgets show them also while no request comes */
 	if (CONFIG(MCP_GATEWAY) && gs->calls.mcp_servers)
 		mcp_servers_sweep(gs->calls.mcp_servers);
 	if (gs->draining)

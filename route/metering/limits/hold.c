@@ -16,27 +16,66 @@ static void add_stored(const struct limit_hold *hold, int64_t nusd)
 		hold->budgets[i].meter->stored_nusd[hold->slots[i]] += nusd;
 }
 
-void limit_hold_release(struct limit_hold *hold)
+static void give_back(const struct limit_hold *hold)
 {
 	add_stored(hold, -hold->nusd);
 	budget_settle(hold->budgets, hold->count, hold->moment, hold->nusd, 0);
-	hold->nusd = 0;
-	hold->count = 0;
+}
+
+void limit_hold_release(struct limit_hold *hold)
+{
+	give_back(hold);
+	if (hold->moment)
+		list_remove(&hold->link);
+	*hold = (struct limit_hold){0};
 }
 
 /* The new amount comes first, so that another process never finds the money free. */
-void limit_hold_set(struct limit_hold *hold, const struct limit_subject *subject, uint64_t wall_ns, int64_t nusd)
+static void replace(
+	struct limit_hold *hold, const struct budget_scope *budgets, unsigned count, uint32_t moment, int64_t nusd)
 {
-	struct limit_hold next = {.nusd = nusd, .moment = budget_moment(wall_ns), .count = subject->budget_count};
+	struct limit_hold next = {.link = hold->link, .nusd = nusd, .moment = moment, .count = count};
 
-	for (unsigned i = 0; i < next.count; i++) {
-		next.budgets[i] = subject->budgets[i];
-		next.slots[i] = budget_day(next.budgets[i].meter, BUDGET_DAILY, next.moment) & 1;
+	for (unsigned i = 0; i < count; i++) {
+		next.budgets[i] = budgets[i];
+		next.slots[i] = budget_day(budgets[i].meter, BUDGET_DAILY, moment) & 1;
 	}
 	add_stored(&next, nusd);
-	budget_reserve(next.budgets, next.count, next.moment, nusd);
-	limit_hold_release(hold);
+	budget_reserve(next.budgets, count, moment, nusd);
+	give_back(hold);
 	*hold = next;
+}
+
+void limit_holds_move(struct limit_shard *owner, uint32_t moment)
+{
+	uint32_t present = budget_moment(shard_wall_ns(owner->shard));
+
+	if (budget_quarter(moment) < budget_quarter(present))
+		moment = present;
+	if (moment == owner->holds_moment)
+		return;
+	owner->holds_moment = moment;
+	list_for_each (hold, &owner->holds, struct limit_hold, link)
+		replace(hold, hold->budgets, hold->count, moment, hold->nusd);
+}
+
+void limit_hold_set(
+	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd)
+{
+	limit_holds_move(owner, 0);
+	if (!hold->moment)
+		list_append(&owner->holds, &hold->link);
+	replace(hold, subject->budgets, subject->budget_count, owner->holds_moment, nusd);
+}
+
+bool limit_hold_is_at(const struct limit_hold *hold, uint32_t moment)
+{
+	for (unsigned i = 0; moment != hold->moment && i < hold->count; i++)
+		for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+			if (budget_period(window, budget_day(hold->budgets[i].meter, window, moment)) !=
+				budget_period(window, budget_day(hold->budgets[i].meter, window, hold->moment)))
+				return false;
+	return true;
 }
 
 void limit_hold_keep_key(const struct limit_hold *hold, struct limit_subject *subject)

@@ -2,6 +2,8 @@
  * Money that stays reserved for longer than a process may live. Its owner has stored the amount and holds it again
  * after a start, so a death does not count it as lost (store/reservations.h). A hold is never refused: what it stands
  * for was admitted before. Only the workspace's owner shard may call these.
+ *
+ * Holds move into a new window before the first request of that window is decided, so it never begins without them.
  */
 #ifndef ROUTE_METERING_LIMITS_HOLD_H
 #define ROUTE_METERING_LIMITS_HOLD_H
@@ -9,6 +11,7 @@
 #include "route/metering/limits/limits.h"
 
 struct limit_hold { /* zeroed: nothing is held */
+	struct list link; /* in its shard's holds */
 	int64_t nusd;
 	uint32_t moment;
 	unsigned count;
@@ -18,8 +21,21 @@ struct limit_hold { /* zeroed: nothing is held */
 
 unsigned limit_hold_owner(const struct limit_shard *any, const char *workspace); /* the shard's index; any thread */
 
-/* Replaces what is held by this amount, in the subject's budgets and in the windows of `wall_ns`. */
-void limit_hold_set(struct limit_hold *hold, const struct limit_subject *subject, uint64_t wall_ns, int64_t nusd);
+/* Replaces what is held by this amount, in the subject's budgets and in the present windows. */
+void limit_hold_set(
+	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd);
+
+void limit_holds_move(struct limit_shard *owner, uint32_t moment); /* to the present, or to `moment` if that is later */
+
+/* Precedes each decision about a request of that moment. */
+static inline void limit_holds_follow(struct limit_shard *owner, uint32_t moment)
+{
+	if (moment != owner->holds_moment && !list_empty(&owner->holds))
+		limit_holds_move(owner, moment);
+}
+
+/* Whether it is in the windows of that moment, so that what it books belongs to a receipt of that time. */
+bool limit_hold_is_at(const struct limit_hold *hold, uint32_t moment);
 
 /* If the key has left the configuration, adds its meters to the subject without limits, since it may come back. */
 void limit_hold_keep_key(const struct limit_hold *hold, struct limit_subject *subject);

@@ -5,6 +5,7 @@
 #include "route/metering/escrow/escrow.h"
 #include "route/metering/limits/book.h"
 #include "route/metering/limits/unaccounted.h"
+#include "route/metering/limits/hold.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -228,6 +229,7 @@ static bool decide(struct limit_request *request, struct limit_shard *owner)
 {
 	unsigned chosen = 0;
 
+	limit_holds_follow(owner, request->ask.moment);
 	if (CONFIG(CLUSTER) && owner->clustered && request->ask.price_count) {
 		limit_rights_init(&request->rights, owner, request->subject, request->ask.moment, on_rights);
 		return take_rights(request) && use_rights(request);

@@ -3,6 +3,7 @@
 #include "route/metering/limits/unaccounted.h"
 
 #include "core/kconfig.h"
+#include "route/metering/limits/hold.h"
 
 #include <assert.h>
 #include <sys/param.h>
@@ -176,6 +177,7 @@ static bool extend(struct limit_extension *extension)
 {
 	struct limit_shard *owner = extension_owner(extension);
 
+	limit_holds_follow(owner, extension->moment);
 	if (extension->flexible) {
 		take_portion(extension);
 		extension->granted = false;

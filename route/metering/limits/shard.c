@@ -152,6 +152,7 @@ void limit_shard_open(
 	own->clustered = book->cluster != NULL;
 	list_init(&own->leases);
 	list_init(&own->owing);
+	list_init(&own->holds);
 	timer_init(&own->timer, leases_expired);
 	timer_init(&own->owed_timer, owed_for_long);
 	atomic_store(&own->peers[shard->index], own);

@@ -125,6 +125,7 @@ static void on_durable(struct store_ticket *ticket, int result)
 	poll_replied(poll);
 }
 
+/* False also if a window has ended since the poll began. The next poll goes on, with receipts of the new window. */
 static bool append(struct poll *poll, unsigned model)
 {
 	struct booking *booking = poll->booking;
@@ -140,7 +141,8 @@ static bool append(struct poll *poll, unsigned model)
 	assert(nusd >= 0);
 	*ticket = (struct booking_ticket){{.shard = worker->shard, .done = on_durable}, poll};
 	booking->receipt.accounts = limit_subject_accounts(subject, accounts);
-	if (!store_writable(worker->services->store))
+	if (!store_writable(worker->services->store) ||
+		!limit_hold_is_at(&poll->job->holds[model], call_moment(&poll->call)))
 		return false;
 	result = store_append(worker->services->store, worker->shard, &booking->receipt, &ticket->ticket);
 	if (result < 0)

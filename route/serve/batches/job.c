@@ -28,13 +28,16 @@ static void plan_poll(struct job *job, uint64_t after_ns)
 static void on_due(struct timer *timer)
 {
 	struct job *job = container_of(timer, struct job, timer);
+	bool has_turn = job->shard->poll_count < POLLS_MAX;
 
 	assert(!job->poll && !job->creating);
 	job->hurried = false;
-	if (job->shard->poll_count < POLLS_MAX && poll_start(job))
+	if ((has_turn || job->lacks_user) && poll_start(job, !has_turn)) {
 		job->shard->poll_count++;
-	else
+		job->lacks_user = false;
+	} else {
 		plan_poll(job, WAIT_FIRST_NS);
+	}
 }
 
 static void end_job(struct job *job)
@@ -198,11 +201,13 @@ static bool load_job(void *context, struct slice id, struct slice row)
 	if (limit_hold_owner(worker->limits, workspace) != worker->shard->index)
 		return true;
 	job = add_job(loading->jobs, row, record.model_count);
-	if (job)
-		plan_poll(job, 0);
-	else
+	if (!job) {
 		loading->err = -ENOMEM;
-	return job != NULL;
+		return false;
+	}
+	job->lacks_user = record.user.size > 0;
+	plan_poll(job, 0);
+	return true;
 }
 
 int jobs_open(struct call_shard *calls, struct shard_snapshot *const *current)

@@ -33,6 +33,7 @@ struct job {
 	uint64_t wait_ns;
 	bool creating; /* a call is asking the provider for the batch, and alone writes the row */
 	bool hurried;  /* a client has seen it end during a poll */
+	bool lacks_user; /* it was loaded, and its end user's budget may not hold its money yet */
 	bool ended;
 	bool warned;
 	struct limit_hold holds[]; /* by model */
@@ -49,7 +50,7 @@ struct poll {
 	/* What it waits for. */
 	void (*then)(struct poll *poll);
 	unsigned pending; /* messages that are under way */
-	bool stopped;
+	bool stopped, only_holds;
 	bool given_up; /* its booking takes the reservation for the results */
 	struct timer timer;
 	struct records_work work;
@@ -83,8 +84,10 @@ void job_poll_ended(struct job *job);
 
 /* ---- poll.c ---- */
 
-bool poll_hold(struct job *job);  /* only holds the money; false: out of memory */
-bool poll_start(struct job *job); /* job_poll_ended() follows, in a later turn; false: out of memory */
+bool poll_hold(struct job *job); /* only holds the money; false: out of memory */
+
+/* job_poll_ended() follows, in a later turn. With `only_holds` the provider is not asked. False: out of memory. */
+bool poll_start(struct job *job, bool only_holds);
 
 void poll_end(struct poll *poll); /* also from outside; may be repeated */
 void poll_fail(struct poll *poll, const char *cause);

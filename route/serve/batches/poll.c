@@ -194,7 +194,7 @@ static const struct limit_subject *with_held_key(
 	return joined;
 }
 
-/* What is held follows the key's present budgets, and the present day. False: out of memory. */
+/* What is held follows the key's present budgets. False: out of memory. */
 static bool hold_money(struct poll *poll)
 {
 	struct job *job = poll->job;
@@ -212,7 +212,7 @@ static bool hold_money(struct poll *poll)
 			model->subject = with_held_key(poll, model->subject, hold);
 		if (!model->subject)
 			return false;
-		limit_hold_set(hold, model->subject, request->received_wall_ns,
+		limit_hold_set(hold, request->worker->limits, model->subject,
 			hold->moment ? hold->nusd : job->record.models[i].reserved_nusd);
 	}
 	return subject != NULL;
@@ -256,7 +256,7 @@ static enum call_step go_on(struct call *call)
 
 	if (call->step == CALL_REFUSE)
 		call->user = NULL;
-	poll->then = ask_provider;
+	poll->then = poll->only_holds ? poll_end : ask_provider;
 	if (poll->stopped || !hold_money(poll))
 		poll->stopped = true;
 	else if (call->request->worker->limits->clustered && poll->models[0].subject->budget_count)
@@ -308,11 +308,12 @@ static struct poll *make_poll(struct job *job)
 	return poll;
 }
 
-bool poll_start(struct job *job)
+bool poll_start(struct job *job, bool only_holds)
 {
 	job->poll = make_poll(job);
 	if (!job->poll)
 		return false;
+	job->poll->only_holds = only_holds;
 	job->poll->pending = 1;
 	call_start(&job->poll->call, CALL_USER);
 	return true;
