@@ -27,6 +27,7 @@ enum record_table {
 	RECORDS_TOKENS = 'o',
 	RECORDS_PROJECTS = 'p',
 	RECORDS_TEAMS = 't',
+	RECORDS_TOP_UPS = 'T',  /* a workspace's open top-up: route/outputs/notify/auto_reload.h */
 	RECORDS_SECTIONS = 'u', /* route/control/tenancy/stored_section.h */
 	RECORDS_WORKSPACES = 'w',
 	RECORDS_OVERRIDES = 'x', /* of what the configuration declares */

@@ -3,39 +3,137 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "core/pack.h"
+#include "core/ulid.h"
+#include "route/metering/limits/limits.h"
 #include "store/ledger.h"
+#include "store/records.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
-enum { REFERENCE_BYTES = 64, WORKSPACE_BYTES = 128 };
+enum { ROW_VERSION = 1, ROW_BYTES = 32, REFERENCE_BYTES = 64 };
 #define REFUSED_PAUSE_NS (60 * NS_PER_S) /* after a webhook that did not say yes */
+
+/* In a balance's reload_after_ns: the store has no open top-up. With any other value it has to be asked. */
+enum { NONE_OPEN = 1 };
 
 struct reload {
 	struct webhook_shard *own;
 	struct balance_meter *balance;
+	int64_t left_nusd;
+	bool is_low;
+	struct ulid id;
+	struct records_work work;
 	struct ledger_post post;
-	size_t workspace_bytes, reference_bytes;
-	char workspace[WORKSPACE_BYTES], reference[REFERENCE_BYTES];
+	uint64_t after_ns; /* the balance's reload_after_ns, once the row is gone */
+	char workspace[RECORD_ID_BYTES_MAX + 1], reference[REFERENCE_BYTES];
 };
 
-static void end(struct reload *reload, uint64_t pause_ns)
+static uint64_t after_pause_ns(const struct reload *reload)
 {
-	struct shard *shard = reload->own->shard;
+	return shard_now_ns(reload->own->shard) + REFUSED_PAUSE_NS;
+}
 
+static void end(struct reload *reload, uint64_t after_ns)
+{
 	reload->balance->reloading = false;
-	reload->balance->reload_after_ns = shard_now_ns(shard) + pause_ns;
+	reload->balance->reload_after_ns = after_ns;
 	free(reload);
 }
 
 static void say(const struct reload *reload, enum log_level level, const char *what)
 {
 	struct log_writer *log = reload->own->log;
-	struct log_field fields[] = {LOG_TEXT("workspace", slice_of(reload->workspace, reload->workspace_bytes)),
-		LOG_TEXT("reference", slice_of(reload->reference, reload->reference_bytes)),
-		LOG_INT("amount_nusd", reload->post.amount_nusd)};
+	struct log_field fields[] = {LOG_TEXT("workspace", reload->post.workspace),
+		LOG_TEXT("reference", reload->post.reference), LOG_INT("amount_nusd", reload->post.amount_nusd)};
 
 	if (log)
 		log_say(log, level, what, fields, sizeof(fields) / sizeof(fields[0]));
+}
+
+static bool is_low(const struct workspace_settings *workspace, int64_t left_nusd)
+{
+	return workspace->auto_reload_threshold_nusd >= 0 && workspace->auto_reload_amount_nusd > 0 &&
+	       left_nusd < workspace->auto_reload_threshold_nusd;
+}
+
+/* ---- the row, on the writer's thread ---- */
+
+static int write_row(struct reload *reload, struct slice value)
+{
+	const struct record row = {.table = RECORDS_TOP_UPS, .id = reload->post.workspace, .value = value};
+
+	return records_write_now(&reload->work, &row, 1);
+}
+
+static int add_row(struct reload *reload)
+{
+	char memory[ROW_BYTES];
+	struct packer p = PACKER(memory);
+
+	pack_u8(&p, ROW_VERSION);
+	pack_bytes(&p, &reload->id, sizeof(reload->id));
+	pack_u64(&p, (uint64_t)reload->post.amount_nusd);
+	return write_row(reload, packed(&p));
+}
+
+static int read_row(struct reload *reload, struct slice value)
+{
+	struct unpacker u = unpacker_over(value);
+	uint8_t version = unpack_u8(&u);
+	const char *id = unpack_bytes(&u, sizeof(reload->id));
+
+	reload->post.amount_nusd = (int64_t)unpack_u64(&u);
+	if (u.bad || version != ROW_VERSION || reload->post.amount_nusd <= 0)
+		return -EIO;
+	memcpy(&reload->id, id, sizeof(reload->id));
+	return 0;
+}
+
+/* An open top-up takes the place of the new one. -ENOENT: none is open, and none is needed. */
+static int open_top_up(struct records_work *work)
+{
+	struct reload *reload = container_of(work, struct reload, work);
+	char *value;
+	size_t size;
+	int err = records_get(work->store, RECORDS_TOP_UPS, reload->post.workspace, &value, &size);
+
+	if (err == -ENOENT && reload->is_low)
+		return add_row(reload);
+	if (!err)
+		err = read_row(reload, slice_of(value, size));
+	free(value);
+	return err;
+}
+
+static int remove_row(struct records_work *work)
+{
+	return write_row(container_of(work, struct reload, work), SLICE_NONE);
+}
+
+static void start_work(
+	struct reload *reload, int (*work)(struct records_work *work), void (*done)(struct records_work *work))
+{
+	reload->work = (struct records_work){.shard = reload->own->shard, .work = work, .done = done};
+	reload->own->storing++;
+	records_work_start(reload->own->store, &reload->work);
+}
+
+/* ---- the webhook's answer ---- */
+
+static void closed(struct records_work *work)
+{
+	struct reload *reload = container_of(work, struct reload, work);
+
+	reload->own->storing--;
+	end(reload, work->result < 0 ? after_pause_ns(reload) : reload->after_ns);
+}
+
+static void close_top_up(struct reload *reload, uint64_t after_ns)
+{
+	reload->after_ns = after_ns;
+	start_work(reload, remove_row, closed);
 }
 
 static void posted(struct ledger_post *post)
@@ -45,92 +143,109 @@ static void posted(struct ledger_post *post)
 	reload->own->storing--;
 	if (post->result < 0) {
 		say(reload, LOG_ERROR, "a balance was charged for and could not be credited: it is asked for again");
-		end(reload, REFUSED_PAUSE_NS);
+		end(reload, after_pause_ns(reload));
 		return;
 	}
 	balance_credit(reload->balance, post->state.number, post->state.credit_nusd);
 	say(reload, LOG_INFO, "a balance was reloaded");
-	end(reload, 0);
+	close_top_up(reload, NONE_OPEN);
 }
 
-static void asked(struct webhook_shard *own, void *context, bool taken)
+static void asked(struct webhook_shard *own, void *context, enum webhook_outcome outcome)
 {
 	struct reload *reload = context;
 
-	if (!taken) {
-		say(reload, LOG_WARN, "a balance is low, and its reload was not approved");
-		end(reload, REFUSED_PAUSE_NS);
+	if (outcome == WEBHOOK_TAKEN) {
+		reload->post.wall_ns = shard_wall_ns(own->shard);
+		own->storing++;
+		ledger_post_start(own->store, &reload->post);
 		return;
 	}
-	reload->post.shard = own->shard;
-	reload->post.done = posted;
-	reload->post.workspace = slice_of(reload->workspace, reload->workspace_bytes);
-	reload->post.reference = slice_of(reload->reference, reload->reference_bytes);
-	reload->post.kind = LEDGER_AUTO_RELOAD;
-	reload->post.wall_ns = shard_wall_ns(own->shard);
-	own->storing++;
-	ledger_post_start(own->store, &reload->post);
+	say(reload, LOG_WARN, "a balance is low, and its reload was not approved");
+	if (outcome == WEBHOOK_DECLINED)
+		close_top_up(reload, after_pause_ns(reload));
+	else
+		end(reload, after_pause_ns(reload));
 }
 
-static struct reload *make(
-	struct webhook_shard *own, const struct workspace_settings *workspace, struct balance_meter *balance)
-{
-	struct reload *reload = calloc(1, sizeof(*reload));
-	struct text reference;
+/* ---- asking ---- */
 
-	if (!reload)
-		return NULL;
-	reload->own = own;
-	reload->balance = balance;
-	reload->post.amount_nusd = workspace->auto_reload_amount_nusd;
-	reload->workspace_bytes = strlen(workspace->id);
-	memcpy(reload->workspace, workspace->id, reload->workspace_bytes);
-	reference = text_over(reload->reference, sizeof(reload->reference));
+static void name(struct reload *reload)
+{
+	struct text reference = text_over(reload->reference, sizeof(reload->reference));
+	char id[ULID_TEXT_BYTES];
+
+	ulid_print(&reload->id, id);
 	text_literal(&reference, "auto_reload_");
-	text_u64(&reference, balance->number + 1);
-	reload->reference_bytes = reference.size;
-	return reload;
+	text_add(&reference, slice_of(id, sizeof(id)));
+	reload->post.reference = text_slice(&reference);
 }
 
-static void print_body(
-	const struct reload *reload, const struct workspace_settings *workspace, int64_t left_nusd, struct text *json)
+/* The configuration may have changed while the store was asked. */
+static bool ask(struct reload *reload)
 {
-	const struct webhook_shard *own = reload->own;
+	const struct key_settings anybody = {.workspace = reload->workspace};
+	const struct workspace_settings *workspace = limit_subject_of(reload->own->snapshot->limits, &anybody)->workspace;
+	char memory[WEBHOOK_BODY_BYTES];
+	struct text json = text_over(memory, sizeof(memory));
 
-	text_char(json, '{');
-	json_put_text(json, "id", slice_of(reload->reference, reload->reference_bytes));
-	text_literal(json, ",\"type\":\"balance.reload\",\"created_at\":\"");
-	text_rfc3339(json, shard_wall_ns(own->shard));
-	text_literal(json, "\",\"workspace\":");
-	text_json(json, slice_of_string(workspace->id));
-	json_put_usd(json, "amount_usd", workspace->auto_reload_amount_nusd);
-	json_put_usd(json, "balance_usd", left_nusd);
-	json_put_usd(json, "threshold_usd", workspace->auto_reload_threshold_nusd);
-	text_char(json, '}');
+	if (!workspace || !workspace->auto_reload_webhook_url)
+		return false;
+	text_char(&json, '{');
+	json_put_text(&json, "id", reload->post.reference);
+	text_literal(&json, ",\"type\":\"balance.reload\",\"created_at\":\"");
+	text_rfc3339(&json, shard_wall_ns(reload->own->shard));
+	text_literal(&json, "\",\"workspace\":");
+	text_json(&json, reload->post.workspace);
+	json_put_usd(&json, "amount_usd", reload->post.amount_nusd);
+	json_put_usd(&json, "balance_usd", reload->left_nusd);
+	json_put_usd(&json, "threshold_usd", workspace->auto_reload_threshold_nusd);
+	text_char(&json, '}');
+	return !json.full &&
+	       webhook_send(reload->own, workspace, WEBHOOK_AUTO_RELOAD, text_slice(&json), asked, reload);
 }
 
-static bool is_low(const struct workspace_settings *workspace, int64_t left_nusd)
+static void opened(struct records_work *work)
 {
-	return workspace->auto_reload_webhook_url && workspace->auto_reload_threshold_nusd >= 0 &&
-	       workspace->auto_reload_amount_nusd > 0 && strlen(workspace->id) <= WORKSPACE_BYTES &&
-	       left_nusd < workspace->auto_reload_threshold_nusd;
+	struct reload *reload = container_of(work, struct reload, work);
+
+	reload->own->storing--;
+	if (work->result == -ENOENT) {
+		end(reload, NONE_OPEN);
+		return;
+	}
+	name(reload);
+	if (work->result < 0)
+		say(reload, LOG_ERROR, "a balance is not reloaded, because the store cannot keep the top-up's id");
+	if (work->result < 0 || !ask(reload))
+		end(reload, after_pause_ns(reload));
 }
 
 void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
 	struct balance_meter *balance, int64_t spent_elsewhere_nusd)
 {
 	int64_t left_nusd = balance->credit_nusd - add_nusd(balance_gone_nusd(balance), spent_elsewhere_nusd);
-	char memory[WEBHOOK_BODY_BYTES];
-	struct text body = text_over(memory, sizeof(memory));
 	struct reload *reload;
 
-	if (balance->reloading || !is_low(workspace, left_nusd) || shard_now_ns(own->shard) < balance->reload_after_ns)
+	if (balance->reloading || !workspace->auto_reload_webhook_url ||
+		(balance->reload_after_ns == NONE_OPEN && !is_low(workspace, left_nusd)) ||
+		shard_now_ns(own->shard) < balance->reload_after_ns || own->closed ||
+		strlen(workspace->id) > RECORD_ID_BYTES_MAX)
 		return;
-	reload = make(own, workspace, balance);
+	reload = malloc(sizeof(*reload));
 	if (!reload)
 		return;
+	*reload = (struct reload){.own = own,
+		.balance = balance,
+		.left_nusd = left_nusd,
+		.is_low = is_low(workspace, left_nusd),
+		.id = ulid_make(&own->shard->rand, shard_wall_ns(own->shard)),
+		.post = {.shard = own->shard,
+			.done = posted,
+			.kind = LEDGER_AUTO_RELOAD,
+			.amount_nusd = workspace->auto_reload_amount_nusd}};
+	reload->post.workspace = slice_of_string(strcpy(reload->workspace, workspace->id));
 	balance->reloading = true;
-	print_body(reload, workspace, left_nusd, &body);
-	if (body.full || !webhook_send(own, workspace, WEBHOOK_AUTO_RELOAD, text_slice(&body), asked, reload))
-		end(reload, REFUSED_PAUSE_NS);
+	balance->reload_after_ns = 0;
+	start_work(reload, open_top_up, opened);
 }

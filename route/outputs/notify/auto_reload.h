@@ -1,8 +1,13 @@
 /*
  * Auto-reload: a workspace's balance that falls below its threshold asks the workspace's webhook to charge, and is
- * credited when that says yes. The webhook is told an id, which is the number that the transaction will have: so a
- * charge that was made and not credited, because the gateway ended in between, is asked for again under the same id,
- * and the transaction is written once.
+ * credited when that says yes.
+ *
+ *   the top-up's row -> the webhook -> the ledger's row, whose reference is the id -> the top-up's row goes
+ *
+ * While the top-up's row exists, the charge may have been made. So it is asked for again, under the same id and whether
+ * or not the balance is still low, until it is credited or declined. The ledger takes each reference once.
+ *
+ *   RECORDS_TOP_UPS  workspace   u8 version, the 16 bytes of a ULID, u64 amount in nano-USD
  */
 #ifndef ROUTE_OUTPUTS_NOTIFY_AUTO_RELOAD_H
 #define ROUTE_OUTPUTS_NOTIFY_AUTO_RELOAD_H

@@ -27,7 +27,8 @@ struct webhook {
 	struct webhook_shard *own;
 	webhook_done *done;
 	void *context;
-	bool taken;
+	enum webhook_kind kind;
+	enum webhook_outcome outcome;
 	struct timer timer;
 	struct post post;
 	unsigned failures;
@@ -155,19 +156,19 @@ static void on_returned(struct letter *message)
 
 	hook->own->count--;
 	if (hook->done)
-		hook->done(hook->own, hook->context, hook->taken);
+		hook->done(hook->own, hook->context, hook->outcome);
 	free(hook);
 }
 
 /* Its owner is told once, whatever became of it. */
-static void give_back(struct webhook *hook, bool taken)
+static void give_back(struct webhook *hook, enum webhook_outcome outcome)
 {
 	struct courier *courier = hook->post.courier;
 
 	timer_disarm(&courier->shard.timers, &hook->timer);
 	list_remove(&hook->link);
 	snapshot_give(&hook->snapshot);
-	hook->taken = taken;
+	hook->outcome = outcome;
 	hook->message.open = on_returned;
 	shard_post(hook->own->shard, &hook->message, &courier->shard);
 }
@@ -182,7 +183,7 @@ static void failed(struct webhook *hook)
 		return;
 	}
 	say(hook, LOG_WARN, "a webhook was not delivered");
-	give_back(hook, false);
+	give_back(hook, WEBHOOK_FAILED);
 }
 
 static void on_posted(struct post *post)
@@ -192,7 +193,9 @@ static void on_posted(struct post *post)
 	if (post->forbidden)
 		say(hook, LOG_WARN, "a webhook was refused: its address is private and not in webhooks.allow");
 	if (post->forbidden || post->status / 100 == 2)
-		give_back(hook, !post->forbidden);
+		give_back(hook, post->forbidden ? WEBHOOK_FAILED : WEBHOOK_TAKEN);
+	else if (hook->kind == WEBHOOK_AUTO_RELOAD && post->status == 402)
+		give_back(hook, WEBHOOK_DECLINED);
 	else
 		failed(hook);
 }
@@ -202,7 +205,7 @@ static void attempt(struct webhook *hook)
 	if (post_start(&hook->post))
 		return;
 	say(hook, LOG_WARN, "a webhook could not be called");
-	give_back(hook, false);
+	give_back(hook, WEBHOOK_FAILED);
 }
 
 static void again(struct timer *timer)
@@ -261,6 +264,7 @@ bool webhook_send(struct webhook_shard *own, const struct workspace_settings *wo
 		.own = own,
 		.done = done,
 		.context = context,
+		.kind = kind,
 		.post = {.courier = courier,
 			.body = slice_of(hook->body, body.size),
 			.timeout_ns = TIMEOUT_S * NS_PER_S,

@@ -39,8 +39,14 @@ typedef void webhook_tell(void *context, const char *workspace, const char *fiel
 struct tenant_index;
 void webhook_list_legacy(const struct tenant_index *tenants, webhook_tell *tell, void *context);
 
-/* Once for each that was sent. taken: the answer was 2xx. */
-typedef void webhook_done(struct webhook_shard *own, void *context, bool taken);
+enum webhook_outcome {
+	WEBHOOK_FAILED,   /* the receiver may have acted on it all the same */
+	WEBHOOK_TAKEN,    /* the answer was 2xx */
+	WEBHOOK_DECLINED, /* that to a top-up was 402, which is not tried again */
+};
+
+/* Once for each that was sent. */
+typedef void webhook_done(struct webhook_shard *own, void *context, enum webhook_outcome outcome);
 
 /* The body is copied. False: it is not sent, and done() is not called. With a NULL `done` nobody wants to know. */
 bool webhook_send(struct webhook_shard *own, const struct workspace_settings *workspace, enum webhook_kind kind,

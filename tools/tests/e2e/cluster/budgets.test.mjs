@@ -80,7 +80,7 @@ workspaces:
       await until(async () => (await call(nodes[2], "auto-key", 30000, HOSTED)).ok, "a refusal has the home reload");
       await until(async () => (await call(nodes[1], "auto-key", 30000, HOSTED)).ok, "another node has the reload");
       await until(() => provider.hooks.length >= 2, "the spend of both has it reload again");
-      assert.deepEqual(provider.hooks.map(({ id }) => id), ["auto_reload_1", "auto_reload_2"]);
+      assert.deepEqual([provider.hooks.length, new Set(provider.hooks.map(({ id }) => id)).size], [2, 2]);
 
       for (const node of nodes) {
         await until(async () => {

@@ -457,12 +457,12 @@ workspaces:
       assert.ok(paid.cost > 0);
       const asked = world.calls.map(({ url, body }) => ({ url, ...JSON.parse(body) }));
       assert.deepEqual(asked.map(({ url, id, type, amount_usd }) => [url, id, type, amount_usd]),
-        Array(2).fill(["/charge", "auto_reload_1", "balance.reload", 0.02]));
+        Array(2).fill(["/charge", asked[0].id, "balance.reload", 0.02]));
       const [reload] = (await transactions(world)).filter(({ type }) => type === "auto_reload");
-      assert.deepEqual([reload.id, reload.reference, reload.amount_usd], ["txn_1", "auto_reload_1", 0.02]);
+      assert.deepEqual([reload.id, reload.reference, reload.amount_usd], ["txn_1", asked[0].id, 0.02]);
       while ((await transactions(world)).filter(({ type }) => type === "auto_reload").length < 2)
         assert.equal((await call(world, "tenant-key", { model: "own/hosted", max_tokens: 100 })).status, 200);
-      assert.equal(JSON.parse(world.calls.at(-1).body).id, "auto_reload_2");
+      assert.notEqual(JSON.parse(world.calls.at(-1).body).id, asked[0].id);
     },
   },
 };
