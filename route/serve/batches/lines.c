@@ -115,19 +115,25 @@ static bool open_envelope(struct intake *intake, const struct json_parser *json,
 	return true;
 }
 
-/* A request has at most one. False: out of memory. */
-static bool note_advisor(struct intake *intake, const struct json_parser *json, json_ref body)
+static void note_tool(void *name, const struct json_parser *json, json_ref tool)
 {
-	struct slice name = SLICE("");
+	if (tool_runner_of(json, tool) == TOOL_ADVISOR)
+		*(struct slice *)name = chat_member_text(json, tool, SLICE("model"));
+}
 
-	for (json_ref tool = chat_first(json, json_member(json, body, SLICE("tools"))); tool != JSON_NONE;
-		tool = json_next(json, tool))
-		if (tool_runner_of(json, tool) == TOOL_ADVISOR)
-			name = chat_member_text(json, tool, SLICE("model"));
+/* A request has at most one. It takes the shard's parser. False: out of memory. */
+static bool note_advisor(struct intake *intake, struct slice body)
+{
+	struct request *request = intake->call->base.request;
+	struct slice name = SLICE_NONE;
+	struct json_error error;
+
+	if (slice_contains(body, SLICE("advisor")) && json_parse(request->worker->json, body, &error) == 0)
+		tools_walk(&(struct tool_walk){request->worker->json, note_tool, &name});
 	intake->advisor.size = 0;
 	if (!name.size)
 		return true;
-	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->advisor, name.size))
+	if (!arena_text_reserve(&request->arena, &intake->advisor, name.size))
 		return false;
 	text_add(&intake->advisor, name);
 	return true;
@@ -140,6 +146,7 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 	struct slice body_name = is_file(intake) ? SLICE("body") : SLICE("params");
 	struct json_error error;
 	json_ref custom_id, body;
+	struct slice request;
 
 	intake->line_number++;
 	if (!slice_trim(line).size)
@@ -159,9 +166,10 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 		return refuse_line(intake, SLICE("This field has to be an object: the request."), body_name);
 	if (is_file(intake) && read_url(intake, json) != CALL_NEXT)
 		return CALL_FAIL;
+	request = json_raw(json, body);
 	intake->hash = job_line_hash(&call->record, json_string(json, custom_id));
-	if (!open_envelope(intake, json, json_raw(json, custom_id)) || !note_advisor(intake, json, body) ||
-		!line_start(&intake->line, &call->base, json_raw(json, body)))
+	if (!open_envelope(intake, json, json_raw(json, custom_id)) || !note_advisor(intake, request) ||
+		!line_start(&intake->line, &call->base, request))
 		return object_fail_memory(call);
 	if (!intake->line.busy)
 		return lines_end_one(intake);

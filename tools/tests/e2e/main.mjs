@@ -29,7 +29,7 @@ const LONG = [...ALONE, ...[
   "cluster/voters",
   "cluster/runs", "metering/runs",
   "cluster/deaths",
-  "clients/batches", "cluster/batches", "store/batch_deaths", "store/batch_doubts",
+  "clients/batches", "cluster/batches", "store/batch_deaths", "store/batch_doubts", "metering/batch_windows",
   "access/projects", "cluster/projects",
   "content/prompt_cache",
   "release/cluster",

@@ -46,17 +46,19 @@ const tests = {
       await home.client.submit("app", many(LINES, line));
     }),
 
-  "a batch that a client sends again to another node is billed there alone": ({ build }) =>
+  "a batch that a client sends again to another node is billed there, and in doubt at the first": ({ build }) =>
     withNodes(build, 2, async (provider, first, second) => {
       const send = (node) => node.client.anthropic("app").messages.batches.create({ requests: many(LINES / 4, request) });
       provider.pause = (stage) => stage === "create" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
       await refuses(send(first), 502, /status 500/);
       provider.pause = null;
       provider.batches.clear();
-      assert.ok((await first.client.budget("app")).reserved_usd > 0);
+      const { reserved_usd } = await first.client.budget("app");
       provider.end((await send(second)).id);
       await second.client.booked("app");
-      assert.equal((await first.client.booked("app")).filter(({ routing }) => routing.reason.endsWith(": line-0")).length, 1);
+      const receipts = await first.client.booked("app");
+      assert.equal(receipts.filter(({ routing }) => routing.reason.endsWith(": line-0")).length, 1);
+      assert.deepEqual(receipts.filter(({ cost }) => cost.incomplete).map(({ cost }) => cost.total_usd), [reserved_usd]);
     }),
 
   "a new process takes a batch over, also in the middle of its booking": ({ build }) =>

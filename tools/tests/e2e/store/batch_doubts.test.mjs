@@ -37,11 +37,12 @@ const tests = {
     assert.deepEqual((await world.booked("own")).map(({ routing }) => routing.reason).sort(), many(3, (name) => `${id}: ${name}`));
   },
 
-  async "of two batches that cannot be told apart, neither is billed, and the log says so"(world) {
+  async "of two batches that cannot be told apart, neither is read: the reservation is booked, and the log says so"(world) {
     const twin = await world.provider.createForeign(many(4, (id) => request(id, { model: "up-claude" })));
     const id = await createInDoubt(world, "twin", many(4, request));
+    const { reserved_usd } = await world.budget("twin");
     for (const each of [twin, id]) world.provider.end(each);
-    assert.deepEqual(await world.booked("twin"), []);
+    assert.deepEqual((await world.booked("twin")).map(({ cost }) => [cost.total_usd, cost.incomplete]), [[reserved_usd, true]]);
     await until(() => /may be somebody else's/.test(world.gateway.child.output()), "the error in the log");
   },
 

@@ -67,7 +67,7 @@ export function batchClients(base) {
 }
 
 // `keys` maps each key's name to its further settings.
-export async function openBatchWorld(build, keys, more = "") {
+export async function openBatchWorld(build, keys, more = "", env = {}) {
   const provider = await openBatchProvider(), port = await freePort(), dataDir = temporaryFolder(), base = `http://127.0.0.1:${port}`;
   const config = `listen: [{ address: "127.0.0.1:${port}" }]
 admin: { master_key: ${MASTER_KEY} }
@@ -77,8 +77,8 @@ log: { access: false }
 ${upstream(provider.url)}keys:
 ${Object.entries(keys).map(([name, rest]) => `  - { name: ${name}, secret: ${secretOf(name)}, ${rest} }`).join("\n")}
 ${more}`;
-  const world = { ...batchClients(base), base, provider,
-    start: async () => (world.gateway = await startGateway(build, { dataDir, config })),
+  const world = { ...batchClients(base), base, provider, config,
+    start: async () => (world.gateway = await startGateway(build, { dataDir, config: world.config, env })),
     async close() {
       assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output().slice(-4000));
       provider.close();
