@@ -10,7 +10,7 @@
 
 #include "route/metering/limits/limits.h"
 
-struct limit_hold { /* zeroed: nothing is held */
+struct limit_hold {       /* zeroed: nothing is held */
 	struct list link; /* in its shard's holds */
 	int64_t nusd;
 	uint32_t moment;

@@ -51,7 +51,7 @@ struct limit_shard {
 	struct timer timer;              /* the oldest lease's end */
 	struct list owing;               /* debtors with settlements for an owner shard, the oldest first */
 	struct timer owed_timer;
-	unsigned telling; /* how many messages with settlements await a reply */
+	unsigned telling;      /* how many messages with settlements await a reply */
 	struct list holds;     /* hold.h */
 	uint32_t holds_moment; /* whose windows they are in */
 	struct limit_metrics metrics;

@@ -30,9 +30,9 @@ struct attempt_sink {
 	/* Whole events in the client's dialect, or audio; valid during the call. */
 	void (*bytes)(struct attempt *attempt, struct slice bytes);
 	void (*summarize)(struct attempt *attempt, struct text *json); /* appends the value of `x-llm-gateway` */
-	bool (*may_hold)(struct attempt *attempt, size_t bytes); /* for one large event; false fails it */
-	void (*served)(struct attempt *attempt);                 /* attempt->answer has what bytes() did not get */
-	void (*failed)(struct attempt *attempt);                 /* attempt->failure says why */
+	bool (*may_hold)(struct attempt *attempt, size_t bytes);       /* for one large event; false fails it */
+	void (*served)(struct attempt *attempt); /* attempt->answer has what bytes() did not get */
+	void (*failed)(struct attempt *attempt); /* attempt->failure says why */
 };
 
 struct attempt_options {

@@ -141,7 +141,7 @@ static void count_partial_usage(struct attempt *attempt)
 	usage->completion_tokens = MAX(usage->completion_tokens, reported.completion_tokens);
 	usage->reasoning_tokens = reported.reasoning_tokens;
 	usage->cost = USAGE_COST_UNTOLD; /* the provider continued after the cost that it last reported */
-	usage->present = true; /* final: it is not estimated again */
+	usage->present = true;           /* final: it is not estimated again */
 }
 
 bool attempt_has_finished(const struct attempt *attempt)
@@ -167,8 +167,8 @@ void attempt_count_unfinished_usage(struct attempt *attempt)
 }
 
 /*
- * Claude tells of all its thoughts in its own APIs, and their signature holds them whole, encrypted. A shorter signature
- * than Anthropic's is another server's, and says nothing.
+ * Claude tells of all its thoughts in its own APIs, and their signature holds them whole, encrypted. A shorter
+ * signature than Anthropic's is another server's, and says nothing.
  */
 static bool shows_thoughts(const struct attempt *attempt)
 {
@@ -176,7 +176,8 @@ static bool shows_thoughts(const struct attempt *attempt)
 	const struct candidate *candidate = attempt->candidate;
 
 	return candidate->deployment->traits.vendor == VENDOR_ANTHROPIC &&
-	       (candidate->dialect->chat->read_event == chat_anthropic.read_event || candidate->dialect->event_stream) &&
+	       (candidate->dialect->chat->read_event == chat_anthropic.read_event ||
+		       candidate->dialect->event_stream) &&
 	       (!attempt->notes.thought || attempt->notes.signature_bytes >= SIGNATURE_BYTES_MIN);
 }
 
@@ -184,7 +185,8 @@ bool attempt_shows_output(const struct attempt *attempt)
 {
 	enum chat_event_kind last = attempt->notes.last_content;
 
-	if (!attempt->payload->stream || !attempt->committed || (attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
+	if (!attempt->payload->stream || !attempt->committed ||
+		(attempt->state == ATTEMPT_FAILED && attempt->failure.too_large))
 		return false;
 	if (attempt->candidate->deployment->traits.thinking == THINKING_NEVER)
 		return true;

@@ -14,13 +14,13 @@ struct usage_notes {
 	const struct price_settings *answered_price;
 	uint64_t prompt_estimate; /* tokens; 0: not made yet */
 	uint32_t signature_bytes; /* of a stream's thoughts */
-	uint8_t last_content;     /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
-	bool thought;             /* a stream has told of thoughts */
-	bool prompt_counted;      /* the prompt of an estimated usage is the provider's own count */
-	bool uses_prompt_cache;   /* the gateway added cache marks or a cache key */
-	bool error_body;          /* its whole response has a 2xx status, and an error instead of a result */
-	bool with_error;          /* the event that ended its stream with an error had the usage */
-	bool interrupted;         /* the provider aborted a whole response, which its translation hides */
+	uint8_t last_content;   /* enum chat_event_kind; CHAT_EVENT_START: none yet, or the stream is not taken apart */
+	bool thought;           /* a stream has told of thoughts */
+	bool prompt_counted;    /* the prompt of an estimated usage is the provider's own count */
+	bool uses_prompt_cache; /* the gateway added cache marks or a cache key */
+	bool error_body;        /* its whole response has a 2xx status, and an error instead of a result */
+	bool with_error;        /* the event that ended its stream with an error had the usage */
+	bool interrupted;       /* the provider aborted a whole response, which its translation hides */
 };
 
 /* These complete attempt->usage by estimates where the provider reported nothing. */

@@ -307,7 +307,8 @@ static bool book_rest_of_model(struct poll *poll, unsigned model)
 	receipt->winner = receipt->model;
 	receipt->status = 502;
 	receipt->error = (struct receipt_error){.code = SLICE("upstream_error"),
-		.message = SLICE("The results of this batch could not be had. The cost is the rest of its reservation.")};
+		.message =
+			SLICE("The results of this batch could not be had. The cost is the rest of its reservation.")};
 	receipt->provider_cost_nusd = MAX(record->models[model].reserved_nusd - booking->earlier_nusd[model], 0);
 	receipt->cost_incomplete = true;
 	return append(poll, model);

@@ -50,10 +50,11 @@ enum call_step file_price(struct object_call *call, const struct model_settings 
 	struct price_settings rates;
 
 	if (!deployment && draft.upstream_model.size)
-		return object_refuse_file(
-			call, SLICE("The model of this file stands for another one than at its upload. Upload it again."));
+		return object_refuse_file(call,
+			SLICE("The model of this file stands for another one than at its upload. Upload it again."));
 	record->fee_ppm = call_fee_ppm(&call->base);
-	record->models[0].price = job_price_encode(&model->price, request->received_wall_ns, &request->arena);
+	record->models[0].price = job_price_encode(deployment ? deployment_price(model, deployment) : &model->price,
+		request->received_wall_ns, &request->arena);
 	if (!job_price_decode(record->models[0].price, &rates))
 		return object_fail_memory(call);
 	if (has_budget && !rates.known)
@@ -65,8 +66,8 @@ enum call_step file_price(struct object_call *call, const struct model_settings 
 		(record->fee_ppm == draft.fee_ppm && slice_equal(record->models[0].price, draft.models[0].price)))
 		return CALL_NEXT;
 	if (has_budget && draft.tokens.has_side_calls)
-		return object_refuse_file(
-			call, SLICE("This file asks for compactions, and its price has changed since its upload. Upload it again."));
+		return object_refuse_file(call,
+			SLICE("This file asks for compactions, and its price has changed since its upload. Upload it again."));
 	price_tokens(record, &rates);
 	return CALL_NEXT;
 }

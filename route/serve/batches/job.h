@@ -31,8 +31,8 @@ struct job {
 	struct poll *poll;
 	struct timer timer;
 	uint64_t wait_ns;
-	bool creating; /* a call is asking the provider for the batch, and alone writes the row */
-	bool hurried;  /* a client has seen it end during a poll */
+	bool creating;   /* a call is asking the provider for the batch, and alone writes the row */
+	bool hurried;    /* a client has seen it end during a poll */
 	bool lacks_user; /* it was loaded, and its end user's budget may not hold its money yet */
 	bool ended;
 	bool warned;

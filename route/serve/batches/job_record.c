@@ -128,7 +128,10 @@ bool job_record_decode(struct slice row, struct job_record *record)
 
 /* ---- prices ---- */
 
-#define PART(member) {offsetof(struct price_settings, member), sizeof(((struct price_settings *)0)->member)}
+#define PART(member)                                                                                                   \
+	{                                                                                                              \
+		offsetof(struct price_settings, member), sizeof(((struct price_settings *)0)->member)                  \
+	}
 
 /* In the order in which they are stored, so a new one goes to the end. */
 static const struct {

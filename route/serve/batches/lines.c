@@ -202,7 +202,8 @@ static bool keep_prices(struct intake *intake, struct job_model *model)
 	const struct deployment_option *option = intake->line.option;
 
 	if (!model->price.data)
-		model->price = job_price_encode(&option->model->price, request->received_wall_ns, &request->arena);
+		model->price = job_price_encode(deployment_price(option->model, option->deployment),
+			request->received_wall_ns, &request->arena);
 	return model->price.data && keep_advisor_price(intake);
 }
 

@@ -135,8 +135,8 @@ static void add_items(const struct poll *poll, const struct price_settings *own,
 }
 
 /* False: the response does not say what it used, or no price is left for it. */
-static bool read_cost(const struct poll *poll, const struct result *result, unsigned model,
-	struct arena *arena, struct receipt *receipt, struct cost *cost)
+static bool read_cost(const struct poll *poll, const struct result *result, unsigned model, struct arena *arena,
+	struct receipt *receipt, struct cost *cost)
 {
 	enum api api = poll->job->record.api;
 	struct json_parser *json = poll->call.request->worker->json;

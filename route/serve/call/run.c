@@ -10,7 +10,7 @@ enum { MESSAGE_BYTES = 640 };
 struct call_run {
 	struct run_claim claim;
 	struct call *call;
-	int64_t aside_nusd; /* unaccounted money that the call's reservation no longer includes */
+	int64_t aside_nusd;                 /* unaccounted money that the call's reservation no longer includes */
 	void (*decided)(struct call *call); /* of the ask that is under way */
 };
 
@@ -204,7 +204,8 @@ void call_run_set_aside(struct call *call, int64_t nusd)
 void call_run_settle(struct call *call, int64_t unaccounted_nusd)
 {
 	struct run_claim *claim = &call->run->claim;
-	const struct run_amount used = {.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd + call->run->aside_nusd),
+	const struct run_amount used = {
+		.nusd = add_nusd(MAX(call->charge.cost.total_nusd, 0), unaccounted_nusd + call->run->aside_nusd),
 		.calls = call->kind->work(call) == WORK_UPSTREAM ? claim->held.calls : 0};
 
 	if (!claim->settled && !run_claim_settle(claim, used))

@@ -19,7 +19,7 @@ struct line {
 	const struct api_error *error; /* NULL: the line passed */
 	const struct iovec *body;
 	unsigned body_count;
-	int64_t most_nusd; /* at the batch price; -1 without a budget */
+	int64_t most_nusd;       /* at the batch price; -1 without a budget */
 	struct price_bound most; /* the tokens that most_nusd pays for, beside any side calls */
 	bool has_side_calls;
 	/* Its own. */

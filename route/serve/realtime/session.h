@@ -42,7 +42,7 @@ struct part {
 	uint64_t first_delta_ns;
 	bool over;                  /* nothing more will come of it */
 	bool session_limits_output; /* as the session's state was when it began */
-	bool cut;  /* the provider was gone before it reported */
+	bool cut;                   /* the provider was gone before it reported */
 	struct slice finish_reason;
 	struct http_inner inner;
 	unsigned status;

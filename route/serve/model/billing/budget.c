@@ -128,7 +128,9 @@ static int64_t allowed_nusd(const struct model_call *call, const struct candidat
 {
 	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 
-	return per_request_nusd < 0 ? BUDGET_REQUEST_MAX_NUSD : per_request_nusd - least_nusd(call, candidate) - call->bill.moved_unaccounted_nusd;
+	return per_request_nusd < 0
+		       ? BUDGET_REQUEST_MAX_NUSD
+		       : per_request_nusd - least_nusd(call, candidate) - call->bill.moved_unaccounted_nusd;
 }
 
 /* What is reserved beyond the candidate's least output. Attempts of two payers may have reserved more than is allowed.

@@ -19,7 +19,8 @@ static uint64_t written_tokens(const struct attempt *attempt)
 	return attempt->usage.reasoning_tokens + MAX(attempt->output_bytes, attempt->usage.completion_tokens);
 }
 
-/* A provider that bills hidden reasoning also reports it, so a whole response without usage hides none unless known to. */
+/* A provider that bills hidden reasoning also reports it, so a whole response without usage hides none unless known to.
+ */
 static bool is_whole_and_plain(const struct attempt *attempt)
 {
 	enum model_thinking thinking = attempt->candidate->deployment->traits.thinking;
@@ -36,10 +37,12 @@ static uint64_t most_output_tokens(const struct model_call *call, const struct a
 	if (!payload_wants_text(&call->payload) || call->body.side.nusd)
 		return UINT64_MAX;
 	if (whole)
-		return is_whole_and_plain(attempt) || attempt_shows_output(attempt) ? written_tokens(attempt) : UINT64_MAX;
+		return is_whole_and_plain(attempt) || attempt_shows_output(attempt) ? written_tokens(attempt)
+										    : UINT64_MAX;
 	if (!attempt_shows_output(attempt))
 		return UINT64_MAX;
-	return written_tokens(attempt) + (STOPPING_TOKENS + silent_ms * SILENT_TOKENS_PER_MS) * call->budget.answer_count;
+	return written_tokens(attempt) +
+	       (STOPPING_TOKENS + silent_ms * SILENT_TOKENS_PER_MS) * call->budget.answer_count;
 }
 
 static int64_t tokens_nusd(
@@ -63,8 +66,8 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 	if (call->body.side.growing) /* its side calls may have cost all that was reserved for them */
 		return BUDGET_REQUEST_MAX_NUSD;
 	if (output_tokens != UINT64_MAX) {
-		int64_t seen_nusd = tokens_nusd(call, attempt, prompt_tokens,
-			output_tokens + budget->predicted_tokens * budget->answer_count);
+		int64_t seen_nusd = tokens_nusd(
+			call, attempt, prompt_tokens, output_tokens + budget->predicted_tokens * budget->answer_count);
 
 		most_nusd = MIN(most_nusd, seen_nusd);
 	}
@@ -74,8 +77,8 @@ static int64_t beyond_charge_nusd(const struct model_call *call, const struct at
 }
 
 /*
- * Time on a GPU is charged exactly. Some providers never report the usage of sound or embeddings, so a whole response of
- * those holds nothing. What is held never exceeds what was reserved.
+ * Time on a GPU is charged exactly. Some providers never report the usage of sound or embeddings, so a whole response
+ * of those holds nothing. What is held never exceeds what was reserved.
  */
 static void hold(struct model_call *call, const struct attempt *attempt, bool whole)
 {

@@ -131,9 +131,9 @@ static bool is_paid_by_the_token(const struct candidate *candidate)
 }
 
 /*
- * Hanging up stops a stream, and so saves its owner money, once its bytes bound what it has cost. A balance has no window
- * at whose end a bound is freed, so it always gets the usage. Speech is priced by its request, and batches of embeddings
- * would buy more.
+ * Hanging up stops a stream, and so saves its owner money, once its bytes bound what it has cost. A balance has no
+ * window at whose end a bound is freed, so it always gets the usage. Speech is priced by its request, and batches of
+ * embeddings would buy more.
  */
 bool unfinished_is_worth_waiting(const struct model_call *call, const struct attempt *attempt)
 {

@@ -69,8 +69,8 @@ struct call_budget {
 	uint64_t endpoint_cap_tokens;          /* the cap that the endpoint set */
 	int64_t drawn_nusd; /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
-	uint32_t price_extras; /* enum price_extra */
-	bool open_ended;       /* the answer may be longer than the least */
+	uint32_t price_extras;               /* enum price_extra */
+	bool open_ended;                     /* the answer may be longer than the least */
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
 	bool extending;                      /* the owner shard's reply is awaited */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
@@ -112,12 +112,12 @@ struct client_stream {
 
 /* The parts of the call's charge: bill.c. */
 struct call_bill {
-	struct charge earlier;         /* for attempts that lost a hedge or were continued */
+	struct charge earlier; /* for attempts that lost a hedge or were continued */
 	/* What the provider may have billed beyond the charge (unaccounted.h): for all attempts, and for `earlier`. */
 	int64_t unaccounted_nusd, earlier_unaccounted_nusd;
 	int64_t moved_unaccounted_nusd; /* more, which other budgets or another payer hold already: bounds.c */
-	struct slice summary;          /* as written into a non-streamed response */
-	const struct attempt *charged; /* the attempt charged on top of `earlier`; NULL: none */
+	struct slice summary;           /* as written into a non-streamed response */
+	const struct attempt *charged;  /* the attempt charged on top of `earlier`; NULL: none */
 };
 
 /* Its state is base.step. model_call_free() gives it back to its shard when its request is freed. */
