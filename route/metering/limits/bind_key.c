@@ -155,7 +155,7 @@ static void bring_back_lost(struct limit_book *book, struct budget_meter *meter,
 }
 
 static bool make_budget(
-	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match)
+	const struct limit_binding *b, struct limit_entry *entry, const budget_calendar_slot *calendar, const char *match, bool is_kept)
 {
 	enum account_state found;
 	struct budget_accounts *accounts = limit_accounts_take(&b->book->accounts, ACCOUNT_BUDGET, entry->hash, &found);
@@ -177,7 +177,7 @@ static bool make_budget(
 	budget_states_restore(b->book, entry->hash, meter);
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, moment, limit_spend_nusd(b, entry, window, moment));
-	kept = store_reservation(b->store, entry->hash, budget_utc_day(moment));
+	kept = is_kept ? store_reservation(b->store, entry->hash, budget_utc_day(moment)) : NULL;
 	if (kept)
 		bring_back_lost(b->book, meter, found, kept, moment);
 	return true;
@@ -220,10 +220,13 @@ static bool may_miss_calls(const struct limit_binding *b, enum budget_place plac
 bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, struct budget_scope *scope,
 	const budget_calendar_slot *calendar, const char *match)
 {
-	bool is_new = !entry->budget;
+	bool is_new = !entry->budget, is_kept = scope->place != BUDGET_USER;
 
+	/* Clients name users, so a user takes room on disk only under a budget. */
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		is_kept |= scope->limits_nusd[window] >= 0;
 	entry->budget_place = scope->place;
-	if (is_new && !make_budget(b, entry, calendar, match))
+	if (is_new && !make_budget(b, entry, calendar, match, is_kept))
 		return false;
 	scope->meter = entry->budget;
 	if (is_new && may_miss_calls(b, scope->place))

@@ -292,9 +292,11 @@ static uint64_t rest_hash(const struct job_record *record, unsigned model)
 /* False: the store takes no receipt. */
 static bool book_rest_of_model(struct poll *poll, unsigned model)
 {
+	enum { WHOLE_PPM = 1000000 };
 	const struct job_record *record = &poll->job->record;
 	struct booking *booking = poll->booking;
 	struct receipt *receipt = &booking->receipt;
+	int64_t rest_nusd = MAX(record->models[model].reserved_nusd - booking->earlier_nusd[model], 0);
 	char memory[REASON_BYTES];
 	struct text reason = text_over(memory, sizeof(memory));
 
@@ -309,7 +311,8 @@ static bool book_rest_of_model(struct poll *poll, unsigned model)
 	receipt->error = (struct receipt_error){.code = SLICE("upstream_error"),
 		.message =
 			SLICE("The results of this batch could not be had. The cost is the rest of its reservation.")};
-	receipt->provider_cost_nusd = MAX(record->models[model].reserved_nusd - booking->earlier_nusd[model], 0);
+	receipt->provider_cost_nusd = (int64_t)((__int128)rest_nusd * WHOLE_PPM / (WHOLE_PPM + record->fee_ppm));
+	receipt->platform_fee_nusd = rest_nusd - receipt->provider_cost_nusd;
 	receipt->cost_incomplete = true;
 	return append(poll, model);
 }
@@ -336,8 +339,11 @@ static void book_rest(struct poll *poll)
 
 void booking_give_up(struct poll *poll)
 {
+	const struct booking *booking = poll->booking;
+	bool lacks_only_errors = booking && booking->next_file > 1 && booking->count >= poll->status.result_count;
+
 	poll->given_up = true;
-	poll_store(poll, do_nothing, booking_start);
+	poll_store(poll, do_nothing, lacks_only_errors ? poll_drop_job : booking_start);
 }
 
 /* ---- what was booked before ---- */

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #define GIVE_UP_NS (7 * NS_PER_DAY)
+#define RESULTS_KEPT_NS (30 * NS_PER_DAY) /* by providers */
 
 static struct poll *poll_of(struct call *call)
 {
@@ -66,12 +67,22 @@ void poll_give_up(struct poll *poll, struct slice batch_id, const char *cause)
 	booking_give_up(poll);
 }
 
+/* A failure that may pass is no reason to book the worst case while the provider has the results. */
+static uint64_t patience_ns(const struct poll *poll, const char *cause)
+{
+	unsigned status = poll->transfer.status;
+
+	return cause == poll->transfer.cause && (!status || status == 429 || status >= 500) ? RESULTS_KEPT_NS
+											    : GIVE_UP_NS;
+}
+
 void poll_fail(struct poll *poll, const char *cause)
 {
 	struct job *job = poll->job;
+	uint64_t give_up_ns = ulid_wall_ns(&job->record.id) + patience_ns(poll, cause);
 
 	transfer_cancel(&poll->transfer);
-	if (!poll->pending && poll->call.request->received_wall_ns > ulid_wall_ns(&job->record.id) + GIVE_UP_NS) {
+	if (!poll->pending && poll->call.request->received_wall_ns > give_up_ns) {
 		poll_give_up(poll, job->record.batch_id, cause);
 		return;
 	}

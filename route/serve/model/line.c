@@ -92,7 +92,8 @@ static int64_t bound_nusd(struct model_call *call, const struct candidate *candi
 	struct model_settings model = *candidate->model;
 	uint64_t tokens = call->budget.least_tokens;
 
-	model.price = price_of_batch(&model.price, call->request->received_wall_ns);
+	model.price = price_of_batch(
+		deployment_price(candidate->model, candidate->deployment), call->request->received_wall_ns);
 	if (call->budget.open_ended) {
 		if (model.max_output_tokens || model.defaults.max_tokens)
 			tokens = output_paid_tokens(call, &model, BUDGET_REQUEST_MAX_NUSD);

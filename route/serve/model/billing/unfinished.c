@@ -5,6 +5,7 @@
 #include "route/serve/model/billing/savings.h"
 #include "route/serve/model/billing/unaccounted.h"
 #include "route/metering/money/hourly.h"
+#include "route/content/stored/idempotency.h"
 
 #include <sys/param.h>
 
@@ -153,9 +154,26 @@ void unfinished_look_again(struct model_call *call, const struct attempt *attemp
 		end_wait_soon(call->body.usage_wait);
 }
 
+/* No connection counts a wait, and without a reservation no money bounds them either. */
+static bool has_room(const struct model_call *call)
+{
+	enum { WORKSPACE_WAITS_MAX = 256, WORKSPACE_BYTES_MAX = 64 << 20 }; /* on one shard */
+	size_t count = 0, bytes = 0;
+
+	if (call->attempts.latest->candidate->most_nusd)
+		return true;
+	list_for_each (wait, &call->shard->usage_waits, struct usage_wait, link) {
+		if (strcmp(wait->call->request->key->workspace, call->request->key->workspace) != 0)
+			continue;
+		count++;
+		bytes += wait->call->payload.body.size;
+	}
+	return count < WORKSPACE_WAITS_MAX && bytes < WORKSPACE_BYTES_MAX;
+}
+
 static bool begin_wait(struct model_call *call)
 {
-	struct usage_wait *wait = arena_alloc(&call->request->arena, sizeof(*wait));
+	struct usage_wait *wait = has_room(call) ? arena_alloc(&call->request->arena, sizeof(*wait)) : NULL;
 
 	if (!wait)
 		return false;
@@ -165,6 +183,8 @@ static bool begin_wait(struct model_call *call)
 	timer_init(&wait->timer, end_wait);
 	call->body.usage_wait = wait;
 	http_pin(call->request->http);
+	if (call->base.idempotency && call->payload.stream) /* it is not kept, so a retry need not wait for it */
+		idempotency_close(call->base.idempotency);
 	if (call->cache && !call->cache->lingers) { /* the response will be cached, and equal calls may follow */
 		call->cache->lingers = true;
 		http_pin(call->request->http);

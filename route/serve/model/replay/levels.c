@@ -194,7 +194,7 @@ static void note_skipped(struct model_call *call, int64_t nusd, int64_t balance_
 	const struct balance_meter *balance = balance_nusd ? key->subject->balance->meter : NULL;
 	const struct tightest tightest = find_tightest(key);
 
-	if (balance && (!nusd || balance->credit_nusd - add_nusd(balance->used_nusd, balance->reserved_nusd) <
+	if (balance && (!nusd || balance->credit_nusd - add_nusd(balance_gone_nusd(balance), balance->reserved_nusd) <
 					 tightest.left_nusd))
 		note_balance(call, (struct room){-1, balance_nusd}, attempt);
 	else if (tightest.scope)

@@ -57,6 +57,7 @@ SPEC(memory_runs_out_in_a_stream)
 {
 	sweep(CHAT_PATH, "rich", IDEMPOTENT, CHAT_WITH("solo", ",\"stream\":true,\"max_tokens\":300"),
 		OPENING WORDS("Hello") CLOSING, "");
+	sweep(CHAT_PATH, "capped", "", STREAM("solo"), OPENING WORDS("Hello") CLOSING, "");
 }
 
 SPEC(memory_runs_out_in_a_session)

@@ -152,6 +152,24 @@ const leaving = {
     }
   },
 
+  "a stream that is read on for its usage frees its Idempotency-Key": async (world) => {
+    const body = { model: "alone", stream: true, ...TEXT_APIS[CHAT] };
+    const left = await leave(world, CHAT, body, KEY, { header: "Idempotency-Key: streamed\r\n" });
+    await world.answer();
+    await eventually(async () => (await world.ask(CHAT, body, { headers: { "idempotency-key": "streamed" } })).status === 200, "the retry");
+    finishStream(left.response);
+    assert.equal((await left.receipt()).usd, 0.00108);
+  },
+
+  "only so many calls of a workspace wait without a reservation": async (world) => {
+    const body = { model: "alone", messages: [{ role: "user", content: "Hi." }] }, waiting = [];
+    while (waiting.length < 256) waiting.push(await leave(world, CHAT, body, keyOf("other")));
+    const surplus = await leave(world, CHAT, body, keyOf("other")), elsewhere = await leave(world, CHAT, body, KEY);
+    assert.ok((await surplus.receipt()).estimated);
+    for (const { response } of [...waiting, elsewhere]) finish(response, completion("Hello"));
+    assert.deepEqual([(await waiting.at(-1).receipt()).estimated, (await elsewhere.receipt()).estimated], [false, false]);
+  },
+
   "a hosted stream is read to its end": async (world) => {
     assert.ok((await world.admin("POST", "/workspaces/default/deposits", { amount_usd: 1, reference: "first" })).status < 300);
     const left = await leave(world, CHAT, { model: "hosted", stream: true, ...TEXT_APIS[CHAT] }, KEY);
