@@ -72,6 +72,7 @@ enum tongue_name {
 	TONGUE_COHERE,
 	TONGUE_BEDROCK,
 	TONGUE_NATIVE, /* OpenAI itself: chats, and responses where the client asks for these */
+	TONGUE_XAI,    /* only spending.h draws it */
 	TONGUES
 };
 
@@ -105,7 +106,13 @@ struct attempt {
 	uint64_t whole_ns; /* and when it was sent_whole */
 	unsigned deltas;   /* of a stream, all */
 	unsigned delta_bytes;
-	struct figures figures;
+	struct figures figures; /* of the whole answer */
+	/* For invoice.h. */
+	int64_t unseen_tokens; /* reasoning before the first text, whether or not the figures tell it */
+	unsigned deltas_sent;
+	bool refused;         /* with an error, before any work */
+	bool reused, dropped; /* its connection had served before; its provider reset that, or closed it without a byte */
+	int64_t paid_in_nusd; /* at most, when it arrived */
 	/* Of the other kinds. */
 	unsigned status;
 	char credential;             /* which of its provider's two */
@@ -153,7 +160,6 @@ struct call {
 	unsigned status, retry_after_s;
 	unsigned output_max;               /* tokens that its provider may write; 0: any */
 	unsigned prompt_guess;             /* tokens, in a race */
-	bool reasons;                      /* it asks for thoughts, which its provider bills and does not send */
 	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;
 	char request_id[ID_BYTES];
@@ -167,6 +173,9 @@ struct call {
 	unsigned used_tokens;
 	/* As the stores have it. */
 	unsigned receipt_count;
+	bool hosted;
+	uint32_t booked_day;            /* since 1970 */
+	int64_t booked_nusd, free_nusd; /* the first includes what its free tokens are worth */
 };
 
 struct book {
@@ -185,6 +194,12 @@ void book_free(struct book *book);
 
 /* The number behind "sim-" in a text; false when there is none. */
 bool book_find_marker(struct slice text, uint32_t *call);
+
+/* The catalog knows that sim/one does not. */
+static inline bool model_reasons(unsigned model)
+{
+	return model == MODEL_TWO || model == MODEL_BOTH || model == MODEL_HOSTED;
+}
 
 static inline bool call_is_background(const struct call *call)
 {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "fuzz/sim/audit.h"
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/invariants.h"
 #include "route/gateway/shard.h"
@@ -175,6 +176,7 @@ static void finish(struct gate *gate)
 	sim_process_enter(gate->process);
 	node_stop(gate->node);
 	invariants_at_rest(gate);
+	audit_read_accounts(gate);
 	node_close(gate->node);
 	sim_process_leave();
 	invariants_closed(gate);

@@ -28,6 +28,15 @@ static uint64_t cancel_bound_ns(const struct scenario *s)
 	return 3 * NS_PER_S + 8 * scenario_held_up_ns(s) + 8 * sim_ring_faults(s->sim)->shard_late_ns;
 }
 
+/* The gateway reads on for the usage unless a model that does not reason is in the middle of its text. */
+static bool may_be_read_on(const struct scenario *s, const struct call *call, uint32_t number)
+{
+	const struct attempt *attempt = book_attempt(&s->book, call->id, number);
+
+	return call_is_served(call) && call->outcome != OUTCOME_WHOLE &&
+	       (model_reasons(attempt->model) || number != call->served_by || attempt->deltas_sent == attempt->deltas);
+}
+
 static bool upstreams_are_cancelled(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)
 {
 	uint64_t now_ns = sim_now_ns(s->sim);
@@ -42,7 +51,7 @@ static bool upstreams_are_cancelled(struct scenario *s, struct gate *gate, char 
 		for (uint32_t n = 1; n <= call->attempt_count; n++) {
 			if (n == call->served_by && call->outcome == OUTCOME_WHOLE)
 				continue;
-			if (!book_attempt(&s->book, call->id, n)->open)
+			if (!book_attempt(&s->book, call->id, n)->open || may_be_read_on(s, call, n))
 				continue;
 			snprintf(how, how_bytes, "attempt %u of call %u goes on %llu ms after its client %s", n,
 				call->id, (unsigned long long)((now_ns - call->ended_ns) / NS_PER_MS),
@@ -480,7 +489,7 @@ void invariants_call_left(struct scenario *s, const struct call *call)
 {
 	if (s->terms.repeats) /* others may wait for its answer */
 		return;
-	if (s->terms.budget_nusd && !call_is_stream(call) && !kind_of(call)) /* the gateway waits for the usage */
+	if (!call_is_stream(call) && !kind_of(call)) /* the gateway waits for the usage */
 		return;
 	if (call_outlives_client(call))
 		return;
@@ -508,9 +517,25 @@ static bool power_was_cut_since(const struct gate *gate, unsigned life)
 	return false;
 }
 
+bool invariants_power_was_cut_since(const struct scenario *s, const struct call *call)
+{
+	return power_was_cut_since(s->gates[call->gate], call->life);
+}
+
+/* A call whose client has left may have ended at any time since. */
+bool invariants_last_second_may_lose(const struct scenario *s, const struct call *call)
+{
+	const struct gate *gate = s->gates[call->gate];
+	const struct life *life = &gate->lives[life_of(gate, call) - 1];
+
+	/* Within a second of the process's own: a machine that stands still commits nothing. */
+	return life->end == LIFE_KILLED &&
+	       (call->outcome == OUTCOME_LEFT || call->ended_ns + NS_PER_S + scenario_held_up_ns(s) >= life->ended_ns);
+}
+
 bool invariants_power_cut_may_lose(const struct scenario *s, const struct call *call)
 {
-	return s->terms.durability != DURABILITY_POWER && power_was_cut_since(s->gates[call->gate], call->life);
+	return s->terms.durability != DURABILITY_POWER && invariants_power_was_cut_since(s, call);
 }
 
 /* A power cut, then or later, takes what only `power` keeps; a death what `relaxed` has not committed within a second.
@@ -519,7 +544,6 @@ bool invariants_receipt_due(const struct scenario *s, const struct call *call)
 {
 	const struct gate *gate = s->gates[call->gate];
 	unsigned number = life_of(gate, call);
-	const struct life *life = &gate->lives[number - 1];
 
 	if ((call->status >= 400 || call->error_event) && s->was_full)
 		return false; /* it was told that the store could not take it, or of a failure, which it then stays */
@@ -529,7 +553,5 @@ bool invariants_receipt_due(const struct scenario *s, const struct call *call)
 		return false;
 	if (s->terms.durability == DURABILITY_PROCESS)
 		return true;
-	/* Within a second of the process's own: a machine that stands still commits nothing. */
-	return !s->was_full &&
-	       (life->end != LIFE_KILLED || call->ended_ns + NS_PER_S + scenario_held_up_ns(s) < life->ended_ns);
+	return !s->was_full && !invariants_last_second_may_lose(s, call);
 }

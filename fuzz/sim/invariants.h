@@ -22,6 +22,8 @@ void invariants_call_cancelled(struct scenario *scenario, struct call *call); /*
 bool invariants_had_trouble(const struct scenario *scenario, const struct call *call); /* with a peer or the network */
 bool invariants_gate_was_disturbed(const struct scenario *scenario, const struct call *call);
 bool invariants_power_cut_may_lose(const struct scenario *scenario, const struct call *call); /* what it has stored */
+bool invariants_power_was_cut_since(const struct scenario *scenario, const struct call *call);
+bool invariants_last_second_may_lose(const struct scenario *scenario, const struct call *call); /* in `relaxed` */
 
 /* Neither the network nor the end of its gateway kept what its upstream sent from the gateway. */
 bool invariants_upstream_was_heard(const struct scenario *scenario, const struct call *call);

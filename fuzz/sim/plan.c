@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "fuzz/sim/hostile.h"
+#include "fuzz/sim/invoice.h"
 #include "fuzz/sim/race.h"
+#include "fuzz/sim/spending.h"
 #include "fuzz/sim/tongue.h"
 
 enum { HUGE_EVENT_BYTES = 260 << 10 }; /* the gateway takes 256 KiB, whatever its bound of bodies */
@@ -16,6 +18,7 @@ struct body {
 	struct bytes bytes;
 	size_t piece_count, piece_capacity;
 	size_t *pieces; /* where each ends; framed as a chunk of its own */
+	size_t text_from, text_to; /* the pieces that hold a stream's text */
 };
 
 static void end_piece(struct body *body)
@@ -32,26 +35,33 @@ static const struct tongue *tongue_of(const struct scenario *s, const struct cal
 	return tongue_answering(s->terms.provider_tongues[attempt->provider], call->tongue);
 }
 
-static void draw_figures(struct scenario *s, const struct call *call, struct attempt *attempt)
+static void draw_any_figures(struct scenario *s, const struct call *call, struct figures *f)
 {
-	struct figures *f = &attempt->figures;
-
-	if (is_race(s)) {
-		race_draw_figures(s, call, f);
-		return;
-	}
-	if (call_is_hostile(s, call)) {
-		hostile_draw_figures(s, call, f);
-		return;
-	}
 	f->prompt = (int64_t)pick(s, 1, s->terms.budget_nusd ? 30 : 5000);
 	f->completion = (int64_t)pick(s, 1, s->terms.budget_nusd ? 500 : 2000);
 	if (call->output_max && f->completion > call->output_max)
 		f->completion = call->output_max;
 	f->cached = chance(s, 16384) ? (int64_t)pick(s, 0, (uint64_t)f->prompt) : 0;
 	f->reasoning = chance(s, 16384) ? (int64_t)pick(s, 0, (uint64_t)f->completion) : 0;
+}
+
+static void draw_figures(struct scenario *s, const struct call *call, struct attempt *attempt)
+{
+	struct figures *f = &attempt->figures;
+
+	if (is_race(s))
+		race_draw_figures(s, call, f);
+	else if (call_is_hostile(s, call))
+		hostile_draw_figures(s, call, f);
+	else if (s->terms.spending.on)
+		spending_draw_output(s, call, attempt);
+	else
+		draw_any_figures(s, call, f);
 	if (attempt->model == MODEL_EMBED || attempt->model == MODEL_MODERATE)
-		f->completion = f->cached = f->reasoning = 0;
+		f->completion = f->cached = 0;
+	if (!model_reasons(attempt->model))
+		f->reasoning = 0;
+	attempt->unseen_tokens = f->reasoning;
 	if (tongue_of(s, call, attempt)->cached_untold)
 		f->cached = 0;
 	if (tongue_of(s, call, attempt)->thought_untold)
@@ -61,7 +71,9 @@ static void draw_figures(struct scenario *s, const struct call *call, struct att
 /* Most are credible. */
 static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 {
-	attempt->usage_known = is_race(s) || s->terms.hostile || !chance(s, 3000);
+	bool always = s->terms.hostile || ((is_race(s) || s->terms.spending.on) && !s->terms.misery);
+
+	attempt->usage_known = always || !chance(s, 3000);
 	if (attempt->usage_known)
 		return USAGE_WHOLE;
 	if (chance(s, 32768))
@@ -72,20 +84,28 @@ static enum usage_told draw_usage(struct scenario *s, struct attempt *attempt)
 static struct answer_told draw_told(struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	return (struct answer_told){.kind = call_model_kind(call),
+		.reasoning_apart = tongue_of(s, call, attempt)->reasons_beside_limit,
 		.attempt = attempt,
 		.model = model_terms[attempt->model].upstream[attempt->provider],
 		.usage = draw_usage(s, attempt)};
 }
 
-static void unary_body(struct scenario *s, const struct call *call, struct attempt *attempt, struct body *body)
+static void draw_unary_text(struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	bool long_answer = chance(s, 4096) && !s->terms.budget_nusd;
-	struct answer_told told;
 
 	attempt->deltas = 1;
 	attempt->delta_bytes = (unsigned)pick(s, 1, long_answer ? 60000 : 800);
 	if (call->abuse == ABUSE_HUGE)
 		attempt->delta_bytes = BODY_MAX_BYTES;
+}
+
+static void unary_body(struct scenario *s, const struct call *call, struct attempt *attempt, struct body *body)
+{
+	struct answer_told told;
+
+	if (!s->terms.spending.on)
+		draw_unary_text(s, call, attempt);
 	told = draw_told(s, call, attempt);
 	tongue_of(s, call, attempt)->write_answer(&body->bytes, &told);
 	end_piece(body);
@@ -101,12 +121,9 @@ static void add_event(struct body *body, const struct tongue *tongue, const stru
 		end_piece(body);
 }
 
-static void stream_body(
-	struct scenario *s, const struct call *call, struct attempt *attempt, struct body *body, enum day day)
+static void draw_stream_text(struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	const struct tongue *tongue = tongue_of(s, call, attempt);
-	struct answer_told told;
-	unsigned error_at, count;
 
 	attempt->deltas = (unsigned)pick(s, 1, chance(s, 6000) && !s->terms.budget_nusd ? 120 : 12);
 	attempt->delta_bytes = (unsigned)pick(s, 1, s->terms.race.open_ended ? 60 : 120); /* so that none is cut */
@@ -119,27 +136,47 @@ static void stream_body(
 		attempt->deltas = 1;
 		attempt->delta_bytes = HUGE_EVENT_BYTES;
 	}
+}
+
+/* The model makes no more than so many pieces. */
+static void fail_after(struct attempt *attempt, unsigned deltas)
+{
+	attempt->figures = invoice_figures_after(attempt, deltas);
+	attempt->deltas = deltas;
+	attempt->refused = deltas == 0;
+}
+
+static void stream_body(
+	struct scenario *s, const struct call *call, struct attempt *attempt, struct body *body, enum day day)
+{
+	const struct tongue *tongue = tongue_of(s, call, attempt);
+	struct answer_told told;
+	unsigned error_at;
+
+	if (!s->terms.spending.on)
+		draw_stream_text(s, call, attempt);
 	error_at = (unsigned)pick(s, 0, attempt->deltas);
+	if (day == DAY_ERROR_EVENT)
+		fail_after(attempt, error_at);
 	told = draw_told(s, call, attempt);
 	add_event(body, tongue, &told, TOLD_START, 0);
+	body->text_from = body->piece_count;
 	for (unsigned k = 0; k < attempt->deltas; k++) {
-		if (day == DAY_ERROR_EVENT && k == error_at)
-			break;
 		if (chance(s, 2000) && !tongue->stream_type) {
 			bytes_add(&body->bytes, SLICE(": a provider's comment\n\n"));
 			end_piece(body);
 		}
 		add_event(body, tongue, &told, TOLD_TEXT, k);
 	}
+	body->text_to = body->piece_count;
 	if (day == DAY_NO_END)
 		return;
-	count = day == DAY_ERROR_EVENT ? error_at : attempt->deltas;
 	if (day == DAY_ERROR_EVENT)
-		add_event(body, tongue, &told, TOLD_ERROR, count);
-	add_event(body, tongue, &told, TOLD_FINISH, count);
-	add_event(body, tongue, &told, TOLD_USAGE, count);
+		add_event(body, tongue, &told, TOLD_ERROR, attempt->deltas);
+	add_event(body, tongue, &told, TOLD_FINISH, attempt->deltas);
+	add_event(body, tongue, &told, TOLD_USAGE, attempt->deltas);
 	if (day != DAY_ERROR_EVENT)
-		add_event(body, tongue, &told, TOLD_END, count);
+		add_event(body, tongue, &told, TOLD_END, attempt->deltas);
 }
 
 static unsigned bad_status(struct scenario *s, enum abuse abuse)
@@ -164,12 +201,13 @@ static void error_body(struct scenario *s, const struct attempt *attempt, struct
 	end_piece(body);
 }
 
-static void nonsense_body(struct scenario *s, struct body *body)
+static void nonsense_body(struct scenario *s, struct attempt *attempt, struct body *body)
 {
 	static const char *const bodies[] = {"", "{\"id\":", "[]", "null", "{\"error\":{\"message\":\"no\"}}",
 		"data: {\"choices\":[}\n\n", "{\"choices\":[{\"text\":\"\xff\xfe\"}]}"};
 
 	bytes_add(&body->bytes, slice_of_string(bodies[pick(s, 0, sizeof(bodies) / sizeof(*bodies) - 1)]));
+	attempt->refused = slice_starts_with(bytes_slice(&body->bytes), SLICE("{\"error\""));
 	end_piece(body);
 }
 
@@ -186,11 +224,15 @@ static void frame(struct plan *plan, const struct body *body, enum framing frami
 	for (size_t i = 0; i < body->piece_count; i++) {
 		size_t size = body->pieces[i] - start;
 
+		if (i == body->text_from)
+			plan->text_from = plan->bytes.size;
 		if (framing == FRAMED_CHUNKS && size)
 			bytes_print(&plan->bytes, "%zx\r\n", size);
 		bytes_add(&plan->bytes, slice_of(body->bytes.data + start, size));
 		if (framing == FRAMED_CHUNKS && size)
 			bytes_add(&plan->bytes, SLICE("\r\n"));
+		if (i < body->text_to)
+			plan->text_to = plan->bytes.size;
 		start += size;
 	}
 	if (framing == FRAMED_CHUNKS)
@@ -223,7 +265,7 @@ static void write_answer(
 	if (day == DAY_STATUS)
 		error_body(s, attempt, &body);
 	else if (day == DAY_NONSENSE)
-		nonsense_body(s, &body);
+		nonsense_body(s, attempt, &body);
 	else if (stream)
 		stream_body(s, call, attempt, &body, day);
 	else
@@ -319,6 +361,11 @@ static void draw_pauses(struct plan *plan, struct scenario *s)
 	plan->piece_max_bytes = plan->bytes.size / pick(s, 1, 12) + 1;
 }
 
+static bool is_paced(const struct scenario *s, const struct call *call)
+{
+	return s->terms.spending.on && call_is_stream(call);
+}
+
 void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, struct attempt *attempt)
 {
 	enum day day = draw_day(s, call);
@@ -326,6 +373,7 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 	*plan = (struct plan){.piece_max_bytes = 1};
 	draw_figures(s, call, attempt);
 	attempt->good = day == DAY_GOOD;
+	attempt->refused = day == DAY_STATUS; /* or its body says so */
 	if (day == DAY_NO_HTTP)
 		write_no_http(plan, s);
 	else
@@ -336,7 +384,7 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 		end_too_early(plan, s);
 	/* A call that is sent before these have come takes them for its answer; so they are the connection's last ones.
 	 */
-	if (day == DAY_GOOD && s->terms.misery && chance(s, 600)) {
+	if (day == DAY_GOOD && s->terms.misery && !is_paced(s, call) && chance(s, 600)) {
 		bytes_add(&plan->bytes, SLICE("HTTP/1.1 200 Surplus\r\nContent-Length: 0\r\n\r\n"));
 		plan->end_at = plan->bytes.size;
 		plan->end = PLAN_CLOSE;
@@ -348,10 +396,25 @@ void plan_draw(struct plan *plan, struct scenario *s, const struct call *call, s
 	if (s->terms.hedge_percent)
 		plan->delay_ns *= 1 + 3 * attempt->provider; /* one is slow */
 	draw_pauses(plan, s);
+	if (is_paced(s, call)) { /* about a piece of text in 10 ms */
+		plan->pause_max_ns = 20 * NS_PER_MS;
+		plan->piece_max_bytes = 400;
+	}
 	if (call_is_background(call) && chance(s, 32768)) { /* for seconds, so that polls and crashes meet it */
 		plan->pause_max_ns = 400 * NS_PER_MS;
 		plan->piece_max_bytes = plan->bytes.size / 4 + 1;
 	}
+}
+
+unsigned plan_deltas_within(const struct plan *plan, const struct attempt *attempt, size_t bytes)
+{
+	size_t text_bytes = plan->text_to - plan->text_from;
+
+	if (!plan->text_to || bytes <= plan->text_from)
+		return 0;
+	if (bytes >= plan->text_to)
+		return attempt->deltas;
+	return (unsigned)(((bytes - plan->text_from) * attempt->deltas + text_bytes - 1) / text_bytes);
 }
 
 /* ---- Replies of the other kinds ---- */

@@ -30,6 +30,7 @@ struct plan {
 	struct bytes bytes;    /* the answer with its head and framing */
 	bool done;             /* they have a stream's end marker */
 	size_t whole_at;       /* so many of them are an answer to whom they reach */
+	size_t text_from, text_to; /* where a stream's pieces of text lie in them */
 	size_t end_at;         /* so many of them are sent */
 	enum plan_end end;     /* then: KEEP waits for the next request */
 	uint64_t delay_ns;     /* before the first byte */
@@ -51,6 +52,9 @@ struct reply {
 
 /* Fills in the attempt's own figures as well. */
 void plan_draw(struct plan *plan, struct scenario *scenario, const struct call *call, struct attempt *attempt);
+
+/* How many pieces of a stream's text have begun within so many of the plan's bytes. */
+unsigned plan_deltas_within(const struct plan *plan, const struct attempt *attempt, size_t bytes);
 
 /* For a reply the day comes first, since an upstream that refuses does no work. */
 void plan_draw_day(struct plan *plan, struct scenario *scenario);

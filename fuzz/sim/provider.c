@@ -37,6 +37,7 @@ struct upstream { /* one connection */
 	uint32_t attempt; /* index in the book, or NO_ATTEMPT */
 	struct plan plan;
 	size_t sent; /* of the plan's bytes */
+	bool used;   /* a request has come before */
 	bool asked;  /* a request is whole, its answer is not */
 	const struct kind *socket; /* the connection is a WebSocket of this kind; NULL: it speaks HTTP */
 	struct frames frames;
@@ -92,6 +93,8 @@ static void upstream_free(struct upstream *u)
 /* The provider has ended the connection by itself. */
 static void hang_up(struct upstream *u)
 {
+	if (attempt_of(u))
+		attempt_of(u)->dropped = !u->sent || u->plan.end == PLAN_RESET;
 	u->provider->scenario->hung_up_ns = sim_now_ns(u->provider->scenario->sim);
 	upstream_free(u);
 }
@@ -417,7 +420,9 @@ static void take_request(struct upstream *u)
 	attempt = attempt_of(u);
 	attempt->provider = u->provider->index;
 	attempt->model = model;
+	attempt->reused = u->used;
 	attempt->asked_ns = sim_now_ns(s->sim);
+	attempt->paid_in_nusd = race_deposited_nusd(s);
 	u->asked = true;
 	u->sent = 0;
 	plan_draw(&u->plan, s, call, attempt);
@@ -463,6 +468,7 @@ static void on_received(struct line *line, const char *bytes, size_t size)
 			break;
 		case WIRE_END:
 			take_request(u);
+			u->used = true;
 			if (u->socket)
 				return; /* the head stays, for its messages */
 			break;
@@ -473,7 +479,7 @@ static void on_received(struct line *line, const char *bytes, size_t size)
 	}
 }
 
-/* The gateway has no more to say, or is gone: neither does a real provider go on then. */
+/* The gateway has no more to say, or is gone: nothing more is sent. invoice.h says what is billed. */
 static void on_closed(struct line *line, int result)
 {
 	struct upstream *u = line->user;
@@ -556,6 +562,8 @@ static void send_piece(struct upstream *u)
 	if (attempt && size && !u->sent)
 		attempt->begun_ns = sim_now_ns(s->sim);
 	u->sent += size;
+	if (attempt)
+		attempt->deltas_sent = plan_deltas_within(&u->plan, attempt, u->sent);
 	if (attempt && u->sent >= u->plan.whole_at && !attempt->sent_whole) {
 		attempt->sent_whole = true;
 		attempt->whole_ns = sim_now_ns(s->sim);

@@ -40,34 +40,46 @@ static void draw_limits(struct scenario *s, struct race_terms *race)
 	race->spends_all = binding == BINDS_TOKENS || chance(s, HALF);
 }
 
-/* What makes all wait for seconds makes none of the demand that is to be met. */
+static bool is_stormy(const struct scenario *s)
+{
+	return s->seed % 3 == 0;
+}
+
+/* What makes all wait for seconds makes none of the demand that is to be met, so only a storm keeps it. */
 static void draw_weather(struct scenario *s, struct terms *t)
 {
-	struct sim_network_faults *network = sim_network_faults(s->sim);
-
-	network->reset = network->connect_refused = network->connect_timed_out = network->connect_reset = SIM_NEVER;
-	network->stall = sim_ring_faults(s->sim)->accept_no_files = sim_ring_faults(s->sim)->accept_aborted = SIM_NEVER;
+	if (is_stormy(s)) {
+		t->mischief = HALF / 2;
+		t->drains = true;
+		t->flood = 0;
+		t->full_disks = t->clock_steps = false;
+	} else {
+		terms_remove_faults(s);
+	}
 	t->keepalive_ms = 75000;
-	t->misery = t->mischief = t->flood = 0;
-	t->resets = t->stalls = t->cuts = t->wedges = t->drains = false;
-	t->full_disks = t->bad_names = t->outages = t->clock_steps = false;
 	t->client_tls = t->provider_tls = t->mixed = false;
 	t->provider_tongues[0] = t->provider_tongues[1] = TONGUE_OPENAI;
 	t->crashes = chance(s, HALF);
 	t->reloads = chance(s, HALF);
 	t->durability = DURABILITY_PROCESS;
+	t->kills_only = true; /* a budget holds by what `process` promises */
 }
 
-/* Tokens are not limited: what exceeds a guess counts only when the call ends. */
+/* What exceeds a guess counts only when the call ends, and of a call that is cut only an estimate counts. */
+static void lift_token_limit(struct race_terms *race)
+{
+	if (race->met == RACE_TOKENS)
+		race->calls_a_minute = (unsigned)(race->tokens_a_minute / CALL_TOKENS_MEAN);
+	race->met = RACE_REQUESTS;
+	race->tokens_a_minute = UINT64_C(1000000000000);
+}
+
 static void draw_open_ends(struct scenario *s, struct terms *t)
 {
 	struct race_terms *race = &t->race;
 
 	race->open_ended = true;
-	if (race->met == RACE_TOKENS)
-		race->calls_a_minute = (unsigned)(race->tokens_a_minute / CALL_TOKENS_MEAN);
-	race->met = RACE_REQUESTS;
-	race->tokens_a_minute = UINT64_C(1000000000000);
+	lift_token_limit(race);
 	if (chance(s, HALF))
 		t->budget_nusd = (int64_t)pick(s, 1, OPEN_BUDGET_FACTOR) * CALL_MEAN_NUSD * race->calls_a_minute;
 }
@@ -99,6 +111,10 @@ void race_draw(struct scenario *s)
 	}
 	if (s->seed % (is_run(s) ? 2 : 5) == 0)
 		draw_open_ends(s, t);
+	if (is_stormy(s)) {
+		lift_token_limit(race);
+		race->met = RACE_NOTHING;
+	}
 }
 
 enum sim_call_kind race_draw_kind(struct scenario *s, const struct call *last)
@@ -147,7 +163,7 @@ void race_print(const struct scenario *s, FILE *file)
 		(unsigned long long)race->tokens_a_minute, (long long)s->terms.budget_nusd,
 		race->spends_all ? "providers count what was reserved" : "providers count less than what was reserved");
 	if (race->open_ended)
-		fprintf(file, "calls name a huge limit or none, and some reason unseen\n");
+		fprintf(file, "calls name a huge limit or none\n");
 	if (race->hosted)
 		fprintf(file, "the model is paid from the balance, but for %llu tokens\n",
 			(unsigned long long)race->free_tokens);
@@ -189,19 +205,17 @@ void race_write_output(struct scenario *s, struct call *call, struct bytes *json
 		const unsigned limits[] = {0, 0, OUTPUT_HUGE, call->output_max};
 
 		call->output_max = limits[pick(s, 0, 3)];
-		call->reasons = chance(s, HALF);
 	}
 	if (call->output_max)
 		bytes_print(json, ",\"max_tokens\":%u", call->output_max);
-	if (call->reasons)
+	if (s->terms.race.open_ended && chance(s, HALF))
 		bytes_add(json, SLICE(",\"reasoning_effort\":\"high\""));
 }
 
-/* Without a limit, only a stream that shows all of its output is bounded: by its bytes. */
 void race_bound_unlimited(const struct scenario *s, struct call *call)
 {
 	if (is_race(s) && !call->output_max)
-		call->output_max = call_is_stream(call) && !call->reasons ? OUTPUT_MAX : OUTPUT_HUGE;
+		call->output_max = OUTPUT_HUGE;
 }
 
 /* As the contract says what is reserved: four bytes of the request are a token, and then what it may answer. */
@@ -216,8 +230,7 @@ void race_draw_figures(struct scenario *s, const struct call *call, struct figur
 
 	*f = (struct figures){.prompt = all ? call->prompt_guess : (int64_t)pick(s, 1, call->prompt_guess),
 		.completion = all ? call->output_max : (int64_t)pick(s, 1, call->output_max)};
-	if (call->reasons)
-		f->reasoning = f->completion - 1;
+	f->reasoning = f->completion - 1;
 }
 
 /* ---- what is counted ---- */
@@ -232,17 +245,6 @@ void race_note_arrival(struct scenario *s, struct call *call, const struct attem
 	if (attempt->number == 1)
 		call->asked_ns = sim_now_ns(s->sim);
 	call->used_tokens = (unsigned)tokens_of(&attempt->figures);
-	s->race.spent_nusd += scenario_cost_nusd(s, attempt->model, &attempt->figures);
-	if (s->terms.race.free_tokens)
-		return; /* which of them were free is in the receipts alone */
-	if (s->race.spent_nusd > s->terms.budget_nusd)
-		scenario_break(s, "spend stays within the budget", "call %u takes it to %lld nano-USD, of %lld",
-			call->id, (long long)s->race.spent_nusd, (long long)s->terms.budget_nusd);
-	/* A balance is the sum of the ledger: what a death cut off is not charged. */
-	if (s->terms.race.hosted && s->gates[0]->life_count == 1 && s->race.spent_nusd > race_deposited_nusd(s))
-		scenario_break(s, "no balance falls below nothing",
-			"call %u takes it to %lld nano-USD, of %lld paid in", call->id, (long long)s->race.spent_nusd,
-			(long long)race_deposited_nusd(s));
 }
 
 static uint64_t amount(const struct call *call, bool tokens)

@@ -7,12 +7,13 @@
  *   at most    whatever was sent and has arrived within a minute was admitted within it: never more than the limit
  *   at least   whatever was not sent too late, nor had arrived too early, may have been admitted within an interval:
  *              with demand never less than the limit, less (shards - 1) and (the largest cost - 1)
- *   budget     with each arrival, all that the providers' answers will cost is within the budget
- *   balance    in a quarter of the races the model is hosted, and clients make deposits: no more is spent than was paid
+ *   budget     the providers' bill is within the budget (audit.h)
+ *   balance    in a quarter of the races the model is hosted, and clients make deposits: no more is billed than was paid
  *              in, and no more tokens are free than there are
  *
- * In a fifth of the races calls name a huge limit or none, and some reason unseen. Their providers write as much as the
- * request that reaches them allows.
+ * In a fifth of the races calls name a huge limit or none. Their providers reason unseen, asked or not, as much as the
+ * request that reaches them allows. A third are stormy: clients leave, providers and the network fail, and the gateway
+ * is drained.
  *
  * From RUNS_FROM on, the clients are one agent that loops for ever, and the budget is that of its run.
  */
@@ -54,7 +55,7 @@ void race_bound_unlimited(const struct scenario *s, struct call *call); /* as it
 void race_note_body(struct call *call, size_t body_bytes);
 void race_draw_figures(struct scenario *s, const struct call *call, struct figures *figures);
 
-/* At a provider: the call has arrived for the first time, and will cost so much. */
+/* At a provider: an attempt has arrived. */
 void race_note_arrival(struct scenario *s, struct call *call, const struct attempt *attempt);
 
 /* Of the whole history. */

@@ -1,6 +1,7 @@
 /* A closed store, read from its database as it lies on the simulated disk, and held against the book. */
 #include "fuzz/sim/invariants.h"
 
+#include "fuzz/sim/audit.h"
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/kinds/kinds.h"
@@ -118,6 +119,8 @@ static void check(struct scenario *s, const struct gate *gate, const struct rece
 	if (call_is_hostile(s, call))
 		hostile_check_receipt(s, call, receipt);
 	(kind && kind->check_receipt ? kind->check_receipt : bill_check)(s, call, receipt);
+	if (call_is_served(call))
+		audit_receipt(s, call, receipt);
 	if (call->outcome != OUTCOME_WHOLE)
 		return;
 	/* A receipt that was made and could not be committed in time is kept, while its client was told a failure. */

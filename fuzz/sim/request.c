@@ -4,6 +4,7 @@
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
+#include "fuzz/sim/spending.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/words.h"
 
@@ -13,6 +14,8 @@ enum sim_call_kind request_draw_kind(struct scenario *s)
 		CALL_CHAT_STREAM, CALL_COMPLETION, CALL_COMPLETION_STREAM, CALL_EMBEDDING, CALL_MODERATION};
 	enum sim_call_kind kind;
 
+	if (spending_draw_deposit(s))
+		return CALL_DEPOSIT;
 	if (chance(s, s->terms.mischief / 4))
 		return (enum sim_call_kind)pick(s, CALL_SERVED, CALL_REFUSED - 1);
 	if (chance(s, 6000))
@@ -163,6 +166,8 @@ static void write_body(struct scenario *s, struct call *call, struct bytes *json
 		bytes_add(json, SLICE(",\"temperature\":0.25,\"x-routing-hints\":{\"priority\":\"cost\"}"));
 	if (is_race(s))
 		race_write_output(s, call, json);
+	if (s->terms.spending.on)
+		spending_write_limit(s, call, json);
 	if (call_is_hostile(s, call))
 		bytes_print(json, ",\"max_tokens\":%u", HOSTILE_OUTPUT_TOKENS);
 	if (!subject_first) {

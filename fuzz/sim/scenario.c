@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "core/kconfig.h"
+#include "fuzz/sim/audit.h"
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/client.h"
 #include "fuzz/sim/gate.h"
@@ -82,7 +83,7 @@ static void set_name(struct scenario *s, bool good)
 
 static void crash(struct scenario *s, struct gate *gate)
 {
-	bool power = chance(s, HALF) && !is_race(s); /* a budget holds by what `process` promises */
+	bool power = chance(s, HALF) && !s->terms.kills_only;
 
 	if (chance(s, HALF)) {
 		gate_stop_after(gate, pick(s, 0, 40), power);
@@ -224,6 +225,8 @@ static void open_world(struct scenario *s)
 		s->providers[i] = provider_open(s, i);
 	for (unsigned i = 0; i < s->terms.gate_count; i++) {
 		s->gates[i] = gate_open(s, i);
+		if (s->terms.spending.on)
+			sim_step_wall(s->gates[i]->host, (int64_t)(NS_PER_DAY - s->terms.spending.midnight_ns));
 		gate_start_after(s->gates[i], pick(s, 0, 10 * NS_PER_MS));
 	}
 	for (unsigned i = 0; i < s->terms.client_count; i++) {
@@ -399,6 +402,7 @@ static uint64_t live(struct scenario *s)
 
 	invariants_at_end(s);
 	kinds_check_end(s);
+	audit_accounts(s);
 	return receipts;
 }
 

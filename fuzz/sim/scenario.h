@@ -40,6 +40,24 @@ struct race_terms {
 	enum { RACE_NOTHING, RACE_REQUESTS, RACE_TOKENS } met; /* the limit that has to be reached */
 };
 
+/* What the configuration says of sim/two. */
+enum model_facts { FACTS_NONE, FACTS_OUTPUT, FACTS_OLD_WINDOW, FACTS_OF_CATALOG, FACTS_KINDS };
+
+/* Of spending.h. */
+struct spending_terms {
+	bool on;
+	bool fixed_cap;          /* the workspace has reserve_output_tokens */
+	int64_t key_budget_nusd; /* a month */
+	uint64_t midnight_ns;    /* after the start */
+	enum model_facts facts;
+};
+
+/* As the gateway had it when it last came to rest. */
+struct unaccounted {
+	uint32_t day; /* since 1970 */
+	int64_t workspace_nusd, key_nusd, balance_nusd;
+};
+
 /* Drawn once. */
 struct terms {
 	unsigned gate_count, client_count, shard_count, requests_each;
@@ -59,6 +77,7 @@ struct terms {
 	bool all_kinds, scarce_money; /* kinds/kinds.h; the second: their budget may run out */
 	enum tongue_name provider_tongues[PROVIDERS];
 	bool crashes, drains, reloads, full_disks, bad_names, outages, clock_steps;
+	bool kills_only; /* no crash cuts the power */
 	/* Configuration. */
 	unsigned connect_ms, head_ms, first_token_ms, idle_ms, total_ms, attempts; /* head_ms 0: null */
 	unsigned client_head_ms, client_body_ms, keepalive_ms, comment_ms, write_stall_ms, drain_ms;
@@ -68,6 +87,7 @@ struct terms {
 	unsigned hedge_percent;              /* so many of the answers begin before a second attempt; 0: no hedging */
 	int64_t budget_nusd;                 /* a day, of the workspace; of a race a month, of the key; 0: none */
 	struct race_terms race;
+	struct spending_terms spending;
 };
 
 struct scenario {
@@ -100,7 +120,6 @@ struct scenario {
 		uint64_t free_tokens;
 	} counted;
 	struct {
-		int64_t spent_nusd;     /* at providers, by what they will tell */
 		unsigned refused_money; /* calls */
 		unsigned deposits;      /* sent */
 	} race;
@@ -112,6 +131,7 @@ struct scenario {
 		char client_session[512];                 /* the last id that a client got */
 		uint32_t sessions_opened, sessions_ended; /* by the legacy server, which ends them in order */
 	} mcp;
+	struct unaccounted unaccounted;
 	uint64_t ended_ns;
 	/* The first invariant that was broken, by name. */
 	const char *broken;
@@ -146,11 +166,16 @@ void scenario_break(struct scenario *s, const char *invariant, const char *forma
 /* terms.c: what is drawn at the start, and once more for a reload; and the terms told. */
 void terms_draw(struct scenario *s);
 void terms_draw_timeouts(struct scenario *s);
+void terms_remove_faults(struct scenario *s); /* reloads stay */
+bool terms_have_faults(const struct terms *terms);
 void terms_print(const struct scenario *s, FILE *file);
 
 /* The gateway's configuration as YAML, by the terms. */
 struct bytes;
 void scenario_configuration(const struct scenario *s, unsigned gate, struct bytes *yaml);
+
+/* For a model that takes its facts from the catalog, which would not let it serve completions. */
+#define SIM_CAPABILITIES "capabilities: [chat, responses, completions, streaming, sampling]"
 
 struct model_terms {
 	const char *id, *upstream[PROVIDERS];         /* NULL: not at that provider */

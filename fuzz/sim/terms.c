@@ -11,6 +11,7 @@
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/request.h"
+#include "fuzz/sim/spending.h"
 
 enum { SELDOM = 6000, MISCHIEF_SOME = 3000, HALF = 32768 }; /* of 65,536 */
 enum { CLIENTS_USUAL_MAX = 12 };
@@ -93,13 +94,19 @@ static void print_listener(const struct scenario *s, const struct gate *gate, st
 	bytes_add(yaml, SLICE(" }]\n"));
 }
 
-static void print_models(const struct race_terms *race, struct bytes *yaml)
+static void print_models(const struct scenario *s, struct bytes *yaml)
 {
+	const struct race_terms *race = &s->terms.race;
+
 	bytes_add(yaml,
 		SLICE("models:\n"
 		      "  - { id: sim/one, provider: p0, upstream_model: one-at-0, fallback: [sim/two], price: { input: "
-		      "0.15, cached_input: 0.075, output: 0.60 } }\n"
-		      "  - { id: sim/two, provider: p1, upstream_model: two-at-1, price: { input: 3, output: 15 } }\n"
+		      "0.15, cached_input: 0.075, output: 0.60 }, catalog_provider: openai,"
+		      " catalog_model: gpt-4o-mini, " SIM_CAPABILITIES " }\n"
+		      "  - { id: sim/two, provider: p1, upstream_model: two-at-1, price: { input: 3, output: 15 }"));
+	spending_print_model(s, yaml);
+	bytes_add(yaml,
+		SLICE(" }\n"
 		      "  - { id: sim/embed, provider: p1, upstream_model: embed-at-1, price: { input: 0.02, output: 0 "
 		      "} }\n"
 		      "  - { id: sim/moderate, provider: p0, upstream_model: moderate-at-0, price: { input: 0, output: "
@@ -111,12 +118,22 @@ static void print_models(const struct race_terms *race, struct bytes *yaml)
 		race->hosted ? "true" : "false", (unsigned long long)race->free_tokens);
 }
 
+static void print_budget(const struct terms *t, const char *window, int64_t nusd, struct bytes *yaml)
+{
+	bytes_print(yaml, ", budget: { %s: %lld.%09lld", window, (long long)(nusd / 1000000000),
+		(long long)(nusd % 1000000000));
+	if (!t->spending.on || t->spending.fixed_cap)
+		bytes_print(yaml, ", reserve_output_tokens: %u", SIM_OUTPUT_RESERVED);
+	bytes_add(yaml, SLICE(" }"));
+}
+
 static void print_keys(const struct terms *t, struct bytes *yaml)
 {
-	bytes_print(yaml,
-		"keys:\n  - { name: all, secret: %s, limits: { rpd: %u, concurrency: %u } }\n"
-		"  - { name: two, secret: %s, models: [\"sim/two\"] }\n",
-		KEY_OF_ALL, t->calls_a_day, t->calls_at_once, KEY_OF_TWO);
+	bytes_print(yaml, "keys:\n  - { name: all, secret: %s, limits: { rpd: %u, concurrency: %u }", KEY_OF_ALL,
+		t->calls_a_day, t->calls_at_once);
+	if (t->spending.on)
+		print_budget(t, "monthly_usd", t->spending.key_budget_nusd, yaml);
+	bytes_print(yaml, " }\n  - { name: two, secret: %s, models: [\"sim/two\"] }\n", KEY_OF_TWO);
 }
 
 /* A second attempt beside the first counts as one. */
@@ -148,7 +165,7 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 	bytes_add(yaml, SLICE("providers:\n"));
 	print_provider(s, 0, "provider.sim:8000/v1", yaml);
 	print_provider(s, 1, "10.0.2.2:8000/v1", yaml);
-	print_models(&t->race, yaml);
+	print_models(s, yaml);
 	if (t->all_kinds)
 		kinds_print_models(yaml);
 	if (t->hostile)
@@ -156,9 +173,7 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 				      "price: { input: 3, output: 15 } }\n"));
 	bytes_print(yaml, "workspaces: [{ id: default, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
 	if (t->budget_nusd && !t->race.on)
-		bytes_print(yaml, ", budget: { daily_usd: %lld.%09lld, reserve_output_tokens: %u }",
-			(long long)(t->budget_nusd / 1000000000), (long long)(t->budget_nusd % 1000000000),
-			SIM_OUTPUT_RESERVED);
+		print_budget(t, "daily_usd", t->budget_nusd, yaml);
 	if (t->repeats || t->hostile)
 		bytes_print(yaml, " }, { id: other, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
 	if (t->hostile)
@@ -382,12 +397,33 @@ static void draw_faults(struct scenario *s)
 	ring->shard_late = one_of(s, 0, 0, 500);
 }
 
+void terms_remove_faults(struct scenario *s)
+{
+	struct sim_network_faults *network = sim_network_faults(s->sim);
+	struct terms *t = &s->terms;
+
+	network->reset = network->connect_refused = network->connect_timed_out = network->connect_reset = SIM_NEVER;
+	network->stall = sim_ring_faults(s->sim)->accept_no_files = sim_ring_faults(s->sim)->accept_aborted = SIM_NEVER;
+	t->misery = t->mischief = t->flood = t->hedge_percent = 0;
+	t->resets = t->stalls = t->cuts = t->wedges = t->crashes = t->drains = false;
+	t->full_disks = t->bad_names = t->outages = t->clock_steps = false;
+}
+
+/* Those that can cut a call. Hedging cuts the slower attempt. */
+bool terms_have_faults(const struct terms *t)
+{
+	return t->misery || t->mischief || t->flood || t->hedge_percent || t->resets || t->stalls || t->cuts ||
+	       t->wedges || t->crashes || t->drains || t->full_disks;
+}
+
 void terms_draw(struct scenario *s)
 {
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= KINDS_FROM)
+	if (s->seed >= SPENDING_FROM)
+		spending_draw(s);
+	else if (s->seed >= KINDS_FROM)
 		kinds_draw(s);
 	else if (s->seed >= HOSTILE_FROM)
 		hostile_draw(s);
@@ -403,6 +439,8 @@ void terms_print(const struct scenario *s, FILE *file)
 
 	if (t->race.on)
 		race_print(s, file);
+	if (t->spending.on)
+		spending_print(s, file);
 	if (t->hedge_percent)
 		fprintf(file, "a second attempt after the time of %u %% of the answers; ", t->hedge_percent);
 	fprintf(file,

@@ -14,6 +14,7 @@ const struct tongue *tongue_named(enum tongue_name name)
 		[TONGUE_COHERE] = &tongue_cohere,
 		[TONGUE_BEDROCK] = &tongue_bedrock,
 		[TONGUE_NATIVE] = &tongue_native,
+		[TONGUE_XAI] = &tongue_xai,
 	};
 
 	return tongues[name];
@@ -38,7 +39,7 @@ static enum tongue_name choose(uint64_t number, bool by_providers)
 	enum tongue_name spoken[TONGUES];
 	unsigned count = 0;
 
-	for (unsigned i = 0; i < TONGUES; i++)
+	for (unsigned i = 0; i < TONGUE_XAI; i++)
 		if (is_spoken((enum tongue_name)i, by_providers))
 			spoken[count++] = (enum tongue_name)i;
 	return spoken[number % count];

@@ -35,6 +35,7 @@ struct answer_told {
 	const struct attempt *attempt;
 	const char *model;
 	enum usage_told usage;
+	bool reasoning_apart; /* from the completion's tokens */
 };
 
 /* Of a stream, in this order; a dialect that has nothing to say for one of them adds nothing. */
@@ -58,6 +59,7 @@ struct tongue {
 	bool nameless;                            /* its answers have no id */
 	bool repeats;                             /* a stream's end says all of its text again */
 	bool cached_untold, thought_untold;       /* of its figures */
+	bool reasons_beside_limit;                /* a request's limit covers only the text */
 	const char *stream_type;                  /* NULL: server-sent events */
 	const char *done;                         /* in a stream: nothing is waited for behind it */
 	unsigned behind_done;                     /* but so many bytes */
@@ -84,7 +86,7 @@ enum tongue_name tongue_of_providers(uint64_t number);
 /* For the rows. */
 
 extern const struct tongue tongue_openai, tongue_anthropic, tongue_responses, tongue_gemini, tongue_cohere,
-	tongue_bedrock, tongue_native;
+	tongue_bedrock, tongue_native, tongue_xai;
 
 /* What a chat's first message says: a string, or its first part's text. */
 struct slice tongue_first_text(struct slice body);

@@ -65,10 +65,8 @@ static const char *read_request(struct slice target, struct slice body, struct a
 }
 
 /* The cached ones are beside the others, not among them; what was thought is not told. */
-static void print_usage(struct bytes *json, const struct answer_told *told)
+static void print_usage(struct bytes *json, const struct answer_told *told, const struct figures *f)
 {
-	const struct figures *f = &told->attempt->figures;
-
 	if (!tongue_print_bad_usage(json, told->usage, "input_tokens", "output_tokens"))
 		bytes_print(json,
 			"{\"input_tokens\":%lld,\"cache_creation_input_tokens\":0,\"cache_read_input_tokens\":%lld,"
@@ -77,19 +75,19 @@ static void print_usage(struct bytes *json, const struct answer_told *told)
 			(long long)f->reasoning);
 }
 
-static void open_message(struct bytes *json, const struct answer_told *told)
+static void open_message(struct bytes *json, const struct answer_told *told, const struct figures *figures)
 {
 	bytes_add(json, SLICE("{"));
 	tongue_print_id(json, told->attempt);
 	bytes_print(json,
 		",\"type\":\"message\",\"role\":\"assistant\",\"model\":\"%s\",\"stop_sequence\":null,\"usage\":",
 		told->model);
-	print_usage(json, told);
+	print_usage(json, told, figures);
 }
 
 static void write_answer(struct bytes *json, const struct answer_told *told)
 {
-	open_message(json, told);
+	open_message(json, told, &told->attempt->figures);
 	bytes_add(json, SLICE(",\"stop_reason\":\"end_turn\",\"content\":[{\"type\":\"text\",\"text\":\""));
 	tongue_print_content(json, told->attempt, 0);
 	bytes_add(json, SLICE("\"}]}"));
@@ -97,9 +95,12 @@ static void write_answer(struct bytes *json, const struct answer_told *told)
 
 static void write_start(struct bytes *bytes, const struct answer_told *told)
 {
+	const struct figures *whole = &told->attempt->figures;
+	const struct figures so_far = {.prompt = whole->prompt, .cached = whole->cached, .completion = 1};
+
 	tongue_open_event(bytes, "message_start");
 	bytes_add(bytes, SLICE(",\"message\":"));
-	open_message(bytes, told);
+	open_message(bytes, told, &so_far);
 	bytes_add(bytes, SLICE(",\"stop_reason\":null,\"content\":[]}}\n\n"));
 	tongue_open_event(bytes, "content_block_start");
 	bytes_add(bytes, SLICE(",\"index\":0,\"content_block\":{\"type\":\"text\",\"text\":\"\"}}\n\n"));
@@ -130,7 +131,7 @@ static void write_event(struct bytes *bytes, const struct answer_told *told, enu
 	case TOLD_USAGE:
 		tongue_open_event(bytes, "message_delta");
 		bytes_add(bytes, SLICE(",\"delta\":{\"stop_reason\":\"end_turn\",\"stop_sequence\":null},\"usage\":"));
-		print_usage(bytes, told);
+		print_usage(bytes, told, &told->attempt->figures);
 		bytes_add(bytes, SLICE("}\n\n"));
 		break;
 	case TOLD_END:

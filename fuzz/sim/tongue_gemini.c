@@ -1,5 +1,6 @@
 /* Gemini's dialect, of providers: model and method stand in the path, and a stream's last event has its reason to end.
  */
+#include "fuzz/sim/invoice.h"
 #include "fuzz/sim/look.h"
 #include "fuzz/sim/tongue.h"
 
@@ -24,9 +25,10 @@ static const char *read_request(struct slice target, struct slice body, struct a
 	return NULL;
 }
 
-static void print_usage(struct bytes *json, const struct answer_told *told)
+/* Each event tells what was used so far. */
+static void print_usage(struct bytes *json, const struct answer_told *told, unsigned deltas)
 {
-	const struct figures *f = &told->attempt->figures;
+	const struct figures so_far = invoice_figures_after(told->attempt, deltas), *f = &so_far;
 
 	bytes_add(json, SLICE("\"usageMetadata\":"));
 	if (!tongue_print_bad_usage(json, told->usage, "promptTokenCount", "candidatesTokenCount"))
@@ -38,17 +40,17 @@ static void print_usage(struct bytes *json, const struct answer_told *told)
 }
 
 /* Into the candidate's text. */
-static void open_answer(struct bytes *json, const struct answer_told *told)
+static void open_answer(struct bytes *json, const struct answer_told *told, unsigned deltas)
 {
 	bytes_print(json, "{\"responseId\":\"sim-%u-%u\",\"modelVersion\":\"%s\",", told->attempt->call,
 		told->attempt->number, told->model);
-	print_usage(json, told);
+	print_usage(json, told, deltas);
 	bytes_add(json, SLICE(",\"candidates\":[{\"index\":0,\"content\":{\"role\":\"model\",\"parts\":[{\"text\":\""));
 }
 
 static void write_answer(struct bytes *json, const struct answer_told *told)
 {
-	open_answer(json, told);
+	open_answer(json, told, told->attempt->deltas);
 	tongue_print_content(json, told->attempt, 0);
 	bytes_add(json, SLICE("\"}]},\"finishReason\":\"STOP\"}]}"));
 }
@@ -58,7 +60,7 @@ static void write_event(struct bytes *bytes, const struct answer_told *told, enu
 	switch (event) {
 	case TOLD_TEXT:
 		bytes_add(bytes, SLICE("data: "));
-		open_answer(bytes, told);
+		open_answer(bytes, told, k + 1);
 		tongue_print_content(bytes, told->attempt, k);
 		bytes_add(bytes, SLICE("\"}]}}]}\r\n\r\n"));
 		break;
@@ -68,7 +70,7 @@ static void write_event(struct bytes *bytes, const struct answer_told *told, enu
 		break;
 	case TOLD_END:
 		bytes_add(bytes, SLICE("data: "));
-		open_answer(bytes, told);
+		open_answer(bytes, told, k);
 		bytes_add(bytes, SLICE("\"}]},\"finishReason\":\"STOP\"}]}\r\n\r\n"));
 		break;
 	case TOLD_START:

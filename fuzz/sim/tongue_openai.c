@@ -78,13 +78,14 @@ static const char *read_request(struct slice target, struct slice body, struct a
 static void print_usage(struct bytes *json, const struct answer_told *told)
 {
 	const struct figures *f = &told->attempt->figures;
+	int64_t completion = f->completion - (told->reasoning_apart ? f->reasoning : 0);
 
 	if (!tongue_print_bad_usage(json, told->usage, "prompt_tokens", "completion_tokens"))
 		bytes_print(json,
 			"{\"prompt_tokens\":%lld,\"completion_tokens\":%lld,\"total_tokens\":%lld,"
 			"\"prompt_tokens_details\":{\"cached_tokens\":%lld},"
 			"\"completion_tokens_details\":{\"reasoning_tokens\":%lld}}",
-			(long long)f->prompt, (long long)f->completion, (long long)(f->prompt + f->completion),
+			(long long)f->prompt, (long long)completion, (long long)(f->prompt + f->completion),
 			(long long)f->cached, (long long)f->reasoning);
 }
 
@@ -175,6 +176,18 @@ const struct tongue tongue_openai = {
 	.kind = "openai_compatible",
 	.credential = "authorization",
 	.credential_lead = "Bearer ",
+	.done = "[DONE]\n\n",
+	.read_request = read_request,
+	.write_answer = write_answer,
+	.write_event = write_event,
+};
+
+/* It counts reasoning beside the completion, both in a usage and against a limit. */
+const struct tongue tongue_xai = {
+	.kind = "xai",
+	.credential = "authorization",
+	.credential_lead = "Bearer ",
+	.reasons_beside_limit = true,
 	.done = "[DONE]\n\n",
 	.read_request = read_request,
 	.write_answer = write_answer,

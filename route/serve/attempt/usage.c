@@ -227,7 +227,7 @@ bool attempt_was_hung_up_on(const struct attempt *attempt)
 {
 	enum failure_kind kind = attempt->failure.kind;
 
-	return attempt->state == ATTEMPT_FAILED && attempt->http.sent_ns && !attempt->http.head_received_ns &&
+	return attempt->state == ATTEMPT_FAILED && attempt->http.handed_over && !attempt->http.head_received_ns &&
 	       (kind == FAILURE_SEND || kind == FAILURE_PROTOCOL) && !api_traits[attempt->payload->api].counts;
 }
 

@@ -1,0 +1,256 @@
+/* See audit.h. */
+#include "fuzz/sim/audit.h"
+
+#include <sys/param.h>
+
+#include "fuzz/sim/bill.h"
+#include "fuzz/sim/invariants.h"
+#include "fuzz/sim/invoice.h"
+#include "fuzz/sim/race.h"
+#include "route/gateway/shard.h"
+#include "route/metering/limits/bind.h"
+
+enum { ANY_DAY = 0 };
+
+/* What admits calls. */
+struct account {
+	const char *name;
+	uint32_t day;             /* since 1970, or ANY_DAY */
+	bool hosted_only;         /* the balance */
+	int64_t limit_nusd;       /* of a budget */
+	int64_t unaccounted_nusd; /* -1: the gateway no longer tells it */
+};
+
+static uint32_t day_of(uint64_t wall_ns)
+{
+	return (uint32_t)(wall_ns / NS_PER_DAY);
+}
+
+static bool has_real_counts(const struct scenario *s)
+{
+	return is_race(s) || s->terms.spending.on;
+}
+
+/* ---- Allowances ---- */
+
+/* A power cut may take the last reservations, and receipts that were not synced. At most the bill of their calls. */
+static int64_t lost_with_power_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+{
+	return invariants_power_was_cut_since(s, call) ? unbooked_nusd : 0;
+}
+
+/* The mode `relaxed` may lose the receipts of a process's last second, and a full disk takes none. */
+static int64_t lost_with_receipt_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+{
+	bool may_be_lost =
+		s->was_full || (s->terms.durability == DURABILITY_RELAXED && invariants_last_second_may_lose(s, call));
+
+	return !call->receipt_count && may_be_lost ? unbooked_nusd : 0;
+}
+
+/*
+ * A pooled connection that ends without a byte looks like one that its server closed while it was idle, so the gateway
+ * sends the request once more. At most the bill of the attempts that were lost in this way.
+ */
+static int64_t sent_again_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+{
+	int64_t nusd = 0;
+
+	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+
+		if (attempt->reused && n != call->served_by && (attempt->dropped || s->terms.resets))
+			nusd += invoice_attempt_nusd(s, attempt);
+	}
+	return MIN(nusd, unbooked_nusd);
+}
+
+/*
+ * Some servers never tell a usage, so a whole response without one is trusted to have no reasoning unless the catalog
+ * says otherwise, and its embedding holds nothing. At most that reasoning, or that prompt.
+ */
+static int64_t never_told_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
+{
+	int64_t nusd = 0;
+
+	for (uint32_t n = 1; n <= call->attempt_count; n++) {
+		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+		const struct figures untold = {.prompt = attempt->model == MODEL_EMBED ? attempt->figures.prompt : 0,
+			.completion = attempt->unseen_tokens};
+
+		if (attempt->good && attempt->sent_whole && !attempt->usage_known)
+			nusd += scenario_cost_nusd(s, attempt->model, &untold);
+	}
+	return MIN(nusd, unbooked_nusd);
+}
+
+static int64_t (*const allowances[])(const struct scenario *s, const struct call *call, int64_t unbooked_nusd) = {
+	lost_with_power_nusd,
+	lost_with_receipt_nusd,
+	sent_again_nusd,
+	never_told_nusd,
+};
+
+/* No call is allowed more than its receipt lacks of its bill. */
+static int64_t allowed_nusd(const struct scenario *s, const struct call *call)
+{
+	int64_t unbooked_nusd = MAX(invoice_call_nusd(s, call) - call->booked_nusd, 0), nusd = 0;
+
+	for (size_t i = 0; i < sizeof(allowances) / sizeof(allowances[0]); i++)
+		nusd += allowances[i](s, call, unbooked_nusd);
+	return MIN(nusd, unbooked_nusd);
+}
+
+/* ---- A receipt ---- */
+
+/* The operator gives free tokens away, so the provider bills them and the receipt does not. */
+static int64_t free_nusd(const struct scenario *s, const struct receipt *receipt)
+{
+	const struct figures figures = {
+		.prompt = (int64_t)receipt->prompt_tokens, .completion = (int64_t)receipt->completion_tokens};
+
+	return receipt->free_tokens ? scenario_cost_nusd(s, MODEL_BOTH, &figures) - bill_cost_nusd(receipt) : 0;
+}
+
+void audit_receipt(struct scenario *s, struct call *call, const struct receipt *receipt)
+{
+	int64_t bill_nusd = invoice_call_nusd(s, call);
+
+	call->free_nusd = free_nusd(s, receipt);
+	call->booked_nusd = bill_cost_nusd(receipt) + call->free_nusd;
+	call->hosted = receipt->hosted;
+	call->booked_day = day_of(receipt->wall_ns);
+	if (!receipt->cost_incomplete &&
+		call->booked_nusd + sent_again_nusd(s, call, MAX(bill_nusd - call->booked_nusd, 0)) != bill_nusd)
+		scenario_break(s, "a complete receipt equals the provider's bill",
+			"call %u (%s, status %u, %u attempts) is booked at %lld nano-USD, and billed %lld", call->id,
+			call_kind_name(call->kind), receipt->status, call->attempt_count, (long long)call->booked_nusd,
+			(long long)bill_nusd);
+	if (receipt->cost_incomplete && has_real_counts(s) && !terms_have_faults(&s->terms))
+		scenario_break(s, "without faults all money is accounted for", "the receipt of call %u is incomplete",
+			call->id);
+}
+
+/* ---- Budgets and the balance ---- */
+
+void audit_read_accounts(struct gate *gate)
+{
+	const struct trie *entries = &node_gateway(gate->node)->limits->entries;
+	struct unaccounted *found = &gate->scenario->unaccounted;
+
+	*found = (struct unaccounted){.day = day_of(sim_wall_ns(gate->host))};
+	for (const struct trie_entry *at = trie_first(entries); at; at = trie_after(entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		if (entry->budget && entry->budget_place == BUDGET_WORKSPACE)
+			found->workspace_nusd += budget_unaccounted_nusd(entry->budget, BUDGET_DAILY, found->day);
+		if (entry->budget && entry->budget_place == BUDGET_KEY)
+			found->key_nusd += budget_unaccounted_nusd(entry->budget, BUDGET_MONTHLY, found->day);
+		if (entry->balance)
+			found->balance_nusd += balance_unaccounted_nusd(entry->balance);
+	}
+}
+
+static uint32_t day_at(const struct scenario *s, uint64_t at_ns)
+{
+	return day_of(sim_wall_ns(s->gates[0]->host) - (sim_now_ns(s->sim) - at_ns));
+}
+
+/* A call without a receipt that was sent before midnight and reached its provider after it counts in the month alone.
+ */
+static bool is_booked_on(const struct scenario *s, const struct call *call, uint32_t day)
+{
+	if (call->receipt_count)
+		return call->booked_day == day;
+	return day_at(s, call->sent_ns) == day && day_at(s, book_attempt(&s->book, call->id, 1)->asked_ns) == day;
+}
+
+static bool counts_in(const struct scenario *s, const struct account *account, const struct attempt *attempt)
+{
+	return (!account->hosted_only || attempt->model == MODEL_BOTH) &&
+	       (account->day == ANY_DAY || is_booked_on(s, book_call(&s->book, attempt->call), account->day));
+}
+
+struct sums {
+	int64_t billed_nusd, booked_nusd, allowed_nusd, free_nusd;
+};
+
+static void add_attempt(
+	const struct scenario *s, const struct account *account, const struct attempt *attempt, struct sums *sums)
+{
+	const struct call *call = book_call(&s->book, attempt->call);
+	bool is_first = true;
+
+	sums->billed_nusd += invoice_attempt_nusd(s, attempt);
+	for (uint32_t n = 1; n < attempt->number; n++)
+		is_first &= !counts_in(s, account, book_attempt(&s->book, call->id, n));
+	if (!is_first)
+		return;
+	sums->booked_nusd += !account->hosted_only || call->hosted ? call->booked_nusd : 0;
+	sums->free_nusd += call->free_nusd;
+	sums->allowed_nusd += allowed_nusd(s, call);
+}
+
+/* A call that was cut may have used free tokens too, and each process that dies forgets which were in flight. */
+static int64_t unbooked_free_nusd(const struct scenario *s)
+{
+	const struct figures dearest = {.completion = (int64_t)s->terms.race.free_tokens};
+
+	return terms_have_faults(&s->terms) ? s->gates[0]->life_count * scenario_cost_nusd(s, MODEL_BOTH, &dearest) : 0;
+}
+
+static void check_unaccounted(struct scenario *s, const struct account *account, const struct sums *sums)
+{
+	if (account->unaccounted_nusd < 0)
+		return;
+	if (sums->billed_nusd > sums->booked_nusd + account->unaccounted_nusd + sums->allowed_nusd)
+		scenario_break(s, "the bill is within the receipts and the unaccounted money",
+			"%s is billed %lld nano-USD; %lld are booked, %lld unaccounted and %lld allowed for",
+			account->name, (long long)sums->billed_nusd, (long long)sums->booked_nusd,
+			(long long)account->unaccounted_nusd, (long long)sums->allowed_nusd);
+	if (account->unaccounted_nusd && !terms_have_faults(&s->terms))
+		scenario_break(s, "without faults all money is accounted for", "%s has %lld nano-USD unaccounted",
+			account->name, (long long)account->unaccounted_nusd);
+}
+
+/* In the order of arrival, since a later deposit would cover what was overdrawn. */
+static void check_account(struct scenario *s, const struct account *account)
+{
+	struct sums sums = {.allowed_nusd = unbooked_free_nusd(s)};
+
+	for (size_t i = 0; i < s->book.attempt_count; i++) {
+		const struct attempt *attempt = &s->book.attempts[i];
+		int64_t limit_nusd = account->hosted_only ? attempt->paid_in_nusd : account->limit_nusd;
+
+		if (!counts_in(s, account, attempt))
+			continue;
+		add_attempt(s, account, attempt, &sums);
+		if (sums.billed_nusd > limit_nusd + sums.free_nusd + sums.allowed_nusd)
+			scenario_break(s, "the bill is within the budget",
+				"call %u takes the bill of %s to %lld nano-USD, of %lld and %lld allowed for",
+				attempt->call, account->name, (long long)sums.billed_nusd, (long long)limit_nusd,
+				(long long)(sums.free_nusd + sums.allowed_nusd));
+	}
+	check_unaccounted(s, account, &sums);
+}
+
+void audit_accounts(struct scenario *s)
+{
+	const struct terms *t = &s->terms;
+	const struct unaccounted *found = &s->unaccounted;
+
+	if (!has_real_counts(s))
+		return;
+	check_account(s, &(struct account){.name = is_run(s) ? "the run" : "the key's month",
+				 .limit_nusd = is_race(s) ? t->budget_nusd : t->spending.key_budget_nusd,
+				 .unaccounted_nusd = is_run(s) ? -1 : found->key_nusd});
+	if (t->race.hosted)
+		check_account(s,
+			&(struct account){
+				.name = "the balance", .hosted_only = true, .unaccounted_nusd = found->balance_nusd});
+	for (uint32_t day = found->day - 1; t->spending.on && day <= found->day; day++)
+		check_account(s, &(struct account){.name = "the workspace's day",
+					 .day = day,
+					 .limit_nusd = t->budget_nusd,
+					 .unaccounted_nusd = day == found->day ? found->workspace_nusd : -1});
+}

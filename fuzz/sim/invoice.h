@@ -1,0 +1,22 @@
+/*
+ * What a provider bills, by rules of its own. Nothing here asks what the gateway reserved, read or wrote in a receipt.
+ *
+ * An error status is free, and so is an error in place of the answer or its first text. Any other request that has
+ * arrived whole is billed, whatever becomes of its connection. One that does not stream is finished. A stream is billed
+ * its prompt, all of its unseen reasoning, and the text that was made until the provider stopped.
+ */
+#ifndef FUZZ_SIM_INVOICE_H
+#define FUZZ_SIM_INVOICE_H
+
+#include "fuzz/sim/scenario.h"
+
+enum { INVOICE_STOPPING_TOKENS = 32 }; /* made after the connection has ended */
+
+/* What a stream has used when so many pieces of its text are made. */
+struct figures invoice_figures_after(const struct attempt *attempt, unsigned deltas);
+
+struct figures invoice_figures(const struct scenario *s, const struct attempt *attempt);
+int64_t invoice_attempt_nusd(const struct scenario *s, const struct attempt *attempt);
+int64_t invoice_call_nusd(const struct scenario *s, const struct call *call); /* of all its attempts */
+
+#endif
