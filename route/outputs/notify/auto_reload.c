@@ -244,7 +244,8 @@ void auto_reload_look(struct webhook_shard *own, const struct workspace_settings
 			.done = posted,
 			.kind = LEDGER_AUTO_RELOAD,
 			.amount_nusd = workspace->auto_reload_amount_nusd}};
-	reload->post.workspace = slice_of_string(strcpy(reload->workspace, workspace->id));
+	memcpy(reload->workspace, workspace->id, strlen(workspace->id) + 1);
+	reload->post.workspace = slice_of_string(reload->workspace);
 	balance->reloading = true;
 	balance->reload_after_ns = 0;
 	start_work(reload, open_top_up, opened);

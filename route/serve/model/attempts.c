@@ -46,6 +46,8 @@ static void keep_only(struct model_call *call, struct attempt *attempt)
 		return;
 	if (attempt_reached_provider(outrun))
 		unfinished_charge_earlier(call, outrun);
+	else
+		unfinished_leave_uncharged(call, outrun);
 	attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
 	receipt_add_attempt(call, outrun);
 }

@@ -13,20 +13,18 @@ enum {
 	SILENT_TOKENS_PER_MS = 1,
 };
 
+bool attempt_is_known_to_reason(const struct attempt *attempt)
+{
+	const struct model_traits *traits = &attempt->candidate->deployment->traits;
+
+	return traits->thinking != THINKING_NEVER &&
+	       (traits->thinking != THINKING_UNKNOWN || traits->reasons_for_minutes);
+}
+
 /* A token has at least one byte. */
 static uint64_t written_tokens(const struct attempt *attempt)
 {
 	return attempt->usage.reasoning_tokens + MAX(attempt->output_bytes, attempt->usage.completion_tokens);
-}
-
-/* A provider that bills hidden reasoning also reports it, so a whole response without usage hides none unless known to.
- */
-static bool is_whole_and_plain(const struct attempt *attempt)
-{
-	enum model_thinking thinking = attempt->candidate->deployment->traits.thinking;
-
-	return thinking == THINKING_NEVER ||
-	       (thinking == THINKING_UNKNOWN && !attempt->candidate->deployment->traits.reasons_for_minutes);
 }
 
 /* The most output tokens that the attempt can have been billed; UINT64_MAX: all that it was allowed. */
@@ -36,9 +34,10 @@ static uint64_t most_output_tokens(const struct model_call *call, const struct a
 
 	if (!payload_wants_text(&call->payload) || call->body.side.nusd)
 		return UINT64_MAX;
+	/* Some servers never report a usage. Their whole responses would lock a budget, were they taken to reason. */
 	if (whole)
-		return is_whole_and_plain(attempt) || attempt_shows_output(attempt) ? written_tokens(attempt)
-										    : UINT64_MAX;
+		return !attempt_is_known_to_reason(attempt) || attempt_shows_output(attempt) ? written_tokens(attempt)
+											     : UINT64_MAX;
 	if (!attempt_shows_output(attempt))
 		return UINT64_MAX;
 	return written_tokens(attempt) +

@@ -40,12 +40,12 @@ SPEC(a_client_that_leaves_pays_for_what_came)
 	chat("free", STREAM("solo"));
 	provider_streams(0, OPENING WORDS("Hello"));
 	leave_at(CALL_AWAIT);
-	assert_went(CALL_ABANDON, CALL_AWAIT); /* the catalog lacks this model, so it may have reasoned */
+	assert_true(upstreams[0].cancelled);
 	assert_true(storage.receipt.completion_tokens > 0 && storage.receipt.cost_incomplete);
-	chat("free", STREAM("unpriced"));
+	chat("capped", STREAM("solo"));
 	provider_streams(0, OPENING WORDS("Hello"));
 	leave_at(CALL_AWAIT);
-	assert_true(upstreams[0].cancelled);
+	assert_went(CALL_ABANDON, CALL_AWAIT); /* under a budget, a model that the catalog lacks may have reasoned */
 }
 
 SPEC(a_slow_client_holds_back_its_provider)

@@ -74,7 +74,7 @@ const tests = {
     const before = await requests(world);
     assert.equal((await settled(world, "e-1", chat("mock"))).status, 200);
     const controller = new AbortController();
-    const gone = ask(world, "e-2", chat("mock-slow-150"), { signal: controller.signal }).catch(() => null);
+    const gone = ask(world, "e-2", chat("mock-slow-150", { stream: true }), { signal: controller.signal }).catch(() => null);
     await eventually(async () => (await requests(world)) >= before + 2, "the provider has it");
     controller.abort();
     await gone;

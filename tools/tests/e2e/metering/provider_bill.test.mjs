@@ -13,6 +13,7 @@ const CONFIGURATION = `drain_timeout_ms: 100
 providers:
   - ${provider("openai", "openai")}
   - ${provider("hasty", "openai", ", timeouts: { head_ms: 100, first_token_ms: 100 }")}
+  - ${provider("brittle", "openai")}
   - ${provider("xai", "xai")}
   - ${provider("anthropic", "anthropic")}
   - ${provider("gemini", "gemini")}
@@ -21,6 +22,7 @@ models:
   - { id: writer, provider: openai, upstream_model: gpt-4o, ${PRICE} }
   - { id: hosted, provider: openai, upstream_model: gpt-4.1, hosted: true, ${PRICE} }
   - { id: hasty, provider: hasty, upstream_model: gpt-5, ${PRICE} }
+  - { id: brittle, provider: brittle, upstream_model: gpt-5, ${PRICE} }
   - { id: hasty-own, provider: hasty, upstream_model: gpt-5-mini, fallback: [hosted], ${PRICE} }
   - { id: hasty-hosted, provider: hasty, upstream_model: gpt-5-nano, hosted: true, fallback: [writer], ${PRICE} }
   - { id: new, provider: openai, upstream_model: a-model-of-next-year, ${PRICE} }
@@ -123,7 +125,7 @@ const cut = {
       const call = await hangUp(world, account, CHAT, { model: "thinker", messages, stream: true, max_completion_tokens: 8001 }, chunk({ content: "Hi" }));
       if (!call) break;
       call.response.end(chatEnd(think(account, call.body, 8001)));
-      await booksOf(world, account);
+      await receiptsTagged(world, `${account.tag}&limit=1000`, account.calls);
     }
     assert.ok((await judge(world, account)).exact);
   },
@@ -156,8 +158,8 @@ const cut = {
   },
 
   async "a call that a timeout ends, or whose connection breaks, keeps its bound held"(world) {
-    const endings = [["hasty", false, () => {}], ["hasty", true, () => {}], ["thinker", false, (response) => response.destroy()],
-      ["thinker", true, (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy())]];
+    const endings = [["hasty", false, () => {}], ["hasty", true, () => {}], ["brittle", false, (response) => response.destroy()],
+      ["brittle", true, (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy())]];
     for (const [model, stream, end] of endings) {
       const account = await openAccount(world, 1);
       await world.answer(({ body }, response) => (think(account, body, 30000), end(response), response));

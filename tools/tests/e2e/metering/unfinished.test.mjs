@@ -154,9 +154,9 @@ const leaving = {
 
   "a stream that is read on for its usage frees its Idempotency-Key": async (world) => {
     const body = { model: "alone", stream: true, ...TEXT_APIS[CHAT] };
-    const left = await leave(world, CHAT, body, KEY, { header: "Idempotency-Key: streamed\r\n" });
+    const left = await leave(world, CHAT, body, keyOf("rich"), { header: "Idempotency-Key: streamed\r\n" });
     await world.answer();
-    await eventually(async () => (await world.ask(CHAT, body, { headers: { "idempotency-key": "streamed" } })).status === 200, "the retry");
+    await eventually(async () => (await world.ask(CHAT, body, { key: keyOf("rich"), headers: { "idempotency-key": "streamed" } })).status === 200, "the retry");
     finishStream(left.response);
     assert.equal((await left.receipt()).usd, 0.00108);
   },

@@ -32,9 +32,9 @@ ${more}`);
   }
 };
 
-// A new key's first call is beyond its budget.
+// A new key's budget is used up from the start.
 async function raiseAlert(world, workspace = "default") {
-  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 0.000001 } });
+  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 0 } });
   assert.equal((await world.ask("POST", "/v1/chat/completions", chat("m"), json.secret)).status, 402);
 }
 

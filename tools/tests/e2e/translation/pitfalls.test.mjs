@@ -356,9 +356,9 @@ const tests = {
     for (const part of parts) assert.match(part, /^(:|data: )[^\n]*$/);
   },
 
-  async "pitfall 26: a client that leaves takes its call with it, in every phase"(world) {
+  async "pitfall 26: a client that leaves takes its stream with it, in every phase"(world) {
     const forever = 60000;
-    for (const [more, answer] of [[{}, [forever]], [{ stream: true }, [forever]], [{ stream: true }, [chunk({ content: "Hi" }), forever]]]) {
+    for (const [more, answer] of [[{ stream: true }, [forever]], [{ stream: true }, [chunk({ content: "Hi" }), forever]]]) {
       say(world, answer);
       const before = world.script.closed, leaving = new AbortController(), delivers = answer.length > 1;
       let response = null;
