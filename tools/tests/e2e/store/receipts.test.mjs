@@ -112,6 +112,7 @@ const KEYS = {
 };
 const FAILING = `models:
 ${["m", "other", "forbidden"].map((id) => `  - { id: ${id}, provider: openai, upstream_model: ${id}, price: { input: 1, output: 1 } }`).join("\n")}
+  - { id: unpriced, provider: openai, upstream_model: unpriced }
 routing: { breaker: { consecutive_failures: 1000, min_requests: 1000 } }
 workspaces:
   - { id: default }
@@ -163,7 +164,7 @@ const errors = {
 
   async "a client that left"(world) {
     const leaving = new AbortController(), calls = world.seen.length;
-    const call = failed(world, "plain", "wait", { signal: leaving.signal });
+    const call = failed(world, "plain", "wait", { model: "unpriced", signal: leaving.signal });
     await eventually(() => world.seen.length > calls, "the call at the provider");
     leaving.abort();
     await assert.rejects(call);
