@@ -49,8 +49,9 @@ static int64_t lost_with_receipt_nusd(const struct scenario *s, const struct cal
 }
 
 /*
- * A pooled connection that ends without a byte looks like one that its server closed while it was idle, so the gateway
- * sends the request once more. At most the bill of the attempts that were lost in this way.
+ * A pooled connection that ends at once and without a byte looks like one that its server closed while it was idle, so
+ * the gateway sends the request once more. At most the bill of the attempts that were lost in this way. The provider
+ * cannot tell when the network's reset reached the gateway.
  */
 static int64_t sent_again_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
 {
@@ -58,8 +59,9 @@ static int64_t sent_again_nusd(const struct scenario *s, const struct call *call
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+		bool at_once = attempt->dropped_ns && attempt->dropped_ns - attempt->asked_ns <= NS_PER_S / 2;
 
-		if (attempt->reused && n != call->served_by && (attempt->dropped || s->terms.resets))
+		if (attempt->reused && n != call->served_by && (at_once || s->terms.resets))
 			nusd += invoice_attempt_nusd(s, attempt);
 	}
 	return MIN(nusd, unbooked_nusd);

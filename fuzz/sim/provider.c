@@ -93,8 +93,8 @@ static void upstream_free(struct upstream *u)
 /* The provider has ended the connection by itself. */
 static void hang_up(struct upstream *u)
 {
-	if (attempt_of(u))
-		attempt_of(u)->dropped = !u->sent || u->plan.end == PLAN_RESET;
+	if (attempt_of(u) && (!u->sent || u->plan.end == PLAN_RESET))
+		attempt_of(u)->dropped_ns = sim_now_ns(u->provider->scenario->sim);
 	u->provider->scenario->hung_up_ns = sim_now_ns(u->provider->scenario->sim);
 	upstream_free(u);
 }

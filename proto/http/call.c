@@ -12,7 +12,10 @@
 #include <assert.h>
 #include <errno.h>
 
-enum { SEND_FAILED_GRACE_MS = 1000 }; /* for an answer that the peer sent before it reset the connection */
+enum {
+	SEND_FAILED_GRACE_MS = 1000, /* for an answer that the peer sent before it reset the connection */
+	ROUND_TRIP_MAX_MS = 500,     /* a close that crossed the request arrives within this time */
+};
 
 static void nearer(uint64_t *due_ns, enum http_failure *what, uint64_t candidate_ns, enum http_failure failure)
 {
@@ -246,6 +249,8 @@ static bool retry(struct http_connection *c)
 	struct http_call *call = c->call;
 
 	if (!call->reused_connection || call->retried || call->once || c->answered)
+		return false;
+	if (call->billed && shard_now_ns(c->client->shard) - call->phase_ns > ROUND_TRIP_MAX_MS * NS_PER_MS)
 		return false;
 	call->retried = true;
 	call->handed_over = false;

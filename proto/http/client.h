@@ -79,6 +79,7 @@ struct http_call {
 	 */
 	bool upgrade;
 	bool once;                  /* it may have an effect, so it is never sent again */
+	bool billed;                /* it costs money, so it is sent again only if its connection ends at once */
 	struct slice tunnel_to;     /* the address that a proxy is to connect to; empty: the origin's host */
 	struct http_timeouts timeouts;
 	struct http_limits limits; /* of the answer */

@@ -300,6 +300,32 @@ static void test_stale_connection_is_retried_once(void **state)
 	}
 }
 
+static void test_a_billed_call_is_sent_again_only_after_a_prompt_close(void **state)
+{
+	static const struct {
+		uint64_t after_ms;
+		bool billed, retried;
+	} rows[] = {{500, true, true}, {501, true, false}, {501, false, true}};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(rows); i++) {
+		struct reach r = {0};
+		struct bench b;
+
+		bench_open(&b);
+		fake_received(bench_connect_and_send(&b, &r), SLICE(OK_ANSWER));
+		r.call.billed = rows[i].billed;
+		http_call_start(b.client, &r.call);
+		fake_sent(0, 0);
+		fake_turn(&b.shard, rows[i].after_ms * NS_PER_MS);
+		fake_ended(0);
+		assert_int_equal(http_client_counts(b.client).retried, rows[i].retried);
+		assert_int_equal(r.call.active, rows[i].retried);
+		http_call_cancel(&r.call);
+		bench_close(&b);
+	}
+}
+
 static void test_a_call_with_an_effect_avoids_a_connection_that_is_about_to_close(void **state)
 {
 	static const struct {
@@ -340,6 +366,7 @@ int main(void)
 		cmocka_unit_test(test_pool_is_bounded_and_last_in_first_out),
 		cmocka_unit_test(test_idle_connection_closes),
 		cmocka_unit_test(test_stale_connection_is_retried_once),
+		cmocka_unit_test(test_a_billed_call_is_sent_again_only_after_a_prompt_close),
 		cmocka_unit_test(test_a_call_with_an_effect_avoids_a_connection_that_is_about_to_close),
 	};
 

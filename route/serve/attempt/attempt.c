@@ -195,6 +195,7 @@ static bool send_request(struct attempt *attempt)
 	attempt->http = (struct http_call){.handler = &http_handler,
 		.origin = shard_snapshot_origin(request->shard_snapshot, attempt->candidate->deployment->provider,
 			attempt->candidate->credential),
+		.billed = true,
 		.timeouts = timeouts_of(attempt),
 		.limits = {UPSTREAM_RESPONSE_HEAD_BYTES_MAX, HTTP_HEADERS_MAX,
 			UINT64_MAX}, /* collect.c bounds a whole body */

@@ -13,7 +13,6 @@ const CONFIGURATION = `drain_timeout_ms: 100
 providers:
   - ${provider("openai", "openai")}
   - ${provider("hasty", "openai", ", timeouts: { head_ms: 100, first_token_ms: 100 }")}
-  - ${provider("brittle", "openai")}
   - ${provider("xai", "xai")}
   - ${provider("anthropic", "anthropic")}
   - ${provider("gemini", "gemini")}
@@ -22,7 +21,6 @@ models:
   - { id: writer, provider: openai, upstream_model: gpt-4o, ${PRICE} }
   - { id: hosted, provider: openai, upstream_model: gpt-4.1, hosted: true, ${PRICE} }
   - { id: hasty, provider: hasty, upstream_model: gpt-5, ${PRICE} }
-  - { id: brittle, provider: brittle, upstream_model: gpt-5, ${PRICE} }
   - { id: hasty-own, provider: hasty, upstream_model: gpt-5-mini, fallback: [hosted], ${PRICE} }
   - { id: hasty-hosted, provider: hasty, upstream_model: gpt-5-nano, hosted: true, fallback: [writer], ${PRICE} }
   - { id: new, provider: openai, upstream_model: a-model-of-next-year, ${PRICE} }
@@ -158,8 +156,9 @@ const cut = {
   },
 
   async "a call that a timeout ends, or whose connection breaks, keeps its bound held"(world) {
-    const endings = [["hasty", false, () => {}], ["hasty", true, () => {}], ["brittle", false, (response) => response.destroy()],
-      ["brittle", true, (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy())]];
+    // A connection that closes within half a second may have been idle: "What a budget cannot promise".
+    const endings = [["hasty", false, () => {}], ["hasty", true, () => {}], ["thinker", false, (response) => setTimeout(() => response.destroy(), 600)],
+      ["thinker", true, (response) => response.writeHead(200, EVENTS).write(chunk({ content: "Hi" }), () => response.destroy())]];
     for (const [model, stream, end] of endings) {
       const account = await openAccount(world, 1);
       await world.answer(({ body }, response) => (think(account, body, 30000), end(response), response));

@@ -13,9 +13,11 @@ import { here, tar } from "../release/stores.mjs";
 // Release 0.1.0 wrote this store for one POST /admin/workspaces: the workspace "old", with STORED_URL as both of its webhooks.
 const STORE = path.join(here, "0.1.0/webhooks.tar.gz"), STORED_URL = new URL("http://127.83.0.1:10999/old");
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
+const CHAT = "/v1/chat/completions", ANSWER = { id: "c", choices: [], usage: { prompt_tokens: 9000, completion_tokens: 0 } };
 
 const withReceiver = (test, { hostname = "127.0.0.1", port = 0 } = {}) => async (world) => {
   const calls = [], server = http.createServer((request, response) => {
+    if (request.url === CHAT) return response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(ANSWER));
     calls.push(request.url);
     response.writeHead(request.url === "/moved" ? 307 : 200, { location: "/elsewhere" }).end();
   });
@@ -32,10 +34,10 @@ ${more}`);
   }
 };
 
-// A new key's budget is used up from the start.
+// A new key spends 9 USD of 10, which passes the threshold.
 async function raiseAlert(world, workspace = "default") {
-  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 0 } });
-  assert.equal((await world.ask("POST", "/v1/chat/completions", chat("m"), json.secret)).status, 402);
+  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 10 } });
+  assert.equal((await world.ask("POST", CHAT, chat("m"), json.secret)).status, 200);
 }
 
 async function assertRefused(world, workspace) {
