@@ -48,10 +48,19 @@ static int64_t lost_with_receipt_nusd(const struct scenario *s, const struct cal
 	return !call->receipt_count && may_be_lost ? unbooked_nusd : 0;
 }
 
+/* A reset by the network may take a while to reach the provider, and may take an answer with it that was sent whole. */
+static bool was_lost_at_once(const struct scenario *s, const struct attempt *attempt)
+{
+	uint64_t took_ns = (attempt->closed_ns ? attempt->closed_ns : attempt->whole_ns) - attempt->asked_ns;
+
+	if (s->terms.resets)
+		return took_ns <= NS_PER_S + scenario_held_up_ns(s);
+	return attempt->dropped && took_ns <= NS_PER_S / 2;
+}
+
 /*
  * A pooled connection that ends at once and without a byte looks like one that its server closed while it was idle, so
- * the gateway sends the request once more. At most the bill of the attempts that were lost in this way. The provider
- * cannot tell when the network's reset reached the gateway.
+ * the gateway sends the request once more. At most the bill of the attempts that were lost in this way.
  */
 static int64_t sent_again_nusd(const struct scenario *s, const struct call *call, int64_t unbooked_nusd)
 {
@@ -59,9 +68,8 @@ static int64_t sent_again_nusd(const struct scenario *s, const struct call *call
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
-		bool at_once = attempt->dropped_ns && attempt->dropped_ns - attempt->asked_ns <= NS_PER_S / 2;
 
-		if (attempt->reused && n != call->served_by && (at_once || s->terms.resets))
+		if (attempt->reused && n != call->served_by && was_lost_at_once(s, attempt))
 			nusd += invoice_attempt_nusd(s, attempt);
 	}
 	return MIN(nusd, unbooked_nusd);
@@ -77,8 +85,9 @@ static int64_t never_told_nusd(const struct scenario *s, const struct call *call
 
 	for (uint32_t n = 1; n <= call->attempt_count; n++) {
 		const struct attempt *attempt = book_attempt(&s->book, call->id, n);
+		bool is_announced = attempt->model == MODEL_TWO && s->terms.spending.facts == FACTS_OF_CATALOG;
 		const struct figures untold = {.prompt = attempt->model == MODEL_EMBED ? attempt->figures.prompt : 0,
-			.completion = attempt->unseen_tokens};
+			.completion = is_announced ? 0 : attempt->unseen_tokens};
 
 		if (attempt->good && attempt->sent_whole && !attempt->usage_known)
 			nusd += scenario_cost_nusd(s, attempt->model, &untold);

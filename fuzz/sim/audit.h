@@ -6,7 +6,8 @@
  *              and the unaccounted money, of which there is none without faults.
  *
  * The first holds for the model calls of all histories. The second holds for races and for spending.h, where providers
- * count no more tokens than a real one could. The table of allowances in audit.c has the only exceptions.
+ * count no more tokens than a real one could. The only exceptions are the table of allowances in audit.c, and
+ * free tokens.
  */
 #ifndef FUZZ_SIM_AUDIT_H
 #define FUZZ_SIM_AUDIT_H

@@ -111,8 +111,8 @@ struct attempt {
 	int64_t unseen_tokens; /* reasoning before the first text, whether or not the figures tell it */
 	unsigned deltas_sent;
 	bool refused;         /* with an error, before any work */
-	bool reused;          /* its connection had served before */
-	uint64_t dropped_ns;  /* when its provider reset that, or closed it without a byte; 0: it did not */
+	bool reused, dropped; /* its connection had served before; its provider reset that, or closed it without a byte */
+	uint64_t closed_ns;   /* when that connection ended, if the answer had not; else 0 */
 	int64_t paid_in_nusd; /* at most, when it arrived */
 	/* Of the other kinds. */
 	unsigned status;

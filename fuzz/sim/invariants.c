@@ -33,8 +33,9 @@ static bool may_be_read_on(const struct scenario *s, const struct call *call, ui
 {
 	const struct attempt *attempt = book_attempt(&s->book, call->id, number);
 
-	return call_is_served(call) && call->outcome != OUTCOME_WHOLE &&
-	       (model_reasons(attempt->model) || number != call->served_by || attempt->deltas_sent == attempt->deltas);
+	if (!call_is_served(call) || call->outcome == OUTCOME_WHOLE || number < call->served_by)
+		return false;
+	return model_reasons(attempt->model) || number != call->served_by || attempt->deltas_sent == attempt->deltas;
 }
 
 static bool upstreams_are_cancelled(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)

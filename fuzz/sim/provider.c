@@ -80,6 +80,8 @@ static void end_attempt(struct upstream *u)
 
 static void upstream_free(struct upstream *u)
 {
+	if (attempt_of(u))
+		attempt_of(u)->closed_ns = sim_now_ns(u->provider->scenario->sim);
 	end_attempt(u);
 	sim_event_cancel(u->provider->scenario->sim, &u->event);
 	list_remove(&u->link);
@@ -93,8 +95,8 @@ static void upstream_free(struct upstream *u)
 /* The provider has ended the connection by itself. */
 static void hang_up(struct upstream *u)
 {
-	if (attempt_of(u) && (!u->sent || u->plan.end == PLAN_RESET))
-		attempt_of(u)->dropped_ns = sim_now_ns(u->provider->scenario->sim);
+	if (attempt_of(u))
+		attempt_of(u)->dropped = !u->sent || u->plan.end == PLAN_RESET;
 	u->provider->scenario->hung_up_ns = sim_now_ns(u->provider->scenario->sim);
 	upstream_free(u);
 }

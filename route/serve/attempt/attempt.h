@@ -223,6 +223,9 @@ static inline uint64_t attempt_time_left_ns(const struct payload *payload, const
 	return spent_ns < provider->total_ns ? provider->total_ns - spent_ns : 0;
 }
 
+/* timeouts.c. For a model that the catalog does not know, the configured `capabilities` decide. */
+bool candidate_reasons_for_minutes(const struct candidate *candidate);
+
 /* events_end.c: the error event that ends a stream, after what `attempt` sent (NULL: no attempt was made). */
 struct slice events_error(const struct payload *payload, const struct attempt *attempt, struct api_error error);
 

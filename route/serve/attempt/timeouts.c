@@ -14,8 +14,7 @@ void timeouts_first_token_expired(struct timer *timer)
 	attempt_report(attempt);
 }
 
-/* For a model that the catalog does not know, the configured `capabilities` decide. */
-static bool reasons_for_minutes(const struct candidate *candidate)
+bool candidate_reasons_for_minutes(const struct candidate *candidate)
 {
 	const struct model_traits *traits = &candidate->deployment->traits;
 
@@ -28,7 +27,7 @@ static bool reasons_for_minutes(const struct candidate *candidate)
 /* A first-token timeout that the operator set applies to every model. */
 static bool may_be_silent(const struct candidate *candidate)
 {
-	return !candidate->provider->has_first_token && reasons_for_minutes(candidate);
+	return !candidate->provider->has_first_token && candidate_reasons_for_minutes(candidate);
 }
 
 void timeouts_await_first_token(struct attempt *attempt)

@@ -32,19 +32,39 @@ static bool has_figures(const struct day *day)
 
 /* ---- notes, one on each line ---- */
 
+static bool has_other_tokens(const struct comparison *c, const struct day *day)
+{
+	for (const struct model_row *row = day->rows; row < day->rows + day->row_count; row++)
+		if (comparison_row_differs(c, row))
+			return true;
+	return false;
+}
+
+static bool has_other_prices(const struct comparison *c)
+{
+	for (const struct day *day = c->days; day < c->days + c->day_count; day++)
+		if (comparison_day_differs(c, day) && !has_other_tokens(c, day))
+			return true;
+	return false;
+}
+
+static void note_excess(int64_t reported, int64_t booked, bool has_more[static SIDES])
+{
+	has_more[SIDE_PROVIDER] |= reported > booked;
+	has_more[SIDE_RECEIPTS] |= booked > reported;
+}
+
 static void find_excess(const struct comparison *c, bool has_more[static SIDES])
 {
 	for (const struct day *day = c->days; day < c->days + c->day_count; day++) {
 		if (comparison_day_differs(c, day))
-			has_more[day->nusd[SIDE_PROVIDER] > day->nusd[SIDE_RECEIPTS] ? SIDE_PROVIDER : SIDE_RECEIPTS] =
-				true;
+			note_excess(day->nusd[SIDE_PROVIDER], day->nusd[SIDE_RECEIPTS], has_more);
 		for (const struct model_row *row = day->rows; row < day->rows + day->row_count; row++) {
 			const int64_t *reported = row->tokens[SIDE_PROVIDER], *booked = row->tokens[SIDE_RECEIPTS];
-			bool reports_more = reported[TOKENS_PROMPT] + reported[TOKENS_COMPLETION] >
-					    booked[TOKENS_PROMPT] + booked[TOKENS_COMPLETION];
 
 			if (comparison_row_differs(c, row))
-				has_more[reports_more ? SIDE_PROVIDER : SIDE_RECEIPTS] = true;
+				note_excess(reported[TOKENS_PROMPT] + reported[TOKENS_COMPLETION],
+					booked[TOKENS_PROMPT] + booked[TOKENS_COMPLETION], has_more);
 		}
 	}
 }
@@ -53,6 +73,9 @@ static void note_causes(const struct account *account, const struct comparison *
 {
 	bool has_more[SIDES] = {false};
 
+	if (has_other_prices(c))
+		text_literal(notes, "Where a day's tokens agree and its USD do not, a price is wrong, or the provider "
+				    "charged for more than tokens.\n");
 	find_excess(c, has_more);
 	if (has_more[SIDE_PROVIDER])
 		text_format(notes,

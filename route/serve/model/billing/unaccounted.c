@@ -17,8 +17,9 @@ bool attempt_is_known_to_reason(const struct attempt *attempt)
 {
 	const struct model_traits *traits = &attempt->candidate->deployment->traits;
 
-	return traits->thinking != THINKING_NEVER &&
-	       (traits->thinking != THINKING_UNKNOWN || traits->reasons_for_minutes);
+	if (traits->thinking == THINKING_UNKNOWN)
+		return candidate_reasons_for_minutes(attempt->candidate);
+	return traits->thinking != THINKING_NEVER;
 }
 
 /* A token has at least one byte. */

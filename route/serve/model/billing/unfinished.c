@@ -145,9 +145,11 @@ bool unfinished_is_worth_waiting(const struct model_call *call, const struct att
 		return false;
 	if (payload_wants_binary(payload) || payload->upload || (attempt->vectors && attempt->translates))
 		return false;
+	if (attempt_has_finished(attempt))
+		return true;
 	if (payload->stream && !candidate->most_nusd && !attempt_is_known_to_reason(attempt))
 		return false; /* no budget is at stake, and it may be a server of one's own */
-	return !attempt_shows_output(attempt) || attempt_has_finished(attempt) || price_is_hosted(call, candidate);
+	return !attempt_shows_output(attempt) || price_is_hosted(call, candidate);
 }
 
 void unfinished_look_again(struct model_call *call, const struct attempt *attempt)

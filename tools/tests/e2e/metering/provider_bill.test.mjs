@@ -24,6 +24,7 @@ models:
   - { id: hasty-own, provider: hasty, upstream_model: gpt-5-mini, fallback: [hosted], ${PRICE} }
   - { id: hasty-hosted, provider: hasty, upstream_model: gpt-5-nano, hosted: true, fallback: [writer], ${PRICE} }
   - { id: new, provider: openai, upstream_model: a-model-of-next-year, ${PRICE} }
+  - { id: declared, provider: openai, upstream_model: our-deployment, capabilities: [chat, streaming, reasoning], ${PRICE} }
   - { id: grok, provider: xai, upstream_model: grok-4-fast-reasoning, max_output_tokens: 4000, ${PRICE} }
   - { id: claude, provider: anthropic, upstream_model: claude-sonnet-4-5, ${PRICE} }
   - { id: gemini, provider: gemini, upstream_model: gemini-2.5-pro, ${PRICE} }
@@ -209,6 +210,15 @@ const cut = {
     const call = await hangUp(world, account, CHAT, { model: "writer", messages });
     call.response.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(chatAnswer(think(account, call.body, 16000))));
     assert.ok((await judge(world, account)).exact);
+  },
+
+  async "so does one whose stream has finished, or whose model is declared to reason"(world) {
+    for (const [model, reason] of [["writer", "stop"], ["declared", null]]) {
+      const account = await openAccount(world);
+      const call = await hangUp(world, account, CHAT, { model, messages, stream: true }, chunk({ content: "Hi" }, reason));
+      call.response.end(chatEnd(think(account, call.body, 16000)));
+      assert.ok((await judge(world, account)).exact, model);
+    }
   },
 
   async "a stream that shows all of its output is stopped when its client leaves, and holds little"(world) {

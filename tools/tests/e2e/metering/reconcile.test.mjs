@@ -126,6 +126,7 @@ If the gateway has a project of its own there, name it with --project.
       const { code, json } = await compare(world, range("openai", "2031-06-01", "2031-06-02"), "--tolerance-percent", percent);
       assert.deepEqual([code, json.within_tolerance, json.provider_usd, json.receipts_usd, json.difference_usd], [status, !status, 0.0069, 0.0069, 0.000138]);
       assert.match(json.notes.join(), /A discount that the prices lack/);
+      assert.match(json.notes[0], /tokens agree and its USD do not, a price is wrong/);
     }
   },
 

@@ -119,7 +119,7 @@ const leaving = {
       const left = await leave(world, api, { model: "chat", ...body }, keyOf("rich"));
       finish(left.response, completion("Hello"));
       const receipt = await left.receipt();
-      assert.deepEqual([api, receipt.status, receipt.estimated, receipt.usd], [api, 499, false, 0.00108]);
+      assert.deepEqual([api, receipt.status, receipt.error.code, receipt.estimated, receipt.usd], [api, 499, "client_closed_request", false, 0.00108]);
     }
   },
 

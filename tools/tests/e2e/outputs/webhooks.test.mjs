@@ -13,7 +13,9 @@ import { here, tar } from "../release/stores.mjs";
 // Release 0.1.0 wrote this store for one POST /admin/workspaces: the workspace "old", with STORED_URL as both of its webhooks.
 const STORE = path.join(here, "0.1.0/webhooks.tar.gz"), STORED_URL = new URL("http://127.83.0.1:10999/old");
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
-const CHAT = "/v1/chat/completions", ANSWER = { id: "c", choices: [], usage: { prompt_tokens: 9000, completion_tokens: 0 } };
+const CHAT = "/v1/chat/completions";
+const ANSWER = { id: "c", choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }],
+  usage: { prompt_tokens: 8999, completion_tokens: 1 } };
 
 const withReceiver = (test, { hostname = "127.0.0.1", port = 0 } = {}) => async (world) => {
   const calls = [], server = http.createServer((request, response) => {
