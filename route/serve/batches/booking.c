@@ -69,14 +69,17 @@ static bool mark_booked(struct booking *booking, uint64_t hash)
 }
 
 /* The batch's id, or the job's if the provider never named one. */
-static struct slice name_of(struct booking *booking)
+static struct slice name_of(const struct booking *booking)
 {
-	const struct job_record *record = &booking->poll->job->record;
+	struct slice batch_id = booking->poll->job->record.batch_id;
 
-	if (record->batch_id.size)
-		return record->batch_id;
-	ulid_print(&record->id, booking->job_id);
-	return slice_of(booking->job_id, sizeof(booking->job_id));
+	return batch_id.size ? batch_id : slice_of(booking->job_id, sizeof(booking->job_id));
+}
+
+/* A search may find the batch after it was given up under the job's id. */
+static struct slice present_name(const struct booking *booking, struct slice name)
+{
+	return slice_equal(name, slice_of(booking->job_id, sizeof(booking->job_id))) ? name_of(booking) : name;
 }
 
 /* ---- one line ---- */
@@ -375,7 +378,7 @@ static void on_followed(struct store_query *query)
 	struct slice rest = slice_of(query->json, query->result == 0 ? query->json_size : 0);
 
 	while (rest.size) {
-		struct slice batch_id = slice_cut(&rest, ':');
+		struct slice batch_id = present_name(booking, slice_cut(&rest, ':'));
 		uint64_t hash;
 		int64_t nusd;
 
@@ -451,6 +454,7 @@ void booking_start(struct poll *poll)
 	poll->booking = booking;
 	if (booking) {
 		booking->poll = poll;
+		ulid_print(&poll->job->record.id, booking->job_id);
 		booking->capacity = 2 * poll->job->record.line_count + 1;
 		booking->booked = calloc(booking->capacity, sizeof(*booking->booked));
 	}

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import { LINE_NUSD, costOf, line, many, nusd, openBatchWorld, refuses, request } from "../support/batch_world.mjs";
 import { until } from "../support/harness.mjs";
 
-const NAMES = ["own", "twin", "openai", "anthropic", "late", "share"];
+const NAMES = ["own", "twin", "openai", "anthropic", "late", "share", "found"];
 const BUDGET = "budget: { monthly_usd: 10 }";
 const open = (build) => openBatchWorld(build, { ...Object.fromEntries(NAMES.map((name) => [name, BUDGET])), gone: BUDGET, crowd: "workspace: crowd" },
   `workspaces: [{ id: default, ${BUDGET} }, { id: crowd }]\ndurability: power`);
@@ -29,6 +29,14 @@ async function bookSpoiled(world, name, id, count) {
   assert.deepEqual([receipts.length, costOf(receipts), nusd((await world.budget(name)).spent_usd)], [count, count * LINE_NUSD, count * LINE_NUSD]);
 }
 
+// Leaves the database as a crash does that comes in the middle of the last write to a job's row.
+function tearLastWrite(world, jobId, earlierMark) {
+  const number = [...jobId].reduce((sum, digit) => sum * 32n + BigInt("0123456789ABCDEFGHJKMNPQRSTVWXYZ".indexOf(digit)), 0n);
+  const log = `${world.data}/db/${fs.readdirSync(`${world.data}/db`).filter((name) => name.endsWith(".log")).sort().at(-1)}`;
+  fs.truncateSync(log, fs.readFileSync(log).lastIndexOf(Buffer.from(number.toString(16).padStart(32, "0"), "hex")));
+  fs.writeFileSync(`${world.data}/db.mark`, earlierMark);
+}
+
 const tests = {
   async "a batch in doubt is told from another program's of the same size and time"(world) {
     const foreign = () => world.provider.createForeign(many(3, (id) => request(`other-${id}`, { model: "up-big" })));
@@ -44,6 +52,22 @@ const tests = {
     for (const each of [twin, id]) world.provider.end(each);
     assert.deepEqual((await world.booked("twin")).map(({ cost }) => [cost.total_usd, cost.incomplete]), [[reserved_usd, true]]);
     await until(() => /may be somebody else's/.test(world.gateway.child.output()), "the error in the log");
+  },
+
+  async "a batch that is found after it was given up is not booked again"(world) {
+    const twin = await world.provider.createForeign(many(6, (id) => request(id, { model: "up-claude" })));
+    const id = await createInDoubt(world, "found", many(6, request)), mark = fs.readFileSync(`${world.data}/db.mark`);
+    for (const each of [twin, id]) world.provider.end(each);
+    const receipts = await world.booked("found");
+    await world.gateway.kill();
+    tearLastWrite(world, receipts[0].routing.reason.split(":")[0], mark);
+    world.provider.batches.delete(twin);
+    let searched = false;
+    world.provider.pause = (stage) => (searched ||= stage === "results");
+    await world.start();
+    await until(() => searched, "the search");
+    assert.deepEqual(await world.booked("found"), receipts);
+    world.provider.pause = null;
   },
 
   async "results that are cut short are fetched again, and a repeated line is booked once"(world) {

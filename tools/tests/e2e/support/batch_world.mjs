@@ -77,7 +77,7 @@ log: { access: false }
 ${upstream(provider.url)}keys:
 ${Object.entries(keys).map(([name, rest]) => `  - { name: ${name}, secret: ${secretOf(name)}, ${rest} }`).join("\n")}
 ${more}`;
-  const world = { ...batchClients(base), base, provider, config,
+  const world = { ...batchClients(base), base, provider, config, data: `${dataDir}/data`,
     start: async () => (world.gateway = await startGateway(build, { dataDir, config: world.config, env })),
     async close() {
       assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output().slice(-4000));
