@@ -5,7 +5,7 @@ import { LINE_NUSD, costOf, fileOf, line, many, nusd, openBatchWorld, refuses, r
 import { until } from "../support/harness.mjs";
 
 const BUDGET = "budget: { monthly_usd: 1 }", LINES = 10;
-const open = (build) => openBatchWorld(build, { ...Object.fromEntries(["cheaper", "renamed", "advised", "risen", "other"].map((name) => [name, BUDGET])), free: "" });
+const open = (build) => openBatchWorld(build, { ...Object.fromEntries(["cheaper", "renamed", "advised", "risen", "other", "unknown"].map((name) => [name, BUDGET])), free: "" });
 
 const GPT = /id: gpt,.*/;
 const reloadGpt = (world, rest) => world.gateway.reload(world.config.replace(GPT, `${rest}, provider: openai }`));
@@ -56,6 +56,13 @@ const tests = {
     assert.equal(nusd((await world.budget("risen")).reserved_usd), nusd((await world.budget("other")).reserved_usd));
     world.provider.end(fresh.id);
     await expectBooked(world, "risen", id, LINES, 10 * LINES * LINE_NUSD);
+  },
+
+  async "a line without a limit, for a model that the catalog lacks, gets a cap that its reservation covers"(world) {
+    await world.gateway.reload(world.config);
+    const { id } = await world.submit("unknown", [line("a", { max_tokens: undefined })]);
+    const cap = world.provider.batches.get(id).lines[0].body.max_completion_tokens, reservedNusd = nusd((await world.budget("unknown")).reserved_usd);
+    assert.ok(cap > 0 && reservedNusd >= USAGE.input * 1000 + cap * 4000, `${reservedNusd} nano-USD for ${cap} tokens`);
   },
 
   async "a file is refused once its model's name means another, or has no price"(world) {

@@ -39,6 +39,12 @@ const acrossMidnight = (budget, midnightMs) => ({ build }) => withWorld(build, b
 
 const FIRST_MS = Date.UTC(YEAR, 1, 1), MONDAY_MS = FIRST_MS + (8 - new Date(FIRST_MS).getUTCDay()) % 7 * DAY_S * 1000;
 
+async function restartOnDay(world, days) {
+  await world.gateway.kill();
+  world.set(FIRST_MS + days * DAY_S * 1000);
+  await world.start();
+}
+
 const tests = {
   "a day begins with the open batches in it": acrossMidnight("daily_usd: 1", FIRST_MS),
   "so does a week": acrossMidnight("weekly_usd: 1", MONDAY_MS),
@@ -103,11 +109,32 @@ const tests = {
     world.provider.spoil = (all) => (first ??= Buffer.from(`${all.toString().split("\n").slice(0, 7).join("\n")}\n`));
     world.provider.end(id);
     await until(async () => (await world.receipts("app")).length === 7, "the first receipts");
-    await world.gateway.kill();
-    world.set(FIRST_MS + 8 * DAY_S * 1000);
-    await world.start();
+    await restartOnDay(world, 8);
     const receipts = await world.booked("app");
     assert.deepEqual([receipts.length, receipts.filter(({ cost }) => cost.incomplete).length, costOf(receipts)], [9, 2, nusd(reserved_usd)]);
+  }),
+
+  "a provider's 500 gives a batch up only after 30 days, and the fee is a part of what is booked": ({ build }) =>
+    withWorld(build, "monthly_usd: 2", "platform_fee_percent: 25", async (world) => {
+      await world.jump(FIRST_MS);
+      world.provider.pause = (stage) => stage === "retrieve" && Promise.reject(Object.assign(new Error("Sorry."), { status: 500 }));
+      await world.submit("app", [whole("a")]);
+      const reservedNusd = nusd((await world.budget("app")).reserved_usd);
+      await restartOnDay(world, 29);
+      await until(() => /cannot be followed|is given up/.test(world.gateway.child.output()), "the poll");
+      assert.doesNotMatch(world.gateway.child.output(), /is given up/);
+      await restartOnDay(world, 31);
+      const receipts = await world.booked("app");
+      assert.deepEqual([costOf(receipts), nusd(receipts[0].cost.platform_fee_usd)], [reservedNusd, Math.ceil(reservedNusd / 5)]);
+    }),
+
+  "a batch that lacks only its failed lines costs what was served": ({ build }) => withWorld(build, "monthly_usd: 1", "", async (world) => {
+    await world.jump(FIRST_MS);
+    const { id } = await world.submit("app", [line("a"), line("fail")]);
+    world.provider.end(id);
+    world.provider.files.delete(world.provider.batches.get(id).object.error_file_id);
+    await restartOnDay(world, 8);
+    assert.equal(costOf(await world.booked("app")), LINE_NUSD);
   }),
 };
 
