@@ -27,10 +27,13 @@ void settings_derive_price(struct price_settings *price)
 
 /* The model still has the price that was written, if any. */
 static struct price_settings price_with(struct settings_load *load, const struct model_settings *model,
-	const struct config_node *node, struct price_settings catalog, struct text *added)
+	const struct config_node *node, const struct price_settings *listed, struct price_factors factors,
+	struct text *added)
 {
-	struct price_settings price =
-		model->price.known ? rates_complete(&model->price, node, &catalog, load->walk.memory, added) : catalog;
+	struct config_memory *memory = load->walk.memory;
+	struct price_settings price = model->price.known
+					      ? rates_complete(&model->price, node, listed, factors, memory, added)
+					      : rates_scale(listed, factors, memory);
 
 	settings_derive_price(&price);
 	return price;
@@ -54,17 +57,19 @@ void settings_price_model(struct settings_load *load, struct model_settings *mod
 		struct price_settings *own = is_cheaper ? config_alloc(memory, 1, sizeof(*own)) : NULL;
 
 		if (own)
-			*own = price_with(load, model, node, rates_scale(listed, factors[i], memory), &nowhere);
+			*own = price_with(load, model, node, listed, factors[i], &nowhere);
 		model->deployments[i].price = own;
 	}
 	if (is_adjusted && listed->known && !model->price.known) {
 		struct price_settings *list_price = config_alloc(memory, 1, sizeof(*list_price));
 
-		if (list_price)
-			*list_price = price_with(load, model, node, *listed, &nowhere);
+		if (list_price) {
+			*list_price = *listed;
+			settings_derive_price(list_price);
+		}
 		model->list_price = list_price;
 	}
-	model->price = price_with(load, model, node, rates_scale(listed, most, memory), &added);
+	model->price = price_with(load, model, node, listed, most, &added);
 	if (added.size)
 		model->filled_rates = config_copy(memory, text_slice(&added));
 }

@@ -156,16 +156,18 @@ static bool is_by_the_piece(const struct config_node *price)
 }
 
 static int64_t missing_rate(const struct price_settings *price, const struct config_node *node,
-	const struct price_settings *catalog, struct rate rate)
+	const struct price_settings *catalog, bool is_free, struct rate rate)
 {
 	size_t offset = rate.field->offset;
 	int64_t value = in_ratio(catalog, rate, price->input_pusd, catalog->input_pusd);
 
 	if (offset == offsetof(struct price_settings, input_pusd) ||
 		offset == offsetof(struct price_settings, output_pusd))
-		return get(catalog, rate);
+		return is_free ? 0 : get(catalog, rate);
 	if (has_member(node, "input") && !price->input_pusd)
 		return 0;
+	if (is_free && !catalog->input_pusd) /* there is no ratio */
+		value = 0;
 	if (offset == offsetof(struct price_settings, above_output_pusd)) /* a long prompt never makes output cheaper */
 		return price->output_pusd ? MAX(value, price->output_pusd) : 0;
 	return value;
@@ -173,7 +175,7 @@ static int64_t missing_rate(const struct price_settings *price, const struct con
 
 /* `node` is the YAML of `price`. The table has `input` and `output` before the rates that depend on them. */
 static void fill(struct price_settings *price, const struct config_node *node, const struct price_settings *catalog,
-	struct text *added)
+	bool is_free, struct text *added)
 {
 	if (!price->has_above) {
 		price->has_above = catalog->has_above;
@@ -184,7 +186,7 @@ static void fill(struct price_settings *price, const struct config_node *node, c
 	for (struct rate rate = {0}; rate_next(&rate);) {
 		if (rate_is_written(node, rate) || !rate_is_stated(catalog, rate))
 			continue;
-		set(price, rate, missing_rate(price, node, catalog, rate), true);
+		set(price, rate, missing_rate(price, node, catalog, is_free, rate), true);
 		text_string(added, added->size ? ", " : "");
 		rate_print_name(rate, added);
 		text_char(added, ' ');
@@ -229,7 +231,7 @@ static const struct price_settings *standard_for(const struct price_settings *pr
 
 /* The written rates hold on every day. What was filled in follows the catalog's changes, and so do its tiers. */
 static void take_variants(struct price_settings *price, const struct price_settings *written,
-	const struct config_node *node, const struct price_settings *catalog, struct text *added)
+	const struct config_node *node, const struct price_settings *catalog, bool is_free, struct text *added)
 {
 	struct text nowhere = {.full = true};
 	unsigned named = 0;
@@ -240,7 +242,7 @@ static void take_variants(struct price_settings *price, const struct price_setti
 					    *standard = variant->tier ? standard_for(catalog, variant) : listed;
 
 		variant->price = *written;
-		fill(&variant->price, node, standard, &nowhere);
+		fill(&variant->price, node, standard, is_free, &nowhere);
 		if (!variant->tier)
 			continue;
 		variant->price = at_tier(&variant->price, standard, listed);
@@ -251,17 +253,20 @@ static void take_variants(struct price_settings *price, const struct price_setti
 }
 
 struct price_settings rates_complete(const struct price_settings *written, const struct config_node *node,
-	const struct price_settings *catalog, struct config_memory *memory, struct text *added)
+	const struct price_settings *listed, struct price_factors factors, struct config_memory *memory,
+	struct text *added)
 {
+	bool is_free = !factors.tokens; /* rates of 0 have no ratios, so those of the list are taken */
+	const struct price_settings catalog = is_free ? *listed : rates_scale(listed, factors, memory);
 	const struct config_node *rates = config_member(node, "price");
 	struct price_settings price = *written;
 
-	if (!catalog->known || is_by_the_piece(rates))
+	if (!catalog.known || is_by_the_piece(rates))
 		return price;
-	fill(&price, rates, catalog, added);
+	fill(&price, rates, &catalog, is_free, added);
 	if (written->variant_count)
 		return price;
-	copy_variants(&price, catalog, memory);
-	take_variants(&price, written, rates, catalog, added);
+	copy_variants(&price, &catalog, memory);
+	take_variants(&price, written, rates, &catalog, is_free, added);
 	return price;
 }

@@ -50,10 +50,12 @@ struct price_settings rates_scale(
 	const struct price_settings *price, struct price_factors factors, struct config_memory *memory);
 
 /*
- * The price that the model `node` has written, with the rates that only `catalog` has. Neither price has been through
- * settings_derive_price(). The variants of the result lie in `memory`. What was added is appended to `added`.
+ * The price that the model `node` has written, with the rates that only the catalog's price `listed` has, at a
+ * provider's `factors`. Neither price has been through settings_derive_price(). The variants of the result lie in
+ * `memory`. What was added is appended to `added`.
  */
 struct price_settings rates_complete(const struct price_settings *written, const struct config_node *node,
-	const struct price_settings *catalog, struct config_memory *memory, struct text *added);
+	const struct price_settings *listed, struct price_factors factors, struct config_memory *memory,
+	struct text *added);
 
 #endif

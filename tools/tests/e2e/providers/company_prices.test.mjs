@@ -87,6 +87,9 @@ const tests = {
     const config = fs.readFileSync(world.gateway.file, "utf8");
     await world.gateway.reload(config.replace("discount_percent: 12.5", "discount_percent: 100"));
     assert.equal(await costOf(world, "cheap"), 0);
+    assert.equal(await costOf(world, "own", { cached: 5e4 }), 0.077); // an own price keeps the catalog's ratios
+    assert.equal(await costOf(world, "own", { service_tier: "priority" }), 0.1734);
+    assert.equal(await costOf(world, "own-input", { cached: 5e4 }), 0.075); // and the output that it leaves out is free
     await world.gateway.reload(config);
   },
 
@@ -158,6 +161,7 @@ async function open(build) {
       ...Object.entries({ ...AGENT_MODELS, "gpt-realtime-2": "list" }).map(([id, name]) => model(id, name, id)),
       model("eu-host", "eu", "gpt-5.4"), model("eu-old", "eu", "gpt-4o"), model("vertex-old", "vertex-eu", "gemini-2.5-pro"),
       model("own", "cheap", "gpt-4o-2024-11-20", ", price: { input: 1, output: 2 }"),
+      model("own-input", "cheap", "gpt-4o-2024-11-20", ", price: { input: 1 }"),
       model("partial", "list", "claude-sonnet-4-5", ", catalog_provider: anthropic, price: { input: 2.4, output: 12 }"),
       model("no-output", "list", "gpt-4o-2024-11-20", ", price: { input: 2, cached_input: 0 }"),
       pair("to-list", "half-down", "list"), pair("to-cheap", "down", "cheap"),
