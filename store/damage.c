@@ -12,12 +12,17 @@
 #define KEK_HASH_KEY SLICE("kek") /* a row of KV_META */
 
 /*
- * A row of KV_META: empty while a process uses the file `reservations`, and the file's hash after an orderly stop.
- * Every start, even of a release that knows no hash, removes it with old journals' positions before changing the file.
+ * Each file of reservations has a row of KV_META, under this prefix and its name: empty while a process uses the file,
+ * and the file's hash after an orderly stop. Every start, even of a release that knows no hash, removes it with old
+ * journals' positions before changing the file.
  */
-#define RESERVATIONS_KEY SLICE("journal/reservations")
+#define RESERVATIONS_PREFIX "journal/"
 
-enum { PATH_BYTES = PATH_MAX + 32, KEK_BYTES = 32 };
+enum {
+	PATH_BYTES = PATH_MAX + 32,
+	KEK_BYTES = 32,
+	RESERVATIONS_KEY_BYTES = sizeof(RESERVATIONS_PREFIX) + RESERVATIONS_NAME_BYTES,
+};
 
 void damage_note(struct damage *damage, const char *what)
 {
@@ -204,18 +209,27 @@ int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t w
 	return rc;
 }
 
-/* ---- the file reservations ---- */
+/* ---- the files of reservations ---- */
 
-int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes)
+static struct slice reservations_key(char key[static RESERVATIONS_KEY_BYTES], unsigned number)
 {
-	char path[PATH_BYTES];
+	reservations_name(stpcpy(key, RESERVATIONS_PREFIX), number);
+	return slice_of_string(key);
+}
+
+/* 1: the database knows no such file. */
+static int check_reservations_file(
+	struct damage *damage, struct kv *kv, const char *data_dir, unsigned number, char *why, size_t why_bytes)
+{
+	char path[PATH_BYTES], key[RESERVATIONS_KEY_BYTES], name[RESERVATIONS_NAME_BYTES];
 	struct kv_row row;
 	uint64_t hash;
-	int rc = kv_get(kv, KV_META, RESERVATIONS_KEY, &row);
+	int rc = kv_get(kv, KV_META, reservations_key(key, number), &row);
 
-	snprintf(path, sizeof(path), "%s/reservations", data_dir);
+	reservations_name(name, number);
+	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
 	if (rc == -ENOENT)
-		return 0;
+		return 1;
 	if (rc == 0) {
 		/* The backup of a running gateway has the empty row, but neither the file nor a list of journals. */
 		if (row.value.size || journal_list_exists(data_dir))
@@ -234,14 +248,24 @@ int damage_check_reservations(struct damage *damage, struct kv *kv, const char *
 	return rc;
 }
 
-void damage_remember_reservations(struct kv *kv, const uint64_t *hash)
+int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes)
 {
+	int rc = 0;
+
+	for (unsigned number = 1; rc == 0; number++)
+		rc = check_reservations_file(damage, kv, data_dir, number, why, why_bytes);
+	return rc < 0 ? rc : 0;
+}
+
+void damage_remember_reservations(struct kv *kv, unsigned number, const uint64_t *hash)
+{
+	char key[RESERVATIONS_KEY_BYTES];
 	struct kv_batch *batch = kv_batch_open();
 
 	if (!batch)
 		return;
-	kv_batch_put(
-		kv, batch, KV_META, RESERVATIONS_KEY, hash ? slice_of((const char *)hash, sizeof(*hash)) : SLICE(""));
+	kv_batch_put(kv, batch, KV_META, reservations_key(key, number),
+		hash ? slice_of((const char *)hash, sizeof(*hash)) : SLICE(""));
 	(void)kv_write(kv, batch, false);
 	kv_batch_close(batch);
 }

@@ -40,10 +40,10 @@ int damage_check_kek(
 int damage_remember_kek(struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
 
 /*
- * Check before the journals are opened. Remember after the file is opened, with no `hash`, and again when no process
- * can change it any more. If remembering fails, the next start only checks less.
+ * Check before the journals are opened. Remember each file after it is opened, with no `hash`, and again when no
+ * process can change it any more. If remembering fails, the next start only checks less.
  */
 int damage_check_reservations(struct damage *damage, struct kv *kv, const char *data_dir, char *why, size_t why_bytes);
-void damage_remember_reservations(struct kv *kv, const uint64_t *hash);
+void damage_remember_reservations(struct kv *kv, unsigned number, const uint64_t *hash);
 
 #endif

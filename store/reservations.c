@@ -68,14 +68,25 @@ int reservations_hash_file(const char *path, uint64_t *hash)
 	return 0;
 }
 
-int reservations_sync(struct reservations *r, uint64_t *hash)
+int reservations_sync(struct reservations *r, unsigned number, uint64_t *hash)
 {
-	int rc = 0;
-
+	while (r->number != number)
+		r = r->next;
 	*hash = XXH3_64bits(r->map, FILE_BYTES);
-	for (; r && rc == 0; r = r->next)
-		rc = disk_sync_map(r->map, FILE_BYTES);
-	return rc;
+	return disk_sync_map(r->map, FILE_BYTES);
+}
+
+unsigned reservations_file_count(const struct reservations *r)
+{
+	return r->next ? reservations_file_count(r->next) : r->number;
+}
+
+void reservations_name(char name[static RESERVATIONS_NAME_BYTES], unsigned number)
+{
+	if (number == 1)
+		snprintf(name, RESERVATIONS_NAME_BYTES, "reservations");
+	else
+		snprintf(name, RESERVATIONS_NAME_BYTES, "reservations.%u", number);
 }
 
 /* Another version's file, or a broken one, is replaced: what it says is money that was refused rather than spent. */
@@ -163,10 +174,10 @@ static void cool_free_slots(struct reservations *r)
 
 static int path_of(char path[static PATH_BYTES], const char *data_dir, unsigned number)
 {
-	int bytes = number == 1 ? snprintf(path, PATH_BYTES, "%s/reservations", data_dir)
-				: snprintf(path, PATH_BYTES, "%s/reservations.%u", data_dir, number);
+	char name[RESERVATIONS_NAME_BYTES];
 
-	return bytes < PATH_BYTES ? 0 : -ENAMETOOLONG;
+	reservations_name(name, number);
+	return snprintf(path, PATH_BYTES, "%s/%s", data_dir, name) < PATH_BYTES ? 0 : -ENAMETOOLONG;
 }
 
 static int open_file(struct reservations **file, const char *data_dir, unsigned number, uint32_t day)

@@ -50,9 +50,15 @@ void reservations_close(struct reservations *reservations); /* NULL: nothing */
 /* Whether opening replaced a damaged file, or cleared a slot that cannot be right. Slots have no checksum. */
 bool reservations_damaged(const struct reservations *reservations);
 
-/* The hash of the first file, which no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
+/* Files are numbered from 1. */
+enum { RESERVATIONS_NAME_BYTES = 32 };
+void reservations_name(char name[static RESERVATIONS_NAME_BYTES], unsigned number);
+unsigned reservations_file_count(const struct reservations *reservations);
+
+/* The hash of a file that no process may be changing. 0, -EBADMSG: a wrong header or length, or -errno. */
 int reservations_hash_file(const char *path, uint64_t *hash);
-int reservations_sync(struct reservations *reservations, uint64_t *hash); /* likewise, and it is on the disk then */
+/* Likewise, and it is on the disk then. */
+int reservations_sync(struct reservations *reservations, unsigned number, uint64_t *hash);
 
 /* The slot of that name, found or made; NULL: another file is needed, and cannot be made. */
 struct reservation *reservations_slot(struct reservations *reservations, uint64_t name, uint32_t day);

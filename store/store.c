@@ -88,8 +88,8 @@ static int open_reservations(struct store *store, char *why, size_t why_bytes)
 	int rc = reservations_open(&store->reservations, store->data_dir,
 		alone ? (uint32_t)(clock_wall_ns() / DAY_NS) : 0, why, why_bytes);
 
-	if (rc == 0)
-		damage_remember_reservations(store->kv, NULL);
+	for (unsigned number = 1; rc == 0 && number <= reservations_file_count(store->reservations); number++)
+		damage_remember_reservations(store->kv, number, NULL);
 	if (rc == 0 && reservations_damaged(store->reservations))
 		damage_note(&store->damage, "data_dir/reservations was cut or altered, so unaccounted money is forgotten");
 	return rc;
@@ -197,11 +197,12 @@ static int open_threads(struct store *store, const struct store_options *options
 /* A retired process that still runs may change the reservations later, so they get no hash then. */
 static void note_orderly_stop(struct store *store)
 {
+	bool alone = store->lock && store->journals.count == store->journals.own_count;
 	uint64_t hash;
 
-	if (store->lock && store->journals.count == store->journals.own_count &&
-		reservations_sync(store->reservations, &hash) == 0)
-		damage_remember_reservations(store->kv, &hash);
+	for (unsigned number = 1; alone && number <= reservations_file_count(store->reservations); number++)
+		if (reservations_sync(store->reservations, number, &hash) == 0)
+			damage_remember_reservations(store->kv, number, &hash);
 	(void)journal_list_remove(store->data_dir); /* if it stays, so do the journals that it names */
 }
 

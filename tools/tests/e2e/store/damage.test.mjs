@@ -109,9 +109,13 @@ const lostWrites = (ending, pattern, damage) => async (world) => {
   assert.equal((await world.command("backup", `${world.folder}/backups`, "-d", world.data)).code, 1);
 };
 
-const lostReservations = (ending, damage) => async (world) => {
+// A second file is made as a copy of the first, since filling that would take 16,384 budgets.
+const lostReservations = (ending, damage, name = "reservations") => async (world) => {
+  await world.start(SETTINGS);
+  await world.stop();
+  fs.copyFileSync(`${world.data}/reservations`, `${world.data}/${name}`);
   await fill(world, ending);
-  damage(`${world.data}/reservations`);
+  damage(`${world.data}/${name}`);
   await expectRefusal(world.spawn(), /the store is damaged.*reservations.*--accept-data-loss/);
   assert.equal((await world.command("check", "--receipts", "-d", world.data)).code, 1);
 };
@@ -125,6 +129,8 @@ const chosen = {
   "missing reservations stop the start": lostReservations("SIGINT", (file) => fs.rmSync(file)),
   "missing reservations stop the start after a kill": lostReservations("SIGKILL", (file) => fs.rmSync(file)),
   "a changed amount in the reservations stops the start": lostReservations("SIGINT", (file) => flipBit(file, 4096 + 56)),
+  "so does one in their second file": lostReservations("SIGINT", (file) => flipBit(file, 4096 + 56), "reservations.2"),
+  "so does that file's loss after a kill": lostReservations("SIGKILL", (file) => fs.rmSync(file), "reservations.2"),
 
   async "after an orderly stop the logs hold nothing"(world) {
     const promised = await fill(world, "SIGINT");
