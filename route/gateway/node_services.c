@@ -304,6 +304,8 @@ void node_stop(struct node *node)
 		cluster_stop(node->gateway.services.cluster);
 	if (node->gateway.resolver)
 		resolver_close(node->gateway.resolver);
+	if (node->gateway.limits && node->gateway.services.store)
+		limit_book_clear_idle_slots(node->gateway.limits);
 	if (node->gateway.services.store)
 		store_close(node->gateway.services.store);
 	node->gateway.resolver = NULL;

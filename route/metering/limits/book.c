@@ -67,6 +67,18 @@ int64_t limit_book_reserved_nusd(const struct limit_book *book)
 	return reserved_nusd;
 }
 
+void limit_book_clear_idle_slots(const struct limit_book *book)
+{
+	for (const struct trie_entry *at = trie_first(&book->entries); at; at = trie_after(&book->entries, at->name)) {
+		const struct limit_entry *entry = at->value;
+
+		if (entry->budget && entry->budget->kept)
+			budget_clear_idle_slot(entry->budget);
+		if (entry->balance_kept)
+			balance_clear_idle_slot(entry->balance, entry->balance_kept);
+	}
+}
+
 uint64_t limit_book_in_flight(const struct limit_book *book)
 {
 	uint64_t in_flight = 0;

@@ -73,6 +73,13 @@ uint64_t limit_book_in_flight(const struct limit_book *book);
 int64_t limit_book_reserved_nusd(const struct limit_book *book);
 
 /*
+ * A retired process settles its calls in the shared accounts, but may have no slot for them (store/reservations.h).
+ * So the slots of idle accounts are cleared, or the next start would hold those calls as unaccounted. Call it after the
+ * shards have stopped, and before the store closes.
+ */
+void limit_book_clear_idle_slots(const struct limit_book *book);
+
+/*
  * Calls of an endpoint that has limits or a budget are held against those besides the key's own: what both come to, or
  * false when it has none. The owner is asked for each, in one message. `name` is the endpoint's, and outlives the
  * subject.

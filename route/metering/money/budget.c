@@ -300,6 +300,23 @@ static void keep_balance(const struct budget_scope *scope)
 		keep_sum(&scope->kept->under_way[0].nusd, &scope->balance->reserved_nusd, &scope->balance->stored_nusd);
 }
 
+void budget_clear_idle_slot(const struct budget_meter *meter)
+{
+	for (unsigned i = 0; i < 2; i++) {
+		const struct budget_account *account = &meter->accounts->of[BUDGET_DAILY][i];
+		struct reservation *kept = meter->kept;
+
+		if (kept->under_way[i].nusd && kept->under_way[i].day == account->period && !account->reserved_nusd)
+			keep_sum(&kept->under_way[i].nusd, &account->reserved_nusd, &meter->stored_nusd[i]);
+	}
+}
+
+void balance_clear_idle_slot(const struct balance_meter *balance, struct reservation *kept)
+{
+	if (kept->under_way[0].nusd && !balance->reserved_nusd)
+		keep_sum(&kept->under_way[0].nusd, &balance->reserved_nusd, &balance->stored_nusd);
+}
+
 void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
 {
 	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++) {

@@ -273,6 +273,10 @@ void balance_keep(struct balance_meter *balance, struct reservation *kept, bool 
 int64_t budget_meter_reserved(const struct budget_meter *meter);
 
 /* A later sum takes the place of an earlier one, in whatever order and from whatever thread they come. */
+/* Where nothing is reserved, the slot says so too. Any thread. */
+void budget_clear_idle_slot(const struct budget_meter *meter);
+void balance_clear_idle_slot(const struct balance_meter *balance, struct reservation *kept);
+
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd);
 
 /* What further calls could reserve of a limited window. Any thread. */

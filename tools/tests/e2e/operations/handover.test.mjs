@@ -116,6 +116,22 @@ const upgrades = {
     await expectLeft(798);
   },
 
+  async "an old stream of a user who has a budget only in the successor leaves nothing unaccounted"(world) {
+    const users = (more) => ({ shards: 1, more: `workspaces: [{ id: default, budget: { monthly_usd: 9 }, users: { header: X-User${more} } }]` });
+    const budgeted = users(", budget: { monthly_usd: 1 }"), ann = { headers: { "x-user": "ann" } };
+    const ask = async (tokens) => (await world.call(CHAT, chat("m", { max_tokens: tokens }), ann)).status;
+    await world.start(users(""));
+    const stream = await world.hold({ max_tokens: 500 }, ann);
+    world.configure(budgeted);
+    await world.upgrade();
+    assert.deepEqual([await ask(501), await ask(1)], [402, 200]);
+    await stream.end(100);
+    await ended(stream.pid);
+    await world.stop();
+    await world.start(budgeted);
+    assert.deepEqual([await ask(900), await ask(899)], [402, 200]);
+  },
+
   async "old streams keep their turns and idempotent answers, and end with their keys"(world) {
     await world.start();
     const first = (await world.call("/v1/responses", { model: "m", input: "one", store: true })).json;
