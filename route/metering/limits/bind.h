@@ -27,6 +27,9 @@ struct limit_entry {
 		struct list link;
 		uint64_t until_ns;  /* monotonic; 0: it is not in the book's list */
 		int64_t total_nusd; /* the store's, when the budget was last known to have missed nothing */
+		/* Of a first budget: when it began, and how much of limit_unmarked_nusd() its accounts have. */
+		uint32_t first_moment;
+		int64_t unmarked_nusd[BUDGET_WINDOWS];
 	} recount;
 	uint64_t hash;
 	char name[]; /* as limit_name() writes it */
@@ -113,6 +116,9 @@ bool limit_bind_meter(const struct limit_binding *binding, struct limit_entry *e
 
 /* What the committed receipts of a budget in the workspace of binding->key come to, in the window of `moment`. */
 int64_t limit_spend_nusd(const struct limit_binding *binding, const struct limit_entry *entry,
+	enum budget_window window, uint32_t moment);
+/* The part of that whose receipts do not name its account. A commit during the call can only make it too low. */
+int64_t limit_unmarked_nusd(const struct limit_binding *binding, const struct limit_entry *entry,
 	enum budget_window window, uint32_t moment);
 /* Whether it has receipts in those days that do not name its account. Those of a user are the whole workspace's. */
 bool limit_has_unmarked_spend(const struct limit_binding *binding, const struct limit_entry *entry,

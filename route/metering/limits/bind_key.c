@@ -119,21 +119,33 @@ static int64_t tag_budget_spend_nusd(
 	return nusd;
 }
 
+static int64_t days_spend_nusd(
+	const struct limit_binding *b, const struct limit_entry *entry, uint32_t from_day, uint32_t day)
+{
+	if (entry->budget->match)
+		return account_spend_nusd(b, entry->hash, from_day, day);
+	if (entry->budget_place == BUDGET_TAG)
+		return tag_budget_spend_nusd(b, entry, from_day, day);
+	return scope_spend_nusd(b, entry->budget_place, entry->budget->id, from_day, day);
+}
+
 int64_t limit_spend_nusd(
 	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
 {
-	const struct budget_meter *meter = entry->budget;
-	uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
-	uint32_t from_day = start / BUDGET_QUARTERS_A_DAY, day = budget_utc_day(moment);
-	int64_t nusd;
+	uint32_t start = budget_span_at(budget_calendar_of(entry->budget), window, moment).start;
+	int64_t nusd = days_spend_nusd(b, entry, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment));
 
-	if (meter->match)
-		nusd = account_spend_nusd(b, entry->hash, from_day, day);
-	else if (entry->budget_place == BUDGET_TAG)
-		nusd = tag_budget_spend_nusd(b, entry, from_day, day);
-	else
-		nusd = scope_spend_nusd(b, entry->budget_place, meter->id, from_day, day);
 	return nusd - spend_before_nusd(b, entry->hash, start);
+}
+
+int64_t limit_unmarked_nusd(
+	const struct limit_binding *b, const struct limit_entry *entry, enum budget_window window, uint32_t moment)
+{
+	uint32_t start = budget_span_at(budget_calendar_of(entry->budget), window, moment).start;
+	uint32_t from_day = start / BUDGET_QUARTERS_A_DAY, day = budget_utc_day(moment);
+	int64_t nusd = days_spend_nusd(b, entry, from_day, day); /* first, since both sums only grow */
+
+	return nusd - account_spend_nusd(b, entry->hash, from_day, day);
 }
 
 bool limit_has_unmarked_spend(const struct limit_binding *b, const struct limit_entry *entry, enum budget_place place,
@@ -152,6 +164,30 @@ static void bring_back_lost(struct limit_book *book, struct budget_meter *meter,
 	meter->kept = kept;
 	if (budget_meter_reserved(meter) || budget_unaccounted_nusd(meter, BUDGET_MONTHLY, moment))
 		limit_watch(book, meter);
+}
+
+/* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
+static bool may_miss_calls(const struct limit_binding *b, enum budget_place place)
+{
+	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
+}
+
+/* No call knows the meter yet, so its accounts and the marked receipts stand still. */
+static void begin_marking(const struct limit_binding *b, struct limit_entry *entry, uint32_t moment)
+{
+	struct budget_meter *meter = entry->budget;
+
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		uint32_t start = budget_span_at(budget_calendar_of(meter), window, moment).start;
+		uint32_t period = budget_period(window, budget_day(meter, window, moment));
+		int64_t marked_nusd =
+			account_spend_nusd(b, entry->hash, start / BUDGET_QUARTERS_A_DAY, budget_utc_day(moment)) -
+			spend_before_nusd(b, entry->hash, start);
+
+		entry->recount.unmarked_nusd[window] = meter->accounts->of[window][period & 1].used_nusd - marked_nusd;
+	}
+	entry->recount.first_moment = moment;
+	meter->is_first = true;
 }
 
 static bool make_budget(
@@ -177,6 +213,8 @@ static bool make_budget(
 	budget_states_restore(b->book, entry->hash, meter);
 	for (enum budget_window window = 0; found != ACCOUNT_CURRENT && window < BUDGET_WINDOWS; window++)
 		budget_bring_back(meter, window, moment, limit_spend_nusd(b, entry, window, moment));
+	if (found == ACCOUNT_NEW && may_miss_calls(b, meter->place))
+		begin_marking(b, entry, moment);
 	kept = is_kept ? store_reservation(b->store, entry->hash, budget_utc_day(moment)) : NULL;
 	if (kept)
 		bring_back_lost(b->book, meter, found, kept, moment);
@@ -209,12 +247,6 @@ static void note_budget(struct limit_subject *subject, enum budget_place place, 
 		subject->reserve_output_tokens = budget_set_output_tokens(budget);
 	subject->has_budget = true;
 	note_per_request(subject, place, budget->per_request_nusd);
-}
-
-/* Calls of this process or of a retired one may be under way. A user has its meter before its first call. */
-static bool may_miss_calls(const struct limit_binding *b, enum budget_place place)
-{
-	return b->store && place != BUDGET_USER && (b->book->shards[0] || store_oldest_start_ns(b->store));
 }
 
 bool limit_bind_meter(const struct limit_binding *b, struct limit_entry *entry, struct budget_scope *scope,

@@ -100,7 +100,8 @@ struct slice limit_subject_accounts(const struct limit_subject *subject, uint64_
 	for (unsigned i = 0; i < subject->budget_count; i++) {
 		const struct budget_meter *meter = subject->budgets[i].meter;
 
-		if (meter->match || meter->place == BUDGET_TAG || budget_calendar_of(meter))
+		if (meter->match || meter->place == BUDGET_TAG || budget_calendar_of(meter) ||
+			atomic_load_explicit(&meter->is_first, memory_order_relaxed))
 			names[count++] = htole64(limit_accounts_name(meter->accounts));
 	}
 	return count ? slice_of(names, count * sizeof(*names)) : SLICE_NONE;

@@ -72,8 +72,37 @@ static int64_t counted_by_escrow_nusd(const struct budget_meter *meter, enum bud
 	return share && share->first_day == budget_first_day(window, day) ? MAX(share->offset, 0) : 0;
 }
 
+/* Whether the window of `moment` is the one in which a first budget began. */
+static bool is_first_window(const struct limit_entry *entry, enum budget_window window, uint32_t moment)
+{
+	const struct budget_meter *meter = entry->budget;
+
+	return meter->is_first && budget_period(window, budget_day(meter, window, moment)) ==
+					  budget_period(window, budget_day(meter, window, entry->recount.first_moment));
+}
+
+/* False: nothing was missing. */
+static bool recount_window(
+	const struct limit_binding *b, struct limit_entry *entry, enum budget_window window, uint32_t moment)
+{
+	struct budget_meter *meter = entry->budget;
+	int64_t by_escrow_nusd = counted_by_escrow_nusd(meter, window, moment), nusd;
+	int64_t *counted_nusd = &entry->recount.unmarked_nusd[window];
+
+	nusd = budget_catch_up(meter, window, moment, limit_spend_nusd(b, entry, window, moment) - by_escrow_nusd);
+	if (is_first_window(entry, window, moment)) {
+		int64_t rest_nusd =
+			MAX(limit_unmarked_nusd(b, entry, window, moment) - by_escrow_nusd - *counted_nusd - nusd, 0);
+
+		budget_add_missed(meter, window, moment, rest_nusd);
+		nusd += rest_nusd;
+		*counted_nusd += nusd;
+	}
+	return nusd > 0;
+}
+
 /* False: calls are under way, so the account may still be too low. */
-static bool recount(struct limit_binding *b, const struct limit_table *table, const struct limit_entry *entry)
+static bool recount(struct limit_binding *b, const struct limit_table *table, struct limit_entry *entry)
 {
 	const struct key_settings anybody = {.workspace = (char *)(uintptr_t)limit_entry_workspace(entry)};
 	uint32_t moment = budget_moment(b->book->recounts.time.wall_ns);
@@ -82,11 +111,8 @@ static bool recount(struct limit_binding *b, const struct limit_table *table, co
 
 	b->key = &anybody;
 	b->workspace = limit_subject_of(table, &anybody)->workspace;
-	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
-		int64_t nusd = limit_spend_nusd(b, entry, window, moment);
-
-		raised |= budget_catch_up(meter, window, moment, nusd - counted_by_escrow_nusd(meter, window, moment));
-	}
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++)
+		raised |= recount_window(b, entry, window, moment);
 	b->key = NULL;
 	if (CONFIG(CLUSTER) && raised && b->book->cluster && b->workspace)
 		limit_notify_spend(b, meter, entry->budget_place, moment);
@@ -116,6 +142,7 @@ void limit_recount(struct limit_book *book, const struct settings *settings, con
 			list_append(&book->recounts.entries, &entry->recount.link);
 		} else {
 			entry->recount.until_ns = 0;
+			entry->budget->is_first = false;
 			book->recounts.count--;
 		}
 	}

@@ -1,7 +1,10 @@
 /*
  * Raises accounts to what their receipts say, where they may have missed some: after a budget was first set, since the
  * calls that were under way do not know it, and after the clock has stepped into another day. For the thread that
- * binds limits; a call's path has no part in it.
+ * binds limits.
+ *
+ * Receipts less the account is exact only while nothing is reserved. So for as long as a first budget is watched, the
+ * receipts of the calls that know it name its account. All others are what it has missed, under any load.
  */
 #ifndef ROUTE_METERING_LIMITS_RECOUNT_H
 #define ROUTE_METERING_LIMITS_RECOUNT_H

@@ -531,7 +531,13 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
 	publish_month(meter);
 }
 
-bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd)
+void budget_add_missed(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t nusd)
+{
+	add_to(&account_of(meter, window, moment)->used_nusd, nusd);
+	publish_month(meter);
+}
+
+int64_t budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd)
 {
 	struct budget_account *account = account_of(meter, window, moment);
 	int64_t missing_nusd = receipts_nusd - account->reserved_nusd; /* first: see book() */
@@ -539,10 +545,9 @@ bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint
 	missing_nusd -= account->used_nusd;
 	if (meter->kept && meter->kept->lost[window].period == account->period)
 		raise_to(&account->lost_nusd, meter->kept->lost[window].nusd);
-	if (missing_nusd > 0)
-		add_to(&account->used_nusd, missing_nusd);
-	publish_month(meter);
-	return missing_nusd > 0;
+	missing_nusd = MAX(missing_nusd, 0);
+	budget_add_missed(meter, window, moment, missing_nusd);
+	return missing_nusd;
 }
 
 int64_t budget_booked_nusd(const struct budget_meter *meter, enum budget_window window, uint32_t moment)

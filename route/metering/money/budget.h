@@ -70,6 +70,7 @@ struct budget_meter {
 	/* The part of what is forgiven that was unaccounted. The accounts' fixed form has no room for it. */
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
+	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
 	/* For route/metering/limits: the lists of all meters, and of those that may have unaccounted money. */
 	atomic_bool watched;
 	enum budget_place place;
@@ -255,9 +256,12 @@ int64_t budget_spent_nusd(const struct budget_meter *meter, enum budget_window w
 
 /*
  * Raises an account that is in use to what its receipts come to. Some of those may be of calls that have not settled
- * yet, so what is reserved is left out. False: nothing was missing. Any thread.
+ * yet, so what is reserved is left out. Returns what it has added. Any thread.
  */
-bool budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd);
+int64_t budget_catch_up(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t receipts_nusd);
+
+/* Books what calls have cost that did not know the meter. Any thread. */
+void budget_add_missed(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t nusd);
 
 /* At least so much was spent before the start, in the window of `moment`. */
 void budget_bring_back(struct budget_meter *meter, enum budget_window window, uint32_t moment, int64_t used_nusd);
@@ -269,14 +273,14 @@ void budget_bring_back(struct budget_meter *meter, enum budget_window window, ui
 int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32_t moment);
 void balance_keep(struct balance_meter *balance, struct reservation *kept, bool clustered);
 
-/* Over both periods of the daily accounts; 0 when nothing is under way. */
-int64_t budget_meter_reserved(const struct budget_meter *meter);
-
-/* A later sum takes the place of an earlier one, in whatever order and from whatever thread they come. */
 /* Where nothing is reserved, the slot says so too. Any thread. */
 void budget_clear_idle_slot(const struct budget_meter *meter);
 void balance_clear_idle_slot(const struct balance_meter *balance, struct reservation *kept);
 
+/* Over both periods of the daily accounts; 0 when nothing is under way. */
+int64_t budget_meter_reserved(const struct budget_meter *meter);
+
+/* A later sum takes the place of an earlier one, in whatever order and from whatever thread they come. */
 void balance_credit(struct balance_meter *balance, uint64_t number, int64_t credit_nusd);
 
 /* What further calls could reserve of a limited window. Any thread. */

@@ -63,6 +63,29 @@ for (const [scope, patch] of Object.entries(BUDGETS)) {
     };
   }
 
+  tests[`a ${scope}'s first budget counts the earlier calls once, while later ones keep it busy`] = async (world) => {
+    const own = await tenant(world, `${scope}-busy`, scope === "user" ? { users: { header: "X-User" } } : {}), gates = [];
+    const hold = async (more) => {
+      const count = gates.length, answer = own.call("paid", more);
+      await eventually(() => gates.length > count, "the provider has the call");
+      return () => (gates[count](), answer);
+    };
+    const spent = (calls) => eventually(async () =>
+      (await own.call("paid", { max_tokens: 100 })).text.includes(` ${calls / 100} USD are spent`), `${calls} calls are counted`);
+    await world.answer(() => new Promise((resolve) => gates.push(resolve)));
+    await (await hold())();
+    const earlier = [await hold(), await hold()];
+    await change(world, "PATCH", ...patch(own, { monthly_usd: 1 }));
+    const busy = await hold({ max_tokens: 50 });
+    for (const [i, end] of earlier.entries()) {
+      await (await hold())();
+      await end();
+      await spent(3 + 2 * i);
+    }
+    await busy();
+    await spent(6);
+  };
+
   tests[`a ${scope}'s budget alerts again when it was raised, and lets a free model pass when it is overspent`] = async (world) => {
     await world.answer();
     const own = await tenant(world, `${scope}-raised`, { alerts: { threshold_percent: 50, webhook_url: `${world.origin}/hook` } });
