@@ -314,6 +314,7 @@ static void test_a_billed_call_is_sent_again_only_after_a_prompt_close(void **st
 
 		bench_open(&b);
 		fake_received(bench_connect_and_send(&b, &r), SLICE(OK_ANSWER));
+		r.outcome = RUNNING;
 		r.call.billed = rows[i].billed;
 		http_call_start(b.client, &r.call);
 		fake_sent(0, 0);
