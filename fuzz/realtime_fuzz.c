@@ -250,7 +250,7 @@ static void check_usage(const struct part *part)
 	assert((uint64_t)audio->completion_tokens + image->completion_tokens <= usage->completion_tokens);
 	assert((uint64_t)audio->cached_tokens + image->cached_tokens <= usage->cached_tokens);
 	assert(usage->cached_tokens <= usage->prompt_tokens && usage->reasoning_tokens <= usage->completion_tokens);
-	realtime_charge(part->call, part->model, usage);
+	realtime_charge(part->call, part->model, part);
 	assert(part->call->charge.cost.total_nusd >= 0);
 }
 
