@@ -161,7 +161,8 @@ workspaces:
         await until(async () => (await rightsOf(home)).deputy === null, "the home is back");
         await served(other, APP, 100);
         await other.stop();
-        assert.equal(await useUp([home], APP, 100), 10000 - 6200);
+        const leftTokens = 10000 - (provider.billedTokens - 100); // the other key was billed 100
+        assert.equal(await useUp([home], APP, 100), leftTokens - leftTokens % 100);
       }),
 
   "a stream that has finished is not cut, and costs what its provider says": ({ build }) =>
