@@ -67,7 +67,7 @@ const log = watchedSuite("monitoring, log", {
     assert.deepEqual(records.map(({ cause }) => cause), calls.map(({ text }) => text.match(/"code":"(\w+)"/)?.[1]));
     assert.deepEqual([records[1].attempts, records[1].provider_error, records[1].provider_status], [2, "status", 500]);
 
-    const leaving = new AbortController(), left = post(world, "/v1/chat/completions", chat("held"), { signal: leaving.signal });
+    const leaving = new AbortController(), left = post(world, "/v1/chat/completions", chat("held", { stream: true }), { signal: leaving.signal });
     await eventually(() => world.held.length, "the call is held");
     const from = performance.now();
     await world.call("ok");
@@ -117,9 +117,11 @@ const log = watchedSuite("monitoring, log", {
   },
 
   async "an exceeded budget is told once over restarts, and again for a new day or a new amount"(world) {
-    for (const [day, usd, told] of [["01", 0.0001, true], ["01", 0.0001, false], ["01", 0.0002, true], ["02", 0.0002, true]]) {
+    // A call costs 0.00002 USD, which is more than half of each small budget.
+    const steps = [["01", 1, false], ["01", 0.00003, true], ["01", 0.00003, false], ["01", 0.000036, true], ["02", 1, false], ["02", 0.000036, true]];
+    for (const [day, usd, told] of steps) {
       await startOn(world, `2027-03-${day}`, world.settings(`  - { name: b, secret: ${OTHER_KEY}, budget: { daily_usd: ${usd} } }`, { shards: 1 }));
-      assert.equal((await world.logged((await world.call("ok", { max_tokens: 1000 }, {}, OTHER_KEY)).id)).status, 402);
+      assert.equal((await world.logged((await world.call("ok", { max_tokens: 1000 }, {}, OTHER_KEY)).id)).status, usd === 1 ? 200 : 402);
       assert.equal(world.said().includes("a budget has no room"), told, `${day} ${usd}`);
     }
   },

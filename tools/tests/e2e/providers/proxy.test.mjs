@@ -26,9 +26,11 @@ async function assertStreams(world, provider) {
 }
 const longModel = (provider) => ({ id: `${provider}-long`, provider, upstream_model: "mock-events-2000", price: { input: 1, output: 1 } });
 
-// A new key's first call is beyond its budget.
+// A new key spends a little, and its budget is then lowered below that.
 async function raiseAlert(world, workspace) {
-  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 0.000001 } });
+  const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 100 } });
+  assert.equal((await world.ask("POST", "/v1/chat/completions", chat("local"), json.secret)).status, 200);
+  assert.equal((await world.ask("PATCH", `/admin/keys/${json.id}`, { budget: { daily_usd: 0.000001 } })).status, 200);
   assert.equal((await world.ask("POST", "/v1/chat/completions", chat("local"), json.secret)).status, 402);
 }
 
