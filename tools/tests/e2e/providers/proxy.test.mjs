@@ -26,11 +26,11 @@ async function assertStreams(world, provider) {
 }
 const longModel = (provider) => ({ id: `${provider}-long`, provider, upstream_model: "mock-events-2000", price: { input: 1, output: 1 } });
 
-// A new key spends a little, and its budget is then lowered below that.
+// A new key spends 0.000037 USD. Its budget is then lowered, so that it refuses with more than half gone, but below the threshold.
 async function raiseAlert(world, workspace) {
   const { json } = await world.ask("POST", "/admin/keys", { name: "poor", workspace, budget: { daily_usd: 100 } });
   assert.equal((await world.ask("POST", "/v1/chat/completions", chat("local"), json.secret)).status, 200);
-  assert.equal((await world.ask("PATCH", `/admin/keys/${json.id}`, { budget: { daily_usd: 0.000001 } })).status, 200);
+  assert.equal((await world.ask("PATCH", `/admin/keys/${json.id}`, { budget: { daily_usd: 0.00006 } })).status, 200);
   assert.equal((await world.ask("POST", "/v1/chat/completions", chat("local"), json.secret)).status, 402);
 }
 
