@@ -103,7 +103,8 @@ static void print_models(const struct scenario *s, struct bytes *yaml)
 		      "  - { id: sim/one, provider: p0, upstream_model: one-at-0, fallback: [sim/two], price: { input: "
 		      "0.15, cached_input: 0.075, output: 0.60 }, catalog_provider: openai,"
 		      " catalog_model: gpt-4o-mini, " SIM_CAPABILITIES " }\n"
-		      "  - { id: sim/two, provider: p1, upstream_model: two-at-1, price: { input: 3, output: 15 }"));
+		      "  - { id: sim/two, provider: p1, upstream_model: two-at-1,"
+		      " price: { input: 3, cached_input: 3, output: 15 }"));
 	spending_print_model(s, yaml);
 	bytes_add(yaml,
 		SLICE(" }\n"
