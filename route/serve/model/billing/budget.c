@@ -299,11 +299,11 @@ enum admission budget_admit(struct model_call *call, const struct candidate *can
 void budget_draw_replayed(struct model_call *call, const struct candidate *candidate, uint64_t output_tokens)
 {
 	struct call_budget *budget = &call->budget;
-	int64_t per_request_nusd = call->base.limits.key.subject->per_request_nusd;
-	int64_t nusd;
+	int64_t per_request_nusd, nusd;
 
 	if (!budget->open_ended || output_tokens <= budget->output_tokens || !allowance_of(call, candidate))
-		return;
+		return; /* also for a receipt that is only priced anew, which has no subject */
+	per_request_nusd = call->base.limits.key.subject->per_request_nusd;
 	nusd = price_most_nusd(call, candidate->model, budget->prompt_tokens, output_tokens) -
 	       price_most_nusd(call, candidate->model, budget->prompt_tokens, budget->output_tokens);
 	if (per_request_nusd >= 0 && call->base.limits.key.ask.nusd + nusd > per_request_nusd)
