@@ -163,6 +163,8 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 		" write_stall_timeout_ms: %u, keepalive_ms: %u%s }\n",
 		BODY_MAX_BYTES, t->client_head_ms, t->client_body_ms, t->keepalive_ms, t->write_stall_ms, t->comment_ms,
 		t->calls_at_once ? LIMITS_OF_ADDRESSES : "");
+	if (s->terms.spending.on) /* its many calls with an unknown key would be locked out */
+		bytes_add(yaml, SLICE("lockout: { failures: 0 }\n"));
 	bytes_add(yaml, SLICE("providers:\n"));
 	print_provider(s, 0, "provider.sim:8000/v1", yaml);
 	print_provider(s, 1, "10.0.2.2:8000/v1", yaml);

@@ -17,6 +17,8 @@ bool attempt_is_known_to_reason(const struct attempt *attempt)
 {
 	const struct model_traits *traits = &attempt->candidate->deployment->traits;
 
+	if (traits->reasons_beyond_limit)
+		return true;
 	if (traits->thinking == THINKING_UNKNOWN)
 		return candidate_reasons_for_minutes(attempt->candidate);
 	return traits->thinking != THINKING_NEVER;
