@@ -101,6 +101,12 @@ static void add_row(struct catalog_match *match, const struct config_node *row, 
 	}
 }
 
+/* A rule for any provider, or for any name, does not say that the provider has the model. */
+static bool names_model(const struct catalog_section *section, const struct catalog_row *row)
+{
+	return strcmp(section->providers, "*") != 0 && !slice_ends_with(slice_of_string(row->names), SLICE(" *"));
+}
+
 static void match_source(const struct catalog_source *source, const char *provider, const char *spelling,
 	struct config_memory *memory, struct catalog_match *match)
 {
@@ -110,7 +116,7 @@ static void match_source(const struct catalog_source *source, const char *provid
 		for (const struct catalog_row *row = section->rows; row->names; row++) {
 			if (!model_patterns_match(row->names, spelling))
 				continue;
-			match->served |= strcmp(section->providers, "*") != 0;
+			match->served |= names_model(section, row);
 			add_row(match, catalog_row_tree(row, memory), source->name);
 		}
 	}

@@ -7,7 +7,7 @@
 
 #include "route/serve/model/state/call.h"
 
-bool attempt_is_known_to_reason(const struct attempt *attempt); /* false also for a model that the catalog lacks */
+bool attempt_is_known_to_reason(const struct attempt *attempt); /* false also where nothing tells */
 
 /* Call once the attempt is in call->base.charge. An estimate marks that incomplete. `whole`: the response has ended. */
 void unaccounted_hold(struct model_call *call, const struct attempt *attempt, bool whole);

@@ -145,6 +145,7 @@ workspaces:
       async (cluster, provider) => {
         const [home, other] = cluster.nodes, stream = () => served(other, APP, undefined, { stream: true });
         assert.match((await stream()).text, /"finish_reason":"stop"/);
+        assert.ok(provider.billedTokens > 300, "the stream got no more than its first reservation");
         provider.holdFrom = 0;
         const retired = stream();
         await until(() => provider.held.length, "the stream is at the provider");

@@ -198,7 +198,7 @@ const tests = {
     const catalog = (...words) => run(`${world.build}/tollgate`, ["catalog", ...words]);
     const { stdout } = await catalog("bedrock/us.anthropic.claude-sonnet-4-6");
     assert.match(stdout, /from tollgate\n.*thinking: adaptive.*from genai-prices .*"input":3\.3,.*from models\.dev/s);
-    assert.deepEqual((await catalog("gpt-4o")).stdout.match(/^\w+(?=\/)/gm), ["openai", "azure", "xai"]); // xAI has a rule for any name
+    assert.deepEqual((await catalog("gpt-4o")).stdout.match(/^\w+(?=\/)/gm), ["openai", "azure"]);
     assert.match((await catalog()).stdout, /^ +groq +llama/m);
     assert.deepEqual([(await catalog("nothing")).code, (await catalog("a", "b")).code], [1, 2]);
   },
