@@ -172,6 +172,11 @@ void session_advance(struct realtime_session *session)
 	(void)session;
 }
 
+void session_spare(struct realtime_session *session, bool spared)
+{
+	session->spared = spared;
+}
+
 void provider_socket_drop(struct realtime_session *session)
 {
 	session->provider.open = false;
