@@ -122,6 +122,16 @@ static bool widen(const struct scenario *s, struct slice name, const struct figu
 	return true;
 }
 
+/* Free tokens are all of the receipt's model, and worth no more than its dearest kind. */
+static int64_t free_most_nusd(const struct scenario *s, const struct receipt *receipt)
+{
+	int64_t bounds[2] = {INT64_MAX, 0};
+
+	widen(s, receipt->model, &(struct figures){.prompt = (int64_t)receipt->free_tokens}, bounds);
+	widen(s, receipt->model, &(struct figures){.completion = (int64_t)receipt->free_tokens}, bounds);
+	return bounds[1];
+}
+
 /* Whose tokens are whose is not known: each kind of them has the price of one of the billed attempts' models. */
 static void check_cost_bounds(struct scenario *s, const struct call *call, const struct receipt *receipt)
 {
@@ -145,6 +155,7 @@ static void check_cost_bounds(struct scenario *s, const struct call *call, const
 		least += bounds[0];
 		most += bounds[1];
 	}
+	least -= free_most_nusd(s, receipt);
 	if (cost < least || cost > most)
 		WRONG(s, "call %u: its attempts cost %lld nano-USD, their tokens %lld to %lld", call->id,
 			(long long)cost, (long long)least, (long long)most);
