@@ -16,7 +16,9 @@ enum { SENT_BYTES_MAX = 8 * FIXTURE_INPUT_BYTES_MAX };
 const char fixture_yaml[] = "keys: [{ name: k, secret: k }]\n";
 
 static const struct model_settings models[] = {{.id = "first"}, {.id = "second"}};
-static const struct deployment_option options[] = {{.model = &models[0]}, {.model = &models[1]}};
+static const struct deployment_settings deployment;
+static const struct deployment_option options[] = {
+	{.model = &models[0], .deployment = &deployment}, {.model = &models[1], .deployment = &deployment}};
 
 static struct {
 	unsigned choices;

@@ -319,8 +319,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	session->client.call.request = fixture_open_request(run.key);
 	settings = socket_request()->settings;
 	session->model = settings->models;
-	candidate = (struct candidate){
-		.deployment = session->model->deployments, .credential = settings->providers[0].credentials};
+	candidate = (struct candidate){.deployment = session->model->deployments,
+		.provider = settings->providers,
+		.credential = settings->providers[0].credentials};
 	session->provider.candidate = &candidate;
 	session->provider.open = true;
 	list_init(&session->parts);
