@@ -52,6 +52,7 @@ struct routing_settings {
 	char *default_model, *baseline_model;
 	uint32_t max_attempts, retry_budget_percent;
 	bool fallback_enabled, score_always;
+	uint32_t retry_pause_ms;
 	struct strings fallback_chain;
 	struct routing_features more;
 };

@@ -126,6 +126,9 @@ static const struct schema_field retry_fields[] = {
 		.meaning =
 			"The maximum retries, as a percentage of a model's requests on a worker thread in the last ten "
 			"seconds. Ten are always allowed."},
+	ROW_INT("pause_ms", struct settings, routing.retry_pause_ms, 0, 60000, "500",
+		"The pause before a model call is repeated at a deployment that has just failed it. It doubles with each "
+		"repeat, up to 16 times this value."),
 };
 static const struct schema retry_schema = SCHEMA(retry_fields);
 

@@ -40,7 +40,7 @@ bool substitute_is_sound(
 {
 	const struct deployment_traffic record = substitute_record(traffic, other);
 
-	return other != model && other->hosted == model->hosted && is_for_chats(other) &&
+	return other != model && !other->unlisted && other->hosted == model->hosted && is_for_chats(other) &&
 	       dialect_model_lists(other, "streaming") >= dialect_model_lists(model, "streaming") &&
 	       (record.served || !other->by_name_only) && !substitute_fails_often(&record);
 }

@@ -121,12 +121,16 @@ static bool wanted_fallback(const struct traffic *traffic, const struct traffic_
 	struct input_failure failure;
 	bool failed = false;
 
-	if (!blames_provider(receipt->status) || inputs_have(&call->inputs, INPUT_CHAINED) ||
-		inputs_have(&call->inputs, INPUT_NO_RETRY) ||
+	if (!blames_provider(receipt->status) || inputs_have(&call->inputs, INPUT_CHAINED))
+		return false;
+	for (size_t at = 0; INPUTS_NEXT(&call->inputs, INPUT_FAILURE, &failure, &at);) {
+		if (failure.flags & FAILED_PAUSE) /* a fallback would have had the repeat's place */
+			return true;
+		failed = !(failure.flags & (FAILED_UNWRITTEN | FAILED_FOR_GOOD | FAILED_MIDSTREAM | FAILED_OUTRUN));
+	}
+	if (inputs_have(&call->inputs, INPUT_NO_RETRY) ||
 		receipt->attempt_count >= traffic->snapshot->settings->routing.max_attempts)
 		return false;
-	for (size_t at = 0; INPUTS_NEXT(&call->inputs, INPUT_FAILURE, &failure, &at);)
-		failed = !(failure.flags & (FAILED_UNWRITTEN | FAILED_FOR_GOOD | FAILED_MIDSTREAM | FAILED_OUTRUN));
 	return failed || (inputs_have(&call->inputs, INPUT_REFUSED) && inputs_have(&call->inputs, INPUT_HEALTH));
 }
 

@@ -10,7 +10,7 @@
 
 #include <sys/param.h>
 
-enum { FAILURES_MAX = 2 * PLAN_CANDIDATES_MAX };
+enum { FAILURES_MAX = 40 }; /* the most attempts of a call, and the pauses between them */
 
 struct trial {
 	struct replay *replay;
@@ -19,6 +19,8 @@ struct trial {
 	struct replay_result *result;
 	struct input_failure failures[FAILURES_MAX]; /* `deployment` becomes 0 once the failure is replayed */
 	unsigned failure_count;
+	uint64_t charged[FAILURES_MAX]; /* the deployments whose earlier charges were replayed */
+	unsigned charged_count;
 	bool unanswered;                /* The past call was rejected, or providers failed it. */
 	uint64_t past_lost_ns, lost_ns; /* time lost to failures */
 	const struct candidate *latest;
@@ -86,27 +88,83 @@ static void read_failures(struct trial *trial)
 	}
 }
 
-/* Replays the candidate's past failure that has `flags`. Returns NULL if there was none. */
-static const struct input_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
+/* Takes the candidate's next past failure that has `flags`; a pause only if they ask for one. NULL: there was none. */
+static const struct input_failure *take_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
 {
-	struct input_charge charge = {.deployment = plan_attempt_name(candidate)};
-	struct model_call *call = trial->call;
+	uint64_t name = plan_attempt_name(candidate);
 
 	for (unsigned i = 0; i < trial->failure_count; i++) {
 		struct input_failure *failure = &trial->failures[i];
 
-		if (failure->deployment != charge.deployment || (failure->flags & flags) != flags)
+		if (failure->deployment != name || (failure->flags & (flags | FAILED_PAUSE)) != flags)
 			continue;
 		failure->deployment = 0;
 		trial->lost_ns += lost_ns(failure);
-		if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
-			INPUTS_FIND(&call->inputs, INPUT_EARLIER_CHARGE, &charge)) {
-			replay_charge(call, candidate, &charge);
-			call->bill.earlier = call->base.charge;
-		} else if (INPUTS_FIND(&call->inputs, INPUT_CHARGE, &charge)) {
-			replay_charge(call, candidate, &charge);
-		}
 		return failure;
+	}
+	return NULL;
+}
+
+/* A deployment that was called again may have several charges. */
+static bool take_earlier_charge(struct trial *trial, struct input_charge *charge)
+{
+	struct input_charge found;
+	unsigned taken = 0;
+
+	for (unsigned i = 0; i < trial->charged_count; i++)
+		taken += trial->charged[i] == charge->deployment;
+	for (size_t at = 0; INPUTS_NEXT(&trial->call->inputs, INPUT_EARLIER_CHARGE, &found, &at);) {
+		if (found.deployment != charge->deployment || taken-- > 0)
+			continue;
+		trial->charged[trial->charged_count++] = found.deployment;
+		*charge = found;
+		return true;
+	}
+	return false;
+}
+
+/* The call's last charge belongs to a repeat, if one followed. */
+static bool is_last_charged(const struct trial *trial, const struct input_failure *failure, uint64_t deployment)
+{
+	while (++failure < trial->failures + trial->failure_count)
+		if (failure->deployment == deployment && failure->flags & FAILED_PAUSE)
+			return false;
+	return true;
+}
+
+/* Replays such a failure with its charge. */
+static const struct input_failure *meet_failure(struct trial *trial, const struct candidate *candidate, uint64_t flags)
+{
+	const struct input_failure *failure = take_failure(trial, candidate, flags);
+	struct input_charge charge = {.deployment = plan_attempt_name(candidate)};
+	struct model_call *call = trial->call;
+
+	if (!failure)
+		return NULL;
+	if (failure->flags & (FAILED_OUTRUN | FAILED_MIDSTREAM | FAILED_BILLED) &&
+		take_earlier_charge(trial, &charge)) {
+		replay_charge(call, candidate, &charge);
+		call->bill.earlier = call->base.charge;
+	} else if (is_last_charged(trial, failure, charge.deployment) &&
+		   INPUTS_FIND(&call->inputs, INPUT_CHARGE, &charge)) {
+		replay_charge(call, candidate, &charge);
+	}
+	return failure;
+}
+
+/* Only the past's repeats are made: nothing tells whether a deployment that failed would have served a moment later. */
+static const struct candidate *next_candidate(struct trial *trial)
+{
+	struct model_call *call = trial->call;
+	const struct candidate *candidate = call_next_candidate(call);
+
+	if (candidate || !trial->latest || call->attempts.count >= call->request->settings->routing.max_attempts)
+		return candidate;
+	for (unsigned i = call->plan.candidate_count; i-- > 0;) {
+		if (!take_failure(trial, &call->plan.candidates[i], FAILED_PAUSE))
+			continue;
+		repeat_rewind(call, &call->plan.candidates[i]);
+		return &call->plan.candidates[i];
 	}
 	return NULL;
 }
@@ -215,8 +273,9 @@ static bool admit(struct trial *trial, const struct candidate *candidate)
 		call_skip(call, candidate, (enum receipt_verdict)(skip.verdict % VERDICT_COUNT));
 		return false;
 	}
-	/* The budget for the first candidate is already reserved. */
-	if (candidate != call->plan.candidates && !ask(trial, candidate, call->base.limits.key.subject, budget_admit))
+	/* The budget for the first candidate's first attempt is already reserved. */
+	if ((candidate != call->plan.candidates || trial->latest) &&
+		!ask(trial, candidate, call->base.limits.key.subject, budget_admit))
 		return false;
 	replay_guess_output(call, subject, skip.deployment);
 	return ask(trial, candidate, subject, credential_admit);
@@ -243,7 +302,7 @@ enum call_step replay_attempts(
 	const struct candidate *candidate;
 
 	read_failures(&trial);
-	while ((candidate = call_next_candidate(call))) {
+	while ((candidate = next_candidate(&trial))) {
 		call->attempts.next_candidate++;
 		if (!admit(&trial, candidate))
 			continue;

@@ -28,7 +28,7 @@ static const struct {
 			"*.output_schema", "*.sessions.*", "*.max_tokens_per_request")},
 	{"Providers fail and are skipped where they were.",
 		GLOBS("providers.timeouts.*", "providers.*max_concurrency", "routing.breaker.*",
-			"routing.retries.budget_percent")},
+			"routing.retries.budget_percent", "routing.retries.pause_ms")},
 	{"Providers' prompt caches are read and written as they were.", GLOBS("*.prompt_cache")},
 	{"No new hedge is sent.", GLOBS("routing.hedge.*")},
 	{"A stream that broke off is not continued.", GLOBS("routing.stream_recovery")},

@@ -86,6 +86,7 @@ struct dialect {
 	struct slice
 		end_event; /* the last event, whole; NULL data: it is the provider's own, or chat->write_event()'s */
 	bool refuses_comments; /* a stream's summary is a member of its last event, and it is kept alive by empty lines */
+	uint8_t patience_s;    /* the longest wait after a 429 that its clients take; 0: as long as most do */
 	struct slice id_header; /* under which the client looks for the request's id; NULL data: x-request-id alone */
 };
 

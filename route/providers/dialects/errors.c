@@ -93,6 +93,8 @@ static const struct wording {
 	{CAUSE_TOO_LONG, .part = "exceed context limit"},                 /* Anthropic */
 	{CAUSE_TOO_LONG, .part = "Input is too long"},                    /* Bedrock */
 	{CAUSE_TOO_LONG, .part = "Too many input tokens"},                /* Bedrock */
+	{CAUSE_TOO_LONG, .part = "Input Tokens Exceeded"},                /* Bedrock's Nova */
+	{CAUSE_TOO_LONG, .part = "too many total text bytes"},            /* Bedrock */
 	{CAUSE_TOO_LONG, .part = "exceeds the maximum number of tokens"}, /* Gemini */
 	{CAUSE_TOO_LONG, .part = "too many tokens"},                      /* Cohere */
 	{CAUSE_TOO_LONG, .part = "reduce the length of the messages"},    /* Groq */

@@ -166,4 +166,5 @@ const struct dialect dialect_gemini = {
 	.print_error = print_error,
 	.error_event = SLICE_INIT("data: "),
 	.refuses_comments = true,
+	.patience_s = 30, /* Gemini CLI */
 };

@@ -134,7 +134,8 @@ enum {
 	FAILED_FOR_GOOD = 8,
 	FAILED_MIDSTREAM = 16,
 	FAILED_OUTRUN = 32,
-	FAILED_BILLED = 64 /* before any content */
+	FAILED_BILLED = 64, /* before any content */
+	FAILED_PAUSE = 128  /* no attempt, but the pause after which a failed one was repeated */
 };
 struct input_failure {
 	uint64_t deployment, flags, took_ns, status /* that a client would get */;

@@ -41,7 +41,7 @@ static void report_failed(struct attempt *attempt)
 	enum deployment_outcome outcome = attempt->unwritten ? DEPLOYMENT_ABANDONED : deployment_outcome_of(attempt);
 
 	attempt->failure.provider_fault = outcome == DEPLOYMENT_FAULT;
-	stop(attempt, outcome);
+	stop(attempt, attempt->options.repeats && outcome == DEPLOYMENT_FAULT ? DEPLOYMENT_ABANDONED : outcome);
 	if (!attempt->unwritten)
 		metric_add(&attempt->shard->metrics.failures[attempt->failure.kind], 1);
 	attempt->options.sink->failed(attempt);

@@ -39,6 +39,8 @@ struct attempt_options {
 	const struct attempt_sink *sink;
 	void *user;
 	bool may_repeat;                  /* another attempt at this candidate would not take the next one's place */
+	bool repeats;                     /* the deployment has failed this call, and its breaker has counted that */
+	bool last;                        /* no other candidate would be tried after it */
 	bool first;                       /* this is the request's first attempt */
 	uint64_t output_cap_tokens;       /* sent as the answer's limit; 0: the payload has its own, or needs none */
 	bool recoverable;                 /* another attempt is to continue its stream, should it break */

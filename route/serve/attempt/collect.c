@@ -135,6 +135,14 @@ static int join_parts(struct attempt *attempt)
 	return 0;
 }
 
+static int judge_chat(struct attempt *attempt, struct chat_answer *chat)
+{
+	enum chat_finish said = chat->finish;
+	int err = judge_answer(chat, &attempt->request->arena, attempt_id_seed(attempt));
+
+	return err == -ENODATA && attempt_passes_silence(attempt, said, &chat->usage) ? 0 : err;
+}
+
 static int read_chat(struct attempt *attempt, struct reading *reading)
 {
 	struct chat *parts = arena_alloc(&attempt->request->arena, sizeof(*parts));
@@ -148,7 +156,7 @@ static int read_chat(struct attempt *attempt, struct reading *reading)
 	err = attempt->candidate->dialect->chat->read_answer(attempt->payload->json, parts, &reading->chat);
 	reading->figures.usage = reading->chat.usage;
 	if (!err)
-		err = judge_answer(&reading->chat, &attempt->request->arena, attempt_id_seed(attempt));
+		err = judge_chat(attempt, &reading->chat);
 	if (err)
 		return err;
 	if (attempt->changes)
@@ -177,13 +185,18 @@ static int repair_calls(struct attempt *attempt, struct api_answer *figures)
 }
 
 /* Whether the response is empty. The Completions API continues a text, so an empty text is valid there. */
-static bool is_empty(const struct payload *payload, const struct api_answer *figures)
+static bool is_empty(const struct attempt *attempt, const struct api_answer *figures)
 {
+	const struct payload *payload = attempt->payload;
+	enum chat_finish finish;
+
 	if (figures->output_bytes || !payload_wants_text(payload))
 		return false;
 	if (payload->api == API_COMPLETIONS && !figures->hollow)
 		return false;
-	return judge_silence_fails(chat_finish_of(figures->finish_reason), &figures->usage, figures->hollow);
+	finish = chat_finish_of(figures->finish_reason);
+	return !attempt_passes_silence(attempt, finish, &figures->usage) &&
+	       judge_silence_fails(finish, &figures->usage, figures->hollow);
 }
 
 static int read_passing(struct attempt *attempt, struct api_answer *figures)
@@ -195,7 +208,7 @@ static int read_passing(struct attempt *attempt, struct api_answer *figures)
 		err = repair_calls(attempt, figures);
 	if (err)
 		return err;
-	if (is_empty(attempt->payload, figures))
+	if (is_empty(attempt, figures))
 		return -ENODATA;
 	figures->finish_reason = dialect_finish(dialect, figures->finish_reason);
 	if (payload_is_media(attempt->payload))

@@ -35,7 +35,7 @@ static bool is_empty(const struct attempt *attempt)
 	enum chat_finish finish = chat_finish_of(slice_of(attempt->finish_reason, attempt->finish_reason_size));
 	bool in_chunks = attempt->candidate->dialect->chat->read_event == chat_openai.read_event;
 
-	if (attempt->output_bytes || attempt->committed)
+	if (attempt->output_bytes || attempt->committed || attempt_passes_silence(attempt, finish, &attempt->usage))
 		return false;
 	if (attempt->payload->api == API_COMPLETIONS || attempt->options.continues)
 		return finish == CHAT_FINISH_NONE;

@@ -109,7 +109,23 @@ struct api_error failure_error(const struct failure *failure)
 		error.code = failure->code;
 		error.param = failure->param;
 	}
-	/* SDKs may wait out 429 and 503. Other faults were retried here, and repeating them would multiply the load. */
-	error.final = error.status == 502 || error.status == 504;
+	error.final = failure->too_large;
 	return error;
+}
+
+bool failure_may_pass(const struct failure *failure)
+{
+	if (failure->retry_after_s || failure->too_large || failure->try_same_again)
+		return false;
+	switch (failure->kind) {
+	case FAILURE_CONNECT:
+	case FAILURE_CONNECT_TIMEOUT:
+	case FAILURE_SEND:
+	case FAILURE_TRUNCATED:
+	case FAILURE_STATUS_TIMEOUT:
+	case FAILURE_OVERLOADED:
+		return true;
+	default:
+		return failure->kind == FAILURE_STATUS && failure->status >= 500;
+	}
 }

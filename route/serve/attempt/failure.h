@@ -64,6 +64,9 @@ static inline bool failure_is_final(const struct failure *failure)
 	return failure->too_large || (failure->kind == FAILURE_REFUSED_REQUEST && !failure->only_this_call);
 }
 
+/* Whether the same request may succeed there in a moment: 408, 5xx or a broken connection, with no time to wait. */
+bool failure_may_pass(const struct failure *failure);
+
 struct slice failure_name(const struct failure *failure);
 
 /* The error for the client. It quotes the provider only where the provider's message is about the request. */

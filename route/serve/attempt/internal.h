@@ -115,6 +115,14 @@ bool collect_commit(struct attempt *attempt, struct reading *reading); /* false:
 void collect_write(struct attempt *attempt, struct reading *reading);  /* either thread */
 void collect_serve(struct attempt *attempt, const struct reading *reading);
 
+/* An empty answer that stopped and was counted is the model's own. It passes where no fallback can give a better one.
+ */
+static inline bool attempt_passes_silence(
+	const struct attempt *attempt, enum chat_finish finish, const struct usage *usage)
+{
+	return attempt->options.last && finish == CHAT_FINISH_STOP && usage->present;
+}
+
 /* binary.c: audio. */
 void binary_begin(struct attempt *attempt);
 void binary_data(struct attempt *attempt, struct slice data);

@@ -91,7 +91,7 @@ static void check_token(struct call *call)
 	call_interrupt(call, CALL_CUT);
 }
 
-static void check_call(struct call *call)
+void revocation_check(struct call *call)
 {
 	struct call_shard *shard = call->shard;
 	const struct snapshot *current =
@@ -114,7 +114,7 @@ static void check_calls(struct timer *timer)
 		if (call->request->offloaded)
 			check_within(call->shard, CHECK_DELAY_NS);
 		else if (can_be_cut(call))
-			check_call(call);
+			revocation_check(call);
 	}
 }
 

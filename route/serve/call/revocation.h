@@ -9,6 +9,7 @@ struct call;
 void revocation_init(struct revocation *revocation);
 void revocation_watch(struct call *call);       /* in the turn in which its key was accepted */
 void revocation_watch_token(struct call *call); /* when call_kind.is_endless becomes true */
+void revocation_check(struct call *call);       /* cuts an open call whose key ended while it could not be cut */
 void revocation_keys_changed(struct call_shard *shard, const struct snapshot *current); /* valid until the next */
 
 enum key_end { KEY_END_NONE, KEY_END_REVOKED, KEY_END_DISABLED, KEY_END_EXPIRED };

@@ -1,6 +1,7 @@
 /*
  * The steps that make attempts: one candidate after another, until one serves or none is left. A hedge is a second
- * attempt beside the first; a continuation follows a stream that broke. This file is the sink of every attempt.
+ * attempt beside the first; a continuation follows a stream that broke; a repeat follows the last candidate. This file
+ * is the sink of every attempt.
  */
 #include "route/serve/model/billing/billing.h"
 #include "route/serve/model/guardrails/guard.h"
@@ -57,6 +58,8 @@ void model_cancel(struct call *base)
 	struct model_call *call = model_call_of(base);
 	struct attempt *attempt = call->attempts.latest, *rival = call->attempts.rival;
 
+	if (call->attempts.repeat)
+		timer_disarm(request_timers(call->request), &call->attempts.repeat->timer);
 	if (!attempt || !attempt_is_running(attempt))
 		return;
 	if (rival && attempt_is_receiving(rival))
@@ -152,6 +155,29 @@ static void note_number(struct model_call *call, enum input_kind kind, uint64_t 
 	INPUTS_NOTE(&call->inputs, kind, &number);
 }
 
+static struct retry_budget *retry_budget_of(const struct model_call *call)
+{
+	const struct request *request = call->request;
+
+	return model_retry_budget(
+		request->snapshot->deployments, request->worker->shard->index, call->plan.candidates[0].model);
+}
+
+bool attempts_take_retry(struct model_call *call)
+{
+	const struct request *request = call->request;
+
+	if (retry_budget_take(
+		    retry_budget_of(call), request->settings->routing.retry_budget_percent, request_now_ns(request)))
+		return true;
+	if (call->attempts.failure) { /* else a hedge was refused */
+		call->attempts.retry_refused = true;
+		note_number(call, INPUT_NO_RETRY, call->attempts.count);
+	}
+	metric_add(&call->shard->metrics.retries_refused, 1);
+	return false;
+}
+
 /*
  * The first attempt is counted, and each further one must fit the retry budget, so that the load on providers stays in
  * proportion to what clients send. Retries after a rejected or rate-limited credential are exempt: that credential goes
@@ -159,25 +185,17 @@ static void note_number(struct model_call *call, enum input_kind kind, uint64_t 
  */
 static bool take_retry_budget(struct model_call *call)
 {
-	const struct request *request = call->request;
 	const struct failure *failure = call->attempts.failure;
-	struct retry_budget *budget = model_retry_budget(
-		request->snapshot->deployments, request->worker->shard->index, call->plan.candidates[0].model);
 
 	if (call->attempts.count == 0) {
-		retry_budget_request(budget, request_now_ns(request));
+		retry_budget_request(retry_budget_of(call), request_now_ns(call->request));
 		return true;
 	}
 	if (failure && (failure->kind == FAILURE_CREDENTIAL || failure->kind == FAILURE_RATE_LIMITED))
 		return true;
 	if (failure && failure->try_same_again) /* once for each thing that is left out */
 		return true;
-	if (retry_budget_take(budget, request->settings->routing.retry_budget_percent, request_now_ns(request)))
-		return true;
-	if (failure) /* else a hedge was refused */
-		note_number(call, INPUT_NO_RETRY, call->attempts.count);
-	metric_add(&call->shard->metrics.retries_refused, 1);
-	return false;
+	return repeat_is_due(call) || attempts_take_retry(call);
 }
 
 static bool may_make_another(struct model_call *call)
@@ -193,6 +211,9 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 		.user = call,
 		.may_repeat = call->attempts.next_candidate >= call->plan.candidate_count ||
 			      call->attempts.count + 3 <= call->request->settings->routing.max_attempts,
+		.repeats = repeat_is_due(call),
+		.last = call->attempts.next_candidate >= call->plan.candidate_count ||
+			call->attempts.count + 1 >= call->request->settings->routing.max_attempts,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
@@ -202,11 +223,13 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 		.usage_before = &call->bill.earlier.usage};
 }
 
+/* A replay would apply what is noted of a repeat to the deployment's first attempt, so nothing is. */
 static void note_skip(struct model_call *call, const struct candidate *candidate, enum receipt_verdict verdict)
 {
 	const struct input_skip skip = {plan_attempt_name(candidate), verdict};
 
-	INPUTS_NOTE(&call->inputs, INPUT_SKIP, &skip);
+	if (!repeat_is_due(call))
+		INPUTS_NOTE(&call->inputs, INPUT_SKIP, &skip);
 }
 
 /* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
@@ -225,6 +248,8 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	}
 	call->attempts.unused = NULL;
 	call->attempts.count++;
+	if (repeat_is_due(call))
+		repeat_note_launch(call, candidate);
 	if (attempt_start(attempt))
 		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
 	else
@@ -290,21 +315,31 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 		return ADMISSION_REFUSED;
 	}
 	admission = budget_admit(call, candidate);
-	if (admission == ADMISSION_REFUSED)
+	if (admission == ADMISSION_REFUSED && !repeat_is_due(call))
 		levels_note_extension(call, plan_attempt_name(candidate));
 	if (admission != ADMITTED)
 		return admission;
 	admission = credential_admit(call, candidate);
 	if (call->limits.credential && call->limits.credential->asked && admission != ADMISSION_PENDING &&
-		credential_subject(call, candidate))
+		credential_subject(call, candidate) && !repeat_is_due(call))
 		levels_note_rates(call, call->limits.credential, plan_attempt_name(candidate));
 	return admission;
+}
+
+/* SDKs may wait out 429 and 503. Their repeats of other faults would multiply the gateway's, or evade its budget. */
+static struct api_error last_error(const struct call_attempts *attempts)
+{
+	struct api_error error = failure_error(attempts->failure);
+
+	if ((error.status == 502 || error.status == 504) && (attempts->count > 1 || attempts->retry_refused))
+		error.final = true;
+	return error;
 }
 
 static enum call_step give_up(struct model_call *call)
 {
 	if (call->attempts.failure)
-		return call_fail(&call->base, failure_error(call->attempts.failure));
+		return call_fail(&call->base, last_error(&call->attempts));
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));
@@ -317,6 +352,8 @@ enum call_step step_attempt(struct call *base)
 	bool may_go_on = true;
 
 	assert(!call->attempts.latest || !attempt_is_running(call->attempts.latest));
+	if (call->attempts.repeat && timer_armed(&call->attempts.repeat->timer))
+		return CALL_WAIT; /* a credential's owner shard replied during the pause */
 	if (call->payload.stream)
 		client_stream_open(call);
 	while (may_go_on && (candidate = call_next_candidate(call))) {
@@ -332,7 +369,7 @@ enum call_step step_attempt(struct call *base)
 		}
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	}
-	return give_up(call);
+	return may_go_on && repeat_pause(call) ? CALL_WAIT : give_up(call);
 }
 
 /* ---- after a failure ---- */
@@ -427,6 +464,7 @@ static enum call_step before_content(struct model_call *call, struct attempt *at
 		return give_up(call);
 	}
 	limits_settle_credential(call, &use);
+	repeat_note_failure(call, attempt);
 	other = end_race(call, attempt);
 	if (!other)
 		return CALL_ATTEMPT;

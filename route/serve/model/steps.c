@@ -95,7 +95,7 @@ static bool can_be_cut(const struct call *base)
 {
 	const struct model_call *call = model_call_of(base);
 
-	return !call->attempts.latest || call->payload.stream || payload_wants_binary(&call->payload);
+	return base->step != CALL_AWAIT || call->payload.stream || payload_wants_binary(&call->payload);
 }
 
 static bool outlives_client(struct call *base)

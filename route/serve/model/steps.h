@@ -16,6 +16,27 @@ void model_cancel(struct call *base);
 /* These reorder the candidates left after a failure. The second returns false if none can continue a stream. */
 void attempts_reorder(struct model_call *call, const struct candidate *failed, const struct failure *failure);
 bool attempts_keep_prefill(struct model_call *call);
+bool attempts_take_retry(struct model_call *call); /* from the retry budget */
+
+/* repeat.c */
+struct call_repeat {
+	struct model_call *call;
+	const struct candidate *candidate; /* the latest whose failure may pass; NULL: none is left */
+	bool due;                          /* the next attempt is a repeat, and has its share of the retry budget */
+	unsigned count;
+	uint64_t pause_ns;
+	struct timer timer; /* armed during the pause */
+};
+
+void repeat_note_failure(struct model_call *call, const struct attempt *attempt); /* before any content */
+bool repeat_pause(struct model_call *call); /* when no candidate is left; true: CALL_ATTEMPT will be woken */
+void repeat_rewind(struct model_call *call, const struct candidate *candidate); /* makes it the next and last */
+void repeat_note_launch(struct model_call *call, const struct candidate *candidate);
+
+static inline bool repeat_is_due(const struct model_call *call)
+{
+	return call->attempts.repeat && call->attempts.repeat->due;
+}
 
 /* hedge.c */
 uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first);                   /* 0: never */

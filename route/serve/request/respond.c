@@ -38,18 +38,34 @@ static void print_error(const struct dialect *dialect, struct api_error error, s
 	dialect->print_error(&error, id, body);
 }
 
+/*
+ * Clients give up on a wait that they think too long, but survive a second 429. So a limit by the minute names only
+ * what they take: Claude Code ends beyond 60 s, and older SDKs ignore 60. A longer limit's wait is told as it is.
+ */
+static uint32_t named_wait_s(const struct dialect *dialect, const struct api_error *error)
+{
+	enum { USUAL_PATIENCE_S = 59, MINUTE_LIMIT_S = 62 /* the window, its newest slot, and rounding */ };
+	uint32_t patience_s = dialect->patience_s ? dialect->patience_s : USUAL_PATIENCE_S;
+
+	if (error->status != 429 || error->final || error->retry_after_s > MINUTE_LIMIT_S)
+		return error->retry_after_s;
+	return error->retry_after_s < patience_s ? error->retry_after_s : patience_s;
+}
+
 void response_init_error(struct response *response, struct request *request, const struct api_error *error)
 {
+	struct api_error told = *error;
 	size_t capacity = 1024 + 6 * (error->message.size + error->param.size + error->code.size) +
 			  error->upstream.size + error->members.size;
 	struct text body = arena_text(&request->arena, capacity);
 
-	print_error(request->dialect, *error, request_id(request), &body);
+	told.retry_after_s = named_wait_s(request->dialect, error);
+	print_error(request->dialect, told, request_id(request), &body);
 	request->cause = error->code.size ? arena_copy(&request->arena, error->code) : api_error_type(error->status);
 	response_init(response, request, error->status, MEDIA_JSON);
 	response_set_body(response, request, text_or(&body, SLICE_NONE));
-	if (error->retry_after_s)
-		header_add_number(&response->headers, SLICE("Retry-After: "), error->retry_after_s);
+	if (told.retry_after_s)
+		header_add_number(&response->headers, SLICE("Retry-After: "), told.retry_after_s);
 	if (error->status == 401) /* RFC 9110 section 15.5.2 */
 		challenge_print(request, &response->headers);
 	text_add(&response->headers, error->headers);

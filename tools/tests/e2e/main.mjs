@@ -26,7 +26,7 @@ const LONG = [...ALONE, ...[
   "cluster/budgets", "cluster/standing",
   "access/names", "access/holder",
   "translation/background", "translation/conversations",
-  "cluster/voters",
+  "cluster/voters", "routing/differential",
   "cluster/runs", "metering/runs",
   "cluster/deaths",
   "clients/batches", "cluster/batches", "store/batch_deaths", "store/batch_doubts", "metering/batch_windows",

@@ -18,6 +18,8 @@ export const HOME = {
 
 // A provider's faults. The words: what the client got, who served it, and the attempts that failed in the receipt.
 const failing = (alone, attempt) => ({ unary: `${alone} (${attempt})`, stream: `${alone} (${attempt})`, ...rescued(attempt) });
+const thrice = (attempt) => `${attempt} ${attempt} ${attempt}`;
+const repeated = (alone, attempt) => ({ ...failing(alone, thrice(attempt)), ...rescued(attempt) });
 const rescued = (attempt) => ({
   unary2: `200 served by the second (${attempt})`, stream2: `200 served by the second (${attempt})`,
 });
@@ -28,15 +30,17 @@ const broken = (unary, unary2, event) => ({ unary, unary2, stream: event, stream
 const SERVED = "200 served (none)";
 
 export const UPSTREAM = [
-  { fault: "nowhere", upstream: null, ...failing("502 upstream_error", "connect") },
-  { fault: "refuse", ...failing("502 upstream_error", "send") },
-  { fault: "reset", ...failing("502 upstream_error", "send") },
+  { fault: "nowhere", upstream: null, ...repeated("502 upstream_error", "connect") },
+  { fault: "refuse", ...repeated("502 upstream_error", "send") },
+  { fault: "reset", ...repeated("502 upstream_error", "send") },
   { fault: "stall-head", ...failing("504 upstream_timeout", "head_timeout"),
     stream: "event upstream_timeout (first_token_timeout)", stream2: "200 served by the second (first_token_timeout)" },
   { fault: "stall-body", ...broken("504 upstream_timeout (idle_timeout)", "200 served by the second (idle_timeout)",
     "event upstream_timeout (idle_timeout)") },
-  { fault: "truncated", ...broken("502 upstream_error (truncated)", "200 served by the second (truncated)", "event upstream_error (truncated)") },
-  { fault: "cut", ...broken("502 upstream_error (truncated)", "200 served by the second (truncated)", "event upstream_error (truncated)") },
+  { fault: "truncated", ...broken(`502 upstream_error (${thrice("truncated")})`, "200 served by the second (truncated)",
+    "event upstream_error (truncated)") },
+  { fault: "cut", ...broken(`502 upstream_error (${thrice("truncated")})`, "200 served by the second (truncated)",
+    "event upstream_error (truncated)") },
   { fault: "invalid-json", ...broken("502 upstream_error (bad_answer)", "200 served by the second (bad_answer)",
     "event upstream_error (broken_stream)") },
   { fault: "no-finish", ...broken(SERVED, SERVED, "event upstream_error (broken_stream)") },
@@ -50,7 +54,7 @@ export const UPSTREAM = [
   { fault: "status-402", ...failing("502 upstream_error", "credential") },
   { fault: "status-403", ...failing("502 upstream_error", "credential") },
   { fault: "status-404", ...failing("404 not_found_error", "model_gone") },
-  { fault: "status-408", ...failing("504 upstream_timeout", "status_timeout") },
+  { fault: "status-408", ...repeated("504 upstream_timeout", "status_timeout") },
   { fault: "status-409", ...failing("502 upstream_error", "status") },
   { fault: "status-413", ...refused(413) },
   { fault: "status-418", ...failing("502 upstream_error", "status") },
@@ -58,11 +62,11 @@ export const UPSTREAM = [
   { fault: "status-424", ...failing("502 upstream_error", "status") },
   { fault: "status-429", ...failing("429 rate_limit_exceeded, retry after 5", "rate_limited") },
   { fault: "status-498", ...failing("502 upstream_error", "status") },
-  { fault: "status-500", ...failing("502 upstream_error", "status") },
-  { fault: "status-502", ...failing("502 upstream_error", "status") },
-  { fault: "status-503", ...failing("503 overloaded, retry after 5", "overloaded") },
-  { fault: "status-504", ...failing("504 upstream_timeout", "status_timeout") },
-  { fault: "status-529", ...failing("503 overloaded, retry after 5", "overloaded") },
+  { fault: "status-500", ...repeated("502 upstream_error", "status") },
+  { fault: "status-502", ...repeated("502 upstream_error", "status") },
+  { fault: "status-503", ...repeated("503 overloaded, retry after 5", "overloaded") },
+  { fault: "status-504", ...repeated("504 upstream_timeout", "status_timeout") },
+  { fault: "status-529", ...repeated("503 overloaded, retry after 5", "overloaded") },
 ].map((row) => ({ upstream: `mock-${row.fault}`, ...row }));
 
 const MASKED = ["--ring-without", "all"];

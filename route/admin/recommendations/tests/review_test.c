@@ -271,6 +271,9 @@ static void fallback(void **state)
 	assert_int_equal(failures(4, 0, FAILED_BY_PROVIDER).estimate, 0);
 	assert_int_equal(failures(5, 6000, FAILED_BY_PROVIDER).estimate, 0);
 	assert_int_equal(failures(5, 0, FAILED_BY_PROVIDER | FAILED_FOR_GOOD).estimate, 0);
+	settings->models[1].unlisted = true; /* small */
+	assert_string_not_equal(failures(5, 15, FAILED_BY_PROVIDER).subject, "other small");
+	settings->models[1].unlisted = false;
 }
 
 /* The provider `api` takes a second for 100 tokens. The other's waits lie `spread` times above and below their mean. */

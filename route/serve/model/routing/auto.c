@@ -274,7 +274,7 @@ enum call_step auto_plan(struct model_call *call, const struct plan_request *wan
 	if (!models || !choice->ranked)
 		return call_refuse_memory(&call->base);
 	for (unsigned i = 0; i < settings->model_count; i++)
-		if (!settings->models[i].by_name_only &&
+		if (!settings->models[i].by_name_only && !settings->models[i].unlisted &&
 			call_may_use(call, &settings->models[i])) /* the receipt does not name the others */
 			models[count++] = describe(call, wanted, i, prompt_tokens);
 	fit = rank_judge(models, count, &rules);

@@ -9,8 +9,8 @@ static bool applies_under_auto(const struct model_call *call)
 	for (unsigned i = 0; i < settings->model_count; i++) {
 		const struct model_settings *model = &settings->models[i];
 
-		if (!model->by_name_only && prompt_cache_applies(call->request, model->prompt_cache) &&
-			call_may_use(call, model))
+		if (!model->by_name_only && !model->unlisted &&
+			prompt_cache_applies(call->request, model->prompt_cache) && call_may_use(call, model))
 			return true;
 	}
 	return false;

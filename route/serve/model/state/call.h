@@ -98,6 +98,8 @@ struct call_attempts {
 	const struct failure *failure; /* what the client gets if no other attempt serves */
 	struct attempt *unused;        /* memory for the next one */
 	struct timer hedge_timer;
+	struct call_repeat *repeat; /* NULL: no failure so far could be repeated. repeat.c */
+	bool retry_refused;         /* by the retry budget */
 };
 
 /* A response that is streamed to the client as it arrives: client_stream.c. */

@@ -68,8 +68,10 @@ SPEC(attempt_reserves_more_for_a_dearer_candidate)
 	serve(1);
 	fail_the_cheap_candidate("poor");
 	owner_replies();
-	assert_answer(502, "upstream_error");
 	assert_int_equal(upstream_count, 1);
+	advance_ms(1000); /* the cheap one is called again in its place */
+	serve(1);
+	assert_contains(client.body, "\"model\":\"first\"");
 	fail_the_cheap_candidate("rich");
 	leave_at(CALL_ATTEMPT);
 }

@@ -17,11 +17,26 @@ SPEC(a_failure_leads_to_the_next_candidate)
 SPEC(the_client_hears_of_the_last_failure)
 {
 	chat("free", CHAT("first"));
-	for (unsigned i = 0; i < upstream_count; i++)
+	for (unsigned i = 0; i < upstream_count; i++) {
 		provider_answers(i, i ? 504 : 500, PROVIDER_ERROR);
+		advance_ms(1000);
+	}
 	assert_went(CALL_ATTEMPT, CALL_FAIL);
 	assert_answer(504, "upstream_timeout");
 	assert_int_equal(storage.receipt.provider_cost_nusd, 0);
+}
+
+SPEC(the_only_deployment_is_called_again_after_growing_pauses)
+{
+	chat("free", CHAT("solo"));
+	for (unsigned i = 0; i < 2; i++) {
+		provider_answers(i, 500, PROVIDER_ERROR);
+		advance_ms((500 << i) - 1);
+		assert_int_equal(upstream_count, i + 1);
+		advance_ms((125 << i) + 2);
+		assert_int_equal(upstream_count, i + 2);
+	}
+	serve(2);
 }
 
 SPEC(a_refused_request_is_not_tried_again)
@@ -208,6 +223,7 @@ int attempts_tests(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_failure_leads_to_the_next_candidate),
 		TEST(the_client_hears_of_the_last_failure),
+		TEST(the_only_deployment_is_called_again_after_growing_pauses),
 		TEST(a_refused_request_is_not_tried_again),
 		TEST(a_client_that_leaves_pays_for_what_came),
 		TEST(a_client_that_leaves_during_an_error_pays_nothing),

@@ -14,6 +14,7 @@ import { pageUrl } from "../lib/router";
 const RETRY_FIELDS = grouped("Retries and hedging", [
   { path: "retries.max_attempts", label: "Max attempts", kind: "number" },
   { path: "retries.budget_percent", label: "Retry budget (%)", kind: "number" },
+  { path: "retries.pause_ms", label: "Pause before a repeat (ms)", kind: "number" },
   {
     path: "stream_recovery",
     label: "A broken stream",

@@ -199,7 +199,8 @@ const tests = {
   },
 
   "a failure that the provider counted is billed": everyWay([
-    ...["null-content", "no-choices", "billed-error", "billed-break"].map((option) => ["own", option, { status: 502, tokens: [7, 3], usd: 0.000013 }]),
+    ["own", "null-content", { status: 200, tokens: [7, 3], usd: 0.000013 }], // no fallback is left, so it passes
+    ...["no-choices", "billed-error", "billed-break"].map((option) => ["own", option, { status: 502, tokens: [7, 3], usd: 0.000013 }]),
     ["codex", "billed-failure", { status: 502, tokens: [7, 3], usd: 0.000013 }],
     ["gemini", "malformed-call", { status: 502, tokens: [7, 0], usd: 0.000007 }],
   ]),

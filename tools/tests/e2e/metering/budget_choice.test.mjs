@@ -44,7 +44,7 @@ const tests = {
     assert.deepEqual([rich.status, rich.model], [200, "test/dear"], rich.text);
     const none = await call(world, "little-key", "test/broken-dear");
     assert.equal(none.status, 502, none.text);
-    assert.deepEqual(await verdicts(none), ["test/broken-dear failed", "test/dear over_budget"]);
+    assert.deepEqual(await verdicts(none), ["test/broken-dear failed", "test/dear over_budget", "test/broken-dear failed", "test/broken-dear failed"]);
   },
 
   async "without a price: left aside for one that has one"(world) {
@@ -65,7 +65,7 @@ const tests = {
     assert.deepEqual(await verdicts(answer), ["test/hosted-first over_budget", "test/mock chosen"]);
     const failed = await call(world, KEY, "test/broken-hosted");
     assert.equal(failed.status, 502, failed.text);
-    assert.deepEqual(await verdicts(failed), ["test/broken-hosted failed", "test/hosted-first over_budget"]);
+    assert.deepEqual(await verdicts(failed), ["test/broken-hosted failed", "test/hosted-first over_budget", ...Array(2).fill("test/broken-hosted failed")]);
     assert.equal((await call(world, KEY, "test/hosted")).status, 402);
     const deposit = { amount_usd: 0.005, reference: "one" };
     await fetch(`${world.base}/admin/workspaces/default/deposits`, { method: "POST", headers: admin, body: JSON.stringify(deposit) });

@@ -23,7 +23,7 @@ teams:
 workspaces:
   - { id: default }
   - { id: small, budget: { daily_usd: 0.0005 }, platform_fee_percent: 10 }
-routing: { baseline_model: test/dear, retries: { budget_percent: 100 } }
+routing: { baseline_model: test/dear, retries: { budget_percent: 100, pause_ms: 0 } }
 `;
 const extraModels = `  - { id: test/dear, provider: mock, upstream_model: mock, price: { input: 10, output: 20 } }
   - { id: test/long, provider: mock, upstream_model: mock-words-2000, price: { input: 1, output: 2 } }\n`;

@@ -12,7 +12,7 @@ listen: [{ address: "127.0.0.1:${port}" }]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${folder}/data
 shards: 1
-routing: { retries: { budget_percent: 100 }, breaker: { consecutive_failures: ${BREAKER_FAILURES} } }
+routing: { retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: ${BREAKER_FAILURES} } }
 providers:
 ${["llamacpp", "ollama", "vllm"].map((name) => `  - { name: ${name}, kind: openai_compatible, base_url: "http://127.0.0.1:${mockPort}/${name}/v1" }`).join("\n")}
 models:

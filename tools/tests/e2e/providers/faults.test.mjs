@@ -59,7 +59,8 @@ const tests = {
         assert.equal(answer.headers.get("retry-after"), "7");
         assert.equal(error.retry_after_seconds, 7);
       }
-      if (answer.status >= 502 && type) assert.equal(answer.headers.get("x-should-retry"), answer.status === 503 ? null : "false", model);
+      const repeated = /500|502|refuse|reset|truncated|nowhere/.test(model);
+      if (answer.status >= 502 && type) assert.equal(answer.headers.get("x-should-retry"), repeated ? "false" : null, model);
       await served(world);
     }
   },

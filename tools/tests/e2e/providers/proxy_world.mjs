@@ -81,7 +81,7 @@ async function openWorld(build, folder) {
     // Each provider, given by its name and its other fields, serves a model of that name.
     config: (providers, { models = [], ...more } = {}) => JSON.stringify({
       listen: [{ address: "127.0.0.1:8080" }], admin: { master_key: MASTER_KEY }, data_dir: `${folder}/data`, shards: 1,
-      routing: { retries: { budget_percent: 100 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 } },
+      routing: { retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 } },
       providers: Object.entries(providers).map(([name, fields]) => ({ name, kind: "openai_compatible", credentials: [{ api_key: "upstream-secret" }],
         ...(fields.base_url.startsWith("https") && { tls: { ca: `${folder}/issuer.pem` } }), timeouts: { connect_ms: 30000 }, ...fields })),
       models: [...Object.keys(providers).map((id) => ({ id, provider: id, upstream_model: "mock", price: { input: 1, output: 1 } })), ...models],

@@ -113,6 +113,13 @@ const tests = {
     assert.equal(ids.filter((id) => id.startsWith("local/")).length, 4);
   },
 
+  async "auto chooses among what the providers list"(world) {
+    const ids = await listed(world), { request_id: id } = await summary(world, "auto");
+    const { candidates } = (await get(world, `/v1/receipts/${id}`)).routing;
+    assert.ok(candidates.length > 0);
+    assert.deepEqual(candidates.filter(({ model }) => !ids.includes(model)), []);
+  },
+
   async "the list tells price, hosted name and allowance"(world) {
     assert.deepEqual((await get(world, "/v1/models/gpt-4o-mini")).price, { input: 0.15, cached_input: 0.075, output: 0.6 });
     assert.equal((await get(world, "/v1/models/gpt-next")).price, undefined);

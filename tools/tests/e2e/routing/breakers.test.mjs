@@ -143,7 +143,7 @@ const breakers = {
     assert.equal(refused.error.code, "no_deployment");
     assert.ok(Number(refused.headers.get("retry-after")) >= 1);
     assert.deepEqual((await receipt(world, refused)).verdicts, ["t/one breaker_open"]);
-    assert.equal(world.provider.calls.length, 3);
+    assert.equal(world.provider.calls.length, 3 * 3); // each with its repeats
     // It fails its probe, and is open again; then it is well, and two probes close it.
     await eventually(async () => (await ask(world, "t/one")).status === 502, "a probe that fails");
     assert.equal((await ask(world, "t/one")).status, 503);
@@ -525,7 +525,7 @@ const shared = {
   },
 };
 
-const QUICK = "{ breaker: { consecutive_failures: 3, open_ms: 300 } }";
+const QUICK = "{ breaker: { consecutive_failures: 3, open_ms: 300 }, retries: { pause_ms: 0 } }";
 // The first of two is slow from some moment on: with hedging the second is asked beside it, seldom.
 const metric = async (world, name) =>
   Number((await (await fetch(`${world.base}/metrics`)).text()).match(new RegExp(`^${name} (\\d+)$`, "m"))[1]);
@@ -643,9 +643,9 @@ const unhedged = {
   },
 };
 
-const RATE = "{ breaker: { consecutive_failures: 1000000, window_ms: 600000, open_ms: 600000 } }";
+const RATE = "{ breaker: { consecutive_failures: 1000000, window_ms: 600000, open_ms: 600000 }, retries: { max_attempts: 1 } }";
 const NEVER = "breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
-const SLOW = "{ breaker: { consecutive_failures: 3, open_ms: 60000 } }";
+const SLOW = "{ breaker: { consecutive_failures: 3, open_ms: 60000 }, retries: { pause_ms: 0 } }";
 
 export const suites = [
   { name: "breakers", open: world(QUICK), tests: breakers },
@@ -653,11 +653,11 @@ export const suites = [
   { name: "breakers' balance, 2 shards", open: world(SLOW, 2), tests: balance },
   { name: "breakers' operators", open: world(SLOW, 2), tests: operators },
   { name: "breakers, one of three", open: world(SLOW), tests: outage },
-  { name: "hedging", open: world("{ hedge: { enabled: true, after_percentile: 99 }, breaker: { consecutive_failures: 1000000 }, retries: { budget_percent: 100 } }"), tests: hedging },
+  { name: "hedging", open: world("{ hedge: { enabled: true, after_percentile: 99 }, breaker: { consecutive_failures: 1000000 }, retries: { budget_percent: 100, pause_ms: 0 } }"), tests: hedging },
   { name: "no hedging", open: world(SLOW), tests: unhedged },
   { name: "breakers' probes", open: world(QUICK), tests: probes },
-  { name: "breakers' retry budget", open: world(`{ ${NEVER} }`), tests: storm },
-  { name: "breakers without a retry budget", open: world(`{ ${NEVER}, retries: { budget_percent: 100 } }`), tests: unbound },
+  { name: "breakers' retry budget", open: world(`{ ${NEVER}, retries: { pause_ms: 0 } }`), tests: storm },
+  { name: "breakers without a retry budget", open: world(`{ ${NEVER}, retries: { budget_percent: 100, pause_ms: 0 } }`), tests: unbound },
   { name: "breakers over shards", open: world(SLOW, 2), tests: told },
   { name: "breakers over shards, by share", open: world(RATE, 2), tests: shared },
 ];

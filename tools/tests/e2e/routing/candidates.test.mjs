@@ -241,7 +241,7 @@ const tests = {
       await world.admin("POST", "/connections", { name: workspace, workspace, provider: "gpt", api_key: `own-of-${workspace}` });
     await world.answer(() => [500, ""]);
     for (const name of ["open", "picky"]) await send(world, name, CHAT, { model: "gpt", messages: FILE, "x-fallback-chain": [] });
-    assert.deepEqual(reached(world), ["own-of-open up", "own-of-picky up"]);
+    assert.deepEqual(reached(world), ["own-of-open up", "own-of-picky up"].flatMap((place) => Array(3).fill(place)));
     await world.admin("POST", "/keys", { name: "first of the workspace default" });
     assert.equal((await send(world, "open", ...toChat("cheap")(FILE))).status, 403);
   },

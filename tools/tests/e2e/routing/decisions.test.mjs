@@ -188,7 +188,7 @@ export const suites = [
   - { name: narrowed, secret: narrow-key, models: ["v/*"] }
   - { name: resident, secret: resident-key, workspace: resident }
 workspaces: [{ id: default }, { id: resident, residency: nowhere-else }]
-routing: { breaker: { consecutive_failures: 1, min_requests: 1000000 }, retries: { budget_percent: 100 } }
+routing: { breaker: { consecutive_failures: 1, min_requests: 1000000 }, retries: { budget_percent: 100, pause_ms: 0 } }
 `,
     }),
     tests: every,

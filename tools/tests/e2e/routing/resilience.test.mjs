@@ -6,7 +6,7 @@ import { KEY, MASTER_KEY, PATIENT, chat, forgive, openWorld, post } from "../sup
 // What a chain of providers that all fail like this ends with. `error` is the last attempt's in the receipt; `refused`: the request is to
 // blame, so that no other provider is asked; `late`: of a stream some content is out by then; `unary`, `stream`: only there it is a fault.
 const TYPES = { 404: "not_found_error", 429: "rate_limit_exceeded", 502: "upstream_error", 503: "overloaded", 504: "upstream_timeout" };
-const FAULTS = [
+export const FAULTS = [
   { fault: "status-400", status: 400, error: "refused_request", refused: true },
   { fault: "status-413", status: 413, error: "refused_request", refused: true },
   { fault: "status-422", status: 422, error: "refused_request", refused: true },
@@ -154,7 +154,7 @@ const unnamed = {
     const answer = await fetch(`${world.base}/admin/routing`, { headers }), routing = await answer.json();
     assert.equal(answer.status, 200);
     assert.deepEqual([routing.object, routing.default_model, routing.stream_recovery, routing.hedge], ["routing", "test/mock", "none", { enabled: false, after_percentile: 95 }]);
-    assert.deepEqual(routing.retries, { max_attempts: 3, budget_percent: 100 });
+    assert.deepEqual(routing.retries, { max_attempts: 3, budget_percent: 100, pause_ms: 0 });
     const [{ when, use }] = routing.rules;
     assert.deepEqual([when.input_tokens.gte, when.key_tag, when.time_of_day, when.has_tools, use], [1000000, { a: "b" }, "22:00-06:00", null, { model: null, priority: "cost" }]);
     assert.equal((await fetch(`${world.base}/admin/routing`, { headers: { authorization: `Bearer ${KEY}` } })).status, 401);
@@ -247,7 +247,7 @@ async function openParts(build) {
 
 // Calls that need no second attempt, so that there is retry budget for those that do.
 async function save(world) {
-  for (let i = 0; i < 10; i++) await (await post(world, "/v1/chat/completions", chat("p/broken1"))).text();
+  for (let i = 0; i < 10; i++) await (await post(world, "/v1/chat/completions", chat("p/broken1", { stream: true }))).text();
 }
 
 async function askParts(world, client, names, more = {}) {

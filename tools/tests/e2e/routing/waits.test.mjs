@@ -86,6 +86,7 @@ const tests = {
   async "too long has one code in every wording and shape"(world) {
     const shapes = [error, (detail) => ({ detail }), (msg) => ({ detail: [{ msg }] }), (m) => [error(m)], (m) => ({ error: m }), (m) => `${m}\n`];
     for (const message of ["input length and `max_tokens` exceed context limit: 9 + 9 > 10", "Input is too long for requested model.",
+      "The model returned the following errors: Input Tokens Exceeded: Number of input tokens exceeds maximum length.", "too many total text bytes",
       "The prompt (length 9) is longer than the maximum model length of 8.", "This model's maximum prompt length is 8 but the request contains 9 tokens.",
       "Input validation error: `inputs` tokens + `max_new_tokens` must be <= 8."]) {
       for (const said of [...shapes.map((shape) => [400, shape(message)]), [200, event(error(message)), EVENTS]]) {
@@ -187,6 +188,27 @@ const tests = {
       assert.deepEqual({ ...summary, latency_ms: 0 },
         { request_id: headers["x-request-id"], routing_decision: "direct", cost_usd: null, latency_ms: 0, fallback_used: fellBack });
     }
+  },
+
+  async "a limit by the minute names no longer wait than the client takes"(world) {
+    const gemini = { contents: [{ parts: [{ text: "Hi" }] }] };
+    await world.answer(({ body }) => body.model === "up-x" && [429, error("Slow down."), { "retry-after": "61" }]);
+    const [minute, hour] = await Promise.all([{ rpm: 1 }, { rph: 1 }].map(async (limits) => {
+      const key = (await world.admin("POST", "/keys", { name: Object.keys(limits)[0], limits })).json.secret;
+      await ask(world, "y", {}, { key });
+      return key;
+    }));
+    const waits = async (model, key) => {
+      const answers = [await ask(world, model, {}, { key }), await world.ask("/v1/messages", chat(model, { max_tokens: 9 }), { key }),
+        await world.ask(`/v1beta/models/${model}:generateContent`, gemini, { key })];
+      const seconds = answers.map(({ headers }) => Number(headers["retry-after"]));
+      assert.deepEqual([answers[0].error.retry_after_seconds, answers[2].error.details.at(-1).retryDelay], [seconds[0], `${seconds[2]}s`]);
+      return seconds;
+    };
+    for (const seconds of [await waits("y", minute), await waits("x", KEY)])
+      assert.ok(seconds.slice(0, 2).every((wait) => wait > 30 && wait < 60) && seconds[2] === 30, `${seconds}`);
+    assert.ok((await waits("y", hour)).every((wait) => wait > 3000));
+    await world.answer();
   },
 
   async "a 429 names the key"(world) {

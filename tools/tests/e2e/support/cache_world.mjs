@@ -45,7 +45,7 @@ admin: { master_key: ${MASTER_KEY} }
 data_dir: ${world.folder}/data
 shards: 3
 log: { access: false }
-routing: { retries: { budget_percent: 100 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 } }
+routing: { retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 } }
 providers:
   - { name: own, kind: openai_compatible, base_url: "${url}/v1", ${SECRET} }
   - { name: openai, kind: openai, base_url: "${world.mock.base}/v1", ${SECRET} }

@@ -108,8 +108,8 @@ const FAULTS = ["mock", "mock-status-400", "mock-status-401", "mock-status-403",
 // What a provider says of a credential holds for all that uses it: these have one each.
 const OF_CREDENTIALS = ["mock-status-401", "mock-status-403", "mock-status-429", "mock-retry-after-7"];
 
-// Most tests look at one failure at a time, over and over: no breaker opens, and each call may be tried again.
-export const PATIENT = "retries: { budget_percent: 100 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
+// Most tests look at one failure at a time, over and over: no breaker opens, and each call may be tried again at once.
+export const PATIENT = "retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000000, min_requests: 1000000 }";
 
 export function configuration({ port, mockPort, dataDir, durability = "process", shards = 1, admin = "", http = "", keepaliveMs = 300, drainMs = 3000,
   extraProviders = "", extraModels = "", extra = "" }) {

@@ -27,7 +27,7 @@ export const mixedConfiguration = (origin) => `routing:
   shadow_percent: 30
   stream_recovery: continue
   hedge: { enabled: true, after_percentile: 50 }
-  retries: { budget_percent: 50 }
+  retries: { budget_percent: 50, pause_ms: 1 }
   breaker: { consecutive_failures: 3, open_ms: 200 }
   rules:
     - { when: { model: large, monthly_spend_pct: { gte: 30 } }, use: { model: small } }

@@ -125,12 +125,19 @@ const ends = {
   },
 
   "an empty answer costs what the provider counted": async (world) => {
-    for (const script of [completion({ content: null }), events(ROLE, { choices: [], usage: USAGE }, DONE)]) {
+    for (const script of [completion({ content: null }, null), events(ROLE, { choices: [], usage: USAGE }, DONE)]) {
       const { status, error } = await ask(world, "chat", `${LIKE}/m`, script, script.stream && { stream_options: { include_usage: true } });
       assert.deepEqual([status, error.message], [502, "The provider's response is empty."]);
       const receipt = await fetch(`${world.base}/v1/receipts/${error.request_id}`, { headers: { authorization: `Bearer ${KEY}` } });
       assert.equal((await receipt.json()).cost.provider_cost_usd, 0.000013);
     }
+  },
+
+  "an empty answer that stopped and was counted passes where no fallback is left": async (world) => {
+    await expect(world, LIKE, completion({ content: null }), { finish: "stop" });
+    await expect(world, LIKE, events(chunk(), STOP, { choices: [], usage: USAGE }, DONE), { finish: "stop" });
+    await expect(world, LIKE, events(ROLE, STOP, { choices: [], usage: { ...USAGE, completion_tokens: 0 } }, DONE), { finish: "stop" });
+    for (const form of [whole, events]) await expect(world, "gemini", form(gemini([], "STOP")), { finish: "stop" });
   },
 
   "silence with a reason is an answer": async (world) => {

@@ -27,7 +27,7 @@ const tests = {
   "null arguments are none": everyWay(SERVER, ["null-arguments"], calling(undefined)),
   "chunks without choices do no harm": everyWay(SERVER, ["bare-chunks"], saying("Fine.")),
   "half an emoji is replaced": everyWay(SERVER, ["half-emoji"], saying("Fine \ufffd")),
-  "an empty answer is a failure": everyWay(SERVER, ["no-choices", "no-message", "null-content", "done-only"], failing),
+  "an answer without a choice is a failure": everyWay(SERVER, ["no-choices", "done-only"], failing),
   "so is one that Gemini ends for an odd reason": everyWay(GEMINI, ["malformed-call", "missing-signature", "unknown-finish"], failing),
 
   // OpenAI itself ends a forced call with "stop", and its clients know that.
