@@ -167,7 +167,7 @@ cc_flags := -std=c++17 $(warnings) $(defines) $(common) $(cc_only) $(includes) -
 # The parser's generated sources are built as they come, without our warnings.
 llhttp_flags := -std=c17 -w $(defines) $(common) -I/usr/share/include/llhttp $(CFLAGS)
 # wolfSSL asks the library for the time (tls/wolfssl_time.c), so the two are one group.
-libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
+libs = -Wl,--start-group $(library) $(wolfssl)/lib/libwolfssl.a -Wl,--end-group $(liburing)/lib/liburing.a -lrocksdb -lsimdjson -lre2 -lyaml -lcares -lz -lzstd -lseccomp $(if $(CONFIG_HYPERSCAN),-lcld2 -lhs) $(if $(CONFIG_KAFKA),-lrdkafka) -lstdc++ -lm
 
 # Tests are some 150 programs, and gold links them faster.
 quick_linker := $(if $(CONFIG_LTO)$(CONFIG_SANITIZE_THREADS),,$(if $(wildcard /usr/bin/$(CROSS_COMPILE)ld.gold),-fuse-ld=gold))

@@ -417,6 +417,20 @@ static void read_error(struct decoder *d, struct receipt_error *error)
 	d->in.bad |= !error->code.data;
 }
 
+/* The list price follows only if the caller paid. */
+static void write_payer(struct encoder *e, const struct receipt *r)
+{
+	write_byte(e, r->paid_by_caller, 1);
+	if (r->paid_by_caller)
+		write_i64(e, &r->list_nusd);
+}
+
+static void read_payer(struct decoder *d, struct receipt *r)
+{
+	r->paid_by_caller = read_byte(d, 1);
+	r->list_nusd = r->paid_by_caller ? unpack_signed(&d->in) : 0;
+}
+
 DEFINE_CODING(receipt, struct receipt, RECEIPT_FIELDS)
 
 #define ADD_BYTES(since, coding, ...) +BYTES_##coding
@@ -437,6 +451,7 @@ enum {
 	BYTES_u32 = 5,
 	BYTES_u64 = 10,
 	BYTES_i64 = 10,
+	BYTES_payer = 1 + BYTES_i64,
 	BYTES_text = 2 + TEXT_BYTES_MAX,
 	BYTES_long_text = 2 + LONG_TEXT_BYTES_MAX,
 	BYTES_message = 2 + MESSAGE_BYTES_MAX,

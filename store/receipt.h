@@ -45,6 +45,7 @@ bool receipt_fallback_used(const struct receipt *receipt);
 
 struct slice receipt_api_name(enum api api);
 struct slice receipt_verdict_name(enum receipt_verdict verdict);
+struct slice receipt_payer_name(bool paid_by_caller);
 struct slice receipt_cost_source_name(enum cost_source source); /* NULL data: none */
 
 #endif

@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 8 };
+enum { RECEIPT_VERSION = 9 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -40,7 +40,7 @@ enum receipt_verdict {
 /* The source of the price that a cost was computed from. */
 enum cost_source { COST_SOURCE_NONE, COST_SOURCE_CONFIGURED, COST_SOURCE_CATALOG, COST_SOURCE_PROVIDER, COST_SOURCES };
 
-enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 19968 };
+enum { RECEIPT_CANDIDATES_MAX = 16, RECEIPT_ATTEMPTS_MAX = 8, RECEIPT_TAGS_MAX = 16, RECEIPT_BYTES_MAX = 20480 };
 enum { RECEIPT_FACTS_BYTES_MAX = 2048 };
 
 struct receipt_candidate {
@@ -79,7 +79,7 @@ struct receipt_attempt {
 /* Why a call failed. */
 struct receipt_error {
 	struct slice code; /* NULL data if the call did not fail, or the record predates this field */
-	struct slice kind, message, scope;
+	struct slice kind, message, scope, param, rule;
 };
 
 struct receipt_tag {
@@ -102,12 +102,14 @@ struct receipt {
 	bool has_score;
 	uint32_t score_milli;
 	/* execution */
-	struct slice provider, model, credential;
+	struct slice provider, model, credential, provider_request_id;
 	uint64_t latency_ns, ttft_ns, overhead_ns; /* ttft_ns 0: none */
 	uint64_t prompt_tokens, completion_tokens, cached_tokens, reasoning_tokens;
 	bool tokens_estimated;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
+	int64_t list_nusd; /* of a call that its caller paid */
 	bool cost_incomplete;
+	bool paid_by_caller;        /* with a credential of their own */
 	uint8_t cost_source;        /* enum cost_source */
 	uint32_t output_cap_tokens; /* 0: the gateway set none */
 	uint64_t free_tokens;
@@ -237,7 +239,13 @@ struct receipt {
 	FIELD(8, i64, r->prompt_cache_savings_nusd, 71, "cost.prompt_cache_savings_usd", usd, \
 		"What `prompt_cache` saved in reads of the provider's cache, less what writes added; may be negative.") \
 	FIELD(8, text, r->run, 16, "run", text, "The name of the agent's run that the call belongs to.") \
-	STORED(8, long_text, r->accounts)
+	STORED(8, long_text, r->accounts) \
+	FIELD(9, text, r->provider_request_id, 47, "execution.provider_request_id", text, \
+		"The provider's own id of the last attempt at a model; null if it sent none.") \
+	STORED(9, payer, *r) \
+	SHOWN(r->paid_by_caller, 72, "cost.paid_by", payer, "Whose credential paid the provider.") \
+	SHOWN(r, 73, "cost.list_usd", list_usd, \
+		"The usage at the model's price, if the caller paid; otherwise null.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \
@@ -245,7 +253,10 @@ struct receipt {
 	FIELD(7, text, r->kind, 1, "kind", text, \
 		"The kind of limit, budget or guardrail, such as `rpm` or `monthly`, or how the provider failed.") \
 	FIELD(7, message, r->message, 2, "message", required_text, "What went wrong, in words.") \
-	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget was hit, such as `key` or `team`.")
+	FIELD(7, text, r->scope, 3, "scope", text, "Whose limit or budget was hit, such as `key` or `team`.") \
+	FIELD(9, text, r->param, 4, "param", text, "The request's field that the provider or the gateway objected to.") \
+	FIELD(9, text, r->rule, 5, "rule", text, \
+		"The guardrail's setting that blocked the call, such as `workspace.guardrails.deny_patterns[0]`.")
 
 #define RECEIPT_CANDIDATE_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(1, verdict, r->verdict, 1, "verdict", verdict, "What became of the candidate.") \

@@ -64,6 +64,8 @@ static const struct slice cost_source_names[COST_SOURCES] = {
 	[COST_SOURCE_PROVIDER] = NAME("provider"),
 };
 
+static const struct slice payer_names[] = {NAME("gateway"), NAME("caller")};
+
 static_assert(sizeof(api_names) / sizeof(*api_names) == API_COUNT, "each api has a name");
 static_assert(sizeof(verdict_names) / sizeof(*verdict_names) == VERDICT_COUNT, "each verdict has a name");
 
@@ -83,6 +85,11 @@ struct slice receipt_cost_source_name(enum cost_source source)
 {
 	assert(source < COST_SOURCES);
 	return cost_source_names[source];
+}
+
+struct slice receipt_payer_name(bool paid_by_caller)
+{
+	return payer_names[paid_by_caller];
 }
 
 static bool failed(const struct receipt_attempt *attempt)
@@ -203,6 +210,14 @@ static void print_cost_source(struct printer *p, struct slice path, enum cost_so
 	print_text(p, path, receipt_cost_source_name(source));
 }
 
+static const struct receipt_format format_payer = {
+	.type = "string", .names = payer_names, .name_count = COUNT(payer_names)};
+
+static void print_payer(struct printer *p, struct slice path, bool paid_by_caller)
+{
+	print_text(p, path, receipt_payer_name(paid_by_caller));
+}
+
 static const struct receipt_format format_boolean = {.type = "boolean"};
 
 static void print_boolean(struct printer *p, struct slice path, bool value)
@@ -256,6 +271,16 @@ static const struct receipt_format format_usd = {.type = "number"};
 static void print_usd(struct printer *p, struct slice path, int64_t nusd)
 {
 	text_usd(print_key(p, path), nusd);
+}
+
+static const struct receipt_format format_list_usd = {.type = "number or null"};
+
+static void print_list_usd(struct printer *p, struct slice path, const struct receipt *r)
+{
+	if (r->paid_by_caller)
+		print_usd(p, path, r->list_nusd);
+	else
+		text_literal(print_key(p, path), "null");
 }
 
 static const struct receipt_format format_score = {.type = "number or null"};

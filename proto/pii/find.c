@@ -399,19 +399,22 @@ int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct 
 
 static int stop(unsigned index, unsigned long long begin, unsigned long long end, unsigned flags, void *context)
 {
-	(void)index, (void)begin, (void)end, (void)flags, (void)context;
+	(void)begin, (void)end, (void)flags;
+	*(unsigned *)context = index;
 	return 1;
 }
 
 int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text)
 {
 	struct pii_text plain = {.bytes = text};
-	int result = patterns_scan(patterns, &scanner->scratch, text, stop, NULL);
+	unsigned index = 0;
+	int result = patterns_scan(patterns, &scanner->scratch, text, stop, &index);
 
-	if (result || !has_escapes(text))
-		return result;
-	return unescape(scanner, &plain) ? patterns_scan(patterns, &scanner->scratch, plain.bytes, stop, NULL)
-					 : -ENOMEM;
+	if (!result && has_escapes(text))
+		result = unescape(scanner, &plain)
+				 ? patterns_scan(patterns, &scanner->scratch, plain.bytes, stop, &index)
+				 : -ENOMEM;
+	return result > 0 ? (int)index + 1 : result;
 }
 
 void pii_scanner_fini(struct pii_scanner *scanner)

@@ -98,7 +98,7 @@ bool pii_prepare(void);
 /* Returns 0, -ENOMEM, or -EDQUOT if the scanner is exhausted. */
 int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found);
 
-/* Returns 1 if a pattern occurs in the text, as written or unescaped, 0 if none does, or -ENOMEM. */
+/* Returns the number, from 1, of a pattern that occurs in the text, as written or unescaped; 0; or -ENOMEM. */
 int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text);
 
 /* `plain` must have room for the text. Returns the unescaped size. */

@@ -7,6 +7,7 @@
 #include "route/settings/callers.h"
 #include "route/settings/declared.h"
 #include "route/settings/identity.h"
+#include "route/settings/models.h"
 #include "route/settings/sinks.h"
 
 static const struct config_entry *next_entry(const struct config_entry *entry)
@@ -39,10 +40,23 @@ static void check_fixed_key(struct settings_load *load, const struct provider_se
 		settings_error(load, node, "access_key_id", "access_key_id belongs to bedrock (expected api_key)");
 }
 
+static void check_from_caller(struct settings_load *load, const struct config_node *node)
+{
+	static const char *const others[] = {"api_key", "api_key_file", "identity", "access_key_id",
+		"secret_access_key", "session_token", "organization"};
+
+	for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (!config_is_null(config_member(node, others[i])))
+			settings_error(load, node, "from_caller", "from_caller is given with %s (expected one of them)",
+				others[i]);
+}
+
 static void check_credential(struct settings_load *load, const struct provider_settings *provider,
 	const struct credential_settings *credential, const struct config_node *node)
 {
-	if (credential_renews(credential))
+	if (credential->from_caller)
+		check_from_caller(load, node);
+	else if (credential_renews(credential))
 		settings_check_renewing(load, provider, credential, node);
 	else
 		check_fixed_key(load, provider, credential, node);
@@ -180,6 +194,26 @@ static void check_price(struct settings_load *load, const struct model_settings 
 			"model %s has no price: its cost counts as 0, and keys with a budget cannot use it", model->id);
 }
 
+/* A workspace's balance pays for a hosted model, so its caller cannot. */
+static void check_hosted(struct settings_load *load, const struct model_settings *model,
+	const struct deployment_settings *deployment, const struct config_node *node)
+{
+	const struct provider_settings *provider = settings_provider_of(load->settings, deployment);
+
+	for (unsigned i = 0; provider && i < provider->credential_count; i++) {
+		const struct credential_settings *credential = &provider->credentials[i];
+
+		if (!credential->from_caller || !credential->name ||
+			(deployment->credential && strcmp(deployment->credential, credential->name) != 0))
+			continue;
+		if (credential_serves(credential, model, deployment))
+			settings_error(load, node, "hosted",
+				"a hosted model is served by the credential %s, which is from_caller (expected a "
+				"deployment that names another credential)",
+				credential->name);
+	}
+}
+
 static void check_reserved(struct settings_load *load, const char *name, const struct config_node *node)
 {
 	if (name && (strcmp(name, "auto") == 0 || strncmp(name, "pr/", 3) == 0))
@@ -259,6 +293,8 @@ static void check_models(struct settings_load *load, const struct declared *prov
 		if (model->free_tokens_per_month && !model->hosted)
 			settings_error(load, node, "free_tokens_per_month",
 				"'free_tokens_per_month' is only for hosted models (expected hosted: true)");
+		for (j = 0; model->hosted && j < model->deployment_count; j++)
+			check_hosted(load, model, &model->deployments[j], node);
 		declared_refer_each(load, models, &model->fallback, fallback);
 		for (j = 0; j < model->fallback.count; j++)
 			if (model->id && strcmp(model->fallback.list[j], model->id) == 0)

@@ -214,7 +214,8 @@ static const struct schema tag_budget_schema = SCHEMA(tag_budget_fields);
 /* Its value goes into receipts. */
 static bool check_user_header(struct slice name)
 {
-	static const char *const secret[] = {"authorization", "proxy-authorization", "x-api-key", "api-key", "cookie"};
+	static const char *const secret[] = {"authorization", "proxy-authorization", "x-api-key", "api-key", "cookie",
+		"x-goog-api-key", "x-gateway-key", "x-litellm-api-key"};
 
 	for (size_t i = 0; i < sizeof(secret) / sizeof(secret[0]); i++)
 		if (slice_equal_nocase(name, slice_of_string(secret[i])))

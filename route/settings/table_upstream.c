@@ -40,7 +40,8 @@ static const struct schema_field credential_fields[] = {
 		.fallback = "default",
 		.meaning = "The credential's name, unique within the provider."},
 	ROW_SECRET("api_key", api_key, 
-		"The provider's API key. It is required unless `api_key_file`, `identity` or AWS keys are given."),
+		"The provider's API key. It is required unless `api_key_file`, `identity`, `from_caller` or AWS keys "
+		"are given."),
 	ROW_TEXT("api_key_file", struct credential_settings, api_key_file,
 		"A file that holds the API key. The gateway reads it again every second."),
 	{.name = "identity",
@@ -49,6 +50,8 @@ static const struct schema_field credential_fields[] = {
 		PRESENT(struct credential_settings, identity.given),
 		.object = &identity_schema,
 		.meaning = "Gets short-lived tokens in place of a key, and renews them."},
+	ROW_BOOL("from_caller", struct credential_settings, from_caller, "false",
+		"Whether each client sends its own credential for this provider, and pays the provider itself."),
 	ROW_SECRET("access_key_id", access_key_id, "Bedrock only: the AWS access key id, instead of `api_key`."),
 	ROW_SECRET("secret_access_key", secret_access_key,
 		"Bedrock only: the AWS secret key, required with `access_key_id`."),

@@ -154,13 +154,14 @@ static void offer_listed(void *context, struct slice name, uint32_t context_wind
 	}
 }
 
-/* Returns the deployment's credential, or else the provider's first enabled one. NULL: there is none. */
+/* Returns the deployment's credential, or else the provider's first enabled one with a secret. NULL: there is none. */
 static const struct credential_settings *credential_of(
 	const struct provider_settings *provider, const struct deployment_settings *deployment)
 {
 	for (unsigned i = 0; i < provider->credential_count; i++)
-		if (deployment->credential ? strcmp(provider->credentials[i].name, deployment->credential) == 0
-					   : !provider->credentials[i].disabled)
+		if (deployment->credential
+				? strcmp(provider->credentials[i].name, deployment->credential) == 0
+				: !provider->credentials[i].disabled && !provider->credentials[i].from_caller)
 			return &provider->credentials[i];
 	return NULL;
 }

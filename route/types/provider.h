@@ -15,6 +15,7 @@ struct credential_settings {
 	char *api_version; /* for an Azure connection; NULL: the provider's */
 	char *organization;
 	bool disabled;
+	bool from_caller;      /* it has no secret: each call brings its own */
 	struct strings models; /* globs; empty: all */
 	unsigned weight;
 	struct limit_settings limits; /* only rpm and tpm */
@@ -25,6 +26,11 @@ struct credential_settings {
 	struct token_slot *slot; /* where the token is; NULL: the key is fixed, or no gateway runs these settings */
 	char *quota_project;     /* Google's, in such a copy */
 };
+
+static inline bool credential_is_from_caller(const struct credential_settings *credential /* or NULL */)
+{
+	return credential && credential->from_caller;
+}
 
 static inline bool credential_renews(const struct credential_settings *credential)
 {

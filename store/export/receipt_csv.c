@@ -3,7 +3,7 @@
 #include "core/clock.h"
 #include "store/savings.h"
 
-/* The columns after request_id. Users' scripts count columns, so a new one goes at the end. */
+/* The columns between request_id and the two names. */
 #define COLUMNS(COLUMN)                                                                                                \
 	COLUMN("timestamp", text_rfc3339, r->wall_ns)                                                                  \
 	COLUMN("node", csv_text, r->node)                                                                              \
@@ -42,6 +42,12 @@
 	COLUMN("savings_usd", text_usd, receipt_savings_nusd(r))                                                       \
 	COLUMN("run", csv_text, r->run)
 
+/* The columns after the names. Users' scripts count columns, so a new one goes at the end. */
+#define LATER_COLUMNS(COLUMN)                                                                                          \
+	COLUMN("paid_by", csv_text, receipt_payer_name(r->paid_by_caller))                                             \
+	COLUMN("list_usd", print_list_usd, r)                                                                          \
+	COLUMN("provider_request_id", csv_text, r->provider_request_id)
+
 static void print_boolean(struct text *csv, bool value)
 {
 	text_string(csv, value ? "true" : "false");
@@ -51,6 +57,12 @@ static void print_ms_or_nothing(struct text *csv, uint64_t ns)
 {
 	if (ns)
 		text_milli(csv, ns / NS_PER_US);
+}
+
+static void print_list_usd(struct text *csv, const struct receipt *receipt)
+{
+	if (receipt->paid_by_caller)
+		text_usd(csv, receipt->list_nusd);
 }
 
 static void print_tags(struct text *csv, const struct receipt *receipt)
@@ -70,7 +82,7 @@ static void print_tags(struct text *csv, const struct receipt *receipt)
 void receipt_csv_head(struct text *csv)
 {
 #define NAME(name, print, value) "," name
-	text_literal(csv, "request_id" COLUMNS(NAME) ",key_name,connection_name");
+	text_literal(csv, "request_id" COLUMNS(NAME) ",key_name,connection_name" LATER_COLUMNS(NAME));
 }
 
 void receipt_csv_row(const struct receipt *r, struct namer namer, struct text *csv)
@@ -84,4 +96,5 @@ void receipt_csv_row(const struct receipt *r, struct namer namer, struct text *c
 	COLUMNS(CELL)
 	csv_add_name(csv, namer, r->key_id);
 	csv_add_name(csv, namer, r->credential);
+	LATER_COLUMNS(CELL)
 }

@@ -46,7 +46,10 @@ static void fill_longest(struct receipt *r)
 	r->routing_savings_nusd = r->prompt_cache_savings_nusd = INT64_MIN;
 	r->cost_source = COST_SOURCE_PROVIDER;
 	r->fallback_served = true;
-	r->error = (struct receipt_error){text, text, text, text};
+	r->error = (struct receipt_error){text, text, text, text, text, text};
+	r->provider_request_id = text;
+	r->paid_by_caller = true;
+	r->list_nusd = INT64_MAX;
 	r->output_cap_tokens = UINT32_MAX;
 	r->candidate_count = RECEIPT_CANDIDATES_MAX;
 	for (unsigned i = 0; i < RECEIPT_CANDIDATES_MAX; i++)
@@ -125,6 +128,8 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.score_milli == UINT32_MAX && receipt.has_score && receipt.stream && receipt.client_gone);
 	assert_true(receipt.cost_source == COST_SOURCE_PROVIDER && receipt.output_cap_tokens == UINT32_MAX);
 	assert_true(receipt.fallback_served && receipt.error.message.size == 512 && receipt.error.scope.size == 140);
+	assert_true(receipt.paid_by_caller && receipt.list_nusd == INT64_MAX && receipt.provider_request_id.size == 140);
+	assert_true(receipt.error.param.size == 140 && receipt.error.rule.size == 140);
 	assert_int_equal(receipt.attempts[7].status, UINT16_MAX);
 	assert_int_equal(receipt.candidates[15].verdict, 15);
 	size = encode_case(1, record);
@@ -201,7 +206,10 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 	}
 }
 
-/* Version 7 added one byte to the record of a call that succeeded, and version 8 six without savings, a run or accounts. */
+/*
+ * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts, and
+ * version 9 two without a provider's id.
+ */
 static void reads_records_of_version_6(void **state)
 {
 	static char record[RECEIPT_BYTES_MAX];
@@ -210,7 +218,7 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 7), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 9), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 

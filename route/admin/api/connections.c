@@ -78,9 +78,11 @@ static void write_request(struct connection_test *test)
 /* The provider's own words, if they are short. */
 static struct slice quote(const struct connection_test *test, struct slice message)
 {
+	const struct secrets secrets = {.provider = test->provider, .used = &test->credential};
+
 	if (!message.size || message.size > MESSAGE_BYTES_MAX)
 		return SLICE_NONE;
-	return secrets_remove(&(struct secrets){test->provider, &test->credential}, message, &test->request->arena);
+	return secrets_remove(&secrets, message, &test->request->arena);
 }
 
 static void print_provider_error(struct connection_test *test, struct text *json)

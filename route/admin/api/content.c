@@ -44,7 +44,7 @@ static void write_page(void *user)
 	struct page *page = user;
 	const struct sealed_name *name = page->name;
 	const struct content *content = &page->content;
-	size_t bytes = name->owner.size + content->request.size + content->answer.size;
+	size_t bytes = name->owner.size + content->request.size + content->answer.size + content->provider_message.size;
 	struct text json = arena_text(&page->request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
 
 	text_char(&json, '{');
@@ -54,6 +54,7 @@ static void write_page(void *user)
 	json_put_bool(&json, "request_truncated", content->request_cut);
 	print_text(page, content->answer, !content->answer_cut && !content->streamed, json_put(&json, "response"));
 	json_put_bool(&json, "response_truncated", content->answer_cut);
+	json_put_text_or_null(&json, "provider_message", content->provider_message);
 	text_literal(&json, "}\n");
 	page->body = text_or(&json, SLICE_NONE);
 }

@@ -232,6 +232,8 @@ bool traffic_add(struct traffic *traffic, const struct receipt *receipt)
 	traffic->first_ns = earlier_ns(traffic->first_ns, receipt);
 	traffic->last_ns = MAX(traffic->last_ns, receipt->wall_ns);
 	add_key(traffic, receipt, &call.inputs);
+	if (receipt->paid_by_caller) /* no change would save the gateway anything */
+		return !traffic->out_of_memory;
 	if (api_calls_models(receipt->api))
 		traffic_add_models(traffic, &call);
 	if (receipt_was_bought(receipt)) {

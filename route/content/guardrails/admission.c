@@ -17,7 +17,7 @@ static bool is_allowed(const struct strings *globs, struct slice name)
 
 void guard_check_size(struct guard *guard, size_t body_bytes)
 {
-	for (unsigned i = 0; i < guard->policy.level_count; i++) {
+	for (unsigned i = 0; i < guard->policy.level_count && !guard_refuses(guard); i++) {
 		uint32_t most = guard->policy.levels[i]->max_input_bytes;
 		char memory[sizeof("4294967295")];
 		struct text number = text_over(memory, sizeof(memory));
@@ -26,6 +26,7 @@ void guard_check_size(struct guard *guard, size_t body_bytes)
 			continue;
 		text_u64(&number, most);
 		guard_block(guard, "size", "The body may have ", text_slice(&number), " bytes at most. Send less.");
+		guard_name_rule(guard, i, "max_input_bytes", -1);
 	}
 }
 
@@ -85,33 +86,39 @@ void guard_check_language(struct guard *guard, const struct json_parser *body)
 			add_strings(&sample, body, latest_words(body, value));
 	}
 	code = slice_of_string(CONFIG(HYPERSCAN) ? language_of(memory, sample.size) : NULL);
-	for (unsigned i = 0; code.data && i < guard->policy.level_count; i++)
-		if (!is_allowed(&guard->policy.levels[i]->languages, code))
-			guard_block(
-				guard, "language", "The language '", code, "' is not accepted here. Write in another.");
+	for (unsigned i = 0; code.data && i < guard->policy.level_count && !guard_refuses(guard); i++) {
+		if (is_allowed(&guard->policy.levels[i]->languages, code))
+			continue;
+		guard_block(guard, "language", "The language '", code, "' is not accepted here. Write in another.");
+		guard_name_rule(guard, i, "languages", -1);
+	}
 }
 
 /* ---- deny patterns and tools ---- */
 
 void guard_check_denied(struct guard *guard, struct slice text)
 {
-	for (unsigned i = 0; i < guard->policy.level_count; i++) {
+	for (unsigned i = 0; i < guard->policy.level_count && !guard_refuses(guard); i++) {
 		const struct patterns *denied = guard->policy.levels[i]->deny_patterns.compiled;
 		int result = denied ? pii_contains(&guard->tools->scanner, denied, text) : 0;
 
 		if (result < 0)
 			guard_refuse(guard, api_error_no_memory());
-		if (result > 0)
-			guard_block(guard, "deny_pattern", "The request has text that is not allowed here.", SLICE_NONE,
-				"");
+		if (result <= 0)
+			continue;
+		guard_block(guard, "deny_pattern", "The request has text that is not allowed here.", SLICE_NONE, "");
+		guard_name_rule(guard, i, "deny_patterns", result - 1);
 	}
 }
 
 void guard_check_tool(struct guard *guard, struct slice name)
 {
-	for (unsigned i = 0; i < guard->policy.level_count; i++)
-		if (!is_allowed(&guard->policy.levels[i]->allowed_tools, name))
-			guard_block(guard, "tool", "The tool '", name, "' is not allowed here.");
+	for (unsigned i = 0; i < guard->policy.level_count && !guard_refuses(guard); i++) {
+		if (is_allowed(&guard->policy.levels[i]->allowed_tools, name))
+			continue;
+		guard_block(guard, "tool", "The tool '", name, "' is not allowed here.");
+		guard_name_rule(guard, i, "allowed_tools", -1);
+	}
 }
 
 static void check_offered_name(struct guard *guard, struct slice name)

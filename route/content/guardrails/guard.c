@@ -7,6 +7,7 @@
 
 enum { ADMIN_LEVELS = 2 }; /* the gateway's and the workspace's */
 enum { COUNTS_BYTES_MAX = 255 /* a receipt's limit */, NAME_BYTES_MAX = 200, FIRST_SPARE_BYTES = 192 };
+enum { RULE_BYTES_MAX = 64 };
 
 struct guard_tools *guard_tools_open(const struct json_parser *like)
 {
@@ -51,9 +52,9 @@ static void tighten_search(struct guard_policy *policy, const struct guardrails 
 }
 
 /* A developer may change keys and endpoints, so those cannot loosen a search that is on. */
-static void add_level(struct guard_policy *policy, const struct guardrails *level, bool may_loosen)
+static void add_level(struct guard_policy *policy, const struct guardrails *level, unsigned place)
 {
-	if (may_loosen || (!policy->searches_requests && !policy->searches_answers))
+	if (place < ADMIN_LEVELS || (!policy->searches_requests && !policy->searches_answers))
 		replace_search(policy, level);
 	else
 		tighten_search(policy, level);
@@ -63,6 +64,7 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 	}
 	if (!level->active)
 		return;
+	policy->places[policy->level_count] = (uint8_t)place;
 	policy->levels[policy->level_count++] = level;
 	policy->limits_tools |= level->allowed_tools.count > 0;
 	policy->limits_languages |= level->languages.count > 0;
@@ -94,7 +96,7 @@ void guard_init(struct guard *guard, const struct guardrails *const levels[stati
 	for (unsigned i = 0; i < PII_CUSTOM_SETS_MAX; i++) {
 		if (!levels[i])
 			continue;
-		add_level(policy, levels[i], i < ADMIN_LEVELS);
+		add_level(policy, levels[i], i);
 		if (levels[i]->allowed_values.count && may_allow_values(levels, i))
 			policy->rules.allowed[policy->rules.allowed_count++] = &levels[i]->allowed_values;
 	}
@@ -128,6 +130,22 @@ void guard_block(struct guard *guard, const char *kind, const char *before, stru
 		.message = text_or(&message, SLICE("A guardrail blocked this call.")),
 		.kind = slice_of_string(kind),
 		.final = true};
+}
+
+void guard_name_rule(struct guard *guard, unsigned level, const char *setting, int item)
+{
+	static const char *const owners[PII_CUSTOM_SETS_MAX] = {"", "workspace.", "key.", "endpoint."};
+	struct text rule = arena_text(guard->arena, RULE_BYTES_MAX);
+
+	text_string(&rule, owners[guard->policy.places[level]]);
+	text_literal(&rule, "guardrails.");
+	text_string(&rule, setting);
+	if (item >= 0) {
+		text_char(&rule, '[');
+		text_u64(&rule, (uint64_t)item);
+		text_char(&rule, ']');
+	}
+	guard->refusal.rule = text_or(&rule, SLICE_NONE);
 }
 
 bool guard_may_search(struct guard *guard, size_t bytes)

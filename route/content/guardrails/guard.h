@@ -24,6 +24,7 @@ void guard_tools_close(struct guard_tools *tools);                    /* accepts
 struct guard_policy {
 	unsigned level_count;
 	const struct guardrails *levels[PII_CUSTOM_SETS_MAX];
+	uint8_t places[PII_CUSTOM_SETS_MAX]; /* of each of these, among the levels that guard_init() got */
 	bool searches_requests, searches_answers, limits_tools, limits_languages, denies;
 	uint8_t hook_moments; /* 1 << enum hook_moment */
 	enum guard_action action;
@@ -54,7 +55,8 @@ struct guard { /* Set the first four members and zero the rest. */
 	struct api_error refusal; /* status 0: none */
 };
 
-/* levels[0] is the gateway's; the others may be NULL. The levels must outlive the guard. */
+/* The levels are the gateway's, the workspace's, the key's and the endpoint's. All but the first may be NULL. They must
+ * outlive the guard. */
 void guard_init(struct guard *guard, const struct guardrails *const levels[static PII_CUSTOM_SETS_MAX], uint64_t seed);
 
 /* Returns a pattern set that the policy needs and that is not READY, or NULL. */
@@ -62,6 +64,8 @@ const struct patterns *guard_find_unready(const struct guard_policy *policy);
 
 /* Only the first refusal is kept. The message joins `before`, `name` and `after`. */
 void guard_block(struct guard *guard, const char *kind, const char *before, struct slice name, const char *after);
+/* Follows the block that was kept. `level` is an index of policy.levels, and `item` that of a list, or else -1. */
+void guard_name_rule(struct guard *guard, unsigned level, const char *setting, int item);
 void guard_refuse(struct guard *guard, struct api_error error);
 
 static inline bool guard_refuses(const struct guard *guard)

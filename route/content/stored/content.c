@@ -5,9 +5,18 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <sys/param.h>
 
 enum { VERSION = 1, HEAD_BYTES = 6 };
-enum flags { HAS_REQUEST = 1, HAS_ANSWER = 2, REQUEST_CUT = 4, ANSWER_CUT = 8, STREAMED = 16, FLAGS_ALL = 31 };
+enum flags {
+	HAS_REQUEST = 1,
+	HAS_ANSWER = 2,
+	REQUEST_CUT = 4,
+	ANSWER_CUT = 8,
+	STREAMED = 16,
+	HAS_MESSAGE = 32,
+	FLAGS_ALL = 63
+};
 
 struct content_write {
 	struct stored_content stored;
@@ -19,7 +28,7 @@ static unsigned flags_of(const struct content *content)
 	return (content->request.data ? HAS_REQUEST : 0) | (content->answer.data ? HAS_ANSWER : 0) |
 	       (content->request_cut || content->request.size > CONTENT_BYTES_MAX ? REQUEST_CUT : 0) |
 	       (content->answer_cut || content->answer.size > CONTENT_BYTES_MAX ? ANSWER_CUT : 0) |
-	       (content->streamed ? STREAMED : 0);
+	       (content->streamed ? STREAMED : 0) | (content->provider_message.size ? HAS_MESSAGE : 0);
 }
 
 static struct slice bounded(struct slice text)
@@ -30,12 +39,20 @@ static struct slice bounded(struct slice text)
 static struct slice write_row(struct arena *arena, const struct content *content)
 {
 	struct slice request = bounded(content->request), answer = bounded(content->answer);
-	struct text row = arena_text(arena, HEAD_BYTES + request.size + answer.size);
+	struct slice message =
+		slice_of(content->provider_message.data, MIN(content->provider_message.size, UINT16_MAX));
+	uint16_t message_bytes = htole16((uint16_t)message.size);
+	struct text row =
+		arena_text(arena, HEAD_BYTES + sizeof(message_bytes) + message.size + request.size + answer.size);
 	uint32_t request_bytes = htole32((uint32_t)request.size);
 
 	text_char(&row, VERSION);
 	text_char(&row, (char)flags_of(content));
 	text_add(&row, slice_of(&request_bytes, sizeof(request_bytes)));
+	if (message.size) {
+		text_add(&row, slice_of(&message_bytes, sizeof(message_bytes)));
+		text_add(&row, message);
+	}
 	text_add(&row, request);
 	text_add(&row, answer);
 	return text_or(&row, SLICE_NONE);
@@ -68,12 +85,27 @@ static bool start(
 void content_keep(struct content_shard *shard, const struct stored_scope *scope, struct slice request_id,
 	const struct content *content)
 {
-	if (!content->request.data && !content->answer.data)
+	if (!content->request.data && !content->answer.data && !content->provider_message.size)
 		return;
 	if (shard->waiting < CONTENT_WAITING_MAX && start(shard, scope, request_id, write_row(scope->arena, content)))
 		shard->waiting++;
 	else
 		metric_add(&shard->lost, 1);
+}
+
+static bool take_message(struct slice *rest, struct slice *message)
+{
+	uint16_t bytes;
+
+	if (rest->size < sizeof(bytes))
+		return false;
+	memcpy(&bytes, rest->data, sizeof(bytes));
+	*rest = slice_after(*rest, sizeof(bytes));
+	*message = slice_of(rest->data, le16toh(bytes));
+	if (message->size > rest->size)
+		return false;
+	*rest = slice_after(*rest, message->size);
+	return true;
 }
 
 int content_read(struct slice row, struct content *content)
@@ -87,12 +119,15 @@ int content_read(struct slice row, struct content *content)
 	flags = (unsigned char)row.data[1];
 	memcpy(&request_bytes, row.data + 2, sizeof(request_bytes));
 	request_bytes = le32toh(request_bytes);
-	if (flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size - HEAD_BYTES)
+	row = slice_after(row, HEAD_BYTES);
+	if (flags & HAS_MESSAGE && !take_message(&row, &content->provider_message))
+		return -EBADMSG;
+	if (flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size)
 		return -EBADMSG;
 	if (flags & HAS_REQUEST)
-		content->request = slice_of(row.data + HEAD_BYTES, request_bytes);
+		content->request = slice_of(row.data, request_bytes);
 	if (flags & HAS_ANSWER)
-		content->answer = slice_after(row, HEAD_BYTES + request_bytes);
+		content->answer = slice_after(row, request_bytes);
 	content->request_cut = flags & REQUEST_CUT;
 	content->answer_cut = flags & ANSWER_CUT;
 	content->streamed = flags & STREAMED;

@@ -2,7 +2,8 @@
  * Stores prompts and responses where a workspace asks for it (`retention.store_prompts`, `store_responses`): encrypted,
  * apart from the receipt, but with its id and lifetime. Nothing waits for the write, and lost content is counted.
  *
- *   row: u8 version, u8 flags, u32 bytes of the request, the request, the response
+ *   row: u8 version, u8 flags, u32 bytes of the request, [u16 bytes of the message, the message,] the request, the
+ *        response
  *
  * A stream is stored as the text of its first choice. Content over CONTENT_BYTES_MAX is truncated and flagged.
  */
@@ -18,7 +19,8 @@ enum {
 };
 
 struct content {
-	struct slice request, answer; /* NULL data: not kept */
+	struct slice request, answer;  /* NULL data: not kept */
+	struct slice provider_message; /* why the provider failed or refused, which may quote either */
 	bool request_cut, answer_cut, streamed;
 };
 

@@ -152,17 +152,45 @@ void key_cache_wipe(struct key_cache *cache)
 }
 
 /* The scheme's name compares without case, and one or more spaces follow it (RFC 9110 section 11.4). */
-struct slice key_presented(const struct http_head *head)
+static struct slice bearer_of(struct slice value)
 {
 	static const struct slice scheme = {"bearer ", 7};
-	struct slice value = http_header(head, SLICE("authorization"));
 
-	if (value.size > scheme.size && slice_equal_nocase(slice_of(value.data, scheme.size), scheme)) {
-		value = slice_after(value, scheme.size);
-		while (value.size && value.data[0] == ' ')
-			value = slice_after(value, 1);
-		return value;
+	if (value.size <= scheme.size || !slice_equal_nocase(slice_of(value.data, scheme.size), scheme))
+		return SLICE_NONE;
+	value = slice_after(value, scheme.size);
+	while (value.size && value.data[0] == ' ')
+		value = slice_after(value, 1);
+	return value;
+}
+
+/* Every request comes here, and most headers are told apart by their first letter. */
+struct slice key_presented_apart(const struct http_head *head)
+{
+	struct slice value = SLICE_NONE, token;
+
+	for (const struct http_header *h = head->headers, *end = h + head->header_count; h < end; h++) {
+		if ((h->name.data[0] | 0x20) != 'x' || !h->value.size)
+			continue;
+		if (slice_equal_nocase(h->name, SLICE("x-gateway-key"))) {
+			value = h->value;
+			break;
+		}
+		if (!value.data && slice_equal_nocase(h->name, SLICE("x-litellm-api-key")))
+			value = h->value;
 	}
+	token = bearer_of(value);
+	return token.data ? token : value;
+}
+
+struct slice key_presented(const struct http_head *head)
+{
+	struct slice value = key_presented_apart(head);
+
+	if (!value.data)
+		value = bearer_of(http_header(head, SLICE("authorization")));
+	if (value.data)
+		return value;
 	value = http_header(head, SLICE("x-api-key"));
 	if (!value.data)
 		value = http_header(head, SLICE("x-goog-api-key"));

@@ -50,8 +50,12 @@ bool secret_hash(struct slice secret, uint8_t sha256[static SECRET_HASH_BYTES]);
 /* A browser cannot add headers to a WebSocket's handshake, so it offers its key as a subprotocol with this prefix. */
 #define KEY_SUBPROTOCOL SLICE("openai-insecure-api-key.")
 
-/* The secret in "Authorization: Bearer", x-api-key, x-goog-api-key, api-key or a subprotocol; NULL data: none. */
 struct http_head;
+
+/* The secret in X-Gateway-Key or x-litellm-api-key, which leave the usual headers to the provider. NULL data: none. */
+struct slice key_presented_apart(const struct http_head *head);
+
+/* That secret, or the one in "Authorization: Bearer", x-api-key, x-goog-api-key, api-key or a subprotocol. */
 struct slice key_presented(const struct http_head *head);
 
 #endif

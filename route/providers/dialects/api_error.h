@@ -21,9 +21,11 @@ struct api_error {
 	struct slice members;   /* more of the provider's, as JSON text without braces; NULL data: none */
 	struct slice headers;   /* whole lines that its answer has besides the usual ones */
 	bool final;             /* SDKs are told not to try again */
+	bool relayed;           /* it is about the caller's own credential, so its limits' headers are the provider's */
 	bool whole;             /* `message` has a bound of its own, and is not cut */
 	/* For the receipt alone. Each is NULL where it does not apply. */
 	const char *scope;             /* whose limit or budget refused */
+	struct slice rule;             /* the setting of the guardrail that blocked */
 	struct slice failure;          /* how a provider failed */
 	struct slice own_message;      /* with `failure`: the same in the gateway's words alone */
 	struct slice provider_message; /* without secrets; it may quote a prompt or an answer */

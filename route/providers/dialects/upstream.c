@@ -1,4 +1,5 @@
-/* Request heads for providers: a known list of headers, nothing of the client's but its trace. */
+/* Request heads for providers: a known list of headers, nothing of the client's but its trace and its own
+ * credential. */
 #include "route/providers/dialects/upstream.h"
 
 #include "core/version.h"
@@ -148,6 +149,8 @@ void upstream_head(const struct upstream_request *request, struct text *head)
 		text_literal(head, "application/json");
 	text_literal(head, "\r\n");
 	text_literal(head, "User-Agent: tollgate/" TOLLGATE_VERSION "\r\n");
+	if (request->own_credential.size)
+		text_add(head, request->own_credential);
 	add_configured(request, head);
 	add_line(head, SLICE("traceparent"), request->traceparent);
 	add_line(head, SLICE("tracestate"), request->tracestate);

@@ -23,6 +23,7 @@ struct upstream_request {
 	struct slice list_path;   /* whole: what is listed in place of a call; NULL data: it is a call */
 	struct slice traceparent; /* passed on; empty when absent */
 	struct slice tracestate;
+	struct slice own_credential;                    /* the caller's, as header lines; empty: none */
 	struct slice anthropic_version, anthropic_beta; /* the client's own, where its body goes on as it is */
 };
 

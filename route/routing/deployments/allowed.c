@@ -241,14 +241,3 @@ struct routing_defaults routing_defaults(
 		override(&defaults, &key->routing);
 	return defaults;
 }
-
-bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
-	const struct deployment_settings *deployment)
-{
-	bool listed = credential->models.count == 0;
-
-	for (unsigned i = 0; i < credential->models.count && !listed; i++)
-		listed = glob_match(credential->models.list[i], slice_of_string(model->id)) ||
-			 glob_match(credential->models.list[i], slice_of_string(deployment->upstream_model));
-	return listed && !credential->disabled;
-}

@@ -67,8 +67,4 @@ static inline const char *routing_default_model(
 	return routing_defaults(settings, workspace, key).model;
 }
 
-/* Whether the credential is enabled and its `models` include this model. */
-bool credential_serves(const struct credential_settings *credential, const struct model_settings *model,
-	const struct deployment_settings *deployment);
-
 #endif

@@ -123,6 +123,7 @@ struct deployment_view {
 	struct failover *failovers;   /* failover.h */
 	struct sticky_table *sticky;  /* shared by all views; shards write it */
 	bool has_prompt_cache_model;  /* some model has `prompt_cache: auto` */
+	bool takes_own_credentials;   /* some option's credential is `from_caller` */
 	struct retry_budget *budgets; /* of each shard, by the model's index */
 	struct hedge_share *hedges;   /* likewise */
 };

@@ -177,6 +177,10 @@ static void judge_option(
 
 	if (verdict == VERDICT_CHOSEN && r->judge)
 		verdict = r->judge(r->context, &candidate);
+	if (verdict == VERDICT_CHOSEN && credential_is_from_caller(option->credential) && !r->has_own_credential) {
+		plan->lacks_own_credential = true;
+		return;
+	}
 	if (verdict == VERDICT_CHOSEN)
 		verdict = judge_health(plan, r, &candidate);
 	if (verdict != VERDICT_CHOSEN)

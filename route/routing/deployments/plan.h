@@ -33,6 +33,7 @@ struct plan_request {
 	struct replay_inputs *facts;
 	enum api api;
 	bool stream;
+	bool has_own_credential; /* otherwise credentials with `from_caller` are passed over */
 	uint64_t tokens;       /* about what it takes */
 	const char *residency; /* NULL: anywhere */
 	const char *workspace; /* whose own credentials go first; NULL: nobody's */
@@ -54,6 +55,7 @@ struct plan { /* plan_begin() empties it */
 	bool lacks_streaming;           /* a model was skipped for that */
 	bool overloaded;                /* a deployment was skipped that cools down after a 503 */
 	bool lacks_token;               /* one was skipped because its credential could not be renewed */
+	bool lacks_own_credential;      /* one was passed over that the caller's own credential would have opened */
 	bool has_last_resort;
 	struct candidate candidates[PLAN_CANDIDATES_MAX], last_resort;
 	struct receipt_candidate verdicts[RECEIPT_CANDIDATES_MAX];

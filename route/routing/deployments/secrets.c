@@ -75,12 +75,25 @@ static void mark_credential(struct slice text, const struct credential_settings 
 	mark_secret(text, slice_of_string(credential->session_token), hidden);
 }
 
+/* In each line, the secret is the last word. */
+static void mark_lines(struct slice text, struct slice lines, bool *hidden)
+{
+	while (lines.size) {
+		struct slice line = slice_cut(&lines, '\r');
+		const char *space = memrchr(line.data, ' ', line.size);
+
+		if (space)
+			mark_secret(text, slice_after(line, (size_t)(space + 1 - line.data)), hidden);
+	}
+}
+
 /* All secrets are marked before any is replaced, since one may be a part of another. */
 static void add_redacted(const struct secrets *secrets, struct slice text, bool *hidden, struct text *out)
 {
 	const struct provider_settings *provider = secrets->provider;
 
 	memset(hidden, false, text.size);
+	mark_lines(text, secrets->own_lines, hidden);
 	if (secrets->used)
 		mark_credential(text, secrets->used, hidden);
 	for (unsigned i = 0; i < provider->credential_count; i++)

@@ -9,6 +9,7 @@
 struct secrets {
 	const struct provider_settings *provider;
 	const struct credential_settings *used;
+	struct slice own_lines; /* the header lines of a caller's own credential; empty: none */
 };
 
 /*

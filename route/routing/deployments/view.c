@@ -4,6 +4,7 @@
 #include "route/routing/deployments/allowed.h"
 #include "route/routing/deployments/failover.h"
 #include "route/routing/deployments/parts.h"
+#include "route/settings/models.h"
 
 #include <stdlib.h>
 
@@ -17,10 +18,11 @@ static uint64_t weight_of(const struct model_settings *model, const struct deplo
 	enum { SCALE = 65536 };
 	uint64_t whole = (uint64_t)deployment->weight_milli * SCALE / 1000, sum = 0;
 
-	if (!credential || deployment->credential || credential->workspace)
+	if (!credential || deployment->credential || credential->workspace || credential->from_caller)
 		return whole;
 	for (unsigned i = 0; i < provider->credential_count; i++)
-		if (credential_serves(&provider->credentials[i], model, deployment))
+		if (!provider->credentials[i].from_caller &&
+			credential_serves(&provider->credentials[i], model, deployment))
 			sum += provider->credentials[i].weight;
 	if (sum == 0)
 		return credential == provider->credentials ? whole : 0;
@@ -45,6 +47,7 @@ static bool add_option(struct deployments *deployments, struct deployment_view *
 
 	if (!d)
 		return false;
+	view->takes_own_credentials |= credential_is_from_caller(credential);
 	view->options[view->option_count++] = (struct deployment_option){.model = model,
 		.deployment = deployment,
 		.provider = provider,

@@ -307,6 +307,7 @@ static void take_head(struct attempt *attempt)
 	assert(attempt->state == ATTEMPT_SENDING);
 	attempt->state = ATTEMPT_COLLECTING;
 	deployment_read_head(attempt);
+	provider_head_read(attempt);
 	if (body_begin(attempt) && attempt->head.status / 100 == 2)
 		choose_reader(attempt);
 	report(attempt);

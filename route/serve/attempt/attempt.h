@@ -122,6 +122,12 @@ struct postponed {
 	int error;
 };
 
+/* What is kept of the response's head: see provider_head.c. */
+struct provider_head {
+	struct slice request_id;    /* NULL data: the provider sent none */
+	struct slice limit_headers; /* its lines about the caller's own credential */
+};
+
 struct attempt {
 	struct attempt *earlier; /* in payload->attempts */
 	struct attempt_shard *shard;
@@ -155,6 +161,7 @@ struct attempt {
 	struct vectors *vectors; /* of embeddings */
 	struct recovery recovery;
 	/* The results. */
+	struct provider_head from_head;
 	struct usage usage;
 	struct usage_notes notes;
 	struct openai_media media;

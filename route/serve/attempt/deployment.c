@@ -33,7 +33,8 @@ void deployment_read_head(struct attempt *attempt)
 {
 	const struct shard *shard = attempt->request->worker->shard;
 
-	rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
+	if (!attempt->payload->own_credential.data) /* one caller's room is not the next one's */
+		rate_room_read(&state_of(attempt)->room, &attempt->head, shard_now_ns(shard), shard_wall_ns(shard));
 	if (attempt->deployment_call.probes_credential &&
 		attempt->head.status / 100 == 2) /* a stream may end much later */
 		deployment_call_accepted(&attempt->deployment_call, attempt->request->worker->health);
@@ -80,6 +81,8 @@ enum deployment_outcome deployment_outcome_of(const struct attempt *attempt)
 			return DEPLOYMENT_REJECTED;
 		return failure->status == 403 ? DEPLOYMENT_FORBIDDEN : DEPLOYMENT_REJECTED;
 	case FAILURE_RATE_LIMITED:
+		if (attempt->payload->own_credential.data) /* said in a stream, and of this caller alone */
+			return DEPLOYMENT_ANSWERED;
 		return failure->all_models ? DEPLOYMENT_ALL_THROTTLED : DEPLOYMENT_THROTTLED;
 	case FAILURE_OVERLOADED:
 		return failure->retry_after_s ? DEPLOYMENT_THROTTLED : DEPLOYMENT_FAULT;

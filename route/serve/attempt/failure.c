@@ -91,6 +91,8 @@ struct api_error failure_error(const struct failure *failure)
 {
 	struct api_error error = *kinds[failure->kind].error;
 
+	if (failure->relayed)
+		return *failure->relayed;
 	error.type = api_error_type(error.status);
 	error.message = failure->message.data ? failure->message : slice_of_string(kinds[failure->kind].message);
 	error.failure = failure_name(failure);

@@ -38,12 +38,13 @@ enum failure_kind {
 /* The strings of a failure are static, or live in the request's arena. */
 struct failure {
 	enum failure_kind kind;
-	unsigned status;            /* the provider's; 0: it did not answer */
-	struct slice name, message; /* NULL data: use the defaults of `kind` */
-	struct slice code, param;   /* of a refused request */
-	struct slice members;       /* of a refused request: see struct api_error */
-	struct slice upstream;      /* the provider's own error as JSON */
-	struct slice words;         /* the message of that error; `message` may be this very text */
+	unsigned status;                 /* the provider's; 0: it did not answer */
+	struct slice name, message;      /* NULL data: use the defaults of `kind` */
+	struct slice code, param;        /* of a refused request */
+	struct slice members;            /* of a refused request: see struct api_error */
+	struct slice upstream;           /* the provider's own error as JSON */
+	struct slice words;              /* the message of that error; `message` may be this very text */
+	const struct api_error *relayed; /* the provider's refusal of the caller's own credential; NULL: it is none */
 	uint32_t retry_after_s;
 	bool provider_fault;          /* it counts against the deployment's breaker */
 	bool only_this_call;          /* the deployment works, whatever its status says; another may serve the call */

@@ -53,7 +53,11 @@ bool deployment_leave_out(struct attempt *attempt, enum refusable_option option,
 enum deployment_outcome deployment_outcome_of(const struct attempt *attempt);
 void deployment_leave(struct attempt *attempt, enum deployment_outcome outcome);
 
-/* provider_error.c: the first runs on either thread, the others fail the attempt. */
+/* provider_head.c: keeps what the client and the receipt learn from the response's head. */
+void provider_head_read(struct attempt *attempt);
+struct slice provider_head_limits(struct attempt *attempt, bool relayed); /* header lines; NULL data: none */
+
+/* provider_error.c: the first two run on either thread, the others fail the attempt. */
 struct error_reading {
 	struct provider_error error;
 	unsigned means; /* as a status */
@@ -61,6 +65,7 @@ struct error_reading {
 	enum error_cause cause;
 	struct slice members; /* an object; NULL data: none */
 };
+struct slice provider_quote(struct attempt *attempt, struct slice words); /* without secrets; NULL data: too long */
 void provider_error_read(struct attempt *attempt, struct error_reading *reading);
 void provider_error_take(struct attempt *attempt, const struct error_reading *reading);
 void provider_error_in_stream(struct attempt *attempt, json_ref error); /* the view holds the event */

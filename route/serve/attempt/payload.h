@@ -30,6 +30,7 @@ struct payload {
 	uint32_t value_count; /* of JSON, in the document */
 	struct api_request asked;
 	struct payload_counts counts;
+	struct slice own_credential;    /* the caller's header lines, if the plan is to use them; else NULL data */
 	struct slice tools, tool_names; /* as struct chat_reader has them */
 	bool stream;
 	bool without_signatures; /* a provider could not read its signatures: they are left out */

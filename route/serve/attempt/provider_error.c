@@ -10,20 +10,26 @@
 
 enum { QUOTED_BYTES_MAX = 4096, MEMBERS_BYTES_MAX = 65536, MESSAGE_BYTES = 1024 };
 
+static struct secrets secrets_of(const struct attempt *attempt)
+{
+	return (struct secrets){
+		attempt->candidate->provider, attempt_credential(attempt), attempt->payload->own_credential};
+}
+
 /*
  * A provider's text reaches the client only through these three functions, which remove secrets. NULL data: the text is
  * absent or too long.
  */
-static struct slice quote(struct attempt *attempt, struct slice words)
+struct slice provider_quote(struct attempt *attempt, struct slice words)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
+	const struct secrets secrets = secrets_of(attempt);
 
 	return words.size <= QUOTED_BYTES_MAX ? secrets_remove(&secrets, words, &attempt->request->arena) : SLICE_NONE;
 }
 
 static struct slice quote_json(struct attempt *attempt, struct slice json)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
+	const struct secrets secrets = secrets_of(attempt);
 
 	return json.size <= QUOTED_BYTES_MAX ? secrets_remove_from_json(&secrets, json, &attempt->request->arena)
 					     : SLICE_NONE;
@@ -32,7 +38,7 @@ static struct slice quote_json(struct attempt *attempt, struct slice json)
 /* Returns the object's members without the braces around them. */
 static struct slice quote_members(struct attempt *attempt, struct slice object)
 {
-	const struct secrets secrets = {attempt->candidate->provider, attempt_credential(attempt)};
+	const struct secrets secrets = secrets_of(attempt);
 	struct slice clean =
 		object.size ? secrets_remove_from_json(&secrets, object, &attempt->request->arena) : SLICE_NONE;
 
@@ -130,8 +136,8 @@ static void take_refusal(struct attempt *attempt, const struct error_reading *re
 	else if (reading->cause == CAUSE_UNSUPPORTED)
 		failure->code = SLICE("unsupported_feature");
 	else
-		failure->code = quote(attempt, dialect_error_code(error));
-	failure->param = quote(attempt, error->param);
+		failure->code = provider_quote(attempt, dialect_error_code(error));
+	failure->param = provider_quote(attempt, error->param);
 	failure->members = quote_members(attempt, reading->members);
 	if (!attempt->committed && learn(attempt, error, reading->cause)) {
 		failure->kind = FAILURE_STATUS;
@@ -178,7 +184,7 @@ static void name_address(struct attempt *attempt)
 	print_address(attempt, &message);
 	text_literal(
 		&message, ". Ask the gateway's operator to check its base_url, which has to include the version path.");
-	attempt->failure.message = quote(attempt, text_or(&message, SLICE_NONE));
+	attempt->failure.message = provider_quote(attempt, text_or(&message, SLICE_NONE));
 }
 
 static enum failure_kind kind_of(enum error_cause cause, unsigned status)
@@ -200,6 +206,49 @@ static enum failure_kind kind_of(enum error_cause cause, unsigned status)
 	}
 }
 
+static bool is_about_credential(unsigned status)
+{
+	return (status >= 401 && status <= 403) || status == 429;
+}
+
+/*
+ * Only the caller can mend or wait out what the provider says of their own credential, so they get it as it was said.
+ * A message about a rejected credential may quote a part of it, and is not stored.
+ */
+static void relay(struct attempt *attempt, const struct error_reading *reading)
+{
+	const struct provider_error *error = &reading->error;
+	struct failure *failure = &attempt->failure;
+	unsigned status = is_about_credential(attempt->head.status) ? attempt->head.status : reading->means;
+	struct slice code = provider_quote(attempt, error->code), words = provider_quote(attempt, error->message);
+	struct slice name = status == 429 ? SLICE("own_rate_limited") : SLICE("own_credential");
+	struct slice message = status == 429 ? SLICE("The provider's rate limit for your own credential is reached.")
+					     : SLICE("The provider did not accept your own credential.");
+	struct api_error *relayed = arena_alloc(&attempt->request->arena, sizeof(*relayed));
+
+	if (!relayed) {
+		attempt_fail_memory(attempt);
+		return;
+	}
+	if (!code.size)
+		code = status == 429 ? SLICE("upstream_rate_limited") : SLICE("upstream_auth_error");
+	*relayed = (struct api_error){.status = status,
+		.type = api_error_type(status),
+		.code = code,
+		.message = words.size ? words : message,
+		.retry_after_s = http_header(&attempt->head, SLICE("retry-after")).data ? 0 : error->retry_after_s,
+		.upstream = quote_json(attempt, error->raw),
+		.members = quote_members(attempt, reading->members),
+		.relayed = true,
+		.failure = name,
+		.own_message = message,
+		.provider_message = status == 429 ? words : SLICE_NONE};
+	attempt->from_head.limit_headers = provider_head_limits(attempt, true);
+	attempt_fail(attempt, FAILURE_REFUSED_REQUEST, message);
+	failure->name = name;
+	failure->relayed = relayed;
+}
+
 void provider_error_read(struct attempt *attempt, struct error_reading *reading)
 {
 	read_error(attempt, &reading->error);
@@ -217,11 +266,16 @@ void provider_error_take(struct attempt *attempt, const struct error_reading *re
 	struct failure *failure = &attempt->failure;
 	unsigned means = reading->means;
 
+	if (attempt->payload->own_credential.data &&
+		(is_about_credential(attempt->head.status) || is_about_credential(means))) {
+		relay(attempt, reading);
+		return;
+	}
 	attempt_fail(attempt, kind_of(reading->cause, means), SLICE_NONE);
 	failure->all_models = reading->cause == CAUSE_CREDENTIAL_LIMITED;
 	failure->only_this_call = means >= 500 && reading->cause != CAUSE_UNKNOWN;
 	failure->upstream = quote_json(attempt, error->raw);
-	failure->words = quote(attempt, error->message);
+	failure->words = provider_quote(attempt, error->message);
 	failure->retry_after_s = retry_after_read(&attempt->head, shard_wall_ns(attempt->request->worker->shard));
 	if (!failure->retry_after_s)
 		failure->retry_after_s = error->retry_after_s ? error->retry_after_s : reading->usual_wait_s;
@@ -296,7 +350,7 @@ void provider_error_in_stream(struct attempt *attempt, json_ref error)
 
 	attempt_fail(attempt, refused ? FAILURE_REFUSED_REQUEST : kind_in_stream(attempt->payload->json, error),
 		refused ? SLICE_NONE : SLICE("The provider reported an error in its stream."));
-	attempt->failure.words = quote(attempt, reading.error.message);
+	attempt->failure.words = provider_quote(attempt, reading.error.message);
 	if (refused)
 		take_refusal(attempt, &reading);
 	/* The Responses API and vLLM answer 200 before they find a prompt too long, which others would refuse too. */

@@ -458,7 +458,8 @@ static size_t head_bytes(const struct upstream_request *upstream)
 	return FIXED_BYTES + upstream_configured_bytes(upstream) + 3 * upstream->model.size + strlen(provider->host) +
 	       credential_bytes(upstream->credential) + slice_of_string(provider->path_prefix).size +
 	       slice_of_string(provider->api_version).size + upstream->traceparent.size + upstream->tracestate.size +
-	       upstream->anthropic_version.size + upstream->anthropic_beta.size + upstream->content_type.size;
+	       upstream->anthropic_version.size + upstream->anthropic_beta.size + upstream->content_type.size +
+	       upstream->own_credential.size;
 }
 
 static int write_head(struct attempt *attempt)
@@ -488,6 +489,11 @@ static int write_head(struct attempt *attempt)
 	if (keeps_anthropic_headers(attempt)) {
 		upstream.anthropic_version = request_header(request, SLICE("anthropic-version"));
 		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta"));
+	}
+	if (payload->own_credential.data) {
+		assert(credential_is_from_caller(attempt->candidate->credential));
+		upstream.own_credential = payload->own_credential;
+		upstream.anthropic_beta = request_header(request, SLICE("anthropic-beta")); /* a token needs its beta */
 	}
 	if (request->trace)
 		trace_set_headers(attempt, &upstream);

@@ -8,7 +8,7 @@ typedef bool option_test(const struct request *request, const struct deployment_
 
 /* A workspace's own credentials come first. */
 static const struct deployment_option *first_option(
-	const struct request *request, option_test *test, const void *wanted)
+	const struct request *request, option_test *test, const void *wanted, bool from_caller)
 {
 	const struct deployment_view *view = request->snapshot->deployments;
 
@@ -19,7 +19,8 @@ static const struct deployment_option *first_option(
 				       : deployment_connection_options(view, model, request->key->workspace);
 
 			for (const struct deployment_option *option = options.first; option != options.end; option++)
-				if (test(request, option, wanted))
+				if (credential_is_from_caller(option->credential) == from_caller &&
+					test(request, option, wanted))
 					return option;
 		}
 	}
@@ -35,7 +36,7 @@ static bool has_credential(const struct request *request, const struct deploymen
 
 const struct deployment_option *credentials_find(const struct request *request, struct slice credential)
 {
-	return first_option(request, has_credential, &credential);
+	return first_option(request, has_credential, &credential, false);
 }
 
 static bool is_open_at(const struct request *request, const struct deployment_option *option, const void *provider)
@@ -52,7 +53,7 @@ bool credentials_may_use(const struct request *request, const struct provider_se
 }
 
 const struct deployment_option *credentials_choose(
-	const struct request *request, const struct dialect *dialect, struct slice name)
+	const struct request *request, const struct dialect *dialect, struct slice name, bool from_caller)
 {
 	const struct deployment_option *option = NULL;
 
@@ -61,7 +62,7 @@ const struct deployment_option *credentials_choose(
 
 		if (provider->kind->batch_dialect == dialect && credentials_may_use(request, provider) &&
 			(!name.size || slice_equal(name, slice_of_string(provider->name))))
-			option = first_option(request, is_open_at, provider->name);
+			option = first_option(request, is_open_at, provider->name, from_caller);
 	}
 	return option;
 }

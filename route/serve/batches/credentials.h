@@ -9,8 +9,11 @@ const struct deployment_option *credentials_find(const struct request *request, 
 
 bool credentials_may_use(const struct request *request, const struct provider_settings *provider); /* its key */
 
-/* The first way that the request's key may take to that provider, or to any of the dialect if `name` is empty. */
+/*
+ * The first way that the request's key may take to that provider, or to any of the dialect if `name` is empty. The
+ * gateway polls a batch long after its request, so only the ways that are not `from_caller` can be used.
+ */
 const struct deployment_option *credentials_choose(
-	const struct request *request, const struct dialect *dialect, struct slice name);
+	const struct request *request, const struct dialect *dialect, struct slice name, bool from_caller);
 
 #endif

@@ -1,5 +1,6 @@
 /* Moves a streamed body along, as fast as the checks of its lines and the provider take it. See intake.h. */
 #include "route/serve/batches/intake.h"
+#include "route/serve/request/own_credential.h"
 
 #include <inttypes.h>
 #include <sys/param.h>
@@ -91,9 +92,11 @@ static enum call_step choose_provider(struct object_call *call)
 	struct request *request = call->base.request;
 	struct slice name = request_header(request, SLICE("x-gateway-provider"));
 
-	call->transfer.option = credentials_choose(request, object_dialect(call->kind), name);
+	call->transfer.option = credentials_choose(request, object_dialect(call->kind), name, false);
 	if (call->transfer.option)
 		return CALL_NEXT;
+	if (credentials_choose(request, object_dialect(call->kind), name, true))
+		return call_refuse(&call->base, own_credential_unserved);
 	if (name.size)
 		return object_refuse(call, SLICE("unknown_provider"),
 			SLICE("X-Gateway-Provider has to name a provider that stores files of this API, and that serves "

@@ -10,7 +10,8 @@ static void prepare_error(struct call *call)
 		call->last_bytes = SLICE_NONE;
 	} else {
 		response_init_error(&call->response, call->request, &call->error);
-		limit_add_headers(call, &call->response.headers);
+		if (!call->error.relayed)
+			limit_add_headers(call, &call->response.headers);
 	}
 	if (call->kind->end_with_error)
 		call->kind->end_with_error(call);

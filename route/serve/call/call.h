@@ -53,6 +53,10 @@ struct call_body {
 	uint64_t counted_bytes, address_id; /* see body_count() */
 	call_step_function *work, *then;    /* these four belong to call_offload() */
 	enum call_step step, result;
+	uint8_t coding; /* enum content_coding; it and the rest belong to body_decompress() */
+	size_t plain_bytes;
+	char *plain;
+	call_step_function *decompressed;
 };
 
 /* A limit that few calls have, so it lies in the arena: an address's or a credential's. */
@@ -76,6 +80,7 @@ struct charge {
 	struct cost cost;
 	uint64_t free_tokens; /* drawn from an allowance */
 	int64_t prompt_cache_savings_nusd;
+	int64_t list_nusd; /* what the caller pays the provider, in place of `cost` */
 };
 
 enum call_outcome {

@@ -141,6 +141,8 @@ static void apply_reply(struct call *call)
 	struct hook_turn *turn = call->guard->hook;
 	enum hook_verdict verdict = hook_texts_judge(&turn->texts, call_parser(call), turn->reply);
 
+	if (slice_equal(call->guard->guard.refusal.kind, SLICE("hook")))
+		guard_name_rule(&call->guard->guard, call->guard->next_level, "hooks", (int)call->guard->next_hook - 1);
 	if (verdict == HOOK_FAILS)
 		turn->failure = "its answer is not valid";
 	if (verdict != HOOK_REPLACES)

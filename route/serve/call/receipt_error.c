@@ -1,6 +1,6 @@
 /*
  * Why a call failed, as its receipt reports it. A receipt holds no prompt and no answer, so words that may quote either
- * are kept only where the workspace stores both.
+ * are kept only where the workspace stores both. A provider's words are never here, but with the stored content.
  */
 #include "route/serve/call/shared.h"
 
@@ -41,26 +41,13 @@ static struct slice code_of(const struct api_error *error)
 	return error->type.data ? error->type : api_error_type(error->status);
 }
 
-static struct slice with_provider_message(struct call *call)
-{
-	const struct api_error *error = &call->error;
-	const struct slice joint = SLICE(" The provider said: ");
-	struct text message =
-		arena_text(&call->request->arena, error->own_message.size + joint.size + error->provider_message.size);
-
-	text_add(&message, error->own_message);
-	text_add(&message, joint);
-	text_add(&message, error->provider_message);
-	return text_or(&message, error->own_message);
-}
-
 static struct slice message_of(struct call *call)
 {
 	const struct api_error *error = &call->error;
 	bool may_quote = may_quote_content(call);
 
 	if (error->failure.data)
-		return may_quote && error->provider_message.size ? with_provider_message(call) : error->own_message;
+		return error->own_message;
 	for (size_t i = 0; !may_quote && i < sizeof(quoting) / sizeof(*quoting); i++)
 		if (slice_equal(error->code, quoting[i].code))
 			return quoting[i].message;
@@ -86,5 +73,7 @@ struct receipt_error receipt_error_of(struct call *call)
 	return (struct receipt_error){.code = code_of(error),
 		.kind = error->kind.data ? error->kind : error->failure,
 		.message = message_of(call),
-		.scope = slice_of_string(error->scope)};
+		.scope = slice_of_string(error->scope),
+		.param = error->param,
+		.rule = error->rule};
 }

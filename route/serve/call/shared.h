@@ -86,6 +86,13 @@ static inline enum call_step call_offload(
 	return next == CALL_NEXT && then ? then(call) : next;
 }
 
+/* ---- compressed.c ---- */
+
+/* Sets call->body.coding from a Content-Encoding. Returns CALL_NEXT or CALL_REFUSE. */
+enum call_step body_accept_coding(struct call *call, struct slice header_value);
+/* For a step to return. then() follows once the request's body is the plain one. */
+enum call_step body_decompress(struct call *call, call_step_function *then);
+
 /* ---- user.c, tags.c ---- */
 
 /* Returns `subject` with the limits and the budget of the call's user. NULL: out of memory. */

@@ -75,8 +75,9 @@ static bool refusal_counts(const struct model_call *call)
 {
 	if (call->base.limits.asked || call->shadow)
 		return false;
-	return guard_counts_refusal(&call->base) ||
-	       (call->payload.body.size > BODY_UNCOUNTED_BYTES && call->base.error.status < 500);
+	return guard_counts_refusal(&call->base) || ((call->payload.body.size > BODY_UNCOUNTED_BYTES ||
+							     call->base.body.plain_bytes > BODY_UNCOUNTED_BYTES) &&
+							    call->base.error.status < 500);
 }
 
 enum call_step step_model_refuse(struct call *base)

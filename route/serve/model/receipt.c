@@ -75,7 +75,8 @@ static int64_t savings_nusd(const struct model_call *call, const struct attempt 
 	const struct model_settings *baseline;
 	struct cost cost;
 
-	if (!name || payload_is_media(&call->payload) || call->base.charge.cost.source == COST_SOURCE_NONE)
+	if (!name || call_is_paid_by_caller(call) || payload_is_media(&call->payload) ||
+		call->base.charge.cost.source == COST_SOURCE_NONE)
 		return 0;
 	baseline = model_index_find(call->request->snapshot->model_index, slice_of_string(name));
 	if (!baseline || !baseline->price.known)
@@ -118,6 +119,7 @@ static void fill_route(struct model_call *call, const struct attempt *attempt, s
 	receipt->provider = slice_of_string(candidate->provider->name);
 	receipt->model = slice_of_string(candidate->model->id);
 	receipt->credential = credential_name(candidate);
+	receipt->provider_request_id = attempt->from_head.request_id;
 	receipt->hosted = candidate->model->hosted;
 	receipt->prompt_cache_savings_nusd = call->base.charge.prompt_cache_savings_nusd;
 	receipt->fallback_served =
@@ -175,7 +177,8 @@ static struct slice finish_inputs(struct model_call *call)
 {
 	const struct limit_request *key = &call->base.limits.key;
 
-	if (!is_replayable(call))
+	if (call_is_paid_by_caller(call) ||
+		!is_replayable(call)) /* a replay has no credential, so it only books those */
 		return SLICE("");
 	if (call->bill.charged && !tokens_tell_charge(call, call->bill.charged))
 		bill_note_charge(call, INPUT_CHARGE, call->bill.charged);
@@ -199,6 +202,8 @@ void model_fill_receipt(struct call *base)
 	receipt->ttft_ns =
 		call->stream.first_content_ns ? call->stream.first_content_ns - call->request->received_ns : 0;
 	receipt->cache_status = call_cache_status(call);
+	receipt->paid_by_caller = call_is_paid_by_caller(call);
+	receipt->list_nusd = base->charge.list_nusd;
 	if (call->attempts.latest)
 		fill_route(call, call->attempts.latest, receipt);
 	if ((call->choice.automatic || call->choice.rule) && !call_is_cached(call))

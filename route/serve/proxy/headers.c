@@ -6,7 +6,7 @@
 #include "route/serve/call/trace.h"
 #include "route/settings/networks.h"
 
-enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 960 };
+enum { HOP_NAMES_MAX = 16, OWN_REQUEST_BYTES = 432, OWN_RESPONSE_BYTES = 1000 };
 
 /* A list ends with an empty name. A name that ends with "-" is a prefix. */
 static const struct slice of_one_hop[] = {SLICE_INIT("connection"), SLICE_INIT("keep-alive"), SLICE_INIT("proxy-"),
@@ -16,7 +16,7 @@ static const struct slice of_one_hop[] = {SLICE_INIT("connection"), SLICE_INIT("
 static const struct slice of_the_caller[] = {SLICE_INIT("host"), SLICE_INIT("expect"), SLICE_INIT("x-workspace-id"),
 	/* Credentials. */
 	SLICE_INIT("authorization"), SLICE_INIT("x-api-key"), SLICE_INIT("api-key"), SLICE_INIT("x-goog-api-key"),
-	SLICE_INIT("cookie"),
+	SLICE_INIT("x-litellm-api-key"), SLICE_INIT("cookie"),
 	/* Some servers take their method or path from these, and CGI programs their proxy from the last. */
 	SLICE_INIT("x-http-method-override"), SLICE_INIT("x-http-method"), SLICE_INIT("x-method-override"),
 	SLICE_INIT("x-original-"), SLICE_INIT("x-rewrite-url"), SLICE_INIT("proxy"),
@@ -336,7 +336,8 @@ struct text proxy_write_response_headers(const struct proxy_call *call, const st
 		text_literal(&text, WEBSOCKET_UPGRADE_LINES);
 	text_literal(&text,
 		"Content-Security-Policy: sandbox; default-src 'none'\r\nX-Content-Type-Options: nosniff\r\n"
-		"Vary: Authorization, x-api-key, api-key, x-goog-api-key\r\nX-Gateway-Cost-Usd: ");
+		"Vary: Authorization, x-api-key, api-key, x-goog-api-key, X-Gateway-Key, x-litellm-api-key\r\n"
+		"X-Gateway-Cost-Usd: ");
 	text_usd(&text, head->status < 400 ? call->price.total_nusd : 0);
 	header_add(&text, SLICE("\r\nx-request-id: "), request_id(request));
 	return text;

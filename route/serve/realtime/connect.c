@@ -1,6 +1,7 @@
 /* From the query of a handshake to an open socket at a provider. The model's deployments are tried in order. */
 #include "route/serve/realtime/session.h"
 
+#include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/request/parameters.h"
 
@@ -49,6 +50,8 @@ static struct api_error error_of_empty_plan(const struct plan *plan)
 {
 	if (plan->verdicts_given & ~(1u << VERDICT_NO_CAPABILITY | 1u << VERDICT_RESIDENCY | 1u << VERDICT_NOT_ALLOWED))
 		return no_deployment;
+	if (plan->lacks_own_credential)
+		return own_credential_unserved;
 	if (plan->verdicts_given & 1u << VERDICT_NOT_ALLOWED)
 		return api_error_of(403, SLICE("model_not_allowed"),
 			SLICE("The routing settings allow this API key no provider of this model."), SLICE("model"));

@@ -84,19 +84,29 @@ static bool is_json_type(struct slice type)
 	return type.size > 5 && slice_equal_nocase(slice_after(type, type.size - 5), SLICE("+json"));
 }
 
+static bool refuse_type(struct api_error *refusal, struct slice message)
+{
+	*refusal = api_error_of(415, SLICE("unsupported_media_type"), message, SLICE_NONE);
+	return false;
+}
+
+bool request_check_content_type(const struct request *request, bool form, struct api_error *refusal)
+{
+	struct slice type = request_header(request, SLICE("content-type")), boundary;
+
+	if (form && !multipart_boundary(type, &boundary))
+		return refuse_type(
+			refusal, SLICE("Send a form, with Content-Type: multipart/form-data and its boundary."));
+	if (!form && !is_json_type(type))
+		return refuse_type(refusal, SLICE("Send JSON, with Content-Type: application/json."));
+	return true;
+}
+
 bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal)
 {
 	struct slice encoding = request_header(request, SLICE("content-encoding"));
-	struct slice type = request_header(request, SLICE("content-type")), boundary, message;
 
 	if (encoding.size && !slice_equal_nocase(encoding, SLICE("identity")))
-		message = SLICE("Send the body without Content-Encoding.");
-	else if (form && !multipart_boundary(type, &boundary))
-		message = SLICE("Send a form, with Content-Type: multipart/form-data and its boundary.");
-	else if (!form && !is_json_type(type))
-		message = SLICE("Send JSON, with Content-Type: application/json.");
-	else
-		return true;
-	*refusal = api_error_of(415, SLICE("unsupported_media_type"), message, SLICE_NONE);
-	return false;
+		return refuse_type(refusal, SLICE("Send the body without Content-Encoding."));
+	return request_check_content_type(request, form, refusal);
 }

@@ -41,7 +41,8 @@ bool route_find_below(const struct route *const *tables, struct slice base, enum
 /* As "GET /admin/keys/{id}". */
 void route_print(const struct route *route, struct text *text);
 
-/* Whether the body is announced as plain JSON, or as a form where one is wanted. */
+/* Whether the body is announced as JSON, or as a form where one is wanted. The second also refuses an encoding. */
+bool request_check_content_type(const struct request *request, bool form, struct api_error *refusal);
 bool request_check_media_type(const struct request *request, bool form, struct api_error *refusal);
 
 #endif

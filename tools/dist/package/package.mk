@@ -13,7 +13,7 @@ packed := $(stage) $B/training $B/optimised $B/tollgate-static $B/tollgate_*.deb
 
 libs_shared = $(libs)
 # RocksDB's compressors come by themselves in a dynamic link.
-libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lzstd -lbz2
+libs_static = $(filter-out -lrdkafka,$(libs)) -lsnappy -llz4 -lbz2
 components = tools/dist/package/components.py --deps $(DEPS) --linkage $1 --libraries='$(filter -l%,$(libs_$1))' \
 	$(if $(CONFIG_DASHBOARD),--dashboard) $(if $(CONFIG_SEMANTIC_CACHE),--embedder) $(if $(ggml_object),--encoder)
 

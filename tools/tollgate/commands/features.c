@@ -15,13 +15,14 @@
 #include <xxhash.h>
 #include <yaml.h>
 #include <zlib.h>
+#include <zstd.h>
 
 /* The Makefile passes what tools/build/setup/dependencies recorded. Release 0.1.0 recorded nothing. */
 #ifndef WOLFSSL_REVISION
 #define WOLFSSL_REVISION "unknown"
 #endif
 
-enum { VERSION_BYTES = 48, LIBRARIES_MAX = 11 };
+enum { VERSION_BYTES = 48, LIBRARIES_MAX = 12 };
 
 #define SPELL(x) #x
 #define SPELL_VALUE(x) SPELL(x)
@@ -76,6 +77,7 @@ static unsigned read_versions(struct library *libraries)
 	LIBRARY("libyaml", "%s", yaml_get_version_string());
 	LIBRARY("xxhash", "%d.%d.%d", XXH_VERSION_MAJOR, XXH_VERSION_MINOR, XXH_VERSION_RELEASE);
 	LIBRARY("zlib", "%s", zlibVersion());
+	LIBRARY("zstd", "%s", ZSTD_versionString());
 	LIBRARY("libseccomp", "%u.%u.%u", seccomp_version()->major, seccomp_version()->minor, seccomp_version()->micro);
 #undef LIBRARY
 	return count;

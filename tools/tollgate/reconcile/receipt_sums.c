@@ -37,12 +37,12 @@ static bool is_at_provider(const struct summing *s, json_ref call)
 	return slice_equal(client_text(s->client, call, "provider"), slice_of_string(s->account->provider));
 }
 
-/* A connection is a workspace's own key, and so another account. Its id is conn_ and a ULID. */
+/* A connection is a workspace's own key, and so another account, as a caller's is. Its id is conn_ and a ULID. */
 static bool is_at_account(const struct summing *s, json_ref call)
 {
 	struct slice credential = client_text(s->client, call, "credential");
 
-	return is_at_provider(s, call) &&
+	return is_at_provider(s, call) && !slice_equal(field(s, "cost.paid_by"), SLICE("caller")) &&
 	       !(slice_starts_with(credential, SLICE("conn_")) && credential.size == strlen("conn_") + 26);
 }
 

@@ -265,6 +265,7 @@ Models:
   schemas:
     CallHeaders:
       Idempotency-Key?: string -- For 24 hours the same key and body get the first answer.
+      X-Gateway-Key?: string -- The gateway key, where the usual headers hold the client's own credential for the provider.
       X-Gateway-Tags?: string -- Tags for spend and budgets, as in job=nightly,team=search.
       X-Gateway-Run?: string -- Names the run of an agent that this call belongs to.
       X-Workspace-ID?: string -- Must name the key's workspace.
@@ -276,6 +277,7 @@ Models:
       x-request-id: string -- The receipt's id.
       x-llm-gateway: string -- A CallSummary as JSON.
       X-Gateway-Decision: string -- The model that served.
+      X-Gateway-Provider-Request-Id: string -- The provider's own id of the last attempt.
       X-Gateway-Route-Bucket: Bucket
       X-Gateway-Route-Score: number
       X-Gateway-Retries: integer

@@ -36,7 +36,14 @@ Receipts:
       id: getContent
       summary: Show a call's stored prompt and answer
       query: OfNode
-      answer: { request_id: string, workspace: string, request: any, request_truncated: boolean, response: any, response_truncated: boolean }
+      answer:
+        request_id: string
+        workspace: string
+        request: any
+        request_truncated: boolean
+        response: any
+        response_truncated: boolean
+        provider_message: string | null -- Why the provider refused or failed, in its own words.
     GET /admin/receipts/{id}/explain:
       id: explainReceipt
       summary: Explain why a call went where it went
@@ -49,7 +56,7 @@ Receipts:
         winner: string | null
         reason: string | null
         status: integer
-        error: { $or: [{ code: string, kind: string | null, message: string, scope: string | null }, null] }
+        error: { $or: [{ code: string, kind: string | null, message: string, scope: string | null, param: string | null, rule: string | null }, null] }
         fallback_used: boolean
         quality_asked: boolean
         tokens: integer | null

@@ -18,7 +18,7 @@ static struct credential_settings credentials[] = {
 };
 static const struct provider_settings provider = {
 	.credential_count = sizeof(credentials) / sizeof(credentials[0]), .credentials = credentials};
-static const struct secrets secrets = {&provider, &credentials[5]};
+static const struct secrets secrets = {.provider = &provider, .used = &credentials[5]};
 
 typedef struct slice remover(const struct secrets *secrets, struct slice text, struct arena *arena);
 

@@ -65,6 +65,11 @@ void bill_add(struct model_call *call, struct attempt *attempt, struct cost cost
 
 	*total = *earlier;
 	usage_add_tokens(&total->usage, &usage);
+	if (call_is_paid_by_caller(call)) {
+		total->list_nusd = add_nusd(total->list_nusd, cost.provider_nusd);
+		cost_add(&total->cost, (struct cost){.incomplete = cost.incomplete, .source = cost.source});
+		return;
+	}
 	if (bill_allowance(call, attempt->candidate->model))
 		total->free_tokens += draw_allowance(
 			&usage, call->base.limits.key.ask.allowance_tokens - earlier->free_tokens, &cost);

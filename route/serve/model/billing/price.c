@@ -299,6 +299,8 @@ static bool counts_money(const struct model_call *call)
 {
 	const struct limit_subject *subject = call->base.limits.key.subject;
 
+	if (call_is_paid_by_caller(call))
+		return false;
 	for (unsigned i = 0; subject->has_balance && i < call->plan.candidate_count; i++)
 		if (call->plan.candidates[i].model->hosted)
 			return true;

@@ -141,6 +141,8 @@ bool unfinished_is_worth_waiting(const struct model_call *call, const struct att
 	const struct payload *payload = &call->payload;
 	const struct candidate *candidate = attempt->candidate;
 
+	if (payload->stream && call_is_paid_by_caller(call))
+		return false; /* reading on would spend the caller's money, to count what no budget needs */
 	if (!attempt_is_running(attempt) || !attempt_may_be_billed(attempt) || !is_paid_by_the_token(candidate))
 		return false;
 	if (payload_wants_binary(payload) || payload->upload || (attempt->vectors && attempt->translates))

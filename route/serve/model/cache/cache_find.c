@@ -140,6 +140,8 @@ static enum call_step make_key(struct call *base)
 		return bypass(call);
 	if (choice_make(call) != CALL_NEXT || !find_asked(call, call->cache))
 		return bypass(call);
+	if (plan_takes_own_credential(call, call->cache->asked))
+		return bypass(call);
 	if (payload->api == API_RESPONSES && !payload_chat(payload)) /* parses the fields that the response echoes */
 		return bypass(call);
 	if (!read_request(call, call->cache))

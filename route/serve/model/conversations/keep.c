@@ -285,6 +285,8 @@ void keep_content(struct model_call *call)
 		content.request = call->payload.body;
 	if (workspace->store_responses)
 		add_answer(call, &content);
+	if (call->base.outcome == OUTCOME_FAILED)
+		content.provider_message = call->base.error.provider_message;
 	if (call_has_guardrails(&call->base))
 		guard_mask_content(call, &content);
 	scope = request_stored_scope(call->request);

@@ -87,6 +87,7 @@ void guard_screen_error(struct model_call *call)
 	if (error->message.data == guard->refusal.message.data)
 		return;
 	error->message = personal_screen_error(guard, error->message, 0);
+	error->provider_message = personal_screen_error(guard, error->provider_message, 0);
 	error->code = personal_screen_error(guard, error->code, 0);
 	error->param = personal_screen_error(guard, error->param, 0);
 	error->upstream = personal_screen_error(guard, error->upstream, TEXT_JSON | TEXT_IN_JSON);

@@ -21,26 +21,37 @@ enum call_step model_accept_head(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
 	struct request *request = call->request;
+	struct slice encoding = request_header(request, SLICE("content-encoding"));
 	bool form = is_form(request, &api_traits[call->payload.api]);
 
 	call->payload.is_form = form;
 	if (request->route->subject == API_ENDPOINT && endpoint_find_for_call(call) == CALL_REFUSE)
 		return CALL_REFUSE;
-	if (!request_check_media_type(request, form, &base->error))
+	if (encoding.size && body_accept_coding(base, encoding) == CALL_REFUSE)
+		return CALL_REFUSE;
+	if (!request_check_content_type(request, form, &base->error))
 		return CALL_REFUSE;
 	request->http->watched = form && call->payload.api != API_IMAGE_EDITS && upload_is_possible(request) &&
-				 !call_names_users(base) && !call_has_guardrails(base);
+				 !call_names_users(base) && !call_has_guardrails(base) && !base->body.coding;
+	return CALL_NEXT;
+}
+
+static enum call_step take_body(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (!call->payload.upload)
+		call->payload.body = call->request->http->body;
 	return CALL_NEXT;
 }
 
 enum call_step step_model_received(struct call *base)
 {
-	struct model_call *call = model_call_of(base);
-
-	call->payload.complete_ns = request_now_ns(call->request);
-	if (!call->payload.upload)
-		call->payload.body = call->request->http->body;
-	return step_received(base);
+	model_call_of(base)->payload.complete_ns = request_now_ns(base->request);
+	take_body(base);
+	if (step_received(base) == CALL_REFUSE)
+		return CALL_REFUSE;
+	return base->body.coding ? body_decompress(base, take_body) : CALL_NEXT;
 }
 
 /* The view of the payload stays for the first attempt. */

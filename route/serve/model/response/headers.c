@@ -48,16 +48,27 @@ static void add_route(
 	header_add_number(headers, SLICE("X-Gateway-Overhead-Us: "), call->base.overhead_ns / NS_PER_US);
 }
 
+static void add_providers_own(const struct model_call *call, const struct attempt *attempt, struct text *headers)
+{
+	if (attempt->from_head.request_id.size)
+		header_add(headers, SLICE("X-Gateway-Provider-Request-Id: "), attempt->from_head.request_id);
+	if (attempt->from_head.limit_headers.size && arena_text_reserve(&call->request->arena, headers,
+							     headers->capacity + attempt->from_head.limit_headers.size))
+		text_add(headers, attempt->from_head.limit_headers);
+}
+
 void headers_add_model(const struct model_call *call, struct text *headers)
 {
 	uint64_t cap_tokens = call->budget.output_cap_tokens ? output_cap_told(call->attempts.latest) : 0;
 
 	if (cap_tokens)
 		header_add_number(headers, SLICE("X-Gateway-Output-Cap: "), cap_tokens);
-	if (call->attempts.latest)
+	if (call->attempts.latest) {
 		add_route(call, call->attempts.latest->candidate->model, call->attempts.latest->dropped, headers);
-	else if (call_is_cached(call) && call->base.outcome != OUTCOME_REFUSED)
+		add_providers_own(call, call->attempts.latest, headers);
+	} else if (call_is_cached(call) && call->base.outcome != OUTCOME_REFUSED) {
 		add_route(call, call->cache->model, call->cache->dropped, headers);
+	}
 }
 
 void headers_add(const struct model_call *call, struct text *headers)

@@ -8,6 +8,7 @@
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/routing/sample.h"
 #include "route/serve/model/billing/side_calls.h"
+#include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/affinity.h"
 #include "route/routing/deployments/failover.h"
 #include "route/routing/deployments/references.h"
@@ -95,6 +96,49 @@ static enum call_step rank_providers(struct model_call *call)
 	}
 	call->body.survey.provider_ranks = ranks;
 	return CALL_NEXT;
+}
+
+/* ---- the caller's own credential ---- */
+
+/* A caller knows where a credential goes only if they chose the model, and no rule or endpoint did. */
+static const struct deployment_option *find_own_option(
+	const struct model_call *call, const struct model_settings *model)
+{
+	const struct deployment_view *view = call->request->snapshot->deployments;
+	struct deployment_options options;
+
+	if (!view->takes_own_credentials || !model || call->inputs.replayed || call->base.endpoint ||
+		!slice_equal(call->choice.model, call->model_name))
+		return NULL;
+	options = deployment_common_options(view, deployment_view_slot(view, model));
+	for (const struct deployment_option *option = options.first; option < options.end; option++)
+		if (credential_is_from_caller(option->credential))
+			return option;
+	return NULL;
+}
+
+bool plan_takes_own_credential(struct model_call *call, const struct model_settings *model)
+{
+	struct slice lines = find_own_option(call, model) ? own_credential_read(call->request) : SLICE("");
+
+	return lines.size || !lines.data;
+}
+
+/* Plans the one candidate that gets the caller's own credential, if there is any. False: out of memory. */
+static bool plan_own(struct model_call *call, struct plan_request *wanted)
+{
+	const struct model_settings *model = model_index_find(call->request->snapshot->model_index, call->choice.model);
+	const struct deployment_option *option = find_own_option(call, model);
+	struct slice lines = option && call_may_use(call, model) ? own_credential_read(call->request) : SLICE("");
+
+	if (!lines.size)
+		return lines.data;
+	call->payload.own_credential = lines;
+	call->choice.named = model;
+	wanted->has_own_credential = true;
+	plan_option(&call->plan, wanted, option);
+	plan_end(&call->plan);
+	return true;
 }
 
 /* ---- models ---- */
@@ -257,7 +301,7 @@ static bool is_shared(const struct request *request, const struct candidate *can
 	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
 	const struct workspace_settings *other;
 
-	if (candidate->credential && candidate->credential->workspace)
+	if (candidate->credential && (candidate->credential->workspace || candidate->credential->from_caller))
 		return false;
 	while ((other = tenant_walk_next(&workspaces))) {
 		if (other->built_in && !request->snapshot->default_has_keys)
@@ -452,8 +496,13 @@ enum call_step plan_candidates(struct model_call *call)
 		.judge = judge,
 		.context = call,
 	};
-	enum call_step next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
+	enum call_step next;
 
+	if (wanted.view->takes_own_credentials && !plan_own(call, &wanted))
+		return call_refuse_memory(&call->base);
+	if (wanted.has_own_credential)
+		return CALL_NEXT;
+	next = call->choice.automatic ? auto_plan(call, &wanted) : add_with_fallbacks(call, &wanted);
 	if (next != CALL_NEXT)
 		return next;
 	if (call->plan.candidate_count)
@@ -524,7 +573,8 @@ static enum call_step make_plan(struct call *base)
 	if (!call->inputs.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
 	if (plan->candidate_count > 0) {
-		sample_call(call);
+		if (!call_is_paid_by_caller(call)) /* a sample's shadow would be the gateway's to pay */
+			sample_call(call);
 		return call->payload.upload ? pass_or_gather(call) : CALL_NEXT;
 	}
 	if (api_traits[call->payload.api].counts && plan->verdict_count &&

@@ -2,7 +2,9 @@
 #include "route/serve/model/routing/routing.h"
 
 #include "core/clock.h"
+#include "route/serve/model/routing/provider_objects.h"
 #include "route/routing/deployments/retry_after.h"
+#include "route/serve/request/own_credential.h"
 
 /* Verdicts that time may change, as bits. */
 enum {
@@ -141,6 +143,9 @@ enum call_step plan_refuse_empty(struct model_call *call)
 
 	if (plan->verdicts_given & TEMPORARY)
 		return plan_refuse_for_now(call);
+	if (plan->lacks_own_credential)
+		return call_refuse(&call->base,
+			call->objects && call->objects->line ? own_credential_unserved : own_credential_missing);
 	if (plan->refused_reference.data) {
 		call->base.error =
 			request_key_subject(call->request)->has_budget ? unbounded_reference : shared_credential;

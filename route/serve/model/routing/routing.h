@@ -25,6 +25,9 @@ enum call_step plan_refuse_unknown(struct model_call *call, struct slice name, s
 enum call_step plan_refuse_for_now(struct model_call *call);
 enum call_step plan_refuse_empty(struct model_call *call);
 
+/* plan.c, after choice_make(): whether the plan for `model` would use the caller's own credential. */
+bool plan_takes_own_credential(struct model_call *call, const struct model_settings *model);
+
 /* plan.c. explain.c plans with the last two, which need the payload in the view. The plan may come out empty. */
 call_step_function step_plan, plan_survey;
 enum call_step plan_candidates(struct model_call *call);

@@ -153,6 +153,12 @@ struct model_call {
 
 #define model_call_of(call) container_of(call, struct model_call, base)
 
+/* Known from CALL_PLAN on. Such a call has one candidate, and costs the gateway nothing. */
+static inline bool call_is_paid_by_caller(const struct model_call *call)
+{
+	return call->payload.own_credential.data;
+}
+
 /* The call becomes request->handler. NULL: out of memory. */
 struct model_call *model_call_make(struct request *request, enum api api);
 void model_call_free(struct request *request);

@@ -10,6 +10,7 @@ export interface CredentialEntry {
   api_key?: string; // a placeholder, or a variable
   api_key_file?: string;
   identity?: { source: string };
+  from_caller?: boolean;
   disabled?: boolean;
 }
 

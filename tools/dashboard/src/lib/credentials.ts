@@ -40,6 +40,11 @@ const TYPES = {
     hint: "The file is on the gateway's host, and is read again when it changes.",
     fields: [{ path: "api_key_file", label: "Path of the file", required: true, wide: true }],
   },
+  from_caller: {
+    label: "Each client's own",
+    hint: "A client sends its own credential, and its gateway key in X-Gateway-Key. It pays the provider itself.",
+    fields: [],
+  },
   access_key_id: {
     label: "AWS access keys",
     fields: [
@@ -113,16 +118,18 @@ const regionFields = (kind?: string): Field[] =>
 
 /** The form of a new credential. `choice` picks the type, and `source` is set for an identity. */
 export function newCredential(kind: string | undefined, edits: Edits) {
-  const offered = TYPES_OF_KIND[kind ?? ""] ?? USUAL;
+  const offered: TypeName[] = [...(TYPES_OF_KIND[kind ?? ""] ?? USUAL), "from_caller"];
   const name = offered.find((each) => each === edits.type) ?? offered[0] ?? "api_key";
   const { hint, fields }: Type = TYPES[name];
   const choices = offered.map((each): [string, string] => [each, TYPES[each].label]);
   const choice: Field = { path: "type", label: "Credential", kind: "select", choices, hint, wide: true };
   const source = SOURCES.includes(name) ? name : undefined;
-  return { isKey: name === "api_key", choice, fields: [...fields, ...regionFields(kind)], source };
+  const fromCaller = name === "from_caller" || undefined;
+  return { isKey: name === "api_key", fromCaller, choice, fields: [...fields, ...regionFields(kind)], source };
 }
 
 export function typeOf(credential: CredentialEntry): Type {
+  if (credential.from_caller) return TYPES.from_caller;
   const name = credential.identity?.source ?? ["api_key_file", "access_key_id"].find((each) => each in credential);
   return Object.entries(TYPES).find(([each]) => each === name)?.[1] ?? TYPES.api_key;
 }

@@ -87,7 +87,14 @@ export interface Receipt {
   stream: boolean;
   status: number;
   finish_reason: string | null;
-  error: { code: string; kind: string | null; message: string; scope: string | null } | null;
+  error: {
+    code: string;
+    kind: string | null;
+    message: string;
+    scope: string | null;
+    param: string | null;
+    rule: string | null;
+  } | null;
   routing: { strategy: string | null; requested_model: string | null; winner: string | null; reason: string | null };
   execution: {
     provider: string | null;
@@ -97,6 +104,7 @@ export interface Receipt {
     ttft_ms: number | null;
     routing_overhead_ms: number;
     output_cap: number | null;
+    provider_request_id: string | null;
     tokens: {
       prompt: number;
       completion: number;
@@ -112,6 +120,8 @@ export interface Receipt {
     total_usd: Nusd;
     incomplete: boolean;
     source: string | null;
+    paid_by: "gateway" | "caller";
+    list_usd: Nusd | null;
   };
   cache: { status: string | null; savings_usd: Nusd };
   guardrails: { redactions: Record<string, number> };

@@ -120,7 +120,7 @@ function NewProvider({ config, services, onDone }: { config: Config; services: S
       throw new ApiError(`There is already a provider named ${name}. Choose another name.`, 0, "name");
     const first = withPath(applyEdits(credential.fields, edits), "identity.source", credential.source);
     const base_url = isKey ? await test(first.api_key, place.base_url) : place.base_url;
-    const credentials = isKey && !first.api_key ? [] : [first];
+    const credentials = isKey && !first.api_key ? [] : [{ ...first, from_caller: credential.fromCaller }];
     const replacesDemo = me.value?.first_run && config.providers.some((each) => each.name === "demo");
     const changes: Change[] = [
       { op: "add", path: ["providers"], value: pruned({ name, kind, ...place, base_url, credentials }) },
@@ -247,9 +247,9 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
   }
 
   function add({ type, ...values }: JsonObject) {
-    const { source } = newCredential(provider.kind, { type: String(type) });
+    const { source, fromCaller } = newCredential(provider.kind, { type: String(type) });
     return config.save("Added the credential", [
-      { op: "add", path: list, value: pruned(withPath(values, "identity.source", source)) },
+      { op: "add", path: list, value: pruned(withPath({ ...values, from_caller: fromCaller }, "identity.source", source)) },
     ]);
   }
 

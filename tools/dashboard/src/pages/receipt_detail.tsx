@@ -30,6 +30,7 @@ interface Content {
   response: unknown;
   request_truncated: boolean;
   response_truncated: boolean;
+  provider_message: string | null;
 }
 
 const pairs = (object: object) =>
@@ -57,6 +58,11 @@ function Summary({ receipt }: { receipt: Receipt }) {
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}
+      {error && receipt.fallback.attempts.some(({ status }) => status) && (
+        <p class="muted">
+          A receipt omits the provider's own message. If the workspace stores content, load that below.
+        </p>
+      )}
       {cost.incomplete && <Notice tone="warn">Something that this call used has no price.</Notice>}
       <Facts
         of={{
@@ -66,7 +72,8 @@ function Summary({ receipt }: { receipt: Receipt }) {
             </>
           ),
           Error: error && [error.code, error.kind].filter(Boolean).join(", "),
-          "Refused by": error?.scope,
+          "Refused by": error?.scope ?? error?.rule,
+          "Field at fault": error?.param,
           [zoned("Time")]: <Time of={receipt.timestamp} />,
           API: isModel ? (receipt.endpoint ?? receipt.api) : receipt.api,
           Tool: receipt.api === "mcp.tool" && receipt.endpoint,
@@ -74,6 +81,8 @@ function Summary({ receipt }: { receipt: Receipt }) {
           "Asked for": receipt.routing.requested_model,
           "Served by": isModel ? receipt.routing.winner : execution.provider,
           Credential: nameOf(execution.credential),
+          "Provider's request id": execution.provider_request_id,
+          "Paid by the caller": cost.paid_by === "caller" && <Money of={cost.list_usd ?? 0n} />,
           Key: nameOf(receipt.key_id),
           Workspace: receipt.workspace,
           Team: receipt.team,
@@ -237,6 +246,7 @@ function AsCurl({ receipt }: { receipt: Receipt }) {
       actions={!content && may("GET /admin/receipts/{id}/content") && <Action label="Load stored content" run={load} />}
     >
       <Code text={command(receipt, content?.request)} />
+      {content?.provider_message && <Notice tone="bad">The provider said: {content.provider_message}</Notice>}
       {(content?.request_truncated || content?.response_truncated) && (
         <Notice tone="warn">The content was too long to be stored whole.</Notice>
       )}

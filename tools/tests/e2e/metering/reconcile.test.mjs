@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import net from "node:net";
 import { PRICE, openReportingWorld, range, reconcile } from "../support/reporting_provider.mjs";
-import { MASTER_KEY } from "../support/harness.mjs";
+import { KEY, MASTER_KEY, chat, post } from "../support/harness.mjs";
 
 const more = () => `  - { name: closed, kind: openai, base_url: "http://127.0.0.1:1/v1", credentials: [{ api_key: org-proj_gateway }] }
 models:
@@ -53,7 +53,7 @@ const tests = {
     assert.deepEqual((await agrees(world, "openai", "2031-02-01")).rows[0], agreed("2031-02-01", "gpt-4", tokens(1200, 200, 70)));
   },
 
-  async "cache hits and connections are not the account's"(world) {
+  async "cache hits, connections and calls that their caller paid are not the account's"(world) {
     await world.goTo("2031-04-01");
     await world.admin("PATCH", "/cache", { cache_enabled: true });
     await world.call("smart");
@@ -62,6 +62,8 @@ const tests = {
     const { id } = await world.admin("POST", "/connections", { name: "own", workspace: "default", provider: "openai", api_key: "stranger-key" });
     await world.call("smart");
     await world.admin("DELETE", `/connections/${id}`);
+    await world.gateway.reload(world.config.replace("credentials: [{ api_key: org-proj_gateway }", "$&, { name: own, from_caller: true, models: [smart] }"));
+    assert.equal((await post(world, "/v1/chat/completions", chat("smart"), { key: "stranger-key", headers: { "x-gateway-key": KEY } })).status, 200);
     assert.deepEqual((await agrees(world, "openai", "2031-04-01")).rows, [agreed("2031-04-01", "gpt-4o", tokens(1200, 200, 70))]);
   },
 

@@ -95,12 +95,17 @@ const filters = {
   },
 };
 
-// The prompt is a script for the provider: { status, code, message }, or a word.
+let providerCalls = 0;
+
+// The prompt is a script for the provider: { status, code, message, param, idHeader }, or a word.
 function fail(text, request, response) {
+  providerCalls++;
+  if (["/allow", "/deny"].includes(request.url)) return { action: request.url.slice(1) };
   const { content } = JSON.parse(text).messages[0];
   if (content === "wait") return null;
   if (!content.startsWith("{")) return chatAnswer("Hello.");
-  const { status, ...error } = JSON.parse(content);
+  const { status, idHeader, ...error } = JSON.parse(content);
+  if (idHeader) response.setHeader(idHeader, `theirs-${providerCalls}`);
   response.statusCode = status;
   return { error };
 }
@@ -108,14 +113,17 @@ function fail(text, request, response) {
 const secretOf = (name) => `${name}-key-for-tests-0123456789`;
 const KEYS = {
   plain: "", limited: "limits: { rpm: 1 }", poor: "team: poor", thrifty: "budget: { per_request_usd: 0.000000001 }", narrow: "models: [other]",
-  prompts: "workspace: prompts", both: "workspace: both", guarded: "workspace: both, guardrails: { deny_patterns: [forbidden] }",
+  prompts: "workspace: prompts", both: "workspace: both", guarded: "workspace: both, guardrails: { deny_patterns: [absent, forbidden, missing] }",
+  ruled: "workspace: ruled, guardrails: { max_input_bytes: 500, allowed_tools: [ls], hooks: [{ url: PROVIDER_URL/allow }, { url: PROVIDER_URL/deny }] }",
 };
 const FAILING = `models:
 ${["m", "other", "forbidden"].map((id) => `  - { id: ${id}, provider: openai, upstream_model: ${id}, price: { input: 1, output: 1 } }`).join("\n")}
   - { id: unpriced, provider: openai, upstream_model: unpriced }
-routing: { breaker: { consecutive_failures: 1000, min_requests: 1000 } }
+  - { id: twice, provider: openai, upstream_model: twice, fallback: [other] }
+routing: { retries: { budget_percent: 100 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }
 workspaces:
   - { id: default }
+  - { id: ruled, guardrails: { deny_patterns: [absent, banned word] } }
   - { id: prompts, retention: { store_prompts: true } }
   - { id: both, retention: { store_prompts: true, store_responses: true } }
 teams: [{ id: poor, workspace: default, budget: { monthly_usd: 0.000000001 } }]
@@ -123,12 +131,16 @@ keys:
 ${Object.entries(KEYS).map(([name, more]) => `  - { name: ${name}, secret: ${secretOf(name)}, ${more} }`).join("\n")}
 `;
 
-async function failed(world, key, script, { model = "m", signal } = {}) {
+async function failed(world, key, script, { model = "m", signal, tools } = {}) {
   const content = typeof script === "string" ? script : JSON.stringify(script);
-  const answer = await post(world, "/v1/chat/completions", { model, max_tokens: 9, messages: [{ role: "user", content }] }, { key: secretOf(key), signal });
+  const answer = await post(world, "/v1/chat/completions", { model, max_tokens: 9, tools, messages: [{ role: "user", content }] }, { key: secretOf(key), signal });
   const id = answer.headers.get("x-request-id");
-  return { id, told: (await answer.json()).error, ...await world.admin("GET", `/admin/receipts/${id}`) };
+  const providerId = answer.headers.get("x-gateway-provider-request-id");
+  return { id, providerId, told: (await answer.json()).error, ...await world.admin("GET", `/admin/receipts/${id}`) };
 }
+
+const contentOf = (world, id) => world.admin("GET", `/admin/receipts/${id}/content`);
+const storedOf = (world, id) => eventually(async () => ((content) => !content.error && content)(await contentOf(world, id)), "the stored content");
 
 const errors = {
   async "a refusal has the client's code and message, and names what refused"(world) {
@@ -138,23 +150,49 @@ const errors = {
       ["thrifty", "m", "budget_exceeded", "per_request", "key"], ["narrow", "m", "model_not_allowed", null, null],
       ["plain", "none", "model_not_found", null, null]]) {
       const { id, told, error } = await failed(world, key, "Hello.", { model });
-      assert.deepEqual(error, { code, kind, message: told.message, scope });
+      assert.deepEqual(error, { code, kind, message: told.message, scope, param: told.param, rule: null });
       assert.deepEqual((await world.admin("GET", `/admin/receipts/${id}/explain`)).error, error);
     }
   },
 
-  async "a provider's words are kept only where prompts and answers are, and without secrets"(world) {
+  async "a provider's words are kept only with stored content, and without secrets"(world) {
     for (const [status, code, kind] of [[400, "invalid_value", "refused_request"], [500, "upstream_error", "status"], [503, "upstream_overloaded", "overloaded"]])
       for (const key of ["plain", "prompts", "both", "guarded"]) {
         const receipt = await failed(world, key, { status, code: "invalid_value", message: "A private word and upstream-secret." });
         assert.deepEqual([receipt.error.code, receipt.error.kind, receipt.error.scope], [code, kind, null]);
-        assert.equal(receipt.error.message.endsWith("A private word and [redacted]."), key === "both", `${key}: ${receipt.error.message}`);
-        assert.equal(JSON.stringify({ ...receipt, told: null }).includes("private"), key === "both");
+        assert.doesNotMatch(JSON.stringify({ ...receipt, told: null }), /private/);
+        if (key === "plain") assert.equal((await contentOf(world, receipt.id)).error.code, "content_not_kept");
+        else assert.equal((await storedOf(world, receipt.id)).provider_message, "A private word and [redacted].", key);
       }
     const rejected = await failed(world, "both", { status: 403, message: "The key upstr***cret is wrong." }, { model: "forbidden" });
     assert.deepEqual([rejected.error.code, rejected.error.message], ["upstream_auth_error", rejected.told.message]);
+    assert.equal((await storedOf(world, rejected.id)).provider_message, null);
     const { error } = await failed(world, "guarded", "A forbidden word.");
-    assert.deepEqual(error, { code: "guardrail_blocked", kind: "deny_pattern", message: "A guardrail blocked this call.", scope: null });
+    assert.deepEqual(error, { code: "guardrail_blocked", kind: "deny_pattern", message: "A guardrail blocked this call.", scope: null,
+      param: null, rule: "key.guardrails.deny_patterns[1]" });
+  },
+
+  async "a provider's param and its id of the request are kept everywhere, and the client gets both"(world) {
+    for (const idHeader of ["x-request-id", "Request-Id", "x-amzn-RequestId", "apim-request-id"])
+      for (const key of ["plain", "guarded"]) {
+        const receipt = await failed(world, key, { status: 400, message: "Invalid schema.", param: "tools[0].function.parameters", idHeader });
+        assert.deepEqual([receipt.error.param, receipt.told.param], ["tools[0].function.parameters", "tools[0].function.parameters"]);
+        assert.deepEqual([receipt.execution.provider_request_id, receipt.providerId], [`theirs-${world.seen.length}`, `theirs-${world.seen.length}`]);
+      }
+    const retried = await failed(world, "plain", { status: 500, idHeader: "x-request-id" }, { model: "twice" });
+    assert.ok(retried.fallback.attempts.length > 1);
+    assert.equal(retried.execution.provider_request_id, `theirs-${world.seen.length}`, "it is the last attempt's");
+    const without = await failed(world, "plain", "Hello.");
+    assert.deepEqual([without.execution.provider_request_id, without.providerId, without.cost.paid_by, without.cost.list_usd], [null, null, "gateway", null]);
+  },
+
+  async "a blocked request's receipt names the rule, at its level"(world) {
+    const tools = [{ type: "function", function: { name: "rm" } }];
+    for (const [content, more, rule] of [["A banned\\u0020word.", {}, "workspace.guardrails.deny_patterns[1]"],
+      ["x".repeat(501), {}, "key.guardrails.max_input_bytes"], ["Hello.", { tools }, "key.guardrails.allowed_tools"], ["Hello.", {}, "key.guardrails.hooks[1]"]]) {
+      const { told, error } = await failed(world, "ruled", content, more);
+      assert.deepEqual([error.rule, JSON.stringify(told).includes("guardrails.")], [rule, false]);
+    }
   },
 
   async "a provider's code that is no name gives way to the type"(world) {
@@ -184,7 +222,7 @@ const errors = {
     assert.equal((await tollgate("receipts", "--status", "4xx", "--error-code", "rare_code")).match(/rare_code$/gm).length, 2);
     assert.doesNotMatch(await tollgate("receipts", "--status", "5xx"), /rare_code/);
     assert.match(await tollgate("receipts", "--error-code", "rare_code", "--format", "csv"),
-      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+",""\r\n/);
+      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,""\r\n/);
     assert.match(await tollgate("spend", "--by", "error_code"), /^rare_code\s+2\s/m);
     assert.match(await tollgate("explain", "--receipt", (await failed(world, "poor", "Hello.")).id),
       /^asked for m\nfailed with 402 budget_exceeded, kind monthly, scope team: The monthly budget/m);

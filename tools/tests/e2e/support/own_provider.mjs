@@ -7,7 +7,7 @@ import { MASTER_KEY, freePort, startGateway, temporaryFolder } from "./harness.m
 
 // `answer(text, request, response)` returns the answer's JSON, or nothing if it answers itself. `settings` has the models and keys,
 // and before them any further providers, at PROVIDER_URL.
-export async function openWithProvider(build, answer, settings) {
+export async function openWithProvider(build, answer, settings, { access = false } = {}) {
   const seen = [];
   const provider = http.createServer(async (request, response) => {
     const pieces = await request.toArray().catch(() => null);
@@ -23,7 +23,7 @@ export async function openWithProvider(build, answer, settings) {
   const gateway = await startGateway(build, { dataDir, config: `listen: [{ address: "127.0.0.1:${port}" }]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${dataDir}/data
-log: { access: false }
+log: { access: ${access} }
 providers:
   - { name: openai, kind: openai, base_url: "${url}/v1", credentials: [{ api_key: upstream-secret }] }
   - { name: anthropic, kind: anthropic, base_url: "${url}", credentials: [{ api_key: upstream-secret }] }
@@ -38,7 +38,7 @@ ${settings.replaceAll("PROVIDER_URL", url)}` });
     assert.equal((await gateway.stop()).code, 0, gateway.child.output().slice(-4000));
     fs.rmSync(dataDir, { recursive: true });
   };
-  return { base, port, gateway, seen, admin, close };
+  return { base, port, dataDir, gateway, seen, admin, close };
 }
 
 export const chatAnswer = (content, usage = { prompt_tokens: 1, completion_tokens: 1 }) => ({

@@ -1,0 +1,68 @@
+/* What passes on from the head of a provider's response: its id of the request, and a caller's own rate limits. */
+#include "route/serve/attempt/internal.h"
+
+enum { REQUEST_ID_BYTES_MAX = 128, LIMIT_HEADERS_BYTES_MAX = 4096 };
+
+/* Every response comes here, so names are told apart by their last letter first. Azure's id is the last choice. */
+static struct slice find_request_id(const struct http_head *head)
+{
+	struct slice id = SLICE_NONE;
+
+	for (const struct http_header *h = head->headers, *end = h + head->header_count; h < end; h++) {
+		if ((h->name.data[h->name.size - 1] | 0x20) != 'd')
+			continue;
+		if (slice_equal_nocase(h->name, SLICE("x-request-id")) ||
+			slice_equal_nocase(h->name, SLICE("request-id")) ||
+			slice_equal_nocase(h->name, SLICE("x-amzn-requestid")))
+			return h->value;
+		if (slice_equal_nocase(h->name, SLICE("apim-request-id")))
+			id = h->value;
+	}
+	return id;
+}
+
+static bool begins_with(struct slice name, struct slice prefix)
+{
+	return name.size >= prefix.size && slice_equal_nocase(slice_of(name.data, prefix.size), prefix);
+}
+
+/* The gateway writes the second group itself, except where the provider's refusal is relayed. */
+static bool tells_limits(struct slice name, bool relayed)
+{
+	if (begins_with(name, SLICE("anthropic-ratelimit-")) || begins_with(name, SLICE("x-codex-")))
+		return true;
+	return relayed && (begins_with(name, SLICE("x-ratelimit-")) || begins_with(name, SLICE("retry-after")) ||
+				  slice_equal_nocase(name, SLICE("x-should-retry")));
+}
+
+struct slice provider_head_limits(struct attempt *attempt, bool relayed)
+{
+	const struct http_head *head = &attempt->head;
+	struct text lines = {0};
+
+	for (const struct http_header *h = head->headers; h < head->headers + head->header_count; h++) {
+		size_t bytes = h->name.size + strlen(": \r\n") + h->value.size;
+
+		if (!tells_limits(h->name, relayed) || lines.size + bytes > LIMIT_HEADERS_BYTES_MAX ||
+			!arena_text_reserve(&attempt->request->arena, &lines, bytes))
+			continue;
+		text_add(&lines, h->name);
+		text_literal(&lines, ": ");
+		text_add(&lines, h->value);
+		text_literal(&lines, "\r\n");
+	}
+	return lines.size ? provider_quote(attempt, text_slice(&lines)) : SLICE_NONE;
+}
+
+void provider_head_read(struct attempt *attempt)
+{
+	struct slice id = find_request_id(&attempt->head);
+	bool is_own = attempt->payload->own_credential.data;
+
+	if (id.size && id.size <= REQUEST_ID_BYTES_MAX)
+		attempt->from_head.request_id = is_own || attempt->head.status != 200
+							? provider_quote(attempt, id)
+							: arena_copy(&attempt->request->arena, id);
+	if (is_own)
+		attempt->from_head.limit_headers = provider_head_limits(attempt, false);
+}

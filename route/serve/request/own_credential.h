@@ -1,0 +1,16 @@
+/*
+ * A provider's credential that the client sends beside its gateway key, for a credential with `from_caller`. It exists
+ * as header lines in the request's arena, and nowhere else.
+ */
+#ifndef ROUTE_SERVE_REQUEST_OWN_CREDENTIAL_H
+#define ROUTE_SERVE_REQUEST_OWN_CREDENTIAL_H
+
+#include "route/serve/request/request.h"
+
+/* The lines as the client wrote them. Empty: it sent none. NULL data: out of memory. */
+struct slice own_credential_read(struct request *request);
+
+extern const struct api_error own_credential_missing;  /* for a model call */
+extern const struct api_error own_credential_unserved; /* for files, batches and realtime, which take none */
+
+#endif
