@@ -86,11 +86,13 @@ void object_ask(struct object_call *call, struct transfer_ask ask)
 }
 
 const struct deployment_option *credentials_choose(
-	const struct request *request, const struct dialect *dialect, struct slice name)
+	const struct request *request, const struct dialect *dialect, struct slice name, bool from_caller)
 {
-	(void)request, (void)dialect, (void)name;
+	(void)request, (void)dialect, (void)name, (void)from_caller;
 	return options;
 }
+
+const struct api_error own_credential_unserved = {.status = 401};
 
 bool transfer_write(struct transfer *transfer, struct slice bytes)
 {

@@ -19,6 +19,7 @@
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/courier.h"
 #include "route/outputs/notify/watch.h"
+#include "route/content/memo/memo.h"
 #include "route/content/semantic/semantic.h"
 #include "route/outputs/sinks/sinks.h"
 #include "route/outputs/telemetry/exporter.h"
@@ -259,9 +260,11 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.limits = limit_book_open(node->options.shard_count);
 	node->gateway.services.lockout = lockout_open();
 	node->gateway.services.runs = run_table_open();
+	node->gateway.services.prompt_counts = memo_open();
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
-		!node->gateway.services.runs || !node->gateway.services.cache_versions) {
+		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
+		!node->gateway.services.cache_versions) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -349,6 +352,7 @@ void node_close(struct node *node)
 		cluster_close(node->gateway.services.cluster);
 	lockout_close(node->gateway.services.lockout);
 	run_table_close(node->gateway.services.runs);
+	memo_close(node->gateway.services.prompt_counts);
 	if (CONFIG(TLS))
 		tls_tickets_free(node->gateway.tickets);
 	spawner_close(&node->spawner);

@@ -35,10 +35,10 @@ static void derive_plans(struct settings_load *load)
 		const char *id;
 		struct limit_settings limits;
 	} standard[] = {
-		{"free", {.rpm = 20, .tpm = 40000, .rpd = 1000}},
-		{"starter", {.rpm = 100, .tpm = 200000, .rpd = 10000}},
-		{"pro", {.rpm = 500, .tpm = 1000000, .rpd = 100000}},
-		{"enterprise", {.rpm = 0}},
+		{"free", {.rpm = 20, .tpm = 40000, .rpd = 1000, .tpm_counts_cached = true}},
+		{"starter", {.rpm = 100, .tpm = 200000, .rpd = 10000, .tpm_counts_cached = true}},
+		{"pro", {.rpm = 500, .tpm = 1000000, .rpd = 100000, .tpm_counts_cached = true}},
+		{"enterprise", {.tpm_counts_cached = true}},
 	};
 	struct settings *settings = load->settings;
 	unsigned i, j, declared = settings->plan_count, standard_count = sizeof(standard) / sizeof(standard[0]);

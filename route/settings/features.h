@@ -93,6 +93,7 @@ struct endpoint_settings {
 	uint64_t rpm, rph;                                               /* 0: none */
 	uint64_t request_tokens_max;                                     /* 0: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd; /* -1: none */
+	int64_t unbounded_reserve_nusd;                                  /* as in struct budget_settings */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* as in struct budget_settings */
 	struct cache_overrides cache;

@@ -132,6 +132,7 @@ static const struct schema_field endpoint_budget_fields[] = {
 		"The maximum spend in a calendar month (UTC). Unset: no limit."),
 	ROW_USD("per_request_usd", struct endpoint_settings, per_request_nusd,
 		"The maximum cost of one request. Unset: no limit."),
+	ROW_UNBOUNDED_RESERVE(struct endpoint_settings),
 	ROWS_RESERVE_OUTPUT(struct endpoint_settings),
 };
 static const struct schema endpoint_budget_schema = SCHEMA(endpoint_budget_fields);

@@ -27,6 +27,7 @@ static const struct schema_field limit_fields[] = {
 	ROW_LIMIT("concurrency", concurrency, "Concurrent requests. 0: no limit."),
 	ROW_BOOL("smooth", struct limit_settings, smooth, "false",
 		"Whether requests are spaced evenly: with `rpm: 30`, one every two seconds."),
+	ROW_TPM_COUNTS_CACHED(struct limit_settings, tpm_counts_cached),
 };
 const struct schema limit_schema = SCHEMA(limit_fields);
 
@@ -59,6 +60,7 @@ static const struct schema_field budget_fields[] = {
 	ROWS_WINDOWS(struct budget_settings),
 	ROW_USD("per_request_usd", struct budget_settings, per_request_nusd,
 		"The maximum cost of one request. Unset: no limit."),
+	ROW_UNBOUNDED_RESERVE(struct budget_settings),
 	ROWS_RESERVE_OUTPUT(struct budget_settings),
 	{.name = "time_zone",
 		.type = SCHEMA_STRING,

@@ -28,6 +28,7 @@ static const struct schema_field credential_limit_fields[] = {
 		.max = INT64_C(1000000000000),
 		.fallback = "0",
 		.meaning = "Tokens per minute. 0: no limit."},
+	ROW_TPM_COUNTS_CACHED(struct credential_settings, limits.tpm_counts_cached),
 };
 static const struct schema credential_limit_schema = SCHEMA(credential_limit_fields);
 

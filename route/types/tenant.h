@@ -13,7 +13,7 @@
 
 struct limit_settings {
 	uint64_t rpm, rph, rpd, tpm, concurrency; /* 0: none */
-	bool smooth;
+	bool smooth, tpm_counts_cached;
 };
 
 struct model_budget_settings { /* -1: none */
@@ -25,6 +25,7 @@ enum { MODEL_BUDGETS_MAX = 16 };
 
 struct budget_settings { /* -1: none */
 	int64_t daily_nusd, weekly_nusd, monthly_nusd, per_request_nusd;
+	int64_t unbounded_reserve_nusd; /* 0 is none too */
 	uint32_t reserve_output_tokens;
 	bool reserve_output_set; /* reserve_output_tokens was set explicitly. */
 	unsigned model_count;

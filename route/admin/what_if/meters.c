@@ -30,7 +30,10 @@ struct line_type {
 
 static int64_t rate_amount(const struct line *line, const struct outcome *outcome)
 {
-	return limit_kinds[line->measure].counts == LIMIT_TOKENS ? outcome->tokens : outcome->admitted;
+	if (limit_kinds[line->measure].counts != LIMIT_TOKENS)
+		return outcome->admitted;
+	return outcome->tokens -
+	       (line->rate->limits.tpm_counts_cached ? 0 : MIN(outcome->cached_tokens, outcome->tokens));
 }
 
 static int64_t read_sliding(const struct line *line, struct limit_sliding *sliding, uint64_t now_ns)

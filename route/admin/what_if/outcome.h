@@ -9,7 +9,7 @@ struct outcome {
 	bool admitted, hosted;                    /* admitted: the call counts toward its limits */
 	struct slice model, provider, credential; /* the ones tried last; NULL data if none */
 	int64_t cost_nusd;
-	uint64_t tokens, free_tokens, latency_ns;
+	uint64_t tokens, cached_tokens, free_tokens, latency_ns;
 };
 
 static inline bool receipt_is_cached(const struct receipt *receipt)
@@ -33,6 +33,7 @@ static inline struct outcome outcome_of(const struct receipt *receipt)
 		.credential = receipt->credential,
 		.cost_nusd = receipt_total_nusd(receipt),
 		.tokens = receipt->prompt_tokens + receipt->completion_tokens,
+		.cached_tokens = receipt->cached_tokens,
 		.free_tokens = receipt->free_tokens,
 		.latency_ns = receipt->latency_ns};
 }

@@ -290,6 +290,7 @@ static void run_steps(
 	call->base.outcome = outcome->status == 200 ? OUTCOME_SERVED : OUTCOME_FAILED;
 	outcome->cost_nusd = total->cost.total_nusd;
 	outcome->tokens = total->usage.prompt_tokens + total->usage.completion_tokens;
+	outcome->cached_tokens = total->usage.cached_tokens;
 	outcome->free_tokens = total->free_tokens;
 }
 

@@ -3,14 +3,12 @@
 
 #include "core/clock.h"
 #include "core/rand.h"
+#include "route/content/memo/stream.h"
 
 #include <assert.h>
 #include <sys/mman.h>
 
-#include <wolfssl/options.h>
-
 #include <wolfssl/wolfcrypt/hash.h>
-#include <wolfssl/wolfcrypt/poly1305.h>
 
 enum { BUCKETS = 4096, WAYS = 8, PART_BYTES = 111, SECRET_BYTES = 16, POLY1305_KEY_BYTES = 32 };
 
@@ -133,6 +131,34 @@ void memo_name_add_joined(struct memo_name *name, const struct slice *pieces, si
 
 	if (name->memo && !(make_tag(name->memo, pieces, count, tag) && extend_hash(name, tag)))
 		name->memo = NULL;
+}
+
+void memo_stream_begin(struct memo_stream *stream, const struct memo_name *before)
+{
+	stream->before = *before;
+	if (before->memo && wc_Poly1305SetKey(&stream->poly, before->memo->key, sizeof(before->memo->key)) != 0)
+		stream->before.memo = NULL;
+}
+
+void memo_stream_add(struct memo_stream *stream, struct slice bytes)
+{
+	assert(bytes.size <= UINT32_MAX);
+	if (stream->before.memo && wc_Poly1305Update(&stream->poly, (const byte *)bytes.data, (word32)bytes.size) != 0)
+		stream->before.memo = NULL;
+}
+
+struct memo_name memo_stream_name(const struct memo_stream *stream)
+{
+	struct memo_name name = stream->before;
+	byte tag[POLY1305_DIGEST_SIZE];
+	Poly1305 poly;
+
+	if (!name.memo)
+		return name;
+	poly = stream->poly;
+	if (wc_Poly1305Final(&poly, tag) != 0 || !extend_hash(&name, tag))
+		name.memo = NULL;
+	return name;
 }
 
 /* NULL: hashing failed. */

@@ -12,8 +12,9 @@
  * Hits and evictions tell a client nothing about the key, because SHA-256 under the secret hides the tags. So against
  * a full memo of 2^15 entries, a string of 32 MiB gets a false hit with a probability below 2^-66.
  *
- * Each shard has one memo, which its offload thread uses too. Neither thread ever waits: a bucket that the other one
- * is using counts as a miss. The table is allocated once, and its pages are touched only when they are used.
+ * Each shard has one memo, which its offload thread uses too, and all share one for the counts of prompts. No thread
+ * ever waits: a bucket that another one is using counts as a miss.
+ * The table is allocated once, and its pages are touched only when they are used.
  */
 #ifndef ROUTE_CONTENT_MEMO_MEMO_H
 #define ROUTE_CONTENT_MEMO_MEMO_H
@@ -68,7 +69,10 @@ void memo_name_add_run(struct memo_name *name, struct slice bytes);
 /* Copies the value to `memory` and returns it. NULL data: there is none. */
 struct slice memo_get(const struct memo_name *name, char memory[static MEMO_VALUE_BYTES_MAX]);
 
-/* A name must always get the same value. A workspace evicts another's entry only if the other has more in a bucket. */
+/*
+ * A name must always get the same value, unless all its values have fewer than 100 bytes. A workspace evicts another's
+ * entry only if the other has more in a bucket.
+ */
 void memo_put(const struct memo_name *name, struct slice value);
 
 /* Neighbouring JSON values that are remembered together. */

@@ -52,12 +52,14 @@ struct slice background_running_row(struct arena *arena, struct slice response, 
 
 static struct slice write_error(struct arena *arena, const struct api_error *error)
 {
-	struct text json = arena_text(arena, 6 * (error->code.size + error->message.size) + FRAME_BYTES);
+	/* A provider may quote a part of the caller's own credential. */
+	struct slice message = error->relayed ? error->own_message : error->message;
+	struct text json = arena_text(arena, 6 * (error->code.size + message.size) + FRAME_BYTES);
 
 	text_literal(&json, "{\"code\":");
 	text_json(&json, error->code.size ? error->code : SLICE("server_error"));
 	text_literal(&json, ",\"message\":");
-	text_json(&json, error->message);
+	text_json(&json, message);
 	text_char(&json, '}');
 	return text_or(&json, SLICE_NONE);
 }

@@ -4,5 +4,5 @@ test-y += address_test endpoint_test metrics_test owed_test window_test lease_te
 test-y += accounts_test limits_test
 obj-y += cluster.o rights.o
 obj-y += bind_models.o budget_gossip.o budget_states.o reset.o
-obj-y += gauges.o history.o hold.o merge.o recount.o unaccounted.o
+obj-y += gauges.o history.o hold.o merge.o recount.o unaccounted.o uncached.o
 test-y += history_test

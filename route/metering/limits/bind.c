@@ -181,6 +181,7 @@ static bool bind_endpoint(struct limit_binding *b, const char *project, const st
 		.weekly_nusd = endpoint->weekly_nusd,
 		.monthly_nusd = endpoint->monthly_nusd,
 		.per_request_nusd = endpoint->per_request_nusd,
+		.unbounded_reserve_nusd = endpoint->unbounded_reserve_nusd,
 		.reserve_output_tokens = endpoint->reserve_output_tokens,
 		.reserve_output_set = endpoint->reserve_output_set};
 	char memory[NAME_BYTES_MAX] = {0};

@@ -246,6 +246,7 @@ static void note_budget(struct limit_subject *subject, enum budget_place place, 
 	if (!subject->has_budget)
 		subject->reserve_output_tokens = budget_set_output_tokens(budget);
 	subject->has_budget = true;
+	subject->needs_bound |= budget->unbounded_reserve_nusd <= 0;
 	note_per_request(subject, place, budget->per_request_nusd);
 }
 
@@ -291,6 +292,7 @@ bool limit_bind_budget(
 
 	if (!budget)
 		return true;
+	subject->unbounded_reserve_nusd = MAX(subject->unbounded_reserve_nusd, budget->unbounded_reserve_nusd);
 	if (limits || budget->per_request_nusd >= 0)
 		note_budget(subject, place, budget);
 	counts = limits || budget->model_count;
@@ -349,7 +351,7 @@ bool limit_key_has_own(
 	const struct limit_entry *entry;
 
 	if (limit_settings_any(&key->limits) || budget_limits(&key->budget) || key->budget.per_request_nusd >= 0 ||
-		key->budget.model_count || own_tags(key, workspace))
+		key->budget.model_count || key->budget.unbounded_reserve_nusd > 0 || own_tags(key, workspace))
 		return true;
 	entry = limit_entry_find(book, LIMIT_KEY, key->workspace, key->id);
 	return entry && entry->budget; /* which goes on counting, since the budget may come back */

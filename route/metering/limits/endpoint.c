@@ -2,6 +2,8 @@
  * one subject. */
 #include "route/metering/limits/limits.h"
 
+#include <sys/param.h>
+
 static void add_scopes(struct limit_subject *joined, const struct limit_subject *endpoint)
 {
 	for (unsigned i = 0; i < endpoint->scope_count; i++)
@@ -19,6 +21,8 @@ static void add_budgets(struct limit_subject *joined, const struct limit_subject
 		joined->budgets[joined->budget_count + 1] = joined->budgets[joined->budget_count];
 		joined->budgets[joined->budget_count++] = endpoint->budgets[i];
 	}
+	joined->unbounded_reserve_nusd = MAX(joined->unbounded_reserve_nusd, endpoint->unbounded_reserve_nusd);
+	joined->needs_bound |= endpoint->needs_bound;
 	if (!endpoint->has_budget)
 		return;
 	if (!joined->has_budget)

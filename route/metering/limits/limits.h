@@ -36,6 +36,8 @@ struct limit_subject {
 	int64_t per_request_nusd; /* the least of all; -1: none */
 	enum budget_place per_request_place;
 	uint32_t reserve_output_tokens; /* 0: nobody has set it */
+	int64_t unbounded_reserve_nusd; /* the largest of all; 0: nobody has set it */
+	bool needs_bound;               /* one of its budgets has not set it */
 	const struct key_settings *key;                 /* without an id where keys share the subject */
 	const struct workspace_settings *workspace;     /* NULL: unknown */
 	struct budget_scope budgets[LIMIT_BUDGETS_MAX]; /* behind those that are counted, the balance */
@@ -52,6 +54,12 @@ struct limit_subject {
 	uint32_t own_tags;
 	bool bounds_models; /* some of its budgets do */
 };
+
+/* What a request whose cost has no bound reserves besides. 0: it is refused. */
+static inline int64_t limit_unbounded_reserve_nusd(const struct limit_subject *subject)
+{
+	return subject->needs_bound ? 0 : subject->unbounded_reserve_nusd;
+}
 
 /* A workspace's balance, and whose it is. */
 struct limit_balance {
@@ -89,6 +97,14 @@ bool limit_subject_join(struct limit_subject *joined, const struct limit_subject
 
 /* Adds to a subject what such a one has, and nobody else's requests are held against it from then on. */
 void limit_subject_add(struct limit_subject *subject, const struct limit_subject *more);
+
+/*
+ * A request has one number of tokens for all scopes of its subject. So where some `tpm` count cache reads and others do
+ * not, the latter move to `uncached`, which has nothing else, and `rest` keeps all other limits and the budgets.
+ */
+bool limit_subject_is_mixed(const struct limit_subject *subject);
+void limit_subject_split(const struct limit_subject *mixed, struct limit_subject *rest, struct limit_subject *uncached);
+bool limit_subject_skips_cached(const struct limit_subject *subject); /* it has a `tpm`, and none counts cache reads */
 
 /* The subject with those of its bounds by model whose `match` covers a model. False: they find no room. */
 typedef bool limit_covers(const void *context, const char *match);
@@ -141,7 +157,7 @@ int limit_request_start(struct limit_request *request, const struct limit_ask *a
  * done; 0: the message is under way, and settled() follows.
  */
 struct limit_use {
-	uint64_t tokens;
+	uint64_t tokens, cached_tokens; /* the second are a part of the first */
 	int64_t nusd;
 	bool undone, hosted;  /* hosted: the balance pays */
 	uint64_t free_tokens; /* that were drawn from ask.allowance */
@@ -164,6 +180,7 @@ struct limit_extension {
 	bool flexible;
 	enum portion portion;
 	int64_t held_nusd, counted_nusd; /* all that the request has reserved; what of it counts towards the portion */
+	int64_t spared_nusd;             /* as in struct portion_ask */
 	/* Of what is given back: the part that stays held, and whether the balance holds it too. */
 	int64_t unaccounted_nusd;
 	bool balance_pays;

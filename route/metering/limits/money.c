@@ -33,7 +33,7 @@ static uint64_t tokens_paid_by(const struct limit_extension *extension, int64_t 
 
 static uint64_t free_portion(const struct limit_extension *extension)
 {
-	const struct portion_ask ask = {extension->portion, (int64_t)extension->priced_tokens, 0};
+	const struct portion_ask ask = {.portion = extension->portion, .wanted = (int64_t)extension->priced_tokens};
 	uint64_t left = extension->allowance ? allowance_left(extension->allowance, extension->moment) : 0;
 
 	return (uint64_t)portion_of((struct portion_room){(int64_t)MIN(left, INT64_MAX), 0}, &ask);
@@ -42,7 +42,8 @@ static uint64_t free_portion(const struct limit_extension *extension)
 static void take_portion(struct limit_extension *extension)
 {
 	const struct limit_subject *subject = extension->subject;
-	struct portion_ask ask = {.portion = extension->portion, .held = extension->held_nusd};
+	struct portion_ask ask = {
+		.portion = extension->portion, .held = extension->held_nusd, .spared = extension->spared_nusd};
 	uint64_t free_tokens;
 	int64_t nusd;
 
@@ -59,7 +60,7 @@ static void take_portion(struct limit_extension *extension)
 /* The cluster could not give what this node took to be left. The portion is then one of what it has offered. */
 static void take_portion_of_spare(struct limit_extension *extension)
 {
-	const struct portion_ask ask = {extension->portion, INT64_MAX, 0};
+	const struct portion_ask ask = {.portion = extension->portion, .wanted = INT64_MAX};
 	int64_t nusd = portion_of((struct portion_room){MAX(extension->rights.spare, 0), 0}, &ask);
 
 	keep_tokens(extension, extension->rights.tokens + tokens_paid_by(extension, nusd));

@@ -46,6 +46,7 @@ int limit_user_bind(struct limit_book *book, const struct store *store, const st
 void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings)
 {
 	const struct budget_settings *budget = &settings->budget;
+	bool has_budget = budget_limits(budget) || budget->per_request_nusd >= 0;
 	const struct limit_subject own = {.scope_count = limit_settings_any(&settings->limits),
 		.scopes = {{&user->meter, settings->limits, LIMIT_USER}},
 		.tokens_least = limit_settings_tokens(&settings->limits),
@@ -54,7 +55,9 @@ void limit_user_join(struct limit_subject *subject, struct limit_entry *user, co
 			.limits_nusd = {budget->daily_nusd, budget->weekly_nusd, budget->monthly_nusd},
 			.place = BUDGET_USER,
 			.name = limit_entry_id(user)}},
-		.has_budget = budget_limits(budget) || budget->per_request_nusd >= 0,
+		.has_budget = has_budget,
+		.unbounded_reserve_nusd = budget->unbounded_reserve_nusd,
+		.needs_bound = has_budget && budget->unbounded_reserve_nusd <= 0,
 		.per_request_nusd = budget->per_request_nusd,
 		.per_request_place = BUDGET_USER,
 		.reserve_output_tokens = budget_set_output_tokens(budget)};

@@ -3,6 +3,7 @@
 
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/chat/media_type.h"
+#include "proto/llm/chat/usage.h"
 #include "proto/llm/known/parts.h"
 #include "proto/llm/known/tools.h"
 
@@ -13,6 +14,7 @@ enum {
 	TOOLS_TOKENS = 1024, /* the preamble that providers add when there are tools: Anthropic 313..804 */
 	TOOL_SET_BYTES = 16384, /* allowed for the definitions that a provider writes for a set of its tools */
 	TRIGGER_BYTES = 512, /* allowed for the words that ask for a summary */
+	USUAL_PART_TOKENS = 1000, /* of an image or a file */
 	RESULT_DEPTH = 2,    /* parts within a tool's result */
 };
 
@@ -28,7 +30,13 @@ static void leave_out(const struct json_parser *json, json_ref part, struct prom
 	bound->bytes -= size < bound->bytes ? size : bound->bytes;
 }
 
-/* A file that is only named is as large as its owner made it; so is one that the provider fetches. */
+/* Base64 has no colon. */
+static bool is_address(struct slice text)
+{
+	return text.size && !slice_starts_with(text, SLICE("data:")) && memchr(text.data, ':', text.size);
+}
+
+/* Only the context window bounds a file, whether it is sent, named or fetched. */
 static void read_file(const struct json_parser *json, json_ref part, struct prompt_bound *bound)
 {
 	json_ref source = json_member(json, part, SLICE("source")), file = json_member(json, part, SLICE("file"));
@@ -39,11 +47,16 @@ static void read_file(const struct json_parser *json, json_ref part, struct prom
 		return; /* its bytes are its text */
 	if (is_given(json, part, SLICE("file_id")) || is_given(json, file, SLICE("file_id")) ||
 		slice_equal(kind, SLICE("file")))
-		bound->unbounded = SLICE("file_id");
-	else if (is_given(json, part, SLICE("file_url")) || slice_equal(kind, SLICE("url")))
-		bound->unbounded = SLICE("file_url");
-	else if (document.data && !slice_starts_with(document, SLICE("data:")))
-		bound->unbounded = SLICE("document_url");
+		bound->named_file = SLICE("file_id");
+	if (is_given(json, part, SLICE("file_url")) || slice_equal(kind, SLICE("url"))) {
+		bound->named_file = SLICE("file_url");
+		bound->may_vary = true;
+	} else if (document.data && !slice_starts_with(document, SLICE("data:"))) {
+		bound->named_file = SLICE("document_url");
+		bound->may_vary = true;
+	}
+	bound->may_vary |= is_address(chat_member_text(json, file, SLICE("file_data"))) ||
+			   is_address(chat_member_text(json, part, SLICE("file_data")));
 	leave_out(json, part, bound);
 	bound->files++;
 }
@@ -69,12 +82,6 @@ static bool is_surely_image(const struct json_parser *json, json_ref part)
 	return slice_starts_with(type, SLICE("image/"));
 }
 
-/* Base64 has no colon. */
-static bool is_address(struct slice text)
-{
-	return text.size && memchr(text.data, ':', text.size) && !slice_starts_with(text, SLICE("data:"));
-}
-
 static void read_parts(const struct json_parser *json, json_ref parts, unsigned depth, struct prompt_bound *bound);
 
 static void read_part(const struct json_parser *json, json_ref part, unsigned depth, struct prompt_bound *bound)
@@ -88,9 +95,11 @@ static void read_part(const struct json_parser *json, json_ref part, unsigned de
 		leave_out(json, part, bound);
 		bound->images++;
 		bound->has_unsure_image |= !is_surely_image(json, part);
+		bound->may_vary |= is_address(url_of(json, part, SLICE("image_url")));
 		return;
 	case PART_RECORDING:
 		bound->files += !slice_starts_with(url_of(json, part, type), SLICE("data:"));
+		bound->may_vary |= is_address(url_of(json, part, type));
 		bound->has_recording = true;
 		return;
 	case PART_FILE:
@@ -122,11 +131,9 @@ static void read_parts(const struct json_parser *json, json_ref parts, unsigned 
 }
 
 /* Messages, or what stands for them: items with parts. */
-static void read_items(const struct json_parser *json, json_ref items, struct prompt_bound *bound)
+static void read_items(const struct json_parser *json, json_ref first, struct prompt_bound *bound)
 {
-	if (json_type(json, items) != JSON_ARRAY)
-		return;
-	for (json_ref m = json_first(json, items); m != JSON_NONE; m = json_next(json, m)) {
+	for (json_ref m = first; m != JSON_NONE; m = json_next(json, m)) {
 		enum part_role role = part_role_of(chat_member_text(json, m, SLICE("type")));
 
 		bound->messages++;
@@ -158,6 +165,7 @@ static void read_gemini_parts(const struct json_parser *json, json_ref holder, s
 			bound->files += !is_image;
 			bound->has_recording |= !is_image;
 		}
+		bound->may_vary |= media[1] != JSON_NONE;
 		if (media[1] != JSON_NONE) /* Google goes by what it fetches, such as a film at YouTube */
 			bound->has_unsure_image |= !slice_starts_with(
 				media_type_of_url(chat_member_text(json, media[1], SLICE("fileUri"))), SLICE("image/"));
@@ -165,12 +173,9 @@ static void read_gemini_parts(const struct json_parser *json, json_ref holder, s
 	}
 }
 
-static void read_contents(const struct json_parser *json, json_ref contents, struct prompt_bound *bound)
+static void read_contents(const struct json_parser *json, json_ref first, struct prompt_bound *bound)
 {
-	read_gemini_parts(json, contents, bound); /* the system instruction is a lone content */
-	if (json_type(json, contents) != JSON_ARRAY)
-		return;
-	for (json_ref content = json_first(json, contents); content != JSON_NONE; content = json_next(json, content)) {
+	for (json_ref content = first; content != JSON_NONE; content = json_next(json, content)) {
 		bound->messages++;
 		read_gemini_parts(json, content, bound);
 	}
@@ -184,7 +189,10 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 
 	bound->has_provider_tool |= runner == TOOL_PROVIDER;
 	bound->has_advisor |= runner == TOOL_ADVISOR;
-	bound->bytes += runner == TOOL_CALLER_SET ? TOOL_SET_BYTES : 0;
+	if (runner != TOOL_CALLER_SET)
+		return;
+	bound->bytes += TOOL_SET_BYTES;
+	bound->tool_set_bytes += TOOL_SET_BYTES;
 }
 
 enum member_use {
@@ -194,6 +202,7 @@ enum member_use {
 	USE_PREDICTION,
 	USE_SPEED,
 	USE_RESUMPTION, /* its token stands for the sealed end of a turn, which is as large as a file may be */
+	USE_TRUNCATION, /* unless it is "disabled" */
 	USE_UNBOUNDED,
 	USE_UNBOUNDED_LIST, /* unless it is empty */
 	USE_UNBOUNDED_ID,   /* if it has an `id`: a template that the provider keeps */
@@ -210,6 +219,8 @@ static const struct member {
 	{SLICE_INIT("prediction"), USE_PREDICTION},
 	{SLICE_INIT("speed"), USE_SPEED},
 	{SLICE_INIT("resumption"), USE_RESUMPTION},
+	{SLICE_INIT("truncation"), USE_TRUNCATION},
+	{SLICE_INIT("transforms"), USE_TRUNCATION},
 	{SLICE_INIT("conversation"), USE_UNBOUNDED},
 	{SLICE_INIT("previous_response_id"), USE_UNBOUNDED},
 	{SLICE_INIT("container"), USE_UNBOUNDED},
@@ -221,15 +232,21 @@ static const struct member {
 	{SLICE_INIT("cachedContent"), USE_UNBOUNDED},
 };
 
+static json_ref first_of_list(const struct json_parser *json, json_ref value)
+{
+	return json_type(json, value) == JSON_ARRAY ? json_first(json, value) : JSON_NONE;
+}
+
 static void read_member(
 	const struct json_parser *json, const struct member *member, json_ref value, struct prompt_bound *bound)
 {
 	switch (member->use) {
 	case USE_ITEMS:
-		read_items(json, value, bound);
+		read_items(json, first_of_list(json, value), bound);
 		break;
 	case USE_CONTENTS:
-		read_contents(json, value, bound);
+		read_gemini_parts(json, value, bound); /* the system instruction is a lone content */
+		read_contents(json, first_of_list(json, value), bound);
 		break;
 	case USE_TOOLS:
 		bound->has_tools |= json_count(json, value) > 0;
@@ -242,6 +259,10 @@ static void read_member(
 		break;
 	case USE_RESUMPTION:
 		bound->files += is_given(json, value, SLICE("token"));
+		bound->may_vary |= is_given(json, value, SLICE("token"));
+		break;
+	case USE_TRUNCATION:
+		bound->may_vary |= !slice_equal(json_raw(json, value), SLICE("\"disabled\""));
 		break;
 	case USE_UNBOUNDED:
 		bound->unbounded = member->name;
@@ -269,6 +290,27 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 	}
 	if (bound->has_tools)
 		tools_walk(&(struct tool_walk){json, read_tool, bound});
+}
+
+void prompt_bound_read_rest(const struct json_parser *json, json_ref messages, json_ref first, struct prompt_bound *bound)
+{
+	struct slice all, from;
+
+	*bound = (struct prompt_bound){.prompts = 1};
+	if (first == JSON_NONE)
+		return;
+	all = json_raw(json, messages);
+	from = json_raw(json, first);
+	bound->bytes = all.size - (size_t)(from.data - all.data);
+	if (slice_equal(json_key(json, messages), SLICE("contents")))
+		read_contents(json, first, bound);
+	else
+		read_items(json, first, bound);
+}
+
+uint64_t prompt_bound_estimate(const struct prompt_bound *bound)
+{
+	return howmany(bound->bytes, USAGE_BYTES_PER_TOKEN) + (bound->images + bound->files) * USUAL_PART_TOKENS;
 }
 
 bool prompt_bound_tokens(

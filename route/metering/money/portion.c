@@ -5,19 +5,29 @@
 
 enum { TINY_PARTS = 1024, SMALL_PARTS = 32, LARGE_PARTS = 4 };
 
+/* Near a budget's end, no second call as large as a counted conversation fits. Its summary needs the rest more. */
+static int64_t large_portion(struct portion_room room, const struct portion_ask *ask, int64_t others)
+{
+	int64_t quarter = room.left / LARGE_PARTS;
+
+	return ask->spared && ask->held - others > room.left ? room.left - quarter : quarter;
+}
+
 int64_t portion_of(struct portion_room room, const struct portion_ask *ask)
 {
 	int64_t others = MAX(room.reserved - ask->held, 0), most = room.left / TINY_PARTS;
 
 	if (ask->portion == PORTION_MATCHED) /* this displaces at most one call of the same size */
-		most = MAX(most, MIN(ask->held - others, room.left / LARGE_PARTS));
+		most = MAX(most, MIN(ask->held + ask->spared - others, room.left / LARGE_PARTS));
 	if (ask->portion == PORTION_SMALL ||
 		ask->portion == PORTION_MATCHED) /* each takes half of what the others have left of a 16th */
 		most = MAX(most, room.left / SMALL_PARTS - others / 2);
 	else if (ask->portion == PORTION_LARGE)
-		most = ask->wanted <= room.left ? ask->wanted : room.left / LARGE_PARTS;
+		most = ask->wanted <= room.left ? ask->wanted : large_portion(room, ask, others);
 	else if (ask->portion == PORTION_UNSPENT)
 		most = add_nusd(room.left, room.reserved);
+	else if (ask->portion == PORTION_LEFT)
+		most = room.left;
 	return MIN(most, ask->wanted);
 }
 

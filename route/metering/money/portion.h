@@ -14,6 +14,7 @@ enum portion {
 	PORTION_MATCHED, /* a small one, or up to a quarter: as much as the asker holds beyond all other calls */
 	PORTION_LARGE,   /* all that is wanted if it fits, and else a quarter */
 	PORTION_UNSPENT, /* all that would be left if no call were under way */
+	PORTION_LEFT,    /* all that is left */
 };
 
 /* The room in one account, in nano-USD or in tokens. */
@@ -24,7 +25,8 @@ struct portion_room {
 struct portion_ask {
 	enum portion portion;
 	int64_t wanted;
-	int64_t held; /* the part of `reserved` that the asking call holds */
+	int64_t held;   /* the part of `reserved` that the asking call holds */
+	int64_t spared; /* what it would hold besides, had its prompt not been counted */
 };
 
 /* Returns at most ask->wanted. */

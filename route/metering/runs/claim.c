@@ -37,6 +37,13 @@ static void read_totals(struct run_claim *claim)
 	totals->taken.calls = MAX(totals->taken.calls - claim->tried.calls, totals->used.calls);
 }
 
+int64_t run_claim_left_nusd(struct run_claim *claim)
+{
+	if (run_table_is_mapped(claim->exchange.table))
+		read_totals(claim);
+	return MAX(claim->bounds->budget_nusd - claim->totals.taken.nusd, 0);
+}
+
 /* The start is known to the second, and the run gets the rest of that second. */
 static bool is_over(const struct run_claim *claim)
 {
@@ -67,7 +74,8 @@ static int64_t portion_nusd(const struct run_claim *claim)
 	const struct run_ask *ask = &claim->ask;
 	const struct portion_room room = {
 		MAX(claim->bounds->budget_nusd - totals->taken.nusd, 0), totals->taken.nusd - totals->used.nusd};
-	const struct portion_ask wish = {ask->portion, ask->nusd + ask->counted_nusd, claim->held.nusd};
+	const struct portion_ask wish = {
+		ask->portion, ask->nusd + ask->counted_nusd, claim->held.nusd, ask->spared_nusd};
 
 	return MAX(portion_of(room, &wish) - ask->counted_nusd, 0);
 }

@@ -23,7 +23,7 @@ struct run_ask {
 	/* Less than `nusd` is welcome too: a portion of what is left, towards which `counted_nusd` counts. */
 	bool flexible;
 	enum portion portion;
-	int64_t counted_nusd;
+	int64_t counted_nusd, spared_nusd;
 };
 
 /* It belongs to one shard, and lives until no callback is due. */
@@ -48,6 +48,8 @@ struct run_claim {
 	unsigned conflicts;
 	bool busy, fresh;
 };
+
+int64_t run_claim_left_nusd(struct run_claim *claim); /* of the budget, as far as this node knows */
 
 /* True: ->verdict says. Only one ask is under way at a time. */
 bool run_claim_ask(struct run_claim *claim, const struct run_ask *ask);

@@ -64,7 +64,7 @@ struct slice upstream_stream_type(const struct dialect *dialect)
 	return dialect->event_stream ? SLICE("application/vnd.amazon.eventstream") : SLICE("text/event-stream");
 }
 
-static void add_call_path(const struct upstream_request *request, struct text *head)
+void upstream_add_path(const struct upstream_request *request, struct text *head)
 {
 	if (request->provider->path_prefix)
 		text_string(head, request->provider->path_prefix);
@@ -81,7 +81,7 @@ static void add_request_line(const struct upstream_request *request, struct text
 		text_add(head, request->list_path);
 	} else {
 		text_literal(head, "POST ");
-		add_call_path(request, head);
+		upstream_add_path(request, head);
 	}
 	text_literal(head, " HTTP/1.1\r\n");
 }

@@ -41,6 +41,9 @@ struct slice upstream_stream_type(const struct dialect *dialect);
 /* Of the headers that the configuration adds, at most. */
 size_t upstream_configured_bytes(const struct upstream_request *request);
 
+/* The path of a call, with its query. */
+void upstream_add_path(const struct upstream_request *request, struct text *head);
+
 /* Request line, headers and the empty line. */
 void upstream_head(const struct upstream_request *request, struct text *head);
 

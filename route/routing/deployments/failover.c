@@ -6,7 +6,6 @@
 #include "route/routing/deployments/model_index.h"
 #include "route/settings/catalog.h"
 #include "route/settings/models.h"
-#include "route/settings/models.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -17,7 +17,7 @@ enum input_kind {
 	/* These have one. */
 	INPUT_CHAIN,         /* the next model of that chain */
 	INPUT_BUCKET,        /* enum route_bucket */
-	INPUT_PROMPT_TOKENS, /* as limits count them, where the size does not tell */
+	INPUT_PROMPT_TOKENS, /* as limits count them, where the size does not tell; it has gained a struct */
 	INPUT_AFFINITY,      /* 16 bits of a hash of the prompt's beginning */
 	INPUT_PREFIX,        /* likewise, of as much as a provider would cache */
 	INPUT_STAYED,        /* the deployment whose credential had the conversation */
@@ -64,6 +64,10 @@ struct input_hints {
 	uint64_t given, priority, quality_milli, latency_ns;
 };
 
+struct input_prompt_tokens { /* may be noted a second time, when its start is known */
+	uint64_t tokens, known_tokens;
+};
+
 struct input_ranked { /* zeros unless the call is a later turn under `prompt_cache` */
 	uint64_t later_bytes, stayed_model;
 };
@@ -82,6 +86,7 @@ enum {
 };
 struct input_bound {
 	uint64_t messages, flags, price_extras, other_bytes, images, files, prediction_bytes, side_nusd;
+	uint64_t counted_reader, counted_tokens;
 };
 
 /* Hashes of 20 bits under a secret of the process, which tell repeats but nothing of a prompt: serve/model/sample.h. */

@@ -65,13 +65,21 @@ struct rare_limit {
 	struct call *call;
 };
 
+/* The second part of a subject that limit_subject_split() has split. It is asked before the first. */
+struct uncached_limit {
+	struct rare_limit rare;
+	struct quota_claim *claim;
+	struct limit_subject subject, rest;
+};
+
 struct call_limits {
-	bool asked;                    /* the call has come as far as its limits */
-	bool only_counted;             /* the call is refused already, and passes its limits to count as a request */
-	bool overrun_expected;         /* a cost above the reservation is no reason for a warning */
-	const char *advice;            /* how a client gets past a budget; NULL: "Send less" */
-	struct quota_claim *key_claim; /* NULL: the cluster was not asked */
-	struct limit_request *address; /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */
+	bool asked;                      /* the call has come as far as its limits */
+	bool only_counted;               /* the call is refused already, and passes its limits to count as a request */
+	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
+	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
+	struct quota_claim *key_claim;   /* NULL: the cluster was not asked */
+	struct limit_request *address;   /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */
+	struct uncached_limit *uncached; /* NULL: `key` has all limits of its subject */
 	struct limit_request key;
 };
 

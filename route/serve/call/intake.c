@@ -24,7 +24,9 @@ static bool has_capacity(struct call *call)
 	uint64_t now_ns = clock_monotonic_ns(), queue_ns = ring_queue_ns(request->worker->shard->ring, now_ns);
 	const struct overload_arrival arrival = {.now_ns = now_ns,
 		.queue_ns = MAX(queue_ns, now_ns - request_now_ns(request)),
-		.offloaded = head->chunked || body_bytes > BODY_UNCOUNTED_BYTES ? call->shard->offloaded : 0,
+		.offloaded = head->chunked || call->body.coding || body_bytes > BODY_UNCOUNTED_BYTES
+				     ? call->shard->offloaded
+				     : 0,
 		.key_id = request->key->id,
 		.body_bytes = MIN(body_bytes, request->http->body_max_bytes)};
 	struct overload *overload = &call->shard->overload;

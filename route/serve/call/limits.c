@@ -7,6 +7,7 @@
 #include "route/routing/deployments/allowed.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 /* ---- which limits apply: these return NULL when out of memory ---- */
 
@@ -94,6 +95,21 @@ static const struct limit_subject *with_run(struct call *call, const struct limi
 	return joined;
 }
 
+static __attribute__((noinline)) const struct limit_subject *without_uncached(
+	struct call *call, const struct limit_subject *subject)
+{
+	struct uncached_limit *uncached = arena_alloc(&call->request->arena, sizeof(*uncached));
+
+	if (!uncached)
+		return NULL;
+	uncached->rare.call = call;
+	uncached->claim = NULL;
+	limit_subject_split(subject, &uncached->rest, &uncached->subject);
+	limit_request_init(&uncached->rare.request, call->request->worker->limits, &uncached->subject, 0);
+	call->limits.uncached = uncached;
+	return &uncached->rest;
+}
+
 static void hold_against(struct call *call, const struct limit_subject *subject)
 {
 	limit_request_init(&call->limits.key, call->request->worker->limits, subject, 0);
@@ -106,6 +122,8 @@ enum call_step step_find_limits(struct call *call)
 
 	if (call->receipt.run.data && subject && run_settings_bound(&call->request->key->runs))
 		subject = with_run(call, subject);
+	if (subject && subject->scope_count > 1 && call->kind->tokens && limit_subject_is_mixed(subject))
+		subject = without_uncached(call, subject);
 	if (!subject)
 		return call_refuse_memory(call);
 	hold_against(call, subject);
@@ -130,6 +148,7 @@ enum call_step limits_set_price(struct call *call, int64_t most_nusd)
 enum call_step limits_count_refusal(struct call *call)
 {
 	call->limits.only_counted = true;
+	call->limits.uncached = NULL;
 	hold_against(call, request_key_subject(call->request));
 	return CALL_LIMIT_ADDRESS;
 }
@@ -139,6 +158,13 @@ enum call_step limits_count_refusal(struct call *call)
 bool limits_settle_one(
 	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use)
 {
+	struct limit_use uncached;
+
+	if (use->cached_tokens && limit_subject_skips_cached(limit->subject)) {
+		uncached = *use;
+		uncached.tokens -= MIN(use->cached_tokens, use->tokens);
+		use = &uncached;
+	}
 	if (CONFIG(CLUSTER) && claim)
 		quota_claim_settle(claim, use);
 	if (limit_request_settle(limit, use) == 1)
@@ -173,6 +199,7 @@ void limits_settle(struct call *call)
 	struct call_limits *limits = &call->limits;
 	const struct charge *charge = &call->charge;
 	struct limit_use use = {.tokens = charge->usage.prompt_tokens + charge->usage.completion_tokens,
+		.cached_tokens = charge->usage.cached_tokens,
 		.nusd = charge->cost.total_nusd,
 		.undone = call->kind->work(call) == WORK_NONE && !limits->only_counted,
 		.free_tokens = charge->free_tokens};
@@ -187,6 +214,8 @@ void limits_settle(struct call *call)
 		limits_settle_one(call, &limits->key, limits->key_claim, &use);
 	if (limits->address && limits->address->admitted)
 		limits_settle_one(call, limits->address, NULL, &use);
+	if (limits->uncached && limits->uncached->rare.request.admitted)
+		limits_settle_one(call, &limits->uncached->rare.request, limits->uncached->claim, &use);
 }
 
 /* ---- asking ---- */
@@ -291,9 +320,43 @@ static enum call_step after_limits(const struct call *call)
 	return call->limits.only_counted ? CALL_REFUSE : CALL_NEXT;
 }
 
-enum call_step step_limit_key(struct call *call)
+static enum call_step ask_run_and_key(struct call *call)
 {
 	return call->run && !call->limits.only_counted ? step_limit_run(call) : limits_ask_key(call);
+}
+
+static enum call_step step_uncached_decided(struct call *call)
+{
+	const struct limit_request *limit = &call->limits.uncached->rare.request;
+
+	return limit->answer.admitted ? ask_run_and_key(call) : limit_refuse(call, limit);
+}
+
+static void uncached_replied(struct limit_request *limit)
+{
+	struct uncached_limit *uncached = container_of(limit, struct uncached_limit, rare.request);
+	struct call *call = uncached->rare.call;
+
+	if (CONFIG(CLUSTER) && uncached->claim)
+		quota_claim_conclude(uncached->claim);
+	if (call->step == CALL_LIMIT_KEY)
+		call_resume(call, step_uncached_decided);
+	else
+		limits_settle(call);
+	request_release(call->request);
+}
+
+enum call_step step_limit_key(struct call *call)
+{
+	struct uncached_limit *uncached = call->limits.uncached;
+	struct limit_request *limit;
+
+	if (!uncached)
+		return ask_run_and_key(call);
+	limit = &uncached->rare.request;
+	limit->decided = limit->settled = uncached_replied;
+	return after_asking(
+		call, limits_ask(call, limit, &uncached->claim, (struct limit_ask){0}), step_uncached_decided);
 }
 
 enum call_step limits_ask_key(struct call *call)

@@ -125,6 +125,11 @@ static enum call_step refuse_unreachable(struct call *call)
 
 /* ---- admission ---- */
 
+int64_t call_run_left_nusd(const struct call *call)
+{
+	return run_claim_left_nusd(&call->run->claim);
+}
+
 /* The key's budgets may choose only among prices that the run holds. A dearer candidate can still ask later. */
 static void narrow_prices(struct call *call)
 {
@@ -185,7 +190,8 @@ bool call_run_extend(struct call *call, const struct limit_extension *more, void
 	const struct run_ask ask = {.nusd = more->nusd - call_run_spare_nusd(call),
 		.flexible = more->flexible,
 		.portion = more->portion,
-		.counted_nusd = more->flexible ? more->counted_nusd : 0};
+		.counted_nusd = more->flexible ? more->counted_nusd : 0,
+		.spared_nusd = more->flexible ? more->spared_nusd : 0};
 
 	return ask.nusd <= 0 || ask_run(call, &ask, decided);
 }

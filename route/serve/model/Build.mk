@@ -6,6 +6,7 @@ obj-y += billing/unaccounted.o billing/unfinished.o
 obj-y += intake/endpoint.o intake/endpoint_schema.o intake/read.o
 obj-y += routing/provider_objects.o routing/auto.o routing/choice.o routing/plan.o routing/plan_refusal.o routing/prompt_cache.o routing/sample.o
 obj-y += response/client_stream.o response/headers.o response/summary.o
+obj-y += billing/count_policy.o billing/count_query.o billing/prompt_count.o
 obj-y += guardrails/guard_answer.o guardrails/guard_request.o
 obj-y += conversations/background.o conversations/keep.o conversations/keep_conversation.o
 obj-y += cache/cache_find.o cache/cache_play.o cache/cache_share.o cache/cache_store.o cache/cache_vectors.o

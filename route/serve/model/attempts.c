@@ -15,6 +15,7 @@
 #include "route/serve/model/replay/levels.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
+#include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/billing/unfinished.h"
 
 #include <assert.h>
@@ -60,6 +61,8 @@ void model_cancel(struct call *base)
 
 	if (call->attempts.repeat)
 		timer_disarm(request_timers(call->request), &call->attempts.repeat->timer);
+	if (call->body.count && call->body.count->query)
+		count_query_cancel(call);
 	if (!attempt || !attempt_is_running(attempt))
 		return;
 	if (rival && attempt_is_receiving(rival))
@@ -419,10 +422,17 @@ bool attempts_keep_prefill(struct model_call *call)
 	return kept > call->attempts.next_candidate;
 }
 
+static struct limit_use use_of(const struct usage *usage)
+{
+	return (struct limit_use){
+		.tokens = usage->prompt_tokens + usage->completion_tokens, .cached_tokens = usage->cached_tokens};
+}
+
 static enum call_step continue_stream(struct model_call *call, struct attempt *broken)
 {
-	limits_settle_credential(
-		call, &(struct limit_use){.tokens = broken->usage.prompt_tokens + broken->usage.completion_tokens});
+	const struct limit_use use = use_of(&broken->usage);
+
+	limits_settle_credential(call, &use);
 	if (broken->output_bytes)
 		unfinished_charge_earlier(call, broken);
 	else
@@ -453,7 +463,8 @@ static enum call_step before_content(struct model_call *call, struct attempt *at
 
 	if (unfinished_failure_is_charged(call, attempt)) {
 		unfinished_charge_earlier(call, attempt);
-		use.tokens = attempt->usage.prompt_tokens + attempt->usage.completion_tokens;
+		use = use_of(&attempt->usage);
+		use.undone = attempt->unwritten;
 	} else {
 		unfinished_leave_uncharged(call, attempt);
 	}

@@ -37,8 +37,8 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
 	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
-	/* The most that each candidate can cost, and the tokens that limits count. */
-	[CALL_PRICE] = {step_price, NULL, TO(REFUSE)},
+	/* The most that each candidate can cost, and the tokens that limits count. A provider may be asked to count. */
+	[CALL_PRICE] = {step_price, step_wait, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
 	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},

@@ -14,6 +14,7 @@ struct services {
 	struct store *store;
 	struct lockout *lockout; /* NULL: nobody is ever locked out */
 	struct run_table *runs;
+	struct memo *prompt_counts; /* route/serve/model/billing/prompt_count.h */
 	struct tenancy *tenancy;
 	struct shard *tenancy_thread;
 	struct courier *courier;     /* NULL: no webhook is called */

@@ -100,10 +100,14 @@ static void test_unbounded(void **state)
 	for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		struct prompt_bound bound = read_bound(rows[i].document);
 		uint64_t tokens;
+		bool is_file = strncmp(rows[i].field, "file_", 5) == 0; /* a window bounds it */
+		struct slice field = is_file ? bound.named_file : bound.unbounded;
 
-		assert_false(prompt_bound_tokens(&bound, provider_kind_find("openai"), 128000, &tokens));
-		if (!slice_equal(bound.unbounded, slice_of_string(rows[i].field)))
-			fail_msg("%s: %.*s", rows[i].document, (int)bound.unbounded.size, bound.unbounded.data);
+		assert_false(prompt_bound_tokens(&bound, provider_kind_find("openai"), 0, &tokens));
+		assert_int_equal(prompt_bound_tokens(&bound, provider_kind_find("openai"), 128000, &tokens), is_file);
+		assert_true(!is_file || tokens == 128000);
+		if (!slice_equal(field, slice_of_string(rows[i].field)))
+			fail_msg("%s: %.*s", rows[i].document, (int)field.size, field.data);
 	}
 }
 

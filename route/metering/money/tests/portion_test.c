@@ -17,19 +17,24 @@ static void test_sizes(void **state)
 		struct portion_ask ask;
 		int64_t expected;
 	} table[] = {
-		{{102400, 0}, {PORTION_TINY, 5000, 0}, 100},
-		{{102400, 0}, {PORTION_TINY, 7, 0}, 7},
-		{{102400, 900}, {PORTION_SMALL, 5000, 900}, 3200},
-		{{102400, 2900}, {PORTION_SMALL, 5000, 900}, 2200},
-		{{102400, 90000}, {PORTION_SMALL, 5000, 900}, 100},
-		{{102400, 900}, {PORTION_MATCHED, 5000, 900}, 3200},
-		{{10000, 900}, {PORTION_MATCHED, 5000, 900}, 900},
-		{{2000, 900}, {PORTION_MATCHED, 5000, 900}, 500},
-		{{10240, 2700}, {PORTION_MATCHED, 5000, 900}, 10},
-		{{5000, 0}, {PORTION_LARGE, 5000, 0}, 5000},
-		{{4000, 0}, {PORTION_LARGE, 5000, 0}, 1000},
-		{{10, 30}, {PORTION_UNSPENT, 5000, 0}, 40},
-		{{0, 0}, {PORTION_LARGE, 5000, 0}, 0},
+		{{102400, 0}, {PORTION_TINY, 5000, 0, 0}, 100},
+		{{102400, 0}, {PORTION_TINY, 7, 0, 0}, 7},
+		{{102400, 900}, {PORTION_SMALL, 5000, 900, 0}, 3200},
+		{{102400, 2900}, {PORTION_SMALL, 5000, 900, 0}, 2200},
+		{{102400, 90000}, {PORTION_SMALL, 5000, 900, 0}, 100},
+		{{102400, 900}, {PORTION_MATCHED, 5000, 900, 0}, 3200},
+		{{10000, 900}, {PORTION_MATCHED, 5000, 900, 0}, 900},
+		{{2000, 900}, {PORTION_MATCHED, 5000, 900, 0}, 500},
+		{{10240, 2700}, {PORTION_MATCHED, 5000, 900, 0}, 10},
+		{{5000, 0}, {PORTION_LARGE, 5000, 0, 0}, 5000},
+		{{4000, 0}, {PORTION_LARGE, 5000, 0, 0}, 1000},
+		/* A counted prompt that holds more than is left, alone and beside another call. */
+		{{4000, 4500}, {PORTION_LARGE, 5000, 4500, 1}, 3000},
+		{{4000, 9000}, {PORTION_LARGE, 5000, 4500, 1}, 1000},
+		{{4000, 100}, {PORTION_MATCHED, 5000, 100, 500}, 600},
+		{{10, 30}, {PORTION_LEFT, 5000, 0, 0}, 10},
+		{{10, 30}, {PORTION_UNSPENT, 5000, 0, 0}, 40},
+		{{0, 0}, {PORTION_LARGE, 5000, 0, 0}, 0},
 	};
 
 	(void)state;
@@ -44,7 +49,7 @@ static void test_the_tightest_account_counts(void **state)
 	struct balance_meter balance = {.credit_nusd = 700, .used_nusd = 500};
 	const struct budget_scope scopes[] = {
 		{.meter = &meter, .limits_nusd = {1000, -1, 1500}}, {.balance = &balance}};
-	const struct portion_ask ask = {PORTION_UNSPENT, 5000, 0};
+	const struct portion_ask ask = {PORTION_UNSPENT, 5000, 0, 0};
 
 	(void)state;
 	budget_settle(scopes, 1, DAY, 0, 400);
@@ -57,7 +62,7 @@ static void test_the_tightest_account_counts(void **state)
 
 static int64_t calls_at_once(int64_t budget, int64_t least)
 {
-	const struct portion_ask ask = {PORTION_SMALL, INT64_MAX, least};
+	const struct portion_ask ask = {PORTION_SMALL, INT64_MAX, least, 0};
 	struct portion_room room = {budget, 0};
 	int64_t calls = 0;
 

@@ -59,6 +59,7 @@ static struct {
 	struct health_shard healths[SHARDS];
 	struct tenancy_shard tenancy;
 	struct shard_snapshot snapshot;
+	struct shard_snapshots snapshots;
 	struct shard_origin origins[PROVIDERS_MAX];
 	struct sockaddr_storage peer;
 } world;
@@ -140,7 +141,9 @@ static void open_snapshot(const char *more_yaml)
 	snapshot = snapshot_make(settings, world.deployments, NULL, why, sizeof(why));
 	assert_non_null(snapshot);
 	assert_true(snapshot_bind_declared(snapshot, world.book));
-	world.snapshot = (struct shard_snapshot){.shared = snapshot, .origins = world.origins};
+	world.snapshots.shard = &world.shards[OWN];
+	world.snapshot =
+		(struct shard_snapshot){.shared = snapshot, .origins = world.origins, .owner = &world.snapshots};
 	for (unsigned i = 0; i < PROVIDERS_MAX; i++) /* any pointer: the HTTP client here never follows it */
 		world.origins[i].origin = (struct http_origin *)&world.origins[i];
 }

@@ -1,5 +1,6 @@
 /* Twins of the HTTP server, the HTTP client and the store. They fail a test that breaks the real ones' contracts. */
 #include "route/serve/call/tests/fixture.h"
+#include "route/control/snapshot/backend_address.h"
 #include "route/outputs/notify/hook_call.h"
 #include "store/records.h"
 #include "store/retention.h"
@@ -150,6 +151,7 @@ void http_call_start(struct http_client *http_client, struct http_call *call)
 	(void)http_client;
 	assert_true(upstream_count <= UPSTREAMS_MAX);
 	*upstream = (struct upstream_twin){.http = call};
+	call->active = true;
 	call->started_ns = call->sent_ns = clock_monotonic_ns();
 	capture(upstream->request, call->request_head);
 	for (unsigned i = 0; i < call->body_count; i++)
@@ -158,6 +160,7 @@ void http_call_start(struct http_client *http_client, struct http_call *call)
 
 void http_call_cancel(struct http_call *call)
 {
+	call->active = false;
 	upstream_of(call)->cancelled = true;
 	upstream_of(call)->http = NULL;
 }
@@ -180,6 +183,29 @@ void http_call_resume(struct http_call *call)
 void http_call_push(struct http_call *call)
 {
 	assert_non_null(upstream_of(call)->http->upload);
+}
+
+/* The fixture has providers, but no backends of projects. */
+enum upstream_problem backend_address_open(
+	struct backend_address *address, struct shard_snapshot *snapshot, const struct backend *backend)
+{
+	(void)address, (void)snapshot, (void)backend;
+	fail();
+	return UPSTREAM_UNRESOLVED;
+}
+
+bool backend_address_is_coming(const struct backend_address *address, uint64_t now_ns)
+{
+	(void)address, (void)now_ns;
+	fail();
+	return false;
+}
+
+enum upstream_problem backend_address_aim(struct backend_address *address, struct http_call *call)
+{
+	(void)address, (void)call;
+	fail();
+	return UPSTREAM_UNRESOLVED;
 }
 
 void http_upload_add(struct http_upload *upload, struct slice bytes)
@@ -236,8 +262,10 @@ void provider_ends(unsigned upstream)
 	struct http_call *call = connection(upstream);
 
 	upstreams[upstream].http = NULL;
-	if (call)
-		call->handler->on_end(call);
+	if (!call)
+		return;
+	call->active = false;
+	call->handler->on_end(call);
 }
 
 void provider_fails(unsigned upstream, enum http_failure failure, int error)
@@ -246,6 +274,7 @@ void provider_fails(unsigned upstream, enum http_failure failure, int error)
 
 	assert_non_null(call);
 	upstreams[upstream].http = NULL;
+	call->active = false;
 	call->handler->on_failed(call, failure, error, SLICE_NONE);
 }
 

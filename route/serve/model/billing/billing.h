@@ -35,6 +35,18 @@ bool price_is_hosted(const struct model_call *call, const struct candidate *cand
 int64_t price_most_nusd(const struct model_call *call, const struct model_settings *model, uint64_t prompt_tokens,
 	uint64_t output_tokens);
 
+static inline const struct limit_subject *price_subject(
+	const struct model_call *call, const struct candidate *candidate)
+{
+	return call->budget.bounded ? candidate->subject : call->base.limits.key.subject;
+}
+
+/* Whether a budget or a balance pays for the candidate. */
+static inline bool price_applies(const struct model_call *call, const struct candidate *candidate)
+{
+	return price_subject(call, candidate)->has_budget || price_is_hosted(call, candidate);
+}
+
 /* budget.c */
 enum admission budget_admit(struct model_call *call, const struct candidate *candidate);
 

@@ -224,6 +224,16 @@ static enum portion portion_for(const struct payload *payload)
 	return payload->stream ? PORTION_MATCHED : PORTION_SMALL;
 }
 
+/* A counted prompt reserves less, which must not shorten the output that is matched to the reservation. */
+static int64_t spared_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct call_budget *budget = &call->budget;
+
+	if (!budget->counted.tokens)
+		return 0;
+	return MAX(price_most_nusd(call, candidate->model, budget->uncounted_tokens, 0) - candidate->most_nusd, 0);
+}
+
 /* Sets the extension for as much of the wanted output as `most_nusd` pays for beyond the least. False: no more. */
 static bool ask_for_output(
 	struct model_call *call, const struct candidate *candidate, uint64_t paid_tokens, int64_t most_nusd)
@@ -242,6 +252,7 @@ static bool ask_for_output(
 	more->flexible = true;
 	more->portion = portion_for(&call->payload);
 	more->held_nusd = key->ask.nusd;
+	more->spared_nusd = spared_nusd(call, candidate);
 	more->counted_nusd = 0;
 	if (more->portion != PORTION_LARGE)
 		more->counted_nusd = output_extra_nusd(call, model, paid_tokens) - output_extra_nusd(call, model, 0);

@@ -9,19 +9,25 @@ static uint64_t guess_output_tokens(const struct model_call *call, const struct 
 	const struct model_limits *limits = &call->limits;
 	uint32_t set_tokens = budget_set_output_tokens(&call->request->key->budget);
 	uint64_t tokens = limit_guess_output(limit, set_tokens ? set_tokens : RESERVE_OUTPUT_TOKENS_DEFAULT);
-	uint64_t most = limit->subject->tokens_least;
+	uint64_t most = limit->subject->tokens_least, prompt_tokens = limits_prompt_tokens(call, limit->subject);
 
 	if (limits->output_tokens)
 		tokens = MIN(tokens, limits->output_tokens);
-	return limits->prompt_tokens < most ? MIN(tokens, most - limits->prompt_tokens) : tokens;
+	return prompt_tokens < most ? MIN(tokens, most - prompt_tokens) : tokens;
 }
 
+/* The provider may have cached a start that this node has not seen, so such a request waits and is not refused. */
 uint64_t model_tokens(const struct call *base, const struct limit_request *limit)
 {
 	const struct model_call *call = model_call_of(base);
 	bool guessed = limits_guess_output(call, limit->subject);
+	uint64_t tokens = limits_prompt_tokens(call, limit->subject) +
+			  (guessed ? guess_output_tokens(call, limit) : call->limits.output_tokens);
 
-	return call->limits.prompt_tokens + (guessed ? guess_output_tokens(call, limit) : call->limits.output_tokens);
+	if (tokens > limit->subject->tokens_least && payload_is_chat(&call->payload) &&
+		limit_subject_skips_cached(limit->subject))
+		return limit->subject->tokens_least;
+	return tokens;
 }
 
 void model_skip_prices(struct call *base, unsigned count)
@@ -76,8 +82,8 @@ void model_settle(struct call *base, struct limit_use *use)
 
 	use->hosted = call->attempts.latest && call->attempts.latest->candidate->model->hosted;
 	use->unaccounted_nusd = call->bill.unaccounted_nusd;
-	limits->overrun_expected =
-		limits->key.admitted && use->nusd > limits->key.ask.nusd && is_expected(call, use->nusd);
+	limits->overrun_expected = limits->key.admitted && use->nusd > limits->key.ask.nusd &&
+				   (call->budget.unbounded || is_expected(call, use->nusd));
 	learn_output(call, &limits->key);
 	if (limits->address)
 		learn_output(call, limits->address);

@@ -165,7 +165,7 @@ int64_t output_ample_nusd(const struct model_call *call, const struct candidate 
 static uint64_t acceptable_cap_tokens(
 	const struct model_call *call, const struct model_settings *model, uint64_t tokens)
 {
-	uint64_t window = model->context_window, prompt_tokens = MIN(call->budget.prompt_tokens, window);
+	uint64_t window = model->context_window, prompt_tokens = MIN(call->budget.uncounted_tokens, window);
 
 	if (call->payload.counts.output_bounded)
 		return tokens;

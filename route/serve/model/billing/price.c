@@ -6,12 +6,15 @@
 #include "route/serve/model/billing/billing.h"
 
 #include "route/serve/model/billing/output.h"
+#include "route/serve/model/billing/prompt_count.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/metering/money/budget_bound.h"
 #include "route/metering/money/hourly.h"
 #include "route/metering/money/price_extras.h"
 #include "route/serve/request/unpriced.h"
+
+#include <sys/param.h>
 
 /* ---- money ---- */
 
@@ -56,7 +59,6 @@ static void bound_payload(struct model_call *call, struct prompt_bound *prompt)
 			prompt->asked_window = asked_window(call);
 		call->budget.price_extras = find_extras(call);
 		side_bound(call);
-		recall_note_bound(call);
 	}
 	prompt->prompts = payload->counts.prompts;
 	call->budget.predicted_tokens = prompt->prediction_bytes;
@@ -122,6 +124,29 @@ static int64_t most_by_the_hour_nusd(const struct model_call *call, const struct
 	return hourly_cap(most, call->base.limits.key.subject->per_request_nusd).total_nusd;
 }
 
+/* ---- a cost without a bound ---- */
+
+static bool lacks_bound(const struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t tokens;
+
+	if (call->body.side.refusal && side_reaches(call, candidate))
+		return side_only_lacks_bound(call);
+	return !prompt_tokens_most(call, candidate, &tokens);
+}
+
+static __attribute__((noinline)) void reserve_for_unbounded(struct model_call *call)
+{
+	int64_t reserve_nusd = limit_unbounded_reserve_nusd(call->base.limits.key.subject);
+
+	for (unsigned i = 0; reserve_nusd > 0 && i < call->plan.candidate_count; i++)
+		call->budget.unbounded |= lacks_bound(call, &call->plan.candidates[i]);
+	if (call->budget.unbounded)
+		call->body.side.nusd = MIN(add_nusd(call->body.side.nusd, reserve_nusd), BUDGET_REQUEST_MAX_NUSD);
+}
+
+/* ---- candidates ---- */
+
 /* `bounded` reserves for the usual token count of the prompt's text. Balances and per-request budgets stay strict. */
 static __attribute__((noinline)) void reserve_estimate(const struct model_call *call, struct candidate *candidate)
 {
@@ -135,7 +160,8 @@ static __attribute__((noinline)) void reserve_estimate(const struct model_call *
 	prompt.bytes /= USAGE_BYTES_PER_TOKEN;
 	if (prompt_bound_tokens(&prompt, provider_kind_of(candidate->provider, candidate->deployment),
 		    model->context_window, &tokens))
-		candidate->most_nusd = price_most_nusd(call, model, tokens, call->budget.output_tokens);
+		candidate->most_nusd =
+			MIN(candidate->most_nusd, price_most_nusd(call, model, tokens, call->budget.output_tokens));
 }
 
 /* Why candidates were skipped. */
@@ -148,13 +174,13 @@ struct pricing {
 static enum receipt_verdict price_candidate(
 	struct model_call *call, struct pricing *pricing, struct candidate *candidate)
 {
-	const struct limit_subject *subject = call->budget.bounded ? candidate->subject : call->base.limits.key.subject;
+	const struct limit_subject *subject = price_subject(call, candidate);
 	const struct model_settings *model = candidate->model;
-	bool hourly = hourly_applies(candidate->provider, model);
-	uint64_t prompt_tokens;
+	bool hourly = hourly_applies(candidate->provider, model), has_bound;
+	uint64_t prompt_tokens, uncounted_tokens;
 
 	candidate->most_nusd = 0;
-	if (!subject->has_budget && !price_is_hosted(call, candidate))
+	if (!price_applies(call, candidate))
 		return VERDICT_CHOSEN;
 	if (!model->price.known && !hourly) {
 		unpriced_warn(call->request->worker, model);
@@ -165,12 +191,14 @@ static enum receipt_verdict price_candidate(
 		pricing->fast = true;
 		return VERDICT_PRICE_UNKNOWN;
 	}
-	if (call->body.side.refusal && side_reaches(call, candidate)) {
+	if (call->body.side.refusal && side_reaches(call, candidate) &&
+		!(call->budget.unbounded && side_only_lacks_bound(call))) {
 		pricing->side = true;
 		return VERDICT_OVER_BUDGET;
 	}
-	if (!prompt_bound_tokens(&call->body.prompt, provider_kind_of(candidate->provider, candidate->deployment),
-		    model->context_window, &prompt_tokens)) {
+	has_bound = prompt_tokens_by_size(call, candidate, &uncounted_tokens);
+	prompt_tokens = uncounted_tokens;
+	if (!prompt_tokens_lower(call, candidate, has_bound, &prompt_tokens) && !call->budget.unbounded) {
 		pricing->unbounded = true;
 		return VERDICT_OVER_BUDGET;
 	}
@@ -181,11 +209,18 @@ static enum receipt_verdict price_candidate(
 			pricing->least_nusd = candidate->most_nusd;
 		return VERDICT_OVER_BUDGET;
 	}
-	if (prompt_tokens > call->budget.prompt_tokens)
-		call->budget.prompt_tokens = prompt_tokens;
+	call->budget.prompt_tokens = MAX(call->budget.prompt_tokens, prompt_tokens);
+	call->budget.uncounted_tokens = MAX(call->budget.uncounted_tokens, uncounted_tokens);
 	if (call->request->settings->cluster.budget_mode == CLUSTER_BUDGET_BOUNDED)
 		reserve_estimate(call, candidate);
 	return VERDICT_CHOSEN;
+}
+
+static struct slice unbounded_field(const struct prompt_bound *prompt)
+{
+	if (prompt->unbounded.data)
+		return prompt->unbounded;
+	return prompt->named_file.data ? prompt->named_file : SLICE("messages");
 }
 
 static enum call_step refuse_all(struct model_call *call, const struct pricing *pricing)
@@ -207,8 +242,9 @@ static enum call_step refuse_all(struct model_call *call, const struct pricing *
 		return call_refuse(&call->base,
 			api_error_of(400, SLICE("unbounded_input"),
 				SLICE("This API key has a budget, and the size of this field's input is not known. "
-				      "Send the content itself, or use a key without a budget."),
-				call->body.prompt.unbounded.data ? call->body.prompt.unbounded : SLICE("messages")));
+				      "Send the content itself, set 'unbounded_reserve_usd' in each of its budgets, or "
+				      "use a key without a budget."),
+				unbounded_field(&call->body.prompt)));
 	return call_refuse(
 		&call->base, api_error_of(400, SLICE("price_unknown"),
 				     SLICE("This API key has a budget, and this model has no price. Use another "
@@ -253,6 +289,9 @@ static enum call_step price_candidates(struct call *base)
 	struct plan *plan = &call->plan;
 	unsigned kept = 0;
 
+	recall_note_bound(call);
+	if (base->limits.key.subject->unbounded_reserve_nusd)
+		reserve_for_unbounded(call);
 	for (unsigned i = 0; i < plan->candidate_count; i++) {
 		enum receipt_verdict verdict = price_candidate(call, &pricing, &plan->candidates[i]);
 
@@ -287,6 +326,8 @@ static void count_tokens(struct model_call *call)
 	struct model_limits *limits = &call->limits;
 
 	limits->prompt_tokens = recall_prompt_tokens(call);
+	if (call->inputs.replayed)
+		limits->known_tokens = MIN(recall_known_tokens(call), limits->prompt_tokens);
 	if (!payload_wants_text(&call->payload))
 		return;
 	limits->output_tokens = payload_output_tokens(&call->payload) * payload_answer_count(&call->payload);
@@ -307,6 +348,23 @@ static bool counts_money(const struct model_call *call)
 	return subject->has_budget || call->budget.bounded;
 }
 
+static enum call_step find_count(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	return payload_view(&call->payload) == 0 && prompt_count_find(call) ? CALL_NEXT : call_refuse_memory(base);
+}
+
+static enum call_step after_finding(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	recall_note_known_tokens(call);
+	if (!counts_money(call))
+		return CALL_NEXT;
+	return prompt_count_is_worth_a_query(call) ? count_query_start(call, price_candidates) : price_candidates(base);
+}
+
 static enum call_step measure_payload(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
@@ -318,6 +376,16 @@ static enum call_step measure_payload(struct call *base)
 	if (counts_money(call))
 		bound_payload(call, &call->body.prompt);
 	return CALL_NEXT;
+}
+
+static enum call_step after_measuring(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	bool has_price = counts_money(call);
+
+	if (prompt_count_is_wanted(call, has_price))
+		return call_offload(base, call_work_bytes(call), find_count, after_finding);
+	return has_price ? price_candidates(base) : CALL_NEXT;
 }
 
 enum call_step step_price(struct call *base)
@@ -335,5 +403,5 @@ enum call_step step_price(struct call *base)
 		return call_refuse_memory(base);
 	if (!any_limit_counts_tokens(call) && !counts_money(call))
 		return CALL_NEXT;
-	return call_offload(base, call_work_bytes(call), measure_payload, counts_money(call) ? price_candidates : NULL);
+	return call_offload(base, call_work_bytes(call), measure_payload, after_measuring);
 }

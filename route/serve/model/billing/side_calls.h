@@ -32,7 +32,8 @@ bool side_names(const struct candidate *candidate, struct slice name, const stru
 
 /* side_cost.c. Sets call->body.side, after call->body.prompt. */
 void side_bound(struct model_call *call);
-extern const struct api_error side_provider_tool; /* a replay uses this for every refusal of side_bound() */
+bool side_only_lacks_bound(const struct model_call *call); /* for a refusal: a reserve would lift it */
+extern const struct api_error side_provider_tool;          /* a replay uses this for every refusal of side_bound() */
 
 /* side_thread.c. */
 bool thread_is_asked(const struct model_call *call);

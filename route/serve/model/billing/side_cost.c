@@ -23,25 +23,23 @@ enum {
 	USES_MAX = 1000,          /* with counts below 2^31, no sum of tokens overflows */
 };
 
+#define UNBOUNDED(text) REFUSAL("unbounded_input", text ", set 'unbounded_reserve_usd' in each of its budgets")
 #define REFUSAL(code_, text)                                                                                           \
 	{                                                                                                              \
 		.status = 400, .code = SLICE_INIT(code_),                                                              \
 		.message = SLICE_INIT("This API key has a budget, and " text ", or use a key without a budget.")       \
 	}
 
-const struct api_error side_provider_tool = REFUSAL("unbounded_input",
+const struct api_error side_provider_tool = UNBOUNDED(
 	"nothing bounds the input from a tool that the provider runs, such as web search. Leave the tool out");
 
 static const struct api_error unbounded[] = {
-	[SIDE_FALLBACK] = REFUSAL(
-		"unbounded_input", "nothing bounds the cost of these fallbacks. Name a few models and a token limit"),
-	[SIDE_ADVISOR] = REFUSAL(
-		"unbounded_input", "nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
-	[SIDE_AUTHOR] =
-		REFUSAL("unbounded_input", "nothing bounds what the author of an SVG image writes. Leave 'svg' out"),
-	[SIDE_COMPACTION] = REFUSAL("unbounded_input",
+	[SIDE_FALLBACK] = UNBOUNDED("nothing bounds the cost of these fallbacks. Name a few models and a token limit"),
+	[SIDE_ADVISOR] = UNBOUNDED("nothing bounds the advisor's cost. Give it 'model', 'max_uses' and 'max_tokens'"),
+	[SIDE_AUTHOR] = UNBOUNDED("nothing bounds what the author of an SVG image writes. Leave 'svg' out"),
+	[SIDE_COMPACTION] = UNBOUNDED(
 		"nothing bounds a compaction's summary, since the model has no 'max_output_tokens'. Leave it out"),
-	[SIDE_AGENTS] = REFUSAL("unbounded_input", "nothing bounds the number of subagents. Leave them out"),
+	[SIDE_AGENTS] = UNBOUNDED("nothing bounds the number of subagents. Leave them out"),
 };
 
 static const struct api_error unpriced[] = {
@@ -229,6 +227,34 @@ static void list_side(void *context, const struct side_call *side)
 		refuse(sides, unbounded, side);
 }
 
+struct price_check {
+	const struct model_call *call;
+	struct sides *sides;
+};
+
+static void check_price(void *context, const struct side_call *side)
+{
+	const struct price_check *check = context;
+	const struct plan *plan = &check->call->plan;
+
+	if (!side->model.data || (side->kind != SIDE_FALLBACK && side->kind != SIDE_ADVISOR))
+		return;
+	for (const struct candidate *candidate = plan->candidates; candidate < plan->candidates + plan->candidate_count;
+		candidate++)
+		if (side_reaches(check->call, candidate) &&
+			(side->fast ||
+				!price_of_name(check->call->request->settings, candidate->deployment, side->model)))
+			refuse(check->sides, unpriced, side);
+}
+
+static void walk_sides(const struct model_call *call, const struct side_walk *walk)
+{
+	if (side_is_possible(&call->payload))
+		side_calls_of_members(walk);
+	if (call->body.prompt.has_advisor)
+		side_calls_of_tools(walk);
+}
+
 static int64_t most_nusd(const struct model_call *call, struct sides *sides, uint64_t limit_tokens)
 {
 	int64_t most = 0;
@@ -290,18 +316,26 @@ void side_bound(struct model_call *call)
 
 	sides.count = 0;
 	sides.refusal = NULL;
-	if (side_is_possible(&call->payload))
-		side_calls_of_members(&walk);
-	if (call->body.prompt.has_advisor)
-		side_calls_of_tools(&walk);
+	walk_sides(call, &walk);
 	if (sides.count && !sides.refusal)
 		bound = bound_of(call, &sides);
+	/* A reserve admits what has no bound, but nothing can be booked without a price. */
+	if (call->base.limits.key.subject->unbounded_reserve_nusd > 0 && (sides.count || sides.refusal))
+		walk_sides(call,
+			&(struct side_walk){call->payload.json, check_price, &(struct price_check){call, &sides}});
 	if (thread_is_asked(call))
 		call->body.side = (struct side_bound){.refusal = &thread_under_budget, .field = SLICE("thread")};
-	else if (call->body.prompt.has_provider_tool)
-		call->body.side = (struct side_bound){.refusal = &side_provider_tool, .field = SLICE("tools")};
 	else if (sides.refusal)
 		call->body.side = (struct side_bound){.refusal = sides.refusal, .field = sides.refused_field};
 	else
 		call->body.side = bound;
+	if (call->body.prompt.has_provider_tool && (!call->body.side.refusal || side_only_lacks_bound(call))) {
+		call->body.side.refusal = &side_provider_tool;
+		call->body.side.field = SLICE("tools");
+	}
+}
+
+bool side_only_lacks_bound(const struct model_call *call)
+{
+	return slice_equal(call->body.side.refusal->code, side_provider_tool.code);
 }

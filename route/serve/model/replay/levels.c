@@ -68,7 +68,8 @@ void levels_note_rates(struct model_call *call, const struct limit_request *limi
 
 	if (subject->counts_tokens && limits_guess_output(call, subject))
 		INPUTS_NOTE(&call->inputs, INPUT_GUESS,
-			(&(struct input_guess){attempt, limit->ask.tokens - call->limits.prompt_tokens}));
+			(&(struct input_guess){attempt,
+				limit->ask.tokens - MIN(limits_prompt_tokens(call, subject), limit->ask.tokens)}));
 	if (!answer->admitted || !is_ample(&answer->requests, 1) || !is_ample(&answer->tokens, limit->ask.tokens)) {
 		note_all_rates(call, limit, attempt);
 		return;

@@ -146,6 +146,23 @@ uint64_t recall_prompt_tokens(struct model_call *call)
 	return tokens;
 }
 
+void recall_note_known_tokens(struct model_call *call)
+{
+	const struct input_prompt_tokens input = {call->limits.prompt_tokens, call->limits.known_tokens};
+
+	if (input.known_tokens)
+		INPUTS_NOTE(&call->inputs, INPUT_PROMPT_TOKENS, &input);
+}
+
+uint64_t recall_known_tokens(const struct model_call *call)
+{
+	struct input_prompt_tokens input = {0};
+
+	for (size_t at = 0; !input.known_tokens && INPUTS_NEXT(&call->inputs, INPUT_PROMPT_TOKENS, &input, &at);)
+		continue;
+	return input.known_tokens;
+}
+
 struct usage recall_media_most(const struct model_call *call)
 {
 	struct input_media input = {0};
@@ -164,16 +181,19 @@ struct usage recall_media_most(const struct model_call *call)
 void recall_note_bound(struct model_call *call)
 {
 	const struct prompt_bound *bound = &call->body.prompt;
+	const uint64_t media_tokens = payload_is_media(&call->payload) ? recall_media_most(call).prompt_tokens : 0;
 	const struct input_bound input = {.messages = bound->messages,
 		.flags = flag_if(bound->has_tools, BOUND_TOOLS) | flag_if(bound->has_recording, BOUND_RECORDING) |
 			 flag_if(bound->has_unsure_image, BOUND_UNSURE_IMAGE) | flag_if(bound->fast, BOUND_FAST) |
 			 flag_if(bound->unbounded.data, BOUND_NONE) | flag_if(call->body.side.refusal, BOUND_NO_SIDE),
 		.price_extras = call->budget.price_extras,
-		.other_bytes = payload_document(&call->payload).size - bound->bytes,
+		.other_bytes = payload_document(&call->payload).size - bound->bytes + media_tokens,
 		.images = bound->images,
 		.files = bound->files,
 		.prediction_bytes = bound->prediction_bytes,
-		.side_nusd = (uint64_t)call->body.side.nusd};
+		.side_nusd = (uint64_t)call->body.side.nusd,
+		.counted_reader = call->budget.counted.reader,
+		.counted_tokens = call->budget.counted.tokens};
 
 	INPUTS_NOTE(&call->inputs, INPUT_BOUND, &input);
 }
@@ -184,6 +204,7 @@ void recall_bound(struct model_call *call, const struct api_error *side_refusal)
 
 	call->inputs.assumed |= !INPUTS_FIRST(&call->inputs, INPUT_BOUND, &input);
 	call->budget.price_extras = (uint32_t)input.price_extras;
+	call->budget.counted = (struct counted_bound){input.counted_reader, input.counted_tokens};
 	call->body.side = (struct side_bound){.nusd = (int64_t)MIN(input.side_nusd, INT64_MAX),
 		.refusal = input.flags & BOUND_NO_SIDE ? side_refusal : NULL};
 	call->body.prompt = (struct prompt_bound){.bytes = call->payload.body.size - input.other_bytes,

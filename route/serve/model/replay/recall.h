@@ -35,7 +35,10 @@ uint64_t recall_shape(struct model_call *call);          /* as in struct input_c
 uint64_t recall_prompt_tokens(struct model_call *call);
 struct usage recall_media_most(const struct model_call *call);
 
-/* Note and recall call->body.prompt and call->budget.price_extras. */
+void recall_note_known_tokens(struct model_call *call); /* call->limits.known_tokens */
+uint64_t recall_known_tokens(const struct model_call *call);
+
+/* Note and recall call->body.prompt, and call->budget.price_extras and counted. */
 void recall_note_bound(struct model_call *call);
 void recall_bound(struct model_call *call, const struct api_error *side_refusal); /* if side calls had no bound */
 

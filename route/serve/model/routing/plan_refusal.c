@@ -130,11 +130,19 @@ static const struct api_error shared_credential = {.status = 403,
 		"This request names something that the provider stores, at a credential that other workspaces use too. "
 		"Send the content itself, or give this workspace a connection of its own.")};
 
-/* Under a budget, a connection of its own would not help either. */
+/* Under a budget, a connection of its own would not help either. A file is bounded by the context window. */
 static const struct api_error unbounded_reference = {.status = 400,
 	.code = SLICE_INIT("unbounded_input"),
 	.message = SLICE_INIT("This API key has a budget, and the size of what the provider stores is not known. Send "
-			      "the content itself.")};
+			      "the content itself, or set 'unbounded_reserve_usd' in each of its budgets.")};
+
+static bool is_unbounded(const struct model_call *call, struct slice reference)
+{
+	const struct limit_subject *subject = request_key_subject(call->request);
+
+	return subject->has_budget && !limit_unbounded_reserve_nusd(subject) &&
+	       !slice_equal(reference, SLICE("file_id"));
+}
 
 enum call_step plan_refuse_empty(struct model_call *call)
 {
@@ -148,7 +156,7 @@ enum call_step plan_refuse_empty(struct model_call *call)
 			call->objects && call->objects->line ? own_credential_unserved : own_credential_missing);
 	if (plan->refused_reference.data) {
 		call->base.error =
-			request_key_subject(call->request)->has_budget ? unbounded_reference : shared_credential;
+			is_unbounded(call, plan->refused_reference) ? unbounded_reference : shared_credential;
 		call->base.error.param = plan->refused_reference;
 		return CALL_REFUSE;
 	}

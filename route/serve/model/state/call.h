@@ -34,6 +34,7 @@ struct model_body {
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;
+	struct prompt_count *count; /* NULL: no count of the prompt was looked for. prompt_count.h */
 };
 
 /* The gateway's routing decision for the call: choice.c, auto.c. */
@@ -60,18 +61,26 @@ struct call_prompt_cache {
 	bool keeps_model;                   /* `auto` is to keep the conversation at one model */
 };
 
+/* A bound on the prompt that rests on a provider's count: prompt_count.h. */
+struct counted_bound {
+	uint64_t reader, tokens; /* 0: there is none */
+};
+
 /* What money is reserved for. Without a budget or a balance, only the cap is set: price.c, output.c, budget.c. */
 struct call_budget {
 	uint64_t prompt_tokens, output_tokens; /* upper bounds; output is summed over all answers */
-	uint64_t predicted_tokens;             /* per answer; rejected predictions are billed as output */
-	uint64_t least_tokens;                 /* per answer; the call is admitted for this many */
-	uint64_t output_cap_tokens;            /* to be sent as the limit of an answer; 0: none */
-	uint64_t endpoint_cap_tokens;          /* the cap that the endpoint set */
-	int64_t drawn_nusd; /* the price of reserved output beyond the least, where tokens may be free */
+	uint64_t uncounted_tokens;             /* what `prompt_tokens` would be without `counted` */
+	struct counted_bound counted;
+	uint64_t predicted_tokens;    /* per answer; rejected predictions are billed as output */
+	uint64_t least_tokens;        /* per answer; the call is admitted for this many */
+	uint64_t output_cap_tokens;   /* to be sent as the limit of an answer; 0: none */
+	uint64_t endpoint_cap_tokens; /* the cap that the endpoint set */
+	int64_t drawn_nusd;           /* the price of reserved output beyond the least, where tokens may be free */
 	uint32_t answer_count;
 	uint32_t price_extras;               /* enum price_extra */
 	bool open_ended;                     /* the answer may be longer than the least */
 	bool bounded;                        /* a bound by model covers some candidate: bounds.c */
+	bool unbounded;                      /* the cost has no bound, so call->body.side.nusd has a reserve for it */
 	bool extending;                      /* the owner shard's reply is awaited */
 	const struct candidate *asked_for;   /* the last one to ask for more money; none asks twice */
 	const struct candidate *widened_for; /* the last one to ask for more than the least output */
@@ -80,9 +89,10 @@ struct call_budget {
 /* The tokens that limits reserve, and the limits that only a model call has: limits.c, credential.c, budget.c. */
 struct model_limits {
 	uint64_t prompt_tokens, output_tokens;
-	bool output_guessed;                  /* the payload does not bound its output */
-	bool credential_asked;                /* for the next candidate */
-	bool credential_busy;                 /* a message about `credential` is under way */
+	uint64_t known_tokens; /* of the prompt: its start, which a provider has counted and may have cached */
+	bool output_guessed;   /* the payload does not bound its output */
+	bool credential_asked; /* for the next candidate */
+	bool credential_busy;  /* a message about `credential` is under way */
 	struct quota_claim *credential_claim; /* NULL: the cluster was not asked */
 	struct limit_request *credential;     /* of a rare_limit; NULL: no candidate so far had limits */
 	struct limit_extension extension;

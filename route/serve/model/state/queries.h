@@ -69,6 +69,16 @@ static inline bool call_used_fallback(const struct model_call *call)
 	return call->base.receipt.attempt_count || call_is_at_fallback(call);
 }
 
+/* The estimate of the prompt that the subject's limits count. */
+static inline uint64_t limits_prompt_tokens(const struct model_call *call, const struct limit_subject *subject)
+{
+	const struct model_limits *limits = &call->limits;
+
+	return limits->known_tokens && limit_subject_skips_cached(subject)
+		       ? limits->prompt_tokens - limits->known_tokens
+		       : limits->prompt_tokens;
+}
+
 /* A stream's own output limit is reserved only if it is small, since agents send their model's maximum. */
 static inline bool limits_guess_output(const struct model_call *call, const struct limit_subject *subject)
 {
@@ -78,7 +88,7 @@ static inline bool limits_guess_output(const struct model_call *call, const stru
 
 	if (limits->output_guessed || !call->payload.stream || !limits->output_tokens)
 		return limits->output_guessed;
-	return limits->prompt_tokens + limits->output_tokens > most ||
+	return limits_prompt_tokens(call, subject) + limits->output_tokens > most ||
 	       limits->output_tokens > MAX(most / SMALL_PARTS, MIN(most / LARGE_PARTS, RESERVE_OUTPUT_TOKENS_DEFAULT));
 }
 

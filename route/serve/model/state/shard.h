@@ -12,6 +12,7 @@ enum { MODEL_RATION_SLOTS = 256 };
 
 struct model_metrics {
 	metric retries, retries_refused, hedges, hedges_won, streams, streams_continued;
+	metric count_queries, count_queries_failed;
 	metric tokens[TOKEN_KINDS];
 	metric shadows_compared, shadows_agreed, shadow_agreement_permille, shadows_failed, shadows_left_out;
 	struct histogram overhead_ns, first_token_ns;
@@ -32,6 +33,7 @@ struct model_shard {
 	struct list backgrounds; /* background.c */
 	bool aborting;
 	uint64_t rations_paid_ns[MODEL_RATION_SLOTS]; /* by model; when the samples so far are earned: sample.c */
+	uint64_t queries_paid_ns[MODEL_RATION_SLOTS]; /* likewise by key: count_query.c */
 };
 
 #endif

@@ -11,6 +11,25 @@ SPEC(price_refuses_what_a_budget_cannot_bound)
 	assert_refused(CALL_PRICE, 402, "budget_exceeded");
 }
 
+SPEC(price_waits_for_a_count)
+{
+	static const char document[] =
+		"{\"model\":\"claude\",\"max_tokens\":10,\"messages\":[{\"role\":\"user\",\"content\":"
+		"[{\"type\":\"file\",\"file\":{\"file_data\":\"data:application/pdf;base64,QQ==\"}}]}]}";
+
+	chat("capped", document);
+	assert_contains(upstreams[0].request, "POST /v1/messages/count_tokens ");
+	leave_at(CALL_PRICE);
+	chat("capped", document);
+	provider_answers(0, 200, "{\"input_tokens\":5000}");
+	assert_answer(402, "budget_exceeded");
+	chat("capped", document);
+	provider_answers(0, 200, "{\"input_tokens\":100}");
+	assert_contains(upstreams[1].request, "POST /v1/messages ");
+	assert_int_equal(current_call()->budget.prompt_tokens, current_call()->budget.counted.tokens);
+	provider_answers(1, 400, "{}");
+}
+
 /* A client that leaves does not use the minute's one request; the next one does; the third is refused. */
 static void check_one_a_minute(enum call_step step, const char *key, const char *body)
 {
@@ -130,6 +149,7 @@ int admission_tests(void)
 	const struct CMUnitTest tests[] = {
 		TEST(price_refuses_what_a_budget_cannot_bound),
 		TEST_WITH(limit_address_asks_the_owner_shard, "http: { limits_per_ip: { rpm: 1 } }"),
+		TEST(price_waits_for_a_count),
 		TEST(limit_key_asks_the_owner_shard),
 		TEST(attempt_asks_the_owner_shard_of_its_credential),
 		TEST(limit_key_skips_candidates_over_budget),

@@ -142,6 +142,12 @@ export const BUDGET_FIELDS: Field[] = [
   { path: "budget.weekly_usd", label: "USD a week", kind: "usd", placeholder: "No budget" },
   { path: "budget.monthly_usd", label: "USD a month", kind: "usd", placeholder: "No budget" },
   { path: "budget.per_request_usd", label: "USD a request", kind: "usd", placeholder: "No budget" },
+  {
+    path: "budget.unbounded_reserve_usd",
+    label: "USD reserved for a hosted tool",
+    kind: "usd",
+    placeholder: "Refuse it",
+  },
 ];
 
 export const REQUEST_LIMIT_FIELDS: Field[] = [
@@ -153,6 +159,7 @@ export const LIMIT_FIELDS: Field[] = [
   ...REQUEST_LIMIT_FIELDS,
   { path: "limits.rpd", label: "Requests a day", kind: "number", placeholder: "No limit" },
   { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
+  { path: "limits.tpm_counts_cached", label: "Cache reads count as tokens", kind: "either" },
   { path: "limits.concurrency", label: "Requests at once", kind: "number", placeholder: "No limit" },
 ];
 

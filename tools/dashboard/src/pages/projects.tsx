@@ -96,7 +96,7 @@ const HTTP: Kind<HttpRoute> = {
     { path: "max_body_bytes", label: "Max body size (bytes)", kind: "number", placeholder: "1073741824" },
     PRICE,
     ...REQUEST_LIMIT_FIELDS,
-    ...BUDGET_FIELDS.filter(({ path }) => path !== "budget.per_request_usd"),
+    ...BUDGET_FIELDS.filter(({ path }) => path !== "budget.per_request_usd" && path !== "budget.unbounded_reserve_usd"),
   ],
   defaults: { methods: METHODS },
   columns: (project) => [

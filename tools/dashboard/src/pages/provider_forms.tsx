@@ -173,6 +173,7 @@ const CREDENTIAL_FIELDS: Field[] = [
   { path: "weight", label: "Weight", kind: "number", placeholder: "1", hint: "0: only when the others fail" },
   { path: "limits.rpm", label: "Requests a minute", kind: "number", placeholder: "No limit" },
   { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
+  { path: "limits.tpm_counts_cached", label: "Cache reads count as tokens", kind: "either" },
   { path: "disabled", label: "Disabled", kind: "flag" },
 ];
 
@@ -249,7 +250,11 @@ function Credentials({ config, provider }: { config: Config; provider: ProviderE
   function add({ type, ...values }: JsonObject) {
     const { source, fromCaller } = newCredential(provider.kind, { type: String(type) });
     return config.save("Added the credential", [
-      { op: "add", path: list, value: pruned(withPath({ ...values, from_caller: fromCaller }, "identity.source", source)) },
+      {
+        op: "add",
+        path: list,
+        value: pruned(withPath({ ...values, from_caller: fromCaller }, "identity.source", source)),
+      },
     ]);
   }
 

@@ -142,7 +142,7 @@ const hits = {
         if (texts.length > 1) assert.equal(answer.usage.prompt_tokens, 10 * texts.length);
       }
     }
-    world.plans.push({ status: 500 });
+    world.plans.push(...Array(3).fill({ status: 500 })); // with its repeats
     const failed = await read(await world.post("/v1/embeddings", { model: "own/first", input: ["old 0", "unseen"], dimensions: 3 }));
     assert.equal(failed.status, 502, "a fallback's vectors do not join cached ones");
   },

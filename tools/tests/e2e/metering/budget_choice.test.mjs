@@ -63,9 +63,9 @@ const tests = {
     const answer = await call(world, KEY, "test/hosted-first");
     assert.deepEqual([answer.status, answer.model], [200, "test/mock"], answer.text);
     assert.deepEqual(await verdicts(answer), ["test/hosted-first over_budget", "test/mock chosen"]);
-    const failed = await call(world, KEY, "test/broken-hosted");
+    const failed = await call(world, KEY, "test/repeated"); // a model of its own, since its repeats use up a retry budget
     assert.equal(failed.status, 502, failed.text);
-    assert.deepEqual(await verdicts(failed), ["test/broken-hosted failed", "test/hosted-first over_budget", ...Array(2).fill("test/broken-hosted failed")]);
+    assert.deepEqual(await verdicts(failed), ["test/repeated failed", "test/hosted-first over_budget", ...Array(2).fill("test/repeated failed")]);
     assert.equal((await call(world, KEY, "test/hosted")).status, 402);
     const deposit = { amount_usd: 0.005, reference: "one" };
     await fetch(`${world.base}/admin/workspaces/default/deposits`, { method: "POST", headers: admin, body: JSON.stringify(deposit) });
@@ -74,7 +74,7 @@ const tests = {
     assert.equal(rescued.model, "test/hosted-first", "the balance is reserved after the failure");
     const { balance_usd } = await (await fetch(`${world.base}/admin/workspaces/default/balance`, { headers: admin })).json();
     assert.ok(Math.abs(balance_usd - 0.005 + 2 * rescued.cost) < 1e-9, `${balance_usd}, ${rescued.cost}`);
-    for (let i = 0; i < 20; i++) assert.equal((await call(world, KEY, "test/broken-hosted")).status === 200, true, "nothing stays reserved");
+    for (let i = 0; i < 20; i++) assert.equal((await call(world, KEY, "test/broken-hosted")).status, 200, `nothing stays reserved after ${i} calls`);
   },
 
   async "many at once: dear while there is room for it, then cheap, never more than the budget"(world) {
@@ -107,7 +107,7 @@ const options = {
   extraModels: mock("dear", dear) + mock("dear-first", dear, ", fallback: [test/mock]")
     + broken("broken-first", "test/dear, test/mock") + broken("broken-dear", "test/dear")
     + mock("hosted", "input: 1, output: 1", ", hosted: true") + mock("hosted-first", "input: 1, output: 1", ", hosted: true, fallback: [test/mock]")
-    + broken("broken-hosted", "test/hosted-first")
+    + broken("broken-hosted", "test/hosted-first") + broken("repeated", "test/hosted-first")
     + "  - { id: test/unpriced-first, provider: mock, upstream_model: mock, fallback: [test/mock] }\n",
   extra: `  - { name: little, secret: little-key, budget: { monthly_usd: 0.0005 } }
   - { name: rich, secret: rich-key, budget: { daily_usd: 1000, weekly_usd: 5000 } }

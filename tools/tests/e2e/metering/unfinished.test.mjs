@@ -213,7 +213,7 @@ const leaving = {
   "a 2xx response that cannot be read costs the prompt, unless it is the provider's error": async (world) => {
     const cut = (_, response) => (response.writeHead(200, { "content-length": 99 }).write("{", () => response.destroy()), response);
     const failed = { error: { message: "Something broke." } };
-    for (const [script, stream, milliUsd] of [[cut, false, 1], [() => [200, "{"], false, 1], [() => [200, "data: {\n\n", EVENTS], true, 1],
+    for (const [script, stream, milliUsd] of [[cut, false, 3 /* it is repeated twice */], [() => [200, "{"], false, 1], [() => [200, "data: {\n\n", EVENTS], true, 1],
       [() => [200, failed], false, 0], [() => [200, `data: ${JSON.stringify(failed)}\n\n`, EVENTS], true, 0]]) {
       await world.answer(script);
       const { status, receipt } = await ask(world, CHAT, { model: "alone", messages, stream });

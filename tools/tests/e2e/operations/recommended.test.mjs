@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
+import { text } from "node:stream/consumers";
 import { receiptOf } from "../support/admin.mjs";
 import { KEY, MASTER_KEY, OTHER_KEY, eventually, freePort, post, start, startGateway, temporaryFolder } from "../support/harness.mjs";
 import { admin } from "../support/mixed_traffic.mjs";
@@ -21,9 +22,11 @@ async function startSimulator(build, ...options) {
 
 // Fails every fifth request, which is too few to open a breaker.
 async function startFlaky() {
-  let count = 0;
-  const server = http.createServer((request, response) => request.resume().on("end", () => {
-    const fails = ++count % 5 === 0;
+  let count = 0, failed = null;
+  const server = http.createServer((request, response) => text(request).then((body) => {
+    // A call that fails here fails in both of its repeats too, unless a fallback takes it.
+    const fails = body === failed || ++count % 5 === 0;
+    failed = fails ? body : null;
     response.writeHead(fails ? 500 : 200, { "content-type": "application/json" }).end(JSON.stringify(fails ? { error: { message: "Internal Server Error" } } : {
       id: "c", object: "chat.completion", created: 1, model: "m", usage: { prompt_tokens: 9, completion_tokens: 1, total_tokens: 10 },
       choices: [{ index: 0, finish_reason: "stop", message: { role: "assistant", content: "Yes." } }],
@@ -209,7 +212,7 @@ const tests = {
     await assertEffect(world, fallback);
     await click(world, fallback, "undo");
     assert.equal(await failures(5), 1);
-  }),
+  }, "routing: { retries: { pause_ms: 0 } }\n"),
 
   "reliability: a provider is down, so its breaker opens": withModels([
     `id: down, provider: claude, upstream_model: mock-status-500, ${ONE}`, SPARE], async (world) => {

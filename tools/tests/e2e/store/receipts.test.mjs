@@ -28,15 +28,15 @@ async function counted(world, label) {
 const filters = {
   async "fallback and cache filter the list and the command"(world) {
     const ids = {};
-    for (const model of ["test/mock", "test/rescued-from-500", "test/mock-status-500"]) {
+    for (const model of ["test/mock", "test/rescued-from-500", "test/mock-status-400"]) {
       const answer = await post(world, "/v1/chat/completions", chat(model));
       await answer.text();
       ids[model] = answer.headers.get("x-request-id");
     }
     const found = async (query) => (await list(world, query)).map((receipt) => receipt.request_id);
     assert.deepEqual(await found("fallback=true"), [ids["test/rescued-from-500"]]);
-    assert.deepEqual(await found("fallback=false"), [ids["test/mock-status-500"], ids["test/mock"]]);
-    assert.deepEqual(await found("fallback=false&status=502"), [ids["test/mock-status-500"]]);
+    assert.deepEqual(await found("fallback=false"), [ids["test/mock-status-400"], ids["test/mock"]]);
+    assert.deepEqual(await found("fallback=false&status=400"), [ids["test/mock-status-400"]]);
     assert.equal((await found("cache=bypass")).length, 3);
     for (const status of ["hit", "semantic", "miss"]) assert.deepEqual(await found(`cache=${status}`), []);
     for (const receipt of await list(world, "fallback=true")) assert.equal(receipt.fallback.used, true);
@@ -46,7 +46,7 @@ const filters = {
     assert.equal(JSON.parse(rescued.stdout).request_id, ids["test/rescued-from-500"]);
     const bypassed = await command(world, "--fallback", "false", "--cache", "bypass");
     assert.deepEqual(bypassed.stdout.trim().split("\n").map((line) => JSON.parse(line).request_id),
-      [ids["test/mock-status-500"], ids["test/mock"]]);
+      [ids["test/mock-status-400"], ids["test/mock"]]);
     assert.equal((await command(world, "--cache", "hit")).stdout, "");
   },
 
@@ -120,7 +120,7 @@ const FAILING = `models:
 ${["m", "other", "forbidden"].map((id) => `  - { id: ${id}, provider: openai, upstream_model: ${id}, price: { input: 1, output: 1 } }`).join("\n")}
   - { id: unpriced, provider: openai, upstream_model: unpriced }
   - { id: twice, provider: openai, upstream_model: twice, fallback: [other] }
-routing: { retries: { budget_percent: 100 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }
+routing: { retries: { budget_percent: 100, pause_ms: 0 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }
 workspaces:
   - { id: default }
   - { id: ruled, guardrails: { deny_patterns: [absent, banned word] } }

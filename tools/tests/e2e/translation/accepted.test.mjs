@@ -51,10 +51,10 @@ const tests = {
     assert.match((await (await post(world, CHAT, { model: "claude/claude-sonnet-4-5", messages })).json()).error.message, /cannot read a file by URL/);
   },
 
-  async "a budget takes an inline document, and no document or recording by its address"(world) {
+  async "a budget takes a document, which the context window bounds, and no recording by its address"(world) {
     const codeOf = async (part) => (await (await post(world, CHAT, { model: "mistral/voxtral-small-latest", messages: [user(part)] }, { key: CAREFUL_KEY })).json()).error?.code;
     assert.equal(await codeOf({ type: "document_url", document_url: "data:application/pdf;base64,AAAA" }), undefined);
-    assert.equal(await codeOf({ type: "document_url", document_url: "https://a.example/b.pdf" }), "unbounded_input");
+    assert.equal(await codeOf({ type: "document_url", document_url: "https://a.example/b.pdf" }), undefined);
     assert.equal(await codeOf({ type: "input_audio", input_audio: "https://a.example/b.mp3" }), "unbounded_input");
   },
 

@@ -1,0 +1,120 @@
+/* Which bound a candidate's prompt gets, and when a count is worth its work. */
+#include "route/serve/model/billing/prompt_count.h"
+
+#include "route/metering/money/hourly.h"
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/billing/output.h"
+
+#include <sys/param.h>
+
+enum { COUNTED_BYTES_MIN = 8192 }; /* a shorter text gains too little */
+
+bool prompt_tokens_by_size(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens)
+{
+	return prompt_bound_tokens(&call->body.prompt, provider_kind_of(candidate->provider, candidate->deployment),
+		candidate->model->context_window, tokens);
+}
+
+bool prompt_tokens_lower(
+	const struct model_call *call, const struct candidate *candidate, bool has_bound, uint64_t *tokens)
+{
+	const struct counted_bound *counted = &call->budget.counted;
+
+	if (!counted->tokens || counted->reader != prompt_count_reader(candidate))
+		return has_bound;
+	*tokens = has_bound ? MIN(*tokens, counted->tokens) : counted->tokens;
+	return true;
+}
+
+bool prompt_tokens_most(const struct model_call *call, const struct candidate *candidate, uint64_t *tokens)
+{
+	return prompt_tokens_lower(call, candidate, prompt_tokens_by_size(call, candidate, tokens), tokens);
+}
+
+/* ---- when a count is worth its work ---- */
+
+/* The least that any of the candidate's budgets has left. Only their owner shard knows it exactly. */
+static int64_t left_nusd(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct limit_subject *subject = price_subject(call, candidate);
+	struct portion_ask ask = {.portion = PORTION_LEFT, .wanted = INT64_MAX};
+
+	if (subject->per_request_nusd >= 0)
+		ask.wanted = subject->per_request_nusd;
+	if (call_run_has_budget(&call->base))
+		ask.wanted = MIN(ask.wanted, call_run_left_nusd(&call->base));
+	return portion_of_budgets(subject->budgets, subject->budget_count + price_is_hosted(call, candidate),
+		call_moment(&call->base), &ask);
+}
+
+static bool is_paid_by_token(const struct model_call *call, const struct candidate *candidate)
+{
+	return price_applies(call, candidate) && candidate->model->price.known &&
+	       !hourly_applies(candidate->provider, candidate->model);
+}
+
+/* A start has to be remembered before it is needed, so this begins while much is left. */
+static bool is_money_tight(const struct model_call *call)
+{
+	enum { AMPLE_PROMPTS = 32 };
+	const struct candidate *first = &call->plan.candidates[0];
+	uint64_t tokens;
+
+	if (!is_paid_by_token(call, first) || !prompt_count_holds(call))
+		return false;
+	return !prompt_tokens_by_size(call, first, &tokens) ||
+	       price_most_nusd(call, first->model, tokens, 0) > left_nusd(call, first) / AMPLE_PROMPTS;
+}
+
+/* A query delays the call. So it has to free a good part of what is left, or let a call pass that would not fit. */
+bool prompt_count_is_worth_a_query(const struct model_call *call)
+{
+	enum { GAIN_PARTS = 8 };
+	const struct candidate *first = &call->plan.candidates[0];
+	const struct model_settings *model = first->model;
+	uint64_t tokens, usual_tokens = prompt_bound_estimate(&call->body.prompt);
+	uint64_t least_output = call->budget.output_tokens;
+	uint64_t whole_output = output_whole_tokens(call, model) * call->budget.answer_count;
+	int64_t left;
+
+	if (!is_paid_by_token(call, first) || !prompt_count_holds(call) || !count_query_is_possible(first) ||
+		(call->body.count->is_whole && call->budget.counted.reader == prompt_count_reader(first)))
+		return false;
+	left = left_nusd(call, first);
+	if (price_most_nusd(call, model, usual_tokens / 2, least_output) > left)
+		return false;
+	if (!prompt_tokens_most(call, first, &tokens) || price_most_nusd(call, model, tokens, least_output) > left)
+		return true;
+	return price_most_nusd(call, model, tokens, whole_output) > left &&
+	       price_most_nusd(call, model, tokens, 0) - price_most_nusd(call, model, usual_tokens, 0) >
+		       left / GAIN_PARTS;
+}
+
+static bool any_limit_skips_cached(const struct model_call *call)
+{
+	const struct limit_subject *addresses = call->request->snapshot->limits->addresses;
+
+	if (call->base.limits.uncached || limit_subject_skips_cached(call->base.limits.key.subject) ||
+		(addresses && limit_subject_skips_cached(addresses)))
+		return true;
+	for (unsigned i = 0; i < call->plan.candidate_count; i++) {
+		const struct limit_subject *subject = credential_subject(call, &call->plan.candidates[i]);
+
+		if (subject && limit_subject_skips_cached(subject))
+			return true;
+	}
+	return false;
+}
+
+/* No turn follows a shadow or a line of a batch, which is a call of another kind. */
+static bool may_be_counted(const struct model_call *call)
+{
+	return (call->payload.body.size >= COUNTED_BYTES_MIN || call->body.prompt.files) &&
+	       payload_is_chat(&call->payload) && !call->inputs.replayed && !call->shadow &&
+	       call->base.kind == call->shard->kind;
+}
+
+bool prompt_count_is_wanted(const struct model_call *call, bool has_price)
+{
+	return may_be_counted(call) && ((has_price && is_money_tight(call)) || any_limit_skips_cached(call));
+}

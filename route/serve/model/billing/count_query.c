@@ -1,0 +1,298 @@
+/*
+ * Asks a provider's counting route about the request that an attempt would send. A query costs no money, has no receipt
+ * and says nothing about a deployment's health. It comes before the key's limits, so each key has a ration of them.
+ */
+#include "route/serve/model/billing/prompt_count.h"
+
+#include "core/seeded_hash.h"
+#include "proto/llm/gemini/client.h"
+#include "route/serve/upstream/upstream.h"
+
+#include <sys/param.h>
+
+#define QUERY_TIMEOUT_NS (10 * NS_PER_S)
+#define RATION_NS NS_PER_S /* for each query of a call that is not served */
+
+enum { RATION_BURST = 32, RESPONSE_BYTES_MAX = 4096, FRAME_BYTES = 1024, BODY_COPIES = 3 };
+
+struct count_query {
+	struct model_call *call;
+	call_step_function *then;
+	struct slice body;       /* NULL data: it could not be written */
+	uint64_t left_out_bytes; /* members that the route does not take, which count a token a byte */
+	struct upstream_call upstream;
+	struct text response;
+	char memory[RESPONSE_BYTES_MAX + BUFFER_PADDING_BYTES];
+};
+
+static const char *const of_messages[] = {"messages", "system", "tools", "tool_choice", "thinking", "output_config",
+	"output_format", "context_management", "mcp_servers", "cache_control", "anthropic_version", NULL};
+static const char *const of_responses[] = {"input", "instructions", "tools", "tool_choice", "parallel_tool_calls",
+	"reasoning", "text", "truncation", NULL};
+
+static const struct count_route {
+	const struct chat_dialect *chat;
+	enum api api;
+	const char *const *members; /* that it takes besides `model`; NULL: Gemini's writer knows */
+	struct slice total;         /* the member of the response */
+} routes[] = {
+	{&chat_anthropic, API_COUNT_TOKENS, of_messages, SLICE_INIT("input_tokens")},
+	{&chat_responses, API_INPUT_TOKENS, of_responses, SLICE_INIT("input_tokens")},
+	{&chat_gemini, API_GEMINI_COUNT, NULL, SLICE_INIT("totalTokens")},
+};
+
+static const struct dialect *dialect_of(const struct candidate *candidate, const struct count_route *route)
+{
+	return dialect_of_call(candidate->provider, candidate->model, candidate->deployment, route->api);
+}
+
+/* NULL: the provider has none for the candidate's dialect. */
+static const struct count_route *route_of(const struct candidate *candidate)
+{
+	for (const struct count_route *route = routes; route < routes + sizeof(routes) / sizeof(routes[0]); route++)
+		if (route->chat == candidate->dialect->chat && dialect_of(candidate, route)->paths[route->api])
+			return route;
+	return NULL;
+}
+
+bool count_query_is_possible(const struct candidate *candidate)
+{
+	return route_of(candidate) != NULL;
+}
+
+/* ---- the ration ---- */
+
+static uint64_t *ration_of(const struct model_call *call)
+{
+	const struct request *request = call->request;
+	uint64_t hash = seeded_hash(request->worker->services->sketch_seed, slice_of_string(request->key->id));
+
+	return &call->shard->queries_paid_ns[hash % MODEL_RATION_SLOTS];
+}
+
+static bool take_ration(const struct model_call *call)
+{
+	uint64_t *paid_ns = ration_of(call), now_ns = request_now_ns(call->request);
+
+	if (*paid_ns >= now_ns + RATION_BURST * RATION_NS)
+		return false;
+	*paid_ns = MAX(*paid_ns, now_ns) + RATION_NS;
+	return true;
+}
+
+void count_query_refund(struct model_call *call)
+{
+	uint64_t *paid_ns = ration_of(call);
+
+	*paid_ns -= MIN(*paid_ns, RATION_NS);
+}
+
+/* ---- the request ---- */
+
+static bool is_listed(const char *const *names, struct slice name)
+{
+	while (*names && !slice_equal(name, slice_of_string(*names)))
+		names++;
+	return *names != NULL;
+}
+
+static void copy_members(struct count_query *query, const struct count_route *route, struct text *body)
+{
+	const struct json_parser *json = query->call->payload.json;
+
+	text_literal(body, "{\"model\":");
+	text_json(body, slice_of_string(query->call->plan.candidates[0].deployment->upstream_model));
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
+		if (!is_listed(route->members, json_key(json, member))) {
+			query->left_out_bytes += json_raw(json, member).size;
+			continue;
+		}
+		text_char(body, ',');
+		text_add(body, json_key_raw(json, member));
+		text_char(body, ':');
+		text_add(body, json_raw(json, member));
+	}
+	text_char(body, '}');
+}
+
+static void copy_for_gemini(struct count_query *query, struct text *body)
+{
+	struct model_call *call = query->call;
+	size_t whole_bytes = json_document(call->payload.json).size;
+	const struct candidate *candidate = &call->plan.candidates[0];
+	const struct chat_target target = dialect_target(candidate->model, candidate->deployment, candidate->provider);
+	struct chat notes;
+	const struct gemini_passing passing = {.target = &target,
+		.purpose = candidate->dialect == &dialect_gemini ? GEMINI_TO_COUNT : GEMINI_TO_COUNT_AT_VERTEX,
+		.notes = &notes};
+
+	chat_init(&notes, &call->request->arena);
+	gemini_write_passing(call->payload.json, &passing, body);
+	query->left_out_bytes = whole_bytes - MIN(body->size, whole_bytes);
+}
+
+/* Either thread. The attempt is never started, so its memory stays free for the first real one. */
+static enum call_step write_body(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct count_query *query = call->body.count->query;
+	const struct count_route *route = route_of(&call->plan.candidates[0]);
+	struct attempt *attempt = call->attempts.unused;
+	struct arena *arena = &call->request->arena;
+	struct text body;
+	bool was_temporary;
+
+	attempt_init(attempt, &call->shard->attempts, &call->payload, &call->plan.candidates[0],
+		&(struct attempt_options){0});
+	if (attempt_write_body(attempt) < 0)
+		return CALL_NEXT;
+	was_temporary = arena_use_temporary(arena, call->payload.stream); /* a stream frees it with its request */
+	body = arena_text(arena, iovec_bytes(attempt->body, attempt->http.body_count) + FRAME_BYTES);
+	if (json_parse_pieces(call->payload.json, arena, attempt->body, attempt->http.body_count) == 0) {
+		if (route->members)
+			copy_members(query, route, &body);
+		else
+			copy_for_gemini(query, &body);
+		query->body = text_or(&body, SLICE_NONE);
+	}
+	arena_use_temporary(arena, was_temporary);
+	return CALL_NEXT;
+}
+
+/* ---- the response ---- */
+
+static struct count_query *query_of(struct upstream_call *upstream)
+{
+	return container_of(upstream, struct count_query, upstream);
+}
+
+static enum call_step go_on(struct call *base)
+{
+	body_uncount(base);
+	return model_call_of(base)->body.count->query->then(base);
+}
+
+static void finish(struct count_query *query)
+{
+	struct request *request = query->call->request;
+
+	call_resume(&query->call->base, go_on);
+	request_release(request);
+}
+
+static void on_data(struct upstream_call *upstream, struct slice data)
+{
+	text_add(&query_of(upstream)->response, data);
+}
+
+static void on_end(struct upstream_call *upstream)
+{
+	struct count_query *query = query_of(upstream);
+	struct model_call *call = query->call;
+	const struct candidate *candidate = &call->plan.candidates[0];
+	struct json_parser *json = call->request->worker->json;
+	struct json_error error;
+	json_ref total = JSON_NONE;
+	int64_t tokens;
+
+	if (upstream->head.status == 200 && json_parse(json, text_slice(&query->response), &error) == 0)
+		total = json_member(json, 0, route_of(candidate)->total);
+	if (total != JSON_NONE && json_integer(json, total, &tokens) && tokens > 0 && tokens <= UINT32_MAX)
+		prompt_count_take(call, candidate, (uint64_t)tokens + query->left_out_bytes);
+	else
+		metric_add(&call->shard->metrics.count_queries_failed, 1);
+	finish(query);
+}
+
+static void on_failed(struct upstream_call *upstream, const struct upstream_failure *failure)
+{
+	(void)failure;
+	metric_add(&query_of(upstream)->call->shard->metrics.count_queries_failed, 1);
+	finish(query_of(upstream));
+}
+
+/* ---- the way there ---- */
+
+static struct upstream_request request_of(const struct model_call *call, size_t body_bytes)
+{
+	const struct candidate *candidate = &call->plan.candidates[0];
+	const struct count_route *route = route_of(candidate);
+	struct upstream_request request = {.provider = candidate->provider,
+		.credential = candidate->credential,
+		.dialect = dialect_of(candidate, route),
+		.api = route->api,
+		.model = slice_of_string(candidate->deployment->upstream_model),
+		.body_bytes = body_bytes,
+		.content_type = SLICE("application/json")};
+
+	if (call->payload.api == API_MESSAGES && route->api == API_COUNT_TOKENS) {
+		request.anthropic_version = request_header(call->request, SLICE("anthropic-version"));
+		request.anthropic_beta = request_header(call->request, SLICE("anthropic-beta"));
+	}
+	return request;
+}
+
+static struct slice path_of(struct arena *arena, const struct upstream_request *request)
+{
+	struct text path = arena_text(arena, UPSTREAM_HEAD_BYTES);
+
+	upstream_add_path(request, &path);
+	return text_or(&path, SLICE_NONE);
+}
+
+static enum call_step send_query(struct call *base)
+{
+	static const struct upstream_handler handler = {.on_data = on_data, .on_end = on_end, .on_failed = on_failed};
+	struct model_call *call = model_call_of(base);
+	struct count_query *query = call->body.count->query;
+	struct request *request = call->request;
+	const struct upstream_request provider = request_of(call, query->body.size);
+
+	if (!query->body.data)
+		return go_on(base);
+	metric_add(&call->shard->metrics.count_queries, 1);
+	request_hold(request);
+	upstream_start(
+		&query->upstream, &(struct upstream_options){.handler = &handler,
+					  .snapshot = request->shard_snapshot,
+					  .arena = &request->arena,
+					  .provider = provider,
+					  .provider_index = call->plan.candidates[0].deployment->provider,
+					  .method = SLICE("POST"),
+					  .path = path_of(&request->arena, &provider),
+					  .lines = SLICE(""),
+					  .body = query->body,
+					  .timeouts = {.connect_ns = provider.provider->connect_ns,
+						  .total_ns = MIN(QUERY_TIMEOUT_NS, provider.provider->total_ns / 4)},
+					  .wait_max_ns = MIN(QUERY_TIMEOUT_NS, provider.provider->total_ns / 4),
+					  .body_bytes_max = RESPONSE_BYTES_MAX});
+	return CALL_WAIT;
+}
+
+enum call_step count_query_start(struct model_call *call, call_step_function *then)
+{
+	struct count_query *query;
+
+	if (!take_ration(call) || !body_hold(&call->base, BODY_COPIES * call->payload.body.size)) {
+		call->base.error = (struct api_error){0}; /* the call itself needs no room */
+		return then(&call->base);
+	}
+	query = arena_zalloc(&call->request->arena, sizeof(*query));
+	if (!query)
+		return call_refuse_memory(&call->base);
+	query->call = call;
+	query->then = then;
+	query->response = text_over(query->memory, RESPONSE_BYTES_MAX);
+	call->body.count->query = query;
+	return call_offload(&call->base, call->payload.body.size, write_body, send_query);
+}
+
+void count_query_cancel(struct model_call *call)
+{
+	struct upstream_call *upstream = &call->body.count->query->upstream;
+
+	if (!upstream_is_running(upstream))
+		return;
+	upstream_cancel(upstream);
+	request_release(call->request);
+}
