@@ -17,6 +17,7 @@ struct account {
 	const char *name;
 	uint32_t day;             /* since 1970, or ANY_DAY */
 	bool hosted_only;         /* the balance */
+	bool of_one_key;          /* a colleague's calls do not count */
 	int64_t limit_nusd;       /* of a budget */
 	int64_t unaccounted_nusd; /* -1: the gateway no longer tells it */
 };
@@ -179,6 +180,7 @@ static bool is_booked_on(const struct scenario *s, const struct call *call, uint
 static bool counts_in(const struct scenario *s, const struct account *account, const struct attempt *attempt)
 {
 	return (!account->hosted_only || attempt->model == MODEL_BOTH) &&
+	       !(account->of_one_key && book_call(&s->book, attempt->call)->of_colleague) &&
 	       (account->day == ANY_DAY || is_booked_on(s, book_call(&s->book, attempt->call), account->day));
 }
 
@@ -253,6 +255,7 @@ void audit_accounts(struct scenario *s)
 	if (!has_real_counts(s))
 		return;
 	check_account(s, &(struct account){.name = is_run(s) ? "the run" : "the key's month",
+				 .of_one_key = true,
 				 .limit_nusd = is_race(s) ? t->budget_nusd : t->spending.key_budget_nusd,
 				 .unaccounted_nusd = is_run(s) ? -1 : found->key_nusd});
 	if (t->race.hosted)

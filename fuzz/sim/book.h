@@ -143,6 +143,7 @@ struct call {
 	bool include_usage, chain;
 	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
 	bool of_other;             /* workspace */
+	bool of_colleague;         /* conversations.h */
 	enum abuse abuse;
 	size_t text_bytes;
 	uint32_t parent;     /* of the other kinds: the handshake, upload, batch or response that it belongs to */
@@ -161,6 +162,8 @@ struct call {
 	unsigned status, retry_after_s;
 	unsigned output_max;               /* tokens that its provider may write; 0: any */
 	unsigned prompt_guess;             /* tokens, in a race */
+	unsigned prompt_tokens;            /* as its latest provider counts them; 0: they are drawn */
+	unsigned counted_tokens[PROVIDERS]; /* counts.h; 0: that provider was not asked */
 	size_t body_bytes;                 /* of the request */
 	uint64_t sent_ns, ended_ns, answer_bytes;
 	char request_id[ID_BYTES];

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "core/kconfig.h"
+#include "fuzz/sim/conversations.h"
+#include "fuzz/sim/counts.h"
 #include "fuzz/sim/kinds/frames.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/line.h"
@@ -297,6 +299,7 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 {
 	struct slice body = bytes_slice(&u->body);
 	bool repeats = u->provider->scenario->terms.repeats;
+	bool converses = u->provider->scenario->terms.spending.converses;
 	const char *problem;
 	struct asked asked;
 	struct call *call;
@@ -313,6 +316,8 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 		problem = tongue_of(u)->check_head(&u->wire);
 	if (problem)
 		return wrong(u, problem), NULL;
+	if (converses)
+		asked.text = conversations_last_text(body);
 	if (!book_find_marker(repeats ? wire_header(&u->wire, "tracestate") : asked.text, &id) ||
 		!(call = book_call(book_of(u), id)) || !call_is_served(call))
 		return wrong(u, "a request that no client made"), NULL;
@@ -325,6 +330,7 @@ static struct call *read_request(struct upstream *u, unsigned *model)
 	if (call_is_stream(call) != asked.stream)
 		return wrong(u, "a request that streams where the client's does not, or the other way"), NULL;
 	call->output_max = limit_of(body);
+	call->prompt_tokens = converses ? conversations_count(body, *model) : call->counted_tokens[u->provider->index];
 	race_bound_unlimited(u->provider->scenario, call);
 	return call;
 }
@@ -396,7 +402,7 @@ static void take_messages(struct upstream *u)
 static void take_request(struct upstream *u)
 {
 	struct scenario *s = u->provider->scenario;
-	const struct kind *kind = s->terms.all_kinds ? kind_serving(target_of(u)) : NULL;
+	const struct kind *kind = counts_serving(target_of(u));
 	struct call *call;
 	struct attempt *attempt;
 	unsigned model;
@@ -409,6 +415,8 @@ static void take_request(struct upstream *u)
 		wrong(u, "a request to a host whose certificate is another's");
 		return;
 	}
+	if (!kind && s->terms.all_kinds)
+		kind = kind_serving(target_of(u));
 	if (kind) {
 		serve_kind(u, kind, bytes_slice(&u->body));
 		u->body.size = 0;

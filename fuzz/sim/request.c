@@ -1,6 +1,7 @@
 /* See request.h. */
 #include "fuzz/sim/request.h"
 
+#include "fuzz/sim/conversations.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/repeats.h"
@@ -28,7 +29,7 @@ enum sim_call_kind request_draw_kind(struct scenario *s)
 
 static enum tongue_name draw_tongue(struct scenario *s, const struct call *call)
 {
-	if (!s->terms.mixed || !call_is_chat(call))
+	if (!s->terms.mixed || !call_is_chat(call) || s->terms.spending.converses)
 		return TONGUE_OPENAI;
 	return tongue_of_clients(pick(s, 0, UINT32_MAX));
 }
@@ -177,6 +178,14 @@ static void write_body(struct scenario *s, struct call *call, struct bytes *json
 	bytes_add(json, call->kind == CALL_BAD_JSON ? SLICE("]") : SLICE("}"));
 }
 
+static void write_turn(struct scenario *s, struct call *call, struct bytes *json)
+{
+	conversations_write_turn(s, call, json);
+	if (call_is_stream(call))
+		bytes_add(json, SLICE(",\"stream\":true"));
+	bytes_print(json, ",\"max_tokens\":%u}", (unsigned)pick(s, 16, 400));
+}
+
 static void write_page(const struct call *call, const char *about, bool close, struct bytes *bytes)
 {
 	static const char *const paths[CALL_KINDS] = {
@@ -203,6 +212,8 @@ static void write_key(const struct call *call, struct bytes *bytes)
 		bytes_add(bytes, SLICE("Authorization: Bearer gw_sim_none\r\n"));
 	else if (call->of_other)
 		bytes_add(bytes, SLICE("Authorization: Bearer " KEY_OF_OTHER "\r\n"));
+	else if (call->of_colleague)
+		bytes_add(bytes, SLICE("Authorization: Bearer " KEY_OF_COLLEAGUE "\r\n"));
 	else if (call->id % 2)
 		bytes_print(bytes, "x-api-key: %s\r\n", call->kind == CALL_NOT_ALLOWED ? KEY_OF_TWO : KEY_OF_ALL);
 	else
@@ -253,6 +264,8 @@ void request_write(struct scenario *s, struct call *call, const char *about, boo
 	call->question = call->source = call->id;
 	if (s->terms.repeats && call_is_served(call))
 		repeats_write_body(s, call, &body);
+	else if (s->terms.spending.converses && call_is_chat(call))
+		write_turn(s, call, &body);
 	else
 		write_body(s, call, &body);
 	call->body_bytes = body.size;

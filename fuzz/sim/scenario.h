@@ -46,10 +46,23 @@ enum model_facts { FACTS_NONE, FACTS_OUTPUT, FACTS_OLD_WINDOW, FACTS_OF_CATALOG,
 /* Of spending.h. */
 struct spending_terms {
 	bool on;
+	bool converses;          /* conversations.h */
 	bool fixed_cap;          /* the workspace has reserve_output_tokens */
 	int64_t key_budget_nusd; /* a month */
 	uint64_t midnight_ns;    /* after the start */
 	enum model_facts facts;
+};
+
+/* Of conversations.h. */
+enum { CONVERSATIONS_MAX = 2, TURNS_MAX = 8 };
+struct conversation_drawn {
+	struct turn_drawn {
+		uint32_t call;
+		unsigned bytes;
+		char letter;
+	} turns[TURNS_MAX];
+	unsigned turn_count, model;
+	bool has_dense_tool;
 };
 
 /* As the gateway had it when it last came to rest. */
@@ -131,6 +144,7 @@ struct scenario {
 		char client_session[512];                 /* the last id that a client got */
 		uint32_t sessions_opened, sessions_ended; /* by the legacy server, which ends them in order */
 	} mcp;
+	struct conversation_drawn conversations[CONVERSATIONS_MAX];
 	struct unaccounted unaccounted;
 	uint64_t ended_ns;
 	/* The first invariant that was broken, by name. */

@@ -112,7 +112,8 @@ void spending_draw_output(struct scenario *s, const struct call *call, struct at
 	unsigned room_tokens = (tongue->reasons_beside_limit ? OUTPUT_TOKENS_MAX : limit_tokens) - text_tokens;
 	struct figures *f = &attempt->figures;
 
-	*f = (struct figures){.prompt = (int64_t)(call->text_bytes / pick(s, 1, 5))};
+	*f = (struct figures){
+		.prompt = call->prompt_tokens ? call->prompt_tokens : (int64_t)(call->text_bytes / pick(s, 1, 5))};
 	f->cached = chance(s, HALF / 2) ? (int64_t)pick(s, 0, (uint64_t)f->prompt) : 0;
 	if (model_reasons(attempt->model))
 		f->reasoning = chance(s, HALF) ? room_tokens : (int64_t)pick(s, 0, room_tokens);

@@ -6,6 +6,7 @@
 #include "fuzz/sim/certificates.h"
 #include "fuzz/sim/tongue.h"
 #include "fuzz/sim/gate.h"
+#include "fuzz/sim/conversations.h"
 #include "fuzz/sim/hostile.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/race.h"
@@ -135,6 +136,8 @@ static void print_keys(const struct terms *t, struct bytes *yaml)
 	if (t->spending.on)
 		print_budget(t, "monthly_usd", t->spending.key_budget_nusd, yaml);
 	bytes_print(yaml, " }\n  - { name: two, secret: %s, models: [\"sim/two\"] }\n", KEY_OF_TWO);
+	if (t->spending.converses)
+		bytes_add(yaml, SLICE("  - { name: colleague, secret: " KEY_OF_COLLEAGUE " }\n"));
 }
 
 /* A second attempt beside the first counts as one. */
@@ -424,7 +427,9 @@ void terms_draw(struct scenario *s)
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= SPENDING_FROM)
+	if (s->seed >= CONVERSATIONS_FROM)
+		conversations_draw(s);
+	else if (s->seed >= SPENDING_FROM)
 		spending_draw(s);
 	else if (s->seed >= KINDS_FROM)
 		kinds_draw(s);
