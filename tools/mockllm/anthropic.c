@@ -162,7 +162,8 @@ static bool check_messages(struct mock_connection *c, const struct json_parser *
 			(json_type(p, content) != JSON_STRING && json_type(p, content) != JSON_ARRAY))
 			return refuse(c, "messages.content: Field required");
 		if (json_type(p, content) == JSON_ARRAY) {
-			if (json_first(p, content) == JSON_NONE)
+			/* Claude Code sends a system message that only sets the effort. */
+			if (json_first(p, content) == JSON_NONE && mock_find(p, m, "?role=system.output_config") == JSON_NONE)
 				return refuse(c, "messages: all messages must have non-empty content");
 			for (json_ref b = json_first(p, content); b != JSON_NONE; b = json_next(p, b))
 				if (!check_block(c, p, b, user))
@@ -267,7 +268,11 @@ static bool check_count(struct mock_connection *c, const struct json_parser *p)
 	for (const char *const *name = refused; *name; name++)
 		if (json_member(p, 0, slice_of_string(*name)) != JSON_NONE)
 			return refuse(c, "Extra inputs are not permitted");
-	return check_fields(c, p) && check_prompt(c, p);
+	if (!check_fields(c, p) || !check_prompt(c, p))
+		return false;
+	if (c->mock->options->script || c->mock->options->prompt_cache) /* these bill the tools and the system prompt */
+		c->request.prompt_tokens = (uint32_t)(c->request.body.size / BYTES_PER_TOKEN) + 1;
+	return true;
 }
 
 const struct mock_format mock_count = {

@@ -416,7 +416,9 @@ static bool check_count(struct mock_connection *c, const struct json_parser *p)
 		return refuse(c, "* CountTokensRequest.generate_content_request.model: model is not specified");
 	if (!check_contents(c, p, request))
 		return false;
-	c->request.prompt_tokens = (uint32_t)(json_raw(p, member(p, request, "contents")).size / BYTES_PER_TOKEN) + 1;
+	if (!c->mock->options->script) /* which bills the tools and the instruction too */
+		request = member(p, request, "contents");
+	c->request.prompt_tokens = (uint32_t)(json_raw(p, request).size / BYTES_PER_TOKEN) + 1;
 	return true;
 }
 

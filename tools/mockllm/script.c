@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SCRIPT_BYTES = 65536, STEPS_MAX = 64, BYTES_PER_TOKEN = 4 };
+enum { SCRIPT_BYTES = 65536, STEPS_MAX = 128, BYTES_PER_TOKEN = 4 };
 
 struct step {
 	regex_t when;
@@ -56,7 +56,7 @@ static const char *read_step(struct mock_script *script, const struct json_parse
 	bool compiled;
 
 	if (script->count == STEPS_MAX)
-		return "expected at most 64 steps";
+		return "expected at most 128 steps";
 	if (content == JSON_NONE)
 		return "expected `text`, or `tool` and `input`";
 	if (thinking != JSON_NONE && (!json_integer(p, thinking, &step->thinking_tokens) || step->thinking_tokens < 0))

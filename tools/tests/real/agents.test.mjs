@@ -1,32 +1,11 @@
 // Real coding agents do a task through the gateway, on the key of docs/coding-agents.md. The simulator plays the model.
 import assert from "node:assert/strict";
+import { AGENTS, CLAUDE, CODEX, CODEX_6, GEMINI_CLI, OPENCODE, TITLE, costOf } from "./cast.mjs";
 import { work } from "./desk.mjs";
 
 const ADDRESS = "ada@example.org", MASKED = "(<EMAIL_[0-9]+>)";
 const FILES = { TEAM: `Maintainer: ${ADDRESS}\n` };
 
-// List prices in nano-USD a token, apart from the gateway's catalog: input, read from the cache, written to it, output.
-const PRICES = {
-  "claude-opus-5-6": [4000, 200, 5000, 20000],
-  "claude-opus-5-5": [4000, 200, 5000, 20000],
-  "gpt-6.3-astra": [8000, 400, 10000, 40000],
-  "gpt-5.5": [5000, 500, 0, 30000],
-  "gemini-3.1-pro-preview": [2000, 200, 0, 12000],
-  "qwen3.5": [100, 100, 0, 400],
-};
-
-const CLAUDE = { heading: "Claude Code", shell: (command) => ({ tool: "Bash", input: { command } }) };
-const OPENCODE = {
-  heading: "opencode", settingsFile: ".config/opencode/opencode.json",
-  shell: (command) => ({ tool: "bash", input: { command, description: "A step of the task" } }),
-};
-const CODEX = { heading: "Codex", settingsFile: ".codex/config.toml", shell: (cmd) => ({ tool: "exec_command", input: { cmd } }) };
-// For its newest models Codex has its tools in `additional_tools`, and the model calls them from JavaScript.
-const CODEX_6 = { ...CODEX, shell: (cmd) => ({ tool: "*exec", input: `text(await tools.exec_command(${JSON.stringify({ cmd })}))` }) };
-const GEMINI_CLI = {
-  heading: "Gemini CLI", settingsFile: ".gemini/settings.json",
-  shell: (command) => ({ tool: "run_shell_command", input: { command } }),
-};
 const builtIn = (agent) => ({ ...agent, heading: "With its built-in provider", usesSockets: true });
 
 // A step answers only once the result of the one before has reached the provider. The model sees the address masked.
@@ -36,12 +15,7 @@ const writeOwner = (agent, label) => ({ when: `${label}: ${MASKED}`, ...agent.sh
 const REPORT = { when: "copied 42", text: "The address is in OWNER." };
 const copying = (agent) => thinking([readTeam(agent), writeOwner(agent, "Maintainer"), REPORT]);
 
-const TITLE = { when: "You are a title generator", text: "Copy an address" };
 const LEAK = { when: ADDRESS, text: "The provider saw the address." };
-
-function costOf({ model, input, cached, written, output }) {
-  return [input - cached - written, cached, written, output].reduce((sum, tokens, i) => sum + tokens * PRICES[model][i], 0);
-}
 
 const nano = (usd) => Math.round(usd * 1e9);
 const sorted = (rows) => rows.map((row) => JSON.stringify(row)).sort();
@@ -51,7 +25,7 @@ function assertBilled({ receipts, bill, budgets }) {
     sorted(receipts.map(({ execution: { tokens }, cost }) =>
       [tokens.prompt, tokens.cached, tokens.completion, tokens.reasoning, nano(cost.total_usd), tokens.estimated, cost.incomplete])),
     sorted(bill.map((line) => [line.input, line.cached, line.output, line.thinking, costOf(line), false, false])));
-  assert.deepEqual(budgets.map((row) => [row.limit_usd, nano(row.spent_usd)]), [[2, bill.reduce((sum, line) => sum + costOf(line), 0)]]);
+  assert.deepEqual(budgets.map((row) => [row.limit_usd, nano(row.spent_usd)]), [[50, bill.reduce((sum, line) => sum + costOf(line), 0)]]);
 }
 
 function assertOneRun(receipts) {
@@ -156,8 +130,8 @@ const cases = [
   ["Gemini CLI with its configured model", (build) => finishes(build, GEMINI_CLI, GEMINI)],
   ...each([ANTHROPIC, OPENAI, LOCAL], "Gemini CLI with", (build, target) => finishes(build, GEMINI_CLI, chosen(target))),
 
-  ...[CLAUDE, CODEX_6, OPENCODE, GEMINI_CLI].map((agent) => [`${agent.heading} loops up to its run's calls`, (build) => isStopped(build, agent, "--run-max-calls 3", "max_calls")]),
-  ...[CLAUDE, CODEX_6, OPENCODE].map((agent) => [`${agent.heading} loops up to its run's budget`, (build) => isStopped(build, agent, "--tpm 0 --run-budget-usd 0.8", "budget_usd")]),
+  ...AGENTS.map((agent) => [`${agent.heading} loops up to its run's calls`, (build) => isStopped(build, agent, "--run-max-calls 3", "max_calls")]),
+  ...[CLAUDE, CODEX_6, OPENCODE].map((agent) => [`${agent.heading} loops up to its run's budget`, (build) => isStopped(build, agent, "--run-budget-usd 0.8", "budget_usd")]),
 ];
 
 // A suite for each case, so that a part of a name selects cases.

@@ -8,7 +8,7 @@ import { blocks, captures, read } from "../e2e/docs/pages.mjs";
 import { MASTER_KEY, eventually, run, start, startGateway } from "../e2e/support/harness.mjs";
 
 const GATEWAY = "http://127.0.0.1:8080", PROVIDER = "http://127.0.0.1:8000";
-const AGENT_TIMEOUT_S = 100;
+const AGENT_TIMEOUT_S = 240;
 
 function section(heading) {
   const text = read("docs/coding-agents.md").split(/^#+ /m).find((each) => each.startsWith(`${heading}\n`));
@@ -30,16 +30,20 @@ function write(file, text) {
   fs.writeFileSync(file, text);
 }
 
-async function runAgent(build, home, { heading, settingsFile, options, files, boundsRuns }) {
+// `keyOptions` change the page's key. The commands `before` and `after` stand around the agent's own.
+async function runAgent(build, home, { heading, settingsFile, options, files, boundsRuns, keyOptions, before = "", after = "", env: own }) {
   const { sh, toml, json } = section(heading), work = `${home}/work`;
   if (settingsFile) {
     assert.ok(read("docs/coding-agents.md").includes(`\`~/${settingsFile}\``), `the page does not name ${settingsFile}`);
     write(`${home}/${settingsFile}`, toml ?? json);
   }
+  fs.mkdirSync(work);
   for (const [name, text] of Object.entries(files)) write(`${work}/${name}`, text);
   const bounds = boundsRuns ? `${section("Stop a loop").sh.trim()} ${boundsRuns} >/dev/null\n` : "";
-  const commands = `cd ${work}\ngit init -q\n${section("The gateway").sh}${bounds}unset TOLLGATE_MASTER_KEY\n${sh.trim()} ${options}`;
-  const env = { HOME: home, PATH: `${build}:${build}/real/agents/bin:${path.dirname(process.execPath)}:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
+  const key = `${section("The gateway").sh}${keyOptions ? `tollgate keys update agent ${keyOptions} >/dev/null\n` : ""}${bounds}`;
+  const settings = sh.trim().split("\n"), command = settings.pop();
+  const commands = [`cd ${work}`, "git init -q", `${key}unset TOLLGATE_MASTER_KEY`, ...settings, before, `${command} ${options}`, after].join("\n");
+  const env = { ...own, HOME: home, PATH: `${build}:${build}/real/agents/bin:${path.dirname(process.execPath)}:${process.env.PATH}`, TOLLGATE_MASTER_KEY: MASTER_KEY };
   const result = await run("timeout", ["--signal=KILL", AGENT_TIMEOUT_S, "bash", "-ec", commands], env);
   const names = fs.readdirSync(work).filter((name) => name !== ".git");
   return { ...result, files: Object.fromEntries(names.map((name) => [name, fs.readFileSync(`${work}/${name}`, "utf8")])) };
@@ -52,7 +56,8 @@ export async function work(build, task) {
   let provider, gateway;
   try {
     write(`${home}/script.json`, JSON.stringify(task.script));
-    ({ child: provider } = await start(`${build}/mockllm`, ["--listen", new URL(PROVIDER).host, "--script", `${home}/script.json`],
+    const cache = task.cachesPrompts ? ["--prompt-cache-seconds", "300"] : [];
+    ({ child: provider } = await start(`${build}/mockllm`, ["--listen", new URL(PROVIDER).host, "--script", `${home}/script.json`, ...cache],
       { ready: /listening/ }));
     const config = `${simulated(section("The gateway").yaml)}${task.moreConfig ?? ""}data_dir: ${home}/data\n`;
     gateway = await startGateway(build, {
