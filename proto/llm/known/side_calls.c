@@ -142,5 +142,5 @@ void side_calls_of_tools(const struct side_walk *walk)
 {
 	struct side_walk context = *walk;
 
-	tools_walk(&(struct tool_walk){walk->json, read_tool, &context});
+	tools_walk(&(struct tool_walk){walk->json, read_tool, &context, NULL});
 }

@@ -110,6 +110,15 @@ enum tool_runner tool_runner_of(const struct json_parser *json, json_ref tool)
 /* ---- the walk ---- */
 
 /* An entry is a tool, or a namespace of entries. The parser bounds the depth. */
+static void walk_entry(const struct tool_walk *walk, json_ref entry);
+
+static void walk_namespace(const struct tool_walk *walk, json_ref group)
+{
+	if (walk->visit_namespace)
+		walk->visit_namespace(walk->context, walk->json, group);
+	walk_entry(walk, json_member(walk->json, group, SLICE("tools")));
+}
+
 static void walk_entry(const struct tool_walk *walk, json_ref entry)
 {
 	const struct json_parser *json = walk->json;
@@ -120,7 +129,7 @@ static void walk_entry(const struct tool_walk *walk, json_ref entry)
 		for (json_ref inner = json_first(json, entry); inner != JSON_NONE; inner = json_next(json, inner))
 			walk_entry(walk, inner);
 	else if (slice_equal(chat_member_text(json, entry, SLICE("type")), SLICE("namespace")))
-		walk_entry(walk, json_member(json, entry, SLICE("tools")));
+		walk_namespace(walk, entry);
 	else
 		walk->visit(walk->context, json, entry);
 }

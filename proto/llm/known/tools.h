@@ -37,6 +37,7 @@ struct tool_walk {
 	const struct json_parser *json;
 	void (*visit)(void *context, const struct json_parser *json, json_ref tool);
 	void *context;
+	void (*visit_namespace)(void *context, const struct json_parser *json, json_ref group); /* may be NULL */
 };
 
 /* Visits the tools of `tools` and of all parts that offer some. A namespace stands for the tools in it. */

@@ -154,7 +154,7 @@ void guard_check_offered_tools(struct guard *guard, const struct json_parser *re
 
 	if (search != JSON_NONE && json_type(request, search) != JSON_NULL)
 		guard_check_tool(guard, SLICE("web_search"));
-	tools_walk(&(struct tool_walk){request, check_offered, guard});
+	tools_walk(&(struct tool_walk){request, check_offered, guard, NULL});
 	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
 		json_ref list = json_member(request, 0, lists[i]);
 

@@ -181,6 +181,20 @@ static void read_contents(const struct json_parser *json, json_ref first, struct
 	}
 }
 
+static bool is_deferred(const struct json_parser *json, json_ref tool)
+{
+	return chat_is_true(json, json_member(json, tool, SLICE("defer_loading")));
+}
+
+/* Its description reaches the model with one of its tools, which may be deferred. */
+static void read_namespace(void *context, const struct json_parser *json, json_ref group)
+{
+	struct prompt_bound *bound = context;
+
+	bound->unloaded_bytes += is_deferred(json, group) ? json_raw(json, group).size
+							  : chat_member_json(json, group, SLICE("description")).size;
+}
+
 /* Tools that the caller runs send back what the caller sends; what a provider runs reads what it likes. */
 static void read_tool(void *context, const struct json_parser *json, json_ref tool)
 {
@@ -189,10 +203,12 @@ static void read_tool(void *context, const struct json_parser *json, json_ref to
 
 	bound->has_provider_tool |= runner == TOOL_PROVIDER;
 	bound->has_advisor |= runner == TOOL_ADVISOR;
+	if (is_deferred(json, tool))
+		bound->unloaded_bytes += json_raw(json, tool).size;
 	if (runner != TOOL_CALLER_SET)
 		return;
 	bound->bytes += TOOL_SET_BYTES;
-	bound->tool_set_bytes += TOOL_SET_BYTES;
+	bound->unloaded_bytes += TOOL_SET_BYTES;
 }
 
 enum member_use {
@@ -289,7 +305,7 @@ void prompt_bound_read(const struct json_parser *json, size_t body_bytes, struct
 				read_member(json, &members[i], value, bound);
 	}
 	if (bound->has_tools)
-		tools_walk(&(struct tool_walk){json, read_tool, bound});
+		tools_walk(&(struct tool_walk){json, read_tool, bound, read_namespace});
 }
 
 void prompt_bound_read_rest(const struct json_parser *json, json_ref messages, json_ref first, struct prompt_bound *bound)

@@ -14,7 +14,7 @@ struct prompt_bound {
 	uint64_t messages, images, files;
 	uint64_t prompts; /* each may fill a context window; 1, until the caller knows better */
 	uint64_t prediction_bytes;
-	uint64_t tool_set_bytes; /* of `bytes`, what is allowed for definitions that the provider writes */
+	uint64_t unloaded_bytes; /* of `bytes`, the tools that a count may lack: deferred ones, and toolsets */
 	uint32_t asked_window; /* a context window that the request turns on; 0, until the caller knows better */
 	bool has_tools, has_advisor, has_recording;
 	bool has_provider_tool; /* it has no bound, but never reaches a provider of another dialect */

@@ -249,7 +249,7 @@ struct slice references_sift(const struct json_parser *json, bool image_edit, st
 
 	walk.found = search(&walk, 0, image_edit ? image_edit_members : request_members);
 	if (!walk.found.data && !image_edit)
-		tools_walk(&(struct tool_walk){json, search_tool, &walk});
+		tools_walk(&(struct tool_walk){json, search_tool, &walk, NULL});
 	return walk.found;
 }
 

@@ -129,7 +129,7 @@ static bool note_advisor(struct intake *intake, struct slice body)
 	struct json_error error;
 
 	if (slice_contains(body, SLICE("advisor")) && json_parse(request->worker->json, body, &error) == 0)
-		tools_walk(&(struct tool_walk){request->worker->json, note_tool, &name});
+		tools_walk(&(struct tool_walk){request->worker->json, note_tool, &name, NULL});
 	intake->advisor.size = 0;
 	if (!name.size)
 		return true;

@@ -37,7 +37,7 @@ static void expect_tools(const char *document, const char *expected)
 	for (size_t i = 0; i < size; i++)
 		memory[i] = (char)(document[i] == '\'' ? '"' : document[i]);
 	assert_int_equal(json_parse(json, slice_of(memory, size), &error), 0);
-	tools_walk(&(struct tool_walk){json, list_tool, &list});
+	tools_walk(&(struct tool_walk){json, list_tool, &list, NULL});
 	json_parser_close(json);
 	assert_string_equal(listed, expected);
 }

@@ -40,7 +40,7 @@ bool prompt_count_holds(const struct model_call *call)
 struct naming {
 	const struct json_parser *json;
 	struct memo_stream stream;
-	uint64_t loose_bytes; /* what a count may not have included: cache marks, and tools that are deferred */
+	uint64_t mark_bytes; /* of cache marks, which the name leaves out */
 };
 
 /* A client turns a text into a list of one block to give it a mark, and back again. Returns that text, or `value`. */
@@ -55,7 +55,7 @@ static json_ref plain_form(struct naming *naming, json_ref value)
 		json_count(json, block) != 2u + marked ||
 		!slice_equal(chat_member_text(json, block, SLICE("type")), SLICE("text")))
 		return value;
-	naming->loose_bytes += marked ? json_raw(json, block).size - json_raw(json, text).size : 0;
+	naming->mark_bytes += marked ? json_raw(json, block).size - json_raw(json, text).size : 0;
 	return text;
 }
 
@@ -81,11 +81,9 @@ static void add_item(struct naming *naming, json_ref item, bool is_message)
 		struct slice name = json_key(json, member);
 
 		if (slice_equal(name, SLICE("cache_control"))) {
-			naming->loose_bytes += json_key_raw(json, member).size + json_raw(json, member).size;
+			naming->mark_bytes += json_key_raw(json, member).size + json_raw(json, member).size;
 			continue;
 		}
-		if (slice_equal(name, SLICE("defer_loading")) && chat_is_true(json, member))
-			naming->loose_bytes += json_raw(json, item).size;
 		add(naming, json_key_raw(json, member));
 		if (is_message && slice_equal(name, SLICE("content")))
 			add_list(naming, plain_form(naming, member));
@@ -150,7 +148,7 @@ static void begin_name(struct naming *naming, const struct model_call *call)
 	memo_name_add(&name, slice_of_string(request->key->id));
 	memo_name_add(&name, slice_of_string(request->dialect->name));
 	naming->json = call->payload.json;
-	naming->loose_bytes = 0;
+	naming->mark_bytes = 0;
 	memo_stream_begin(&naming->stream, &name);
 }
 
@@ -186,7 +184,7 @@ static uint64_t with_margin(uint64_t tokens)
 	return tokens + tokens / MARGIN_PARTS + FRAME_TOKENS;
 }
 
-static void take_start(struct model_call *call, const struct start *start, json_ref messages, uint64_t loose_bytes)
+static void take_start(struct model_call *call, const struct start *start, json_ref messages, uint64_t mark_bytes)
 {
 	const struct candidate *candidate = start->candidate;
 	struct prompt_bound rest;
@@ -196,7 +194,7 @@ static void take_start(struct model_call *call, const struct start *start, json_
 	call->body.count->is_whole = start->rest == JSON_NONE;
 	call->limits.known_tokens =
 		call->limits.prompt_tokens - MIN(prompt_bound_estimate(&rest), call->limits.prompt_tokens);
-	rest.bytes += loose_bytes + call->body.prompt.tool_set_bytes;
+	rest.bytes += mark_bytes + call->body.prompt.unloaded_bytes;
 	rest.asked_window = call->body.prompt.asked_window;
 	if (prompt_count_holds(call) &&
 		prompt_bound_tokens(&rest, provider_kind_of(candidate->provider, candidate->deployment),
@@ -229,7 +227,7 @@ bool prompt_count_find(struct model_call *call)
 		add_item(&naming, next, true);
 	}
 	if (start.candidate)
-		take_start(call, &start, messages, naming.loose_bytes);
+		take_start(call, &start, messages, naming.mark_bytes);
 	return true;
 }
 

@@ -45,6 +45,7 @@ static const struct api_error unbounded[] = {
 static const struct api_error unpriced[] = {
 	[SIDE_FALLBACK] = REFUSAL("price_unknown", "a fallback's model or speed has no price. Name another"),
 	[SIDE_ADVISOR] = REFUSAL("price_unknown", "the advisor's model has no price. Name another"),
+	[SIDE_AUTHOR] = REFUSAL("price_unknown", "the author of the SVG image has no price. Name another"),
 };
 
 struct sides {
@@ -237,7 +238,8 @@ static void check_price(void *context, const struct side_call *side)
 	const struct price_check *check = context;
 	const struct plan *plan = &check->call->plan;
 
-	if (!side->model.data || (side->kind != SIDE_FALLBACK && side->kind != SIDE_ADVISOR))
+	if (!side->model.data ||
+		(side->kind != SIDE_FALLBACK && side->kind != SIDE_ADVISOR && side->kind != SIDE_AUTHOR))
 		return;
 	for (const struct candidate *candidate = plan->candidates; candidate < plan->candidates + plan->candidate_count;
 		candidate++)
@@ -319,6 +321,7 @@ void side_bound(struct model_call *call)
 	walk_sides(call, &walk);
 	if (sides.count && !sides.refusal)
 		bound = bound_of(call, &sides);
+	call->body.prompt.may_vary |= sides.count && call->body.prompt.files; /* a count would cover one pass alone */
 	/* A reserve admits what has no bound, but nothing can be booked without a price. */
 	if (call->base.limits.key.subject->unbounded_reserve_nusd > 0 && (sides.count || sides.refusal))
 		walk_sides(call,

@@ -159,7 +159,12 @@ export const LIMIT_FIELDS: Field[] = [
   ...REQUEST_LIMIT_FIELDS,
   { path: "limits.rpd", label: "Requests a day", kind: "number", placeholder: "No limit" },
   { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
-  { path: "limits.tpm_counts_cached", label: "Cache reads count as tokens", kind: "either" },
+  {
+    path: "limits.tpm_counts_cached",
+    label: "Cache reads count as tokens",
+    kind: "either",
+    placeholder: "Default (yes)",
+  },
   { path: "limits.concurrency", label: "Requests at once", kind: "number", placeholder: "No limit" },
 ];
 

@@ -173,7 +173,12 @@ const CREDENTIAL_FIELDS: Field[] = [
   { path: "weight", label: "Weight", kind: "number", placeholder: "1", hint: "0: only when the others fail" },
   { path: "limits.rpm", label: "Requests a minute", kind: "number", placeholder: "No limit" },
   { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
-  { path: "limits.tpm_counts_cached", label: "Cache reads count as tokens", kind: "either" },
+  {
+    path: "limits.tpm_counts_cached",
+    label: "Cache reads count as tokens",
+    kind: "either",
+    placeholder: "Default (yes)",
+  },
   { path: "disabled", label: "Disabled", kind: "flag" },
 ];
 

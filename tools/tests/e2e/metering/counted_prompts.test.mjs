@@ -105,6 +105,10 @@ const tests = {
       "the summary was removed": [402, [summed], [[...summed.slice(0, 2), user("Go on.")]]],
       "a tool became dense": [402, [[user("Hi")], { tools: tools(plain(100)) }], [[user("Hi"), ...next], { tools: tools(dense(100)) }]],
       "a deferred tool may be loaded": [402, [start, { tools: deferred }], [[...start, ...next], { tools: deferred }]],
+      ...Object.fromEntries([["tool", { tools: deferred }], ["description", { description: plain(30), tools: tools("", { defer_loading: true }) }]].map(([what, group]) => {
+        const more = { tools: [{ type: "namespace", name: "n", ...group }] };
+        return [`so may a namespace's ${what}`, [402, [start, more], [[...start, ...next], more]]];
+      })),
       "a deferred tool is gone": [402, [start, { tools: [...tools(""), ...tools("", { defer_loading: true })] }], [start, { tools: tools("") }]],
       "a cache mark became large": [402, [start, { tools: tools("") }], [start, { tools: tools("", { cache_control: dense(30) }) }]],
       "the provider may truncate it": [402, [start, { transforms: ["middle-out"] }], [start, { transforms: ["middle-out"] }]],

@@ -31,7 +31,7 @@ const tests = {
   "so is one without a message, unless it can pass as it is": (world) => checkEach(Object.keys(DIALECTS), (name) => checkEach([false, true], (stream) => {
     const dialect = DIALECTS[name], asked = ask(world, dialect, dialect.say("user", [{ text: "[mock-no-message]" }]), { model: SERVER, tools, stream });
     // The SDK returns such a choice, as it does without the gateway, and reading its message throws.
-    return assert.rejects(asked, name === "chat" && !stream ? TypeError : { status: 502 });
+    return assert.rejects(asked, name === "chat" && !stream ? /undefined \(reading 'content'\)/ : { status: 502 });
   })),
   "so is one that Gemini ends for an odd reason": everyWay(GEMINI, ["malformed-call", "missing-signature", "unknown-finish"], failing),
 
