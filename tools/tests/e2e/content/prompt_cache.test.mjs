@@ -242,7 +242,8 @@ const marking = {
     const [, body] = agent(chat, 2), request = { ...body, model: "pair" }, bytes = JSON.stringify(request).length;
     const statusWith = async (usdPerMillionBytes) => {
       const key = await keyWith(world, { prompt_cache: "auto", budget: { daily_usd: Math.round(bytes * usdPerMillionBytes) / 1e6 } });
-      return (await post(world, PATHS.get(chat), { ...agent(chat, 2)[1], model: "pair" }, { key })).status;
+      // A request that lets its provider truncate it is never counted.
+      return (await post(world, PATHS.get(chat), { ...agent(chat, 2)[1], model: "pair", transforms: [] }, { key })).status;
     };
     assert.deepEqual([await statusWith(3.7), await statusWith(4.2)], [402, 200], "each byte may be a token that is written for 3.75");
     await admin(world, "POST", "/admin/workspaces", { id: "with-fee", platform_fee_percent: 10 });

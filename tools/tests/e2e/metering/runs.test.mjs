@@ -120,7 +120,7 @@ const tests = {
     const cell = `"'=a,""b"" <i>&+%2"`;
     const { text: csv } = await world.admin("/admin/spend?by=run&format=csv");
     assert.ok(csv.startsWith("key,run,requests,") && csv.includes(`"${agent.id}",${cell},3,`), csv);
-    assert.ok((await world.admin(`/admin/receipts?${query}&format=csv`)).text.includes(`,${cell},"agent",""\r\n`));
+    assert.ok((await world.admin(`/admin/receipts?${query}&format=csv`)).text.includes(`,${cell},"agent","",`));
     assert.equal((await world.admin("/admin/spend/breakdown?by=run")).json.data[0].name, name);
 
     const tollgate = async (...words) => {

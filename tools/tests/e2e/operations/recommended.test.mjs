@@ -212,7 +212,7 @@ const tests = {
     await assertEffect(world, fallback);
     await click(world, fallback, "undo");
     assert.equal(await failures(5), 1);
-  }, "routing: { retries: { pause_ms: 0 } }\n"),
+  }, "routing: { retries: { pause_ms: 0, budget_percent: 100 } }\n"),
 
   "reliability: a provider is down, so its breaker opens": withModels([
     `id: down, provider: claude, upstream_model: mock-status-500, ${ONE}`, SPARE], async (world) => {
