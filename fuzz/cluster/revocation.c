@@ -318,6 +318,7 @@ static void new_key(struct world *world, const struct secret *key)
 	struct machine *maker = &world->machines[0], *user = &world->machines[1];
 
 	world->machine_count = 2;
+	world->cluster_yaml = ", datagram_bytes: 1472"; /* a record that does not fit one would come over TLS */
 	world_start(world);
 	sim_tap_datagrams(world->sim, drop_datagram, NULL);
 	admin(maker, "POST", "/admin/workspaces", "{\"id\":\"w\"}");
