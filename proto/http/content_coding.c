@@ -44,7 +44,7 @@ static int error_of_zstd(size_t result)
 
 static int measure_zstd(ZSTD_DCtx *zstd, struct slice input, size_t max_bytes, size_t *plain_bytes)
 {
-	char memory[PIECE_BYTES];
+	char memory[PIECE_BYTES] = {0};
 	ZSTD_inBuffer in = {input.data, input.size, 0};
 	ZSTD_outBuffer out;
 	size_t wanted; /* 0: a frame has ended */
