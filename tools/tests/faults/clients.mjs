@@ -105,7 +105,8 @@ export async function crowd(world, { connections, rounds }) {
 // Connections that have only one live direction, or none that says anything.
 export async function halfOpen(world, { each }) {
   const aborted = (await world.mock.stats()).aborted, began = (await world.mock.stats()).requests;
-  const leaving = Array.from({ length: each }, () => dial(world.port, { bytes: requestFor("patient/mock-stall-head", false) }));
+  // These are streams, since the gateway reads any other response on to its usage.
+  const leaving = Array.from({ length: each }, () => dial(world.port, { bytes: requestFor("patient/mock-stall-head", true) }));
   await eventually(async () => (await world.mock.stats()).requests === began + each, "the calls reach the provider");
   for (const one of leaving) one.socket.end(); // says that no more will come, and waits
   const silent = Array.from({ length: each }, () => dial(world.port));
