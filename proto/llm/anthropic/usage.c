@@ -55,6 +55,17 @@ static bool lists_more(const struct json_parser *p, json_ref iterations)
 					     !slice_equal(chat_member_text(p, first, SLICE("type")), SLICE("message")));
 }
 
+/* A report with an output that no model can have written says nothing of its prompt either. */
+static bool is_absurd(const struct json_parser *p, json_ref object)
+{
+	json_ref output = json_member(p, object, SLICE("output_tokens"));
+	uint64_t tokens;
+	double number;
+
+	return output != JSON_NONE && !openai_read_count(p, output, &tokens) && json_number(p, output, &number) &&
+	       number > 0;
+}
+
 struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, uint64_t raw[static ANTHROPIC_FIGURES])
 {
 	static const struct {
@@ -73,6 +84,8 @@ struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, 
 	bool has_cost = false, itemized = false;
 	struct usage usage;
 
+	if (is_absurd(p, object))
+		return usage_of(raw);
 	for (json_ref m = chat_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
 		struct slice key = json_key(p, m), word = json_string(p, m);
 
