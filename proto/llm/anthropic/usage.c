@@ -5,6 +5,7 @@
 #include "proto/llm/openai/openai.h"
 
 #include <errno.h>
+#include <string.h>
 
 enum { ITEMS_MAX = 256, REFUSALS_MAX = 32 };
 
@@ -84,8 +85,10 @@ struct usage anthropic_read_usage(const struct json_parser *p, json_ref object, 
 	bool has_cost = false, itemized = false;
 	struct usage usage;
 
-	if (is_absurd(p, object))
-		return usage_of(raw);
+	if (is_absurd(p, object)) {
+		memset(raw, 0, ANTHROPIC_TIER * sizeof(raw[0])); /* the counts of a stream's earlier reports */
+		return (struct usage){0};
+	}
 	for (json_ref m = chat_first(p, object); m != JSON_NONE; m = json_next(p, m)) {
 		struct slice key = json_key(p, m), word = json_string(p, m);
 
@@ -185,7 +188,8 @@ static int add_item(const struct json_parser *p, json_ref entry, struct arena *a
 	uint64_t raw[ANTHROPIC_FIGURES] = {0};
 	struct usage_item item = {.model = SLICE("")};
 
-	if (items->count == ITEMS_MAX || !read_kind(chat_member_text(p, entry, SLICE("type")), &item.kind)) {
+	if (items->count == ITEMS_MAX || is_absurd(p, entry) ||
+		!read_kind(chat_member_text(p, entry, SLICE("type")), &item.kind)) {
 		items->incomplete = true;
 		return 0;
 	}

@@ -146,6 +146,30 @@ static void usage(void **state)
 	}
 }
 
+/* The output would otherwise pass for 0 tokens, or for an earlier report's. */
+static void absurd_usage_voids_earlier_reports(void **state)
+{
+	uint64_t raw[ANTHROPIC_FIGURES] = {0};
+	struct fixture *f = *state;
+
+	parse(f, SLICE("{\"input_tokens\":9,\"output_tokens\":5}"));
+	assert_true(anthropic_read_usage(f->parser, 0, raw).present);
+	parse(f, SLICE("{\"output_tokens\":99999999999999}"));
+	assert_false(anthropic_read_usage(f->parser, 0, raw).present);
+}
+
+static void absurd_iteration_makes_items_incomplete(void **state)
+{
+	struct usage_items items = {0};
+	struct fixture *f = *state;
+
+	parse(f, SLICE("{\"usage\":{\"iterations\":[{\"type\":\"message\",\"input_tokens\":9,\"output_tokens\":5},"
+		       "{\"type\":\"compaction\",\"input_tokens\":9,\"output_tokens\":99999999999999}]}}"));
+	assert_int_equal(anthropic_read_items(f->parser, &f->arena, &items), 0);
+	assert_true(items.incomplete);
+	assert_int_equal(items.count, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -153,6 +177,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(requests_edited, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(events_edited, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(usage, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(absurd_usage_voids_earlier_reports, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(absurd_iteration_makes_items_incomplete, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("anthropic", tests, NULL, NULL);
