@@ -25,7 +25,10 @@ int anthropic_read_counted(const struct json_parser *p, struct api_answer *answe
 /* The model's name in the event that opens a stream. */
 void anthropic_edit_event(const struct json_parser *p, struct slice model_json, struct json_edits *edits);
 
-/* What usage in an answer or an event says replaces what was known; null and nonsense say nothing. */
+/*
+ * What usage in an answer or an event says replaces what was known; null and nonsense say nothing. An output that no
+ * model can have written clears the counts, which are the figures before ANTHROPIC_TIER.
+ */
 enum anthropic_figure {
 	ANTHROPIC_INPUT,
 	ANTHROPIC_CACHE_WRITE,

@@ -156,6 +156,8 @@ static void absurd_usage_voids_earlier_reports(void **state)
 	assert_true(anthropic_read_usage(f->parser, 0, raw).present);
 	parse(f, SLICE("{\"output_tokens\":99999999999999}"));
 	assert_false(anthropic_read_usage(f->parser, 0, raw).present);
+	parse(f, SLICE("{}")); /* a later event does not bring them back */
+	assert_false(anthropic_read_usage(f->parser, 0, raw).present);
 }
 
 static void absurd_iteration_makes_items_incomplete(void **state)
