@@ -67,8 +67,8 @@ const tests = {
     assert.deepEqual(await tab.field("Model").locator("option").allTextContents(), ["test/mock"]);
     await tab.page.goto(`${world.admins.base}/ui/playground`);
     await tab.signIn(MASTER_KEY);
-    const offered = await tab.field("Model", tab.card("First")).locator("option").allTextContents();
-    assert.deepEqual([offered.includes("test/mock"), offered.includes("other/vectors")], [true, false]);
+    const options = tab.field("Model", tab.card("First")).locator("option");
+    await tab.comesTo(async () => (await options.allTextContents()).filter((id) => ["test/mock", "other/vectors"].includes(id)), ["test/mock"]);
   },
 
   async "a person signs in, and sees nothing of the key that she shares"(tab, world) {

@@ -374,7 +374,9 @@ workspaces: [{ id: tenant, platform_fee_percent: 10 }]
       const balance = await (await fetch(`${world.base}/admin/workspaces/tenant/balance`, admin)).json();
       assert.ok(balance.balance_usd >= 0 && balance.balance_usd < 0.001, JSON.stringify(balance));
       const sum = (await transactions(world)).reduce((all, { amount_usd }) => all + nusd(amount_usd), 0);
-      assert.equal(sum, nusd(balance.balance_usd));
+      // The reservations that the kill interrupted stay held: one for each client at most, of less than 0.0004 USD.
+      assert.ok(balance.unaccounted_usd < clients.length * 0.0004, JSON.stringify(balance));
+      assert.equal(sum, nusd(balance.balance_usd) + nusd(balance.unaccounted_usd));
       const receipts = await receiptsOf(world, (each) => each.execution.model?.startsWith("own/"));
       assert.equal(total(receipts), nusd(balance.used_usd));
     },
@@ -486,9 +488,16 @@ const restarting = {
   },
   tests: {
     async "with SIGKILL under load, spend is the sum of the receipts and never over"(world) {
+      // Three kills may leave more unaccounted than the budget has, so each start releases that money.
+      const start = async () => {
+        const gateway = await world.start();
+        const { scope, id, window } = (await (await fetch(`${world.base}/admin/budgets`, admin)).json()).data[0];
+        assert.equal((await post(world, "/admin/budgets/release", { scope, id, window }, { key: MASTER_KEY })).status, 200);
+        return gateway;
+      };
       let answered = 0;
       for (let round = 0; round < 3; round++) {
-        const gateway = await world.start(), before = answered;
+        const gateway = await start(), before = answered;
         const one = async () => {
           try {
             for (;;) {
@@ -505,7 +514,7 @@ const restarting = {
         await gateway.kill();
         await Promise.all(clients);
       }
-      const gateway = await world.start();
+      const gateway = await start();
       const ofKey = (one) => one.tags.of === "loaded";
       const before = total(await receiptsOf(world, ofKey));
       const refused = await call(world, "loaded-key", { max_tokens: 1000000 });
