@@ -21,6 +21,10 @@ static const struct {
 	[TLS_CAUSE_WRONG_HOST] = {"wrong_host", "the peer's certificate is for another host"},
 	[TLS_CAUSE_UNKNOWN_ISSUER] = {"unknown_issuer", "the peer's certificate was issued by nobody who is trusted"},
 	[TLS_CAUSE_BAD_CERTIFICATE] = {"bad_certificate", "the peer's certificate cannot be accepted"},
+	[TLS_CAUSE_WEAK_CERTIFICATE] = {"weak_certificate",
+		"the peer's certificate chain has a weak signature or key, such as SHA-1 or RSA below 2,048 bits"},
+	[TLS_CAUSE_WRONG_PURPOSE] = {"wrong_purpose",
+		"the peer's certificate chain has a keyUsage or extendedKeyUsage that excludes this use"},
 	[TLS_CAUSE_NO_CERTIFICATE] = {"no_certificate", "the peer showed no certificate"},
 	[TLS_CAUSE_REFUSED] = {"refused", "the peer refused the TLS handshake"},
 	[TLS_CAUSE_CLOSED] = {"closed", "the peer closed the connection in the TLS handshake"},
@@ -71,6 +75,15 @@ enum tls_cause tls_cause_of(int error)
 	case MEMORY_E:
 	case MEMORY_ERROR:
 		return TLS_CAUSE_MEMORY;
+	case ASN_SIG_HASH_E:
+	case RSA_KEY_SIZE_E:
+	case ECC_KEY_SIZE_E:
+		return TLS_CAUSE_WEAK_CERTIFICATE;
+	case EXTKEYUSE_AUTH_E:
+	case KEYUSE_SIGNATURE_E:
+		return TLS_CAUSE_WRONG_PURPOSE;
+	case MAX_CHAIN_ERROR:
+	case ASN_ALT_NAME_E:
 	case ASN_SIG_CONFIRM_E:
 	case ASN_PATHLEN_SIZE_E:
 	case ASN_PATHLEN_INV_E:

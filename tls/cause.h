@@ -13,6 +13,8 @@ enum tls_cause {
 	TLS_CAUSE_WRONG_HOST,
 	TLS_CAUSE_UNKNOWN_ISSUER,
 	TLS_CAUSE_BAD_CERTIFICATE,
+	TLS_CAUSE_WEAK_CERTIFICATE,
+	TLS_CAUSE_WRONG_PURPOSE,
 	TLS_CAUSE_NO_CERTIFICATE, /* a client that has to show one did not */
 	TLS_CAUSE_REFUSED,        /* the peer sent a fatal alert */
 	TLS_CAUSE_CLOSED,         /* the peer ended the connection in the handshake */

@@ -17,7 +17,7 @@
 #include <wolfssl/options.h>
 #include <wolfssl/ssl.h>
 
-enum { VERSION_12 = 0x0303, NAMES_MAX = 128 };
+enum { VERSION_12 = 0x0303, NAMES_MAX = WOLFSSL_MAX_ALT_NAMES };
 
 /* Forward secrecy and an authenticated cipher for all; the fastest here first. */
 #define CIPHERS_13 "TLS13-AES128-GCM-SHA256:TLS13-AES256-GCM-SHA384:TLS13-CHACHA20-POLY1305-SHA256"

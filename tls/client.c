@@ -100,10 +100,15 @@ int tls_target_set(struct tls_target *target, struct tls_client *client, struct 
 	return 0;
 }
 
-void tls_target_fini(struct tls_target *target)
+void tls_target_forget(struct tls_target *target)
 {
 	wolfSSL_SESSION_free(target->session);
 	target->session = NULL;
+}
+
+void tls_target_fini(struct tls_target *target)
+{
+	tls_target_forget(target);
 	tls_client_give(&target->client);
 }
 

@@ -50,4 +50,10 @@ bool tls_target_is_met(const struct tls_target *target, struct WOLFSSL *ssl);
 /* Keeps the session of a connection that stood, for the next. */
 void tls_target_learn(struct tls_target *target, struct WOLFSSL *ssl);
 
+/*
+ * After a handshake that failed. A session narrows what wolfSSL offers, so a server that has changed its version or
+ * its groups would refuse each further handshake too.
+ */
+void tls_target_forget(struct tls_target *target);
+
 #endif

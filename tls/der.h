@@ -4,7 +4,7 @@
 
 #include "core/slice.h"
 
-enum { DER_OBJECT = 0x06, DER_OCTETS = 0x04, DER_SEQUENCE = 0x30, DER_SET = 0x31 };
+enum { DER_INTEGER = 0x02, DER_OBJECT = 0x06, DER_OCTETS = 0x04, DER_SEQUENCE = 0x30, DER_SET = 0x31 };
 
 struct der_element {
 	unsigned tag;

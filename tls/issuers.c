@@ -1,6 +1,7 @@
 #include "tls/issuers.h"
 
 #include "tls/certificate.h"
+#include "tls/chain.h"
 #include "tls/secret.h"
 
 #include <errno.h>
@@ -85,6 +86,7 @@ int tls_issuers_trust(
 	int rc;
 
 	*skipped = (struct tls_skipped_issuers){0};
+	tls_chain_judge_peers(ctx);
 	if (!file) {
 		snprintf(why, why_bytes,
 			"the system has no store of trusted issuers (the package ca-certificates); name a file as ca");

@@ -345,6 +345,8 @@ enum tls_step tls_session_handshake(struct tls_session *s)
 	error = wolfSSL_get_error(s->ssl, rc);
 	if (error == WOLFSSL_ERROR_WANT_READ)
 		return TLS_STEP_WAIT;
+	if (s->target)
+		tls_target_forget(s->target);
 	return fail_wolfssl(s, error);
 }
 

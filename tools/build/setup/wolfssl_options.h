@@ -102,9 +102,13 @@
 #define WOLFSSL_KEY_GEN
 #define NO_PKCS12
 
-/* AWS and Google end their chains with a root that an older root has signed. With this option wolfSSL passes over a
- * CA certificate whose issuer it does not know, and does not trust it. The peer's own must still lead to a trusted one.
- */
-#define WOLFSSL_ALT_CERT_CHAINS
+/* tls/chain.c judges the trusted issuer too, so the store keeps its certificate. */
+#define WOLFSSL_SIGNER_DER_CERT
+
+/* Some providers' certificates have hundreds of names. They are read before anything is verified, and keeping their
+ * order takes quadratic time. A chain of this size still fits a block of tls/secret_heap.c. */
+#define WOLFSSL_MAX_ALT_NAMES 1024
+#define WOLFSSL_ALT_NAMES_NO_REV
+#define MAX_CERTIFICATE_SZ (60 * 1024)
 
 #endif
