@@ -151,24 +151,28 @@ static bool from_profile_role(struct token_exchange *exchange, const char *profi
 	return true;
 }
 
-static struct slice read_shared_file(struct token_exchange *exchange, const char *name, const char *in_home)
+static const char *look_up(void *exchange, const char *name)
 {
-	const char *path = token_exchange_variable(exchange, name);
+	return token_exchange_variable(exchange, name);
+}
 
-	if (path && slice_starts_with(slice_of_string(path), SLICE("~/")))
-		path = token_exchange_in_home(exchange, path + 2);
-	return token_exchange_file(exchange, NULL, path ? path : token_exchange_in_home(exchange, in_home));
+static struct aws_file read_shared_file(struct token_exchange *exchange, bool is_config)
+{
+	const char *path = aws_file_path(is_config, look_up, exchange, &exchange->memory);
+
+	if (exchange->memory.failed)
+		token_exchange_fail(exchange, "out of memory");
+	return (struct aws_file){token_exchange_file(exchange, NULL, path), is_config};
 }
 
 static bool from_profile(struct token_exchange *exchange, const char *own)
 {
-	const char *named = token_exchange_setting(
-		exchange, token_exchange_setting(exchange, own, "AWS_DEFAULT_PROFILE"), "AWS_PROFILE");
-	const char *profile = named ? named : "default";
+	const char *named = aws_profile_named(own, look_up, exchange);
+	const char *profile = named ? named : AWS_DEFAULT_PROFILE;
 	struct aws *aws = exchange->progress;
 
-	aws->credentials.text = read_shared_file(exchange, "AWS_SHARED_CREDENTIALS_FILE", ".aws/credentials");
-	aws->config = (struct aws_file){read_shared_file(exchange, "AWS_CONFIG_FILE", ".aws/config"), true};
+	aws->credentials = read_shared_file(exchange, false);
+	aws->config = read_shared_file(exchange, true);
 	if (named && !aws_profile_exists(aws->credentials, named) && !aws_profile_exists(aws->config, named))
 		token_exchange_fail(
 			exchange, "the AWS profile %s is in no shared file that the gateway can read", named);

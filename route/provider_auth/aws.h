@@ -2,8 +2,8 @@
 #ifndef ROUTE_PROVIDER_AUTH_AWS_H
 #define ROUTE_PROVIDER_AUTH_AWS_H
 
-#include "route/provider_auth/aws_profile.h"
 #include "route/provider_auth/source.h"
+#include "route/settings/aws_profile.h"
 
 enum { AWS_ROLES_MAX = 5 };
 

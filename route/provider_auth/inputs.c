@@ -2,6 +2,7 @@
 #include "route/provider_auth/source.h"
 
 #include "core/buffer.h"
+#include "route/settings/small_file.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -70,12 +71,6 @@ const char *token_exchange_in_home(struct token_exchange *exchange, const char *
 	return home ? token_exchange_print(exchange, "%s/%s", home, path) : NULL;
 }
 
-/* A service may not be allowed into its home, which then holds nothing for it. */
-static bool means_absent(int rc)
-{
-	return rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES || rc == -ESPIPE;
-}
-
 static const char *file_error(int rc)
 {
 	if (rc == -ESPIPE)
@@ -89,12 +84,12 @@ struct slice token_exchange_file(struct token_exchange *exchange, const char *wh
 	int rc = path ? exchange->host->read_file(exchange->host, path, &exchange->memory, &content) : -ENOENT;
 
 	if (rc == 0)
-		return slice_starts_with(content, SLICE("\xef\xbb\xbf")) ? slice_after(content, 3) : content;
+		return small_file_without_mark(content);
 	/* A key, or a key file's content, is easily put where the path belongs. So only a likely path is quoted. */
 	if (path && (strpbrk(path, "{\n") || rc == -ENAMETOOLONG))
 		token_exchange_fail(
 			exchange, "%s is not a path (expected the name of a file)", what ? what : "a variable");
-	else if (what || !means_absent(rc))
+	else if (what || !small_file_is_absent(rc))
 		token_exchange_fail(exchange, "%s%s cannot be read: %s", what ? what : "the file",
 			path && strchr(path, '/') ? token_exchange_print(exchange, " %s", path) : "", file_error(rc));
 	return SLICE_NONE;

@@ -18,7 +18,7 @@ enum { TOKEN_EXCHANGE_WHY_BYTES = 256, TOKEN_EXCHANGE_DOCUMENT_BYTES_MAX = 1 << 
 
 struct token_exchange_host {
 	const char *(*variable)(const struct token_exchange_host *host, const char *name); /* NULL: it is unset */
-	/* Puts a regular file of at most TOKEN_EXCHANGE_DOCUMENT_BYTES_MAX into `memory`. 0 or -errno. */
+	/* Works as small_file_read(). */
 	int (*read_file)(const struct token_exchange_host *host, const char *path, struct config_memory *memory,
 		struct slice *content);
 };

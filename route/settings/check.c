@@ -3,6 +3,7 @@
 #include "core/kconfig.h"
 #include "core/text.h"
 #include "route/providers/dialects/aws_region.h"
+#include "route/settings/aws_regions.h"
 #include "route/settings/rule_conditions.h"
 #include "route/settings/callers.h"
 #include "route/settings/declared.h"
@@ -116,6 +117,7 @@ static void check_provider(
 			provider->base_url, provider->name ? provider->name : "");
 	check_project(load, provider, node);
 	check_credentials(load, provider, node);
+	settings_check_aws_region(load, provider, node);
 	settings_check_headers(load, provider->headers, provider->header_count, provider->credential_count > 0,
 		config_member(node, "headers"));
 }

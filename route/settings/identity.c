@@ -183,28 +183,3 @@ void settings_check_renewing(struct settings_load *load, const struct provider_s
 	if (credential->identity.given)
 		check_identity(load, provider, &credential->identity, config_member(node, "identity"));
 }
-
-static void take_aws_region(struct settings_load *load, struct credential_settings *credential, const char *variable)
-{
-	const struct config_source *source = load->source;
-	struct slice region = slice_of_string(source->lookup ? source->lookup(source->lookup_context, variable) : NULL);
-
-	if (credential->region || !region.size)
-		return;
-	if (check_name(region))
-		credential->region = config_copy(load->walk.memory, region);
-	else
-		settings_warning(load, NULL, NULL, "%s is ignored: it is not the name of a region", variable);
-}
-
-void settings_complete_identities(struct settings_load *load)
-{
-	for (unsigned i = 0; i < load->settings->provider_count; i++) {
-		struct provider_settings *provider = &load->settings->providers[i];
-
-		if (!provider->credential_count || !credential_has_aws_identity(provider->credentials))
-			continue;
-		take_aws_region(load, provider->credentials, "AWS_REGION");
-		take_aws_region(load, provider->credentials, "AWS_DEFAULT_REGION");
-	}
-}

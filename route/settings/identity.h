@@ -7,9 +7,6 @@
 extern const struct schema identity_schema;
 extern const char *const identity_source_names[];
 
-/* Gives a provider's first credential the region of AWS's variables, if it has an AWS identity and no region. */
-void settings_complete_identities(struct settings_load *load);
-
 /* Checks a credential for which credential_renews() holds. */
 void settings_check_renewing(struct settings_load *load, const struct provider_settings *provider,
 	const struct credential_settings *credential, const struct config_node *node);

@@ -3,9 +3,9 @@
 #include "route/settings/settings.h"
 
 #include "core/config_tree.h"
+#include "route/settings/aws_regions.h"
 #include "route/settings/changes.h"
 #include "route/settings/fields.h"
-#include "route/settings/identity.h"
 #include "route/settings/load.h"
 #include "route/settings/tables.h"
 
@@ -87,7 +87,7 @@ static void fill(struct settings_load *load)
 	schema_read(&load->walk, &settings_schema, load->root, load->root ? load->root : &nothing, load->settings);
 	if (load->walk.memory->failed)
 		return;
-	settings_complete_identities(load);
+	settings_complete_aws_regions(load);
 	settings_derive(load);
 	settings_complete_otlp(load);
 	if (!load->walk.memory->failed)

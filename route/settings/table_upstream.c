@@ -63,8 +63,8 @@ static const struct schema_field credential_fields[] = {
 		.in_head = true,
 		.check = check_name,
 		.expected = EXPECTED_NAME,
-		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the first credential's, or "
-			   "us-east-1."},
+		.meaning = "Bedrock only: the AWS region, which selects the host. Unset: the first credential's, "
+			   "[that of AWS's variables or profile](identity.md#aws), or us-east-1 with a warning."},
 	{.name = "organization",
 		.type = SCHEMA_STRING,
 		MEMBER(struct credential_settings, organization),

@@ -36,18 +36,24 @@ for (const [i, region] of Object.keys(DOMAINS).entries()) {
   await start(`${build}/mockllm`, ["--listen", `${address}:443`, "--cert", at(`${host}.pem`), "--key", at(`${host}.key`)], { ready: /listening on/ });
 }
 
+const PROFILES = { frankfurt: "eu-central-1", mumbai: "ap-south-1" };
+fs.writeFileSync(at("aws-config"), Object.entries(PROFILES).map(([name, region]) =>
+  `[profile ${name}]\nregion = ${region}\naws_access_key_id = ${KEYS.access_key_id}\naws_secret_access_key = ${KEYS.secret_access_key}\n`).join(""));
+
 const config = JSON.stringify({
   listen: [{ address: "127.0.0.1:8080" }], admin: { master_key: MASTER_KEY }, data_dir: at("data"), shards: 2,
   providers: [
     { name: "aws", kind: "bedrock", credentials: Object.entries(CREDENTIALS).map(([name, fields]) => ({ name, ...fields })) },
     { name: "fixed", kind: "bedrock", base_url: `https://${hostOf("us-west-2")}`, credentials: [CREDENTIALS.first] },
     { name: "resident", kind: "bedrock", region: "eu", credentials: [CREDENTIALS.second] },
+    { name: "profiles", kind: "bedrock", credentials: Object.keys(PROFILES).map((profile) => ({ name: profile, identity: { source: "aws", profile } })) },
   ],
-  models: Object.keys(CREDENTIALS).map((credential) =>
-    ({ id: credential, deployments: [{ provider: "aws", credential, upstream_model: "mock" }], price: { input: 1, output: 1 } })),
+  models: Object.entries({ aws: CREDENTIALS, profiles: PROFILES }).flatMap(([provider, credentials]) => Object.keys(credentials).map((credential) =>
+    ({ id: credential, deployments: [{ provider, credential, upstream_model: "mock" }], price: { input: 1, output: 1 } }))),
   keys: [{ name: "demo", secret: KEY }],
 });
-const gateway = await startGateway(build, { dataDir: folder, config, env: { SSL_CERT_FILE: at("issuer.pem") } });
+const gateway = await startGateway(build, { dataDir: folder, config,
+  env: { SSL_CERT_FILE: at("issuer.pem"), AWS_CONFIG_FILE: at("aws-config"), AWS_REGION: "", AWS_DEFAULT_REGION: "" } });
 const world = { base: "http://127.0.0.1:8080" };
 
 const read = (region, target) => new Promise((resolve, reject) => {
@@ -66,6 +72,7 @@ async function assertReaches(model, region) {
 for (const round of ["start", "reload"]) {
   if (round === "reload") await gateway.reload(config);
   for (const [model, { region = "us-west-2" }] of Object.entries(CREDENTIALS)) await assertReaches(model, region);
+  for (const [model, region] of Object.entries(PROFILES)) await assertReaches(model, region);
 }
 
 const connect = (provider, region) => admin(world, "POST", "/admin/connections", { name: "ours", workspace: "default", provider, ...KEYS, region });

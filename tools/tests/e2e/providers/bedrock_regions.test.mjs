@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import path from "node:path";
-import { MASTER_KEY, run, temporaryFolder } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, run, startGateway, temporaryFolder } from "../support/harness.mjs";
 
 const KEYS = "access_key_id: AKIDEXAMPLE, secret_access_key: secret";
 
@@ -19,6 +19,19 @@ const tests = {
       'ip link set lo up && mount -n --bind "$0" /etc/hosts && exec "$@"', hosts,
       process.execPath, path.join(import.meta.dirname, "bedrock_regions.mjs"), build, folder], { PATH: `${process.env.PATH}:/usr/sbin` });
     assert.equal(code, 0, stdout + stderr);
+  },
+
+  async "a provider without a region is warned of, by check and at start"({ build, folder }) {
+    const config = `listen: [{ address: "127.0.0.1:${await freePort()}" }]\ndata_dir: ${folder}/data\nadmin: { master_key: ${MASTER_KEY} }
+providers: [{ name: aws, kind: bedrock, credentials: [{ ${KEYS} }] }]\n`;
+    const warning = /provider aws has no AWS region, so its calls go to us-east-1/, file = path.join(folder, "check.yaml");
+    fs.writeFileSync(file, config, { mode: 0o600 });
+    const { code, stderr } = await run(`${build}/tollgate`, ["check", "-c", file]);
+    assert.equal(code, 0);
+    assert.match(stderr, warning);
+    const gateway = await startGateway(build, { dataDir: folder, config });
+    await gateway.stop();
+    assert.match(gateway.child.output(), warning);
   },
 
   async "check refuses two regions behind one base_url"({ build, folder }) {

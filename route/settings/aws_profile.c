@@ -1,5 +1,34 @@
 /* See aws_profile.h. The syntax is that of Python's configparser, which botocore uses. */
-#include "route/provider_auth/aws_profile.h"
+#include "route/settings/aws_profile.h"
+
+#include <stdio.h>
+
+const char *aws_profile_named(const char *own, config_lookup *lookup, void *context)
+{
+	const char *name = own && *own ? own : lookup(context, "AWS_DEFAULT_PROFILE");
+
+	return name ? name : lookup(context, "AWS_PROFILE");
+}
+
+const char *aws_file_path(bool is_config, config_lookup *lookup, void *context, struct config_memory *memory)
+{
+	const char *path = lookup(context, is_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
+	const char *home = lookup(context, "HOME");
+	size_t bytes;
+	char *whole;
+
+	if (!path)
+		path = is_config ? "~/.aws/config" : "~/.aws/credentials";
+	if (!slice_starts_with(slice_of_string(path), SLICE("~/")))
+		return path;
+	if (!home)
+		return NULL;
+	bytes = strlen(home) + strlen(path);
+	whole = config_alloc(memory, bytes, 1);
+	if (whole)
+		snprintf(whole, bytes, "%s%s", home, path + 1);
+	return whole;
+}
 
 /* A walk over the settings of one profile. */
 struct walk {
