@@ -65,12 +65,30 @@ static bool rule_matches(const struct claim_rule *rule, const struct json_parser
 	       (is_scope && has_word(jwt_member_text(json, 0, name), value));
 }
 
-static const struct claim_rule *first_match(
-	const struct claim_rule *rules, unsigned count, const struct json_parser *json)
+/* `_claim_names` is from OpenID Connect Core, section 5.6.2. Entra ID writes `hasgroups` where a token must be short.
+ */
+static bool is_left_out(const struct json_parser *json, struct slice name)
 {
-	for (unsigned i = 0; i < count; i++)
+	json_ref names = json_member(json, 0, SLICE("_claim_names"));
+
+	if (slice_equal(name, SLICE("groups")) &&
+		is_or_lists(json, json_member(json, 0, SLICE("hasgroups")), SLICE("true")))
+		return true;
+	return json_is(json, names, JSON_OBJECT) &&
+	       (json_member(json, names, name) != JSON_NONE ||
+		       json_member(json, names, slice_cut(&name, '.')) != JSON_NONE);
+}
+
+/* A rule on a claim that was left out might match, so no later rule may decide. `*needs` is then that claim. */
+static const struct claim_rule *first_match(
+	const struct claim_rule *rules, unsigned count, const struct json_parser *json, const char **needs)
+{
+	for (unsigned i = 0; i < count && !*needs; i++) {
 		if (rule_matches(&rules[i], json))
 			return &rules[i];
+		if (is_left_out(json, slice_of_string(rules[i].claim)))
+			*needs = rules[i].claim;
+	}
 	return NULL;
 }
 
@@ -213,8 +231,9 @@ static void read_name(const struct json_parser *json, struct person *person)
 
 static void map_claims(const struct json_parser *json, struct person *person)
 {
-	const struct claim_rule *key = first_match(person->issuer->keys, person->issuer->key_count, json);
-	const struct claim_rule *role = first_match(person->issuer->roles, person->issuer->role_count, json);
+	const struct issuer_settings *issuer = person->issuer;
+	const struct claim_rule *key = first_match(issuer->keys, issuer->key_count, json, &person->key_needs);
+	const struct claim_rule *role = first_match(issuer->roles, issuer->role_count, json, &person->role_needs);
 
 	person->key_id = key ? key->key_id : NULL;
 	person->has_role = role != NULL;

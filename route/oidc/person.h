@@ -17,6 +17,8 @@ struct person {
 	const char *key_id; /* NULL: no rule gives a key */
 	bool has_role;
 	enum admin_role role;
+	/* The claim that the token's issuer left out, and without which the rules can give no key, or no role. */
+	const char *key_needs, *role_needs;
 	uint64_t expires_at_ns; /* wall, with the allowed skew */
 	uint64_t projects;      /* the issuer's audiences, as bits, that confine it to MCP projects; 0: not confined */
 };

@@ -70,6 +70,26 @@ const refusals = {
     assert.deepEqual(world.a.seen, []);
   },
 
+  async "a rule on a claim that was left out lets no later rule decide"(world) {
+    const keys = [{ claim: "roles", value: "app", key: "spare" }, { claim: "groups", value: "interns", key: "staff" }, { claim: "realm.roles", value: "a", key: "metered" }, { key: "demo" }];
+    const roles = [{ claim: "roles", value: "owner", role: "owner" }, { claim: "groups", value: "finance", role: "viewer" }, { role: "admin" }];
+    await world.reload({ identity: { issuers: [{ ...world.first, keys, roles }] } });
+    const overage = { _claim_names: { groups: "src1" }, _claim_sources: { src1: { endpoint: `${world.a.url}/groups` } } };
+    for (const [claims, keyNeeds, roleNeeds] of [
+      [overage, "groups", "groups"], [{ hasgroups: true }, "groups", "groups"], [{ hasgroups: "true" }, "groups", "groups"], [{ ...overage, groups: ["some"] }, "groups", "groups"],
+      [{ ...overage, roles: ["app"] }, null, "groups"], [{ ...overage, roles: ["owner"] }, "groups", null], [{ ...overage, groups: ["interns", "finance"] }, null, null],
+      [{ _claim_names: { realm: "src1" } }, "realm.roles", null], [{ _claim_names: { address: "src1" } }, null, null], [{ _claim_names: "groups", hasgroups: false }, null, null],
+    ]) {
+      const token = await world.issuer.token({ groups: undefined, ...claims });
+      for (const [answer, code, needs] of [[await ask(world, token), "key_missing", keyNeeds], [await send(world, "GET", "/admin/me", { key: token }), "role_missing", roleNeeds]]) {
+        assert.equal(outcome(answer), needs ? `403 ${code}` : "200", JSON.stringify(claims));
+        if (needs) assert.match(answer.json.error.message, new RegExp(`left out the claim '${needs}'.*app roles`));
+      }
+    }
+    assert.deepEqual(world.a.seen, []);
+    await world.reload();
+  },
+
   async "a token that was seen ends when it expires"(world) {
     await world.reload({ identity: { issuers: [{ ...world.first, clock_skew_ms: 0 }] } });
     const token = await eventually(async () => {
