@@ -13,6 +13,7 @@ enum {
 	/* A value begins in the last LEAD_BYTES of a proposal, or in the word that reaches into them. */
 	LEAD_BYTES = 12,
 	WORD_BYTES_MAX = 68,
+	PART_BYTES = 64, /* A further random part of a key counts as so many decided bytes. */
 };
 
 const char *const pii_kind_names[] = {
@@ -39,7 +40,8 @@ static void compile_proposals(void)
 		"-----BEGIN ",
 		"\\d(>|&gt;)",
 		"\\d[-\\d ()./\\xc2\\xa0\\xe2\\x80\\x89-\\x93\\xaf]{6}",
-		("(?i)(key|key.?base|token|secret|bearer|auth|credentials?)" ASSIGNED "[^\\s\"'`]{16}"),
+		("(?i)(key|key.?base|token|secret|bearer|auth|credentials?)" ASSIGNED
+		 "([^\\s\"'`]{16}|[\"'`][[:alnum:]][^\\s\"'`]{0,14} )"),
 		("(?i)(pass(word|wd|.?phrase)?|pwd)" ASSIGNED "\\S.{5}"),
 		"://[^\\s/:]*:[^\\s/]{5}",
 		/* RARE_KINDS, one each */
@@ -115,15 +117,17 @@ static bool decide_by_form(struct probe *probe, size_t at)
 }
 
 /* A password may begin with any character, and may look like a value of another kind. */
-static bool decide(struct probe *probe, size_t at)
+bool pii_decide(struct probe *probe, size_t at)
 {
 	int before = peek_back(probe, at, 1);
+	bool found;
 
 	if (is_alnum(before) || !is_wanted(probe, PII_KIND_API_KEY))
 		return decide_by_form(probe, at);
 	if (is_any(before, " =:>\t" QUOTES) && pii_decide_password(probe, at))
 		return true;
-	return decide_by_form(probe, at) || (probe->rules->is_known && pii_decide_known_password(probe, at));
+	found = decide_by_form(probe, at);
+	return probe->rules->is_known ? pii_decide_known_key(probe, at, found) : found;
 }
 
 static bool needs_more(const struct search *search)
@@ -131,11 +135,32 @@ static bool needs_more(const struct search *search)
 	return search->probe.hit_end && search->text.open;
 }
 
+/* Extends a key over its tail and its further parts. `tail` becomes the state from which a later search resumes. */
+static void follow_key(struct search *search, struct pii_match *match, enum pii_tail *tail)
+{
+	for (enum pii_tail next = *tail; next && !pii_scanner_is_exhausted(search->scanner);) {
+		enum pii_tail parts = next & PII_TAIL_PARTS, own = next & ~PII_TAIL_PARTS;
+		size_t end;
+
+		if (own)
+			match->end = (uint32_t)pii_follow_tail(&search->probe, match->end, &own);
+		*tail = own | parts;
+		if (!parts || needs_more(search))
+			return;
+		*tail = next = parts;
+		end = pii_follow_parts(&search->probe, match->end, &next);
+		if (needs_more(search))
+			return;
+		search->scanner->decided_bytes += end - match->end + (next ? PART_BYTES : 0);
+		match->by_words |= end > match->end;
+		match->end = (uint32_t)end;
+	}
+}
+
 /* An unfinished key stays undecided if a custom match may merge with it, or if it may become an allowed value. */
 static void take_match(struct search *search, struct pii_match match, enum pii_tail tail)
 {
-	if (tail)
-		match.end = (uint32_t)pii_follow_tail(&search->probe, match.end, &tail);
+	follow_key(search, &match, &tail);
 	if (needs_more(search) && (search->probe.rules->custom_count || search->probe.rules->allowed_count))
 		return;
 	if (match.end > match.begin)
@@ -161,12 +186,12 @@ static void decide_up_to(struct search *search, size_t end)
 	if (pii_scanner_is_exhausted(search->scanner))
 		return;
 	while (search->next < end) {
-		bool found = decide(probe, search->next);
+		bool found = pii_decide(probe, search->next);
 
 		if (needs_more(search))
 			return;
 		if (found)
-			take_match(search, probe->match, probe->tail);
+			take_match(search, probe->match, pii_tail_of_match(probe));
 		else
 			search->next++;
 	}

@@ -20,6 +20,7 @@ struct probe {
 	size_t size;
 	const struct pii_rules *rules;
 	bool hit_end;
+	bool is_ahead;          /* It looks for other values within a key: see parts.c. */
 	struct pii_match match; /* set by the decider that accepts */
 	enum pii_tail tail;     /* the tail of `match` */
 	struct pii_table table; /* the state at table_at, advanced only when a number needs it */
@@ -85,6 +86,11 @@ static inline bool is_any(int c, const char *set)
 	return false;
 }
 
+static inline bool is_in_secret(int c)
+{
+	return is_alnum(c) || c == '-' || c == '_' || c == '.' || c == '+' || c == '/' || c == '~';
+}
+
 /* Skips at most `most` characters of a class, and returns the offset after them. */
 static inline size_t skip(struct probe *probe, size_t at, bool (*belongs)(int c), size_t most)
 {
@@ -110,8 +116,9 @@ bool pii_has_any(struct slice text, const char *const *parts); /* ignores case; 
 /* names.c: the text before a value. */
 struct assignment {
 	enum value_name { NAME_OTHER, NAME_PHONE, NAME_KEY, NAME_PASSWORD, NAME_PASSPHRASE } name;
-	int quote;     /* the quote that opens the value, or 0 */
-	bool of_shell; /* NAME=value */
+	int quote;       /* the quote that opens the value, or 0 */
+	bool of_shell;   /* NAME=value */
+	bool is_any_key; /* The name ends in "key", and does not say that the key is secret. */
 };
 struct assignment pii_read_assignment(const struct probe *probe, size_t begin);
 struct slice pii_user_of_url(const struct probe *probe, size_t begin); /* NULL data unless after ://user: */
@@ -120,21 +127,38 @@ bool pii_is_argument_of_login(const struct probe *probe, size_t begin, bool has_
 
 /* table.c */
 void pii_table_advance(struct pii_table *table, const struct probe *probe, size_t from, size_t to);
-bool pii_is_in_phone_column(struct probe *probe, size_t begin); /* `begin` must not decrease between calls */
+/* `begin` must not decrease between calls of these two. */
+void pii_table_catch_up(struct probe *probe, size_t begin);
+bool pii_is_in_phone_column(struct probe *probe, size_t begin);
 
 typedef bool decider(struct probe *probe, size_t begin);
 decider pii_decide_email, pii_decide_ip, pii_decide_mac, pii_decide_placeholder; /* addresses.c */
 decider pii_decide_number, pii_decide_iban;                                      /* numbers.c */
 decider pii_decide_key, pii_decide_private_key;                                  /* secrets.c */
 decider pii_decide_password, pii_decide_known_password;                          /* passwords.c */
+decider pii_decide;                                                              /* find.c: all of them */
 
 /* secrets.c: true if the text has entropy, and mixes digits, capitals and lowercase more than names do. */
 bool pii_looks_random(const struct probe *probe, size_t begin, size_t end, unsigned least_changes);
+
+/* secrets.c: whether the word at `begin` looks like a key without a prefix, and whether it is rather code. */
+bool pii_begins_secret(struct probe *probe, size_t begin);
+bool pii_is_expression(struct probe *probe, size_t begin, struct assignment assignment);
 
 void pii_print_key_prefixes(struct text *expression); /* secrets.c: as alternatives */
 
 /* secrets.c: returns how far a key that reaches `end` certainly extends. Can resume from there with more text. */
 size_t pii_follow_tail(struct probe *probe, size_t end, enum pii_tail *tail);
+
+/* parts.c. The decider finds a key whose first part does not look random. */
+bool pii_decide_key_in_parts(struct probe *probe, size_t begin, struct assignment assignment);
+enum pii_tail pii_tail_of_match(const struct probe *probe); /* probe->tail, and whether more parts may follow */
+
+/* Returns the key's end and clears `tail`, or returns the start of its next random part and adds that part's tail. */
+size_t pii_follow_parts(struct probe *probe, size_t end, enum pii_tail *tail);
+
+/* Decides between a known key or password and, if `found`, the value in probe->match. The longer one wins. */
+bool pii_decide_known_key(struct probe *probe, size_t begin, bool found);
 
 /* escapes.c: a walk over a text and its unescaped copy. */
 struct escape_walk {

@@ -89,19 +89,25 @@ static bool is_in_capitals(struct reader reader)
 	return reader.at < end && !is_letter(last(&reader));
 }
 
-/* Whether the name suggests a secret. Map keys and page tokens are not secrets. */
-static bool names_a_key(struct reader name)
+static bool names_a_secret(struct reader name)
 {
 	static const char *const certain[] = {"api key", "access key", "secret key", "private key", "account key",
 		"subscription key", "api token", "auth token", "access token", "refresh token", "session token",
 		"secret", "bearer", "key base", "^auth", "credential", "credentials", NULL};
+
+	return ends_with_any(name, certain);
+}
+
+/* Whether the name suggests a secret. Map keys and page tokens are not secrets. */
+static bool names_a_key(struct reader name)
+{
 	static const char *const harmless[] = {"public", "public key", "^pub", "publishable", "^site", "^host", "cache",
 		"idempotency", "primary", "foreign", "partition", "^sort", "^row", "object", "routing", "^gpg",
 		"websocket", "^page", "^next", "continuation", "pagination", "cursor", "sync", "resume", "cancellation",
 		NULL};
 	struct reader rest = name;
 
-	if (ends_with_any(name, certain))
+	if (names_a_secret(name))
 		return true;
 	if (take_words(&rest, "^key")) {
 		if (!is_in_name(last(&rest)) && !is_in_capitals(name))
@@ -227,6 +233,8 @@ struct assignment pii_read_assignment(const struct probe *probe, size_t begin)
 		take_one(&reader, " ");
 	if (has_operator || may_name_a_secret(&reader))
 		assignment.name = classify(reader, has_operator);
+	assignment.is_any_key =
+		assignment.name == NAME_KEY && to_lower(last(&reader)) == 'y' && !names_a_secret(reader);
 	return assignment;
 }
 

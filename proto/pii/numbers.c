@@ -149,12 +149,31 @@ static bool is_like_time(const struct number *number, unsigned digit_count)
 	return number->digits[0] == '1' && digit_count % 3 == 1;
 }
 
+/* Maestro alone has cards of three groups of four, and many longer numbers have such a run by chance. */
+static bool is_middle_of_number(struct probe *probe, const struct number *number, unsigned count)
+{
+	const struct group *groups = number->groups;
+	size_t separator_bytes;
+
+	if (count != 3 || number->group_count == count || !begins_with_groups(number, 4, 4, 4))
+		return false;
+	if (groups[3].separator != groups[2].separator || !ends_number(probe, groups[3].end) ||
+		(groups[3].size <= 2 && peek(probe, groups[3].end) == '/')) /* an expiry date */
+		return false;
+	separator_bytes = groups[1].end - groups[1].size - groups[0].end;
+	for (size_t i = 1; i <= 4; i++)
+		if (!is_digit(peek_back(probe, number->begin, separator_bytes + i)))
+			return false;
+	return !memcmp(probe->bytes + number->begin - separator_bytes, probe->bytes + groups[0].end, separator_bytes);
+}
+
 /* An expiry date or a security code may follow the number, so each count of groups is tried. */
 static bool decide_card(struct probe *probe, const struct number *number)
 {
 	for (unsigned count = number->group_count; count && number->groups[count - 1].total >= 12; count--) {
 		const struct group *last = &number->groups[count - 1];
-		bool likely = has_issuer(number->digits, last->total) && !is_suffix(probe, number->begin);
+		bool likely = has_issuer(number->digits, last->total) && !is_suffix(probe, number->begin) &&
+			      !is_middle_of_number(probe, number, count);
 
 		if (!is_grouped_as_card(number, count) || !ends_number(probe, last->end) ||
 			!passes_luhn(number->digits, last->total) || is_like_time(number, last->total))

@@ -186,7 +186,8 @@ bool pii_decide_password(struct probe *probe, size_t begin)
 		return false;
 	assignment = pii_read_assignment(probe, begin);
 	if (assignment.name == NAME_KEY)
-		return decide_key_with_symbols(probe, begin, assignment);
+		return decide_key_with_symbols(probe, begin, assignment) ||
+		       pii_decide_key_in_parts(probe, begin, assignment);
 	return (assignment.name == NAME_PASSWORD || assignment.name == NAME_PASSPHRASE) &&
 	       decide_named(probe, begin, assignment);
 }

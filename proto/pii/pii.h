@@ -37,7 +37,18 @@ struct pii_rules {
 };
 
 /* A long key is recognized by its first bytes. Its tail is the rest, which may continue in the next search. */
-enum pii_tail { PII_TAIL_NONE, PII_TAIL_TOKEN, PII_TAIL_DOTTED, PII_TAIL_SECRET, PII_TAIL_PADDING, PII_TAIL_PEM };
+enum pii_tail {
+	PII_TAIL_NONE,
+	PII_TAIL_TOKEN,
+	PII_TAIL_DOTTED,
+	PII_TAIL_SECRET,
+	PII_TAIL_PADDING,
+	PII_TAIL_PEM,
+	/* One of these bits is added if the key has a name, so that more parts may follow that tail. */
+	PII_TAIL_IN_WORD = 8,
+	PII_TAIL_IN_QUOTES = 16,
+	PII_TAIL_PARTS = PII_TAIL_IN_WORD | PII_TAIL_IN_QUOTES
+};
 
 enum { PII_TABLE_SEPARATORS = 4 };
 
@@ -97,6 +108,9 @@ bool pii_prepare(void);
 
 /* Returns 0, -ENOMEM, or -EDQUOT if the scanner is exhausted. */
 int pii_find(struct pii_scanner *scanner, const struct pii_rules *rules, struct pii_text text, struct pii_found *found);
+
+/* Cuts from a key, such as ID:SECRET, the next part that is worth hiding by itself. NULL data: there is none. */
+struct slice pii_next_key_part(struct slice *rest);
 
 /* Returns the number, from 1, of a pattern that occurs in the text, as written or unescaped; 0; or -ENOMEM. */
 int pii_contains(struct pii_scanner *scanner, const struct patterns *patterns, struct slice text);

@@ -84,11 +84,6 @@ static bool is_in_dotted(int c)
 	return is_in_token(c) || c == '.';
 }
 
-static bool is_in_secret(int c)
-{
-	return is_in_dotted(c) || c == '+' || c == '/' || c == '~';
-}
-
 static bool is_point(int c)
 {
 	return c == '.';
@@ -212,16 +207,25 @@ static bool looks_secret(struct probe *probe, size_t begin, size_t most_bytes)
 						     : 12);
 }
 
+bool pii_begins_secret(struct probe *probe, size_t begin)
+{
+	return skip(probe, begin, is_in_secret, NAMED_KEY_BYTES_MIN) == begin + NAMED_KEY_BYTES_MIN &&
+	       (looks_secret(probe, begin, HEAD_BYTES) || looks_secret(probe, begin, PII_VALUE_BYTES_MAX));
+}
+
 /*
  * Without quotes, what is assigned to a key's name may be a type or an expression, as ed25519.Ed25519PrivateKey is.
  * But a word that a secret follows is a key's prefix, as sb_secret_ is.
  */
-static bool is_expression(struct probe *probe, size_t begin)
+bool pii_is_expression(struct probe *probe, size_t begin, struct assignment assignment)
 {
 	static const char *const words[] = {
 		"Key", "_key", "Token", "_token", "Secret", "_secret", "Credential", "Auth"};
-	size_t end = skip(probe, begin, is_in_secret, HEAD_BYTES);
+	size_t end;
 
+	if (assignment.quote || assignment.of_shell)
+		return false;
+	end = skip(probe, begin, is_in_secret, HEAD_BYTES);
 	for (size_t i = 0; i < COUNT_OF(words); i++) {
 		const unsigned char *word = memmem(probe->bytes + begin, end - begin, words[i], strlen(words[i]));
 		size_t rest = word ? (size_t)(word - probe->bytes) + strlen(words[i]) : 0;
@@ -236,7 +240,7 @@ static bool is_named_secret(struct probe *probe, size_t begin)
 {
 	struct assignment assignment = pii_read_assignment(probe, begin);
 
-	return assignment.name >= NAME_KEY && (assignment.quote || assignment.of_shell || !is_expression(probe, begin));
+	return assignment.name >= NAME_KEY && !pii_is_expression(probe, begin, assignment);
 }
 
 /* Checks the name first, or a stream would hold back all base64. A known value is looked up whole. */
@@ -247,7 +251,7 @@ static bool decide_unprefixed(struct probe *probe, size_t begin)
 
 	if (score == SCORE_POSSIBLE && !probe->rules->is_known)
 		return false;
-	if (!looks_secret(probe, begin, HEAD_BYTES) && !looks_secret(probe, begin, PII_VALUE_BYTES_MAX))
+	if (!pii_begins_secret(probe, begin))
 		return false;
 	if (probe->rules->is_known)
 		return pii_accept(probe, PII_KIND_API_KEY, begin, pii_follow_tail(probe, begin, &tail), score);

@@ -64,13 +64,18 @@ void pii_table_advance(struct pii_table *table, const struct probe *probe, size_
 	}
 }
 
+void pii_table_catch_up(struct probe *probe, size_t begin)
+{
+	pii_table_advance(&probe->table, probe, probe->table_at, begin);
+	probe->table_at = begin;
+}
+
 bool pii_is_in_phone_column(struct probe *probe, size_t begin)
 {
 	const struct pii_table *table = &probe->table;
 	uint8_t column;
 
-	pii_table_advance(&probe->table, probe, probe->table_at, begin);
-	probe->table_at = begin;
+	pii_table_catch_up(probe, begin);
 	column = table->columns[table->separator];
 	return !table->cell_has_word && column < COLUMNS_MAX && table->phones >> column & 1;
 }

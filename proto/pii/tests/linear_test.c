@@ -9,6 +9,7 @@
 #include "proto/pii/escapes.c"
 #include "proto/pii/names.c"
 #include "proto/pii/numbers.c"
+#include "proto/pii/parts.c"
 #include "proto/pii/passwords.c"
 #include "proto/pii/secrets.c"
 #include "proto/pii/table.c"

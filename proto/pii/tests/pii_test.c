@@ -10,6 +10,7 @@
 #define RANDOM "a1B2c3D4e5F6g7H8i9J0kLmNoPqRsTuV"
 #define LONG RANDOM RANDOM RANDOM
 #define SHORT "q7Rw2Xk9Lm4Tz8Vb"
+#define UUID "3f9a1c7e-52b8-4d06-9e41-b7c20a85d3f6"
 #define ROW(separator, cell)                                                                                           \
 	"\"Example, Ann, of a firm whose name is too long for any word to be nearby\"" separator cell separator        \
 	"20250101\n"
@@ -228,6 +229,81 @@ static void test_keys_that_resemble_code(void **state)
 	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
+static void test_a_key_in_parts_is_hidden_whole(void **state)
+{
+	static const char *const values[] = {"1234567890:" RANDOM, "base64:" RANDOM "=", "42|" RANDOM, SHORT ":" RANDOM,
+		RANDOM ":tulip", "AKIA2E0A8F3B244C9986:" RANDOM, "sk-" RANDOM "|" SHORT, "ann@example.org:" RANDOM,
+		"4111111111111111|" RANDOM, "v1," SHORT ",eu;" RANDOM "==", RANDOM ",prod",
+		"a:b:" SHORT ":c:" LONG ":d"};
+	static const char *const formats[][2] = {{"BOT_TOKEN=", "\nA=1"}, {"APP_KEY='", "'"}, {"api_key: ", " # mine"},
+		{"{\"secret\":\"", "\",\"a\":1}"}, {"<token>", "</token>"}, {"run --token ", " -v"},
+		{"GET /a?token=", "&b=1"}, {"Authorization: Bearer ", ". Why?"}, {"f(token=", ").go()"}};
+	char text[512], expected[256];
+
+	(void)state;
+	rules = (struct pii_rules){.kinds = DEFAULT_KINDS};
+	for (size_t v = 0; v < sizeof(values) / sizeof(values[0]); v++) {
+		for (size_t f = 0; f < sizeof(formats) / sizeof(formats[0]); f++) {
+			snprintf(text, sizeof(text), "%s%s%s", formats[f][0], values[v], formats[f][1]);
+			snprintf(expected, sizeof(expected), "%s#4%s", formats[f][0], formats[f][1]);
+			expect_in_every_form(text, expected);
+		}
+	}
+}
+
+static void test_a_key_in_parts_ends_where_something_else_begins(void **state)
+{
+	static const char *const cases[][2] = {
+		{"{\"token\":\"" RANDOM " (prod)\"}", "{\"token\":\"#4\"}"},
+		{"{\"auth\":\"Basic " RANDOM "\"}", "{\"auth\":\"#4\"}"},
+		{"token=\"" RANDOM ":a has no closing quote\nat all", "token=\"#4 has no closing quote\nat all"},
+		{"token=" RANDOM ",4111 1111 1111 1111", "token=#4,#3"},
+		{"token=" RANDOM "|card=4111 1111 1111 1111", "token=#4|card=#3"},
+		{"token=" RANDOM ",+1 415 555 0132", "token=#4,#1"},
+		{"token=1:" RANDOM "/+1 415 555 0132", "token=#4/#1"},
+		{"token=\"1:" RANDOM " of 415-555-0132, ann@example.org\"", "token=\"#4 #1, #0\""},
+		{"token=" RANDOM ",redis://:hunter22@db", "token=#4,redis://:#4@db"},
+		{"token=" RANDOM "&amp;b=1", "token=#4&amp;b=1"},
+		{"https://x-access-token:" RANDOM "@example.com/a.git", "https://x-access-token:#4@example.com/a.git"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_references_are_no_keys_in_parts(void **state)
+{
+	static const char *const cases[][2] = {
+		{"key: https://host/" UUID " api_key: https://host/" UUID},
+		{"cache_key=order:" UUID " lock_key=order:" UUID},
+		{"api_key=account:" UUID, "api_key=#4"},
+		{"key = \"ssh-ed25519 AAAA" RANDOM "\" deploy_key = \"ssh-ed25519 AAAA" RANDOM "\""},
+		{"KMS_KEY=arn:aws:kms:eu-west-1:1:key/" UUID " image_key=sha256:" RANDOM},
+		{"GET /a?token=none&id=" RANDOM " and token=null,trace:" RANDOM},
+		{"secret: crypto::X25519SharedSecretV2Bytes, private_key: None|ed25519.Ed25519PrivateKey"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
+static void test_the_middle_of_a_number_needs_a_word_to_be_a_card(void **state)
+{
+	static const char *const cases[][2] = {
+		{"Parcel 9400 5018 0000 0009 1234"},
+		{"Pay to DE12 1001 6759 0000 0000 77"},
+		{"Card 9400 5018 0000 0009 1234", "Card 9400 #3 1234"},
+		{"Use 5018 0000 0009 1228 or 2500 5018 0000 0009", "Use #3 1228 or 2500 #3"},
+		{"Paid 2500 5018 0000 0009 12/28", "Paid 2500 #3 12/28"},
+		{"Paid 2500 4111 1111 1111 1111 1228 0150", "Paid 2500 #3 1228 0150"},
+		{"Paid 2500 6759 0000 0000 0000 1228", "Paid 2500 #3 1228"},
+		{"Paid 2500 3782 822463 10005 1228", "Paid 2500 #3 1228"},
+	};
+
+	(void)state;
+	expect_cases(cases, sizeof(cases) / sizeof(cases[0]));
+}
+
 static void test_passwords_need_not_be_random(void **state)
 {
 	static const char *const cases[][2] = {
@@ -361,7 +437,7 @@ static void test_a_long_key_is_not_held(void **state)
 		{"ya29." LONG "..a... So", "#4... So"},
 		{"eyJhbGci" LONG ".a.b.", "#4."},
 		{"eyJ" RANDOM ".eyJ" LONG ".a ann@example.org", "#4 #0"},
-		{"secret=" LONG "/.a==b", "secret=#4b"},
+		{"secret=" LONG "/.a== b", "secret=#4 b"},
 		{"-----BEGIN X PRIVATE KEY-----\n" LONG "\n" LONG "\na==\n-----END X PRIVATE KEY-----a", "#4a"},
 		{"-----BEGIN X PRIVATE KEY-----\n" LONG "\nAsk ann@example.org", "#4\nAsk #0"},
 	};
@@ -394,6 +470,10 @@ int main(void)
 		cmocka_unit_test(test_passwords_in_urls),
 		cmocka_unit_test(test_secrets_by_their_names_in_the_usual_formats),
 		cmocka_unit_test(test_keys_that_resemble_code), cmocka_unit_test(test_passwords_need_not_be_random),
+		cmocka_unit_test(test_a_key_in_parts_is_hidden_whole),
+		cmocka_unit_test(test_a_key_in_parts_ends_where_something_else_begins),
+		cmocka_unit_test(test_references_are_no_keys_in_parts),
+		cmocka_unit_test(test_the_middle_of_a_number_needs_a_word_to_be_a_card),
 		cmocka_unit_test(test_code_has_no_secrets), cmocka_unit_test(test_code_has_no_addresses),
 		cmocka_unit_test(test_phones_by_form_field_and_column), cmocka_unit_test(test_custom_patterns),
 		cmocka_unit_test(test_little_is_held_back), cmocka_unit_test(test_a_long_key_is_not_held),

@@ -272,6 +272,16 @@ struct request_survey {
 	struct thought_opener opener;
 };
 
+/* Each part of ID:SECRET gets a placeholder too, so that it is hidden where the request repeats it alone. */
+static void remember(struct guard *guard, const struct pii_match *match, struct slice value)
+{
+	placeholder_for(guard, match, value);
+	if (match->kind != PII_KIND_API_KEY || !match->by_words)
+		return;
+	for (struct slice part; !guard_refuses(guard) && (part = pii_next_key_part(&value)).data;)
+		placeholder_for(guard, match, part);
+}
+
 static struct slice note_value(
 	struct pii_editor *editor, const struct pii_match *match, struct slice value, unsigned traits)
 {
@@ -280,7 +290,7 @@ static struct slice note_value(
 
 	((struct request_survey *)editor)->by_words |= match->by_words;
 	if (guard->policy.action == GUARD_MASK || guard->policy.action == GUARD_REDACT)
-		placeholder_for(guard, match, as_read(editor, value, traits));
+		remember(guard, match, as_read(editor, value, traits));
 	else
 		count(guard, match);
 	if (guard->policy.action == GUARD_BLOCK)

@@ -100,6 +100,28 @@ async function converse(world, key, turns, dialect, stream) {
 }
 
 const personal = {
+  async "a secret in parts is hidden whole, and its random part wherever the request repeats it"(world) {
+    const secret = "q7Rw2Xk9Lm4Tz8Vb3Nc6Hd1Jf5Gs0Pa", masks = await keyWith(world, MASK), redacts = await keyWith(world, SEARCH);
+    const cases = [["BOT_TOKEN=@", "7012345678:S"], ["APP_KEY=@", "base64:S="], ["api_key=@", "S,prod"], ["api_key=@", "Zk4Yp8Wn2Ue6Tr1Q|S"],
+      ['{"token":"@"}', "S (prod)"], ["token=@", "S:tulip"]];
+    for (const [form, parts] of cases) {
+      const value = parts.replace("S", secret), random = value.match(`${secret}=?`)[0];
+      const write = (whole, part) => `Try ${part} in prod. ${form.replace("@", whole)} So "${whole}" or ${part} fails.`, text = write(value, random);
+      await ask(world, redacts, text);
+      assert.equal(sent(world).messages[0].content, write("[REDACTED_API_KEY]", "[REDACTED_API_KEY]"), parts);
+      assert.deepEqual((await ask(world, masks, text, { stream: true })).both(), [text, text]);
+      assert.equal(sent(world).messages[0].content.replace(/_\d>/g, ">"), write("<API_KEY>", "<API_KEY>"), parts);
+    }
+  },
+
+  async "what follows a secret is still found"(world) {
+    const key = await keyWith(world, SEARCH);
+    for (const [between, value, kind] of [[",", CARD, "CREDIT_CARD"], ["|card=", CARD, "CREDIT_CARD"], [",", "+1 415 555 0132", "PHONE"]]) {
+      await ask(world, key, `token=q7Rw2Xk9Lm4Tz8Vb${between}${value}`);
+      assert.equal(sent(world).messages[0].content, `token=[REDACTED_API_KEY]${between}[REDACTED_${kind}]`);
+    }
+  },
+
   async "signed thinking goes back as it was signed, in every dialect and under every action"(world) {
     Object.assign(world.echo, { says: "Done.", thinks: ["First é.", "Tell <EMAIL_1>, and try \"jane@example.com\".", "Last."] });
     const signed = world.echo.thinks.map((thinking, at) => ({ type: "thinking", thinking, signature: `c2ln${at}` }));
