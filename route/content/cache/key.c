@@ -55,6 +55,14 @@ static void find_special_fields(struct canonical *form)
 	}
 }
 
+/* Returns `strict`, or JSON_NONE for false. Where its absence does not mean false, that is written as the dialect's. */
+static json_ref settle_strict(struct canonical *form, json_ref strict, bool is_false_by_default)
+{
+	if (strict == JSON_NONE && !is_false_by_default)
+		canonical_dialect(form);
+	return canonical_is(form, strict, JSON_FALSE) ? JSON_NONE : strict;
+}
+
 /* ---- tools ---- */
 
 /* The provider may itself run any tool that is not a function, and a cached response would skip that. */
@@ -78,7 +86,7 @@ static void write_tool(struct canonical *form, json_ref tool)
 	canonical_value(form, name);
 	canonical_value(form, description);
 	canonical_value(form, parameters);
-	canonical_value(form, strict);
+	canonical_value(form, settle_strict(form, strict, form->api != API_RESPONSES));
 }
 
 static void write_tool_choice(struct canonical *form, const struct fields *fields)
@@ -135,6 +143,7 @@ static void write_format(struct canonical *form, json_ref format)
 	canonical_field(form, SLICE("schema"), schema);
 	canonical_field(form, SLICE("name"), name);
 	canonical_field(form, SLICE("description"), description);
+	strict = settle_strict(form, strict, form->api == API_CHAT_COMPLETIONS || schema == JSON_NONE);
 	canonical_field(form, SLICE("strict"), strict);
 }
 

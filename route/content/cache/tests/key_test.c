@@ -355,6 +355,58 @@ SPEC(near_pairs)
 	}
 }
 
+/* `spelled` has an @ in the place of the member `strict`. */
+static struct cache_key key_with_strict(const char *spelled, unsigned dialect, const char *strict)
+{
+	static char memory[BODY_BYTES];
+	struct text body = text_over(memory, sizeof(memory));
+	struct slice rest = slice_of_string(spelled);
+	struct cache_request read;
+
+	text_string(&body, apis[dialect] == API_RESPONSES ? "{'input':" : "{'messages':");
+	text_literal(&body, "[{'role':'user','content':'a'}],");
+	text_add(&body, slice_cut(&rest, '@'));
+	text_string(&body, strict);
+	text_add(&body, rest);
+	text_char(&body, '}');
+	parse(source, &body);
+	assert_true(cache_request_read(source, apis[dialect], &caller, &read));
+	return read.key;
+}
+
+SPEC(strict_that_is_left_out_means_what_its_api_says)
+{
+	enum { FORMS = 3, LAX = 0, STRICT, OWN_DEFAULT, OTHER_DEFAULT };
+	static const char *const forms[FORMS] = {"", ",'strict':false", ",'strict':true"};
+	static const struct {
+		spellings spelled;
+		unsigned left_out[DIALECTS];
+	} places[] = {
+		{{"'tools':[{'type':'function','function':{'name':'f','parameters':{}@}}]",
+			 "'tools':[{'name':'f','input_schema':{}@}]",
+			 "'tools':[{'type':'function','name':'f','parameters':{}@}]"},
+			{LAX, LAX, OWN_DEFAULT}},
+		{{"'response_format':{'type':'json_schema','json_schema':{'schema':{}@}}",
+			 "'output_config':{'format':{'type':'json_schema','schema':{}@}}",
+			 "'text':{'format':{'type':'json_schema','schema':{}@}}"},
+			{LAX, OTHER_DEFAULT, OWN_DEFAULT}},
+	};
+
+	for (size_t p = 0; p < COUNT(places); p++) {
+		struct cache_key keys[DIALECTS * FORMS];
+		unsigned meanings[COUNT(keys)];
+
+		for (unsigned i = 0; i < COUNT(keys); i++) {
+			unsigned dialect = i / FORMS, form = i % FORMS;
+
+			keys[i] = key_with_strict(places[p].spelled[dialect], dialect, forms[form]);
+			meanings[i] = form == 0 ? places[p].left_out[dialect] : form == 1 ? LAX : STRICT;
+			for (unsigned j = 0; j < i; j++)
+				assert_int_equal(cache_key_equal(&keys[i], &keys[j]), meanings[i] == meanings[j]);
+		}
+	}
+}
+
 SPEC(the_context_has_the_caller_and_lacks_the_question)
 {
 	const struct slice x = SLICE("x");
@@ -419,6 +471,7 @@ int main(void)
 		cmocka_unit_test(any_value_that_is_changed_added_or_removed_changes_the_key),
 		cmocka_unit_test(two_requests_have_one_key_only_if_they_are_one_request),
 		cmocka_unit_test(near_pairs),
+		cmocka_unit_test(strict_that_is_left_out_means_what_its_api_says),
 		cmocka_unit_test(the_context_has_the_caller_and_lacks_the_question),
 		cmocka_unit_test(what_a_provider_acts_on_has_no_key),
 		cmocka_unit_test(a_memo_changes_no_key_of_a_very_long_conversation),
