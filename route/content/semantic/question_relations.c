@@ -2,6 +2,8 @@
  * compatible. */
 #include "route/content/semantic/question_vetoes.h"
 
+#include "route/content/semantic/letters.h"
+
 /* A longer text has too many ways to be misread, so nothing may move in it. */
 enum { MOVING_PAIRS_MAX = 10 };
 
@@ -74,9 +76,23 @@ static bool voices_agree(const struct comparison *comparison, const struct pair 
 	return passive == VOICE_PASSIVE || (passive == VOICE_NO_PATIENT && comparison->english);
 }
 
+/* An unlisted word keeps its capital, which may be a name's even at the start of a sentence. */
+static bool may_be_name(const struct concept_entry *entry)
+{
+	return entry->kind == SENSE_WORD &&
+	       (entry->name || (entry->text.size && lower_byte(entry->text, 0) != entry->text.data[0]));
+}
+
+static bool is_named(const struct pair *pair)
+{
+	return may_be_name(pair->a) || may_be_name(pair->b);
+}
+
+/* A name has its place even if the other text begins with it, where "Will" reads as a verb. */
 static bool has_place(const struct pair *pair)
 {
-	return (is_kind(pair, SENSE_WORD) && !has_pronoun_for_agent(pair)) || is_kind(pair, SENSE_LINK);
+	return ((is_kind(pair, SENSE_WORD) || is_named(pair)) && !has_pronoun_for_agent(pair)) ||
+	       is_kind(pair, SENSE_LINK);
 }
 
 static bool is_noun(const struct pair *pair)
@@ -149,7 +165,7 @@ static bool is_turned_around(const struct comparison *comparison, const struct p
 	if (!is_kind(link, SENSE_LINK) || !(sense_is(link->a->text, "or") || sense_is(link->a->text, "and")))
 		return false;
 	for (const struct pair *pair = link + 1; pair < comparison->pairs + comparison->count; pair++)
-		if (has_place(pair) && pair->b > link->b)
+		if ((has_place(pair) || is_kind(pair, SENSE_NEGATION)) && pair->b > link->b)
 			return false;
 	return true;
 }
@@ -268,6 +284,31 @@ static bool roles_agree(const struct comparison *comparison, const struct pair *
 	return comparison->english && (has_like_role(pair->a, pair->b) || has_like_role(pair->b, pair->a));
 }
 
+static struct slice plain_role(const struct concept_entry *entry)
+{
+	return sense_is(entry->role, "owner") ? SLICE("of") : entry->role;
+}
+
+/* Whether a word that was `before` has, as `after`, the role that `other` had. */
+static bool takes_role(
+	const struct concept_entry *before, const struct concept_entry *after, const struct concept_entry *other)
+{
+	return after->role.size && slice_equal(plain_role(after), plain_role(other)) &&
+	       !slice_equal(plain_role(after), plain_role(before));
+}
+
+/* Like roles let two English names swap their roles and keep their order: "Ann is Bob's boss", "Ann's boss is Bob". */
+static bool names_trade_roles(const struct comparison *comparison)
+{
+	const struct pair *end = comparison->pairs + comparison->count;
+
+	for (const struct pair *x = comparison->pairs; x < end; x++)
+		for (const struct pair *y = comparison->pairs; y < end && is_named(x); y++)
+			if (is_named(y) && (takes_role(x->a, x->b, y->a) || takes_role(x->b, x->a, y->b)))
+				return true;
+	return false;
+}
+
 static bool is_speaker_for_listener(const struct concept_entry *entry, const struct concept_entry *other)
 {
 	return is_among(entry->person, "i,my") && is_among(other->person, "you,your");
@@ -334,6 +375,8 @@ const char *question_relations_objection(const struct parsed_question *a, const 
 	for (unsigned i = 0; i < comparison.count; i++)
 		if (!roles_agree(&comparison, &pairs[i]))
 			return "direction";
+	if (comparison.english && names_trade_roles(&comparison))
+		return "order";
 	for (unsigned i = 0; i < comparison.count; i++)
 		if (!persons_agree(&comparison, pairs[i].a, pairs[i].b) ||
 			!articles_agree(&comparison, pairs[i].a, pairs[i].b))

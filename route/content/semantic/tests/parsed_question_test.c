@@ -186,6 +186,20 @@ static void words_may_move_but_not_swap_their_roles(void **state)
 		{"Is the item in stock?", "Is the item out of stock?", "direction"});
 }
 
+static void two_names_may_not_swap_their_roles(void **state)
+{
+	EXPECT(true, {"Alice is Bob's manager.", "Alice's manager is Bob.", "order"},
+		{"Is Alice Bob's manager?", "Is Bob the manager of Alice?", "order"},
+		{"Is Anna Smith the manager of Tom Jones?", "Is Anna Smith's manager Tom Jones?", "order"},
+		{"Send Alice the address of Bob", "Send Alice's address to Bob", "order"},
+		{"Alice's gift to Bob", "The gift of Bob for Alice", "order"},
+		{"Alice can and Bob cannot", "Bob can and Alice cannot", "order"},
+		{"Mark wants to marry Will", "Will wants to marry Mark", "order"},
+		{"Alice is Bob's manager.", "Alice is the manager of Bob.", PASSES},
+		{"Where is Alice's gift for Bob?", "Where is the gift of Alice for Bob?", PASSES},
+		{"Should I hire Alice or Bob?", "Should I hire Bob or Alice?", PASSES});
+}
+
 static void the_passive_is_read_as_the_active(void **state)
 {
 	EXPECT(true, {"Why did Rome destroy Carthage?", "Why was Carthage destroyed by Rome?", PASSES},
@@ -251,6 +265,7 @@ int main(void)
 		cmocka_unit_test(a_light_word_stays_where_it_makes_a_term_or_a_degree),
 		cmocka_unit_test(tense_modal_person_and_negation_stay),
 		cmocka_unit_test(words_may_move_but_not_swap_their_roles),
+		cmocka_unit_test(two_names_may_not_swap_their_roles),
 		cmocka_unit_test(the_passive_is_read_as_the_active),
 		cmocka_unit_test(other_languages_are_reworded_for_a_provider_s_model_only),
 		cmocka_unit_test(long_texts_get_less_freedom),
