@@ -54,12 +54,12 @@ $B/fuzz/config_patch_fuzz: $(addprefix $B/tools/tollgate/editor/,edit.o patch.o 
 # The fixture, and these files of route/serve/.
 with_fixture = $B/fuzz/fixture.o $(1:%=$B/route/serve/%.o)
 
-$B/fuzz/batch_upload_fuzz: $(call with_fixture,$(addprefix batches/,intake upload lines splitter job_record))
+$B/fuzz/batch_upload_fuzz: $(call with_fixture,$(addprefix batches/,intake upload lines envelope splitter job_record))
 $B/fuzz/batch_result_fuzz: $(call with_fixture,$(addprefix batches/,result batch_status job_record)) \
 	$B/route/content/provider_objects/provider_object.o
 $B/fuzz/mcp_exchange_fuzz: $(call with_fixture,$(addprefix mcp_servers/,exchange handshake transfer notification sessions \
 	registry list) $(addprefix upstream/,cause token upstream))
-$B/fuzz/realtime_fuzz: $(call with_fixture,$(addprefix realtime/,client_events provider_events edit part model) \
+$B/fuzz/realtime_fuzz: $(call with_fixture,$(addprefix realtime/,client_events provider_events edit guard part model) \
 	call/guard_start call/guard_work)
 $B/fuzz/route_headers_fuzz: $(call with_fixture,proxy/headers call/limit_headers) \
 	$B/route/control/access/client_address.o $B/route/outputs/telemetry/trace_context.o

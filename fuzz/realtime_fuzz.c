@@ -236,9 +236,9 @@ static void begin_call(struct part *part)
 	call->part = part;
 	part->call = &call->base;
 	request->http->body = part->inner.body;
-	next = part->inner.body.size ? part_edit_event(&call->base) : CALL_NEXT;
-	if (next == CALL_NEXT)
-		next = part_guard_event(&call->base);
+	next = part_guard_event(&call->base);
+	if (next == CALL_NEXT && part->forward.size)
+		next = part_edit_event(&call->base);
 	assert(next == CALL_NEXT || (next == CALL_REFUSE && call->base.error.status / 100 == 4));
 	status = next == CALL_REFUSE ? call->base.error.status : part->kind == PART_EVENT || run.has_money ? 200 : 402;
 	part->inner.handler->on_head(&part->inner, status, SLICE_NONE);

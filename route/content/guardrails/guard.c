@@ -60,6 +60,7 @@ static void add_level(struct guard_policy *policy, const struct guardrails *leve
 		tighten_search(policy, level);
 	if (level->custom_count) {
 		policy->custom[policy->rules.custom_count] = level->custom;
+		policy->custom_counts[policy->rules.custom_count] = level->custom_count;
 		policy->rules.custom[policy->rules.custom_count++] = level->custom->compiled;
 	}
 	if (!level->active)

@@ -30,6 +30,7 @@ struct guard_policy {
 	enum guard_action action;
 	struct pii_rules rules;
 	const struct custom_pattern *custom[PII_CUSTOM_SETS_MAX]; /* parallel to rules.custom */
+	unsigned custom_counts[PII_CUSTOM_SETS_MAX];
 };
 
 struct found_kind {

@@ -125,6 +125,17 @@ int provider_object_is_known(const struct store *store, struct slice id)
 	return has_prefix(store, slice_of(id_key(key, &(struct object_owner){{0}}, id).data, ID_PREFIX_BYTES));
 }
 
+int provider_object_is_foreign(const struct store *store, const struct object_owner *owner, struct slice id)
+{
+	char key[ID_KEY_BYTES];
+	int known = provider_object_is_known(store, id), own;
+
+	if (known <= 0)
+		return known;
+	own = has_prefix(store, id_key(key, owner, id));
+	return own < 0 ? own : !own;
+}
+
 /* ---- writing ---- */
 
 static int write_rows(struct records_work *work, const struct provider_object *object, const struct record *with)

@@ -34,8 +34,8 @@ struct provider_object {
 	struct slice id;
 	struct slice credential; /* "provider/credential" */
 	struct slice purpose;
-	uint64_t expires_s;  /* 0: never */
-	struct slice lines;  /* of a batch's input file: what its check found; empty for any other */
+	uint64_t expires_s; /* 0: never */
+	struct slice lines; /* of a batch's input file: what its check found; of an output file: the batch's endpoint */
 	struct slice object; /* the provider's JSON, as it was last seen; empty: deleted */
 };
 
@@ -44,6 +44,8 @@ struct object_owner object_owner_of(struct slice workspace, struct slice person)
 
 bool objects_exist(const struct store *store);                            /* any thread */
 int provider_object_is_known(const struct store *store, struct slice id); /* to any owner: 1, 0 or -EIO */
+/* The same, but 0 if `owner` has or had it. */
+int provider_object_is_foreign(const struct store *store, const struct object_owner *owner, struct slice id);
 
 /* 0, -ENOENT, -ENOMEM or -EIO. The object points into *memory, which the caller frees in any case. */
 int provider_object_find(const struct store *store, const struct object_owner *owner, struct slice id,

@@ -1,25 +1,29 @@
 /*
- * References to what a provider stores: files, conversations, prompts, vector stores and the like. The provider shows
- * these to whoever has the credential, so a request may name them only at a credential that is its workspace's alone.
+ * References to what a provider stores: files, conversations, prompts, vector stores, buckets and the like. The
+ * provider shows these to whoever has the credential. One search serves every API: it goes by the names of members,
+ * wherever they stand, and skips only what holds the caller's own data, such as schemas and arguments. Pure.
  */
 #ifndef ROUTE_ROUTING_DEPLOYMENTS_REFERENCES_H
 #define ROUTE_ROUTING_DEPLOYMENTS_REFERENCES_H
 
 #include "proto/json/json.h"
 
-/* The static name of the first such field of the chat request in the view, in any dialect. NULL data: it has none. */
-struct slice references_find(const struct json_parser *json);
-struct slice references_find_in_image_edit(const struct json_parser *json);
-
-enum { FILE_REFERENCES_MAX = 64 };
-
-struct file_references {    /* zeroed: none */
-	struct slice field; /* static: the name of one that has an id */
-	unsigned count;
-	struct slice ids[FILE_REFERENCES_MAX]; /* each once; they lie in the view */
+struct references {
+	struct slice *files; /* in: gets the first `files_max` ids, repeats too; they lie in the view */
+	unsigned files_max;
+	/* Out. A field's name is static, and has NULL data if there is no such field. */
+	unsigned file_count;
+	struct slice file_field;  /* the first that names a file by its id */
+	struct slice other_field; /* the first that names anything else */
 };
 
-/* As those two, but it passes over the ids of files that it can note in `files`. */
-struct slice references_sift(const struct json_parser *json, bool image_edit, struct file_references *files);
+/*
+ * Searches the request, form or realtime event in the view. Only a chat can name a stored conversation or its items:
+ * those that a realtime event names are its session's own.
+ */
+void references_find(const struct json_parser *json, bool is_chat, struct references *found);
+
+/* Whether one field of a form, such as mask[file_id], is a reference. */
+bool references_in_field(struct slice name, struct slice value);
 
 #endif

@@ -1,6 +1,8 @@
 /* A form that passes while it comes: see upload.h. */
 #include "route/serve/attempt/upload.h"
 
+#include "route/routing/deployments/references.h"
+
 #include <errno.h>
 
 enum {
@@ -23,7 +25,7 @@ bool upload_is_possible(const struct request *request)
 
 /*
  * Reads the parts before the recording and the recording's head, and sets *at to the offset after them. False: they
- * have not all arrived, or the form cannot be streamed.
+ * have not all arrived, or the form cannot be streamed. One with a reference cannot, since its owner is looked up.
  */
 static bool read_beginning(struct form *form, struct slice bytes, size_t *at)
 {
@@ -44,7 +46,7 @@ static bool read_beginning(struct form *form, struct slice bytes, size_t *at)
 			return named && part->filename.data;
 		}
 		m = begun;
-		if (multipart_next(&m, part) != 1)
+		if (multipart_next(&m, part) != 1 || references_in_field(part->name, part->content))
 			return false;
 		named |= slice_equal(part->name, SLICE("model"));
 	}
@@ -163,7 +165,7 @@ static bool add_late_parts(const struct upload *upload, struct form *form, struc
 
 		if (form_part_is_recording(part))
 			return form_refuse_second_recording(refusal);
-		if (form_part_is_ours(part))
+		if (form_part_is_ours(part) || references_in_field(part->name, part->content))
 			return form_refuse(refusal, SLICE("invalid_value"),
 				SLICE("This field comes too late: the recording is on its way. Send it before 'file'."),
 				part->name);

@@ -78,6 +78,7 @@ static bool add_output(struct batch_status *status, struct request *request, str
 	file->place = ulid_make(&request->worker->shard->rand, request->received_wall_ns);
 	file->id = arena_copy(&request->arena, id);
 	file->purpose = SLICE("batch_output");
+	file->lines = arena_copy(&request->arena, chat_member_text(request->worker->json, 0, SLICE("endpoint")));
 	file->object = text_slice(&object);
 	status->file_count++;
 	return provider_object_id_is_plain(file->id) && !object.full;

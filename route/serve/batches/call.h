@@ -7,6 +7,7 @@
 #define ROUTE_SERVE_BATCHES_CALL_H
 
 #include "route/serve/batches/job.h"
+#include "route/serve/call/named_objects.h"
 
 struct object_call;
 typedef enum call_step object_step(struct object_call *call);
@@ -36,6 +37,7 @@ struct object_call {
 	struct intake *intake; /* NULL: its body does not stream */
 	struct job_record record;
 	struct slice row, body;
+	struct named_objects named; /* by `body` */
 	struct reservation_part *parts[JOB_MODELS_MAX];
 	unsigned part_count;
 };
@@ -111,6 +113,14 @@ void add_object(const struct object_call *call, struct slice id, struct slice ob
 
 /* Gives call->record, which is a file's draft, the present price of its model. CALL_NEXT or CALL_FAIL. */
 enum call_step file_price(struct object_call *call, const struct model_settings *model, bool has_budget);
+
+/* ---- checks.c ---- */
+
+call_step_function check_creation_body; /* CALL_GUARD of OpenAI's creation; sets call->body */
+
+/* These need call->found, and the first its draft in call->record. Each returns CALL_NEXT, or else the way out. */
+enum call_step check_input_file(struct object_call *call, const struct model_settings *model /* or NULL */);
+enum call_step check_download(struct object_call *call);
 
 /* ---- create.c ---- */
 

@@ -8,8 +8,6 @@
  */
 #include "route/serve/batches/intake.h"
 
-#include "route/routing/deployments/allowed.h"
-
 #include <assert.h>
 
 struct reservation_part {
@@ -47,18 +45,14 @@ static enum call_step check_key(struct object_call *call)
 	const struct job_record *draft = &call->record;
 	const struct model_settings *model = model_index_find(request->snapshot->model_index, draft->models[0].id);
 	const struct limit_subject *subject = subject_of_model(call, 0);
+	enum call_step next;
 
 	if (!subject)
 		return object_fail_memory(call);
-	if (!model || !credentials_may_use(request, call->transfer.option->provider) ||
-		!lists_allow_model(request->snapshot->model_index, &request->settings->routing.more, request->workspace,
-			request->key, model))
-		return call_fail(&call->base,
-			api_error_of(403, SLICE("model_not_allowed"),
-				SLICE("This API key may not use the model of this file."), SLICE("input_file_id")));
-	if (request->key->guardrails.active && !slice_equal(draft->key_id, slice_of_string(request->key->id)))
-		return object_refuse_file(
-			call, SLICE("This API key has guardrails of its own, so it has to upload the file itself."));
+	next = check_input_file(call, model);
+	if (next != CALL_NEXT)
+		return next;
+	call->record.checks = (struct file_checks){0}; /* the job has no use for them */
 	if (subject->has_budget && draft->dearest_nusd < 0)
 		return object_refuse_file(
 			call, SLICE("This API key has a budget, and the file was uploaded without one. Upload "
@@ -85,25 +79,31 @@ static enum call_step take_file(struct object_call *call)
 	return check_key(call);
 }
 
+static enum call_step look_up_file(struct object_call *call)
+{
+	return object_look_up(call, take_file);
+}
+
 enum call_step create_read(struct object_call *call)
 {
 	struct request *request = call->base.request;
 	struct json_parser *json = request->worker->json;
 	struct json_error error;
 
-	call->body = arena_copy_padded(&request->arena, request->http->body);
-	if (!call->body.data)
-		return object_fail_memory(call);
 	if (json_parse(json, call->body, &error) < 0 || !json_is(json, 0, JSON_OBJECT) || json_find_repeats(json) != 0)
 		return object_refuse(call, SLICE("invalid_json"),
 			SLICE("The body has to be a JSON object without repeated names."), SLICE_NONE);
-	if (!lines_find_api(chat_member_text(json, 0, SLICE("endpoint")), &call->record.api))
+	if (!envelope_find_api(chat_member_text(json, 0, SLICE("endpoint")), &call->record.api))
 		return object_refuse(call, SLICE("invalid_value"),
 			SLICE("'endpoint' has to be the 'url' of the file's lines."), SLICE("endpoint"));
 	call->id = arena_copy(&request->arena, chat_member_text(json, 0, SLICE("input_file_id")));
 	if (!call->id.size)
 		return object_refuse_file(call, SLICE("'input_file_id' has to be the id of a file."));
-	return object_look_up(call, take_file);
+	if (named_objects_search(&call->base, &call->named, json, false) == CALL_REFUSE)
+		return CALL_REFUSE;
+	call->then = look_up_file;
+	return named_objects_need_lookup(&call->named) ? named_objects_look_up(&call->base, &call->named)
+						       : look_up_file(call);
 }
 
 /* ---- the provider's response ---- */

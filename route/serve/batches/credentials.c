@@ -39,6 +39,27 @@ const struct deployment_option *credentials_find(const struct request *request, 
 	return first_option(request, has_credential, &credential, false);
 }
 
+static bool serves_as(const struct request *request, const struct deployment_option *option, const void *wanted)
+{
+	const struct deployment_option *like = wanted;
+
+	(void)request;
+	return option->model == like->model && option->of->credential == like->of->credential;
+}
+
+static bool is_open_as(const struct request *request, const struct deployment_option *option, const void *wanted)
+{
+	return serves_as(request, option, wanted) && !atomic_load(&option->of->disabled);
+}
+
+bool credentials_are_disabled(
+	const struct request *request, const struct deployment_option *way, const struct model_settings *model)
+{
+	const struct deployment_option like = {.model = model, .of = way->of};
+
+	return first_option(request, serves_as, &like, false) && !first_option(request, is_open_as, &like, false);
+}
+
 static bool is_open_at(const struct request *request, const struct deployment_option *option, const void *provider)
 {
 	return strcmp(option->provider->name, provider) == 0 && !atomic_load(&option->of->disabled) &&

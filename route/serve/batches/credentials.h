@@ -7,6 +7,10 @@
 /* The way to "provider/credential" for the request's workspace. NULL: no model is served by it any more. */
 const struct deployment_option *credentials_find(const struct request *request, struct slice credential);
 
+/* Whether an operator has disabled the model's deployments at the credential of `way`. */
+bool credentials_are_disabled(
+	const struct request *request, const struct deployment_option *way, const struct model_settings *model);
+
 bool credentials_may_use(const struct request *request, const struct provider_settings *provider); /* its key */
 
 /*

@@ -178,11 +178,23 @@ static enum split next_item(struct intake *intake, struct slice *item)
 	return splitter_next_request(&intake->content, intake->ended, item);
 }
 
+/* Goes on with the line that was waited for, if there is one. */
+static enum call_step resume_line(struct intake *intake)
+{
+	enum call_step next = intake->large.json  ? lines_begin_large(intake)
+			      : intake->line.call ? lines_end_one(intake)
+						  : CALL_NEXT;
+
+	if (next != CALL_NEXT || splitter_take_back(&intake->content, &intake->call->base.request->arena))
+		return next;
+	return object_fail_memory(intake->call);
+}
+
 static enum call_step pass_lines(struct intake *intake)
 {
 	struct object_call *call = intake->call;
 	uint64_t line_bytes_max = call->base.request->settings->http.max_body_bytes;
-	enum call_step next = intake->line.call ? lines_end_one(intake) : CALL_NEXT;
+	enum call_step next = resume_line(intake);
 	enum split split = SPLIT_ITEM;
 	struct slice item;
 

@@ -7,6 +7,7 @@
 
 #include "proto/http/multipart.h"
 #include "route/serve/batches/call.h"
+#include "route/serve/batches/envelope.h"
 #include "route/serve/batches/splitter.h"
 #include "route/serve/model/line.h"
 
@@ -19,6 +20,13 @@ struct upload_form {
 	struct slice purpose;   /* NULL data: it has not come */
 };
 
+/* A line whose envelope is read on the offload thread. It lies in the splitter, which is lent meanwhile. */
+struct large_line {
+	struct offload_job job;
+	struct json_parser *json; /* NULL: none is being read */
+	struct envelope envelope;
+};
+
 struct intake {
 	struct object_call *call;
 	uint64_t received_bytes;
@@ -28,12 +36,15 @@ struct intake {
 	struct splitter content;
 	/* Of lines. */
 	uint64_t line_number;
+	struct large_line large;
 	struct line line;
 	struct text written; /* the current line, for the provider */
 	struct text entries; /* job_mixed_entry() of each line */
 	uint64_t hash;       /* of the current line */
 	struct text advisor; /* the model that the current line asks for advice; empty: none */
 	struct text advisors;
+	struct text side_models; /* as in struct file_checks */
+	unsigned side_model_count;
 };
 
 /* ---- intake.c ---- */
@@ -55,9 +66,8 @@ object_step upload_finish;
 
 /* Checks and passes on the next line. CALL_NEXT: it has; CALL_WAIT: it is busy; CALL_FAIL. */
 enum call_step lines_begin_one(struct intake *intake, struct slice line);
+enum call_step lines_begin_large(struct intake *intake); /* goes on with intake->large, and returns the same */
 enum call_step lines_end_one(struct intake *intake);
 enum call_step lines_close(struct intake *intake); /* completes call->record */
-
-bool lines_find_api(struct slice url, enum api *api);
 
 #endif

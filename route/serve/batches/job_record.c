@@ -24,7 +24,8 @@ static struct slice text_at(const struct job_record *record, unsigned index)
 
 size_t job_record_bytes(const struct job_record *record)
 {
-	size_t bytes = FRAME_BYTES + record->advisors.size + record->upstream_model.size;
+	size_t bytes = FRAME_BYTES + record->advisors.size + record->upstream_model.size + 2 * PACK_VARINT_BYTES_MAX +
+		       record->checks.demands.size + record->checks.side_models.size;
 
 	for (unsigned i = 0; i < TEXT_COUNT; i++)
 		bytes += text_at(record, i).size;
@@ -33,7 +34,7 @@ size_t job_record_bytes(const struct job_record *record)
 	return bytes;
 }
 
-/* This part ends the row. Earlier releases neither write it nor read that far. */
+/* The prices and the checks end the row. Earlier releases neither write them nor read that far. */
 static void pack_prices(struct packer *p, const struct job_record *record)
 {
 	const struct job_tokens *tokens = &record->tokens;
@@ -68,6 +69,21 @@ static void unpack_prices(struct unpacker *u, struct job_record *record)
 	tokens->has_side_calls = unpack_u8(u);
 }
 
+static void pack_checks(struct packer *p, const struct file_checks *checks)
+{
+	pack_u8(p, checks->names_unowned);
+	pack_string(p, checks->demands);
+	pack_string(p, checks->side_models);
+}
+
+static void unpack_checks(struct unpacker *u, struct file_checks *checks)
+{
+	checks->recorded = true;
+	checks->names_unowned = unpack_u8(u);
+	checks->demands = unpack_string(u);
+	checks->side_models = unpack_string(u);
+}
+
 struct slice job_record_encode(const struct job_record *record, char *memory)
 {
 	struct packer p = packer_over(memory, job_record_bytes(record));
@@ -90,6 +106,8 @@ struct slice job_record_encode(const struct job_record *record, char *memory)
 		pack_varint(&p, (uint64_t)record->models[i].reserved_nusd);
 	}
 	pack_prices(&p, record);
+	if (record->checks.recorded)
+		pack_checks(&p, &record->checks);
 	assert(!p.full);
 	return packed(&p);
 }
@@ -123,6 +141,8 @@ bool job_record_decode(struct slice row, struct job_record *record)
 	}
 	if (unpack_has_more(&u))
 		unpack_prices(&u, record);
+	if (unpack_has_more(&u))
+		unpack_checks(&u, &record->checks);
 	return !u.bad && record->model_count && record->line_count && record->line_count <= UINT32_MAX;
 }
 

@@ -6,36 +6,19 @@
 
 #include "core/array.h"
 #include "core/pack.h"
-#include "proto/llm/known/tools.h"
 #include "route/metering/money/price_names.h"
+#include "route/serve/call/guard_policy.h"
+#include "route/serve/model/billing/side_calls.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
-enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, CUSTOM_ID_BYTES_MAX = 4096, FRAME_BYTES = 128 };
+enum { OPENAI_LINES_MAX = 50000, ANTHROPIC_LINES_MAX = 100000, FRAME_BYTES = 128 };
 enum { ADVISORS_BYTES_MAX = 4096 }; /* several dozen models; any further one is priced when it is booked */
 
 static bool is_file(const struct intake *intake)
 {
 	return intake->call->kind == OBJECT_OPENAI_FILE;
-}
-
-bool lines_find_api(struct slice url, enum api *api)
-{
-	static const struct {
-		const char *path;
-		enum api api;
-	} rows[] = {{"/chat/completions", API_CHAT_COMPLETIONS}, {"/responses", API_RESPONSES},
-		{"/embeddings", API_EMBEDDINGS}, {"/completions", API_COMPLETIONS}, {"/moderations", API_MODERATIONS}};
-
-	if (slice_starts_with(url, SLICE("/v1/"))) /* Azure's clients leave it out */
-		url = slice_after(url, strlen("/v1"));
-	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-		*api = rows[i].api;
-		if (slice_equal(url, slice_of_string(rows[i].path)))
-			return true;
-	}
-	return false;
 }
 
 /* ---- errors ---- */
@@ -79,74 +62,106 @@ static enum call_step refuse_line(struct intake *intake, struct slice message, s
 
 /* ---- one line ---- */
 
-static enum call_step read_url(struct intake *intake, const struct json_parser *json)
-{
-	enum api api;
-
-	if (!slice_equal(chat_member_text(json, 0, SLICE("method")), SLICE("POST")))
-		return refuse_line(intake, SLICE("'method' has to be \"POST\"."), SLICE("method"));
-	if (!lines_find_api(chat_member_text(json, 0, SLICE("url")), &api))
-		return refuse_line(intake,
-			SLICE("'url' has to be /v1/chat/completions, /v1/responses, /v1/embeddings, /v1/completions or "
-			      "/v1/moderations."),
-			SLICE("url"));
-	if (intake->call->record.line_count && api != intake->line.api)
-		return refuse_line(intake, SLICE("All lines of a file need the same 'url'."), SLICE("url"));
-	intake->line.api = api;
-	return CALL_NEXT;
-}
-
 /* Writes what precedes the request. False: out of memory. */
-static bool open_envelope(struct intake *intake, const struct json_parser *json, struct slice custom_id)
+static bool open_envelope(struct intake *intake, const struct envelope *envelope)
 {
 	struct text *written = &intake->written;
 
 	written->size = 0;
-	if (!arena_text_reserve(&intake->call->base.request->arena, written, FRAME_BYTES + custom_id.size))
+	if (!arena_text_reserve(&intake->call->base.request->arena, written,
+		    FRAME_BYTES + envelope->custom_id.size + envelope->url.size))
 		return false;
 	text_string(written, is_file(intake) || !intake->call->record.line_count ? "{" : ",{");
 	text_literal(written, "\"custom_id\":");
-	text_add(written, custom_id);
+	text_add(written, envelope->custom_id);
 	if (is_file(intake)) {
 		text_literal(written, ",\"method\":\"POST\",\"url\":");
-		text_json(written, chat_member_text(json, 0, SLICE("url")));
+		text_add(written, envelope->url);
 	}
 	text_string(written, is_file(intake) ? ",\"body\":" : ",\"params\":");
 	return true;
 }
 
-static void note_tool(void *name, const struct json_parser *json, json_ref tool)
+/* False: out of memory. */
+static bool note_advisor(struct intake *intake, struct slice name)
 {
-	if (tool_runner_of(json, tool) == TOOL_ADVISOR)
-		*(struct slice *)name = chat_member_text(json, tool, SLICE("model"));
-}
-
-/* A request has at most one. It takes the shard's parser. False: out of memory. */
-static bool note_advisor(struct intake *intake, struct slice body)
-{
-	struct request *request = intake->call->base.request;
-	struct slice name = SLICE_NONE;
-	struct json_error error;
-
-	if (slice_contains(body, SLICE("advisor")) && json_parse(request->worker->json, body, &error) == 0)
-		tools_walk(&(struct tool_walk){request->worker->json, note_tool, &name, NULL});
 	intake->advisor.size = 0;
 	if (!name.size)
 		return true;
-	if (!arena_text_reserve(&request->arena, &intake->advisor, name.size))
+	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->advisor, name.size))
 		return false;
 	text_add(&intake->advisor, name);
 	return true;
 }
 
+static enum call_step await_line(struct object_call *call)
+{
+	call->pending++;
+	request_hold(call->base.request);
+	return CALL_WAIT;
+}
+
+static enum call_step start_line(struct intake *intake, const struct envelope *envelope)
+{
+	struct object_call *call = intake->call;
+
+	if (envelope->problem.data)
+		return refuse_line(intake, envelope->problem, envelope->param);
+	if (is_file(intake) && call->record.line_count && envelope->api != intake->line.api)
+		return refuse_line(intake, SLICE("All lines of a file need the same 'url'."), SLICE("url"));
+	if (is_file(intake))
+		intake->line.api = envelope->api;
+	intake->hash = envelope->hash;
+	if (!open_envelope(intake, envelope) || !note_advisor(intake, envelope->advisor) ||
+		!line_start(&intake->line, &call->base, envelope->body))
+		return object_fail_memory(call);
+	return intake->line.busy ? await_line(call) : lines_end_one(intake);
+}
+
+static void read_large(struct offload_job *job)
+{
+	struct large_line *large = container_of(job, struct large_line, job);
+
+	envelope_read(&large->envelope, large->json);
+}
+
+static void on_large_read(struct offload_job *job)
+{
+	object_replied(container_of(job, struct intake, large.job)->call);
+}
+
+/* The request itself is not lent to the thread, since its body goes on arriving. */
+static enum call_step offload_large(struct intake *intake, const struct envelope *envelope)
+{
+	struct worker *worker = intake->call->base.request->worker;
+
+	intake->large = (struct large_line){.job = {.run = read_large, .done = on_large_read},
+		.json = json_parser_open_like(worker->json),
+		.envelope = *envelope};
+	if (!intake->large.json)
+		return object_fail_memory(intake->call);
+	splitter_lend(&intake->content);
+	offload_start(&worker->services->offload, worker->shard, &intake->large.job);
+	return await_line(intake->call);
+}
+
+enum call_step lines_begin_large(struct intake *intake)
+{
+	enum call_step next = start_line(intake, &intake->large.envelope);
+
+	json_parser_close(intake->large.json);
+	intake->large.json = NULL;
+	return next;
+}
+
 enum call_step lines_begin_one(struct intake *intake, struct slice line)
 {
 	struct object_call *call = intake->call;
-	struct json_parser *json = call->base.request->worker->json;
-	struct slice body_name = is_file(intake) ? SLICE("body") : SLICE("params");
-	struct json_error error;
-	json_ref custom_id, body;
-	struct slice request;
+	const struct request *request = call->base.request;
+	struct envelope envelope = {.line = line,
+		.of_file = is_file(intake),
+		.values_max = request->settings->http.max_json_values,
+		.record = &call->record};
 
 	intake->line_number++;
 	if (!slice_trim(line).size)
@@ -155,27 +170,10 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 		return refuse_line(intake,
 			SLICE("A batch of OpenAI has at most 50,000 requests, and one of Anthropic 100,000."),
 			SLICE_NONE);
-	if (json_parse_bounded(json, line, call->base.request->settings->http.max_json_values, &error) < 0)
-		return refuse_line(intake, SLICE("This is not JSON, or it has too many values."), SLICE_NONE);
-	custom_id = json_member(json, 0, SLICE("custom_id"));
-	body = json_member(json, 0, body_name);
-	if (!json_is(json, custom_id, JSON_STRING) || json_raw(json, custom_id).size > CUSTOM_ID_BYTES_MAX)
-		return refuse_line(
-			intake, SLICE("'custom_id' has to be a string of at most 4 kB."), SLICE("custom_id"));
-	if (!json_is(json, body, JSON_OBJECT))
-		return refuse_line(intake, SLICE("This field has to be an object: the request."), body_name);
-	if (is_file(intake) && read_url(intake, json) != CALL_NEXT)
-		return CALL_FAIL;
-	request = json_raw(json, body);
-	intake->hash = job_line_hash(&call->record, json_string(json, custom_id));
-	if (!open_envelope(intake, json, json_raw(json, custom_id)) || !note_advisor(intake, request) ||
-		!line_start(&intake->line, &call->base, request))
-		return object_fail_memory(call);
-	if (!intake->line.busy)
-		return lines_end_one(intake);
-	call->pending++;
-	request_hold(call->base.request);
-	return CALL_WAIT;
+	if (line.size >= OFFLOAD_BYTES)
+		return offload_large(intake, &envelope);
+	envelope_read(&envelope, request->worker->json);
+	return start_line(intake, &envelope);
 }
 
 /* False: out of memory. */
@@ -207,6 +205,39 @@ static bool keep_prices(struct intake *intake, struct job_model *model)
 	return model->price.data && keep_advisor_price(intake);
 }
 
+/* A file that names too many gets the empty name, which no list allows. False: out of memory. */
+static bool keep_side_model(struct intake *intake, struct slice name)
+{
+	struct text *names = &intake->side_models;
+	struct unpacker u = unpacker_over(text_slice(names));
+	struct packer p;
+
+	if (intake->side_model_count >= SIDE_MODELS_MAX)
+		name = SLICE("");
+	while (unpack_has_more(&u))
+		if (slice_equal(unpack_string(&u), name))
+			return true;
+	if (!arena_text_reserve(&intake->call->base.request->arena, names, PACK_VARINT_BYTES_MAX + name.size))
+		return false;
+	p = packer_over(names->data + names->size, PACK_VARINT_BYTES_MAX + name.size);
+	pack_string(&p, name);
+	names->size += packed_bytes(&p);
+	intake->side_model_count++;
+	return true;
+}
+
+/* False: out of memory. */
+static bool keep_checks(struct intake *intake)
+{
+	const struct side_models *models = intake->line.side_models;
+
+	intake->call->record.checks.names_unowned |= intake->line.names_unowned;
+	for (unsigned i = 0; models && i < models->count; i++)
+		if (!keep_side_model(intake, models->list[i].name))
+			return false;
+	return true;
+}
+
 static void count_tokens(struct job_tokens *tokens, const struct line *line)
 {
 	tokens->prompt += line->most.prompt_tokens;
@@ -230,7 +261,7 @@ static enum call_step count_line(struct intake *intake)
 		return refuse_line(intake, SLICE("A batch of OpenAI has one model, and one of Anthropic at most 16."),
 			SLICE("model"));
 	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->entries, sizeof(entry)) ||
-		!keep_prices(intake, &record->models[model]))
+		!keep_prices(intake, &record->models[model]) || !keep_checks(intake))
 		return object_fail_memory(intake->call);
 	entry = job_mixed_entry(intake->hash, model);
 	text_add(&intake->entries, slice_of(&entry, sizeof(entry)));
@@ -276,6 +307,18 @@ enum call_step lines_end_one(struct intake *intake)
 
 /* ---- all of them ---- */
 
+static enum call_step record_checks(struct intake *intake)
+{
+	struct object_call *call = intake->call;
+	const struct guard_policy policy = call_guard_policy(&call->base);
+	struct file_checks *checks = &call->record.checks;
+
+	checks->recorded = true;
+	checks->side_models = text_slice(&intake->side_models);
+	checks->demands = demands_encode(&policy, &call->base.request->arena);
+	return checks->demands.data ? CALL_NEXT : object_fail_memory(call);
+}
+
 /* Results are told apart by their custom_id, so two requests with one would be billed as one. */
 enum call_step lines_close(struct intake *intake)
 {
@@ -300,5 +343,5 @@ enum call_step lines_close(struct intake *intake)
 	record->upstream_model = slice_of_string(intake->line.option->deployment->upstream_model);
 	record->api = intake->line.api;
 	record->key_id = slice_of_string(call->base.request->key->id);
-	return CALL_NEXT;
+	return is_file(intake) ? record_checks(intake) : CALL_NEXT;
 }

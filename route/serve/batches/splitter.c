@@ -5,6 +5,12 @@
 
 bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes)
 {
+	if (s->lent) {
+		if (!arena_text_reserve(arena, &s->waiting, bytes.size + 1))
+			return false;
+		text_add(&s->waiting, bytes);
+		return true;
+	}
 	if (s->taken) {
 		memmove(s->text.data, s->text.data + s->taken, s->text.size - s->taken);
 		s->text.size -= s->taken;
@@ -16,6 +22,15 @@ bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes)
 	text_add(&s->text, bytes);
 	memset(s->text.data + s->text.size, 0, BUFFER_PADDING_BYTES);
 	return true;
+}
+
+bool splitter_take_back(struct splitter *s, struct arena *arena)
+{
+	struct slice waiting = text_slice(&s->waiting);
+
+	s->lent = false;
+	s->waiting.size = 0;
+	return !waiting.size || splitter_add(s, arena, waiting);
 }
 
 enum split splitter_next_line(struct splitter *s, bool ended, struct slice *line)

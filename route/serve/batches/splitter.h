@@ -11,6 +11,8 @@
 struct splitter { /* zeroed: empty */
 	struct text text;
 	size_t taken, scanned; /* offsets in `text` */
+	bool lent;
+	struct text waiting; /* what has come while it is lent */
 	/* Of a list. */
 	const char *expected; /* what must come next, apart from white space; NULL: the list has not begun */
 	unsigned depth;
@@ -20,6 +22,14 @@ struct splitter { /* zeroed: empty */
 enum split { SPLIT_ITEM, SPLIT_MORE, SPLIT_END, SPLIT_BAD };
 
 bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes); /* false: out of memory */
+
+/* Until it is taken back, the last item stays where it is, and nothing but splitter_add() may be called. */
+static inline void splitter_lend(struct splitter *s)
+{
+	s->lent = true;
+}
+
+bool splitter_take_back(struct splitter *s, struct arena *arena); /* may be repeated; false: out of memory */
 
 static inline struct slice splitter_rest(const struct splitter *s)
 {

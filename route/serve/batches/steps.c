@@ -2,7 +2,7 @@
 #include "route/serve/batches/batches.h"
 
 #include "route/serve/batches/intake.h"
-#include "route/serve/model/routing/provider_objects.h"
+#include "route/serve/call/guard.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -88,6 +88,11 @@ static enum call_step receive(struct call *base)
 	return step_received(base);
 }
 
+static enum call_step guard(struct call *base)
+{
+	return base->request->route->verb == CREATE ? check_creation_body(base) : CALL_NEXT;
+}
+
 static enum call_step begin(struct call *base)
 {
 	object_call_of(base)->begun = true;
@@ -107,6 +112,11 @@ static enum call_step go_on(struct call *base)
 static void cancel(struct call *base)
 {
 	transfer_cancel(&object_call_of(base)->transfer);
+}
+
+static enum call_step refuse(struct call *base)
+{
+	return guard_counts_refusal(base) && !base->limits.asked ? limits_count_refusal(base) : step_refuse(base);
 }
 
 static enum call_step fail(struct call *base)
@@ -129,6 +139,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_AUTHENTICATE]  = {step_authenticate,  NULL,                 TO(REFUSE)},
 	[CALL_RECEIVE]       = {receive,            step_received,        TO(REFUSE)},
 	[CALL_USER]          = {step_user,          step_user_found,      TO(REFUSE)},
+	[CALL_GUARD]         = {guard,              step_guard_resume,    TO(REFUSE)},
 	[CALL_PRICE]         = {step_find_limits,   NULL,                 TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},
@@ -136,7 +147,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_SETTLE]        = {finish,             go_on,                TO(REFUSE) | TO(FAIL)},
 	[CALL_RECEIPT]       = {step_receipt,       step_go_on,           0},
 	[CALL_ANSWER]        = {answer,             NULL,                 0},
-	[CALL_REFUSE]        = {step_refuse,        NULL,                 TO(RECEIPT)},
+	[CALL_REFUSE]        = {refuse,             NULL,                 TO(RECEIPT) | TO(LIMIT_ADDRESS)},
 	[CALL_FAIL]          = {fail,               NULL,                 TO(RECEIPT)},
 	[CALL_ABANDON]       = {step_abandon,       NULL,                 TO(RECEIPT)},
 	[CALL_CUT]           = {step_cut,           NULL,                 TO(REFUSE) | TO(FAIL)},
@@ -200,8 +211,10 @@ static void on_freed(struct request *request)
 	struct object_call *call = request->handler;
 
 	assert(!call->pending && !call->transfer.running);
-	if (call->intake)
+	if (call->intake) {
 		line_end(&call->intake->line);
+		json_parser_close(call->intake->large.json);
+	}
 	free(call->found_memory);
 	free(call->page.bytes);
 	call_fini(&call->base);

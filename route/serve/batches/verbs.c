@@ -251,6 +251,8 @@ static enum call_step ask_for_content(struct object_call *call)
 {
 	enum call_step next = take_found(call);
 
+	if (next == CALL_NEXT)
+		next = check_download(call);
 	if (next != CALL_NEXT)
 		return next;
 	call->transfer.data = on_content;

@@ -2,6 +2,7 @@
 #include "route/serve/call/guard.h"
 
 #include "core/clock.h"
+#include "route/serve/call/guard_policy.h"
 
 #define PATTERNS_LOOK_NS (5 * NS_PER_MS)
 #define PATTERNS_WAIT_NS (60 * NS_PER_S)
@@ -62,9 +63,6 @@ static enum call_step go_on_when_ready(struct call *call, call_step_function *th
 enum call_step guard_start(struct call *call, guard_walk *walk, call_step_function *then)
 {
 	struct request *request = call->request;
-	const struct guardrails *const levels[] = {&request->settings->guardrails,
-		request->workspace ? &request->workspace->guardrails : NULL, &request->key->guardrails,
-		call->endpoint ? &call->endpoint->settings->guardrails : NULL};
 	struct guard *guard;
 
 	if (!call->shard->guard_tools)
@@ -79,7 +77,7 @@ enum call_step guard_start(struct call *call, guard_walk *walk, call_step_functi
 	guard->tools = call->shard->guard_tools;
 	guard->master_key = request->settings->admin.master_key;
 	guard->workspace = request->key->workspace;
-	guard_init(guard, levels, rand_u64(&request->worker->shard->rand));
+	call_init_guard(call, guard, rand_u64(&request->worker->shard->rand));
 	return go_on_when_ready(call, then);
 }
 

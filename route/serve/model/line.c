@@ -14,6 +14,10 @@
 #include <errno.h>
 #include <sys/param.h>
 
+const struct api_error line_result_unchecked = {.status = 400,
+	.code = SLICE_INIT("unsupported_feature"),
+	.message = SLICE_INIT("The guardrails of this API key check responses, which they cannot do for a batch.")};
+
 static enum call_step refuse(struct call *base, struct slice message, struct slice param)
 {
 	return call_refuse(base, api_error_of(400, SLICE("unsupported_feature"), message, param));
@@ -44,13 +48,9 @@ static enum call_step read_line(struct call *base)
 	return call_offload(base, model_call_of(base)->payload.body.size, check_fields, NULL);
 }
 
-/* Results pass from the provider to the client unread. */
 static bool guards_response(const struct model_call *call)
 {
-	const struct guard_policy *policy = guard_watches_answer(call) ? &call->base.guard->guard.policy : NULL;
-
-	return policy &&
-	       (policy->searches_answers || policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL));
+	return call->base.guard && line_has_checked_result(&call->base.guard->guard.policy, call->payload.api);
 }
 
 static bool is_connection(const struct candidate *candidate)
@@ -76,9 +76,7 @@ static enum call_step price_line(struct call *base)
 	const struct candidate *candidate = &call->plan.candidates[0];
 
 	if (guards_response(call))
-		return refuse(base,
-			SLICE("The guardrails of this API key check responses, which they cannot do for a batch."),
-			SLICE_NONE);
+		return call_refuse(base, line_result_unchecked);
 	if (candidate->model->hosted || hourly_applies(candidate->provider, candidate->model))
 		return refuse(
 			base, SLICE("A model that is hosted or priced by the hour takes no batches."), SLICE("model"));
@@ -142,6 +140,8 @@ static enum call_step write_line(struct call *base)
 	struct line *line = call->objects->line;
 
 	line->option = candidate->option;
+	line->side_models = call->body.survey.side_models;
+	line->names_unowned = call->body.survey.reference.data != NULL;
 	line->most_nusd = base->limits.key.subject->has_budget ? bound_nusd(call, candidate) : -1;
 	if (line->most_nusd >= 0)
 		count_tokens(call, candidate->model, line);
@@ -209,7 +209,7 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	objects->line = line;
 	objects->batch_dialect = line->dialect;
 	if (line->option)
-		objects->credential = input_name(slice_of_string(line->option->of->credential->name));
+		objects->named.credential = input_name(slice_of_string(line->option->of->credential->name));
 	call->objects = objects;
 	call->base.kind = &kind;
 	call->base.user = batch->user;

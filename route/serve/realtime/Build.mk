@@ -1,1 +1,1 @@
-obj-y += client_events.o connect.o edit.o model.o part.o part_call.o provider.o provider_events.o session.o
+obj-y += client_events.o connect.o edit.o guard.o model.o part.o part_call.o provider.o provider_events.o session.o

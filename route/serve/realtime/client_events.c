@@ -1,4 +1,4 @@
-/* The client's events. Audio and its controls pass at once, and any other event goes through a part. */
+/* The client's events. Audio and its controls pass at once if they hold no text, and any other goes through a part. */
 #include "route/serve/realtime/session.h"
 
 #include "proto/llm/chat/chat.h"
@@ -8,6 +8,7 @@
 
 enum { EVENT_ID_BYTES_MAX = 512 };           /* as at OpenAI */
 enum { AUDIO_BASE64_BYTES_PER_TOKEN = 500 }; /* at least: G.711 has 1,067 in the 100 ms of a token */
+enum { PLAIN_BYTES_MAX = 64, PLAIN_DIGITS_MAX = 8 };
 
 static struct slice print_event_id(struct slice event_id, struct text *member)
 {
@@ -27,7 +28,52 @@ void session_send_error_body(
 	client_socket_send_error_body(&session->client, status, body, print_event_id(event_id, &member), SLICE_NONE);
 }
 
-static bool holds_no_text(struct slice type)
+/* ---- what an event holds ---- */
+
+static bool is_spelt_with(struct slice text, const char *characters)
+{
+	if (!text.data || text.size > PLAIN_BYTES_MAX)
+		return false;
+	for (size_t i = 0; i < text.size; i++)
+		if (!text.data[i] || !strchr(characters, text.data[i]))
+			return false;
+	return true;
+}
+
+static bool is_type(struct slice text)
+{
+	return is_spelt_with(text, "abcdefghijklmnopqrstuvwxyz_.0123456789") && text.size && text.data[0] >= 'a';
+}
+
+static bool is_id(struct slice text)
+{
+	return is_spelt_with(text, "abcdefghijklmnopqrstuvwxyz_-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+}
+
+static bool is_append(const struct json_parser *json)
+{
+	return slice_equal(chat_member_text(json, 0, SLICE("type")), SLICE("input_audio_buffer.append"));
+}
+
+/* Audio is told from text as it is within an item: see route/content/guardrails/walk.c. */
+bool realtime_member_is_plain(const struct json_parser *json, json_ref member)
+{
+	struct slice name = json_key(json, member), string = json_string(json, member);
+
+	if (slice_equal(name, SLICE("type")))
+		return true; /* read_event() has seen to it */
+	if (slice_equal(name, SLICE("audio")))
+		return is_append(json) && string.data && !memchr(string.data, ' ', string.size) &&
+		       !memchr(string.data, '@', string.size);
+	if (slice_equal(name, SLICE("content_index")) || slice_equal(name, SLICE("audio_end_ms")))
+		return json_type(json, member) < JSON_STRING && json_raw(json, member).size <= PLAIN_DIGITS_MAX;
+	if (slice_equal(name, SLICE("event_id")) || slice_equal(name, SLICE("item_id")) ||
+		slice_equal(name, SLICE("previous_item_id")) || slice_equal(name, SLICE("response_id")))
+		return json_type(json, member) == JSON_NULL || is_id(string);
+	return false;
+}
+
+static bool is_control(struct slice type)
 {
 	static const struct slice types[] = {SLICE_INIT("input_audio_buffer.append"),
 		SLICE_INIT("input_audio_buffer.commit"), SLICE_INIT("input_audio_buffer.clear"),
@@ -41,6 +87,14 @@ static bool holds_no_text(struct slice type)
 	return false;
 }
 
+static bool is_bare(const struct json_parser *json, struct slice type)
+{
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
+		if (!realtime_member_is_plain(json, member))
+			return false;
+	return is_control(type);
+}
+
 /* On any thread. A repeated member is refused, since the provider might read the other of the two. */
 static struct client_event read_event(struct json_parser *json, struct slice text)
 {
@@ -52,38 +106,49 @@ static struct client_event read_event(struct json_parser *json, struct slice tex
 	if (!result)
 		result = json_find_repeats(json);
 	event.lacks_memory = result == -ENOMEM;
-	if (result)
+	if (result || !is_type(chat_member_text(json, 0, SLICE("type"))))
 		return event;
 	audio = json_member(json, 0, SLICE("audio"));
 	event.type = chat_member_text(json, 0, SLICE("type"));
 	event.id = chat_member_text(json, 0, SLICE("event_id"));
-	event.audio_bytes = audio == JSON_NONE ? 0 : json_raw(json, audio).size;
+	event.audio.added_bytes = audio != JSON_NONE && is_append(json) ? json_raw(json, audio).size : 0;
+	event.audio.clears = slice_equal(event.type, SLICE("input_audio_buffer.clear"));
+	event.is_bare = is_bare(json, event.type);
 	return event;
 }
+
+/* ---- where it goes ---- */
 
 static void refuse(struct realtime_session *session, const struct client_event *event)
 {
 	struct api_error error = api_error_of(400, SLICE("invalid_json"),
-		SLICE("An event has to be one JSON object with a 'type', in which no member is repeated."), SLICE_NONE);
+		SLICE("An event has to be one JSON object with a valid 'type', in which no member is repeated."),
+		SLICE_NONE);
 
 	if (event->lacks_memory)
 		error = api_error_no_memory();
 	client_socket_send_error(&session->client, &error, SLICE_NONE);
 }
 
-static void pass_audio(struct realtime_session *session, const struct client_event *event)
+void session_count_audio(struct realtime_session *session, struct audio_change change)
 {
-	const struct iovec piece = iovec_of(event->text);
-	size_t bytes = event->audio_bytes;
+	size_t bytes = change.added_bytes;
 
 	session->state.buffered_audio_bytes += bytes;
 	session->state.context_tokens += (bytes + AUDIO_BASE64_BYTES_PER_TOKEN - 1) / AUDIO_BASE64_BYTES_PER_TOKEN;
-	if (slice_equal(event->type, SLICE("input_audio_buffer.clear")))
+	if (change.clears)
 		session->state.buffered_audio_bytes = 0;
 	if (bytes) {
 		session->state.has_new_audio = true;
 		session_spare(session, false);
 	}
+}
+
+static void pass_bare(struct realtime_session *session, const struct client_event *event)
+{
+	const struct iovec piece = iovec_of(event->text);
+
+	session_count_audio(session, event->audio);
 	provider_socket_send(session, &piece, 1);
 }
 
@@ -92,6 +157,8 @@ static void start_part(struct realtime_session *session, const struct client_eve
 	enum part_kind kind = slice_equal(event->type, SLICE("response.create")) ? PART_RESPONSE : PART_EVENT;
 	struct part *part = part_start(session, kind, event->text, SLICE_NONE);
 
+	if (part)
+		part->input_audio = event->audio;
 	if (part && event->id.data)
 		part->event_id = arena_copy(&part->arena, event->id);
 	assert(!session->client_waits_for);
@@ -102,8 +169,8 @@ static void take_event(struct realtime_session *session, const struct client_eve
 {
 	if (!event->type.data)
 		refuse(session, event);
-	else if (holds_no_text(event->type))
-		pass_audio(session, event);
+	else if (event->is_bare)
+		pass_bare(session, event);
 	else if (!session->end.code)
 		start_part(session, event);
 }

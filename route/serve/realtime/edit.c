@@ -1,13 +1,11 @@
 /*
- * A client's event on its way to the provider: the models that it names, and its guardrails. All of this may run on the
- * offload thread, and reads of the session only what never changes.
+ * A client's event on its way to the provider: the models that it names, and what a budget needs of it. All of this may
+ * run on the offload thread, and reads of the session only what never changes.
  */
 #include "route/serve/realtime/session.h"
 
 #include "proto/json/arena.h"
 #include "proto/llm/chat/chat.h"
-#include "route/content/guardrails/personal.h"
-#include "route/control/tenancy/tenant_index.h"
 #include "route/serve/call/guard.h"
 
 #include <assert.h>
@@ -85,19 +83,13 @@ static bool edit_transcriber(struct call *call, json_ref object, struct json_edi
 
 static bool check_prompt(struct call *call, json_ref object)
 {
-	const struct credential_settings *credential =
-		part_call_of(call)->part->session->provider.candidate->credential;
 	const struct json_parser *json = call_parser(call);
 
-	if (!chat_given(json, json_member(json, object, SLICE("prompt"))))
-		return true;
-	if (request_key_subject(call->request)->has_budget)
-		return refuse(call, 400, "unbounded_input",
-			"This API key has a budget, and the size of a stored prompt is not known. Send 'instructions'.",
-			"prompt");
-	return tenant_workspace_count(call->request->snapshot->keys) < 2 || (credential && credential->workspace) ||
-	       refuse(call, 403, "shared_credential",
-		       "A stored prompt needs a connection of this workspace's own. Send 'instructions'.", "prompt");
+	return !chat_given(json, json_member(json, object, SLICE("prompt"))) ||
+	       !request_key_subject(call->request)->has_budget ||
+	       refuse(call, 400, "unbounded_input",
+		       "This API key has a budget, and the size of a stored prompt is not known. Send 'instructions'.",
+		       "prompt");
 }
 
 /* What an MCP server returns joins the prompt without passing the gateway. */
@@ -172,8 +164,13 @@ static bool edit_event_id(struct call *call, struct json_edits *edits)
 	json_ref value = json_member(json, 0, SLICE("event_id"));
 	struct text member;
 
-	if (part->kind != PART_RESPONSE || part->event_id.data)
+	if (part->kind != PART_RESPONSE)
 		return true;
+	if (json_is(json, value, JSON_STRING)) {
+		part->forward_id = arena_copy(&call->request->arena, json_string(json, value));
+		return part->forward_id.data || api_error_refuse_memory(&call->error);
+	}
+	part->forward_id = request_id(call->request);
 	if (value != JSON_NONE)
 		return replace_string(call, edits, value, request_id(call->request));
 	member = arena_text(&call->request->arena, sizeof("\"event_id\":\"\"") + REQUEST_ID_BYTES);
@@ -187,13 +184,18 @@ enum call_step part_edit_event(struct call *call)
 {
 	struct part *part = part_call_of(call)->part;
 	struct json_parser *json = call_parser(call);
-	struct slice event = call->request->http->body;
+	struct slice event = part->forward;
 	struct json_error error;
 	struct json_edits edits;
 	json_ref object;
 
 	if (json_parse(json, event, &error) < 0)
 		return call_refuse_memory(call);
+	if (event.data != call->request->http->body.data && json_find_repeats(json) != 0)
+		return call_refuse(call, api_error_of(400, SLICE("invalid_json"),
+						 SLICE("A member of this event is repeated after its guardrails have "
+						       "edited it."),
+						 SLICE_NONE));
 	object = json_member(json, 0, part->kind == PART_RESPONSE ? SLICE("response") : SLICE("session"));
 	json_edits_init(&edits);
 	if (!edit_model(call, object, &edits) || !edit_transcriber(call, object, &edits) ||
@@ -202,91 +204,4 @@ enum call_step part_edit_event(struct call *call)
 	edit_output_limit(call, object, &edits);
 	part->forward = edits.count ? json_edited_copy(&edits, event, &call->request->arena) : event;
 	return part->forward.data ? CALL_NEXT : call_refuse_memory(call);
-}
-
-/* ---- guardrails ---- */
-
-#define ITEM_BEFORE SLICE("{\"input\":[")
-#define ITEM_AFTER SLICE("]}")
-
-static struct slice walk_content(struct call *call, struct editor *editor)
-{
-	struct json_parser *json = call_parser(call);
-
-	return guard_parse(editor->guard, json, call->guard->content) ? edit_document(editor, json)
-								      : call->guard->content;
-}
-
-/* A session and a response have the members of a request of the Responses API, and an item is one of its input. */
-static struct slice cut_request(struct part_call *call, const struct json_parser *json)
-{
-	struct guard *guard = &call->base.guard->guard;
-	struct slice event = json_document(json), type = chat_member_text(json, 0, SLICE("type")), object;
-	bool is_item = slice_equal(type, SLICE("conversation.item.create"));
-	json_ref value = JSON_NONE;
-	struct text request = {0};
-
-	if (is_item || call->part->kind == PART_RESPONSE)
-		value = json_member(json, 0, is_item ? SLICE("item") : SLICE("response"));
-	else if (slice_equal(type, SLICE("session.update")))
-		value = json_member(json, 0, SLICE("session"));
-	object = json_raw(json, json_is(json, value, JSON_OBJECT) ? value : 0);
-	call->before = slice_of(event.data, (size_t)(object.data - event.data));
-	call->after = slice_after(event, call->before.size + object.size);
-	call->is_item = is_item;
-	guard_add(guard, &request, is_item ? ITEM_BEFORE : SLICE(""));
-	guard_add(guard, &request, object);
-	guard_add(guard, &request, is_item ? ITEM_AFTER : SLICE(""));
-	return text_slice(&request);
-}
-
-static void check_event(struct call *base)
-{
-	struct part_call *call = part_call_of(base);
-	struct guard *guard = &base->guard->guard;
-	struct json_parser *json = call_parser(base);
-
-	guard_check_size(guard, base->request->http->body.size);
-	if (!guard_parse(guard, json, call->part->forward) || !guard_parse(guard, json, cut_request(call, json)))
-		return;
-	if (guard->policy.limits_languages)
-		guard_check_language(guard, json);
-	if (guard->policy.limits_tools)
-		guard_check_offered_tools(guard, json);
-	base->guard->content = personal_hide(guard, json);
-}
-
-static enum call_step join_event(struct call *base)
-{
-	struct part_call *call = part_call_of(base);
-	struct slice object = base->guard->content;
-	struct iovec pieces[] = {iovec_of(call->before), iovec_of(object), iovec_of(call->after)};
-
-	if (call->is_item) { /* guardrails replace only what is inside */
-		assert(slice_starts_with(object, ITEM_BEFORE) && slice_ends_with(object, ITEM_AFTER));
-		pieces[1] = iovec_of(
-			slice_of(object.data + ITEM_BEFORE.size, object.size - ITEM_BEFORE.size - ITEM_AFTER.size));
-	}
-	call->part->forward = arena_join_padded(&base->request->arena, pieces, sizeof(pieces) / sizeof(pieces[0]));
-	return call->part->forward.data ? CALL_NEXT : call_refuse_memory(base);
-}
-
-static enum call_step ask_hooks(struct call *call)
-{
-	return guard_ask_hooks(call, join_event);
-}
-
-static enum call_step check(struct call *base)
-{
-	struct part_call *call = part_call_of(base);
-	enum call_step next = realtime_check_policy(base);
-
-	if (next != CALL_NEXT || !call->part->forward.size)
-		return next;
-	return guard_search(base, call->part->forward.size, check_event, ask_hooks);
-}
-
-enum call_step part_guard_event(struct call *call)
-{
-	return call_has_guardrails(call) ? guard_start(call, walk_content, check) : CALL_NEXT;
 }

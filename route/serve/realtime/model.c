@@ -1,6 +1,7 @@
 /* What a session and its parts do alike with their model: find it, reserve for it, and charge for it. */
 #include "route/serve/realtime/session.h"
 
+#include "route/content/guardrails/demands.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/call/guard.h"
 #include "route/serve/request/unpriced.h"
@@ -38,9 +39,7 @@ struct slice realtime_upstream_name(const struct realtime_session *session, cons
 /* Speech leaves as it is made, so a check of responses would be passed by. */
 enum call_step realtime_check_policy(struct call *call)
 {
-	const struct guard_policy *policy = &call->guard->guard.policy;
-
-	if (!policy->searches_answers && !(policy->hook_moments & (1 << HOOK_RESPONSE | 1 << HOOK_TOOL_CALL)))
+	if (!demands_include_responses(&call->guard->guard.policy))
 		return guard_result(call);
 	return call_refuse(call, api_error_of(403, SLICE("guardrail_unsupported"),
 					 SLICE("This API key's guardrails check responses, which a realtime session "

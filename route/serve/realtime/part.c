@@ -2,6 +2,7 @@
 #include "route/serve/realtime/session.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 /* In base64: PCM has 24,000 samples of two bytes a second, and G.711 has 8,000 of one. */
 enum { PCM_BYTES_PER_S = 64000, NARROW_BYTES_PER_S = 10667 };
@@ -138,16 +139,17 @@ static void forward(struct part *part)
 {
 	struct realtime_session *session = part->session;
 	const struct iovec piece = iovec_of(part->forward);
+	size_t text_bytes = part->forward.size - MIN(part->forward.size, part->input_audio.added_bytes);
 
 	assert(part->state == PART_ADMITTED && !part->id.data);
 	session->client_waits_for = NULL;
 	part->over = part->kind == PART_EVENT || session->end.code;
 	if (session->end.code)
 		return;
-	if (part->kind == PART_RESPONSE && !part->event_id.data) /* see edit.c */
-		part->event_id = request_id(part->call->request);
-	session->state.context_tokens += part->forward.size;
-	session->state.unreported_text_bytes += part->forward.size;
+	part->event_id = part->forward_id;
+	session_count_audio(session, part->input_audio);
+	session->state.context_tokens += text_bytes;
+	session->state.unreported_text_bytes += text_bytes;
 	if (part->transcriber)
 		session->state.asked_transcriber = part->transcriber;
 	provider_socket_send(session, &piece, 1);

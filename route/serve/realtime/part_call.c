@@ -11,11 +11,34 @@ static enum call_step find_model(struct call *base)
 	const struct model_settings *model = call->part->model;
 
 	call->model = model ? realtime_find_model(base, slice_of_string(model->id)) : NULL;
-	if (model && !call->model)
-		return CALL_REFUSE;
-	return base->request->http->body.size
-		       ? call_offload(base, base->request->http->body.size, part_edit_event, NULL)
-		       : CALL_NEXT;
+	return model && !call->model ? CALL_REFUSE : CALL_NEXT;
+}
+
+static enum call_step survey_event(struct call *base)
+{
+	enum call_step next = part_edit_event(base);
+
+	if (next != CALL_NEXT || !named_objects_matter(base->request))
+		return next;
+	return named_objects_search(base, &part_call_of(base)->named, call_parser(base), false);
+}
+
+static enum call_step judge_objects(struct call *base)
+{
+	struct part_call *call = part_call_of(base);
+	const struct candidate *candidate = call->part->session->provider.candidate;
+
+	if (!named_objects_need_lookup(&call->named))
+		return named_objects_judge_at(base, &call->named, candidate->provider, candidate->credential);
+	call->named.credential = input_name(slice_of_string(candidate->option->of->credential->name));
+	return named_objects_look_up(base, &call->named);
+}
+
+static enum call_step plan_event(struct call *base)
+{
+	size_t bytes = part_call_of(base)->part->forward.size;
+
+	return bytes ? call_offload(base, bytes, survey_event, judge_objects) : CALL_NEXT;
 }
 
 static enum call_step set_price(struct call *base)
@@ -70,6 +93,7 @@ static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_USER]          = {step_user,          step_user_found,      TO(REFUSE)},
 	[CALL_READ]          = {find_model,         NULL,                 TO(REFUSE)},
 	[CALL_GUARD]         = {part_guard_event,   step_guard_resume,    TO(REFUSE)},
+	[CALL_PLAN]          = {plan_event,         judge_objects,        TO(REFUSE)},
 	[CALL_PRICE]         = {set_price,          NULL,                 TO(REFUSE) | TO(ATTEMPT)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	[CALL_LIMIT_KEY]     = {step_limit_key,     step_key_decided,     TO(REFUSE)},

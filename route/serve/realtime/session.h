@@ -12,6 +12,7 @@
 
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
+#include "route/serve/call/named_objects.h"
 #include "route/serve/upstream/upstream.h"
 #include "route/serve/websocket/client.h"
 
@@ -22,6 +23,12 @@ enum { REALTIME_OUTPUT_TOKENS = 4096 }; /* assumed of a model that does not say 
 
 enum part_kind { PART_EVENT, PART_RESPONSE, PART_TRANSCRIPTION };
 enum part_state { PART_ASKING, PART_ADMITTED, PART_UNPAID, PART_SETTLING };
+
+/* What a client's event does to the provider's buffer of audio. */
+struct audio_change {
+	size_t added_bytes; /* in base64 */
+	bool clears;
+};
 
 /*
  * Asking, then admitted and settling, or else unpaid. part.c frees it when its inner request ends, or an unpaid one
@@ -36,6 +43,7 @@ struct part {
 	const struct model_settings *model; /* of the session's snapshot; NULL: unknown */
 	struct slice event_id;              /* of the client's event; NULL data: it has none */
 	struct slice id;                    /* of the provider's response or item; NULL data: it has not begun */
+	struct audio_change input_audio;    /* by the client's event */
 	struct usage most;                  /* what is reserved */
 	struct usage usage;                 /* an estimate, until the provider reports */
 	uint64_t text_bytes, audio_bytes;   /* of a response's deltas */
@@ -50,6 +58,7 @@ struct part {
 	/* Set by its call. */
 	struct call *call;
 	struct slice forward;                     /* the client's event as the provider gets it */
+	struct slice forward_id;                  /* the `event_id` there, of a response */
 	const struct model_settings *transcriber; /* that the event names; NULL: none */
 };
 
@@ -70,7 +79,8 @@ struct provider_socket {
 struct client_event {
 	struct slice text, id;
 	struct slice type; /* NULL data: the event cannot be read */
-	size_t audio_bytes;
+	struct audio_change audio;
+	bool is_bare; /* audio or a control of it, with plain members alone */
 	bool lacks_memory;
 };
 
@@ -185,6 +195,9 @@ void provider_socket_free(struct realtime_session *session);
 /* ---- client_events.c, provider_events.c ---- */
 
 void session_take_client_event(struct client_socket *client, struct slice text);
+void session_count_audio(struct realtime_session *session, struct audio_change change); /* as it is sent */
+/* Whether a member of the event in the view is its type, an id, a position or audio. Guardrails see all others. */
+bool realtime_member_is_plain(const struct json_parser *json, json_ref member);
 void session_send_error_body(
 	struct realtime_session *session, unsigned status, struct slice body, struct slice event_id);
 void session_take_provider_event(struct realtime_session *session, struct slice text);
@@ -200,7 +213,7 @@ void part_cancel(struct part *part);
 void part_settle(struct part *part);                                 /* by its usage; may free it */
 void part_keep_rest(const struct call *call, struct limit_use *use); /* of a cut call's reservation, as unaccounted */
 
-/* ---- part_call.c, edit.c ---- */
+/* ---- part_call.c, guard.c, edit.c ---- */
 
 void part_call_begin(struct request *request, struct part *part);
 
@@ -208,9 +221,12 @@ struct part_call {
 	struct call base;
 	struct part *part;                  /* NULL once its request is done */
 	const struct model_settings *model; /* as it is configured now */
-	struct slice before, after;         /* the event around what its guardrails see */
-	bool is_item;                       /* they see it in a list */
-	bool began;                         /* at the provider */
+	struct named_objects named;
+	/* The event, as guard.c has taken it apart. */
+	struct slice plain, request; /* the members that guardrails do not see, and the document that they do */
+	struct slice object_name;    /* static; NULL data: the event has no session, response or item */
+	bool has_rest;               /* the last member of `request` holds the event's other members */
+	bool began;                  /* at the provider */
 	uint64_t expected_tokens;
 };
 
@@ -219,7 +235,8 @@ static inline struct part_call *part_call_of(const struct call *call)
 	return container_of((struct call *)(uintptr_t)call, struct part_call, base);
 }
 
-call_step_function part_edit_event, part_guard_event;                         /* both set part->forward */
+/* In this order. Each may replace part->forward, and the second leaves the event in the view. */
+call_step_function part_guard_event, part_edit_event;
 bool realtime_limits_output(const struct json_parser *json, json_ref object); /* to REALTIME_OUTPUT_TOKENS or fewer */
 json_ref realtime_transcription(const struct json_parser *json, json_ref session); /* its object, or JSON_NONE */
 

@@ -18,6 +18,19 @@ static inline bool side_is_possible(const struct payload *payload)
 	return api_traits[payload->api].side_calls;
 }
 
+enum { SIDE_MODELS_MAX = 16, SIDE_NAME_BYTES_MAX = 1024 };
+
+/* The models that a request's side calls name, in the provider's words. No list allows an empty name. */
+struct side_models {
+	unsigned count;
+	struct side_model {
+		struct slice name, field;
+	} list[SIDE_MODELS_MAX];
+};
+
+/* side_models.c. Whether the lists of a key that has some allow that name at the provider of `at`. */
+bool side_lists_allow(const struct request *request, const struct deployment_settings *at, struct slice name);
+
 /* side_cost.c. What an output limit adds to call->body.side.nusd. Requires call->body.side.growing. */
 int64_t side_extra_nusd(const struct model_call *call, uint64_t limit_tokens);
 

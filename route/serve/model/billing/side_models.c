@@ -4,35 +4,33 @@
 #include "proto/llm/known/side_calls.h"
 #include "route/serve/model/state/queries.h"
 
-bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model)
+static bool is_named(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
 {
 	for (unsigned i = 0; i < model->deployment_count; i++)
-		if (model->deployments[i].provider == candidate->deployment->provider &&
+		if (model->deployments[i].provider == at->provider &&
 			slice_equal(name, slice_of_string(model->deployments[i].upstream_model)))
 			return true;
 	return false;
 }
 
-/* Lists name configured models, so they allow no other name, and no choice that is left to the provider. */
-static bool may_use_name(const struct model_call *call, const struct candidate *candidate, struct slice name)
+bool side_names(const struct candidate *candidate, struct slice name, const struct model_settings *model)
 {
-	const struct settings *settings = call->request->settings;
+	return is_named(candidate->deployment, name, model);
+}
 
-	for (unsigned i = 0; i < settings->model_count; i++)
-		if (side_names(candidate, name, &settings->models[i]) && call_may_use(call, &settings->models[i]))
+/* Lists name configured models, so they allow no other name, and no choice that is left to the provider. */
+bool side_lists_allow(const struct request *request, const struct deployment_settings *at, struct slice name)
+{
+	const struct settings *settings = request->settings;
+
+	for (const struct model_settings *model = settings->models; model < settings->models + settings->model_count;
+		model++)
+		if (is_named(at, name, model) &&
+			lists_allow_model(request->snapshot->model_index, &settings->routing.more, request->workspace,
+				request->key, model))
 			return true;
 	return false;
 }
-
-enum { SIDE_MODELS_MAX = 16 };
-
-/* Holds each name once. The names point into the view, so they are valid only during planning. */
-struct side_models {
-	unsigned count;
-	struct side_model {
-		struct slice name, field;
-	} list[SIDE_MODELS_MAX];
-};
 
 /* With too many names, the last entry's name is cleared, so that no list allows it. */
 static void list_model(void *context, const struct side_call *side)
@@ -50,25 +48,46 @@ static void list_model(void *context, const struct side_call *side)
 		models->list[SIDE_MODELS_MAX - 1] = (struct side_model){.field = side->field};
 }
 
+static bool has_lists(const struct request *request)
+{
+	return !lists_allow_every_model(request->settings, request->workspace, request->key);
+}
+
+/* A name that is too long for any model becomes one that no list allows. NULL: out of memory. */
+static struct side_models *copy_models(struct arena *arena, const struct side_models *models)
+{
+	struct side_models *copy = arena_alloc(arena, sizeof(*copy));
+
+	if (!copy)
+		return NULL;
+	copy->count = models->count;
+	for (unsigned i = 0; i < models->count; i++) {
+		struct slice name = models->list[i].name;
+
+		name = name.size && name.size <= SIDE_NAME_BYTES_MAX ? arena_copy(arena, name) : SLICE("");
+		if (!name.data)
+			return NULL;
+		copy->list[i] = (struct side_model){name, models->list[i].field};
+	}
+	return copy;
+}
+
+/* A call with `objects` may be a line, whose file a key with lists may use later. */
 enum call_step side_survey_models(struct model_call *call)
 {
 	struct request *request = call->request;
 	struct side_models models; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_model, &models};
 
-	if (lists_allow_every_model(request->settings, request->workspace, request->key) ||
-		!side_is_possible(&call->payload))
+	if ((!call->objects && !has_lists(request)) || !side_is_possible(&call->payload))
 		return CALL_NEXT;
 	models.count = 0;
 	side_calls_of_members(&walk);
 	side_calls_of_tools(&walk);
 	if (!models.count)
 		return CALL_NEXT;
-	call->body.survey.side_models = arena_alloc(&request->arena, sizeof(models));
-	if (!call->body.survey.side_models)
-		return call_refuse_memory(&call->base);
-	*call->body.survey.side_models = models;
-	return CALL_NEXT;
+	call->body.survey.side_models = copy_models(&request->arena, &models);
+	return call->body.survey.side_models ? CALL_NEXT : call_refuse_memory(&call->base);
 }
 
 static bool all_candidates_may_use(const struct model_call *call, struct slice name)
@@ -76,7 +95,8 @@ static bool all_candidates_may_use(const struct model_call *call, struct slice n
 	const struct plan *plan = &call->plan;
 
 	for (unsigned i = 0; i < plan->candidate_count; i++)
-		if (side_reaches(call, &plan->candidates[i]) && !may_use_name(call, &plan->candidates[i], name))
+		if (side_reaches(call, &plan->candidates[i]) &&
+			!side_lists_allow(call->request, plan->candidates[i].deployment, name))
 			return false;
 	return true;
 }
@@ -85,7 +105,9 @@ enum call_step side_check_models(struct model_call *call)
 {
 	const struct side_models *models = call->body.survey.side_models;
 
-	for (unsigned i = 0; models && i < models->count; i++)
+	if (!models || !has_lists(call->request))
+		return CALL_NEXT;
+	for (unsigned i = 0; i < models->count; i++)
 		if (!all_candidates_may_use(call, models->list[i].name))
 			return call_refuse(&call->base,
 				api_error_of(403, SLICE("model_not_allowed"),

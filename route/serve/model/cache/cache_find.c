@@ -3,6 +3,8 @@
 
 #include "core/clock.h"
 #include "proto/json/arena.h"
+#include "route/oidc/person.h"
+#include "route/routing/deployments/references.h"
 #include "route/serve/model/routing/routing.h"
 #include "route/serve/model/state/shadow.h"
 #include "route/content/stored/conversation.h"
@@ -59,6 +61,18 @@ static void describe_ranking(const struct call_choice *choice, struct text *text
 	text_u64(text, choice->latency_ns);
 }
 
+/* A hit skips the check of whose files a request names, so people do not share the responses to such requests. */
+static void describe_owner(struct model_call *call, struct text *text)
+{
+	struct references found = {0};
+
+	references_find(call->payload.json, false, &found);
+	if (!found.file_count)
+		return;
+	add_line(call, text, SLICE("files of"));
+	add_line(call, text, slice_of_string(call->request->person->user));
+}
+
 static bool read_request(struct model_call *call, struct call_cache *cache)
 {
 	char memory[256];
@@ -75,6 +89,8 @@ static bool read_request(struct model_call *call, struct call_cache *cache)
 		describe_ranking(&call->choice, &model);
 	if (cache->name_space.data)
 		add_line(call, &model, cache->name_space);
+	if (request->person)
+		describe_owner(call, &model);
 	caller.model = text_slice(&model);
 	if (call->base.endpoint)
 		caller.endpoint = call->base.endpoint->name;

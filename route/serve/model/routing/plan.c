@@ -11,9 +11,7 @@
 #include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/affinity.h"
 #include "route/routing/deployments/failover.h"
-#include "route/routing/deployments/references.h"
 #include "route/providers/kinds/provider_kind.h"
-#include "route/control/tenancy/tenant_index.h"
 
 #include <limits.h>
 #include <sys/param.h>
@@ -276,43 +274,6 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
-static struct slice find_any_reference(const struct payload *payload)
-{
-	if (payload_is_chat(payload) || api_traits[payload->api].counts)
-		return references_find(payload->json);
-	return payload->api == API_IMAGE_EDITS ? references_find_in_image_edit(payload->json) : SLICE_NONE;
-}
-
-static struct slice find_reference(struct model_call *call)
-{
-	const struct request *request = call->request;
-	bool has_objects = atomic_load_explicit(&request->worker->services->has_objects, memory_order_relaxed);
-	struct slice found;
-
-	if (!has_objects && tenant_workspace_count(request->snapshot->keys) < 2)
-		return SLICE_NONE;
-	found = find_any_reference(&call->payload);
-	return found.data && has_objects ? objects_sift_references(call) : found;
-}
-
-/* Whether another workspace can use the candidate's credential. */
-static bool is_shared(const struct request *request, const struct candidate *candidate)
-{
-	struct tenant_walk workspaces = tenant_workspaces(request->snapshot->keys);
-	const struct workspace_settings *other;
-
-	if (candidate->credential && (candidate->credential->workspace || candidate->credential->from_caller))
-		return false;
-	while ((other = tenant_walk_next(&workspaces))) {
-		if (other->built_in && !request->snapshot->default_has_keys)
-			continue;
-		if (strcmp(other->id, request->key->workspace) != 0 &&
-			provider_verdict(NULL, other, NULL, candidate->provider) == VERDICT_CHOSEN)
-			return true;
-	}
-	return false;
-}
-
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
 	struct model_call *call = context;
@@ -321,7 +282,7 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	choose_dialect(call, candidate);
 	if (!can_serve(call, candidate) || (call->objects && !objects_allow(call, candidate)))
 		return VERDICT_NO_CAPABILITY;
-	if (!reference.data || !is_shared(call->request, candidate))
+	if (!reference.data || !request_shares_credential(call->request, candidate->provider, candidate->credential))
 		return VERDICT_CHOSEN;
 	call->plan.refused_reference = reference;
 	return VERDICT_NOT_ALLOWED;
@@ -443,7 +404,7 @@ static void survey_payload(struct model_call *call)
 	inputs_begin(&call->inputs); /* again after the cache's choice, or after planning a form that is now buffered */
 	if (payload->body.size >= PREFIX_BYTES && stored_allows_conversations(call->request->workspace))
 		recall_note_prefix(call);
-	*survey = (struct survey){.reference = find_reference(call), .messages = raw_messages(payload)};
+	*survey = (struct survey){.messages = raw_messages(payload)};
 	if (call->request->offloaded && payload_is_chat(payload)) {
 		(void)recall_chat(call);
 		survey->conversation = conversation_of(call);
@@ -460,7 +421,7 @@ enum call_step plan_survey(struct call *base)
 		return call_refuse_memory(base);
 	if (!call->inputs.replayed) {
 		survey_payload(call);
-		if (side_survey_models(call) == CALL_REFUSE)
+		if (objects_survey(call) == CALL_REFUSE || side_survey_models(call) == CALL_REFUSE)
 			return CALL_REFUSE;
 	}
 	return rank_providers(call) == CALL_NEXT ? choice_make(call) : CALL_REFUSE;

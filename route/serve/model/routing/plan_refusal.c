@@ -124,12 +124,6 @@ static const struct api_error provider_not_allowed = {.status = 403,
 		SLICE_INIT("The routing preferences of this API key or its workspace allow no provider of this model."),
 	.param = SLICE_INIT("model")};
 
-static const struct api_error shared_credential = {.status = 403,
-	.code = SLICE_INIT("shared_credential"),
-	.message = SLICE_INIT(
-		"This request names something that the provider stores, at a credential that other workspaces use too. "
-		"Send the content itself, or give this workspace a connection of its own.")};
-
 /* Under a budget, a connection of its own would not help either. A file is bounded by the context window. */
 static const struct api_error unbounded_reference = {.status = 400,
 	.code = SLICE_INIT("unbounded_input"),
@@ -156,7 +150,7 @@ enum call_step plan_refuse_empty(struct model_call *call)
 			call->objects && call->objects->line ? own_credential_unserved : own_credential_missing);
 	if (plan->refused_reference.data) {
 		call->base.error =
-			is_unbounded(call, plan->refused_reference) ? unbounded_reference : shared_credential;
+			is_unbounded(call, plan->refused_reference) ? unbounded_reference : named_objects_shared;
 		call->base.error.param = plan->refused_reference;
 		return CALL_REFUSE;
 	}

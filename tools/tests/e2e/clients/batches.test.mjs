@@ -207,7 +207,7 @@ const tests = {
   async "a key cannot run a file that was not checked as it requires"(world) {
     const file = await upload(world, "free", fileOf([line("a")]));
     await refuses(create(world, "narrow", file), 403, /model_not_allowed/);
-    await refuses(create(world, "blocks", file), 400, /guardrails of its own/);
+    await refuses(create(world, "blocks", file), 400, /stricter guardrails/);
     await refuses(create(world, "refused", file), 400, /uploaded without one/);
     await refuses(create(world, "free", file, "/v1/embeddings"), 400, /'endpoint' has to be/);
     await refuses(create(world, "free", await upload(world, "free", fileOf([line("a")]), "user_data")), 400, /purpose 'batch'/);
