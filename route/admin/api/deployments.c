@@ -56,7 +56,7 @@ static void print_deployment(
 	uint64_t now_ns = request_now_ns(request);
 	struct deployment_figures f;
 
-	deployment_sum(request->snapshot->deployments, d, &f);
+	deployment_sum(d, now_ns, &f);
 	text_char(text, '{');
 	json_put_string(text, "deployment", d->name);
 	add_models(first_use, text);
@@ -194,7 +194,7 @@ static void admin_deployment_reset(struct request *request)
 
 	if (!read_name(request, &deployment))
 		return;
-	deployment_sum(request->snapshot->deployments, deployment, &figures);
+	deployment_sum(deployment, request_now_ns(request), &figures);
 	note.object = slice_of_string(deployment->name);
 	note.before = states[figures.breaker];
 	deployment_reset(deployment, request->worker->health);

@@ -110,6 +110,7 @@ static unsigned note_breakers(
 {
 	struct names *before = &sampler->open_breakers[sampler->now], *now = &sampler->open_breakers[!sampler->now];
 	struct deployment_walk walk = {.view = deployments};
+	uint64_t now_ns = clock_monotonic_ns();
 	unsigned changes = 0;
 
 	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
@@ -117,7 +118,7 @@ static unsigned note_breakers(
 		struct deployment_figures figures;
 		bool open;
 
-		deployment_sum(deployments, use->of, &figures);
+		deployment_sum(use->of, now_ns, &figures);
 		open = figures.breaker != BREAKER_CLOSED && names_add(now, name) > 0;
 		if (open != names_have(before, name) && changes++ < CHANGES_A_SAMPLE)
 			add_change(

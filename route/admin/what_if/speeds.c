@@ -61,6 +61,14 @@ uint64_t speeds_took_ns(const struct speeds_sums *sums, uint64_t answer_tokens)
 	return (uint64_t)llround(fmax(took_ns + token_ns * ((double)answer_tokens - tokens), 0));
 }
 
+static void teach(struct deployment *deployment, const struct speeds_sums *sums)
+{
+	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++)
+		deployment->states[0].ewma[kind][0] = (struct peak_ewma){
+			.value_ns = (uint64_t)llround(sums->first_ns[kind] / fmax(sums->counts[kind], 1)),
+			.sampled_ns = UINT64_MAX}; /* it never ages */
+}
+
 void speeds_teach(const struct speeds *speeds, const struct deployment_view *view)
 {
 	struct deployment_walk walk = {.view = view};
@@ -69,9 +77,7 @@ void speeds_teach(const struct speeds *speeds, const struct deployment_view *vie
 	while ((option = deployment_walk_next(&walk))) {
 		const struct speeds_sums *sums = speeds_of(speeds, option);
 
-		for (unsigned kind = 0; sums && kind < BALANCE_KINDS; kind++)
-			option->of->states[0].ewma[kind][0] = (struct peak_ewma){
-				.value_ns = (uint64_t)llround(sums->first_ns[kind] / fmax(sums->counts[kind], 1)),
-				.sampled_ns = UINT64_MAX}; /* it never ages */
+		for (enum api_family family = 0; sums && family < FAMILY_COUNT; family++)
+			teach(deployment_branch(option->of, family), sums);
 	}
 }

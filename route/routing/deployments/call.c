@@ -5,6 +5,7 @@
 #include "route/routing/deployments/call.h"
 
 #include "core/clock.h"
+#include "route/routing/deployments/closure.h"
 #include "route/routing/deployments/registry.h"
 
 #include <sys/param.h>
@@ -31,33 +32,53 @@ static struct deployment_state *state_of(struct deployment *d, const struct shar
 
 static struct credential_state *credential_of(struct deployment *d, const struct shard *shard)
 {
-	return &d->credential->states[shard->index];
+	return &d->credential_states[shard->index];
+}
+
+static void show_credential(struct credential_state *c)
+{
+	metric_set(&c->shown_cooling_until_ns, c->cooling.until_ns);
+	metric_set(&c->shown_rejected_until_ns, c->rejected_until_ns);
 }
 
 static void show(struct deployment *d, const struct shard *shard)
 {
 	struct deployment_state *s = state_of(d, shard);
-	struct credential_state *c = credential_of(d, shard);
 
 	for (unsigned kind = 0; kind < BALANCE_KINDS; kind++)
 		metric_set(&s->shown_ewma_ns[kind], balance_latest(s->ewma[kind])->value_ns);
 	metric_set(&s->shown_cooling_until_ns, s->cooling.until_ns);
 	metric_set(&s->shown_forbidden_until_ns, s->forbidden_until_ns);
-	metric_set(&c->shown_cooling_until_ns, c->cooling.until_ns);
-	metric_set(&c->shown_rejected_until_ns, c->rejected_until_ns);
+	show_credential(credential_of(d, shard));
+}
+
+/*
+ * Puts the credential back in use for all families. After a renewal its counts stay, so that a provider that rejects
+ * every token is tried ever more seldom.
+ */
+static void restore_credential(struct deployment *d, enum update_kind cause, const struct shard *shard)
+{
+	for (size_t family = 0; family < FAMILY_COUNT; family++) {
+		struct credential_state *c = &d->credential->states[family * d->group->shard_count + shard->index];
+
+		c->rejected_until_ns = 0;
+		if (cause == UPDATE_RESET) {
+			c->cooling = (struct cooling){0};
+			c->rejections = 0;
+		}
+		show_credential(c);
+	}
 }
 
 static void reset(struct deployment *d, const struct shard *shard)
 {
 	struct deployment_state *s = state_of(d, shard);
-	struct credential_state *c = credential_of(d, shard);
 
 	s->room = (struct rate_room){0};
 	s->forbidden_until_ns = 0;
 	s->forbidden = 0;
-	s->cooling = c->cooling = (struct cooling){0};
-	c->rejected_until_ns = 0;
-	c->rejections = 0;
+	s->cooling = (struct cooling){0};
+	restore_credential(d, UPDATE_RESET, shard);
 	show(d, shard);
 }
 
@@ -99,8 +120,8 @@ static void apply(const struct health_update *head)
 		s->forbidden_probe_ns = update->probe_ns;
 		s->forbidden = head->count;
 		break;
-	case UPDATE_RENEWED: /* the count stays, so that a provider that rejects every token is tried ever more seldom */
-		c->rejected_until_ns = 0;
+	case UPDATE_RENEWED:
+		restore_credential(d, UPDATE_RENEWED, head->to);
 		break;
 	case UPDATE_RESET:
 		reset(d, head->to);
@@ -134,7 +155,8 @@ void deployments_hear_renewal(struct deployments *deployments, const struct toke
 		struct deployment *d = deployments->by_name.slots[i];
 		const struct token_slot *expected = slot;
 
-		if (d && atomic_compare_exchange_strong(&d->credential->rejected_token, &expected, NULL))
+		if (d && d->credential &&
+			atomic_compare_exchange_strong(&d->credential->rejected_token, &expected, NULL))
 			broadcast(d, (struct deployment_update){.kind = UPDATE_RENEWED}, &deployments->health, from);
 	}
 	pthread_mutex_unlock(&deployments->making);
@@ -212,30 +234,38 @@ static bool take_place(struct provider_load *provider, uint32_t calls_max)
 	return false;
 }
 
-bool deployment_call_begin(struct deployment_call *call, const struct deployment_view *view, const struct deployment_option *option,
-	bool last_resort, uint64_t tokens, struct health_shard *own, bool *full)
+enum receipt_verdict deployment_call_begin(
+	struct deployment_call *call, const struct deployment_ask *ask, struct health_shard *own)
 {
+	const struct deployment_option *option = ask->option;
 	struct shard *shard = own->shard;
-	struct deployment *d = option->of;
+	struct deployment *d = deployment_for_api(option->of, ask->api);
 	uint64_t now_ns = shard_now_ns(shard);
+	bool closed = deployment_is_closed(d, CLOSURE_BREAKER, shard->index, now_ns) ||
+		      deployment_is_rejected(d, shard->index, now_ns);
+	enum receipt_verdict verdict;
 
-	*full = false;
-	if (!last_resort && !breaker_allows(&d->health.states[shard->index].breaker, now_ns))
-		return false;
-	*full = option->calls_max && !take_place(d->provider, deployment_calls_max(option));
-	if (*full)
-		return false;
 	*call = (struct deployment_call){.deployment = d,
-		.view = view,
+		.view = ask->view,
+		.workspace = ask->workspace,
 		.pool_max = option->filled_first ? option->calls_max : 0,
 		.counted = option->calls_max > 0};
+	verdict = closed ? closure_admit(call, ask->last_resort, shard) : VERDICT_CHOSEN;
+	if (verdict == VERDICT_CHOSEN && call->counted && !take_place(d->provider, deployment_calls_max(option)))
+		verdict = VERDICT_LIMITED;
+	if (verdict != VERDICT_CHOSEN) {
+		*call = (struct deployment_call){0};
+		return verdict;
+	}
 	call->probe = health_begin(&d->health, own);
-	if (last_resort && deployment_is_rejected(d, shard->index, now_ns)) {
+	if (closed)
+		closure_begin(call);
+	if (call->probes & ~(1 << CLOSURE_BREAKER)) {
 		call->probes_credential = true;
 		note_probe(d, PROBE_BEGUN, own);
 	}
-	rate_room_use(&state_of(d, shard)->room, tokens, now_ns);
-	return true;
+	rate_room_use(&state_of(d, shard)->room, ask->tokens, now_ns);
+	return VERDICT_CHOSEN;
 }
 
 /* What a second saw goes into one step of the limit; of shards that come at once one does it. */
@@ -263,7 +293,8 @@ static void learn_pool(const struct deployment_call *call, const struct deployme
 	struct provider_load *provider = call->deployment->provider;
 	struct provider_pool *pool = &provider->pool;
 
-	if (end->outcome == DEPLOYMENT_SERVED) {
+	/* A handshake's time says nothing about the server's load. */
+	if (end->outcome == DEPLOYMENT_SERVED && call->deployment->family != FAMILY_REALTIME) {
 		atomic_fetch_add_explicit(&pool->took_ns[end->kind], end->took_ns, memory_order_relaxed);
 		atomic_fetch_add_explicit(&pool->count[end->kind], 1, memory_order_relaxed);
 	}
@@ -328,43 +359,56 @@ static void forgive(struct deployment *d, const struct shard *shard)
 	credential_of(d, shard)->rejections = 0;
 }
 
-enum deployment_change deployment_call_end(struct deployment_call *call, const struct deployment_end *end, struct health_shard *own)
+/* A breaker that one workspace has opened closes as soon as another is served. */
+static enum deployment_change end_health(const struct deployment_call *call, const struct deployment_end *end,
+	enum deployment_outcome outcome, struct health_shard *own)
+{
+	struct deployment *d = call->deployment;
+	const struct health_end ended = {
+		.outcome = outcome <= DEPLOYMENT_FAULT ? (enum health_outcome)outcome : HEALTH_ABANDONED,
+		.probe = call->probe,
+		.took_ns = end->took_ns,
+		.latency = &state_of(d, own->shard)->ewma[end->kind][hedge_class(end->tokens)],
+		.rules = &call->view->rules};
+	enum breaker_change change = health_end(&d->health, &ended, own);
+
+	if (call->passes & 1 << CLOSURE_BREAKER && outcome == DEPLOYMENT_SERVED &&
+		deployment_is_closed(d, CLOSURE_BREAKER, own->shard->index, shard_now_ns(own->shard))) {
+		health_reset(&d->health, own);
+		change = BREAKER_RECOVERED;
+	}
+	if (change == BREAKER_OPENED)
+		return DEPLOYMENT_BREAKER_OPENED;
+	return change == BREAKER_RECOVERED ? DEPLOYMENT_BREAKER_CLOSED : DEPLOYMENT_SAME;
+}
+
+enum deployment_change deployment_call_end(
+	struct deployment_call *call, const struct deployment_end *end, struct health_shard *own)
 {
 	struct shard *shard = own->shard;
 	struct deployment *d = call->deployment;
-	struct deployment_state *s = state_of(d, shard);
-	unsigned class = hedge_class(end->tokens);
-	const struct health_end ended = {
-		.outcome = end->outcome <= DEPLOYMENT_FAULT ? (enum health_outcome)end->outcome : HEALTH_ABANDONED,
-		.probe = call->probe,
-		.took_ns = end->took_ns,
-		.latency = &s->ewma[end->kind][class],
-		.rules = &call->view->rules};
-	enum deployment_change result = DEPLOYMENT_SAME;
-	enum breaker_change change;
+	enum deployment_outcome outcome =
+		call->workspace || end->outcome != DEPLOYMENT_SERVED ? closure_end(call, end, shard) : end->outcome;
+	enum deployment_change result;
 
 	if (call->pool_max)
 		learn_pool(call, end, shard_now_ns(shard));
 	if (call->counted)
 		atomic_fetch_sub_explicit(&d->provider->in_flight, 1, memory_order_relaxed);
-	if (end->outcome == DEPLOYMENT_SERVED || end->outcome == DEPLOYMENT_OUTRUN)
-		hedge_times_add(&s->times[end->kind][class], end->took_ns);
-	change = health_end(&d->health, &ended, own);
-	if (change == BREAKER_OPENED)
-		result = DEPLOYMENT_BREAKER_OPENED;
-	else if (change == BREAKER_RECOVERED)
-		result = DEPLOYMENT_BREAKER_CLOSED;
+	if (outcome == DEPLOYMENT_SERVED || outcome == DEPLOYMENT_OUTRUN)
+		hedge_times_add(&state_of(d, shard)->times[end->kind][hedge_class(end->tokens)], end->took_ns);
+	result = end_health(call, end, outcome, own);
 	if (call->probes_credential)
-		end_probe(call, end->outcome, own);
-	if (end->outcome == DEPLOYMENT_SERVED)
+		end_probe(call, outcome, own);
+	if (outcome == DEPLOYMENT_SERVED && !call->passes) /* else the workspace that is to blame goes on backing off */
 		forgive(d, shard);
-	else if (end->outcome == DEPLOYMENT_THROTTLED)
+	else if (outcome == DEPLOYMENT_THROTTLED)
 		result = cool(d, UPDATE_COOLING, end, own);
-	else if (end->outcome == DEPLOYMENT_ALL_THROTTLED)
+	else if (outcome == DEPLOYMENT_ALL_THROTTLED)
 		result = cool(d, UPDATE_ALL_COOLING, end, own);
-	else if (end->outcome == DEPLOYMENT_REJECTED)
+	else if (outcome == DEPLOYMENT_REJECTED)
 		result = leave_out(call, UPDATE_REJECTED, own);
-	else if (end->outcome == DEPLOYMENT_FORBIDDEN)
+	else if (outcome == DEPLOYMENT_FORBIDDEN)
 		result = leave_out(call, UPDATE_FORBIDDEN, own);
 	show(d, shard);
 	*call = (struct deployment_call){0};
@@ -373,7 +417,16 @@ enum deployment_change deployment_call_end(struct deployment_call *call, const s
 
 void deployment_reset(struct deployment *deployment, struct health_shard *own)
 {
-	reset(deployment, own->shard);
-	broadcast(deployment, (struct deployment_update){.kind = UPDATE_RESET}, own->group, own->shard);
-	health_reset(&deployment->health, own);
+	for (unsigned family = 0; family < FAMILY_COUNT; family++) {
+		struct deployment *d = atomic_load(&deployment->branches[family]);
+
+		blame_reset(&deployment->credential->blames[family]);
+		if (!d)
+			continue;
+		blame_reset(&d->breaker_blame);
+		blame_reset(&d->forbidden_blame);
+		reset(d, own->shard);
+		broadcast(d, (struct deployment_update){.kind = UPDATE_RESET}, own->group, own->shard);
+		health_reset(&d->health, own);
+	}
 }

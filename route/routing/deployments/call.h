@@ -6,19 +6,30 @@
 #define ROUTE_ROUTING_DEPLOYMENTS_CALL_H
 
 #include "route/routing/deployments/rejection.h"
+#include "store/receipt.h"
 
-struct deployment_call { /* zeroed: none */
-	struct deployment *deployment;
+struct deployment_call {               /* zeroed: none */
+	struct deployment *deployment; /* the trunk or a branch */
 	const struct deployment_view *view;
-	uint32_t pool_max; /* the concurrency bound of a self-hosted server, else 0 */
-	bool probe, counted;
+	uint64_t workspace;
+	uint32_t pool_max;      /* the concurrency bound of a self-hosted server, else 0 */
+	uint8_t passes, probes; /* 1 << enum closure */
+	bool probe, counted;    /* the first is what health_begin() returned */
 	bool probes_credential; /* the credential is out of use, but the call has no other candidate */
 };
 
-/* False if the breaker does not allow the call, or the provider's bound is reached (*full). */
-bool deployment_call_begin(struct deployment_call *call, const struct deployment_view *view,
-	const struct deployment_option *option, bool last_resort, uint64_t tokens, struct health_shard *own,
-	bool *full);
+struct deployment_ask {
+	const struct deployment_view *view;
+	const struct deployment_option *option;
+	uint64_t workspace; /* workspace_number(); 0: the gateway has only one */
+	uint64_t tokens;
+	enum api api;
+	bool last_resort;
+};
+
+/* VERDICT_CHOSEN, or why the call has not begun. VERDICT_LIMITED: the provider's bound is reached. */
+enum receipt_verdict deployment_call_begin(
+	struct deployment_call *call, const struct deployment_ask *ask, struct health_shard *own);
 
 /* The provider has accepted the credential of a call that probes it, so it is in use again. */
 void deployment_call_accepted(struct deployment_call *call, struct health_shard *own);
@@ -40,8 +51,9 @@ struct deployment_end {
 	enum deployment_outcome outcome;
 	enum balance_kind kind;
 	uint64_t took_ns, wait_ns;
-	uint64_t tokens; /* an estimate of the prompt's size */
-	bool overloaded; /* it is throttled by a 503, not by a rate limit */
+	uint64_t tokens;      /* an estimate of the prompt's size */
+	bool overloaded;      /* it is throttled by a 503, not by a rate limit */
+	bool may_be_provoked; /* the request may have caused the failure */
 };
 
 /* What the end of a call changed for all shards; for the log. */
@@ -57,7 +69,7 @@ enum deployment_change {
 enum deployment_change deployment_call_end(
 	struct deployment_call *call, const struct deployment_end *end, struct health_shard *own);
 
-/* Clears the deployment's breaker, cooldowns and rejections on every shard, at an operator's request. */
+/* Clears the breakers, cooldowns and rejections of a trunk and its branches on every shard, for an operator. */
 void deployment_reset(struct deployment *deployment, struct health_shard *own);
 
 #endif

@@ -1,22 +1,32 @@
 /* See deployment_metrics.h. */
 #include "route/routing/deployments/deployment_metrics.h"
 
+#include "core/clock.h"
 #include "core/metrics_print.h"
 #include "route/routing/deployments/parts.h"
 
 #include <sys/param.h>
 
+#define BRANCH_SHOWN_NS (60 * NS_PER_S) /* after its probe was due */
+
 /* The worst state has the highest number; the metric shows these numbers. */
 static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
 
-void deployment_sum(const struct deployment_view *view, const struct deployment *d, struct deployment_figures *f)
+/* Only probes close a breaker, so that of a branch which nobody calls any more would be shown as open for ever. */
+static enum breaker_state shown_breaker(const struct deployment *d, const struct health_state *h, uint64_t now_ns)
 {
-	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&d->disabled, memory_order_relaxed)};
-	for (unsigned i = 0; i < view->shard_count; i++) {
+	if (d != d->trunk && !metric_get(&h->in_flight) && metric_get(&h->shown_until_ns) + BRANCH_SHOWN_NS <= now_ns)
+		return BREAKER_CLOSED;
+	return (enum breaker_state)metric_get(&h->shown_breaker);
+}
+
+static void add_family(const struct deployment *d, bool with_latencies, uint64_t now_ns, struct deployment_figures *f)
+{
+	for (unsigned i = 0; i < d->group->shard_count; i++) {
 		const struct health_state *h = &d->health.states[i];
 		const struct deployment_state *s = &d->states[i];
-		const struct credential_state *c = &d->credential->states[i];
-		enum breaker_state breaker = (enum breaker_state)metric_get(&h->shown_breaker);
+		const struct credential_state *c = &d->credential_states[i];
+		enum breaker_state breaker = shown_breaker(d, h, now_ns);
 		uint64_t cooling_ns =
 			MAX(metric_get(&c->shown_cooling_until_ns), metric_get(&s->shown_cooling_until_ns));
 		uint64_t rejected_ns =
@@ -30,11 +40,26 @@ void deployment_sum(const struct deployment_view *view, const struct deployment 
 		f->openings += metric_get(&h->openings);
 		f->cooling_until_ns = cooling_ns > f->cooling_until_ns ? cooling_ns : f->cooling_until_ns;
 		f->rejected_until_ns = rejected_ns > f->rejected_until_ns ? rejected_ns : f->rejected_until_ns;
-		for (unsigned kind = 0; kind < BALANCE_KINDS; kind++) {
+		for (unsigned kind = 0; with_latencies && kind < BALANCE_KINDS; kind++) {
 			uint64_t ewma_ns = metric_get(&s->shown_ewma_ns[kind]);
 
 			f->ewma_ns[kind] = ewma_ns > f->ewma_ns[kind] ? ewma_ns : f->ewma_ns[kind];
 		}
+	}
+}
+
+void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct deployment_figures *f)
+{
+	bool trunk_is_unused;
+
+	*f = (struct deployment_figures){.disabled = atomic_load_explicit(&trunk->disabled, memory_order_relaxed)};
+	add_family(trunk, true, now_ns, f);
+	trunk_is_unused = !f->attempts;
+	for (unsigned family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++) {
+		const struct deployment *branch = atomic_load(&trunk->branches[family]);
+
+		if (branch)
+			add_family(branch, trunk_is_unused, now_ns, f);
 	}
 }
 
@@ -67,6 +92,8 @@ static uint64_t sample_at(const struct deployment_figures *f, size_t offset)
 
 void deployment_metrics_print(const struct deployment_view *view, struct text *text)
 {
+	uint64_t now_ns = clock_monotonic_ns();
+
 	for (const struct metrics_row *row = rows; row < rows + sizeof(rows) / sizeof(rows[0]); row++) {
 		struct deployment_walk walk = {.view = view};
 
@@ -74,7 +101,7 @@ void deployment_metrics_print(const struct deployment_view *view, struct text *t
 		for (const struct deployment_option *use; (use = deployment_walk_next(&walk));) {
 			struct deployment_figures figures;
 
-			deployment_sum(view, use->of, &figures);
+			deployment_sum(use->of, now_ns, &figures);
 			metrics_print_labelled(
 				text, row->name, "deployment", use->of->name, sample_at(&figures, row->offset));
 		}

@@ -5,14 +5,16 @@
 #include "core/text.h"
 #include "route/routing/deployments/deployments.h"
 
-/* A deployment over all shards: counts are sums, the rest is the worst shard's. Any thread may read it. */
+/*
+ * A deployment over all shards and branches: counts are sums, and the rest is the worst. The latencies are the trunk's,
+ * unless it was never called. Any thread may read it.
+ */
 struct deployment_figures {
 	bool disabled;
 	enum breaker_state breaker;
 	uint64_t in_flight, attempts, failures, openings, cooling_until_ns, rejected_until_ns, ewma_ns[BALANCE_KINDS];
 };
-void deployment_sum(
-	const struct deployment_view *view, const struct deployment *deployment, struct deployment_figures *figures);
+void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct deployment_figures *figures);
 void deployment_metrics_print(const struct deployment_view *view, struct text *text);
 
 #endif

@@ -93,9 +93,14 @@ static void free_credential(void *item)
 
 static void free_deployment(void *item)
 {
-	health_fini(&((struct deployment *)item)->health);
-	free(((struct deployment *)item)->states);
-	free(item);
+	struct deployment *d = item;
+
+	for (unsigned family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++)
+		if (d->branches[family])
+			free_deployment(d->branches[family]);
+	health_fini(&d->health);
+	free(d->states);
+	free(d);
 }
 
 static void free_named_health(void *item)
@@ -130,7 +135,7 @@ static struct deployment_credential *credential_named(struct deployments *deploy
 		return c;
 	if (!c->number)
 		c->number = (uint32_t)deployments->credentials.count;
-	c->states = calloc(deployments->health.shard_count, sizeof(*c->states));
+	c->states = calloc((size_t)FAMILY_COUNT * deployments->health.shard_count, sizeof(*c->states));
 	return c->states ? c : NULL;
 }
 
@@ -143,8 +148,51 @@ static struct deployment *deployment_named(struct deployments *deployments, stru
 	if (!d->health.states &&
 		!health_init(&d->health, d->name, deployments->by_name.count - 1, &deployments->health))
 		return NULL;
+	d->branches[FAMILY_CHAT] = d->trunk = d;
+	d->group = &deployments->health;
 	d->states = calloc(deployments->health.shard_count, sizeof(*d->states));
 	return d->states ? d : NULL;
+}
+
+/* NULL: out of memory. */
+static struct deployment *make_branch(struct deployment *trunk, enum api_family family)
+{
+	size_t name_bytes = strlen(family_names[family]) + 1 + strlen(trunk->name);
+	struct deployment *d = calloc(1, sizeof(*d) + name_bytes + 1);
+	struct text name;
+
+	if (!d)
+		return NULL;
+	name = text_over(d->name, name_bytes);
+	text_string(&name, family_names[family]);
+	text_char(&name, ':');
+	text_string(&name, trunk->name);
+	d->provider = trunk->provider;
+	d->credential = trunk->credential;
+	d->credential_states = trunk->credential->states + (size_t)family * trunk->group->shard_count;
+	d->family = family;
+	d->trunk = trunk;
+	d->group = trunk->group;
+	d->states = calloc(d->group->shard_count, sizeof(*d->states));
+	if (d->states && health_init(&d->health, d->name, trunk->health.owner, d->group))
+		return d;
+	free_deployment(d);
+	return NULL;
+}
+
+struct deployment *deployment_branch(struct deployment *trunk, enum api_family family)
+{
+	struct deployment *known = atomic_load_explicit(&trunk->branches[family], memory_order_acquire), *made;
+
+	if (known)
+		return known;
+	made = make_branch(trunk, family);
+	if (!made)
+		return trunk;
+	if (atomic_compare_exchange_strong(&trunk->branches[family], &known, made))
+		return made;
+	free_deployment(made); /* another thread was first */
+	return known;
 }
 
 struct deployment *deployments_register(
@@ -171,11 +219,27 @@ struct deployment *deployments_register(
 		d->provider = find_or_add(&deployments->providers, slice_of_string(provider));
 	if (!d->credential)
 		d->credential = credential_named(deployments, slice_of(d->name, credential_bytes));
+	if (d->credential && !d->credential_states)
+		d->credential_states = d->credential->states;
 	return d->provider && d->credential ? d : NULL;
+}
+
+/* Takes the family off a branch's name. */
+static enum api_family take_family(struct slice *name)
+{
+	struct slice rest = *name, first = slice_cut(&rest, ':');
+
+	for (enum api_family family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++)
+		if (slice_equal(first, slice_of_string(family_names[family]))) {
+			*name = rest;
+			return family;
+		}
+	return FAMILY_CHAT;
 }
 
 struct deployment *deployments_find(struct deployments *deployments, struct slice name)
 {
+	enum api_family family = take_family(&name);
 	struct deployment *d;
 
 	pthread_mutex_lock(&deployments->making);
@@ -183,7 +247,9 @@ struct deployment *deployments_find(struct deployments *deployments, struct slic
 	if (d && !d->credential) /* it was only disabled */
 		d = NULL;
 	pthread_mutex_unlock(&deployments->making);
-	return d;
+	if (d)
+		d = deployment_branch(d, family);
+	return d && d->family == family ? d : NULL;
 }
 
 struct named_health *named_health_of(struct deployments *deployments, struct slice name)

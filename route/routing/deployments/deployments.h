@@ -4,6 +4,9 @@
  * that each shard keeps its latencies, its cooldowns and the state of its credential. A deployment is
  * kept until the gateway ends, over reloads: counts stay, and whoever reads them finds them.
  *
+ * A view has a deployment's trunk, whose states are those of FAMILY_CHAT. Each other family of APIs that is called
+ * there gets a branch: a deployment with states of its own, which shares only the provider's load.
+ *
  * Views are made by the control thread and by the tenancy's, under the registry's lock; a view belongs to a
  * configuration and is read-only; a shard's states are that shard's, but for what is shown.
  */
@@ -11,12 +14,14 @@
 #define ROUTE_ROUTING_DEPLOYMENTS_DEPLOYMENTS_H
 
 #include "core/trie.h"
+#include "route/routing/deployments/family.h"
 #include "route/routing/deployments/hedge.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/routing/deployments/pool_limit.h"
 #include "route/routing/deployments/rate_room.h"
 #include "route/routing/deployments/sticky.h"
 #include "route/routing/deployments/recent_workspaces.h"
+#include "route/routing/health/blame.h"
 #include "route/routing/health/health.h"
 #include "route/routing/health/retry_budget.h"
 #include "route/settings/settings.h"
@@ -56,7 +61,8 @@ struct credential_state {
 };
 
 struct deployment_credential {
-	struct credential_state *states;                   /* by the shard's index */
+	struct credential_state *states;                   /* by family, and then by the shard's index */
+	struct blame blames[FAMILY_COUNT];                 /* for its rejection */
 	uint32_t number;                                   /* from 1 */
 	_Atomic(const struct token_slot *) rejected_token; /* a new token there ends the rejection; never followed */
 	char name[];                                       /* provider/credential */
@@ -71,17 +77,23 @@ struct deployment_state {
 	uint32_t forbidden;
 	uint8_t refused_options; /* that the model there has refused: enum refusable_option */
 	metric shown_ewma_ns[BALANCE_KINDS], shown_cooling_until_ns, shown_forbidden_until_ns;
-	struct recent_workspaces served, failed; /* where there are several workspaces: route/serve/attempt/deployment.c */
+	struct recent_workspaces served, failed; /* where there are several workspaces: closure.c */
 };
 
 struct deployment {
 	struct health health;
 	struct provider_load *provider;
 	struct deployment_credential *credential;
-	struct deployment_state *states;    /* by the shard's index */
-	atomic_bool disabled;               /* by an operator */
+	struct deployment_state *states;            /* by the shard's index */
+	struct credential_state *credential_states; /* likewise: the credential's, for this family */
+	atomic_bool disabled;                       /* by an operator; of a trunk */
+	enum api_family family;
+	struct deployment *trunk;
+	const struct health_group *group;
+	_Atomic(struct deployment *) branches[FAMILY_COUNT]; /* of a trunk, which is the first; NULL: not called yet */
+	struct blame breaker_blame, forbidden_blame;
 	struct deployment_option *last_use; /* while a view is made; else NULL */
-	char name[];                        /* provider/credential/model */
+	char name[];                        /* provider/credential/model; a branch's begins with FAMILY: */
 };
 
 /* One way to serve a model. */

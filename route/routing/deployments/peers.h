@@ -4,7 +4,10 @@
 
 #include "route/routing/deployments/deployments.h"
 
-/* Call these only from a thread that serves no calls. NULL: no configuration had that deployment. */
+/*
+ * Call these only from a thread that serves no calls. NULL: no configuration had that deployment. The name may be a
+ * branch's, which a node of an earlier release does not find, and so ignores.
+ */
 struct deployment *deployments_find(struct deployments *deployments, struct slice name);
 struct health *deployments_find_health(struct deployments *deployments, struct slice name); /* of any upstream */
 void deployments_hear_cooling(struct deployments *deployments, struct deployment *deployment, enum health_fact fact,

@@ -51,22 +51,33 @@ static inline bool lacks_token(const struct deployment_option *option, uint64_t 
 	return option->credential && option->credential->slot && token_slot_is_down(option->credential->slot, now_ns);
 }
 
-/* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
-static inline enum receipt_verdict judge_state(
-	const struct plan_request *r, const struct deployment_option *option, bool as_probe, uint64_t *until_ns)
+static inline struct deployment *deployment_of(const struct plan_request *r, const struct deployment_option *option)
 {
-	const struct deployment *d = option->of;
+	return deployment_for_api(option->of, r->api);
+}
+
+/* Whether the deployment is not closed in this way, or only for another workspace. */
+static __attribute__((noinline)) bool passes(const struct plan_request *r, struct deployment *d, enum closure closure)
+{
+	return !deployment_is_closed(d, closure, r->shard, r->now_ns) ||
+	       blame_passes(deployment_blame(d, closure), workspace_number(r->workspace)) >= BLAME_PASS_ONE;
+}
+
+/* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
+static inline enum receipt_verdict judge_state(const struct plan_request *r, const struct deployment_option *option,
+	struct deployment *d, bool as_probe, uint64_t *until_ns)
+{
 	const struct deployment_state *s = &d->states[r->shard];
-	const struct credential_state *c = &d->credential->states[r->shard];
+	const struct credential_state *c = &d->credential_states[r->shard];
 	const struct breaker *breaker = &d->health.states[r->shard].breaker;
 
 	*until_ns = 0;
-	if (atomic_load_explicit(&d->disabled, memory_order_relaxed))
+	if (atomic_load_explicit(&option->of->disabled, memory_order_relaxed))
 		return VERDICT_DISABLED;
 	if (lacks_token(option, r->now_ns))
 		return VERDICT_NO_CREDENTIAL;
 	*until_ns = c->rejected_until_ns > s->forbidden_until_ns ? c->rejected_until_ns : s->forbidden_until_ns;
-	if (*until_ns > r->now_ns && !as_probe)
+	if (*until_ns > r->now_ns && !as_probe && !(passes(r, d, CLOSURE_REJECTED) && passes(r, d, CLOSURE_FORBIDDEN)))
 		return VERDICT_NO_CREDENTIAL;
 	*until_ns = MAX(c->cooling.stated_until_ns, s->cooling.stated_until_ns);
 	if (*until_ns > r->now_ns)
@@ -75,7 +86,7 @@ static inline enum receipt_verdict judge_state(
 	if (*until_ns)
 		return VERDICT_LIMITED;
 	*until_ns = breaker->until_ns;
-	if (!breaker_allows(breaker, r->now_ns))
+	if (!breaker_allows(breaker, r->now_ns) && !passes(r, d, CLOSURE_BREAKER))
 		return VERDICT_BREAKER_OPEN;
 	*until_ns = 0;
 	if (option->calls_max &&
@@ -87,15 +98,16 @@ static inline enum receipt_verdict judge_state(
 /* When the cooldown ends that the gateway chose itself, after a 429 without a time. */
 static uint64_t guessed_until_ns(const struct plan_request *r, const struct deployment *d)
 {
-	return MAX(d->credential->states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
+	return MAX(d->credential_states[r->shard].cooling.until_ns, d->states[r->shard].cooling.until_ns);
 }
 
 static bool credential_probe_is_due(const struct plan_request *r, const struct deployment_option *option)
 {
+	struct deployment *d = deployment_of(r, option);
 	uint64_t until_ns;
 
-	return deployment_may_probe(option->of, r->shard, r->now_ns) &&
-	       judge_state(r, option, true, &until_ns) == VERDICT_CHOSEN;
+	return deployment_may_probe(d, r->shard, r->now_ns) &&
+	       judge_state(r, option, d, true, &until_ns) == VERDICT_CHOSEN;
 }
 
 static void offer_last_resort(struct plan *plan, const struct candidate *candidate)
@@ -110,14 +122,15 @@ static void offer_last_resort(struct plan *plan, const struct candidate *candida
 static struct input_health read_health(
 	const struct plan_request *r, const struct deployment_option *option, uint64_t *until_ns)
 {
-	const struct breaker *breaker = &option->of->health.states[r->shard].breaker;
-	struct input_health health = {.verdict = judge_state(r, option, false, until_ns)};
+	struct deployment *d = deployment_of(r, option);
+	const struct breaker *breaker = &d->health.states[r->shard].breaker;
+	struct input_health health = {.verdict = judge_state(r, option, d, false, until_ns)};
 
-	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, option->of) > r->now_ns) {
+	if (health.verdict == VERDICT_CHOSEN && guessed_until_ns(r, d) > r->now_ns) {
 		health = (struct input_health){.verdict = VERDICT_COOLING, .last_resort = true};
-		*until_ns = guessed_until_ns(r, option->of);
+		*until_ns = guessed_until_ns(r, d);
 	} else if (health.verdict == VERDICT_COOLING) {
-		const struct cooling *cooling = &option->of->states[r->shard].cooling;
+		const struct cooling *cooling = &d->states[r->shard].cooling;
 
 		health.overloaded = cooling->overloaded && cooling->stated_until_ns > r->now_ns;
 	} else if (health.verdict == VERDICT_NO_CREDENTIAL) {
@@ -203,7 +216,7 @@ static void move_up(struct candidate *candidates, unsigned from, unsigned to)
 /* A replay reads its own states of a deployment that the call did not weigh. */
 static struct balance_option balance_option_of(const struct plan_request *r, const struct candidate *candidate)
 {
-	const struct deployment *d = candidate->option->of;
+	const struct deployment *d = deployment_of(r, candidate->option);
 	const struct peak_ewma *ewma = balance_ewma(
 		d->states[r->shard].ewma[r->stream ? BALANCE_STREAM : BALANCE_UNARY], hedge_class(r->tokens));
 	const struct balance_option now =

@@ -28,13 +28,19 @@ void health_fini(struct health *health)
 	free(health->states);
 }
 
+static void show(struct health_state *state)
+{
+	metric_set(&state->shown_breaker, state->breaker.state);
+	metric_set(&state->shown_until_ns, state->breaker.until_ns);
+}
+
 static void on_update(struct letter *message)
 {
 	struct health_update *update = container_of(message, struct health_update, message);
 	struct health_state *state = &update->health->states[update->to->index];
 
 	update->apply(update);
-	metric_set(&state->shown_breaker, state->breaker.state);
+	show(state);
 	free(update);
 }
 
@@ -87,7 +93,7 @@ static void apply_reset(const struct health_update *update)
 
 	breaker_reset(&state->breaker);
 	state->report.new_samples = state->report.new_failures = 0;
-	metric_set(&state->shown_breaker, state->breaker.state);
+	show(state);
 }
 
 void health_reset(struct health *health, struct health_shard *own)
@@ -118,7 +124,7 @@ static void announce(struct health *health, enum breaker_change change, uint64_t
 		update.until_ns = now_ns + probe_ns;
 		update.count = breaker->probes_succeeded;
 	}
-	metric_set(&state->shown_breaker, breaker->state);
+	show(state);
 	health_broadcast(&update, sizeof(update), own->group, own->shard);
 	if (change != BREAKER_PROBED)
 		health_publish(health, HEALTH_FACT_OPEN, change == BREAKER_OPENED ? update.until_ns - now_ns : 0, own);

@@ -55,7 +55,7 @@ struct health_report {
 struct health_state {
 	struct breaker breaker;
 	struct health_report report;
-	metric in_flight, shown_breaker, success_ns, attempts, failures, openings;
+	metric in_flight, shown_breaker, shown_until_ns, success_ns, attempts, failures, openings;
 };
 
 /* Updates point to it, so it must live until all shards have stopped. */

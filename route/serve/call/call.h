@@ -33,8 +33,13 @@ struct call_kind {
 	call_step_function *accept_head;
 	/* True: the open call goes on although its client has left. */
 	bool (*outlives_client)(struct call *call);
-	/* True: the call may last for ever, so it ends with its token. See revocation_watch_token(). */
+	/* True: the call may last for ever, so it ends with its token. See revocation_watch_endless(). */
 	bool (*is_endless)(const struct call *call);
+	/*
+	 * For a WebSocket or an endless call, after a change. The request has the current configuration and key until
+	 * this returns, with CALL_NEXT or CALL_REFUSE.
+	 */
+	call_step_function *admit_again;
 	/* Replaces request_offload() in call_offload(). False: the work has to run on the shard. */
 	bool (*offload)(struct call *call);
 	/* The tokens to reserve of a limit that counts them. */

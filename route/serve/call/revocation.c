@@ -1,7 +1,8 @@
 /*
  * Calls end with their key: when it is revoked, disabled, removed or given another secret by the file, or expires. A
  * shard lists its calls, and checks them after a change of keys and at the earliest expiry among them. Events and an
- * idle shard pay nothing for this. An endless call also ends when its token expires.
+ * idle shard pay nothing for this. An endless call also ends when its token expires. It, and any WebSocket, is admitted
+ * again after each change of the configuration, and ends if its start would be refused.
  */
 #include "route/serve/call/shared.h"
 
@@ -9,6 +10,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/control/tenancy/keys.h"
 #include "route/oidc/person.h"
+#include "route/serve/request/authenticate.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
 #define EXPIRY_WAIT_MAX_NS (60 * NS_PER_S) /* the wall clock may be set meanwhile */
@@ -76,19 +78,50 @@ static bool can_be_cut(const struct call *call)
 	return call_is_open(call) && (!call->kind->can_be_cut || call->kind->can_be_cut(call));
 }
 
-static void check_token(struct call *call)
+static bool is_endless(const struct call *call)
+{
+	return call->kind->is_endless && call->kind->is_endless(call);
+}
+
+static enum call_step check_token(struct call *call)
 {
 	const struct person *person = call->request->person;
 
-	if (!person || !call->kind->is_endless || !call->kind->is_endless(call))
-		return;
-	if (person->expires_at_ns > shard_wall_ns(call->shard->worker.shard)) {
-		revocation_watch_token(call);
-		return;
-	}
-	call->error =
-		api_error_of(401, SLICE("expired_token"), SLICE("This token expired during the call."), SLICE_NONE);
-	call_interrupt(call, CALL_CUT);
+	if (!person || !is_endless(call))
+		return CALL_NEXT;
+	if (person->expires_at_ns <= shard_wall_ns(call->shard->worker.shard))
+		return call_refuse(call, api_error_of(401, SLICE("expired_token"),
+						 SLICE("This token expired during the call."), SLICE_NONE));
+	check_at_expiry(call->shard, person->expires_at_ns);
+	return CALL_NEXT;
+}
+
+/* The request borrows the current configuration, so that the kind can ask the very functions that admitted it. */
+static enum call_step admit_again(struct call *call, const struct snapshot *current, const struct key_settings *key)
+{
+	struct request *request = call->request;
+	const struct snapshot *own_snapshot = request->snapshot;
+	const struct key_settings *own_key = request->key;
+	const struct limit_subject *own_subject = request->subject;
+	const struct workspace_settings *own_workspace = request->workspace;
+	enum call_step next;
+
+	if (current == own_snapshot || request->gone || !(call->counts_as_socket || is_endless(call)))
+		return CALL_NEXT;
+	if (!request_key_stands(request, current, key, &call->error))
+		return CALL_REFUSE;
+	if (!call->kind->admit_again)
+		return CALL_NEXT;
+	request->snapshot = current;
+	request->settings = current->settings;
+	request_set_key(request, key);
+	next = call->kind->admit_again(call);
+	request->snapshot = own_snapshot;
+	request->settings = own_snapshot->settings;
+	request->key = own_key;
+	request->subject = own_subject;
+	request->workspace = own_workspace;
+	return next;
 }
 
 void revocation_check(struct call *call)
@@ -102,7 +135,8 @@ void revocation_check(struct call *call)
 	if (cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
 		return;
 	check_at_expiry(shard, key->expires_at_ns);
-	check_token(call);
+	if (check_token(call) == CALL_REFUSE || admit_again(call, current, key) == CALL_REFUSE)
+		call_interrupt(call, CALL_CUT);
 }
 
 /* The HTTP server holds each open call until a later turn, so none leaves the list during the walk. */
@@ -137,8 +171,12 @@ void revocation_watch(struct call *call)
 	check_at_expiry(call->shard, call->request->key->expires_at_ns);
 }
 
-void revocation_watch_token(struct call *call)
+void revocation_watch_endless(struct call *call)
 {
+	const struct snapshot *current = call->shard->revocation.current;
+
+	if (current && current != call->request->snapshot) /* the change came while the call waited for its upstream */
+		check_within(call->shard, CHECK_DELAY_NS);
 	if (call->request->person)
 		check_at_expiry(call->shard, call->request->person->expires_at_ns);
 }

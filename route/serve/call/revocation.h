@@ -1,4 +1,4 @@
-/* Calls end with their key. All of these run on the shard's thread. */
+/* Calls end with their key, and endless ones with the right to start. All of these run on the shard's thread. */
 #ifndef ROUTE_SERVE_CALL_REVOCATION_H
 #define ROUTE_SERVE_CALL_REVOCATION_H
 
@@ -7,9 +7,9 @@
 struct call;
 
 void revocation_init(struct revocation *revocation);
-void revocation_watch(struct call *call);       /* in the turn in which its key was accepted */
-void revocation_watch_token(struct call *call); /* when call_kind.is_endless becomes true */
-void revocation_check(struct call *call);       /* cuts an open call whose key ended while it could not be cut */
+void revocation_watch(struct call *call);         /* in the turn in which its key was accepted */
+void revocation_watch_endless(struct call *call); /* when call_kind.is_endless or .admit_again begins to apply */
+void revocation_check(struct call *call);         /* cuts an open call whose key ended while it could not be cut */
 void revocation_keys_changed(struct call_shard *shard, const struct snapshot *current); /* valid until the next */
 
 enum key_end { KEY_END_NONE, KEY_END_REVOKED, KEY_END_DISABLED, KEY_END_EXPIRED };

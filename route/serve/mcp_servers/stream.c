@@ -6,6 +6,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/serve/mcp_servers/feed.h"
 #include "route/serve/mcp_servers/sessions.h"
+#include "route/serve/request/authenticate.h"
 #include "route/serve/request/page_events.h"
 #include "route/serve/request/respond.h"
 
@@ -294,6 +295,7 @@ static void tick(struct mcp_stream *stream)
 {
 	struct mcp_servers *own = mcp_servers_of(stream->request);
 	struct mcp_view view;
+	struct api_error refusal;
 
 	if (own->draining || stream->subscriber->stream != stream->number) {
 		complete(stream);
@@ -307,7 +309,7 @@ static void tick(struct mcp_stream *stream)
 	stream->generation = own->registry->generation;
 	stream->review_ns = mcp_now_ns(own) + REVIEW_NS;
 	view = current_view(stream);
-	if (!view.key)
+	if (!view.key || !request_key_stands(stream->request, own->current->shared, view.key, &refusal))
 		end_with_error(stream, 401, SLICE("This API key or token is no longer valid for this project."));
 	else if (!view.project)
 		complete(stream);

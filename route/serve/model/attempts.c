@@ -170,8 +170,8 @@ bool attempts_take_retry(struct model_call *call)
 {
 	const struct request *request = call->request;
 
-	if (retry_budget_take(
-		    retry_budget_of(call), request->settings->routing.retry_budget_percent, request_now_ns(request)))
+	if (retry_budget_take(retry_budget_of(call), retry_caller(request->key->workspace, call->payload.api),
+		    request->settings->routing.retry_budget_percent, request_now_ns(request)))
 		return true;
 	if (call->attempts.failure) { /* else a hedge was refused */
 		call->attempts.retry_refused = true;

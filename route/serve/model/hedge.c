@@ -24,7 +24,8 @@ uint64_t hedge_due_ns(struct model_call *call, const struct attempt *first)
 	if (!routing->hedge || !call_may_pay_twice(call) || credential_subject(call, first->candidate))
 		return 0;
 	hedge_share_request(share_of(call));
-	state = &first->candidate->option->of->states[call->request->worker->shard->index];
+	state = deployment_for_api(first->candidate->option->of, call->payload.api)->states +
+		call->request->worker->shard->index;
 	after_ns = hedge_after_ns(&state->times[kind][hedge_class(payload_tokens_by_size(&call->payload))],
 		routing->hedge_after_percentile);
 	return after_ns ? first->started_ns + after_ns : 0;

@@ -4,6 +4,8 @@
  */
 #include "route/serve/proxy/internal.h"
 
+#include "route/routing/deployments/rejection.h"
+
 #include <assert.h>
 
 static_assert((int)ROUTE_UPSTREAMS_MAX <= (int)BALANCE_OPTIONS_MAX, "all upstreams of a route are balanced");
@@ -74,7 +76,8 @@ static bool take_retry(const struct proxy_call *call)
 	if (call->attempt.upstream.http.handed_over && !is_repeatable(call))
 		return false;
 	return call->attempt_count < routing->max_attempts && list_options(call, false, options, indexes) &&
-	       retry_budget_take(&call->upstreams->retry_budgets[shard_index(call)], routing->retry_budget_percent,
+	       retry_budget_take(&call->upstreams->retry_budgets[shard_index(call)],
+		       retry_caller(request->key->workspace, API_HTTP), routing->retry_budget_percent,
 		       request_now_ns(request));
 }
 

@@ -70,7 +70,7 @@ void proxy_stop(struct proxy_call *call);
 
 /* ---- match.c ---- */
 
-call_step_function proxy_match;
+call_step_function proxy_match, proxy_admit_again;
 
 /* ---- body.c ---- */
 

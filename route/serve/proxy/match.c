@@ -74,7 +74,7 @@ static enum call_step take_route(struct proxy_call *call, const struct project_s
  * A path that only some servers would take for a route's is unknown, as is the route of another key: a later route
  * would serve either without the first one's price and limits.
  */
-static enum call_step find_route(struct proxy_call *call, const struct project_settings *project)
+static enum call_step find_route(struct proxy_call *call, const struct project_settings *project, unsigned *index)
 {
 	const struct request *request = call->base.request;
 	uint32_t methods = 0;
@@ -86,12 +86,20 @@ static enum call_step find_route(struct proxy_call *call, const struct project_s
 			match == HTTP_PATH_MATCHES &&
 			endpoint_is_allowed(endpoint_of_route(request->snapshot->endpoints, project, i), request->key);
 
+		*index = i;
 		if (match != HTTP_PATH_DIFFERS && http_route_allows(route, request->http->head.method))
-			return usable ? take_route(call, project, i) : refuse_unknown(call);
+			return usable ? CALL_NEXT : refuse_unknown(call);
 		if (usable)
 			methods |= route->methods;
 	}
 	return methods ? refuse_method(call, methods) : refuse_unknown(call);
+}
+
+static const struct project_settings *find_project(const struct request *request, struct slice id)
+{
+	const struct project_settings *project = project_find(request->snapshot->endpoints, id, request->key);
+
+	return project && project->kind == PROJECT_HTTP ? project : NULL;
 }
 
 enum call_step proxy_match(struct call *base)
@@ -100,11 +108,12 @@ enum call_step proxy_match(struct call *base)
 	struct request *request = base->request;
 	struct slice rest = request->argument, id = slice_cut(&rest, '/'),
 		     path = slice_after(request->argument, id.size);
-	const struct project_settings *project = project_find(request->snapshot->endpoints, id, request->key);
+	const struct project_settings *project = find_project(request, id);
 	const char *objection;
 	struct text normal;
+	unsigned index = 0;
 
-	if (!project || project->kind != PROJECT_HTTP)
+	if (!project)
 		return refuse_unknown(call);
 	normal = arena_text(&request->arena, HTTP_PATH_GROWTH * path.size + 1);
 	if (normal.full)
@@ -116,5 +125,14 @@ enum call_step proxy_match(struct call *base)
 	if (objection)
 		return refuse_target(call, objection, "query");
 	call->path = text_slice(&normal);
-	return find_route(call, project);
+	return find_route(call, project, &index) == CALL_REFUSE ? CALL_REFUSE : take_route(call, project, index);
+}
+
+enum call_step proxy_admit_again(struct call *base)
+{
+	const struct project_settings *project =
+		find_project(base->request, slice_of_string(base->endpoint->project->id));
+	unsigned index;
+
+	return project ? find_route(proxy_call_of(base), project, &index) : refuse_unknown(proxy_call_of(base));
 }

@@ -42,7 +42,7 @@ static bool upgrade(struct proxy_call *call)
 	call->attempt.upstream.http.upload = &call->body.upload;
 	call->base.receipt.stream = request->head_sent = true;
 	http_upgrade(request->http, text_slice(&call->base.response.headers));
-	revocation_watch_token(&call->base);
+	revocation_watch_endless(&call->base);
 	return true;
 }
 
@@ -70,7 +70,7 @@ bool proxy_response_begin(struct proxy_call *call)
 	if (has_body && !head->has_length) {
 		call->base.receipt.stream = http_has_media_type(head, SLICE("text/event-stream"));
 		send_head(call);
-		revocation_watch_token(&call->base);
+		revocation_watch_endless(&call->base);
 	}
 	return true;
 }

@@ -115,6 +115,7 @@ static void on_head(struct request *request)
 		.cancel = cancel,
 		.accept_head = proxy_match,
 		.is_endless = is_endless,
+		.admit_again = proxy_admit_again,
 		.fill_receipt = fill_receipt};
 	static const struct request_events events = {.body = proxy_body_piece,
 		.drained = proxy_response_drained,

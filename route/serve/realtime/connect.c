@@ -3,6 +3,9 @@
 
 #include "route/serve/request/own_credential.h"
 #include "route/routing/deployments/allowed.h"
+#include "route/routing/deployments/retry_after.h"
+#include "route/serve/attempt/visit.h"
+#include "route/serve/call/revocation.h"
 #include "route/serve/request/parameters.h"
 
 #include <assert.h>
@@ -46,6 +49,16 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 		&request->settings->routing.more, request->workspace, request->key, candidate->provider);
 }
 
+/* Of judge(). */
+static struct api_error error_of_verdict(enum receipt_verdict verdict)
+{
+	if (verdict == VERDICT_NOT_ALLOWED)
+		return api_error_of(403, SLICE("model_not_allowed"),
+			SLICE("The routing settings allow this API key no provider of this model."), SLICE("model"));
+	return api_error_of(403, SLICE("residency"),
+		SLICE("No provider in this workspace's region serves this model. Use another model."), SLICE_NONE);
+}
+
 static struct api_error error_of_empty_plan(const struct plan *plan)
 {
 	if (plan->verdicts_given & ~(1u << VERDICT_NO_CAPABILITY | 1u << VERDICT_RESIDENCY | 1u << VERDICT_NOT_ALLOWED))
@@ -53,12 +66,9 @@ static struct api_error error_of_empty_plan(const struct plan *plan)
 	if (plan->lacks_own_credential)
 		return own_credential_unserved;
 	if (plan->verdicts_given & 1u << VERDICT_NOT_ALLOWED)
-		return api_error_of(403, SLICE("model_not_allowed"),
-			SLICE("The routing settings allow this API key no provider of this model."), SLICE("model"));
+		return error_of_verdict(VERDICT_NOT_ALLOWED);
 	if (plan->verdicts_given & 1u << VERDICT_RESIDENCY)
-		return api_error_of(403, SLICE("residency"),
-			SLICE("No provider in this workspace's region serves this model. Use another model."),
-			SLICE_NONE);
+		return error_of_verdict(VERDICT_RESIDENCY);
 	return api_error_of(400, SLICE("unsupported_feature"),
 		SLICE("This model does not offer this API: it lacks the capability 'realtime'. Use another model."),
 		SLICE("model"));
@@ -105,6 +115,26 @@ enum call_step session_plan(struct call *call)
 	return CALL_NEXT;
 }
 
+/* The session cannot move, so it is its own provider that has to be allowed. */
+enum call_step session_admit_again(struct call *call)
+{
+	const struct realtime_session *session = session_of(call);
+	const struct settings *settings = call->request->settings;
+	struct candidate candidate;
+	enum receipt_verdict verdict;
+
+	if (!session->provider.open) /* on_head() asks for another check */
+		return CALL_NEXT;
+	if (!realtime_find_model(call, slice_of_string(session->model->id)))
+		return CALL_REFUSE;
+	candidate = *session->provider.candidate;
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		if (strcmp(settings->providers[i].name, candidate.provider->name) == 0)
+			candidate.provider = &settings->providers[i];
+	verdict = judge(call->request, &candidate);
+	return verdict == VERDICT_CHOSEN ? CALL_NEXT : call_refuse(call, error_of_verdict(verdict));
+}
+
 /* ---- the provider's events ---- */
 
 static struct realtime_session *session_of_upstream(struct upstream_call *upstream)
@@ -112,20 +142,24 @@ static struct realtime_session *session_of_upstream(struct upstream_call *upstre
 	return container_of(upstream, struct realtime_session, provider.upstream);
 }
 
-/* A deployment counts a session as a call only until its handshake has ended. */
-static void leave_deployment(struct realtime_session *session, enum deployment_outcome outcome)
+/* A deployment counts a session as a call only until its handshake has ended. `failure` may be NULL. */
+static void leave_deployment(
+	struct realtime_session *session, enum deployment_outcome outcome, const struct failure *failure)
 {
-	const struct deployment_end end = {.outcome = outcome};
+	const struct request *request = session_request(session);
+	const struct http_call *http = &session->provider.upstream.http;
+	struct deployment_end end = {.outcome = outcome, .took_ns = request_now_ns(request) - http->started_ns};
 
-	if (session->provider.deployment_call.deployment)
-		deployment_call_end(&session->provider.deployment_call, &end, session_request(session)->worker->health);
+	if (failure)
+		visit_describe_failure(&end, failure, http->sent_ns || http->head_received_ns);
+	visit_end(&session->provider.deployment_call, &end, request->worker);
 }
 
 void session_cancel_connect(struct realtime_session *session)
 {
 	session->provider.candidate = session_candidate(session);
 	upstream_cancel(&session->provider.upstream);
-	leave_deployment(session, DEPLOYMENT_ABANDONED);
+	leave_deployment(session, DEPLOYMENT_ABANDONED, NULL);
 }
 
 /* `status` is the provider's, or 0. Its words are not passed on, since they may quote the credential. */
@@ -154,16 +188,20 @@ static void fail_attempt(struct realtime_session *session, struct slice cause, u
 	call_end_await(&session->client.call, CALL_ATTEMPT);
 }
 
-/* A token may only have expired early, which says nothing of its credential. */
-static enum deployment_outcome outcome_of(struct realtime_session *session, unsigned status)
+/* As for a call, a token that is rejected once may only have expired early, which says nothing of its credential. */
+static void judge_refusal(struct realtime_session *session)
 {
-	const struct credential_settings *credential = session->provider.candidate->credential;
+	const struct upstream_call *upstream = &session->provider.upstream;
+	const struct candidate *candidate = session->provider.candidate;
+	unsigned status = upstream->head.status;
+	const struct failure failure = {.kind = status == 101 ? FAILURE_PROTOCOL : failure_kind_of_status(status),
+		.status = status,
+		.retry_after_s =
+			retry_after_read(&upstream->head, shard_wall_ns(session_request(session)->worker->shard))};
 
-	if (status == 401 && credential && credential->slot)
-		return DEPLOYMENT_ABANDONED;
-	if (status == 401 || status == 429)
-		return status == 401 ? DEPLOYMENT_REJECTED : DEPLOYMENT_THROTTLED;
-	return status >= 500 || status == 101 ? DEPLOYMENT_FAULT : DEPLOYMENT_ANSWERED;
+	if (status == 401 && !upstream->has_newer_token && candidate->credential && candidate->credential->slot)
+		atomic_store(&candidate->option->of->credential->rejected_token, candidate->credential->slot);
+	leave_deployment(session, upstream->has_newer_token ? DEPLOYMENT_ABANDONED : visit_outcome(&failure), &failure);
 }
 
 /* The same candidate gets the new token, unless that would take the last attempt from another one. */
@@ -183,20 +221,19 @@ static void on_head(struct upstream_call *upstream)
 
 	if (status != 101 || !websocket_is_accepted(&upstream->head, slice_of(provider->key, sizeof(provider->key)))) {
 		upstream_cancel(upstream);
-		leave_deployment(session, outcome_of(session, status));
+		judge_refusal(session);
 		session->tried_count -= upstream->has_newer_token && may_repeat(session);
 		fail_attempt(session, status == 101 ? SLICE("a wrong handshake with status") : SLICE("status"), status);
 		return;
 	}
-	if (provider->deployment_call.probes_credential)
-		deployment_call_accepted(&provider->deployment_call, session_request(session)->worker->health);
-	leave_deployment(session, DEPLOYMENT_ANSWERED);
+	leave_deployment(session, DEPLOYMENT_SERVED, NULL);
 	if (!client_socket_open(&session->client, HTTP_GET)) {
 		upstream_cancel(upstream);
 		call_end_await(&session->client.call, call_fail(&session->client.call, api_error_no_memory()));
 		return;
 	}
 	http_pin(session_request(session)->http); /* until the session has finished, which may be after its client */
+	revocation_watch_endless(&session->client.call);
 	provider_socket_open(session);
 }
 
@@ -227,11 +264,13 @@ static void on_failed(struct upstream_call *upstream, const struct upstream_fail
 	if (session->provider.open) {
 		on_end(upstream);
 	} else if (failure->problem) { /* the gateway lacks something, so the candidate is skipped */
-		leave_deployment(session, DEPLOYMENT_ABANDONED);
+		leave_deployment(session, DEPLOYMENT_ABANDONED, NULL);
 		session->provider.candidate = session->provider.asked;
 		call_end_await(&session->client.call, CALL_ATTEMPT);
 	} else {
-		leave_deployment(session, DEPLOYMENT_FAULT);
+		const struct failure broken = {.kind = (enum failure_kind)failure->http};
+
+		leave_deployment(session, visit_outcome(&broken), &broken);
 		fail_attempt(session, slice_of_string(failure->cause), 0);
 	}
 }
@@ -291,13 +330,10 @@ static void send_handshake(struct realtime_session *session, const struct candid
 /* False: the candidate is skipped. */
 static bool start_attempt(struct realtime_session *session, const struct candidate *candidate)
 {
-	const struct request *request = session_request(session);
-	bool full;
-
 	assert(!session->provider.open && !session->provider.deployment_call.deployment);
 	session->provider.candidate = candidate;
-	if (!deployment_call_begin(&session->provider.deployment_call, request->snapshot->deployments,
-		    candidate->option, candidate->last_resort, 0, request->worker->health, &full))
+	if (visit_begin(&session->provider.deployment_call, session_request(session), candidate, API_REALTIME, 0) !=
+		VERDICT_CHOSEN)
 		return false;
 	send_handshake(session, candidate);
 	return true;

@@ -283,6 +283,7 @@ static void begin_session(struct request *request)
 		.can_be_cut = can_be_cut,
 		.cancel = cancel,
 		.accept_head = client_socket_accept_head,
+		.admit_again = session_admit_again,
 		.settle = settle_use,
 		.fill_receipt = fill_receipt};
 	static const struct client_socket_handler handler = {.message = session_take_client_event,

@@ -3,6 +3,8 @@
 
 #include "core/clock.h"
 #include "core/kconfig.h"
+#include "route/oidc/jwt.h"
+#include "route/oidc/person.h"
 #include "route/outputs/cluster_hints/cluster_hints.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
@@ -146,6 +148,22 @@ static bool refuse_unknown(
 
 /* ---- keys and tokens ---- */
 
+static bool check_address(const struct request *request, const struct key_settings *key,
+	const struct workspace_settings *workspace, struct api_error *refusal)
+{
+	if (address_allowed(&key->allow_ips, request->client) &&
+		(!workspace || address_allowed(&workspace->allow_ips, request->client)))
+		return true;
+	return refuse(refusal, 403, SLICE("ip_not_allowed"), SLICE("This API key may not be used from this address."));
+}
+
+static bool check_scope(const struct request *request, const struct key_settings *key, struct api_error *refusal)
+{
+	if (key->scopes & request->route->permission)
+		return true;
+	return refuse(refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
+}
+
 /* Whether a key that exists is good now, from this address, for this workspace. */
 static bool check_key(const struct request *request, const struct key_settings *key, struct api_error *refusal)
 {
@@ -160,10 +178,8 @@ static bool check_key(const struct request *request, const struct key_settings *
 	if (key->expires_at_ns && key->expires_at_ns <= request->received_wall_ns)
 		return refuse(refusal, 401, SLICE("expired_api_key"),
 			SLICE("This API key has expired. Ask its owner for a new one."));
-	if (!address_allowed(&key->allow_ips, request->client) ||
-		(request->workspace && !address_allowed(&request->workspace->allow_ips, request->client)))
-		return refuse(refusal, 403, SLICE("ip_not_allowed"),
-			SLICE("This API key may not be used from this address."));
+	if (!check_address(request, key, request->workspace, refusal))
+		return false;
 	if (workspace.data && !slice_equal(workspace, slice_of_string(key->workspace)))
 		return refuse(refusal, 403, SLICE("workspace_mismatch"),
 			SLICE("X-Workspace-ID does not match the API key's workspace. Leave it out or correct it."));
@@ -228,9 +244,8 @@ static bool authenticate_key(struct request *request, struct api_error *refusal)
 	}
 	request->key = caller.key;
 	request->subject = caller.subject;
-	if (!(caller.key->scopes & request->route->permission))
-		return refuse(
-			refusal, 403, SLICE("scope_missing"), SLICE("This API key's scopes do not cover this API."));
+	if (!check_scope(request, caller.key, refusal))
+		return false;
 	return request->settings->cluster.max_stale_ns ? check_fresh(request, refusal) : true;
 }
 
@@ -315,6 +330,54 @@ bool request_authenticate(struct request *request, struct api_error *refusal)
 		return authenticate_key(request, refusal);
 	return request->route->access == ACCESS_OPEN ||
 	       authenticate_admin(request, key_presented(&request->http->head), refusal);
+}
+
+/*
+ * The signature was checked at the start, so only the claims are read again, as of that time. A lack of memory ends no
+ * call. NULL: the token stands for no key.
+ */
+static const char *key_id_of_token(
+	const struct request *request, const struct caller_settings *callers, struct slice token)
+{
+	const char *id = request->key->id;
+	struct arena arena;
+	struct person person;
+	struct jwt jwt;
+	char *memory;
+
+	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	memory = arena_alloc(&arena, jwt_memory_bytes(token));
+	if (memory && jwt_read(token, request->worker->json, memory, &jwt) == TOKEN_GOOD) {
+		enum token_fault fault =
+			person_read(callers, request->worker->json, request->received_wall_ns, &person);
+
+		id = fault == TOKEN_GOOD && person_may_ask(&person, request->http->head.path) ? person.key_id : NULL;
+	}
+	arena_fini(&arena);
+	return id;
+}
+
+/* Whether a token or a certificate still stands for the request's key. */
+static bool is_still_mapped(const struct request *request, const struct caller_settings *callers)
+{
+	struct slice secret = key_presented(&request->http->head);
+	const char *id = request->key->id;
+
+	if (CONFIG(TLS) && request->person && callers->id != request->settings->access.callers.id)
+		id = key_id_of_token(request, callers, secret);
+	else if (!secret.data && request->client_certificate.data)
+		id = key_id_of_certificate(callers, request->client_certificate);
+	return id && strcmp(id, request->key->id) == 0;
+}
+
+bool request_key_stands(const struct request *request, const struct snapshot *current, const struct key_settings *key,
+	struct api_error *refusal)
+{
+	if (!is_still_mapped(request, &current->settings->access.callers))
+		return refuse(refusal, 403, SLICE("key_missing"),
+			SLICE("This token or certificate is no longer mapped to the call's API key. Ask the gateway's operator."));
+	return check_address(request, key, limit_subject_of(current->limits, key)->workspace, refusal) &&
+	       check_scope(request, key, refusal);
 }
 
 bool request_admin_stands(const struct request *request, const struct settings *current)

@@ -46,6 +46,13 @@ static inline const struct limit_subject *request_key_subject(const struct reque
 	return request->subject;
 }
 
+/*
+ * Whether the caller of a long request would be let in under `current`, where its key is `key` and has not ended. The
+ * client must not have left. It may use the worker's JSON parser.
+ */
+bool request_key_stands(const struct request *request, const struct snapshot *current, const struct key_settings *key,
+	struct api_error *refusal);
+
 /* Whether the master key or admin token of a long response is still valid. The client must not have left. */
 bool request_admin_stands(const struct request *request, const struct settings *current);
 

@@ -3,6 +3,8 @@
 #include "route/routing/deployments/deployments.h"
 
 #include "route/routing/deployments/call.h"
+#include "route/routing/deployments/deployment_metrics.h"
+#include "route/routing/deployments/peers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,6 +35,10 @@ struct world {
 	struct deployment_view *view;
 	struct deployment *x, *y;
 	struct credential_state *credential;
+	/* Of the next calls. */
+	uint64_t workspace;
+	enum api api;
+	bool last_resort, provoked;
 };
 
 static void complain(void *context, unsigned line, unsigned column, const char *message)
@@ -77,14 +83,21 @@ static int close_world(void **state)
 /* False: it may not begin; *full says why. */
 static bool begin(struct world *w, struct deployment_call *call, unsigned model, bool *full)
 {
-	return deployment_call_begin(call, w->view, &w->view->options[model], false, 10, &w->own, full);
+	const struct deployment_ask ask = {w->view, &w->view->options[model], w->workspace, 10, w->api, w->last_resort};
+	enum receipt_verdict verdict = deployment_call_begin(call, &ask, &w->own);
+
+	*full = verdict == VERDICT_LIMITED;
+	return verdict == VERDICT_CHOSEN;
 }
 
 static enum deployment_change end(
 	struct world *w, struct deployment_call *call, enum deployment_outcome outcome, uint64_t wait_ns)
 {
-	struct deployment_end ended = {
-		.outcome = outcome, .kind = BALANCE_UNARY, .took_ns = 100 * MS, .wait_ns = wait_ns};
+	struct deployment_end ended = {.outcome = outcome,
+		.kind = BALANCE_UNARY,
+		.took_ns = 100 * MS,
+		.wait_ns = wait_ns,
+		.may_be_provoked = w->provoked};
 
 	return deployment_call_end(call, &ended, &w->own);
 }
@@ -191,7 +204,9 @@ static void begin_probe(struct world *w, struct deployment_call *probe)
 	bool full;
 
 	assert_true(deployment_may_probe(w->x, 0, w->shard.now_ns));
-	assert_true(deployment_call_begin(probe, w->view, &w->view->options[0], true, 10, &w->own, &full));
+	w->last_resort = true;
+	assert_true(begin(w, probe, 0, &full));
+	w->last_resort = false;
 	assert_false(deployment_may_probe(w->x, 0, w->shard.now_ns)); /* one at a time */
 }
 
@@ -245,6 +260,132 @@ static void a_breaker_opens_and_closes(void **state)
 	assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_BREAKER_OPENED);
 	deployment_reset(w->x, &w->own);
 	assert_int_equal(call(w, DEPLOYMENT_SERVED, 0), DEPLOYMENT_SAME);
+}
+
+static bool admits(struct world *w, uint64_t workspace)
+{
+	struct deployment_call one;
+	bool full, begun;
+
+	w->workspace = workspace;
+	begun = begin(w, &one, 0, &full);
+	if (begun)
+		end(w, &one, DEPLOYMENT_ABANDONED, 0);
+	return begun;
+}
+
+static void fail_twice(struct world *w, uint64_t workspace)
+{
+	w->workspace = workspace;
+	call(w, DEPLOYMENT_FAULT, 0);
+	assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_BREAKER_OPENED);
+}
+
+static void a_family_closes_only_itself(void **state)
+{
+	struct world *w = *state;
+
+	for (enum api failing = 0; failing < API_COUNT; failing++) {
+		w->api = failing;
+		call(w, DEPLOYMENT_REJECTED, 0);
+		call(w, DEPLOYMENT_ALL_THROTTLED, 9 * S);
+		fail_twice(w, 0);
+		for (w->api = 0; w->api < API_COUNT; w->api++) {
+			const struct deployment *y = deployment_for_api(w->y, w->api);
+			bool same = api_families[w->api] == api_families[failing];
+
+			assert_int_equal(admits(w, 0), !same);
+			assert_int_equal(deployment_is_rejected(y, 0, w->shard.now_ns), same);
+			assert_int_equal(y->credential_states->cooling.until_ns > 0, same);
+		}
+		deployment_reset(w->x, &w->own);
+	}
+}
+
+static void a_branch_is_shown_while_it_is_called(void **state)
+{
+	struct world *w = *state;
+	struct deployment_figures figures;
+
+	w->api = API_EMBEDDINGS;
+	fail_twice(w, 0);
+	deployment_sum(w->x, w->shard.now_ns + 80 * S, &figures);
+	assert_int_equal(figures.breaker, BREAKER_OPEN);
+	assert_true(figures.ewma_ns[BALANCE_UNARY] > 100 * MS);
+	w->api = API_CHAT_COMPLETIONS;
+	call(w, DEPLOYMENT_SERVED, 0);
+	deployment_sum(w->x, w->shard.now_ns + 100 * S, &figures);
+	assert_int_equal(figures.breaker, BREAKER_CLOSED);
+	assert_int_equal(figures.ewma_ns[BALANCE_UNARY], 100 * MS);
+	assert_int_equal(figures.attempts, 3);
+}
+
+static void other_nodes_name_a_branch(void **state)
+{
+	struct world *w = *state;
+	const struct deployment *branch = deployments_find(w->deployments, SLICE("realtime:a/one/x"));
+
+	assert_ptr_equal(branch, deployment_for_api(w->x, API_REALTIME));
+	assert_string_equal(branch->health.name, "realtime:a/one/x");
+	assert_ptr_equal(deployments_find(w->deployments, SLICE("a/one/x")), w->x);
+	assert_null(deployments_find(w->deployments, SLICE("later:a/one/x")));
+	assert_null(deployments_find(w->deployments, SLICE("realtime")));
+}
+
+static void one_workspace_opens_a_breaker_for_itself(void **state)
+{
+	struct world *w = *state;
+
+	w->provoked = true;
+	fail_twice(w, 1);
+	assert_false(admits(w, 1));
+	assert_true(admits(w, 2));
+	assert_int_equal(call(w, DEPLOYMENT_SERVED, 0), DEPLOYMENT_BREAKER_CLOSED);
+	w->workspace = 1;
+	for (unsigned i = 0; i < 9; i++)
+		assert_int_equal(call(w, DEPLOYMENT_FAULT, 0), DEPLOYMENT_SAME);
+}
+
+static void a_second_workspace_confirms_a_failure(void **state)
+{
+	struct world *w = *state;
+
+	w->provoked = true;
+	fail_twice(w, 1);
+	w->workspace = 2;
+	call(w, DEPLOYMENT_FAULT, 0);
+	assert_false(admits(w, 2));
+	assert_false(admits(w, 3));
+	/* What no request can cause needs no second one. */
+	deployment_reset(w->x, &w->own);
+	w->provoked = false;
+	fail_twice(w, 1);
+	assert_false(admits(w, 2));
+	/* The workspace that was to blame is deleted, and only one is left. */
+	deployment_reset(w->x, &w->own);
+	w->provoked = true;
+	fail_twice(w, 1);
+	w->workspace = 0;
+	call(w, DEPLOYMENT_FAULT, 0);
+	assert_false(admits(w, 0));
+}
+
+static void one_workspace_cannot_take_every_probe(void **state)
+{
+	struct world *w = *state;
+	struct deployment_call probe, pass;
+	bool full;
+
+	fail_twice(w, 1);
+	w->provoked = true;
+	w->shard.now_ns += 40 * S;
+	assert_true(begin(w, &probe, 0, &full));
+	assert_false(admits(w, 1));
+	assert_true(admits(w, 2)); /* which gives its pass back */
+	assert_int_equal(end(w, &probe, DEPLOYMENT_FAULT, 0), DEPLOYMENT_BREAKER_OPENED);
+	assert_true(begin(w, &pass, 0, &full));
+	assert_false(admits(w, 3)); /* one at a time, since the deployment has failed for all */
+	assert_int_equal(end(w, &pass, DEPLOYMENT_SERVED, 0), DEPLOYMENT_BREAKER_CLOSED);
 }
 
 /* Both models' calls are the provider's; each end gives its place back. */
@@ -310,6 +451,12 @@ int main(void)
 		TEST(rejections_double),
 		TEST(probes_of_a_credential_back_off),
 		TEST(a_breaker_opens_and_closes),
+		TEST(a_family_closes_only_itself),
+		TEST(a_branch_is_shown_while_it_is_called),
+		TEST(other_nodes_name_a_branch),
+		TEST(one_workspace_opens_a_breaker_for_itself),
+		TEST(a_second_workspace_confirms_a_failure),
+		TEST(one_workspace_cannot_take_every_probe),
 		TEST(a_provider_has_its_bound),
 		TEST(own_servers_get_what_they_serve),
 	};

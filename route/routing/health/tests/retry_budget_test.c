@@ -25,8 +25,8 @@ static void total_failure(void **state)
 			for (uint32_t n = 0; n < table[i].a_second; n++) {
 				retry_budget_request(&budget, s * S);
 				requests++;
-				retries += retry_budget_take(&budget, table[i].percent, s * S);
-				retries += retry_budget_take(&budget, table[i].percent, s * S);
+				retries += retry_budget_take(&budget, 1, table[i].percent, s * S);
+				retries += retry_budget_take(&budget, 1, table[i].percent, s * S);
 			}
 		share = requests * table[i].percent / 100;
 		floor = seconds / RETRY_BUDGET_SECONDS * RETRY_BUDGET_FLOOR;
@@ -40,11 +40,11 @@ static void a_quiet_gateway_has_its_floor(void **state)
 
 	(void)state;
 	for (unsigned i = 0; i < RETRY_BUDGET_FLOOR; i++)
-		assert_true(retry_budget_take(&budget, 0, 1000 * S));
-	assert_false(retry_budget_take(&budget, 0, 1000 * S));
-	assert_false(retry_budget_take(&budget, 0, 1009 * S));
-	assert_true(retry_budget_take(&budget, 0, 1010 * S));
-	assert_true(retry_budget_take(&budget, 0, 5000 * S));
+		assert_true(retry_budget_take(&budget, 1, 0, 1000 * S));
+	assert_false(retry_budget_take(&budget, 1, 0, 1000 * S));
+	assert_false(retry_budget_take(&budget, 1, 0, 1009 * S));
+	assert_true(retry_budget_take(&budget, 1, 0, 1010 * S));
+	assert_true(retry_budget_take(&budget, 1, 0, 5000 * S));
 }
 
 /* A burst of failures is covered by the quiet seconds before it. */
@@ -58,8 +58,35 @@ static void a_burst_is_covered(void **state)
 		for (unsigned n = 0; n < 100; n++)
 			retry_budget_request(&budget, s * S);
 	for (unsigned n = 0; n < 1000; n++)
-		taken += retry_budget_take(&budget, 20, 1009 * S);
+		taken += retry_budget_take(&budget, 1, 20, 1009 * S);
 	assert_int_equal(taken, 200);
+}
+
+static void one_caller_cannot_use_up_the_others(void **state)
+{
+	struct retry_budget budget = {0};
+	unsigned taken[2] = {0};
+
+	(void)state;
+	for (unsigned caller = 0; caller < 2; caller++)
+		for (uint64_t n = 0; n < 100; n++)
+			taken[caller] += retry_budget_take(&budget, caller, 0, (1000 + caller) * S);
+	assert_int_equal(taken[0], RETRY_BUDGET_FLOOR);
+	assert_int_equal(taken[1], RETRY_BUDGET_FLOOR);
+}
+
+static void all_callers_take_at_most_twice_the_share(void **state)
+{
+	(void)state;
+	for (uint32_t callers = 2; callers < 20; callers++)
+		for (uint32_t run = 1; run < 50; run++) {
+			struct retry_budget budget = {0};
+			unsigned taken = 0;
+
+			for (uint32_t n = 0; n < 1000; n++)
+				taken += retry_budget_take(&budget, n / run % callers, 0, (1000 + n / 100) * S);
+			assert_in_range(taken, RETRY_BUDGET_FLOOR, 2 * RETRY_BUDGET_FLOOR);
+		}
 }
 
 int main(void)
@@ -68,6 +95,8 @@ int main(void)
 		cmocka_unit_test(total_failure),
 		cmocka_unit_test(a_quiet_gateway_has_its_floor),
 		cmocka_unit_test(a_burst_is_covered),
+		cmocka_unit_test(one_caller_cannot_use_up_the_others),
+		cmocka_unit_test(all_callers_take_at_most_twice_the_share),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -76,7 +76,8 @@ static bool ranks_latency(const struct model_call *call)
 
 uint64_t auto_latency_ns(const struct model_call *call, const struct deployment_option *option)
 {
-	const struct deployment_state *state = &option->of->states[call->request->worker->shard->index];
+	const struct deployment *deployment = deployment_for_api(option->of, call->payload.api);
+	const struct deployment_state *state = &deployment->states[call->request->worker->shard->index];
 	enum balance_kind kind = call->payload.stream ? BALANCE_STREAM : BALANCE_UNARY;
 
 	return balance_ewma(state->ewma[kind], hedge_class(payload_tokens_by_size(&call->payload)))->value_ns;

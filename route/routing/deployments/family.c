@@ -1,0 +1,35 @@
+/* See family.h. An API without a row belongs to FAMILY_CHAT. */
+#include "route/routing/deployments/family.h"
+
+const uint8_t api_families[API_COUNT] = {
+	[API_COMPLETIONS] = FAMILY_COMPLETIONS,
+	[API_COMPACT] = FAMILY_COMPACTION,
+	[API_COUNT_TOKENS] = FAMILY_COUNTING,
+	[API_INPUT_TOKENS] = FAMILY_COUNTING,
+	[API_GEMINI_COUNT] = FAMILY_COUNTING,
+	[API_EMBEDDINGS] = FAMILY_EMBEDDINGS,
+	[API_MODERATIONS] = FAMILY_MODERATIONS,
+	[API_RERANK] = FAMILY_RERANK,
+	[API_IMAGES] = FAMILY_IMAGES,
+	[API_IMAGE_EDITS] = FAMILY_IMAGE_EDITS,
+	[API_SPEECH] = FAMILY_SPEECH,
+	[API_TRANSCRIPTIONS] = FAMILY_TRANSCRIPTIONS,
+	[API_TRANSLATIONS] = FAMILY_TRANSLATIONS,
+	[API_REALTIME] = FAMILY_REALTIME,
+};
+
+const char *const family_names[FAMILY_COUNT] = {
+	[FAMILY_CHAT] = "chat",
+	[FAMILY_COMPLETIONS] = "completions",
+	[FAMILY_COMPACTION] = "compaction",
+	[FAMILY_COUNTING] = "counting",
+	[FAMILY_EMBEDDINGS] = "embeddings",
+	[FAMILY_MODERATIONS] = "moderations",
+	[FAMILY_RERANK] = "rerank",
+	[FAMILY_IMAGES] = "images",
+	[FAMILY_IMAGE_EDITS] = "image_edits",
+	[FAMILY_SPEECH] = "speech",
+	[FAMILY_TRANSCRIPTIONS] = "transcriptions",
+	[FAMILY_TRANSLATIONS] = "translations",
+	[FAMILY_REALTIME] = "realtime",
+};

@@ -1,0 +1,77 @@
+/*
+ * Whose calls have closed an upstream. Where one workspace alone has, with failures that its requests may have caused,
+ * the others pass. While a workspace has the probe, one call of another passes, so nobody can take every probe.
+ *
+ * All shards read and write it, but only around failures. A race lets one call more pass, or one fewer.
+ */
+#ifndef ROUTE_ROUTING_HEALTH_BLAME_H
+#define ROUTE_ROUTING_HEALTH_BLAME_H
+
+#include "core/clock.h"
+#include "core/metrics.h"
+
+#define BLAME_COUNTS_NS (30 * NS_PER_S) /* two workspaces that fail within this time share the blame */
+
+enum blame_passes { BLAME_PASS_NONE, BLAME_PASS_TAKEN, BLAME_PASS_ONE, BLAME_PASS_ALL };
+
+struct blame { /* zeroed: nobody passes */
+	metric workspace, failed_ns;
+	metric passes; /* enum blame_passes, for the other workspaces */
+};
+
+static inline enum blame_passes blame_passes(const struct blame *blame, uint64_t workspace)
+{
+	return metric_get(&blame->workspace) == workspace ? BLAME_PASS_NONE
+							  : (enum blame_passes)metric_get(&blame->passes);
+}
+
+static inline void blame_move(struct blame *blame, enum blame_passes from, enum blame_passes to)
+{
+	if (metric_get(&blame->passes) == from)
+		metric_set(&blame->passes, to);
+}
+
+static inline void blame_begin_pass(struct blame *blame)
+{
+	blame_move(blame, BLAME_PASS_ONE, BLAME_PASS_TAKEN);
+}
+
+/* A call that passed has ended without the failure in question. */
+static inline void blame_end_pass(struct blame *blame, bool served)
+{
+	blame_move(blame, BLAME_PASS_TAKEN, served ? BLAME_PASS_ALL : BLAME_PASS_ONE);
+}
+
+static inline void blame_begin_probe(struct blame *blame, uint64_t workspace)
+{
+	if (metric_get(&blame->workspace) != workspace || metric_get(&blame->passes) == BLAME_PASS_NONE)
+		metric_set(&blame->passes, BLAME_PASS_ONE);
+	metric_set(&blame->workspace, workspace);
+}
+
+/* A failure of a call that neither passed nor probed, and that its request may have caused. */
+static inline void blame_workspace(struct blame *blame, uint64_t workspace, uint64_t now_ns)
+{
+	uint64_t failed_ns = metric_get(&blame->failed_ns);
+
+	if (!failed_ns || failed_ns + BLAME_COUNTS_NS <= now_ns)
+		metric_set(&blame->passes, BLAME_PASS_ALL);
+	else if (metric_get(&blame->workspace) != workspace)
+		metric_set(&blame->passes, BLAME_PASS_NONE);
+	metric_set(&blame->workspace, workspace);
+	metric_set(&blame->failed_ns, now_ns);
+}
+
+/* A failure that no request can cause, or one of a call that passed. */
+static inline void blame_upstream(struct blame *blame, uint64_t now_ns)
+{
+	metric_set(&blame->passes, BLAME_PASS_NONE);
+	metric_set(&blame->failed_ns, now_ns);
+}
+
+static inline void blame_reset(struct blame *blame)
+{
+	blame_upstream(blame, 0);
+}
+
+#endif

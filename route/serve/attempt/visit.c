@@ -1,0 +1,63 @@
+/* See visit.h. */
+#include "route/serve/attempt/visit.h"
+
+#include "core/clock.h"
+#include "core/log.h"
+
+enum deployment_outcome visit_outcome(const struct failure *failure)
+{
+	if (failure->only_this_call)
+		return DEPLOYMENT_ANSWERED;
+	switch (failure->kind) {
+	case FAILURE_REFUSED_REQUEST:
+	case FAILURE_OVER_QUOTA:
+	case FAILURE_MODEL_GONE:
+		return DEPLOYMENT_ANSWERED;
+	case FAILURE_CREDENTIAL:
+		return failure->status == 403 ? DEPLOYMENT_FORBIDDEN : DEPLOYMENT_REJECTED;
+	case FAILURE_RATE_LIMITED:
+		return failure->all_models ? DEPLOYMENT_ALL_THROTTLED : DEPLOYMENT_THROTTLED;
+	case FAILURE_OVERLOADED:
+		return failure->retry_after_s ? DEPLOYMENT_THROTTLED : DEPLOYMENT_FAULT;
+	case FAILURE_STATUS:
+		return failure->status >= 500 ? DEPLOYMENT_FAULT : DEPLOYMENT_ANSWERED;
+	case FAILURE_NO_MEMORY:
+	case FAILURE_NO_SOCKET:
+		return DEPLOYMENT_ABANDONED;
+	default:
+		return DEPLOYMENT_FAULT;
+	}
+}
+
+/* A request can cause a status up to 501, and a response that is broken, empty, missing or late. */
+void visit_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached)
+{
+	end->may_be_provoked = reached && failure->status <= 501 && failure->kind >= FAILURE_SEND &&
+			       failure->kind != FAILURE_OVERLOADED;
+	end->overloaded = end->outcome == DEPLOYMENT_THROTTLED && failure->kind == FAILURE_OVERLOADED;
+	end->wait_ns = failure->retry_after_s * NS_PER_S;
+}
+
+static void log_change(struct log_writer *log, const struct deployment *deployment, enum deployment_change change)
+{
+	static const char *const texts[] = {
+		[DEPLOYMENT_BREAKER_OPENED] = "a breaker opened: the deployment is left alone for a while",
+		[DEPLOYMENT_BREAKER_CLOSED] = "a breaker closed: the deployment is in use again",
+		[DEPLOYMENT_COOLING] = "a deployment has to wait: the provider limits it",
+		[DEPLOYMENT_CREDENTIAL_OUT] = "a credential was not accepted: it is left alone for a while",
+	};
+	struct log_field fields[] = {LOG_TEXT("deployment", slice_of_string(deployment->trunk->name)),
+		LOG_TEXT("family", slice_of_string(family_names[deployment->family]))};
+
+	log_say(log, change == DEPLOYMENT_BREAKER_CLOSED ? LOG_INFO : LOG_WARN, texts[change], fields,
+		sizeof(fields) / sizeof(fields[0]));
+}
+
+void visit_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker)
+{
+	const struct deployment *deployment = call->deployment;
+	enum deployment_change change = deployment ? deployment_call_end(call, end, worker->health) : DEPLOYMENT_SAME;
+
+	if (change != DEPLOYMENT_SAME && worker->log)
+		log_change(worker->log, deployment, change);
+}

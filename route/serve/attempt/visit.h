@@ -1,0 +1,36 @@
+/*
+ * A visit is a request to a deployment as routing sees it: an attempt of a call, or the handshake of a realtime
+ * session. Both are admitted, judged and logged here.
+ */
+#ifndef ROUTE_SERVE_ATTEMPT_VISIT_H
+#define ROUTE_SERVE_ATTEMPT_VISIT_H
+
+#include "route/routing/deployments/call.h"
+#include "route/routing/deployments/plan.h"
+#include "route/serve/attempt/failure.h"
+#include "route/serve/request/request.h"
+
+/* VERDICT_CHOSEN, or why the candidate takes no call now. `tokens` is an estimate of the prompt's size. */
+static inline enum receipt_verdict visit_begin(struct deployment_call *call, const struct request *request,
+	const struct candidate *candidate, enum api api, uint64_t tokens)
+{
+	const struct deployment_ask ask = {.view = request->snapshot->deployments,
+		.option = candidate->option,
+		.api = api,
+		.workspace = request->settings->workspace_count > 1 ? workspace_number(request->key->workspace) : 0,
+		.tokens = tokens,
+		.last_resort = candidate->last_resort};
+
+	return deployment_call_begin(call, &ask, request->worker->health);
+}
+
+/* What a failure says about its deployment, as far as the failure alone tells. */
+enum deployment_outcome visit_outcome(const struct failure *failure);
+
+/* Completes `end`, whose outcome is set. `reached`: the provider got the request. */
+void visit_describe_failure(struct deployment_end *end, const struct failure *failure, bool reached);
+
+/* Accepts a call that has not begun, or has ended. */
+void visit_end(struct deployment_call *call, const struct deployment_end *end, const struct worker *worker);
+
+#endif
