@@ -78,7 +78,8 @@ static uint64_t read_big_endian(const void *bytes, unsigned count)
 	return number;
 }
 
-static bool is_utf8(struct slice text)
+/* Returns the text from its first byte that begins no whole character. */
+static struct slice skip_utf8(struct slice text)
 {
 	while (text.size) {
 		uint64_t word = UINT64_MAX;
@@ -88,10 +89,24 @@ static bool is_utf8(struct slice text)
 			memcpy(&word, text.data, sizeof(word));
 		bytes = word & UINT64_C(0x8080808080808080) ? text_utf8_bytes(text.data, text.size) : sizeof(word);
 		if (!bytes)
-			return false;
+			break;
 		text = slice_after(text, bytes);
 	}
-	return true;
+	return text;
+}
+
+static bool is_utf8(struct slice text)
+{
+	return !skip_utf8(text).size;
+}
+
+/* A long message is checked as it arrives, so that its end is no long piece of work. */
+static bool check_utf8(struct websocket_reader *reader)
+{
+	size_t left_bytes = skip_utf8(slice_after(text_slice(&reader->message), reader->utf8_bytes)).size;
+
+	reader->utf8_bytes = reader->message.size - left_bytes;
+	return !left_bytes;
 }
 
 static unsigned length_bytes(const struct websocket_reader *reader)
@@ -197,8 +212,9 @@ static enum websocket_result end_frame(struct websocket_reader *reader, struct w
 		return WEBSOCKET_MORE;
 	*event = (struct websocket_event){reader->message_opcode, text_slice(&reader->message), 0};
 	reader->message_opcode = WEBSOCKET_CONTINUATION;
-	if (event->opcode == WEBSOCKET_TEXT && !is_utf8(event->payload))
+	if (event->opcode == WEBSOCKET_TEXT && !check_utf8(reader))
 		return bad(event, WEBSOCKET_NOT_UTF8, "A text message is not UTF-8.");
+	reader->utf8_bytes = 0;
 	return WEBSOCKET_EVENT;
 }
 
@@ -230,6 +246,8 @@ bool websocket_feed(struct websocket_reader *reader, struct slice bytes)
 	struct text *backlog = &reader->backlog;
 	bool added;
 
+	if (reader->message_opcode == WEBSOCKET_TEXT)
+		check_utf8(reader);
 	if (!reader->input.size) {
 		reader->input = bytes;
 		return true;

@@ -76,6 +76,7 @@ struct websocket_reader { /* Set the first three members and zero the rest. */
 	struct slice input;  /* not read yet: the caller's bytes, or the end of `backlog` */
 	struct text backlog; /* see websocket_keep() */
 	struct text message;
+	size_t utf8_bytes;                      /* so much of a text message is known to be UTF-8 */
 	uint64_t frame_bytes, frame_read_bytes; /* of the payload */
 	uint8_t head[WEBSOCKET_HEAD_BYTES], head_bytes;
 	uint8_t message_opcode; /* WEBSOCKET_CONTINUATION: no message has begun */

@@ -22,4 +22,10 @@ void json_schema_free(struct json_schema *schema); /* also of NULL */
 bool json_schema_check(const struct json_schema *schema, const struct json_parser *json, json_ref value,
 	struct text *where, struct text *what);
 
+enum json_verdict { JSON_MATCHES, JSON_DIFFERS, JSON_UNDECIDED };
+
+/* The same within a hundredth of the steps, which is about half a millisecond, also of a slow pattern. */
+enum json_verdict json_schema_check_quickly(const struct json_schema *schema, const struct json_parser *json,
+	json_ref value, struct text *where, struct text *what);
+
 #endif

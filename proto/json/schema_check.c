@@ -7,6 +7,9 @@
 
 enum { DEPTH_MAX = 512, SEEN_WORDS = 4, SEEN_PARTS = 64 * SEEN_WORDS, STEP_PATTERN_WORK = 64, STEP_NAMES = 4 };
 
+/* A pattern that outgrows its automaton is about so much slower than its steps say. */
+enum { QUICK_STEPS = SCHEMA_STEPS_MAX / 100, SLOW_PATTERN_TIMES = 16 };
+
 struct place { /* of a value, up to the whole */
 	const struct place *parent;
 	struct slice name; /* NULL data: an item, by its number */
@@ -41,6 +44,7 @@ struct checking {
 	const struct json_parser *json;
 	const struct scope *scope;
 	uint64_t steps;
+	unsigned pattern_work; /* that one step pays for */
 	unsigned depth;
 	bool gave_up;
 	struct text *where, *what; /* `what` is NULL while only the verdict counts */
@@ -226,7 +230,7 @@ static bool check_number(struct checking *c, const struct schema_numbers *bounds
 /* The steps pay for the slowest match that the expression could take. */
 static bool matches(struct checking *c, const struct regex *pattern, struct slice text)
 {
-	return spend(c, 2 + text.size * regex_width(pattern) / STEP_PATTERN_WORK) &&
+	return spend(c, 2 + text.size * regex_width(pattern) / c->pattern_work) &&
 	       regex_search(pattern, text, &c->gave_up);
 }
 
@@ -371,10 +375,54 @@ static bool check_dependents(struct checking *c, const struct schema_map *depend
 	return true;
 }
 
+static bool is_nested(const struct checking *c, json_ref value)
+{
+	return json_is(c->json, value, JSON_OBJECT) || json_is(c->json, value, JSON_ARRAY);
+}
+
+/* A tag is a member whose values the schema lists, there or behind a reference. */
+static bool is_tag(const struct schema_node *property)
+{
+	return property && (property->constant || property->choices ||
+				   (property->refers && (property->refers->constant || property->refers->choices)));
+}
+
+static bool check_tags(struct checking *c, const struct schema_objects *objects, json_ref first)
+{
+	for (json_ref v = first; v != JSON_NONE; v = json_next(c->json, v)) {
+		const struct schema_node *property = look_up(&objects->properties, json_key(c->json, v));
+
+		if (is_tag(property) && !is_nested(c, v) && !check(c, property, &(struct subject){.value = v}))
+			return false;
+	}
+	return true;
+}
+
+/*
+ * In a branch, tags go before the first nested value. Otherwise every branch of a recursive union would walk the whole
+ * child before it saw that the tag is another's.
+ */
+static bool check_members(struct checking *c, const struct schema_objects *objects, const struct subject *s)
+{
+	bool tags_due = !c->what;
+	uint32_t number = 0;
+
+	for (json_ref v = json_first(c->json, s->value); v != JSON_NONE; v = json_next(c->json, v)) {
+		if (tags_due && is_nested(c, v)) {
+			tags_due = false;
+			if (!check_tags(c, objects, v))
+				return false;
+		}
+		if (!check_member(c, objects, s, v, number++))
+			return false;
+	}
+	return true;
+}
+
 static bool check_object(struct checking *c, const struct schema_objects *objects, const struct subject *s)
 {
 	bool walks = objects->properties.count || objects->patterns.count || objects->additional || objects->names;
-	uint32_t count = json_count(c->json, s->value), number = 0;
+	uint32_t count = json_count(c->json, s->value);
 
 	if (!spend(c, objects->required.count / STEP_NAMES))
 		return false;
@@ -384,9 +432,8 @@ static bool check_object(struct checking *c, const struct schema_objects *object
 	if (!check_count(c, s, count, objects->count, "its members") ||
 		!spend(c, walks ? count / SCHEMA_STEP_MEMBERS : 0))
 		return false;
-	for (json_ref v = walks ? json_first(c->json, s->value) : JSON_NONE; v != JSON_NONE; v = json_next(c->json, v))
-		if (!check_member(c, objects, s, v, number++))
-			return false;
+	if (walks && !check_members(c, objects, s))
+		return false;
 	if (objects->additional)
 		see_all(s->seen);
 	return check_dependents(c, &objects->dependent_names, s) &&
@@ -540,16 +587,36 @@ static bool check(struct checking *c, const struct schema_node *node, const stru
 	return good;
 }
 
+static enum json_verdict check_root(struct checking *c, json_ref value)
+{
+	bool good = check(c, c->schema->root, &(struct subject){.value = value});
+
+	if (spend(c, 0))
+		return good ? JSON_MATCHES : JSON_DIFFERS;
+	*c->where = text_over(c->where->data, c->where->capacity);
+	*c->what = text_over(c->what->data, c->what->capacity);
+	text_literal(c->what, "it is too complex to check");
+	return JSON_UNDECIDED;
+}
+
 bool json_schema_check(const struct json_schema *schema, const struct json_parser *json, json_ref value,
 	struct text *where, struct text *what)
 {
-	struct checking c = {.schema = schema, .json = json, .where = where, .what = what};
-	bool good = check(&c, schema->root, &(struct subject){.value = value});
+	struct checking c = {
+		.schema = schema, .json = json, .pattern_work = STEP_PATTERN_WORK, .where = where, .what = what};
 
-	if (spend(&c, 0))
-		return good;
-	*where = text_over(where->data, where->capacity);
-	*what = text_over(what->data, what->capacity);
-	text_literal(what, "it is too complex to check");
-	return false;
+	return check_root(&c, value) == JSON_MATCHES;
+}
+
+enum json_verdict json_schema_check_quickly(const struct json_schema *schema, const struct json_parser *json,
+	json_ref value, struct text *where, struct text *what)
+{
+	struct checking c = {.schema = schema,
+		.json = json,
+		.steps = SCHEMA_STEPS_MAX - QUICK_STEPS,
+		.pattern_work = STEP_PATTERN_WORK / SLOW_PATTERN_TIMES,
+		.where = where,
+		.what = what};
+
+	return check_root(&c, value);
 }

@@ -123,6 +123,7 @@ enum mcp_kind { MCP_REQUEST, MCP_NOTIFICATION, MCP_RESULT, MCP_ERROR };
 
 /* It refers to the view and its document. */
 struct mcp_message {
+	const struct json_parser *json; /* into whose view `body` refers */
 	enum mcp_kind kind;
 	enum mcp_method method;
 	struct slice method_name;

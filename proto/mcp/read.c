@@ -83,7 +83,7 @@ bool mcp_read(const struct json_parser *p, struct mcp_message *message, struct m
 {
 	json_ref id = json_member(p, 0, SLICE("id")), method = json_member(p, 0, SLICE("method"));
 
-	*message = (struct mcp_message){.body = JSON_NONE};
+	*message = (struct mcp_message){.json = p, .body = JSON_NONE};
 	if (json_type(p, 0) == JSON_ARRAY)
 		return refuse(
 			error, MCP_INVALID_REQUEST, "Batches are not supported. Send one message in each request.");

@@ -12,6 +12,7 @@
 #include "route/serve/proxy/proxy.h"
 #include "route/serve/realtime/realtime.h"
 #include "route/serve/request/authenticate.h"
+#include "route/serve/request/postpone.h"
 #include "route/serve/residency/residency.h"
 #include "route/serve/websocket/client.h"
 #include "route/serve/websocket/responses.h"
@@ -196,6 +197,16 @@ static void handle(struct request *request)
 	request->route->handle(request);
 }
 
+/* The end of a body that has passed on is little work, and so is the refusal of one that was dropped. */
+static void handle_in_turn(struct request *request)
+{
+	const struct http_request *http = request->http;
+
+	if (!request->key || http->passing || http->dropping || pace_has_time(&request->worker->pace) ||
+		!request_postpone(request, handle))
+		handle(request);
+}
+
 struct shard_snapshot *service_snapshot(struct worker *worker)
 {
 	return container_of(worker, struct gateway_shard, calls.worker)->snapshot;
@@ -216,7 +227,7 @@ static void resume(struct request *request)
 	if (!request->body_came_early)
 		http_resume_body(request->http);
 	else if (!http_answered(request->http))
-		handle(request);
+		handle_in_turn(request);
 }
 
 static void enter(struct gateway_shard *gs, enum service_door door, struct http_request *http)
@@ -243,6 +254,8 @@ static void enter(struct gateway_shard *gs, enum service_door door, struct http_
 		unserved_refuse(request, match.allowed);
 		return;
 	}
+	if (http_inner_of(http))
+		client_socket_pass_admission(request);
 	if (match.route->streams) {
 		http->proxied = true;
 		http->body_max_bytes = INT64_MAX;
@@ -278,7 +291,7 @@ static void on_request(void *context, struct http_request *http)
 	if (request->waits)
 		request->body_came_early = true;
 	else
-		handle(request);
+		handle_in_turn(request);
 }
 
 static void on_drained(void *context, struct http_request *http)
@@ -292,17 +305,26 @@ static void on_drained(void *context, struct http_request *http)
 
 static void on_gone(void *context, struct http_request *http)
 {
+	struct request *request = http->user;
+
 	(void)context;
-	if (http->user)
-		request_client_left(http->user);
+	if (request && request->postponed) /* it hears of this after its turn */
+		return;
+	if (request)
+		request_client_left(request);
 	http_end(http);
 }
 
 static void on_done(void *context, struct http_request *http)
 {
+	struct request *request = http->user;
+
 	(void)context;
-	if (http->user)
-		request_done(http->user);
+	if (!request)
+		return;
+	if (request->postponed)
+		request_withdraw(request);
+	request_done(request);
 }
 
 static void on_wind_down(void *context, struct http_request *http)

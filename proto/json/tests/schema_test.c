@@ -340,6 +340,61 @@ static void long_lists_names_and_numbers_take_steps(void **state)
 	expect_too_complex(strdup("{\"uniqueItems\":true}"), repeated("[0,0.", "1", 1000, "]"));
 }
 
+static enum json_verdict quick_verdict(const char *document, char *value)
+{
+	struct json_schema *schema = read_schema(document);
+	struct json_parser *json = json_parser_open(1 << 20);
+	char *memory = padded(value), where_memory[64], what_memory[128];
+	struct text where = text_over(where_memory, sizeof(where_memory));
+	struct text what = text_over(what_memory, sizeof(what_memory));
+	struct json_error error;
+	enum json_verdict verdict;
+
+	assert_int_equal(json_parse(json, slice_of(memory, strlen(value)), &error), 0);
+	verdict = json_schema_check_quickly(schema, json, 0, &where, &what);
+	json_parser_close(json);
+	json_schema_free(schema);
+	free(memory);
+	free(value);
+	return verdict;
+}
+
+static void a_quick_check_agrees_or_leaves_the_value_undecided(void **state)
+{
+	const char *slow = "{\"pattern\":\"[ab]*a[ab]{250}c\"}", *items = "{\"items\":{\"type\":\"number\"}}";
+
+	(void)state;
+	for (const struct sample *s = samples; s < samples + sizeof(samples) / sizeof(samples[0]); s++) {
+		enum json_verdict refusal = s->where && strstr(s->what, "too complex") ? JSON_UNDECIDED : JSON_DIFFERS;
+
+		assert_int_equal(quick_verdict(s->schema, strdup(s->value)), s->where ? refusal : JSON_MATCHES);
+	}
+	assert_int_equal(quick_verdict(slow, repeated("\"", "ab", 10, "\"")), JSON_DIFFERS);
+	assert_int_equal(quick_verdict(slow, repeated("\"", "ab", 200, "\"")), JSON_UNDECIDED);
+	assert_int_equal(quick_verdict(items, repeated("[", "1,", 5000, "1]")), JSON_MATCHES);
+	assert_int_equal(quick_verdict(items, repeated("[", "1,", 20000, "1]")), JSON_UNDECIDED);
+}
+
+static char *tagged_tree(const char *leaf)
+{
+	char *end = repeated(leaf, ",\"t\":\"c\"}", 30, ""), *tree = repeated("", "{\"child\":", 30, end);
+
+	free(end);
+	return tree;
+}
+
+static void tags_go_before_children(void **state)
+{
+	const char *schema = "{\"$defs\":{\"b\":{\"const\":\"b\"}},\"anyOf\":["
+			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"const\":\"a\"}}},"
+			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"$ref\":\"#/$defs/b\"}}},"
+			     "{\"properties\":{\"child\":{\"$ref\":\"#\"},\"t\":{\"enum\":[\"c\"]}}}]}";
+
+	(void)state;
+	assert_int_equal(quick_verdict(schema, tagged_tree("{\"t\":\"b\"}")), JSON_MATCHES);
+	assert_int_equal(quick_verdict(schema, tagged_tree("{\"t\":\"x\"}")), JSON_DIFFERS);
+}
+
 static void unicode_properties_count_as_memory(void **state)
 {
 	char *pattern = repeated("{\"pattern\":\"[", "\\\\p{L}", 600, "]\"},");
@@ -358,6 +413,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {cmocka_unit_test(checks), cmocka_unit_test(refuses), cmocka_unit_test(ends),
 		cmocka_unit_test(large_values_are_checked_whole),
 		cmocka_unit_test(long_lists_names_and_numbers_take_steps),
+		cmocka_unit_test(a_quick_check_agrees_or_leaves_the_value_undecided),
+		cmocka_unit_test(tags_go_before_children),
 		cmocka_unit_test(unicode_properties_count_as_memory)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

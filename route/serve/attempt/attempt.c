@@ -369,9 +369,13 @@ static void take_reading(struct attempt *attempt, struct reading *reading, struc
 	}
 }
 
+/* A response of the Responses API repeats its request's instructions and tools. */
 static void take_large_reading(struct job *job)
 {
-	take_reading(job->attempt, &job->reading, collect_bytes(job->attempt) >= OFFLOAD_BYTES ? job : NULL);
+	const struct chat *chat = job->attempt->payload->chat;
+	size_t bytes = collect_bytes(job->attempt) + (chat ? chat->echo.size : 0);
+
+	take_reading(job->attempt, &job->reading, bytes >= OFFLOAD_BYTES ? job : NULL);
 }
 
 /* The request's size counts too, since its tokens may have to be estimated. */

@@ -330,6 +330,7 @@ static int write_translated(struct attempt *attempt, const struct chat_answer *c
 
 	attempt_count_usage(attempt);
 	attempt_frame(attempt, summary, &frame);
+	capacity += frame.echo.size;
 	for (unsigned tries = 0; tries < GROWTHS_MAX; tries++, capacity *= 2) {
 		struct text body = arena_text(&attempt->request->arena, capacity);
 

@@ -157,6 +157,21 @@ static enum call_step hold_client(struct intake *intake)
 	return CALL_WAIT;
 }
 
+static void on_turn(struct paced_work *turn)
+{
+	object_replied(container_of(turn, struct intake, turn)->call);
+}
+
+static enum call_step await_turn(struct intake *intake)
+{
+	struct request *request = intake->call->base.request;
+
+	intake->call->pending++;
+	request_hold(request);
+	pace_postpone(&request->worker->pace, request_time_owner(request), &intake->turn, on_turn);
+	return hold_client(intake);
+}
+
 static enum call_step pass_plain(struct intake *intake)
 {
 	struct transfer *transfer = &intake->call->transfer;
@@ -201,6 +216,8 @@ static enum call_step pass_lines(struct intake *intake)
 	while (next == CALL_NEXT && split == SPLIT_ITEM) {
 		if (call->transfer.upload.filling.size >= TRANSFER_WINDOW_BYTES && transfer_is_behind(&call->transfer))
 			return hold_client(intake);
+		if (!pace_has_time(&call->base.request->worker->pace))
+			return await_turn(intake);
 		split = next_item(intake, &item);
 		if (split != SPLIT_ITEM)
 			item = splitter_rest(&intake->content);

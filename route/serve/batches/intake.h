@@ -29,6 +29,7 @@ struct large_line {
 
 struct intake {
 	struct object_call *call;
+	struct paced_work turn; /* goes on with the lines, when the shard had no time */
 	uint64_t received_bytes;
 	bool ended;
 	enum { INTAKE_UNDECIDED, INTAKE_PLAIN, INTAKE_LINES } mode;

@@ -29,7 +29,7 @@ static void drive(struct call *call, call_step_function *function)
 			return;
 		function = rows[step].run;
 	}
-	assert(rows[step].resume || call->request->offloaded);
+	assert(rows[step].resume || call->request->offloaded || call->limits.admitting);
 	call->waiting = true;
 }
 
@@ -137,6 +137,7 @@ void call_fini(struct call *call)
 
 void call_shard_init(struct call_shard *shard)
 {
+	pace_init(&shard->worker.pace, shard->worker.shard);
 	revocation_init(&shard->revocation);
 	rand_system(&shard->bodies.by_workspace.seed, sizeof(shard->bodies.by_workspace.seed));
 	shard->bodies.by_address.seed = shard->histories.by_workspace.seed = shard->bodies.by_workspace.seed;

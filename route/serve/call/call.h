@@ -78,12 +78,14 @@ struct uncached_limit {
 };
 
 struct call_limits {
+	bool admitting;                  /* it waits in call_admit() */
 	bool asked;                      /* the call has come as far as its limits */
 	bool only_counted;               /* the call is refused already, and passes its limits to count as a request */
 	bool overrun_expected;           /* a cost above the reservation is no reason for a warning */
 	const char *advice;              /* how a client gets past a budget; NULL: "Send less" */
 	struct quota_claim *key_claim;   /* NULL: the cluster was not asked */
 	struct limit_request *address;   /* of a rare_limit; NULL: addresses are not limited, or were not asked yet */
+	struct limit_request *admission; /* of a rare_limit; NULL: call_admit() has not asked */
 	struct uncached_limit *uncached; /* NULL: `key` has all limits of its subject */
 	struct limit_request key;
 };

@@ -16,13 +16,22 @@ static void log_shedding(const struct worker *worker, bool shedding)
 			LOG_INT("shard", worker->shard->index));
 }
 
+static __attribute__((noinline)) void add_postponed(const struct request *request, struct overload_arrival *arrival)
+{
+	const struct fair_waiter *oldest = fair_oldest(&request->worker->pace.fair, request_time_owner(request));
+
+	arrival->overtakes = !oldest;
+	if (oldest)
+		arrival->queue_ns = MAX(arrival->queue_ns, arrival->now_ns - oldest->since_ns);
+}
+
 static bool has_capacity(struct call *call)
 {
 	const struct request *request = call->request;
 	const struct http_head *head = &request->http->head;
 	uint64_t body_bytes = head->has_length ? head->content_length : 0;
 	uint64_t now_ns = clock_monotonic_ns(), queue_ns = ring_queue_ns(request->worker->shard->ring, now_ns);
-	const struct overload_arrival arrival = {.now_ns = now_ns,
+	struct overload_arrival arrival = {.now_ns = now_ns,
 		.queue_ns = MAX(queue_ns, now_ns - request_now_ns(request)),
 		.offloaded = head->chunked || call->body.coding || body_bytes > BODY_UNCOUNTED_BYTES
 				     ? call->shard->offloaded
@@ -31,8 +40,11 @@ static bool has_capacity(struct call *call)
 		.body_bytes = MIN(body_bytes, request->http->body_max_bytes)};
 	struct overload *overload = &call->shard->overload;
 	bool was_shedding = overload->shedding;
-	bool admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
+	bool admitted;
 
+	if (pace_is_behind(&request->worker->pace))
+		add_postponed(request, &arrival);
+	admitted = overload_admits(overload, &arrival, request->settings->http.overload_delay_ns);
 	if (overload->shedding != was_shedding)
 		log_shedding(request->worker, overload->shedding);
 	if (!admitted)

@@ -65,6 +65,8 @@ void limit_add_headers(const struct call *call, struct text *headers)
 	const struct limit_view *requests = tighter(&key->requests, &address->requests);
 	const struct limit_view *tokens = tighter(&key->tokens, &address->tokens);
 
+	if (call->request->admission)
+		requests = tighter(requests, &call->request->admission->requests);
 	if (call->limits.uncached)
 		tokens = tighter(tokens, &answer_of(&call->limits.uncached->rare.request)->tokens);
 	if (requests->limit) {

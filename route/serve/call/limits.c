@@ -120,6 +120,8 @@ enum call_step step_find_limits(struct call *call)
 {
 	const struct limit_subject *subject = limits_subject(call);
 
+	if (call->request->admission && subject)
+		subject = call_without_admitted(call, subject);
 	if (call->receipt.run.data && subject && run_settings_bound(&call->request->key->runs))
 		subject = with_run(call, subject);
 	if (subject && subject->scope_count > 1 && call->kind->tokens && limit_subject_is_mixed(subject))
@@ -147,9 +149,11 @@ enum call_step limits_set_price(struct call *call, int64_t most_nusd)
 
 enum call_step limits_count_refusal(struct call *call)
 {
+	static const struct limit_subject counted; /* call_admit() has counted it for its key */
+
 	call->limits.only_counted = true;
 	call->limits.uncached = NULL;
-	hold_against(call, request_key_subject(call->request));
+	hold_against(call, call->request->admission ? &counted : request_key_subject(call->request));
 	return CALL_LIMIT_ADDRESS;
 }
 
@@ -251,13 +255,18 @@ int limits_ask(struct call *call, struct limit_request *limit, struct quota_clai
 	return result;
 }
 
+enum call_step limits_refuse_unasked(struct call *call, int err)
+{
+	if (err == -ENOMEM)
+		return call_refuse_memory(call);
+	return call_refuse(call,
+		api_error_overloaded(SLICE("starting"), SLICE("The gateway is starting. Try again in a moment.")));
+}
+
 static enum call_step after_asking(struct call *call, int result, call_step_function *decided)
 {
-	if (result == -ENOMEM)
-		return call_refuse_memory(call);
 	if (result < 0)
-		return call_refuse(call, api_error_overloaded(SLICE("starting"),
-						 SLICE("The gateway is starting. Try again in a moment.")));
+		return limits_refuse_unasked(call, result);
 	return result == 0 ? CALL_WAIT : decided(call);
 }
 

@@ -81,7 +81,7 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 {
 	uint64_t delay_ns = MAX(arrival->queue_ns, arrival->offloaded * OFFLOADED_JOB_NS);
 	uint64_t prompt_ns = MAX(PROMPT_MIN_NS, late_ns / PROMPT_SHARE);
-	bool admitted;
+	bool modest, admitted;
 
 	if (arrival->now_ns >= overload->period_end_ns)
 		end_period(overload, arrival->now_ns);
@@ -93,7 +93,8 @@ bool overload_admits(struct overload *overload, const struct overload_arrival *a
 		overload->troubled += delay_ns > late_ns;
 		return true;
 	}
-	admitted = delay_ns <= (add_demand(&overload->demand, arrival) ? MODEST_TIMES * late_ns : prompt_ns);
+	modest = add_demand(&overload->demand, arrival) || arrival->overtakes;
+	admitted = delay_ns <= (modest ? MODEST_TIMES * late_ns : prompt_ns);
 	overload->troubled += !admitted;
 	return admitted;
 }

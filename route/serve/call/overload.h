@@ -1,11 +1,11 @@
 /*
  * Decides which calls a shard refuses when it gets more than it can serve. It is pure: time is an argument.
  *
- * A call's delay is the longer of two queues: that of the shard's ring, and that of the
+ * A call's delay is the longest of three queues: that of the shard's ring, its key's postponed work, and that of the
  * offload thread. A shard sheds only after calls have been late for a second on end. It then admits a call that has
- * next to no delay, and a later one only from a key that asks for less than half the average. So the queue stays short,
- * the shard stays busy, and the heaviest keys bear the refusals. It stops when it refuses few, or when
- * it mostly waits for calls.
+ * next to no delay, and a later one only from a key that asks for less than half the average, or that overtakes
+ * others. So the queue stays short, the shard stays busy, and the heaviest keys bear the refusals. It stops when it
+ * refuses few, or when it mostly waits for calls.
  */
 #ifndef ROUTE_SERVE_CALL_OVERLOAD_H
 #define ROUTE_SERVE_CALL_OVERLOAD_H
@@ -37,6 +37,7 @@ struct overload_arrival {
 	uint64_t now_ns;
 	uint64_t queue_ns;  /* how long the shard's events wait for it */
 	uint32_t offloaded; /* jobs that this call may have to queue behind */
+	bool overtakes;     /* work of others is postponed, and none of its own key's */
 	const char *key_id;
 	size_t body_bytes;
 };

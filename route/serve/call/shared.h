@@ -70,20 +70,37 @@ void call_uncount_socket(struct call *call);
 bool call_start_offload(struct call *call, call_step_function *work, call_step_function *then);
 request_work call_run_work, call_finish_work; /* for call_kind.offload; both take the call */
 
+/* ---- admission.c ---- */
+
+/*
+ * For a step before CALL_PRICE to return. The call counts as a request of its key now, and not again later, however it
+ * ends. then() follows unless that refuses it.
+ */
+enum call_step call_admit(struct call *call, call_step_function *then);
+bool call_is_admitted_early(const struct call *call); /* whether its costly work has to wait for call_admit() */
+
+/* `subject` without the limits that call_admit() has counted the call in. NULL: out of memory. */
+const struct limit_subject *call_without_admitted(struct call *call, const struct limit_subject *subject);
+
+/* For a step to return: as call_offload() for many bytes, whatever makes the work costly. */
+enum call_step call_do_costly(struct call *call, call_step_function *work, call_step_function *then);
+
+static inline enum call_step call_do_here(struct call *call, call_step_function *work, call_step_function *then)
+{
+	enum call_step next = work(call);
+
+	return next == CALL_NEXT && then ? then(call) : next;
+}
+
 /*
  * For a step to return. work() handles so many bytes, and runs on the offload thread if they are many, under the rules
  * of route/serve/request/offload.h. The view may hold another document there. Its result is the step's; but after
- * CALL_NEXT, then() decides on the shard, unless it is NULL.
+ * CALL_NEXT, then() decides on the shard, unless it is NULL. Such work is admitted first, which may refuse the call.
  */
 static inline enum call_step call_offload(
 	struct call *call, size_t bytes, call_step_function *work, call_step_function *then)
 {
-	enum call_step next;
-
-	if (bytes >= OFFLOAD_BYTES && call_start_offload(call, work, then))
-		return CALL_WAIT;
-	next = work(call);
-	return next == CALL_NEXT && then ? then(call) : next;
+	return bytes >= OFFLOAD_BYTES ? call_do_costly(call, work, then) : call_do_here(call, work, then);
 }
 
 /* ---- compressed.c ---- */
@@ -150,6 +167,7 @@ struct limit_request *limits_make_rare(struct call *call); /* for limit_request_
 
 /* Returns as limit_request_start(); with 0 it holds the request. With a `claim`, the cluster is asked too. */
 int limits_ask(struct call *call, struct limit_request *limit, struct quota_claim **claim, struct limit_ask ask);
+enum call_step limits_refuse_unasked(struct call *call, int err); /* for an error of limits_ask() */
 /* Settles an admitted limit. False: a message is under way, the request is held, and limit->settled() follows. */
 bool limits_settle_one(
 	struct call *call, struct limit_request *limit, struct quota_claim *claim, const struct limit_use *use);

@@ -226,7 +226,7 @@ static enum call_step refuse_response(struct mcp_call *call)
 
 static enum call_step respond_to_server(struct mcp_call *call, struct unpacker *u)
 {
-	const struct json_parser *json = call->request->worker->json;
+	const struct json_parser *json = call->message.json;
 	struct mcp_server_session session;
 	struct slice response;
 
@@ -253,7 +253,7 @@ static enum call_step respond_to_call(struct mcp_call *call, struct unpacker *u)
 	unpack_address(u, &envelope.to);
 	envelope.number = unpack_u32(u);
 	if (call->message.kind == MCP_RESULT)
-		envelope.body = json_raw(call->request->worker->json, call->message.body);
+		envelope.body = json_raw(call->message.json, call->message.body);
 	return mcp_await_post(call, envelope, MCP_POST_WAIT_NS, confirm_answer);
 }
 

@@ -99,7 +99,7 @@ enum call_step mcp_open_state(struct mcp_call *call)
 
 	if (digest_request(call, &seal.digest))
 		err = mcp_unseal(&seal, &request->arena,
-			mcp_string(request->worker->json, call->message.body, SLICE("requestState")), &state);
+			mcp_string(call->message.json, call->message.body, SLICE("requestState")), &state);
 	if (err)
 		return err == -ENOMEM ? call_refuse_memory(&call->base) : refuse_state(call);
 	u = unpacker_over(state);

@@ -106,7 +106,7 @@ static enum call_step read_message(struct call *base)
 				      SLICE_NONE));
 	if (err)
 		return err == -EINVAL ? refuse_json(call, &json_error) : call_refuse_memory(base);
-	call->view_generation = request->offloaded ? 0 : json_generation(json);
+	call->view_generation = json_generation(json);
 	is_valid = mcp_read(json, message, &error);
 	if (message->id.data && !(call->id = arena_copy(&request->arena, message->id)).data)
 		return call_refuse_memory(base);
@@ -121,14 +121,24 @@ static enum call_step read_message(struct call *base)
 	return err == -ENOMEM ? call_refuse_memory(base) : CALL_NEXT;
 }
 
+/* A large message stays in the request's own parser, so the shard need not parse it again. */
+static bool is_in_view(struct mcp_call *call)
+{
+	const struct json_parser *json = call->message.json;
+
+	if (!call->view_generation || (json != call->request->worker->json && json != request_open_parser(call->request)))
+		return false;
+	return call->view_generation == json_generation(json);
+}
+
 const struct json_parser *mcp_view(struct mcp_call *call)
 {
 	struct json_parser *json = call->request->worker->json;
 	struct json_error json_error;
 	struct mcp_error error;
 
-	if (call->view_generation && call->view_generation == json_generation(json))
-		return json;
+	if (is_in_view(call))
+		return call->message.json;
 	if (json_parse(json, call->request->http->body, &json_error) || !mcp_read(json, &call->message, &error))
 		return NULL;
 	call->view_generation = json_generation(json);

@@ -431,7 +431,7 @@ static int read_uris(struct mcp_stream *stream, const struct json_parser *json, 
 void mcp_listen(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
 	const struct mcp_message *message)
 {
-	const struct json_parser *json = request->worker->json;
+	const struct json_parser *json = message->json;
 	json_ref filter = json_member(json, message->body, SLICE("notifications"));
 	struct mcp_stream *stream = make(request, project, caller);
 	int rc = -EINVAL;

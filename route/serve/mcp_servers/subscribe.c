@@ -185,7 +185,7 @@ void mcp_subscribe(struct request *request, const struct project_settings *proje
 	const struct mcp_message *message, mcp_spread *spread)
 {
 	static const struct request_events events = {.broken = on_broken, .done = page_done, .freed = page_freed};
-	struct slice uri = mcp_string(request->worker->json, message->body, SLICE("uri"));
+	struct slice uri = mcp_string(message->json, message->body, SLICE("uri"));
 	struct subscribing *own;
 
 	if (!is_uri(uri)) {

@@ -3,6 +3,7 @@
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/billing/billing.h"
+#include "route/serve/model/intake/intake.h"
 #include "route/serve/model/response/response.h"
 #include "route/serve/model/steps.h"
 #include "route/serve/model/billing/prompt_count.h"
@@ -78,9 +79,10 @@ static bool refusal_counts(const struct model_call *call)
 {
 	if (call->base.limits.asked || call->shadow)
 		return false;
-	return guard_counts_refusal(&call->base) || ((call->payload.body.size > BODY_UNCOUNTED_BYTES ||
-							     call->base.body.plain_bytes > BODY_UNCOUNTED_BYTES) &&
-							    call->base.error.status < 500);
+	if (guard_counts_refusal(&call->base) || endpoint_refused_input(call))
+		return true;
+	return (call->payload.body.size > BODY_UNCOUNTED_BYTES || call->base.body.plain_bytes > BODY_UNCOUNTED_BYTES) &&
+	       call->base.error.status < 500;
 }
 
 enum call_step step_model_refuse(struct call *base)

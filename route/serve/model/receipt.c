@@ -187,6 +187,8 @@ static struct slice finish_inputs(struct model_call *call)
 		if (key->ask.price_count)
 			levels_note_money(call);
 	}
+	if (call->base.limits.admission && call->request->admission)
+		levels_note_rates(call, call->base.limits.admission, 0);
 	if (call->base.limits.uncached && call->base.limits.uncached->rare.request.asked)
 		levels_note_rates(call, &call->base.limits.uncached->rare.request, 0);
 	if (call->shadow && call->shadow->kind->note)

@@ -159,7 +159,7 @@ static void start_part(struct realtime_session *session, const struct client_eve
 
 	if (part)
 		part->input_audio = event->audio;
-	if (part && event->id.data)
+	if (part && event->id.data && event->id.size <= EVENT_ID_BYTES_MAX)
 		part->event_id = arena_copy(&part->arena, event->id);
 	assert(!session->client_waits_for);
 	session->client_waits_for = part;
@@ -203,8 +203,8 @@ static void take_large(struct offload_job *job)
 	request_release(request);
 }
 
-/* The text is copied, since the socket may close meanwhile. False: out of memory. */
-static bool offload_large(struct realtime_session *session, struct slice text)
+/* The text is taken over, since the socket may close meanwhile. False: out of memory. */
+static bool offload_large(struct realtime_session *session)
 {
 	struct request *request = session_request(session);
 	struct worker *worker = request->worker;
@@ -213,13 +213,10 @@ static bool offload_large(struct realtime_session *session, struct slice text)
 	large->json = json_parser_open_like(worker->json);
 	if (!large->json)
 		return false;
-	if (!large_text_add(&worker->shard->arenas.large, &large->copy, text)) {
-		free_large(session);
-		return false;
-	}
+	large->copy = client_socket_take_message(&session->client);
 	large->job = (struct offload_job){.run = read_large, .done = take_large};
 	request_hold(request);
-	offload_start(&worker->services->offload, worker->shard, &large->job);
+	offload_start_for(&worker->services->offload, &worker->pace, request_time_owner(request), &large->job);
 	return true;
 }
 
@@ -229,7 +226,7 @@ void session_take_client_event(struct client_socket *client, struct slice text)
 
 	if (session->end.cancels)
 		return;
-	if (text.size < OFFLOAD_BYTES || !offload_large(session, text)) {
+	if (text.size < OFFLOAD_BYTES || !offload_large(session)) {
 		const struct client_event event = read_event(session_request(session)->worker->json, text);
 
 		take_event(session, &event);

@@ -125,7 +125,7 @@ static void take_event(struct realtime_session *session, const struct websocket_
 /* A session that ends needs the usage, which lies behind all that a slow client has not taken. */
 static bool reads(const struct realtime_session *session)
 {
-	return session->provider.open && !session->provider.waits_for &&
+	return session->provider.open && !session->provider.waits_for && !session->provider.large.json &&
 	       (!session->client.blocked || session->end.cancels);
 }
 

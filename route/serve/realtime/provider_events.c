@@ -268,15 +268,13 @@ static void fail(struct realtime_session *session, struct slice message)
 	session_fail(session, api_error_of(502, SLICE("upstream_error"), message, SLICE_NONE));
 }
 
-void session_take_provider_event(struct realtime_session *session, struct slice text)
+static void take_event(struct realtime_session *session, const struct json_parser *json, struct slice text, int parsed)
 {
-	struct json_parser *json = session_request(session)->worker->json;
 	const struct iovec piece = iovec_of(text);
 	struct part *waits_for = NULL;
-	struct json_error error;
 	struct slice type;
 
-	if (json_parse(json, text, &error) < 0) { /* it may have held a usage */
+	if (parsed < 0) { /* it may have held a usage */
 		fail(session, SLICE("The provider sent an event that the gateway cannot read."));
 		return;
 	}
@@ -295,4 +293,42 @@ void session_take_provider_event(struct realtime_session *session, struct slice 
 	session->provider.held_event = text;
 	if (!waits_for && !(session->end.cancels && session->client.blocked)) /* nothing holds the provider back then */
 		client_socket_send(&session->client, &piece, 1);
+}
+
+/* ---- parsing ---- */
+
+static void parse_large(struct offload_job *job)
+{
+	struct large_provider_event *large = container_of(job, struct large_provider_event, job);
+	struct json_error error;
+
+	large->result = json_parse(large->json, large->text, &error);
+}
+
+/* The session does not finish while the event is away. */
+static void take_large(struct offload_job *job)
+{
+	struct realtime_session *session = container_of(job, struct realtime_session, provider.large.job);
+	struct large_provider_event *large = &session->provider.large;
+
+	take_event(session, large->json, large->text, large->result);
+	json_parser_close(large->json);
+	large->json = NULL;
+	session_advance(session);
+}
+
+void session_take_provider_event(struct realtime_session *session, struct slice text)
+{
+	struct request *request = session_request(session);
+	struct worker *worker = request->worker;
+	struct json_parser *own = text.size >= OFFLOAD_BYTES ? json_parser_open_like(worker->json) : NULL;
+	struct large_provider_event *large = &session->provider.large;
+	struct json_error error;
+
+	if (!own) {
+		take_event(session, worker->json, text, json_parse(worker->json, text, &error));
+		return;
+	}
+	*large = (struct large_provider_event){{.run = parse_large, .done = take_large}, .json = own, .text = text};
+	offload_start_for(&worker->services->offload, &worker->pace, request_time_owner(request), &large->job);
 }

@@ -125,6 +125,8 @@ static void close_in_order(struct realtime_session *session)
 {
 	struct session_end *end = &session->end;
 
+	if (session->provider.large.json) /* it may have a usage */
+		return;
 	if (!session->provider.open)
 		settle_by_estimates(session);
 	if (session->part_count)

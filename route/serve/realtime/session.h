@@ -62,7 +62,16 @@ struct part {
 	const struct model_settings *transcriber; /* that the event names; NULL: none */
 };
 
+/* A provider's event that is parsed on the offload thread. Its text stays in the reader, which waits. */
+struct large_provider_event {
+	struct offload_job job;
+	struct json_parser *json; /* NULL: none is being parsed */
+	struct slice text;
+	int result;
+};
+
 struct provider_socket {
+	struct large_provider_event large;
 	const struct candidate *candidate;
 	const struct candidate *asked; /* the last one that failed after it was called; NULL: none */
 	struct deployment_call deployment_call;

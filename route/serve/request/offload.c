@@ -84,8 +84,10 @@ static void finish(struct offload_job *job)
 static void start(struct turn_hook *hook)
 {
 	struct request_offload *offload = container_of(hook, struct request_offload, start);
+	struct worker *worker = offload->request->worker;
 
-	post(offload->request, &offload->job);
+	offload_start_for(
+		&worker->services->offload, &worker->pace, request_time_owner(offload->request), &offload->job);
 }
 
 void request_offload(struct request *request, request_work *work, request_work *done, void *user)

@@ -2,6 +2,7 @@
 #include "route/serve/request/request.h"
 
 #include "core/clock.h"
+#include "core/seeded_hash.h"
 #include "route/serve/request/offload.h"
 #include "route/control/access/client_address.h"
 
@@ -124,6 +125,21 @@ void request_release(struct request *request)
 	metric_add(&request->worker->metrics.in_flight, (uint64_t)-1);
 	shard_snapshot_give(request->shard_snapshot);
 	freelist_give(&request->worker->spare_requests, request);
+}
+
+/* Requests without a key, such as the operator's, share one account. */
+struct fair_owner request_time_owner(const struct request *request)
+{
+	const struct key_settings *key = request->key;
+	struct fair_owner owner = {0};
+
+	if (!key)
+		return owner;
+	owner.group = seeded_hash(1, slice_of_string(key->workspace));
+	owner.member = seeded_hash(owner.group, slice_of_string(key->id));
+	if (request->person)
+		owner.member = seeded_hash(owner.member, slice_of_string(request->person->user));
+	return owner;
 }
 
 static void break_off(struct request *request, unsigned status)

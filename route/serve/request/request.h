@@ -20,6 +20,7 @@
 
 enum { REQUEST_ID_BYTES = 4 + ULID_TEXT_BYTES /* req_... */, REQUEST_ARENA_BYTES_MAX = 160 * 1024 * 1024 };
 
+struct limit_answer;
 struct request;
 
 /* For a handler that follows its client from the head to the last byte, as a model call does. */
@@ -39,6 +40,7 @@ struct request {
 	const struct settings *settings;
 	struct arena arena;
 	struct request_offload *offload; /* NULL: no large work or memory so far */
+	struct postponed *postponed;     /* NULL: it does not wait for its turn; see postpone.h */
 	unsigned holds;
 	bool offloaded; /* another thread has it: see offload.h */
 	bool internal;  /* `http` is not the server's */
@@ -64,6 +66,7 @@ struct request {
 	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
 	const struct limit_subject *subject;            /* the key's limits */
 	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
+	const struct limit_answer *admission;           /* by route/serve/call/admission.c; NULL: it was not asked */
 	bool master_key;                                /* the caller sent the master key */
 	bool waits, has_waited;                         /* see request_identify() */
 	bool body_came_early;                           /* it was complete while the request waited */
@@ -88,6 +91,9 @@ static inline void request_hold(struct request *request)
 }
 
 void request_release(struct request *request); /* may free it */
+
+/* Whose time its work takes: its workspace's, and within that its key's or its person's. */
+struct fair_owner request_time_owner(const struct request *request);
 
 /* Events from the HTTP server. request_done() releases the first hold. */
 void request_client_left(struct request *request);

@@ -70,6 +70,7 @@ struct worker {
 	struct health_shard *health;
 	struct freelist spare_requests;
 	struct worker_metrics metrics;
+	struct pace pace; /* of all that callers make the shard do */
 };
 
 #endif

@@ -13,6 +13,11 @@
 
 enum { ERROR_BYTES = 2048 };
 
+static struct pace *pace_of(const struct client_socket *client)
+{
+	return &client->call.request->worker->pace;
+}
+
 /* ---- sending ---- */
 
 static void send_frame(
@@ -125,6 +130,7 @@ static void report_closed(struct client_socket *client)
 		return;
 	client->state = SOCKET_CLOSED;
 	turn_hook_withdraw(&client->hook);
+	pace_withdraw(pace_of(client), &client->turn);
 	timer_disarm(request_timers(client->call.request), &client->tick);
 	websocket_reader_fini(&client->reader);
 	body_uncount(&client->call);
@@ -166,7 +172,21 @@ static void take_event(struct client_socket *client, const struct websocket_even
 
 static bool reads(const struct client_socket *client)
 {
-	return client->state == SOCKET_OPEN && !client->held && !client->stalled;
+	return client->state == SOCKET_OPEN && !client->held && !client->stalled && !pace_is_postponed(&client->turn);
+}
+
+static void on_turn(struct paced_work *turn);
+
+/* False: the socket has been postponed, and receives nothing until its turn. */
+static bool has_time(struct client_socket *client)
+{
+	struct request *request = client->call.request;
+
+	if (!client->reader.input.size || pace_has_time(pace_of(client)))
+		return true;
+	pace_postpone(pace_of(client), request_time_owner(request), &client->turn, on_turn);
+	http_pause_body(request->http);
+	return false;
 }
 
 /* `fed`: the reader has taken what came. */
@@ -176,7 +196,8 @@ static void read_on(struct client_socket *client, bool fed)
 	enum websocket_result result = WEBSOCKET_EVENT;
 	struct websocket_event event;
 
-	while (fed && reads(client) && (result = websocket_next(&client->reader, &event)) == WEBSOCKET_EVENT)
+	while (fed && reads(client) && has_time(client) &&
+		(result = websocket_next(&client->reader, &event)) == WEBSOCKET_EVENT)
 		take_event(client, &event);
 	if (result == WEBSOCKET_BAD)
 		client_socket_close(client, event.code, event.payload);
@@ -198,6 +219,18 @@ static void on_bytes(struct request *request, struct slice bytes)
 		read_on(client, websocket_feed(&client->reader, bytes));
 }
 
+static void read_and_resume(struct client_socket *client)
+{
+	read_on(client, true);
+	if (reads(client))
+		http_resume_body(client->call.request->http);
+}
+
+static void on_turn(struct paced_work *turn)
+{
+	read_and_resume(container_of(turn, struct client_socket, turn));
+}
+
 static void on_turn_end(struct turn_hook *hook)
 {
 	struct client_socket *client = container_of(hook, struct client_socket, hook);
@@ -209,9 +242,16 @@ static void on_turn_end(struct turn_hook *hook)
 	if (client->hears_wind_down)
 		client->handler->winding_down(client);
 	client->hears_wind_down = false;
-	read_on(client, true);
-	if (reads(client))
-		http_resume_body(client->call.request->http);
+	read_and_resume(client);
+}
+
+struct text client_socket_take_message(struct client_socket *client)
+{
+	struct text memory = client->reader.message;
+
+	assert(!websocket_is_within_message(&client->reader));
+	client->reader.message = (struct text){0};
+	return memory;
 }
 
 void client_socket_hold(struct client_socket *client, bool held)
@@ -298,6 +338,18 @@ void client_socket_wind_down(struct request *request)
 
 	if (request->events == &events && client->state == SOCKET_OPEN)
 		client->handler->winding_down(client);
+}
+
+void client_socket_pass_admission(struct request *request)
+{
+	struct http_inner *inner = http_inner_of(request->http);
+	const struct client_socket *client = ((const struct request *)inner->outer->user)->handler;
+	const struct limit_answer *answer = client->handler->admission ? client->handler->admission(inner) : NULL;
+	struct limit_answer *copy = answer ? arena_alloc(&request->arena, sizeof(*copy)) : NULL;
+
+	if (copy) /* without memory, the request counts twice */
+		*copy = *answer;
+	request->admission = copy;
 }
 
 void client_socket_begin(struct client_socket *client, const struct call_kind *kind,

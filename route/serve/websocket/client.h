@@ -21,6 +21,8 @@ struct client_socket_handler {
 	void (*winding_down)(struct client_socket *client);
 	void (*expired)(struct client_socket *client); /* its 60 minutes are over */
 	void (*closed)(struct client_socket *client);  /* by either side; the last of these */
+	/* What call_admit() has said of an inner request before it began, or NULL. The handler may be NULL too. */
+	const struct limit_answer *(*admission)(struct http_inner *inner);
 	void (*done)(struct request *request);         /* as in struct request_events */
 	bool numbers_events;                           /* an error event has an `event_id` */
 };
@@ -35,6 +37,7 @@ struct client_socket {
 	struct http_head inner_head;
 	struct websocket_reader reader;
 	struct turn_hook hook; /* reads on, or reports the close */
+	struct paced_work turn; /* reads on, when the shard had no time */
 	struct timer tick;
 	uint64_t message_begun_ns; /* of the one that is arriving; 0: none is */
 	uint64_t expires_ns;       /* 0: it has been reported */
@@ -77,6 +80,10 @@ void client_socket_hold(struct client_socket *client, bool held);
 
 void client_socket_close(struct client_socket *client, unsigned code, struct slice reason);
 
-void client_socket_wind_down(struct request *request); /* for any upgraded request */
+/* In the handler's message(): the caller gets the large memory in which `text` lies, and frees it. */
+struct text client_socket_take_message(struct client_socket *client);
+
+void client_socket_wind_down(struct request *request);      /* for any upgraded request */
+void client_socket_pass_admission(struct request *request); /* for any inner request, before it begins */
 
 #endif

@@ -86,8 +86,10 @@ static void on_closed(struct client_socket *client)
 		else
 			turn_end(turn);
 	}
-	for (struct lane *lane = &owner->lanes; lane; lane = lane->next)
+	for (struct lane *lane = &owner->lanes; lane; lane = lane->next) {
+		turn_inherit_history(owner, &lane->history);
 		lane_history_drop(owner, &lane->history);
+	}
 	call_wake(&client->call, CALL_AWAIT);
 }
 
@@ -148,7 +150,7 @@ static bool can_be_cut(const struct call *call)
 	return owner_of(client_socket_of(call))->close_code != WEBSOCKET_POLICY;
 }
 
-static void on_head(struct request *request)
+static void begin_socket(struct request *request)
 {
 	static const struct call_kind kind = {
 		.steps = steps, .work = work, .can_be_cut = can_be_cut, .accept_head = client_socket_accept_head};
@@ -157,6 +159,7 @@ static void on_head(struct request *request)
 		.winding_down = on_winding_down,
 		.expired = on_expired,
 		.closed = on_closed,
+		.admission = turn_admission_of,
 		.done = on_done};
 	struct responses_socket *owner = arena_zalloc(&request->arena, sizeof(*owner));
 
@@ -166,6 +169,14 @@ static void on_head(struct request *request)
 	}
 	list_init(&owner->turns);
 	client_socket_begin(&owner->client, &kind, &handler, request);
+}
+
+static void on_head(struct request *request)
+{
+	if (http_inner_of(request->http))
+		turn_admission_begin(request);
+	else
+		begin_socket(request);
 }
 
 static const struct route routes[] = {

@@ -7,6 +7,14 @@
 
 enum { BODY_FRAME_BYTES = 128 + RESPONSES_KEPT_FRAME_BYTES };
 
+/* A turn is admitted first if the conversation that it names is larger. */
+enum { UNADMITTED_HISTORY_BYTES = BODY_UNCOUNTED_BYTES };
+
+static struct large_pool *pool_of(const struct responses_socket *owner)
+{
+	return &owner->client.call.request->worker->shard->arenas.large;
+}
+
 static bool is_open(const struct turn *turn)
 {
 	return turn->owner->client.state == SOCKET_OPEN;
@@ -58,7 +66,33 @@ static void run(
 	turn->work = work;
 	turn->then = then;
 	turn->job = (struct offload_job){.run = run_job, .done = finish_job};
-	offload_start(&worker->services->offload, worker->shard, &turn->job);
+	offload_start_for(
+		&worker->services->offload, &worker->pace, request_time_owner(turn_socket_request(turn)), &turn->job);
+}
+
+/* ---- the history that it continues, which is too large to be copied on the shard ---- */
+
+void turn_inherit_history(struct responses_socket *owner, struct lane_history *history)
+{
+	struct turn *heir = NULL;
+
+	list_for_each (turn, &owner->turns, struct turn, link) {
+		if (turn->borrowed != history)
+			continue;
+		heir = heir ? heir : turn;
+		turn->borrowed = &heir->inherited;
+	}
+	if (!heir)
+		return;
+	heir->inherited = *history;
+	*history = (struct lane_history){0};
+}
+
+static void give_history(struct turn *turn)
+{
+	turn->borrowed = NULL;
+	turn_inherit_history(turn->owner, &turn->inherited);
+	lane_history_drop(turn->owner, &turn->inherited);
 }
 
 /* ---- its end ---- */
@@ -76,6 +110,10 @@ void turn_end(struct turn *turn)
 		turn->lane->busy = false;
 		owner->running_count--;
 	}
+	if (owner->reading == turn)
+		owner->reading = NULL;
+	give_history(turn);
+	large_text_free(pool_of(owner), &turn->message_memory);
 	count_bytes(turn, 0);
 	list_remove(&turn->link);
 	assert(owner->turn_count > owner->running_count);
@@ -115,14 +153,18 @@ static struct lane *find_lane(struct turn *turn)
 
 static void queue(struct turn *turn)
 {
-	assert(turn->owner->reading);
-	turn->owner->reading = false;
+	assert(turn->owner->reading == turn);
 	if (!turn->error.status && is_open(turn))
 		turn->lane = find_lane(turn);
-	if (turn->lane)
+	if (turn->lane) {
+		turn->owner->reading = NULL;
 		list_append(&turn->owner->turns, &turn->link);
-	else
+	} else if (is_open(turn) && turn->message.text.size >= OFFLOAD_BYTES) {
+		turn->message.generates = false;
+		turn_admit(turn, turn_end); /* its refusal counts */
+	} else {
 		turn_end(turn);
+	}
 }
 
 void turn_receive(struct responses_socket *owner, struct slice text)
@@ -135,7 +177,8 @@ void turn_receive(struct responses_socket *owner, struct slice text)
 	assert(!owner->reading && owner->turn_count < TURNS_MAX);
 	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
 	turn = arena_alloc(&arena, sizeof(*turn));
-	text = arena_copy_padded(&arena, text);
+	if (text.size < OFFLOAD_BYTES)
+		text = arena_copy_padded(&arena, text);
 	if (!turn || !text.data) {
 		arena_fini(&arena);
 		client_socket_send_error(&owner->client, &no_memory, SLICE_NONE);
@@ -143,11 +186,13 @@ void turn_receive(struct responses_socket *owner, struct slice text)
 	}
 	*turn = (struct turn){
 		.arena = arena, .owner = owner, .message.text = text, .inner.handler = &turn_answer_handler};
+	if (text.size >= OFFLOAD_BYTES)
+		turn->message_memory = client_socket_take_message(&owner->client);
 	list_init(&turn->link);
 	request_hold(request);
 	owner->turn_count++;
 	count_bytes(turn, text.size);
-	owner->reading = true;
+	owner->reading = turn;
 	run(turn, text.size, turn_read_message, queue);
 }
 
@@ -157,6 +202,7 @@ static void send_request(struct turn *turn)
 {
 	struct client_socket *client = &turn->owner->client;
 
+	give_history(turn);
 	count_bytes(turn, 0);
 	if (turn->error.status || !is_open(turn)) {
 		turn_end(turn);
@@ -176,7 +222,7 @@ static void send_request(struct turn *turn)
 	}
 }
 
-/* The history is copied, since its lane may replace it meanwhile. What no lane has is looked for in the store. */
+/* What no lane has is looked for in the store. */
 static bool take_history(struct turn *turn)
 {
 	const struct lane_history *history = lane_history_find(turn->owner, turn->message.previous_json);
@@ -184,10 +230,11 @@ static bool take_history(struct turn *turn)
 	turn->stored_id = turn->message.previous_json;
 	if (!history)
 		return true;
-	turn->earlier = arena_copy_padded(&turn->arena, history->document);
+	turn->borrowed = history;
+	turn->earlier = history->document;
 	turn->stored_id = arena_copy(&turn->arena, history->stored_id);
 	turn->items = arena_text(&turn->arena, turn->earlier.size + turn->message.input.size + BODY_FRAME_BYTES);
-	return turn->earlier.data && turn->stored_id.data && !turn->items.full;
+	return turn->stored_id.data && !turn->items.full;
 }
 
 static bool take_memory(struct turn *turn)
@@ -203,19 +250,35 @@ static bool take_memory(struct turn *turn)
 	return !turn->body.full;
 }
 
-void turn_start(struct turn *turn)
+static void write_request(struct turn *turn)
 {
-	assert(!turn->started && !turn->lane->busy);
-	turn->started = turn->lane->busy = true;
-	turn->owner->running_count++;
 	if (!take_memory(turn))
 		turn->error = api_error_no_memory();
 	else if (turn->stored_id.size && !stored_allows_conversations(turn_socket_request(turn)->workspace))
 		turn->error = api_error_of(404, SLICE("previous_response_not_found"),
 			SLICE("This connection no longer has that response. Send the whole conversation in 'input'."),
 			SLICE("previous_response_id"));
-	if (turn->error.status)
+	if (turn->error.status || !is_open(turn))
 		turn_end(turn);
 	else
 		run(turn, turn->body.capacity, turn_write_body, send_request);
+}
+
+static bool is_costly(const struct turn *turn)
+{
+	const struct lane_history *history = lane_history_find(turn->owner, turn->message.previous_json);
+
+	return turn->message.text.size >= OFFLOAD_BYTES ||
+	       (history && history->document.size > UNADMITTED_HISTORY_BYTES);
+}
+
+void turn_start(struct turn *turn)
+{
+	assert(!turn->started && !turn->lane->busy);
+	turn->started = turn->lane->busy = true;
+	turn->owner->running_count++;
+	if (is_costly(turn))
+		turn_admit(turn, write_request);
+	else
+		write_request(turn);
 }

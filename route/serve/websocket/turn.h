@@ -10,6 +10,8 @@
 
 enum { LANE_NAME_BYTES_MAX = 256, LANES_MAX = 32, TURNS_RUNNING_MAX = 16, TURNS_MAX = 64 };
 
+enum { TURN_ADMITTED = 204 }; /* the status with which its admission lets a turn pass */
+
 /* A response with all that led to it. The slices lie in `memory`. */
 struct lane_history {
 	struct text memory;
@@ -30,7 +32,7 @@ struct responses_socket {
 	struct list turns; /* those that have been read, in order */
 	struct lane lanes; /* the default lane, and the named ones behind it */
 	unsigned lane_count, turn_count, running_count;
-	bool reading;                    /* a message is being read on the offload thread */
+	struct turn *reading;            /* the next message waits for it; NULL: none is being read */
 	unsigned close_code;             /* with which it closes after its turns; 0: it stays */
 	const struct api_error *because; /* the event before that; NULL: none */
 };
@@ -50,6 +52,7 @@ struct turn {
 	struct arena arena; /* the turn lies in it */
 	struct responses_socket *owner;
 	struct lane *lane;
+	struct text message_memory; /* of a large message, whose text is not copied */
 	struct turn_message message;
 	struct api_error error; /* status 0: none */
 	size_t counted_bytes;   /* of the socket's queued_bytes */
@@ -59,8 +62,13 @@ struct turn {
 	void (*work)(struct turn *turn, struct json_parser *json);
 	void (*then)(struct turn *turn);
 	struct json_parser *own_json;
+	/* Its admission, which a costly turn asks for in an inner request of its own. */
+	void (*admitted)(struct turn *turn);
+	struct limit_answer admission; /* not admitted: it has not been counted */
 	/* Its request. */
-	struct slice earlier;   /* a padded copy of the history's document; NULL data: it continues none */
+	const struct lane_history *borrowed; /* until its body is written; NULL: none */
+	struct lane_history inherited;       /* a borrowed one that its lane has let go of */
+	struct slice earlier;   /* the borrowed document, which is padded; NULL data: it continues none */
 	struct slice stored_id; /* as in struct lane_history */
 	struct text items, body;
 	struct http_inner inner;
@@ -86,6 +94,16 @@ void turn_receive(struct responses_socket *owner, struct slice text);
 void turn_start(struct turn *turn); /* may end it */
 void turn_end(struct turn *turn);   /* sends its error, if it has one, and frees it */
 
+/* Call before a history is replaced or dropped. If turns have borrowed it, it moves to one of them. */
+void turn_inherit_history(struct responses_socket *owner, struct lane_history *history);
+
+/* ---- turn_admission.c ---- */
+
+/* Counts the turn as a request of its key. admitted() follows, or else the turn ends with the refusal. */
+void turn_admit(struct turn *turn, void (*admitted)(struct turn *turn));
+void turn_admission_begin(struct request *request); /* the inner request has come to the socket's route */
+const struct limit_answer *turn_admission_of(struct http_inner *inner); /* for struct client_socket_handler */
+
 /* ---- turn_body.c: these run on any thread, and may set turn->error ---- */
 
 void turn_read_message(struct turn *turn, struct json_parser *json);
@@ -93,7 +111,7 @@ void turn_write_body(struct turn *turn, struct json_parser *json);
 
 /* ---- turn_answer.c ---- */
 
-extern const struct http_inner_handler turn_answer_handler;
+extern const struct http_inner_handler turn_answer_handler; /* also of its admission */
 void turn_answer_unasked(struct turn *turn); /* for `generate: false` */
 
 /* ---- history.c ---- */

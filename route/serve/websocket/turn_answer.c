@@ -11,6 +11,12 @@ static struct turn *turn_of(struct http_inner *inner)
 	return container_of(inner, struct turn, inner);
 }
 
+static void keep_history(struct turn *turn, struct slice id_json, struct slice response)
+{
+	turn_inherit_history(turn->owner, &turn->lane->history);
+	lane_history_keep(turn, id_json, response);
+}
+
 /* ---- events ---- */
 
 /* The pieces are a JSON object, and there is room for two more. */
@@ -52,7 +58,7 @@ static unsigned read_response(struct turn *turn, const struct sse_event *event, 
 	id = json_member(json, response, SLICE("id"));
 	previous = json_member(json, response, SLICE("previous_response_id"));
 	if (turn->remembers && is_continuable(event->name) && json_is(json, id, JSON_STRING))
-		lane_history_keep(turn, json_raw(json, id), json_raw(json, response));
+		keep_history(turn, json_raw(json, id), json_raw(json, response));
 	if (!turn->earlier.data || previous == JSON_NONE)
 		return 1;
 	json_edits_init(&edits);
@@ -118,12 +124,14 @@ static void on_head(struct http_inner *inner, unsigned status, struct slice head
 	struct turn *turn = turn_of(inner);
 	const struct request *request = inner->request->user;
 
-	assert(turn->started);
 	turn->status = status;
+	if (status == TURN_ADMITTED)
+		return;
 	if (status != 200) {
 		turn->refusal_members = print_headers(&turn->arena, headers);
 		return;
 	}
+	assert(turn->started);
 	turn->remembers = !turn->message.stores || !stored_allows_conversations(request->workspace);
 	sse_init_growing(&turn->events, &turn->arena, NULL, 0);
 	turn->events.event_max = REQUEST_ARENA_BYTES_MAX;
@@ -141,16 +149,27 @@ static void on_data(struct http_inner *inner, struct slice bytes)
 		http_inner_cancel(inner);
 }
 
+/* It takes the place of the error of a message that could not be read. */
+static void send_refusal(struct turn *turn, bool whole)
+{
+	turn->error.status = 0;
+	client_socket_send_error_body(&turn->owner->client, whole ? turn->status : 500,
+		whole ? text_slice(&turn->refusal) : SLICE_NONE, text_or(&turn->refusal_members, SLICE_NONE),
+		turn->message.lane_member);
+}
+
 static void on_end(struct http_inner *inner, bool whole)
 {
 	struct turn *turn = turn_of(inner);
 	struct responses_socket *owner = turn->owner;
 
-	if (!whole || turn->status != 200)
-		client_socket_send_error_body(&owner->client, whole ? turn->status : 500,
-			whole ? text_slice(&turn->refusal) : SLICE_NONE, text_or(&turn->refusal_members, SLICE_NONE),
-			turn->lane->member);
-	turn_end(turn); /* the inner request still pins the socket's */
+	if (whole && turn->status == TURN_ADMITTED) {
+		turn->admitted(turn);
+	} else {
+		if (!whole || turn->status != 200)
+			send_refusal(turn, whole);
+		turn_end(turn); /* the inner request still pins the socket's */
+	}
 	responses_socket_advance(owner);
 }
 
@@ -205,7 +224,7 @@ void turn_answer_unasked(struct turn *turn)
 		turn->error = api_error_no_memory();
 		return;
 	}
-	lane_history_keep(turn, id_json, completed);
+	keep_history(turn, id_json, completed);
 	reply(turn, SLICE("{\"type\":\"response.created\",\"sequence_number\":0,\"response\":"), begun);
 	reply(turn, SLICE("{\"type\":\"response.completed\",\"sequence_number\":1,\"response\":"), completed);
 }

@@ -72,6 +72,8 @@ struct received {
 	char body[];
 };
 
+static struct pace offload_pace;
+
 uint64_t clock_monotonic_ns(void)
 {
 	return world.now_ns;
@@ -202,7 +204,9 @@ int fixture_open(void **state)
 	world.now_ns = 1000 * NS_PER_S;
 	world.services.shard_count = SHARDS;
 	world.services.lockout = lockout_open();
-	world.services.offload = (struct offload){&world.shards[OWNER], 1};
+	memset(&offload_pace, 0, sizeof(offload_pace));
+	pace_init(&offload_pace, &world.shards[OWNER]);
+	world.services.offload = (struct offload){&world.shards[OWNER], 1, &offload_pace};
 	world.book = limit_book_open(SHARDS);
 	assert_int_equal(deployments_open(&world.deployments, SHARDS), 0);
 	open_snapshot(*state);

@@ -189,6 +189,19 @@ static void a_long_queue_of_offloaded_jobs_is_an_overload(void **state)
 	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
 }
 
+static void a_key_that_overtakes_postponed_work_is_modest(void **state)
+{
+	struct overload_arrival arrival = {.now_ns = NS_PER_S, .queue_ns = 2 * LATE_NS, .key_id = "vk_0"};
+
+	(void)state;
+	while (overload_admits(&shard.overload, &arrival, LATE_NS))
+		arrival.now_ns += NS_PER_MS;
+	arrival.overtakes = true;
+	assert_true(overload_admits(&shard.overload, &arrival, LATE_NS));
+	arrival.queue_ns = 5 * LATE_NS;
+	assert_false(overload_admits(&shard.overload, &arrival, LATE_NS));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -202,6 +215,7 @@ int main(void)
 		cmocka_unit_test_setup(bursts_that_leave_the_shard_idle_end_the_shedding, start),
 		cmocka_unit_test_setup(a_large_late_delay_ends_the_refusals_at_once, start),
 		cmocka_unit_test_setup(a_long_queue_of_offloaded_jobs_is_an_overload, start),
+		cmocka_unit_test_setup(a_key_that_overtakes_postponed_work_is_modest, start),
 	};
 
 	printf("seed %d\n", SEED);

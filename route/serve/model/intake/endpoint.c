@@ -117,15 +117,25 @@ static enum call_step open_session(struct call *base)
 }
 
 /* With a session, the request is written only after the session is open. */
-static enum call_step take_input(struct call *base)
+static enum call_step take_input(struct call *base, bool quickly)
 {
 	struct model_call *call = model_call_of(base);
 	struct endpoint_call input;
 	enum call_step next = read_input(call, &input);
 
 	if (next == CALL_NEXT)
-		next = endpoint_check_input(call, input.input);
+		next = endpoint_check_input(call, input.input, quickly);
 	return next == CALL_NEXT && !has_session(call) ? write_request(call, &input) : next;
+}
+
+static enum call_step take_input_quickly(struct call *base)
+{
+	return take_input(base, true);
+}
+
+static enum call_step take_input_fully(struct call *base)
+{
+	return take_input(base, false);
 }
 
 enum call_step step_endpoint(struct call *base)
@@ -134,7 +144,8 @@ enum call_step step_endpoint(struct call *base)
 
 	if (!base->endpoint)
 		return CALL_NEXT;
-	return call_offload(base, call->payload.body.size, take_input, has_session(call) ? open_session : NULL);
+	return endpoint_run_check(base, call->payload.body.size, take_input_quickly, take_input_fully,
+		has_session(call) ? open_session : NULL);
 }
 
 enum call_step step_session_found(struct call *base)

@@ -4,6 +4,9 @@
 #include <errno.h>
 
 enum { WHERE_BYTES = 160, WHAT_BYTES = 160, MESSAGE_BYTES = 640 };
+enum { QUICK_OUTPUTS_MAX = 4 }; /* more quick checks would add up to a long one */
+
+#define VIOLATION SLICE("schema_violation")
 
 struct violation {
 	char where_memory[WHERE_BYTES], what_memory[WHAT_BYTES];
@@ -30,22 +33,49 @@ static struct api_error error_of(
 	text_add(&message, text_slice(&violation->what));
 	text_char(&message, '.');
 	return (struct api_error){.status = 422,
-		.type = SLICE("schema_violation"),
-		.code = SLICE("schema_violation"),
+		.type = VIOLATION,
+		.code = VIOLATION,
 		.message = text_or(&message, subject),
 		.kind = kind};
 }
 
-enum call_step endpoint_check_input(struct model_call *call, json_ref input)
+static enum json_verdict check(const struct json_schema *schema, const struct json_parser *json, json_ref value,
+	bool quickly, struct violation *violation)
+{
+	violation_init(violation);
+	if (quickly)
+		return json_schema_check_quickly(schema, json, value, &violation->where, &violation->what);
+	return json_schema_check(schema, json, value, &violation->where, &violation->what) ? JSON_MATCHES
+											   : JSON_DIFFERS;
+}
+
+enum call_step endpoint_run_check(struct call *base, size_t bytes, call_step_function *quickly,
+	call_step_function *work, call_step_function *then)
+{
+	enum call_step next = bytes < OFFLOAD_BYTES ? quickly(base) : CALL_WAIT;
+
+	if (next == CALL_WAIT)
+		return call_do_costly(base, work, then);
+	return next == CALL_NEXT && then ? then(base) : next;
+}
+
+bool endpoint_refused_input(const struct model_call *call)
+{
+	return slice_equal(call->base.error.code, VIOLATION);
+}
+
+enum call_step endpoint_check_input(struct model_call *call, json_ref input, bool quickly)
 {
 	const struct json_schema *schema = call->base.endpoint->input_schema;
 	struct violation violation;
+	enum json_verdict verdict;
 	struct text param;
 
-	violation_init(&violation);
-	if (!schema || input == JSON_NONE ||
-		json_schema_check(schema, call->payload.json, input, &violation.where, &violation.what))
+	if (!schema || input == JSON_NONE)
 		return CALL_NEXT;
+	verdict = check(schema, call->payload.json, input, quickly, &violation);
+	if (verdict != JSON_DIFFERS)
+		return verdict == JSON_MATCHES ? CALL_NEXT : CALL_WAIT;
 	param = arena_text(&call->request->arena, strlen("input") + WHERE_BYTES);
 	text_literal(&param, "input");
 	text_add(&param, text_slice(&violation.where));
@@ -79,33 +109,46 @@ static int copy_outputs(struct model_call *call, struct slice outputs[static CHA
 	return count;
 }
 
-static bool is_valid(struct model_call *call, struct slice output, struct violation *violation)
+static enum json_verdict check_output(
+	struct model_call *call, struct slice output, bool quickly, struct violation *violation)
 {
 	struct json_error error;
 
-	violation_init(violation);
 	if (json_parse(call->payload.json, output, &error) == 0)
-		return json_schema_check(
-			call->base.endpoint->output_schema, call->payload.json, 0, &violation->where, &violation->what);
+		return check(call->base.endpoint->output_schema, call->payload.json, 0, quickly, violation);
+	violation_init(violation);
 	text_literal(&violation->what, "it is not JSON");
-	return false;
+	return JSON_DIFFERS;
 }
 
-static enum call_step check_outputs(struct call *base)
+static enum call_step check_outputs(struct call *base, bool quickly)
 {
 	struct model_call *call = model_call_of(base);
 	struct slice outputs[CHAT_CHOICES_MAX];
+	enum json_verdict verdict = JSON_MATCHES;
 	struct violation violation;
 	int count = copy_outputs(call, outputs);
 
 	if (count < 0)
 		return call_fail(base, api_error_no_memory());
-	for (int i = 0; i < count; i++)
-		if (!is_valid(call, outputs[i], &violation))
-			return call_fail(
-				base, error_of(call, &violation, SLICE("output"),
-					      SLICE("The model's response does not match this endpoint's schema")));
-	return CALL_NEXT;
+	if (quickly && count > QUICK_OUTPUTS_MAX)
+		return CALL_WAIT;
+	for (int i = 0; i < count && verdict == JSON_MATCHES; i++)
+		verdict = check_output(call, outputs[i], quickly, &violation);
+	if (verdict != JSON_DIFFERS)
+		return verdict == JSON_MATCHES ? CALL_NEXT : CALL_WAIT;
+	return call_fail(base, error_of(call, &violation, SLICE("output"),
+				       SLICE("The model's response does not match this endpoint's schema")));
+}
+
+static enum call_step check_outputs_quickly(struct call *base)
+{
+	return check_outputs(base, true);
+}
+
+static enum call_step check_outputs_fully(struct call *base)
+{
+	return check_outputs(base, false);
 }
 
 /* A stream has reached the client by now, and is not checked. */
@@ -113,7 +156,8 @@ enum call_step step_check_output(struct call *base)
 {
 	if (!base->endpoint || !base->endpoint->output_schema || model_call_of(base)->payload.stream)
 		return CALL_NEXT;
-	return call_offload(base, iovec_bytes(base->response.body, base->response.body_count), check_outputs, NULL);
+	return endpoint_run_check(base, iovec_bytes(base->response.body, base->response.body_count),
+		check_outputs_quickly, check_outputs_fully, NULL);
 }
 
 /* The schema is sent where a provider of the model takes one; `auto` then chooses among those that do. */

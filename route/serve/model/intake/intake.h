@@ -11,7 +11,11 @@ void body_forget_later(struct model_call *call); /* its stream is committed */
 
 /* endpoint_schema.c */
 call_step_function step_check_output;
-enum call_step endpoint_check_input(struct model_call *call, json_ref input);
+enum call_step endpoint_check_input(struct model_call *call, json_ref input, bool quickly); /* CALL_WAIT: undecided */
+/* As call_offload(). For few bytes quickly() runs in place of work(), which follows if that returns CALL_WAIT. */
+enum call_step endpoint_run_check(struct call *base, size_t bytes, call_step_function *quickly,
+	call_step_function *work, call_step_function *then);
+bool endpoint_refused_input(const struct model_call *call); /* by its schema */
 bool endpoint_sends_schema(const struct model_call *call);
 
 /* endpoint.c */

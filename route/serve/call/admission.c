@@ -1,0 +1,171 @@
+/*
+ * Costly work is admitted before it is done. A call meets its limits only after it has been read and priced, so one
+ * that needs the offload thread for that first passes its key's limits of requests: `rpm`, `rph` and `rpd`. Its other
+ * limits follow at CALL_LIMIT_KEY, as for any call.
+ */
+#include "route/serve/call/shared.h"
+
+#include "core/kconfig.h"
+#include "route/metering/cluster_limits/quota.h"
+
+#include <assert.h>
+
+struct admission {
+	struct rare_limit rare;
+	struct quota_claim *claim;
+	struct limit_subject subject;
+	enum call_step step;
+	call_step_function *then;
+};
+
+/* ---- the two parts of a subject ---- */
+
+static void keep_request_limits(const struct limit_subject *all, struct limit_subject *part)
+{
+	*part = (struct limit_subject){.owner = all->owner,
+		.per_request_nusd = -1,
+		.key = all->key,
+		.workspace = all->workspace,
+		.debtors = all->debtors,
+		.joined = true};
+	for (unsigned i = 0; i < all->scope_count; i++) {
+		struct limit_scope scope = all->scopes[i];
+
+		scope.limits.tpm = scope.limits.concurrency = 0;
+		if (limit_settings_any(&scope.limits))
+			part->scopes[part->scope_count++] = scope;
+	}
+}
+
+static bool has_meter(const struct limit_subject *subject, const struct limit_meter *meter)
+{
+	for (unsigned i = 0; i < subject->scope_count; i++)
+		if (subject->scopes[i].meter == meter)
+			return true;
+	return false;
+}
+
+const struct limit_subject *call_without_admitted(struct call *call, const struct limit_subject *subject)
+{
+	struct limit_subject *rest = arena_alloc(&call->request->arena, sizeof(*rest));
+
+	if (!rest)
+		return NULL;
+	*rest = *subject;
+	rest->joined = true;
+	rest->scope_count = 0;
+	for (unsigned i = 0; i < subject->scope_count; i++) {
+		struct limit_scope scope = subject->scopes[i];
+
+		if (has_meter(request_key_subject(call->request), scope.meter))
+			scope.limits.rpm = scope.limits.rph = scope.limits.rpd = 0;
+		if (limit_settings_any(&scope.limits))
+			rest->scopes[rest->scope_count++] = scope;
+	}
+	return rest;
+}
+
+static bool limits_requests(const struct limit_subject *subject)
+{
+	for (unsigned i = 0; i < subject->scope_count; i++) {
+		const struct limit_settings *limits = &subject->scopes[i].limits;
+
+		if (limits->rpm || limits->rph || limits->rpd)
+			return true;
+	}
+	return false;
+}
+
+/* ---- asking ---- */
+
+/* Nothing is given back, so the settlement needs no message. */
+static void settle(struct admission *admission)
+{
+	bool done = !admission->rare.request.admitted || limits_settle_one(admission->rare.call,
+								 &admission->rare.request, admission->claim,
+								 &(struct limit_use){0});
+
+	assert(done);
+}
+
+static enum call_step decide(struct call *call)
+{
+	struct admission *admission = container_of(call->limits.admission, struct admission, rare.request);
+
+	call->request->admission = &admission->rare.request.answer;
+	if (call->request->admission->admitted)
+		return admission->then(call);
+	call->limits.asked = true; /* so its refusal is not counted once more */
+	return limit_refuse(call, &admission->rare.request);
+}
+
+static void on_replied(struct limit_request *limit)
+{
+	struct admission *admission = container_of(limit, struct admission, rare.request);
+	struct call *call = admission->rare.call;
+
+	if (CONFIG(CLUSTER) && admission->claim)
+		quota_claim_conclude(admission->claim);
+	settle(admission);
+	call->limits.admitting = false;
+	if (call->step == admission->step) /* else the call has ended */
+		call_resume(call, decide);
+	request_release(call->request);
+}
+
+enum call_step call_admit(struct call *call, call_step_function *then)
+{
+	struct request *request = call->request;
+	struct admission *admission;
+	int result;
+
+	assert(call->step < CALL_PRICE);
+	if (request->admission || !limits_requests(request_key_subject(request)))
+		return then(call);
+	admission = arena_alloc(&request->arena, sizeof(*admission));
+	if (!admission)
+		return call_refuse_memory(call);
+	*admission = (struct admission){.rare.call = call, .step = call->step, .then = then};
+	keep_request_limits(request_key_subject(request), &admission->subject);
+	call->limits.admission = &admission->rare.request;
+	limit_request_init(call->limits.admission, request->worker->limits, &admission->subject, 0);
+	call->limits.admission->decided = on_replied;
+	result = limits_ask(call, call->limits.admission, &admission->claim, (struct limit_ask){0});
+	if (result < 0)
+		return limits_refuse_unasked(call, result);
+	call->limits.admitting = result == 0;
+	if (call->limits.admitting)
+		return CALL_WAIT;
+	settle(admission);
+	return decide(call);
+}
+
+/* ---- costly work ---- */
+
+/* A repeated request gets its stored response whatever the limits say, and it is known only after CALL_CLAIM. */
+static bool may_be_repeated(const struct call *call)
+{
+	return call->step <= CALL_CLAIM && call->kind->steps[CALL_CLAIM].run &&
+	       request_header(call->request, SLICE("idempotency-key")).data;
+}
+
+/* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
+bool call_is_admitted_early(const struct call *call)
+{
+	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
+	       !call->request->internal && !may_be_repeated(call);
+}
+
+static enum call_step do_admitted(struct call *call)
+{
+	call_step_function *work = call->body.work, *then = call->body.then;
+
+	return call_start_offload(call, work, then) ? CALL_WAIT : call_do_here(call, work, then);
+}
+
+enum call_step call_do_costly(struct call *call, call_step_function *work, call_step_function *then)
+{
+	call->body.work = work;
+	call->body.then = then;
+	return call_is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
+}
