@@ -9,7 +9,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum { ALIGN_BYTES = 16, RED_ZONE_BYTES = REUSE_MEMORY ? 0 : ALIGN_BYTES };
+enum { ALIGN_BYTES = 16, RED_ZONE_BYTES = REUSE_MEMORY ? 0 : ALIGN_BYTES, NEVER_REFUSED_BYTES = 64 * 1024 };
 
 struct arena_block {
 	struct arena_block *next;
@@ -73,8 +73,21 @@ static void give_block(struct arena_pool *pool, struct arena_block *block)
 	}
 }
 
+static void uncount(struct holding *holding, const struct arena_block *blocks)
+{
+	size_t bytes = 0;
+
+	for (; blocks; blocks = blocks->next)
+		bytes += blocks->size;
+	holding_give(holding, bytes);
+}
+
 void arena_fini(struct arena *arena)
 {
+	if (arena->holding) {
+		uncount(arena->holding, arena->blocks);
+		uncount(arena->holding, arena->other.blocks);
+	}
 	while (arena->blocks)
 		give_block(arena->pool, pop(&arena->blocks));
 	while (arena->other.blocks)
@@ -99,6 +112,8 @@ struct arena arena_split_temporary(struct arena *arena)
 	const struct arena temporary = {.pool = arena->pool, .blocks = arena->other.blocks};
 
 	assert(!arena->temporary);
+	if (arena->holding)
+		uncount(arena->holding, temporary.blocks);
 	arena->other = (struct arena_part){.blocks = NULL};
 	return temporary;
 }
@@ -107,6 +122,7 @@ struct arena arena_split_temporary(struct arena *arena)
 static struct arena_block *take_block(struct arena *arena, size_t size)
 {
 	struct arena_pool *pool = arena->pool;
+	struct holding *unasked = arena->holding;
 	size_t block_bytes = size;
 	struct arena_block *block;
 
@@ -118,11 +134,16 @@ static struct arena_block *take_block(struct arena *arena, size_t size)
 	} else if (size == ARENA_SMALL_BYTES && pool->free_small) {
 		block = pop(&pool->free_small);
 		pool->free_small_count--;
-	} else {
+	} else if (size <= NEVER_REFUSED_BYTES) {
 		block = large_take(&pool->large, &block_bytes);
-		if (!block)
-			return NULL;
+	} else {
+		block = large_take_held(&pool->large, &block_bytes, arena->holding, HELD_BEGUN);
+		unasked = NULL;
 	}
+	if (!block)
+		return NULL;
+	if (unasked)
+		holding_add(unasked, block_bytes);
 	block->size = block_bytes;
 	push(&arena->blocks, block);
 	arena->used_bytes += size;
@@ -176,6 +197,8 @@ static void *alloc_with_red_zones(struct arena *arena, size_t size)
 		return NULL;
 	block->size = sizeof(*block) + size;
 	push(&arena->blocks, block);
+	if (arena->holding)
+		holding_add(arena->holding, block->size);
 	POISON(block->bytes, RED_ZONE_BYTES);
 	return block->bytes + RED_ZONE_BYTES;
 }

@@ -4,6 +4,9 @@
  * come from the shard's large blocks (core/large.h).
  *
  * An arena has a temporary part, which may be freed before the rest.
+ *
+ * Its blocks may count in a holding. Then a large allocation also fails if the owner has no room. A small one never does,
+ * so that a request can always be brought to its end.
  */
 #ifndef CORE_ARENA_H
 #define CORE_ARENA_H
@@ -28,6 +31,7 @@ enum {
 
 struct arena {
 	struct arena_pool *pool;
+	struct holding *holding; /* set by the owner before the first allocation; NULL: none */
 	struct arena_block *blocks;
 	char *next, *end;
 	struct arena_part {
@@ -62,7 +66,7 @@ static inline bool arena_use_temporary(struct arena *arena, bool temporary)
 
 /* For these two, the lasting part must be in use. The first does nothing unless `memory` has a block to itself. */
 void arena_make_temporary(struct arena *arena, const void *memory);
-struct arena arena_split_temporary(struct arena *arena); /* an arena of its own, for arena_fini() */
+struct arena arena_split_temporary(struct arena *arena); /* an arena of its own, without a holding, for arena_fini() */
 
 /* Aligned to 16; not zeroed. NULL at the bound. */
 void *arena_alloc(struct arena *arena, size_t size);

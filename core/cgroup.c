@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "core/slice.h"
 
@@ -35,7 +37,7 @@ static struct slice word_after(struct slice *rest, unsigned skipped_count)
 static uint64_t read_number(const char *folder, const char *name, unsigned index)
 {
 	FILE *file = open_in(folder, name);
-	char line[64];
+	char line[160];
 	struct slice rest = SLICE("");
 	uint64_t number;
 
@@ -157,11 +159,45 @@ struct cgroup_limits cgroup_read(const char *root)
 {
 	static const struct hierarchy hierarchies[] = {
 		{"", lower_by_v2}, {"cpu", lower_by_v1_cpu}, {"memory", lower_by_v1_memory}};
-	struct cgroup_limits limits = {UINT64_MAX, UINT64_MAX};
+	struct cgroup_limits limits = {UINT64_MAX, UINT64_MAX, false};
 
 	for (size_t i = 0; i < sizeof(hierarchies) / sizeof(hierarchies[0]); i++)
 		lower_by_hierarchy(&limits, root, &hierarchies[i]);
 	return limits;
+}
+
+static uint64_t resource_limit_bytes(int resource)
+{
+	struct rlimit limit;
+
+	return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY ? limit.rlim_cur : UINT64_MAX;
+}
+
+struct cgroup_limits cgroup_read_own(void)
+{
+	struct cgroup_limits limits = cgroup_read("");
+	uint64_t mapped_bytes = MIN(resource_limit_bytes(RLIMIT_DATA), resource_limit_bytes(RLIMIT_AS));
+
+	limits.mappings_limited = mapped_bytes != UINT64_MAX;
+	lower_memory(&limits, mapped_bytes);
+	return limits;
+}
+
+/* `word` of /proc/self/statm has the pages that count against the resource. */
+static uint64_t left_bytes(int resource, unsigned word)
+{
+	uint64_t max_bytes = resource_limit_bytes(resource);
+	uint64_t used_bytes = read_number("/proc/self", "statm", word) * (uint64_t)sysconf(_SC_PAGESIZE);
+
+	return max_bytes == UINT64_MAX ? max_bytes : max_bytes - MIN(used_bytes, max_bytes);
+}
+
+uint64_t cgroup_mappable_bytes(void)
+{
+	enum { STATM_SIZE = 0, STATM_DATA = 5 };
+	uint64_t data_bytes = left_bytes(RLIMIT_DATA, STATM_DATA), all_bytes = left_bytes(RLIMIT_AS, STATM_SIZE);
+
+	return MIN(data_bytes, all_bytes);
 }
 
 unsigned cgroup_memory_shift(struct cgroup_limits limits, uint64_t ample_bytes)

@@ -26,10 +26,20 @@ enum {
 		1 << 20, /* from here on an allocation for which a heap has no room is a mapping of its own */
 };
 
-void heap_set_up(unsigned threads)
+static bool limited;
+
+bool heap_mappings_are_limited(void)
 {
-	mallopt(M_TOP_PAD, HEAP_BYTES);
-	mallopt(M_TRIM_THRESHOLD, HEAP_BYTES);
+	return limited;
+}
+
+void heap_set_up(unsigned threads, bool mappings_limited)
+{
+	int pad_bytes = mappings_limited ? MAPPED_ALONE_BYTES : HEAP_BYTES;
+
+	limited = mappings_limited;
+	mallopt(M_TOP_PAD, pad_bytes);
+	mallopt(M_TRIM_THRESHOLD, pad_bytes);
 	mallopt(M_MMAP_THRESHOLD, MAPPED_ALONE_BYTES);
 	mallopt(M_ARENA_MAX, (int)threads); /* by default 8 a processor, and then they are shared, with locks */
 	if (prctl(PR_SET_THP_DISABLE, 1, THP_EXCEPT_ADVISED, 0, 0) < 0)

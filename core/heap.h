@@ -6,11 +6,18 @@
 #ifndef CORE_HEAP_H
 #define CORE_HEAP_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* Once, before the first thread is made; `threads` is how many there will be at most, each with a heap that it shares
  * with none. */
-void heap_set_up(unsigned threads);
+void heap_set_up(unsigned threads, bool mappings_limited);
+
+/*
+ * Under RLIMIT_DATA or RLIMIT_AS a page counts although it was never used. Heaps and pools then map little ahead and keep
+ * little, at the price of system calls.
+ */
+bool heap_mappings_are_limited(void);
 
 /*
  * A large table of zeros for start-up, aligned to a cache line, whose pages take memory only once they are used. calloc()

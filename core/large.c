@@ -4,6 +4,8 @@
  */
 #include "core/large.h"
 
+#include "core/buffer.h"
+#include "core/heap.h"
 #include "core/kconfig.h"
 
 #include <stdbool.h>
@@ -47,7 +49,7 @@ static void *map(size_t bytes)
 void large_pool_init(struct large_pool *pool, size_t kept_max_bytes)
 {
 	*pool = (struct large_pool){.kept_max_bytes = kept_max_bytes};
-	if (!is_heap_block(LARGE_LEAST_BYTES))
+	if (!is_heap_block(LARGE_LEAST_BYTES) && !heap_mappings_are_limited())
 		pool->reserve = map(kept_max_bytes);
 	pool->reserve_bytes = pool->reserve ? kept_max_bytes : 0;
 }
@@ -104,7 +106,7 @@ static void *take_huge(struct large_pool *pool, size_t *bytes)
 /* The larger block stays, since it serves both sizes. */
 static void give_huge(struct large_pool *pool, void *block, size_t bytes)
 {
-	if (bytes <= pool->huge_bytes || bytes > HUGE_KEPT_FACTOR * pool->kept_max_bytes) {
+	if (bytes <= pool->huge_bytes || bytes > HUGE_KEPT_FACTOR * pool->kept_max_bytes || heap_mappings_are_limited()) {
 		munmap(block, bytes);
 		return;
 	}
@@ -175,4 +177,39 @@ void large_give(struct large_pool *pool, void *block, size_t bytes)
 	} else {
 		munmap(block, bytes);
 	}
+}
+
+void *large_take_held(struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose)
+{
+	size_t asked_bytes = *bytes;
+	void *block;
+
+	if (!holding)
+		return large_take(pool, bytes);
+	if (!holding_take(holding, asked_bytes, purpose))
+		return NULL;
+	block = large_take(pool, bytes);
+	if (block)
+		holding_add(holding, *bytes - asked_bytes);
+	else
+		holding_give(holding, asked_bytes);
+	return block;
+}
+
+void large_give_held(struct large_pool *pool, void *block, size_t bytes, struct holding *holding)
+{
+	if (block && holding)
+		holding_give(holding, bytes);
+	large_give(pool, block, bytes);
+}
+
+size_t large_room_for_announced(size_t arrived_bytes, size_t announced_bytes)
+{
+	enum { GROWTH_LEAST = 4 };
+	static const size_t steps[] = {(64 << 10) - BUFFER_PADDING_BYTES, (1 << 20) - BUFFER_PADDING_BYTES};
+
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++)
+		if (arrived_bytes <= steps[i] && announced_bytes / GROWTH_LEAST > steps[i])
+			return steps[i];
+	return announced_bytes;
 }

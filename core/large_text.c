@@ -5,7 +5,7 @@
 
 #include <sys/param.h>
 
-bool large_text_reserve(struct large_pool *pool, struct text *text, size_t more_bytes)
+bool large_text_reserve(struct large_pool *pool, struct holding *holding, struct text *text, size_t more_bytes)
 {
 	struct text grown;
 	size_t bytes;
@@ -14,26 +14,26 @@ bool large_text_reserve(struct large_pool *pool, struct text *text, size_t more_
 		return true;
 	/* The C library serves what is below the least size. */
 	bytes = MAX(MAX(text->size + more_bytes, 2 * text->capacity) + BUFFER_PADDING_BYTES, LARGE_LEAST_BYTES);
-	grown = text_over(large_take(pool, &bytes), 0);
+	grown = text_over(large_take_held(pool, &bytes, holding, HELD_ARRIVING), 0);
 	if (!grown.data)
 		return false;
 	grown.capacity = bytes - BUFFER_PADDING_BYTES;
 	text_add(&grown, text_slice(text));
-	large_text_free(pool, text);
+	large_text_free(pool, holding, text);
 	*text = grown;
 	return true;
 }
 
-bool large_text_add(struct large_pool *pool, struct text *text, struct slice bytes)
+bool large_text_add(struct large_pool *pool, struct holding *holding, struct text *text, struct slice bytes)
 {
-	if (!large_text_reserve(pool, text, bytes.size))
+	if (!large_text_reserve(pool, holding, text, bytes.size))
 		return false;
 	text_add(text, bytes);
 	return true;
 }
 
-void large_text_free(struct large_pool *pool, struct text *text)
+void large_text_free(struct large_pool *pool, struct holding *holding, struct text *text)
 {
-	large_give(pool, text->data, text->capacity + BUFFER_PADDING_BYTES);
+	large_give_held(pool, text->data, text->capacity + BUFFER_PADDING_BYTES, holding);
 	*text = (struct text){0};
 }

@@ -8,10 +8,13 @@
 #include "core/large.h"
 #include "core/text.h"
 
-/* Both may move the text. False: out of memory, and the text is unchanged. */
-bool large_text_reserve(struct large_pool *pool, struct text *text, size_t more_bytes);
-bool large_text_add(struct large_pool *pool, struct text *text, struct slice bytes);
+/*
+ * Both may move the text, which counts in `holding` unless that is NULL. False: out of memory or beyond the owner's
+ * share, and the text is unchanged.
+ */
+bool large_text_reserve(struct large_pool *pool, struct holding *holding, struct text *text, size_t more_bytes);
+bool large_text_add(struct large_pool *pool, struct holding *holding, struct text *text, struct slice bytes);
 
-void large_text_free(struct large_pool *pool, struct text *text); /* leaves it zeroed */
+void large_text_free(struct large_pool *pool, struct holding *holding, struct text *text); /* leaves it zeroed */
 
 #endif

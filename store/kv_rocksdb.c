@@ -83,7 +83,7 @@ static rocksdb_options_t *make_options(void)
 {
 	rocksdb_options_t *options = rocksdb_options_create();
 	rocksdb_block_based_table_options_t *table = rocksdb_block_based_options_create();
-	unsigned shift = cgroup_memory_shift(cgroup_read(""), AMPLE_MEMORY_BYTES);
+	unsigned shift = cgroup_memory_shift(cgroup_read_own(), AMPLE_MEMORY_BYTES);
 	rocksdb_cache_t *cache = make_cache(CACHE_BYTES >> shift);
 	rocksdb_ratelimiter_t *limiter = rocksdb_ratelimiter_create(COMPACTION_BYTES_A_SECOND, BURST_PERIOD_US, 10);
 

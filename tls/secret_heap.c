@@ -8,6 +8,7 @@
  */
 #include "tls/secret_heap.h"
 
+#include "core/heap.h"
 #include "core/kconfig.h"
 #include "tls/secret.h"
 
@@ -28,6 +29,7 @@ enum {
 	CLASSES = GRAINS_EVEN + ((LARGEST_LOG - EVEN_LOG) << STEPS_LOG),
 	CLASS_OWN_MAPPING = CLASSES,
 	REGION_BYTES = 64 << 20,
+	SMALL_REGION_BYTES = 4 << 20,
 };
 
 /* Before each block; as long as malloc()'s alignment. */
@@ -76,12 +78,13 @@ static void *carve(size_t bytes)
 	void *block;
 
 	if (heap.left_bytes < bytes) {
-		char *region = secret_take(REGION_BYTES);
+		size_t region_bytes = heap_mappings_are_limited() ? bytes + SMALL_REGION_BYTES : REGION_BYTES;
+		char *region = secret_take(region_bytes);
 
 		if (!region)
 			return NULL;
 		heap.next = region;
-		heap.left_bytes = REGION_BYTES;
+		heap.left_bytes = region_bytes;
 	}
 	block = heap.next;
 	heap.next += bytes;

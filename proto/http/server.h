@@ -43,6 +43,11 @@ struct http_request {
 	bool over_tls;
 	bool gone;               /* the client went away: what is written is dropped; on_done is still to come */
 	void *user;              /* the service's own */
+	/*
+	 * Set in on_head; NULL: nothing is counted. A gathered body counts in it, and a response that waits to be sent
+	 * counts for the same owner. Beyond the owner's share the body gets 429, and the response is broken off.
+	 */
+	struct holding *holding;
 };
 
 struct http_service {
@@ -112,6 +117,9 @@ void http_unpin(struct http_request *request);
 
 /* From on_request on: nobody will read the body again. Its size stays. */
 void http_forget_body(struct http_request *request);
+
+/* The same, and the request's holding may go before on_done. */
+void http_forget_holding(struct http_request *request);
 
 /* Back-pressure on a body that passes: what has come is still handed over, and the body's time does not run. */
 void http_pause_body(struct http_request *request);

@@ -116,12 +116,35 @@ void http_exchange_turn_end(struct turn_hook *hook)
 		http_exchange_release(x);
 }
 
+static size_t unsent_bytes(const struct http_exchange *x)
+{
+	return x->output.waiting_bytes + x->output.flying_bytes;
+}
+
+/* For output that has passed the high mark. It is counted until it has left. */
+static __attribute__((noinline)) void hold_output(struct http_exchange *x)
+{
+	struct holding *held = &x->output_held;
+
+	if (!x->request.holding || holding_take(held, unsent_bytes(x) - held->bytes, HELD_BEGUN))
+		return;
+	x->output.failed = true;
+	ask_turn_end(x);
+}
+
+void http_exchange_output_landed(struct http_exchange *x)
+{
+	output_landed(&x->server->output_pool, &x->output);
+	if (x->output_held.bytes > x->output.waiting_bytes)
+		holding_give(&x->output_held, x->output_held.bytes - x->output.waiting_bytes);
+}
+
 void http_exchange_sent(struct http_exchange *x)
 {
 	struct connection *c = x->connection;
 
 	x->server->counts.bytes_out += x->output.flying_bytes;
-	output_landed(&x->server->output_pool, &x->output);
+	http_exchange_output_landed(x);
 	if (c->phase == PHASE_SERVING || c->phase == PHASE_DROPPING || c->paused)
 		c->deadline_ns = 0;
 	else
@@ -129,7 +152,7 @@ void http_exchange_sent(struct http_exchange *x)
 	flush(x);
 	if (c->exchange != x || c->phase == PHASE_CLOSED) /* it has ended, and its memory may be gone */
 		return;
-	if (x->held_back && x->output.waiting_bytes + x->output.flying_bytes <= OUTPUT_LOW_BYTES) {
+	if (x->held_back && unsent_bytes(x) <= OUTPUT_LOW_BYTES) {
 		x->held_back = false;
 		x->server->service->on_drained(x->server->context, &x->request);
 	}
@@ -311,8 +334,9 @@ static inline bool write_body(struct http_exchange *x, struct slice bytes, void 
 	else
 		output_copy(&x->server->output_pool, &x->output, bytes);
 	ask_send(x);
-	if (x->output.waiting_bytes + x->output.flying_bytes <= OUTPUT_HIGH_BYTES)
+	if (unsent_bytes(x) <= OUTPUT_HIGH_BYTES)
 		return true;
+	hold_output(x);
 	x->held_back = true;
 	return false;
 }

@@ -74,6 +74,7 @@ struct http_exchange {
 	bool unhurried; /* `hook` waits in server->batch */
 	bool upgraded;  /* in PHASE_SERVING: what comes goes to the service, and is not held */
 	struct output output;
+	struct holding output_held; /* apart from the request's, which another thread may be using */
 	struct turn_hook hook; /* sends what the turn wrote; finishes what is gone */
 };
 
@@ -170,6 +171,7 @@ void http_send_batch(struct timer *timer);
 void http_exchange_fail(struct http_exchange *x, unsigned status, struct slice code, struct slice message);
 void http_exchange_continue(struct http_exchange *x); /* sends 100 Continue */
 void http_exchange_sent(struct http_exchange *x);
+void http_exchange_output_landed(struct http_exchange *x);
 
 /* server_upgrade.c */
 void http_tell_wind_down(struct http_server *server);

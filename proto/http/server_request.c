@@ -1,17 +1,26 @@
 /*
  * One request of the server. A head whose body came with it (the usual case) stays in the receive buffer, which is
  * borrowed, and so does the body. Otherwise the head moves to the parser's memory before the service sees it, and the
- * body is gathered in one allocation: of Content-Length, or growing with the chunks.
+ * body is gathered in one allocation, which grows with what arrives.
  */
 #include "proto/http/server_internal.h"
 
 #include "core/poison.h"
+#include "proto/http/held_refusal.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
-/* Of a chunked body. Beyond the second it gets room for the largest body, which takes no memory until it is used. */
-enum { BODY_FIRST_BYTES = 16 * 1024, BODY_DOUBLED_MAX_BYTES = 2 * 1024 * 1024 };
+/* A chunked body doubles its room up to the second size. Then it gets the third, and at last that of the largest body. */
+enum { BODY_FIRST_BYTES = 16 * 1024, BODY_DOUBLED_MAX_BYTES = 2 * 1024 * 1024, BODY_COPIED_MAX_BYTES = 8 * 1024 * 1024 };
+
+static struct held_owner find_output_owner(const struct holding *held)
+{
+	const struct http_exchange *x = container_of((struct holding *)(uintptr_t)held, struct http_exchange, output_held);
+
+	return x->request.holding->find_owner(x->request.holding);
+}
 
 static struct http_exchange *exchange_new(struct http_server *server)
 {
@@ -25,6 +34,7 @@ static struct http_exchange *exchange_new(struct http_server *server)
 		return NULL;
 	}
 	x->server = server;
+	x->output_held.find_owner = find_output_owner;
 	turn_hook_init(&x->hook, http_exchange_turn_end);
 	return x;
 }
@@ -56,6 +66,7 @@ static inline struct http_exchange *take(struct http_server *server, struct conn
 	x->request.gone = x->request.watched = x->request.metered = x->request.passing = x->request.dropping = false;
 	x->request.proxied = false;
 	x->request.user = NULL;
+	x->request.holding = NULL;
 	x->request.body_max_bytes = server->options.limits.max_body_bytes;
 	return x;
 }
@@ -104,7 +115,9 @@ static struct large_pool *large_blocks(struct http_exchange *x)
 
 static void give_body(struct http_exchange *x)
 {
-	large_give(large_blocks(x), x->body, x->body_capacity + BUFFER_PADDING_BYTES);
+	if (!x->body)
+		return;
+	large_give_held(large_blocks(x), x->body, x->body_capacity + BUFFER_PADDING_BYTES, x->request.holding);
 	x->body = NULL;
 	x->body_capacity = 0;
 }
@@ -113,6 +126,12 @@ void http_forget_body(struct http_request *request)
 {
 	give_body(exchange_of(request));
 	request->body.data = NULL;
+}
+
+void http_forget_holding(struct http_request *request)
+{
+	http_forget_body(request);
+	request->holding = NULL;
 }
 
 void http_pin(struct http_request *request)
@@ -141,10 +160,15 @@ void http_exchange_release(struct http_exchange *x)
 		x->release_due = true;
 		return;
 	}
+	if (x->body && x->request.holding) /* on_done may read the body, and may free the holding */
+		holding_give(x->request.holding, x->body_capacity + BUFFER_PADDING_BYTES);
+	x->request.holding = NULL;
 	if (x->introduced)
 		server->service->on_done(server->context, &x->request);
 	turn_hook_withdraw(&x->hook);
 	output_drop(&server->output_pool, &x->output);
+	if (x->output_held.bytes)
+		holding_give_all(&x->output_held);
 	give_buffer(x);
 	give_body(x);
 	for (unsigned i = 0; i < x->held_count; i++)
@@ -167,23 +191,40 @@ static void memory_out(struct http_exchange *x)
 	http_exchange_fail(x, 503, SLICE("memory_out"), SLICE("The server is out of memory; try again later."));
 }
 
+static void refuse_body(struct http_exchange *x)
+{
+	enum held_refusal refusal = x->request.holding ? x->request.holding->refusal : HELD_NOT_REFUSED;
+
+	if (refusal)
+		http_exchange_fail(x, 429, held_refusal_code(refusal), held_refusal_message(refusal));
+	else
+		memory_out(x);
+}
+
+static size_t room_for_body(const struct http_exchange *x, size_t bytes)
+{
+	size_t capacity = MAX(x->body_capacity ? x->body_capacity * 2 : BODY_FIRST_BYTES, bytes);
+
+	if (x->request.proxied) /* it gathers only until its service has begun */
+		return 2 * bytes;
+	if (x->request.head.has_length)
+		return large_room_for_announced(bytes, (size_t)x->request.head.content_length);
+	if (capacity > BODY_DOUBLED_MAX_BYTES)
+		capacity = capacity <= BODY_COPIED_MAX_BYTES / 2 ? BODY_COPIED_MAX_BYTES - BUFFER_PADDING_BYTES : SIZE_MAX;
+	return MIN(capacity, (size_t)x->request.body_max_bytes);
+}
+
 static bool body_reserve(struct http_exchange *x, size_t bytes)
 {
-	const struct http_head *head = &x->request.head;
-	size_t capacity = x->body_capacity ? x->body_capacity * 2 : BODY_FIRST_BYTES;
+	size_t capacity;
 	char *body;
 
 	if (bytes <= x->body_capacity)
 		return true;
-	if (x->request.proxied) /* it gathers only until its service has begun */
-		capacity = 2 * bytes;
-	else if (head->has_length)
-		capacity = (size_t)head->content_length;
-	else if (capacity > x->request.body_max_bytes || capacity > BODY_DOUBLED_MAX_BYTES)
-		capacity = (size_t)x->request.body_max_bytes;
+	capacity = room_for_body(x, bytes);
 	assert(capacity >= bytes); /* the parser keeps the limit */
 	capacity += BUFFER_PADDING_BYTES;
-	body = large_take(large_blocks(x), &capacity);
+	body = large_take_held(large_blocks(x), &capacity, x->request.holding, HELD_ARRIVING);
 	if (!body)
 		return false;
 	if (x->body_bytes)
@@ -222,7 +263,7 @@ static void take_body(struct http_exchange *x, struct slice piece)
 		return;
 	}
 	if (!body_reserve(x, x->body_bytes + piece.size)) {
-		memory_out(x);
+		refuse_body(x);
 		return;
 	}
 	memcpy(x->body + x->body_bytes, piece.data, piece.size);

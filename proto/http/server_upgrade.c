@@ -119,7 +119,7 @@ static void hand_over(struct http_exchange *x)
 			bytes = slice_of(x->output.vectors[i].iov_base, x->output.vectors[i].iov_len);
 		inner->handler->on_data(inner, bytes);
 	}
-	output_landed(&x->server->output_pool, &x->output);
+	http_exchange_output_landed(x);
 }
 
 static bool has_news(const struct http_exchange *x)

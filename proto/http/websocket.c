@@ -143,6 +143,20 @@ static const char *objection_to_head(const struct websocket_reader *reader)
 	return websocket_is_within_message(reader) ? "A message begins before the previous one has ended." : NULL;
 }
 
+/* A frame's length is only a promise, so the message grows with what arrives. */
+static enum websocket_result make_room(struct websocket_reader *reader, size_t bytes, struct websocket_event *event)
+{
+	struct text *message = &reader->message;
+	size_t announced_bytes = message->size + (reader->frame_bytes - reader->frame_read_bytes);
+
+	if (message->data && bytes <= message->capacity - message->size)
+		return WEBSOCKET_MORE;
+	if (large_text_reserve(reader->pool, reader->holding, message,
+		    large_room_for_announced(message->size + bytes, announced_bytes) - message->size))
+		return WEBSOCKET_MORE;
+	return bad(event, WEBSOCKET_TRY_LATER, "The gateway is out of memory.");
+}
+
 static enum websocket_result begin_frame(struct websocket_reader *reader, struct websocket_event *event)
 {
 	unsigned opcode = reader->head[0] & OPCODE;
@@ -159,25 +173,26 @@ static enum websocket_result begin_frame(struct websocket_reader *reader, struct
 		return WEBSOCKET_MORE;
 	if (reader->frame_bytes > reader->message_bytes_max - reader->message.size)
 		return bad(event, WEBSOCKET_TOO_LARGE, "A message is larger than this gateway accepts.");
-	if (!large_text_reserve(reader->pool, &reader->message, reader->frame_bytes))
-		return bad(event, WEBSOCKET_TRY_LATER, "The gateway is out of memory.");
 	if (opcode != WEBSOCKET_CONTINUATION)
 		reader->message_opcode = (uint8_t)opcode;
-	return WEBSOCKET_MORE;
+	return reader->frame_bytes ? WEBSOCKET_MORE : make_room(reader, 0, event); /* an empty message is padded too */
 }
 
-static void read_payload(struct websocket_reader *reader)
+static enum websocket_result read_payload(struct websocket_reader *reader, struct websocket_event *event)
 {
 	static const uint8_t no_mask[WEBSOCKET_MASK_BYTES];
 	struct slice piece =
 		slice_of(reader->input.data, MIN(reader->input.size, reader->frame_bytes - reader->frame_read_bytes));
 	struct text control = {reader->control, reader->frame_read_bytes, sizeof(reader->control), false};
 
+	if (!(reader->head[0] & CONTROL) && make_room(reader, piece.size, event) == WEBSOCKET_BAD)
+		return WEBSOCKET_BAD;
 	websocket_add_masked(reader->head[0] & CONTROL ? &control : &reader->message, piece,
 		reader->masked ? reader->head + reader->head_bytes - WEBSOCKET_MASK_BYTES : no_mask,
 		reader->frame_read_bytes);
 	reader->frame_read_bytes += piece.size;
 	reader->input = slice_after(reader->input, piece.size);
+	return WEBSOCKET_MORE;
 }
 
 /* Section 7.4, and the three codes that IANA has registered since. */
@@ -223,10 +238,10 @@ enum websocket_result websocket_next(struct websocket_reader *reader, struct web
 	enum websocket_result result = WEBSOCKET_MORE;
 
 	if (!websocket_is_within_message(reader))
-		large_text_free(reader->pool, &reader->message);
+		large_text_free(reader->pool, reader->holding, &reader->message);
 	while (result == WEBSOCKET_MORE && reader->input.size) {
 		if (reader->in_payload) {
-			read_payload(reader);
+			result = read_payload(reader, event);
 		} else {
 			reader->head[reader->head_bytes++] = (uint8_t)reader->input.data[0];
 			reader->input = slice_after(reader->input, 1);
@@ -237,7 +252,7 @@ enum websocket_result websocket_next(struct websocket_reader *reader, struct web
 			result = end_frame(reader, event);
 	}
 	if (!reader->input.size)
-		large_text_free(reader->pool, &reader->backlog);
+		large_text_free(reader->pool, reader->holding, &reader->backlog);
 	return result;
 }
 
@@ -255,7 +270,7 @@ bool websocket_feed(struct websocket_reader *reader, struct slice bytes)
 	assert(backlog->data); /* what was fed before has been kept */
 	memmove(backlog->data, reader->input.data, reader->input.size);
 	backlog->size = reader->input.size;
-	added = large_text_add(reader->pool, backlog, bytes);
+	added = large_text_add(reader->pool, reader->holding, backlog, bytes);
 	reader->input = text_slice(backlog);
 	return added;
 }
@@ -266,7 +281,7 @@ bool websocket_keep(struct websocket_reader *reader)
 
 	if (!reader->input.size || reader->backlog.data)
 		return true;
-	kept = large_text_add(reader->pool, &reader->backlog, reader->input);
+	kept = large_text_add(reader->pool, reader->holding, &reader->backlog, reader->input);
 	reader->input = text_slice(&reader->backlog);
 	return kept;
 }
@@ -274,6 +289,6 @@ bool websocket_keep(struct websocket_reader *reader)
 void websocket_reader_fini(struct websocket_reader *reader)
 {
 	reader->input = SLICE_NONE;
-	large_text_free(reader->pool, &reader->backlog);
-	large_text_free(reader->pool, &reader->message);
+	large_text_free(reader->pool, reader->holding, &reader->backlog);
+	large_text_free(reader->pool, reader->holding, &reader->message);
 }

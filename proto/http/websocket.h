@@ -69,8 +69,9 @@ struct slice websocket_close_payload(unsigned code, struct slice reason, char me
 
 /* ---- reading ---- */
 
-struct websocket_reader { /* Set the first three members and zero the rest. */
+struct websocket_reader { /* Set the first four members and zero the rest. */
 	struct large_pool *pool;
+	struct holding *holding; /* in which its memory counts; NULL: none */
 	uint64_t message_bytes_max;
 	bool masked;         /* the peer is a client */
 	struct slice input;  /* not read yet: the caller's bytes, or the end of `backlog` */

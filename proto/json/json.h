@@ -32,6 +32,9 @@ struct json_parser *json_parser_open(size_t max_document_bytes);
 struct json_parser *json_parser_open_like(const struct json_parser *other); /* with the same bound */
 void json_parser_close(struct json_parser *parser);
 
+/* About how much memory the view of its document takes, with or without the pages that it has not used. */
+size_t json_parser_bytes(const struct json_parser *parser, bool with_untouched);
+
 /* Parses `document`, which has BUFFER_PADDING_BYTES readable bytes behind it. 0; -EINVAL (error is filled in), -E2BIG,
  * -ENOMEM. */
 int json_parse(struct json_parser *parser, struct slice document, struct json_error *error);

@@ -52,6 +52,15 @@ void json_parser_close(struct json_parser *p)
 	free(p);
 }
 
+size_t json_parser_bytes(const struct json_parser *p, bool with_untouched)
+{
+	size_t token_count = with_untouched ? p->capacity_bytes : p->token_count;
+	size_t node_count = with_untouched ? p->node_capacity : p->node_count;
+
+	return token_count * sizeof(*p->tokens) + node_count * sizeof(*p->nodes) + p->text_capacity * sizeof(*p->texts) +
+	       p->text_bytes_capacity;
+}
+
 static void drop_larger(struct json_parser *p, size_t max_bytes)
 {
 	if (p->node_capacity > max_bytes / 2) {

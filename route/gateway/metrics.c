@@ -11,6 +11,7 @@
 #include "route/content/semantic/semantic.h"
 #include "route/serve/proxy/proxy.h"
 #include "route/serve/mcp_servers/servers.h"
+#include "route/serve/request/held.h"
 #include "route/serve/request/authenticate.h"
 #include "route/serve/request/respond.h"
 #include "route/metering/limits/gauges.h"
@@ -190,6 +191,7 @@ static void print_metrics(const struct request *request, struct text *text)
 	struct metrics_shards shards = open_shards(gateway, bases);
 
 	call_metrics_print(&gateway->services, text);
+	held_metrics_print(&gateway->services, request->snapshot, text);
 	model_metrics_print(&gateway->services, text);
 	if (CONFIG(SEMANTIC_CACHE))
 		semantic_print_metrics(gateway->services.semantic, text);

@@ -262,9 +262,10 @@ int node_open_services(struct node *node, char *why, size_t why_bytes)
 	node->gateway.services.runs = run_table_open();
 	node->gateway.services.prompt_counts = memo_open();
 	node->gateway.services.cache_versions = heap_table(sizeof(struct cache_versions));
+	node->gateway.services.held = heap_table(sizeof(struct held_bytes));
 	if (!node->gateway.limits || !share_accounts(node) || !node->gateway.services.lockout ||
 		!node->gateway.services.runs || !node->gateway.services.prompt_counts ||
-		!node->gateway.services.cache_versions) {
+		!node->gateway.services.cache_versions || !node->gateway.services.held) {
 		snprintf(why, why_bytes, "out of memory");
 		return -ENOMEM;
 	}
@@ -348,6 +349,7 @@ void node_close(struct node *node)
 	if (node->gateway.limits)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
+	free(node->gateway.services.held);
 	if (CONFIG(CLUSTER))
 		cluster_close(node->gateway.services.cluster);
 	lockout_close(node->gateway.services.lockout);

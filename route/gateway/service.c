@@ -352,7 +352,7 @@ static void write_error(void *context, struct http_request *http, unsigned statu
 		.type = api_error_type(status),
 		.code = code,
 		.message = message,
-		.retry_after_s = status == 503};
+		.retry_after_s = status == 503 || (http && status == 429)};
 	struct gateway_shard *gs = context;
 	struct request *request = http ? http->user : NULL;
 	const struct dialect *dialect = request ? request->dialect : &dialect_openai;

@@ -76,6 +76,15 @@ static void fail_size(struct attempt *attempt)
 		attempt, FAILURE_BAD_ANSWER, SLICE("The provider's response is too large: see http.max_body_bytes."));
 }
 
+/* A response beyond the caller's share has been written all the same, so it is billed like one that is too large. */
+static void fail_memory(struct attempt *attempt)
+{
+	if (attempt->request->held.refusal)
+		attempt_fail_size(attempt, FAILURE_NO_MEMORY, SLICE_NONE);
+	else
+		attempt_fail_memory(attempt);
+}
+
 void collect_data(struct attempt *attempt, struct slice data, struct buffer *buffer)
 {
 	struct collected *collected = &attempt->collected;
@@ -88,7 +97,7 @@ void collect_data(struct attempt *attempt, struct slice data, struct buffer *buf
 		attempt->shard->borrowed_buffers++;
 		*collected = (struct collected){.body = data, .buffer = buffer_borrow(buffer)};
 	} else if (size > collected->capacity && !make_room(attempt, data.size)) {
-		attempt_fail_memory(attempt);
+		fail_memory(attempt);
 	} else {
 		memcpy((char *)(uintptr_t)collected->body.data + collected->body.size, data.data, data.size);
 		collected->body.size += data.size;
@@ -390,8 +399,10 @@ static void fail(struct attempt *attempt, int err)
 		fail_size(attempt);
 	else if (err == -EILSEQ)
 		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE("The provider's compressed response is damaged."));
+	else if (err == -EPROTO)
+		attempt_fail(attempt, FAILURE_BAD_ANSWER, SLICE_NONE);
 	else
-		attempt_fail(attempt, err == -EPROTO ? FAILURE_BAD_ANSWER : FAILURE_NO_MEMORY, SLICE_NONE);
+		fail_memory(attempt);
 }
 
 bool collect_commit(struct attempt *attempt, struct reading *reading)

@@ -1,10 +1,13 @@
 /* The ways out of a call that is not served, and the step that sends the response after the receipt. */
 #include "route/serve/call/shared.h"
 
+#include "route/serve/request/held.h"
+
 #include <assert.h>
 
 static void prepare_error(struct call *call)
 {
+	request_explain_error(call->request, &call->error);
 	if (call->request->head_sent) {
 		call->request->status = call->error.status;
 		call->last_bytes = SLICE_NONE;

@@ -5,6 +5,7 @@
 #include "route/serve/call/shared.h"
 
 #include "route/control/access/lockout.h"
+#include "route/serve/request/held.h"
 
 enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
 
@@ -83,7 +84,9 @@ static enum call_step count_bytes(struct call *call, size_t bytes)
 
 bool body_count(struct call *call, size_t bytes)
 {
-	if (count_bytes(call, bytes) == CALL_NEXT)
+	if (!request_reserve_parser(call->request, bytes))
+		call_refuse_memory(call);
+	else if (count_bytes(call, bytes) == CALL_NEXT)
 		return true;
 	body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
 	call_interrupt(call, CALL_REFUSE);

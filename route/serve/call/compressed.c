@@ -6,6 +6,7 @@
 
 #include "core/buffer.h"
 #include "proto/http/content_coding.h"
+#include "route/serve/request/held.h"
 
 #include <errno.h>
 
@@ -74,8 +75,11 @@ static enum call_step replace(struct call *call)
 
 static enum call_step make_room(struct call *call)
 {
-	return body_hold(call, call->body.plain_bytes) ? call_offload(call, OFFLOAD_BYTES, decode, replace)
-						       : CALL_REFUSE;
+	if (!body_hold(call, call->body.plain_bytes))
+		return CALL_REFUSE;
+	if (!request_reserve_parser(call->request, call->body.plain_bytes))
+		return call_refuse_memory(call);
+	return call_offload(call, OFFLOAD_BYTES, decode, replace);
 }
 
 enum call_step body_decompress(struct call *call, call_step_function *then)

@@ -4,6 +4,7 @@
 #include "core/clock.h"
 #include "core/log.h"
 #include "route/serve/call/revocation.h"
+#include "route/serve/request/held.h"
 
 #include <sys/param.h>
 
@@ -67,6 +68,8 @@ enum call_step step_authenticate(struct call *call)
 		return CALL_REFUSE;
 	if (call_name_run(call) == CALL_REFUSE)
 		return CALL_REFUSE;
+	if (!request_hold_first_bytes(request))
+		return call_refuse_memory(call);
 	request->http->metered = true;
 	/* A refusal now would close the connection, and the client's next handshake costs more than its body does. */
 	request->http->dropping = !request->internal && !has_capacity(call);

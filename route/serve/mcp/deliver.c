@@ -129,6 +129,7 @@ bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const str
 {
 	struct mcp_shard *shard = call_shard_of(worker)->mcp;
 	struct mcp_call *call = find_call(shard, envelope);
+	int err = 0;
 
 	if (envelope->verb == MCP_VERB_NOTE) {
 		mcp_take_note(shard, envelope);
@@ -143,7 +144,7 @@ bool mcp_deliver(struct worker *worker, struct mcp_delivery *delivery, const str
 	if (envelope->verb == MCP_VERB_CANCEL)
 		abandon(call);
 	else if (envelope->verb == MCP_VERB_ANSWER)
-		mcp_take_answer(call, envelope);
-	mcp_delivery_reply(delivery, SLICE_NONE);
+		err = mcp_take_answer(call, envelope);
+	mcp_delivery_end(delivery, err);
 	return true;
 }

@@ -188,7 +188,7 @@ enum call_step mcp_ask_legacy_client(struct mcp_call *call, json_ref result)
 }
 
 /* The body is the response's `result`, and empty for an error. */
-void mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope)
+int mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope)
 {
 	struct mcp_input *input = call->input;
 	struct mcp_question *question = NULL;
@@ -197,22 +197,21 @@ void mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope)
 		if (input->questions[i].number == envelope->number)
 			question = &input->questions[i];
 	if (!question)
-		return;
+		return 0;
 	if (!envelope->body.size) {
 		mcp_break(call, input_error(SLICE("The client answered the server's question with an error.")));
-		return;
+		return 0;
 	}
 	if (!arena_text_reserve(
-		    &call->request->arena, &input->responses, 2 + question->name.size + envelope->body.size)) {
-		mcp_break(call, api_error_no_memory());
-		return;
-	}
+		    &call->request->arena, &input->responses, 2 + question->name.size + envelope->body.size))
+		return call->request->held.refusal ? -EDQUOT : -ENOMEM; /* the question stays open */
 	members_add(&input->responses, question->name);
 	text_char(&input->responses, ':');
 	text_add(&input->responses, envelope->body);
 	mcp_remove_question(input, question);
 	if (!input->question_count)
 		mcp_resume(call, repeat_request);
+	return 0;
 }
 
 /* ---- the client's response ---- */
@@ -229,13 +228,17 @@ static enum call_step respond_to_server(struct mcp_call *call, struct unpacker *
 	const struct json_parser *json = call->message.json;
 	struct mcp_server_session session;
 	struct slice response;
+	int err;
 
 	unpack_server_session(u, &session);
 	response = mcp_response_rewrite(
 		&call->request->arena, json, &call->message, MCP_METHOD_OTHER, session.revision, unpack_rest(u));
 	if (!response.data)
 		return call_refuse_memory(&call->base);
-	return mcp_send_to_session(call, &session, response) ? mcp_accept(call) : refuse_response(call);
+	err = mcp_send_to_session(call, &session, response);
+	if (err == -ENOENT)
+		return refuse_response(call);
+	return err ? mcp_refuse_unsent(call, err) : mcp_accept(call);
 }
 
 /* A response that comes after its call's end is dropped, as the protocol asks. */
@@ -243,6 +246,8 @@ static enum call_step confirm_answer(struct mcp_call *call)
 {
 	if (call->post_result == 0 || call->post_result == -ENOENT)
 		return mcp_accept(call);
+	if (call->post_result == -EDQUOT)
+		return mcp_refuse_unsent(call, call->post_result);
 	return call_refuse(&call->base, mcp_error_node_unanswered());
 }
 

@@ -233,7 +233,7 @@ static bool answer_server(struct mcp_call *call, const struct mcp_question *ques
 	response = mcp_result_write_as_is(
 		&call->request->arena, question->name, slice_of(result.data + 1, result.size - 2));
 	return response.data &&
-	       mcp_send_to_session(call, &mcp_exchange_report(call->upstream.exchange)->session, response);
+	       mcp_send_to_session(call, &mcp_exchange_report(call->upstream.exchange)->session, response) == 0;
 }
 
 bool mcp_take_retry(struct mcp_call *call, struct mcp_delivery *delivery, struct slice responses)

@@ -152,9 +152,13 @@ static enum call_step take_notification(struct mcp_call *call)
 
 	if (call->asked.method == MCP_CANCELLED && call->client.has_session)
 		return cancel_call(call);
-	for (unsigned i = 0; call->asked.method == MCP_ROOTS_CHANGED && i < caller->session_count; i++)
-		mcp_send_to_session(call, &caller->sessions[i],
+	for (unsigned i = 0; call->asked.method == MCP_ROOTS_CHANGED && i < caller->session_count; i++) {
+		int err = mcp_send_to_session(call, &caller->sessions[i],
 			SLICE("{\"jsonrpc\":\"2.0\",\"method\":\"notifications/roots/list_changed\"}"));
+
+		if (err && err != -ENOENT)
+			return mcp_refuse_unsent(call, err);
+	}
 	return mcp_accept(call);
 }
 

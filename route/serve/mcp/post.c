@@ -64,6 +64,12 @@ void mcp_delivery_reply(struct mcp_delivery *delivery, struct slice reply)
 	send_back(delivery, delivery->worker->shard);
 }
 
+void mcp_delivery_end(struct mcp_delivery *delivery, int result)
+{
+	delivery->result = result;
+	send_back(delivery, delivery->worker->shard);
+}
+
 /* A shard that drains and has no request may have stopped. */
 static void visit_next_shard(struct mcp_delivery *delivery, struct shard *from)
 {

@@ -8,6 +8,7 @@
 #include "core/rand.h"
 #include "route/control/endpoints/endpoint_table.h"
 #include "route/serve/mcp_servers/subscriptions.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -49,13 +50,18 @@ static unsigned find_server(const struct project_settings *project, const struct
 	return server;
 }
 
-bool mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *session, struct slice message)
+int mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *session, struct slice message)
 {
 	unsigned server = find_server(call->project, session);
 
-	if (server < call->project->server_count)
-		mcp_server_post(call->request, call->project, server, session, message);
-	return server < call->project->server_count;
+	if (server == call->project->server_count)
+		return -ENOENT;
+	return mcp_server_post(call->request, call->project, server, session, message);
+}
+
+enum call_step mcp_refuse_unsent(struct mcp_call *call, int err)
+{
+	return call_refuse(&call->base, err == -EDQUOT ? held_error(HELD_PER_WORKSPACE) : api_error_no_memory());
 }
 
 /* ---- one request to several servers, whose failures are ignored ---- */

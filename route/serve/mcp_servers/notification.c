@@ -1,10 +1,11 @@
 #include "route/serve/mcp_servers/notification.h"
 
 #include "core/clock.h"
-#include "core/seeded_hash.h"
 #include "route/serve/mcp_servers/transfer.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdlib.h>
 
 enum { NOTIFICATIONS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
@@ -14,10 +15,16 @@ enum { NOTIFICATIONS_MAX = 1024, RESPONSE_BYTES_MAX = 64 * 1024 };
 struct notification {
 	struct mcp_transfer transfer;
 	struct mcp_servers *own;
-	uint64_t workspace; /* a hash of its id */
+	struct held_owner workspace;
+	struct holding held;
 	struct arena arena;
 	struct list link;
 };
+
+static struct held_owner find_owner(const struct holding *held)
+{
+	return container_of((struct holding *)(uintptr_t)held, struct notification, held)->workspace;
+}
 
 static void end(struct mcp_transfer *transfer)
 {
@@ -57,35 +64,46 @@ static bool has_room(const struct mcp_servers *own, uint64_t workspace)
 	unsigned count = 0;
 
 	list_for_each (notification, &own->notifications, struct notification, link)
-		count += notification->workspace == workspace;
+		count += notification->workspace.id == workspace;
 	return count < NOTIFICATIONS_MAX - own->notification_count;
 }
 
-static void start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
+/* Returns as mcp_server_post(). */
+static int start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
 	struct slice message)
 {
 	static const struct mcp_transfer_handler handler = {on_events, on_message, on_message, on_failed};
 	struct mcp_servers *own = server->own;
-	uint64_t workspace =
-		seeded_hash(own->worker->services->sketch_seed, slice_of_string(server->project->workspace));
-	struct notification *notification =
-		message.data && has_room(own, workspace) ? malloc(sizeof(*notification)) : NULL;
+	const struct held_owner workspace = workspace_held_owner(own->worker->services, server->project->workspace);
 	struct mcp_outgoing outgoing = {.method = method, .session = *session};
+	struct notification *notification;
+	int err;
 
+	if (!has_room(own, workspace.id))
+		return -EDQUOT;
+	notification = message.data ? malloc(sizeof(*notification)) : NULL;
 	if (!notification)
-		return;
+		return -ENOMEM;
 	notification->own = own;
 	notification->workspace = workspace;
+	notification->held = (struct holding){.find_owner = find_owner};
 	list_append(&own->notifications, &notification->link);
 	own->notification_count++;
 	arena_init(&notification->arena, &own->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	notification->arena.holding = &notification->held;
 	mcp_transfer_init(&notification->transfer, server, &notification->arena, &handler);
 	notification->transfer.timeout_ns = NOTIFICATION_NS;
 	notification->transfer.message_bytes_max = RESPONSE_BYTES_MAX;
 	outgoing.session.id = arena_copy(&notification->arena, session->id);
 	if (outgoing.session.id.data)
 		outgoing.body = arena_copy(&notification->arena, message);
-	mcp_transfer_start(&notification->transfer, &outgoing);
+	if (outgoing.body.data) {
+		mcp_transfer_start(&notification->transfer, &outgoing);
+		return 0;
+	}
+	err = notification->held.refusal ? -EDQUOT : -ENOMEM;
+	end(&notification->transfer);
+	return err;
 }
 
 void mcp_notification_post(struct mcp_server *server, const struct mcp_server_session *session, struct slice message)
@@ -104,11 +122,10 @@ void mcp_notifications_cancel(struct mcp_servers *own)
 		end(&notification->transfer);
 }
 
-void mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,
+int mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,
 	const struct mcp_server_session *session, struct slice message)
 {
 	struct mcp_server *known = mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, server);
 
-	if (known)
-		mcp_notification_post(known, session, message);
+	return known ? start(known, HTTP_POST, session, message) : -ENOMEM;
 }

@@ -247,6 +247,7 @@ struct part *part_start(struct realtime_session *session, enum part_kind kind, s
 	struct part *part;
 
 	arena_init(&arena, &session_request(session)->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	arena.holding = &session_request(session)->held;
 	arena.starts_small = true;
 	part = arena_alloc(&arena, sizeof(*part));
 	if (part) {

@@ -10,6 +10,11 @@ static struct large_pool *pool_of(const struct realtime_session *session)
 	return &session_request(session)->worker->shard->arenas.large;
 }
 
+static struct holding *holding_of(const struct realtime_session *session)
+{
+	return &session_request(session)->held;
+}
+
 void provider_socket_open(struct realtime_session *session)
 {
 	struct provider_socket *provider = &session->provider;
@@ -19,7 +24,7 @@ void provider_socket_open(struct realtime_session *session)
 	provider->upload.left = UINT64_MAX;
 	provider->upstream.http.upload = &provider->upload;
 	provider->reader = (struct websocket_reader){
-		.pool = pool_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
+		.pool = pool_of(session), .holding = holding_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
 }
 
 void provider_socket_drop(struct realtime_session *session)
@@ -37,8 +42,8 @@ static void drop_for_memory(struct realtime_session *session)
 void provider_socket_free(struct realtime_session *session)
 {
 	websocket_reader_fini(&session->provider.reader);
-	large_text_free(pool_of(session), &session->provider.upload.filling);
-	large_text_free(pool_of(session), &session->provider.upload.sending);
+	large_text_free(pool_of(session), holding_of(session), &session->provider.upload.filling);
+	large_text_free(pool_of(session), holding_of(session), &session->provider.upload.sending);
 }
 
 /* ---- sending ---- */
@@ -53,7 +58,7 @@ static void send_frame(
 
 	if (!provider->open || provider->close_sent)
 		return;
-	if (!large_text_reserve(pool_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
+	if (!large_text_reserve(pool_of(session), holding_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
 		drop_for_memory(session);
 		return;
 	}
@@ -93,9 +98,9 @@ void provider_socket_sent(struct realtime_session *session)
 	struct http_upload *upload = &session->provider.upload;
 
 	if (!upload->filling.size)
-		large_text_free(pool_of(session), &upload->filling);
+		large_text_free(pool_of(session), holding_of(session), &upload->filling);
 	if (!http_call_is_sending(&session->provider.upstream.http))
-		large_text_free(pool_of(session), &upload->sending);
+		large_text_free(pool_of(session), holding_of(session), &upload->sending);
 	session_advance(session);
 }
 
@@ -137,7 +142,9 @@ void provider_socket_read_on(struct realtime_session *session)
 
 	while (reads(session) && (result = websocket_next(&provider->reader, &event)) == WEBSOCKET_EVENT)
 		take_event(session, &event);
-	if (result == WEBSOCKET_BAD) {
+	if (result == WEBSOCKET_BAD && event.code == WEBSOCKET_TRY_LATER) {
+		drop_for_memory(session);
+	} else if (result == WEBSOCKET_BAD) {
 		provider_socket_drop(session);
 		session_fail(
 			session, api_error_of(502, SLICE("upstream_error"),

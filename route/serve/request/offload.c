@@ -2,6 +2,8 @@
 #include "route/serve/request/offload.h"
 
 #include "core/clock.h"
+#include "core/heap.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -76,6 +78,7 @@ static void finish(struct offload_job *job)
 		request_client_left(request);
 	assert(!request->offloaded); /* no work starts for a client that has left */
 	offload->done(offload->user);
+	request_count_parser(request, offload->parser);
 	if (http)
 		http_unpin(http);
 	request_release(request);
@@ -127,6 +130,7 @@ static struct request_offload *offload_of(struct request *request)
 	*offload = (struct request_offload){.job = {.run = run, .done = finish}, .request = request};
 	turn_hook_init(&offload->start, start);
 	arena_init(&offload->arena, &offload_thread(&worker->services->offload, worker->shard)->arenas, 0);
+	offload->arena.holding = request->arena.holding;
 	request->offload = offload;
 	return offload;
 }
@@ -150,14 +154,25 @@ static void close_parser(struct offload_job *job)
 	free(closing);
 }
 
+/* A parser maps four times its document, which a limit on mappings cannot spare while the offload thread is busy. */
+static void close_parser_if_urgent(struct request *request)
+{
+	if (!heap_mappings_are_limited())
+		return;
+	json_parser_close(request->offload->parser);
+	request->offload->parser = NULL;
+}
+
 void request_close_parser(struct request *request)
 {
 	struct parser_closing *closing = malloc(sizeof(*closing));
 
+	close_parser_if_urgent(request);
 	if (!closing)
 		return; /* the parser is then closed with the request */
 	*closing = (struct parser_closing){.job.run = close_parser, .parser = request->offload->parser};
 	request->offload->parser = NULL;
+	request_count_parser(request, NULL);
 	post(request, &closing->job);
 }
 
@@ -168,8 +183,10 @@ bool request_adopt(struct request *request, char *block, size_t bytes)
 	if (bytes < OFFLOAD_BYTES || bytes > request->arena.max_bytes - request->arena.used_bytes)
 		return false;
 	adopted = offload_of(request) ? malloc(sizeof(*adopted)) : NULL;
-	if (!adopted)
+	if (!adopted || !holding_take(&request->held, bytes, HELD_BEGUN)) {
+		free(adopted);
 		return false;
+	}
 	*adopted = (struct adopted){request->offload->adopted, block, bytes};
 	request->offload->adopted = adopted;
 	request->arena.used_bytes += bytes;
@@ -224,6 +241,8 @@ static void free_all(struct offload_job *job)
 
 void request_free_offload(struct request *request)
 {
+	close_parser_if_urgent(request);
+	request->offload->arena.holding = NULL;
 	request->offload->job = (struct offload_job){.run = free_all};
 	post(request, &request->offload->job);
 }

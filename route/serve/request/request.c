@@ -3,6 +3,7 @@
 
 #include "core/clock.h"
 #include "core/seeded_hash.h"
+#include "route/serve/request/held.h"
 #include "route/serve/request/offload.h"
 #include "route/control/access/client_address.h"
 
@@ -31,6 +32,7 @@ static struct request *make(struct worker *worker, struct shard_snapshot *snapsh
 		.shard_snapshot = shard_snapshot_borrow(snapshot),
 		.snapshot = snapshot->shared,
 		.settings = snapshot->shared->settings,
+		.held = {.covered_bytes = REQUEST_ALLOWANCE_BYTES, .find_owner = request_find_owner},
 		.holds = 1,
 		.received_ns = received_ns,
 		.received_wall_ns = shard_wall_ns(worker->shard),
@@ -38,6 +40,7 @@ static struct request *make(struct worker *worker, struct shard_snapshot *snapsh
 	request->id = ulid_make(&worker->shard->rand, request->received_wall_ns);
 	request_id_print(&request->id, request->id_text);
 	arena_init(&request->arena, &worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	request->arena.holding = &request->held;
 	request->arena.starts_small = true;
 	metric_add(&worker->metrics.in_flight, 1);
 	return request;
@@ -62,6 +65,7 @@ struct request *request_open(struct worker *worker, struct shard_snapshot *snaps
 	if (!request)
 		return NULL;
 	request->http = http;
+	http->holding = &request->held;
 	request->client = find_client(request);
 	if (certificate.size) /* the connection may be gone when the receipt is written */
 		request->client_certificate = arena_copy(&request->arena, certificate);
@@ -121,6 +125,8 @@ void request_release(struct request *request)
 		request->events->freed(request);
 	if (request->offload)
 		request_free_offload(request);
+	request->arena.holding = NULL;
+	holding_give_all(&request->held);
 	arena_fini(&request->arena);
 	metric_add(&request->worker->metrics.in_flight, (uint64_t)-1);
 	shard_snapshot_give(request->shard_snapshot);

@@ -3,6 +3,7 @@
 
 #include "route/serve/request/capture.h"
 #include "route/serve/request/challenge.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 
@@ -194,9 +195,11 @@ void request_answer_printed(struct request *request, struct slice media_type, re
 
 void request_refuse(struct request *request, const struct api_error *error)
 {
+	struct api_error explained = *error;
 	struct response response;
 
-	response_init_error(&response, request, error);
+	request_explain_error(request, &explained);
+	response_init_error(&response, request, &explained);
 	request_send(request, &response);
 }
 

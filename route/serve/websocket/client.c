@@ -2,6 +2,7 @@
 #include "route/serve/websocket/client.h"
 
 #include "core/clock.h"
+#include "route/serve/request/held.h"
 
 #include <assert.h>
 
@@ -98,9 +99,11 @@ void client_socket_send_error(struct client_socket *client, const struct api_err
 {
 	char memory[ERROR_BYTES];
 	struct text body = text_over(memory, sizeof(memory));
+	struct api_error explained = *error;
 
-	api_error_print(error, SLICE_NONE, &body);
-	client_socket_send_error_body(client, error->status, text_or(&body, SLICE_NONE), SLICE_NONE, event_members);
+	request_explain_error(client->call.request, &explained);
+	api_error_print(&explained, SLICE_NONE, &body);
+	client_socket_send_error_body(client, explained.status, text_or(&body, SLICE_NONE), SLICE_NONE, event_members);
 }
 
 /* ---- the end ---- */
@@ -141,8 +144,11 @@ static void report_closed(struct client_socket *client)
 
 static void close_for_room(struct client_socket *client, const struct api_error *error)
 {
-	client_socket_send_error(client, error, SLICE_NONE);
-	client_socket_close(client, WEBSOCKET_TRY_LATER, error->code);
+	struct api_error explained = *error;
+
+	request_explain_error(client->call.request, &explained);
+	client_socket_send_error(client, &explained, SLICE_NONE);
+	client_socket_close(client, WEBSOCKET_TRY_LATER, explained.code);
 }
 
 static void count_bytes(struct client_socket *client)
@@ -199,7 +205,9 @@ static void read_on(struct client_socket *client, bool fed)
 	while (fed && reads(client) && has_time(client) &&
 		(result = websocket_next(&client->reader, &event)) == WEBSOCKET_EVENT)
 		take_event(client, &event);
-	if (result == WEBSOCKET_BAD)
+	if (result == WEBSOCKET_BAD && event.code == WEBSOCKET_TRY_LATER)
+		fed = false;
+	else if (result == WEBSOCKET_BAD)
 		client_socket_close(client, event.code, event.payload);
 	if (client->state != SOCKET_OPEN)
 		return;
@@ -428,6 +436,7 @@ bool client_socket_open(struct client_socket *client, enum http_method inner_met
 	make_inner_head(client, inner_method, inner_headers);
 	client->state = SOCKET_OPEN;
 	client->reader = (struct websocket_reader){.pool = &request->worker->shard->arenas.large,
+		.holding = &request->held,
 		.message_bytes_max = http->body_max_bytes,
 		.masked = true};
 	client->expires_ns = request_now_ns(request) + LIFE_NS;

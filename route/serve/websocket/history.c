@@ -34,7 +34,7 @@ void lane_history_drop(struct responses_socket *owner, struct lane_history *hist
 		tally_subtract(&call->shard->histories.by_workspace, workspace_of(call), history->memory.capacity);
 		call->shard->histories.bytes -= history->memory.capacity;
 	}
-	large_text_free(&call->shard->worker.shard->arenas.large, &history->memory);
+	large_text_free(&call->shard->worker.shard->arenas.large, &call->request->held, &history->memory);
 	*history = (struct lane_history){0};
 }
 
@@ -52,7 +52,7 @@ void lane_history_keep(const struct turn *turn, struct slice id_json, struct sli
 		       turn->stored_id.size;
 
 	lane_history_drop(turn->owner, history);
-	if (!large_text_reserve(&call->shard->worker.shard->arenas.large, &history->memory, bytes) ||
+	if (!large_text_reserve(&call->shard->worker.shard->arenas.large, &call->request->held, &history->memory, bytes) ||
 		!count(call, history->memory.capacity)) {
 		lane_history_drop(turn->owner, history);
 		return;

@@ -176,6 +176,7 @@ void turn_receive(struct responses_socket *owner, struct slice text)
 
 	assert(!owner->reading && owner->turn_count < TURNS_MAX);
 	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	arena.holding = &request->held;
 	turn = arena_alloc(&arena, sizeof(*turn));
 	if (text.size < OFFLOAD_BYTES)
 		text = arena_copy_padded(&arena, text);

@@ -2,12 +2,15 @@
 
 #include <sched.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "core/ring/ring.h"
 
 /* With this much memory for each shard, and once more for the rest, nothing shrinks. */
 #define SHARD_AMPLE_BYTES (UINT64_C(1) << 30)
 #define SHARD_LEAST_BYTES (SHARD_AMPLE_BYTES >> CGROUP_SHIFT_MAX)
+/* A shard maps its buffers and pools whole, which only a limit on mappings notices. */
+#define SHARD_LEAST_MAPPED_BYTES (SHARD_AMPLE_BYTES / 2)
 
 int host_choose_io(struct host_io *io, enum io_choice choice)
 {
@@ -22,7 +25,8 @@ int host_choose_io(struct host_io *io, enum io_choice choice)
 void host_plan_for(
 	struct host_plan *plan, unsigned shards, const int *cpus, unsigned cpu_count, struct cgroup_limits limits)
 {
-	uint64_t affordable_count = MIN(limits.cpus, limits.memory_bytes / SHARD_LEAST_BYTES);
+	uint64_t least_bytes = limits.mappings_limited ? SHARD_LEAST_MAPPED_BYTES : SHARD_LEAST_BYTES;
+	uint64_t affordable_count = MIN(limits.cpus, limits.memory_bytes / least_bytes);
 	bool pinned;
 
 	plan->shard_count = shards ? shards : (unsigned)MAX(MIN(cpu_count, affordable_count), 1);
@@ -31,6 +35,7 @@ void host_plan_for(
 	for (unsigned i = 0; i < plan->shard_count; i++)
 		plan->cpus[i] = pinned ? cpus[i] : -1;
 	plan->memory_bytes = limits.memory_bytes;
+	plan->mappings_limited = limits.mappings_limited;
 	plan->memory_shift = cgroup_memory_shift(limits, (plan->shard_count + 1) * SHARD_AMPLE_BYTES);
 }
 
@@ -45,5 +50,17 @@ void host_plan(struct host_plan *plan, unsigned shards)
 	for (int cpu = 0; cpu < CPU_SETSIZE && count < SETTINGS_SHARDS_MAX; cpu++)
 		if (CPU_ISSET((size_t)cpu, &set))
 			cpus[count++] = cpu;
-	host_plan_for(plan, shards, cpus, count, cgroup_read(""));
+	host_plan_for(plan, shards, cpus, count, cgroup_read_own());
+}
+
+/*
+ * The rest is for caches, the store, and what threads keep or have still to free. A limit on mappings counts much more
+ * of that, above all the indexes of parsers.
+ */
+uint64_t host_held_bytes(const struct host_plan *plan)
+{
+	uint64_t installed_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+	uint64_t mappable_bytes = cgroup_mappable_bytes();
+
+	return MIN(MIN(plan->memory_bytes, installed_bytes) / 2, mappable_bytes / 3);
 }

@@ -21,6 +21,7 @@ struct host_plan {
 	int cpus[SETTINGS_SHARDS_MAX]; /* where each shard is pinned; -1: it is not */
 	unsigned memory_shift;         /* for struct shard_options */
 	uint64_t memory_bytes;         /* the limit; UINT64_MAX: none */
+	bool mappings_limited;         /* as in struct cgroup_limits */
 };
 
 /* `shards` is the setting. `cpus` lists the processors that the process may run on. */
@@ -29,5 +30,8 @@ void host_plan_for(
 
 /* The same for this process. */
 void host_plan(struct host_plan *plan, unsigned shards);
+
+/* How much memory the gateway may hold for its callers. Call it once the shards have mapped what they need. */
+uint64_t host_held_bytes(const struct host_plan *plan);
 
 #endif

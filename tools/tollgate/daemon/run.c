@@ -424,7 +424,7 @@ static int run_gateway(const struct arguments *arguments)
 	run_say_data_dir(&run.config, settings->data_dir);
 	data_dir_close(settings->data_dir, run_warn, &run.config);
 	host_plan(&run.plan, settings->shards.count);
-	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX);
+	heap_set_up(run.plan.shard_count + SERVICE_THREADS_MAX, run.plan.mappings_limited);
 	find_name(&run, &settings->cluster);
 	rc = open_node(&run, settings, why, sizeof(why));
 	if (rc < 0) {
@@ -437,6 +437,7 @@ static int run_gateway(const struct arguments *arguments)
 		run_watch_open(&run.watch, &run.config, run.node);
 		editor_init(&run.editor, &run.config, run.node);
 		run_config_review(&run.config, run.node);
+		held_bytes_set_bound(node_gateway(run.node)->services.held, host_held_bytes(&run.plan));
 		restrict_system_calls(&run);
 		run.control.node = run.node;
 		control_ready(&run.control, node_gateway(run.node));

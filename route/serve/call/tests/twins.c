@@ -95,6 +95,11 @@ void http_respond(struct http_request *request, unsigned status, struct slice he
 	http_end(request);
 }
 
+void http_forget_holding(struct http_request *request)
+{
+	request->holding = NULL;
+}
+
 void http_forget_body(struct http_request *request)
 {
 	if (request->body.data)

@@ -324,6 +324,7 @@ static bool detach(struct model_call *call)
 	request->deployment = SLICE_NONE;
 	request->gone = request->internal = call->background->detached = true;
 	http->user = NULL;
+	http_forget_holding(http);
 	http_pin(http);
 	call->background->client = http;
 	call->background->client_headers = text_slice(&response.headers);

@@ -29,6 +29,7 @@ static void test_plans(void **state)
 		{0, 8, {NONE, 256 * MIB}, 4, 4, false},
 		{0, 8, {NONE, 32 * MIB}, 1, 4, false},
 		{0, 2, {NONE, 3072 * MIB}, 2, 0, true},
+		{0, 8, {NONE, 1024 * MIB, .mappings_limited = true}, 2, 2, false},
 	};
 
 	(void)state;

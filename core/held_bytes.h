@@ -1,0 +1,90 @@
+/*
+ * The memory that a process holds for its callers, and each owner's share of it. An owner is a workspace, or the address
+ * of a caller who has shown no key yet. A share is a multiple of what is still free, so one owner alone may take most
+ * of the total, and any number of them leave room for the next.
+ *
+ * All threads count in one table, without locks. A holding is what one request or message has, and belongs to one
+ * thread at a time. It touches the table only once it outgrows its allowance.
+ */
+#ifndef CORE_HELD_BYTES_H
+#define CORE_HELD_BYTES_H
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum { HELD_BUCKETS = 4096, HELD_WAYS = 8, HELD_GRAIN_BYTES = 8192 };
+
+#define HELD_TOTAL_BYTES_MAX (UINT64_C(1) << 39)
+
+/* A zeroed table has no bound. */
+struct held_bytes {
+	_Atomic uint64_t slots[HELD_BUCKETS][HELD_WAYS]; /* a part of an owner's id, and its bytes */
+	_Atomic uint64_t total_bytes, max_bytes;
+};
+
+struct held_owner {
+	struct held_bytes *table; /* NULL: nobody */
+	uint64_t id;              /* a seeded hash */
+	bool is_address;
+};
+
+/* A share has a reserve that only work which has begun may use, so new arrivals are refused first. */
+enum held_purpose { HELD_ARRIVING, HELD_BEGUN };
+
+enum held_refusal { HELD_NOT_REFUSED, HELD_PER_WORKSPACE, HELD_PER_ADDRESS };
+
+/* Zero it, then set `find_owner`, and `covered_bytes` to the allowance that is never counted. */
+struct holding {
+	size_t bytes;
+	size_t covered_bytes; /* the allowance and `counted_bytes` */
+	size_t counted_bytes; /* in `slot` */
+	/* Asked whenever the count grows. The bytes move to another owner, and stay where they are for nobody. */
+	struct held_owner (*find_owner)(const struct holding *holding);
+	struct held_owner owner;
+	_Atomic uint64_t *slot;
+	enum held_refusal refusal; /* the latest */
+};
+
+void held_bytes_set_bound(struct held_bytes *table, uint64_t max_bytes);
+
+/* False: the owner has held nothing, or so long ago that another has its place. */
+bool held_bytes_get(const struct held_bytes *table, uint64_t id, uint64_t *bytes);
+
+/* For the functions below. */
+bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held_purpose purpose);
+void holding_recount(struct holding *holding);
+
+/* False: the owner has no room. A holding that is its workspace's only one is refused only if others fill the total. */
+static inline bool holding_take(struct holding *holding, size_t bytes, enum held_purpose purpose)
+{
+	if (holding->bytes + bytes > holding->covered_bytes && !holding_count_if_room(holding, bytes, purpose))
+		return false;
+	holding->bytes += bytes;
+	return true;
+}
+
+/* For bytes that cannot be refused. They count against later ones. */
+static inline void holding_add(struct holding *holding, size_t bytes)
+{
+	holding->bytes += bytes;
+	if (holding->bytes > holding->covered_bytes)
+		holding_recount(holding);
+}
+
+static inline void holding_give(struct holding *holding, size_t bytes)
+{
+	assert(bytes <= holding->bytes);
+	holding->bytes -= bytes;
+	if (holding->counted_bytes)
+		holding_recount(holding);
+}
+
+static inline void holding_give_all(struct holding *holding)
+{
+	holding_give(holding, holding->bytes);
+}
+
+#endif

@@ -1,0 +1,104 @@
+/* See held.h. */
+#include "route/serve/request/held.h"
+
+#include "core/heap.h"
+#include "core/metrics_print.h"
+#include "core/seeded_hash.h"
+#include "proto/http/held_refusal.h"
+#include "route/control/access/lockout.h"
+#include "route/control/tenancy/tenant_index.h"
+#include "route/serve/request/offload.h"
+
+enum {
+	CONNECTIONS_BYTES = 16 * 1024, /* stands for a call's two connections, which are in no arena */
+	PARSER_BYTES_PER_BYTE = 4,     /* the index of tokens */
+	PRINTED_WORKSPACES_MAX = 10000, /* bounds the time for which a scrape holds its shard */
+};
+
+struct held_owner workspace_held_owner(const struct services *services, const char *workspace)
+{
+	return (struct held_owner){services->held, seeded_hash(services->sketch_seed, slice_of_string(workspace)), false};
+}
+
+/* The operator has no share, and can reach a gateway whose callers have used up theirs. */
+struct held_owner request_find_owner(const struct holding *held)
+{
+	const struct request *request = container_of((struct holding *)(uintptr_t)held, struct request, held);
+	const struct services *services = request->worker->services;
+	const struct key_settings *key = request->key ? request->key : request->caller.key;
+
+	if (request->admin_token || request->master_key)
+		return (struct held_owner){.table = NULL};
+	if (key)
+		return workspace_held_owner(services, key->workspace);
+	if (request->gone || !request->client || !services->lockout)
+		return (struct held_owner){.table = NULL};
+	return (struct held_owner){services->held, lockout_id_of_address(services->lockout, request->client), true};
+}
+
+bool request_hold_in_crowd(struct request *request)
+{
+	request->held.covered_bytes = request->held.counted_bytes; /* no allowance */
+	return holding_take(&request->held, CONNECTIONS_BYTES, HELD_ARRIVING);
+}
+
+/* ---- the request's own parser ---- */
+
+bool request_reserve_parser(struct request *request, size_t document_bytes)
+{
+	size_t bytes = PARSER_BYTES_PER_BYTE * document_bytes;
+
+	if (document_bytes < OFFLOAD_BYTES || bytes <= request->parser_bytes)
+		return true;
+	if (!holding_take(&request->held, bytes - request->parser_bytes, HELD_ARRIVING))
+		return false;
+	request->parser_bytes = bytes;
+	return true;
+}
+
+/* A reservation stays while more work is to come, since that may be the parsing. */
+void request_count_parser(struct request *request, const struct json_parser *parser)
+{
+	size_t bytes = parser ? json_parser_bytes(parser, heap_mappings_are_limited()) : 0;
+
+	if (bytes > request->parser_bytes)
+		holding_add(&request->held, bytes - request->parser_bytes);
+	else if (request->offloaded)
+		return;
+	else
+		holding_give(&request->held, request->parser_bytes - bytes);
+	request->parser_bytes = bytes;
+}
+
+/* ---- refusals and metrics ---- */
+
+struct api_error held_error(enum held_refusal refusal)
+{
+	struct api_error error = api_error_of(429, held_refusal_code(refusal), held_refusal_message(refusal), SLICE_NONE);
+
+	error.retry_after_s = 1;
+	return error;
+}
+
+void request_explain_error(const struct request *request, struct api_error *error)
+{
+	if (request->held.refusal && slice_equal(error->message, SLICE(API_NO_MEMORY_MESSAGE)))
+		*error = held_error(request->held.refusal);
+}
+
+void held_metrics_print(const struct services *services, const struct snapshot *snapshot, struct text *text)
+{
+	struct tenant_walk walk = tenant_workspaces(snapshot->keys);
+	const struct workspace_settings *workspace;
+
+	metrics_print_head(text, "tollgate_held_bytes", METRICS_GAUGE, "Memory that is held for a workspace's calls.");
+	for (unsigned i = 0; i < PRINTED_WORKSPACES_MAX && (workspace = tenant_walk_next(&walk)); i++) {
+		uint64_t bytes;
+
+		if (held_bytes_get(services->held, workspace_held_owner(services, workspace->id).id, &bytes))
+			metrics_print_labelled(text, "tollgate_held_bytes", "workspace", workspace->id, bytes);
+	}
+	metrics_print_head(
+		text, "tollgate_held_limit_bytes", METRICS_GAUGE, "Memory that may be held for all callers together.");
+	metrics_print_sample(text, "tollgate_held_limit_bytes", atomic_load(&services->held->max_bytes));
+}
