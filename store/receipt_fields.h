@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 9 };
+enum { RECEIPT_VERSION = 10 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -104,6 +104,7 @@ struct receipt {
 	/* execution */
 	struct slice provider, model, credential, provider_request_id;
 	uint64_t latency_ns, ttft_ns, overhead_ns; /* ttft_ns 0: none */
+	uint64_t queued_ns;
 	uint64_t prompt_tokens, completion_tokens, cached_tokens, reasoning_tokens;
 	bool tokens_estimated;
 	int64_t provider_cost_nusd, platform_fee_nusd, savings_nusd;
@@ -245,7 +246,9 @@ struct receipt {
 	STORED(9, payer, *r) \
 	SHOWN(r->paid_by_caller, 72, "cost.paid_by", payer, "Whose credential paid the provider.") \
 	SHOWN(r, 73, "cost.list_usd", list_usd, \
-		"The usage at the model's price, if the caller paid; otherwise null.")
+		"The usage at the model's price, if the caller paid; otherwise null.") \
+	FIELD(10, u64, r->queued_ns, 48, "execution.queued_ms", ms, \
+		"Time spent waiting for room. It is part of `latency_ms`, but not of `routing_overhead_ms`.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \

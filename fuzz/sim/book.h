@@ -144,6 +144,7 @@ struct call {
 	uint32_t question, source; /* the marker of its text; the call whose answer it got. Its id, but for repeats.h */
 	bool of_other;             /* workspace */
 	bool of_colleague;         /* conversations.h */
+	unsigned share;            /* waiting.h: the index of its key */
 	enum abuse abuse;
 	size_t text_bytes;
 	uint32_t parent;     /* of the other kinds: the handshake, upload, batch or response that it belongs to */

@@ -349,7 +349,9 @@ static struct call *add_call(struct client *client)
 		call = client->upgraded ? kinds_add_message(s, client->handshake) : kinds_add_call(s);
 	if (call)
 		return call;
-	return book_call_add(&s->book, is_race(s) ? race_draw_kind(s, last_of(client)) : request_draw_kind(s));
+	call = book_call_add(&s->book, is_race(s) ? race_draw_kind(s, last_of(client)) : request_draw_kind(s));
+	call->share = client->index % SHARES;
+	return call;
 }
 
 static bool ask_one(struct client *client, bool last, struct bytes *bytes)

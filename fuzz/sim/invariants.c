@@ -10,6 +10,7 @@
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/request.h"
+#include "fuzz/sim/waiting.h"
 #include "route/gateway/shard.h"
 
 enum when { AFTER_EVENT, AT_REST, CLOSED, AT_END };
@@ -303,6 +304,12 @@ static bool demand_is_met(struct scenario *s, struct gate *gate, char *how, size
 	return race_demand_is_met(s, how, how_bytes);
 }
 
+static bool shares_hold(struct scenario *s, struct gate *gate, char *how, size_t how_bytes)
+{
+	(void)gate;
+	return waiting_shares_hold(s, how, how_bytes);
+}
+
 static const struct invariant invariants[] = {
 	{"an upstream is cancelled when its client left or is answered", AFTER_EVENT, upstreams_are_cancelled},
 	{"memory is bounded", AFTER_EVENT, memory_is_bounded},
@@ -320,6 +327,7 @@ static const struct invariant invariants[] = {
 	{"every call to a provider has its receipt", AT_END, calls_have_receipts},
 	{"limits hold in every window", AT_END, limits_hold},
 	{"limits admit what they may", AT_END, demand_is_met},
+	{"waiting keys get tokens by their weights", AT_END, shares_hold},
 };
 
 static void look(struct scenario *s, struct gate *gate, enum when when)
@@ -417,7 +425,7 @@ static bool status_is_explained(const struct scenario *s, const struct call *cal
 	const struct kind *kind = kind_of(call);
 
 	if ((kind && kind->explains_status && kind->explains_status(s, call)) ||
-		(t->all_kinds && limit_explains(s, call)))
+		(t->all_kinds && limit_explains(s, call)) || waiting_explains_status(s, call))
 		return true;
 	if (call->status == 502 && call_may_have_met_close(s, call))
 		return true;

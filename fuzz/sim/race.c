@@ -4,6 +4,7 @@
 #include "fuzz/sim/bytes.h"
 #include "fuzz/sim/gate.h"
 #include "fuzz/sim/request.h"
+#include "fuzz/sim/waiting.h"
 
 enum {
 	HALF = 32768,              /* of 65,536 */
@@ -201,6 +202,8 @@ uint64_t race_pause_ns(struct scenario *s, struct call *last)
 void race_write_output(struct scenario *s, struct call *call, struct bytes *json)
 {
 	call->output_max = (unsigned)pick(s, 1, OUTPUT_MAX);
+	if (is_shared_out(s))
+		call->output_max = s->terms.waiting.output_tokens[call->share];
 	if (s->terms.race.open_ended) {
 		const unsigned limits[] = {0, 0, OUTPUT_HUGE, call->output_max};
 

@@ -7,6 +7,7 @@
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/spending.h"
 #include "fuzz/sim/tongue.h"
+#include "fuzz/sim/waiting.h"
 #include "fuzz/sim/words.h"
 
 enum sim_call_kind request_draw_kind(struct scenario *s)
@@ -204,12 +205,14 @@ static void write_page(const struct call *call, const char *about, bool close, s
 		call->kind == CALL_RECEIPTS ? MASTER_KEY : KEY_OF_ALL, close ? "Connection: close\r\n" : "");
 }
 
-static void write_key(const struct call *call, struct bytes *bytes)
+static void write_key(const struct scenario *s, const struct call *call, struct bytes *bytes)
 {
 	if (call->kind == CALL_NO_KEY)
 		return;
 	if (call->kind == CALL_UNKNOWN_KEY)
 		bytes_add(bytes, SLICE("Authorization: Bearer gw_sim_none\r\n"));
+	else if (is_shared_out(s))
+		bytes_print(bytes, "Authorization: Bearer " KEY_OF_SHARE "%u\r\n", call->share);
 	else if (call->of_other)
 		bytes_add(bytes, SLICE("Authorization: Bearer " KEY_OF_OTHER "\r\n"));
 	else if (call->of_colleague)
@@ -272,7 +275,7 @@ void request_write(struct scenario *s, struct call *call, const char *about, boo
 	race_note_body(call, body.size);
 	bytes_print(bytes, "%s %s HTTP/1.1\r\nHost: gate\r\n", call->kind == CALL_WRONG_METHOD ? "PUT" : "POST",
 		path_of(call));
-	write_key(call, bytes);
+	write_key(s, call, bytes);
 	if (is_run(s))
 		bytes_add(bytes, SLICE("X-Gateway-Run: loop\r\n"));
 	if (s->terms.repeats)

@@ -53,6 +53,17 @@ struct spending_terms {
 	enum model_facts facts;
 };
 
+/* Of waiting.h. */
+enum { SHARES = 3 };
+enum shared_at { SHARED_NOWHERE, SHARED_PROVIDERS, SHARED_RATE, SHARED_CONCURRENCY, SHARED_PLACES };
+struct waiting_terms {
+	unsigned max_wait_ms;        /* 0: no call waits */
+	unsigned provider_calls_max; /* 0: no bound */
+	bool in_run;                 /* of a race */
+	enum shared_at shared_at;
+	unsigned output_tokens[SHARES];
+};
+
 /* Of conversations.h. */
 enum { CONVERSATIONS_MAX = 2, TURNS_MAX = 8 };
 struct conversation_drawn {
@@ -101,6 +112,7 @@ struct terms {
 	int64_t budget_nusd;                 /* a day, of the workspace; of a race a month, of the key; 0: none */
 	struct race_terms race;
 	struct spending_terms spending;
+	struct waiting_terms waiting;
 };
 
 struct scenario {

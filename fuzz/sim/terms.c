@@ -13,6 +13,7 @@
 #include "fuzz/sim/repeats.h"
 #include "fuzz/sim/request.h"
 #include "fuzz/sim/spending.h"
+#include "fuzz/sim/waiting.h"
 
 enum { SELDOM = 6000, MISCHIEF_SOME = 3000, HALF = 32768 }; /* of 65,536 */
 enum { CLIENTS_USUAL_MAX = 12 };
@@ -78,6 +79,8 @@ static void print_provider(const struct scenario *s, unsigned index, const char 
 	if (t->head_ms)
 		bytes_print(yaml, ", head_ms: %u", t->head_ms);
 	bytes_add(yaml, SLICE(" }\n"));
+	if (t->waiting.provider_calls_max)
+		bytes_print(yaml, "    max_concurrency: %u\n", t->waiting.provider_calls_max);
 	if (CONFIG(TLS) && t->provider_tls)
 		bytes_print(yaml, "    tls: { ca: %s, server_name: " CERTIFIED_PROVIDER " }\n",
 			certificates_issuer(s->certificates));
@@ -143,12 +146,12 @@ static void print_keys(const struct terms *t, struct bytes *yaml)
 /* A second attempt beside the first counts as one. */
 static void print_routing(const struct terms *t, struct bytes *yaml)
 {
+	bytes_print(yaml, "routing: { retries: { max_attempts: %u }", t->attempts + (t->hedge_percent > 0));
 	if (t->hedge_percent)
-		bytes_print(yaml,
-			"routing: { retries: { max_attempts: %u }, hedge: { enabled: true, after_percentile: %u } }\n",
-			t->attempts + 1, t->hedge_percent);
-	else
-		bytes_print(yaml, "routing: { retries: { max_attempts: %u } }\n", t->attempts);
+		bytes_print(yaml, ", hedge: { enabled: true, after_percentile: %u }", t->hedge_percent);
+	if (t->waiting.max_wait_ms)
+		bytes_print(yaml, ", max_wait_ms: %u", t->waiting.max_wait_ms);
+	bytes_add(yaml, SLICE(" }\n"));
 }
 
 void scenario_configuration(const struct scenario *s, unsigned gate, struct bytes *yaml)
@@ -184,9 +187,13 @@ void scenario_configuration(const struct scenario *s, unsigned gate, struct byte
 		bytes_print(yaml, " }, { id: other, plan: enterprise, platform_fee_percent: %u", t->fee_percent);
 	if (t->hostile)
 		hostile_print_workspace(s, yaml);
+	if (is_shared_out(s))
+		waiting_print_workspace(s, yaml);
 	bytes_print(yaml, " }]\n");
 	print_routing(t, yaml);
-	if (t->race.on)
+	if (is_shared_out(s))
+		waiting_print_keys(yaml);
+	else if (t->race.on)
 		race_print_key(s, yaml);
 	else
 		print_keys(t, yaml);
@@ -427,7 +434,9 @@ void terms_draw(struct scenario *s)
 	draw_terms(s);
 	draw_faults(s);
 	draw_early_failures(s);
-	if (s->seed >= CONVERSATIONS_FROM)
+	if (s->seed >= WAITING_FROM)
+		waiting_draw(s);
+	else if (s->seed >= CONVERSATIONS_FROM)
 		conversations_draw(s);
 	else if (s->seed >= SPENDING_FROM)
 		spending_draw(s);
@@ -449,6 +458,8 @@ void terms_print(const struct scenario *s, FILE *file)
 		race_print(s, file);
 	if (t->spending.on)
 		spending_print(s, file);
+	if (t->waiting.max_wait_ms)
+		waiting_print(s, file);
 	if (t->hedge_percent)
 		fprintf(file, "a second attempt after the time of %u %% of the answers; ", t->hedge_percent);
 	fprintf(file,

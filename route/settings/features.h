@@ -50,7 +50,7 @@ struct trial_settings {
 
 struct routing_features {
 	enum route_priority default_priority;
-	uint32_t quality_threshold_milli, max_latency_ms, shadow_percent;
+	uint32_t quality_threshold_milli, max_latency_ms, max_wait_ms, shadow_percent;
 	struct strings allowed_providers, blocked_providers, allowed_models, blocked_models;
 	bool stream_recovery_continue;
 	struct {

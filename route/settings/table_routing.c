@@ -167,6 +167,8 @@ static const struct schema_field hedge_fields[] = {
 };
 static const struct schema hedge_schema = SCHEMA(hedge_fields);
 
+enum { WAIT_MAX_MS = 3600 * 1000 };
+
 static const struct schema_field routing_fields[] = {
 	{.name = "default_model",
 		.type = SCHEMA_STRING,
@@ -197,6 +199,8 @@ static const struct schema_field routing_fields[] = {
 		.max = 86400000,
 		.fallback = "3000",
 		.meaning = "The longest time to first token that `auto` accepts, if it has a choice."},
+	ROW_INT("max_wait_ms", struct settings, routing.more.max_wait_ms, 0, WAIT_MAX_MS, "0",
+		"How long a model call may [wait for room](routing.md#waiting-for-room) before it is refused."),
 	ROW_RESTRICTING_NAMES("allowed_providers", struct settings, routing.more.allowed_providers,
 		"The only providers that may be called. Empty: all."),
 	ROW_RESTRICTING_NAMES("blocked_providers", struct settings, routing.more.blocked_providers,
@@ -286,6 +290,12 @@ static const struct schema_field preference_fields[] = {
 		.absent = -1,
 		.meaning =
 			"The longest time to first token that `auto` accepts, if it has a choice. Unset: inherited."},
+	{.name = "max_wait_ms",
+		.type = SCHEMA_INTEGER,
+		PREFERRED(max_wait_ms),
+		.max = WAIT_MAX_MS,
+		.absent = -1,
+		.meaning = "How long a model call may wait for room before it is refused. Unset: inherited."},
 	ROW_RESTRICTING_NAMES("allowed_providers", struct routing_preferences, allowed_providers,
 		"Narrows the providers that may be called to these. Empty: no change."),
 	ROW_RESTRICTING_NAMES("blocked_providers", struct routing_preferences, blocked_providers,

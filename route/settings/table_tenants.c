@@ -384,6 +384,8 @@ static const struct schema_field key_fields[] = {
 		.offset = offsetof(struct key_settings, runs),
 		.object = &run_schema,
 		.meaning = "The bounds of each of its [runs](../budgets.md#runs)."},
+	ROW_INT("queue_weight", struct key_settings, queue_weight, 1, 1000, "1",
+		"Its share of the tokens among the keys that [wait for room](routing.md#waiting-for-room)."),
 	ROW_NETWORKS("allow_ips", struct key_settings, allow_ips, "The addresses that may use it. Empty: all."),
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,

@@ -15,6 +15,7 @@ struct routing_preferences {
 	int8_t default_priority;                         /* enum route_priority; -1: not set */
 	int8_t fallback_enabled;                         /* 0, 1; -1: not set */
 	int32_t quality_threshold_milli, max_latency_ms; /* -1: not set */
+	int32_t max_wait_ms;                             /* -1: not set */
 	char *default_model;
 	struct strings allowed_providers, blocked_providers, allowed_models, blocked_models, fallback_chain;
 };

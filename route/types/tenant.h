@@ -139,6 +139,7 @@ struct key_settings {
 	struct limit_settings limits;
 	struct budget_settings budget;
 	struct run_settings runs;
+	uint32_t queue_weight;
 	uint64_t expires_at_ns; /* wall; 0: never */
 	uint64_t kept_bytes;    /* 0: only the workspace's bound applies */
 	unsigned tag_count;

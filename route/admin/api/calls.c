@@ -32,6 +32,8 @@ static const char *phase_of(const struct call *call, const struct model_call *mo
 		return "receiving";
 	if (!call_is_open(call))
 		return "finishing";
+	if (call->step == CALL_QUEUE)
+		return "queued";
 	if (model && model->stream.first_content_ns)
 		return "streaming";
 	return call->kind->work(call) == WORK_UPSTREAM ? "waiting" : "admitting";

@@ -30,6 +30,7 @@ static const struct {
 		GLOBS("providers.timeouts.*", "providers.*max_concurrency", "routing.breaker.*",
 			"routing.retries.budget_percent", "routing.retries.pause_ms")},
 	{"Providers' prompt caches are read and written as they were.", GLOBS("*.prompt_cache")},
+	{"No call waits for room.", GLOBS("*routing.max_wait_ms", "keys.queue_weight")},
 	{"No new hedge is sent.", GLOBS("routing.hedge.*")},
 	{"A stream that broke off is not continued.", GLOBS("routing.stream_recovery")},
 	{"Shadow calls stay as they were.",

@@ -324,7 +324,7 @@ static int ask_own_limits(struct quota_claim *claim)
 		request->asked = true;
 		metric_add(shared->place == LIMIT_CREDENTIAL ? &metrics->credentials_limited
 							     : &metrics->refusals[shared->kind],
-			1);
+			!ask.may_wait);
 		return 1;
 	}
 	claim->pending = true;

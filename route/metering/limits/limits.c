@@ -254,7 +254,7 @@ static void note(struct limit_request *request)
 		metric_add(&request->shard->metrics.budget_refusals[request->answer.budget.window], 1);
 	else if (!request->answer.admitted && request->answer.place == LIMIT_CREDENTIAL)
 		metric_add(&request->shard->metrics.credentials_limited, 1);
-	else if (!request->answer.admitted)
+	else if (!request->answer.admitted && !request->ask.may_wait)
 		metric_add(&request->shard->metrics.refusals[request->answer.kind], 1);
 }
 

@@ -12,7 +12,9 @@
 #include "core/clock.h"
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/conversations/background.h"
+#include "route/serve/model/queue/queue.h"
 #include "route/serve/model/replay/levels.h"
+#include "route/serve/model/routing/room.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
 #include "route/serve/model/billing/prompt_count.h"
@@ -23,6 +25,13 @@
 static void count_overhead(struct model_call *call, uint64_t since_ns)
 {
 	call->base.overhead_ns += clock_monotonic_ns() - since_ns;
+}
+
+/* The attempt has left its place at its provider. */
+static void hand_on_place(const struct model_call *call, const struct attempt *attempt)
+{
+	if (call_busy_queue(call))
+		owner_tell_freed(call, line_of_provider(attempt->candidate->option));
 }
 
 /* ---- hedged attempts ---- */
@@ -51,6 +60,7 @@ static void keep_only(struct model_call *call, struct attempt *attempt)
 	else
 		unfinished_leave_uncharged(call, outrun);
 	attempt_cancel(outrun, DEPLOYMENT_OUTRUN);
+	hand_on_place(call, outrun);
 	receipt_add_attempt(call, outrun);
 }
 
@@ -72,6 +82,7 @@ void model_cancel(struct call *base)
 	if (call->base.outcome == OUTCOME_ABANDONED && (attempt->usage.present || attempt_may_be_billed(attempt)))
 		unfinished_charge(call, attempt);
 	attempt_cancel(attempt, DEPLOYMENT_ABANDONED);
+	hand_on_place(call, attempt);
 }
 
 /* ---- the sink ---- */
@@ -138,6 +149,7 @@ static void on_ended(struct attempt *attempt)
 	assert(call->base.step == CALL_AWAIT);
 	if (call->cache && call->payload.stream && attempt->state == ATTEMPT_SERVED)
 		cache_record(call, attempt->answer.last);
+	hand_on_place(call, attempt);
 	call->attempts.ended = attempt;
 	call_wake(&call->base, CALL_AWAIT);
 }
@@ -213,10 +225,10 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 	return (struct attempt_options){.sink = &sink,
 		.user = call,
 		.may_repeat = call->attempts.next_candidate >= call->plan.candidate_count ||
-			      call->attempts.count + 3 <= call->request->settings->routing.max_attempts,
+			      call_attempts_left(call) >= 3,
 		.repeats = repeat_is_due(call),
 		.last = call->attempts.next_candidate >= call->plan.candidate_count ||
-			call->attempts.count + 1 >= call->request->settings->routing.max_attempts,
+			call_attempts_left(call) <= 1,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&
@@ -235,6 +247,19 @@ static void note_skip(struct model_call *call, const struct candidate *candidate
 		INPUTS_NOTE(&call->inputs, INPUT_SKIP, &skip);
 }
 
+/* No attempt takes room that other calls wait for. */
+static enum receipt_verdict take_place(struct model_call *call, struct attempt *attempt)
+{
+	enum receipt_verdict verdict;
+
+	if (call_busy_queue(call) && room_attempt_is_taken(call, attempt->candidate))
+		return VERDICT_LIMITED;
+	verdict = attempt_admit(attempt);
+	if (verdict == VERDICT_LIMITED)
+		room_note_full(call, attempt->candidate);
+	return verdict;
+}
+
 /* Returns an attempt that is running or has already failed, or NULL if the deployment does not admit it. */
 static struct attempt *launch(struct model_call *call, const struct candidate *candidate)
 {
@@ -243,20 +268,24 @@ static struct attempt *launch(struct model_call *call, const struct candidate *c
 	enum receipt_verdict verdict;
 
 	attempt_init(attempt, &call->shard->attempts, &call->payload, candidate, &options);
-	verdict = attempt_admit(attempt);
+	verdict = take_place(call, attempt);
 	if (verdict != VERDICT_CHOSEN) {
 		note_skip(call, candidate, verdict);
 		call_skip(call, candidate, verdict);
 		return NULL;
 	}
+	if (call->wait)
+		wait_begin_call(call, candidate);
 	call->attempts.unused = NULL;
 	call->attempts.count++;
 	if (repeat_is_due(call))
 		repeat_note_launch(call, candidate);
-	if (attempt_start(attempt))
+	if (attempt_start(attempt)) {
 		count_overhead(call, options.first ? call->payload.complete_ns : attempt->started_ns);
-	else
+	} else {
+		hand_on_place(call, attempt);
 		receipt_add_attempt(call, attempt);
+	}
 	return attempt;
 }
 
@@ -326,6 +355,8 @@ static enum admission admit(struct model_call *call, const struct candidate *can
 	if (call->limits.credential && call->limits.credential->asked && admission != ADMISSION_PENDING &&
 		credential_subject(call, candidate) && !repeat_is_due(call))
 		levels_note_rates(call, call->limits.credential, plan_attempt_name(candidate));
+	if (admission == ADMISSION_REFUSED && call->limits.credential && call->limits.credential->asked)
+		room_note_limit(call, call->limits.credential);
 	return admission;
 }
 
@@ -346,6 +377,14 @@ static enum call_step give_up(struct model_call *call)
 	if (call->request->head_sent) /* a keep-alive went out while owner shards were asked */
 		return call_fail(&call->base, failure_error(&(struct failure){.kind = FAILURE_RATE_LIMITED}));
 	return call_note_refusal(call, plan_refuse_for_now(call));
+}
+
+/* No candidate is left. A call parks only when no message about its credential is under way. */
+static enum call_step pause_or_give_up(struct model_call *call)
+{
+	if (call->wait && call->limits.credential_busy)
+		return CALL_WAIT;
+	return repeat_pause(call) ? CALL_WAIT : room_or_refusal(call, give_up(call));
 }
 
 enum call_step step_attempt(struct call *base)
@@ -372,7 +411,7 @@ enum call_step step_attempt(struct call *base)
 		}
 		limits_settle_credential(call, &(struct limit_use){.undone = true});
 	}
-	return may_go_on && repeat_pause(call) ? CALL_WAIT : give_up(call);
+	return may_go_on ? pause_or_give_up(call) : give_up(call);
 }
 
 /* ---- after a failure ---- */
@@ -404,6 +443,8 @@ static void note_failure(struct model_call *call, const struct attempt *attempt)
 
 	if (failure->skipped != VERDICT_CHOSEN)
 		call_skip(call, attempt->candidate, failure->skipped);
+	if (failure->kind == FAILURE_RATE_LIMITED)
+		room_note_throttled(call, attempt->candidate);
 	receipt_add_attempt(call, attempt);
 	if (is_told(call, attempt))
 		call->attempts.failure = failure;

@@ -139,6 +139,9 @@ static const struct metrics_row rows[] = {
 		metrics.overhead_ns)},
 	{ROW("first_token_seconds", METRICS_HISTOGRAM, "From a stream's head to its first content.",
 		metrics.first_token_ns)},
+	{ROW("queue_requests", METRICS_GAUGE, "Calls that wait for room.", metrics.queued)},
+	{ROW("queue_wait_seconds", METRICS_HISTOGRAM, "How long calls that lacked room waited, whether served or not.",
+		metrics.queued_ns)},
 };
 
 static struct metrics_shards model_shards(

@@ -6,6 +6,7 @@
 
 #include "route/serve/model/cache/cache.h"
 #include "route/serve/model/billing/cost.h"
+#include "route/serve/model/queue/queue.h"
 #include "route/serve/model/replay/levels.h"
 #include "route/serve/model/billing/output.h"
 #include "route/serve/model/billing/savings.h"
@@ -224,5 +225,7 @@ enum call_step step_model_receipt(struct call *base)
 
 	if (call->cache)
 		cache_end(call);
-	return step_receipt(base);
+	if (call->wait)
+		wait_end(call);
+	return call_busy_queue(call) ? limits_free_room(call, step_receipt) : step_receipt(base);
 }

@@ -74,8 +74,7 @@ bool repeat_pause(struct model_call *call)
 	struct call_repeat *repeat = call->attempts.repeat;
 	const struct request *request = call->request;
 
-	if (!repeat || !repeat->candidate || call->stream.first_content_ns ||
-		call->attempts.count >= request->settings->routing.max_attempts)
+	if (!repeat || !repeat->candidate || call->stream.first_content_ns || call_attempts_left(call) <= 0)
 		return false;
 	repeat->pause_ns = draw_pause_ns(request, repeat->count);
 	if (attempt_time_left_ns(&call->payload, repeat->candidate->provider) <= repeat->pause_ns ||

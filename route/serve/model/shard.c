@@ -5,9 +5,11 @@
 #include "route/content/cache/shard.h"
 #include "route/serve/model/conversations/background.h"
 #include "route/serve/model/billing/unfinished.h"
+#include "route/serve/model/queue/queue.h"
 #include "route/content/memo/memo.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 int model_shard_init(struct model_shard *shard, struct call_shard *calls)
 {
@@ -15,6 +17,7 @@ int model_shard_init(struct model_shard *shard, struct call_shard *calls)
 	shard->kind = &model_call_kind;
 	list_init(&shard->usage_waits);
 	list_init(&shard->backgrounds);
+	list_init(&shard->waits);
 	shard->terms = analysis_terms_make();
 	shard->cache = cache_shard_open();
 	shard->memo = memo_open();
@@ -28,6 +31,12 @@ void model_shard_fini(struct model_shard *shard)
 	memo_close(shard->memo);
 	analysis_terms_free(shard->terms);
 	freelist_fini(&shard->spare_calls);
+	free(shard->own_queue);
+}
+
+void model_shard_drain(struct model_shard *shard)
+{
+	wait_drain(shard);
 }
 
 void model_shard_abort(struct model_shard *shard)

@@ -11,6 +11,8 @@ extern const struct route *const model_call_routes[];
 int model_shard_init(struct model_shard *shard, struct call_shard *calls);
 void model_shard_fini(struct model_shard *shard);
 
+void model_shard_drain(struct model_shard *shard); /* refuses the calls that wait for room */
+
 /* Call before the server is aborted. Ends the calls that have no client. */
 void model_shard_abort(struct model_shard *shard);
 

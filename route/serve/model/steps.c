@@ -8,8 +8,33 @@
 #include "route/serve/model/conversations/keep.h"
 #include "route/serve/model/guardrails/guard.h"
 #include "route/serve/model/intake/intake.h"
+#include "route/serve/model/queue/queue.h"
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/routing.h"
+
+/* A call that waited after an attempt has begun to run in the background already. */
+static enum call_step begin_background(struct call *base)
+{
+	return model_call_of(base)->background ? CALL_NEXT : step_background(base);
+}
+
+/* Those behind a call that has the turn would wait while it follows another, so it goes alone. */
+static enum call_step share(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+
+	if (!call->wait || !call->wait->has_turn)
+		return step_share(base);
+	if (!call_is_cached(call))
+		return CALL_ATTEMPT;
+	wait_begin_call(call, NULL);
+	return step_share(base);
+}
+
+static enum call_step wait_or_refuse(struct call *base)
+{
+	return limits_wait_or_refuse(model_call_of(base)) == CALL_QUEUE ? CALL_QUEUE : step_model_refuse(base);
+}
 
 /* A step that waits before CALL_SETTLE can also be interrupted from outside: see call_interrupt(). */
 const struct call_step_row model_call_steps[CALL_DONE] = {
@@ -35,23 +60,25 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The semantic cache is searched for a similar question. */
 	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
+	/* A call that lacks room comes back here, and waits for its turn to try again. */
+	[CALL_QUEUE] = {step_queue, step_queue_woken, TO(REFUSE) | TO(FAIL) | TO(PRICE)},
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
-	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT)},
+	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT) | TO(QUEUE)},
 	/* The most that each candidate can cost, and the tokens that limits count. A provider may be asked to count. */
 	[CALL_PRICE] = {step_price, step_wait, TO(REFUSE)},
 	[CALL_LIMIT_ADDRESS] = {step_limit_address, step_address_decided, TO(REFUSE)},
 	/* The limits, budgets and balance of the key and of all that it belongs to. */
-	[CALL_LIMIT_KEY] = {step_limit_key, step_key_decided, TO(REFUSE)},
+	[CALL_LIMIT_KEY] = {step_model_limit_key, step_key_decided, TO(REFUSE)},
 	/* A response in the background is stored as running, and its client gets its id. */
-	[CALL_BACKGROUND] = {step_background, step_background_stored, TO(REFUSE)},
+	[CALL_BACKGROUND] = {begin_background, step_background_stored, TO(REFUSE)},
 	/* A miss follows an equal call in flight, or leads later ones. */
-	[CALL_SHARE] = {step_share, step_shared, TO(PLAY) | TO(ATTEMPT)},
+	[CALL_SHARE] = {share, step_shared, TO(PLAY) | TO(ATTEMPT)},
 	/* An equal call may have ended since the miss. */
 	[CALL_LEAD] = {step_lead, step_lead_fetched, TO(ATTEMPT) | TO(ABANDON)},
 	/* A cached or shared response is sent to the client, and joins the normal path after CALL_SETTLE. */
 	[CALL_PLAY] = {step_play, step_play_on, TO(GUARD_ANSWER) | TO(FAIL)},
 	/* The next candidate that has time, money and room at its credential is called. */
-	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL)},
+	[CALL_ATTEMPT] = {step_attempt, step_attempt, TO(REFUSE) | TO(FAIL) | TO(QUEUE)},
 	/* The attempt runs, perhaps with a hedge beside it; a stream passes to the client meanwhile. */
 	[CALL_AWAIT] = {step_wait, step_attempt_ended, TO(ATTEMPT) | TO(FAIL) | TO(ABANDON)},
 	/* The cost is final. The response, or a stream's end, is prepared and held. */
@@ -75,7 +102,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_SHADOW] = {step_shadow, NULL, TO(DONE)},
 
 	/* A large body took work to read, so its refusal is counted in the limits first. */
-	[CALL_REFUSE] = {step_model_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS)},
+	[CALL_REFUSE] = {wait_or_refuse, NULL, TO(RECEIPT) | TO(LIMIT_ADDRESS) | TO(QUEUE)},
 	[CALL_FAIL] = {step_model_fail, NULL, TO(RECEIPT)},
 	/* The client has left. The call may still wait for the provider's usage. */
 	[CALL_ABANDON] = {step_model_abandon, NULL, TO(RECEIPT) | TO(AWAIT)},
@@ -85,6 +112,8 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 
 static enum call_work work(const struct call *base)
 {
+	if (base->step == CALL_QUEUE) /* so that it gives back all that it has reserved */
+		return WORK_NONE;
 	if (model_call_of(base)->attempts.latest)
 		return WORK_UPSTREAM;
 	return call_is_cached(model_call_of(base)) ? WORK_CACHED : WORK_NONE;

@@ -32,6 +32,8 @@ static const struct member {
 	{"tpm", "limits", "tpm", FORM_PLAIN},
 	{"tpm-counts-cached", "limits", "tpm_counts_cached", FORM_PLAIN},
 	{"concurrency", "limits", "concurrency", FORM_PLAIN},
+	{"max-wait-ms", "routing", "max_wait_ms", FORM_PLAIN},
+	{"queue-weight", NULL, "queue_weight", FORM_PLAIN},
 	{"daily-usd", "budget", "daily_usd", FORM_PLAIN},
 	{"weekly-usd", "budget", "weekly_usd", FORM_PLAIN},
 	{"monthly-usd", "budget", "monthly_usd", FORM_PLAIN},

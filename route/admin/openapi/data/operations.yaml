@@ -77,7 +77,7 @@ Operations:
             key_name: string | null
             model: string | null
             provider: string | null
-            phase: =receiving | =parsing | =admitting | =waiting | =streaming | =finishing
+            phase: =receiving | =parsing | =admitting | =queued | =waiting | =streaming | =finishing
             attempts: integer | null
             age_ms: integer
         has_more: boolean

@@ -4,6 +4,7 @@
 
 #include "core/clock.h"
 #include "route/serve/attempt/upload.h"
+#include "route/serve/model/state/wait.h"
 #include "route/content/stored/conversation.h"
 
 /* Freeing a body costs an estimate of its tokens, which a short stream is spared. */
@@ -32,7 +33,8 @@ enum call_step model_accept_head(struct call *base)
 	if (!request_check_content_type(request, form, &base->error))
 		return CALL_REFUSE;
 	request->http->watched = form && call->payload.api != API_IMAGE_EDITS && upload_is_possible(request) &&
-				 !call_names_users(base) && !call_has_guardrails(base) && !base->body.coding;
+				 !call_names_users(base) && !call_has_guardrails(base) && !base->body.coding &&
+				 !request_max_wait_ms(request);
 	return CALL_NEXT;
 }
 

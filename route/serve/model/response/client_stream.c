@@ -117,9 +117,11 @@ void client_stream_open(struct model_call *call)
 	const struct request *request = call->request;
 	struct client_stream *stream = &call->stream;
 
-	if (stream->opened || upload_is_open(call->payload.upload))
+	if ((stream->opened && !stream->paused) || upload_is_open(call->payload.upload))
 		return;
+	metric_add(&call->shard->metrics.streams, !stream->opened);
 	stream->opened = true;
+	stream->paused = false;
 	stream->last_write_ns = request_now_ns(request);
 	if (call->session || (request->workspace && request->workspace->store_responses))
 		stream->recording.bytes_max = CONTENT_BYTES_MAX;
@@ -127,7 +129,12 @@ void client_stream_open(struct model_call *call)
 	if (request->settings->http.keepalive_ns)
 		timer_arm(request_timers(request), &stream->keepalive_timer,
 			stream->last_write_ns + request->settings->http.keepalive_ns);
-	metric_add(&call->shard->metrics.streams, 1);
+}
+
+void client_stream_pause(struct model_call *call)
+{
+	timer_disarm(request_timers(call->request), &call->stream.keepalive_timer);
+	call->stream.paused = true;
 }
 
 void client_stream_stop_timers(struct model_call *call)

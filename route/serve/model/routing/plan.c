@@ -6,6 +6,7 @@
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/prompt_cache.h"
 #include "route/serve/model/replay/recall.h"
+#include "route/serve/model/routing/room.h"
 #include "route/serve/model/routing/sample.h"
 #include "route/serve/model/billing/side_calls.h"
 #include "route/serve/request/own_credential.h"
@@ -274,6 +275,18 @@ static bool can_serve(struct model_call *call, const struct candidate *candidate
 	return chat_check(payload->chat, has, &payload->problem) == 0;
 }
 
+/* The candidate could serve. The planner judges its state next, unless other calls wait for it. */
+static enum receipt_verdict judge_room(struct model_call *call, const struct candidate *candidate)
+{
+	struct survey *survey = &call->body.survey;
+
+	if (credential_is_from_caller(candidate->credential) && !call_is_paid_by_caller(call))
+		return VERDICT_CHOSEN; /* the planner passes it over */
+	if (survey->fit_count < FIT_OPTIONS_MAX)
+		call->fit_options[survey->fit_count++] = candidate->option;
+	return call_busy_queue(call) && room_plan_is_taken(call, candidate) ? VERDICT_LIMITED : VERDICT_CHOSEN;
+}
+
 static enum receipt_verdict judge(void *context, struct candidate *candidate)
 {
 	struct model_call *call = context;
@@ -283,7 +296,7 @@ static enum receipt_verdict judge(void *context, struct candidate *candidate)
 	if (!can_serve(call, candidate) || (call->objects && !objects_allow(call, candidate)))
 		return VERDICT_NO_CAPABILITY;
 	if (!reference.data || !request_shares_credential(call->request, candidate->provider, candidate->credential))
-		return VERDICT_CHOSEN;
+		return judge_room(call, candidate);
 	call->plan.refused_reference = reference;
 	return VERDICT_NOT_ALLOWED;
 }
@@ -436,12 +449,13 @@ static uint64_t seed_of(const struct ulid *id)
 	return seed;
 }
 
-enum call_step plan_candidates(struct model_call *call)
+static inline struct plan_request plan_request_of(struct model_call *call)
 {
 	const struct request *request = call->request;
 	const struct shard *shard = request->worker->shard;
 	struct slice messages = call->body.survey.messages;
-	struct plan_request wanted = {
+
+	return (struct plan_request){
 		.view = request->snapshot->deployments,
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
@@ -457,6 +471,24 @@ enum call_step plan_candidates(struct model_call *call)
 		.judge = judge,
 		.context = call,
 	};
+}
+
+void plan_alone(struct model_call *call, const struct deployment_option *option, struct plan *plan)
+{
+	struct plan_request wanted = plan_request_of(call);
+	struct replay_inputs facts = {0};
+
+	inputs_begin(&facts);
+	wanted.facts = &facts;
+	wanted.judge = NULL;
+	wanted.has_own_credential = call_is_paid_by_caller(call);
+	plan_begin(plan);
+	plan_option(plan, &wanted, option);
+}
+
+enum call_step plan_candidates(struct model_call *call)
+{
+	struct plan_request wanted = plan_request_of(call);
 	enum call_step next;
 
 	if (wanted.view->takes_own_credentials && !plan_own(call, &wanted))
@@ -533,6 +565,8 @@ static enum call_step make_plan(struct call *base)
 	/* No input holds a name from a request, so a replay leaves these refusals as they were. */
 	if (!call->inputs.replayed && (side_check_models(call) == CALL_REFUSE || thread_check(call) == CALL_REFUSE))
 		return CALL_REFUSE;
+	if (plan->verdict_count)
+		room_note_plan(call);
 	if (plan->candidate_count > 0) {
 		if (!call_is_paid_by_caller(call)) /* a sample's shadow would be the gateway's to pay */
 			sample_call(call);
@@ -543,7 +577,7 @@ static enum call_step make_plan(struct call *base)
 		return call->inputs.replayed
 			       ? send_estimate(base)
 			       : call_offload(base, call->payload.body.size, write_estimate, send_estimate);
-	return call_note_refusal(call, plan_refuse_empty(call));
+	return room_or_refusal(call, call_note_refusal(call, plan_refuse_empty(call)));
 }
 
 enum call_step step_plan(struct call *base)

@@ -28,6 +28,9 @@ enum call_step plan_refuse_empty(struct model_call *call);
 /* plan.c, after choice_make(): whether the plan for `model` would use the caller's own credential. */
 bool plan_takes_own_credential(struct model_call *call, const struct model_settings *model);
 
+/* plan.c: a plan of one of the call's fit_options, by its state alone. It changes nothing of the call. */
+void plan_alone(struct model_call *call, const struct deployment_option *option, struct plan *plan);
+
 /* plan.c. explain.c plans with the last two, which need the payload in the view. The plan may come out empty. */
 call_step_function step_plan, plan_survey;
 enum call_step plan_candidates(struct model_call *call);

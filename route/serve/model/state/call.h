@@ -16,6 +16,7 @@ struct survey {
 	const uint8_t *provider_ranks;
 	struct side_models *side_models; /* NULL: no side call names a model, or the key may use all */
 	uint64_t conversation; /* see deployments/sticky.h; 0: the payload is small, and is searched on demand */
+	unsigned fit_count;    /* of the call's fit_options */
 	bool sticky;
 	bool excludes; /* the request's hints exclude a provider */
 };
@@ -101,6 +102,7 @@ struct model_limits {
 /* The call's attempts: attempts.c. */
 struct call_attempts {
 	unsigned next_candidate, count;
+	unsigned excused_count;        /* 429s that the call has waited out, which max_attempts leaves out */
 	struct attempt *latest;        /* the one that headers and the receipt name; NULL: no provider was called */
 	struct attempt *rival;         /* the earlier one, while `latest` is a hedge that runs beside it */
 	struct attempt *ended;         /* the one whose report woke CALL_AWAIT */
@@ -114,7 +116,7 @@ struct call_attempts {
 
 /* A response that is streamed to the client as it arrives: client_stream.c. */
 struct client_stream {
-	bool opened;
+	bool opened, paused;
 	uint64_t first_content_ns; /* 0: the client has seen nothing of any attempt */
 	uint64_t last_content_ns;  /* when the provider's bytes last came */
 	uint64_t last_write_ns;
@@ -132,6 +134,8 @@ struct call_bill {
 	const struct attempt *charged;  /* the attempt charged on top of `earlier`; NULL: none */
 };
 
+enum { FIT_OPTIONS_MAX = 2 * PLAN_CANDIDATES_MAX };
+
 /* Its state is base.step. model_call_free() gives it back to its shard when its request is freed. */
 struct model_call {
 	struct call base;        /* first, so request->handler points to both */
@@ -148,6 +152,7 @@ struct model_call {
 	struct call_semantic *semantic;
 	struct shadow *shadow;        /* set if this call is a shadow */
 	struct call_objects *objects; /* the files that it names, or its batch: provider_objects.h */
+	struct call_wait *wait;       /* set once it has lacked room, if it may wait: wait.h */
 	struct call_choice choice;
 	struct call_prompt_cache prompt_cache;
 	struct call_budget budget;
@@ -157,6 +162,7 @@ struct model_call {
 	/* model_call_make() clears up to limits.extension. The rest is large, and written before it is read. */
 	struct model_limits limits;
 	struct plan plan;
+	const struct deployment_option *fit_options[FIT_OPTIONS_MAX]; /* those that could serve it, whatever their state */
 	struct attempt first_attempt;
 	struct replay_inputs inputs;
 };

@@ -39,13 +39,18 @@ static inline bool call_may_pay_twice(const struct model_call *call)
 	return payload_is_chat(&call->payload) && !call->payload.conversation && !reserves_money;
 }
 
+static inline int call_attempts_left(const struct model_call *call)
+{
+	return (int)call->request->settings->routing.max_attempts -
+	       (int)(call->attempts.count - call->attempts.excused_count);
+}
+
 /* Returns NULL when the plan or routing.max_attempts is used up. */
 static inline const struct candidate *call_next_candidate(const struct model_call *call)
 {
 	const struct call_attempts *attempts = &call->attempts;
 
-	if (attempts->next_candidate >= call->plan.candidate_count ||
-		attempts->count >= call->request->settings->routing.max_attempts)
+	if (attempts->next_candidate >= call->plan.candidate_count || call_attempts_left(call) <= 0)
 		return NULL;
 	return &call->plan.candidates[attempts->next_candidate];
 }

@@ -15,7 +15,8 @@ struct model_metrics {
 	metric count_queries, count_queries_failed;
 	metric tokens[TOKEN_KINDS];
 	metric shadows_compared, shadows_agreed, shadow_agreement_permille, shadows_failed, shadows_left_out;
-	struct histogram overhead_ns, first_token_ns;
+	metric queued;
+	struct histogram overhead_ns, first_token_ns, queued_ns;
 };
 
 /* The shard's thread owns this; any thread may read the metrics. */
@@ -25,6 +26,9 @@ struct model_shard {
 	struct memo *memo; /* the offload thread uses it too */
 	struct cache_shard *cache;
 	struct freelist spare_calls;
+	_Atomic(struct node_queue *) busy_queue; /* the queue's owner sets it while calls wait on any shard */
+	struct node_queue *own_queue;            /* NULL: this shard does not own it, or no call has waited yet */
+	struct list waits;                       /* the calls that are parked here */
 	unsigned shadow_count; /* shadows in flight */
 	struct content_shard content;
 	struct model_metrics metrics;

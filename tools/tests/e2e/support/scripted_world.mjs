@@ -26,7 +26,7 @@ function served({ path, body }) {
 
 // world.answer(script): script(call, response) gives [status, body, headers], nothing for a good answer, or the
 // response if it writes that itself. world.calls lists what the provider got since.
-export async function openScripted(build, yaml, { routing = PATIENT } = {}) {
+export async function openScripted(build, yaml, { routing = PATIENT, shards = 1 } = {}) {
   const port = await freePort(), providerPort = await freePort(), dataDir = temporaryFolder();
   const world = { build, port, dataDir, base: `http://127.0.0.1:${port}`, origin: `http://127.0.0.1:${providerPort}`, calls: [] };
   let script = null;
@@ -43,7 +43,7 @@ export async function openScripted(build, yaml, { routing = PATIENT } = {}) {
   world.config = `listen: [{ address: "127.0.0.1:${port}" }]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${dataDir}/data
-shards: 1
+shards: ${shards}
 routing: { ${routing} }
 ${yaml.replaceAll("ORIGIN", world.origin)}`;
   world.gateway = await startGateway(build, { dataDir, config: world.config });

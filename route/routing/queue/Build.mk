@@ -1,0 +1,2 @@
+obj-y += board.o queue.o
+test-y += queue_test

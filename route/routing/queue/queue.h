@@ -1,0 +1,91 @@
+/*
+ * The calls of a node that wait for room, and whose turn it is. Pure: one thread owns it, and time is an argument.
+ *
+ * A line is whatever can be full: a provider, a deployment or a limit. The queue does not know how much room a line
+ * has. It gives one call the turn, and that call tries, and then begins, waits again or leaves. When it has begun, the
+ * next one gets the turn. When it found no room, the line rests until room is freed or the call's time to retry comes.
+ *
+ * Keys share a line by start-time fair queueing: the turn goes to the key with the fewest tokens over weight. A call is
+ * charged an estimate when it begins, and its real tokens when it leaves. A key that comes to a line starts level with
+ * the least served of those that wait, so it has neither credit nor debt.
+ *
+ * A key's calls keep the order of their arrival. A call keeps its seat in a line while it waits in another, and holds
+ * back its own key's later calls there. All lines have the same order, so a key's oldest call is never held back.
+ */
+#ifndef ROUTE_ROUTING_QUEUE_QUEUE_H
+#define ROUTE_ROUTING_QUEUE_QUEUE_H
+
+#include "core/list.h"
+#include "route/routing/queue/board.h"
+
+enum { QUEUE_PLACES_MAX = 32, QUEUE_KEY_CALLS_MAX = 1000, QUEUE_BUCKET_BITS = 13 };
+
+enum queue_need {
+	NEED_NONE, /* the call only keeps its seat */
+	NEED_TURN, /* it has not tried, since others wait */
+	NEED_ROOM  /* it has tried */
+};
+
+/* What a call says of one line. The times belong to NEED_ROOM. */
+struct queue_place {
+	uint64_t line;
+	enum queue_need need;
+	uint64_t room_ns;  /* there is no room before; 0: nobody knows */
+	uint64_t retry_ns; /* when to try again, although no room was freed */
+};
+
+struct queue_seat {
+	struct list link; /* in its flow, while it waits */
+	struct queue_ticket *ticket;
+	struct queue_flow *flow; /* NULL: given up */
+	bool needed;
+	uint32_t freed_count; /* its line's, when it last tried */
+	uint64_t room_ns, retry_ns;
+};
+
+/* One call. It starts zeroed. */
+struct queue_ticket {
+	/* The caller sets these before it first waits. */
+	uint64_t key; /* not 0 */
+	uint32_t weight;
+	uint64_t arrived_ns, deadline_ns, estimated_tokens;
+	/* Only queue_wait() reads these. Until the call begins, places are only added, each with a line of its own. */
+	unsigned place_count;
+	struct queue_place places[QUEUE_PLACES_MAX];
+	/* The rest is the queue's. */
+	struct queue_key *counted; /* NULL: it does not wait */
+	struct queue_line *turn;   /* whose turn it has; NULL: none */
+	bool begun;
+	unsigned seat_count;
+	struct queue_seat seats[QUEUE_PLACES_MAX];
+};
+
+/* `place` is an index. It must not call the queue. */
+typedef void queue_give_turn(struct queue_ticket *ticket, unsigned place);
+
+struct queue {
+	struct queue_board board;
+	queue_give_turn *give_turn;
+	uint64_t wake_ns; /* when to call queue_look(); UINT64_MAX: never */
+	unsigned waiting_count;
+	struct list lines;
+	struct queue_node *buckets[1 << QUEUE_BUCKET_BITS];
+};
+
+void queue_init(struct queue *queue, queue_give_turn *give_turn); /* takes zeroed memory; an empty queue owns none */
+
+/*
+ * For a new call, one that has the turn, or one that has begun and was turned away. False: it has left, since its key
+ * has too many calls here, memory is out, or *room_ns is past its deadline.
+ */
+bool queue_wait(struct queue *queue, struct queue_ticket *ticket, uint64_t now_ns, uint64_t *room_ns);
+
+/* For a call that has the turn. It is charged at the places whose bits are set, and gives up the others. */
+void queue_begin(struct queue *queue, struct queue_ticket *ticket, uint32_t places, uint64_t now_ns);
+
+/* In any state. `tokens` is what a call that has begun came to. */
+void queue_leave(struct queue *queue, struct queue_ticket *ticket, uint64_t tokens, uint64_t now_ns);
+
+void queue_look(struct queue *queue, uint64_t now_ns); /* at wake_ns, and after board_mark_freed() */
+
+#endif

@@ -1,0 +1,135 @@
+/* How waiting meets a call's own limits: it waits at them, gives back what they granted, and frees room in them. */
+#include "route/serve/model/queue/queue.h"
+
+#include "route/serve/model/routing/room.h"
+
+static struct limit_request *uncached_limit(const struct model_call *call)
+{
+	return call->base.limits.uncached ? &call->base.limits.uncached->rare.request : NULL;
+}
+
+/* ---- asking ---- */
+
+/* NULL: nobody waits at the call's limits. */
+static __attribute__((noinline)) struct limit_request *awaited_limit(struct model_call *call)
+{
+	struct limit_request *key = &call->base.limits.key, *uncached = uncached_limit(call);
+
+	if (uncached && room_limit_is_taken(call, uncached))
+		return uncached;
+	return room_limit_is_taken(call, key) ? key : NULL;
+}
+
+enum call_step step_model_limit_key(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct limit_request *key = &base->limits.key, *awaited;
+
+	if (base->limits.only_counted)
+		return step_limit_key(base);
+	if (call_busy_queue(call) && (awaited = awaited_limit(call))) {
+		awaited->ask = (struct limit_ask){.may_wait = true};
+		return limit_refuse(base, awaited);
+	}
+	if (key->subject->scope_count)
+		key->ask.may_wait = request_max_wait_ms(call->request) > 0;
+	return step_limit_key(base);
+}
+
+/* NULL: the refusal is not one of the call's own limits. That of an address protects the gateway, so nobody waits. */
+static const struct limit_request *refusing_limit(const struct model_call *call)
+{
+	const struct call_limits *limits = &call->base.limits;
+	const struct limit_request *uncached = uncached_limit(call);
+
+	if (!slice_equal(call->base.error.code, SLICE("rate_limit_exceeded")) || !limits->asked ||
+		!limits->key.subject || limits->only_counted || (limits->address && !limits->address->answer.admitted))
+		return NULL;
+	if (!uncached || limits->key.asked)
+		return &limits->key;
+	return uncached->asked || !limits->key.ask.may_wait ? uncached : &limits->key; /* see step_model_limit_key() */
+}
+
+enum call_step limits_wait_or_refuse(struct model_call *call)
+{
+	const struct limit_request *limit = refusing_limit(call);
+
+	if (!limit)
+		return CALL_REFUSE;
+	if (!call->wait || !call->wait->over) {
+		room_forget(call);
+		room_note_limit(call, limit);
+	}
+	if (room_or_refusal(call, CALL_REFUSE) == CALL_QUEUE)
+		return CALL_QUEUE;
+	if (limit->ask.may_wait)
+		metric_add(&call->request->worker->limits->metrics.refusals[limit->answer.kind], 1);
+	return CALL_REFUSE;
+}
+
+/* ---- settling ---- */
+
+static const struct limit_subject *admitted_subject(const struct limit_request *limit)
+{
+	return limit && limit->admitted ? limit->subject : NULL;
+}
+
+/* An owner shard reads the settlement before the next call's question, since it was posted first. */
+enum call_step limits_free_room(struct model_call *call, call_step_function *settle)
+{
+	const struct limit_subject *subjects[] = {admitted_subject(&call->base.limits.key),
+		admitted_subject(uncached_limit(call)), admitted_subject(call->limits.credential)};
+	enum call_step next = settle(&call->base);
+
+	for (size_t s = 0; s < sizeof(subjects) / sizeof(subjects[0]); s++)
+		for (unsigned i = 0; subjects[s] && i < subjects[s]->scope_count; i++) {
+			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_CONCURRENCY));
+			owner_tell_freed(call, line_of_limit(&subjects[s]->scopes[i], LIMIT_TPM));
+		}
+	return next;
+}
+
+static void returned(struct call *base)
+{
+	model_call_of(base)->wait->returning_count--;
+	call_wake(base, CALL_QUEUE);
+	request_release(base->request);
+}
+
+static void key_returned(struct limit_request *limit)
+{
+	returned(container_of(limit, struct call, limits.key));
+}
+
+static void rare_returned(struct limit_request *limit)
+{
+	returned(container_of(limit, struct rare_limit, request)->call);
+}
+
+static void give_back_one(struct call *base, struct limit_request *limit, struct quota_claim *claim)
+{
+	if (!admitted_subject(limit))
+		return;
+	limit->settled = limit == &base->limits.key ? key_returned : rare_returned;
+	if (!limits_settle_one(base, limit, claim, &(struct limit_use){.undone = true}))
+		model_call_of(base)->wait->returning_count++;
+}
+
+static enum call_step give_back_all(struct call *base)
+{
+	struct call_limits *limits = &base->limits;
+
+	if (base->run)
+		call_run_settle(base, 0);
+	base->run = NULL;
+	give_back_one(base, &limits->key, limits->key_claim);
+	give_back_one(base, limits->address, NULL);
+	if (limits->uncached)
+		give_back_one(base, &limits->uncached->rare.request, limits->uncached->claim);
+	return CALL_NEXT;
+}
+
+void limits_give_back(struct model_call *call)
+{
+	limits_free_room(call, give_back_all);
+}

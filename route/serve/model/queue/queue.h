@@ -1,0 +1,31 @@
+/*
+ * Lets a call wait for room in place of its refusal. The call gives back all that it has reserved, and parks in
+ * CALL_QUEUE. At its turn it is planned, priced and held to its limits anew. If it lacks room again, it comes back.
+ */
+#ifndef ROUTE_SERVE_MODEL_QUEUE_QUEUE_H
+#define ROUTE_SERVE_MODEL_QUEUE_QUEUE_H
+
+#include "route/serve/model/state/wait.h"
+
+/* wait.c */
+call_step_function step_queue, step_queue_woken;
+void wait_begin_call(struct model_call *call, const struct candidate *candidate); /* NULL: the response is cached */
+void wait_end(struct model_call *call);                                           /* these two need call->wait */
+void wait_drain(struct model_shard *shard);
+
+/* limits.c */
+call_step_function step_model_limit_key;
+enum call_step limits_wait_or_refuse(struct model_call *call); /* for a call that CALL_REFUSE would give a 429 */
+void limits_give_back(struct model_call *call);                /* CALL_QUEUE is woken as each reservation is back */
+enum call_step limits_free_room(struct model_call *call, call_step_function *settle); /* returns its result */
+
+/* changes.c: whether the current settings might refuse what those of the call's start allow. */
+bool changes_concern(const struct model_call *call);
+
+/* owner.c. The first three send the call's ticket to the queue's owner. */
+void owner_ask_turn(struct call_wait *wait); /* wait->replied() follows, unless the call has left */
+void owner_tell_begun(struct call_wait *wait);
+void owner_tell_left(struct call_wait *wait); /* releases the request once the owner knows */
+void owner_tell_freed(const struct model_call *call, uint64_t line);
+
+#endif

@@ -1,0 +1,266 @@
+/* CALL_QUEUE: parks a call that lacks room, and sends it back to its plan at its turn. */
+#include "route/serve/model/queue/queue.h"
+
+#include "core/seeded_hash.h"
+#include "route/serve/call/revocation.h"
+#include "route/serve/model/response/response.h"
+#include "route/serve/model/routing/room.h"
+#include "route/serve/model/state/cache.h"
+
+/* The real tokens replace the estimate, so it only has to keep a key from taking all free places at once. */
+enum { ESTIMATED_OUTPUT_TOKENS = 256 };
+
+/* ---- what a parked call holds ---- */
+
+/* The one place where a waiting call's bytes are taken. False: its workspace has no room for them. */
+static bool hold_bytes(struct model_call *call)
+{
+	const struct api_error refusal = call->base.error;
+	bool held = body_hold(&call->base, call->payload.body.size + call->request->arena.used_bytes);
+
+	call->base.error = refusal;
+	return held;
+}
+
+static void release_bytes(struct model_call *call)
+{
+	body_uncount(&call->base);
+}
+
+static void park(struct model_call *call)
+{
+	struct call_wait *wait = call->wait;
+
+	wait->parked_ns = request_now_ns(call->request);
+	if (!call->attempts.count)
+		call->base.overhead_ns += wait->parked_ns - call->payload.complete_ns;
+	list_append(&call->shard->waits, &wait->link);
+	metric_add(&call->shard->metrics.queued, 1);
+	timer_arm(request_timers(call->request), &wait->deadline, wait->ticket.deadline_ns);
+	if (call->payload.json != call->request->worker->json)
+		payload_close_parser(&call->payload);
+	client_stream_pause(call); /* a keep-alive would take the status from the refusal */
+}
+
+/* The provider's timeouts count from here. */
+static void unpark(struct model_call *call)
+{
+	struct call_wait *wait = call->wait;
+
+	if (list_empty(&wait->link))
+		return;
+	call->payload.complete_ns = request_now_ns(call->request);
+	call->base.receipt.queued_ns += call->payload.complete_ns - wait->parked_ns;
+	list_remove(&wait->link);
+	metric_add(&call->shard->metrics.queued, (uint64_t)-1);
+	timer_disarm(request_timers(call->request), &wait->deadline);
+	release_bytes(call);
+}
+
+/* ---- joining ---- */
+
+static void on_deadline(struct timer *timer)
+{
+	struct call_wait *wait = container_of(timer, struct call_wait, deadline);
+
+	if (request_postpones(wait->call->request, timer))
+		return;
+	wait->over = true;
+	call_wake(&wait->call->base, CALL_QUEUE);
+}
+
+/* A key may have ended since the shard last checked its calls. */
+static void on_replied(struct call_wait *wait)
+{
+	struct call *base = &wait->call->base;
+	uint64_t now_ns = shard_now_ns(wait->home);
+
+	if (wait->over || base->step != CALL_QUEUE)
+		return;
+	wait->has_turn = wait->turn_place >= 0;
+	wait->over = !wait->has_turn;
+	if (wait->over && wait->room_ns > now_ns)
+		base->error.retry_after_s = (uint32_t)((wait->room_ns - now_ns + NS_PER_S - 1) / NS_PER_S);
+	revocation_check(base);
+	call_wake(base, CALL_QUEUE);
+}
+
+/* False: the owner shard has not started yet. */
+static bool join(struct model_call *call)
+{
+	struct request *request = call->request;
+	const struct services *services = request->worker->services;
+	struct call_wait *wait = call->wait;
+	struct queue_ticket *ticket = &wait->ticket;
+
+	wait->owner = atomic_load(&services->workers[0]);
+	if (!wait->owner)
+		return false;
+	wait->call = call;
+	wait->home = request->worker->shard;
+	wait->replied = on_replied;
+	wait->joined = true;
+	list_init(&wait->link);
+	timer_init(&wait->deadline, on_deadline);
+	ticket->key = seeded_hash(services->sketch_seed, slice_of_string(request->key->id)) | 1;
+	ticket->weight = MAX(request->key->queue_weight, 1);
+	ticket->arrived_ns = request->received_ns;
+	ticket->estimated_tokens = payload_tokens_by_size(&call->payload) +
+				   (payload_wants_text(&call->payload) ? ESTIMATED_OUTPUT_TOKENS : 0);
+	request_hold(request);
+	return true;
+}
+
+static bool room_comes_in_time(const struct queue_ticket *ticket, uint64_t now_ns)
+{
+	for (const struct queue_place *place = ticket->places; place < ticket->places + ticket->place_count; place++)
+		if (place->need != NEED_NONE && MAX(place->room_ns, now_ns) < ticket->deadline_ns)
+			return true;
+	return false;
+}
+
+/* A call cannot start over once its response has begun, its upload has passed, or it may have cost money. */
+static bool can_start_over(const struct model_call *call)
+{
+	const struct call_bill *bill = &call->bill;
+
+	return !call->request->head_sent && !call->payload.upload && !bill->earlier.cost.total_nusd &&
+	       !bill->earlier.usage.prompt_tokens && !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd &&
+	       call->attempts.count - call->wait->throttled_count < call->request->settings->routing.max_attempts;
+}
+
+/* The next plan takes the place of the one that earlier attempts point into. False: out of memory. */
+static bool keep_candidates(struct model_call *call)
+{
+	for (struct attempt *attempt = call->payload.attempts; attempt; attempt = attempt->earlier) {
+		struct candidate *copy;
+
+		if ((uintptr_t)attempt->candidate - (uintptr_t)&call->plan >= sizeof(call->plan))
+			break; /* it and those before it have their copies */
+		copy = arena_alloc(&call->request->arena, sizeof(*copy));
+		if (!copy)
+			return false;
+		*copy = *attempt->candidate;
+		attempt->candidate = copy;
+	}
+	return true;
+}
+
+static enum call_step refuse(struct model_call *call)
+{
+	struct call_wait *wait = call->wait;
+
+	wait->over = true;
+	if (wait->joined)
+		unpark(call);
+	return wait->refusal;
+}
+
+enum call_step step_queue(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct call_wait *wait = call->wait;
+	const struct request *request = call->request;
+
+	if (!wait)
+		return CALL_NEXT; /* on its way from the caches to its first plan */
+	if (!wait->joined)
+		wait->ticket.deadline_ns = request_now_ns(request) + request_max_wait_ms(request) * NS_PER_MS;
+	if (!room_comes_in_time(&wait->ticket, request_now_ns(request)) || !can_start_over(call) ||
+		atomic_load(&request->worker->services->draining) || !keep_candidates(call))
+		return refuse(call);
+	if ((!wait->joined && !join(call)) || !hold_bytes(call))
+		return refuse(call);
+	limits_give_back(call);
+	park(call);
+	wait->has_turn = false;
+	owner_ask_turn(wait);
+	return CALL_WAIT;
+}
+
+/* ---- the turn ---- */
+
+/* Clears what the plan, the price and the limits of the last try have left. */
+static void start_over(struct model_call *call)
+{
+	const struct call_budget *budget = &call->budget;
+	uint64_t cap_tokens = budget->answer_count && payload_wants_text(&call->payload) ? budget->endpoint_cap_tokens
+											 : budget->output_cap_tokens;
+
+	call->budget = (struct call_budget){.output_cap_tokens = cap_tokens};
+	call->body.prompt = (struct prompt_bound){0};
+	call->body.side = (struct side_bound){0};
+	call->body.count = NULL;
+	call->choice.ranked_count = 0;
+	call->attempts.next_candidate = 0;
+	call->attempts.excused_count = call->wait->throttled_count;
+	call->attempts.repeat = NULL;
+	call->base.limits.key.asked = false;
+	call->base.limits.address = NULL;
+	call->base.limits.uncached = NULL;
+	room_forget(call);
+}
+
+enum call_step step_queue_woken(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct call_wait *wait = call->wait;
+
+	if (wait->over)
+		return refuse(call);
+	if (!wait->has_turn || wait->returning_count)
+		return CALL_WAIT;
+	if (room_is_still_lacking(call, (unsigned)wait->turn_place)) {
+		wait->has_turn = false;
+		owner_ask_turn(wait);
+		return CALL_WAIT;
+	}
+	unpark(call);
+	if (changes_concern(call))
+		return call_refuse(base, api_error_overloaded(SLICE("settings_changed"),
+						 SLICE("The settings changed while this request waited. Try again.")));
+	wait->places[wait->turn_place].had_turn = true;
+	start_over(call);
+	return call_is_cached(call) ? CALL_PRICE : CALL_NEXT;
+}
+
+void wait_begin_call(struct model_call *call, const struct candidate *candidate)
+{
+	struct call_wait *wait = call->wait;
+
+	if (!wait->has_turn)
+		return;
+	wait->has_turn = false;
+	wait->begun_places = room_taken_places(call, candidate);
+	owner_tell_begun(wait);
+	for (unsigned i = 0; i < wait->ticket.place_count; i++)
+		wait->places[i].had_turn = false; /* a further attempt is a new claim on room */
+}
+
+/* ---- the end ---- */
+
+/* A call without tokens, such as one for an image, must not be free. */
+void wait_end(struct model_call *call)
+{
+	const struct usage *usage = &call->base.charge.usage;
+	struct call_wait *wait = call->wait;
+	uint64_t tokens = usage->prompt_tokens + usage->completion_tokens;
+
+	if (!wait->joined)
+		return;
+	unpark(call);
+	histogram_record(&call->shard->metrics.queued_ns, call->base.receipt.queued_ns);
+	wait->over = true;
+	wait->used_tokens = tokens ? tokens : wait->ticket.estimated_tokens;
+	owner_tell_left(wait);
+}
+
+void wait_drain(struct model_shard *shard)
+{
+	list_for_each_safe (wait, &shard->waits, struct call_wait, link) {
+		wait->call->base.error = api_error_overloaded(
+			SLICE("draining"), SLICE("This gateway is shutting down. Try again; another will respond."));
+		wait->over = true;
+		call_wake(&wait->call->base, CALL_QUEUE);
+	}
+}

@@ -1,0 +1,298 @@
+/* See room.h. */
+#include "route/serve/model/routing/room.h"
+
+#include "route/serve/model/billing/billing.h"
+#include "route/serve/model/routing/routing.h"
+
+/* Not every end of a call is reported to the queue, such as one at another node, so the next call in line retries. */
+#define RETRY_MIN_NS (100 * NS_PER_MS)
+#define RETRY_MAX_NS NS_PER_S /* where the time of room is not known */
+enum { RETRY_PARTS = 8 };     /* of the time that it has waited */
+
+/* ---- noting ---- */
+
+/* Nobody waits for a shadow, and the lines of a batch and replays have no queue. */
+static bool may_wait(const struct model_call *call)
+{
+	return request_max_wait_ms(call->request) && !call->shadow && !call->inputs.replayed &&
+	       call->base.kind->steps[CALL_QUEUE].run;
+}
+
+/* NULL: the call may not wait, or memory is out. */
+static struct call_wait *wait_of(struct model_call *call)
+{
+	if (!call->wait && may_wait(call))
+		call->wait = arena_zalloc(&call->request->arena, sizeof(*call->wait));
+	return call->wait;
+}
+
+static unsigned index_of(const struct call_wait *wait, uint64_t line)
+{
+	unsigned i = 0;
+
+	while (i < wait->ticket.place_count && wait->ticket.places[i].line != line)
+		i++;
+	return i;
+}
+
+static uint64_t retry_ns(const struct model_call *call, uint64_t room_ns)
+{
+	uint64_t now_ns = request_now_ns(call->request);
+	uint64_t pause_ns = MAX((now_ns - call->request->received_ns) / RETRY_PARTS, RETRY_MIN_NS);
+
+	return room_ns ? MIN(room_ns, now_ns + pause_ns) : now_ns + MIN(pause_ns, RETRY_MAX_NS);
+}
+
+static void note(struct model_call *call, struct queue_place place, const struct deployment_option *option)
+{
+	struct call_wait *wait = wait_of(call);
+	unsigned i = wait ? index_of(wait, place.line) : QUEUE_PLACES_MAX;
+
+	if (i == QUEUE_PLACES_MAX)
+		return;
+	if (i == wait->ticket.place_count)
+		wait->ticket.place_count++;
+	place.retry_ns = retry_ns(call, place.room_ns);
+	wait->ticket.places[i] = place;
+	wait->places[i] = (struct wait_place){option, false};
+}
+
+void room_forget(struct model_call *call)
+{
+	for (unsigned i = 0; call->wait && i < call->wait->ticket.place_count; i++)
+		call->wait->ticket.places[i].need = NEED_NONE;
+}
+
+enum call_step room_or_refusal(struct model_call *call, enum call_step refusal)
+{
+	struct call_wait *wait = call->wait;
+
+	for (unsigned i = 0; wait && !wait->over && i < wait->ticket.place_count; i++)
+		if (wait->ticket.places[i].need != NEED_NONE) {
+			wait->refusal = refusal;
+			return CALL_QUEUE;
+		}
+	return refusal;
+}
+
+/* ---- deployments ---- */
+
+enum room { ROOM_FREE, ROOM_LACKING, ROOM_CLOSED /* waiting does not help */ };
+
+static struct queue_place full_provider(const struct deployment_option *option)
+{
+	return (struct queue_place){.line = line_of_provider(option), .need = NEED_ROOM};
+}
+
+/* Asks the planner, so that waiting ends when a plan would take the option. Sets `place` for ROOM_LACKING. */
+static enum room look_at(struct model_call *call, const struct deployment_option *option, struct queue_place *place)
+{
+	struct plan plan;
+
+	plan_alone(call, option, &plan);
+	if (plan.candidate_count)
+		return ROOM_FREE;
+	if (!(plan.verdicts_given & (1u << VERDICT_COOLING | 1u << VERDICT_LIMITED)) || plan.overloaded)
+		return ROOM_CLOSED;
+	*place = full_provider(option);
+	if (plan.again_ns) {
+		place->line = line_of_deployment(option);
+		place->room_ns = plan.again_ns;
+	}
+	return ROOM_LACKING;
+}
+
+static bool is_planned(const struct plan *plan, const struct deployment_option *option)
+{
+	for (unsigned i = 0; i < plan->candidate_count; i++)
+		if (plan->candidates[i].option == option)
+			return true;
+	return false;
+}
+
+/* For an option that has room but is not planned: another shard has freed a place, unless others wait for it. */
+static bool was_freed_meanwhile(const struct model_call *call, const struct deployment_option *option)
+{
+	const struct queue_ticket *ticket = &call->wait->ticket;
+
+	for (unsigned i = 0; i < ticket->place_count; i++)
+		if (ticket->places[i].need == NEED_TURN)
+			return false;
+	return option->calls_max && !call->plan.candidate_count;
+}
+
+void room_note_plan(struct model_call *call)
+{
+	if (!wait_of(call))
+		return;
+	for (unsigned i = 0; i < call->body.survey.fit_count; i++) {
+		const struct deployment_option *option = call->fit_options[i];
+		struct queue_place place = full_provider(option);
+		enum room room = is_planned(&call->plan, option) ? ROOM_CLOSED : look_at(call, option, &place);
+
+		if (room == ROOM_LACKING || (room == ROOM_FREE && was_freed_meanwhile(call, option)))
+			note(call, place, option);
+	}
+}
+
+void room_note_full(struct model_call *call, const struct candidate *candidate)
+{
+	note(call, full_provider(candidate->option), candidate->option);
+}
+
+void room_note_throttled(struct model_call *call, const struct candidate *candidate)
+{
+	struct queue_place place;
+
+	if (!wait_of(call) || look_at(call, candidate->option, &place) != ROOM_LACKING || !place.room_ns)
+		return;
+	note(call, place, candidate->option);
+	call->wait->throttled_count++;
+}
+
+bool room_is_still_lacking(struct model_call *call, unsigned index)
+{
+	const struct deployment_option *option = call->wait->places[index].option;
+	struct queue_place place;
+
+	if (!option || look_at(call, option, &place) != ROOM_LACKING ||
+		place.line != call->wait->ticket.places[index].line)
+		return false;
+	note(call, place, option);
+	return true;
+}
+
+/* ---- limits ---- */
+
+void room_note_limit(struct model_call *call, const struct limit_request *limit)
+{
+	const struct limit_answer *answer = &limit->answer;
+	const struct limit_subject *subject = limit->subject;
+
+	for (const struct limit_scope *scope = subject->scopes; scope < subject->scopes + subject->scope_count; scope++)
+		if (scope->place == answer->place && answer->fits_ns != LIMIT_NEVER_NS)
+			note(call,
+				(struct queue_place){.line = line_of_limit(scope, answer->kind),
+					.need = limit->asked ? NEED_ROOM : NEED_TURN,
+					.room_ns = answer->kind == LIMIT_CONCURRENCY ? 0 : answer->fits_ns},
+				NULL);
+}
+
+/* ---- room that others wait for ---- */
+
+/* A call that may wait also keeps behind seats that are only held, since one may be of its own key. */
+static bool others_wait(const struct model_call *call, uint64_t line)
+{
+	struct node_queue *busy = call_busy_queue(call);
+	enum line_state state = busy ? board_read(&busy->queue.board, line) : LINE_EMPTY;
+	const struct call_wait *wait = call->wait;
+	unsigned i = wait ? index_of(wait, line) : 0;
+
+	if (state == LINE_EMPTY || (wait && i < wait->ticket.place_count && wait->places[i].had_turn))
+		return false;
+	return state == LINE_CONTENDED || may_wait(call);
+}
+
+/* Returns the scope of a limit at which others wait, or NULL. */
+static const struct limit_scope *awaited_limit(
+	const struct model_call *call, const struct limit_subject *subject, enum limit_kind *kind)
+{
+	for (unsigned i = 0; subject && i < subject->scope_count; i++)
+		for (*kind = 0; *kind < LIMIT_KINDS; ++*kind)
+			if (limit_setting(&subject->scopes[i].limits, *kind) &&
+				others_wait(call, line_of_limit(&subject->scopes[i], *kind)))
+				return &subject->scopes[i];
+	return NULL;
+}
+
+/* 0: none. */
+static uint64_t awaited_line(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct deployment_option *option = candidate->option;
+	enum limit_kind kind;
+	const struct limit_scope *scope = awaited_limit(call, credential_subject(call, candidate), &kind);
+
+	if (others_wait(call, line_of_deployment(option)))
+		return line_of_deployment(option);
+	if (scope)
+		return line_of_limit(scope, kind);
+	return others_wait(call, line_of_provider(option)) ? line_of_provider(option) : 0;
+}
+
+/* A call that cannot wait gets the refusal of a full provider, or else that of a rate limit. */
+static void keep_behind(struct model_call *call, const struct deployment_option *option, uint64_t line)
+{
+	bool of_limit = line != line_of_deployment(option) && line != line_of_provider(option);
+
+	note(call, (struct queue_place){.line = line, .need = NEED_TURN}, of_limit ? NULL : option);
+	if (line != line_of_provider(option) && !call->plan.again_ns)
+		call->plan.again_ns = request_now_ns(call->request) + NS_PER_S;
+}
+
+bool room_attempt_is_taken(struct model_call *call, const struct candidate *candidate)
+{
+	uint64_t line = awaited_line(call, candidate);
+
+	if (line)
+		keep_behind(call, candidate->option, line);
+	return line;
+}
+
+/* The planner says best why a deployment cannot serve. A replay finds the verdict where the planner's would be. */
+bool room_plan_is_taken(struct model_call *call, const struct candidate *candidate)
+{
+	const struct deployment_option *option = candidate->option;
+	uint64_t line = awaited_line(call, candidate);
+	const struct input_health health = {.deployment = plan_fact_name(option),
+		.verdict = VERDICT_LIMITED,
+		.ends = line != line_of_provider(option)};
+	struct queue_place place;
+
+	if (!line || look_at(call, option, &place) != ROOM_FREE)
+		return false;
+	keep_behind(call, option, line);
+	INPUTS_NOTE(&call->inputs, INPUT_HEALTH, &health);
+	return true;
+}
+
+bool room_limit_is_taken(struct model_call *call, struct limit_request *limit)
+{
+	enum limit_kind kind;
+	const struct limit_scope *scope = awaited_limit(call, limit->subject, &kind);
+
+	if (scope)
+		limit->answer = (struct limit_answer){
+			.kind = kind, .place = scope->place, .limit = limit_setting(&scope->limits, kind)};
+	return scope;
+}
+
+/* ---- room that the call takes ---- */
+
+static bool has_line(const struct limit_subject *subject, uint64_t line)
+{
+	for (unsigned i = 0; subject && i < subject->scope_count; i++)
+		if (line - line_of_limit(&subject->scopes[i], 0) < LIMIT_KINDS)
+			return true;
+	return false;
+}
+
+static bool takes_room(const struct model_call *call, const struct candidate *candidate, uint64_t line)
+{
+	const struct call_limits *limits = &call->base.limits;
+
+	if (has_line(limits->key.subject, line) || (limits->uncached && has_line(&limits->uncached->subject, line)))
+		return true;
+	return candidate &&
+	       (line == line_of_provider(candidate->option) || line == line_of_deployment(candidate->option) ||
+		       has_line(credential_subject(call, candidate), line));
+}
+
+uint32_t room_taken_places(const struct model_call *call, const struct candidate *candidate)
+{
+	const struct queue_ticket *ticket = &call->wait->ticket;
+	uint32_t places = 0;
+
+	for (unsigned i = 0; i < ticket->place_count; i++)
+		places |= (uint32_t)takes_room(call, candidate, ticket->places[i].line) << i;
+	return places;
+}

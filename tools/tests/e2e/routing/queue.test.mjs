@@ -1,0 +1,266 @@
+// Calls wait for room in place of a refusal, and waiting keys share it by their weights.
+import assert from "node:assert/strict";
+import { chat, eventually, run, MASTER_KEY } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
+
+const provider = (name, more) => `  - { name: ${name}, kind: openai_compatible, base_url: ORIGIN/v1, ${more} }`;
+const limited = (limits) => `credentials: [{ api_key: k, limits: { ${limits} } }]`;
+const MODELS = ["open", "narrow", "brief", "gpu", "rationed", "metered", "throttled", "closed"];
+const YAML = `http: { keepalive_ms: 20, max_receiving_bytes_per_workspace: 500000 }
+providers:
+${[provider("open", "max_concurrency: 100"), provider("narrow", "max_concurrency: 1"), provider("brief", "max_concurrency: 1, timeouts: { total_ms: 1000 }"),
+    provider("gpu", "gpu: { price_per_hour_usd: 1, max_concurrency: 1 }"), provider("rationed", limited("rpm: 1")),
+    provider("metered", limited("tpm: 1000")), provider("throttled", "max_concurrency: 100"), provider("closed", "max_concurrency: 100")].join("\n")}
+models:
+${MODELS.map((id) => `  - { id: ${id}, provider: ${id}, upstream_model: ${id}, price: { input: 0, output: 1000 } }`).join("\n")}
+  - { id: backed, provider: narrow, upstream_model: backed, fallback: [open] }
+workspaces:
+  - { id: hasty, routing: { max_wait_ms: 0 } }
+  - { id: small, limits: { concurrency: 1 } }
+keys:
+  - { name: a, secret: a }
+  - { name: b, secret: b }
+  - { name: heavy, secret: heavy, queue_weight: 3 }
+  - { name: hasty, secret: hasty, workspace: hasty }
+  - { name: short, secret: short, workspace: hasty, routing: { max_wait_ms: 200 } }
+  - { name: single, secret: single, limits: { concurrency: 1 } }
+  - { name: paced, secret: paced, limits: { rpm: 600, smooth: true } }
+  - { name: metered, secret: metered, limits: { tpm: 1000 } }
+  - { name: once, secret: once, limits: { rpm: 1 }, routing: { max_wait_ms: 30000 } }
+  - { name: poor, secret: poor, limits: { rpm: 3 }, budget: { monthly_usd: 0.15 }, runs: { max_calls: 3 } }
+  - { name: small-1, secret: small-1, workspace: small }
+  - { name: small-2, secret: small-2, workspace: small }
+`;
+
+const get = async (world, target) => (await world.admin("GET", target)).json;
+const queued = async (world) => (await get(world, "/calls")).data.filter(({ phase }) => phase === "queued");
+const waiting = (world, count) => eventually(async () => (await metric(world, "queue_requests")) === count, `${count} calls wait`, 60000);
+const receiptOf = (world, { headers }) => eventually(async () => (await get(world, `/receipts/${headers["x-request-id"]}`)).execution, "the receipt");
+const told = ({ status, error }) => [status, error?.code];
+const names = (world) => world.calls.map(({ body }) => body.user);
+const statuses = async (answers) => (await Promise.all(answers)).map(({ status }) => status);
+const ask = (world, key, model, more, options) => world.ask("/v1/chat/completions", chat(model, { max_tokens: 100, user: key, ...more }), { key, ...options });
+
+async function metric(world, name) {
+  const { text } = await world.ask("/metrics", undefined, { method: "GET", key: MASTER_KEY });
+  return Number(text.split("\n").find((line) => line.startsWith(`tollgate_${name} `)).split(" ").at(-1));
+}
+
+// Takes a place with a call that the provider answers at release(). Later calls get script().
+async function occupy(world, key, model, more, script = null) {
+  let release;
+  const held = new Promise((resolve) => (release = resolve));
+  await world.answer((call, response) => (call.body.user === "held" ? held : script?.(call, response)));
+  const answer = ask(world, key, model, { ...more, user: "held" });
+  await eventually(() => world.calls.length, "the first call arrives");
+  return (result) => (release(result), answer);
+}
+
+// Sends each call once the one before it waits.
+async function line(world, calls) {
+  const answers = [], before = await metric(world, "queue_requests");
+  for (const call of calls) {
+    answers.push(ask(world, ...call));
+    await waiting(world, before + answers.length);
+  }
+  return answers;
+}
+
+const waitsInOrder = (key, model, more = {}) => async (world) => {
+  const release = await occupy(world, key, model, more);
+  const answers = await line(world, ["1", "2", "3"].map((user) => [key, model, { ...more, user, stream: user === "2" && !more.max_tokens }]));
+  assert.equal(world.calls.length, 1);
+  assert.deepEqual(await statuses([release(), ...answers]), [200, 200, 200, 200]);
+  assert.deepEqual(names(world), ["held", "1", "2", "3"]);
+};
+
+const usage = (prompt, completion) => [200, { choices: [{ index: 0, message: { role: "assistant", content: "Hi" }, finish_reason: "stop" }],
+  usage: { prompt_tokens: prompt, completion_tokens: completion } }];
+
+const places = {
+  "a provider's max_concurrency": waitsInOrder("a", "narrow"),
+  "a GPU's max_concurrency": waitsInOrder("a", "gpu"),
+  "a credential's tpm": waitsInOrder("a", "metered", { max_tokens: 600 }),
+  "a key's concurrency": waitsInOrder("single", "open"),
+  "a key's tpm": waitsInOrder("metered", "open", { max_tokens: 600 }),
+
+  // Ten calls pass at once, and then one in 100 ms.
+  async "a key's rpm"(world) {
+    await world.answer();
+    const begun = performance.now();
+    assert.deepEqual(new Set(await statuses(Array.from({ length: 16 }, () => ask(world, "paced", "open")))), new Set([200]));
+    assert.ok(performance.now() - begun >= 450);
+  },
+
+  // The test of the steps lets the minute pass.
+  async "a credential's rpm"(world) {
+    const leave = new AbortController();
+    assert.equal((await ask(world, "a", "rationed")).status, 200);
+    const [answer] = await line(world, [["a", "rationed", {}, { signal: leave.signal }]]);
+    const hasty = await ask(world, "short", "rationed");
+    assert.deepEqual(told(hasty), [429, "upstream_rate_limited"]);
+    assert.ok(hasty.headers["retry-after"] > 1);
+    leave.abort();
+    await assert.rejects(answer);
+    await waiting(world, 0);
+  },
+
+  async "a provider's 429, also more often than max_attempts"(world) {
+    const times = [];
+    await world.answer(() => times.push(performance.now()) < 3 && [429, { error: { message: "Slow down." } }, { "retry-after": "1" }]);
+    const answer = await ask(world, "a", "throttled", { stream: true });
+    assert.deepEqual([answer.status, times.length], [200, 3]);
+    assert.match(answer.text, /Hello/);
+    assert.ok(times[1] - times[0] > 950 && times[2] - times[1] > 950, `${times}`);
+  },
+
+  async "a workspace's limit, which its keys share"(world) {
+    const release = await occupy(world, "small-1", "open");
+    const answers = await line(world, [["small-1", "open"], ["small-1", "open"], ["small-1", "open"], ["small-2", "open"]]);
+    await statuses([release(), ...answers]);
+    assert.deepEqual(names(world), ["held", "small-1", "small-2", "small-1", "small-1"]);
+    assert.equal(await metric(world, 'limit_refusals_total{kind="concurrency"}'), 0);
+  },
+
+  async "both a key's limit and a provider"(world) {
+    const release = await occupy(world, "single", "narrow");
+    const answers = await line(world, [["single", "narrow", { user: "1" }], ["single", "narrow", { user: "2" }], ["single", "narrow", { user: "3" }]]);
+    assert.deepEqual(await statuses([release(), ...answers]), [200, 200, 200, 200]);
+    assert.deepEqual(names(world), ["held", "1", "2", "3"]);
+  },
+};
+
+const rules = {
+  async "a fallback with room is taken first, and a call that may not wait is refused as before"(world) {
+    const release = await occupy(world, "a", "narrow");
+    const answers = await line(world, [["a", "narrow"]]);
+    assert.equal((await receiptOf(world, await ask(world, "a", "backed"))).model, "open");
+    assert.deepEqual(told(await ask(world, "hasty", "narrow")), [503, "no_deployment"]);
+    await statuses([release(), ...answers]);
+  },
+
+  async "at the end of its time a call gets that refusal, with its status also as a stream"(world) {
+    const release = await occupy(world, "a", "narrow");
+    const before = await metric(world, "queue_wait_seconds_count"), answer = await ask(world, "short", "narrow", { stream: true });
+    assert.deepEqual(told(answer), [503, "no_deployment"]);
+    assert.ok((await receiptOf(world, answer)).queued_ms >= 199);
+    assert.equal(await metric(world, "queue_wait_seconds_count"), before + 1);
+    await release();
+  },
+
+  async "room that is known to come too late is not waited for"(world) {
+    await world.answer(({ body }) => body.model === "closed" && [429, {}, { "retry-after": "50" }]);
+    assert.equal((await ask(world, "once", "open")).status, 200);
+    for (const [key, model, code] of [["once", "open", "rate_limit_exceeded"], ["short", "closed", "upstream_rate_limited"], ["short", "closed", "upstream_rate_limited"]]) {
+      const answer = await ask(world, key, model);
+      assert.deepEqual([...told(answer), (await receiptOf(world, answer)).queued_ms], [429, code, 0]);
+    }
+    assert.equal(await metric(world, 'limit_refusals_total{kind="rpm"}'), 1);
+  },
+
+  async "keys get tokens by their weights, whatever the size of their calls"(world) {
+    const sizes = { a: 1000, b: 4000, heavy: 2000 }, count = 24;
+    const release = await occupy(world, "a", "narrow", {}, ({ body }) => usage(sizes[body.user] - 100, 100));
+    const answers = Object.keys(sizes).flatMap((key) => Array.from({ length: count }, () => ask(world, key, "narrow")));
+    await waiting(world, answers.length);
+    await statuses([release(), ...answers]);
+    const first = names(world).slice(1, 34), calls = (key) => first.filter((name) => name === key).length;
+    for (const [key, due] of [["a", 12], ["b", 3], ["heavy", 18]]) assert.ok(Math.abs(calls(key) - due) <= 2, first.join(" "));
+  },
+
+  async "a waiting call holds no money, counts in no limit or run, and meets its budget at its turn"(world) {
+    const headers = { "x-gateway-run": "one" };
+    const release = await occupy(world, "a", "metered", { max_tokens: 900 }, () => usage(5, 100));
+    const answers = await line(world, Array.from({ length: 4 }, () => ["poor", "metered", {}, { headers }]));
+    assert.equal((await ask(world, "poor", "open", {}, { headers })).status, 200);
+    await release(usage(5, 1));
+    for (const answer of await Promise.all(answers)) assert.deepEqual(told(answer), [402, "budget_exceeded"]);
+  },
+
+  async "the wait is listed, is no overhead, and uses none of the provider's time"(world) {
+    const release = await occupy(world, "single", "open");
+    const [answer] = await line(world, [["single", "brief"]]);
+    await eventually(async () => (await queued(world))[0].age_ms > 1500, "total_ms has passed");
+    assert.deepEqual((await queued(world)).map((call) => [call.key_name, call.model]), [["single", "brief"]]);
+    await release();
+    const execution = await receiptOf(world, await answer);
+    assert.equal((await answer).status, 200);
+    assert.ok(execution.queued_ms > 0 && execution.queued_ms + execution.routing_overhead_ms <= execution.latency_ms + 2, JSON.stringify(execution));
+  },
+
+  async "a call stops waiting when its client leaves or its key is revoked"(world) {
+    const { id, secret } = (await world.admin("POST", "/keys", { name: "revoked" })).json, leave = new AbortController();
+    const release = await occupy(world, "a", "narrow");
+    const [left, revoked, last] = await line(world, [["a", "narrow", {}, { signal: leave.signal }], [secret, "narrow"], ["a", "narrow", { user: "last" }]]);
+    leave.abort();
+    await assert.rejects(left);
+    await world.admin("DELETE", `/keys/${id}`);
+    assert.deepEqual(told(await revoked), [401, "revoked_api_key"]);
+    await waiting(world, 1);
+    await statuses([release(), last]);
+    assert.deepEqual(names(world), ["held", "last"]);
+  },
+
+  async "a stored key has both settings, through the admin API and the command line"(world) {
+    const { id, secret, queue_weight: weight } = (await world.admin("POST", "/keys", { name: "stored", workspace: "hasty" })).json;
+    const result = await run(`${world.build}/tollgate`, ["keys", "update", id, "--max-wait-ms", "60000", "--queue-weight", "7"],
+      { TOLLGATE_URL: world.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
+    const key = await get(world, `/keys/${id}`);
+    assert.deepEqual([weight, key.queue_weight, key.routing?.max_wait_ms], [1, 7, 60000], JSON.stringify(result));
+    for (const value of [0, 1001]) assert.equal((await world.admin("PATCH", `/keys/${id}`, { queue_weight: value })).status, 400);
+    await waitsInOrder(secret, "narrow")(world);
+  },
+
+  async "no call is sent under settings that might refuse it now, and other changes leave it alone"(world) {
+    const changes = [
+      [[200, undefined], (config) => config.replace("queue_weight: 3", "queue_weight: 4")],
+      [[503, "settings_changed"], (config) => config.replace("secret: b }", "secret: b, models: [open] }")],
+      [[503, "settings_changed"], (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 0.01 } }")],
+      [[503, "settings_changed"], (config) => config.replace("routing: { ", "routing: { blocked_providers: [narrow], ")],
+      [[503, "settings_changed"], (config) => `${config}guardrails: { deny_patterns: [hello] }\n`],
+    ];
+    for (const [expected, change] of changes) {
+      const release = await occupy(world, "a", "narrow");
+      const [answer] = await line(world, [["b", "narrow"]]);
+      await world.gateway.reload(change(world.config));
+      await release();
+      assert.deepEqual([...told(await answer), world.calls.length], [...expected, expected[0] === 200 ? 2 : 1]);
+      await world.gateway.reload(world.config);
+    }
+  },
+
+  async "nor to a deployment that was disabled meanwhile"(world) {
+    const release = await occupy(world, "a", "narrow");
+    const [answer] = await line(world, [["b", "narrow"]]);
+    const { deployment } = (await get(world, "/deployments")).data.find((row) => /^narrow.*narrow$/.test(row.deployment));
+    await world.admin("POST", "/deployments/disable", { deployment });
+    await release();
+    assert.deepEqual([...told(await answer), world.calls.length], [503, "no_deployment", 1]);
+  },
+
+  async "a drain refuses the calls that wait, and finishes the others"(world) {
+    const release = await occupy(world, "a", "narrow");
+    const [answer] = await line(world, [["b", "narrow"]]);
+    const stopped = world.gateway.stop();
+    assert.deepEqual(told(await answer), [503, "draining"]);
+    assert.deepEqual([(await release()).status, (await stopped).code], [200, 0]);
+  },
+};
+
+const bytes = {
+  async "a call whose bytes find no room in its workspace does not wait"(world) {
+    const large = { messages: [{ role: "user", content: "x".repeat(300000) }] };
+    const release = await occupy(world, "a", "narrow");
+    const answers = await line(world, [["a", "narrow", large], ["small-1", "narrow", large]]);
+    assert.ok([429, 503].includes((await ask(world, "b", "narrow", large)).status));
+    assert.deepEqual(await statuses([release(), ...answers]), [200, 200, 200]);
+  },
+};
+
+const open = (shards) => (build) => openScripted(build, YAML, { shards, routing: "max_wait_ms: 120000, retries: { max_attempts: 2 }" });
+
+export const suites = [
+  { name: "a call waits at", open: open(2), tests: places },
+  { name: "waiting calls", open: open(2), tests: rules },
+  { name: "waiting calls on one shard", open: open(1), tests: bytes },
+];
