@@ -212,6 +212,27 @@ static bool refuse_token(struct request *request, struct api_error *refusal)
 	return false;
 }
 
+/* The message has to last until the refusal is written, so it lies in the request's arena. */
+static bool refuse_left_out(struct request *request, struct slice code, const char *claim, struct api_error *refusal)
+{
+	const struct slice before = SLICE("This token is valid, but its issuer left out the claim '"),
+			   after = SLICE("', which a rule here needs. Entra ID does so for a member of many groups. "
+					 "Ask the gateway's operator to map app roles instead.");
+	size_t bytes = before.size + strlen(claim) + after.size;
+	char *memory = arena_alloc(&request->arena, bytes);
+	struct text message;
+
+	if (!memory) {
+		*refusal = api_error_no_memory();
+		return false;
+	}
+	message = text_over(memory, bytes);
+	text_add(&message, before);
+	text_string(&message, claim);
+	text_add(&message, after);
+	return refuse(refusal, 403, code, text_slice(&message));
+}
+
 static bool refuse_keyless(struct request *request, struct api_error *refusal)
 {
 	struct slice secret = key_presented(&request->http->head);
@@ -221,6 +242,8 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
 	if (is_bad_token(request))
 		return refuse_token(request, refusal);
+	if (request->person && request->person->key_needs)
+		return refuse_left_out(request, SLICE("key_missing"), request->person->key_needs, refusal);
 	if (request->person)
 		return refuse(refusal, 403, SLICE("key_missing"),
 			SLICE("This token is valid, but it is mapped to no API key here. Ask the gateway's operator."));
@@ -282,6 +305,8 @@ static bool authenticate_person(struct request *request, struct api_error *refus
 		audit(request, AUTH_WRONG_ADMIN_KEY, refusal->code, NULL);
 		return false;
 	}
+	if (person->role_needs)
+		return refuse_left_out(request, SLICE("role_missing"), person->role_needs, refusal);
 	if (!person->has_role)
 		return refuse(refusal, 403, SLICE("role_missing"),
 			SLICE("This token is valid, but it is mapped to no admin role here. Ask the gateway's operator."));

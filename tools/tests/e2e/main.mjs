@@ -10,7 +10,7 @@ import { run } from "./support/harness.mjs";
 
 const fileOf = (name) => `${name}.test.mjs`;
 // These files keep the processors busy, so each runs alone: a test beside them could miss a provider's timeout.
-const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "operations/overload", "outputs/log", "store/durability"].map(fileOf);
+const ALONE = ["access/tls_scan", "dashboard/dashboard", "metering/race", "neighbours/neighbours", "operations/overload", "outputs/log", "store/durability"].map(fileOf);
 const LONG = [...ALONE, ...[
   // These need programs that only `make test-long` installs: Python's SDKs, promtool, kcat, strace, tinyproxy or further shells.
   "clients/gemini_python", "clients/batches_python", "clients/python", "clients/sdk_routes", "clients/sdk_types", "docs/docs", "operations/command_line", "outputs/monitoring", "outputs/otlp",
