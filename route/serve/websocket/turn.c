@@ -113,7 +113,7 @@ void turn_end(struct turn *turn)
 	if (owner->reading == turn)
 		owner->reading = NULL;
 	give_history(turn);
-	large_text_free(pool_of(owner), &turn->message_memory);
+	large_text_free(pool_of(owner), &request->held, &turn->message_memory);
 	count_bytes(turn, 0);
 	list_remove(&turn->link);
 	assert(owner->turn_count > owner->running_count);
