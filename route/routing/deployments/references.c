@@ -19,7 +19,7 @@ enum trait {
 	IS_REQUEST = 1 << 7,   /* it has a request's own members */
 	IS_ITEM = 1 << 8,      /* without a type and a role, its `id` is a reference */
 	IS_TOOL = 1 << 9,      /* it is an entry of `tools` */
-	IS_FUNCTION = 1 << 10, /* it declares one of Gemini's functions, or has its result */
+	IS_RESULT = 1 << 10,   /* it has the result of one of Gemini's tools */
 	IS_MAP = 1 << 11,      /* the caller has chosen the names of its members */
 	IS_DOCUMENT = 1 << 12, /* only its `content` and `image` belong to a protocol */
 	/* Of any value. */
@@ -53,8 +53,9 @@ static const struct place *const places['z' - 'a' + 1] = {
 	LETTER('f', ROW("file_data", MEDIA), ROW("file_id", IS_FILE), ROW("file_ids", IS_FILE), ROW("file_url", MEDIA),
 		ROW("fileUri", IS_ADDRESS), ROW("file_uri", IS_ADDRESS),
 		ROW_IN(IS_TOOL, "fileSearch", IS_WHOLE), ROW_IN(IS_TOOL, "file_search", IS_WHOLE),
-		ROW("functionDeclarations", IS_FUNCTION), ROW("function_declarations", IS_FUNCTION),
-		ROW("functionResponse", IS_FUNCTION), ROW("function_response", IS_FUNCTION)),
+		ROW("function", IS_DATA), ROW("functions", IS_DATA),
+		ROW("functionDeclarations", IS_DATA), ROW("function_declarations", IS_DATA),
+		ROW("functionResponse", IS_RESULT), ROW("function_response", IS_RESULT)),
 	LETTER('g', ROW("gcsUri", IS_NAME), ROW("gcs_uri", IS_NAME), ROW("guided_json", IS_DATA)),
 	LETTER('h', ROW("headers", IS_DATA)),
 	LETTER('i', ROW("image", MEDIA), ROW("image_url", MEDIA), ROW("images", MEDIA),
@@ -66,14 +67,15 @@ static const struct place *const places['z' - 'a' + 1] = {
 	LETTER('m', ROW("mask", MEDIA), ROW("metadata", IS_DATA)),
 	LETTER('o', ROW("output_folder", IS_WHOLE), ROW("output_schema", IS_DATA),
 		ROW("outputUriPrefix", IS_NAME), ROW("output_uri_prefix", IS_NAME)),
-	LETTER('p', ROW("parameters", IS_DATA), ROW("parametersJsonSchema", IS_DATA), ROW("partMetadata", IS_DATA),
+	LETTER('p', ROW("parameters", IS_DATA), ROW("partMetadata", IS_DATA),
 		ROW_IN(IS_REQUEST, "prompt", HAS_ID), ROW("properties", IS_DATA)),
-	LETTER('r', ROW_IN(IS_REQUEST, "response", IS_REQUEST), ROW_IN(IS_FUNCTION, "response", IS_DATA),
+	LETTER('r', ROW_IN(IS_REQUEST, "response", IS_REQUEST), ROW_IN(IS_RESULT, "response", IS_DATA),
 		ROW("responseJsonSchema", IS_DATA), ROW("responseSchema", IS_DATA), ROW("results", IS_DATA),
 		ROW_IN(IS_TOOL, "retrieval", IS_WHOLE)),
 	LETTER('s', ROW("s3Location", IS_WHOLE), ROW("schema", IS_DATA), ROW_IN(IS_REQUEST, "session", IS_REQUEST),
 		ROW("skill_id", IS_NAME), ROW("source", HAS_URL), ROW("structured_outputs", IS_DATA)),
-	LETTER('t', ROW_IN(IS_REQUEST, "thread", IS_WHOLE | OF_CHAT), ROW("tools", IS_TOOL)),
+	LETTER('t', ROW_IN(IS_REQUEST, "thread", IS_WHOLE | OF_CHAT), ROW("tools", IS_TOOL),
+		ROW("toolResponse", IS_RESULT), ROW("tool_response", IS_RESULT)),
 	LETTER('u', ROW_IN(IS_REQUEST, "url", MEDIA)),
 	LETTER('v', ROW("variables", IS_MAP), ROW("vector_store_ids", IS_NAME), ROW("video", MEDIA),
 		ROW("video_url", MEDIA)),
