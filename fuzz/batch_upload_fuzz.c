@@ -112,6 +112,7 @@ bool transfer_is_behind(struct transfer *transfer)
 	return run.behind = (run.choices & CHOICE_SLOW_PROVIDER) && !run.behind;
 }
 
+NOT_REACHED(request_time_owner)
 NOT_REACHED(transfer_error)
 NOT_REACHED(batch_status_read)
 NOT_REACHED(create_encode)
@@ -135,7 +136,6 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	static const struct api_error unknown = {.status = 404, .message = SLICE_INIT("No model has this name.")};
 	struct json_error error;
 
-	body = arena_copy_padded(&batch->request->arena, body);
 	assert(!line->call && json_parse(batch->request->worker->json, body, &error) == 0);
 	run.line_body = iovec_of(body);
 	line->call = (struct model_call *)&run; /* any pointer */
@@ -178,7 +178,7 @@ static void check_request(const struct json_parser *given, json_ref from, const 
 	assert(id.data && slice_equal(id, chat_member_text(given, from, SLICE("custom_id"))));
 	assert(is_same_but_line_ends(json_raw(given, json_member(given, from, name)), json_raw(sent, body)));
 	assert(slice_equal(record->models[model].id, slice_of_string(option_of(sent, body)->model->id)));
-	assert(!is_file || (lines_find_api(chat_member_text(sent, to, SLICE("url")), &api) && api == record->api));
+	assert(!is_file || (envelope_find_api(chat_member_text(sent, to, SLICE("url")), &api) && api == record->api));
 }
 
 static void check_list(struct request *request, struct slice body, struct slice sent_body)
@@ -286,6 +286,7 @@ static void upload(unsigned choices, struct slice body, struct cuts cuts, struct
 
 	fixture_reset();
 	request = fixture_open_request(0);
+	request->worker->pace.until_ns = UINT64_MAX; /* so that no line waits for its turn */
 	request->http->head = (struct http_head){.headers = &type, .header_count = 1};
 	memset(&run, 0, sizeof(run));
 	run.choices = choices;

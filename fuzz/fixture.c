@@ -92,6 +92,12 @@ void fixture_advance(uint64_t ns)
 
 /* ---- requests ---- */
 
+static struct held_owner find_nobody(const struct holding *holding)
+{
+	(void)holding;
+	return (struct held_owner){0};
+}
+
 struct request *fixture_open_request(unsigned key)
 {
 	const struct snapshot *snapshot = world.snapshot.shared;
@@ -103,6 +109,7 @@ struct request *fixture_open_request(unsigned key)
 		.shard_snapshot = &world.snapshot,
 		.snapshot = snapshot,
 		.settings = snapshot->settings,
+		.held = {.find_owner = find_nobody},
 		.holds = 1,
 		.id_text = "req_01234567890123456789012345",
 		.received_ns = world.shard.now_ns,
