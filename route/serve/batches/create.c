@@ -84,6 +84,11 @@ static enum call_step look_up_file(struct object_call *call)
 	return object_look_up(call, take_file);
 }
 
+static enum call_step look_up_named(struct call *base)
+{
+	return named_objects_look_up(base, &object_call_of(base)->named, look_up_named);
+}
+
 enum call_step create_read(struct object_call *call)
 {
 	struct request *request = call->base.request;
@@ -102,8 +107,7 @@ enum call_step create_read(struct object_call *call)
 	if (named_objects_search(&call->base, &call->named, json, false) == CALL_REFUSE)
 		return CALL_REFUSE;
 	call->then = look_up_file;
-	return named_objects_need_lookup(&call->named) ? named_objects_look_up(&call->base, &call->named)
-						       : look_up_file(call);
+	return named_objects_need_lookup(&call->named) ? look_up_named(&call->base) : look_up_file(call);
 }
 
 /* ---- the provider's response ---- */

@@ -4,10 +4,13 @@
 #include "route/oidc/person.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/routing/replay_inputs/replay_inputs.h"
+#include "route/serve/call/shared.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
+
+enum { CHEAP_FILES_MAX = 16 };
 
 const struct api_error named_objects_shared = {.status = 403,
 	.code = SLICE_INIT("shared_credential"),
@@ -119,10 +122,14 @@ static void on_found(struct records_work *work)
 	request_release(request);
 }
 
-enum call_step named_objects_look_up(struct call *call, struct named_objects *named)
+enum call_step named_objects_look_up(struct call *call, struct named_objects *named, call_step_function *again)
 {
 	struct request *request = call->request;
 
+	if (named->references.file_count > CHEAP_FILES_MAX && !named->asked_admission && call_is_admitted_early(call)) {
+		named->asked_admission = true;
+		return call_admit(call, again);
+	}
 	named->call = call;
 	named->waits_in = call->step;
 	named->looked_up = true;

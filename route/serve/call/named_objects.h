@@ -20,6 +20,7 @@ struct named_objects {                /* zeroed: the call names none */
 	uint64_t credential; /* input_name() of the only one that may serve; 0: any. The kind may set it first. */
 	bool looked_up, owns_all_files;
 	/* The look-up's own. */
+	bool asked_admission;
 	struct call *call;
 	enum call_step waits_in;
 	struct object_owner owner;
@@ -50,8 +51,11 @@ static inline bool named_objects_need_lookup(const struct named_objects *named)
 	return named->references.files && !named->looked_up;
 }
 
-/* For a step to return. Its row resumes, and begins with named_objects_judge(): CALL_NEXT or CALL_REFUSE. */
-enum call_step named_objects_look_up(struct call *call, struct named_objects *named);
+/*
+ * For a step to return. Its row resumes, and begins with named_objects_judge(): CALL_NEXT or CALL_REFUSE. A look-up of
+ * many files is costly work, so it may pass call_admit() first. Then again() follows, which has to call this once more.
+ */
+enum call_step named_objects_look_up(struct call *call, struct named_objects *named, call_step_function *again);
 enum call_step named_objects_judge(struct call *call, const struct named_objects *named);
 
 /* A field that names what the caller is not known to own. NULL data: there is none. */

@@ -31,7 +31,7 @@ static enum call_step judge_objects(struct call *base)
 	if (!named_objects_need_lookup(&call->named))
 		return named_objects_judge_at(base, &call->named, candidate->provider, candidate->credential);
 	call->named.credential = input_name(slice_of_string(candidate->option->of->credential->name));
-	return named_objects_look_up(base, &call->named);
+	return named_objects_look_up(base, &call->named, judge_objects);
 }
 
 static enum call_step plan_event(struct call *base)

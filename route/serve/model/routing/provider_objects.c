@@ -35,10 +35,15 @@ enum call_step objects_survey(struct model_call *call)
 	return CALL_NEXT;
 }
 
+static enum call_step look_up(struct call *base)
+{
+	return named_objects_look_up(base, &model_call_of(base)->objects->named, look_up);
+}
+
 enum call_step objects_look_up(struct model_call *call)
 {
 	assert(!call->payload.upload); /* a form with references is gathered whole */
-	return named_objects_look_up(&call->base, &call->objects->named);
+	return look_up(&call->base);
 }
 
 enum call_step step_objects_found(struct call *base)

@@ -1,5 +1,6 @@
 // Whatever a caller sends on to a provider has passed its guardrails, its model lists and the check of whose objects it names.
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import OpenAI from "openai";
 import { admin } from "../support/admin.mjs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
@@ -12,7 +13,8 @@ import { PROVIDER_KEY, connect, startRealtimeProvider } from "../support/sockets
 const MAIL = "ann@example.org", BUCKET = "gs://bucket/a";
 const BLOCK = { pii_detection_enabled: true, pii_action: "block" };
 const KEYS = { plain: {}, staff: {}, narrow: { models: ["stored", "voice", "ear"] }, blocks: { guardrails: BLOCK },
-  redacts: { guardrails: { ...BLOCK, pii_action: "redact" } }, screens: { guardrails: { pii_responses: true } } };
+  redacts: { guardrails: { ...BLOCK, pii_action: "redact" } }, screens: { guardrails: { pii_responses: true } },
+  once: { limits: { rpd: 1 } }, twice: { limits: { rpd: 2 } }, thrice: { limits: { rpd: 3 } } };
 const keysOf = (keys) => Object.entries(keys).map(([name, more]) => ({ name, secret: secretOf(name), ...more }));
 const SECOND_WORKSPACE = { workspaces: [{ id: "other" }], keys: keysOf({ ...KEYS, stranger: { workspace: "other" } }) };
 
@@ -104,6 +106,15 @@ const tests = {
     assert.notEqual((await post(world, world.bob, [path, large.replace("--b--", `${field("file_id", id)}--b--`), type])).status, 200);
     assert.equal((await post(world, world.bob, [path, field("x-routing-hints", JSON.stringify({ file_id: id })) + large, type])).status, 200);
     assert.ok(!world.a.seen.some(({ text }) => text?.includes(id)));
+  },
+
+  async "a look-up of many files is admitted first, and counts once"(world) {
+    const id = await uploadNote(client(world, world.ada)), many = Array.from({ length: 100 }, (_, at) => `file-${at}`);
+    const ask = async (name, file_ids) => (await post(world, secretOf(name), ["/v1/responses", JSON.stringify({ model: "gpt", input: "a", tools: [{ type: "code_interpreter", container: { type: "auto", file_ids } }] })])).status;
+    assert.deepEqual([await ask("once", [...many, id]), await ask("once", [...many, id])], [403, 429]);
+    assert.deepEqual([await ask("twice", many), await ask("twice", many), await ask("twice", many)], [200, 200, 429]);
+    const codes = await sendEvents(world, secretOf("thrice"), Array(4).fill(item({ type: "input_file", file_ids: [...many, id] })));
+    assert.deepEqual([codes[0], codes[3]], ["shared_credential", "rate_limit_exceeded"]);
   },
 
   async "no route passes a bucket or a stored object at a shared credential, and each passes their mention"(world) {
@@ -222,6 +233,10 @@ const tests = {
     assert.ok(sent.length === lines.length && sent.every(({ custom_id, body }, at) => custom_id === `line-${at}` && body.messages[0].content === text(at)));
     await refuses(upload(world.openai("plain"), [...lines, stored({ user: text(0), ...naming(id) })]), 403, /Line 7: /);
     await refuses(upload(world.openai("plain"), [...lines, { ...lines[0], method: "GET" }]), 400, /Line 7: 'method'/);
+    const requests = lines.map(({ custom_id, body }) => request(custom_id, { model: "stored-claude", messages: body.messages }));
+    const { status, json } = await post(world, secretOf("plain"), ["/v1/messages/batches", JSON.stringify({ requests }, null, 2)]);
+    assert.equal(status, 200);
+    assert.ok(isDeepStrictEqual(world.batches.batches.get(json.id).lines.map(({ params }) => params.messages), requests.map(({ params }) => params.messages)));
   },
 };
 
