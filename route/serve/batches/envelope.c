@@ -4,6 +4,8 @@
 #include "proto/llm/chat/chat.h"
 #include "proto/llm/known/tools.h"
 
+#include <errno.h>
+
 enum { CUSTOM_ID_BYTES_MAX = 4096 };
 
 bool envelope_find_api(struct slice url, enum api *api)
@@ -49,8 +51,10 @@ static bool read_members(struct envelope *envelope, struct json_parser *json)
 	struct slice body_name = envelope->of_file ? SLICE("body") : SLICE("params");
 	struct json_error error;
 	json_ref custom_id, body;
+	int err = json_parse_bounded(json, envelope->line, envelope->values_max, &error);
 
-	if (json_parse_bounded(json, envelope->line, envelope->values_max, &error) < 0)
+	envelope->lacks_memory = err == -ENOMEM;
+	if (err)
 		return refuse(envelope, SLICE("This is not JSON, or it has too many values."), SLICE_NONE);
 	custom_id = json_member(json, 0, SLICE("custom_id"));
 	body = json_member(json, 0, body_name);
@@ -65,10 +69,15 @@ static bool read_members(struct envelope *envelope, struct json_parser *json)
 }
 
 /* A request has at most one. */
-static void note_advisor(void *name, const struct json_parser *json, json_ref tool)
+static void note_advisor(void *context, const struct json_parser *json, json_ref tool)
 {
-	if (tool_runner_of(json, tool) == TOOL_ADVISOR)
-		*(struct slice *)name = chat_member_text(json, tool, SLICE("model"));
+	struct envelope *envelope = context;
+	struct slice name = chat_member_text(json, tool, SLICE("model"));
+
+	if (!name.size || name.size > sizeof(envelope->advisor) || tool_runner_of(json, tool) != TOOL_ADVISOR)
+		return;
+	memcpy(envelope->advisor, name.data, name.size);
+	envelope->advisor_bytes = name.size;
 }
 
 void envelope_read(struct envelope *envelope, struct json_parser *json)
@@ -77,5 +86,5 @@ void envelope_read(struct envelope *envelope, struct json_parser *json)
 
 	if (read_members(envelope, json) && slice_contains(envelope->body, SLICE("advisor")) &&
 		json_parse(json, envelope->body, &error) == 0)
-		tools_walk(&(struct tool_walk){json, note_advisor, &envelope->advisor, NULL});
+		tools_walk(&(struct tool_walk){json, note_advisor, envelope, NULL});
 }

@@ -68,8 +68,8 @@ static bool take(struct intake *intake, struct slice piece)
 		call->base.error = api_error_no_memory();
 		return false;
 	}
-	return body_hold(&call->base, intake->content.text.capacity + intake->written.capacity +
-					      call->transfer.upload.filling.capacity +
+	return body_hold(&call->base, intake->content.text.capacity + intake->content.waiting.capacity +
+					      intake->written.capacity + call->transfer.upload.filling.capacity +
 					      call->transfer.upload.sending.capacity);
 }
 
@@ -193,41 +193,38 @@ static enum split next_item(struct intake *intake, struct slice *item)
 	return splitter_next_request(&intake->content, intake->ended, item);
 }
 
-/* Goes on with the line that was waited for, if there is one. */
-static enum call_step resume_line(struct intake *intake)
+static enum call_step begin_line(struct intake *intake, enum split *split)
 {
-	enum call_step next = intake->large.json  ? lines_begin_large(intake)
-			      : intake->line.call ? lines_end_one(intake)
-						  : CALL_NEXT;
+	struct object_call *call = intake->call;
+	struct slice item;
 
-	if (next != CALL_NEXT || splitter_take_back(&intake->content, &intake->call->base.request->arena))
-		return next;
-	return object_fail_memory(intake->call);
+	if (!splitter_take_back(&intake->content, &call->base.request->arena))
+		return object_fail_memory(call);
+	*split = next_item(intake, &item);
+	if (*split != SPLIT_ITEM)
+		item = splitter_rest(&intake->content);
+	if (item.size > call->base.request->settings->http.max_body_bytes)
+		return call_fail(&call->base,
+			api_error_of(413, SLICE("body_too_large"),
+				SLICE("One request of the batch is larger than http.max_body_bytes."), SLICE_NONE));
+	if (*split != SPLIT_ITEM)
+		return CALL_NEXT;
+	splitter_lend(&intake->content);
+	return lines_begin_one(intake, item);
 }
 
 static enum call_step pass_lines(struct intake *intake)
 {
 	struct object_call *call = intake->call;
-	uint64_t line_bytes_max = call->base.request->settings->http.max_body_bytes;
-	enum call_step next = resume_line(intake);
+	enum call_step next = CALL_NEXT;
 	enum split split = SPLIT_ITEM;
-	struct slice item;
 
 	while (next == CALL_NEXT && split == SPLIT_ITEM) {
 		if (call->transfer.upload.filling.size >= TRANSFER_WINDOW_BYTES && transfer_is_behind(&call->transfer))
 			return hold_client(intake);
 		if (!pace_has_time(&call->base.request->worker->pace))
 			return await_turn(intake);
-		split = next_item(intake, &item);
-		if (split != SPLIT_ITEM)
-			item = splitter_rest(&intake->content);
-		if (item.size > line_bytes_max)
-			return call_fail(&call->base,
-				api_error_of(413, SLICE("body_too_large"),
-					SLICE("One request of the batch is larger than http.max_body_bytes."),
-					SLICE_NONE));
-		if (split == SPLIT_ITEM)
-			next = lines_begin_one(intake, item);
+		next = intake->stage == LINE_NONE ? begin_line(intake, &split) : lines_go_on(intake);
 	}
 	if (next != CALL_NEXT)
 		return next == CALL_WAIT ? hold_client(intake) : next;

@@ -20,11 +20,12 @@ struct upload_form {
 	struct slice purpose;   /* NULL data: it has not come */
 };
 
-/* A line whose envelope is read on the offload thread. It lies in the splitter, which is lent meanwhile. */
-struct large_line {
-	struct offload_job job;
-	struct json_parser *json; /* NULL: none is being read */
-	struct envelope envelope;
+/* What the current line needs next. It lies in the splitter, which is lent until all of it has passed. */
+enum line_stage {
+	LINE_NONE,
+	LINE_READING,  /* the offload thread reads its envelope */
+	LINE_CHECKING, /* its request is in model/line.h */
+	LINE_PASSING,  /* it goes to the provider, a window at a time */
 };
 
 struct intake {
@@ -37,12 +38,15 @@ struct intake {
 	struct splitter content;
 	/* Of lines. */
 	uint64_t line_number;
-	struct large_line large;
+	enum line_stage stage;
+	struct envelope envelope;
+	struct offload_job reading;
+	struct json_parser *reader; /* that job's, which closes it */
 	struct line line;
-	struct text written; /* the current line, for the provider */
-	struct text entries; /* job_mixed_entry() of each line */
-	uint64_t hash;       /* of the current line */
-	struct text advisor; /* the model that the current line asks for advice; empty: none */
+	unsigned passed_pieces; /* of line.body */
+	size_t passed_bytes;    /* of its next piece */
+	struct text written;    /* the next window for the provider */
+	struct text entries;    /* job_mixed_entry() of each line */
 	struct text advisors;
 	struct text side_models; /* as in struct file_checks */
 	unsigned side_model_count;
@@ -65,10 +69,13 @@ object_step upload_finish;
 
 /* ---- lines.c ---- */
 
-/* Checks and passes on the next line. CALL_NEXT: it has; CALL_WAIT: it is busy; CALL_FAIL. */
+/*
+ * These do a short piece of the work on a line, and intake->stage says whether more is left. They return CALL_NEXT,
+ * CALL_FAIL, or CALL_WAIT if a reply is pending.
+ */
 enum call_step lines_begin_one(struct intake *intake, struct slice line);
-enum call_step lines_begin_large(struct intake *intake); /* goes on with intake->large, and returns the same */
-enum call_step lines_end_one(struct intake *intake);
+enum call_step lines_go_on(struct intake *intake);
+
 enum call_step lines_close(struct intake *intake); /* completes call->record */
 
 #endif

@@ -67,7 +67,6 @@ static bool open_envelope(struct intake *intake, const struct envelope *envelope
 {
 	struct text *written = &intake->written;
 
-	written->size = 0;
 	if (!arena_text_reserve(&intake->call->base.request->arena, written,
 		    FRAME_BYTES + envelope->custom_id.size + envelope->url.size))
 		return false;
@@ -82,18 +81,6 @@ static bool open_envelope(struct intake *intake, const struct envelope *envelope
 	return true;
 }
 
-/* False: out of memory. */
-static bool note_advisor(struct intake *intake, struct slice name)
-{
-	intake->advisor.size = 0;
-	if (!name.size)
-		return true;
-	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->advisor, name.size))
-		return false;
-	text_add(&intake->advisor, name);
-	return true;
-}
-
 static enum call_step await_line(struct object_call *call)
 {
 	call->pending++;
@@ -101,67 +88,58 @@ static enum call_step await_line(struct object_call *call)
 	return CALL_WAIT;
 }
 
-static enum call_step start_line(struct intake *intake, const struct envelope *envelope)
+static enum call_step check_line(struct intake *intake)
 {
+	const struct envelope *envelope = &intake->envelope;
 	struct object_call *call = intake->call;
 
+	if (envelope->lacks_memory)
+		return object_fail_memory(call);
 	if (envelope->problem.data)
 		return refuse_line(intake, envelope->problem, envelope->param);
 	if (is_file(intake) && call->record.line_count && envelope->api != intake->line.api)
 		return refuse_line(intake, SLICE("All lines of a file need the same 'url'."), SLICE("url"));
 	if (is_file(intake))
 		intake->line.api = envelope->api;
-	intake->hash = envelope->hash;
-	if (!open_envelope(intake, envelope) || !note_advisor(intake, envelope->advisor) ||
-		!line_start(&intake->line, &call->base, envelope->body))
+	if (!open_envelope(intake, envelope) || !line_start(&intake->line, &call->base, envelope->body))
 		return object_fail_memory(call);
-	return intake->line.busy ? await_line(call) : lines_end_one(intake);
+	intake->stage = LINE_CHECKING;
+	return intake->line.busy ? await_line(call) : CALL_NEXT;
 }
 
+/* The parser is closed here too, since freeing a large view takes time. */
 static void read_large(struct offload_job *job)
 {
-	struct large_line *large = container_of(job, struct large_line, job);
+	struct intake *intake = container_of(job, struct intake, reading);
 
-	envelope_read(&large->envelope, large->json);
+	envelope_read(&intake->envelope, intake->reader);
+	json_parser_close(intake->reader);
 }
 
 static void on_large_read(struct offload_job *job)
 {
-	object_replied(container_of(job, struct intake, large.job)->call);
+	object_replied(container_of(job, struct intake, reading)->call);
 }
 
 /* The request itself is not lent to the thread, since its body goes on arriving. */
-static enum call_step offload_large(struct intake *intake, const struct envelope *envelope)
+static enum call_step offload_large(struct intake *intake)
 {
-	struct worker *worker = intake->call->base.request->worker;
+	struct request *request = intake->call->base.request;
+	struct worker *worker = request->worker;
 
-	intake->large = (struct large_line){.job = {.run = read_large, .done = on_large_read},
-		.json = json_parser_open_like(worker->json),
-		.envelope = *envelope};
-	if (!intake->large.json)
+	intake->reader = json_parser_open_like(worker->json);
+	if (!intake->reader)
 		return object_fail_memory(intake->call);
-	splitter_lend(&intake->content);
-	offload_start(&worker->services->offload, worker->shard, &intake->large.job);
+	intake->stage = LINE_READING;
+	intake->reading = (struct offload_job){.run = read_large, .done = on_large_read};
+	offload_start_for(&worker->services->offload, &worker->pace, request_time_owner(request), &intake->reading);
 	return await_line(intake->call);
-}
-
-enum call_step lines_begin_large(struct intake *intake)
-{
-	enum call_step next = start_line(intake, &intake->large.envelope);
-
-	json_parser_close(intake->large.json);
-	intake->large.json = NULL;
-	return next;
 }
 
 enum call_step lines_begin_one(struct intake *intake, struct slice line)
 {
 	struct object_call *call = intake->call;
 	const struct request *request = call->base.request;
-	struct envelope envelope = {.line = line,
-		.of_file = is_file(intake),
-		.values_max = request->settings->http.max_json_values,
-		.record = &call->record};
 
 	intake->line_number++;
 	if (!slice_trim(line).size)
@@ -170,17 +148,21 @@ enum call_step lines_begin_one(struct intake *intake, struct slice line)
 		return refuse_line(intake,
 			SLICE("A batch of OpenAI has at most 50,000 requests, and one of Anthropic 100,000."),
 			SLICE_NONE);
+	intake->envelope = (struct envelope){.line = line,
+		.of_file = is_file(intake),
+		.values_max = request->settings->http.max_json_values,
+		.record = &call->record};
 	if (line.size >= OFFLOAD_BYTES)
-		return offload_large(intake, &envelope);
-	envelope_read(&envelope, request->worker->json);
-	return start_line(intake, &envelope);
+		return offload_large(intake);
+	envelope_read(&intake->envelope, request->worker->json);
+	return check_line(intake);
 }
 
 /* False: out of memory. */
 static bool keep_advisor_price(struct intake *intake)
 {
 	struct request *request = intake->call->base.request;
-	struct slice name = text_slice(&intake->advisor), bytes;
+	struct slice name = slice_of(intake->envelope.advisor, intake->envelope.advisor_bytes), bytes;
 	const struct price_settings *price;
 
 	if (!name.size || intake->advisors.size > ADVISORS_BYTES_MAX ||
@@ -263,9 +245,9 @@ static enum call_step count_line(struct intake *intake)
 	if (!arena_text_reserve(&intake->call->base.request->arena, &intake->entries, sizeof(entry)) ||
 		!keep_prices(intake, &record->models[model]) || !keep_checks(intake))
 		return object_fail_memory(intake->call);
-	entry = job_mixed_entry(intake->hash, model);
+	entry = job_mixed_entry(intake->envelope.hash, model);
 	text_add(&intake->entries, slice_of(&entry, sizeof(entry)));
-	record->hash_sum += intake->hash;
+	record->hash_sum += intake->envelope.hash;
 	record->model_count = MAX(record->model_count, model + 1);
 	record->models[model].id = id;
 	record->models[model].reserved_nusd += MAX(intake->line.most_nusd, 0);
@@ -276,33 +258,68 @@ static enum call_step count_line(struct intake *intake)
 	return CALL_NEXT;
 }
 
-/* A hook's reply may have line ends, which in JSON are only ever white space. */
-static enum call_step pass_line(struct intake *intake)
-{
-	struct object_call *call = intake->call;
-	const struct line *line = &intake->line;
-	struct text *written = &intake->written;
-
-	call->transfer.option = line->option;
-	if (intake_connect(intake) != CALL_NEXT)
-		return CALL_FAIL;
-	if (!arena_text_reserve(&call->base.request->arena, written, iovec_bytes(line->body, line->body_count) + 2))
-		return object_fail_memory(call);
-	text_add_pieces(written, line->body, line->body_count);
-	for (char *at = written->data; (at = memchr(at, '\n', (size_t)(written->data + written->size - at)));)
-		*at = ' ';
-	text_string(written, is_file(intake) ? "}\n" : "}");
-	return transfer_write(&call->transfer, text_slice(written)) ? CALL_NEXT : object_fail_memory(call);
-}
-
-enum call_step lines_end_one(struct intake *intake)
+static enum call_step accept_line(struct intake *intake)
 {
 	enum call_step next = intake->line.error ? fail_line(intake, intake->line.error) : count_line(intake);
 
-	if (next == CALL_NEXT)
-		next = pass_line(intake);
-	line_end(&intake->line);
-	return next;
+	if (next != CALL_NEXT)
+		return next;
+	intake->call->transfer.option = intake->line.option;
+	intake->stage = LINE_PASSING;
+	intake->passed_pieces = 0;
+	intake->passed_bytes = 0;
+	return intake_connect(intake) == CALL_NEXT ? CALL_NEXT : CALL_FAIL;
+}
+
+/* Adds the next bytes of the request to intake->written. False: out of memory. */
+static bool fill_window(struct intake *intake)
+{
+	const struct line *line = &intake->line;
+	struct text *written = &intake->written;
+
+	while (intake->passed_pieces < line->body_count && written->size < TRANSFER_WINDOW_BYTES) {
+		const struct iovec *piece = &line->body[intake->passed_pieces];
+		struct slice part = slice_after(slice_of(piece->iov_base, piece->iov_len), intake->passed_bytes);
+
+		part.size = MIN(part.size, TRANSFER_WINDOW_BYTES - written->size);
+		if (!arena_text_reserve(&intake->call->base.request->arena, written, part.size + strlen("}\n")))
+			return false;
+		text_add(written, part);
+		intake->passed_bytes += part.size;
+		if (intake->passed_bytes == piece->iov_len) {
+			intake->passed_pieces++;
+			intake->passed_bytes = 0;
+		}
+	}
+	return true;
+}
+
+/* A hook's reply may have line ends, which in JSON are only ever white space. */
+static enum call_step pass_window(struct intake *intake)
+{
+	struct text *written = &intake->written;
+
+	if (!fill_window(intake))
+		return object_fail_memory(intake->call);
+	for (char *at = written->data; (at = memchr(at, '\n', (size_t)(written->data + written->size - at)));)
+		*at = ' ';
+	if (intake->passed_pieces == intake->line.body_count) {
+		text_string(written, is_file(intake) ? "}\n" : "}");
+		line_end(&intake->line);
+		intake->stage = LINE_NONE;
+	}
+	if (!transfer_write(&intake->call->transfer, text_slice(written)))
+		return object_fail_memory(intake->call);
+	written->size = 0;
+	return CALL_NEXT;
+}
+
+enum call_step lines_go_on(struct intake *intake)
+{
+	static enum call_step (*const stages[])(struct intake *) = {
+		[LINE_READING] = check_line, [LINE_CHECKING] = accept_line, [LINE_PASSING] = pass_window};
+
+	return stages[intake->stage](intake);
 }
 
 /* ---- all of them ---- */

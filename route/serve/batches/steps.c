@@ -211,10 +211,8 @@ static void on_freed(struct request *request)
 	struct object_call *call = request->handler;
 
 	assert(!call->pending && !call->transfer.running);
-	if (call->intake) {
+	if (call->intake)
 		line_end(&call->intake->line);
-		json_parser_close(call->intake->large.json);
-	}
 	free(call->found_memory);
 	free(call->page.bytes);
 	call_fini(&call->base);

@@ -195,7 +195,7 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 {
 	static const struct call_kind kind = {.steps = steps, .offload = model_offload};
 	static const struct request_events events = {.freed = model_call_free};
-	struct request *request = request_open_internal(batch->request, body);
+	struct request *request = request_open_internal(batch->request, SLICE(""));
 	struct call_objects *objects = request ? arena_zalloc(&request->arena, sizeof(*objects)) : NULL;
 	struct model_call *call = objects ? model_call_make(request, line->api) : NULL;
 
@@ -215,7 +215,7 @@ bool line_start(struct line *line, const struct call *batch, struct slice body)
 	call->base.user = batch->user;
 	call->base.receipt.user = batch->receipt.user;
 	call->base.tags_header = batch->tags_header;
-	call->payload.body = request->http->body;
+	call->payload.body = request->http->body = body;
 	line->call = call;
 	line->started = false;
 	line->busy = true;

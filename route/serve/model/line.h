@@ -40,7 +40,10 @@ static inline bool line_has_checked_result(const struct guard_policy *policy, en
 
 extern const struct api_error line_result_unchecked; /* for such a caller's batch */
 
-/* Copies `body`. False: out of memory. If the line is `busy` afterwards, done() follows. */
+/*
+ * Borrows `body`, which is padded, until line_end(). False: out of memory. If the line is `busy` afterwards, done()
+ * follows.
+ */
 bool line_start(struct line *line, const struct call *batch, struct slice body);
 
 void line_end(struct line *line); /* may be repeated; not while it is busy */
