@@ -424,6 +424,13 @@ int records_get(const struct store *store, enum record_table table, struct slice
 	return -ENOENT;
 }
 
+int records_read(const struct store *store, enum record_table table, struct slice from, bool backwards,
+	records_tell *tell, void *context)
+{
+	(void)store, (void)table, (void)from, (void)backwards, (void)tell, (void)context;
+	return 0;
+}
+
 void storage_works(int error)
 {
 	struct records_work *work = storage.work;
@@ -462,12 +469,6 @@ uint64_t store_free_tokens(
 }
 
 struct reservation *store_reservation(const struct store *store, uint64_t name, uint32_t day)
-{
-	abort();
-}
-
-int records_read(const struct store *store, enum record_table table, struct slice from, bool backwards,
-	records_tell *tell, void *context)
 {
 	abort();
 }
