@@ -90,6 +90,7 @@ static enum call_step refuse_model(struct object_call *call, struct slice messag
 	return call_fail(&call->base, api_error_of(403, SLICE("model_not_allowed"), message, SLICE("input_file_id")));
 }
 
+/* An earlier release checked them for the uploader's key, and did not record them. */
 static enum call_step check_side_models(struct object_call *call)
 {
 	const struct request *request = call->base.request;
@@ -99,7 +100,7 @@ static enum call_step check_side_models(struct object_call *call)
 	if (!api_traits[call->record.api].side_calls ||
 		lists_allow_every_model(request->settings, request->workspace, request->key))
 		return CALL_NEXT;
-	if (!checks->recorded)
+	if (!checks->recorded && !slice_equal(call->record.key_id, slice_of_string(request->key->id)))
 		return object_refuse_file(
 			call, SLICE("This API key may use only some models, and it is not known which "
 				    "ones the tools of this file reach. Upload it again."));

@@ -20,7 +20,7 @@ struct upload_form {
 	struct slice purpose;   /* NULL data: it has not come */
 };
 
-/* What the current line needs next. It lies in the splitter, which is lent until all of it has passed. */
+/* How far the current line has come. It lies in the splitter, which is lent until all of it has passed. */
 enum line_stage {
 	LINE_NONE,
 	LINE_READING,  /* the offload thread reads its envelope */
