@@ -1,8 +1,8 @@
-/* See chain.h. Nothing is verified yet when this runs, so each certificate is decoded once, and no signature is
- * checked. */
+/* See chain.h. Nothing is verified yet when this runs, and no signature is checked here. */
 #include "tls/chain.h"
 
 #include "core/slice.h"
+#include "tls/der.h"
 #include "tls/fitness.h"
 
 #include <assert.h>
@@ -20,9 +20,10 @@ struct chain {
 	DecodedCert shown[SHOWN_MAX];       /* as they came, the peer's own first */
 	bool is_candidate[SHOWN_MAX];       /* it could be decoded, and is not on the path yet */
 	const DecodedCert *path[SHOWN_MAX]; /* from the peer's own upwards */
+	Signer *anchor;                     /* the trusted issuer of the path's last, or NULL */
 };
 
-/* Sets cert->ca to the trusted issuer that wolfSSL would verify it with, if there is one. */
+/* Sets cert->ca to the first trusted certificate that has the name and key id of its issuer, if there is one. */
 static int decode(DecodedCert *cert, const WOLFSSL_BUFFER_INFO *der, WOLFSSL_CERT_MANAGER *trusted)
 {
 	int rc;
@@ -49,9 +50,31 @@ static int decode_all(
 	return 0;
 }
 
+static struct slice without_leading_zeros(struct slice number)
+{
+	while (number.size && !number.data[0])
+		number = slice_after(number, 1);
+	return number;
+}
+
+/* An authorityKeyIdentifier may name one certificate of the issuer's key: by its serial number, and by who issued it.
+ */
+static bool names_other_certificate(const DecodedCert *cert, const DecodedCert *issuer)
+{
+	struct slice serial = slice_of(cert->extAuthKeyIdIssuerSN, cert->extAuthKeyIdIssuerSNSz);
+	struct slice name = slice_of(cert->extAuthKeyIdIssuer, cert->extAuthKeyIdIssuerSz);
+
+	if (serial.size && !slice_equal(without_leading_zeros(serial),
+				   without_leading_zeros(slice_of(issuer->serial, (size_t)issuer->serialSz))))
+		return true;
+	return der_enter(&name, DER_SEQUENCE) &&
+	       !slice_equal(name, slice_of(issuer->issuerRaw, (size_t)issuer->issuerRawLen));
+}
+
 static bool names_as_issuer(const DecodedCert *cert, const DecodedCert *issuer)
 {
 	return memcmp(cert->issuerHash, issuer->subjectHash, KEYID_SIZE) == 0 &&
+	       !names_other_certificate(cert, issuer) &&
 	       (!cert->extAuthKeyIdSz || !issuer->extSubjKeyIdSet ||
 		       memcmp(cert->extAuthKeyId, issuer->extSubjKeyId, KEYID_SIZE) == 0);
 }
@@ -69,30 +92,66 @@ static const DecodedCert *take_issuer(struct chain *chain, const DecodedCert *ce
 	return found;
 }
 
+/* It also checks the dates, since a trusted certificate may have expired after it was loaded. */
+static int decode_trusted(DecodedCert *cert, const Signer *trusted)
+{
+	InitDecodedCert(cert, trusted->derCert->buffer, trusted->derCert->length, NULL);
+	return ParseCert(cert, CA_TYPE, VERIFY, NULL);
+}
+
+/* A certificate that has signed itself is trusted only as it is, and not for its key. */
+static bool is_anchored_at(const DecodedCert *cert, const DecodedCert *trusted)
+{
+	if (names_as_issuer(cert, cert))
+		return slice_equal(slice_of(cert->source, cert->maxIdx), slice_of(trusted->source, trusted->maxIdx));
+	return names_as_issuer(cert, trusted);
+}
+
+/*
+ * A root that was renewed has several certificates, which follow cert->ca in the store, the last of the file first.
+ * Returns the first of the file that is within its dates, or else any. NULL: none has issued `cert`.
+ */
+static Signer *find_anchor(const DecodedCert *cert)
+{
+	Signer *found = NULL;
+
+	for (Signer *signer = cert->ca; signer; signer = signer->next) {
+		DecodedCert trusted;
+		int rc;
+
+		if (memcmp(signer->subjectKeyIdHash, cert->ca->subjectKeyIdHash, SIGNER_DIGEST_SIZE) != 0)
+			continue;
+		rc = decode_trusted(&trusted, signer);
+		if ((!rc || !found) && is_anchored_at(cert, &trusted))
+			found = signer;
+		FreeDecodedCert(&trusted);
+	}
+	return found;
+}
+
 /* A trusted issuer comes before one that the peer shows, so a cross-signature above a trusted root does not matter. */
 static void find_path(struct chain *chain)
 {
 	const DecodedCert *cert = &chain->shown[0];
 
-	do
+	do {
 		chain->path[chain->path_count++] = cert;
-	while (!cert->ca && !names_as_issuer(cert, cert) && (cert = take_issuer(chain, cert)));
+		chain->anchor = find_anchor(cert);
+	} while (!chain->anchor && !names_as_issuer(cert, cert) && (cert = take_issuer(chain, cert)));
 }
 
-static int judge_trusted(const DerBuffer *der, enum tls_purpose purpose, unsigned below_count)
+static int judge_anchor(const struct chain *chain, unsigned below_count)
 {
 	DecodedCert cert;
-	int rc;
+	int rc = decode_trusted(&cert, chain->anchor);
 
-	InitDecodedCert(&cert, der->buffer, der->length, NULL);
-	rc = ParseCert(&cert, CA_TYPE, NO_VERIFY, NULL);
 	if (!rc)
-		rc = tls_fitness_of_issuer(&cert, purpose, below_count);
+		rc = tls_fitness_of_issuer(&cert, chain->purpose, below_count);
 	FreeDecodedCert(&cert);
 	return rc;
 }
 
-static int judge_issuers(const struct chain *chain, const DerBuffer *trusted)
+static int judge_issuers(const struct chain *chain)
 {
 	unsigned below_count = 0;
 	int rc = tls_fitness_of_signature(chain->path[0]);
@@ -103,21 +162,16 @@ static int judge_issuers(const struct chain *chain, const DerBuffer *trusted)
 			rc = tls_fitness_of_signature(chain->path[i]);
 		below_count += !chain->path[i]->selfSigned;
 	}
-	return rc ? rc : judge_trusted(trusted, chain->purpose, below_count);
+	return rc ? rc : judge_anchor(chain, below_count);
 }
 
 static int judge_path(const struct chain *chain)
 {
-	const DecodedCert *top = chain->path[chain->path_count - 1];
-	const DerBuffer *trusted = top->ca ? top->ca->derCert : NULL;
-	int rc = trusted ? tls_fitness_of_peer(chain->path[0], chain->purpose) : ASN_NO_SIGNER_E;
+	const DecodedCert *own = chain->path[0];
+	int rc = chain->anchor ? tls_fitness_of_peer(own, chain->purpose) : ASN_NO_SIGNER_E;
 
-	if (rc)
-		return rc;
-	if (chain->path_count == 1 &&
-		slice_equal(slice_of(top->source, top->maxIdx), slice_of(trusted->buffer, trusted->length)))
-		return 0; /* the peer's own certificate is trusted */
-	return names_as_issuer(top, top) ? ASN_SELF_SIGNED_E : judge_issuers(chain, trusted);
+	/* If the peer's own certificate has signed itself, then it is the anchor. */
+	return rc || names_as_issuer(own, own) ? rc : judge_issuers(chain);
 }
 
 static void keep_only_path(const struct chain *chain, WOLFSSL_BUFFER_INFO *ders, int *count)
@@ -130,7 +184,7 @@ static void keep_only_path(const struct chain *chain, WOLFSSL_BUFFER_INFO *ders,
 	*count = (int)chain->path_count;
 }
 
-static int on_chain(WOLFSSL *ssl, WOLFSSL_CERT_MANAGER *trusted, WOLFSSL_BUFFER_INFO *ders, int *count)
+static int on_chain(WOLFSSL *ssl, WOLFSSL_CERT_MANAGER *trusted, WOLFSSL_BUFFER_INFO *ders, int *count, Signer **anchor)
 {
 	struct chain chain = {.purpose = wolfSSL_GetSide(ssl) == WOLFSSL_CLIENT_END ? TLS_FOR_SERVER : TLS_FOR_CLIENT};
 	int rc;
@@ -140,6 +194,7 @@ static int on_chain(WOLFSSL *ssl, WOLFSSL_CERT_MANAGER *trusted, WOLFSSL_BUFFER_
 	if (!rc) {
 		find_path(&chain);
 		keep_only_path(&chain, ders, count);
+		*anchor = chain.anchor;
 		rc = judge_path(&chain);
 	}
 	for (unsigned i = 0; i < chain.shown_count; i++)

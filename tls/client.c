@@ -46,7 +46,8 @@ int tls_client_make(struct tls_client **out, const struct tls_client_options *op
 		wolfSSL_CTX_set_verify(
 			client->ctx, options->insecure ? WOLFSSL_VERIFY_NONE : WOLFSSL_VERIFY_PEER, NULL);
 		wolfSSL_CTX_UseSessionTicket(client->ctx);
-		rc = options->insecure ? 0 : tls_issuers_trust(client->ctx, options->ca, &client->skipped, why, why_bytes);
+		rc = options->insecure ? 0
+				       : tls_issuers_trust(client->ctx, options->ca, &client->skipped, why, why_bytes);
 	}
 	if (rc)
 		tls_client_give(&client);
@@ -136,6 +137,18 @@ static int expect_host(WOLFSSL *ssl, const struct tls_target *target)
 	return wolfSSL_UseSNI(ssl, WOLFSSL_SNI_HOST_NAME, target->host, (unsigned short)strlen(target->host));
 }
 
+/*
+ * wolfSSL writes a full handshake's secret into the session that was offered, before the peer's address is checked. So
+ * each connection gets a copy, or a peer that was refused could resume the target's session.
+ */
+static void offer_copy(WOLFSSL *ssl, WOLFSSL_SESSION *session)
+{
+	WOLFSSL_SESSION *copy = wolfSSL_SESSION_dup(session);
+
+	wolfSSL_set_session(ssl, copy); /* one that is missing or too old is not resumed */
+	wolfSSL_SESSION_free(copy);
+}
+
 struct WOLFSSL *tls_target_open(const struct tls_target *target)
 {
 	WOLFSSL *ssl = wolfSSL_new(target->client->ctx);
@@ -147,7 +160,7 @@ struct WOLFSSL *tls_target_open(const struct tls_target *target)
 		return NULL;
 	}
 	if (target->session)
-		wolfSSL_set_session(ssl, target->session); /* one that is too old is not resumed */
+		offer_copy(ssl, target->session);
 	return ssl;
 }
 

@@ -1,11 +1,13 @@
 // Drawn certificate chains, of providers and of clients. The gateway never accepts one that Node's OpenSSL refuses at security
 // level 2, and it accepts the good ones. All meet one gateway and share a few names and keys, so no chain may affect a later one.
 import assert from "node:assert/strict";
+import { constants } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import net from "node:net";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import tls from "node:tls";
 import { seeded } from "../support/damage.mjs";
 import { chat, configuration, freePort, post, startGateway, temporaryFolder } from "../support/harness.mjs";
@@ -29,6 +31,9 @@ const BAD_ROOTS = named({ "a root of RSA-1024": { key: RSA_1024 }, "a root that 
   "a root that may not sign certificates": { keyUsage: KEY_USAGE.crlSign }, "a root that allows no intermediate": { pathLength: 0 } });
 const UNKNOWN_ROOT = { name: "an unknown root", key: OTHER_EC, ...CA };
 const PINNED = { name: "pinned", key: RSA, hash: "sha1", ca: false, hosts: ["localhost"] };
+// The old and the new certificate of a root have one key. The old ones expire soon after the gateway has loaded them.
+const [ENDING, RENEWED, RENEWED_FIRST] = named({ "a root that ends": {}, "a renewed root": { serial: 2 }, "a renewed root that comes first": { serial: 2 } });
+const LAST_MS = 4000;
 
 // A change gets { leaf, middle, plan }, where `middle` is one of the intermediates.
 const ofLeaf = (fields) => ({ leaf }) => Object.assign(leaf, fields);
@@ -45,6 +50,7 @@ const HARMLESS = {
   "a leaf for TLS": ofLeaf({ purposes: ["server", "client"], keyUsage: KEY_USAGE.signature, netscapeType: 0xc0 }),
   "a leaf without key ids": ofLeaf({ keyIds: false }),
   "an intermediate that is named by its serial number": ofMiddle({ bySerial: true }),
+  "an intermediate that is named by its key id and a high serial number": ofMiddle({ byBoth: true, serial: 200 }),
   "SHA-512": ofMiddle({ hash: "sha512" }),
   "PSS with SHA-256": signedByRsa({ pss: true }),
   "a path length that just suffices": ({ middle, plan }) => (middle.pathLength = plan.middles.indexOf(middle)),
@@ -70,6 +76,9 @@ const HARMFUL = {
   "a leaf of Netscape's type for mail": ofLeaf({ netscapeType: 0x20 }),
   "an expired leaf": ofLeaf({ days: [-9, -1] }),
   "a forged leaf": ofLeaf({ signer: curve("P-256") }),
+  "a leaf that names another serial number of its issuer": ofLeaf({ keyIds: true, refersTo: { byBoth: true, serial: 7 } }),
+  "a leaf that names another issuer of its issuer": ofLeaf({ keyIds: true, refersTo: { byBoth: true, issuer: UNKNOWN_ROOT } }),
+  "an intermediate that names another serial number of the root": ({ plan }) => (plan.middles.at(-1).refersTo = { byBoth: true, serial: 7 }),
   "an intermediate signed with SHA-1": ofMiddle({ hash: "sha1" }),
   "an intermediate of RSA-1024": ofMiddle({ key: RSA_1024 }),
   "an intermediate of P-192": ofMiddle({ key: curve("P-192") }),
@@ -116,9 +125,11 @@ const answer = (request, response) => request.resume().on("end", () =>
 async function open(build) {
   const folder = temporaryFolder(), [port, tlsPort] = [await freePort(), await freePort()];
   const write = (name, text) => (fs.writeFileSync(path.join(folder, name), text, { mode: 0o600 }), path.join(folder, name));
-  const pinned = certify(PINNED), ca = [...GOOD_ROOTS, ...BAD_ROOTS].map((root) => certify(root)).join("") + pinned;
+  const old = (root) => ({ ...root, serial: 1, days: [-9, LAST_MS / 86400e3] });
+  const roots = [...GOOD_ROOTS, ...BAD_ROOTS, old(ENDING), old(RENEWED), RENEWED, RENEWED_FIRST, old(RENEWED_FIRST)];
+  const pinned = [certify(PINNED), certify({ ...PINNED, serial: 2 })], ca = [...roots.map((root) => certify(root)), ...pinned].join("");
   const own = { key: EC.pem, cert: certify({ name: "own", key: EC, hosts: ["localhost"] }, GOOD_ROOTS[0]) };
-  const world = { base: `http://127.0.0.1:${port}`, tlsPort, pinned, strict: tls.createSecureContext({ ca, ciphers: STRICT }) };
+  const world = { base: `http://127.0.0.1:${port}`, tlsPort, pinned, expiredAt: Date.now() + LAST_MS + 1000, strict: tls.createSecureContext({ ca, ciphers: STRICT }) };
   // The providers show world.shown. Each chain has a context of its own, so they resume no session.
   // There is one for each version, because a session that the gateway offers ties it to that session's version.
   const plain = http.createServer(answer).on("request", ({ socket }) => (world.resumed = socket.isSessionReused()));
@@ -126,16 +137,23 @@ async function open(build) {
   world.providers = {};
   for (const version of VERSIONS) world.providers[version] = await listen(net.createServer(secure));
   world.judge = await listen(https.createServer({ ...own, ca, ciphers: STRICT, requestCert: true }, answer));
+  // This one has no host name, and resumes sessions by their ids, as those do that issue no tickets.
+  world.sessions = new Map();
+  world.byAddress = await listen(https.createServer(answer).on("request", ({ socket }) => (world.resumed = socket.isSessionReused()))
+    .on("newSession", (id, session, done) => [world.sessions.set(id.toString("hex"), session), done()])
+    .on("resumeSession", (id, done) => done(null, world.sessions.get(id.toString("hex")))));
+  const urls = { address: `127.0.0.1:${world.byAddress.address().port}`,
+    ...Object.fromEntries(VERSIONS.map((name) => [name, `localhost:${world.providers[name].address().port}`])) };
   const caFile = write("ca.pem", ca), config = configuration({
     port, mockPort: 1, dataDir: path.join(folder, "data"),
-    extraProviders: VERSIONS.map((name) => `  - { name: ${name}, kind: openai_compatible, credentials: [{ api_key: secret }], tls: { ca: ${caFile} },
-      base_url: "https://localhost:${world.providers[name].address().port}/v1" }\n`).join(""),
-    extraModels: VERSIONS.map((name) => `  - { id: ${name}, provider: ${name}, upstream_model: mock, price: { input: 1, output: 1 } }\n`).join(""),
+    extraProviders: Object.keys(urls).map((name) => `  - { name: ${name}, kind: openai_compatible, credentials: [{ api_key: secret }], tls: { ca: ${caFile} },
+      base_url: "https://${urls[name]}/v1" }\n`).join(""),
+    extraModels: Object.keys(urls).map((name) => `  - { id: ${name}, provider: ${name}, upstream_model: mock, price: { input: 1, output: 1 } }\n`).join(""),
   }).replace("listen:\n", `listen:\n  - { address: "127.0.0.1:${tlsPort}", tls: { cert: ${write("own.pem", own.cert)}, key: ${write("own.key", own.key)}, min_version: "1.2", client_ca: ${caFile} } }\n`);
   const gateway = await startGateway(build, { dataDir: folder, config });
   world.close = async () => {
     const { code } = await gateway.stop();
-    for (const server of [...Object.values(world.providers), world.judge]) server.close();
+    for (const server of [...Object.values(world.providers), world.byAddress, world.judge]) server.close();
     fs.rmSync(folder, { recursive: true, force: true });
     assert.equal(code, 0, gateway.child.output());
   };
@@ -172,6 +190,7 @@ async function call(world, model) {
   return response.status;
 }
 
+const outcomeOf = async (world, model) => (await call(world, model) === 200 ? (world.resumed ? "resumed" : "full") : "refused");
 const assertNone = (faults) => assert.ok(!faults.length, `seed ${SEED}: ${faults.length} verdicts are wrong. The gateway\n${faults.join("\n")}`);
 
 const tests = {
@@ -195,9 +214,31 @@ const tests = {
   },
 
   async "a peer's own certificate may be trusted, but vouches for no other"(world) {
-    for (const [what, cert, expected] of [["itself", world.pinned, true], ["another with its key", certify({ ...PINNED, hash: "sha256" }), false],
+    for (const [what, cert, expected] of [["itself", world.pinned[0], true], ["another with its key", certify({ ...PINNED, hash: "sha256" }), false],
       ["one that it issued", certify({ name: "other", key: RSA, hosts: ["localhost"] }, PINNED), false]])
       assertNone(await disagreements(world, what, { key: RSA.pem, cert }, "TLSv1.3", expected));
+    const renewed = await verdicts(world, { key: RSA.pem, cert: world.pinned[1] }, "TLSv1.3");
+    assert.deepEqual(renewed.map(({ ours }) => ours), [true, true], "the second of two that are trusted, with one key");
+  },
+
+  async "a root that expires while the gateway runs is trusted no longer, but its renewal is"(world) {
+    await sleep(Math.max(0, world.expiredAt - Date.now()));
+    const below = seeded(SEED), faults = await disagreements(world, ENDING.name, draw(below, [], ENDING), "TLSv1.3", false);
+    for (const root of [RENEWED, RENEWED_FIRST])
+      for (const [how, reference, expected] of [["its key id", {}, true], ["its new serial number", { byBoth: true }, true], ["its old one", { byBoth: true, serial: 1 }, false]])
+        faults.push(...await disagreements(world, `${root.name}, named by ${how}`, draw(below, [], { ...root, ...reference }), VERSIONS[below(2)], expected));
+    assertNone(faults);
+  },
+
+  async "a peer that was refused for its address cannot resume the session of that handshake"(world) {
+    const outcomes = [];
+    for (const host of ["127.0.0.1", "127.0.0.2"]) {
+      world.sessions.clear();
+      world.byAddress.setSecureContext({ key: EC.pem, cert: certify({ name: "leaf", key: EC, hosts: [host] }, GOOD_ROOTS[0]),
+        maxVersion: "TLSv1.2", secureOptions: constants.SSL_OP_NO_TICKET });
+      for (let n = 0; n < 2; n++) outcomes.push(await outcomeOf(world, "address"));
+    }
+    assert.deepEqual(outcomes, ["full", "resumed", "refused", "refused"]);
   },
 
   async "a provider's session is resumed, and its chain is judged again once it declines the ticket"(world) {
@@ -205,7 +246,7 @@ const tests = {
       const outcomes = [];
       for (const changes of [[], null, [], null, ["a leaf signed with SHA-1"]]) {
         if (changes) world.shown = tls.createSecureContext({ ...draw(seeded(SEED), changes), ciphers: LAX, maxVersion });
-        outcomes.push(await call(world, maxVersion) === 200 ? (world.resumed ? "resumed" : "full") : "refused");
+        outcomes.push(await outcomeOf(world, maxVersion));
       }
       assert.deepEqual(outcomes, ["full", "resumed", "full", "resumed", "refused"], maxVersion);
     }

@@ -1,5 +1,6 @@
 // Writes certificates in DER, also such as no tool would issue, and without starting a process for each.
 import crypto from "node:crypto";
+import net from "node:net";
 
 function element(tag, ...parts) {
   const body = Buffer.concat(parts.filter(Boolean)), size = body.length;
@@ -8,7 +9,7 @@ function element(tag, ...parts) {
 
 const sequence = (...parts) => element(0x30, ...parts);
 const octets = (bytes) => element(0x04, bytes);
-const integer = (small) => element(0x02, Buffer.from([small]));
+const integer = (byte, tag = 0x02) => element(tag, Buffer.from(byte > 127 ? [0, byte] : [byte]));
 const bits = (bytes, unused = 0) => element(0x03, Buffer.from([unused]), bytes);
 const flags = (byte) => bits(Buffer.from([byte]), Math.log2(byte & -byte));
 const NULL = element(0x05), TRUE = element(0x01, Buffer.from([255]));
@@ -46,11 +47,13 @@ const nameOf = ({ name }) => sequence(element(0x31, sequence(oid("2.5.4.3"), ele
 const idOf = ({ name, key }) => crypto.createHash("sha1").update(name).update(key.info).digest();
 const inDays = (days) => element(0x17, Buffer.from(new Date(Date.now() + days * 86400e3).toISOString().replace(/^\d\d|[-T:]|\.\d+/g, "")));
 const extension = (id, value, critical) => sequence(oid(id), critical && TRUE, octets(value));
-const hostsOf = (hosts) => hosts.map((host) => element(0x82, Buffer.from(host)));
+const hostsOf = (hosts) => hosts.map((host) => (net.isIPv4(host) ? element(0x87, Buffer.from(host.split(".").map(Number))) : element(0x82, Buffer.from(host))));
 
 // An issuer of version 1 has no key id. It is named by its own issuer, and by its serial number.
-const referenceTo = (issuer) => (issuer.version === 1 || issuer.bySerial
-  ? [element(0xa1, element(0xa4, nameOf(issuer.issuer ?? issuer))), element(0x82, Buffer.from([1]))] : [element(0x80, idOf(issuer))]);
+function referenceTo(issuer) {
+  const byId = element(0x80, idOf(issuer)), bySerial = [element(0xa1, element(0xa4, nameOf(issuer.issuer ?? issuer))), integer(issuer.serial ?? 1, 0x82)];
+  return issuer.version === 1 || issuer.bySerial ? bySerial : [byId, ...(issuer.byBoth ? bySerial : [])];
+}
 
 function extensionsOf(subject, issuer) {
   const { ca, pathLength, keyUsage, purposes, hosts, permitted, netscapeType, unknownCritical, keyIds = true } = subject;
@@ -63,14 +66,15 @@ function extensionsOf(subject, issuer) {
     netscapeType && extension("2.16.840.1.113730.1.1", flags(netscapeType)),
     unknownCritical && extension("1.3.6.1.4.1.32473.1", NULL, true),
     extension("2.5.29.14", octets(idOf(subject))),
-    keyIds && extension("2.5.29.35", sequence(...referenceTo(issuer)))));
+    keyIds && extension("2.5.29.35", sequence(...referenceTo({ ...issuer, ...subject.refersTo })))));
 }
 
 // In PEM. `subject` and `issuer` are { name, key }, and `subject` also has what the certificate says.
+// `subject.refersTo` changes what its authorityKeyIdentifier says of the issuer.
 export function certify(subject, issuer = subject) {
-  const { hash = "sha256", pss, days: [from, to] = [-2, 30], version = 3, signer = issuer.key } = subject;
+  const { hash = "sha256", pss, days: [from, to] = [-2, 30], version = 3, serial = 1, signer = issuer.key } = subject;
   const [algorithm, digest, key] = schemeOf(signer.privateKey, hash, pss);
-  const body = sequence(version === 3 && element(0xa0, integer(2)), integer(1), algorithm, nameOf(issuer), sequence(inDays(from), inDays(to)),
+  const body = sequence(version === 3 && element(0xa0, integer(2)), integer(serial), algorithm, nameOf(issuer), sequence(inDays(from), inDays(to)),
     nameOf(subject), subject.key.info, version === 3 && extensionsOf(subject, issuer));
   const der = sequence(body, algorithm, bits(crypto.sign(digest, body, key)));
   return `-----BEGIN CERTIFICATE-----\n${der.toString("base64").replace(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`;
