@@ -264,6 +264,7 @@ static void test_a_key_in_parts_ends_where_something_else_begins(void **state)
 		{"token=\"1:" RANDOM " of 415-555-0132, ann@example.org\"", "token=\"#4 #1, #0\""},
 		{"token=" RANDOM ",redis://:hunter22@db", "token=#4,redis://:#4@db"},
 		{"token=" RANDOM "&amp;b=1", "token=#4&amp;b=1"},
+		{"secret=" LONG "/.a==b c", "secret=#4 c"},
 		{"https://x-access-token:" RANDOM "@example.com/a.git", "https://x-access-token:#4@example.com/a.git"},
 	};
 
