@@ -57,8 +57,7 @@ static struct slice without_leading_zeros(struct slice number)
 	return number;
 }
 
-/* An authorityKeyIdentifier may name one certificate of the issuer's key: by its serial number, and by who issued it.
- */
+/* An authorityKeyIdentifier may name one certificate of the issuer's key, by its serial number and its issuer. */
 static bool names_other_certificate(const DecodedCert *cert, const DecodedCert *issuer)
 {
 	struct slice serial = slice_of(cert->extAuthKeyIdIssuerSN, cert->extAuthKeyIdIssuerSNSz);
