@@ -62,7 +62,7 @@ static struct gap read_gap(struct probe *probe, size_t begin, bool quoted, size_
 		if (at - begin > most_bytes)
 			return (struct gap){
 				begin, without_punctuation(probe, begin, space < at ? space : begin), false};
-		if (probe->bytes[at] == ' ' && at < space)
+		if (at < space && probe->bytes[at] == ' ')
 			space = at;
 		if (!is_in_secret(probe->bytes[at]) || (at > begin && is_in_secret(probe->bytes[at - 1])))
 			continue;
