@@ -18,18 +18,18 @@ static void test_plans(void **state)
 		unsigned shard_count, memory_shift;
 		bool pinned;
 	} cases[] = {
-		{0, 8, {NONE, NONE}, 8, 0, true},
-		{0, 8, {2, NONE}, 2, 0, false},
-		{0, 2, {4, NONE}, 2, 0, true},
-		{0, 0, {NONE, NONE}, 1, 0, false},
-		{3, 8, {NONE, NONE}, 3, 0, true},
-		{3, 8, {1, 256 * MIB}, 3, 4, false},
-		{9, 8, {NONE, NONE}, 9, 0, false},
-		{0, 8, {1, 256 * MIB}, 1, 3, false},
-		{0, 8, {NONE, 256 * MIB}, 4, 4, false},
-		{0, 8, {NONE, 32 * MIB}, 1, 4, false},
-		{0, 2, {NONE, 3072 * MIB}, 2, 0, true},
-		{0, 8, {NONE, 1024 * MIB, .mappings_limited = true}, 2, 2, false},
+		{0, 8, {NONE, NONE, false}, 8, 0, true},
+		{0, 8, {2, NONE, false}, 2, 0, false},
+		{0, 2, {4, NONE, false}, 2, 0, true},
+		{0, 0, {NONE, NONE, false}, 1, 0, false},
+		{3, 8, {NONE, NONE, false}, 3, 0, true},
+		{3, 8, {1, 256 * MIB, false}, 3, 4, false},
+		{9, 8, {NONE, NONE, false}, 9, 0, false},
+		{0, 8, {1, 256 * MIB, false}, 1, 3, false},
+		{0, 8, {NONE, 256 * MIB, false}, 4, 4, false},
+		{0, 8, {NONE, 32 * MIB, false}, 1, 4, false},
+		{0, 2, {NONE, 3072 * MIB, false}, 2, 0, true},
+		{0, 8, {NONE, 1024 * MIB, true}, 2, 2, false},
 	};
 
 	(void)state;
