@@ -14,8 +14,8 @@
 void heap_set_up(unsigned threads, bool mappings_limited);
 
 /*
- * Under RLIMIT_DATA or RLIMIT_AS a page counts although it was never used. Heaps and pools then map little ahead and keep
- * little, at the price of system calls.
+ * Under RLIMIT_DATA or RLIMIT_AS a page counts although it was never used. Heaps and pools then map little ahead and
+ * keep little, at the price of system calls.
  */
 bool heap_mappings_are_limited(void);
 

@@ -1,18 +1,15 @@
 /*
- * See held_bytes.h. A slot changes its owner only while it has no bytes, so a holding may keep a pointer to it. Bytes are
- * added first and taken out again if they do not fit: two threads may both be refused, but never both pass a share.
+ * See held_bytes.h. A slot changes its owner only while it has no bytes, so a holding may keep a pointer to it. Bytes
+ * are judged before they are added, so a refusal narrows nobody's share. Threads that ask at one moment may all pass.
  */
 #include "core/held_bytes.h"
 
 #include <sys/param.h>
 
-enum {
-	AMOUNT_BITS = 40,
-	ARRIVING_TIMES_FREE = 2,
-	BEGUN_TIMES_FREE = 3,
-	ADDRESS_PARTS_OF_FREE = 4,
-	OVERDRAFT_PARTS = 4, /* a lone holding may pass the bound, and must not shut out the next workspace's by that */
-};
+enum { AMOUNT_BITS = 40 };
+
+/* Shares, in percent of what the others leave free. */
+enum { ADDRESS_PERCENT = 20, ARRIVING_PERCENT = 60, BEGUN_PERCENT = 67 };
 
 #define AMOUNT_MASK ((UINT64_C(1) << AMOUNT_BITS) - 1)
 
@@ -42,6 +39,11 @@ bool held_bytes_get(const struct held_bytes *table, uint64_t id, uint64_t *bytes
 		*bytes += word & AMOUNT_MASK;
 	}
 	return found;
+}
+
+static uint64_t percent_of(uint64_t bytes, unsigned percent)
+{
+	return bytes * percent / 100;
 }
 
 /* ---- slots ---- */
@@ -76,8 +78,16 @@ static _Atomic uint64_t *enter_slot(const struct held_owner *owner, uint64_t byt
 	return slot;
 }
 
+static uint64_t overdraft_bytes(const struct held_bytes *table, const _Atomic uint64_t *slot)
+{
+	uint64_t bytes = atomic_load(slot) & AMOUNT_MASK;
+
+	return bytes - MIN(bytes, percent_of(atomic_load(&table->max_bytes), BEGUN_PERCENT));
+}
+
 static void set_count(struct holding *holding, size_t bytes)
 {
+	struct held_bytes *table = holding->owner.table;
 	uint64_t change = (uint64_t)bytes - holding->counted_bytes; /* a decrease wraps round */
 
 	if (!change)
@@ -86,7 +96,9 @@ static void set_count(struct holding *holding, size_t bytes)
 		atomic_fetch_add(holding->slot, change);
 	else
 		holding->slot = enter_slot(&holding->owner, bytes);
-	atomic_fetch_add(&holding->owner.table->total_bytes, change);
+	atomic_fetch_add(&table->total_bytes, change);
+	if (bytes > holding->counted_bytes && overdraft_bytes(table, holding->slot))
+		atomic_store(&table->overdrawn, holding->slot);
 	holding->covered_bytes += change;
 	holding->counted_bytes = bytes;
 }
@@ -105,44 +117,70 @@ static bool follow_owner(struct holding *holding)
 	return holding->owner.table != NULL;
 }
 
-static void count(struct holding *holding, size_t bytes)
+/* What the table has to show for a holding of so many bytes. */
+static size_t count_for(const struct holding *holding, size_t bytes)
 {
 	size_t allowance_bytes = holding->covered_bytes - holding->counted_bytes;
 
-	set_count(holding, bytes > allowance_bytes ? roundup(bytes - allowance_bytes, HELD_GRAIN_BYTES) : 0);
+	return bytes > allowance_bytes ? roundup(bytes - allowance_bytes, HELD_GRAIN_BYTES) : 0;
 }
 
 void holding_recount(struct holding *holding)
 {
 	if (holding->bytes <= holding->covered_bytes || follow_owner(holding))
-		count(holding, holding->bytes);
+		set_count(holding, count_for(holding, holding->bytes));
 }
 
-static bool is_within_share(const struct holding *holding, enum held_purpose purpose)
+static const _Atomic uint64_t *slot_of(const struct holding *holding)
 {
-	const struct held_bytes *table = holding->owner.table;
-	uint64_t own_bytes = atomic_load(holding->slot) & AMOUNT_MASK, total_bytes = atomic_load(&table->total_bytes);
-	uint64_t max_bytes = atomic_load(&table->max_bytes), free_bytes = max_bytes - MIN(total_bytes, max_bytes);
+	const struct held_owner *owner = &holding->owner;
+	uint64_t word = 0;
 
-	if (!max_bytes)
+	if (holding->counted_bytes)
+		return holding->slot;
+	return choose_slot(owner->table->slots[owner->id % HELD_BUCKETS], tag_of(owner->id), &word);
+}
+
+/* What the others leave of the total, for an owner that has `own_bytes` in that slot. */
+static uint64_t left_bytes(const struct held_bytes *table, const _Atomic uint64_t *slot, uint64_t own_bytes)
+{
+	const _Atomic uint64_t *overdrawn = atomic_load(&table->overdrawn);
+	uint64_t total_bytes = atomic_load(&table->total_bytes);
+	uint64_t room_bytes = atomic_load(&table->max_bytes) + own_bytes;
+
+	if (overdrawn && overdrawn != slot)
+		room_bytes += overdraft_bytes(table, overdrawn);
+	return room_bytes - MIN(total_bytes, room_bytes);
+}
+
+static bool has_room(const struct holding *holding, size_t count_bytes, enum held_purpose purpose)
+{
+	const _Atomic uint64_t *slot = slot_of(holding);
+	uint64_t own_bytes = atomic_load(slot) & AMOUNT_MASK;
+	uint64_t wanted_bytes = own_bytes - holding->counted_bytes + count_bytes;
+	uint64_t free_bytes = left_bytes(holding->owner.table, slot, own_bytes);
+
+	if (!atomic_load(&holding->owner.table->max_bytes))
 		return true;
 	if (holding->owner.is_address)
-		return own_bytes <= free_bytes / ADDRESS_PARTS_OF_FREE;
+		return wanted_bytes <= percent_of(free_bytes, ADDRESS_PERCENT);
 	if (own_bytes == holding->counted_bytes)
-		return total_bytes - own_bytes < max_bytes + max_bytes / OVERDRAFT_PARTS;
-	return own_bytes <= free_bytes * (purpose == HELD_BEGUN ? BEGUN_TIMES_FREE : ARRIVING_TIMES_FREE);
+		return free_bytes > 0;
+	return wanted_bytes <= percent_of(free_bytes, purpose == HELD_BEGUN ? BEGUN_PERCENT : ARRIVING_PERCENT);
 }
 
 bool holding_count_if_room(struct holding *holding, size_t more_bytes, enum held_purpose purpose)
 {
+	size_t count_bytes;
+
 	if (!follow_owner(holding))
 		return true;
-	if (more_bytes < HELD_TOTAL_BYTES_MAX) {
-		count(holding, holding->bytes + more_bytes);
-		if (is_within_share(holding, purpose))
-			return true;
+	count_bytes = count_for(holding, holding->bytes + more_bytes);
+	if (more_bytes < HELD_TOTAL_BYTES_MAX && has_room(holding, count_bytes, purpose)) {
+		set_count(holding, count_bytes);
+		return true;
 	}
-	count(holding, holding->bytes);
+	set_count(holding, count_for(holding, holding->bytes)); /* they may have a new owner */
 	holding->refusal = holding->owner.is_address ? HELD_PER_ADDRESS : HELD_PER_WORKSPACE;
 	return false;
 }

@@ -1,7 +1,8 @@
 /*
- * The memory that a process holds for its callers, and each owner's share of it. An owner is a workspace, or the address
- * of a caller who has shown no key yet. A share is a multiple of what is still free, so one owner alone may take most
- * of the total, and any number of them leave room for the next.
+ * The memory that a process holds for its callers, and each owner's share of it. An owner is a workspace, or the
+ * address of a caller who has shown no key yet. A share is a part of what the others leave free, so one owner alone may
+ * take most of the total, and any number of them leave room for the next. What one owner holds beyond the largest share
+ * does not narrow the shares of the others.
  *
  * All threads count in one table, without locks. A holding is what one request or message has, and belongs to one
  * thread at a time. It touches the table only once it outgrows its allowance.
@@ -23,6 +24,7 @@ enum { HELD_BUCKETS = 4096, HELD_WAYS = 8, HELD_GRAIN_BYTES = 8192 };
 struct held_bytes {
 	_Atomic uint64_t slots[HELD_BUCKETS][HELD_WAYS]; /* a part of an owner's id, and its bytes */
 	_Atomic uint64_t total_bytes, max_bytes;
+	_Atomic uint64_t *_Atomic overdrawn; /* the slot that last grew beyond the largest share, or NULL */
 };
 
 struct held_owner {

@@ -106,7 +106,8 @@ static void *take_huge(struct large_pool *pool, size_t *bytes)
 /* The larger block stays, since it serves both sizes. */
 static void give_huge(struct large_pool *pool, void *block, size_t bytes)
 {
-	if (bytes <= pool->huge_bytes || bytes > HUGE_KEPT_FACTOR * pool->kept_max_bytes || heap_mappings_are_limited()) {
+	if (bytes <= pool->huge_bytes || bytes > HUGE_KEPT_FACTOR * pool->kept_max_bytes ||
+		heap_mappings_are_limited()) {
 		munmap(block, bytes);
 		return;
 	}

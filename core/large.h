@@ -40,13 +40,13 @@ void *large_take(struct large_pool *pool, size_t *bytes);
 /* `bytes` as large_take() told them; NULL is let pass. */
 void large_give(struct large_pool *pool, void *block, size_t bytes);
 
-/* The same two for a block that counts in a holding, unless that is NULL. The first also fails if its owner has no room. */
+/* The same two for a block that counts in a holding, or in none. The first also fails if the owner has no room. */
 void *large_take_held(struct large_pool *pool, size_t *bytes, struct holding *holding, enum held_purpose purpose);
 void large_give_held(struct large_pool *pool, void *block, size_t bytes, struct holding *holding);
 
 /*
- * The room to take for bytes that a peer has only announced, once `arrived_bytes` of them are there. It grows in at most
- * three steps, of which the early ones are so small that copying them costs little.
+ * The room to take for bytes that a peer has only announced, once `arrived_bytes` of them are there. It grows in at
+ * most three steps, of which the early ones are so small that copying them costs little.
  */
 size_t large_room_for_announced(size_t arrived_bytes, size_t announced_bytes);
 

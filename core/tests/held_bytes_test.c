@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-enum { KIB = 1024, MIB = 1024 * KIB, TOTAL_MIB = 120, THREADS = 4 };
+enum { KIB = 1024, MIB = 1024 * KIB, TOTAL_MIB = 100, THREADS = 4 };
 
 static struct held_bytes table;
 
@@ -72,13 +72,13 @@ static void test_each_workspace_leaves_room_for_the_next(void **state)
 	struct caller first[2] = {0}, second[2] = {0};
 
 	(void)state;
-	assert_int_equal(fill(first, 1, HELD_ARRIVING), 80);
+	assert_int_equal(fill(first, 1, HELD_ARRIVING), 60);
 	assert_int_equal(first[1].held.refusal, HELD_PER_WORKSPACE);
-	assert_int_equal(fill(first, 1, HELD_BEGUN), 90);
-	assert_int_equal(fill(second, 2, HELD_ARRIVING), 20);
+	assert_int_equal(fill(first, 1, HELD_BEGUN), 67);
+	assert_int_equal(fill(second, 2, HELD_ARRIVING), 19);
 	holding_give_all(&first[1].held);
 	assert_int_equal(bytes_of(1), MIB);
-	assert_int_equal(fill(second, 2, HELD_ARRIVING), 79);
+	assert_int_equal(fill(second, 2, HELD_ARRIVING), 59);
 }
 
 static void test_one_large_request_fits_an_empty_workspace(void **state)
@@ -94,13 +94,22 @@ static void test_one_large_request_fits_an_empty_workspace(void **state)
 	assert_int_equal(table.total_bytes, 170 * MIB);
 }
 
+static void test_an_overdraft_narrows_no_other_share(void **state)
+{
+	struct caller hog = caller_of(1), other[2] = {0};
+
+	(void)state;
+	assert_true(holding_take(&hog.held, 300 * MIB, HELD_BEGUN));
+	assert_int_equal(fill(other, 2, HELD_ARRIVING), 19);
+}
+
 static void test_an_address_has_a_small_share_until_its_key_is_known(void **state)
 {
 	struct caller caller = caller_of(1);
 
 	(void)state;
 	caller.owner.is_address = true;
-	assert_true(holding_take(&caller.held, 24 * MIB, HELD_ARRIVING));
+	assert_true(holding_take(&caller.held, 20 * MIB, HELD_ARRIVING));
 	assert_false(holding_take(&caller.held, 1, HELD_ARRIVING));
 	assert_int_equal(caller.held.refusal, HELD_PER_ADDRESS);
 	caller.owner = owner_of(2);
@@ -108,7 +117,7 @@ static void test_an_address_has_a_small_share_until_its_key_is_known(void **stat
 	caller.owner.table = NULL;
 	holding_add(&caller.held, MIB);
 	assert_int_equal(bytes_of(1), 0);
-	assert_int_equal(bytes_of(2), 26 * MIB);
+	assert_int_equal(bytes_of(2), 22 * MIB);
 }
 
 static void test_an_allowance_and_nobody_are_not_counted(void **state)
@@ -149,9 +158,9 @@ static void test_an_arena_counts_its_blocks_and_refuses_only_large_ones(void **s
 	fill(hog, 1, HELD_BEGUN);
 	assert_null(arena_alloc(&arena, MIB));
 	assert_non_null(arena_alloc(&arena, 32 * KIB));
-	assert_true(bytes_of(1) > 90 * MIB);
+	assert_true(bytes_of(1) > 67 * MIB);
 	arena_fini(&arena);
-	assert_int_equal(bytes_of(1), 90 * MIB);
+	assert_int_equal(bytes_of(1), 67 * MIB);
 	arena_pool_fini(&pool);
 }
 
@@ -163,8 +172,8 @@ static void test_a_text_without_room_stays_as_it_was(void **state)
 
 	(void)state;
 	large_pool_init(&pool, MIB);
-	assert_true(large_text_add(&pool, &caller.held, &text, SLICE("kept")));
 	fill(hog, 1, HELD_ARRIVING);
+	assert_true(large_text_add(&pool, &caller.held, &text, SLICE("kept"))); /* a short one may use the reserve */
 	assert_false(large_text_reserve(&pool, &caller.held, &text, MIB));
 	assert_true(slice_equal(text_slice(&text), SLICE("kept")));
 	large_text_free(&pool, &caller.held, &text);
@@ -225,17 +234,48 @@ static void test_threads_lose_no_byte(void **state)
 		assert_int_equal(bytes_of(number), 0);
 }
 
+static void *ask_for_too_much(void *done)
+{
+	struct caller first = caller_of(1), second = caller_of(1);
+
+	holding_add(&first.held, MIB);
+	while (!atomic_load((_Atomic bool *)done))
+		holding_take(&second.held, 1000 * MIB, HELD_BEGUN);
+	return NULL;
+}
+
+static void test_a_refusal_on_another_thread_narrows_no_share(void **state)
+{
+	struct caller first = caller_of(2), second = caller_of(2);
+	_Atomic bool done = false;
+	unsigned refused_count = 0;
+	pthread_t thread;
+
+	(void)state;
+	holding_add(&first.held, MIB);
+	assert_int_equal(pthread_create(&thread, NULL, ask_for_too_much, &done), 0);
+	for (unsigned i = 0; i < 200000; i++) {
+		refused_count += !holding_take(&second.held, 50 * MIB, HELD_ARRIVING);
+		holding_give_all(&second.held);
+	}
+	atomic_store(&done, true);
+	pthread_join(thread, NULL);
+	assert_int_equal(refused_count, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_each_workspace_leaves_room_for_the_next, set_up),
 		cmocka_unit_test_setup(test_one_large_request_fits_an_empty_workspace, set_up),
+		cmocka_unit_test_setup(test_an_overdraft_narrows_no_other_share, set_up),
 		cmocka_unit_test_setup(test_an_address_has_a_small_share_until_its_key_is_known, set_up),
 		cmocka_unit_test_setup(test_an_allowance_and_nobody_are_not_counted, set_up),
 		cmocka_unit_test_setup(test_an_arena_counts_its_blocks_and_refuses_only_large_ones, set_up),
 		cmocka_unit_test_setup(test_a_text_without_room_stays_as_it_was, set_up),
 		cmocka_unit_test(test_announced_bytes_get_room_as_they_arrive),
 		cmocka_unit_test_setup(test_threads_lose_no_byte, set_up),
+		cmocka_unit_test_setup(test_a_refusal_on_another_thread_narrows_no_share, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,12 +12,17 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-/* A chunked body doubles its room up to the second size. Then it gets the third, and at last that of the largest body. */
-enum { BODY_FIRST_BYTES = 16 * 1024, BODY_DOUBLED_MAX_BYTES = 2 * 1024 * 1024, BODY_COPIED_MAX_BYTES = 8 * 1024 * 1024 };
+/* A chunked body doubles its room up to the second size. Then it gets the third, and at last the largest body's. */
+enum {
+	BODY_FIRST_BYTES = 16 * 1024,
+	BODY_DOUBLED_MAX_BYTES = 2 * 1024 * 1024,
+	BODY_COPIED_MAX_BYTES = 8 * 1024 * 1024
+};
 
 static struct held_owner find_output_owner(const struct holding *held)
 {
-	const struct http_exchange *x = container_of((struct holding *)(uintptr_t)held, struct http_exchange, output_held);
+	const struct http_exchange *x =
+		container_of((struct holding *)(uintptr_t)held, struct http_exchange, output_held);
 
 	return x->request.holding->find_owner(x->request.holding);
 }
@@ -194,9 +199,10 @@ static void memory_out(struct http_exchange *x)
 static void refuse_body(struct http_exchange *x)
 {
 	enum held_refusal refusal = x->request.holding ? x->request.holding->refusal : HELD_NOT_REFUSED;
+	const struct http_problem problem = held_problem(refusal);
 
 	if (refusal)
-		http_exchange_fail(x, 429, held_refusal_code(refusal), held_refusal_message(refusal));
+		http_exchange_fail(x, problem.status, problem.code, problem.message);
 	else
 		memory_out(x);
 }
@@ -210,7 +216,8 @@ static size_t room_for_body(const struct http_exchange *x, size_t bytes)
 	if (x->request.head.has_length)
 		return large_room_for_announced(bytes, (size_t)x->request.head.content_length);
 	if (capacity > BODY_DOUBLED_MAX_BYTES)
-		capacity = capacity <= BODY_COPIED_MAX_BYTES / 2 ? BODY_COPIED_MAX_BYTES - BUFFER_PADDING_BYTES : SIZE_MAX;
+		capacity =
+			capacity <= BODY_COPIED_MAX_BYTES / 2 ? BODY_COPIED_MAX_BYTES - BUFFER_PADDING_BYTES : SIZE_MAX;
 	return MIN(capacity, (size_t)x->request.body_max_bytes);
 }
 

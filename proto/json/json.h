@@ -12,6 +12,7 @@
 
 #include <sys/uio.h>
 
+struct holding;
 struct json_parser;
 
 enum json_type { JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_INTEGER, JSON_NUMBER, JSON_STRING, JSON_ARRAY, JSON_OBJECT };
@@ -32,8 +33,11 @@ struct json_parser *json_parser_open(size_t max_document_bytes);
 struct json_parser *json_parser_open_like(const struct json_parser *other); /* with the same bound */
 void json_parser_close(struct json_parser *parser);
 
-/* About how much memory the view of its document takes, with or without the pages that it has not used. */
-size_t json_parser_bytes(const struct json_parser *parser, bool with_untouched);
+/*
+ * From now on its memory counts in `holding` (core/held_bytes.h), and no longer in the one before. NULL: in none.
+ * json_parse_bounded() fails with -ENOMEM beyond the owner's share. json_parse() only counts.
+ */
+void json_parser_count_in(struct json_parser *parser, struct holding *holding);
 
 /* Parses `document`, which has BUFFER_PADDING_BYTES readable bytes behind it. 0; -EINVAL (error is filled in), -E2BIG,
  * -ENOMEM. */

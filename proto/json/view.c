@@ -5,6 +5,8 @@
  */
 #include "proto/json/view.h"
 
+#include "core/heap.h"
+#include "core/held_bytes.h"
 #include "core/poison.h"
 #include "proto/json/error.h"
 
@@ -12,6 +14,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* Memory for documents up to CAPACITY_KEPT is kept; what a larger one took goes when a smaller one comes. */
 enum { CAPACITY_LEAST = 16 << 10, CAPACITY_KEPT = 1 << 20 };
@@ -44,21 +47,13 @@ void json_parser_close(struct json_parser *p)
 {
 	if (!p)
 		return;
+	assert(!p->held_bytes);
 	json_engine_close(p->engine);
 	free(p->nodes);
 	free(p->texts);
 	free(p->text_bytes);
 	free(p->repeated);
 	free(p);
-}
-
-size_t json_parser_bytes(const struct json_parser *p, bool with_untouched)
-{
-	size_t token_count = with_untouched ? p->capacity_bytes : p->token_count;
-	size_t node_count = with_untouched ? p->node_capacity : p->node_count;
-
-	return token_count * sizeof(*p->tokens) + node_count * sizeof(*p->nodes) + p->text_capacity * sizeof(*p->texts) +
-	       p->text_bytes_capacity;
 }
 
 static void drop_larger(struct json_parser *p, size_t max_bytes)
@@ -80,22 +75,83 @@ static void drop_larger(struct json_parser *p, size_t max_bytes)
 	}
 }
 
-static int reserve(struct json_parser *p, size_t size)
+static int resize(struct json_parser *p, size_t capacity)
 {
-	size_t capacity = CAPACITY_LEAST;
 	int rc;
 
-	if (!REUSE_MEMORY)
-		drop_larger(p, 0);
-	if (size <= p->capacity_bytes && (p->capacity_bytes <= CAPACITY_KEPT || size > CAPACITY_KEPT))
-		return 0;
-	while (capacity < size)
-		capacity *= 2;
 	drop_larger(p, CAPACITY_KEPT);
 	rc = json_engine_resize(p->engine, capacity);
 	p->capacity_bytes = rc < 0 ? 0 : capacity;
 	return rc;
 }
+
+/* A large document gets little more than it needs, since its index maps four times as much. */
+static size_t capacity_for(size_t size)
+{
+	size_t capacity = CAPACITY_LEAST;
+
+	if (size > CAPACITY_KEPT)
+		return roundup(size, CAPACITY_KEPT);
+	while (capacity < size)
+		capacity *= 2;
+	return capacity;
+}
+
+static int reserve(struct json_parser *p, size_t size)
+{
+	if (!REUSE_MEMORY)
+		drop_larger(p, 0);
+	if (size <= p->capacity_bytes && (p->capacity_bytes <= CAPACITY_KEPT || size > CAPACITY_KEPT))
+		return 0;
+	return resize(p, capacity_for(size));
+}
+
+/* ---- counting ---- */
+
+/* The count only grows, so a document that has fitted once fits again. False: the owner has no room. */
+static bool hold(struct json_parser *p, size_t bytes, bool may_refuse)
+{
+	if (bytes <= p->held_bytes)
+		return true;
+	if (!may_refuse)
+		holding_add(p->holding, bytes - p->held_bytes);
+	else if (!holding_take(p->holding, bytes - p->held_bytes, HELD_BEGUN))
+		return false;
+	p->held_bytes = bytes;
+	return true;
+}
+
+/* Only a limit on mappings notices the pages that the view has not used. */
+static size_t view_bytes(const struct json_parser *p)
+{
+	bool with_untouched = heap_mappings_are_limited();
+	size_t token_count = with_untouched ? p->capacity_bytes : p->token_count;
+	size_t node_count = with_untouched ? p->node_capacity : p->node_count;
+
+	return token_count * sizeof(*p->tokens) + node_count * sizeof(*p->nodes) +
+	       p->text_capacity * sizeof(*p->texts) + p->text_bytes_capacity;
+}
+
+void json_parser_count_in(struct json_parser *p, struct holding *holding)
+{
+	if (p->held_bytes)
+		holding_give(p->holding, p->held_bytes);
+	p->held_bytes = 0;
+	p->holding = holding;
+}
+
+/* The memory goes at once, since the call that it was for may take a while to end. */
+static int refuse_for_share(struct json_parser *p)
+{
+	drop_larger(p, 0);
+	resize(p, CAPACITY_LEAST); /* after a failure the next document tries again */
+	p->generation++;
+	p->node_count = p->token_count = 0;
+	json_parser_count_in(p, p->holding);
+	return -ENOMEM;
+}
+
+/* ---- parsing ---- */
 
 /* Both hold the same grammar; should they ever differ, the view's word stands. */
 static int explain(struct slice document, struct json_error *error)
@@ -114,7 +170,7 @@ static int build_bounded(struct json_parser *p, uint32_t values_max)
 	return rc == 0 && p->node_count > values_max ? -ERANGE : rc;
 }
 
-int json_parse_bounded(struct json_parser *p, struct slice document, uint32_t values_max, struct json_error *error)
+static int parse(struct json_parser *p, struct slice document, uint32_t values_max, struct json_error *error)
 {
 	int rc;
 
@@ -137,9 +193,30 @@ int json_parse_bounded(struct json_parser *p, struct slice document, uint32_t va
 	return rc == -EINVAL ? explain(document, error) : rc;
 }
 
+static __attribute__((noinline)) int parse_counted(
+	struct json_parser *p, struct slice document, uint32_t values_max, bool may_refuse, struct json_error *error)
+{
+	bool maps_index = heap_mappings_are_limited() && document.size <= p->max_bytes;
+	int rc;
+
+	if (maps_index && !hold(p, document.size * sizeof(*p->tokens), may_refuse))
+		return refuse_for_share(p);
+	rc = parse(p, document, values_max, error);
+	return hold(p, view_bytes(p), may_refuse) ? rc : refuse_for_share(p);
+}
+
+int json_parse_bounded(struct json_parser *p, struct slice document, uint32_t values_max, struct json_error *error)
+{
+	if (p->holding)
+		return parse_counted(p, document, values_max, true, error);
+	return parse(p, document, values_max, error);
+}
+
 int json_parse(struct json_parser *p, struct slice document, struct json_error *error)
 {
-	return json_parse_bounded(p, document, UINT32_MAX, error);
+	if (p->holding)
+		return parse_counted(p, document, UINT32_MAX, false, error);
+	return parse(p, document, UINT32_MAX, error);
 }
 
 uint64_t json_generation(const struct json_parser *p)

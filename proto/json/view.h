@@ -45,6 +45,8 @@ struct json_parser {
 	bool *repeated; /* by value, where repeat_count is above 0 */
 	uint64_t generation;
 	size_t max_bytes;
+	struct holding *holding; /* NULL: its memory is not counted */
+	size_t held_bytes;
 };
 
 /*

@@ -3,6 +3,7 @@
  * mutations (whose seed is printed: SEED=n repeats a run).
  */
 #include "core/buffer.h"
+#include "core/held_bytes.h"
 #include "proto/json/json.h"
 #include "proto/json/error.h"
 #include "proto/json/view.h"
@@ -527,6 +528,44 @@ static void escaped_keys_have_their_plain_size(void **state)
 	json_parser_close(p);
 }
 
+static struct held_owner find_owner(const struct holding *holding)
+{
+	static struct held_bytes table;
+
+	(void)holding;
+	held_bytes_set_bound(&table, 128 << 10);
+	return (struct held_owner){.table = &table};
+}
+
+static void a_view_counts_and_only_a_bounded_parse_is_refused(void **state)
+{
+	enum { VALUES = 10000 };
+	static char values[2 * VALUES + 1 + BUFFER_PADDING_BYTES];
+	const struct slice many = slice_of(values, 2 * VALUES + 1), few = padded(SLICE("[1]"));
+	struct holding held = {.find_owner = find_owner}, sibling = held;
+	struct json_parser *p = open_parser();
+	struct json_error error;
+
+	(void)state;
+	for (size_t i = 0; i < many.size; i++)
+		values[i] = i % 2 ? '0' : ',';
+	values[0] = '[';
+	values[many.size - 1] = ']';
+	holding_add(&sibling, 1);
+	json_parser_count_in(p, &held);
+	assert_int_equal(json_parse_bounded(p, many, UINT32_MAX, &error), -ENOMEM);
+	assert_int_equal(held.refusal, HELD_PER_WORKSPACE);
+	assert_int_equal(held.bytes, 0);
+	assert_int_equal(json_parse_bounded(p, few, UINT32_MAX, &error), 0);
+	assert_int_equal(json_parse(p, many, &error), 0);
+	assert_true(held.bytes > VALUES * sizeof(struct json_node));
+	assert_int_equal(json_parse_bounded(p, many, UINT32_MAX, &error), 0);
+	json_parser_count_in(p, NULL);
+	assert_int_equal(held.bytes, 0);
+	json_parser_close(p);
+	free((void *)(uintptr_t)few.data);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -541,6 +580,7 @@ int main(void)
 		cmocka_unit_test(vector_code_reads_escapes_as_plain_code_does),
 		cmocka_unit_test(long_keys_are_found),
 		cmocka_unit_test(escaped_keys_have_their_plain_size),
+		cmocka_unit_test(a_view_counts_and_only_a_bounded_parse_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,7 +5,6 @@
 #include "route/serve/call/shared.h"
 
 #include "route/control/access/lockout.h"
-#include "route/serve/request/held.h"
 
 enum { RECEIVING_BYTES = 256 << 20, RECEIVING_SHARE_BYTES = RECEIVING_BYTES / 2 };
 
@@ -84,9 +83,7 @@ static enum call_step count_bytes(struct call *call, size_t bytes)
 
 bool body_count(struct call *call, size_t bytes)
 {
-	if (!request_reserve_parser(call->request, bytes))
-		call_refuse_memory(call);
-	else if (count_bytes(call, bytes) == CALL_NEXT)
+	if (count_bytes(call, bytes) == CALL_NEXT)
 		return true;
 	body_uncount(call); /* at once, or the bodies that are next in this turn would be refused too */
 	call_interrupt(call, CALL_REFUSE);

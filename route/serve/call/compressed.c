@@ -6,7 +6,6 @@
 
 #include "core/buffer.h"
 #include "proto/http/content_coding.h"
-#include "route/serve/request/held.h"
 
 #include <errno.h>
 
@@ -75,11 +74,8 @@ static enum call_step replace(struct call *call)
 
 static enum call_step make_room(struct call *call)
 {
-	if (!body_hold(call, call->body.plain_bytes))
-		return CALL_REFUSE;
-	if (!request_reserve_parser(call->request, call->body.plain_bytes))
-		return call_refuse_memory(call);
-	return call_offload(call, OFFLOAD_BYTES, decode, replace);
+	return body_hold(call, call->body.plain_bytes) ? call_offload(call, OFFLOAD_BYTES, decode, replace)
+						       : CALL_REFUSE;
 }
 
 enum call_step body_decompress(struct call *call, call_step_function *then)

@@ -1,24 +1,15 @@
 /* See held.h. */
 #include "route/serve/request/held.h"
 
-#include "core/heap.h"
 #include "core/metrics_print.h"
-#include "core/seeded_hash.h"
 #include "proto/http/held_refusal.h"
 #include "route/control/access/lockout.h"
 #include "route/control/tenancy/tenant_index.h"
-#include "route/serve/request/offload.h"
 
 enum {
-	CONNECTIONS_BYTES = 16 * 1024, /* stands for a call's two connections, which are in no arena */
-	PARSER_BYTES_PER_BYTE = 4,     /* the index of tokens */
+	CONNECTIONS_BYTES = 16 * 1024,  /* stands for a call's two connections, which are in no arena */
 	PRINTED_WORKSPACES_MAX = 10000, /* bounds the time for which a scrape holds its shard */
 };
-
-struct held_owner workspace_held_owner(const struct services *services, const char *workspace)
-{
-	return (struct held_owner){services->held, seeded_hash(services->sketch_seed, slice_of_string(workspace)), false};
-}
 
 /* The operator has no share, and can reach a gateway whose callers have used up theirs. */
 struct held_owner request_find_owner(const struct holding *held)
@@ -42,39 +33,12 @@ bool request_hold_in_crowd(struct request *request)
 	return holding_take(&request->held, CONNECTIONS_BYTES, HELD_ARRIVING);
 }
 
-/* ---- the request's own parser ---- */
-
-bool request_reserve_parser(struct request *request, size_t document_bytes)
-{
-	size_t bytes = PARSER_BYTES_PER_BYTE * document_bytes;
-
-	if (document_bytes < OFFLOAD_BYTES || bytes <= request->parser_bytes)
-		return true;
-	if (!holding_take(&request->held, bytes - request->parser_bytes, HELD_ARRIVING))
-		return false;
-	request->parser_bytes = bytes;
-	return true;
-}
-
-/* A reservation stays while more work is to come, since that may be the parsing. */
-void request_count_parser(struct request *request, const struct json_parser *parser)
-{
-	size_t bytes = parser ? json_parser_bytes(parser, heap_mappings_are_limited()) : 0;
-
-	if (bytes > request->parser_bytes)
-		holding_add(&request->held, bytes - request->parser_bytes);
-	else if (request->offloaded)
-		return;
-	else
-		holding_give(&request->held, request->parser_bytes - bytes);
-	request->parser_bytes = bytes;
-}
-
 /* ---- refusals and metrics ---- */
 
 struct api_error held_error(enum held_refusal refusal)
 {
-	struct api_error error = api_error_of(429, held_refusal_code(refusal), held_refusal_message(refusal), SLICE_NONE);
+	const struct http_problem problem = held_problem(refusal);
+	struct api_error error = api_error_of(problem.status, problem.code, problem.message, SLICE_NONE);
 
 	error.retry_after_s = 1;
 	return error;

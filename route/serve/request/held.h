@@ -1,20 +1,27 @@
 /*
- * Every byte that is held for a caller counts against its workspace (core/held_bytes.h). A request's body, its arena
- * and its unsent response count in request->held by themselves, until the request is freed. Other memory has to name
- * that holding where it is taken, or has a holding of its own if it outlives the request.
+ * Every byte that is held for a caller counts against its workspace (core/held_bytes.h). A request's body, its arena,
+ * its own parser and its unsent response count by themselves, until the request is freed. Other memory has to name
+ * request->held where it is taken, or has a holding of its own if it outlives the request. While a request is
+ * offloaded, its holding belongs to the offload thread.
  *
  * A refusal looks like a lack of memory to the code that asked. request_explain_error() makes it a 429.
  */
 #ifndef ROUTE_SERVE_REQUEST_HELD_H
 #define ROUTE_SERVE_REQUEST_HELD_H
 
+#include "core/seeded_hash.h"
 #include "route/serve/request/request.h"
 
 /* A shard's first requests hold so much uncounted, so that ordinary calls write to nothing that shards share. */
 enum { REQUEST_ALLOWANCE_BYTES = 192 * 1024, REQUESTS_WITH_ALLOWANCE = 128 };
 
 struct held_owner request_find_owner(const struct holding *held); /* for request->held */
-struct held_owner workspace_held_owner(const struct services *services, const char *workspace);
+
+static inline struct held_owner workspace_held_owner(const struct services *services, const char *workspace)
+{
+	return (struct held_owner){
+		services->held, seeded_hash(services->sketch_seed, slice_of_string(workspace)), false};
+}
 
 bool request_hold_in_crowd(struct request *request); /* for the next function */
 
@@ -24,10 +31,6 @@ static inline bool request_hold_first_bytes(struct request *request)
 	return metric_get(&request->worker->metrics.in_flight) <= REQUESTS_WITH_ALLOWANCE ||
 	       request_hold_in_crowd(request);
 }
-
-/* Holds what a parser may need for so large a document, until request_count_parser() knows. False: there is no room. */
-bool request_reserve_parser(struct request *request, size_t document_bytes);
-void request_count_parser(struct request *request, const struct json_parser *parser); /* NULL: it has none */
 
 struct api_error held_error(enum held_refusal refusal);
 

@@ -3,7 +3,6 @@
 
 #include "core/clock.h"
 #include "core/heap.h"
-#include "route/serve/request/held.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -78,7 +77,6 @@ static void finish(struct offload_job *job)
 		request_client_left(request);
 	assert(!request->offloaded); /* no work starts for a client that has left */
 	offload->done(offload->user);
-	request_count_parser(request, offload->parser);
 	if (http)
 		http_unpin(http);
 	request_release(request);
@@ -141,8 +139,8 @@ struct json_parser *request_open_parser(struct request *request)
 
 	if (!offload)
 		return NULL;
-	if (!offload->parser)
-		offload->parser = json_parser_open_like(request->worker->json);
+	if (!offload->parser && (offload->parser = json_parser_open_like(request->worker->json)))
+		json_parser_count_in(offload->parser, request->arena.holding);
 	return offload->parser;
 }
 
@@ -154,25 +152,30 @@ static void close_parser(struct offload_job *job)
 	free(closing);
 }
 
-/* A parser maps four times its document, which a limit on mappings cannot spare while the offload thread is busy. */
-static void close_parser_if_urgent(struct request *request)
+/*
+ * Returns the parser, which the offload thread is to close, or NULL. A parser maps four times its document, which a
+ * limit on mappings cannot spare while that thread is busy, so under such a limit it is closed here.
+ */
+static struct json_parser *detach_parser(struct request_offload *offload)
 {
+	struct json_parser *parser = offload->parser;
+
+	offload->parser = NULL;
+	if (parser)
+		json_parser_count_in(parser, NULL);
 	if (!heap_mappings_are_limited())
-		return;
-	json_parser_close(request->offload->parser);
-	request->offload->parser = NULL;
+		return parser;
+	json_parser_close(parser);
+	return NULL;
 }
 
 void request_close_parser(struct request *request)
 {
 	struct parser_closing *closing = malloc(sizeof(*closing));
 
-	close_parser_if_urgent(request);
 	if (!closing)
 		return; /* the parser is then closed with the request */
-	*closing = (struct parser_closing){.job.run = close_parser, .parser = request->offload->parser};
-	request->offload->parser = NULL;
-	request_count_parser(request, NULL);
+	*closing = (struct parser_closing){.job.run = close_parser, .parser = detach_parser(request->offload)};
 	post(request, &closing->job);
 }
 
@@ -241,7 +244,7 @@ static void free_all(struct offload_job *job)
 
 void request_free_offload(struct request *request)
 {
-	close_parser_if_urgent(request);
+	request->offload->parser = detach_parser(request->offload);
 	request->offload->arena.holding = NULL;
 	request->offload->job = (struct offload_job){.run = free_all};
 	post(request, &request->offload->job);

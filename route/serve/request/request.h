@@ -39,8 +39,7 @@ struct request {
 	const struct snapshot *snapshot;
 	const struct settings *settings;
 	struct arena arena;
-	struct holding held; /* held.h */
-	size_t parser_bytes; /* of `held` */
+	struct holding held;             /* held.h */
 	struct request_offload *offload; /* NULL: no large work or memory so far */
 	struct postponed *postponed;     /* NULL: it does not wait for its turn; see postpone.h */
 	unsigned holds;

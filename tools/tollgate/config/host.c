@@ -62,5 +62,5 @@ uint64_t host_held_bytes(const struct host_plan *plan)
 	uint64_t installed_bytes = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
 	uint64_t mappable_bytes = cgroup_mappable_bytes();
 
-	return MIN(MIN(plan->memory_bytes, installed_bytes) / 2, mappable_bytes / 3);
+	return MIN(MIN(plan->memory_bytes, installed_bytes) / 4 * 3, mappable_bytes / 2);
 }

@@ -146,6 +146,8 @@ const tests = {
     const occasional = ["client_certificate", "attempts", "provider_error", "provider_status", "cause", "endpoint", "mcp_method", "trace_id", "user"];
     assert.deepEqual([...logged, ...occasional].sort(), ["time", "level", "message", ...fields].sort());
 
+    // A workspace has a series of held bytes once it has sent something large.
+    await (await post(demo, "/v1/chat/completions", chat("gpt-4o-mini", { user: "a".repeat(300_000) }), { key: DEMO_KEY })).text();
     await post(demo, "/admin/teams", { id: "gauged", budget: { daily_usd: 1 } }, { key: DEMO_MASTER_KEY });
     const url = `http://localhost:${await freePort()}`;
     await post(demo, "/admin/projects", { id: "routed", kind: "http", routes: [{ name: "any", upstreams: [url] }] }, { key: DEMO_MASTER_KEY });

@@ -98,9 +98,12 @@ async function sendUntilWaiting(world, ...request) {
 
 const refusalIn = ({ head }) => (head?.startsWith("HTTP/1.1 200") ? null : head);
 
+// A workspace's only request is never refused, so this one has another that waits. Line ends make a text costlier to parse.
+const OTHERS_BODIES = ["fast-openai", "fast-anthropic"].map((model) => saying(model, `${"a".repeat(62)}\n`.repeat(8 * MIB / 64)));
 async function expectOtherServed(world) {
-  for (const model of ["fast-openai", "fast-anthropic"])
-    assert.match(await headOf(send(world, CHAT, saying(model, LARGE.slice(0, 8 * MIB)), { key: secretOf("other") })), /^HTTP\/1.1 200/);
+  const key = secretOf("other");
+  if (!await heldBytes(world, "other")) assert.equal((await sendUntilWaiting(world, CHAT, saying("slow-openai", LARGE.slice(0, 1e6)), { key })).head, null);
+  for (const body of OTHERS_BODIES) assert.match(await headOf(send(world, CHAT, body, { key })), /^HTTP\/1.1 200/);
 }
 
 // `hold` returns a refusal, or nothing if the gateway has taken its bytes.
@@ -210,6 +213,22 @@ const limited = {
       socket.destroy();
       return refusalIn({ head });
     });
+  },
+
+  async "MCP calls of very many values, all at once"(world) {
+    const client = await mcpClient(world), [name] = (await client.list()).filter((each) => each.endsWith("wait"));
+    const params = JSON.stringify({ name, arguments: { values: Array(1.9e6).fill(0) } });
+    world.mcp.intercept = (record, response) => record.body?.method === "tools/call" && world.provider.waiting.push(() => response.destroy());
+    const clients = Array.from({ length: 12 }, (_, id) =>
+      send(world, "/mcp/tools", `{"jsonrpc":"2.0","id":${100 + id},"method":"tools/call","params":${params}}`, { headers: mcpHeaders(client) }));
+    try {
+      await until(() => world.provider.waiting.length + clients.filter(refusalIn).length === clients.length, "each call waits, or is refused");
+    } finally {
+      world.mcp.intercept = () => false;
+    }
+    const share = await heldBytes(world) / await metric(world, "tollgate_held_limit_bytes");
+    assert.ok(share > 0.3 && share < 0.7, `the workspace holds ${share} of the total`);
+    await expectOtherServed(world);
   },
 
   async "answers to an MCP server that is behind get 202 only if they reach it"(world) {
