@@ -26,7 +26,7 @@ enum {
 		1 << 20, /* from here on an allocation for which a heap has no room is a mapping of its own */
 };
 
-static bool limited;
+static bool limited; /* like the settings of malloc(), it is written once, before the first thread is made */
 
 bool heap_mappings_are_limited(void)
 {

@@ -36,8 +36,12 @@ MODEL_FREE = "route/routing/health/"
 MEMBERS_MAX = 40
 HEADER_LINES_MAX = 200
 WEIGHTS = "route/routing/auto/score_weights.h"
-# Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
-PROCESS_STATE = "proto/pii/pattern_sets.c"
+PROCESS_STATE = {
+    # Its compiled patterns are shared by threads that share nothing else, and a compile may outlast any owner.
+    "proto/pii/pattern_sets.c",
+    # It remembers how it has set up the process's allocator.
+    "core/heap.c",
+}
 CALL_DRIVER = "route/serve/call/call.c"
 BANNED = "strcpy|strcat|sprintf|vsprintf|gets|atoi|atol|atoll|strtok|alloca|rand|srand|asctime|ctime|gmtime|localtime"
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.DOTALL)
@@ -147,7 +151,7 @@ def banned_functions(source: Source) -> Findings:
 
 
 def file_scope_variables(source: Source) -> Findings:
-    if source.is_test or source.path.suffix == ".h" or source.name == PROCESS_STATE:
+    if source.is_test or source.path.suffix == ".h" or source.name in PROCESS_STATE:
         return
     types = r"struct \w+|enum \w+|unsigned|u?int\d*_t|int|long|char|bool|size_t|void"
     for match in re.finditer(rf"^(static )?({types})[ *]+\w+(\[[^]\n]*\])*( = .*|; *)$", source.code, re.MULTILINE):

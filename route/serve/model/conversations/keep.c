@@ -102,6 +102,9 @@ static struct slice why_turn_is_lost(const struct model_call *call, int result)
 			"Begin a new one, or raise that quota.");
 	if (call->session)
 		return SLICE("The session could not be stored, so the response was withheld.");
+	if (result == -ENOMEM && call->request->held.refusal)
+		return SLICE("The conversation could not be stored, because this workspace has used up its share of "
+			     "the gateway's memory. Try again when some of its calls have ended.");
 	if (result == -ENOMEM)
 		return SLICE(
 			"The conversation is too large to store: its copies do not fit the memory of one call, which "
