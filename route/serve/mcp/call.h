@@ -153,7 +153,7 @@ bool mcp_is_wanted_log(const struct mcp_call *call, const struct mcp_message *me
 void pack_server_session(struct packer *p, const struct mcp_server_session *session);
 void unpack_server_session(struct unpacker *u, struct mcp_server_session *session);
 
-/* Sends a message into a server's session. Returns as mcp_server_post(), or -ENOENT if the server is gone. */
+/* Sends a message into a server's session. Returns as mcp_server_post(), or -ENOENT if the project no longer has that server. */
 int mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *session, struct slice message);
 enum call_step mcp_refuse_unsent(struct mcp_call *call, int err); /* for -ENOMEM and -EDQUOT */
 

@@ -181,8 +181,7 @@ static void free_large(struct realtime_session *session)
 {
 	json_parser_close(session->large.json);
 	session->large.json = NULL;
-	large_text_free(&session_request(session)->worker->shard->arenas.large, &session_request(session)->held,
-		&session->large.copy);
+	large_text_free(&session_request(session)->worker->shard->arenas.large, &session_request(session)->held, &session->large.copy);
 }
 
 static void read_large(struct offload_job *job)

@@ -23,9 +23,8 @@ void provider_socket_open(struct realtime_session *session)
 	provider->open = true;
 	provider->upload.left = UINT64_MAX;
 	provider->upstream.http.upload = &provider->upload;
-	provider->reader = (struct websocket_reader){.pool = pool_of(session),
-		.holding = holding_of(session),
-		.message_bytes_max = session_request(session)->settings->http.max_body_bytes};
+	provider->reader = (struct websocket_reader){
+		.pool = pool_of(session), .holding = holding_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
 }
 
 void provider_socket_drop(struct realtime_session *session)

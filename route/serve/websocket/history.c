@@ -52,8 +52,7 @@ void lane_history_keep(const struct turn *turn, struct slice id_json, struct sli
 		       turn->stored_id.size;
 
 	lane_history_drop(turn->owner, history);
-	if (!large_text_reserve(
-		    &call->shard->worker.shard->arenas.large, &call->request->held, &history->memory, bytes) ||
+	if (!large_text_reserve(&call->shard->worker.shard->arenas.large, &call->request->held, &history->memory, bytes) ||
 		!count(call, history->memory.capacity)) {
 		lane_history_drop(turn->owner, history);
 		return;
