@@ -54,6 +54,7 @@ struct deployment_end {
 	uint64_t tokens;      /* an estimate of the prompt's size */
 	bool overloaded;      /* it is throttled by a 503, not by a rate limit */
 	bool may_be_provoked; /* the request may have caused the failure */
+	bool hung_up;         /* the connection closed without a response */
 };
 
 /* What the end of a call changed for all shards; for the log. */

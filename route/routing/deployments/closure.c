@@ -69,28 +69,31 @@ static bool serves_others(const struct deployment_call *call, uint64_t now_ns)
 	return served_ns > failed_ns && served_ns + SERVED_COUNTS_NS > now_ns;
 }
 
-/* One workspace's faults do not count at all while the deployment serves others. */
-static enum deployment_outcome weigh(
-	const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard)
+/* Notes the outcome. True: it is a fault that the request may have caused, and the deployment serves others. */
+static bool fails_alone(const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard)
 {
 	struct deployment_state *state = &call->deployment->states[shard->index];
 
 	if (end->outcome == DEPLOYMENT_SERVED)
 		recent_workspaces_note(&state->served, call->workspace, shard_now_ns(shard));
 	if (end->outcome != DEPLOYMENT_FAULT)
-		return end->outcome;
+		return false;
 	recent_workspaces_note(&state->failed, call->workspace, shard_now_ns(shard));
-	return end->may_be_provoked && serves_others(call, shard_now_ns(shard)) ? DEPLOYMENT_ABANDONED
-										: DEPLOYMENT_FAULT;
+	return end->may_be_provoked && serves_others(call, shard_now_ns(shard));
 }
 
+/*
+ * The faults of a workspace that fails alone do not count. A closed connection does, against that workspace only: it is
+ * also how a provider dies behind a proxy, and the workspace must not wait for another to confirm that.
+ */
 enum deployment_outcome closure_end(
 	const struct deployment_call *call, const struct deployment_end *end, const struct shard *shard)
 {
 	static const enum deployment_outcome causes[CLOSURE_COUNT] = {[CLOSURE_BREAKER] = DEPLOYMENT_FAULT,
 		[CLOSURE_REJECTED] = DEPLOYMENT_REJECTED,
 		[CLOSURE_FORBIDDEN] = DEPLOYMENT_FORBIDDEN};
-	enum deployment_outcome outcome = call->workspace ? weigh(call, end, shard) : end->outcome;
+	bool alone = call->workspace && fails_alone(call, end, shard);
+	enum deployment_outcome outcome = alone && !end->hung_up ? DEPLOYMENT_ABANDONED : end->outcome;
 
 	if (outcome == DEPLOYMENT_SERVED && !call->passes)
 		return outcome;
@@ -101,6 +104,8 @@ enum deployment_outcome closure_end(
 		if (outcome != causes[closure]) {
 			if (passed)
 				blame_end_pass(blame, outcome == DEPLOYMENT_SERVED);
+		} else if (alone) {
+			blame_alone(blame, call->workspace, shard_now_ns(shard));
 		} else if (passed || !end->may_be_provoked || !call->workspace) {
 			blame_upstream(blame, shard_now_ns(shard));
 		} else if (!(call->probes >> closure & 1)) {

@@ -7,17 +7,35 @@
 
 #include <sys/param.h>
 
-#define BRANCH_SHOWN_NS (60 * NS_PER_S) /* after its probe was due */
+#define UNCALLED_SHOWN_NS (60 * NS_PER_S) /* after its probe was due */
 
 /* The worst state has the highest number; the metric shows these numbers. */
 static const unsigned char gravity[] = {[BREAKER_CLOSED] = 0, [BREAKER_HALF_OPEN] = 1, [BREAKER_OPEN] = 2};
 
-/* Only probes close a breaker, so that of a branch which nobody calls any more would be shown as open for ever. */
+static bool branch_served_since(const struct deployment *trunk, uint64_t since_ns)
+{
+	for (unsigned family = FAMILY_CHAT + 1; family < FAMILY_COUNT; family++) {
+		const struct deployment *branch = atomic_load(&trunk->branches[family]);
+
+		for (unsigned i = 0; branch && i < trunk->group->shard_count; i++)
+			if (metric_get(&branch->health.states[i].success_ns) > since_ns)
+				return true;
+	}
+	return false;
+}
+
+/*
+ * Only probes close a breaker, so that of a family which nobody calls any more would be shown as open for ever. The
+ * trunk's stands for the deployment until another family shows that it works.
+ */
 static enum breaker_state shown_breaker(const struct deployment *d, const struct health_state *h, uint64_t now_ns)
 {
-	if (d != d->trunk && !metric_get(&h->in_flight) && metric_get(&h->shown_until_ns) + BRANCH_SHOWN_NS <= now_ns)
-		return BREAKER_CLOSED;
-	return (enum breaker_state)metric_get(&h->shown_breaker);
+	enum breaker_state state = (enum breaker_state)metric_get(&h->shown_breaker);
+	uint64_t due_ns = metric_get(&h->shown_until_ns);
+
+	if (state == BREAKER_CLOSED || metric_get(&h->in_flight) || due_ns + UNCALLED_SHOWN_NS > now_ns)
+		return state;
+	return d != d->trunk || branch_served_since(d, due_ns) ? BREAKER_CLOSED : state;
 }
 
 static void add_family(const struct deployment *d, bool with_latencies, uint64_t now_ns, struct deployment_figures *f)
@@ -59,7 +77,7 @@ void deployment_sum(const struct deployment *trunk, uint64_t now_ns, struct depl
 		const struct deployment *branch = atomic_load(&trunk->branches[family]);
 
 		if (branch)
-			add_family(branch, trunk_is_unused, now_ns, f);
+			add_family(branch, trunk_is_unused && family != FAMILY_REALTIME, now_ns, f);
 	}
 }
 

@@ -7,7 +7,7 @@
 
 /*
  * A deployment over all shards and branches: counts are sums, and the rest is the worst. The latencies are the trunk's,
- * unless it was never called. Any thread may read it.
+ * unless it was never called, and never those of handshakes. Any thread may read it.
  */
 struct deployment_figures {
 	bool disabled;

@@ -56,11 +56,16 @@ static inline struct deployment *deployment_of(const struct plan_request *r, con
 	return deployment_for_api(option->of, r->api);
 }
 
+static __attribute__((noinline)) enum blame_passes passes_of(
+	const struct plan_request *r, struct deployment *d, enum closure closure)
+{
+	return blame_passes(deployment_blame(d, closure), workspace_number(r->workspace));
+}
+
 /* Whether the deployment is not closed in this way, or only for another workspace. */
 static __attribute__((noinline)) bool passes(const struct plan_request *r, struct deployment *d, enum closure closure)
 {
-	return !deployment_is_closed(d, closure, r->shard, r->now_ns) ||
-	       blame_passes(deployment_blame(d, closure), workspace_number(r->workspace)) >= BLAME_PASS_ONE;
+	return !deployment_is_closed(d, closure, r->shard, r->now_ns) || passes_of(r, d, closure) >= BLAME_PASS_ONE;
 }
 
 /* What does; `until_ns` is when to look again, 0 where nothing says so. A probe passes a rejected credential. */
@@ -137,8 +142,10 @@ static struct input_health read_health(
 		health.last_resort = credential_probe_is_due(r, option);
 	} else if (health.verdict == VERDICT_BREAKER_OPEN) {
 		health.last_resort = breaker->by_rate && breaker->state == BREAKER_OPEN;
-	} else if (health.verdict == VERDICT_CHOSEN) {
-		health.probe_due = breaker->state != BREAKER_CLOSED;
+	} else if (health.verdict == VERDICT_CHOSEN && breaker->state != BREAKER_CLOSED) {
+		/* Where all of a workspace's calls pass, they must not all be drawn to what may be down. */
+		health.probe_due =
+			breaker_allows(breaker, r->now_ns) || passes_of(r, d, CLOSURE_BREAKER) == BLAME_PASS_ONE;
 	}
 	if (health.verdict == VERDICT_CHOSEN && !health.probe_due)
 		return health;

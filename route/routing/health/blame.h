@@ -62,6 +62,14 @@ static inline void blame_workspace(struct blame *blame, uint64_t workspace, uint
 	metric_set(&blame->failed_ns, now_ns);
 }
 
+/* A failure of a workspace while the upstream is known to serve the others. */
+static inline void blame_alone(struct blame *blame, uint64_t workspace, uint64_t now_ns)
+{
+	metric_set(&blame->passes, BLAME_PASS_ALL);
+	metric_set(&blame->workspace, workspace);
+	metric_set(&blame->failed_ns, now_ns);
+}
+
 /* A failure that no request can cause, or one of a call that passed. */
 static inline void blame_upstream(struct blame *blame, uint64_t now_ns)
 {

@@ -34,6 +34,7 @@ void visit_describe_failure(struct deployment_end *end, const struct failure *fa
 {
 	end->may_be_provoked = reached && failure->status <= 501 && failure->kind >= FAILURE_SEND &&
 			       failure->kind != FAILURE_OVERLOADED;
+	end->hung_up = failure->kind == FAILURE_SEND;
 	end->overloaded = end->outcome == DEPLOYMENT_THROTTLED && failure->kind == FAILURE_OVERLOADED;
 	end->wait_ns = failure->retry_after_s * NS_PER_S;
 }

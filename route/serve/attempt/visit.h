@@ -5,6 +5,7 @@
 #ifndef ROUTE_SERVE_ATTEMPT_VISIT_H
 #define ROUTE_SERVE_ATTEMPT_VISIT_H
 
+#include "route/control/tenancy/tenant_index.h"
 #include "route/routing/deployments/call.h"
 #include "route/routing/deployments/plan.h"
 #include "route/serve/attempt/failure.h"
@@ -14,10 +15,11 @@
 static inline enum receipt_verdict visit_begin(struct deployment_call *call, const struct request *request,
 	const struct candidate *candidate, enum api api, uint64_t tokens)
 {
+	bool shared = tenant_workspace_count(request->snapshot->keys) > 1;
 	const struct deployment_ask ask = {.view = request->snapshot->deployments,
 		.option = candidate->option,
 		.api = api,
-		.workspace = request->settings->workspace_count > 1 ? workspace_number(request->key->workspace) : 0,
+		.workspace = shared ? workspace_number(request->key->workspace) : 0,
 		.tokens = tokens,
 		.last_resort = candidate->last_resort};
 

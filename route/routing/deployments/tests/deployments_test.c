@@ -320,6 +320,33 @@ static void a_branch_is_shown_while_it_is_called(void **state)
 	assert_int_equal(figures.attempts, 3);
 }
 
+static void chats_that_failed_are_shown_until_another_api_is_served(void **state)
+{
+	struct world *w = *state;
+	struct deployment_figures figures;
+
+	w->api = API_CHAT_COMPLETIONS;
+	fail_twice(w, 0);
+	w->shard.now_ns += 100 * S;
+	deployment_sum(w->x, w->shard.now_ns, &figures);
+	assert_int_equal(figures.breaker, BREAKER_OPEN);
+	w->api = API_EMBEDDINGS;
+	call(w, DEPLOYMENT_SERVED, 0);
+	deployment_sum(w->x, w->shard.now_ns, &figures);
+	assert_int_equal(figures.breaker, BREAKER_CLOSED);
+}
+
+static void a_handshake_is_not_shown_as_a_latency(void **state)
+{
+	struct world *w = *state;
+	struct deployment_figures figures;
+
+	w->api = API_REALTIME;
+	call(w, DEPLOYMENT_SERVED, 0);
+	deployment_sum(w->x, w->shard.now_ns, &figures);
+	assert_int_equal(figures.ewma_ns[BALANCE_UNARY], 0);
+}
+
 static void other_nodes_name_a_branch(void **state)
 {
 	struct world *w = *state;
@@ -453,6 +480,8 @@ int main(void)
 		TEST(a_breaker_opens_and_closes),
 		TEST(a_family_closes_only_itself),
 		TEST(a_branch_is_shown_while_it_is_called),
+		TEST(chats_that_failed_are_shown_until_another_api_is_served),
+		TEST(a_handshake_is_not_shown_as_a_latency),
 		TEST(other_nodes_name_a_branch),
 		TEST(one_workspace_opens_a_breaker_for_itself),
 		TEST(a_second_workspace_confirms_a_failure),

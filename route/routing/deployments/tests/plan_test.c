@@ -1,6 +1,7 @@
 /* Plans over settings as an operator writes them: each verdict, each order, and what is left when nothing is. */
 #include "route/routing/deployments/plan.h"
 
+#include "route/routing/deployments/rejection.h"
 #include "store/receipt.h"
 
 #include <setjmp.h>
@@ -36,7 +37,7 @@ struct world {
 	struct rand rand;
 	uint8_t ranks[3];
 	bool ranked;
-	const char *residency;
+	const char *residency, *workspace;
 };
 
 static void complain(void *context, unsigned line, unsigned column, const char *message)
@@ -97,6 +98,7 @@ static const char *plan_text(struct world *w, struct plan *plan, const char *mod
 		.api = API_CHAT_COMPLETIONS,
 		.tokens = 100,
 		.residency = w->residency,
+		.workspace = w->workspace,
 		.provider_ranks = w->ranked ? w->ranks : NULL};
 	struct text text = text_over(memory, size - 1);
 
@@ -206,6 +208,24 @@ static void probes_and_last_resorts(void **state)
 	assert_true(plan.candidates[0].last_resort);
 }
 
+/* It may be down for all, so the calls that pass must not all be drawn to it. */
+static void a_breaker_of_another_workspace(void **state)
+{
+	struct world *w = *state;
+	struct deployment *d = find(w, "b/default/x");
+
+	breaker_heard_open(&d->health.states[1].breaker, NOW + 5 * S, 1, false);
+	blame_workspace(&d->breaker_blame, workspace_number("one"), NOW);
+	w->workspace = "one";
+	expect(w, "m", "a/one/x a/two/x a/three/x | breaker_open");
+	w->workspace = "other";
+	expect(w, "m", "a/one/x a/two/x a/three/x b/default/x |");
+	/* The one call that passes beside another workspace's probe is a probe too. */
+	blame_upstream(&d->breaker_blame, NOW);
+	blame_begin_probe(&d->breaker_blame, workspace_number("one"));
+	expect(w, "m", "b/default/x a/one/x a/two/x a/three/x |");
+}
+
 /* After a fault another provider comes before the same one's next credential; the model stays the same. */
 static void another_provider(void **state)
 {
@@ -262,6 +282,7 @@ int main(void)
 		TEST(preferences),
 		TEST(verdicts),
 		TEST(probes_and_last_resorts),
+		TEST(a_breaker_of_another_workspace),
 		TEST(another_provider),
 		TEST(pure),
 		TEST(reloads_keep_states),

@@ -40,7 +40,7 @@ async function startProvider() {
   } });
 }
 
-const settingsWith = (routing) => async (world) => {
+const settingsWith = (routing, more) => async (world) => {
   const { url } = world.provider = await startProvider();
   world.closers.push(world.provider);
   return {
@@ -49,6 +49,7 @@ const settingsWith = (routing) => async (world) => {
     models: Object.entries(PROVIDERS).map(([id, [provider]]) => ({ id, provider, upstream_model: "m", price: { input: 1, output: 1 } })),
     workspaces: [{ id: "one" }, { id: "other" }],
     keys: [{ name: "one", secret: ONE, workspace: "one" }, { name: "other", secret: OTHER, workspace: "other" }],
+    ...more,
   };
 };
 
@@ -119,12 +120,31 @@ const alone = {
     }
   },
 
+  async "a provider that closes every connection is left at once, although it has just served another workspace"(world) {
+    assert.equal(await ask(world, OTHER, chatOf("gemini")), 200);
+    assert.ok(await provoke(world, chatOf("gemini"), "closed"));
+    assert.equal(await ask(world, OTHER, chatOf("gemini")), 200);
+  },
+
+  async "one workspace's 500s open no breaker while another is served"(world) {
+    assert.equal(await ask(world, OTHER, chatOf("ranker")), 200);
+    assert.ok(!await provoke(world, chatOf("ranker"), 500));
+  },
+
   async "what two workspaces meet is closed for both"(world) {
     await provoke(world, chatOf("claude"), 500);
     world.provider.faults = Array(100).fill(500);
     await ask(world, OTHER, chatOf("claude"));
     world.provider.faults = [];
     assert.equal(await ask(world, OTHER, chatOf("claude")), 503);
+  },
+};
+
+const made = {
+  async "a workspace of the admin API is as much apart as one of the file"(world) {
+    assert.equal((await admin(world, "POST", "/admin/workspaces", { id: "made" })).status, 201);
+    const { secret } = (await admin(world, "POST", "/admin/keys", { name: "made", workspace: "made" })).json;
+    for (const fault of [500, 401]) assert.deepEqual(await closedAfter(world, [chatOf("gpt"), REALTIME], fault, (route) => ask(world, secret, route)), []);
   },
 };
 
@@ -138,10 +158,11 @@ const retries = {
 };
 
 const BRITTLE = { retries: { max_attempts: 1 }, breaker: { consecutive_failures: IN_A_ROW, open_ms: 300000 } };
-const suite = (name, routing, tests) => ({ name: `apart, ${name}`, open: (build) => openProjects(build, settingsWith(routing)), tests });
+const suite = (name, routing, tests, more) => ({ name: `apart, ${name}`, open: (build) => openProjects(build, settingsWith(routing, more)), tests });
 
 export const suites = [
   ...[500, 501, 401, 403, "closed"].map((fault) => suite(`${fault}`, BRITTLE, testsOf(fault))),
   suite("alone", BRITTLE, alone),
+  suite("made", BRITTLE, made, { workspaces: [], keys: [{ name: "one", secret: ONE }] }),
   suite("retries", { retries: { pause_ms: 0 }, breaker: { consecutive_failures: 1000, min_requests: 1000 } }, retries),
 ];
