@@ -59,9 +59,15 @@ static struct api_error error_of_verdict(enum receipt_verdict verdict)
 		SLICE("No provider in this workspace's region serves this model. Use another model."), SLICE_NONE);
 }
 
+static bool is_empty_for_now(const struct plan *plan)
+{
+	return plan->verdicts_given &
+	       ~(1u << VERDICT_NO_CAPABILITY | 1u << VERDICT_RESIDENCY | 1u << VERDICT_NOT_ALLOWED);
+}
+
 static struct api_error error_of_empty_plan(const struct plan *plan)
 {
-	if (plan->verdicts_given & ~(1u << VERDICT_NO_CAPABILITY | 1u << VERDICT_RESIDENCY | 1u << VERDICT_NOT_ALLOWED))
+	if (is_empty_for_now(plan))
 		return no_deployment;
 	if (plan->lacks_own_credential)
 		return own_credential_unserved;
@@ -74,11 +80,11 @@ static struct api_error error_of_empty_plan(const struct plan *plan)
 		SLICE("model"));
 }
 
-static void make_plan(struct realtime_session *session, struct plan *plan)
+static void make_plan(struct request *request, const struct model_settings *model, struct plan *plan)
 {
-	struct request *request = session_request(session);
 	struct shard *shard = request->worker->shard;
-	struct replay_inputs inputs = {.arena = &request->arena}; /* a session is not replayed, so these are dropped */
+	struct arena scratch;
+	struct replay_inputs inputs = {.arena = &scratch}; /* a session is not replayed, so these are dropped */
 	const struct plan_request wanted = {.view = request->snapshot->deployments,
 		.shard = shard->index,
 		.now_ns = shard_now_ns(shard),
@@ -90,10 +96,12 @@ static void make_plan(struct realtime_session *session, struct plan *plan)
 		.judge = judge,
 		.context = request};
 
+	arena_init(&scratch, &shard->arenas, REQUEST_ARENA_BYTES_MAX);
 	inputs_begin(&inputs);
 	plan_begin(plan);
-	plan_model(plan, &wanted, session->model);
+	plan_model(plan, &wanted, model);
 	plan_end(plan);
+	arena_fini(&scratch);
 }
 
 enum call_step session_plan(struct call *call)
@@ -103,7 +111,7 @@ enum call_step session_plan(struct call *call)
 
 	if (find_model(session) == CALL_REFUSE)
 		return CALL_REFUSE;
-	make_plan(session, &plan);
+	make_plan(call->request, session->model, &plan);
 	if (!plan.candidate_count)
 		return call_refuse(call, error_of_empty_plan(&plan));
 	session->candidates = arena_alloc(&call->request->arena, plan.candidate_count * sizeof(*plan.candidates));
@@ -116,23 +124,35 @@ enum call_step session_plan(struct call *call)
 }
 
 /* The session cannot move, so it is its own provider that has to be allowed. */
-enum call_step session_admit_again(struct call *call)
+static enum call_step judge_own_provider(struct call *call)
 {
-	const struct realtime_session *session = session_of(call);
 	const struct settings *settings = call->request->settings;
-	struct candidate candidate;
+	struct candidate candidate = *session_of(call)->provider.candidate;
 	enum receipt_verdict verdict;
 
-	if (!session->provider.open) /* on_head() asks for another check */
-		return CALL_NEXT;
-	if (!realtime_find_model(call, slice_of_string(session->model->id)))
-		return CALL_REFUSE;
-	candidate = *session->provider.candidate;
 	for (unsigned i = 0; i < settings->provider_count; i++)
 		if (strcmp(settings->providers[i].name, candidate.provider->name) == 0)
 			candidate.provider = &settings->providers[i];
 	verdict = judge(call->request, &candidate);
 	return verdict == VERDICT_CHOSEN ? CALL_NEXT : call_refuse(call, error_of_verdict(verdict));
+}
+
+/* Deployments that only take no call at the moment end no session. */
+enum call_step session_admit_again(struct call *call)
+{
+	const struct realtime_session *session = session_of(call);
+	const struct model_settings *model;
+	struct plan plan;
+
+	if (!session->provider.open) /* on_head() asks for another check */
+		return CALL_NEXT;
+	model = realtime_find_model(call, slice_of_string(session->model->id));
+	if (!model || realtime_check_policy(call) == CALL_REFUSE)
+		return CALL_REFUSE;
+	make_plan(call->request, model, &plan);
+	if (!plan.candidate_count && !is_empty_for_now(&plan))
+		return call_refuse(call, error_of_empty_plan(&plan));
+	return judge_own_provider(call);
 }
 
 /* ---- the provider's events ---- */

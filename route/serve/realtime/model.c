@@ -4,6 +4,7 @@
 #include "route/content/guardrails/demands.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/serve/call/guard.h"
+#include "route/serve/call/guard_policy.h"
 #include "route/serve/request/unpriced.h"
 
 #include <sys/param.h>
@@ -39,8 +40,10 @@ struct slice realtime_upstream_name(const struct realtime_session *session, cons
 /* Speech leaves as it is made, so a check of responses would be passed by. */
 enum call_step realtime_check_policy(struct call *call)
 {
-	if (!demands_include_responses(&call->guard->guard.policy))
-		return guard_result(call);
+	const struct guard_policy policy = call_guard_policy(call);
+
+	if (!demands_include_responses(&policy))
+		return call->guard ? guard_result(call) : CALL_NEXT;
 	return call_refuse(call, api_error_of(403, SLICE("guardrail_unsupported"),
 					 SLICE("This API key's guardrails check responses, which a realtime session "
 					       "cannot do. Use another key."),

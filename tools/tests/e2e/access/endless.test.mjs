@@ -51,6 +51,7 @@ const CALLS = {
   },
 };
 const ALL = Object.keys(CALLS), ROUTE = ["socket", "stream"];
+const PATIENT = { idle_timeout_ms: 600000 }; // or a route's calls would end by themselves while a test waits
 
 async function settingsOf(world) {
   const upstream = world.upstream = await startUpstream(), server = await startMcpServer({ tools: [tool("t")] }), issuer = world.issuer = await startIssuer();
@@ -60,14 +61,16 @@ async function settingsOf(world) {
   world.certified = () => new WebSocket(`wss://${secure}/api/web/live`,
     { servername: "localhost", ca: fs.readFileSync(at("issuer.pem")), cert: fs.readFileSync(at("agent.pem")), key: fs.readFileSync(at("agent.key")) });
   world.closers.push(upstream, server, issuer);
-  world.changed = ({ key, workspace, route, web = [{}], issued, ...more } = {}) => ({
+  world.changed = ({ key, workspace, route, voice, web = [{}], tools = [{}], issued, ...more } = {}) => ({
     ...settings, shards: 1, durability: "process",
     listen: [{ address: `127.0.0.1:${world.port}` }, { address: secure, tls: { cert: at("localhost.pem"), key: at("localhost.key"), client_ca: at("issuer.pem") } }],
+    models: settings.models.map((model) => model.id === "voice" ? { ...model, ...voice } : model),
+    webhooks: { allow: ["127.0.0.1"] },
     workspaces: [{ id: "default", ...workspace }],
     keys: [{ name: "app", secret: secretOf("app"), client_certificate: { name: "agent" }, ...key }, { name: "spare", secret: secretOf("spare") }],
     identity: { issuers: [{ issuer: issuer.url, audience: "tollgate", keys: [{ key: "app" }], ...issued }] },
-    projects: [{ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] },
-      ...web.map(() => ({ id: "web", kind: "http", routes: [{ name: "live", path: "/live", upstreams: [upstream.url], ...route }] }))],
+    projects: [...tools.map(() => ({ id: "tools", kind: "mcp", servers: [{ name: "s", url: server.url }] })),
+      ...web.map(() => ({ id: "web", kind: "http", routes: [{ name: "live", path: "/live", upstreams: [upstream.url], ...PATIENT, ...route }] }))],
     ...more,
   });
   return world.changed();
@@ -92,6 +95,7 @@ async function expectEnds(world, key, change, ending) {
 const CHANGES = {
   "a key's endpoints": [{ key: { endpoints: ["tools/*"] } }, ROUTE],
   "a removed project": [{ web: [] }, ROUTE],
+  "a removed project of tools": [{ tools: [] }, ["mcp"]],
   "a route's path": [{ route: { path: "/other" } }, ROUTE],
   "a route's methods": [{ route: { methods: ["POST"] } }, ROUTE],
   "a key's scopes, without endpoints": [{ key: { scopes: ["realtime", "responses"] } }, [...ROUTE, "mcp"]],
@@ -100,6 +104,10 @@ const CHANGES = {
   "a workspace's addresses": [{ workspace: { allow_ips: ["192.0.2.0/24"] } }, ALL],
   "a key's models": [{ key: { models: ["m"] } }, ["realtime"]],
   "a workspace's blocked models": [{ workspace: { routing: { blocked_models: ["voice"] } } }, ["realtime"]],
+  "a model's name": [{ voice: { id: "renamed" } }, ["realtime"]],
+  "a model's capabilities": [{ voice: { capabilities: ["chat"] } }, ["realtime"]],
+  "guardrails on responses": [{ workspace: { guardrails: { pii_responses: true } } }, ["realtime"]],
+  "a workspace's residency": [{ workspace: { residency: "eu" } }, ["realtime"]],
   "the gateway's blocked providers": [{ routing: { blocked_providers: ["openai"] } }, ["realtime"]],
 };
 
@@ -126,6 +134,21 @@ const tests = {
       const { id, secret } = (await admin(world, "POST", "/admin/keys", { name })).json;
       await expectEnds(world, secret, () => admin(world, "PATCH", `/admin/keys/${id}`, change), ALL);
     }
+  },
+
+  async "a change of a workspace through the admin API"(world) {
+    await admin(world, "POST", "/admin/workspaces", { id: "made" });
+    const { secret } = (await admin(world, "POST", "/admin/keys", { name: "made", workspace: "made" })).json;
+    const session = await CALLS.realtime(world, secret), socket = await CALLS.responses(world, secret);
+    await admin(world, "PATCH", "/admin/workspaces/made", { allow_ips: ["192.0.2.0/24"] });
+    await Promise.all([session.ended, socket.ended]);
+  },
+
+  async "a project that is deleted through the admin API"(world) {
+    await admin(world, "POST", "/admin/projects", { id: "made", kind: "http", routes: [{ name: "live", upstreams: [world.upstream.url], ...PATIENT }] });
+    const socket = await socketAt("/api/made/live")(world, secretOf("app"));
+    await admin(world, "DELETE", "/admin/projects/made");
+    await socket.ended;
   },
 
   async "a change while the upstream has not responded yet"(world) {
