@@ -179,7 +179,7 @@ enum call_step realtime_set_price(struct call *call, const struct model_settings
 void realtime_charge(struct call *call, const struct model_settings *model, const struct part *part);
 void realtime_fill_receipt(struct call *call, const struct model_settings *model, const struct candidate *candidate);
 struct usage realtime_response_most(const struct model_settings *model, uint64_t prompt_tokens);
-call_step_function realtime_check_policy; /* after guard_start() */
+call_step_function realtime_check_policy; /* with the refusal of a guard, if one has started */
 
 /* The model's name at the session's provider; NULL data: that provider does not serve it. */
 struct slice realtime_upstream_name(const struct realtime_session *session, const struct model_settings *model);
