@@ -53,12 +53,23 @@ static void take_found(struct stored_content *stored, struct vault_found *found)
 	stored->serial = found->serial;
 }
 
-void stored_finish(struct stored_content *stored)
+static void report(struct paced_work *turn)
 {
+	struct stored_content *stored = container_of(turn, struct stored_content, turn);
+
 	stored->busy = false;
 	if (stored->done)
 		stored->done(stored);
 	stored->scope.release(stored->scope.user);
+}
+
+/* Short requests can name long rows, and the store may reply to all of them at once. */
+void stored_finish(struct stored_content *stored)
+{
+	const struct stored_scope *scope = &stored->scope;
+
+	if (!stored->found.size || !scope->postpone || !scope->postpone(scope->user, &stored->turn, report))
+		report(&stored->turn);
 }
 
 /* Stored content is read on its receipt's node, and idempotency keys have their own protocol. */

@@ -8,6 +8,7 @@
 #ifndef ROUTE_CONTENT_STORED_STORED_CONTENT_H
 #define ROUTE_CONTENT_STORED_STORED_CONTENT_H
 
+#include "core/pace.h"
 #include "route/providers/dialects/api_error.h"
 #include "route/settings/settings.h"
 #include "store/store.h"
@@ -26,6 +27,8 @@ struct stored_scope {
 	void (*hold)(void *user); /* the arena lives until release() */
 	void (*release)(void *user);
 	bool (*adopt)(void *user, char *block, size_t bytes); /* if NULL or false, a found row is copied instead */
+	/* True: run() follows in the request's turn. If NULL or false, the shard has time now. */
+	bool (*postpone)(void *user, struct paced_work *work, void (*run)(struct paced_work *work));
 };
 
 struct stored_content;
@@ -36,6 +39,7 @@ struct stored_content {
 	struct sealed_name name;
 	struct store_sealed sealed;
 	stored_done *done;
+	struct paced_work turn; /* of done(), for a found row */
 	bool busy;
 	/* The reply. */
 	int result;             /* as defined in store/vault/vault.h */

@@ -235,6 +235,16 @@ static bool adopt_for_stored(void *request, char *block, size_t bytes)
 	return request_adopt(request, block, bytes);
 }
 
+static bool postpone_for_stored(void *user, struct paced_work *work, void (*run)(struct paced_work *work))
+{
+	struct request *request = user;
+
+	if (pace_has_time(&request->worker->pace))
+		return false;
+	pace_postpone(&request->worker->pace, request_time_owner(request), work, run);
+	return true;
+}
+
 struct stored_scope request_stored_scope(struct request *request)
 {
 	return (struct stored_scope){.store = request->worker->services->store,
@@ -248,7 +258,8 @@ struct stored_scope request_stored_scope(struct request *request)
 		.user = request,
 		.hold = hold_for_stored,
 		.release = release_for_stored,
-		.adopt = adopt_for_stored};
+		.adopt = adopt_for_stored,
+		.postpone = postpone_for_stored};
 }
 
 struct stored_content *request_new_stored(struct request *request)
