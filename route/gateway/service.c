@@ -303,14 +303,21 @@ static void on_drained(void *context, struct http_request *http)
 		request->events->drained(request);
 }
 
+/* A call that is left may be charged by an estimate of its whole prompt, and a client can leave many at once. */
+static bool postpones_leaving(struct request *request)
+{
+	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && !request->waits &&
+	       !request->offloaded && !pace_has_time(&request->worker->pace) && request_postpone(request, NULL);
+}
+
 static void on_gone(void *context, struct http_request *http)
 {
 	struct request *request = http->user;
 
 	(void)context;
-	if (request && request->postponed) /* it hears of this after its turn */
+	if (request && (request->postponed || postpones_leaving(request))) /* it hears of this after its turn */
 		return;
-	if (request)
+	if (request && !request->gone) /* else work has come back from the offload thread meanwhile, and has told it */
 		request_client_left(request);
 	http_end(http);
 }

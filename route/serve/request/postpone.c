@@ -17,7 +17,7 @@ static void take_turn(struct paced_work *work)
 	struct http_request *http = request->http;
 
 	request->postponed = NULL;
-	if (!http_answered(http))
+	if (postponed->handle && !http_answered(http))
 		postponed->handle(request);
 	http_repeat_gone(http);
 }

@@ -8,7 +8,10 @@
 
 #include "route/serve/request/request.h"
 
-/* handle() follows in a later turn, unless the request has been answered by then. False: out of memory. */
+/*
+ * handle() follows in a later turn, unless the request has been answered by then. With NULL, only the news that its
+ * client has left waits. False: out of memory.
+ */
 bool request_postpone(struct request *request, void (*handle)(struct request *request));
 
 void request_withdraw(struct request *request); /* of a postponed one, when the server is done with it */
