@@ -116,6 +116,9 @@ void http_inner_pause(struct http_inner *inner, bool paused)
 }
 
 NOT_REACHED(http_inner_cancel)
+NOT_REACHED(turn_admit)
+NOT_REACHED(client_socket_take_message)
+NOT_REACHED(request_time_owner)
 
 void responses_socket_advance(struct responses_socket *owner)
 {
@@ -170,6 +173,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	fixture_reset();
 	request = fixture_open_request(0);
 	request->http->user = request;
+	request->worker->pace.until_ns = UINT64_MAX; /* nothing is postponed */
 	memset(&run, 0, sizeof(run));
 	run.response = SLICE("{\"id\":\"r\",\"previous_response_id\":null,\"output\":[]}");
 	socket->client.call.request = request;

@@ -52,22 +52,33 @@ static void finish_job(struct offload_job *job)
 	request_release(request);
 }
 
+static void run_postponed(struct paced_work *postponed)
+{
+	struct turn *turn = container_of(postponed, struct turn, postponed);
+
+	turn->work(turn, turn_socket_request(turn)->worker->json);
+	finish_job(&turn->job);
+}
+
+/* Many turns may be admitted, or find their lanes free, at the same moment. */
 static void run(
 	struct turn *turn, size_t bytes, void (*work)(struct turn *, struct json_parser *), void (*then)(struct turn *))
 {
-	struct worker *worker = turn_socket_request(turn)->worker;
+	struct request *request = turn_socket_request(turn);
+	struct worker *worker = request->worker;
 
-	turn->own_json = bytes >= OFFLOAD_BYTES ? json_parser_open_like(worker->json) : NULL;
-	if (!turn->own_json) {
-		work(turn, worker->json);
-		then(turn);
-		return;
-	}
 	turn->work = work;
 	turn->then = then;
-	turn->job = (struct offload_job){.run = run_job, .done = finish_job};
-	offload_start_for(
-		&worker->services->offload, &worker->pace, request_time_owner(turn_socket_request(turn)), &turn->job);
+	turn->own_json = bytes >= OFFLOAD_BYTES ? json_parser_open_like(worker->json) : NULL;
+	if (turn->own_json) {
+		turn->job = (struct offload_job){.run = run_job, .done = finish_job};
+		offload_start_for(&worker->services->offload, &worker->pace, request_time_owner(request), &turn->job);
+	} else if (!pace_has_time(&worker->pace)) {
+		pace_postpone(&worker->pace, request_time_owner(request), &turn->postponed, run_postponed);
+	} else {
+		work(turn, worker->json);
+		then(turn);
+	}
 }
 
 /* ---- the history that it continues, which is too large to be copied on the shard ---- */

@@ -59,6 +59,7 @@ struct turn {
 	bool started;
 	/* Work that may run on the offload thread, which then has the turn to itself. */
 	struct offload_job job;
+	struct paced_work postponed; /* the same work, if it is small and the shard has no time */
 	void (*work)(struct turn *turn, struct json_parser *json);
 	void (*then)(struct turn *turn);
 	struct json_parser *own_json;
