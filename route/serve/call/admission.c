@@ -7,6 +7,7 @@
 
 #include "core/kconfig.h"
 #include "route/metering/cluster_limits/quota.h"
+#include "route/serve/request/max_wait.h"
 
 #include <assert.h>
 
@@ -149,11 +150,17 @@ static bool may_be_repeated(const struct call *call)
 	       request_header(call->request, SLICE("idempotency-key")).data;
 }
 
+/* Such a call counts in no limit while it waits, and must not take the room of those that wait before it. */
+static bool may_wait_for_room(const struct call *call)
+{
+	return call->kind->steps[CALL_QUEUE].run && request_max_wait_ms(call->request);
+}
+
 /* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
-bool call_is_admitted_early(const struct call *call)
+static bool is_admitted_early(const struct call *call)
 {
 	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
-	       !call->request->internal && !may_be_repeated(call);
+	       !call->request->internal && !may_be_repeated(call) && !may_wait_for_room(call);
 }
 
 static enum call_step do_admitted(struct call *call)
@@ -167,5 +174,5 @@ enum call_step call_do_costly(struct call *call, call_step_function *work, call_
 {
 	call->body.work = work;
 	call->body.then = then;
-	return call_is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
+	return is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
 }

@@ -4,6 +4,8 @@
  */
 #include "route/serve/websocket/turn.h"
 
+#include "route/serve/request/max_wait.h"
+
 static struct turn *turn_of(const struct call *call)
 {
 	return container_of(http_inner_of(call->request->http), struct turn, inner);
@@ -18,10 +20,10 @@ static enum call_step pass(struct call *call)
 	return CALL_ANSWER;
 }
 
-/* A turn that generates is a model call, and is admitted as early as those are. Any other is counted only here. */
+/* A turn that generates is a model call, which meets its limits later if it may wait. Any other is counted only here. */
 static enum call_step admit(struct call *call)
 {
-	return !turn_of(call)->message.generates || call_is_admitted_early(call) ? call_admit(call, pass) : pass(call);
+	return turn_of(call)->message.generates && request_max_wait_ms(call->request) ? pass(call) : call_admit(call, pass);
 }
 
 /* clang-format off */
