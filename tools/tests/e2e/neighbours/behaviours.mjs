@@ -12,6 +12,7 @@ const ON_SHARD_BYTES = [31 * KiB, 240 * KiB];
 const FLOOD = { connections: 12, bytesEach: 64 * KiB, requestsEach: 8, eventsEach: 24 };
 const ANNOUNCEMENTS = 24;
 const PILE = { least: 4, most: 40, bytesEach: 2 * MiB };
+const CROWD = 100;
 const REFUSED_CALLS = 8;
 
 const times = (count, make) => Promise.all(Array.from({ length: count }, (_, at) => make(at)));
@@ -69,6 +70,17 @@ const pileUp = (world, input, leaves) => withCallers(world, input, { shape: "tex
   }
 }));
 
+const leaveInCrowd = (world, input) => withCallers(world, input, { shape: "text", bytes: ON_SHARD_BYTES.at(-1) }, async ({ call, leave }) => {
+  const { gate } = world.upstreams;
+  gate.shut();
+  await times(CROWD, async () => void (await call()).send(1));
+  await until(() => gate.waiting.size === CROWD, "all calls have reached the provider");
+  return world.watch(async () => {
+    await world.whileStopped(leave);
+    await until(() => gate.waiting.size === 0, "the gateway has given all calls up");
+  });
+});
+
 // The neighbour is silent during the refusals, since each of its chats would reset a breaker's count.
 async function meetRefusals(world, input, refusal) {
   const model = sharedModel(input.refusedBy, refusal), nothing = async () => {};
@@ -94,6 +106,7 @@ export function casesOf(input) {
     ["announces and stalls", (world) => announce(world, input)],
     ...(input.state || input.endless || input.upgrades ? [] : [["waits for a slow upstream", (world) => pileUp(world, input, false)],
       ["leaves", (world) => pileUp(world, input, true)]]),
+    ...(input.crowds ? [["leaves in a crowd", (world) => leaveInCrowd(world, input)]] : []),
     ...(input.refusedBy ? REFUSALS : []).map((refusal) => [`meets a provider's ${refusal}`, (world) => meetRefusals(world, input, refusal)]),
   ];
 }

@@ -76,7 +76,9 @@ async function awaitQuestion(world) {
 
 const uri = "file:///notes", call = { name: "work", arguments: padding };
 const METHODS = {
-  "tools/call": [request("tools/call", call), modern("tools/call", call)],
+  "tools/call": [request("tools/call", call), modern("tools/call", call),
+    modern("tools/call", { ...call, requestState: "unknown" }, { name: "retried", outcome: /requestState/ }),
+    modern("tools/call", { name: "marked", arguments: padding }, { name: "with headers from arguments" })],
   "prompts/get": request("prompts/get", { name: "greet", arguments: { text: TEXT } }),
   "resources/read": request("resources/read", { uri, _meta: padding }),
   "completion/complete": request("completion/complete", { ref: { type: "ref/prompt", name: "greet" }, argument: { name: "text", value: TEXT } }),

@@ -36,9 +36,8 @@ function isWithinBounds({ isSanitized }, { stallMs, memory }) {
 async function judge(world, name, run) {
   const tries = [];
   while (tries.length < TRIES) {
-    const t0 = performance.now();
     const seen = await run(world).catch((error) => ({ error }));
-    if (CHOSEN && !seen.error) console.log(`          ${name}: ${figuresOf(seen)} [${Math.round(performance.now() - t0)}]`);
+    if (CHOSEN && !seen.error) console.log(`          ${name}: ${figuresOf(seen)}`);
     if (!seen.error && !seen.failure && isWithinBounds(world, seen)) return null;
     await world.restart();
     if (seen.error) return `${name}: ${seen.error.message}`;

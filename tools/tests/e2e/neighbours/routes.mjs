@@ -9,6 +9,7 @@
 //   outcome           a pattern of the refusal that it is meant to get
 //   refusedBy         the kind of provider at which it uses another API than chats do
 //   goesOn            its response comes before the upstream has it
+//   crowds            its leaving causes work, so many leave at once
 //   upgrades, endless its response has no end
 import assert from "node:assert/strict";
 import { send } from "../support/http_project.mjs";
@@ -75,13 +76,18 @@ const messageBatch = (hasEnded) => ({ ...anthropic, async prepare(world) {
 const nested = (depth) => ({ ...(depth && { child: nested(depth - 1) }), tag: "z" });
 const endpoint = (name, input, more) => ({ name, request: `POST /api/forms/${name}`, body: { input }, ...more });
 
+// These routes share a rate limit, which the flood of the one before has used up.
+const ownUsage = { prepare: (world) => world.restart() };
+
 export const ROUTES = {
   "POST /v1/chat/completions": [{ name: "forwarded", model: "gpt", body: { model, messages } },
     { ...translated({ body: { model, messages } }), model: "claude" },
+    { name: "streamed", model: "gpt", crowds: true, maxBytes: MiB, body: { model, stream: true, messages } },
     { name: "tools", model: "gemini", maxBytes: 4 * MiB, body: { model, messages: [user("a")], tools: [many({ type: "function", function: { name: "f<n>", parameters: schema } })] } },
     { name: "guarded", model: "gpt", key: "guarded", maxBytes: 8 * MiB, body: { model, stream: true, messages: [many(user("a@b.org")), user(TEXT)] } }],
   "POST /v1/responses": [...bothWays("gpt", { body: { model, store: false, input: messages } }, { refusedBy: "openai" }),
-    { name: "instructions", model: "local", body: { model, instructions: TEXT, input: "a" } },
+    { name: "instructions", model: "local", body: { model, store: false, instructions: TEXT, input: "a" } },
+    { name: "instructions, streamed", model: "local", maxBytes: 4 * MiB, body: { model, stream: true, store: false, instructions: TEXT, input: "a" } },
     { name: "background", model: "local", goesOn: true, maxBytes: STORED_BYTES, body: { model, background: true, input: TEXT } },
     { name: "continued", ...response, body: { model, store: false, previous_response_id: "{id}", input: "a" } },
     { name: "in a conversation", ...conversation, ...TRANSLATED, body: { model, conversation: "{id}", input: "a" } }],
@@ -147,9 +153,9 @@ export const ROUTES = {
   "GET /v1beta/models/{id}": { request: "GET /v1beta/models/gpt" },
   "GET /v1/receipts/{id}": { prepare: async (world) => ({ id: (await create(world, "/v1/chat/completions", render(params("a"), {}, { model: "gpt" }))).id }) },
   "GET /v1/balance": {},
-  "GET /v1/me": {},
-  "GET /v1/me/spend": {},
-  "GET /v1/me/calls": {},
+  "GET /v1/me": ownUsage,
+  "GET /v1/me/spend": ownUsage,
+  "GET /v1/me/calls": ownUsage,
   "GET /healthz": {},
   "GET /readyz": {},
   "GET /metrics": {},

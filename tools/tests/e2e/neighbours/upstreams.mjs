@@ -78,7 +78,8 @@ function startLegacyServer(gate) {
   return startMcpServer({
     revision: LEGACY,
     requests: { push() {} }, // a record of these requests would take gigabytes
-    tools: [tool("work"), tool("ask", ask)],
+    tools: [tool("work"), tool("ask", ask),
+      { ...tool("marked"), inputSchema: { type: "object", properties: { region: { "type": "string", "x-mcp-header": "Region" } } } }],
     prompts: [{ name: "greet", get: () => ({ messages: [] }) }],
     resources: [{ name: "notes", uri: "file:///notes", read: () => ({ text: "Hello." }) }],
     // The gateway's own lists and handshakes pass, or no call would get as far as the server.

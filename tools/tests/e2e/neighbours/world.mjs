@@ -1,6 +1,7 @@
 // A gateway with one shard and two workspaces, and the readings of its memory.
 import assert from "node:assert/strict";
 import fs from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { admin } from "../support/admin.mjs";
 import { MASTER_KEY, freePort, start, temporaryFolder } from "../support/harness.mjs";
 import { secretOf } from "../support/mcp_client.mjs";
@@ -12,7 +13,7 @@ export const BAD_KEYS = { free: {}, limited: { limits: { rpm: 1 } }, guarded: { 
 export const REFUSALS = ["401", "403", "500", "501", "close"];
 export const sharedModel = (kind, refusal) => `${kind}-${refusal}`;
 
-const NEVER_MS = 3_600_000;
+const NEVER_MS = 3_600_000, STOP_MS = 20;
 // Under a limit on its mappings the gateway has to count pages that it has not touched, too. Sanitizers map too much for any limit.
 const DATA_LIMIT_BYTES = 16 * 1024 ** 3;
 const branch = (tag) => ({ type: "object", properties: { child: { $ref: "#/$defs/node" }, tag: { const: tag } }, required: ["tag"] });
@@ -68,6 +69,11 @@ export async function openNeighbourhood(build) {
     isSanitized: /^CONFIG_SANITIZE(_THREADS)?=y/m.test(fs.readFileSync(`${build}/.config`, "utf8")),
     memory: () => memoryOf(world),
     watch: (act, model = "quiet") => world.neighbour.during({ port, key: secretOf("good"), model, shard: world.shard }, act),
+    // What `act` does is all there when the gateway next looks, and so is a chat of the neighbour's.
+    async whileStopped(act) {
+      world.gateway.kill("SIGSTOP");
+      await Promise.all([act(), sleep(STOP_MS)]).finally(() => world.gateway.kill("SIGCONT"));
+    },
     restart: () => stop().then(begin),
     close: () => stop().finally(() => Promise.all([world.upstreams.close(), world.neighbour.close()])),
   };

@@ -88,6 +88,9 @@ async function outcome(socket) {
   }
 }
 
+// An id begins with the millisecond in which its turn of the loop began.
+const momentOf = (response) => response.id.slice(0, "resp_".length + 10);
+
 function ask(socket, event) {
   socket.say(event);
   return outcome(socket);
@@ -116,13 +119,12 @@ const turns = {
       (await ask(socket, prewarm({ input: Array(1000).fill({ role: "user", content: "" }) }))).response.id));
     await atOnce(world, () => Promise.all(sockets.flatMap((socket, at) => Array.from({ length: MESSAGES }, (_, n) => new Promise((sent) =>
       socket.send(JSON.stringify(prewarm({ previous_response_id: ids[at], stream_id: "fork", model: `m${n}` })), sent))))));
-    // An id begins with the millisecond in which its turn of the loop began.
     const moments = [];
     for (const socket of sockets) {
       for (let n = 0; n < MESSAGES; n++) {
         const { response } = await outcome(socket);
         assert.equal(response.model, `m${n}`);
-        moments.push(response.id.slice(0, "resp_".length + 10));
+        moments.push(momentOf(response));
       }
       socket.close();
     }
@@ -214,6 +216,37 @@ const admission = {
     const key = await keyOf(world, { limits: { rpm: 1 } });
     for (const [name, status] of [["one", 200], ["one", 200], ["two", 429]])
       assert.equal((await post(world, CHAT, largeChat(), key, { "idempotency-key": name })).status, status);
+  },
+
+  async "a large call that may wait is not refused early, and counts in no limit until its turn"(world) {
+    const key = await keyOf(world, { limits: { rpm: 1 }, routing: { max_wait_ms: 600000 } }), socket = await connect(world, "/v1/responses", { key });
+    const waiting = (count) => until(async () => await metric(world, "tollgate_queue_requests") === count, `${count} calls wait`);
+    assert.equal((await post(world, CHAT, largeChat(), key)).status, 200);
+    const left = new AbortController();
+    const call = fetch(`${world.base}${CHAT}`, { method: "POST", signal: left.signal, body: JSON.stringify(largeChat()),
+      headers: { "authorization": `Bearer ${key}`, "content-type": "application/json" } }).catch(() => {});
+    await waiting(1);
+    socket.say(prewarm({ input: LARGE, generate: true }));
+    await waiting(2);
+    left.abort();
+    socket.terminate();
+    await Promise.all([call, waiting(0)]);
+  },
+
+  async "turns that find their lane free at once are spread over the shard's turns"(world) {
+    const QUEUED = 60, socket = await connect(world, "/v1/responses", await newKey(world)), held = Promise.withResolvers(), { handle } = world.a;
+    world.a.handle = (request, response) => request.resume().on("end", () => held.resolve(response));
+    socket.say(prewarm({ model: "plain", generate: true }));
+    for (let n = 0; n < QUEUED; n++) socket.say(prewarm({ input: Array(8000).fill({ role: "user", content: "" }) }));
+    socket.ping();
+    const [response] = await Promise.all([held.promise, once(socket, "pong")]), moments = [];
+    world.a.handle = handle;
+    response.writeHead(400).end();
+    await outcome(socket);
+    while (moments.length < QUEUED) moments.push(momentOf((await outcome(socket)).response));
+    socket.close();
+    const most = Math.max(...Object.values(tally(moments)));
+    assert.ok(most < QUEUED / 2, `one turn took ${most} messages`);
   },
 
   async "a large message of MCP is admitted"(world) {
