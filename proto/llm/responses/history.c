@@ -94,13 +94,23 @@ void responses_write_input(struct slice input, struct text *list)
 	text_char(list, ']');
 }
 
-void responses_write_kept(struct slice input, struct slice object, struct text *document)
+void responses_begin_kept(struct slice input, struct text *document)
 {
 	text_literal(document, "{\"input\":");
 	responses_write_input(input, document);
+}
+
+void responses_end_kept(struct slice object, struct text *document)
+{
 	text_literal(document, ",\"response\":");
 	text_add(document, object);
 	text_char(document, '}');
+}
+
+void responses_write_kept(struct slice input, struct slice object, struct text *document)
+{
+	responses_begin_kept(input, document);
+	responses_end_kept(object, document);
 }
 
 static void copy_member(const struct json_parser *p, json_ref item, struct slice key, struct text *t)

@@ -61,6 +61,9 @@ int responses_read_conversation(
 /* What is kept of an answer, which is `object`, to an input. Takes RESPONSES_KEPT_FRAME_BYTES more than both. */
 enum { RESPONSES_KEPT_FRAME_BYTES = 64 };
 void responses_write_kept(struct slice input, struct slice object, struct text *document);
+/* The same in two parts. */
+void responses_begin_kept(struct slice input, struct text *document);
+void responses_end_kept(struct slice object, struct text *document);
 /* The view holds such a document: the items that continue its conversation, without brackets; no more bytes than it
  * has. 0; -EPROTO. */
 int responses_read_kept(const struct json_parser *p, struct text *items);

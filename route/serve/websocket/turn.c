@@ -10,6 +10,9 @@ enum { BODY_FRAME_BYTES = 128 + RESPONSES_KEPT_FRAME_BYTES };
 /* A turn is admitted first if the conversation that it names is larger. */
 enum { UNADMITTED_HISTORY_BYTES = BODY_UNCOUNTED_BYTES };
 
+/* A longer conversation is copied for its lane on the offload thread, with so much room for the response. */
+enum { KEPT_ON_SHARD_BYTES = 2 << 20, KEPT_RESPONSE_BYTES = 256 << 10 };
+
 static struct large_pool *pool_of(const struct responses_socket *owner)
 {
 	return &owner->client.call.request->worker->shard->arenas.large;
@@ -125,6 +128,7 @@ void turn_end(struct turn *turn)
 		owner->reading = NULL;
 	give_history(turn);
 	large_text_free(pool_of(owner), &request->held, &turn->message_memory);
+	large_text_free(pool_of(owner), &request->held, &turn->kept);
 	count_bytes(turn, 0);
 	list_remove(&turn->link);
 	assert(owner->turn_count > owner->running_count);
@@ -249,6 +253,18 @@ static bool take_history(struct turn *turn)
 	return turn->stored_id.data && !turn->items.full;
 }
 
+/* Without that memory, the history is written when the response is there. */
+static void reserve_kept(struct turn *turn, size_t bytes)
+{
+	struct request *request = turn_socket_request(turn);
+	bool is_stored =
+		turn->message.generates && turn->message.stores && stored_allows_conversations(request->workspace);
+
+	if (bytes > KEPT_ON_SHARD_BYTES && !is_stored)
+		(void)large_text_reserve(
+			pool_of(turn->owner), &request->held, &turn->kept, bytes + KEPT_RESPONSE_BYTES);
+}
+
 static bool take_memory(struct turn *turn)
 {
 	size_t bytes;
@@ -259,6 +275,7 @@ static bool take_memory(struct turn *turn)
 	bytes = turn->counted_bytes + turn->stored_id.size + 2 * (size_t)BODY_FRAME_BYTES;
 	turn->body = arena_text(&turn->arena, bytes + BUFFER_PADDING_BYTES);
 	turn->body.capacity = turn->body.full ? 0 : bytes;
+	reserve_kept(turn, turn->body.capacity);
 	return !turn->body.full;
 }
 

@@ -69,9 +69,10 @@ struct turn {
 	/* Its request. */
 	const struct lane_history *borrowed; /* until its body is written; NULL: none */
 	struct lane_history inherited;       /* a borrowed one that its lane has let go of */
-	struct slice earlier;   /* the borrowed document, which is padded; NULL data: it continues none */
-	struct slice stored_id; /* as in struct lane_history */
+	struct slice earlier;                /* the borrowed document, which is padded; NULL data: it continues none */
+	struct slice stored_id;              /* as in struct lane_history */
 	struct text items, body;
+	struct text kept; /* large memory with the beginning of its history; NULL data: that is written at its end */
 	struct http_inner inner;
 	/* Its answer. */
 	unsigned status;
@@ -113,7 +114,7 @@ void turn_write_body(struct turn *turn, struct json_parser *json);
 /* ---- turn_answer.c ---- */
 
 extern const struct http_inner_handler turn_answer_handler; /* also of its admission */
-void turn_answer_unasked(struct turn *turn); /* for `generate: false` */
+void turn_answer_unasked(struct turn *turn);                /* for `generate: false` */
 
 /* ---- history.c ---- */
 

@@ -5,6 +5,8 @@
 
 #include <errno.h>
 
+enum { REPEATED_BYTES_MAX = 4096 }; /* far above any model's name and any id */
+
 static bool refuse(struct turn *turn, const char *code, const char *message, const char *param)
 {
 	turn->error = api_error_of(400, slice_of_string(code), slice_of_string(message), slice_of_string(param));
@@ -85,6 +87,10 @@ void turn_read_message(struct turn *turn, struct json_parser *json)
 	message->previous_json = asked.previous_id.data ? json_raw(json, asked.previous) : SLICE_NONE;
 	message->input = asked.input;
 	message->stores = asked.store;
+	/* No request checks these then, and the shard repeats them in each event. */
+	if (!message->generates && message->model_json.size + message->previous_json.size > REPEATED_BYTES_MAX)
+		refuse(turn, "invalid_value", "'model' and 'previous_response_id' may have 4,096 bytes together.",
+			NULL);
 }
 
 /* ---- writing ---- */
@@ -158,4 +164,6 @@ void turn_write_body(struct turn *turn, struct json_parser *json)
 	text_char(body, '}');
 	if (body->full || turn->items.full)
 		turn->error = api_error_no_memory();
+	else if (turn->kept.data)
+		responses_begin_kept(turn->message.input, &turn->kept);
 }

@@ -25,7 +25,8 @@ const continued = (name, members) => turn("response.create", { ...create, ...mem
 });
 
 const RESPONSES = {
-  "response.create": [turn("response.create", { ...create, input: messages }), continued("continued"), continued("only prepared", { generate: false })],
+  "response.create": [turn("response.create", { ...create, input: messages }), continued("continued"), continued("only prepared", { generate: false }),
+    turn("response.create", { model: TEXT, generate: false }, { name: "a long name", outcome: /4,096 bytes/ })],
   "response.steer": unserved("response.steer", { previous_response_id: "resp_1", input: messages }),
   "content_part_buffer.create": unserved("content_part_buffer.create", { buffer_id: "b", content: { type: "input_audio" } }),
   "content_part_buffer.append": unserved("content_part_buffer.append", { buffer_id: "b", data: TEXT }),
