@@ -79,7 +79,7 @@ function startLegacyServer(gate) {
     revision: LEGACY,
     requests: { push() {} }, // a record of these requests would take gigabytes
     tools: [tool("work"), tool("ask", ask),
-      { ...tool("marked"), inputSchema: { type: "object", properties: { region: { "type": "string", "x-mcp-header": "Region" } } } }],
+      tool("marked", undefined, { inputSchema: { type: "object", properties: { region: { "type": "string", "x-mcp-header": "Region" } } } })],
     prompts: [{ name: "greet", get: () => ({ messages: [] }) }],
     resources: [{ name: "notes", uri: "file:///notes", read: () => ({ text: "Hello." }) }],
     // The gateway's own lists and handshakes pass, or no call would get as far as the server.

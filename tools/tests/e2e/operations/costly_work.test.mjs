@@ -7,6 +7,8 @@ import { gzipSync } from "node:zlib";
 import { admin, metric } from "../support/admin.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { openProjects, send } from "../support/http_project.mjs";
+import { Client } from "../support/mcp_client.mjs";
+import { LEGACY, startMcpServer, tool } from "../support/mcp_server.mjs";
 import { chatAnswer } from "../support/own_provider.mjs";
 import { connect, newKey, socketSettings } from "../support/sockets.mjs";
 
@@ -25,6 +27,7 @@ const letters = (count) => Array.from({ length: count }, (_, n) => "ab"[Math.imu
 
 const post = (world, path, body, key, headers) =>
   send(world, "POST", path, { key, body: Buffer.isBuffer(body) ? body : JSON.stringify(body), headers: { "content-type": "application/json", ...headers } });
+const baseOf = ({ port }) => `http://127.0.0.1:${port}`;
 const tally = (list) => list.reduce((counts, each) => ({ ...counts, [each]: (counts[each] ?? 0) + 1 }), {});
 const statuses = async (count, each) => tally((await Promise.all(Array.from({ length: count }, each))).map(({ status }) => status));
 const keyOf = async (world, fields) => (await newKey(world, fields)).key;
@@ -161,6 +164,17 @@ const turns = {
     assert.ok(shard < offload / 2, `the shard took ${shard} ms, and the offload thread ${offload}`);
   },
 
+  async "a large call of MCP can be cancelled while its headers are written"(world) {
+    const client = await new Client(baseOf(world), "marked", LEGACY, { headers: { authorization: `Bearer ${await keyOf(world)}` } }).connect();
+    const call = { name: "marked", arguments: { region: "a", values: Array(1000000).fill(0) } };
+    assert.ok((await client.request("tools/call", call)).result);
+    let ended = false;
+    const reply = client.send({ id: "large", method: "tools/call", params: call }).finally(() => (ended = true));
+    while (!ended) await client.send({ method: "notifications/cancelled", params: { requestId: "large" } });
+    await reply;
+    assert.equal((await client.request("ping")).status, 200);
+  },
+
   async "a provider's large realtime event is parsed on the offload thread, and keeps its place"(world) {
     const socket = await connect(world, "/v1/realtime?model=voice");
     await socket.until("session.created");
@@ -223,7 +237,7 @@ const admission = {
     const waiting = (count) => until(async () => await metric(world, "tollgate_queue_requests") === count, `${count} calls wait`);
     assert.equal((await post(world, CHAT, largeChat(), key)).status, 200);
     const left = new AbortController();
-    const call = fetch(`${world.base}${CHAT}`, { method: "POST", signal: left.signal, body: JSON.stringify(largeChat()),
+    const call = fetch(`${baseOf(world)}${CHAT}`, { method: "POST", signal: left.signal, body: JSON.stringify(largeChat()),
       headers: { "authorization": `Bearer ${key}`, "content-type": "application/json" } }).catch(() => {});
     await waiting(1);
     socket.say(prewarm({ input: LARGE, generate: true }));
@@ -293,6 +307,9 @@ const settingsOf = (shards) => async (world) => {
   const { providers, models } = await socketSettings(world);
   const endpoints = [...Object.entries(SCHEMAS).map(([slug, input_schema]) => ({ slug, model: "plain", input_schema })),
     { slug: "output", model: "plain", output_schema: SCHEMAS.untagged }];
+  const inputSchema = { type: "object", properties: { region: { "type": "string", "x-mcp-header": "Region" } } };
+  const marked = await startMcpServer({ revision: LEGACY, tools: [tool("marked", () => "Done.", { inputSchema })] });
+  world.closers.push({ close: () => marked.close() });
   world.content = "Hello.";
   world.a.handle = (request, response) =>
     request.resume().on("end", () => response.setHeader("content-type", "application/json").end(JSON.stringify(chatAnswer(world.content))));
@@ -300,7 +317,8 @@ const settingsOf = (shards) => async (world) => {
     providers: [...providers, { name: "plain", kind: "openai_compatible", base_url: `${world.a.url}/v1` }],
     models: [...models, { id: "plain", provider: "plain", upstream_model: "m", price: { input: 1, output: 1 } }],
     projects: [{ id: "default", endpoints }, { id: "other", workspace: "other", endpoints },
-      { id: "tools", kind: "mcp", servers: [{ name: "none", url: world.dead }] }] };
+      { id: "tools", kind: "mcp", servers: [{ name: "none", url: world.dead }] },
+      { id: "marked", kind: "mcp", servers: [{ name: "marked", prefix: "", url: marked.url }] }] };
 };
 
 export const suites = [
