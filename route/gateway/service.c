@@ -140,7 +140,8 @@ static void begin_page(struct request *request)
 static void choose_dialect(struct request *request)
 {
 	if (request->route->begin)
-		request->dialect = request->route->dialect ? request->route->dialect : dialect_of_api(request->route->subject);
+		request->dialect =
+			request->route->dialect ? request->route->dialect : dialect_of_api(request->route->subject);
 }
 
 /* Gemini's API shares /v1/models with OpenAI's. The key's header tells their clients apart. */

@@ -414,8 +414,7 @@ int main(void)
 		cmocka_unit_test(large_values_are_checked_whole),
 		cmocka_unit_test(long_lists_names_and_numbers_take_steps),
 		cmocka_unit_test(a_quick_check_agrees_or_leaves_the_value_undecided),
-		cmocka_unit_test(tags_go_before_children),
-		cmocka_unit_test(unicode_properties_count_as_memory)};
+		cmocka_unit_test(tags_go_before_children), cmocka_unit_test(unicode_properties_count_as_memory)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

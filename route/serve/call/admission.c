@@ -82,9 +82,9 @@ static bool limits_requests(const struct limit_subject *subject)
 /* Nothing is given back, so the settlement needs no message. */
 static void settle(struct admission *admission)
 {
-	bool done = !admission->rare.request.admitted || limits_settle_one(admission->rare.call,
-								 &admission->rare.request, admission->claim,
-								 &(struct limit_use){0});
+	bool done =
+		!admission->rare.request.admitted || limits_settle_one(admission->rare.call, &admission->rare.request,
+							     admission->claim, &(struct limit_use){0});
 
 	assert(done);
 }

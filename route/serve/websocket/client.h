@@ -23,8 +23,8 @@ struct client_socket_handler {
 	void (*closed)(struct client_socket *client);  /* by either side; the last of these */
 	/* What call_admit() has said of an inner request before it began, or NULL. The handler may be NULL too. */
 	const struct limit_answer *(*admission)(struct http_inner *inner);
-	void (*done)(struct request *request);         /* as in struct request_events */
-	bool numbers_events;                           /* an error event has an `event_id` */
+	void (*done)(struct request *request); /* as in struct request_events */
+	bool numbers_events;                   /* an error event has an `event_id` */
 };
 
 enum client_socket_state { SOCKET_HANDSHAKE, SOCKET_OPEN, SOCKET_CLOSING, SOCKET_CLOSED };
@@ -36,7 +36,7 @@ struct client_socket {
 	enum client_socket_state state;
 	struct http_head inner_head;
 	struct websocket_reader reader;
-	struct turn_hook hook; /* reads on, or reports the close */
+	struct turn_hook hook;  /* reads on, or reports the close */
 	struct paced_work turn; /* reads on, when the shard had no time */
 	struct timer tick;
 	uint64_t message_begun_ns; /* of the one that is arriving; 0: none is */

@@ -20,10 +20,11 @@ static enum call_step pass(struct call *call)
 	return CALL_ANSWER;
 }
 
-/* A turn that generates is a model call, which meets its limits later if it may wait. Any other is counted only here. */
+/* A turn that generates is a model call, and meets its limits later if it may wait. */
 static enum call_step admit(struct call *call)
 {
-	return turn_of(call)->message.generates && request_max_wait_ms(call->request) ? pass(call) : call_admit(call, pass);
+	return turn_of(call)->message.generates && request_max_wait_ms(call->request) ? pass(call)
+										      : call_admit(call, pass);
 }
 
 /* clang-format off */

@@ -6,8 +6,6 @@
 enum { WHERE_BYTES = 160, WHAT_BYTES = 160, MESSAGE_BYTES = 640 };
 enum { QUICK_OUTPUTS_MAX = 4 }; /* more quick checks would add up to a long one */
 
-#define VIOLATION SLICE("schema_violation")
-
 struct violation {
 	char where_memory[WHERE_BYTES], what_memory[WHAT_BYTES];
 	struct text where, what;
@@ -33,8 +31,8 @@ static struct api_error error_of(
 	text_add(&message, text_slice(&violation->what));
 	text_char(&message, '.');
 	return (struct api_error){.status = 422,
-		.type = VIOLATION,
-		.code = VIOLATION,
+		.type = SLICE("schema_violation"),
+		.code = SLICE("schema_violation"),
 		.message = text_or(&message, subject),
 		.kind = kind};
 }
@@ -61,7 +59,7 @@ enum call_step endpoint_run_check(struct call *base, size_t bytes, call_step_fun
 
 bool endpoint_refused_input(const struct model_call *call)
 {
-	return slice_equal(call->base.error.code, VIOLATION);
+	return slice_equal(call->base.error.code, SLICE("schema_violation"));
 }
 
 enum call_step endpoint_check_input(struct model_call *call, json_ref input, bool quickly)
