@@ -44,20 +44,35 @@ static struct slice append(struct text *memory, struct slice bytes)
 	return slice_of(memory->data + memory->size - bytes.size, bytes.size);
 }
 
-void lane_history_keep(const struct turn *turn, struct slice id_json, struct slice response)
+/* The turn's own beginning serves if the rest fits behind it. False: out of memory. */
+static bool begin_document(struct turn *turn, size_t rest_bytes, struct text *memory)
 {
-	const struct call *call = &turn->owner->client.call;
+	struct request *request = turn_socket_request(turn);
+	struct large_pool *pool = &request->worker->shard->arenas.large;
+
+	*memory = turn->kept;
+	turn->kept = (struct text){0};
+	if (memory->capacity - memory->size >= rest_bytes)
+		return true;
+	large_text_free(pool, &request->held, memory);
+	if (!large_text_reserve(pool, &request->held, memory, turn->message.input.size + rest_bytes))
+		return false;
+	responses_begin_kept(turn->message.input, memory);
+	return true;
+}
+
+void lane_history_keep(struct turn *turn, struct slice id_json, struct slice response)
+{
 	struct lane_history *history = &turn->lane->history;
-	size_t bytes = turn->message.input.size + response.size + RESPONSES_KEPT_FRAME_BYTES + id_json.size +
-		       turn->stored_id.size;
+	size_t rest_bytes = response.size + RESPONSES_KEPT_FRAME_BYTES + id_json.size + turn->stored_id.size;
 
 	lane_history_drop(turn->owner, history);
-	if (!large_text_reserve(&call->shard->worker.shard->arenas.large, &call->request->held, &history->memory, bytes) ||
-		!count(call, history->memory.capacity)) {
+	if (!begin_document(turn, rest_bytes, &history->memory) ||
+		!count(&turn->owner->client.call, history->memory.capacity)) {
 		lane_history_drop(turn->owner, history);
 		return;
 	}
-	responses_write_kept(turn->message.input, response, &history->memory);
+	responses_end_kept(response, &history->memory);
 	history->document = text_slice(&history->memory);
 	history->id = append(&history->memory, id_json);
 	history->stored_id = append(&history->memory, turn->stored_id);

@@ -119,7 +119,7 @@ void turn_answer_unasked(struct turn *turn);                /* for `generate: fa
 /* ---- history.c ---- */
 
 /* Replaces the lane's history. Without room the lane has none, and the client will be told to send it all again. */
-void lane_history_keep(const struct turn *turn, struct slice id_json, struct slice response);
+void lane_history_keep(struct turn *turn, struct slice id_json, struct slice response);
 void lane_history_drop(struct responses_socket *owner, struct lane_history *history);
 const struct lane_history *lane_history_find(const struct responses_socket *owner, struct slice id_json); /* or NULL */
 
