@@ -35,6 +35,7 @@ struct mcp_client {
 struct mcp_upstream {
 	enum mcp_list_kind kind;
 	const struct mcp_server_settings *server; /* NULL: not found yet */
+	struct slice own_name, marks;             /* as in struct mcp_found */
 	struct mcp_request request;
 	struct mcp_ask ask;
 	struct mcp_exchange *exchange;      /* the latest */
@@ -56,12 +57,14 @@ struct mcp_call {
 	/* What the client sent. */
 	bool is_read, has_state, has_arguments;
 	struct mcp_message message; /* its references are valid after mcp_view() */
-	uint64_t view_generation;   /* of the shard's view when it last held the body; 0: never */
+	uint64_t view_generation;   /* of the view when it last held the body; 0: never */
+	uint64_t digest;            /* to which a `requestState` is bound; 0: it has not been made */
 	struct slice id;
 	struct mcp_request asked;
 	struct mcp_error params_error; /* code 0: none */
 	struct slice server_state;     /* the member `requestState`, unsealed; guardrails do not see it */
 	struct slice guarded_uri;      /* of resources/read, as guardrails have left it; NULL data: there are none */
+	struct slice asker;            /* of a response: the server's session and its id for the question, packed */
 	/* What is being done. */
 	mcp_step *resume; /* follows the wait in CALL_PLAN or CALL_AWAIT */
 	struct mcp_lists_wait lists;
@@ -123,7 +126,7 @@ static inline struct api_error mcp_error_node_unanswered(void)
 
 call_step_function mcp_accept_head, step_mcp_received, step_mcp_read;
 
-/* These return the shard's view, holding the body, or the members of `asked` as one object. NULL: out of memory. */
+/* These return the thread's view, holding the body, or the members of `asked` as one object. NULL: out of memory. */
 const struct json_parser *mcp_view(struct mcp_call *call);
 const struct json_parser *mcp_view_members(struct mcp_call *call);
 
@@ -153,7 +156,7 @@ bool mcp_is_wanted_log(const struct mcp_call *call, const struct mcp_message *me
 void pack_server_session(struct packer *p, const struct mcp_server_session *session);
 void unpack_server_session(struct unpacker *u, struct mcp_server_session *session);
 
-/* Sends a message into a server's session. Returns as mcp_server_post(), or -ENOENT if the project no longer has that server. */
+/* Sends a message into a server's session. Returns as mcp_server_post(), or -ENOENT if the server is gone. */
 int mcp_send_to_session(struct mcp_call *call, const struct mcp_server_session *session, struct slice message);
 enum call_step mcp_refuse_unsent(struct mcp_call *call, int err); /* for -ENOMEM and -EDQUOT */
 

@@ -72,8 +72,10 @@ static void abandon(struct mcp_call *call)
 {
 	if (!call_is_open(&call->base))
 		return;
-	call->request->status = STATUS_CLIENT_GONE;
 	call->is_cancelled = true;
+	if (call->request->offloaded) /* it ends when it is back: see target.c */
+		return;
+	call->request->status = STATUS_CLIENT_GONE;
 	call_interrupt(&call->base, CALL_ABANDON);
 }
 

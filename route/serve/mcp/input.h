@@ -68,6 +68,7 @@ int mcp_take_answer(struct mcp_call *call, const struct mcp_envelope *envelope);
 
 enum call_step mcp_pass_input_required(struct mcp_call *call, json_ref result);
 bool mcp_ask_new_client(struct mcp_call *call, const struct mcp_message *request);
+bool mcp_digest_request(struct mcp_call *call); /* sets call->digest; false: out of memory */
 mcp_step mcp_open_state, mcp_retry;
 bool mcp_take_retry(struct mcp_call *call, struct mcp_delivery *delivery, struct slice responses);
 

@@ -223,22 +223,39 @@ static enum call_step refuse_response(struct mcp_call *call)
 			.message = SLICE("No request that was sent to this key has the response's `id`.")});
 }
 
-static enum call_step respond_to_server(struct mcp_call *call, struct unpacker *u)
+static enum call_step write_response(struct call *base)
 {
-	const struct json_parser *json = call->message.json;
+	struct mcp_call *call = mcp_call_of(base);
+	const struct json_parser *json = mcp_view(call);
+	struct unpacker u = unpacker_over(call->asker);
 	struct mcp_server_session session;
-	struct slice response;
+
+	unpack_server_session(&u, &session);
+	if (json)
+		call->reply = mcp_response_rewrite(&call->request->arena, json, &call->message, MCP_METHOD_OTHER,
+			session.revision, unpack_rest(&u));
+	return json && call->reply.data ? CALL_NEXT : call_refuse_memory(base);
+}
+
+static enum call_step send_response(struct call *base)
+{
+	struct mcp_call *call = mcp_call_of(base);
+	struct unpacker u = unpacker_over(call->asker);
+	struct mcp_server_session session;
 	int err;
 
-	unpack_server_session(u, &session);
-	response = mcp_response_rewrite(
-		&call->request->arena, json, &call->message, MCP_METHOD_OTHER, session.revision, unpack_rest(u));
-	if (!response.data)
-		return call_refuse_memory(&call->base);
-	err = mcp_send_to_session(call, &session, response);
+	unpack_server_session(&u, &session);
+	err = mcp_send_to_session(call, &session, call->reply);
+	call->reply = SLICE_NONE;
 	if (err == -ENOENT)
 		return refuse_response(call);
 	return err ? mcp_refuse_unsent(call, err) : mcp_accept(call);
+}
+
+static enum call_step respond_to_server(struct mcp_call *call, struct unpacker *u)
+{
+	call->asker = unpack_rest(u);
+	return call_offload(&call->base, call->request->http->body.size, write_response, send_response);
 }
 
 /* A response that comes after its call's end is dropped, as the protocol asks. */

@@ -36,15 +36,29 @@ static uint64_t hash_value(const struct json_parser *json, json_ref value, uint6
 }
 
 /* Takes the view. It needs the arguments as the client sent them, so the call must still have its client. */
+bool mcp_digest_request(struct mcp_call *call)
+{
+	const struct json_parser *json;
+	json_ref arguments;
+
+	if (call->digest)
+		return true;
+	json = mcp_view(call);
+	if (!json)
+		return false;
+	arguments = json_member(json, call->message.body, SLICE("arguments"));
+	call->digest = XXH3_64bits_withSeed(call->asked.subject.data, call->asked.subject.size, call->asked.method);
+	if (arguments != JSON_NONE && json_count(json, arguments))
+		call->digest += hash_value(json, arguments, call->digest);
+	return true;
+}
+
 static bool digest_request(struct mcp_call *call, uint64_t *digest)
 {
-	const struct json_parser *json = mcp_view(call);
-	json_ref arguments = json ? json_member(json, call->message.body, SLICE("arguments")) : JSON_NONE;
+	bool made = mcp_digest_request(call);
 
-	*digest = XXH3_64bits_withSeed(call->asked.subject.data, call->asked.subject.size, call->asked.method);
-	if (arguments != JSON_NONE && json_count(json, arguments))
-		*digest += hash_value(json, arguments, *digest);
-	return json;
+	*digest = call->digest;
+	return made;
 }
 
 /* Writes `"requestState":"..."`. False: out of memory. */
@@ -83,9 +97,7 @@ static enum call_step restore_server_state(struct mcp_call *call, struct slice s
 	text_literal(&member, "\"requestState\":");
 	text_add(&member, state);
 	call->server_state = text_slice(&member);
-	if (member.full || !mcp_view_members(call) || !mcp_replace_member(call, SLICE("requestState"), SLICE_NONE))
-		return call_refuse_memory(&call->base);
-	return CALL_NEXT;
+	return member.full ? call_refuse_memory(&call->base) : CALL_NEXT;
 }
 
 enum call_step mcp_open_state(struct mcp_call *call)
@@ -97,7 +109,7 @@ enum call_step mcp_open_state(struct mcp_call *call)
 	enum state_form form;
 	int err = -ENOMEM;
 
-	if (digest_request(call, &seal.digest))
+	if (digest_request(call, &seal.digest) && mcp_view(call))
 		err = mcp_unseal(&seal, &request->arena,
 			mcp_string(call->message.json, call->message.body, SLICE("requestState")), &state);
 	if (err)

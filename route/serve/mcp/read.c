@@ -118,6 +118,8 @@ static enum call_step read_message(struct call *base)
 	call->has_state = json_member(json, message->body, SLICE("requestState")) != JSON_NONE;
 	call->has_arguments = json_is(json, json_member(json, message->body, SLICE("arguments")), JSON_OBJECT);
 	err = mcp_request_read(json, message, &request->arena, &call->asked, &call->params_error);
+	if (!err && request->offloaded && !mcp_digest_request(call)) /* it may be needed later, on the shard */
+		err = -ENOMEM;
 	return err == -ENOMEM ? call_refuse_memory(base) : CALL_NEXT;
 }
 
@@ -126,14 +128,15 @@ static bool is_in_view(struct mcp_call *call)
 {
 	const struct json_parser *json = call->message.json;
 
-	if (!call->view_generation || (json != call->request->worker->json && json != request_open_parser(call->request)))
+	if (!call->view_generation)
 		return false;
-	return call->view_generation == json_generation(json);
+	return (json == call_parser(&call->base) || json == request_open_parser(call->request)) &&
+	       call->view_generation == json_generation(json);
 }
 
 const struct json_parser *mcp_view(struct mcp_call *call)
 {
-	struct json_parser *json = call->request->worker->json;
+	struct json_parser *json = call_parser(&call->base);
 	struct json_error json_error;
 	struct mcp_error error;
 
@@ -148,14 +151,14 @@ const struct json_parser *mcp_view(struct mcp_call *call)
 const struct json_parser *mcp_view_members(struct mcp_call *call)
 {
 	const struct iovec pieces[] = {iovec_of(SLICE("{")), iovec_of(call->asked.members), iovec_of(SLICE("}"))};
-	struct json_parser *json = call->request->worker->json;
+	struct json_parser *json = call_parser(&call->base);
 
 	return json_parse_pieces(json, &call->request->arena, pieces, 3) ? NULL : json;
 }
 
 bool mcp_replace_member(struct mcp_call *call, struct slice name, struct slice with)
 {
-	const struct json_parser *json = call->request->worker->json;
+	const struct json_parser *json = call_parser(&call->base);
 	struct text members = arena_text(&call->request->arena, json_document(json).size + with.size);
 
 	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member))
@@ -251,6 +254,21 @@ static bool begins_work(const struct mcp_call *call)
 	return call->message.kind == MCP_REQUEST && !call->is_retry;
 }
 
+/* Guardrails do not see the state. */
+static enum call_step remove_state(struct call *base)
+{
+	struct mcp_call *call = mcp_call_of(base);
+
+	return mcp_view_members(call) && mcp_replace_member(call, SLICE("requestState"), SLICE_NONE)
+		       ? CALL_NEXT
+		       : call_refuse_memory(base);
+}
+
+static enum call_step check_gateway(struct call *base)
+{
+	return begins_work(mcp_call_of(base)) ? step_received(base) : CALL_NEXT;
+}
+
 static enum call_step check_message(struct call *base)
 {
 	struct mcp_call *call = mcp_call_of(base);
@@ -261,7 +279,8 @@ static enum call_step check_message(struct call *base)
 		return CALL_REFUSE;
 	if (check_params(call) == CALL_REFUSE)
 		return CALL_REFUSE;
-	return begins_work(call) ? step_received(base) : CALL_NEXT;
+	return call->server_state.data ? call_offload(base, call->asked.members.size, remove_state, check_gateway)
+				       : check_gateway(base);
 }
 
 /* The body of an overloaded shard's request was not kept. Any other is read first: see begins_work(). */

@@ -86,6 +86,36 @@ static enum call_step fail_unlisted(struct mcp_call *call, const struct mcp_foun
 		mcp_server_error(call, &call->project->servers[found->server], MCP_FAILURE_UNREACHABLE, why));
 }
 
+static enum call_step edit_request(struct call *base)
+{
+	struct mcp_call *call = mcp_call_of(base);
+	struct mcp_upstream *upstream = &call->upstream;
+
+	if (call->asked.method == MCP_COMPLETE && !rewrite_reference(call, upstream->own_name))
+		return call_refuse_memory(base);
+	if (call->server_state.data &&
+		!(mcp_view_members(call) && mcp_replace_member(call, SLICE("requestState"), call->server_state)))
+		return call_refuse_memory(base);
+	return upstream->marks.size ? repeat_arguments(call, upstream->marks) : CALL_NEXT;
+}
+
+/* The client may have cancelled the call while it was on the offload thread. */
+static enum call_step take_request(struct call *base)
+{
+	struct mcp_call *call = mcp_call_of(base);
+	struct mcp_upstream *upstream = &call->upstream;
+
+	if (call->is_cancelled) {
+		call->request->status = STATUS_CLIENT_GONE;
+		return CALL_ABANDON;
+	}
+	upstream->request = call->asked;
+	upstream->request.subject = call->guarded_uri.data ? call->guarded_uri : upstream->own_name;
+	upstream->request.capabilities = call->client.caller.capabilities;
+	upstream->request.log_level = mcp_log_level(call);
+	return CALL_NEXT;
+}
+
 static enum call_step take_target(struct mcp_call *call)
 {
 	struct mcp_upstream *upstream = &call->upstream;
@@ -97,16 +127,12 @@ static enum call_step take_target(struct mcp_call *call)
 	if (err)
 		return fail_unlisted(call, &found);
 	upstream->server = &call->project->servers[found.server];
-	if (call->asked.method == MCP_COMPLETE && !rewrite_reference(call, found.name))
+	upstream->own_name = found.name;
+	if (!found.marks.size && !call->server_state.data && call->asked.method != MCP_COMPLETE)
+		return take_request(&call->base);
+	if (found.marks.size && !(upstream->marks = arena_copy(&call->request->arena, found.marks)).data)
 		return call_refuse_memory(&call->base);
-	if (call->server_state.data &&
-		!(mcp_view_members(call) && mcp_replace_member(call, SLICE("requestState"), call->server_state)))
-		return call_refuse_memory(&call->base);
-	upstream->request = call->asked;
-	upstream->request.subject = call->guarded_uri.data ? call->guarded_uri : found.name;
-	upstream->request.capabilities = call->client.caller.capabilities;
-	upstream->request.log_level = mcp_log_level(call);
-	return found.marks.size ? repeat_arguments(call, found.marks) : CALL_NEXT;
+	return call_offload(&call->base, call->request->http->body.size, edit_request, take_request);
 }
 
 static enum call_step read_reference(struct mcp_call *call)
