@@ -19,6 +19,7 @@
 #include "fuzz/sim/certificates.h"
 #include "fuzz/sim/kinds/kinds.h"
 #include "fuzz/sim/scenario.h"
+#include "fuzz/sim/waiting.h"
 
 enum {
 	WORKERS_MAX = 64,
@@ -48,6 +49,7 @@ struct totals {
 	uint64_t first_failed;
 	bool all_kinds;
 	struct kind_count kinds[OTHER_KINDS];
+	struct share_totals shares;
 };
 
 static const char help[] =
@@ -258,6 +260,7 @@ static void add(struct totals *totals, const struct verdict *verdict)
 	totals->outrun += verdict->outrun;
 	totals->hedging += verdict->outrun != 0;
 	totals->events += verdict->events;
+	waiting_add_shares(&totals->shares, verdict->share_tokens);
 	totals->all_kinds |= verdict->all_kinds;
 	for (unsigned i = 0; i < OTHER_KINDS; i++) {
 		totals->kinds[i].served += verdict->kinds[i].served;
@@ -354,6 +357,7 @@ static int run_many(const char *program, const struct options *options)
 		fprintf(stderr, "\n");
 	if (totals.all_kinds)
 		kinds_print_counts(totals.kinds, stdout);
+	waiting_print_shares(&totals.shares, stdout);
 	printf("%" PRIu64 " requests simulated (%" PRIu64 " served, %" PRIu64 " receipts, %" PRIu64
 	       " attempts outrun in %" PRIu64 " seeds, %" PRIu64 " crashes of gateways) in %" PRIu64
 	       " seeds, %.1f s: %" PRIu64 " seeds broke an invariant\n",

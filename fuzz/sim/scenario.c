@@ -18,6 +18,7 @@
 #include "fuzz/sim/race.h"
 #include "fuzz/sim/seal.h"
 #include "fuzz/sim/words.h"
+#include "fuzz/sim/waiting.h"
 #include "route/gateway/shard.h"
 
 enum { HALF = 32768 }; /* of 65,536 */
@@ -365,8 +366,8 @@ static bool finish_open_work(struct scenario *s)
 		if (!run_until(s, 600 * NS_PER_S, clients_are_done))
 			say_waiting(s);
 		else if (sim_now_ns(s->sim) > until_ns && background_find_open(s))
-			scenario_break(s, "every call ends", "call %u is still in progress",
-				background_find_open(s)->id);
+			scenario_break(
+				s, "every call ends", "call %u is still in progress", background_find_open(s)->id);
 	}
 	return !s->broken;
 }
@@ -416,6 +417,7 @@ static void sum_up(const struct scenario *s, struct verdict *verdict)
 			verdict->crashes += s->gates[g]->lives[l].end >= LIFE_KILLED;
 	verdict->all_kinds = s->terms.all_kinds;
 	kinds_count(s, verdict->kinds);
+	waiting_count_shares(s, verdict->share_tokens);
 	verdict->outrun = s->outrun;
 	verdict->events = sim_trace_count(s->sim);
 	verdict->hash = sim_trace_hash(s->sim);

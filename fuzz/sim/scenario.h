@@ -95,9 +95,9 @@ struct terms {
 	bool stalls;       /* the network may hold back bytes for longer than timeouts */
 	bool cuts, wedges; /* of the network between two hosts; of a gateway's machine */
 	bool client_tls, provider_tls;
-	bool mixed;   /* chats alone, of clients of all dialects */
-	bool repeats; /* repeats.h */
-	bool hostile; /* hostile.h */
+	bool mixed;                   /* chats alone, of clients of all dialects */
+	bool repeats;                 /* repeats.h */
+	bool hostile;                 /* hostile.h */
 	bool all_kinds, scarce_money; /* kinds/kinds.h; the second: their budget may run out */
 	enum tongue_name provider_tongues[PROVIDERS];
 	bool crashes, drains, reloads, full_disks, bad_names, outages, clock_steps;
@@ -128,18 +128,18 @@ struct scenario {
 	struct intruder *intruder; /* NULL: none */
 	struct sim_event weather;
 	unsigned weather_left, disks_full;
-	bool ending;  /* no new trouble */
-	bool closing; /* gateways that end stay down */
+	bool ending;       /* no new trouble */
+	bool closing;      /* gateways that end stay down */
 	bool following_up; /* clients only ask what has become of work in the background */
-	struct {      /* calls that ended while more than their answer may be under way, by their times: invariants.c */
+	struct { /* calls that ended while more than their answer may be under way, by their times: invariants.c */
 		uint32_t *calls;
 		size_t count, capacity, looked_at;
 	} left;
 	bool was_full, was_unresolved, clock_was_stepped;
-	uint64_t hung_up_ns; /* when a provider last ended a connection by itself; 0: never */
+	uint64_t hung_up_ns;     /* when a provider last ended a connection by itself; 0: never */
 	int64_t clock_behind_ns; /* of a single gateway: behind the latest time that its clock has shown */
-	uint64_t outrun; /* attempts, as the receipts tell */
-	struct {         /* while a store is read: calls to providers on the last day in it */
+	uint64_t outrun;         /* attempts, as the receipts tell */
+	struct {                 /* while a store is read: calls to providers on the last day in it */
 		uint64_t day, calls;
 		int64_t spent_nusd, hosted_nusd;
 		uint64_t free_tokens;
@@ -171,6 +171,7 @@ struct kind_count {
 /* How a seed went. */
 struct verdict {
 	uint64_t requests, served, crashes, receipts, outrun, events, hash;
+	uint64_t share_tokens[SHARES]; /* of a race for shares; else zeros */
 	bool all_kinds;
 	struct kind_count kinds[OTHER_KINDS];
 	char broken[64];

@@ -99,19 +99,27 @@ bool waiting_explains_status(const struct scenario *s, const struct call *call)
 	       call->ended_ns - call->sent_ns >= waiting->max_wait_ms * NS_PER_MS;
 }
 
-bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes)
+void waiting_count_shares(const struct scenario *s, uint64_t tokens[SHARES])
 {
 	const struct race_terms *race = &s->terms.race;
+
+	if (!is_shared_out(s))
+		return;
+	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
+		if (call->asked_ns >= race->begins_ns + SETTLING_NS && call->asked_ns < race->ends_ns)
+			tokens[call->share] += call->used_tokens;
+}
+
+bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes)
+{
 	uint64_t tokens[SHARES] = {0}, least = UINT64_MAX, most = 0;
 	unsigned refused = 0;
 
 	if (!is_shared_out(s))
 		return true;
-	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++) {
+	waiting_count_shares(s, tokens);
+	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
 		refused += call->outcome == OUTCOME_WHOLE && call->status != 200;
-		if (call->asked_ns >= race->begins_ns + SETTLING_NS && call->asked_ns < race->ends_ns)
-			tokens[call->share] += call->used_tokens;
-	}
 	for (unsigned i = 0; i < SHARES; i++) {
 		least = tokens[i] >> i < least ? tokens[i] >> i : least;
 		most = tokens[i] >> i > most ? tokens[i] >> i : most;
@@ -119,4 +127,27 @@ bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes)
 	snprintf(how, how_bytes, "the weights 1, 2 and 4 got %llu, %llu and %llu tokens, and %u calls were refused",
 		(unsigned long long)tokens[0], (unsigned long long)tokens[1], (unsigned long long)tokens[2], refused);
 	return !refused && least && most * 100 <= least * (100 + TOLERANCE_PERCENT);
+}
+
+void waiting_add_shares(struct share_totals *totals, const uint64_t tokens[SHARES])
+{
+	if (!tokens[0])
+		return;
+	for (unsigned i = 0; i < SHARES; i++) {
+		double ratio = (double)tokens[i] / (double)tokens[0];
+
+		if (!totals->race_count || ratio < totals->least[i])
+			totals->least[i] = ratio;
+		if (ratio > totals->most[i])
+			totals->most[i] = ratio;
+	}
+	totals->race_count++;
+}
+
+void waiting_print_shares(const struct share_totals *totals, FILE *file)
+{
+	if (totals->race_count)
+		fprintf(file,
+			"%u races for shares: weights 2 and 4 got %.3f to %.3f and %.3f to %.3f times the tokens of 1\n",
+			totals->race_count, totals->least[1], totals->most[1], totals->least[2], totals->most[2]);
 }

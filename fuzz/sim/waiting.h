@@ -28,5 +28,14 @@ void waiting_print_keys(struct bytes *yaml);
 
 bool waiting_explains_status(const struct scenario *s, const struct call *call);
 bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes); /* of the whole history */
+void waiting_count_shares(const struct scenario *s, uint64_t tokens[SHARES]);    /* adds to them */
+
+/* What the races for shares among many seeds came to. It starts zeroed. */
+struct share_totals {
+	unsigned race_count;
+	double least[SHARES], most[SHARES]; /* a key's tokens over those of the first */
+};
+void waiting_add_shares(struct share_totals *totals, const uint64_t tokens[SHARES]);
+void waiting_print_shares(const struct share_totals *totals, FILE *file);
 
 #endif
