@@ -1,19 +1,29 @@
 /*
- * GET /admin/calls: the calls in flight, oldest first. One message visits every shard, and each shard copies its oldest
- * calls into it. So the listing adds no cost to a call.
+ * GET /admin/calls: the calls in flight, oldest first, and the keys whose calls wait for room. One message visits every
+ * shard, and each shard copies its oldest calls into it and counts its waiting ones. So the listing adds no cost to a
+ * call.
  */
 #include "route/admin/api/admin.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "route/serve/model/state/call.h"
+#include "route/serve/model/state/wait.h"
 #include "route/serve/model/shard.h"
 
-enum { CALLS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 64 };
+#include <stdlib.h>
+#include <sys/param.h>
+
+enum { CALLS_MAX = 100, KEYS_MAX = 100, NAME_BYTES_MAX = 200, ROW_BYTES = 3072, FRAME_BYTES = 128 };
 
 struct row {
 	uint64_t received_ns;
 	struct text json;
+};
+
+struct waiting_key {
+	uint64_t hash; /* as in its tickets */
+	uint64_t call_count, longest_ns;
+	struct text json; /* the object's start */
 };
 
 struct census {
@@ -24,6 +34,9 @@ struct census {
 	unsigned shard_index, count;
 	bool has_more;
 	struct row rows[CALLS_MAX];
+	uint64_t waiting_count; /* also of keys that found no place below */
+	unsigned key_count;
+	struct waiting_key keys[KEYS_MAX];
 };
 
 static const char *phase_of(const struct call *call, const struct model_call *model)
@@ -57,15 +70,21 @@ static void print_progress(const struct call *call, struct text *json)
 	json_put_u64(json, "attempts", model ? model->attempts.count : 0);
 }
 
+static void print_key(const struct key_settings *key, struct text *json)
+{
+	add_name(json, "\"workspace\":", slice_of_string(key->workspace));
+	add_name(json, ",\"key_id\":", slice_of_string(key->id));
+	add_name(json, ",\"key_name\":", slice_of_string(key->name));
+}
+
 static void print_call(const struct call *call, struct text *json)
 {
 	const struct request *request = call->request;
 	uint64_t now_ns = request_now_ns(request);
 
 	add_name(json, "{\"request_id\":", request_id(request));
-	add_name(json, ",\"workspace\":", slice_of_string(request->key->workspace));
-	add_name(json, ",\"key_id\":", slice_of_string(request->key->id));
-	add_name(json, ",\"key_name\":", slice_of_string(request->key->name));
+	text_char(json, ',');
+	print_key(request->key, json);
 	if (request->offloaded) /* another thread is writing the call */
 		text_literal(json, ",\"model\":null,\"provider\":null,\"phase\":\"parsing\",\"attempts\":null");
 	else
@@ -94,9 +113,67 @@ static bool insert(struct census *census, const struct call *call)
 	return true;
 }
 
-static void answer(const struct census *census)
+/* NULL: the census is full of other keys. */
+static struct waiting_key *waiting_key_of(struct census *census, const struct call_wait *wait)
 {
-	struct text json = arena_text(&census->request->arena, census->count * (ROW_BYTES + 1) + FRAME_BYTES);
+	struct waiting_key *key = census->keys;
+
+	for (; key < census->keys + census->key_count; key++)
+		if (key->hash == wait->ticket.key)
+			return key;
+	if (census->key_count == KEYS_MAX)
+		return NULL;
+	census->key_count++;
+	key->hash = wait->ticket.key;
+	text_char(&key->json, '{');
+	print_key(wait->call->request->key, &key->json);
+	json_put_u64(&key->json, "queue_weight", wait->ticket.weight);
+	return key;
+}
+
+static void count_waiting(struct census *census, const struct call_wait *wait)
+{
+	const struct model_call *call = wait->call;
+	struct waiting_key *key = waiting_key_of(census, wait);
+	uint64_t waited_ns = call->base.receipt.queued_ns + request_now_ns(call->request) - wait->parked_ns;
+
+	census->waiting_count++;
+	if (!key)
+		return;
+	key->call_count++;
+	key->longest_ns = MAX(key->longest_ns, waited_ns);
+}
+
+static int by_most_calls(const void *first, const void *second)
+{
+	const struct waiting_key *a = first, *b = second;
+
+	return (a->call_count < b->call_count) - (a->call_count > b->call_count);
+}
+
+static void print_queue(struct census *census, struct text *json)
+{
+	qsort(census->keys, census->key_count, sizeof(census->keys[0]), by_most_calls);
+	text_literal(json, ",\"queue\":{\"keys\":[");
+	for (unsigned i = 0; i < census->key_count; i++) {
+		struct waiting_key *key = &census->keys[i];
+
+		json_put_u64(&key->json, "calls", key->call_count);
+		json_put_u64(&key->json, "longest_wait_ms", key->longest_ns / NS_PER_MS);
+		text_char(&key->json, '}');
+		text_string(json, i ? "," : "");
+		text_add(json, text_slice(&key->json));
+		json->full |= key->json.full;
+	}
+	text_char(json, ']');
+	json_put_u64(json, "calls", census->waiting_count);
+	text_char(json, '}');
+}
+
+static void answer(struct census *census)
+{
+	size_t bytes = (census->count + census->key_count) * (ROW_BYTES + 1) + FRAME_BYTES;
+	struct text json = arena_text(&census->request->arena, bytes);
 
 	text_literal(&json, "{\"object\":\"list\",\"data\":[");
 	for (unsigned i = 0; i < census->count; i++) {
@@ -104,7 +181,9 @@ static void answer(const struct census *census)
 		text_add(&json, text_slice(&census->rows[i].json));
 		json.full |= census->rows[i].json.full;
 	}
-	text_string(&json, census->has_more ? "],\"has_more\":true}\n" : "],\"has_more\":false}\n");
+	text_string(&json, census->has_more ? "],\"has_more\":true" : "],\"has_more\":false");
+	print_queue(census, &json);
+	text_literal(&json, "}\n");
 	request_answer_json(census->request, &json);
 }
 
@@ -136,11 +215,13 @@ static void on_visit(struct letter *message)
 {
 	struct census *census = container_of(message, struct census, message);
 	struct worker *worker = atomic_load(&census->services->workers[census->shard_index]);
-	struct list *calls = &container_of(worker, struct call_shard, worker)->revocation.calls;
+	struct call_shard *shard = call_shard_of(worker);
 
-	list_for_each (call, calls, struct call, link)
+	list_for_each (call, &shard->revocation.calls, struct call, link)
 		if (!insert(census, call))
 			break;
+	list_for_each (wait, &shard->models->waits, struct call_wait, link)
+		count_waiting(census, wait);
 	census->shard_index++;
 	send_on(census, worker->shard);
 }
@@ -148,7 +229,7 @@ static void on_visit(struct letter *message)
 static void admin_calls(struct request *request)
 {
 	struct census *census = arena_alloc(&request->arena, sizeof(*census));
-	char *memory = arena_alloc(&request->arena, CALLS_MAX * ROW_BYTES);
+	char *memory = arena_alloc(&request->arena, (CALLS_MAX + KEYS_MAX) * ROW_BYTES);
 
 	if (!census || !memory) {
 		request_refuse_memory(request);
@@ -160,6 +241,8 @@ static void admin_calls(struct request *request)
 		.home = request->worker->shard};
 	for (unsigned i = 0; i < CALLS_MAX; i++)
 		census->rows[i].json = text_over(memory + i * ROW_BYTES, ROW_BYTES);
+	for (unsigned i = 0; i < KEYS_MAX; i++)
+		census->keys[i].json = text_over(memory + (CALLS_MAX + i) * ROW_BYTES, ROW_BYTES);
 	request_hold(request);
 	send_on(census, census->home);
 }

@@ -67,7 +67,7 @@ Operations:
       events: LiveSample | LiveChange
     GET /admin/calls:
       id: listCalls
-      summary: List the oldest calls in flight
+      summary: List the oldest calls in flight, and the keys that wait for room
       answer:
         object: =list
         data:
@@ -81,6 +81,15 @@ Operations:
             attempts: integer | null
             age_ms: integer
         has_more: boolean
+        queue:
+          calls: integer -- All calls that wait for room at this node.
+          keys:
+            - workspace: string
+              key_id: string
+              key_name: string | null
+              queue_weight: integer
+              calls: integer
+              longest_wait_ms: integer
     GET /admin/audit:
       id: listAudit
       summary: List the audit log, newest first

@@ -103,6 +103,7 @@ export interface Receipt {
     latency_ms: number;
     ttft_ms: number | null;
     routing_overhead_ms: number;
+    queued_ms: number;
     output_cap: number | null;
     provider_request_id: string | null;
     tokens: {

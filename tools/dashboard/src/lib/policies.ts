@@ -40,6 +40,7 @@ export function useRoutingFields() {
     { path: "default_priority", label: "auto ranks by", kind: "select", choices: PRIORITIES },
     { path: "quality_threshold", label: "Quality threshold (0 to 1)", kind: "number" },
     { path: "max_latency_ms", label: "Max latency (ms)", kind: "number" },
+    { path: "max_wait_ms", label: "Max wait for room (ms)", kind: "number" },
     { path: "allowed_providers", label: "Allowed providers", kind: "list", choices: providers, placeholder: "All" },
     { path: "blocked_providers", label: "Blocked providers", kind: "list", choices: providers, placeholder: "None" },
     { path: "allowed_models", label: "Allowed models", kind: "list", choices: models, placeholder: "All" },

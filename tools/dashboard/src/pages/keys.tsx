@@ -39,6 +39,7 @@ const SETTINGS: Field[] = [
   ...BUDGET_FIELDS,
   ...LIMIT_FIELDS,
   PROMPT_CACHE_FIELD,
+  ...grouped("Waiting for room", [{ path: "queue_weight", label: "Queue weight", kind: "number", placeholder: "1" }]),
   ...grouped("Access", [
     { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
     { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },

@@ -39,6 +39,20 @@ interface Call {
   age_ms: number;
 }
 
+interface WaitingKey {
+  workspace: string;
+  key_id: string;
+  key_name: string | null;
+  queue_weight: number;
+  calls: number;
+  longest_wait_ms: number;
+}
+
+interface Queue {
+  calls: number;
+  keys: WaitingKey[];
+}
+
 function extend(feed: Feed, events: ServerEvent[]): Feed {
   const named = <T,>(name: string) =>
     events.flatMap(({ event, data }) => (event === name && data ? [parseJson(data) as T] : []));
@@ -148,10 +162,31 @@ function Changes({ changes }: Feed) {
   );
 }
 
+function WaitingKeys({ calls, keys }: Queue) {
+  const unlisted = calls - sum(keys, (key) => key.calls);
+  return (
+    <div class="short">
+      <Table<WaitingKey>
+        label="Keys that wait for room"
+        rows={keys}
+        empty="No call waits for room."
+        columns={[
+          textColumn("Key", (key) => key.key_name ?? key.key_id),
+          textColumn("Workspace", (key) => key.workspace),
+          numberColumn("Weight", (key) => key.queue_weight, count),
+          numberColumn("Waiting", (key) => key.calls, count),
+          numberColumn("Longest wait", (key) => key.longest_wait_ms, duration),
+        ]}
+      />
+      {unlisted > 0 && <p class="empty">Other keys have {count(unlisted)} more waiting.</p>}
+    </div>
+  );
+}
+
 /** Listing calls is work for the shards, so it happens only on request. */
 function CallsInFlight() {
   const [watching, setWatching] = useState(false);
-  const calls = useGet<List<Call>>(watching ? "/admin/calls" : null, 2000);
+  const calls = useGet<List<Call> & { queue: Queue }>(watching ? "/admin/calls" : null, 2000);
   return (
     <Card
       title="Calls in flight"
@@ -162,21 +197,24 @@ function CallsInFlight() {
         </button>
       }
     >
-      {!watching && <p class="empty">Watch them to find a call that hangs.</p>}
+      {!watching && <p class="empty">Watch them to find a call that hangs, or to see who waits for room.</p>}
       <Loaded from={calls}>
-        {({ data }) => (
-          <div class="short">
-            <Table<Call>
-              label="Calls in flight"
-              rows={data}
-              empty="No call is under way."
-              columns={[
-                textColumn("Key", (call) => call.key_name),
-                textColumn("Model", (call) => call.model),
-                textColumn("Phase", (call) => call.phase),
-                numberColumn("Age", (call) => call.age_ms, duration),
-              ]}
-            />
+        {({ data, queue }) => (
+          <div class="stack">
+            {queue.calls > 0 && <WaitingKeys {...queue} />}
+            <div class="short">
+              <Table<Call>
+                label="Calls in flight"
+                rows={data}
+                empty="No call is under way."
+                columns={[
+                  textColumn("Key", (call) => call.key_name),
+                  textColumn("Model", (call) => call.model),
+                  textColumn("Phase", (call) => call.phase),
+                  numberColumn("Age", (call) => call.age_ms, duration),
+                ]}
+              />
+            </div>
           </div>
         )}
       </Loaded>

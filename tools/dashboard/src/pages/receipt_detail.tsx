@@ -55,6 +55,7 @@ function Summary({ receipt }: { receipt: Receipt }) {
           Latency: duration(execution.latency_ms),
           "First token": isModel && duration(execution.ttft_ms),
           "In the gateway": duration(execution.routing_overhead_ms),
+          "Waited for room": execution.queued_ms > 0 && duration(execution.queued_ms),
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}

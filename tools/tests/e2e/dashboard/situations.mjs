@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { openCluster } from "../support/cluster_world.mjs";
 import { KEY, MASTER_KEY, chat, freePort, openWorld, post, run, startGateway } from "../support/harness.mjs";
+import { openScripted } from "../support/scripted_world.mjs";
+import { admin } from "./browser.mjs";
 import { emptyFolder, within } from "./editing.mjs";
 
 async function adminListener({ build }) {
@@ -20,7 +22,35 @@ async function threeVoters({ build }) {
   return Object.assign(cluster, { base: cluster.nodes[0].base });
 }
 
+const onePlace = ({ build }) => openScripted(build, `providers: [{ name: gpu, kind: openai_compatible, base_url: ORIGIN/v1, max_concurrency: 1 }]
+models: [{ id: m, provider: gpu, upstream_model: m }]
+keys: [{ name: app, secret: ${KEY} }]
+`);
+
 export const situations = {
+  "a key is set to wait for room, and the live page and its receipt show that it does": within(onePlace, async (tab, world) => {
+    const { id, secret } = await admin(world, "POST", "keys", { name: "nightly" });
+    await tab.open("keys");
+    await tab.click("Edit", tab.row("nightly"));
+    await tab.submit({ "Queue weight": "4", "Max wait for room (ms)": "600000" }, "Save");
+    assert.equal((await admin(world, "GET", `keys/${id}`)).routing.max_wait_ms, 600000);
+
+    const { promise: held, resolve: release } = Promise.withResolvers();
+    await world.answer(() => held);
+    const first = world.ask("/v1/chat/completions", chat("m"));
+    await tab.comesTo(() => world.calls.length, 1);
+    const answers = [1, 2].map(() => world.ask("/v1/chat/completions", chat("m"), { key: secret }));
+    await tab.go("Live");
+    await tab.click("Watch");
+    await tab.comesTo(async () => (await tab.table("Keys that wait for room")).map((row) => [row.Key, row.Weight, row.Waiting]), [["nightly", "4", "2"]]);
+    await tab.inspect("live-waiting");
+    release();
+    const [{ headers }] = await Promise.all([...answers, first]);
+    await tab.sees("No call is under way.");
+    await tab.open(`receipts?id=${headers["x-request-id"]}`, null);
+    assert.match(await tab.fact("Waited for room"), /^[\d.]+ (ms|s|min)/);
+  }),
+
   "the first run: a provider's key is tested and saved, and the first curl works": within(emptyFolder, async (tab, { mock }) => {
     await tab.open("");
     assert.equal(await tab.title(), "Setup");
