@@ -12,6 +12,17 @@
 #include "route/serve/model/routing/provider_objects.h"
 #include "route/serve/model/routing/routing.h"
 
+/* Followers of a call that waits would hold money, and the very room that it needs. So each waits by itself. */
+static enum call_step queue(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	enum call_step next = step_queue(base);
+
+	if (next == CALL_WAIT && call->cache)
+		cache_leave_flight(call);
+	return next;
+}
+
 /* A call that waited after an attempt has begun to run in the background already. */
 static enum call_step begin_background(struct call *base)
 {
@@ -61,7 +72,7 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	[CALL_SEMANTIC] = {step_semantic, step_semantic_resume, TO(REFUSE) | TO(PRICE)},
 
 	/* A call that lacks room comes back here, and waits for its turn to try again. */
-	[CALL_QUEUE] = {step_queue, step_queue_woken, TO(REFUSE) | TO(FAIL) | TO(PRICE)},
+	[CALL_QUEUE] = {queue, step_queue_woken, TO(REFUSE) | TO(FAIL) | TO(PRICE)},
 	/* The candidates. They come before the limits, since what is reserved depends on their prices. */
 	[CALL_PLAN] = {step_plan, step_objects_found, TO(REFUSE) | TO(RECEIVE) | TO(RECEIPT) | TO(QUEUE)},
 	/* The most that each candidate can cost, and the tokens that limits count. A provider may be asked to count. */

@@ -3,6 +3,7 @@
 
 #include "proto/llm/known/side_calls.h"
 #include "route/serve/model/state/queries.h"
+#include "route/serve/request/max_wait.h"
 
 static bool is_named(const struct deployment_settings *at, struct slice name, const struct model_settings *model)
 {
@@ -72,14 +73,18 @@ static struct side_models *copy_models(struct arena *arena, const struct side_mo
 	return copy;
 }
 
-/* A call with `objects` may be a line, whose file a key with lists may use later. */
+/*
+ * A call with `objects` may be a line, whose file a key with lists may use later. And a key may get lists while its
+ * call waits for room.
+ */
 enum call_step side_survey_models(struct model_call *call)
 {
 	struct request *request = call->request;
 	struct side_models models; /* its list is not cleared, since most calls have no entry */
 	const struct side_walk walk = {call->payload.json, list_model, &models};
 
-	if ((!call->objects && !has_lists(request)) || !side_is_possible(&call->payload))
+	if ((!call->objects && !has_lists(request) && !request_max_wait_ms(request)) ||
+		!side_is_possible(&call->payload))
 		return CALL_NEXT;
 	models.count = 0;
 	side_calls_of_members(&walk);

@@ -7,6 +7,8 @@
 #include "route/control/tenancy/tenant_index.h"
 #include "route/routing/deployments/allowed.h"
 #include "route/routing/deployments/parts.h"
+#include "route/serve/model/billing/side_calls.h"
+#include "route/serve/request/authenticate.h"
 #include "route/settings/tables.h"
 
 enum { FIELD_BYTES_MAX = 32 * 1024 }; /* a longer field counts as changed */
@@ -57,50 +59,102 @@ static bool endpoint_differs(const struct endpoint *then, const struct snapshot 
 	return then && restrictions_differ(&endpoint_schema, then->settings, endpoint ? endpoint->settings : NULL);
 }
 
+/* ---- deployments: `later` is the request as it would begin now, but has only its settings and tenants ---- */
+
 /* NULL: the deployment is gone. */
-static const struct provider_settings *provider_in(const struct snapshot *now, const struct deployment *deployment)
+static const struct deployment_option *use_in(const struct snapshot *now, const struct deployment *deployment)
 {
 	struct deployment_walk walk = {.view = now->deployments};
+	const struct deployment_option *use;
 
-	for (const struct deployment_option *use; (use = deployment_walk_next(&walk));)
-		if (use->of == deployment)
-			return use->provider;
-	return NULL;
+	while ((use = deployment_walk_next(&walk)) && use->of != deployment)
+		continue;
+	return use;
+}
+
+static bool text_differs(const char *then, const char *now)
+{
+	return !slice_equal(slice_of_string(then), slice_of_string(now));
+}
+
+/* The provider may reject a secret that was replaced, which would take the new one out of use too. */
+static bool access_differs(const struct deployment_option *then, const struct deployment_option *now)
+{
+	const struct credential_settings *old = then->credential, *new = now->credential;
+
+	if (field_differs(schema_find(&provider_schema, SLICE("base_url")), then->provider, now->provider))
+		return true;
+	if (!old || !new)
+		return old != new;
+	return text_differs(old->api_key, new->api_key) ||
+	       text_differs(old->secret_access_key, new->secret_access_key) ||
+	       text_differs(old->session_token, new->session_token) || old->limits.rpm != new->limits.rpm ||
+	       old->limits.tpm != new->limits.tpm;
+}
+
+static bool allows_side_model(const struct request *request, const struct deployment_option *at, struct slice name)
+{
+	return lists_allow_every_model(request->settings, request->workspace, request->key) ||
+	       side_lists_allow(request, at->deployment, name);
+}
+
+static bool loses_side_model(const struct model_call *call, const struct request *later,
+	const struct deployment_option *then, const struct deployment_option *now)
+{
+	const struct side_models *models = call->body.survey.side_models;
+
+	for (unsigned i = 0; models && i < models->count; i++)
+		if (allows_side_model(call->request, then, models->list[i].name) &&
+			!allows_side_model(later, now, models->list[i].name))
+			return true;
+	return false;
 }
 
 /* A model that only a failover names is in no index. */
 static bool still_allows(
-	const struct request *request, const struct snapshot *now, const struct deployment_option *option)
+	const struct model_call *call, const struct request *later, const struct deployment_option *option)
 {
-	const struct routing_features *routing = &now->settings->routing.more;
-	const struct key_settings *key = tenant_in(now, TENANT_KEY, request->key->id);
-	const struct workspace_settings *workspace = tenant_in(now, TENANT_WORKSPACE, request->key->workspace);
-	const struct provider_settings *provider = provider_in(now, option->of);
+	const struct routing_features *routing = &later->settings->routing.more;
+	const struct model_index *index = later->snapshot->model_index;
+	const struct deployment_option *use = use_in(later->snapshot, option->of);
 	struct slice id = slice_of_string(option->model->id);
-	const struct model_settings *model = model_index_find(now->model_index, id);
+	const struct model_settings *model = model_index_find(index, id);
 
-	if (!model && !model_index_find(request->snapshot->model_index, id))
+	if (!model && !model_index_find(call->request->snapshot->model_index, id))
 		model = option->model;
-	return key && model && provider && lists_allow_model(now->model_index, routing, workspace, key, model) &&
-	       provider_verdict(routing, workspace, key, provider) == VERDICT_CHOSEN;
+	return model && use && lists_allow_model(index, routing, later->workspace, later->key, model) &&
+	       provider_verdict(routing, later->workspace, later->key, use->provider) == VERDICT_CHOSEN &&
+	       !access_differs(option, use) && !loses_side_model(call, later, option, use);
+}
+
+static bool loses_candidate(const struct model_call *call, const struct snapshot *now, const struct key_settings *key)
+{
+	const struct request later = {.snapshot = now,
+		.settings = now->settings,
+		.key = key,
+		.workspace = tenant_in(now, TENANT_WORKSPACE, key->workspace)};
+
+	for (unsigned i = 0; i < call->body.survey.fit_count; i++)
+		if (!still_allows(call, &later, call->fit_options[i]))
+			return true;
+	return false;
 }
 
 bool changes_concern(const struct model_call *call)
 {
 	const struct request *request = call->request;
-	const struct key_settings *key = request->key;
 	const struct snapshot *now = call->base.shard->revocation.current;
+	const struct key_settings *key;
+	struct api_error refusal;
 
 	if (!now || now == request->snapshot)
 		return false;
-	if (field_differs(schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
-		tenant_differs(request, now, TENANT_KEY, key->id) ||
-		tenant_differs(request, now, TENANT_TEAM, key->team) ||
-		tenant_differs(request, now, TENANT_WORKSPACE, key->workspace) ||
-		endpoint_differs(call->base.endpoint, now))
+	key = tenant_in(now, TENANT_KEY, request->key->id);
+	if (!key || (!request->gone && !request_key_stands(request, now, key, &refusal)))
 		return true;
-	for (unsigned i = 0; i < call->body.survey.fit_count; i++)
-		if (!still_allows(request, now, call->fit_options[i]))
-			return true;
-	return false;
+	return field_differs(schema_find(&settings_schema, SLICE("guardrails")), request->settings, now->settings) ||
+	       tenant_differs(request, now, TENANT_KEY, request->key->id) ||
+	       tenant_differs(request, now, TENANT_TEAM, request->key->team) ||
+	       tenant_differs(request, now, TENANT_WORKSPACE, request->key->workspace) ||
+	       endpoint_differs(call->base.endpoint, now) || loses_candidate(call, now, key);
 }

@@ -10,23 +10,9 @@
 /* The real tokens replace the estimate, so it only has to keep a key from taking all free places at once. */
 enum { ESTIMATED_OUTPUT_TOKENS = 256 };
 
-/* ---- what a parked call holds ---- */
+/* ---- parking ---- */
 
-/* The one place where a waiting call's bytes are taken. False: its workspace has no room for them. */
-static bool hold_bytes(struct model_call *call)
-{
-	const struct api_error refusal = call->base.error;
-	bool held = body_hold(&call->base, call->payload.body.size + call->request->arena.used_bytes);
-
-	call->base.error = refusal;
-	return held;
-}
-
-static void release_bytes(struct model_call *call)
-{
-	body_uncount(&call->base);
-}
-
+/* Its bytes go on counting in request->held. */
 static void park(struct model_call *call)
 {
 	struct call_wait *wait = call->wait;
@@ -54,7 +40,6 @@ static void unpark(struct model_call *call)
 	list_remove(&wait->link);
 	metric_add(&call->shard->metrics.queued, (uint64_t)-1);
 	timer_disarm(request_timers(call->request), &wait->deadline);
-	release_bytes(call);
 }
 
 /* ---- joining ---- */
@@ -124,6 +109,8 @@ static bool can_start_over(const struct model_call *call)
 {
 	const struct call_bill *bill = &call->bill;
 
+	if (call->cache && call->cache->lingers) /* it has no client, and its followers wait by themselves */
+		return false;
 	return !call->request->head_sent && !call->payload.upload && !bill->earlier.cost.total_nusd &&
 	       !bill->earlier.usage.prompt_tokens && !bill->unaccounted_nusd && !bill->moved_unaccounted_nusd &&
 	       call->attempts.count - call->wait->throttled_count < call->request->settings->routing.max_attempts;
@@ -169,7 +156,7 @@ enum call_step step_queue(struct call *base)
 	if (!room_comes_in_time(&wait->ticket, request_now_ns(request)) || !can_start_over(call) ||
 		atomic_load(&request->worker->services->draining) || !keep_candidates(call))
 		return refuse(call);
-	if ((!wait->joined && !join(call)) || !hold_bytes(call))
+	if (!wait->joined && !join(call))
 		return refuse(call);
 	limits_give_back(call);
 	park(call);

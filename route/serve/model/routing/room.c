@@ -96,7 +96,7 @@ static enum room look_at(struct model_call *call, const struct deployment_option
 		return ROOM_CLOSED;
 	*place = full_provider(option);
 	if (plan.again_ns) {
-		place->line = line_of_deployment(option);
+		place->line = line_of_deployment(call, option);
 		place->room_ns = plan.again_ns;
 	}
 	return ROOM_LACKING;
@@ -212,8 +212,8 @@ static uint64_t awaited_line(const struct model_call *call, const struct candida
 	enum limit_kind kind;
 	const struct limit_scope *scope = awaited_limit(call, credential_subject(call, candidate), &kind);
 
-	if (others_wait(call, line_of_deployment(option)))
-		return line_of_deployment(option);
+	if (others_wait(call, line_of_deployment(call, option)))
+		return line_of_deployment(call, option);
 	if (scope)
 		return line_of_limit(scope, kind);
 	return others_wait(call, line_of_provider(option)) ? line_of_provider(option) : 0;
@@ -222,7 +222,7 @@ static uint64_t awaited_line(const struct model_call *call, const struct candida
 /* A call that cannot wait gets the refusal of a full provider, or else that of a rate limit. */
 static void keep_behind(struct model_call *call, const struct deployment_option *option, uint64_t line)
 {
-	bool of_limit = line != line_of_deployment(option) && line != line_of_provider(option);
+	bool of_limit = line != line_of_deployment(call, option) && line != line_of_provider(option);
 
 	note(call, (struct queue_place){.line = line, .need = NEED_TURN}, of_limit ? NULL : option);
 	if (line != line_of_provider(option) && !call->plan.again_ns)
@@ -283,7 +283,7 @@ static bool takes_room(const struct model_call *call, const struct candidate *ca
 	if (has_line(limits->key.subject, line) || (limits->uncached && has_line(&limits->uncached->subject, line)))
 		return true;
 	return candidate &&
-	       (line == line_of_provider(candidate->option) || line == line_of_deployment(candidate->option) ||
+	       (line == line_of_provider(candidate->option) || line == line_of_deployment(call, candidate->option) ||
 		       has_line(credential_subject(call, candidate), line));
 }
 

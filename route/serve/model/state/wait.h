@@ -2,8 +2,10 @@
 #ifndef ROUTE_SERVE_MODEL_STATE_WAIT_H
 #define ROUTE_SERVE_MODEL_STATE_WAIT_H
 
+#include "route/routing/deployments/family.h"
 #include "route/routing/queue/queue.h"
 #include "route/serve/model/state/call.h"
+#include "route/serve/request/max_wait.h"
 
 /* The queue of a node, which its first shard owns: queue/owner.c. */
 struct node_queue {
@@ -51,26 +53,16 @@ static inline struct node_queue *call_busy_queue(const struct model_call *call)
 	return atomic_load_explicit(&call->shard->busy_queue, memory_order_acquire);
 }
 
-static inline uint32_t request_max_wait_ms(const struct request *request)
-{
-	const struct workspace_settings *workspace = request->workspace;
-
-	if (request->key->routing.given && request->key->routing.max_wait_ms >= 0)
-		return (uint32_t)request->key->routing.max_wait_ms;
-	if (workspace && workspace->routing.given && workspace->routing.max_wait_ms >= 0)
-		return (uint32_t)workspace->routing.max_wait_ms;
-	return request->settings->routing.more.max_wait_ms;
-}
-
 /* Lines are named by the addresses of what outlives reloads. */
 static inline uint64_t line_of_provider(const struct deployment_option *option)
 {
 	return (uintptr_t)option->of->provider;
 }
 
-static inline uint64_t line_of_deployment(const struct deployment_option *option)
+/* A provider's 429 holds for one family of APIs, so each has its line. */
+static inline uint64_t line_of_deployment(const struct model_call *call, const struct deployment_option *option)
 {
-	return (uintptr_t)option->of;
+	return (uintptr_t)deployment_for_api(option->of, call->payload.api);
 }
 
 static inline uint64_t line_of_limit(const struct limit_scope *scope, enum limit_kind kind)

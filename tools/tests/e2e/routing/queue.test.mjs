@@ -1,16 +1,18 @@
 // Calls wait for room in place of a refusal, and waiting keys share it by their weights.
 import assert from "node:assert/strict";
+import { generationsSuite } from "../support/generations.mjs";
 import { chat, eventually, run, MASTER_KEY } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
 
 const provider = (name, more) => `  - { name: ${name}, kind: openai_compatible, base_url: ORIGIN/v1, ${more} }`;
 const limited = (limits) => `credentials: [{ api_key: k, limits: { ${limits} } }]`;
-const MODELS = ["open", "narrow", "brief", "gpu", "rationed", "metered", "throttled", "closed"];
+const MODELS = ["open", "narrow", "brief", "gpu", "rationed", "metered", "throttled", "closed", "shared"];
 const YAML = `http: { keepalive_ms: 20, max_receiving_bytes_per_workspace: 500000 }
 providers:
-${[provider("open", "max_concurrency: 100"), provider("narrow", "max_concurrency: 1"), provider("brief", "max_concurrency: 1, timeouts: { total_ms: 1000 }"),
+${[provider("open", "max_concurrency: 100"), provider("narrow", "max_concurrency: 1, credentials: [{ api_key: first }]"), provider("brief", "max_concurrency: 1, timeouts: { total_ms: 1000 }"),
     provider("gpu", "gpu: { price_per_hour_usd: 1, max_concurrency: 1 }"), provider("rationed", limited("rpm: 1")),
-    provider("metered", limited("tpm: 1000")), provider("throttled", "max_concurrency: 100"), provider("closed", "max_concurrency: 100")].join("\n")}
+    provider("metered", limited("tpm: 1000")), provider("throttled", "max_concurrency: 100"), provider("closed", "max_concurrency: 100"),
+    provider("shared", "max_concurrency: 100")].join("\n")}
 models:
 ${MODELS.map((id) => `  - { id: ${id}, provider: ${id}, upstream_model: ${id}, price: { input: 0, output: 1000 } }`).join("\n")}
   - { id: backed, provider: narrow, upstream_model: backed, fallback: [open] }
@@ -28,6 +30,7 @@ keys:
   - { name: metered, secret: metered, limits: { tpm: 1000 } }
   - { name: once, secret: once, limits: { rpm: 1 }, routing: { max_wait_ms: 30000 } }
   - { name: poor, secret: poor, limits: { rpm: 3 }, budget: { monthly_usd: 0.15 }, runs: { max_calls: 3 } }
+  - { name: cached, secret: cached, cache: { cache_enabled: true } }
   - { name: small-1, secret: small-1, workspace: small }
   - { name: small-2, secret: small-2, workspace: small }
 `;
@@ -43,7 +46,7 @@ const ask = (world, key, model, more, options) => world.ask("/v1/chat/completion
 
 async function metric(world, name) {
   const { text } = await world.ask("/metrics", undefined, { method: "GET", key: MASTER_KEY });
-  return Number(text.split("\n").find((line) => line.startsWith(`tollgate_${name} `)).split(" ").at(-1));
+  return Number(text.split("\n").find((line) => line.startsWith(`tollgate_${name} `))?.split(" ").at(-1));
 }
 
 // Takes a place with a call that the provider answers at release(). Later calls get script().
@@ -188,6 +191,45 @@ const rules = {
     assert.ok(execution.queued_ms > 0 && execution.queued_ms + execution.routing_overhead_ms <= execution.latency_ms + 2, JSON.stringify(execution));
   },
 
+  async "the keys that wait are listed, also behind the 100 oldest calls"(world) {
+    const release = await occupy(world, "a", "narrow");
+    const answers = Array.from({ length: 101 }, () => ask(world, "b", "narrow"));
+    await waiting(world, answers.length);
+    answers.push(...await line(world, [["heavy", "narrow"]]));
+    const { data, queue } = await eventually(async () => ((calls) => calls.queue?.keys[0].longest_wait_ms && calls)(await get(world, "/calls")), "a wait");
+    assert.ok(data.every((call) => call.key_name !== "heavy"));
+    assert.deepEqual([queue.calls, ...queue.keys.map((key) => [key.key_name, key.queue_weight, key.calls])], [102, ["b", 1, 101], ["heavy", 3, 1]]);
+    await statuses([release(), ...answers]);
+    assert.deepEqual((await get(world, "/calls")).queue, { keys: [], calls: 0 });
+  },
+
+  async "calls that wait out a 429 of one API hold back no call of another"(world) {
+    const leave = new AbortController();
+    await world.answer(({ path }) => path.endsWith("/embeddings") && [429, {}, { "retry-after": "50" }]);
+    const embedding = world.ask("/v1/embeddings", { model: "throttled", input: "Hi" }, { key: "a", signal: leave.signal }).catch(() => {});
+    await waiting(world, 1);
+    const answers = [await ask(world, "hasty", "throttled"), await ask(world, "short", "throttled")];
+    leave.abort();
+    await embedding;
+    await waiting(world, 0);
+    assert.deepEqual(await statuses(answers), [200, 200]);
+  },
+
+  async "a call that followed an equal one waits by itself once that one waits"(world) {
+    const leave = new AbortController(), equal = { temperature: 0 };
+    const followed = () => eventually(async () => (await metric(world, "cache_followers")) === 1, "a follower", 60000);
+    await world.answer(async () => (world.calls.length === 1 && await followed(), [429, {}, { "retry-after": "50" }]));
+    const answers = [1, 2].map(() => ask(world, "cached", "shared", equal, { signal: leave.signal }).catch(() => {}));
+    try {
+      await waiting(world, 2);
+      assert.equal(await metric(world, "cache_followers"), 0);
+    } finally {
+      leave.abort();
+      await Promise.all(answers);
+      await waiting(world, 0);
+    }
+  },
+
   async "a call stops waiting when its client leaves or its key is revoked"(world) {
     const { id, secret } = (await world.admin("POST", "/keys", { name: "revoked" })).json, leave = new AbortController();
     const release = await occupy(world, "a", "narrow");
@@ -218,13 +260,18 @@ const rules = {
       [[503, "settings_changed"], (config) => config.replace("secret: b }", "secret: b, budget: { daily_usd: 0.01 } }")],
       [[503, "settings_changed"], (config) => config.replace("routing: { ", "routing: { blocked_providers: [narrow], ")],
       [[503, "settings_changed"], (config) => `${config}guardrails: { deny_patterns: [hello] }\n`],
+      [[503, "settings_changed"], (config) => config.replaceAll("provider: narrow", "provider: open").replace(/.*name: narrow.*\n/, "")],
+      [[503, "settings_changed"], (config) => config.replace("api_key: first", "api_key: second")],
+      [[503, "settings_changed"], (config) => config.replace(/(name: narrow.*?)\/v1/, "$1/v2")],
+      [[200, undefined], (config) => config.replace("secret: b }", "secret: b, models: [narrow] }")],
+      [[503, "settings_changed"], (config) => config.replace("secret: b }", "secret: b, models: [narrow] }"), { models: ["backed"] }],
     ];
-    for (const [expected, change] of changes) {
+    for (const [expected, change, more] of changes) {
       const release = await occupy(world, "a", "narrow");
-      const [answer] = await line(world, [["b", "narrow"]]);
+      const [answer] = await line(world, [["b", "narrow", more]]);
       await world.gateway.reload(change(world.config));
       await release();
-      assert.deepEqual([...told(await answer), world.calls.length], [...expected, expected[0] === 200 ? 2 : 1]);
+      assert.deepEqual([...told(await answer), world.calls.length], [...expected, expected[0] === 200 ? 2 : 1], `${change}`);
       await world.gateway.reload(world.config);
     }
   },
@@ -248,12 +295,28 @@ const rules = {
 };
 
 const bytes = {
-  async "a call whose bytes find no room in its workspace does not wait"(world) {
-    const large = { messages: [{ role: "user", content: "x".repeat(300000) }] };
+  async "a waiting call's bytes are held for its workspace, and are not still being received"(world) {
+    const large = { messages: [{ role: "user", content: "x".repeat(400000) }] }, held = () => metric(world, 'held_bytes{workspace="small"}');
     const release = await occupy(world, "a", "narrow");
-    const answers = await line(world, [["a", "narrow", large], ["small-1", "narrow", large]]);
-    assert.ok([429, 503].includes((await ask(world, "b", "narrow", large)).status));
-    assert.deepEqual(await statuses([release(), ...answers]), [200, 200, 200]);
+    const answers = await line(world, [["small-1", "narrow", large]]);
+    assert.equal((await ask(world, "small-2", "open", large)).status, 200);
+    answers.push(...await line(world, [["small-1", "narrow", large], ["small-1", "narrow", large]]));
+    assert.ok(await held() >= 3 * (400000 - 192 * 1024), `${await held()}`);
+    assert.deepEqual(await statuses([release(), ...answers]), [200, 200, 200, 200]);
+    await eventually(async () => (await held()) === 0, "the bytes are given back");
+  },
+};
+
+const upgrades = {
+  async "the old process serves the calls that waited there"(world) {
+    await world.start({ more: "routing: { max_wait_ms: 120000 }\nworkspaces: [{ id: default, limits: { concurrency: 1 } }]" });
+    const held = await world.hold(), answer = world.call("/v1/chat/completions", chat("m"));
+    await eventually(async () => (await world.admin("/admin/calls")).json.data.some(({ phase }) => phase === "queued"), "a call waits", 60000);
+    await world.upgrade();
+    await held.end(1);
+    const { status, id } = await answer;
+    assert.equal(status, 200);
+    assert.ok((await eventually(async () => (await world.admin(`/admin/receipts/${id}`)).json.execution, "the receipt", 60000)).queued_ms > 0);
   },
 };
 
@@ -263,4 +326,5 @@ export const suites = [
   { name: "a call waits at", open: open(2), tests: places },
   { name: "waiting calls", open: open(2), tests: rules },
   { name: "waiting calls on one shard", open: open(1), tests: bytes },
+  generationsSuite("waiting calls in an upgrade", upgrades),
 ];
