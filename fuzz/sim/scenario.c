@@ -378,7 +378,7 @@ static uint64_t live(struct scenario *s)
 	if (!run_until(s, 600 * NS_PER_S, clients_are_done) && s->broken)
 		return 0;
 	calm_down(s);
-	if (!run_until(s, 600 * NS_PER_S, clients_are_done)) {
+	if (!run_until(s, 600 * NS_PER_S + waiting_extra_ns(s), clients_are_done)) {
 		say_waiting(s);
 		return 0;
 	}

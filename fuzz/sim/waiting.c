@@ -65,6 +65,8 @@ void waiting_print(const struct scenario *s, FILE *file)
 
 	fprintf(file, "calls wait for %u ms, and a provider takes %u at once\n", waiting->max_wait_ms,
 		waiting->provider_calls_max);
+	if (s->terms.credential_rpm)
+		fprintf(file, "a credential takes %u calls a minute\n", s->terms.credential_rpm);
 	if (is_shared_out(s))
 		fprintf(file, "keys share %s, with %u, %u and %u tokens of output a call\n", places[waiting->shared_at],
 			waiting->output_tokens[0], waiting->output_tokens[1], waiting->output_tokens[2]);
@@ -84,6 +86,14 @@ void waiting_print_keys(struct bytes *yaml)
 	for (unsigned i = 0; i < SHARES; i++)
 		bytes_print(
 			yaml, "  - { name: share-%u, secret: " KEY_OF_SHARE "%u, queue_weight: %u }\n", i, i, 1u << i);
+}
+
+/* A credential's rpm may be so low that every call waits for all its time. */
+uint64_t waiting_extra_ns(const struct scenario *s)
+{
+	const struct terms *t = &s->terms;
+
+	return t->credential_rpm ? (uint64_t)t->requests_each * t->waiting.max_wait_ms * NS_PER_MS : 0;
 }
 
 /* A full provider refuses only a call that has waited for all its time. A budget is asked again at each turn. */

@@ -26,6 +26,7 @@ void waiting_print(const struct scenario *s, FILE *file);
 void waiting_print_workspace(const struct scenario *s, struct bytes *yaml);
 void waiting_print_keys(struct bytes *yaml);
 
+uint64_t waiting_extra_ns(const struct scenario *s); /* by which waiting may delay a client's last call */
 bool waiting_explains_status(const struct scenario *s, const struct call *call);
 bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes); /* of the whole history */
 void waiting_count_shares(const struct scenario *s, uint64_t tokens[SHARES]);    /* adds to them */
