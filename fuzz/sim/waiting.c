@@ -120,6 +120,13 @@ void waiting_count_shares(const struct scenario *s, uint64_t tokens[SHARES])
 			tokens[call->share] += call->used_tokens;
 }
 
+/* A gateway that is still starting answers 503 at once. The check of each call's status allows no other such 503. */
+static bool is_refused(const struct scenario *s, const struct call *call)
+{
+	return call->outcome == OUTCOME_WHOLE && call->status != 200 &&
+	       (call->status != 503 || waiting_explains_status(s, call));
+}
+
 bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes)
 {
 	uint64_t tokens[SHARES] = {0}, least = UINT64_MAX, most = 0;
@@ -129,7 +136,7 @@ bool waiting_shares_hold(const struct scenario *s, char *how, size_t how_bytes)
 		return true;
 	waiting_count_shares(s, tokens);
 	for (const struct call *call = s->book.calls; call < s->book.calls + s->book.call_count; call++)
-		refused += call->outcome == OUTCOME_WHOLE && call->status != 200;
+		refused += is_refused(s, call);
 	for (unsigned i = 0; i < SHARES; i++) {
 		least = tokens[i] >> i < least ? tokens[i] >> i : least;
 		most = tokens[i] >> i > most ? tokens[i] >> i : most;
