@@ -45,7 +45,7 @@ static const char *phase_of(const struct call *call, const struct model_call *mo
 		return "receiving";
 	if (!call_is_open(call))
 		return "finishing";
-	if (call->step == CALL_QUEUE)
+	if (call->step == CALL_QUEUE || (model && model->wait && model->wait->has_turn))
 		return "queued";
 	if (model && model->stream.first_content_ns)
 		return "streaming";
@@ -135,7 +135,8 @@ static void count_waiting(struct census *census, const struct call_wait *wait)
 {
 	const struct model_call *call = wait->call;
 	struct waiting_key *key = waiting_key_of(census, wait);
-	uint64_t waited_ns = call->base.receipt.queued_ns + request_now_ns(call->request) - wait->parked_ns;
+	uint64_t waited_ns =
+		call->base.receipt.queued_ns + (wait->parked ? request_now_ns(call->request) - wait->parked_ns : 0);
 
 	census->waiting_count++;
 	if (!key)

@@ -20,8 +20,11 @@ static void park(struct model_call *call)
 	wait->parked_ns = request_now_ns(call->request);
 	if (!call->attempts.count)
 		call->base.overhead_ns += wait->parked_ns - call->payload.complete_ns;
-	list_append(&call->shard->waits, &wait->link);
-	metric_add(&call->shard->metrics.queued, 1);
+	wait->parked = true;
+	if (list_empty(&wait->link)) {
+		list_append(&call->shard->waits, &wait->link);
+		metric_add(&call->shard->metrics.queued, 1);
+	}
 	timer_arm(request_timers(call->request), &wait->deadline, wait->ticket.deadline_ns);
 	if (call->payload.json != call->request->worker->json)
 		payload_close_parser(&call->payload);
@@ -33,13 +36,21 @@ static void unpark(struct model_call *call)
 {
 	struct call_wait *wait = call->wait;
 
-	if (list_empty(&wait->link))
+	if (!wait->parked)
 		return;
+	wait->parked = false;
 	call->payload.complete_ns = request_now_ns(call->request);
 	call->base.receipt.queued_ns += call->payload.complete_ns - wait->parked_ns;
-	list_remove(&wait->link);
-	metric_add(&call->shard->metrics.queued, (uint64_t)-1);
 	timer_disarm(request_timers(call->request), &wait->deadline);
+}
+
+/* A call is shown as waiting also while it tries, since most tries find no room. */
+static void unlist(struct model_call *call)
+{
+	if (list_empty(&call->wait->link))
+		return;
+	list_remove(&call->wait->link);
+	metric_add(&call->shard->metrics.queued, (uint64_t)-1);
 }
 
 /* ---- joining ---- */
@@ -218,6 +229,7 @@ void wait_begin_call(struct model_call *call, const struct candidate *candidate)
 	if (!wait->has_turn)
 		return;
 	wait->has_turn = false;
+	unlist(call);
 	wait->begun_places = room_taken_places(call, candidate);
 	owner_tell_begun(wait);
 	for (unsigned i = 0; i < wait->ticket.place_count; i++)
@@ -236,6 +248,7 @@ void wait_end(struct model_call *call)
 	if (!wait->joined)
 		return;
 	unpark(call);
+	unlist(call);
 	histogram_record(&call->shard->metrics.queued_ns, call->base.receipt.queued_ns);
 	wait->over = true;
 	wait->used_tokens = tokens ? tokens : wait->ticket.estimated_tokens;
@@ -245,6 +258,8 @@ void wait_end(struct model_call *call)
 void wait_drain(struct model_shard *shard)
 {
 	list_for_each_safe (wait, &shard->waits, struct call_wait, link) {
+		if (!wait->parked) /* it will not park again */
+			continue;
 		wait->call->base.error = api_error_overloaded(
 			SLICE("draining"), SLICE("This gateway is shutting down. Try again; another will respond."));
 		wait->over = true;

@@ -28,7 +28,7 @@ struct model_shard {
 	struct freelist spare_calls;
 	_Atomic(struct node_queue *) busy_queue; /* the queue's owner sets it while calls wait on any shard */
 	struct node_queue *own_queue;            /* NULL: this shard does not own it, or no call has waited yet */
-	struct list waits;                       /* the calls that are parked here */
+	struct list waits;                       /* its calls that wait for room */
 	unsigned shadow_count; /* shadows in flight */
 	struct content_shard content;
 	struct model_metrics metrics;

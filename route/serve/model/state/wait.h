@@ -27,12 +27,12 @@ struct wait_place {
 struct call_wait {
 	struct model_call *call;
 	bool joined; /* the request is held until the owner has heard of its end */
-	bool has_turn, over;
+	bool parked, has_turn, over;
 	enum call_step refusal;   /* goes with call->error if no room comes */
 	unsigned returning_count; /* of reservations that are on their way back */
 	unsigned throttled_count; /* attempts that a provider refused with 429 */
 	uint64_t parked_ns;
-	struct list link; /* in shard->waits, while it is parked */
+	struct list link; /* in shard->waits, from when it parks until it begins or ends */
 	struct timer deadline;
 	struct wait_place places[QUEUE_PLACES_MAX];
 	/* The messages, each with what it carries. */

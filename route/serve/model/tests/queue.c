@@ -34,6 +34,29 @@ SPEC(a_call_waits_at_its_own_limit)
 	assert_int_equal(storage.receipt.overhead_ns, 0);
 }
 
+/* The owner of its limits is another shard, so each try takes a while. */
+SPEC(a_call_is_counted_as_waiting_while_it_tries)
+{
+	const metric *queued = &calls.models->metrics.queued;
+	unsigned tries = 0;
+
+	ask("once", CHAT("solo"));
+	pass_ms(0);
+	serve(0);
+	ask("once", CHAT("solo"));
+	pass_ms(0);
+	advance_ms(1000);
+	for (unsigned round = 0; round < 8; round++) {
+		owner_replies();
+		tries += container_of(calls.revocation.calls.prev, struct call, link)->step != CALL_QUEUE;
+		assert_int_equal(metric_get(queued), 1);
+	}
+	assert_true(tries > 0);
+	pass_ms(60000);
+	assert_int_equal(metric_get(queued), 0);
+	serve(0);
+}
+
 SPEC(a_call_gives_its_money_back_while_it_waits_at_a_credential)
 {
 	ask("free", CHAT("once"));
@@ -110,6 +133,7 @@ int queue_tests(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST_WITH(a_call_waits_at_its_own_limit, WAITING),
+		TEST_WITH(a_call_is_counted_as_waiting_while_it_tries, WAITING),
 		TEST_WITH(a_call_gives_its_money_back_while_it_waits_at_a_credential, WAITING),
 		TEST_WITH(a_client_may_leave_while_its_call_waits, WAITING),
 		TEST_WITH(a_call_waits_out_a_cooldown_that_its_plan_meets, WAITING),
