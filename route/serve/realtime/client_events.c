@@ -8,6 +8,8 @@
 
 enum { EVENT_ID_BYTES_MAX = 512 };           /* as at OpenAI */
 enum { AUDIO_BASE64_BYTES_PER_TOKEN = 500 }; /* at least: G.711 has 1,067 in the 100 ms of a token */
+/* The frame of a longer event gets prepared room, with so much to spare for edits and for the frames before it. */
+enum { UNPREPARED_BYTES = 2 << 20, ROOM_SPARE_BYTES = 256 << 10 };
 enum { PLAIN_BYTES_MAX = 64, PLAIN_DIGITS_MAX = 8 };
 
 static struct slice print_event_id(struct slice event_id, struct text *member)
@@ -179,15 +181,21 @@ static void take_event(struct realtime_session *session, const struct client_eve
 
 static void free_large(struct realtime_session *session)
 {
+	struct request *request = session_request(session);
+
 	json_parser_close(session->large.json);
 	session->large.json = NULL;
-	large_text_free(&session_request(session)->worker->shard->arenas.large, &session_request(session)->held, &session->large.copy);
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.copy);
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.room);
 }
 
+/* The first write to new memory takes most of the time of a copy, so it is done here and not on the shard. */
 static void read_large(struct offload_job *job)
 {
 	struct large_event *large = container_of(job, struct large_event, job);
 
+	if (large->room.data)
+		memset(large->room.data, 0, large->copy.size);
 	large->event = read_event(large->json, text_slice(&large->copy));
 }
 
@@ -196,6 +204,10 @@ static void take_large(struct offload_job *job)
 	struct realtime_session *session = container_of(job, struct realtime_session, large.job);
 	struct request *request = session_request(session);
 
+	if (!session->end.finished && !session->provider.room.data) {
+		session->provider.room = session->large.room;
+		session->large.room = (struct text){0};
+	}
 	if (!session->end.cancels)
 		take_event(session, &session->large.event);
 	free_large(session);
@@ -214,6 +226,9 @@ static bool offload_large(struct realtime_session *session)
 	if (!large->json)
 		return false;
 	large->copy = client_socket_take_message(&session->client);
+	if (large->copy.size > UNPREPARED_BYTES) /* without it, the frame takes its memory when it is sent */
+		(void)large_text_reserve(&worker->shard->arenas.large, &request->held, &large->room,
+			large->copy.size + ROOM_SPARE_BYTES);
 	large->job = (struct offload_job){.run = read_large, .done = take_large};
 	request_hold(request);
 	offload_start_for(&worker->services->offload, &worker->pace, request_time_owner(request), &large->job);

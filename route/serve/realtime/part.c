@@ -58,12 +58,14 @@ static void estimate_output(struct part *part)
 
 static void part_free(struct part *part)
 {
+	struct request *request = session_request(part->session);
 	struct arena arena = part->arena;
 
 	assert(part->session->part_count > 0);
 	assert(part->session->client_waits_for != part && part->session->provider.waits_for != part);
 	list_remove(&part->link);
 	part->session->part_count--;
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &part->event_memory);
 	arena_fini(&arena);
 }
 
@@ -225,11 +227,23 @@ static void on_end(struct http_inner *inner, bool whole)
 	session_advance(session);
 }
 
+/* Returns the event, padded, for the life of the part. NULL data: out of memory. */
+static struct slice keep_event(struct part *part, struct slice event)
+{
+	struct text *large = &part->session->large.copy;
+
+	if (!event.data || event.data != large->data)
+		return arena_copy_padded(&part->arena, event.data ? event : SLICE(""));
+	part->event_memory = *large;
+	*large = (struct text){0};
+	return event;
+}
+
 static bool start(struct part *part, struct slice event, struct slice id)
 {
 	struct realtime_session *session = part->session;
 
-	event = arena_copy_padded(&part->arena, event.data ? event : SLICE(""));
+	event = keep_event(part, event);
 	if (id.data)
 		part->id = arena_copy(&part->arena, id);
 	if (part->kind == PART_TRANSCRIPTION)

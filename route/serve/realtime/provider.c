@@ -23,8 +23,9 @@ void provider_socket_open(struct realtime_session *session)
 	provider->open = true;
 	provider->upload.left = UINT64_MAX;
 	provider->upstream.http.upload = &provider->upload;
-	provider->reader = (struct websocket_reader){
-		.pool = pool_of(session), .holding = holding_of(session), .message_bytes_max = session_request(session)->settings->http.max_body_bytes};
+	provider->reader = (struct websocket_reader){.pool = pool_of(session),
+		.holding = holding_of(session),
+		.message_bytes_max = session_request(session)->settings->http.max_body_bytes};
 }
 
 void provider_socket_drop(struct realtime_session *session)
@@ -39,14 +40,33 @@ static void drop_for_memory(struct realtime_session *session)
 	session_fail(session, api_error_no_memory());
 }
 
+void provider_socket_free_room(struct realtime_session *session)
+{
+	large_text_free(pool_of(session), holding_of(session), &session->provider.room);
+}
+
 void provider_socket_free(struct realtime_session *session)
 {
+	provider_socket_free_room(session);
 	websocket_reader_fini(&session->provider.reader);
 	large_text_free(pool_of(session), holding_of(session), &session->provider.upload.filling);
 	large_text_free(pool_of(session), holding_of(session), &session->provider.upload.sending);
 }
 
 /* ---- sending ---- */
+
+/* The frames that wait move into the prepared room, if the next one needs it. */
+static void take_room(struct realtime_session *session, size_t frame_bytes)
+{
+	struct text *frames = &session->provider.upload.filling, *room = &session->provider.room;
+
+	if (frame_bytes < OFFLOAD_BYTES || frames->size + frame_bytes > room->capacity)
+		return;
+	text_add(room, text_slice(frames));
+	large_text_free(pool_of(session), holding_of(session), frames);
+	*frames = *room;
+	*room = (struct text){0};
+}
 
 static void send_frame(
 	struct realtime_session *session, enum websocket_opcode opcode, const struct iovec *pieces, unsigned count)
@@ -58,6 +78,7 @@ static void send_frame(
 
 	if (!provider->open || provider->close_sent)
 		return;
+	take_room(session, WEBSOCKET_HEAD_BYTES + bytes);
 	if (!large_text_reserve(pool_of(session), holding_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
 		drop_for_memory(session);
 		return;

@@ -36,7 +36,8 @@ struct audio_change {
  */
 struct part {
 	struct list link;
-	struct arena arena; /* the part lies in it */
+	struct arena arena;       /* the part lies in it */
+	struct text event_memory; /* of a client's large event, which is not copied */
 	struct realtime_session *session;
 	enum part_kind kind;
 	enum part_state state;
@@ -77,6 +78,7 @@ struct provider_socket {
 	struct deployment_call deployment_call;
 	struct upstream_call upstream;
 	struct http_upload upload;
+	struct text room; /* large memory that is ready for the frame of the client's event; NULL data: none is */
 	struct websocket_reader reader;
 	struct slice held_event; /* goes to the client once `waits_for` has decided */
 	struct part *waits_for;  /* NULL: the provider's events are read */
@@ -98,6 +100,7 @@ struct large_event {
 	struct offload_job job;
 	struct json_parser *json; /* NULL: none is being read */
 	struct text copy;
+	struct text room; /* becomes that of struct provider_socket */
 	struct client_event event;
 };
 
@@ -197,6 +200,7 @@ void provider_socket_sent(struct realtime_session *session);
 void provider_socket_read_on(struct realtime_session *session);
 void provider_socket_send(struct realtime_session *session, const struct iovec *pieces, unsigned count);
 bool provider_socket_is_behind(const struct realtime_session *session);
+void provider_socket_free_room(struct realtime_session *session);
 void provider_socket_close(struct realtime_session *session); /* sends Close, and reads on */
 void provider_socket_drop(struct realtime_session *session);
 void provider_socket_free(struct realtime_session *session);
