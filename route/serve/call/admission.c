@@ -3,21 +3,14 @@
  * that needs the offload thread for that first passes its key's limits of requests: `rpm`, `rph` and `rpd`. Its other
  * limits follow at CALL_LIMIT_KEY, as for any call.
  */
-#include "route/serve/call/shared.h"
+#include "route/serve/call/admission.h"
 
 #include "core/kconfig.h"
 #include "route/metering/cluster_limits/quota.h"
+#include "route/serve/call/shared.h"
 #include "route/serve/request/max_wait.h"
 
 #include <assert.h>
-
-struct admission {
-	struct rare_limit rare;
-	struct quota_claim *claim;
-	struct limit_subject subject;
-	enum call_step step;
-	call_step_function *then;
-};
 
 /* ---- the two parts of a subject ---- */
 
@@ -89,13 +82,22 @@ static void settle(struct admission *admission)
 	assert(done);
 }
 
+static bool room_comes_in_time(const struct call *call, const struct limit_answer *answer)
+{
+	return answer->fits_ns < request_now_ns(call->request) + request_max_wait_ms(call->request) * NS_PER_MS;
+}
+
 static enum call_step decide(struct call *call)
 {
-	struct admission *admission = container_of(call->limits.admission, struct admission, rare.request);
+	struct admission *admission = admission_of(call);
+	const struct limit_request *limit = &admission->rare.request;
 
-	call->request->admission = &admission->rare.request.answer;
-	if (call->request->admission->admitted)
+	if (limit->ask.may_wait && !limit->answer.admitted && room_comes_in_time(call, &limit->answer))
+		return admission->then(call); /* it waits at CALL_LIMIT_KEY, and counts at its turn */
+	call->request->admission = &limit->answer;
+	if (limit->answer.admitted)
 		return admission->then(call);
+	metric_add(&call->request->worker->limits->metrics.refusals[limit->answer.kind], limit->ask.may_wait);
 	call->limits.asked = true; /* so its refusal is not counted once more */
 	return limit_refuse(call, &admission->rare.request);
 }
@@ -107,7 +109,8 @@ static void on_replied(struct limit_request *limit)
 
 	if (CONFIG(CLUSTER) && admission->claim)
 		quota_claim_conclude(admission->claim);
-	settle(admission);
+	if (!limit->ask.may_wait || call->step != admission->step)
+		settle(admission);
 	call->limits.admitting = false;
 	if (call->step == admission->step) /* else the call has ended */
 		call_resume(call, decide);
@@ -117,11 +120,12 @@ static void on_replied(struct limit_request *limit)
 enum call_step call_admit(struct call *call, call_step_function *then)
 {
 	struct request *request = call->request;
+	bool may_wait = call->kind->steps[CALL_QUEUE].run && request_max_wait_ms(request);
 	struct admission *admission;
 	int result;
 
 	assert(call->step < CALL_PRICE);
-	if (request->admission || !limits_requests(request_key_subject(request)))
+	if (request->admission || call->limits.admission || !limits_requests(request_key_subject(request)))
 		return then(call);
 	admission = arena_alloc(&request->arena, sizeof(*admission));
 	if (!admission)
@@ -131,13 +135,14 @@ enum call_step call_admit(struct call *call, call_step_function *then)
 	call->limits.admission = &admission->rare.request;
 	limit_request_init(call->limits.admission, request->worker->limits, &admission->subject, 0);
 	call->limits.admission->decided = on_replied;
-	result = limits_ask(call, call->limits.admission, &admission->claim, (struct limit_ask){0});
+	result = limits_ask(call, call->limits.admission, &admission->claim, (struct limit_ask){.may_wait = may_wait});
 	if (result < 0)
 		return limits_refuse_unasked(call, result);
 	call->limits.admitting = result == 0;
 	if (call->limits.admitting)
 		return CALL_WAIT;
-	settle(admission);
+	if (!may_wait)
+		settle(admission);
 	return decide(call);
 }
 
@@ -150,17 +155,11 @@ static bool may_be_repeated(const struct call *call)
 	       request_header(call->request, SLICE("idempotency-key")).data;
 }
 
-/* Such a call counts in no limit while it waits, and must not take the room of those that wait before it. */
-static bool may_wait_for_room(const struct call *call)
-{
-	return call->kind->steps[CALL_QUEUE].run && request_max_wait_ms(call->request);
-}
-
 /* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
 static bool is_admitted_early(const struct call *call)
 {
 	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
-	       !call->request->internal && !may_be_repeated(call) && !may_wait_for_room(call);
+	       !call->request->internal && !may_be_repeated(call);
 }
 
 static enum call_step do_admitted(struct call *call)

@@ -5,6 +5,7 @@
 #include "route/metering/cluster_limits/quota.h"
 #include "route/control/access/lockout.h"
 #include "route/routing/deployments/allowed.h"
+#include "route/serve/call/admission.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -220,6 +221,8 @@ void limits_settle(struct call *call)
 		limits_settle_one(call, limits->address, NULL, &use);
 	if (limits->uncached && limits->uncached->rare.request.admitted)
 		limits_settle_one(call, &limits->uncached->rare.request, limits->uncached->claim, &use);
+	if (limits->admission && limits->admission->admitted)
+		limits_settle_one(call, limits->admission, admission_of(call)->claim, &(struct limit_use){0});
 }
 
 /* ---- asking ---- */

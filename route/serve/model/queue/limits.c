@@ -1,6 +1,7 @@
 /* How waiting meets a call's own limits: it waits at them, gives back what they granted, and frees room in them. */
 #include "route/serve/model/queue/queue.h"
 
+#include "route/serve/call/admission.h"
 #include "route/serve/model/routing/room.h"
 
 static struct limit_request *uncached_limit(const struct model_call *call)
@@ -8,10 +9,15 @@ static struct limit_request *uncached_limit(const struct model_call *call)
 	return call->base.limits.uncached ? &call->base.limits.uncached->rare.request : NULL;
 }
 
+static const struct limit_subject *admitted_subject(const struct limit_request *limit)
+{
+	return limit && limit->admitted ? limit->subject : NULL;
+}
+
 /* ---- asking ---- */
 
 /* NULL: nobody waits at the call's limits. */
-static __attribute__((noinline)) struct limit_request *awaited_limit(struct model_call *call)
+static struct limit_request *awaited_limit(struct model_call *call)
 {
 	struct limit_request *key = &call->base.limits.key, *uncached = uncached_limit(call);
 
@@ -20,17 +26,34 @@ static __attribute__((noinline)) struct limit_request *awaited_limit(struct mode
 	return room_limit_is_taken(call, key) ? key : NULL;
 }
 
+/* CALL_NEXT: nobody waits at its limits. A costly call has passed those of requests early, whoever waits there. */
+static __attribute__((noinline)) enum call_step keep_behind(struct model_call *call)
+{
+	struct call *base = &call->base;
+	struct limit_request early = {.subject = admitted_subject(base->limits.admission)},
+			     *awaited = &base->limits.key;
+
+	if (room_limit_is_taken(call, &early)) {
+		base->request->admission = NULL; /* so that the key's subject has that limit again */
+		if (step_find_limits(base) == CALL_REFUSE)
+			return CALL_REFUSE;
+		awaited->answer = early.answer;
+	} else if (!(awaited = awaited_limit(call))) {
+		return CALL_NEXT;
+	}
+	awaited->ask = (struct limit_ask){.may_wait = true};
+	return limit_refuse(base, awaited);
+}
+
 enum call_step step_model_limit_key(struct call *base)
 {
 	struct model_call *call = model_call_of(base);
-	struct limit_request *key = &base->limits.key, *awaited;
+	struct limit_request *key = &base->limits.key;
 
 	if (base->limits.only_counted)
 		return step_limit_key(base);
-	if (call_busy_queue(call) && (awaited = awaited_limit(call))) {
-		awaited->ask = (struct limit_ask){.may_wait = true};
-		return limit_refuse(base, awaited);
-	}
+	if (call_busy_queue(call) && keep_behind(call) == CALL_REFUSE)
+		return CALL_REFUSE;
 	if (key->subject->scope_count)
 		key->ask.may_wait = request_max_wait_ms(call->request) > 0;
 	return step_limit_key(base);
@@ -68,11 +91,6 @@ enum call_step limits_wait_or_refuse(struct model_call *call)
 }
 
 /* ---- settling ---- */
-
-static const struct limit_subject *admitted_subject(const struct limit_request *limit)
-{
-	return limit && limit->admitted ? limit->subject : NULL;
-}
 
 /* An owner shard reads the settlement before the next call's question, since it was posted first. */
 enum call_step limits_free_room(struct model_call *call, call_step_function *settle)
@@ -126,6 +144,10 @@ static enum call_step give_back_all(struct call *base)
 	give_back_one(base, limits->address, NULL);
 	if (limits->uncached)
 		give_back_one(base, &limits->uncached->rare.request, limits->uncached->claim);
+	if (limits->admission) {
+		give_back_one(base, limits->admission, admission_of(base)->claim);
+		base->request->admission = NULL; /* so all its limits are asked at its turn */
+	}
 	return CALL_NEXT;
 }
 

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { generationsSuite } from "../support/generations.mjs";
 import { chat, eventually, run, MASTER_KEY } from "../support/harness.mjs";
 import { openScripted } from "../support/scripted_world.mjs";
+import { connect } from "../support/sockets.mjs";
 
 const provider = (name, more) => `  - { name: ${name}, kind: openai_compatible, base_url: ORIGIN/v1, ${more} }`;
 const limited = (limits) => `credentials: [{ api_key: k, limits: { ${limits} } }]`;
@@ -18,6 +19,7 @@ ${MODELS.map((id) => `  - { id: ${id}, provider: ${id}, upstream_model: ${id}, p
   - { id: backed, provider: narrow, upstream_model: backed, fallback: [open] }
 workspaces:
   - { id: hasty, routing: { max_wait_ms: 0 } }
+  - { id: other }
   - { id: small, limits: { concurrency: 1 } }
 keys:
   - { name: a, secret: a }
@@ -307,6 +309,63 @@ const bytes = {
   },
 };
 
+// Such a body meets its key's limits of requests before it is read.
+const COSTLY = "x".repeat(300000), costly = { messages: [{ role: "user", content: COSTLY }] };
+const keyWith = async (world, limits, more) => (await world.admin("POST", "/keys", { name: crypto.randomUUID(), limits, ...more })).json.secret;
+
+const admission = {
+  async "it waits at its key's rpm, over HTTP and on a socket"(world) {
+    const key = await keyWith(world, { rpm: 1 }), leave = new AbortController(), socket = await connect(world, "/v1/responses", { key });
+    await world.answer();
+    assert.equal((await ask(world, key, "open", costly)).status, 200);
+    socket.say({ type: "response.create", model: "open", input: COSTLY, store: false });
+    const ends = [ask(world, key, "open", costly, { signal: leave.signal }).then(told), socket.next()];
+    try {
+      assert.equal(await Promise.race([...ends, waiting(world, 2).then(() => "both wait")]), "both wait");
+      assert.equal(await metric(world, 'limit_refusals_total{kind="rpm"}'), 0);
+    } finally {
+      leave.abort();
+      socket.terminate();
+      await Promise.allSettled(ends);
+    }
+    await waiting(world, 0);
+  },
+
+  async "it is refused unread if room comes too late"(world) {
+    const key = await keyWith(world, { rpd: 1 });
+    assert.equal((await ask(world, key, "open", costly)).status, 200);
+    const { headers } = await ask(world, key, "open", costly);
+    const receipt = await eventually(async () => ((found) => found.status && found)(await get(world, `/receipts/${headers["x-request-id"]}`)), "the receipt");
+    assert.deepEqual([receipt.status, receipt.routing.requested_model], [429, null]);
+    assert.equal(await metric(world, 'limit_refusals_total{kind="rpd"}'), 1);
+  },
+
+  // The earlier call waits a second at its rpm, and keeps its seat there while it waits at a credential.
+  async "it keeps behind its key's earlier call, although the rpm has room"(world) {
+    for (let seated = false; !seated;) {
+      const key = await keyWith(world, { rpm: 60, smooth: true }), release = await occupy(world, "a", "metered", { max_tokens: 900 });
+      const begun = performance.now();
+      await ask(world, key, "open");
+      const answers = await line(world, [[key, "metered", { max_tokens: 900 }]]);
+      if ((seated = performance.now() - begun < 900)) {
+        await eventually(async () => (await queued(world))[0]?.age_ms > 1100, "the rpm has room", 60000);
+        answers.push(ask(world, key, "open", costly));
+        assert.equal(await Promise.race([answers[1].then(told), waiting(world, 2).then(() => "it waits")]), "it waits");
+      }
+      assert.deepEqual(new Set(await statuses([release(), ...answers])), new Set([200]));
+    }
+  },
+
+  async "it counts in no limit while it waits, and once at its turn"(world) {
+    for (const workspace of ["default", "other"]) {
+      const key = await keyWith(world, { rpd: 3 }, { workspace }), release = await occupy(world, "a", "narrow");
+      const answers = await line(world, [[key, "narrow", costly], [key, "narrow", costly], [key, "narrow", costly]]);
+      const meanwhile = await ask(world, key, "open", costly);
+      assert.deepEqual(await statuses([meanwhile, release(), ...answers]), [200, 200, 200, 200, 429]);
+    }
+  },
+};
+
 const upgrades = {
   async "the old process serves the calls that waited there"(world) {
     await world.start({ more: "routing: { max_wait_ms: 120000 }\nworkspaces: [{ id: default, limits: { concurrency: 1 } }]" });
@@ -326,5 +385,6 @@ export const suites = [
   { name: "a call waits at", open: open(2), tests: places },
   { name: "waiting calls", open: open(2), tests: rules },
   { name: "waiting calls on one shard", open: open(1), tests: bytes },
+  { name: "a costly call that may wait", open: open(2), tests: admission },
   generationsSuite("waiting calls in an upgrade", upgrades),
 ];

@@ -1,0 +1,20 @@
+/* What call_admit() keeps of a call. One that may wait for room leaves it unsettled, so that it can give it back. */
+#ifndef ROUTE_SERVE_CALL_ADMISSION_H
+#define ROUTE_SERVE_CALL_ADMISSION_H
+
+#include "route/serve/call/call.h"
+
+struct admission {
+	struct rare_limit rare;
+	struct quota_claim *claim;
+	struct limit_subject subject;
+	enum call_step step;
+	call_step_function *then;
+};
+
+static inline struct admission *admission_of(const struct call *call)
+{
+	return container_of(call->limits.admission, struct admission, rare.request);
+}
+
+#endif
