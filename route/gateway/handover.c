@@ -117,7 +117,8 @@ static bool is_page(const struct http_request *http)
 		return false;
 	if (request->route->begin && (request->route->subject == API_FILES || request->route->subject == API_BATCHES))
 		return true;
-	return request->waits || (!request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request)));
+	return request->identifying.waits ||
+	       (!request->route->begin && !(CONFIG(CLUSTER) && residency_forwards(request)));
 }
 
 static void find_pages(struct gateway_shard *gs, void *found)

@@ -223,9 +223,9 @@ static void resume(struct request *request)
 	request->settings = request->snapshot->settings;
 	shard_snapshot_give(old);
 	begin(request);
-	if (request->waits)
+	if (request->identifying.waits)
 		return;
-	if (!request->body_came_early)
+	if (!request->identifying.body_came_early)
 		http_resume_body(request->http);
 	else if (!http_answered(request->http))
 		handle_in_turn(request);
@@ -289,8 +289,8 @@ static void on_request(void *context, struct http_request *http)
 	struct request *request = http->user;
 
 	(void)context;
-	if (request->waits)
-		request->body_came_early = true;
+	if (request->identifying.waits)
+		request->identifying.body_came_early = true;
 	else
 		handle_in_turn(request);
 }

@@ -84,7 +84,8 @@ static enum call_step receive(struct call *base)
 {
 	if (!object_call_of(base)->intake)
 		return CALL_WAIT;
-	base->request->http->passing = !base->request->has_waited; /* else the server may have gathered a beginning */
+	base->request->http->passing =
+		!base->request->identifying.has_waited; /* else the server may have gathered a beginning */
 	return step_received(base);
 }
 

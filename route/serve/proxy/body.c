@@ -84,7 +84,7 @@ enum call_step proxy_receive(struct call *base)
 	struct proxy_call *call = proxy_call_of(base);
 	struct http_request *http = base->request->http;
 
-	http->passing = !base->request->has_waited; /* else the server may have gathered a beginning */
+	http->passing = !base->request->identifying.has_waited; /* else the server may have gathered a beginning */
 	call->body.streams = http->head.has_length && http->head.content_length > WINDOW_BYTES;
 	if (call->body.streams)
 		call->body.upload.left = http->head.content_length;

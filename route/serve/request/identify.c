@@ -65,7 +65,7 @@ static void begin_wait(struct request *request)
 	else
 		request->http->body_max_bytes = request->route->body_bytes_max;
 	request->events = &events;
-	request->waits = request->has_waited = true;
+	request->identifying.waits = request->identifying.has_waited = true;
 	request_hold(request);
 }
 
@@ -74,7 +74,7 @@ static void end_wait(const struct waiter *waiter)
 	struct request *request = waiter->request;
 
 	if (!request->gone) {
-		request->waits = request->http->metered = false;
+		request->identifying.waits = request->http->metered = false;
 		request->events = NULL;
 		waiter->resume(request);
 	}
@@ -97,7 +97,7 @@ static void on_poll(struct timer *timer)
 
 static enum identity wait_for_catch_up(struct request *request, request_resume *resume)
 {
-	struct waiter *waiter = request->has_waited ? NULL : make_waiter(request, resume);
+	struct waiter *waiter = request->identifying.has_waited ? NULL : make_waiter(request, resume);
 
 	if (!waiter)
 		return IDENTITY_STALE;
@@ -175,7 +175,7 @@ static enum identity ask_cluster(struct request *request, struct slice secret, r
 		return same_secret(secret, slice_of_string(request->settings->admin.master_key))
 			       ? IDENTITY_SETTLED
 			       : wait_for_catch_up(request, resume);
-	if (request->caller.key || request->has_waited || !tenant_secret_is_well_formed(secret) ||
+	if (request->caller.key || request->identifying.has_waited || !tenant_secret_is_well_formed(secret) ||
 		secret_is_known(request->snapshot->keys, request->settings, secret) || !secret_hash(secret, sha256))
 		return IDENTITY_SETTLED;
 	return wait_for_lookup(request, sha256, resume) ? IDENTITY_WAITS : IDENTITY_SETTLED;

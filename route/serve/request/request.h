@@ -69,8 +69,10 @@ struct request {
 	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
 	const struct limit_answer *admission;           /* by route/serve/call/admission.c; NULL: it was not asked */
 	bool master_key;                                /* the caller sent the master key */
-	bool waits, has_waited;                         /* see request_identify() */
-	bool body_came_early;                           /* it was complete while the request waited */
+	struct {
+		bool waits, has_waited; /* see request_identify() */
+		bool body_came_early;   /* it was complete while the request waited */
+	} identifying;
 	/* Its answer. */
 	unsigned status;
 	struct slice cause; /* the code of its error, for the log; NULL data: none */
