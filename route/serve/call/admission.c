@@ -156,7 +156,7 @@ static bool may_be_repeated(const struct call *call)
 }
 
 /* What the gateway asks by itself, such as a line of a batch, belongs to a call that has been admitted. */
-static bool is_admitted_early(const struct call *call)
+bool call_is_admitted_early(const struct call *call)
 {
 	return call->step < CALL_PRICE && call->kind->steps[call->step].jumps & TO(REFUSE) &&
 	       !call->request->internal && !may_be_repeated(call);
@@ -173,5 +173,5 @@ enum call_step call_do_costly(struct call *call, call_step_function *work, call_
 {
 	call->body.work = work;
 	call->body.then = then;
-	return is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
+	return call_is_admitted_early(call) ? call_admit(call, do_admitted) : do_admitted(call);
 }

@@ -77,6 +77,7 @@ request_work call_run_work, call_finish_work; /* for call_kind.offload; both tak
  * ends. then() follows unless that refuses it.
  */
 enum call_step call_admit(struct call *call, call_step_function *then);
+bool call_is_admitted_early(const struct call *call); /* whether its costly work has to wait for call_admit() */
 
 /* `subject` without the limits that call_admit() has counted the call in. NULL: out of memory. */
 const struct limit_subject *call_without_admitted(struct call *call, const struct limit_subject *subject);

@@ -185,7 +185,7 @@ const rules = {
   async "the wait is listed, is no overhead, and uses none of the provider's time"(world) {
     const release = await occupy(world, "single", "open");
     const [answer] = await line(world, [["single", "brief"]]);
-    await eventually(async () => (await queued(world))[0].age_ms > 1500, "total_ms has passed");
+    await eventually(async () => (await queued(world))[0]?.age_ms > 1500, "total_ms has passed");
     assert.deepEqual((await queued(world)).map((call) => [call.key_name, call.model]), [["single", "brief"]]);
     await release();
     const execution = await receiptOf(world, await answer);
