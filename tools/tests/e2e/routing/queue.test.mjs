@@ -380,11 +380,13 @@ const upgrades = {
 };
 
 const open = (shards) => (build) => openScripted(build, YAML, { shards, routing: "max_wait_ms: 120000, retries: { max_attempts: 2 }" });
+// A call leaves the gauge a moment after its response, and line() counts from the gauge.
+const fromEmpty = (tests) => Object.fromEntries(Object.entries(tests).map(([name, test]) => [name, (world) => waiting(world, 0).then(() => test(world))]));
 
 export const suites = [
-  { name: "a call waits at", open: open(2), tests: places },
-  { name: "waiting calls", open: open(2), tests: rules },
-  { name: "waiting calls on one shard", open: open(1), tests: bytes },
-  { name: "a costly call that may wait", open: open(2), tests: admission },
+  { name: "a call waits at", open: open(2), tests: fromEmpty(places) },
+  { name: "waiting calls", open: open(2), tests: fromEmpty(rules) },
+  { name: "waiting calls on one shard", open: open(1), tests: fromEmpty(bytes) },
+  { name: "a costly call that may wait", open: open(2), tests: fromEmpty(admission) },
   generationsSuite("waiting calls in an upgrade", upgrades),
 ];
