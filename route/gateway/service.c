@@ -307,7 +307,8 @@ static void on_drained(void *context, struct http_request *http)
 /* A call that is left may be charged by an estimate of its whole prompt, and a client can leave many at once. */
 static bool postpones_leaving(struct request *request)
 {
-	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && !request->waits &&
+	return request->http->body.size > BODY_UNCOUNTED_BYTES && request->key && 
+	       !request->identifying.waits &&
 	       !request->offloaded && !pace_has_time(&request->worker->pace) && request_postpone(request, NULL);
 }
 

@@ -224,11 +224,10 @@ static struct attempt_options options_of(struct model_call *call, const struct c
 {
 	return (struct attempt_options){.sink = &sink,
 		.user = call,
-		.may_repeat = call->attempts.next_candidate >= call->plan.candidate_count ||
-			      call_attempts_left(call) >= 3,
+		.may_repeat =
+			call->attempts.next_candidate >= call->plan.candidate_count || call_attempts_left(call) >= 3,
 		.repeats = repeat_is_due(call),
-		.last = call->attempts.next_candidate >= call->plan.candidate_count ||
-			call_attempts_left(call) <= 1,
+		.last = call->attempts.next_candidate >= call->plan.candidate_count || call_attempts_left(call) <= 1,
 		.first = call->attempts.count == 0,
 		.output_cap_tokens = call->budget.output_cap_tokens,
 		.recoverable = call->payload.stream && call->request->settings->routing.more.stream_recovery_continue &&

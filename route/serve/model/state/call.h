@@ -162,7 +162,8 @@ struct model_call {
 	/* model_call_make() clears up to limits.extension. The rest is large, and written before it is read. */
 	struct model_limits limits;
 	struct plan plan;
-	const struct deployment_option *fit_options[FIT_OPTIONS_MAX]; /* those that could serve it, whatever their state */
+	const struct deployment_option
+		*fit_options[FIT_OPTIONS_MAX]; /* those that could serve it, whatever their state */
 	struct attempt first_attempt;
 	struct replay_inputs inputs;
 };

@@ -29,7 +29,7 @@ struct model_shard {
 	_Atomic(struct node_queue *) busy_queue; /* the queue's owner sets it while calls wait on any shard */
 	struct node_queue *own_queue;            /* NULL: this shard does not own it, or no call has waited yet */
 	struct list waits;                       /* its calls that wait for room */
-	unsigned shadow_count; /* shadows in flight */
+	unsigned shadow_count;                   /* shadows in flight */
 	struct content_shard content;
 	struct model_metrics metrics;
 	struct attempt_shard attempts;
