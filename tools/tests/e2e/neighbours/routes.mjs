@@ -87,6 +87,7 @@ export const ROUTES = {
     { name: "guarded", model: "gpt", key: "guarded", maxBytes: 8 * MiB, body: { model, stream: true, messages: [many(user("a@b.org")), user(TEXT)] } }],
   "POST /v1/responses": [...bothWays("gpt", { body: { model, store: false, input: messages } }, { refusedBy: "openai" }),
     { name: "instructions", model: "local", body: { model, store: false, instructions: TEXT, input: "a" } },
+    { name: "instructions, kept", model: "local", maxBytes: STORED_BYTES, body: { model, instructions: TEXT, input: "a" } },
     { name: "instructions, streamed", model: "local", maxBytes: 4 * MiB, body: { model, stream: true, store: false, instructions: TEXT, input: "a" } },
     { name: "background", model: "local", goesOn: true, maxBytes: STORED_BYTES, body: { model, background: true, input: TEXT } },
     { name: "continued", ...response, body: { model, store: false, previous_response_id: "{id}", input: "a" } },
