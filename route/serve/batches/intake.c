@@ -23,6 +23,15 @@ static bool refuse_size(struct object_call *call)
 	return false;
 }
 
+/* A request's arena also has to hold what is made of a line, so a longer one does not get its room in advance. */
+static size_t line_bytes_max(const struct request *request)
+{
+	const struct http_head *head = &request->http->head;
+	uint64_t bytes = MIN(request->settings->http.max_body_bytes, REQUEST_ARENA_BYTES_MAX / 5);
+
+	return head->has_length ? MIN(bytes, head->content_length) : bytes;
+}
+
 bool intake_open(struct object_call *call)
 {
 	struct request *request = call->base.request;
@@ -41,6 +50,7 @@ bool intake_open(struct object_call *call)
 	if (is_form)
 		multipart_boundary(request_header(request, SLICE("content-type")), &intake->form.boundary);
 	intake->call = call;
+	intake->content.item_bytes_max = line_bytes_max(request);
 	intake->mode = !is_form ? INTAKE_LINES : call->kind == OBJECT_ANTHROPIC_FILE ? INTAKE_PLAIN : INTAKE_UNDECIDED;
 	intake->line = (struct line){.dialect = object_dialect(call->kind), .api = API_MESSAGES, .done = on_line_done};
 	call->record.seed = rand_u64(&request->worker->shard->rand);

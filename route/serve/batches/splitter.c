@@ -3,6 +3,23 @@
 
 #include "core/buffer.h"
 
+/* Doubling copies all that is there, which would hold a shard too long from some size on. */
+static bool make_room(struct splitter *s, struct arena *arena, size_t more_bytes)
+{
+	enum { DOUBLED_BYTES_MAX = 2 << 20, SPARE_BYTES = 1 << 20 /* for what arrives with the item's end */ };
+	size_t needed_bytes = s->text.size + more_bytes;
+	struct text whole;
+
+	if (needed_bytes <= s->text.capacity || needed_bytes <= DOUBLED_BYTES_MAX || needed_bytes > s->item_bytes_max)
+		return arena_text_reserve(arena, &s->text, more_bytes);
+	whole = arena_text(arena, s->item_bytes_max + SPARE_BYTES);
+	if (whole.full)
+		return false;
+	text_add(&whole, text_slice(&s->text));
+	s->text = whole;
+	return true;
+}
+
 bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes)
 {
 	if (s->lent) {
@@ -17,7 +34,7 @@ bool splitter_add(struct splitter *s, struct arena *arena, struct slice bytes)
 		s->scanned -= s->taken;
 		s->taken = 0;
 	}
-	if (!arena_text_reserve(arena, &s->text, bytes.size + BUFFER_PADDING_BYTES))
+	if (!make_room(s, arena, bytes.size + BUFFER_PADDING_BYTES))
 		return false;
 	text_add(&s->text, bytes);
 	memset(s->text.data + s->text.size, 0, BUFFER_PADDING_BYTES);

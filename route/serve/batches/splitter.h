@@ -11,6 +11,7 @@
 struct splitter { /* zeroed: empty */
 	struct text text;
 	size_t taken, scanned; /* offsets in `text` */
+	size_t item_bytes_max; /* the owner may set it, so that a very long item gets all its room at once */
 	bool lent;
 	struct text waiting; /* what has come while it is lent */
 	/* Of a list. */

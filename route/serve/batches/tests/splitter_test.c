@@ -78,12 +78,36 @@ static void test_what_is_no_list_of_requests(void **state)
 		check(splitter_next_request, *input, NULL);
 }
 
+static void test_a_long_line_is_moved_only_while_it_is_short(void **state)
+{
+	static const char piece[64 * 1024];
+	struct splitter splitter = {.item_bytes_max = 16 << 20};
+	struct arena_pool pool;
+	struct arena arena;
+	struct slice line;
+
+	(void)state;
+	arena_pool_init(&pool, 0);
+	arena_init(&arena, &pool, 128 << 20);
+	while (splitter.text.size <= splitter.item_bytes_max) {
+		struct slice before = splitter_rest(&splitter);
+
+		assert_true(splitter_add(&splitter, &arena, slice_of(piece, sizeof(piece))));
+		assert_true(before.size <= 2 << 20 || splitter_rest(&splitter).data == before.data);
+	}
+	assert_int_equal(splitter_next_line(&splitter, true, &line), SPLIT_ITEM);
+	assert_int_equal(line.size, splitter.item_bytes_max + sizeof(piece));
+	arena_fini(&arena);
+	arena_pool_fini(&pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_lines),
 		cmocka_unit_test(test_requests),
 		cmocka_unit_test(test_what_is_no_list_of_requests),
+		cmocka_unit_test(test_a_long_line_is_moved_only_while_it_is_short),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
