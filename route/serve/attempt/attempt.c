@@ -378,16 +378,37 @@ static void take_large_reading(struct job *job)
 	take_reading(job->attempt, &job->reading, bytes >= OFFLOAD_BYTES ? job : NULL);
 }
 
-/* The request's size counts too, since its tokens may have to be estimated. */
+static size_t estimated_bytes_in_turn(const struct attempt *attempt)
+{
+	const struct attempt_shard *shard = attempt->shard;
+
+	return shard->estimated.turn_ns == request_now_ns(attempt->request) ? shard->estimated.bytes : 0;
+}
+
+static void count_estimate(struct attempt *attempt)
+{
+	attempt->shard->estimated.bytes = estimated_bytes_in_turn(attempt) + attempt->payload->body.size;
+	attempt->shard->estimated.turn_ns = request_now_ns(attempt->request);
+}
+
+/*
+ * The request's size counts too, since its tokens may have to be estimated. Many responses without usage can arrive in
+ * one turn, so their estimates add up.
+ */
 static void take_whole_answer(struct attempt *attempt)
 {
+	enum { LONG_PROMPT_BYTES = 8192 };
+	bool is_long = attempt->payload->body.size >= LONG_PROMPT_BYTES;
 	bool compressed = attempt->inflation && !inflate_small_answer(attempt);
-	bool large = compressed || collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES;
+	bool large = compressed || collect_bytes(attempt) + attempt->payload->body.size >= OFFLOAD_BYTES ||
+		     (is_long && estimated_bytes_in_turn(attempt) >= OFFLOAD_BYTES);
 	struct reading reading;
 
 	if (large && collect_detach(attempt) && offload(new_job(attempt), collect_read, take_large_reading))
 		return;
 	collect_read(attempt, &reading);
+	if (is_long && attempt->notes.prompt_estimate)
+		count_estimate(attempt);
 	take_reading(attempt, &reading, NULL);
 }
 

@@ -21,6 +21,10 @@ struct attempt_metrics {
 struct attempt_shard {
 	struct attempt_metrics metrics;
 	uint32_t borrowed_buffers; /* how many receive buffers hold a response */
+	struct {
+		uint64_t turn_ns;
+		size_t bytes;
+	} estimated; /* the long prompts whose tokens were estimated in that turn */
 	/* Scratch buffers for the stream that is being read. Their content is invalid once that callback returns. */
 	char *event_joined;  /* STREAM_EVENT_BYTES, and the padding */
 	char *event_written; /* STREAM_WRITTEN_BYTES */
