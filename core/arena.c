@@ -96,15 +96,37 @@ void arena_fini(struct arena *arena)
 	arena->used_bytes = 0;
 }
 
+/* The link to the block that `memory` has to itself, or NULL. */
+static struct arena_block **find_own_block(struct arena *arena, const void *memory)
+{
+	for (struct arena_block **link = &arena->blocks; *link; link = &(*link)->next)
+		if ((*link)->size > ARENA_BLOCK_BYTES && (*link)->bytes + RED_ZONE_BYTES == memory)
+			return link;
+	return NULL;
+}
+
 void arena_make_temporary(struct arena *arena, const void *memory)
 {
+	struct arena_block **link = find_own_block(arena, memory);
+
 	assert(!arena->temporary);
-	for (struct arena_block **link = &arena->blocks; *link; link = &(*link)->next) {
-		if ((*link)->size > ARENA_BLOCK_BYTES && (*link)->bytes + RED_ZONE_BYTES == memory) {
-			push(&arena->other.blocks, pop(link));
-			return;
-		}
-	}
+	if (link)
+		push(&arena->other.blocks, pop(link));
+}
+
+bool arena_take_over(struct arena *arena, struct arena *from, const void *memory)
+{
+	struct arena_block **link = find_own_block(from, memory);
+
+	if (!link || (*link)->size > arena->max_bytes - arena->used_bytes)
+		return false;
+	if (arena->holding && !holding_take(arena->holding, (*link)->size, HELD_BEGUN))
+		return false;
+	if (from->holding)
+		holding_give(from->holding, (*link)->size);
+	arena->used_bytes += (*link)->size;
+	push(&arena->blocks, pop(link));
+	return true;
 }
 
 struct arena arena_split_temporary(struct arena *arena)

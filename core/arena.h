@@ -68,6 +68,12 @@ static inline bool arena_use_temporary(struct arena *arena, bool temporary)
 void arena_make_temporary(struct arena *arena, const void *memory);
 struct arena arena_split_temporary(struct arena *arena); /* an arena of its own, without a holding, for arena_fini() */
 
+/*
+ * Moves the block that `memory` has to itself from one arena to another, which may have another pool. False: `from` has
+ * no such block in its present part, or `arena` has no room for it.
+ */
+bool arena_take_over(struct arena *arena, struct arena *from, const void *memory);
+
 /* Aligned to 16; not zeroed. NULL at the bound. */
 void *arena_alloc(struct arena *arena, size_t size);
 void *arena_zalloc(struct arena *arena, size_t size);

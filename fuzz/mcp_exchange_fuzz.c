@@ -11,6 +11,7 @@
 #include "route/serve/mcp_servers/notification.h"
 #include "route/serve/mcp_servers/subscribers.h"
 #include "route/control/snapshot/backends.h"
+#include "route/serve/request/offload.h"
 
 enum { REQUESTS_MAX = 2048, ID_BYTES_MAX = 32, RECORD_BYTES = 4 << 20 };
 
@@ -102,6 +103,12 @@ void http_call_cancel(struct http_call *call)
 void mcp_subscribers_free(struct mcp_registry *registry)
 {
 	(void)registry;
+}
+
+/* Nothing is offloaded here, so the request has one arena. */
+bool request_hand_over(struct request *request, const void *memory, struct arena *to)
+{
+	return arena_take_over(to, &request->arena, memory);
 }
 
 /* ---- the server ---- */

@@ -137,6 +137,44 @@ static void test_temporary_part_is_freed_alone(void **state)
 	arena_pool_fini(&pool);
 }
 
+static struct held_owner find_nobody(const struct holding *holding)
+{
+	(void)holding;
+	return (struct held_owner){0};
+}
+
+static void test_a_block_moves_to_another_arena_with_its_count(void **state)
+{
+	enum { BYTES = 100000 };
+	struct holding held[2] = {{.find_owner = find_nobody}, {.find_owner = find_nobody}};
+	struct arena_pool pools[2];
+	struct arena from, to;
+	char *small, *large;
+
+	(void)state;
+	arena_pool_init(&pools[0], 4);
+	arena_pool_init(&pools[1], 4);
+	arena_init(&from, &pools[0], 1 << 20);
+	arena_init(&to, &pools[1], BYTES / 2);
+	from.holding = &held[0];
+	to.holding = &held[1];
+	small = arena_alloc(&from, 100);
+	large = memset(arena_alloc(&from, BYTES), 'x', BYTES);
+	assert_false(arena_take_over(&to, &from, small));
+	assert_false(arena_take_over(&to, &from, large));
+	to.max_bytes = 1 << 20;
+	assert_true(arena_take_over(&to, &from, large));
+	assert_false(arena_take_over(&to, &from, large));
+	arena_fini(&from);
+	arena_pool_fini(&pools[0]);
+	assert_int_equal(held[0].bytes, 0);
+	assert_true(held[1].bytes >= BYTES);
+	assert_int_equal(large[BYTES - 1], 'x');
+	arena_fini(&to);
+	assert_int_equal(held[1].bytes, 0);
+	arena_pool_fini(&pools[1]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -145,6 +183,7 @@ int main(void)
 		cmocka_unit_test(test_large_keeps_current_block),
 		cmocka_unit_test(test_copy),
 		cmocka_unit_test(test_temporary_part_is_freed_alone),
+		cmocka_unit_test(test_a_block_moves_to_another_arena_with_its_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -168,6 +168,20 @@ static inline bool mcp_requires_input(const struct json_parser *p, json_ref resu
 struct slice mcp_request_write(
 	struct arena *arena, const struct mcp_request *request, enum mcp_revision revision, struct slice id);
 
+struct mcp_pieces {
+	struct iovec list[5];
+	unsigned count; /* 0: out of memory */
+};
+
+/* The same bytes without padding. Long `members` and `meta` are not copied, so they must last as long as the pieces. */
+struct mcp_pieces mcp_request_pieces(
+	struct arena *arena, const struct mcp_request *request, enum mcp_revision revision, struct slice id);
+
+static inline struct mcp_pieces mcp_one_piece(struct slice bytes)
+{
+	return (struct mcp_pieces){{iovec_of(bytes)}, bytes.data != NULL};
+}
+
 /* A result of the gateway's own. `members` may be empty; `resultType` is added where the revision has it. */
 struct slice mcp_result_write(struct arena *arena, struct slice id, enum mcp_revision revision, struct slice members);
 struct slice mcp_result_write_as_is(struct arena *arena, struct slice id, struct slice members);

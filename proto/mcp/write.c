@@ -4,6 +4,8 @@
 #include "core/buffer.h"
 #include "proto/mcp/members.h"
 
+#include <sys/param.h>
+
 enum { FRAME_BYTES = 512, ESCAPE_BYTES = 6 }; /* the literals of any message; the longest escape of a byte */
 
 static struct text begin(struct arena *arena, size_t bytes, struct slice id)
@@ -46,35 +48,84 @@ static void write_own_meta(struct text *json, const struct mcp_request *request,
 	}
 }
 
-struct slice mcp_request_write(
-	struct arena *arena, const struct mcp_request *request, enum mcp_revision revision, struct slice id)
+/* A request in the making. Its own bytes are in `json`, of which the pieces have the first `listed_bytes`. */
+struct draft {
+	struct text json;
+	struct mcp_pieces pieces;
+	size_t listed_bytes, copied_bytes_max;
+};
+
+static void list_own_bytes(struct draft *draft)
+{
+	draft->pieces.list[draft->pieces.count++] =
+		iovec_of(slice_after(text_slice(&draft->json), draft->listed_bytes));
+	draft->listed_bytes = draft->json.size;
+}
+
+/* The last byte is always copied, since it tells the next member that it needs a comma. */
+static void add_members(struct draft *draft, struct slice members)
+{
+	if (members.size <= draft->copied_bytes_max || draft->json.full) {
+		members_add(&draft->json, members);
+		return;
+	}
+	members_separate(&draft->json);
+	list_own_bytes(draft);
+	draft->pieces.list[draft->pieces.count++] = iovec_of(slice_of(members.data, members.size - 1));
+	text_char(&draft->json, members.data[members.size - 1]);
+}
+
+static struct draft draft_request(struct arena *arena, const struct mcp_request *request, enum mcp_revision revision,
+	struct slice id, size_t copied_bytes_max)
 {
 	const struct mcp_method_traits *method = &mcp_methods[request->method];
 	bool has_own_meta = id.data && !mcp_is_legacy(revision);
-	struct text json =
-		begin(arena, ESCAPE_BYTES * request->subject.size + request->members.size + request->meta.size, id);
+	size_t copied_bytes = MIN(request->members.size, copied_bytes_max) + MIN(request->meta.size, copied_bytes_max);
+	struct draft draft = {.json = begin(arena, ESCAPE_BYTES * request->subject.size + copied_bytes, id),
+		.copied_bytes_max = copied_bytes_max};
+	struct text *json = &draft.json;
 
-	text_literal(&json, ",\"method\":\"");
-	text_add(&json, method->name);
-	text_literal(&json, "\",\"params\":{");
+	text_literal(json, ",\"method\":\"");
+	text_add(json, method->name);
+	text_literal(json, "\",\"params\":{");
 	if (method->subject.data) {
-		text_char(&json, '"');
-		text_add(&json, method->subject);
-		text_literal(&json, "\":");
-		text_json(&json, request->subject);
+		text_char(json, '"');
+		text_add(json, method->subject);
+		text_literal(json, "\":");
+		text_json(json, request->subject);
 	}
-	members_add(&json, request->members);
+	add_members(&draft, request->members);
 	if (request->method == MCP_INITIALIZE)
-		write_initialize(&json, request, revision);
+		write_initialize(json, request, revision);
 	if (has_own_meta || request->meta.size) {
-		members_add(&json, SLICE("\"_meta\":{"));
-		text_add(&json, request->meta);
+		members_add(json, SLICE("\"_meta\":{"));
+		add_members(&draft, request->meta);
 		if (has_own_meta)
-			write_own_meta(&json, request, revision);
-		text_char(&json, '}');
+			write_own_meta(json, request, revision);
+		text_char(json, '}');
 	}
-	text_literal(&json, "}}");
-	return padded(&json);
+	text_literal(json, "}}");
+	return draft;
+}
+
+struct slice mcp_request_write(
+	struct arena *arena, const struct mcp_request *request, enum mcp_revision revision, struct slice id)
+{
+	const struct draft draft = draft_request(arena, request, revision, id, SIZE_MAX);
+
+	return padded(&draft.json);
+}
+
+struct mcp_pieces mcp_request_pieces(
+	struct arena *arena, const struct mcp_request *request, enum mcp_revision revision, struct slice id)
+{
+	enum { COPIED_BYTES_MAX = 16 * 1024 };
+	struct draft draft = draft_request(arena, request, revision, id, COPIED_BYTES_MAX);
+
+	if (draft.json.full)
+		return mcp_one_piece(SLICE_NONE);
+	list_own_bytes(&draft);
+	return draft.pieces;
 }
 
 struct slice mcp_result_write(struct arena *arena, struct slice id, enum mcp_revision revision, struct slice members)

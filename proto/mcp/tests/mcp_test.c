@@ -136,6 +136,38 @@ static void test_a_request_is_written_in_either_revision(void **state)
 		    "{'elicitation':{'form':{}},'sampling':{'tools':{}}},'" MCP_META "logLevel':'error'}}}");
 }
 
+static struct slice long_member(size_t bytes)
+{
+	struct text member = arena_text(&arena, bytes);
+
+	text_literal(&member, "\"a\":1");
+	while (member.size < bytes)
+		text_char(&member, '0');
+	return text_slice(&member);
+}
+
+static void test_pieces_have_the_same_bytes_and_copy_nothing_long(void **state)
+{
+	enum { LONG_BYTES = 40000 };
+	const struct slice members[] = {SLICE(""), long_member(9), long_member(LONG_BYTES)};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(members) * COUNT(members) * 4; i++) {
+		const struct mcp_request request = {.method = i & 1 ? MCP_TOOLS_CALL : MCP_PING,
+			.subject = SLICE("get"),
+			.members = members[i / 4 % COUNT(members)],
+			.meta = members[i / 4 / COUNT(members)]};
+		enum mcp_revision revision = i & 2 ? MCP_2025_11_25 : MCP_2026_07_28;
+		struct slice whole = mcp_request_write(&arena, &request, revision, SLICE("1"));
+		const struct mcp_pieces pieces = mcp_request_pieces(&arena, &request, revision, SLICE("1"));
+
+		assert_non_null(whole.data);
+		assert_true(slice_equal(arena_join_padded(&arena, pieces.list, pieces.count), whole));
+		for (unsigned at = 0; at < pieces.count; at++)
+			assert_true(pieces.list[at].iov_len < 1024 || pieces.list[at].iov_base == members[2].data);
+	}
+}
+
 static void test_a_second_name_or_arguments_does_not_pass(void **state)
 {
 	struct mcp_request request =
@@ -279,6 +311,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {cmocka_unit_test(test_bad_messages_get_their_codes),
 		cmocka_unit_test(test_a_request_is_written_in_either_revision),
+		cmocka_unit_test(test_pieces_have_the_same_bytes_and_copy_nothing_long),
 		cmocka_unit_test(test_a_second_name_or_arguments_does_not_pass),
 		cmocka_unit_test(test_responses_are_rewritten_for_the_client),
 		cmocka_unit_test(test_an_event_has_one_line_of_data),

@@ -132,9 +132,9 @@ static void post(struct mcp_exchange *exchange, enum phase phase, const struct m
 		outgoing.lines[0] = exchange->ask.headers;
 		outgoing.lines[1] = is_legacy(exchange) ? SLICE_NONE : exchange->ask.param_headers;
 	}
-	outgoing.body = mcp_request_write(exchange->transfer.arena, request, outgoing.session.revision, outgoing.id);
+	outgoing.body = mcp_request_pieces(exchange->transfer.arena, request, outgoing.session.revision, outgoing.id);
 	if (!outgoing.session.id.data)
-		outgoing.body = SLICE_NONE;
+		outgoing.body.count = 0;
 	assert(exchange->phase != ENDED);
 	exchange->phase = phase;
 	mcp_transfer_start(&exchange->transfer, &outgoing);
@@ -145,7 +145,7 @@ static void get(struct mcp_exchange *exchange, enum phase phase)
 	const struct mcp_outgoing outgoing = {.method = HTTP_GET,
 		.session = exchange->report.session,
 		.id = asks(exchange, MCP_LISTEN) ? SLICE_NONE : exchange->report.id,
-		.body = exchange->report.session.id.data ? SLICE("") : SLICE_NONE,
+		.body = mcp_one_piece(exchange->report.session.id.data ? SLICE("") : SLICE_NONE),
 		.resumes = phase == RESUMING};
 
 	exchange->phase = phase;

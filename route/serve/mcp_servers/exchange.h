@@ -96,8 +96,9 @@ void mcp_exchange_set_timeout(struct mcp_exchange *exchange, uint64_t wait_ns);
 const struct mcp_exchange_report *mcp_exchange_report(const struct mcp_exchange *exchange); /* also after the end */
 
 /*
- * Posts a copy of a response or notification into a session, from any shard or node. It outlives the request. Returns
- * 0, -ENOMEM, or -EDQUOT if the workspace has used up its share of memory or of such messages.
+ * Posts a response or notification into a session, from any shard or node. It outlives the request. A large message
+ * is taken out of the request's arena, so the caller must not read it afterwards. Returns 0, -ENOMEM, or -EDQUOT if the
+ * workspace has used up its share of memory or of such messages.
  */
 int mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,
 	const struct mcp_server_session *session, struct slice message);

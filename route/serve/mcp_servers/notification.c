@@ -3,6 +3,7 @@
 #include "core/clock.h"
 #include "route/serve/mcp_servers/transfer.h"
 #include "route/serve/request/held.h"
+#include "route/serve/request/offload.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -68,9 +69,16 @@ static bool has_room(const struct mcp_servers *own, uint64_t workspace)
 	return count < NOTIFICATIONS_MAX - own->notification_count;
 }
 
-/* Returns as mcp_server_post(). */
+static struct slice keep(struct arena *arena, struct request *from, struct slice message)
+{
+	if (from && message.size >= OFFLOAD_BYTES && request_hand_over(from, message.data, arena))
+		return message;
+	return arena_copy(arena, message);
+}
+
+/* Returns as mcp_server_post(). `from` is the request that gives the message up, or NULL. */
 static int start(struct mcp_server *server, enum http_method method, const struct mcp_server_session *session,
-	struct slice message)
+	struct request *from, struct slice message)
 {
 	static const struct mcp_transfer_handler handler = {on_events, on_message, on_message, on_failed};
 	struct mcp_servers *own = server->own;
@@ -96,8 +104,8 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 	notification->transfer.message_bytes_max = RESPONSE_BYTES_MAX;
 	outgoing.session.id = arena_copy(&notification->arena, session->id);
 	if (outgoing.session.id.data)
-		outgoing.body = arena_copy(&notification->arena, message);
-	if (outgoing.body.data) {
+		outgoing.body = mcp_one_piece(keep(&notification->arena, from, message));
+	if (outgoing.body.count) {
 		mcp_transfer_start(&notification->transfer, &outgoing);
 		return 0;
 	}
@@ -108,12 +116,12 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 
 void mcp_notification_post(struct mcp_server *server, const struct mcp_server_session *session, struct slice message)
 {
-	start(server, HTTP_POST, session, message);
+	start(server, HTTP_POST, session, NULL, message);
 }
 
 void mcp_notification_delete(struct mcp_server *server, const struct mcp_server_session *session)
 {
-	start(server, HTTP_DELETE, session, SLICE(""));
+	start(server, HTTP_DELETE, session, NULL, SLICE(""));
 }
 
 void mcp_notifications_cancel(struct mcp_servers *own)
@@ -127,5 +135,5 @@ int mcp_server_post(struct request *request, const struct project_settings *proj
 {
 	struct mcp_server *known = mcp_server_get(mcp_servers_of(request), request->shard_snapshot, project, server);
 
-	return known ? start(known, HTTP_POST, session, message) : -ENOMEM;
+	return known ? start(known, HTTP_POST, session, request, message) : -ENOMEM;
 }

@@ -277,7 +277,8 @@ static struct slice write_headers(struct mcp_transfer *transfer)
 		return SLICE_NONE;
 	if (outgoing->method == HTTP_POST) {
 		text_literal(head, "Accept: application/json, text/event-stream\r\nContent-Type: application/json\r\n");
-		header_add_number(head, SLICE("Content-Length: "), outgoing->body.size);
+		header_add_number(
+			head, SLICE("Content-Length: "), iovec_bytes(outgoing->body.list, outgoing->body.count));
 	} else if (outgoing->method == HTTP_GET) {
 		text_literal(head, "Accept: text/event-stream\r\n");
 	}
@@ -305,8 +306,9 @@ static void send_request(struct mcp_transfer *transfer)
 		.backend = transfer->backend,
 		.method = methods[outgoing->method],
 		.path = SLICE(""),
-		.lines = outgoing->body.data ? write_headers(transfer) : SLICE_NONE,
-		.body = outgoing->body,
+		.lines = outgoing->body.count ? write_headers(transfer) : SLICE_NONE,
+		.pieces = outgoing->body.list,
+		.piece_count = outgoing->method == HTTP_POST ? outgoing->body.count : 0,
 		.timeouts = {.connect_ns = connect_ns, .total_ns = transfer->timeout_ns},
 		.wait_max_ns = connect_ns,
 		.body_bytes_max = UINT64_MAX,

@@ -25,9 +25,9 @@ struct mcp_outgoing {
 	const struct mcp_request *request; /* for the headers that repeat it; NULL: it is no request */
 	struct slice id;                   /* of the response that is expected; NULL data: none is */
 	struct slice lines[2];
-	struct slice body; /* NULL data: it could not be written, and the transfer fails */
-	bool resumes;      /* it sends the id of the last event */
-	bool once;         /* it may have an effect */
+	struct mcp_pieces body; /* without any, it could not be written, and the transfer fails */
+	bool resumes;           /* it sends the id of the last event */
+	bool once;              /* it may have an effect */
 };
 
 struct mcp_transfer {

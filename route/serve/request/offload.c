@@ -203,6 +203,13 @@ void request_make_temporary(struct request *request, const void *memory)
 		arena_make_temporary(&request->offload->arena, memory);
 }
 
+bool request_hand_over(struct request *request, const void *memory, struct arena *to)
+{
+	assert(!request->offloaded);
+	return arena_take_over(to, &request->arena, memory) ||
+	       (request->offload && arena_take_over(to, &request->offload->arena, memory));
+}
+
 static void free_arena(struct offload_job *job)
 {
 	struct arena_freeing *freeing = container_of(job, struct arena_freeing, job);

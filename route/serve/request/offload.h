@@ -35,6 +35,9 @@ bool request_adopt(struct request *request, char *block, size_t bytes);
 void request_make_temporary(struct request *request, const void *memory);
 void request_free_temporary(struct request *request);
 
+/* As arena_take_over(), whichever thread allocated the memory. */
+bool request_hand_over(struct request *request, const void *memory, struct arena *to);
+
 void request_free_offload(struct request *request); /* for request.c */
 
 #endif

@@ -222,8 +222,8 @@ static void begin_waiting(struct upstream_call *call)
 	assert(!upstream_is_running(call));
 	call->body = iovec_of(options->body);
 	call->http = (struct http_call){.handler = &handler,
-		.body = &call->body,
-		.body_count = options->body.size > 0,
+		.body = options->piece_count ? options->pieces : &call->body,
+		.body_count = options->piece_count ? options->piece_count : options->body.size > 0,
 		.upload = options->upload,
 		.head_request = slice_equal(options->method, SLICE("HEAD")),
 		.upgrade = options->upgrade,

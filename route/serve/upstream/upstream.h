@@ -50,6 +50,8 @@ struct upstream_options {
 	struct slice path, query; /* a backend's path is below its URL; NULL data in `path`: out of memory */
 	struct slice lines;       /* further header lines; NULL data: out of memory */
 	struct slice body;
+	const struct iovec *pieces; /* in place of `body`, unless piece_count is 0 */
+	unsigned piece_count;
 	struct http_upload *upload;
 	struct http_timeouts timeouts;
 	uint64_t wait_max_ns;    /* for an address and a token */
