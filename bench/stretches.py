@@ -5,6 +5,7 @@ usage: bench/stretches.py TOLLGATE [CASE-PART]
 
 A stretch is what the shard's thread uses between two calls of io_uring_enter, in which it serves nobody else. The thread is
 stopped with ptrace at each system call to read its clock. The cost is that of all threads, in calls that are not traced.
+The stretch is a median. The first time is shown apart, since memory that a process touches for the first time costs more.
 """
 import ctypes
 import gzip
@@ -18,6 +19,7 @@ import struct
 import sys
 import tempfile
 import threading
+import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -26,10 +28,14 @@ from pathlib import Path
 from programs import Programs, free_port, processor_ns, rss_kib, wait_ready
 
 MB, ROUNDS = 1_000_000, 5
+CROWD, GATHER_S = 12, 0.02  # the shard is held so long before each turn, so that the crowd's responses arrive in one
 PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_GET_SYSCALL_INFO = 17, 24, 0x4206, 0x4207, 0x420E
 TRACESYSGOOD, ALL_THREADS, SYSCALL_ENTRY, IO_URING_ENTER = 1, 0x40000000, 1, 426
 CHAT, MESSAGES, EMBEDDINGS = "/v1/chat/completions", "/v1/messages", "/v1/embeddings"
 LINE = "The quick brown fox jumps over the lazy dog, and the dog, being lazy, lets it pass without a word.\n"
+MCP_REVISION = "2026-07-28"
+HEADERS = {"/v1/files": {"content-type": "multipart/form-data; boundary=b"},
+           "/mcp/tools": {"mcp-protocol-version": MCP_REVISION, "mcp-method": "tools/call", "mcp-name": "f"}}
 MASTER_KEY = os.urandom(16).hex()
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -39,9 +45,21 @@ class Provider(http.server.BaseHTTPRequestHandler):
     answer = b""
     case = ""
     progress = threading.Semaphore(0)
+    crowd = threading.Barrier(CROWD)
+
+    def read_body(self) -> bytes:
+        if "content-length" in self.headers:
+            return self.rfile.read(int(self.headers["content-length"]))
+        return b"".join(iter(lambda: self.rfile.read(int(self.rfile.readline(), 16) + 2)[:-2], b""))
 
     def do_POST(self) -> None:
-        self.rfile.read(int(self.headers["content-length"]))
+        body = self.read_body()
+        if self.path == "/mcp":
+            self.answer = encoded({"jsonrpc": "2.0", "id": json.loads(body)["id"], "result": json.loads(Provider.answer)})
+        if self.path == "/v1/files":
+            self.answer = encoded({"id": f"file-{os.urandom(8).hex()}", "object": "file"})
+        if "twelve" in self.case:
+            self.crowd.wait()
         head = b"HTTP/1.1 200 OK\r\ncontent-type: %b\r\n" % (b"text/event-stream" if "event" in self.case else b"application/json")
         if "gzip" in self.case:
             head += b"content-encoding: gzip\r\n"
@@ -96,6 +114,7 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     yield "8,400 tiny messages, translated", MESSAGES, asking("Hi", 8_400), answering("Hi")
     yield "87,000 values", CHAT, asking("Hi") | {"more": [[]] * 87_000}, answering("Hi")
     yield "body of 0.25 MB, no usage told", CHAT, asking(text(MB // 4)), answering("Hi") | {"usage": None}
+    yield "twelve of 0.25 MB, no usage told", CHAT, asking(text(MB // 4)), answering("Hi") | {"usage": None}
     # These two are parsed on the offload thread, but are just light enough for the rest of the work to stay.
     call = {"type": "function_call", "call_id": "c", "name": "f", "arguments": '{"a":[%s0]}' % ("0," * 380_000)}
     items = [call, {"type": "function_call_output", "call_id": "c", "output": "Hi"}]
@@ -117,6 +136,19 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
     yield "event of 0.25 MB, translated", MESSAGES, stream, streaming(text(MB // 4))
     yield "event of 87,000 values", CHAT, stream, streaming("Hi", more=[[]] * 87_000)
     yield "events of 4 MB in one read, gzip", CHAT, stream, streaming("Hi", 44_000)
+    for size in (1, 4, 20):
+        repeated = {"model": "m", "stream": True, "store": False, "instructions": text(size * MB), "input": "Hi"}
+        yield f"events of {size} MB of instructions", "/v1/responses", repeated, streaming("Hi")
+    line = encoded({"custom_id": "a", "method": "POST", "url": CHAT, "body": asking(text(33 * MB)) | {"model": "batch"}})
+    field = b'--b\r\ncontent-disposition: form-data; name=%b\r\n\r\n%b\r\n'
+    form = field % (b'"purpose"', b"batch") + field % (b'"file"; filename="a"', line) + b"--b--\r\n"
+    yield "line of 33 MB in a batch", "/v1/files", form, None
+    meta = {"io.modelcontextprotocol/protocolVersion": MCP_REVISION, "io.modelcontextprotocol/clientCapabilities": {}}
+    params = {"name": "f", "arguments": {"a": text(16 * MB)}, "_meta": meta}
+    # One result serves for discovery, the list and the call.
+    result = {"supportedVersions": [MCP_REVISION], "capabilities": {"tools": {}}, "content": [],
+              "tools": [{"name": "f", "inputSchema": {"type": "object"}}]}
+    yield "MCP message of 16 MB", "/mcp/tools", {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}, result
     turn = {"model": "m", "input": text(8 * MB)}
     yield "page of a response of 8 MB", "/v1/responses/{id}", turn, answering("Hi")
     yield "page of input items of 8 MB", "/v1/responses/{id}/input_items", turn, answering("Hi")
@@ -124,7 +156,7 @@ def cases() -> Iterator[tuple[str, str, object, object]]:
 
 
 def send(port: int, path: str, body: bytes | None, key: str = "bench-key", idempotent: bool = False) -> http.client.HTTPConnection:
-    more = {"idempotency-key": os.urandom(8).hex()} if idempotent else {}
+    more = {"idempotency-key": os.urandom(8).hex()} if idempotent else HEADERS.get(path, {})
     connection = http.client.HTTPConnection("127.0.0.1", port)
     connection.request("POST" if body else "GET", path, body, {"authorization": f"Bearer {key}", "content-type": "application/json"} | more)
     return connection
@@ -146,6 +178,8 @@ def leave(connection: http.client.HTTPConnection) -> int:
 
 
 def prepare(port: int, name: str, path: str, body: bytes) -> Callable[[], int]:
+    if "twelve" in name:
+        return lambda: max(map(read_answer, [send(port, path, body) for _ in range(CROWD)]))
     if "page" not in name:
         finish = leave if "client leaves" in name else read_answer
         return lambda: finish(send(port, path, body, idempotent="idempotent" in name))
@@ -177,6 +211,8 @@ def longest_stretch_ns(task: Path, call: Callable[[], int]) -> int:
             in_ring = struct.unpack_from("B23xQ", info) == (SYSCALL_ENTRY, IO_URING_ENTER)
             if in_ring and client.done():
                 break
+            if in_ring and "twelve" in Provider.case:
+                time.sleep(GATHER_S)
             ptrace(PTRACE_SYSCALL, thread, 0, 0 if stop & 0x7F == signal.SIGTRAP else stop)
     ptrace(PTRACE_DETACH, thread)
     client.result()
@@ -185,31 +221,34 @@ def longest_stretch_ns(task: Path, call: Callable[[], int]) -> int:
 
 def measure(pid: int, port: int, part: str) -> None:
     shard = next(task for task in Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text().startswith("shard"))
-    print(f"{'case':32} status  longest stretch, ms  ns a byte  resident after, MiB")
+    print(f"{'case':32} status  longest stretch, ms  the first time  ns a byte  resident after, MiB")
     for name, path, request, answer in cases():
         if part not in name:
             continue
         body, plain = encoded(request), encoded(answer)
         Provider.case, Provider.answer = name, gzip.compress(plain) if "gzip" in name else plain
         call = prepare(port, name, path, body)
+        first_ns = longest_stretch_ns(shard, call)
         status = call()
         before_ns = processor_ns(pid)
         for _ in range(ROUNDS):
             call()
-        byte_ns = (processor_ns(pid) - before_ns) / ROUNDS / (len(body) + len(plain))
+        byte_ns = (processor_ns(pid) - before_ns) / ROUNDS / (CROWD if "twelve" in name else 1) / (len(body) + len(plain))
         stretch_ns = statistics.median(longest_stretch_ns(shard, call) for _ in range(ROUNDS))
-        print(f"{name:32} {status:6} {stretch_ns / 1e6:20.1f} {byte_ns:10.2f} {rss_kib(pid) // 1024:20}", flush=True)
+        print(f"{name:32} {status:6} {stretch_ns / 1e6:20.1f} {first_ns / 1e6:15.1f} {byte_ns:10.2f} {rss_kib(pid) // 1024:20}", flush=True)
 
 
 def main(tollgate: str, part: str = "") -> None:
     provider = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Provider)
-    port, programs = free_port(), Programs()
+    port, programs, url = free_port(), Programs(), f"http://127.0.0.1:{provider.server_port}"
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "tollgate.yaml").write_text(json.dumps({
             "listen": [{"address": f"127.0.0.1:{port}"}], "admin": {"master_key": MASTER_KEY}, "data_dir": "data", "shards": 1,
-            "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"http://127.0.0.1:{provider.server_port}/v1"}],
-            "routing": {"default_model": "m"}, "projects": [{"id": "p", "endpoints": [{"slug": "talk", "model": "m"}]}],
-            "models": [{"id": "m", "provider": "p"}],
+            "providers": [{"name": "p", "kind": "openai_compatible", "base_url": f"{url}/v1"},
+                          {"name": "batch", "kind": "openai", "base_url": f"{url}/v1", "credentials": [{"api_key": "unused"}]}],
+            "projects": [{"id": "p", "endpoints": [{"slug": "talk", "model": "m"}]},
+                         {"id": "tools", "kind": "mcp", "servers": [{"name": "s", "prefix": "", "url": f"{url}/mcp"}]}],
+            "routing": {"default_model": "m"}, "models": [{"id": "m", "provider": "p"}, {"id": "batch", "provider": "batch"}],
             "workspaces": [{"id": "default"}, {"id": "keeping", "retention": {"store_prompts": True, "store_responses": True}}],
             "keys": [{"name": "bench", "secret": "bench-key"}, {"name": "keeping", "secret": "keeping-key", "workspace": "keeping"}]}))
         try:
