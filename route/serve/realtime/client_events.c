@@ -186,16 +186,22 @@ static void free_large(struct realtime_session *session)
 	json_parser_close(session->large.json);
 	session->large.json = NULL;
 	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.copy);
-	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.room);
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.room.frame);
 }
 
-/* The first write to new memory takes most of the time of a copy, so it is done here and not on the shard. */
+/* Most events pass unchanged. For the others, this at least makes the first write to the new memory, which is slow. */
+static void fill_room(struct frame_room *room)
+{
+	websocket_add_head(&room->frame, WEBSOCKET_TEXT, room->event.size, (const uint8_t *)&room->mask);
+	websocket_add_masked(&room->frame, room->event, (const uint8_t *)&room->mask, 0);
+}
+
 static void read_large(struct offload_job *job)
 {
 	struct large_event *large = container_of(job, struct large_event, job);
 
-	if (large->room.data)
-		memset(large->room.data, 0, large->copy.size);
+	if (large->room.frame.data)
+		fill_room(&large->room);
 	large->event = read_event(large->json, text_slice(&large->copy));
 }
 
@@ -204,9 +210,9 @@ static void take_large(struct offload_job *job)
 	struct realtime_session *session = container_of(job, struct realtime_session, large.job);
 	struct request *request = session_request(session);
 
-	if (!session->end.finished && !session->provider.room.data) {
+	if (!session->end.finished && !session->provider.room.frame.data) {
 		session->provider.room = session->large.room;
-		session->large.room = (struct text){0};
+		session->large.room = (struct frame_room){0};
 	}
 	if (!session->end.cancels)
 		take_event(session, &session->large.event);
@@ -226,8 +232,10 @@ static bool offload_large(struct realtime_session *session)
 	if (!large->json)
 		return false;
 	large->copy = client_socket_take_message(&session->client);
+	large->room = (struct frame_room){
+		.event = text_slice(&large->copy), .mask = (uint32_t)rand_u64(&worker->shard->rand)};
 	if (large->copy.size > UNPREPARED_BYTES) /* without it, the frame takes its memory when it is sent */
-		(void)large_text_reserve(&worker->shard->arenas.large, &request->held, &large->room,
+		(void)large_text_reserve(&worker->shard->arenas.large, &request->held, &large->room.frame,
 			large->copy.size + ROOM_SPARE_BYTES);
 	large->job = (struct offload_job){.run = read_large, .done = take_large};
 	request_hold(request);

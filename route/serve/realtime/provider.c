@@ -42,7 +42,7 @@ static void drop_for_memory(struct realtime_session *session)
 
 void provider_socket_free_room(struct realtime_session *session)
 {
-	large_text_free(pool_of(session), holding_of(session), &session->provider.room);
+	large_text_free(pool_of(session), holding_of(session), &session->provider.room.frame);
 }
 
 void provider_socket_free(struct realtime_session *session)
@@ -55,17 +55,25 @@ void provider_socket_free(struct realtime_session *session)
 
 /* ---- sending ---- */
 
-/* The frames that wait move into the prepared room, if the next one needs it. */
-static void take_room(struct realtime_session *session, size_t frame_bytes)
+/* The frames that wait move into the prepared room, if the next one needs it. True: that frame is in it already. */
+static bool take_room(struct realtime_session *session, const struct iovec *pieces, unsigned count)
 {
-	struct text *frames = &session->provider.upload.filling, *room = &session->provider.room;
+	struct text *frames = &session->provider.upload.filling;
+	struct frame_room *room = &session->provider.room;
+	size_t bytes = iovec_bytes(pieces, count);
+	bool is_framed;
 
-	if (frame_bytes < OFFLOAD_BYTES || frames->size + frame_bytes > room->capacity)
-		return;
-	text_add(room, text_slice(frames));
+	if (bytes < OFFLOAD_BYTES || frames->size + WEBSOCKET_HEAD_BYTES + bytes > room->frame.capacity)
+		return false;
+	is_framed = !frames->size && count == 1 && pieces->iov_base == room->event.data && bytes == room->event.size;
+	if (!is_framed) {
+		room->frame.size = 0;
+		text_add(&room->frame, text_slice(frames));
+	}
 	large_text_free(pool_of(session), holding_of(session), frames);
-	*frames = *room;
-	*room = (struct text){0};
+	*frames = room->frame;
+	*room = (struct frame_room){0};
+	return is_framed;
 }
 
 static void send_frame(
@@ -78,7 +86,10 @@ static void send_frame(
 
 	if (!provider->open || provider->close_sent)
 		return;
-	take_room(session, WEBSOCKET_HEAD_BYTES + bytes);
+	if (take_room(session, pieces, count)) {
+		upstream_push(&provider->upstream);
+		return;
+	}
 	if (!large_text_reserve(pool_of(session), holding_of(session), frames, WEBSOCKET_HEAD_BYTES + bytes)) {
 		drop_for_memory(session);
 		return;

@@ -145,7 +145,7 @@ void session_advance(struct realtime_session *session)
 	if (session->end.finished)
 		return;
 	provider_socket_read_on(session);
-	if (session->provider.room.data && !session->client_waits_for) /* its event was not sent */
+	if (session->provider.room.frame.data && !session->client_waits_for) /* its event was not sent */
 		provider_socket_free_room(session);
 	session_spare(session, !may_owe(session));
 	client_socket_hold(&session->client, session->client_waits_for || session->large.json ||

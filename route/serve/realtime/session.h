@@ -71,6 +71,13 @@ struct large_provider_event {
 	int result;
 };
 
+/* Large memory that the offload thread has made ready for the frame of a client's event. */
+struct frame_room {
+	struct text frame;  /* NULL data: there is none */
+	struct slice event; /* what `frame` holds; an edited event is another text, and only uses the memory */
+	uint32_t mask;
+};
+
 struct provider_socket {
 	struct large_provider_event large;
 	const struct candidate *candidate;
@@ -78,7 +85,7 @@ struct provider_socket {
 	struct deployment_call deployment_call;
 	struct upstream_call upstream;
 	struct http_upload upload;
-	struct text room; /* large memory that is ready for the frame of the client's event; NULL data: none is */
+	struct frame_room room;
 	struct websocket_reader reader;
 	struct slice held_event; /* goes to the client once `waits_for` has decided */
 	struct part *waits_for;  /* NULL: the provider's events are read */
@@ -100,7 +107,7 @@ struct large_event {
 	struct offload_job job;
 	struct json_parser *json; /* NULL: none is being read */
 	struct text copy;
-	struct text room; /* becomes that of struct provider_socket */
+	struct frame_room room; /* becomes that of struct provider_socket */
 	struct client_event event;
 };
 

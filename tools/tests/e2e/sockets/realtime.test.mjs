@@ -150,6 +150,18 @@ const tests = {
     assert.deepEqual([(await socket.ended).code, billOf(await receipts(2))], [1011, [[101, 0], [200, RESPONSE_USD]]]);
   },
 
+  // Events above 2 MiB are framed before they are checked.
+  async "a very large event reaches the provider only as its guardrails have left it"(world) {
+    const guardrails = { pii_detection_enabled: true, pii_action: "mask", deny_patterns: ["forbidden"] };
+    const { socket, session } = await open(world, { guardrails }), say = (text) => saying(text + " word".repeat(450000));
+    const audio = { type: "input_audio_buffer.append", audio: "A".repeat(2300000) };
+    assert.equal((await answer(socket, say("forbidden"), "error")).error.code, "guardrail_blocked");
+    for (const text of ["permitted", "I am b@bb.org."]) await answer(socket, say(text), "conversation.item.added");
+    socket.say(audio);
+    await answer(socket, saying("Done."), "conversation.item.added");
+    assert.ok(JSON.stringify(session.got) === JSON.stringify([say("permitted"), say("I am <EMAIL_1>."), audio, saying("Done.")]));
+  },
+
   async "a tool that the provider runs needs a key without a budget"(world) {
     const search = { type: "function", name: "search" }, tools = [search, { type: "mcp", server_label: "docs", server_url: "https://mcp.example" }];
     const { socket, session } = await open(world, { budget: { daily_usd: 5 } });
