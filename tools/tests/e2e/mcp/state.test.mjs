@@ -77,6 +77,14 @@ const tests = {
     }
   },
 
+  async "a large answer reaches the server whole"(world) {
+    const content = { name: "Ann ".repeat(100000) };
+    for (const revision of [LEGACY, MODERN]) {
+      const client = await world.connect(revision, { capabilities, answer: () => ({ action: "accept", content }) });
+      assert.ok(textOf(await client.call("old_test_elicitation", { message: "Who?" })).endsWith(JSON.stringify(content)), revision);
+    }
+  },
+
   async "a client is not asked what it cannot answer, and its refusal ends the call"(world) {
     for (const revision of [LEGACY, MODERN]) assert.match((await (await world.connect(revision)).call("old_interview")).error.message, /client has no/);
     for (const options of [{}, { capabilities, answer: () => new Error("No.") }])
