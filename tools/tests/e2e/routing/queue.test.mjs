@@ -177,7 +177,8 @@ const rules = {
     const headers = { "x-gateway-run": "one" };
     const release = await occupy(world, "a", "metered", { max_tokens: 900 }, () => usage(5, 100));
     const answers = await line(world, Array.from({ length: 4 }, () => ["poor", "metered", {}, { headers }]));
-    assert.equal((await ask(world, "poor", "open", {}, { headers })).status, 200);
+    // The first of them reserves for a moment whenever it tries for room. Money that they held would refuse every try here.
+    await eventually(async () => (await ask(world, "poor", "open", {}, { headers })).status === 200, "the key's money is free");
     await release(usage(5, 1));
     for (const answer of await Promise.all(answers)) assert.deepEqual(told(answer), [402, "budget_exceeded"]);
   },
