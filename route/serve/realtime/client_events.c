@@ -183,10 +183,10 @@ static void free_large(struct realtime_session *session)
 {
 	struct request *request = session_request(session);
 
-	json_parser_close(session->large.json);
-	session->large.json = NULL;
-	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.copy);
-	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large.room.frame);
+	json_parser_close(session->large->json);
+	session->large->json = NULL;
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large->copy);
+	large_text_free(&request->worker->shard->arenas.large, &request->held, &session->large->room.frame);
 }
 
 /* Most events pass unchanged. For the others, this at least makes the first write to the new memory, which is slow. */
@@ -207,15 +207,15 @@ static void read_large(struct offload_job *job)
 
 static void take_large(struct offload_job *job)
 {
-	struct realtime_session *session = container_of(job, struct realtime_session, large.job);
+	struct realtime_session *session = container_of(job, struct large_event, job)->session;
 	struct request *request = session_request(session);
 
 	if (!session->end.finished && !session->provider.room.frame.data) {
-		session->provider.room = session->large.room;
-		session->large.room = (struct frame_room){0};
+		session->provider.room = session->large->room;
+		session->large->room = (struct frame_room){0};
 	}
 	if (!session->end.cancels)
-		take_event(session, &session->large.event);
+		take_event(session, &session->large->event);
 	free_large(session);
 	session_advance(session);
 	request_release(request);
@@ -226,8 +226,12 @@ static bool offload_large(struct realtime_session *session)
 {
 	struct request *request = session_request(session);
 	struct worker *worker = request->worker;
-	struct large_event *large = &session->large;
+	struct large_event *large = session->large ? session->large : arena_zalloc(&request->arena, sizeof(*large));
 
+	if (!large)
+		return false;
+	session->large = large;
+	large->session = session;
 	large->json = json_parser_open_like(worker->json);
 	if (!large->json)
 		return false;

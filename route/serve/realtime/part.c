@@ -230,12 +230,12 @@ static void on_end(struct http_inner *inner, bool whole)
 /* Returns the event, padded, for the life of the part. NULL data: out of memory. */
 static struct slice keep_event(struct part *part, struct slice event)
 {
-	struct text *large = &part->session->large.copy;
+	struct large_event *large = part->session->large;
 
-	if (!event.data || event.data != large->data)
+	if (!event.data || !large || event.data != large->copy.data)
 		return arena_copy_padded(&part->arena, event.data ? event : SLICE(""));
-	part->event_memory = *large;
-	*large = (struct text){0};
+	part->event_memory = large->copy;
+	large->copy = (struct text){0};
 	return event;
 }
 

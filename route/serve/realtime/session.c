@@ -148,7 +148,7 @@ void session_advance(struct realtime_session *session)
 	if (session->provider.room.frame.data && !session->client_waits_for) /* its event was not sent */
 		provider_socket_free_room(session);
 	session_spare(session, !may_owe(session));
-	client_socket_hold(&session->client, session->client_waits_for || session->large.json ||
+	client_socket_hold(&session->client, session->client_waits_for || (session->large && session->large->json) ||
 						     session->part_count >= PARTS_MAX ||
 						     provider_socket_is_behind(session));
 	if (session->end.code)

@@ -105,6 +105,7 @@ struct client_event {
 /* A client's event that is read on the offload thread. The client's next one waits for it. */
 struct large_event {
 	struct offload_job job;
+	struct realtime_session *session;
 	struct json_parser *json; /* NULL: none is being read */
 	struct text copy;
 	struct frame_room room; /* becomes that of struct provider_socket */
@@ -147,7 +148,7 @@ struct realtime_session {
 	struct list parts;
 	unsigned part_count;
 	struct part *client_waits_for; /* NULL: the client's events are read */
-	struct large_event large;
+	struct large_event *large;     /* made for the first one, so that an idle session fits one block of its arena */
 	struct session_state state;
 	struct session_end end;
 	bool spared; /* a crash would not lose its reservation */
