@@ -112,9 +112,9 @@ static const struct config_node *place_of(const struct review *review)
 /* Returns the catalog provider of a deployment that these patterns match, or NULL. */
 static const char *find_deployed(const struct settings *settings, const char *providers, const char *names)
 {
-	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++) {
-		for (const struct deployment_settings *d = m->deployments; d < m->deployments + m->deployment_count;
-			d++) {
+	for (unsigned m = 0; m < settings->model_count; m++) {
+		for (unsigned at = 0; at < settings->models[m].deployment_count; at++) {
+			const struct deployment_settings *d = &settings->models[m].deployments[at];
 			const char *name = d->catalog.model ? d->catalog.model : d->upstream_model;
 			struct model_spellings spellings;
 
@@ -280,8 +280,9 @@ static void review_provider_name(const struct review *review, const char *name)
 
 	if (!model_pattern_is_name(slice_of_string(name)) || find_deployed(settings, name, "*"))
 		return;
-	for (const struct provider_settings *p = settings->providers;
-		p < settings->providers + settings->provider_count; p++) {
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		const struct provider_settings *p = &settings->providers[i];
+
 		if (!p->name || strcmp(p->name, name) != 0 ||
 			model_patterns_match(review->section->providers, catalog_provider_of(p)))
 			continue;

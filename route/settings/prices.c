@@ -163,7 +163,9 @@ void settings_list_prices(struct settings_load *load, const struct catalog_sourc
 {
 	const struct settings *settings = load->settings;
 
-	for (const struct model_settings *m = settings->models; m < settings->models + settings->model_count; m++) {
+	for (unsigned i = 0; i < settings->model_count; i++) {
+		const struct model_settings *m = &settings->models[i];
+
 		for (unsigned d = 0; d < m->deployment_count; d++) {
 			const struct provider_settings *provider = settings_provider_of(settings, &m->deployments[d]);
 
@@ -172,8 +174,10 @@ void settings_list_prices(struct settings_load *load, const struct catalog_sourc
 		}
 	}
 	/* An endpoint's failover may reach a provider that has no model. */
-	for (const struct provider_settings *p = settings->providers;
-		p < settings->providers + settings->provider_count; p++)
+	for (unsigned i = 0; i < settings->provider_count; i++) {
+		const struct provider_settings *p = &settings->providers[i];
+
 		if (p->name && provider_adjusts_prices(p))
 			list_provider(load, catalog, catalog_provider_of(p), p);
+	}
 }

@@ -169,7 +169,9 @@ struct slice key_presented_apart(const struct http_head *head)
 {
 	struct slice value = SLICE_NONE, token;
 
-	for (const struct http_header *h = head->headers, *end = h + head->header_count; h < end; h++) {
+	for (unsigned i = 0; i < head->header_count; i++) {
+		const struct http_header *h = &head->headers[i];
+
 		if ((h->name.data[0] | 0x20) != 'x' || !h->value.size)
 			continue;
 		if (slice_equal_nocase(h->name, SLICE("x-gateway-key"))) {
