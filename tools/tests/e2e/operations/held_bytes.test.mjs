@@ -221,8 +221,10 @@ const limited = {
     world.mcp.intercept = (record, response) => record.body?.method === "tools/call" && world.provider.waiting.push(() => response.destroy());
     const clients = Array.from({ length: 12 }, (_, id) =>
       send(world, "/mcp/tools", `{"jsonrpc":"2.0","id":${100 + id},"method":"tools/call","params":${params}}`, { headers: mcpHeaders(client) }));
+    // A call that is refused after it was read gets its error with the status 200.
+    const isRefused = (client) => refusalIn(client) || client.head?.includes("held_per_workspace");
     try {
-      await until(() => world.provider.waiting.length + clients.filter(refusalIn).length === clients.length, "each call waits, or is refused");
+      await until(() => world.provider.waiting.length + clients.filter(isRefused).length === clients.length, "each call waits, or is refused");
     } finally {
       world.mcp.intercept = () => false;
     }
