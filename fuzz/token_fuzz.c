@@ -38,16 +38,23 @@ static void try_claims(const struct json_parser *json)
 			.audiences = {.count = 2, .list = audiences},
 			.key_count = 3,
 			.keys = rules,
+			.user_claim = "sub",
+			.name_claim = "realm.name",
 			.user_prefix = ""},
 		{.url = ISSUER "/b",
 			.audiences = {.count = 2, .list = audiences},
 			.role_count = 3,
 			.roles = rules,
+			.user_claim = "sub",
 			.user_prefix = "b#"},
 	};
 	const struct caller_settings callers = {.issuer_count = 2, .issuers = issuers};
+	char memory[PERSON_AUDIENCES_BYTES];
+	struct text shown = text_over(memory, sizeof(memory));
 	struct person person;
 
+	person_print_audiences(json, &shown);
+	assert(!shown.full && !memchr(memory, '\n', shown.size));
 	if (person_read(&callers, json, NOW_NS, &person) != TOKEN_GOOD)
 		return;
 	assert(check_label(slice_of_string(person.user)) && check_label(slice_of_string(person.name)));

@@ -7,6 +7,7 @@
  *   "counted"                u64 block: the counters' rows add up the receipts of all blocks up to it
  *   "journal/" generation    u64 position: all before it is committed
  *   "retained/" days, "expired"   of retention.c
+ *   "user/" ...              of user_names.c
  */
 #include "store/commit.h"
 
@@ -20,6 +21,7 @@
 #include "core/pack.h"
 #include "store/receipt_index.h"
 #include "store/schema.h"
+#include "store/user_names.h"
 
 struct commit {
 	struct kv *kv;
@@ -39,6 +41,7 @@ struct commit {
 	struct receipt receipt;
 	struct index_builder index;
 	struct block_builder block;
+	struct user_names user_names;
 };
 
 static struct slice journal_key(char key[static META_JOURNAL_KEY_BYTES], uint64_t generation)
@@ -283,6 +286,8 @@ static int take_from(struct commit *commit, struct journal *journal, uint64_t *p
 		block_builder_add(&commit->block, record);
 		index_builder_add(&commit->index, &commit->receipt.request_id);
 		counters_add(commit->counters, &commit->receipt);
+		if (commit->receipt.user_name.data)
+			user_names_note(&commit->user_names, commit->kv, commit->batch, &commit->receipt);
 		if (commit->receipt.wall_ns > commit->committed_ns)
 			commit->committed_ns = commit->receipt.wall_ns;
 		*position = next;
@@ -295,6 +300,7 @@ static int gather(struct commit *commit, struct journal *const *journals, unsign
 {
 	int rc = 0;
 
+	kv_batch_clear(commit->batch);
 	block_builder_clear(&commit->block);
 	index_builder_clear(&commit->index);
 	for (unsigned i = 0; i < count; i++)
@@ -355,7 +361,7 @@ static void put_meta(struct commit *commit, struct journal *const *journals, uns
 
 static void raise_schema(struct commit *commit)
 {
-	static_assert(RECEIPT_VERSION == 10, "a new version of receipts raises SCHEMA_NEWEST");
+	static_assert(RECEIPT_VERSION == 11, "a new version of receipts raises SCHEMA_NEWEST");
 	if (commit->has_newest && !commit->schema_raised)
 		schema_put(commit->kv, commit->batch, SCHEMA_NEWEST);
 	commit->schema_raised = commit->has_newest;
@@ -368,7 +374,6 @@ static void build_batch(struct commit *commit, struct journal *const *journals, 
 
 	if (wall_ns > commit->committed_ns)
 		commit->committed_ns = wall_ns;
-	kv_batch_clear(commit->batch);
 	commit->end.block++;
 	value = block_builder_finish(&commit->block, &commit->end.chain, commit->committed_ns);
 	commit->block_bytes = value.size;

@@ -14,7 +14,7 @@
 #include "store/api.h"
 
 /* The version of the records that are written. Stores of schema 9 hold versions 1 to 3. */
-enum { RECEIPT_VERSION = 10 };
+enum { RECEIPT_VERSION = 11 };
 
 enum receipt_verdict {
 	VERDICT_CHOSEN,
@@ -89,7 +89,7 @@ struct receipt_tag {
 struct receipt {
 	struct ulid request_id;
 	uint64_t wall_ns; /* when the head was received */
-	struct slice node, region, workspace, team, key_id, endpoint, user, run;
+	struct slice node, region, workspace, team, key_id, endpoint, user, user_name, run;
 	enum api api;
 	uint8_t version; /* the version of the record that it was decoded from */
 	bool stream;
@@ -211,7 +211,7 @@ struct receipt {
 		"Whether a fallback model responded, or an attempt followed a failed one.") \
 	SHOWN(r, 91, "fallback.attempts", attempts, "Attempts that failed or lost to a hedge, at most 8.") \
 	STORED(1, tags, *r) \
-	SHOWN(r, 9, "tags", tags, "The key's tags, then those of `X-Gateway-Tags`, at most 16.") \
+	SHOWN(r, 9, "tags", tags, "The key's tags, then those of the request's headers or body, at most 16.") \
 	FIELD(2, long_text, r->client_certificate, 8, "client_certificate", text_or_absent, \
 		"The client's TLS certificate, in the form of Envoy's `x-forwarded-client-cert`.") \
 	STORED(3, decision, *r) \
@@ -220,7 +220,7 @@ struct receipt {
 	FIELD(4, i64, r->cache_savings_nusd, 77, "cache.savings_usd", usd, \
 		"The original cost of a cached or shared response.") \
 	FIELD(4, long_text, r->redactions, 80, "guardrails.redactions", counts, "What guardrails found, by kind.") \
-	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user that `users.header` names.") \
+	FIELD(4, text, r->user, 14, "user", text_or_absent, "The end user: a token's person, or from a header or the body.") \
 	STORED(5, facts, r->facts) \
 	FIELD(6, cost_source, r->cost_source, 66, "cost.source", cost_source, \
 		"Where the price came from; null if none applied, or the receipt predates this field.") \
@@ -248,7 +248,9 @@ struct receipt {
 	SHOWN(r, 73, "cost.list_usd", list_usd, \
 		"The usage at the model's price, if the caller paid; otherwise null.") \
 	FIELD(10, u64, r->queued_ns, 48, "execution.queued_ms", ms, \
-		"Time spent waiting for room. It is part of `latency_ms`, but not of `routing_overhead_ms`.")
+		"Time spent waiting for room. It is part of `latency_ms`, but not of `routing_overhead_ms`.") \
+	FIELD(11, text, r->user_name, 17, "user_name", text_or_absent, \
+		"The person's name, from the `name_claim` of their token's issuer.")
 
 #define RECEIPT_ERROR_FIELDS(FIELD, STORED, SHOWN) \
 	FIELD(7, text, r->code, 0, "code", required_text, \

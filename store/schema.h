@@ -8,7 +8,7 @@
  * 10: kept content lies in the vault, and the secrets of connections in KV_META.
  * 11: the same layout with receipts of versions 6 to 8, which a program of schema 10 would leave out of its answers,
  *     and with all parts of the savings in the counters.
- * 12: the same layout with receipts of versions 9 and 10.
+ * 12: the same layout with receipts of versions 9 to 11.
  *
  * A start brings a store to SCHEMA_VERSION, which a hand-over compares. Only the commit of a receipt that this program
  * wrote raises it to SCHEMA_NEWEST, so the old process can still take the store back from a successor that fails.

@@ -16,7 +16,7 @@
 #include "core/pack.h"
 
 enum spend_bounds {
-	ROW_JSON_BYTES = 640, /* beside its names, which may be escaped six-fold */
+	ROW_JSON_BYTES = 1024, /* beside its names, which may be escaped six-fold */
 	HEAD_JSON_BYTES = 1024,
 	DAY_BYTES = 4,
 };

@@ -20,7 +20,7 @@
 #include <wolfssl/options.h>
 #include <wolfssl/wolfcrypt/hash.h>
 
-enum { DOCUMENT_BYTES_MAX = 1 << 20, SETTINGS_BYTES_MAX = 1 << 16, WHY_BYTES = 256 };
+enum { DOCUMENT_BYTES_MAX = 1 << 20, SETTINGS_BYTES_MAX = 1 << 16, WHY_BYTES = 256, REDEMPTIONS_MAX = 64 };
 
 #define REQUEST_TIMEOUT_NS (5 * NS_PER_S)
 #define FETCH_PAUSE_NS NS_PER_S
@@ -56,6 +56,7 @@ struct source {
 	struct text documents[DOCUMENTS];
 	struct key_set *keys; /* NULL: none yet */
 	bool unsaved;
+	unsigned redemptions; /* under way */
 	/* Fetching. */
 	struct timer due;
 	struct list waiting, wanting; /* signature checks that await the running fetch, and the next one */
@@ -320,45 +321,47 @@ static void on_response(struct post *post)
 	go_on(source, why);
 }
 
-static void prepare_post(struct source *source, enum document which)
+/* `url` was checked when it was read. False: `why` says what is wrong with the CA certificates. */
+static bool aim_post(struct source *source, struct post *post, struct slice url, char why[static WHY_BYTES])
+{
+	const struct tls_client_options options = {source->settings.tls_ca, source->settings.tls_insecure};
+
+	*post = (struct post){.courier = source->owner->courier,
+		.trust = slice_of_string(source->trust),
+		.server_name = slice_of_string(source->settings.tls_server_name),
+		.timeout_ns = REQUEST_TIMEOUT_NS,
+		.keeps_answer = true};
+	url_split(url, &post->url);
+	if (post->url.https && !source->trusted && tls_client_make(&source->trusted, &options, why, WHY_BYTES) < 0)
+		return false;
+	post->issuers = source->trusted;
+	return true;
+}
+
+static void ask(struct source *source, enum document which)
 {
 	const struct issuer_settings *settings = &source->settings;
 	struct text url = text_over(source->url, sizeof(source->url)),
 		    head = text_over(source->head, sizeof(source->head));
 	struct post *post = &source->post;
+	char why[WHY_BYTES];
 
+	source->asked = which;
 	if (which == DISCOVERY)
 		discovery_print_url(settings->url, &url);
 	else
 		text_string(&url, settings->jwks_url ? settings->jwks_url : source->issuer.discovery.keys);
-	*post = (struct post){.courier = source->owner->courier,
-		.trust = slice_of_string(source->trust),
-		.server_name = slice_of_string(settings->tls_server_name),
-		.timeout_ns = REQUEST_TIMEOUT_NS,
-		.keeps_answer = true,
-		.done = on_response};
-	url_split(text_slice(&url), &post->url); /* both were checked when they were read */
+	if (!aim_post(source, post, text_slice(&url), why)) {
+		go_on(source, why);
+		return;
+	}
+	post->done = on_response;
 	post_begin_head(&head, "GET", post->url.path);
 	text_literal(&head, "Accept: application/json\r\n");
 	post_end_head(post, &head);
 	assert(!url.full && !head.full);
-}
-
-static void ask(struct source *source, enum document which)
-{
-	const struct tls_client_options options = {source->settings.tls_ca, source->settings.tls_insecure};
-	char why[WHY_BYTES];
-
-	source->asked = which;
-	prepare_post(source, which);
-	if (source->post.url.https && !source->trusted &&
-		tls_client_make(&source->trusted, &options, why, sizeof(why)) < 0) {
-		go_on(source, why);
-		return;
-	}
-	source->post.issuers = source->trusted;
-	if (!post_start(&source->post))
-		go_on(source, source->post.failure);
+	if (!post_start(post))
+		go_on(source, post->failure);
 }
 
 static void fetch(struct timer *due)
@@ -385,6 +388,93 @@ static void on_wake(struct letter *letter)
 	source->asked_again = true;
 	source->discovered_ns = 0;
 	plan_fetch(source);
+}
+
+/* ---- the dashboard's codes ---- */
+
+struct redemption_post {
+	struct post post;
+	struct redemption *redemption;
+	char url[DISCOVERY_URL_BYTES];
+	char head[]; /* holds the client's secret */
+};
+
+static size_t head_bytes_of(const struct redemption *redemption)
+{
+	return 2 * DISCOVERY_URL_BYTES + redemption->authorization.size;
+}
+
+/* `why` is NULL if the issuer has responded. */
+static void end_redemption(struct redemption *redemption, const char *why)
+{
+	const struct source *source = container_of(redemption->issuer, struct source, issuer);
+	const struct log_field fields[] = {
+		LOG_TEXT("issuer", slice_of_string(source->settings.url)), LOG_TEXT("why", slice_of_string(why))};
+
+	if (why && source->owner->courier->log)
+		log_say(source->owner->courier->log, LOG_WARN, "an issuer's token endpoint cannot be reached", fields,
+			2);
+	shard_send(redemption->shard, &redemption->letter, redemption->done, thread_of(source));
+}
+
+static void end_post(struct redemption_post *call, const char *why)
+{
+	struct redemption *redemption = call->redemption;
+
+	container_of(redemption->issuer, struct source, issuer)->redemptions--;
+	redemption->status = call->post.status;
+	redemption->response = call->post.answer;
+	explicit_bzero(call->head, head_bytes_of(redemption));
+	end_redemption(redemption, why);
+	free(call);
+}
+
+static void on_redeemed(struct post *post)
+{
+	end_post(container_of(post, struct redemption_post, post), post->status ? NULL : post->failure);
+}
+
+static void start_post(struct source *source, struct redemption_post *call)
+{
+	struct text head = text_over(call->head, head_bytes_of(call->redemption));
+	struct post *post = &call->post;
+	char why[WHY_BYTES];
+
+	source->redemptions++;
+	memcpy(call->url, source->issuer.discovery.token, sizeof(call->url));
+	if (!aim_post(source, post, slice_of_string(call->url), why)) {
+		end_post(call, why);
+		return;
+	}
+	post->done = on_redeemed;
+	post->body = call->redemption->form;
+	post_begin_head(&head, "POST", post->url.path);
+	text_literal(&head, "Accept: application/json\r\nContent-Type: application/x-www-form-urlencoded\r\n");
+	text_literal(&head, "Authorization: ");
+	text_add(&head, call->redemption->authorization);
+	text_literal(&head, "\r\n");
+	post_end_head(post, &head);
+	assert(!head.full);
+	if (!post_start(post))
+		end_post(call, post->failure);
+}
+
+static void on_redeem(struct letter *letter)
+{
+	struct redemption *redemption = container_of(letter, struct redemption, letter);
+	struct source *source = container_of(redemption->issuer, struct source, issuer);
+	struct redemption_post *call;
+
+	if (!source->issuer.discovery.token[0]) {
+		end_redemption(redemption, "discovery has given no usable \"token_endpoint\"");
+	} else if (source->redemptions == REDEMPTIONS_MAX) {
+		end_redemption(redemption, "too many sign-ins are waiting for it");
+	} else if (!(call = malloc(sizeof(*call) + head_bytes_of(redemption)))) {
+		end_redemption(redemption, "out of memory");
+	} else {
+		call->redemption = redemption;
+		start_post(source, call);
+	}
 }
 
 /* ---- the control thread ---- */
@@ -464,6 +554,7 @@ static struct source *add(struct issuers *issuers, const struct issuer_settings 
 	source->owner = issuers;
 	source->issuer.key_fetch_thread = &issuers->courier->shard;
 	source->issuer.check = on_check;
+	source->issuer.redeem = on_redeem;
 	source->wake.open = on_wake;
 	pthread_mutex_init(&source->issuer.lock, NULL);
 	timer_init(&source->due, fetch);

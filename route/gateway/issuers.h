@@ -1,6 +1,7 @@
 /*
  * Keeps the public keys of the issuers of callers' tokens, and checks signatures with them, on the courier's thread.
- * The latest keys are stored, so they serve while an issuer is down, also after a restart.
+ * The latest keys are stored, so they serve while an issuer is down, also after a restart. That thread also takes
+ * the dashboard's codes to an issuer's token endpoint.
  *
  *   issuers_open() -> issuers_bind() for each configuration -> issuers_stop() until true -> issuers_close()
  */

@@ -6,6 +6,13 @@ void signature_check_start(struct signature_check *check)
 	shard_send(check->issuer->key_fetch_thread, &check->letter, check->issuer->check, check->shard);
 }
 
+void redemption_start(struct redemption *redemption)
+{
+	struct issuer *issuer = redemption->issuer;
+
+	shard_send(issuer->key_fetch_thread, &redemption->letter, issuer->redeem, redemption->shard);
+}
+
 void issuer_discovery(struct issuer *issuer, struct discovery *copy)
 {
 	pthread_mutex_lock(&issuer->lock);

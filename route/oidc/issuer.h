@@ -17,8 +17,9 @@ struct issuer {
 	atomic_bool failing;         /* the latest fetch of its keys failed */
 	metric fetches;
 	struct shard *key_fetch_thread;
-	void (*check)(struct letter *letter); /* opens a signature_check on the key fetch thread */
-	pthread_mutex_t lock;                 /* of `discovery`, which the key fetch thread alone writes */
+	void (*check)(struct letter *letter);  /* opens a signature_check on the key fetch thread */
+	void (*redeem)(struct letter *letter); /* opens a redemption there */
+	pthread_mutex_t lock;                  /* of `discovery`, which the key fetch thread alone writes */
 	struct discovery discovery;
 };
 
@@ -37,6 +38,20 @@ struct signature_check {
 };
 
 void signature_check_start(struct signature_check *check);
+
+/* A request to the issuer's token endpoint. It is owned as a signature_check is, with all that it points to. */
+struct redemption {
+	struct letter letter;
+	struct shard *shard;
+	void (*done)(struct letter *letter);
+	struct issuer *issuer;
+	struct slice authorization, form;
+	/* The reply. */
+	unsigned status;      /* 0: there is no response, and the log says why */
+	struct text response; /* the owner frees its data */
+};
+
+void redemption_start(struct redemption *redemption);
 
 /* It takes a lock, so it is not for calls. */
 void issuer_discovery(struct issuer *issuer, struct discovery *copy);

@@ -16,16 +16,34 @@ enum { SUBJECT_BYTES_MAX = 1024, ISSUER_BYTES_MAX = 1024 };
 
 /* ---- claims and rules ---- */
 
-/* A name with dots is first a claim's own, as a URL is, and else a path: realm_access.roles. */
-static json_ref find_claim(const struct json_parser *json, struct slice name)
+/* The name up to its last dot, or nothing. */
+static struct slice shorten(struct slice name)
 {
-	json_ref claim = json_member(json, 0, name);
+	const char *dot = memrchr(name.data, '.', name.size);
 
-	if (claim != JSON_NONE)
-		return claim;
-	for (claim = 0; name.size && claim != JSON_NONE;)
-		claim = json_member(json, claim, slice_cut(&name, '.'));
-	return claim;
+	return slice_of(name.data, dot ? (size_t)(dot - name.data) : 0);
+}
+
+/* A dot parts the steps of a path, but may also be within a name: kubernetes.io.namespace. The longest name wins. */
+static json_ref find_claim(const struct json_parser *json, json_ref object, struct slice path)
+{
+	for (struct slice name = path; name.size; name = shorten(name)) {
+		json_ref claim = json_member(json, object, name);
+
+		if (claim != JSON_NONE && name.size < path.size)
+			claim = find_claim(json, claim, slice_after(path, name.size + 1));
+		if (claim != JSON_NONE)
+			return claim;
+	}
+	return JSON_NONE;
+}
+
+/* NULL data: the token has no such text. */
+static struct slice claim_text(const struct json_parser *json, const char *path)
+{
+	json_ref claim = find_claim(json, 0, slice_of_string(path));
+
+	return json_is(json, claim, JSON_STRING) ? json_string(json, claim) : SLICE_NONE;
 }
 
 static bool scalar_is(const struct json_parser *json, json_ref value, struct slice wanted)
@@ -56,12 +74,21 @@ static bool has_word(struct slice words, struct slice wanted)
 	return false;
 }
 
+/* Zitadel's roles are the names of an object, and each holds an object. A value such as 0 or "no" may be a denial. */
+static bool has_member(const struct json_parser *json, json_ref claim, struct slice wanted)
+{
+	json_ref member = json_is(json, claim, JSON_OBJECT) ? json_member(json, claim, wanted) : JSON_NONE;
+
+	return json_is(json, member, JSON_TRUE) || json_is(json, member, JSON_OBJECT);
+}
+
 static bool rule_matches(const struct claim_rule *rule, const struct json_parser *json)
 {
 	struct slice name = slice_of_string(rule->claim), value = slice_of_string(rule->value);
 	bool is_scope = slice_equal(name, SLICE("scope")) || slice_equal(name, SLICE("scp"));
+	json_ref claim = find_claim(json, 0, name);
 
-	return !rule->claim || is_or_lists(json, find_claim(json, name), value) ||
+	return !rule->claim || is_or_lists(json, claim, value) || has_member(json, claim, value) ||
 	       (is_scope && has_word(jwt_member_text(json, 0, name), value));
 }
 
@@ -74,9 +101,10 @@ static bool is_left_out(const struct json_parser *json, struct slice name)
 	if (slice_equal(name, SLICE("groups")) &&
 		is_or_lists(json, json_member(json, 0, SLICE("hasgroups")), SLICE("true")))
 		return true;
-	return json_is(json, names, JSON_OBJECT) &&
-	       (json_member(json, names, name) != JSON_NONE ||
-		       json_member(json, names, slice_cut(&name, '.')) != JSON_NONE);
+	for (; name.size && json_is(json, names, JSON_OBJECT); name = shorten(name))
+		if (json_member(json, names, name) != JSON_NONE)
+			return true;
+	return false;
 }
 
 /* A rule on a claim that was left out might match, so no later rule may decide. `*needs` is then that claim. */
@@ -112,10 +140,39 @@ static struct slice project_path(const char *audience)
 	return slice_after(path, (size_t)(last - path.data) - folder.size);
 }
 
+/* Cognito's access tokens have no `aud`. AWS's own gateway then takes `client_id` for it. */
+static json_ref find_audience(const struct json_parser *json)
+{
+	json_ref claim = json_member(json, 0, SLICE("aud"));
+
+	return claim != JSON_NONE ? claim : json_member(json, 0, SLICE("client_id"));
+}
+
+void person_print_audiences(const struct json_parser *claims, struct text *text)
+{
+	json_ref claim = find_audience(claims);
+	bool is_list = json_is(claims, claim, JSON_ARRAY);
+	size_t start = text->size;
+
+	for (json_ref at = is_list ? json_first(claims, claim) : claim; at != JSON_NONE;
+		at = is_list ? json_next(claims, at) : JSON_NONE) {
+		struct slice audience = json_is(claims, at, JSON_STRING) ? json_string(claims, at) : SLICE_NONE;
+
+		if (!check_label(audience) ||
+			text->size - start + audience.size + strlen(", ''") > PERSON_AUDIENCES_BYTES)
+			continue;
+		text_string(text, text->size > start ? ", '" : "'");
+		text_add(text, audience);
+		text_char(text, '\'');
+	}
+	if (text->size == start)
+		text_literal(text, "none that can be shown");
+}
+
 static bool read_audience(const struct json_parser *json, struct person *person)
 {
 	const struct strings *audiences = &person->issuer->audiences;
-	json_ref claim = json_member(json, 0, SLICE("aud"));
+	json_ref claim = find_audience(json);
 
 	for (unsigned i = 0; i < audiences->count; i++) {
 		if (!is_or_lists(json, claim, slice_of_string(audiences->list[i])))
@@ -197,7 +254,7 @@ static bool print_digest(const char *issuer, struct slice subject, struct text *
 
 static bool read_user(const struct caller_settings *callers, const struct json_parser *json, struct person *person)
 {
-	struct slice subject = jwt_member_text(json, 0, SLICE("sub"));
+	struct slice subject = claim_text(json, person->issuer->user_claim);
 	struct text user = text_over(person->user, sizeof(person->user) - 1);
 
 	if (!subject.size || subject.size > SUBJECT_BYTES_MAX)
@@ -213,19 +270,24 @@ static bool read_user(const struct caller_settings *callers, const struct json_p
 	return true;
 }
 
+static bool take_name(struct slice name, struct person *person)
+{
+	if (name.size >= sizeof(person->name) || !check_label(name))
+		return false;
+	memcpy(person->name, name.data, name.size);
+	return true;
+}
+
 static void read_name(const struct json_parser *json, struct person *person)
 {
-	static const struct slice claims[] = {
-		SLICE_INIT("email"), SLICE_INIT("preferred_username"), SLICE_INIT("name")};
+	static const char *const usual[] = {"email", "preferred_username", "name"};
 
-	for (size_t i = 0; i < sizeof(claims) / sizeof(claims[0]); i++) {
-		struct slice name = jwt_member_text(json, 0, claims[i]);
-
-		if (name.size < sizeof(person->name) && check_label(name)) {
-			memcpy(person->name, name.data, name.size);
+	person->reports_name = take_name(claim_text(json, person->issuer->name_claim), person);
+	if (person->reports_name)
+		return;
+	for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
+		if (take_name(claim_text(json, usual[i]), person))
 			return;
-		}
-	}
 	memcpy(person->name, person->user, sizeof(person->name));
 }
 

@@ -6,13 +6,15 @@
 #include "route/types/callers.h"
 
 struct json_parser;
+struct text;
 
-enum { PERSON_NAME_BYTES = 128 + 1 };
+enum { PERSON_NAME_BYTES = 128 + 1, PERSON_AUDIENCES_BYTES = 300 };
 
 /* What it points to belongs to the settings. */
 struct person {
 	char user[PERSON_NAME_BYTES]; /* the end user of receipts, limits and budgets */
 	char name[PERSON_NAME_BYTES]; /* for people to read: it may change, and need not be unique */
+	bool reports_name;            /* `name` is from the issuer's name_claim, so receipts may hold it */
 	const struct issuer_settings *issuer;
 	const char *key_id; /* NULL: no rule gives a key */
 	bool has_role;
@@ -26,6 +28,9 @@ struct person {
 /* `claims` views a token's claims, whose signature is the caller's to check. */
 enum token_fault person_read(const struct caller_settings *callers, const struct json_parser *claims, uint64_t wall_ns,
 	struct person *person);
+
+/* Appends at most PERSON_AUDIENCES_BYTES: the audiences that these claims name, as far as a log can hold them. */
+void person_print_audiences(const struct json_parser *claims, struct text *text);
 
 /* Whether the token's audience covers a request for this path. */
 bool person_may_ask(const struct person *person, struct slice path);

@@ -110,19 +110,42 @@ static const struct schema_field issuer_fields[] = {
 		MEMBER(struct issuer_settings, user_prefix),
 		.check = check_prefix,
 		.expected = "up to 128 printable ASCII characters without spaces",
-		.meaning = "Stands before `sub` in the end user's name. Unset: nothing if this is the only issuer, and "
-			   "else `ISSUER#`."},
+		.meaning = "Stands before the `user_claim` in the end user's name. Unset: nothing if this is the only "
+			   "issuer, and else `ISSUER#`."},
+	{.name = "user_claim",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, user_claim),
+		.min = 1,
+		.max = 1024,
+		.fallback = "sub",
+		.meaning = "The claim that identifies a person. A token without it gets 401."},
+	ROW_TEXT("name_claim", struct issuer_settings, name_claim,
+		"The claim that receipts and spend show as `user_name`, such as `email`. Unset: they show no names."),
 	ROW_MS("clock_skew_ms", struct issuer_settings, clock_skew_ns, 0, "60000",
 		"How long a token also counts after its `exp`, and before its `nbf`."),
 	ROW_TEXT("client_id", struct issuer_settings, client_id,
-		"The dashboard's id at the issuer, as a public client. Unset: the dashboard offers no sign-in there."),
+		"The dashboard's id at the issuer. Unset: the dashboard offers no sign-in there."),
+	{.name = "client_secret",
+		.type = SCHEMA_STRING,
+		MEMBER(struct issuer_settings, client_secret),
+		.min = 1,
+		.max = 1024,
+		.secret = true,
+		.meaning =
+			"With it, the gateway redeems the dashboard's codes. Unset: the dashboard is a public client."},
 	{.name = "scopes",
 		.type = SCHEMA_STRINGS,
 		MEMBER(struct issuer_settings, scopes),
 		.check = check_word,
 		.expected = "a scope without spaces or quotes",
 		.fallback = "openid profile email",
-		.meaning = "The scopes that the dashboard and MCP clients ask for."},
+		.meaning = "The scopes that the dashboard asks for."},
+	{.name = "mcp_scopes",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct issuer_settings, mcp_scopes),
+		.check = check_word,
+		.expected = "a scope without spaces or quotes",
+		.meaning = "The scopes that MCP clients ask for. Unset: the same as `scopes`."},
 	{.name = "parameters",
 		.type = SCHEMA_PAIRS,
 		MEMBER(struct issuer_settings, parameters),
@@ -258,6 +281,11 @@ static void check_issuer(struct settings_load *load, struct issuer_settings *iss
 		(!issuer->audiences.count || issuer->audiences.count > AUDIENCES_MAX))
 		settings_error(load, node, "audience", "there are %u audiences (expected 1..%u)",
 			issuer->audiences.count, AUDIENCES_MAX);
+	if (issuer->client_secret && !issuer->client_id)
+		settings_error(
+			load, node, "client_secret", "this secret has no client (expected \"client_id\" beside it)");
+	if (!config_member(node, "mcp_scopes")) /* with `openid`: Okta and Cognito give `email` only beside it */
+		issuer->mcp_scopes = issuer->scopes;
 	if (issuer->tls_insecure || is_exposed(issuer->jwks_url ? issuer->jwks_url : issuer->url))
 		settings_warning(load, node, NULL,
 			"this issuer's keys come without verified TLS: whoever replaces them on the way can forge tokens");

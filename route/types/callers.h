@@ -22,10 +22,12 @@ struct issuer_settings {
 	bool tls_insecure;
 	unsigned key_count, role_count;
 	struct claim_rule *keys, *roles;
-	char *user_prefix;
+	char *user_prefix, *user_claim;
+	char *name_claim; /* NULL: receipts have no names */
 	uint64_t clock_skew_ns;
-	char *client_id; /* NULL: the dashboard offers no sign-in there */
-	struct strings scopes;
+	char *client_id;     /* NULL: the dashboard offers no sign-in there */
+	char *client_secret; /* NULL: the browser redeems its codes */
+	struct strings scopes, mcp_scopes;
 	unsigned parameter_count;
 	struct named_value *parameters;
 	struct issuer *state; /* route/oidc/issuer.h; NULL until a node uses these settings */

@@ -3,6 +3,8 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "store/export/csv.h"
+#include "store/store_internal.h"
+#include "store/user_names.h"
 
 #include <endian.h>
 
@@ -41,6 +43,7 @@ void spend_csv_head(const struct store_query *query, struct text *csv)
 	}
 	spend_csv_figures_head(csv);
 	text_string(csv, spend_has_key(query->dimension) ? ",key_name" : "");
+	text_string(csv, query->dimension == COUNTER_USER ? ",user_name" : "");
 }
 
 void spend_csv_figures_head(struct text *csv)
@@ -122,5 +125,7 @@ void spend_print_row(
 	spend_print_figures(counter, csv, text);
 	if (csv && spend_has_key(query->dimension))
 		csv_add_name(text, query->namer, parts.data ? slice_cut(&parts, '\0') : parts);
+	if (query->dimension == COUNTER_USER)
+		user_names_print(query->store->kv, parts.data ? slice_cut(&parts, '\0') : parts, name, csv, text);
 	text_string(text, csv ? "" : "}");
 }

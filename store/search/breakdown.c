@@ -8,12 +8,14 @@
 #include "core/json_write.h"
 #include "store/export/csv.h"
 #include "store/export/spend_row.h"
+#include "store/user_names.h"
 
 enum { ROW_BYTES = 24 * DIMENSION_VALUE_BYTES };
 
 struct group {
 	struct counter sum;
-	struct slice name; /* both names with a NUL between; set for printing */
+	struct slice name;  /* both names with a NUL between; set for printing */
+	uint32_t workspace; /* of its first receipt, among `workspaces`; only in sums by user */
 };
 
 struct breakdown {
@@ -21,6 +23,9 @@ struct breakdown {
 	struct group *sums; /* indexed by the name's number minus one */
 	struct counter total;
 	const struct column *prompt, *completion, *cost;
+	/* A user's name is that in a workspace of the matching receipts, so that no other workspace's name shows. */
+	const struct column *workspace;
+	struct names workspaces;
 	/* The parts of the savings that are not zero throughout the current segment. Most are. */
 	struct part_column {
 		enum savings_part part;
@@ -28,6 +33,11 @@ struct breakdown {
 	} parts[SAVINGS_PARTS];
 	unsigned part_count;
 };
+
+static bool has_dimension(const struct store_query *query, enum dimension dimension)
+{
+	return query->by == dimension || query->then == dimension;
+}
 
 static int begin(struct search *search)
 {
@@ -42,6 +52,7 @@ static void end(struct search *search)
 	struct breakdown *breakdown = search->state;
 
 	names_clear(&breakdown->groups.names);
+	names_clear(&breakdown->workspaces);
 	free(breakdown->sums);
 }
 
@@ -71,6 +82,24 @@ static void open_parts(struct search *search)
 	}
 }
 
+static int note_workspaces(struct breakdown *breakdown, size_t rows)
+{
+	const struct column *column = breakdown->workspace;
+
+	for (size_t row = 0; row < rows; row++) {
+		uint32_t group = breakdown->groups.numbers[row];
+		int number;
+
+		if (!group || breakdown->sums[group - 1].workspace || column->values[row] > column->name_count)
+			continue;
+		number = names_add(&breakdown->workspaces, column->names[column->values[row]]);
+		if (number < 0)
+			return number;
+		breakdown->sums[group - 1].workspace = (uint32_t)number;
+	}
+	return 0;
+}
+
 static int add_pass(struct search *search, unsigned pass)
 {
 	struct breakdown *breakdown = search->state;
@@ -84,7 +113,7 @@ static int add_pass(struct search *search, unsigned pass)
 	for (size_t row = 0; row < search->segment.rows; row++)
 		if (groups->numbers[row])
 			add_row(breakdown, row, &breakdown->sums[groups->numbers[row] - 1].sum);
-	return 0;
+	return breakdown->workspace ? note_workspaces(breakdown, search->segment.rows) : 0;
 }
 
 static int take(struct search *search)
@@ -97,6 +126,8 @@ static int take(struct search *search)
 	breakdown->prompt = search_column(search, COLUMN_PROMPT_TOKENS);
 	breakdown->completion = search_column(search, COLUMN_COMPLETION_TOKENS);
 	breakdown->cost = search_column(search, COLUMN_COST_NUSD);
+	if (has_dimension(search->query, DIMENSION_USER))
+		breakdown->workspace = search_column(search, DIMENSION_WORKSPACE);
 	open_parts(search);
 	rc = search->error;
 	for (unsigned pass = 0; rc == 0 && pass < passes; pass++)
@@ -126,7 +157,8 @@ static void print_csv_head(const struct store_query *query, struct text *csv)
 	text_add(csv, slice_of_string(dimension_names[query->then]));
 	text_char(csv, ',');
 	spend_csv_figures_head(csv);
-	text_string(csv, query->by == DIMENSION_KEY || query->then == DIMENSION_KEY ? ",key_name\r\n" : "\r\n");
+	text_string(csv, has_dimension(query, DIMENSION_KEY) ? ",key_name" : "");
+	text_string(csv, has_dimension(query, DIMENSION_USER) ? ",user_name\r\n" : "\r\n");
 }
 
 static void print_csv_group(const struct store_query *query, const struct group *group, struct text *csv)
@@ -140,9 +172,8 @@ static void print_csv_group(const struct store_query *query, const struct group 
 	}
 	text_char(csv, ',');
 	spend_print_figures(&group->sum, true, csv);
-	if (query->by == DIMENSION_KEY || query->then == DIMENSION_KEY)
+	if (has_dimension(query, DIMENSION_KEY))
 		csv_add_name(csv, query->namer, query->by == DIMENSION_KEY ? first : second);
-	text_literal(csv, "\r\n");
 }
 
 static void print_json_group(const struct store_query *query, const struct group *group, struct text *json)
@@ -150,7 +181,20 @@ static void print_json_group(const struct store_query *query, const struct group
 	groups_print_names(query, group->name, json);
 	text_char(json, ',');
 	spend_print_figures(&group->sum, false, json);
-	text_char(json, '}');
+}
+
+static void print_group(const struct search *search, const struct group *group, struct text *text)
+{
+	const struct breakdown *breakdown = search->state;
+	const struct store_query *query = search->query;
+	struct slice second = group->name, first = slice_cut(&second, '\0');
+	bool csv = query->format == STORE_FORMAT_CSV;
+
+	(csv ? print_csv_group : print_json_group)(query, group, text);
+	if (has_dimension(query, DIMENSION_USER))
+		user_names_print(search->kv, names_at(&breakdown->workspaces, group->workspace),
+			query->by == DIMENSION_USER ? first : second, csv, text);
+	text_string(text, csv ? "\r\n" : "}");
 }
 
 static int print(struct search *search)
@@ -170,7 +214,7 @@ static int print(struct search *search)
 	for (rc = page_add(query, text_slice(&text)); rc == 0 && query->count < MIN(count, query->limit);
 		query->count++) {
 		text.size = 0;
-		(csv ? print_csv_group : print_json_group)(query, &breakdown->sums[query->count], &text);
+		print_group(search, &breakdown->sums[query->count], &text);
 		rc = page_add(query, text_slice(&text));
 	}
 	if (rc < 0 || csv)

@@ -47,7 +47,7 @@ static void fill_longest(struct receipt *r)
 	r->cost_source = COST_SOURCE_PROVIDER;
 	r->fallback_served = true;
 	r->error = (struct receipt_error){text, text, text, text, text, text};
-	r->provider_request_id = text;
+	r->provider_request_id = r->user_name = text;
 	r->paid_by_caller = true;
 	r->list_nusd = INT64_MAX;
 	r->output_cap_tokens = UINT32_MAX;
@@ -130,7 +130,7 @@ static void keeps_every_field(void **state)
 	assert_true(receipt.cost_source == COST_SOURCE_PROVIDER && receipt.output_cap_tokens == UINT32_MAX);
 	assert_true(receipt.fallback_served && receipt.error.message.size == 512 && receipt.error.scope.size == 140);
 	assert_true(receipt.paid_by_caller && receipt.list_nusd == INT64_MAX && receipt.provider_request_id.size == 140);
-	assert_true(receipt.queued_ns == UINT64_MAX);
+	assert_true(receipt.queued_ns == UINT64_MAX && receipt.user_name.size == 140);
 	assert_true(receipt.error.param.size == 140 && receipt.error.rule.size == 140);
 	assert_int_equal(receipt.attempts[7].status, UINT16_MAX);
 	assert_int_equal(receipt.candidates[15].verdict, 15);
@@ -210,7 +210,7 @@ static void reads_and_writes_the_records_of_the_release(void **state)
 
 /*
  * Version 7 added one byte to the record of a call that succeeded, version 8 six without savings, a run or accounts,
- * version 9 two without a provider's id, and version 10 one without a wait.
+ * version 9 two without a provider's id, version 10 one without a wait, and version 11 one without a name.
  */
 static void reads_records_of_version_6(void **state)
 {
@@ -220,7 +220,7 @@ static void reads_records_of_version_6(void **state)
 
 	(void)state;
 	record[0] = 6;
-	assert_int_equal(receipt_decode(slice_of(record, size - 10), &receipt), 0);
+	assert_int_equal(receipt_decode(slice_of(record, size - 11), &receipt), 0);
 	assert_true(!receipt.error.code.data && !receipt.fallback_served && !receipt.cache_cost_nusd);
 }
 

@@ -101,7 +101,7 @@ static struct text *open_output(const struct merging *merging, size_t from, size
 	size_t bytes = fanout_frame_bytes(fanout) + merging->total.names.size + row_bytes;
 
 	for (size_t i = from; i < to; i++)
-		bytes += merging->rows[i].names.size + row_bytes;
+		bytes += merging->rows[i].names.size + 6 * merging->rows[i].user_name.size + row_bytes;
 	fanout->out = arena_text(&fanout->request->arena, bytes);
 	return &fanout->out;
 }
@@ -216,17 +216,20 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 	const struct slice dimensions[] = {SLICE("by"), SLICE("then")}, empty_cell = SLICE("\"\",");
 	const struct json_parser *json = merging->json;
 	unsigned key_place = 0;
+	bool has_users = false;
 
 	for (unsigned i = 0; i < 2 && json_is(json, json_member(json, 0, dimensions[i]), JSON_STRING); i++) {
 		struct slice name = json_string(json, json_member(json, 0, dimensions[i]));
 
 		if (slice_equal(name, SLICE("key")))
 			key_place = i + 1;
+		has_users |= slice_equal(name, SLICE("user"));
 		text_add(out, name);
 		text_char(out, ',');
 	}
 	spend_csv_figures_head(out);
-	text_string(out, key_place ? ",key_name\r\n" : "\r\n");
+	text_string(out, key_place ? ",key_name" : "");
+	text_string(out, has_users ? ",user_name\r\n" : "\r\n");
 	for (size_t i = 0; i < to; i++) {
 		struct sum_row row = merging->rows[i];
 
@@ -236,6 +239,8 @@ static void print_breakdown_csv(const struct merging *merging, size_t to, struct
 		sum_row_print(&row, true, out);
 		if (key_place)
 			csv_add_name(out, page_namer(merging->fanout->request), sum_row_name(&row, key_place));
+		if (has_users)
+			sum_row_print_user_name(&row, out);
 		text_literal(out, "\r\n");
 	}
 }

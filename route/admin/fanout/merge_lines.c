@@ -282,6 +282,8 @@ static void write_sum(struct fanout *fanout, const struct sum_row *first)
 	sum_row_print(&sum, csv, &fanout->out);
 	if (fanout->key_place)
 		csv_add_name(&fanout->out, page_namer(fanout->request), sum_row_name(&sum, fanout->key_place));
+	if (csv && slice_equal(fanout->by, SLICE("user")))
+		sum_row_print_user_name(&sum, &fanout->out);
 	text_string(&fanout->out, csv ? "\r\n" : "}\n");
 	add_line(fanout, text_slice(&fanout->out));
 }

@@ -1,5 +1,7 @@
 #include "route/admin/fanout/sum_row.h"
 
+#include "core/json_write.h"
+
 enum { USD_DIGITS = 9 };
 
 static const char *figure_name(unsigned figure)
@@ -82,12 +84,15 @@ static void complete_savings(struct sum_row *row)
 
 bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref object, bool csv, struct text *texts)
 {
+	json_ref user_name = json_member(json, object, SLICE("user_name"));
 	size_t start = texts->size;
 
 	*row = (struct sum_row){0};
 	if (json_type(json, object) != JSON_OBJECT)
 		return false;
 	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
+		if (at == user_name)
+			continue;
 		if (!is_number(json, at))
 			print_name(json, at, csv, texts);
 		else if (!read_figure(row, json_key(json, at), json_raw(json, at)))
@@ -96,12 +101,16 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 	complete_savings(row);
 	row->names = slice_after(text_slice(texts), start);
 	for (json_ref at = json_first(json, object); at != JSON_NONE; at = json_next(json, at)) {
-		if (is_number(json, at))
+		if (is_number(json, at) || at == user_name)
 			continue;
 		text_add(texts, name_text(json, at));
 		text_char(texts, '\0');
 	}
 	row->order = slice_after(text_slice(texts), start + row->names.size);
+	if (json_is(json, user_name, JSON_STRING)) {
+		text_add(texts, json_string(json, user_name));
+		row->user_name = slice_after(text_slice(texts), start + row->names.size + row->order.size);
+	}
 	return row->present && !texts->full;
 }
 
@@ -124,6 +133,8 @@ struct slice sum_row_name(const struct sum_row *row, unsigned place)
 void sum_row_add(struct sum_row *sum, const struct sum_row *row)
 {
 	sum->present |= row->present;
+	if (slice_compare(row->user_name, sum->user_name) > 0) /* the same choice at every node */
+		sum->user_name = row->user_name;
 	for (unsigned i = 0; i < FIGURES; i++)
 		if (__builtin_add_overflow(sum->figures[i], row->figures[i], &sum->figures[i]))
 			sum->figures[i] = row->figures[i] < 0 ? INT64_MIN : INT64_MAX;
@@ -145,4 +156,12 @@ void sum_row_print(const struct sum_row *row, bool csv, struct text *text)
 		}
 		(is_usd(i) ? text_usd : text_i64)(text, row->figures[i]);
 	}
+	if (!csv && row->user_name.size)
+		json_put_text(text, "user_name", row->user_name);
+}
+
+void sum_row_print_user_name(const struct sum_row *row, struct text *csv)
+{
+	text_char(csv, ',');
+	csv_text(csv, row->user_name);
 }

@@ -1,4 +1,5 @@
-/* A row of sums as JSON. Its numbers are "figures", which add exactly; its other members are its names. Pure. */
+/* A row of sums as JSON. Its numbers are "figures", which add exactly; its other members are its names,
+ * but for `user_name`. Pure. */
 #ifndef ROUTE_ADMIN_FANOUT_SUM_ROW_H
 #define ROUTE_ADMIN_FANOUT_SUM_ROW_H
 
@@ -20,9 +21,10 @@ enum figure {
 };
 
 struct sum_row {
-	struct slice order; /* the names, separated by NULs, which is how the store orders rows */
-	struct slice names; /* as printed, each followed by a comma */
-	uint32_t present;   /* a bit for each figure */
+	struct slice order;     /* the names, separated by NULs, which is how the store orders rows */
+	struct slice names;     /* as printed, each followed by a comma */
+	struct slice user_name; /* it tells no rows apart, since a node may lack it or have an older one */
+	uint32_t present;       /* a bit for each figure */
 	int64_t figures[FIGURES];
 };
 
@@ -37,6 +39,7 @@ bool sum_row_read(struct sum_row *row, const struct json_parser *json, json_ref 
 int sum_row_compare(const struct sum_row *a, const struct sum_row *b); /* by name */
 struct slice sum_row_name(const struct sum_row *row, unsigned place);  /* from 1 */
 void sum_row_add(struct sum_row *sum, const struct sum_row *row);
+void sum_row_print_user_name(const struct sum_row *row, struct text *csv);  /* a comma and its cell */
 void sum_row_print(const struct sum_row *row, bool csv, struct text *text); /* without braces or line end */
 
 #endif

@@ -22,6 +22,8 @@ static void fill_caller(const struct call *call, struct receipt *receipt)
 	receipt->team = slice_of_nonempty(request->key->team);
 	receipt->key_id = slice_of_string(request->key->id);
 	receipt->client_certificate = request->client_certificate;
+	if (request->person && request->person->reports_name && receipt->user.data)
+		receipt->user_name = slice_of_string(request->person->name);
 	receipt->api = request->route->subject;
 	receipt->endpoint = call->endpoint ? call->endpoint->name : SLICE_NONE;
 	receipt->tag_count = call_tags(call, receipt->tags);

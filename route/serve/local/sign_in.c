@@ -5,6 +5,7 @@
 #include "route/oidc/issuer.h"
 #include "route/serve/local/pages.h"
 #include "route/serve/request/challenge.h"
+#include "route/serve/request/redeem.h"
 #include "route/settings/text.h"
 
 void sign_in_print_origins(const struct caller_settings *callers, struct text *text)
@@ -14,7 +15,8 @@ void sign_in_print_origins(const struct caller_settings *callers, struct text *t
 		struct url_parts url;
 
 		issuer_discovery(callers->issuers[i].state, &discovery);
-		if (!callers->issuers[i].client_id || !url_split(slice_of_string(discovery.token), &url))
+		if (!callers->issuers[i].client_id || callers->issuers[i].client_secret ||
+			!url_split(slice_of_string(discovery.token), &url))
 			continue;
 		text_string(text, url.https ? " https://" : " http://");
 		url_add_authority(&url, text);
@@ -29,6 +31,7 @@ static void print_issuer(const struct issuer_settings *issuer, struct text *json
 	json_put_object(json, NULL);
 	json_put_string(json, "issuer", issuer->url);
 	json_put_string(json, "client_id", issuer->client_id);
+	json_put_bool(json, "has_client_secret", issuer->client_secret != NULL);
 	json_put_strings(json, "audience", issuer->audiences.list, issuer->audiences.count);
 	json_put_strings(json, "scopes", issuer->scopes.list, issuer->scopes.count);
 	json_put_nonempty(json, "authorization_endpoint", discovery.authorization);
@@ -72,8 +75,8 @@ static void print_resource(const struct request *request, struct text *json)
 		if (callers->issuers[i].key_count)
 			json_put_string(json, NULL, callers->issuers[i].url);
 	text_char(json, ']');
-	if (first->scopes.count)
-		json_put_strings(json, "scopes_supported", first->scopes.list, first->scopes.count);
+	if (first->mcp_scopes.count)
+		json_put_strings(json, "scopes_supported", first->mcp_scopes.list, first->mcp_scopes.count);
 	text_literal(json, ",\"bearer_methods_supported\":[\"header\"]}\n");
 }
 
@@ -89,6 +92,8 @@ static void page_resource(struct request *request)
 
 const struct route page_sign_in_routes[] = {
 	{HTTP_GET, SLICE_INIT("/admin/issuers"), ACCESS_OPEN, .handle = page_issuers},
+	{HTTP_POST, SLICE_INIT("/admin/issuers/token"), ACCESS_OPEN, .body_bytes_max = REDEEM_BODY_BYTES_MAX,
+		.handle = redeem_grant},
 	{HTTP_GET, SLICE_INIT(CHALLENGE_METADATA_PATH "*"), ACCESS_OPEN, .handle = page_resource},
 	{0},
 };

@@ -205,7 +205,7 @@ static bool is_bad_token(const struct request *request)
 static bool refuse_token(struct request *request, struct api_error *refusal)
 {
 	if (CONFIG(TLS))
-		*refusal = token_refusal(request->token_fault);
+		*refusal = token_refusal(request);
 	if (refusal->status == 401)
 		audit(request, request->route->access == ACCESS_KEY ? AUTH_WRONG_KEY : AUTH_WRONG_ADMIN_KEY,
 			refusal->code, NULL);

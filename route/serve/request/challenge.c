@@ -4,7 +4,7 @@
 #include "route/serve/request/route.h"
 #include "route/settings/text.h"
 
-enum { ORIGIN_BYTES_MAX = 280 };
+enum { ORIGIN_BYTES_MAX = 280, SCOPES_BYTES_MAX = 256 };
 
 const struct issuer_settings *challenge_issuer(const struct caller_settings *callers)
 {
@@ -35,6 +35,23 @@ bool challenge_has_metadata(const struct request *request)
 	return !origin.full && url_split(text_slice(&origin), &url) && !url.path.size;
 }
 
+/* MCP clients ask for these scopes. The metadata has them too, so a list that is too long for a header is left out. */
+static void print_scopes(const struct strings *scopes, struct text *headers)
+{
+	char memory[SCOPES_BYTES_MAX];
+	struct text words = text_over(memory, sizeof(memory));
+
+	for (unsigned i = 0; i < scopes->count; i++) {
+		text_string(&words, i ? " " : "");
+		text_string(&words, scopes->list[i]);
+	}
+	if (!words.size || words.full)
+		return;
+	text_literal(headers, ", scope=\"");
+	text_add(headers, text_slice(&words));
+	text_char(headers, '"');
+}
+
 void challenge_print(const struct request *request, struct text *headers)
 {
 	bool is_mcp =
@@ -49,6 +66,7 @@ void challenge_print(const struct request *request, struct text *headers)
 		text_literal(headers, CHALLENGE_METADATA_PATH);
 		text_add(headers, request->argument);
 		text_char(headers, '"');
+		print_scopes(&challenge_issuer(&request->settings->access.callers)->mcp_scopes, headers);
 	}
 	text_literal(headers, "\r\n");
 }

@@ -259,14 +259,41 @@ bool token_verify(struct request *request, struct slice token, void (*done)(void
 	return !request->token_fault;
 }
 
-struct api_error token_refusal(enum token_fault fault)
+/* ---- a refusal ---- */
+
+/* The refusal is rare, so the token is read again for it. The log has it too, since many clients hide a 401's text. */
+static struct slice name_audiences(struct request *request, struct slice reason)
+{
+	struct json_parser *json = request->worker->tenancy->tokens->json;
+	struct slice token = key_presented(&request->http->head), lead = SLICE(" It names "), audiences;
+	struct text message = arena_text(&request->arena, reason.size + lead.size + PERSON_AUDIENCES_BYTES + 1);
+	char *memory = arena_alloc(&request->arena, jwt_memory_bytes(token));
+	struct jwt jwt;
+
+	if (message.full || !memory || jwt_read(token, json, memory, &jwt) != TOKEN_GOOD)
+		return reason;
+	text_add(&message, reason);
+	text_add(&message, lead);
+	person_print_audiences(json, &message);
+	audiences = slice_after(text_slice(&message), reason.size + lead.size);
+	text_char(&message, '.');
+	if (request_is_logged(request))
+		log_say(request->worker->log, LOG_INFO, "a token was made for another audience",
+			(struct log_field[]){
+				LOG_TEXT("request_id", request_id(request)), LOG_TEXT("audience", audiences)},
+			2);
+	return text_slice(&message);
+}
+
+struct api_error token_refusal(struct request *request)
 {
 	static const char *const messages[TOKEN_FAULTS] = {
 		[TOKEN_ALGORITHM] = "This token's algorithm is not accepted. RSA, ECDSA and Ed25519 signatures are.",
 		[TOKEN_UNSUPPORTED] = "This token is not a plain access token: see its 'typ', 'crit' and 'cnf'.",
 		[TOKEN_ISSUER] = "This token's issuer is not in the gateway's identity.issuers.",
 		[TOKEN_AUDIENCE] = "This token was made for another audience.",
-		[TOKEN_CLAIMS] = "This token needs a text in 'sub' and a number in 'exp', and in 'nbf' if it has that.",
+		[TOKEN_CLAIMS] = "This token needs a text in 'sub', or in its issuer's user_claim, and a number in "
+				 "'exp', and in 'nbf' if it has that.",
 		[TOKEN_EXPIRED] = "This token has expired. Sign in again.",
 		[TOKEN_EARLY] = "This token is not valid yet. Check the clocks.",
 		[TOKEN_SIGNATURE] = "This token's signature is wrong.",
@@ -274,8 +301,11 @@ struct api_error token_refusal(enum token_fault fault)
 		[TOKEN_ISSUER_DOWN] = "The key of this token cannot be fetched from its issuer. Try again in a moment.",
 		[TOKEN_BUSY] = "The gateway cannot check more tokens at the moment. Try again.",
 	};
+	enum token_fault fault = request->token_fault;
 	struct slice message = slice_of_string(messages[fault]);
 
+	if (fault == TOKEN_AUDIENCE)
+		message = name_audiences(request, message);
 	if (fault == TOKEN_ISSUER_DOWN)
 		return api_error_overloaded(SLICE("issuer_unavailable"), message);
 	if (fault == TOKEN_BUSY)

@@ -24,7 +24,7 @@ bool token_recall(struct request *request, struct slice token);
  */
 bool token_verify(struct request *request, struct slice token, void (*done)(void *user), void *user);
 
-struct api_error token_refusal(enum token_fault fault);
+struct api_error token_refusal(struct request *request); /* for its token_fault */
 
 void token_cache_close(struct token_cache *cache); /* accepts NULL */
 

@@ -14,6 +14,13 @@ struct spend {
 	bool savings; /* the table has the savings in place of the spend */
 };
 
+static struct slice readable_name(struct spend *s, json_ref row, struct slice id)
+{
+	if (strcmp(s->by, "key") == 0)
+		return key_name(&s->names, id);
+	return client_find(&s->client, row, "user_name") == JSON_NONE ? id : client_text(&s->client, row, "user_name");
+}
+
 /* Returns "name"; for teams and tags "workspace/name"; for tags also "=value". */
 static struct slice row_name(struct spend *s, json_ref row, char memory[static NAME_BYTES])
 {
@@ -24,7 +31,7 @@ static struct slice row_name(struct spend *s, json_ref row, char memory[static N
 		text_add(&name, client_text(&s->client, row, "workspace"));
 		text_char(&name, '/');
 	}
-	text_add(&name, s->table.terminal.width && strcmp(s->by, "key") == 0 ? key_name(&s->names, own) : own);
+	text_add(&name, s->table.terminal.width ? readable_name(s, row, own) : own);
 	if (json_member(s->client.parser, row, SLICE("value")) != JSON_NONE) {
 		text_char(&name, '=');
 		text_add(&name, client_text(&s->client, row, "value"));

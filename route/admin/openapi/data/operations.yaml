@@ -11,6 +11,17 @@ Operations:
       id: getResourceMetadata
       summary: Tell an MCP client where it gets a token (RFC 9728)
       answer: { resource: string, authorization_servers: [string], scopes_supported?: [string], bearer_methods_supported: [string] }
+    POST /admin/issuers/token:
+      id: redeemGrant
+      summary: Get the dashboard's tokens from an issuer that has a client_secret
+      body:
+        issuer: string
+        grant_type: =authorization_code | =refresh_token
+        code?: string
+        code_verifier?: string
+        redirect_uri?: string
+        refresh_token?: string
+      answer: { access_token: string, id_token?: string, refresh_token?: string }
     GET /admin/issuers:
       id: listIssuers
       summary: List the issuers at which the dashboard signs in
@@ -18,6 +29,7 @@ Operations:
         data:
           - issuer: string
             client_id: string
+            has_client_secret: boolean -- Then the gateway redeems the codes.
             audience: [string]
             scopes: [string]
             authorization_endpoint: string | null -- Null until the gateway has reached the issuer.

@@ -164,7 +164,7 @@ Money:
       answer:
         by: string
         then: string | null
-        data: [{ name: string | null, then: string | null, $with: Sums }]
+        data: [{ name: string | null, then: string | null, user_name?: string, $with: Sums }]
         total: Sums
         has_more: boolean
         $with: Gathered
@@ -234,6 +234,7 @@ Money:
       team?: string | null
       key?: string | null
       user?: string | null
+      user_name?: string
       run?: string | null
       project?: string | null
       endpoint?: string | null

@@ -81,6 +81,7 @@ export interface Receipt {
   key_id: string | null;
   endpoint: string | null;
   user?: string;
+  user_name?: string;
   run?: string | null;
   tags: Record<string, string>;
   api: string;

@@ -1,10 +1,11 @@
-// Signs in at an OIDC issuer as a public client: the authorization code flow with PKCE (RFC 7636).
+// Signs in at an OIDC issuer by the authorization code flow with PKCE (RFC 7636).
 import { navigate, pageName, param, withQuery } from "./router";
 import { secret, signOut, stored } from "./session";
 
 export interface Issuer {
   issuer: string;
   client_id: string;
+  has_client_secret: boolean;
   audience: string[];
   scopes: string[];
   authorization_endpoint: string | null;
@@ -71,7 +72,21 @@ export function secretExpiry(): string | undefined {
   return exp ? (new Date(exp * 1000).toJSON() ?? undefined) : undefined;
 }
 
+/** The gateway adds the client's secret, which a browser cannot keep. */
+async function askGateway({ issuer }: Issuer, fields: Record<string, string>): Promise<Tokens> {
+  const response = await fetch("/admin/issuers/token", {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ ...fields, issuer }),
+    signal: AbortSignal.timeout(10_000),
+  });
+  const body: unknown = await response.json();
+  if (!response.ok) throw new Error((body as { error: { message: string } }).error.message);
+  return body as Tokens;
+}
+
 async function askForTokens(issuer: Issuer, fields: Record<string, string>): Promise<Tokens> {
+  if (issuer.has_client_secret) return askGateway(issuer, fields);
   const body = new URLSearchParams({ ...issuer.parameters, ...fields, client_id: issuer.client_id });
   const request = { method: "POST", body, signal: AbortSignal.timeout(10_000) };
   const tokens = (await fetch(issuer.token_endpoint ?? "", request)
@@ -88,7 +103,11 @@ function grantOf(issuer: Issuer, tokens: Tokens, before?: Grant): Grant {
   const isForGateway = (token?: string) =>
     [claimsOf(token).aud].flat().some((aud) => issuer.audience.includes(aud ?? ""));
   const bearer = [tokens.access_token, tokens.id_token].find(isForGateway);
-  if (!bearer) throw new Error(`The issuer gave no token for the audience ${issuer.audience.join(" or ")}.`);
+  if (!bearer) {
+    const named = [claimsOf(tokens.access_token).aud ?? []].flat().join(", ") || "none";
+    const wanted = issuer.audience.join(" or ");
+    throw new Error(`The issuer gave no token for the audience ${wanted}. Its access token names ${named}.`);
+  }
   const { iat = Date.now() / 1000, exp = 0 } = claimsOf(bearer);
   return {
     issuer,
@@ -162,7 +181,9 @@ export function leave() {
   const { issuer, idToken } = currentGrant() ?? {};
   signOut();
   if (!issuer?.end_session_endpoint) return;
-  const query = { id_token_hint: idToken, client_id: issuer.client_id, post_logout_redirect_uri: HOME };
+  // Cognito knows the address to return to only as logout_uri.
+  const back = { post_logout_redirect_uri: HOME, logout_uri: HOME };
+  const query = { id_token_hint: idToken, client_id: issuer.client_id, ...back };
   // The state comes back, and leads a key's holder to their own page again.
   location.assign(withQuery(issuer.end_session_endpoint, { ...query, state: pageName.value === "me" ? "me" : null }));
 }

@@ -30,6 +30,7 @@ const NAMED_SERIES = 5;
 interface Row extends Spend {
   name: string | null;
   then: string | null;
+  user_name?: string;
 }
 
 interface Breakdown {
@@ -43,6 +44,9 @@ interface View {
   then: string;
   query: Query;
 }
+
+const rowLabel = (dimension: string, row: Row, member: "name" | "then") =>
+  dimension === "user" && row.user_name ? row.user_name : groupLabel(dimension, row[member]);
 
 function Forecast({ query }: View) {
   const nowMs = Date.now();
@@ -60,7 +64,7 @@ function Forecast({ query }: View) {
 }
 
 /** One series for each of the most expensive names, and one for the rest. */
-function stack(rows: Row[], stepMs: number, label: (name: string | null) => string) {
+function stack(rows: Row[], stepMs: number, label: (row: Row) => string) {
   const clocksMs = everyStep(rows, stepMs);
   const totals = new Map<string | null, Nusd>();
   const paid = rows.filter((row) => row.spend_usd);
@@ -69,7 +73,10 @@ function stack(rows: Row[], stepMs: number, label: (name: string | null) => stri
     .sort((a, b) => Number(b[1] - a[1]))
     .slice(0, NAMED_SERIES)
     .map(([name]) => name);
-  const labels = names.map(label).concat(totals.size > names.length ? ["All others"] : []);
+  const labels = names
+    .flatMap((name) => paid.find((row) => row.then === name) ?? [])
+    .map(label)
+    .concat(totals.size > names.length ? ["All others"] : []);
   const series = labels.map((label) => ({ label, values: clocksMs.map(() => 0n) }));
   for (const row of paid) {
     const values = (series[names.indexOf(row.then)] ?? series.at(-1))?.values ?? [];
@@ -93,7 +100,7 @@ function Timeline({ by, then, query }: View) {
             about={has_more ? `Only the most expensive ${count(ROWS_MAX)} parts are drawn.` : undefined}
             barMs={stepMs}
             format={roundedUsd}
-            {...stack(data, stepMs, (name) => (split ? groupLabel(split, name) : "Spend"))}
+            {...stack(data, stepMs, (row) => (split ? rowLabel(split, row, "then") : "Spend"))}
           />
         )
       }
@@ -117,9 +124,9 @@ function Rows({ by, then, query, data, total, has_more }: View & Breakdown) {
   const share = (row: Row) => Number(row.spend_usd) / Number(total.spend_usd);
   const nameColumn = (dimension: string, member: "name" | "then"): Column<Row> => ({
     title: sentence(dimension),
-    sortBy: (row) => groupLabel(dimension, row[member]),
+    sortBy: (row) => rowLabel(dimension, row, member),
     cell(row) {
-      const text = groupLabel(dimension, row[member]);
+      const text = rowLabel(dimension, row, member);
       if (row.name === null || row[member] === null) return text;
       return <a href={pageUrl("receipts", narrowed(narrowed(query, by, row.name), dimension, row[member]))}>{text}</a>;
     },

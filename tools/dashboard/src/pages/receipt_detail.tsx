@@ -87,7 +87,7 @@ function Summary({ receipt }: { receipt: Receipt }) {
           Key: nameOf(receipt.key_id),
           Workspace: receipt.workspace,
           Team: receipt.team,
-          User: receipt.user,
+          User: receipt.user_name ? `${receipt.user_name} (${receipt.user})` : receipt.user,
           Run: receipt.run && (
             <a class="run-name" href={pageUrl("runs", { run: receipt.run, key: receipt.key_id })}>
               {receipt.run}

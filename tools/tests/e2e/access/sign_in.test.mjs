@@ -66,7 +66,7 @@ const use = {
       ["staff", { groups: "engineering", scope: "llm" }], ["metered", { groups: [], realm: { roles: ["a", "metered"] } }],
       ["demo", { groups: undefined, scope: "openid llm" }], ["spare", { groups: null, "https://example.com/spare": true }],
     ]) assert.equal((await receipt(world, await ask(world, await world.issuer.token(claims)))).key_id, await keyId(world, name));
-    for (const claims of [{ groups: ["engineering-2"] }, { groups: "sales engineering" }, { groups: { engineering: true } }, { groups: [], scope: "llms" }])
+    for (const claims of [{ groups: ["engineering-2"] }, { groups: "sales engineering" }, { groups: { engineering: false } }, { groups: [], scope: "llms" }])
       assert.equal(outcome(await ask(world, await world.issuer.token(claims))), "403 key_missing");
   },
 
@@ -190,7 +190,7 @@ const use = {
   async "an MCP project names its issuer, and a token for it works nowhere else"(world) {
     const origin = `http://127.0.0.1:${world.port}`, path = "/.well-known/oauth-protected-resource/mcp/tools";
     const challenge = async (key, headers) => (await post(world, "/mcp/tools", INITIALIZE, key, { headers })).headers["www-authenticate"];
-    assert.equal(await challenge(null), `Bearer realm="tollgate", resource_metadata="${origin}${path}"`);
+    assert.equal(await challenge(null), `Bearer realm="tollgate", resource_metadata="${origin}${path}", scope="openid profile email"`);
     assert.match(await challenge(await world.issuer.token({ exp: 1 })), /error="invalid_token", resource_metadata=/);
     assert.match(await challenge(null, { host: "gateway.example", "x-forwarded-proto": "https" }), /"https:\/\/gateway.example\/.well/);
     assert.equal(await challenge(null, { host: "a".repeat(300) }), 'Bearer realm="tollgate"');

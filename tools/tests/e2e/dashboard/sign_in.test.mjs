@@ -8,6 +8,7 @@ import { startRealIssuer } from "../support/issuers.mjs";
 import { startMcpServer, tool } from "../support/mcp_server.mjs";
 import { browserSuite } from "./browser.mjs";
 
+const SECRET = "a secret: +&%";
 const people = {
   ada: { email: "ada@example.com", groups: ["platform", "engineering"] },
   grace: { email: "grace@example.com", groups: ["finance"] },
@@ -17,7 +18,8 @@ const people = {
 
 const open = (build) => openProjects(build, async (world) => {
   const base = `http://127.0.0.1:${world.port}`, home = [`${base}/ui/`];
-  const clients = [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }, { client_id: "agent", redirect_uris: [`${world.a.url}/back`] }];
+  const clients = [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }, { client_id: "agent", redirect_uris: [`${world.a.url}/back`] },
+    { client_id: "confidential", client_secret: SECRET, token_endpoint_auth_method: "client_secret_basic", redirect_uris: home }];
   const issuer = await startRealIssuer({ people, clients }), server = await startMcpServer({ tools: [tool("add")] });
   world.closers.push(issuer, server);
   Object.assign(world, { build, base, issuer });
@@ -62,7 +64,8 @@ const tests = {
     assert.deepEqual(record.actor, { kind: "person", id: "ada", name: "ada@example.com", role: "admin" });
     await tab.open("audit", null);
     await tab.row("ada@example.com").first().waitFor();
-    await tab.page.getByRole("button", { name: "Sign out" }).click();
+    const [logout] = await Promise.all([tab.page.waitForRequest(/id_token_hint=/), tab.page.getByRole("button", { name: "Sign out" }).click()]);
+    assert.equal(new URL(logout.url()).searchParams.get("logout_uri"), `${world.base}/ui/`);
     await tab.page.getByRole("button", { name: "Leave" }).click();
     await tab.sees("Sign in with 127");
     assert.deepEqual(await tab.page.evaluate(() => Object.keys(sessionStorage)), []);
@@ -166,6 +169,19 @@ const tests = {
     await client.close();
     assert.equal((await admin(world, "GET", "/admin/receipts")).json.data.find(({ api }) => api === "mcp.tool").user, "alan");
     assert.equal((await send(world, "GET", "/v1/models", { key: saved.tokens.access_token })).status, 401);
+  },
+
+  // The last test, since it changes the configuration.
+  async "the gateway redeems the code of a client that has a secret, and spend shows the person's name"(tab, world) {
+    await world.reload({ identity: { issuers: [{ issuer: world.issuer.url, audience: "tollgate", client_id: "confidential", client_secret: SECRET, name_claim: "email",
+      keys: [{ key: "staff" }], roles: [{ role: "admin" }] }] } });
+    await signIn(tab, "ada");
+    await tab.sees("ada@example.com · admin");
+    const message = { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "math_add" } };
+    const { id } = await send(world, "POST", "/mcp/tools", { key: await bearer(tab), body: JSON.stringify(message), headers: { "content-type": "application/json" } });
+    await eventually(async () => (await admin(world, "GET", `/admin/receipts/${id}`)).status === 200, "the receipt");
+    await tab.open("cost?by=user", null);
+    await tab.row("ada@example.com").first().waitFor();
   },
 };
 

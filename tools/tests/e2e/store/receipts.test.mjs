@@ -222,7 +222,7 @@ const errors = {
     assert.equal((await tollgate("receipts", "--status", "4xx", "--error-code", "rare_code")).match(/rare_code$/gm).length, 2);
     assert.doesNotMatch(await tollgate("receipts", "--status", "5xx"), /rare_code/);
     assert.match(await tollgate("receipts", "--error-code", "rare_code", "--format", "csv"),
-      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,""\r\n/);
+      /,error_code,error_kind,error_scope,error_message,savings_usd,run,key_name,connection_name,paid_by,list_usd,provider_request_id,user_name\r\n.*,"rare_code","refused_request","","The provider refused the request.",0,"","\w+","","gateway",,"",""\r\n/);
     assert.match(await tollgate("spend", "--by", "error_code"), /^rare_code\s+2\s/m);
     assert.match(await tollgate("explain", "--receipt", (await failed(world, "poor", "Hello.")).id),
       /^asked for m\nfailed with 402 budget_exceeded, kind monthly, scope team: The monthly budget/m);

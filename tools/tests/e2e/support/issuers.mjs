@@ -4,7 +4,9 @@ import { once } from "node:events";
 import http from "node:http";
 import https from "node:https";
 import { SignJWT, exportJWK, generateKeyPair } from "jose";
-import { freePort } from "./harness.mjs";
+import { blocks, read } from "../docs/pages.mjs";
+import { MASTER_KEY, eventually, freePort } from "./harness.mjs";
+import { send } from "./http_project.mjs";
 
 export const nowS = () => Math.floor(Date.now() / 1000);
 
@@ -13,13 +15,37 @@ export async function makeKey(alg = "ES256", more = {}) {
   return { alg, kid, privateKey, jwk: { ...(await exportJWK(publicKey)), kid, ...more } };
 }
 
+// Reloads a world of openProjects() with a recipe of the manual, for the issuer at `url`. `sections` are the rest of the file.
+export async function followRecipe(world, heading, url, { sections, edit = (yaml) => yaml } = {}) {
+  const [{ text }] = blocks(read("docs/sign-in.md").split(`\n### ${heading}\n`)[1]);
+  const rest = { listen: [{ address: `127.0.0.1:${world.port}` }], admin: { master_key: MASTER_KEY }, data_dir: `${world.folder}/data`, shards: 2, ...sections };
+  await world.gateway.reload(Object.entries(rest).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`).join("") + edit(text.replace(/issuer: \S+/, `issuer: ${url}`)));
+  await discovery(world);
+}
+
+export const discovery = (node) => eventually(async () => (await send(node, "GET", "/admin/issuers")).json.data[0].token_endpoint, "discovery");
+
+// As Google does, it wants the client's secret even with PKCE. Only the code and the refresh token "good" are valid.
+async function redeem(issuer, request, response) {
+  const form = Object.fromEntries(new URLSearchParams(Buffer.concat(await request.toArray()).toString()));
+  const [id, secret] = atob(request.headers.authorization?.replace(/^Basic /, "") ?? "").split(":").map(decodeURIComponent);
+  const refuse = (status, error) => response.writeHead(status).end(JSON.stringify({ error, error_description: `The secret was ${secret}.` }));
+  issuer.grants.push(form);
+  if (request.method !== "POST" || request.headers["content-type"] !== "application/x-www-form-urlencoded") return refuse(400, "invalid_request");
+  if (secret !== issuer.clientSecret) return refuse(401, "invalid_client");
+  if ((form.code ?? form.refresh_token) !== "good") return refuse(400, "invalid_grant");
+  return response.end(JSON.stringify({ access_token: "opaque", id_token: await issuer.token({ aud: id }), refresh_token: "good", token_type: "Bearer" }));
+}
+
 // A test may change `keys` and `discovery`, and set `answer(response)` to replace every response.
 export async function startIssuer({ tls } = {}) {
   const port = await freePort(), url = `${tls ? "https" : "http"}://127.0.0.1:${port}`;
-  const issuer = { url, keys: [await makeKey()], discovery: { issuer: url, jwks_uri: `${url}/keys` }, asked: [], answer: null };
+  const issuer = { url, keys: [await makeKey()], discovery: { issuer: url, jwks_uri: `${url}/keys`, token_endpoint: `${url}/token` },
+    clientSecret: "client: s+cret&100%", asked: [], grants: [], answer: null };
   const server = (tls ? https : http).createServer({ ...tls }, (request, response) => {
     issuer.asked.push(request.url);
     if (issuer.answer) return issuer.answer(response);
+    if (request.url === "/token") return redeem(issuer, request, response);
     const documents = { "/keys": { keys: issuer.keys.map(({ jwk }) => jwk) }, "/.well-known/openid-configuration": issuer.discovery };
     response.writeHead(documents[request.url] ? 200 : 404).end(JSON.stringify(documents[request.url]));
   });

@@ -1,6 +1,7 @@
 // Calls every route once or more, with all that it needs. `call(method, target, body, options)` judges each answer, and returns its JSON.
 import { fileOf, line, request } from "./batch_world.mjs";
 import { chat, eventually, post } from "./harness.mjs";
+import { discovery, startIssuer } from "./issuers.mjs";
 
 const MODEL = "north/small";
 const PARAMETERS = { type: "object", properties: { city: { type: "string" } } };
@@ -193,7 +194,19 @@ export async function walkBatches(call, world) {
   for (const target of [`files/${file.id}`, `messages/batches/${theirs.id}`]) await call("DELETE", `/v1/${target}`);
 }
 
-export const walks = { models, media, receipts, advice, tenants, operations, configuration };
+async function issuers(call, world) {
+  const issuer = await startIssuer();
+  try {
+    await world.gateway.reload(world.config.replace(/issuers: \[/, `$&${JSON.stringify({ issuer: issuer.url, audience: "a", client_id: "a", client_secret: issuer.clientSecret })}, `));
+    await discovery(world);
+    await call("POST", "/admin/issuers/token", { issuer: issuer.url, grant_type: "refresh_token", refresh_token: "good" });
+    await world.gateway.reload(world.config);
+  } finally {
+    await issuer.close();
+  }
+}
+
+export const walks = { models, media, receipts, advice, tenants, operations, issuers, configuration };
 
 // Both nodes end.
 export async function walkCluster([first, second], nodes) {

@@ -1,0 +1,49 @@
+/* See user_names.h. */
+#include "store/user_names.h"
+
+#include "core/json_write.h"
+#include "store/counters.h"
+#include "store/export/csv.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static struct slice key_of(char memory[static COUNTER_KEY_BYTES_MAX], struct slice workspace, struct slice user)
+{
+	struct text key = text_over(memory, COUNTER_KEY_BYTES_MAX);
+
+	text_literal(&key, "user/");
+	text_add(&key, workspace);
+	text_char(&key, '\0');
+	text_add(&key, user);
+	return text_slice(&key);
+}
+
+void user_names_note(struct user_names *names, struct kv *kv, struct kv_batch *batch, const struct receipt *receipt)
+{
+	char memory[COUNTER_KEY_BYTES_MAX];
+	struct slice key = key_of(memory, receipt->workspace, receipt->user);
+	uint64_t key_hash = XXH3_64bits(key.data, key.size);
+	uint64_t row_hash = XXH3_64bits_withSeed(receipt->user_name.data, receipt->user_name.size, key_hash);
+	uint64_t *written = &names->written[key_hash % USER_NAMES_REMEMBERED];
+
+	if (*written != row_hash)
+		kv_batch_put(kv, batch, KV_META, key, receipt->user_name);
+	*written = row_hash;
+}
+
+void user_names_print(struct kv *kv, struct slice workspace, struct slice user, bool csv, struct text *text)
+{
+	char memory[COUNTER_KEY_BYTES_MAX];
+	struct kv_row row;
+	bool is_found = user.size && kv_get(kv, KV_META, key_of(memory, workspace, user), &row) == 0;
+
+	if (csv) {
+		text_char(text, ',');
+		csv_text(text, is_found ? row.value : SLICE_NONE);
+	} else if (is_found) {
+		json_put_text(text, "user_name", row.value);
+	}
+	if (is_found)
+		kv_row_fini(&row);
+}

@@ -1,0 +1,27 @@
+/*
+ * The name of each end user whose receipts have one, for the reports that add receipts up. The latest name is written
+ * in its receipt's batch, and stays as long as the user's totals do. Rows of KV_META:
+ *
+ *   "user/" workspace NUL user   the name
+ */
+#ifndef STORE_USER_NAMES_H
+#define STORE_USER_NAMES_H
+
+#include "core/text.h"
+#include "store/kv.h"
+#include "store/receipt_fields.h"
+
+enum { USER_NAMES_REMEMBERED = 16384 };
+
+/* The writer's, zeroed at first. It remembers hashes of the rows that it wrote, so that a call seldom adds a row. */
+struct user_names {
+	uint64_t written[USER_NAMES_REMEMBERED];
+};
+
+void user_names_note(struct user_names *names, struct kv *kv, struct kv_batch *batch, const struct receipt *receipt);
+
+/* Appends a comma, and a CSV cell or the member "user_name". Without a readable name, the cell is empty, and JSON gets
+ * nothing. Any thread. */
+void user_names_print(struct kv *kv, struct slice workspace, struct slice user, bool csv, struct text *text);
+
+#endif
