@@ -58,6 +58,21 @@ static void derive_plans(struct settings_load *load)
 	settings->plans = plans;
 }
 
+/*
+ * Every translation of a LiteLLM file has `users.from_body` for the workspace `default`. That alone must not hide what an
+ * admin has stored for this workspace, such as a budget, nor close it to the admin API.
+ */
+static bool says_only_from_body(const struct settings_load *load, unsigned index)
+{
+	const struct config_node *list = config_member(load->root, "workspaces"), *users;
+	const struct config_entry *entry = list ? list->first : NULL;
+
+	for (; entry && index; index--)
+		entry = entry->next;
+	users = entry ? config_member(entry->value, "users") : NULL;
+	return users && entry->value->count == 2 && users->count == 1 && config_member(users, "from_body");
+}
+
 /* The workspace `default` exists without being declared. */
 static void derive_workspace(struct settings_load *load)
 {
@@ -65,9 +80,12 @@ static void derive_workspace(struct settings_load *load)
 	unsigned i, declared = settings->workspace_count;
 	struct workspace_settings *workspaces;
 
-	for (i = 0; i < declared; i++)
-		if (settings->workspaces[i].id && strcmp(settings->workspaces[i].id, "default") == 0)
+	for (i = 0; i < declared; i++) {
+		if (settings->workspaces[i].id && strcmp(settings->workspaces[i].id, "default") == 0) {
+			settings->workspaces[i].built_in = says_only_from_body(load, i);
 			return;
+		}
+	}
 	workspaces = config_alloc(load->walk.memory, declared + 1, sizeof(*workspaces));
 	if (!workspaces)
 		return;

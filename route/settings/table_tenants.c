@@ -231,7 +231,10 @@ static const struct schema_field user_fields[] = {
 		MEMBER(struct user_settings, header),
 		.check = check_user_header,
 		.expected = "the name of a header that holds no key",
-		.meaning = "The request header that names the end user. Unset: end users are not tracked."},
+		.meaning = "The request header that names the end user."},
+	ROW_BOOL("from_body", struct user_settings, from_body, "false",
+		"Whether OpenAI's `user` or `safety_identifier`, or Anthropic's `metadata.user_id`, names the end user of a "
+		"model call without that header."),
 	ROW_BOOL("required", struct user_settings, required, "false",
 		"Whether a request that names no user is rejected."),
 	ROW_INT("max", struct user_settings, count_max, 1, 1000000, "100000",

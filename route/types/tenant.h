@@ -53,7 +53,8 @@ enum { TAG_BUDGETS_MAX = 8 };
 
 /* The end users behind a workspace's keys. The budget and the limits apply to each user separately. */
 struct user_settings {
-	char *header; /* NULL: users are not told apart */
+	char *header; /* NULL: no header names them */
+	bool from_body;
 	bool required;
 	uint32_t count_max;
 	struct budget_settings budget;

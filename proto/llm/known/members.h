@@ -17,4 +17,10 @@ extern const struct known_member known_members[]; /* ends with a row of zeros */
 
 bool member_is_known(enum api api, struct slice name);
 
+/* Whether it is meant for LiteLLM's proxy. No provider gets such a member. */
+static inline bool member_is_litellms(struct slice name)
+{
+	return slice_starts_with(name, SLICE("litellm_")) || slice_equal(name, SLICE("num_retries"));
+}
+
 #endif

@@ -68,7 +68,7 @@ static bool bind_users(const struct limit_binding *b)
 	const struct user_settings *users = &b->workspace->users;
 	struct limit_entry *all = limit_entry_find(b->book, LIMIT_USER, b->workspace->id, "");
 
-	if (!all && !users->header && !users->budget.time_zone)
+	if (!all && !users->header && !users->from_body && !users->budget.time_zone)
 		return true;
 	if (!all)
 		all = limit_entry_of(b->book, NULL, LIMIT_USER, b->workspace->id, "");

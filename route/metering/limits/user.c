@@ -43,10 +43,20 @@ int limit_user_bind(struct limit_book *book, const struct store *store, const st
 	return 0;
 }
 
+static bool has_bound(const struct budget_settings *budget)
+{
+	return budget_limits(budget) || budget->per_request_nusd >= 0;
+}
+
+bool limit_users_are_bounded(const struct user_settings *settings)
+{
+	return has_bound(&settings->budget) || limit_settings_any(&settings->limits);
+}
+
 void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings)
 {
 	const struct budget_settings *budget = &settings->budget;
-	bool has_budget = budget_limits(budget) || budget->per_request_nusd >= 0;
+	bool has_budget = has_bound(budget);
 	const struct limit_subject own = {.scope_count = limit_settings_any(&settings->limits),
 		.scopes = {{&user->meter, settings->limits, LIMIT_USER}},
 		.tokens_least = limit_settings_tokens(&settings->limits),

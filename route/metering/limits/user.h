@@ -14,6 +14,8 @@ struct limit_entry *limit_user_find(const struct limit_book *book, const char *w
 int limit_user_bind(struct limit_book *book, const struct store *store, const struct workspace_settings *workspace,
 	const char *name, struct limit_entry **user);
 
+bool limit_users_are_bounded(const struct user_settings *settings); /* by a limit or a budget */
+
 /* Holds the requests of `subject` against the user's limits and budget too. */
 void limit_user_join(struct limit_subject *subject, struct limit_entry *user, const struct user_settings *settings);
 

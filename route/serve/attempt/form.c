@@ -3,6 +3,7 @@
 
 #include "core/buffer.h"
 #include "proto/json/arena.h"
+#include "proto/llm/known/members.h"
 #include "route/serve/request/offload.h"
 #include "route/serve/request/parameters.h"
 
@@ -232,7 +233,7 @@ int form_write(const struct form *form, struct arena *arena, struct slice model,
 	for (unsigned i = 0; i < form->count; i++) {
 		const struct multipart_part *part = &form->parts[i];
 
-		if (form_part_is_ours(part))
+		if (form_part_is_ours(part) || member_is_litellms(part->name))
 			continue;
 		multipart_write_head(&heads, form->boundary, part, count == 0);
 		pieces[count++] = iovec_of(slice_after(text_slice(&heads), from));

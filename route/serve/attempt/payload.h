@@ -35,6 +35,7 @@ struct payload {
 	bool stream;
 	bool without_signatures; /* a provider could not read its signatures: they are left out */
 	bool is_form;            /* the body is announced as one */
+	bool may_be_for_litellm; /* false: it has none of LiteLLM's own fields, as the reading of counts has seen */
 	struct openai_media media;
 	struct rerank rerank;
 	struct form *form;                 /* NULL: the body is JSON */

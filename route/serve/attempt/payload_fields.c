@@ -5,6 +5,7 @@
  */
 #include "route/serve/attempt/payload.h"
 
+#include "proto/llm/known/members.h"
 #include "proto/llm/openai/call_pieces.h"
 #include "route/serve/request/route.h"
 
@@ -163,6 +164,8 @@ static bool read_member(struct payload *payload, json_ref value, struct api_erro
 	for (size_t i = 0; i < sizeof(count_fields) / sizeof(count_fields[0]); i++)
 		if (slice_equal(name, count_fields[i].name))
 			return read_count(payload, &count_fields[i], value, refusal);
+	if (member_is_litellms(name) || slice_equal(name, SLICE("metadata")))
+		payload->may_be_for_litellm = true;
 	return slice_equal(name, SLICE("tools")) ? check_tools(payload, value, refusal) : true;
 }
 
@@ -199,8 +202,10 @@ bool payload_read_counts(struct payload *payload, struct api_error *refusal)
 
 	*counts =
 		(struct payload_counts){.answers = 1, .prompts = payload_is_chat(payload) ? 1 : count_prompts(payload)};
-	if (!payload_wants_text(payload) && !api_traits[payload->api].counts)
+	if (!payload_wants_text(payload) && !api_traits[payload->api].counts) {
+		payload->may_be_for_litellm = true;
 		return true;
+	}
 	for (json_ref v = json_first(payload->json, 0); v != JSON_NONE; v = json_next(payload->json, v))
 		if (!read_member(payload, v, refusal))
 			return false;

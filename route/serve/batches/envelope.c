@@ -46,16 +46,38 @@ static bool read_url(struct envelope *envelope, const struct json_parser *json)
 	return true;
 }
 
+static bool refuse_unread(struct envelope *envelope, int err, const struct json_error *error)
+{
+	struct text problem = text_over(envelope->problem_text, sizeof(envelope->problem_text));
+
+	envelope->lacks_memory = err == -ENOMEM;
+	if (err == -ERANGE)
+		text_format(&problem, "This request has more than %u JSON values. Send fewer in one request.",
+			envelope->values_max);
+	else if (err != -EINVAL)
+		text_literal(&problem, "This request is larger than the gateway reads.");
+	else if (slice_ends_with(slice_trim(envelope->line), SLICE("},")))
+		text_literal(&problem, "This is not JSON, since it ends with a comma. Put none between the lines.");
+	else
+		text_format(&problem, "This is not JSON, at byte %zu: %s", error->offset, error->message);
+	return refuse(envelope, text_slice(&problem), SLICE_NONE);
+}
+
 static bool read_members(struct envelope *envelope, struct json_parser *json)
 {
 	struct slice body_name = envelope->of_file ? SLICE("body") : SLICE("params");
 	struct json_error error;
 	json_ref custom_id, body;
-	int err = json_parse_bounded(json, envelope->line, envelope->values_max, &error);
+	int err;
 
-	envelope->lacks_memory = err == -ENOMEM;
+	if (slice_starts_with(slice_trim(envelope->line), SLICE("[")))
+		return refuse(envelope,
+			SLICE("This begins a JSON array. Write each request as an object with its 'custom_id' on a line "
+			      "of its own, without brackets around them or commas between them."),
+			SLICE_NONE);
+	err = json_parse_bounded(json, envelope->line, envelope->values_max, &error);
 	if (err)
-		return refuse(envelope, SLICE("This is not JSON, or it has too many values."), SLICE_NONE);
+		return refuse_unread(envelope, err, &error);
 	custom_id = json_member(json, 0, SLICE("custom_id"));
 	body = json_member(json, 0, body_name);
 	if (!json_is(json, custom_id, JSON_STRING) || json_raw(json, custom_id).size > CUSTOM_ID_BYTES_MAX)

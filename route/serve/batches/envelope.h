@@ -6,6 +6,7 @@
 #include "route/serve/batches/job_record.h"
 
 enum { ADVISOR_BYTES_MAX = 256 }; /* an advisor with a longer name is priced when it is booked */
+enum { PROBLEM_BYTES_MAX = 256 };
 
 struct envelope {
 	/* In. */
@@ -15,12 +16,13 @@ struct envelope {
 	const struct job_record *record; /* for its seed */
 	/* Out. Nothing of it lies in the parser. */
 	bool lacks_memory;
-	struct slice problem, param;       /* static; NULL data: the line is in order, and the rest is set */
-	struct slice custom_id, url, body; /* as written in the line; only a file's has a URL */
-	enum api api;                      /* of that URL */
-	uint64_t hash;                     /* job_line_hash() */
-	char advisor[ADVISOR_BYTES_MAX];   /* the model that the request asks for advice */
-	size_t advisor_bytes;              /* 0: none */
+	struct slice problem, param;          /* NULL data: the line is in order, and the rest is set */
+	struct slice custom_id, url, body;    /* as written in the line; only a file's has a URL */
+	enum api api;                         /* of that URL */
+	uint64_t hash;                        /* job_line_hash() */
+	char advisor[ADVISOR_BYTES_MAX];      /* the model that the request asks for advice */
+	size_t advisor_bytes;                 /* 0: none */
+	char problem_text[PROBLEM_BYTES_MAX]; /* for a `problem` that is not static */
 };
 
 void envelope_read(struct envelope *envelope, struct json_parser *json);

@@ -6,6 +6,7 @@
 #include "route/serve/call/revocation.h"
 #include "route/serve/request/held.h"
 
+#include <assert.h>
 #include <sys/param.h>
 
 static void log_shedding(const struct worker *worker, bool shedding)
@@ -53,14 +54,38 @@ static bool has_capacity(struct call *call)
 	return admitted;
 }
 
+/* Both names have one length, so one quick walk rules them out for most calls. */
+static bool may_have_tags(const struct http_head *head)
+{
+	static_assert(sizeof("x-gateway-tags") == sizeof("x-litellm-tags"), "one comparison finds both");
+	for (unsigned i = 0; i < head->header_count; i++) {
+		struct slice name = head->headers[i].name;
+
+		if (name.size == strlen("x-gateway-tags") && (name.data[0] | 0x20) == 'x')
+			return true;
+	}
+	return false;
+}
+
+/* False: out of memory. */
+static __attribute__((noinline)) bool copy_tags(struct call *call)
+{
+	struct request *request = call->request;
+	struct slice own = request_header(request, SLICE("x-gateway-tags"));
+	struct slice litellm = request_header(request, SLICE("x-litellm-tags"));
+
+	if (own.size)
+		call->tags_header = arena_copy(&request->arena, own);
+	if (own.size && !call->tags_header.data)
+		return false;
+	return !litellm.size || tags_add_litellm_header(&request->arena, &call->tags_header, litellm);
+}
+
 enum call_step step_authenticate(struct call *call)
 {
 	struct request *request = call->request;
-	struct slice tags = request_header(request, SLICE("x-gateway-tags"));
 
-	if (tags.size)
-		call->tags_header = arena_copy(&request->arena, tags);
-	if (tags.size && !call->tags_header.data)
+	if (may_have_tags(&request->http->head) && !copy_tags(call))
 		return call_refuse_memory(call);
 	if (!request_authenticate(request, &call->error))
 		return CALL_REFUSE;

@@ -23,7 +23,9 @@ static inline uint32_t call_fee_ppm(const struct call *call)
 /* Whether the call's workspace tells end users apart. Such a call may wait before its body is read. */
 static inline bool call_names_users(const struct call *call)
 {
-	return call->request->workspace && (call->request->workspace->users.header || call->request->person);
+	const struct workspace_settings *workspace = call->request->workspace;
+
+	return workspace && (workspace->users.header || workspace->users.from_body || call->request->person);
 }
 
 static inline bool call_has_guardrails(const struct call *call)
@@ -114,9 +116,16 @@ enum call_step body_decompress(struct call *call, call_step_function *then);
 
 /* Returns `subject` with the limits and the budget of the call's user. NULL: out of memory. */
 const struct limit_subject *call_with_user(struct call *call, const struct limit_subject *subject);
-enum call_step call_find_user(struct call *call, struct slice name); /* CALL_USER for a name that is known */
+/* For a step to return. If it waits, the step's row has to resume with step_user_found(). */
+enum call_step call_find_user(struct call *call, struct slice name);
+enum call_step call_refuse_nameless(struct call *call); /* where a user is required, and the body could name one */
+call_step_function step_user_of_head; /* step_user() for a kind that looks for a user in the body later */
 /* As limit_user_bind(), for a replay, which has its limits to itself. */
 int call_bind_user(struct call *call, struct slice name);
+
+/* Both add to `tags`, which has the form of X-Gateway-Tags. False: out of memory. */
+bool tags_add_litellm_header(struct arena *arena, struct slice *tags, struct slice header);
+bool tags_add_litellm_array(struct arena *arena, struct slice *tags, const struct json_parser *json, json_ref array);
 
 unsigned call_tags(const struct call *call, struct receipt_tag tags[static RECEIPT_TAGS_MAX]);
 uint32_t call_budgeted_tags(const struct call *call); /* a bit for each of the workspace's tag budgets that it names */

@@ -1,5 +1,69 @@
-/* The tags of a call: its key's, and those of the header X-Gateway-Tags, "k=v,k2=v2". */
+/*
+ * The tags of a call: its key's, and those of the header X-Gateway-Tags, "k=v,k2=v2". LiteLLM's tags are rewritten in
+ * that form and appended, so that nothing later has to know them.
+ */
 #include "route/serve/call/shared.h"
+
+#include <sys/param.h>
+
+/* A tag grows most if it is one letter: "a," becomes ",a=true". */
+enum { GROWTH_MAX = 4, LITELLM_TAGS_BYTES_MAX = 8192 };
+
+static struct text open_tags(struct arena *arena, struct slice tags, size_t litellm_bytes)
+{
+	struct text text = arena_text(arena, tags.size + MIN(GROWTH_MAX * (litellm_bytes + 1), LITELLM_TAGS_BYTES_MAX));
+
+	text_add(&text, tags);
+	return text;
+}
+
+/* A string of JSON may hold what no header does: the separator, and control characters such as NUL. */
+static void add_plain(struct text *tags, struct slice part)
+{
+	for (size_t i = 0; i < part.size; i++) {
+		unsigned char c = (unsigned char)part.data[i];
+
+		text_char(tags, c == ',' || c < ' ' || c == 127 ? '_' : (char)c);
+	}
+}
+
+/* A tag that does not fit is left out. */
+static void add_litellm_tag(struct text *tags, struct slice tag)
+{
+	size_t name_bytes = 0;
+	struct slice value;
+
+	while (name_bytes < tag.size && tag.data[name_bytes] != ':' && tag.data[name_bytes] != '=')
+		name_bytes++;
+	value = name_bytes < tag.size ? slice_after(tag, name_bytes + 1) : SLICE("true");
+	if (!name_bytes || strlen(",=") + name_bytes + value.size > tags->capacity - tags->size)
+		return;
+	text_char(tags, ',');
+	add_plain(tags, slice_of(tag.data, name_bytes));
+	text_char(tags, '=');
+	add_plain(tags, value);
+}
+
+bool tags_add_litellm_header(struct arena *arena, struct slice *tags, struct slice header)
+{
+	struct text all = open_tags(arena, *tags, header.size);
+
+	while (header.size)
+		add_litellm_tag(&all, slice_cut(&header, ','));
+	*tags = text_or(&all, *tags);
+	return !all.full;
+}
+
+bool tags_add_litellm_array(struct arena *arena, struct slice *tags, const struct json_parser *json, json_ref array)
+{
+	struct text all = open_tags(arena, *tags, json_raw(json, array).size);
+
+	for (json_ref tag = json_first(json, array); tag != JSON_NONE; tag = json_next(json, tag))
+		if (json_type(json, tag) == JSON_STRING)
+			add_litellm_tag(&all, json_string(json, tag));
+	*tags = text_or(&all, *tags);
+	return !all.full;
+}
 
 static void add_tag(struct receipt_tag tags[RECEIPT_TAGS_MAX], unsigned *count, struct slice name, struct slice value)
 {

@@ -1,5 +1,5 @@
-/* The step that finds the end user whom a token or a workspace's `users.header` names. */
-#include "route/serve/call/shared.h"
+/* The step that finds the end user whom a token, a workspace's `users.header` or the request's body names. */
+#include "route/serve/call/user.h"
 
 #include "route/metering/limits/user.h"
 #include "route/serve/request/user_header.h"
@@ -10,15 +10,17 @@ struct call_user {
 	struct letter message;
 	struct call *call;
 	struct limit_entry *entry;
+	enum call_step step; /* that waits for it */
 	int result;
 	char name[];
 };
 
 static void on_bound(struct letter *message)
 {
-	struct call *call = container_of(message, struct call_user, message)->call;
+	const struct call_user *user = container_of(message, struct call_user, message);
+	struct call *call = user->call;
 
-	call_wake(call, CALL_USER);
+	call_wake(call, user->step);
 	request_release(call->request);
 }
 
@@ -45,6 +47,15 @@ static enum call_step refuse_header(struct call *call, const char *header)
 		call, api_error_of(400, SLICE("invalid_user"), text_slice(&message), slice_of_string(header)));
 }
 
+enum call_step call_refuse_nameless(struct call *call)
+{
+	return call_refuse(call,
+		api_error_of(400, SLICE("invalid_user"),
+			SLICE("This workspace requires an end user. A request to a model can name one in 'user', or in "
+			      "'metadata.user_id' of the Messages API. Other requests need the workspace's users.header."),
+			SLICE("user")));
+}
+
 static struct call_user *make_user(struct call *call, struct slice name)
 {
 	struct request *request = call->request;
@@ -52,18 +63,35 @@ static struct call_user *make_user(struct call *call, struct slice name)
 
 	if (!user)
 		return NULL;
-	*user = (struct call_user){.message.open = bind_user, .call = call};
+	*user = (struct call_user){.message.open = bind_user, .call = call, .step = call->step};
 	*(char *)mempcpy(user->name, name.data, name.size) = '\0';
 	call->user = user;
 	user->entry = limit_user_find(request->worker->limits->book, request->workspace->id, user->name);
 	return user;
 }
 
+/* Meters that the user has already go on counting, for a budget that may come later. */
+enum call_step call_note_user(struct call *call, struct slice name)
+{
+	struct call_user *user = make_user(call, name);
+
+	if (!user)
+		return call_refuse_memory(call);
+	if (!user->entry)
+		call->user = NULL;
+	call->receipt.user = slice_of_string(user->name);
+	return CALL_NEXT;
+}
+
 int call_bind_user(struct call *call, struct slice name)
 {
 	const struct request *request = call->request;
-	struct call_user *user = make_user(call, name);
+	const struct user_settings *users = &request->workspace->users;
+	struct call_user *user;
 
+	if (users->from_body && !limit_users_are_bounded(users))
+		return 0;
+	user = make_user(call, name);
 	if (!user)
 		return -ENOMEM;
 	return user->entry ? 0
@@ -86,19 +114,33 @@ enum call_step call_find_user(struct call *call, struct slice name)
 	return CALL_WAIT;
 }
 
-enum call_step step_user(struct call *call)
+static enum call_step find_in_head(struct call *call, bool required)
 {
 	const struct request *request = call->request;
 	struct slice header, name;
 
-	if (!call_names_users(call))
-		return CALL_NEXT;
 	if (request->person)
 		return call_find_user(call, slice_of_string(request->person->user));
 	header = slice_of_string(request->workspace->users.header);
-	if (!user_header_read(&request->http->head, header, request->workspace->users.required, &name))
+	if (!header.data)
+		return required ? call_refuse_nameless(call) : CALL_NEXT;
+	if (!user_header_read(&request->http->head, header, required, &name))
 		return refuse_header(call, header.data);
 	return name.size ? call_find_user(call, name) : CALL_NEXT;
+}
+
+enum call_step step_user(struct call *call)
+{
+	return call_names_users(call) ? find_in_head(call, call->request->workspace->users.required) : CALL_NEXT;
+}
+
+enum call_step step_user_of_head(struct call *call)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+
+	if (!call_names_users(call))
+		return CALL_NEXT;
+	return find_in_head(call, workspace->users.required && !workspace->users.from_body);
 }
 
 enum call_step step_user_found(struct call *call)

@@ -4,6 +4,7 @@
 
 #include "route/serve/attempt/upload.h"
 #include "route/serve/model/cache/cache.h"
+#include "route/serve/model/intake/intake.h"
 
 /* ---- a form that is sent upstream as it arrives ---- */
 
@@ -41,8 +42,8 @@ static void begin_upload(struct model_call *call)
 static void end_upload(struct model_call *call)
 {
 	struct payload *payload = &call->payload;
-	bool accepted =
-		upload_read_tail(payload->upload, &call->base.error) && payload_read(payload, &call->base.error);
+	bool accepted = upload_read_tail(payload->upload, &call->base.error) &&
+			payload_read(payload, &call->base.error) && body_user_read_late(call);
 
 	if (!accepted) {
 		call_interrupt(&call->base, CALL_REFUSE);

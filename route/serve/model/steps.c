@@ -54,12 +54,13 @@ const struct call_step_row model_call_steps[CALL_DONE] = {
 	/* The body, or the beginning of a form that may be streamed upstream. */
 	[CALL_RECEIVE] = {step_wait, step_model_received, TO(REFUSE)},
 	/* The end user that a header names gets meters on first sight. */
-	[CALL_USER] = {step_user, step_user_found, TO(REFUSE)},
+	[CALL_USER] = {step_user_of_head, step_user_found, TO(REFUSE)},
 	/* An Idempotency-Key is claimed, or already has a stored response. */
 	[CALL_CLAIM] = {step_claim, step_claimed, TO(REFUSE) | TO(RECEIPT)},
 	/* An endpoint's input and session become a chat request. */
 	[CALL_ENDPOINT] = {step_endpoint, step_session_found, TO(REFUSE)},
-	[CALL_READ] = {step_read, NULL, TO(REFUSE)},
+	/* The body is read. The end user that it names gets meters likewise. */
+	[CALL_READ] = {step_read, step_body_user_found, TO(REFUSE)},
 	/* The references of a Responses API request are expanded, and the request is read again. */
 	[CALL_EXPAND_REFERENCES] = {step_expand_references, step_references_expanded, TO(REFUSE) | TO(READ)},
 

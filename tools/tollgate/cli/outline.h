@@ -8,4 +8,8 @@
 
 void outline_print(const struct json_parser *p, json_ref container, FILE *to);
 
+/* Prints "path: old -> new" for each value of the second document that differs in the first. Returns their count. */
+unsigned outline_print_changes(
+	const struct json_parser *before, const struct json_parser *after, const char *ignored_member, FILE *to);
+
 #endif

@@ -32,7 +32,7 @@ int private_file_create(const char *path, struct slice content)
 	return rc;
 }
 
-static int replace(const char *path, struct slice content)
+int private_file_replace(const char *path, struct slice content)
 {
 	char draft[PATH_MAX + 32];
 	int rc;
@@ -57,7 +57,7 @@ int private_file_output(const struct arguments *arguments, const char *path, str
 	}
 	if (lstat(path, &status) == 0 && !S_ISREG(status.st_mode))
 		return command_error(arguments, "%s is not a regular file (- is standard output)", path);
-	rc = argument(arguments, "force") ? replace(path, content) : private_file_create(path, content);
+	rc = argument(arguments, "force") ? private_file_replace(path, content) : private_file_create(path, content);
 	if (rc == -EEXIST)
 		return command_error(arguments, "%s exists (--force replaces it)", path);
 	return rc < 0 ? command_error(arguments, "%s cannot be written: %s", path, strerror(-rc)) : CLI_DONE;

@@ -6,6 +6,7 @@
 
 /* Makes a new file. Returns 0 or -errno; a failure leaves nothing behind. */
 int private_file_create(const char *path, struct slice content);
+int private_file_replace(const char *path, struct slice content); /* the same, whether or not there is one */
 
 /* Writes a command's result: "-" is standard output, and only --force replaces a file. Returns the exit status. */
 int private_file_output(const struct arguments *arguments, const char *path, struct slice content);

@@ -197,7 +197,9 @@ static int run_verb(struct client *client, const struct arguments *arguments)
 		return ask(client, arguments, "GET", path);
 	if (verb_is(arguments, "revoke"))
 		return ask(client, arguments, "DELETE", path);
-	return ask(client, arguments, verb_is(arguments, "update") ? "PATCH" : "POST", path);
+	if (verb_is(arguments, "update"))
+		return tenant_update(client, arguments, path) ? CLI_DONE : CLI_FAILED;
+	return ask(client, arguments, "POST", path);
 }
 
 static int manage_keys(const struct arguments *arguments)

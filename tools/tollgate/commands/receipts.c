@@ -8,15 +8,16 @@
 #include "tools/tollgate/cli/key_names.h"
 #include "tools/tollgate/cli/table.h"
 
+#include <limits.h>
 #include <search.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { ID_BYTES = 65, RECONNECT_S = 1, LINE_BYTES_MAX = 4 << 20 };
+enum { USUAL_COUNT = 50, PAGE_COUNT_MAX = 1000, LIMIT_MAX = 1000000000 };
 
-#define SHORT_PAGE "/admin/receipts?limit=50"
-#define LONG_PAGE "/admin/receipts?limit=1000"
 #define STREAM "/admin/receipts/stream"
 
 static const struct column columns[] = {
@@ -46,6 +47,7 @@ struct receipts {
 	struct table table;
 	const struct client_filter *filters;
 	char key[KEY_NAMES_ID_BYTES];
+	unsigned wanted_count; /* what is left of --limit */
 };
 
 struct follower {
@@ -107,8 +109,15 @@ static bool flush(struct receipts *r)
 
 static bool get_page(struct receipts *r, char cursor[static CLIENT_CURSOR_BYTES])
 {
-	return client_get_page(
-		&r->client, argument(r->arguments, "since") ? LONG_PAGE : SHORT_PAGE, r->filters, cursor);
+	char path[64];
+
+	snprintf(path, sizeof(path), "/admin/receipts?limit=%u", MIN(r->wanted_count, PAGE_COUNT_MAX));
+	if (!client_get_page(&r->client, path, r->filters, cursor))
+		return false;
+	for (json_ref one = client_first_row(&r->client); one != JSON_NONE && r->wanted_count;
+		one = json_next(r->client.parser, one))
+		r->wanted_count--;
+	return true;
 }
 
 static bool list(struct receipts *r)
@@ -123,7 +132,7 @@ static bool list(struct receipts *r)
 			add_receipt(r, one);
 		if (!flush(r))
 			return false;
-	} while (argument(r->arguments, "since") && *cursor);
+	} while (r->wanted_count && *cursor);
 	return true;
 }
 
@@ -145,7 +154,7 @@ static bool hold_list(struct follower *f)
 			memcpy(held->json, json.data, json.size);
 			f->oldest = held;
 		}
-	} while (argument(f->receipts->arguments, "since") && *cursor);
+	} while (f->receipts->wanted_count && *cursor);
 	return true;
 }
 
@@ -268,6 +277,8 @@ static bool show_many(struct receipts *r, const char *since, const char *until)
 		{"key", key ? r->key : NULL},
 		{"model", argument(r->arguments, "model")},
 		{"user", argument(r->arguments, "user")},
+		{"team", argument(r->arguments, "team")},
+		{"tag", argument(r->arguments, "tag")},
 		{"run", argument(r->arguments, "run")},
 		{"since", since},
 		{"until", until},
@@ -304,6 +315,9 @@ static int show_receipts(const struct arguments *arguments)
 		return CLI_USAGE;
 	if (!client_read_time(arguments, "until", times[1], &until))
 		return CLI_USAGE;
+	r.wanted_count = since ? UINT_MAX : USUAL_COUNT;
+	if (!argument_number(arguments, "limit", 1, LIMIT_MAX, &r.wanted_count))
+		return CLI_USAGE;
 	if (!client_open(&r.client, arguments))
 		return CLI_USAGE;
 	table_init(&r.table, columns, terminal_of(stdout));
@@ -316,12 +330,15 @@ static int show_receipts(const struct arguments *arguments)
 
 static const struct command_option options[] = {
 	{"id", "ID", "one complete receipt, by its request id (req_...), which can also stand alone",
-		.excludes = "key model user run since until fallback cache status error-code node follow format",
+		.excludes =
+			"key model user team tag run since until fallback cache status error-code node limit follow format",
 		.is_operand = true},
 	{"content", NULL, "with --id: the prompt and the response, if the workspace stores them", .needs = "id"},
 	{"key", "KEY", .help = "of one key, by its name or id"},
 	{"model", "ID", .help = "of one model"},
 	{"user", "NAME", .help = "of one end user"},
+	{"team", "ID", .help = "of one team"},
+	{"tag", "NAME=VALUE", .help = "with this tag"},
 	{"run", "NAME", .help = "of one run"},
 	{"since", "TIME", .help = "since then: 2026-01-31T12:00:00Z, or 30s, 15m, 24h, 7d ago"},
 	{"until", "TIME", "up to then", .excludes = "follow"},
@@ -329,6 +346,7 @@ static const struct command_option options[] = {
 	{"cache", "STATUS", "what the cache did", .choices = "hit semantic shared miss bypass"},
 	{"status", "STATUS", .help = "of one HTTP status, or of a class such as 5xx"},
 	{"error-code", "CODE", .help = "of calls that failed with this code, such as budget_exceeded"},
+	{"limit", "N", "only the newest N (default: 50, or all with --since)", .excludes = "format"},
 	{"follow", NULL, "print oldest first, and go on with new ones as they come", .letter = 'f'},
 	{"node", "NAME", .help = "of one node of a cluster"},
 	{"format", "FORMAT", "export all that match, not only 50", .choices = "csv jsonl", .excludes = "follow json"},

@@ -43,13 +43,15 @@ static const struct column columns[] = {
 static bool run_verb(struct client *client, const struct arguments *arguments)
 {
 	const struct client_filter filters[] = {{"workspace", argument(arguments, "workspace")}, {0}};
-	const char *method = verb_is(arguments, "show") ? "GET" : verb_is(arguments, "update") ? "PATCH" : "DELETE";
+	const char *method = verb_is(arguments, "show") ? "GET" : "DELETE";
 	char path[CLIENT_PATH_BYTES];
 
 	if (verb_is(arguments, "list"))
 		return listing_print(client,
 			&(struct listing){.path = "/admin/teams?limit=1000", .filters = filters, .columns = columns});
 	snprintf(path, sizeof(path), "/admin/teams/%s", arguments->operand);
+	if (verb_is(arguments, "update"))
+		return tenant_update(client, arguments, path);
 	if (verb_is(arguments, "create") ? !tenant_ask(client, arguments, "POST", "/admin/teams", arguments->operand)
 					 : !tenant_ask(client, arguments, method, path, NULL))
 		return false;

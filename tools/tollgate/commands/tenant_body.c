@@ -4,6 +4,8 @@
 #include "core/clock.h"
 #include "core/json_write.h"
 #include "core/text.h"
+#include "tools/tollgate/cli/outline.h"
+#include "tools/tollgate/cli/terminal.h"
 
 enum { BODY_BYTES = 65536 };
 
@@ -148,6 +150,24 @@ bool tenant_ask(
 
 	return print_body(arguments, id, &json) &&
 	       client_ask(client, method, path, words_contain("POST PATCH", method) ? json.data : NULL);
+}
+
+/* A second client keeps the earlier state. Where that cannot be read, the PATCH says why, or the whole is shown. */
+bool tenant_update(struct client *client, const struct arguments *arguments, const char *path)
+{
+	struct client before;
+	bool opened = !client->json && terminal_of(stdout).width && client_open(&before, arguments), compares, good;
+
+	before.quiet = true;
+	compares = opened && client_get(&before, path);
+	good = tenant_ask(client, arguments, "PATCH", path, NULL);
+	if (good && !compares)
+		client_show(client, 0);
+	else if (good && !outline_print_changes(before.parser, client->parser, "updated_at", stdout))
+		puts("Nothing has changed.");
+	if (opened)
+		client_close(&before);
+	return good;
 }
 
 bool tenant_options_given(const struct arguments *arguments)

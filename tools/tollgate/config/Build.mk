@@ -1,4 +1,4 @@
 tollgate-y += configuration.o data_dir.o data_dir_option.o demo.o host.o init.o list_fetch.o provider_lists.o run_config.o starter.o
-tollgate-y += encrypted.o list_auth.o listener_url.o served_file.o
+tollgate-y += encrypted.o key_file.o list_auth.o listener_url.o served_file.o
 test-y += host_test
 host_test-y := host.o

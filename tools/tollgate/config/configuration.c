@@ -5,11 +5,13 @@
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/config/demo.h"
 #include "tools/tollgate/config/encrypted.h"
+#include "tools/tollgate/config/key_file.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum { LINE_BYTES = 2048 };
 
@@ -20,7 +22,8 @@ struct reading {
 	bool generated; /* the YAML's line numbers mean nothing to the user */
 	bool failed;    /* one of our variables is missing: further errors would mislead */
 	struct adaptation adaptation;
-	struct config_source variables; /* for those within encrypted secrets */
+	struct config_source variables;                     /* for those within encrypted secrets */
+	char written_keys[STARTER_KEYS][STARTER_KEY_BYTES]; /* see key_file.h */
 };
 
 const char *configuration_find(const struct arguments *arguments)
@@ -125,6 +128,19 @@ static const char *supply_demo(struct reading *reading)
 	return NULL;
 }
 
+/* NULL: the file does not have it. */
+static const char *supply_written_key(struct reading *reading, enum starter_key which)
+{
+	char path[PATH_MAX], what[LINE_BYTES], *key = reading->written_keys[which];
+	int rc = key_file_path(reading->configuration->path, path) ? key_file_read(path, which, key) : -ENOENT;
+
+	if (rc < 0 && rc != -ENOENT) {
+		snprintf(what, sizeof(what), "%.1024s cannot be read", path);
+		fail(reading, what, strerror(-rc));
+	}
+	return rc == 0 ? key : NULL;
+}
+
 static const char *look_up(void *context, const char *name)
 {
 	struct reading *reading = context;
@@ -132,9 +148,14 @@ static const char *look_up(void *context, const char *name)
 
 	if (value && *value)
 		return value;
-	for (enum starter_key which = 0; reading->generated && which < STARTER_KEYS; which++)
-		if (strcmp(name, starter_keys[which].variable) == 0)
-			return supply_key(reading, which);
+	for (enum starter_key which = 0; which < STARTER_KEYS; which++) {
+		const char *key;
+
+		if (strcmp(name, starter_keys[which].variable) != 0)
+			continue;
+		key = reading->generated ? supply_key(reading, which) : supply_written_key(reading, which);
+		return key ? key : value;
+	}
 	return strcmp(name, DEMO_URL_VARIABLE) == 0 ? supply_demo(reading) : value;
 }
 
@@ -227,11 +248,26 @@ static struct settings *load_litellm(struct reading *reading, struct slice yaml)
 	return settings;
 }
 
+static bool is_same_folder(const char *one, const char *other)
+{
+	struct stat a, b;
+
+	return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+/* An upgrade repeats the options of a start that had no file of ours yet. It must stay with the same store. */
+static bool replaces_options(const struct configuration *configuration, const struct settings *settings)
+{
+	return configuration->takes_over &&
+	       (!configuration->data_dir || is_same_folder(configuration->data_dir, settings->data_dir));
+}
+
 static struct settings *load_own(struct reading *reading, struct slice yaml)
 {
+	const struct configuration *c = reading->configuration;
 	struct settings *settings = parse(reading, yaml);
 
-	if (!settings || !(reading->configuration->listen || reading->configuration->data_dir))
+	if (!settings || !(c->listen || c->data_dir) || replaces_options(c, settings))
 		return settings;
 	on_error(reading, 0, 0, "this file decides listen and data_dir (expected neither --listen nor --data-dir)");
 	settings_free(settings);
@@ -267,6 +303,7 @@ struct settings *configuration_load(struct configuration *configuration, configu
 	else
 		settings = configuration->draft.data ? load_own(&reading, configuration->draft) : load_file(&reading);
 	configuration->loaded = true;
+	explicit_bzero(reading.written_keys, sizeof(reading.written_keys));
 	return settings;
 }
 
@@ -275,8 +312,15 @@ struct settings *configuration_parse(struct configuration *configuration, struct
 {
 	struct reading reading = {.configuration = configuration, .generated = !configuration->path};
 	const struct config_source source = source_of(&reading, yaml);
+	struct settings *settings = settings_parse_source(&source, configuration->lister, complain, warn, context);
 
-	return settings_parse_source(&source, configuration->lister, complain, warn, context);
+	explicit_bzero(reading.written_keys, sizeof(reading.written_keys));
+	return settings;
+}
+
+bool configuration_is_superseded(const struct configuration *configuration)
+{
+	return !configuration->path && !configuration->ignores_file && access(CONFIGURATION_HERE, F_OK) == 0;
 }
 
 void configuration_welcome(const struct configuration *configuration, const struct settings *settings)

@@ -16,6 +16,8 @@ struct configuration {
 	const char *listen, *data_dir; /* for sources that do not set them; NULL: the defaults */
 	struct model_lister *lister;   /* may be NULL */
 	bool serves;                   /* generated keys are stored, and the demo model is started */
+	bool takes_over;               /* `listen` and `data_dir` may be those of the process before */
+	bool ignores_file;             /* CONFIGURATION_HERE was there at the start, and is not to be read */
 	struct slice draft;            /* replaces the file, or else the starter's editable sections; NULL data: none */
 	struct shifts draft_shifts;    /* map errors back to the text that the author saw */
 
@@ -36,6 +38,9 @@ struct starter configuration_starter(const struct configuration *configuration);
 /* Parses a text in our format for inspection only. `warn` may be NULL. */
 struct settings *configuration_parse(struct configuration *configuration, struct slice yaml,
 	settings_complain *complain, settings_complain *warn, void *context);
+
+/* Whether a gateway without a file has got one since its start, which the next start would read. */
+bool configuration_is_superseded(const struct configuration *configuration);
 
 /* Prints how to use the keys that no file shows. */
 void configuration_welcome(const struct configuration *configuration, const struct settings *settings);

@@ -20,6 +20,7 @@ struct walk {
 	const struct config_source *variables; /* for decrypting */
 	struct sealed *sealed;                 /* NULL until the first secret needs it */
 	char row[SEALED_KEY_BYTES];
+	unsigned clear_line;
 };
 
 static void visit_all(struct walk *walk, struct config_node *node)
@@ -122,6 +123,21 @@ static void decrypt_secret(struct walk *walk, struct config_node *secret)
 	secret->text = slice_of(text, bytes.size - SEALED_OVERHEAD_BYTES);
 	secret->plain = false;
 	config_expand(secret, walk->variables, walk->memory, walk->errors);
+}
+
+static void note_clear(struct walk *walk, struct config_node *secret)
+{
+	if (!walk->clear_line && !config_is_null(secret) && !secret_is_variable(secret->text) &&
+		!slice_starts_with(secret->text, SLICE(ENCRYPTED_PREFIX)))
+		walk->clear_line = secret->line;
+}
+
+unsigned encrypted_first_in_clear(const struct config_node *root)
+{
+	struct walk walk = {.visit = note_clear};
+
+	run(&walk, root);
+	return walk.clear_line;
 }
 
 void encrypted_write(

@@ -21,6 +21,9 @@ static inline bool secret_is_variable(struct slice text)
 void encrypted_write(
 	struct config_node *root, const char *data_dir, struct config_memory *memory, struct config_report *errors);
 
+/* The line of the first secret in `root`, parsed verbatim, that is neither encrypted nor a variable. 0: none. */
+unsigned encrypted_first_in_clear(const struct config_node *root);
+
 /*
  * For config_source.edit: decrypts with the key of the configuration's own data_dir. `variables` is the config_source
  * that fills in the variables within a secret.

@@ -5,20 +5,76 @@
 #include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/client/channel.h"
 #include "tools/tollgate/config/configuration.h"
+#include "tools/tollgate/config/key_file.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { GATEWAY_TIMEOUT_S = 30, NOT_SERVED = -1 };
+enum { GATEWAY_TIMEOUT_S = 30, NOT_SERVED = -1, SPLIT_MEMORY_BYTES = 256 << 20 };
 
-static int write_file(const struct arguments *arguments, struct slice yaml, const char *what)
+/* The configuration comes first, since it decides whether anything may be replaced. */
+static int write_both(const struct arguments *arguments, const struct key_file_split *split, const char *keys_path)
 {
-	const char *output = argument(arguments, "output"), *path = output ? output : CONFIGURATION_HERE;
+	int status = private_file_output(arguments, CONFIGURATION_HERE, split->configuration);
+	int rc = status == CLI_DONE && split->keys.size ? private_file_replace(keys_path, split->keys) : 0;
+
+	return rc < 0 ? command_error(arguments, "%s cannot be written: %s", keys_path, strerror(-rc)) : status;
+}
+
+static void print_keys(const struct key_file_split *split, const char *keys_path)
+{
+	if (split->keys.size)
+		printf("Its keys are in %s. Keep that file out of version control.\n", keys_path);
+	fflush(stdout);
+	if (split->clear_line)
+		fprintf(stderr,
+			"%s:%u: warning: this secret is in clear (a variable keeps it out of version control)\n",
+			CONFIGURATION_HERE, split->clear_line);
+}
+
+/* Scripts move or mount the file that they have named, so it has to stand alone. */
+static int write_whole(const struct arguments *arguments, const char *path, struct slice yaml, bool is_served)
+{
 	int status = private_file_output(arguments, path, yaml);
 
 	if (status == CLI_DONE && strcmp(path, "-") != 0)
-		printf("Wrote %s, %s. Serve it with: tollgate run%s%s\n", path, what, output ? " -c " : "",
-			output ? output : "");
+		printf("Wrote %s, with %s keys. Serve it with: tollgate run -c %s\n", path,
+			is_served ? "the running gateway's providers and" : "its", path);
+	return status;
+}
+
+static int write_split(const struct arguments *arguments, struct slice yaml, bool is_served)
+{
+	struct config_memory memory;
+	struct key_file_split split;
+	char keys_path[PATH_MAX];
+	int status;
+
+	key_file_path(CONFIGURATION_HERE, keys_path);
+	config_memory_init(&memory, SPLIT_MEMORY_BYTES);
+	if (key_file_split(yaml, keys_path, &memory, &split))
+		status = write_both(arguments, &split, keys_path);
+	else
+		status = command_error(
+			arguments, "the keys cannot be taken out of this setup (`-o FILE` writes it whole)");
+	if (status == CLI_DONE) {
+		printf("Wrote " CONFIGURATION_HERE "%s. Serve it with: tollgate run\n",
+			is_served ? ", with the running gateway's providers" : "");
+		print_keys(&split, keys_path);
+	}
+	config_memory_fini(&memory);
+	return status;
+}
+
+static int write_file(const struct arguments *arguments, struct slice yaml, bool is_served)
+{
+	const char *output = argument(arguments, "output");
+	int status = output ? write_whole(arguments, output, yaml, is_served) : write_split(arguments, yaml, is_served);
+
+	if (status == CLI_DONE && is_served && !(output && strcmp(output, "-") == 0))
+		fprintf(stderr, "tollgate: the running gateway does not read %s, and saves no later change in it\n",
+			output ? output : CONFIGURATION_HERE);
 	return status;
 }
 
@@ -40,7 +96,7 @@ static int write_served(const struct arguments *arguments)
 		fprintf(stderr, "tollgate: warning: using this terminal's variables, not the running gateway's: %s\n",
 			why);
 	else if (answer.body.size)
-		status = write_file(arguments, answer.body, "with the running gateway's providers and keys");
+		status = write_file(arguments, answer.body, true);
 	message_fini(&answer);
 	close_descriptor(&channel);
 	return status;
@@ -71,7 +127,7 @@ static int write_environment(const struct arguments *arguments, struct configura
 		fprintf(stderr, "tollgate: %s can no longer be read\n", starter_unread_file(&starter));
 		return CLI_FAILED;
 	}
-	return write_file(arguments, text_slice(&yaml), "with its keys");
+	return write_file(arguments, text_slice(&yaml), false);
 }
 
 /* Loading first finds the keys, and keeps a file with errors from being written. */
@@ -103,8 +159,8 @@ const struct command command_init = {
 	.name = "init",
 	.summary = "write a first configuration",
 	.description =
-		"Writes what `tollgate run` serves without a file, with comments and with mode 0600.\n"
-		"While such a gateway runs in this folder, the file has that gateway's setup and keys, with those of its "
+		"Writes what `tollgate run` serves without a file, with comments and with mode 0600. The gateway's own keys go into a second file beside it, tollgate.secrets.env, so that the first can go into version control. With --output they stay in the text.\n"
+		"While such a gateway runs in this folder, the files have that gateway's setup and keys, with those of its "
 		"providers encrypted. Otherwise providers' keys stay in the environment, and the gateway's own keys are "
 		"those of an earlier run, or new random ones.",
 	.options = options,

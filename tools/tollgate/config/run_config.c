@@ -74,13 +74,15 @@ void run_warn(void *context, const char *line)
 static void on_line(void *context, bool is_error, const char *line)
 {
 	struct reading *reading = context;
-	const struct run_config *config = reading->config;
+	struct run_config *config = reading->config;
 	char *copy = !is_error && reading->warning_count < CONFIG_COMPLAINTS_MAX ? strdup(line) : NULL;
 
 	if (copy) {
 		reading->warnings[reading->warning_count++] = copy;
 		return;
 	}
+	if (is_error && !*config->first_error)
+		snprintf(config->first_error, sizeof(config->first_error), "%s", line);
 	run_say(config, is_error ? LOG_ERROR : LOG_WARN, "%s", line);
 	if (config->job)
 		(is_error ? reload_job_error : reload_job_warning)(config->job, line);
@@ -92,6 +94,8 @@ void run_config_read_options(struct run_config *config, const struct arguments *
 		.lister = &config->lists.lister,
 		.listen = argument(arguments, "listen"),
 		.data_dir = argument(arguments, "data-dir"),
+		.takes_over = argument(arguments, "take-over") != NULL,
+		.ignores_file = argument(arguments, "no-config") && access(CONFIGURATION_HERE, F_OK) == 0,
 		.serves = true};
 }
 

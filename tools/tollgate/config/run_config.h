@@ -14,6 +14,7 @@ struct run_config {
 	bool serving;
 	struct provider_lists lists;
 	struct reload_job *job; /* the job that asked for the current reload; NULL: none */
+	char first_error[512];  /* for `upgrade` to show why a start has failed */
 };
 
 void run_config_read_options(struct run_config *config, const struct arguments *arguments);

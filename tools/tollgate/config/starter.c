@@ -216,8 +216,8 @@ int starter_write(const struct starter *starter, struct text *yaml)
 	const char *listen = starter->listen ? starter->listen : STARTER_LISTEN;
 	int rc;
 
-	add(yaml, "# This file holds keys: keep it private and out of version control.\n"
-		  "# `tollgate check` validates it, and docs/reference/configuration.md lists every field.\n");
+	add(yaml, STARTER_FIRST_LINE
+		"# `tollgate check` validates it, and docs/reference/configuration.md lists every field.\n");
 	add(yaml, "\n# Read docs/production.md before other hosts can reach this address.\nlisten:\n  - address: @\n",
 		listen);
 	add(yaml, "\n# Receipts, spend and keys. A relative path starts at the working directory.\ndata_dir: @\n",

@@ -10,6 +10,7 @@
 #define STARTER_LISTEN "127.0.0.1:8080"
 #define STARTER_EDITED_FILE "config.yaml" /* in data_dir: what the admin API has made of the editable sections */
 #define STARTER_SETUP_FILE "setup.yaml"   /* likewise, of an earlier release; the environment comes before it */
+#define STARTER_FIRST_LINE "# This file holds keys: keep it private and out of version control.\n"
 
 enum {
 	STARTER_BYTES = 32768,

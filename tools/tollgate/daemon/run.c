@@ -416,7 +416,9 @@ static int run_gateway(const struct arguments *arguments)
 	provider_lists_init(&run.config.lists, run_warn, &run.config);
 	settings = run_config_load(&run.config);
 	if (!settings) {
-		control_report_failure(&run.control, "the configuration has errors, which are in the gateway's log");
+		snprintf(why, sizeof(why), "the configuration has errors, which are in the gateway's log. The first: %s",
+			run.config.first_error);
+		control_report_failure(&run.control, why);
 		control_fini(&run.control);
 		run_config_fini(&run.config);
 		return 1;

@@ -108,6 +108,10 @@ static void open_starter(struct edit *edit)
 		edit->file.text = text_slice(&editable);
 	else
 		edit->file.read_only = STARTER_SETUP_FILE " in data_dir cannot be read, or is larger than 32 KiB.";
+	if (configuration_is_superseded(&edit->editor->config->source))
+		edit->file.read_only = CONFIGURATION_HERE
+			" was written after this gateway had started, and would lack the "
+			"change. Serve that file with `tollgate upgrade` or a new `tollgate run`, or remove it.";
 	starter.editable = SLICE("");
 	text_char(&fixed, '\n');
 	starter_write(&starter, &fixed);

@@ -1,6 +1,8 @@
 /* router_settings, litellm_settings and general_settings. People put a setting in any of them, so one table serves. */
 #include "tools/tollgate/litellm/internal.h"
 
+#include "route/settings/tables.h"
+
 #include <stdlib.h>
 
 enum { MASTER_KEY_BYTES_MIN = 16, ATTEMPTS_MAX = 20 };
@@ -15,6 +17,7 @@ static const struct mapping settings[] = {
 	{"allowed_ips", AS_LIST, .to = "workspaces.allow_ips"},
 	{"user_header_name", AS_TEXT, .to = "workspaces.users.header"},
 	{"max_end_user_budget", AS_NUMBER, "workspaces.users.budget.monthly_usd", "it starts again each month"},
+	{"timezone", AS_TEXT, .to = "time_zone"}, /* until adapt_time_zone() moves it */
 	{"store_prompts_in_spend_logs", AS_BOOLEAN, .to = "workspaces.retention.store_prompts"},
 	{"modify_params enable_pre_call_checks", NOT_NEEDED, .to = "requests are always checked and adapted"},
 	{"telemetry", NOT_NEEDED, .to = "nothing is reported to anybody"},
@@ -66,7 +69,7 @@ static void adapt_budget(struct adapter *a, struct item *section)
 		row++;
 	rules_apply(a, budgets[row].budget, section, a->out);
 	if (!budgets[row].budget->difference)
-		adapt_note(item_member(section, "budget_duration"), ADAPT_UNDERSTOOD, "by the calendar, in UTC");
+		adapt_note(item_member(section, "budget_duration"), ADAPT_UNDERSTOOD, "by the calendar");
 }
 
 static bool has_type(const struct item *types, const char *globs)
@@ -171,18 +174,41 @@ static unsigned attempts_needed(const struct adapter *a)
 	return most;
 }
 
+static bool is_time_zone(const char *name)
+{
+	const struct schema *budget = schema_find(&workspace_schema, SLICE("budget"))->object;
+
+	return name && schema_find(budget, SLICE("time_zone"))->check(slice_of_string(name));
+}
+
+/* LiteLLM has one zone for all budgets, and each of ours has its own. */
+static void adapt_time_zone(struct adapter *a)
+{
+	struct item *zone = item_remove(a->out, "time_zone");
+	struct item *of_all = item_find(a->out, "workspaces.budget");
+	struct item *of_users = item_find(a->out, "workspaces.users.budget");
+
+	if (!zone)
+		return;
+	if (!is_time_zone(input_value(a, zone->text))) {
+		adapt_note(zone->origin, ADAPT_LEFT_OUT, "/usr/share/zoneinfo has no such zone, so budgets follow UTC");
+		return;
+	}
+	if (of_all)
+		item_set(a, of_all, "time_zone", item_copy(a, zone));
+	if (of_users)
+		item_set(a, of_users, "time_zone", item_copy(a, zone));
+	if (!of_all && !of_users)
+		adapt_note(zone->origin, ADAPT_LEFT_OUT, "this file has no budget; give each new one its time_zone");
+}
+
 static void finish_workspace(struct adapter *a)
 {
 	struct item *workspace = item_remove(a->out, "workspaces"), *addresses = item_member(workspace, "allow_ips");
-	const struct item *user_budget = item_find(workspace, "users.budget.monthly_usd");
 
 	if (!workspace)
-		return;
-	if (user_budget && !item_find(workspace, "users.header")) {
-		adapt_note(
-			user_budget->origin, ADAPT_LEFT_OUT, "end users are named by a header: set user_header_name");
-		item_remove(workspace, "users");
-	}
+		workspace = item_new(a, CONFIG_MAP, NULL);
+	item_set(a, workspace, "users.from_body", item_plain(a, "true", NULL));
 	if (addresses)
 		item_set(a, a->out, "admin.allow_ips", item_copy(a, addresses));
 	item_set(a, workspace, "id", item_string(a, "default", NULL));
@@ -201,6 +227,7 @@ void settings_adapt_finish(struct adapter *a)
 	if (strcmp(item_text(a->out, "cache.cache_enabled"), "true") == 0 && !item_find(a->out, "cache.ttl_seconds"))
 		adapt_note(item_find(a->out, "cache.cache_enabled")->origin, ADAPT_CHANGED,
 			"cache.cache_enabled; without cache_params.ttl an entry lasts an hour");
+	adapt_time_zone(a);
 	finish_workspace(a);
 	adapt_note(item_member(a->in, "guardrails"), ADAPT_LEFT_OUT,
 		"nothing is filtered until tollgate's own guardrails are set");

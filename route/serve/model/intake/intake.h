@@ -9,6 +9,22 @@ call_step_function model_accept_head, step_model_received, step_read, call_read;
 bool model_offload(struct call *base);
 void body_forget_later(struct model_call *call); /* its stream is committed */
 
+/* litellm.c. Takes LiteLLM's own fields out of a payload that the view holds, and adds their tags to `tags`. */
+bool litellm_take_fields(struct payload *payload, struct slice *tags, struct api_error *refusal);
+
+/* user.c, for CALL_READ. The first is part of its work, and the second follows on the shard. */
+call_step_function body_user_read, body_user_find, step_body_user_found;
+bool body_waits_for_user(const struct call *base); /* a form has to be whole before it is sent */
+bool body_user_read_late(struct model_call *call); /* once a form that was not is whole; false: it is refused */
+
+/* A person's token and the header come first, and a shadow has the user of its original. */
+static inline bool body_may_name_user(const struct model_call *call)
+{
+	const struct workspace_settings *workspace = call->request->workspace;
+
+	return workspace && workspace->users.from_body && !call->base.user && !call->shadow;
+}
+
 /* endpoint_schema.c */
 call_step_function step_check_output;
 enum call_step endpoint_check_input(struct model_call *call, json_ref input, bool quickly); /* CALL_WAIT: undecided */

@@ -33,7 +33,7 @@ enum call_step model_accept_head(struct call *base)
 	if (!request_check_content_type(request, form, &base->error))
 		return CALL_REFUSE;
 	request->http->watched = form && call->payload.api != API_IMAGE_EDITS && upload_is_possible(request) &&
-				 !call_names_users(base) && !call_has_guardrails(base) && !base->body.coding &&
+				 !body_waits_for_user(base) && !call_has_guardrails(base) && !base->body.coding &&
 				 !request_max_wait_ms(request);
 	return CALL_NEXT;
 }
@@ -81,7 +81,7 @@ static bool read_form(struct model_call *call)
 	return payload->form != NULL;
 }
 
-enum call_step call_read(struct call *base)
+static enum call_step read_body(struct call *base, struct slice *tags)
 {
 	struct model_call *call = model_call_of(base);
 
@@ -93,6 +93,8 @@ enum call_step call_read(struct call *base)
 		return CALL_REFUSE;
 	if (!payload_read(&call->payload, &base->error))
 		return CALL_REFUSE;
+	if (call->payload.may_be_for_litellm && !litellm_take_fields(&call->payload, tags, &base->error))
+		return CALL_REFUSE;
 	if (!call->shadow) /* a shadow calls another model than its body names */
 		call->model_name = arena_copy(&call->request->arena, call->payload.asked.model);
 	if (!call->model_name.data)
@@ -100,15 +102,30 @@ enum call_step call_read(struct call *base)
 	return base->endpoint ? endpoint_bound_tokens(call) : CALL_NEXT;
 }
 
-static enum call_step uncount(struct call *base)
+/* A line of a batch is booked under the tags of its batch, and a dry run is not booked. */
+enum call_step call_read(struct call *base)
+{
+	struct slice unused_tags = SLICE_NONE;
+
+	return read_body(base, &unused_tags);
+}
+
+static enum call_step read_call(struct call *base)
+{
+	enum call_step next = read_body(base, &base->tags_header);
+
+	return next == CALL_NEXT && body_may_name_user(model_call_of(base)) ? body_user_read(base) : next;
+}
+
+static enum call_step finish_reading(struct call *base)
 {
 	body_uncount(base);
-	return CALL_NEXT;
+	return model_call_of(base)->body.user && !base->user ? body_user_find(base) : CALL_NEXT;
 }
 
 enum call_step step_read(struct call *base)
 {
-	return call_offload(base, model_call_of(base)->payload.body.size, call_read, uncount);
+	return call_offload(base, model_call_of(base)->payload.body.size, read_call, finish_reading);
 }
 
 /* ---- freeing the body of a long stream ---- */

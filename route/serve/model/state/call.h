@@ -32,6 +32,7 @@ struct side_bound {
 struct model_body {
 	struct usage_wait *usage_wait; /* keeps the body after the client has left; NULL: none. unfinished.c */
 	struct timer forget_timer;     /* frees the body of a long stream: read.c */
+	const char *user;              /* the end user that it names; NULL: none. intake/user.c */
 	struct survey survey;
 	struct prompt_bound prompt; /* price.c */
 	struct side_bound side;

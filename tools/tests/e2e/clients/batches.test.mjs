@@ -184,6 +184,10 @@ const tests = {
     await refuses(upload(world, "free", fileOf([line("a"), line("a")])), 400, /duplicate_custom_id/);
     await refuses(upload(world, "free", fileOf([])), 400, /no lines/);
     await refuses(upload(world, "free", note("{")), 400, /Line 1: This is not JSON/);
+    const one = JSON.stringify(line("a"));
+    for (const [text, cause] of [[`[${one}]`, /Line 1: This begins a JSON array/], [`[\n${one}\n]`, /Line 1: This begins a JSON array/],
+      [`${one}, \r\n`, /Line 1: .*ends with a comma/], [`${one}\n{"a":1,}`, /Line 2: This is not JSON, at byte 7: /]])
+      await refuses(upload(world, "free", note(text)), 400, cause);
     await refuses(upload(world, "free", fileOf([line("a", { user: "x".repeat(2100000) })])), 413, /max_body_bytes/);
     assert.equal(world.provider.files.size, before);
   },

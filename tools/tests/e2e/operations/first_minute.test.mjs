@@ -126,17 +126,61 @@ const tests = {
     const env = { AZURE_API_KEY: "hidden-1", AZURE_API_BASE: "https://azure.invalid/openai/", GROQ_API_KEY: " ", AWS_BEARER_TOKEN_BEDROCK: "hidden-2",
       OPENAI_API_KEY: "hidden-3", OPENAI_BASE_URL: "http://localhost:8080/v1", OLLAMA_API_BASE: "http://ollama.invalid" };
     await user.shell("umask 0; tollgate init; tollgate check --strict", env);
-    const first = user.read("tollgate.yaml");
+    const first = user.read("tollgate.yaml"), keys = user.read("tollgate.secrets.env");
     for (const part of ['"https://azure.invalid/openai/v1"', '"http://ollama.invalid/v1"', "${OPENAI_API_KEY}", "kind: bedrock", "drain_announce_ms: 5000", "metrics: false", '"127.0.0.1:8080"'])
       assert.ok(first.includes(part), part);
     assert.doesNotMatch(first, /hidden|groq|localhost|demo/);
     for (const [words, said] of [["init", /exists \(--force/], ["init --force --listen 8080", /ADDRESS:PORT/], ["init -o no/file", /cannot be written/], ["init --force -o .", /not a regular file/]]) {
       const { code, stderr } = await user.tollgate(words);
-      assert.deepEqual([code, said.test(stderr), user.read("tollgate.yaml")], [1, true, first], stderr);
+      assert.deepEqual([code, said.test(stderr), user.read("tollgate.yaml"), user.read("tollgate.secrets.env")], [1, true, first, keys], stderr);
     }
-    await user.shell("chmod 644 tollgate.yaml; tollgate init --force");
-    assert.deepEqual([mode(user, "tollgate.yaml"), fs.readdirSync(user.folder)], [0o600, ["tollgate.yaml"]]);
-    assert.equal(new Set((first + user.read("tollgate.yaml")).match(/[0-9a-f]{64}/g)).size, 4);
+    await user.shell("chmod 644 tollgate.*; tollgate init --force");
+    assert.deepEqual(fs.readdirSync(user.folder).map((file) => [file, mode(user, file)]), [["tollgate.secrets.env", 0o600], ["tollgate.yaml", 0o600]]);
+    assert.equal(new Set((keys + user.read("tollgate.secrets.env")).match(/[0-9a-f]{64}/g)).size, 4);
+    assert.doesNotMatch(first, /[0-9a-f]{64}/);
+  },
+
+  async "the keys' file lies beside any configuration, and yields to the environment"(user) {
+    await user.shell(`mkdir etc; tollgate init --listen ${user.address}; mv tollgate.yaml etc/own.yml; mv tollgate.secrets.env etc/own.secrets.env`);
+    const key = user.read("etc/own.secrets.env").match(/^TOLLGATE_APP_KEY=(.*)/m)[1];
+    user.write("etc/own.secrets.env", `\ufeff${user.read("etc/own.secrets.env").replaceAll("\n", "\r\n")}`);
+    for (const [env, statuses] of [[{}, [200, 401]], [{ TOLLGATE_APP_KEY: KEY }, [401, 200]]]) {
+      const gateway = await user.serve(["-c", "etc/own.yml"], env);
+      assert.deepEqual(await Promise.all([key, KEY].map(async (each) => (await post(user, "/v1/chat/completions", chat("demo"), { key: each })).status)), statuses);
+      await gateway.stop();
+    }
+    await user.shell("rm etc/own.secrets.env");
+    assert.match((await user.tollgate("check -c etc/own.yml")).stdout, /TOLLGATE_MASTER_KEY is not set/);
+    await user.shell("tollgate init -o - > whole.yaml; tollgate check -c whole.yaml");
+    await user.shell("tollgate init -o alone.yaml; mv alone.yaml etc/moved.yaml; tollgate check -c etc/moved.yaml");
+    assert.deepEqual(fs.readdirSync(user.folder).sort(), ["etc", "tollgate-data", "whole.yaml"]);
+    user.write("tollgate-data/config.yaml", "providers: [{ name: p, kind: vllm, credentials: [{ api_key: in-clear }] }]\n");
+    const [, line] = (await user.tollgate("init")).stderr.match(/^tollgate.yaml:(\d+): warning: this secret is in clear/);
+    assert.match(user.read("tollgate.yaml").split("\n")[line - 1], /in-clear/);
+  },
+
+  async "after init a change is refused, until an upgrade serves the new file"(user) {
+    await start(user, {}, [...SKIP_INSTALLED, "--data-dir", "store"]);
+    const headers = { authorization: `Bearer ${user.read("store/master.key")}`, "content-type": "application/json" };
+    const config = async (options) => (await fetch(`${user.base}/admin/config`, { headers, ...options })).json();
+    const add = async (id) => config({ method: "PATCH", body: JSON.stringify({ version: (await config()).version, changes: [{ op: "add", path: ["models"], value: { id, provider: "demo" } }] }) });
+    await user.shell("tollgate init --data-dir store -o copy.yaml");
+    assert.equal((await add("before")).error, undefined);
+    await user.shell("tollgate init --data-dir store");
+    assert.match(JSON.stringify((await add("lost")).error), /tollgate upgrade.*config_read_only/);
+    if (SKIP_INSTALLED.length) return; // the successor would ignore the file too
+    const written = user.read("tollgate.yaml");
+    user.write("tollgate.yaml", written.replace('"store"', '"other"'));
+    assert.match((await user.tollgate("upgrade -d store")).stderr, /this file decides listen and data_dir/);
+    user.write("tollgate.yaml", written);
+    const successor = Number((await user.shell("tollgate upgrade")).match(/process (\d+)/)[1]);
+    try {
+      assert.equal((await add("after")).error, undefined);
+      assert.match(user.read("tollgate.yaml"), /before[^]*after/);
+      await user.shell("tollgate reload");
+    } finally {
+      process.kill(successor, "SIGKILL");
+    }
   },
 
   async "-c comes before ./tollgate.yaml, and that before /etc/tollgate"(user) {

@@ -78,6 +78,36 @@ const tests = {
     await gateway.stop();
   },
 
+  async "update prints what has changed on a terminal, and everything in a pipe"(user) {
+    await serve(user);
+    await user.shell("tollgate teams create search; tollgate keys create --name shop --rpm 5 --tag a=1");
+    const lines = async (words) => (await screenOf(user, words)).trim().split("\n").sort();
+    assert.deepEqual(await lines("keys update shop --rpm 6 --monthly-usd 2.5 --team search --model demo --tag b=2"),
+      ["budget.monthly_usd: null -> 2.5", "limits.rpm: 5 -> 6", 'models: ["*"] -> ["demo"]', "tags.b: null -> 2", "team: null -> search"]);
+    assert.deepEqual(await lines("keys update shop --rpm 6"), ["Nothing has changed."]);
+    assert.deepEqual(await lines("teams update search --rpm 7"), ["limits.rpm: 0 -> 7"]);
+    assert.equal((await lines("teams update absent --rpm 7")).length, 1);
+    assert.equal(await user.shell("tollgate keys update shop --rpm 8"), await user.shell("tollgate keys show shop"));
+  },
+
+  async "receipts takes --limit, --team and --tag"(user) {
+    await serve(user);
+    await user.shell("tollgate teams create search");
+    const { secret } = JSON.parse(await user.shell("tollgate keys create --name shop --team search --json"));
+    const call = async (key, n) => (await post(user, "/v1/chat/completions", chat("demo"), { key, headers: { "x-gateway-tags": `n=${n},odd=${n % 2}` } })).text();
+    for (let n = 0; n < 53; n++) await call(n < 4 ? secret : KEY, n);
+    const numbers = (text) => text.trim().split("\n").map((line) => Number(JSON.parse(line).tags.n));
+    const listed = async (words) => numbers(await user.shell(`tollgate receipts --json ${words}`));
+    assert.deepEqual([(await listed("")).length, (await listed("--limit 52")).length, (await listed("--limit 5000")).length], [50, 52, 53]);
+    assert.deepEqual([await listed("--since 1h --limit 2"), await listed("--team search"), await listed("--team search --tag odd=1")], [[52, 51], [3, 2, 1, 0], [3, 1]]);
+    const follower = user.spawn("tollgate receipts --json --follow --limit 1 --team search --tag odd=1".split(" "));
+    await follower.until(/"n":"3"/);
+    for (const [key, n] of [[KEY, 55], [secret, 56], [secret, 57]]) await call(key, n);
+    await follower.until(/"n":"57".*\n/);
+    assert.deepEqual(numbers(follower.stdout), [3, 57]);
+    for (const words of ["--limit 0", "--limit x", "--limit 1 --format csv"]) assert.equal((await user.tollgate(`receipts ${words}`)).code, 2, words);
+  },
+
   async "keys and teams are short on a terminal, and whole in a pipe"(user) {
     const gateway = await serve(user);
     await user.shell("tollgate teams create search --monthly-usd 500 --time-zone Asia/Tokyo; tollgate teams update search --daily-usd 20");
@@ -149,7 +179,7 @@ const tests = {
     const second = { OPENAI_API_KEY: key, OPENAI_BASE_URL: `${user.base}/v1`, TOLLGATE_MASTER_KEY: user.read("tollgate-data/master.key") };
     assert.match(await user.shell("tollgate models"), /^MODEL.*\nopenai\/gpt-4o-mini .*\n$/, "the provider's list, and not the catalog's");
     await user.shell("tollgate init", second);
-    assert.doesNotMatch(user.read("tollgate.yaml"), /the-real-key|kind: openai_compatible|\$\{TOLLGATE_/);
+    assert.doesNotMatch(user.read("tollgate.yaml"), /the-real-key|kind: openai_compatible|gw_virt_/);
     await gateway.stop();
     for (const env of [first, second]) {
       const again = await user.serve([], env);

@@ -17,10 +17,11 @@
 #define ONE(params) "model_list:\n" ENTRY("m", params)
 #define TWO(first, second) ONE("gpt-4o, " first) ENTRY("m", "o3, " second)
 
+#define LAST "*'max_attempts':3}},'workspaces':[{'users':{'from_body':true},'id':'default'}]}"
 #define SERVER(fields) "mcp_servers: {wiki: {url: 'http://h/mcp', " fields "}}\n"
 #define NO_SERVER(fields, why)                                                                                         \
 	{                                                                                                              \
-		SERVER(fields), "*'max_attempts':3}}}", "*1 left out: wiki: " why                                      \
+		SERVER(fields), LAST, "*1 left out: wiki: " why                                                        \
 	}
 
 #define BUDGET "litellm_settings: {max_budget: 5}"
@@ -113,6 +114,13 @@ static const struct example {
 	{"litellm_settings: {cache: True, cache_params: {mode: default_off}}", "*'cache_enabled':false*", "*"},
 	{"general_settings: {allowed_ips: [10.0.0.1], user_header_name: X-User, max_end_user_budget: 3}",
 		"*'allow_ips':['10.0.0.1']*'allow_ips'*'header':'X-User','budget':{'monthly_usd':3}*", "*"},
+	{"litellm_settings: {max_end_user_budget: 3}", "*'users':{'budget':{'monthly_usd':3},'from_body':true}*", "*"},
+	{"litellm_settings: {timezone: Asia/Tokyo, max_budget: 5, max_end_user_budget: 3}",
+		"*'monthly_usd':3,'time_zone':'Asia/Tokyo'*'monthly_usd':5,'time_zone':'Asia/Tokyo'*",
+		"*1 understood: timezone*"},
+	{"litellm_settings: {timezone: Asia/Tokyo}", LAST, "*1 left out: timezone: this file has no budget*"},
+	{"litellm_settings: {timezone: Nowhere, max_budget: 5}", "*'budget':{'monthly_usd':5}*",
+		"*1 left out: timezone: *no such zone*"},
 	{"model_list: []\nguardrails: [{guardrail_name: g}]", "*", "2 left out: guardrails*"},
 	{ONE("o3, rpm: '1,000'"), NULL, "2 error: rpm: *expected a number*"},
 	{"model_list: [{model_name: m}]", NULL, "1 error: this entry is incomplete*"},
@@ -205,7 +213,7 @@ static const struct example {
 	NO_SERVER("mcp_info: {mcp_server_cost_info: {default_cost_per_query: free}}", "its default_cost*"),
 	NO_SERVER("timeout: [1]", "its timeout*"),
 	NO_SERVER("timeout: 0", "its timeout*"),
-	{"mcp_servers: {wiki: {url: os.environ/UNSET}}", "*'max_attempts':3}}}", "*left out: wiki: its url*"},
+	{"mcp_servers: {wiki: {url: os.environ/UNSET}}", LAST, "*left out: wiki: its url*"},
 #endif
 	{"models: []", NULL, "0 error: this is not a LiteLLM*"},
 };

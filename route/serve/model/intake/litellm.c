@@ -1,0 +1,101 @@
+/*
+ * Applications written for LiteLLM send fields that are meant for that proxy, and that providers refuse. They leave the
+ * body here, before the guardrails, the cache or any provider sees it.
+ */
+#include "route/serve/model/intake/intake.h"
+
+#include "proto/llm/known/members.h"
+
+static json_ref tags_in(const struct json_parser *json, json_ref metadata)
+{
+	json_ref tags = json_member(json, metadata, SLICE("tags"));
+
+	return json_is(json, tags, JSON_ARRAY) ? tags : JSON_NONE;
+}
+
+static bool has_fields(const struct json_parser *json)
+{
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
+		struct slice name = json_key(json, member);
+
+		if (member_is_litellms(name) ||
+			(slice_equal(name, SLICE("metadata")) && tags_in(json, member) != JSON_NONE))
+			return true;
+	}
+	return false;
+}
+
+static void add_key(struct text *copy, const struct json_parser *json, json_ref member)
+{
+	if (!slice_ends_with(text_slice(copy), SLICE("{")))
+		text_char(copy, ',');
+	text_add(copy, json_key_raw(json, member));
+	text_char(copy, ':');
+}
+
+/* An empty `metadata` is left out too, since some providers have no such field. */
+static void add_without_tags(struct text *copy, const struct json_parser *json, json_ref metadata)
+{
+	json_ref tags = tags_in(json, metadata);
+
+	if (json_count(json, metadata) == 1)
+		return;
+	add_key(copy, json, metadata);
+	text_char(copy, '{');
+	for (json_ref member = json_first(json, metadata); member != JSON_NONE; member = json_next(json, member)) {
+		if (member == tags)
+			continue;
+		add_key(copy, json, member);
+		text_add(copy, json_raw(json, member));
+	}
+	text_char(copy, '}');
+}
+
+/* The body is copied, since a list of edits holds too few removals. NULL data: out of memory. */
+static struct slice body_without_fields(const struct payload *payload)
+{
+	static const char padding[BUFFER_PADDING_BYTES];
+	const struct json_parser *json = payload->json;
+	struct text copy = arena_text(&payload->request->arena, payload->body.size + sizeof(padding));
+	struct slice body;
+
+	text_char(&copy, '{');
+	for (json_ref member = json_first(json, 0); member != JSON_NONE; member = json_next(json, member)) {
+		struct slice name = json_key(json, member);
+
+		if (slice_equal(name, SLICE("metadata")) && tags_in(json, member) != JSON_NONE) {
+			add_without_tags(&copy, json, member);
+		} else if (!member_is_litellms(name)) {
+			add_key(&copy, json, member);
+			text_add(&copy, json_raw(json, member));
+		}
+	}
+	text_char(&copy, '}');
+	body = text_slice(&copy);
+	text_add(&copy, slice_of(padding, sizeof(padding)));
+	return copy.full ? SLICE_NONE : body;
+}
+
+static bool take_tags(const struct payload *payload, struct slice holder, struct slice *tags)
+{
+	json_ref array = tags_in(payload->json, json_member(payload->json, 0, holder));
+
+	return array == JSON_NONE || tags_add_litellm_array(&payload->request->arena, tags, payload->json, array);
+}
+
+static bool take_fields(struct payload *payload, struct slice *tags, struct api_error *refusal)
+{
+	struct slice body = body_without_fields(payload);
+
+	if (!body.data || !take_tags(payload, SLICE("metadata"), tags) ||
+		!take_tags(payload, SLICE("litellm_metadata"), tags))
+		return api_error_refuse_memory(refusal);
+	payload->body = body;
+	return payload_read(payload, refusal);
+}
+
+/* A form has no arrays, and loses these fields when it is written. */
+bool litellm_take_fields(struct payload *payload, struct slice *tags, struct api_error *refusal)
+{
+	return payload->form || !has_fields(payload->json) || take_fields(payload, tags, refusal);
+}

@@ -1,0 +1,89 @@
+/* The end user whom the body of a model call names, in a workspace with `users.from_body`. */
+#include "route/serve/model/intake/intake.h"
+
+#include "proto/llm/chat/chat.h"
+#include "route/metering/limits/user.h"
+#include "route/serve/call/user.h"
+#include "route/settings/text.h"
+#include "store/receipt_block.h"
+
+#define HASHED_PREFIX "sha256:"
+
+static struct slice name_in_body(const struct payload *payload)
+{
+	const struct json_parser *json = payload->json;
+	struct slice name = chat_member_text(json, 0, SLICE("user"));
+
+	if (!name.size)
+		name = chat_member_text(json, 0, SLICE("safety_identifier"));
+	if (!name.size && payload->api == API_MESSAGES)
+		name = chat_member_text(json, json_member(json, 0, SLICE("metadata")), SLICE("user_id"));
+	return name;
+}
+
+/* Providers accept names that cannot stand in a receipt, so those are hashed and not refused. NULL: out of memory. */
+static const char *label_of(struct arena *arena, struct slice name)
+{
+	bool fits = check_label(name);
+	struct text label = arena_text(arena, 1 + (fits ? name.size : strlen(HASHED_PREFIX) + 2 * sizeof(struct hash)));
+
+	if (fits) {
+		text_add(&label, name);
+	} else {
+		struct hash hash = hash_of(name);
+
+		text_literal(&label, HASHED_PREFIX);
+		text_hex(&label, hash.bytes, sizeof(hash.bytes));
+	}
+	text_char(&label, '\0');
+	return label.full ? NULL : label.data;
+}
+
+enum call_step body_user_read(struct call *base)
+{
+	struct model_call *call = model_call_of(base);
+	struct slice name = name_in_body(&call->payload);
+
+	if (!name.size)
+		return call->request->workspace->users.required ? call_refuse_nameless(base) : CALL_NEXT;
+	call->body.user = label_of(&call->request->arena, name);
+	return call->body.user ? CALL_NEXT : call_refuse_memory(base);
+}
+
+/* Some clients send a new name for each session, so a name gets meters only where they can refuse something. */
+enum call_step body_user_find(struct call *base)
+{
+	struct slice name = slice_of_string(model_call_of(base)->body.user);
+
+	return limit_users_are_bounded(&base->request->workspace->users) ? call_find_user(base, name)
+									 : call_note_user(base, name);
+}
+
+bool body_waits_for_user(const struct call *base)
+{
+	const struct request *request = base->request;
+	const struct user_settings *users;
+
+	if (!call_names_users(base))
+		return false;
+	users = &request->workspace->users;
+	return request->person || users->header || users->required || limit_users_are_bounded(users);
+}
+
+bool body_user_read_late(struct model_call *call)
+{
+	if (!body_may_name_user(call))
+		return true;
+	if (body_user_read(&call->base) == CALL_REFUSE)
+		return false;
+	call->base.receipt.user = slice_of_string(call->body.user);
+	return true;
+}
+
+/* The steps that follow CALL_READ may rely on the view, which other calls have used meanwhile. */
+enum call_step step_body_user_found(struct call *base)
+{
+	if (step_user_found(base) == CALL_REFUSE)
+		return CALL_REFUSE;
+	return payload_view(&model_call_of(base)->payload) < 0 ? call_refuse_memory(base) : CALL_NEXT;
+}
