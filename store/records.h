@@ -10,21 +10,22 @@
 
 enum record_table {
 	RECORDS_AUDIT = 'a',
-	RECORDS_ASSETS = 'A', /* route/content/provider_objects/provider_object.h */
-	RECORDS_JOBS = 'B',   /* route/serve/batches/job_record.h */
+	RECORDS_ASSETS = 'A',  /* route/content/provider_objects/provider_object.h */
+	RECORDS_JOBS = 'B',    /* route/serve/batches/job_record.h */
 	RECORDS_BUDGETS = 'b', /* route/metering/limits/budget_states.h */
 	RECORDS_CONNECTIONS = 'c',
-	RECORDS_DISABLED = 'd', /* deployments that an operator took out of use: their names, under a hash of each */
+	RECORDS_DISABLED = 'd',  /* deployments that an operator took out of use: their names, under a hash of each */
 	RECORDS_RETENTION = 'e', /* route/control/tenancy/retention/retention.h */
-	RECORDS_SINKS = 'f',    /* how far each receipt sink has come: route/outputs/sinks/sender.c */
-	RECORDS_ISSUERS = 'i',  /* the latest documents of each OIDC issuer: route/gateway/issuers.c */
-	RECORDS_OBJECTS = 'j',  /* route/control/tenancy/replication/stored_object.h */
+	RECORDS_SINKS = 'f',     /* how far each receipt sink has come: route/outputs/sinks/sender.c */
+	RECORDS_ISSUERS = 'i',   /* the latest documents of each OIDC issuer: route/gateway/issuers.c */
+	RECORDS_OBJECTS = 'j',   /* route/control/tenancy/replication/stored_object.h */
 	RECORDS_KEYS = 'k',
 	RECORDS_LEDGER = 'l',          /* and 'r': rows of the ledger's own (ledger.h) */
 	RECORDS_SECRETS = 's',         /* the SHA-256 of secrets that exist or existed, with the id of a declared key */
 	RECORDS_NOTICES = 'n',         /* what was told of keys and workspaces: route/outputs/notify/watch.h */
 	RECORDS_RECOMMENDATIONS = 'R', /* that were applied or dismissed */
 	RECORDS_TOKENS = 'o',
+	RECORDS_PERSONAL_KEYS = 'P',
 	RECORDS_PROJECTS = 'p',
 	RECORDS_TEAMS = 't',
 	RECORDS_TOP_UPS = 'T',  /* a workspace's open top-up: route/outputs/notify/auto_reload.h */

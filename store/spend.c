@@ -12,7 +12,7 @@
 #include "core/json_write.h"
 #include "core/text.h"
 #include "store/export/spend_row.h"
-#include "store/search/edges.h"
+#include "store/search/share.h"
 #include "core/pack.h"
 
 enum spend_bounds {
@@ -293,7 +293,7 @@ static int gather_edges(const struct store_query *query, struct slice last, size
 
 static int gather_month(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
-	int rc = gather(kv, query, rows);
+	int rc = query->filter.bounds ? 0 : gather(kv, query, rows);
 
 	if (rc == 0)
 		rc = gather_edges(query, SLICE(""), SIZE_MAX, rows);
@@ -357,6 +357,7 @@ static void drop_sent(const struct spend_export *state, struct rows *rows)
 static int gather_statement(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
 	const struct store_query by_workspace = {.dimension = COUNTER_WORKSPACE,
+		.filter = query->filter,
 		.from_day = query->from_day,
 		.to_day = query->to_day,
 		.spend_export = &(struct spend_export){.edges = query->spend_export->edges}};
@@ -387,7 +388,9 @@ static int gather_piece(struct kv *kv, const struct store_query *query, struct r
 
 	if (!walk)
 		return -EIO;
-	if (daily || query->dimension == COUNTER_DAY)
+	if (query->filter.bounds)
+		rc = 0; /* the edges have all rows */
+	else if (daily || query->dimension == COUNTER_DAY)
 		rc = gather_run(walk, query, slice_of(prefix, 2), slice_of(&from_day, DAY_BYTES), rows);
 	else
 		rc = is_all_time(query) ? gather_all_time(walk, query, rows) : gather_days(walk, query, rows);
@@ -468,6 +471,29 @@ static int print(struct store_query *query, const struct rows *rows, const struc
 	return json.full ? -ENOMEM : 0;
 }
 
+static void sort_page(const struct store_query *query, struct rows *rows)
+{
+	if (query->dimension != COUNTER_DAY && rows->count)
+		qsort_r(rows->list, rows->count, sizeof(*rows->list), compare_spend, rows);
+}
+
+/* A call is in the row of each of its tags, and once in the total. */
+static int answer_bound_page(struct store_query *query, struct rows *rows)
+{
+	const struct store_query once = {
+		.dimension = query->dimension == COUNTER_TAG ? COUNTER_TOTAL : query->dimension,
+		.spend_export = query->spend_export};
+	int rc = gather_edges(&once, SLICE(""), SIZE_MAX, rows);
+	struct counter total = sum_of(rows);
+
+	rows->count = rows->names_size = 0;
+	if (rc == 0)
+		rc = gather_edges(query, SLICE(""), SIZE_MAX, rows);
+	spend_export_fini(query->spend_export);
+	sort_page(query, rows);
+	return rc < 0 ? rc : print(query, rows, &total);
+}
+
 static int answer_page(struct kv *kv, struct store_query *query, struct rows *rows)
 {
 	struct counter total;
@@ -476,8 +502,7 @@ static int answer_page(struct kv *kv, struct store_query *query, struct rows *ro
 	if (rc < 0)
 		return rc;
 	merge(rows);
-	if (query->dimension != COUNTER_DAY && rows->count)
-		qsort_r(rows->list, rows->count, sizeof(*rows->list), compare_spend, rows);
+	sort_page(query, rows);
 	total = sum_of(rows);
 	if (query->dimension == COUNTER_TAG)
 		rc = count_calls_once(kv, query, &total);
@@ -522,16 +547,25 @@ static int sum_edges(struct kv *kv, struct store_query *query)
 	return 0;
 }
 
+static int sum_first(struct kv *kv, struct store_query *query)
+{
+	if (query->filter.bounds)
+		return query->spend_export->edges ? 0 : search_run(kv, query, &share_collector);
+	return query->time_zone.data && !query->spend_export->edges ? sum_edges(kv, query) : 0;
+}
+
 bool spend_answer(struct kv *kv, struct store_query *query)
 {
 	struct rows rows = {0};
-	int rc = query->time_zone.data && !query->spend_export->edges ? sum_edges(kv, query) : 0;
+	int rc = sum_first(kv, query);
 
 	if (rc == -EAGAIN) {
 		query->slice_count++;
 		return false;
 	}
-	if (rc == 0)
+	if (rc == 0 && query->filter.bounds && query->format == STORE_FORMAT_JSON)
+		rc = answer_bound_page(query, &rows);
+	else if (rc == 0)
 		rc = query->spend_export ? answer_piece(kv, query, &rows) : answer_page(kv, query, &rows);
 	rows_fini(&rows);
 	query->result = rc;

@@ -108,7 +108,7 @@ struct store_query {
 	/* Of spend: by what, in which days (UTC, since 1970, both included; 0 and UINT32_MAX: all time). */
 	enum counter_dimension dimension;
 	uint32_t from_day, to_day;
-	struct spend_export *spend_export; /* spend.h; with any format but JSON */
+	struct spend_export *spend_export; /* spend.h; with any format but JSON, and with bounds */
 	/* Of a balance: the workspace's free allowances, and of which month, by its first day and last. */
 	const struct store_allowance *allowances;
 	unsigned allowance_count;

@@ -63,7 +63,7 @@ static void print_head(struct text *json, struct gossip_head head)
 	text_char(json, '}');
 }
 
-static void print_status(struct text *json, const struct cluster *cluster)
+static void print_status(struct text *json, const struct cluster *cluster, bool without_tenants)
 {
 	const struct gossip *gossip = cluster->gossip;
 	const struct gossip_identity *self = &gossip_member_at(gossip, 0)->is;
@@ -86,22 +86,23 @@ static void print_status(struct text *json, const struct cluster *cluster)
 		if (i < GOSSIP_ALARMS ? gossip_counters(gossip)->alarms[i] : metric_get(&cluster->metrics.alarms[i]))
 			json_put_nonempty(json, NULL, alarm_name(i));
 	text_char(json, ']');
-	cluster_problems_print(cluster, json);
+	if (!without_tenants)
+		cluster_problems_print(cluster, json);
 	cluster_voters_print(cluster, json);
 	for (const struct cluster_user *user = cluster->users; user < cluster->users_end; user++)
-		if (user->status)
+		if (user->status && !without_tenants)
 			user->status(user->context, json);
 	text_literal(json, "}\n");
 }
 
-static struct text make_status(const struct cluster *cluster)
+static struct text make_status(const struct cluster *cluster, bool without_tenants)
 {
 	for (size_t bytes = STATUS_FIRST_BYTES; bytes <= STATUS_MAX_BYTES; bytes *= 8) {
 		struct text json = text_over(malloc(bytes), bytes);
 
 		if (!json.data)
 			break;
-		print_status(&json, cluster);
+		print_status(&json, cluster, without_tenants);
 		if (!json.full)
 			return json;
 		free(json.data);
@@ -115,7 +116,7 @@ static void on_status_asked(struct letter *message)
 {
 	struct cluster_status *status = container_of(message, struct cluster_status, message);
 
-	status->json = make_status(status->cluster);
+	status->json = make_status(status->cluster, status->without_tenants);
 	shard_send(status->shard, message, on_status_made, &status->cluster->shard);
 }
 

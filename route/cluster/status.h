@@ -8,6 +8,7 @@
 struct cluster_status {
 	struct shard *shard;
 	void (*done)(struct cluster_status *status);
+	bool without_tenants; /* leaves out the parts that can name a workspace */
 	struct text json; /* out: the body for GET /admin/cluster, which the caller frees; NULL data: out of memory */
 	/* Private to the cluster. */
 	struct letter message;

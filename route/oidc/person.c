@@ -297,6 +297,8 @@ static void map_claims(const struct json_parser *json, struct person *person)
 	const struct claim_rule *key = first_match(issuer->keys, issuer->key_count, json, &person->key_needs);
 	const struct claim_rule *role = first_match(issuer->roles, issuer->role_count, json, &person->role_needs);
 
+	person->key_rule = key;
+	person->role_rule = role;
 	person->key_id = key ? key->key_id : NULL;
 	person->has_role = role != NULL;
 	person->role = role ? role->role : ROLE_VIEWER;

@@ -16,7 +16,8 @@ struct person {
 	char name[PERSON_NAME_BYTES]; /* for people to read: it may change, and need not be unique */
 	bool reports_name;            /* `name` is from the issuer's name_claim, so receipts may hold it */
 	const struct issuer_settings *issuer;
-	const char *key_id; /* NULL: no rule gives a key */
+	const char *key_id;                            /* NULL: no rule gives a key */
+	const struct claim_rule *key_rule, *role_rule; /* those that matched, or NULL */
 	bool has_role;
 	enum admin_role role;
 	/* The claim that the token's issuer left out, and without which the rules can give no key, or no role. */

@@ -3,6 +3,7 @@
 
 #include "core/rand.h"
 #include "core/text.h"
+#include "route/settings/admin_bounds.h"
 #include "route/settings/declared.h"
 #include "route/settings/tables.h"
 
@@ -48,6 +49,10 @@ static const struct schema_field key_rule_fields[] = {
 		.expected = EXPECTED_LABEL,
 		.meaning = "The name of a key in this file, or the id of one from the admin API."},
 	ROW_TEXT("workspace", struct claim_rule, workspace, "The key's workspace, where several keys have that name."),
+	ROW_INT("personal_keys", struct claim_rule, personal_keys, 0, 100, "0",
+		"How many [keys of their own](../teams.md#peoples-own-keys) each of these people may hold."),
+	ROW_INT("personal_keys_days", struct claim_rule, personal_keys_days, 1, 3650, "30",
+		"For how many days such a key works."),
 };
 static const struct schema key_rule_schema = SCHEMA(key_rule_fields);
 
@@ -59,6 +64,7 @@ static const struct schema_field role_rule_fields[] = {
 		.names = admin_role_names,
 		.required = true,
 		.meaning = "The role in the admin API and the dashboard."},
+	ROWS_BOUNDS(struct claim_rule),
 };
 static const struct schema role_rule_schema = SCHEMA(role_rule_fields);
 
@@ -251,6 +257,8 @@ static void check_rules(struct settings_load *load, struct claim_rule *rules, un
 				load, node, NULL, "this rule matches everybody, so those after it are never used");
 		if (rules[i].key)
 			find_key(load, &rules[i], node);
+		else
+			settings_check_admin_bounds(load, &rules[i].bounds, rules[i].role, node);
 	}
 }
 

@@ -1,9 +1,11 @@
 /* Tables: plans, workspaces, teams, keys: who may spend how much. */
 #include "core/zone.h"
+#include "route/settings/admin_bounds.h"
 #include "route/settings/callers.h"
 #include "route/settings/guardrails.h"
 #include "route/settings/preferences.h"
 #include "route/settings/tables.h"
+#include "route/settings/text.h"
 
 const char *const prompt_cache_names[] = {"off", "auto", NULL};
 
@@ -121,6 +123,11 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 	finish_budget(walk, node, target);
 }
 
+static bool check_display_name(struct slice name)
+{
+	return check_label(name) && !has_direction_control(name);
+}
+
 #define ROW_LIMITS(s, says)                                                                                            \
 	{                                                                                                              \
 		.name = "limits", .restricts = true, .type = SCHEMA_OBJECT, .offset = offsetof(s, limits),             \
@@ -141,6 +148,11 @@ static void finish_budget_of_all_models(struct schema_walk *walk, const struct c
 	{                                                                                                              \
 		.name = (n), .type = SCHEMA_STRING, MEMBER(s, m), .check = check_name, .expected = EXPECTED_NAME,      \
 		.required = true, .meaning = (says)                                                                    \
+	}
+#define ROW_DISPLAY_NAME(s)                                                                                            \
+	{                                                                                                              \
+		.name = "display_name", .type = SCHEMA_STRING, MEMBER(s, display_name), .check = check_display_name,   \
+		.expected = EXPECTED_LABEL, .meaning = "Its name for people to read. Unset: its id."                   \
 	}
 #define ROW_URL(n, s, m, says)                                                                                         \
 	{                                                                                                              \
@@ -246,6 +258,7 @@ static const struct schema user_schema = SCHEMA(user_fields);
 
 static const struct schema_field workspace_fields[] = {
 	ROW_ID("id", struct workspace_settings, id, "The workspace's unique name."),
+	ROW_DISPLAY_NAME(struct workspace_settings),
 	ROW_NAME("plan", struct workspace_settings, plan, "enterprise", "The plan whose limits apply."),
 	ROW_BUDGET(struct workspace_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct workspace_settings, "Limits of all its keys together, in addition to the plan's."),
@@ -300,6 +313,7 @@ const struct schema workspace_schema = SCHEMA(workspace_fields);
 
 static const struct schema_field team_fields[] = {
 	ROW_ID("id", struct team_settings, id, "The team's unique name."),
+	ROW_DISPLAY_NAME(struct team_settings),
 	ROW_NAME("workspace", struct team_settings, workspace, "default", "The workspace that it belongs to."),
 	ROW_BUDGET(struct team_settings, "The budget of all its keys together."),
 	ROW_LIMITS(struct team_settings, "Limits of all its keys together."),
@@ -437,6 +451,7 @@ static const struct schema_field token_fields[] = {
 		.required = true,
 		.names = admin_role_names,
 		.meaning = "What the token may do."},
+	ROWS_BOUNDS(struct admin_token_settings),
 	ROW_NETWORKS("allow_ips", struct admin_token_settings, allow_ips, "The addresses that may use it. Empty: all."),
 	{.name = "expires_at",
 		.type = SCHEMA_PARSED,
@@ -447,6 +462,33 @@ static const struct schema_field token_fields[] = {
 		.meaning = "When it stops working. Unset: never."},
 };
 const struct schema token_schema = SCHEMA(token_fields);
+
+#define ROW_PERSONAL(n, says)                                                                                          \
+	{                                                                                                              \
+		.name = #n, .type = SCHEMA_STRING, MEMBER(struct personal_key_settings, n), .required = true,          \
+		.check = check_label, .expected = EXPECTED_LABEL, .meaning = (says)                                    \
+	}
+
+/* The claims come last, and are never shown. */
+static const struct schema_field personal_key_fields[] = {
+	ROW_PERSONAL(name, "The name that its maker gave it."),
+	ROW_PERSONAL(user, "Its maker, as receipts name them."),
+	ROW_PERSONAL(key_id, "The key that it acted as when it was made."),
+	ROW_ID("workspace", struct personal_key_settings, workspace, "That key's workspace."),
+	ROW_NAME("team", struct personal_key_settings, team, NULL, "That key's team."),
+	{.name = "expires_at",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct personal_key_settings, expires_at_ns),
+		.required = true,
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339,
+		.meaning = "When it stops working."},
+	{.name = "claims", .type = SCHEMA_STRING, MEMBER(struct personal_key_settings, claims), .required = true},
+};
+const struct schema personal_key_schema = SCHEMA(personal_key_fields);
+const struct schema personal_key_shown_schema = {
+	personal_key_fields, sizeof(personal_key_fields) / sizeof(personal_key_fields[0]) - 1};
 
 #define ROW_CONNECTION_SECRET(n, says)                                                                                 \
 	{                                                                                                              \

@@ -14,7 +14,7 @@ extern const struct schema settings_schema;
 /* Parts that several tables share, or that another file holds. */
 extern const struct schema provider_schema, model_schema, rule_schema, comparison_schema, cache_override_schema;
 extern const struct schema limit_schema, budget_schema, workspace_schema, team_schema, key_schema, key_admin_schema,
-	token_schema, connection_schema, connection_input_schema;
+	token_schema, connection_schema, connection_input_schema, personal_key_schema, personal_key_shown_schema;
 extern const struct schema routing_schema, cache_schema, lockout_schema, telemetry_schema, cluster_schema,
 	project_schema, endpoint_schema; /* routing, cache ... cluster: offsets in struct settings */
 

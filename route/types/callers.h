@@ -11,7 +11,9 @@ struct claim_rule {
 	char *claim, *value; /* NULL: everybody matches */
 	char *key, *workspace;
 	const char *key_id; /* of `key` */
+	uint32_t personal_keys, personal_keys_days;
 	enum admin_role role;
+	struct admin_bounds bounds;
 };
 
 struct issuer_settings {

@@ -84,7 +84,7 @@ enum webhook_source { WEBHOOK_DECLARED, WEBHOOK_GUARDED, WEBHOOK_LEGACY };
 
 struct workspace_settings {
 	bool built_in; /* This is the implicit workspace `default`. */
-	char *id, *plan;
+	char *id, *display_name, *plan;
 	struct budget_settings budget;
 	struct limit_settings limits; /* in addition to the plan's */
 	unsigned tag_budget_count;
@@ -109,7 +109,7 @@ struct workspace_settings {
 };
 
 struct team_settings {
-	char *id, *workspace;
+	char *id, *display_name, *workspace;
 	struct budget_settings budget;
 	struct limit_settings limits;
 };
@@ -158,13 +158,39 @@ struct key_settings {
 
 enum admin_role { ROLE_VIEWER, ROLE_BILLING, ROLE_DEVELOPER, ROLE_ADMIN, ROLE_OWNER, ROLE_COUNT };
 
+enum { ADMIN_BOUNDS_MAX = 64 };
+
+/* The teams, or else the workspaces, to which an admin is bound. Both lists are empty for an admin without bounds. */
+struct admin_bounds {
+	struct strings teams, workspaces;
+	struct strings births; /* of a token: for each id, the bounds_birth_ns() of what it named, as a decimal */
+};
+
+static inline const struct strings *admin_bounds_ids(const struct admin_bounds *bounds)
+{
+	return bounds->teams.count ? &bounds->teams : &bounds->workspaces;
+}
+
 struct admin_token_settings {
 	char *name;
 	enum admin_role role;
+	struct admin_bounds bounds;
 	struct strings allow_ips;
 	uint64_t expires_at_ns; /* wall; 0: never */
 	char id[4 + 26 + 1];    /* tok_ + ULID */
 	uint8_t secret_sha256[32];
+};
+
+enum { PERSON_DIGEST_BYTES = 64 + 1 };
+
+/* A key that a person made for themselves. It has no settings for calls: the key that the rules give them has those. */
+struct personal_key_settings {
+	char *name, *user;
+	char *key_id, *workspace, *team;  /* of the rule's key, when this one was made */
+	uint64_t expires_at_ns;           /* wall */
+	char *claims;                     /* JSON: see route/oidc/kept_claims.h */
+	char id[3 + 26 + 1];              /* pk_ + ULID */
+	char person[PERSON_DIGEST_BYTES]; /* of `user`, which is too long to name a group of the index */
 };
 
 /* A workspace's own credential at a provider. */

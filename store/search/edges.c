@@ -8,7 +8,6 @@
 #include "core/array.h"
 #include "core/clock.h"
 #include "core/text.h"
-#include "core/zone.h"
 #include "store/spend.h"
 
 enum { QUARTER_S = 900, DAY_S = 86400, NAME_BYTES = 2 * DIMENSION_VALUE_BYTES };
@@ -25,7 +24,7 @@ struct summing {
 };
 
 /* Midnight itself may be missing. Budgets' windows begin on these quarters too. */
-static uint64_t day_start_ns(const struct zone *zone, uint32_t day)
+uint64_t edges_day_start_ns(const struct zone *zone, uint32_t day)
 {
 	int64_t midnight_s = (int64_t)day * DAY_S, at_s = MAX(midnight_s - DAY_S, 0);
 
@@ -66,8 +65,8 @@ static int begin(struct search *search)
 	summing->edges = calloc(1, sizeof(*summing->edges));
 	if (!summing->edges)
 		return -ENOMEM;
-	summing->since_ns = day_start_ns(&zone, query->from_day);
-	summing->until_ns = day_start_ns(&zone, query->to_day + 1);
+	summing->since_ns = edges_day_start_ns(&zone, query->from_day);
+	summing->until_ns = edges_day_start_ns(&zone, query->to_day + 1);
 	summing->edges->from_day = (uint32_t)((summing->since_ns + NS_PER_DAY - 1) / NS_PER_DAY);
 	summing->edges->to_day = (uint32_t)(summing->until_ns / NS_PER_DAY) - 1;
 	rc = note_cut(search, summing->since_ns);
@@ -82,22 +81,23 @@ static int begin(struct search *search)
 	return rc;
 }
 
-static struct slice text_at(const struct summing *summing, unsigned column, size_t row)
+struct slice edges_text_at(const struct column *const *columns, unsigned column, size_t row)
 {
-	return summing->columns[column]->names[summing->columns[column]->values[row]];
+	return columns[column]->names[columns[column]->values[row]];
 }
 
-/* A name is its parts with a NUL between; `parts` ends with one that has NULL data. */
-static int add_to(struct summing *summing, enum counter_dimension dimension, const struct slice *parts,
-	const struct counter *call)
+int edges_add(struct edges *edges, enum counter_dimension dimension, struct slice prefix, const struct slice *parts,
+	const struct counter *sum)
 {
-	struct edges *edges = summing->edges;
 	char memory[NAME_BYTES];
 	struct text name = text_over(memory, sizeof(memory));
 	int number;
 
+	text_char(&name, (char)dimension);
+	text_add(&name, prefix);
 	for (const struct slice *part = parts; part->data; part++) {
-		text_char(&name, (char)(part == parts ? dimension : 0));
+		if (part > parts)
+			text_char(&name, '\0');
 		text_add(&name, *part);
 	}
 	if (name.full || name.size > COUNTER_KEY_BYTES_MAX)
@@ -109,37 +109,45 @@ static int add_to(struct summing *summing, enum counter_dimension dimension, con
 		return number;
 	if ((size_t)number > edges->count)
 		edges->rows[edges->count++] = (struct edge_row){0};
-	counter_add(&edges->rows[number - 1].sum, call);
+	counter_add(&edges->rows[number - 1].sum, sum);
 	return 0;
 }
 
-static struct counter call_at(const struct summing *summing, size_t row)
+struct counter edges_call_at(const struct column *const *columns, size_t row)
 {
 	struct counter call = {.receipts = 1,
-		.prompt_tokens = summing->columns[COLUMN_PROMPT_TOKENS]->values[row],
-		.completion_tokens = summing->columns[COLUMN_COMPLETION_TOKENS]->values[row],
-		.spend_nusd = (int64_t)summing->columns[COLUMN_COST_NUSD]->values[row]};
+		.prompt_tokens = columns[COLUMN_PROMPT_TOKENS]->values[row],
+		.completion_tokens = columns[COLUMN_COMPLETION_TOKENS]->values[row],
+		.spend_nusd = (int64_t)columns[COLUMN_COST_NUSD]->values[row]};
 
 	for (enum savings_part part = 0; part < SAVINGS_PARTS; part++)
-		call.savings.nusd[part] = (int64_t)summing->columns[COLUMN_SAVINGS_NUSD + part]->values[row];
+		call.savings.nusd[part] = (int64_t)columns[COLUMN_SAVINGS_NUSD + part]->values[row];
 	return call;
+}
+
+static int add_to(struct summing *summing, enum counter_dimension dimension, const struct slice *parts,
+	const struct counter *call)
+{
+	return edges_add(summing->edges, dimension, SLICE(""), parts, call);
 }
 
 static int add_call(struct search *search, size_t row)
 {
 	struct summing *summing = search->state;
 	enum counter_dimension by = search->query->dimension;
-	struct slice workspace = text_at(summing, DIMENSION_WORKSPACE, row), tag = search->query->spend_export->tag;
-	const struct counter call = call_at(summing, row);
+	struct slice workspace = edges_text_at(summing->columns, DIMENSION_WORKSPACE, row),
+		     tag = search->query->spend_export->tag;
+	const struct counter call = edges_call_at(summing->columns, row);
 	int rc = add_to(summing, COUNTER_WORKSPACE, (struct slice[]){workspace, {0}}, &call);
 
 	if (rc == 0 && by == COUNTER_KEY)
-		rc = add_to(summing, by, (struct slice[]){text_at(summing, DIMENSION_KEY, row), {0}}, &call);
-	if (rc == 0 && by == COUNTER_TEAM && text_at(summing, DIMENSION_TEAM, row).size)
 		rc = add_to(
-			summing, by, (struct slice[]){workspace, text_at(summing, DIMENSION_TEAM, row), {0}}, &call);
+			summing, by, (struct slice[]){edges_text_at(summing->columns, DIMENSION_KEY, row), {0}}, &call);
+	if (rc == 0 && by == COUNTER_TEAM && edges_text_at(summing->columns, DIMENSION_TEAM, row).size)
+		rc = add_to(summing, by,
+			(struct slice[]){workspace, edges_text_at(summing->columns, DIMENSION_TEAM, row), {0}}, &call);
 	for (unsigned i = 0; rc == 0 && by == COUNTER_TAG && i < search->segment.tag_columns; i++) {
-		struct slice pair = text_at(summing, DIMENSION_TAG + i, row);
+		struct slice pair = edges_text_at(summing->columns, DIMENSION_TAG + i, row);
 
 		if (pair.size > tag.size && slice_starts_with(pair, tag) && pair.data[tag.size] == '=')
 			rc = add_to(summing, by, (struct slice[]){workspace, tag, slice_after(pair, tag.size + 1), {0}},
@@ -149,12 +157,10 @@ static int add_call(struct search *search, size_t row)
 	return by == COUNTER_TAG && summing->edges->count > SPEND_ROWS_MAX ? -E2BIG : rc;
 }
 
-static void fetch_columns(struct search *search, unsigned first, unsigned end)
+void edges_fetch(struct search *search, const struct column **columns, unsigned first, unsigned end)
 {
-	struct summing *summing = search->state;
-
 	for (unsigned number = first; number < end; number++) {
-		const struct column *column = summing->columns[number] = search_column(search, number);
+		const struct column *column = columns[number] = search_column(search, number);
 
 		for (size_t row = 0; column && number < NAMED_COLUMNS && row < search->segment.rows; row++)
 			if (column->values[row] > column->name_count)
@@ -177,11 +183,11 @@ static int take(struct search *search)
 
 	if (!has_cut_day(summing, &search->segment))
 		return 0;
-	fetch_columns(search, DIMENSION_KEY, DIMENSION_TEAM + 1);
+	edges_fetch(search, summing->columns, DIMENSION_KEY, DIMENSION_TEAM + 1);
 	if (search->query->dimension == COUNTER_TAG)
-		fetch_columns(search, DIMENSION_TAG, DIMENSION_TAG + search->segment.tag_columns);
-	fetch_columns(search, COLUMN_WALL_NS, COLUMN_WALL_NS + 1);
-	fetch_columns(search, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM);
+		edges_fetch(search, summing->columns, DIMENSION_TAG, DIMENSION_TAG + search->segment.tag_columns);
+	edges_fetch(search, summing->columns, COLUMN_WALL_NS, COLUMN_WALL_NS + 1);
+	edges_fetch(search, summing->columns, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM);
 	rc = search->error;
 	for (size_t row = 0; rc == 0 && row < search->segment.rows; row++) {
 		uint64_t wall_ns = summing->columns[COLUMN_WALL_NS]->values[row];
@@ -202,6 +208,14 @@ static int compare_rows(const void *a, const void *b)
 	return slice_compare(((const struct edge_row *)a)->name, ((const struct edge_row *)b)->name);
 }
 
+void edges_sort(struct edges *edges)
+{
+	for (uint32_t i = 0; i < edges->count; i++)
+		edges->rows[i].name = names_at(&edges->names, i + 1);
+	if (edges->count)
+		qsort(edges->rows, edges->count, sizeof(*edges->rows), compare_rows);
+}
+
 static int finish(struct search *search)
 {
 	struct summing *summing = search->state;
@@ -209,10 +223,7 @@ static int finish(struct search *search)
 
 	if (summing->days[0].missing || summing->days[1].missing)
 		return -ENODATA;
-	for (uint32_t i = 0; i < edges->count; i++)
-		edges->rows[i].name = names_at(&edges->names, i + 1);
-	if (edges->count)
-		qsort(edges->rows, edges->count, sizeof(*edges->rows), compare_rows);
+	edges_sort(edges);
 	search->query->spend_export->edges = edges;
 	summing->edges = NULL;
 	return 0;

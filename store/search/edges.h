@@ -5,6 +5,7 @@
 #ifndef STORE_SEARCH_EDGES_H
 #define STORE_SEARCH_EDGES_H
 
+#include "core/zone.h"
 #include "store/search/search.h"
 
 struct edge_row {
@@ -29,5 +30,16 @@ extern const struct collector edges_collector;
 
 size_t edges_find(const struct edges *edges, struct slice name); /* the first row that is not before `name` */
 void edges_close(struct edges *edges);                           /* accepts NULL */
+
+/* For collectors of such rows. `columns` has COLUMN_BLOOM places, and edges_fetch() fills some, or sets search->error.
+ */
+uint64_t edges_day_start_ns(const struct zone *zone, uint32_t day);
+void edges_fetch(struct search *search, const struct column **columns, unsigned first, unsigned end);
+struct slice edges_text_at(const struct column *const *columns, unsigned column, size_t row);
+struct counter edges_call_at(const struct column *const *columns, size_t row);
+/* A name is `prefix`, and then the parts with a NUL between; `parts` ends with one that has NULL data. */
+int edges_add(struct edges *edges, enum counter_dimension dimension, struct slice prefix, const struct slice *parts,
+	const struct counter *sum);
+void edges_sort(struct edges *edges); /* after the last edges_add() */
 
 #endif

@@ -88,6 +88,8 @@ bool filter_matches(const struct receipt_filter *filter, const struct receipt *r
 {
 	if (receipt->wall_ns < filter->since_ns || (filter->until_ns && receipt->wall_ns >= filter->until_ns))
 		return false;
+	if (!bounds_cover(filter->bounds, receipt->workspace, receipt->team))
+		return false;
 	for (enum dimension d = 0; d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data && !has_value(receipt, d, filter->equals[d]))
 			return false;

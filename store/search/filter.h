@@ -3,6 +3,7 @@
 #define STORE_SEARCH_FILTER_H
 
 #include "store/receipt.h"
+#include "store/search/bounds.h"
 
 /* Stored segments depend on these numbers: see SEGMENT_VERSION. */
 enum dimension {
@@ -35,6 +36,7 @@ struct receipt_filter {                         /* zeroed: every receipt */
 	struct slice equals[FILTER_DIMENSIONS]; /* NULL data: any value; empty: receipts without a value */
 	uint64_t since_ns, until_ns;            /* wall time; until_ns is excluded, and 0 means no end */
 	uint64_t min_latency_ms, min_cost_nusd;
+	const struct bounds *bounds;
 };
 
 bool filter_matches(const struct receipt_filter *filter, const struct receipt *receipt);

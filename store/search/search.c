@@ -94,16 +94,19 @@ int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_
 	return 0;
 }
 
-static bool keep_equal(struct search *search, enum dimension dimension, struct slice name)
+/* Keeps the rows that have one of the names. */
+static bool keep_equal(struct search *search, enum dimension dimension, const struct slice *names, unsigned count)
 {
-	unsigned end = dimension + (dimension == DIMENSION_TAG && name.size ? search->segment.tag_columns : 1);
+	unsigned end = dimension + (dimension == DIMENSION_TAG && names->size ? search->segment.tag_columns : 1);
 	uint8_t marks[SEGMENT_ROWS_MAX] = {0};
 
 	if (!is_loaded(search, COLUMN_BLOOM))
 		search->error = load_row(search, COLUMN_BLOOM);
 	for (unsigned number = dimension; number < end && !search->error; number++)
-		if (segment_may_hold(search->rows[COLUMN_BLOOM].value, number, name) && search_column(search, number))
-			mark_name(search->columns[number], name, search->segment.rows, marks);
+		for (const struct slice *name = names; name < names + count; name++)
+			if (segment_may_hold(search->rows[COLUMN_BLOOM].value, number, *name) &&
+				search_column(search, number))
+				mark_name(search->columns[number], *name, search->segment.rows, marks);
 	for (size_t i = 0; i < SEGMENT_ROWS_MAX; i++)
 		search->matches[i] &= marks[i];
 	return any_match(search);
@@ -113,11 +116,15 @@ static bool apply_filter(struct search *search)
 {
 	const struct receipt_filter *filter = &search->filter;
 	uint64_t last_ns = filter->until_ns - 1; /* 0, which means no end, wraps to the greatest time */
+	const struct bounds *bounds = filter->bounds;
 	bool left = true;
 
+	if (bounds)
+		left = keep_equal(
+			search, bounds->of_teams ? DIMENSION_TEAM : DIMENSION_WORKSPACE, bounds->ids, bounds->count);
 	for (enum dimension d = 0; left && d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data)
-			left = keep_equal(search, d, filter->equals[d]);
+			left = keep_equal(search, d, &filter->equals[d], 1);
 	if (left && filter->min_latency_ms)
 		left = keep_between(search, COLUMN_LATENCY_MS, filter->min_latency_ms, UINT64_MAX);
 	if (left && filter->min_cost_nusd)

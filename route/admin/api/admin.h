@@ -1,4 +1,7 @@
-/* The admin API. Each file has one topic and ends with its routes: a new route is a handler and a row there. */
+/*
+ * The admin API. Each file has one topic and ends with its routes: a new route is a handler and a row there.
+ * The route is closed to bound admins until its row says in `bounds` what the handler filters by.
+ */
 #ifndef ROUTE_ADMIN_API_ADMIN_H
 #define ROUTE_ADMIN_API_ADMIN_H
 
@@ -62,8 +65,10 @@ void admin_ask_composed(struct admin_ask *ask, const struct tenancy_ask *change,
 struct file_change;
 void admin_change_file(struct request *request, struct file_change *change);
 
-void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
-bool admin_has_options(struct slice body);                                     /* true unless empty or {} */
+/* Whether the caller's bounds reach so far into a tenant that they can see. False: refused with 403. */
+bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed);
+
+bool admin_has_options(struct slice body); /* true unless empty or {} */
 void admin_audit(struct request *request);
 
 /* A copy of a JSON object, with a list of `items` as its last member. NULL data: memory is out. */

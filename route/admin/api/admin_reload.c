@@ -235,7 +235,7 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 	job->order = (struct reload_order){.task = change ? change->task : request->route->verb,
 		.change = change,
 		.argument = arena_copy(&request->arena, request->argument),
-		.actor = request->admin_token ? job->audit.actor.name : SLICE("master key"),
+		.actor = request->admin.token ? job->audit.actor.name : SLICE("master key"),
 		.body = arena_copy_padded(&request->arena, request->http->body)};
 	if (!job->order.body.data)
 		return NULL;

@@ -12,11 +12,16 @@
 
 enum { ROW_BYTES = 128 };
 
-static void print_row(const struct workspace_settings *workspace, enum whole_urls whole, struct text *json)
+static void print_row(
+	const struct request *request, const struct workspace_settings *workspace, bool declared, struct text *json)
 {
+	enum reach reach = bounds_reach(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE, workspace);
+	enum whole_urls whole = whole_urls_of(bounds_role_at(request_role(request), reach), TENANT_WORKSPACE, declared);
 	const char *url = workspace->alert_webhook_url_from_variable ? SCHEMA_HIDDEN_VARIABLE : workspace->alert_webhook_url;
 	size_t url_at;
 
+	if (!reach)
+		return;
 	json_put_object(json, NULL);
 	json_put_string(json, "workspace", workspace->id);
 	json_put_u64(json, "threshold_percent", workspace->alert_threshold_percent);
@@ -47,11 +52,11 @@ static void admin_alerts(struct request *request)
 	text_literal(&json, "{\"data\":[");
 	for (unsigned i = 0; i < settings->workspace_count; i++)
 		if (tenant_index_declares(workspaces.index, TENANT_WORKSPACE, settings->workspaces[i].id))
-			print_row(&settings->workspaces[i], whole_urls_of(request_role(request), TENANT_WORKSPACE, true), &json);
+			print_row(request, &settings->workspaces[i], true, &json);
 	workspaces.after = SLICE_NONE;
 	while ((workspace = tenant_walk_next(&workspaces)))
 		if (!tenant_index_declares(workspaces.index, TENANT_WORKSPACE, workspace->id))
-			print_row(workspace, whole_urls_of(request_role(request), TENANT_WORKSPACE, false), &json);
+			print_row(request, workspace, false, &json);
 	text_literal(&json, "]}\n");
 	request_answer(request, 200, MEDIA_JSON, text_slice(&json));
 }
@@ -109,7 +114,8 @@ static void admin_alerts_change(struct request *request)
 }
 
 const struct route admin_alerts_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts", ACTION_VIEW, admin_alerts)},
-	{ADMIN_ROUTE(HTTP_PATCH, "/admin/alerts", ACTION_CHANGE_ALERTS, admin_alerts_change)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/alerts", ACTION_VIEW, admin_alerts), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_PATCH, "/admin/alerts", ACTION_CHANGE_ALERTS, admin_alerts_change),
+		.bounds = BOUNDS_WORKSPACES},
 	{0},
 };

@@ -1,6 +1,7 @@
 /* Streams the audit log in pieces from the tenancy's thread, no faster than the client reads. */
 #include "route/admin/api/admin.h"
 
+#include "route/serve/request/authenticate.h"
 #include "route/serve/request/capture.h"
 #include "route/serve/request/page_events.h"
 
@@ -61,7 +62,7 @@ static void on_piece(struct tenancy_ask *ask)
 		else if (request->head_sent)
 			request_break(request);
 		else
-			admin_refuse_ask(request, ask);
+			page_refuse_ask(request, ask);
 	}
 	free(piece);
 	request_release(request);
@@ -88,6 +89,7 @@ void admin_audit(struct request *request)
 	}
 	reading->ask = (struct tenancy_ask){
 		.shard = request->worker->shard, .done = on_piece, .verb = TENANCY_AUDIT, .query = query};
+	request_actor(request, &reading->ask.actor);
 	reading->request = request;
 	request->handler = reading;
 	request->events = &events;

@@ -23,24 +23,25 @@ struct admin_post {
 };
 
 /* The workspace that the path names; NULL: refused. */
-static const struct workspace_settings *find_workspace(struct request *request)
+static const struct workspace_settings *find_workspace(struct request *request, enum reach needed)
 {
 	struct slice id = request_unescape(request, request->argument);
-	const struct workspace_settings *workspace = tenant_index_item(request->snapshot->keys, TENANT_WORKSPACE, id);
+	const struct workspace_settings *workspace =
+		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE, id);
 	struct api_error error = {.status = 404,
 		.code = SLICE("workspace_not_found"),
 		.message = SLICE("There is no workspace with this id. GET /admin/workspaces lists them.")};
 
 	if (!workspace)
 		request_refuse(request, &error);
-	return workspace;
+	return workspace && admin_reaches(request, TENANT_WORKSPACE, workspace, needed) ? workspace : NULL;
 }
 
 /* ---- looking ---- */
 
 static void admin_balance(struct request *request)
 {
-	const struct workspace_settings *workspace = find_workspace(request);
+	const struct workspace_settings *workspace = find_workspace(request, REACH_BINDING);
 
 	if (workspace)
 		page_answer_balance(request, workspace->id);
@@ -63,7 +64,7 @@ static bool set_parameter(struct store_query *query, struct slice name, struct s
 
 static void admin_transactions(struct request *request)
 {
-	const struct workspace_settings *workspace = find_workspace(request);
+	const struct workspace_settings *workspace = find_workspace(request, REACH_BINDING);
 	struct store_query query = {.kind = STORE_QUERY_TRANSACTIONS, .limit = TRANSACTIONS_DEFAULT};
 	struct slice rest = request->http->head.query, name, value;
 
@@ -210,7 +211,7 @@ static void posted(struct ledger_post *ledger)
 
 static void begin_post(struct request *request, enum ledger_kind kind)
 {
-	const struct workspace_settings *workspace = find_workspace(request);
+	const struct workspace_settings *workspace = find_workspace(request, REACH_FULL);
 	struct admin_post *post = workspace ? arena_zalloc(&request->arena, sizeof(*post)) : NULL;
 
 	if (!workspace)
@@ -247,9 +248,13 @@ static void admin_refund(struct request *request)
 }
 
 const struct route admin_balance_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/balance", ACTION_VIEW_BALANCE, admin_balance)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/transactions", ACTION_VIEW_BALANCE, admin_transactions)},
-	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/deposits", ACTION_CHANGE_BALANCE, admin_deposit)},
-	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/refunds", ACTION_CHANGE_BALANCE, admin_refund)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/balance", ACTION_VIEW_BALANCE, admin_balance),
+		.bounds = BOUNDS_WORKSPACES},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/workspaces/*/transactions", ACTION_VIEW_BALANCE, admin_transactions),
+		.bounds = BOUNDS_WORKSPACES},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/deposits", ACTION_CHANGE_BALANCE, admin_deposit),
+		.bounds = BOUNDS_REFUSED},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/workspaces/*/refunds", ACTION_CHANGE_BALANCE, admin_refund),
+		.bounds = BOUNDS_REFUSED},
 	{0},
 };

@@ -88,7 +88,7 @@ static void print_budgets(struct page *page, const struct limit_subject *subject
 static const void *next_tenant(struct page *page, enum tenant_kind kind)
 {
 	struct tenant_walk walk = {.index = page->request->snapshot->keys, .kind = kind, .after = page->cursor.after};
-	const void *tenant = tenant_walk_next(&walk);
+	const void *tenant = bounds_walk_next(page->request->admin.bounds, &walk);
 
 	page->cursor.after = walk.after;
 	return tenant;
@@ -100,6 +100,11 @@ static const struct limit_subject *shared_subject(const struct page *page, char 
 		page->request->snapshot->limits, &(struct key_settings){.workspace = workspace, .team = team});
 }
 
+static bool sees_spend(const struct request *request, enum tenant_kind kind, const void *item)
+{
+	return bounds_reach(request->admin.bounds, request->snapshot->keys, kind, item) >= REACH_BINDING;
+}
+
 static bool print_next_workspace(struct page *page)
 {
 	const struct workspace_settings *workspace = next_tenant(page, TENANT_WORKSPACE);
@@ -107,6 +112,8 @@ static bool print_next_workspace(struct page *page)
 
 	if (!workspace)
 		return false;
+	if (!sees_spend(page->request, TENANT_WORKSPACE, workspace))
+		return true;
 	subject = shared_subject(page, workspace->id, NULL);
 	print_budgets(page, subject,
 		(struct owner){BUDGET_WORKSPACE, workspace->id, NULL, workspace->id, workspace->budget.time_zone});
@@ -170,7 +177,7 @@ static bool print_next_projects(struct page *page)
 	if (!subjects || (page->cursor.after.size && !parameter_u64(page->cursor.after, &done)))
 		return false;
 	for (i = 0; i < settings->project_count && !is_full(page); i++) {
-		if (i >= done)
+		if (i >= done && sees_spend(page->request, TENANT_PROJECT, &settings->projects[i]))
 			print_endpoints(page, &settings->projects[i], subjects);
 		subjects += settings->projects[i].endpoint_count + settings->projects[i].route_count;
 	}
@@ -237,6 +244,8 @@ struct reset {
 	bool releases;
 	const char *scope, *id, *window_name, *workspace, *match; /* of the body; NULL: not given */
 	struct owner owner;
+	enum tenant_kind kind;
+	const void *tenant; /* whose settings have the budget */
 	const struct limit_subject *subject;
 	struct budget_scope budget;
 	enum budget_window window;
@@ -323,7 +332,7 @@ static bool read_names(struct reset *reset)
 static void find_tenant(struct reset *reset, enum tenant_kind kind)
 {
 	const struct snapshot *snapshot = reset->request->snapshot;
-	const void *item = tenant_index_item(snapshot->keys, kind, slice_of_string(reset->id));
+	const void *item = bounds_item(reset->request->admin.bounds, snapshot->keys, kind, slice_of_string(reset->id));
 	const struct key_settings *key = item;
 	const struct team_settings *team = item;
 	const struct workspace_settings *workspace = item;
@@ -331,6 +340,8 @@ static void find_tenant(struct reset *reset, enum tenant_kind kind)
 
 	if (!item)
 		return;
+	reset->kind = kind;
+	reset->tenant = item;
 	if (kind == TENANT_KEY) {
 		reset->owner = (struct owner){BUDGET_KEY, key->id, key->name, key->workspace, key->budget.time_zone};
 	} else if (kind == TENANT_TEAM) {
@@ -351,7 +362,7 @@ static bool find_tag(struct reset *reset)
 	struct tenant_walk walk = tenant_workspaces(snapshot->keys);
 	const struct workspace_settings *workspace;
 
-	while ((workspace = tenant_walk_next(&walk))) {
+	while ((workspace = bounds_walk_next(reset->request->admin.bounds, &walk))) {
 		unsigned i = 0;
 
 		while (i < workspace->tag_budget_count && strcmp(workspace->tag_budgets[i].tag, reset->id) != 0)
@@ -363,6 +374,8 @@ static bool find_tag(struct reset *reset)
 			return refuse_field(reset->request,
 				"Several workspaces have a budget for this tag. Name one in 'workspace'.",
 				SLICE("workspace"));
+		reset->kind = TENANT_WORKSPACE;
+		reset->tenant = workspace;
 		reset->owner = (struct owner){
 			BUDGET_TAG, reset->id, NULL, workspace->id, workspace->tag_budgets[i].budget.time_zone};
 		reset->subject = &limit_subject_of(snapshot->limits, &(struct key_settings){.workspace = workspace->id})
@@ -380,8 +393,12 @@ static void find_endpoint(struct reset *reset)
 		const struct project_settings *project = &settings->projects[i];
 
 		for (unsigned k = 0; k < project->endpoint_count + project->route_count; k++, subject++) {
-			if (!subject->budget_count || strcmp(subject->budgets[0].meter->id, reset->id) != 0)
+			if (!subject->budget_count || strcmp(subject->budgets[0].meter->id, reset->id) != 0 ||
+				!bounds_reach(reset->request->admin.bounds, reset->request->snapshot->keys,
+					TENANT_PROJECT, project))
 				continue;
+			reset->kind = TENANT_PROJECT;
+			reset->tenant = project;
 			reset->owner = (struct owner){BUDGET_ENDPOINT, reset->id, NULL, project->workspace, NULL};
 			reset->subject = subject;
 		}
@@ -393,7 +410,10 @@ static bool find_balance(struct reset *reset)
 	const struct limit_balance *balance =
 		limit_balance_of(reset->request->snapshot->limits, slice_of_string(reset->id));
 
-	if (!balance || (reset->workspace && strcmp(reset->workspace, reset->id) != 0)) {
+	reset->kind = TENANT_WORKSPACE;
+	reset->tenant = bounds_item(
+		reset->request->admin.bounds, reset->request->snapshot->keys, reset->kind, slice_of_string(reset->id));
+	if (!balance || !reset->tenant || (reset->workspace && strcmp(reset->workspace, reset->id) != 0)) {
 		page_refuse(reset->request, 404, SLICE("budget_not_found"),
 			SLICE("No workspace with a balance has this id."), SLICE("id"));
 		return false;
@@ -484,7 +504,7 @@ static void on_stored(struct tenancy_ask *ask)
 		return;
 	}
 	if (!request->gone)
-		admin_refuse_ask(request, ask);
+		page_refuse_ask(request, ask);
 	request_release(request);
 }
 
@@ -510,7 +530,8 @@ static void start(struct request *request, bool releases)
 	}
 	reset->request = request;
 	reset->releases = releases;
-	if (!read_body(reset) || !read_names(reset) || !find_budget(reset))
+	if (!read_body(reset) || !read_names(reset) || !find_budget(reset) ||
+		!admin_reaches(request, reset->kind, reset->tenant, REACH_FULL))
 		return;
 	reset->moment = budget_moment(request->received_wall_ns);
 	prepare(reset);
@@ -544,8 +565,9 @@ static void admin_release(struct request *request)
 }
 
 const struct route admin_budgets_routes[] = {
-	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/release", ACTION_CHANGE_BALANCE, admin_release)},
-	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/reset", ACTION_CHANGE_BALANCE, admin_reset)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/budgets", ACTION_VIEW_SPEND, admin_budgets)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/release", ACTION_CHANGE_BALANCE, admin_release),
+		.bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/budgets/reset", ACTION_CHANGE_BALANCE, admin_reset), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/budgets", ACTION_VIEW_SPEND, admin_budgets), .bounds = BOUNDS_TENANTS},
 	{0},
 };

@@ -48,6 +48,10 @@ static void print_cache(const struct request *request, struct text *json)
 
 	text_char(json, '{');
 	print_settings(request, json);
+	if (request->admin.bounds) { /* the figures are of all workspaces */
+		text_literal(json, "}\n");
+		return;
+	}
 	print_size(request->handler, json);
 	for (unsigned status = 0; status < CACHE_STATUSES; status++) {
 		text_string(json, members[status]);
@@ -195,7 +199,7 @@ static void admin_cache_remove(struct request *request)
 }
 
 const struct route admin_cache_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/cache", ACTION_VIEW, admin_cache)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/cache", ACTION_VIEW, admin_cache), .bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_DELETE, "/admin/cache", ACTION_CHANGE_ROUTING, admin_cache_remove)},
 	{0},
 };

@@ -30,6 +30,7 @@ struct census {
 	struct letter message;
 	struct request *request; /* held; only `home` touches it */
 	const struct services *services;
+	const struct bounds *bounds;
 	struct shard *home;
 	unsigned shard_index, count;
 	bool has_more;
@@ -211,6 +212,12 @@ static void send_on(struct census *census, struct shard *from)
 	shard_send(census->home, &census->message, on_reply, from);
 }
 
+static bool is_shown(const struct census *census, const struct request *request)
+{
+	return bounds_cover(
+		census->bounds, slice_of_string(request->key->workspace), slice_of_string(request->key->team));
+}
+
 /* A shard lists its calls in the order of their arrival. */
 static void on_visit(struct letter *message)
 {
@@ -219,10 +226,11 @@ static void on_visit(struct letter *message)
 	struct call_shard *shard = call_shard_of(worker);
 
 	list_for_each (call, &shard->revocation.calls, struct call, link)
-		if (!insert(census, call))
+		if (is_shown(census, call->request) && !insert(census, call))
 			break;
 	list_for_each (wait, &shard->models->waits, struct call_wait, link)
-		count_waiting(census, wait);
+		if (is_shown(census, wait->call->request))
+			count_waiting(census, wait);
 	census->shard_index++;
 	send_on(census, worker->shard);
 }
@@ -239,6 +247,7 @@ static void admin_calls(struct request *request)
 	*census = (struct census){.message.open = on_visit,
 		.request = request,
 		.services = request->worker->services,
+		.bounds = request->admin.bounds,
 		.home = request->worker->shard};
 	for (unsigned i = 0; i < CALLS_MAX; i++)
 		census->rows[i].json = text_over(memory + i * ROW_BYTES, ROW_BYTES);
@@ -249,6 +258,6 @@ static void admin_calls(struct request *request)
 }
 
 const struct route admin_calls_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/calls", ACTION_VIEW, admin_calls)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/calls", ACTION_VIEW, admin_calls), .bounds = BOUNDS_CALLS},
 	{0},
 };

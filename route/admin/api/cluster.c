@@ -60,7 +60,8 @@ static void admin_cluster(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	*asking = (struct asking){request, {.shard = request->worker->shard, .done = on_status}};
+	*asking = (struct asking){request,
+		{.shard = request->worker->shard, .done = on_status, .without_tenants = request->admin.bounds != NULL}};
 	request_hold(request);
 	cluster_status_start(cluster, &asking->status);
 }
@@ -170,7 +171,7 @@ static void admin_voters(struct request *request)
 }
 
 const struct route admin_cluster_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/cluster", ACTION_VIEW, admin_cluster)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/cluster", ACTION_VIEW, admin_cluster), .bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/cluster/voters", ACTION_OPERATE, admin_voters)},
 	{0},
 };

@@ -256,7 +256,7 @@ static void admin_connection_test(struct request *request)
 {
 	const struct settings *settings = request->settings;
 	const struct connection_settings *connection =
-		tenant_index_item(request->snapshot->keys, TENANT_CONNECTION, request->argument);
+		bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_CONNECTION, request->argument);
 
 	if (!connection) {
 		page_refuse(request, 404, SLICE("connection_not_found"),
@@ -276,6 +276,7 @@ static void admin_connection_test(struct request *request)
 }
 
 const struct route admin_connections_routes[] = {
-	{ADMIN_ROUTE(HTTP_POST, "/admin/connections/*/test", ACTION_CHANGE_CONNECTIONS, admin_connection_test)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/connections/*/test", ACTION_CHANGE_CONNECTIONS, admin_connection_test),
+		.bounds = BOUNDS_WORKSPACES},
 	{0},
 };

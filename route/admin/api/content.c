@@ -145,6 +145,7 @@ static void admin_content(struct request *request)
 }
 
 const struct route admin_content_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/content", ACTION_VIEW_CONTENT, admin_content)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/content", ACTION_VIEW_CONTENT, admin_content),
+		.bounds = BOUNDS_CALLS},
 	{0},
 };

@@ -1,4 +1,4 @@
-/* GET /admin/me: the caller's identity, and the routes that its role may use. */
+/* GET /admin/me: the caller's identity, its bounds, and the routes that it may use. */
 #include "route/admin/api/admin.h"
 
 #include "core/json_write.h"
@@ -7,13 +7,34 @@
 
 #include <netinet/in.h>
 
-static void print_routes(enum admin_role role, struct text *json)
+static bool serves(const struct route *route, const struct bounds *bounds)
+{
+	if (!bounds)
+		return true;
+	if (route->bounds == BOUNDS_WORKSPACES)
+		return !bounds->of_teams;
+	return route->bounds != BOUNDS_CLOSED && route->bounds != BOUNDS_REFUSED;
+}
+
+static void print_bounds(const struct bounds *bounds, struct text *json)
+{
+	if (!json_put_known(json, "bounds", bounds))
+		return;
+	text_char(json, '{');
+	json_put_array(json, bounds->of_teams ? "teams" : "workspaces");
+	for (unsigned i = 0; i < bounds->count; i++)
+		json_put_text(json, NULL, bounds->ids[i]);
+	text_literal(json, "]}");
+}
+
+static void print_routes(enum admin_role role, const struct bounds *bounds, struct text *json)
 {
 	const char *opening = "\"";
 
 	for (const struct route *const *table = admin_routes; *table; table++) {
 		for (const struct route *route = *table; route->handle; route++) {
-			if (route->access != ACCESS_ADMIN || !role_may(role, route->permission))
+			if (route->access != ACCESS_ADMIN || !role_may(role, route->permission) ||
+				!serves(route, bounds))
 				continue;
 			text_string(json, opening);
 			route_print(route, json);
@@ -36,18 +57,19 @@ static void print_client_listener(const struct request *request, struct text *js
 
 static void print_me(const struct request *request, struct text *json)
 {
-	const struct admin_token_settings *token = request->admin_token;
+	const struct admin_token_settings *token = request->admin.token;
 	enum admin_role role = token ? token->role : ROLE_OWNER;
 
 	text_char(json, '{');
 	json_put_string(json, "name", token ? token->name : NULL);
 	json_put_string(json, "role", role_name(role));
+	print_bounds(request->admin.bounds, json);
 	json_put_string(json, "version", tollgate_version);
 	json_put_text(json, "node", request->worker->services->node);
 	json_put_bool(json, "first_run", is_first_run(request->settings));
 	print_client_listener(request, json);
 	json_put_array(json, "may");
-	print_routes(role, json);
+	print_routes(role, request->admin.bounds, json);
 	text_literal(json, "]}\n");
 }
 
@@ -57,6 +79,6 @@ static void admin_me(struct request *request)
 }
 
 const struct route admin_me_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/me", ACTION_VIEW, admin_me)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/me", ACTION_VIEW, admin_me), .bounds = BOUNDS_NEEDLESS},
 	{0},
 };

@@ -119,7 +119,8 @@ static void admin_models(struct request *request)
 	struct question question = {0};
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
-		const struct key_settings *key = key_find_by_id(request->snapshot->keys, value);
+		const struct key_settings *key =
+			bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, value);
 
 		if (!slice_equal(name, SLICE("key"))) {
 			request_refuse_invalid(
@@ -151,7 +152,7 @@ static void print_keys(const struct request *request, struct text *json)
 	const struct key_settings *key = NULL;
 
 	text_literal(json, "{\"data\":[");
-	for (unsigned i = 0; i < KEYS_A_PAGE && (key = tenant_walk_next(&walk)); i++) {
+	for (unsigned i = 0; i < KEYS_A_PAGE && (key = bounds_walk_next(request->admin.bounds, &walk)); i++) {
 		if (!may_use(request, key, question->model))
 			continue;
 		json_put_object(json, NULL);
@@ -238,8 +239,8 @@ static void admin_providers(struct request *request)
 }
 
 const struct route admin_models_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/models", ACTION_VIEW, admin_models)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/models/keys", ACTION_VIEW_TENANTS, admin_model_keys)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/models", ACTION_VIEW, admin_models), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/models/keys", ACTION_VIEW_TENANTS, admin_model_keys), .bounds = BOUNDS_TENANTS},
 	/* An address can name an account, so it is only for the roles that see to the bills. */
 	{ADMIN_ROUTE(HTTP_GET, "/admin/providers", ACTION_VIEW_BALANCE, admin_providers)},
 	{0},

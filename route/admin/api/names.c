@@ -7,6 +7,12 @@
 
 enum { IDS_MAX = 200 };
 
+static bool is_within_bounds(const struct request *request, struct slice id)
+{
+	return !request->admin.bounds || bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, id) ||
+	       bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_CONNECTION, id);
+}
+
 static void print_names(const struct request *request, struct text *json)
 {
 	struct slice ids = *(const struct slice *)request->handler;
@@ -16,7 +22,8 @@ static void print_names(const struct request *request, struct text *json)
 	while (ids.size) {
 		struct slice id = slice_cut(&ids, ','), name = tenant_name_of(request->snapshot->keys, id);
 
-		if (!name.data || (!sees_tokens && slice_starts_with(id, SLICE("tok_"))))
+		if (!name.data || !is_within_bounds(request, id) ||
+			(!sees_tokens && slice_starts_with(id, SLICE("tok_"))))
 			continue;
 		json_put_object(json, NULL);
 		json_put_text(json, "id", id);
@@ -54,6 +61,6 @@ static void admin_names(struct request *request)
 }
 
 const struct route admin_names_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/names", ACTION_VIEW_TENANTS, admin_names)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/names", ACTION_VIEW_TENANTS, admin_names), .bounds = BOUNDS_TENANTS},
 	{0},
 };

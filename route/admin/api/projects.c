@@ -319,9 +319,11 @@ static void admin_project_test(struct request *request)
 {
 	const struct project_settings *project = project_find_any(request->snapshot->endpoints, request->argument);
 
-	if (!project)
+	if (!bounds_reach(request->admin.bounds, request->snapshot->keys, TENANT_PROJECT, project))
 		page_refuse(request, 404, SLICE("project_not_found"),
 			SLICE("There is no project with this id. GET /admin/projects lists them."), SLICE_NONE);
+	else if (!admin_reaches(request, TENANT_PROJECT, project, REACH_FULL))
+		return;
 	else if (CONFIG(MCP_GATEWAY) && project->kind == PROJECT_MCP)
 		test_servers(request, project);
 	else if (CONFIG(HTTP_GATEWAY) && project->kind == PROJECT_HTTP)
@@ -333,6 +335,7 @@ static void admin_project_test(struct request *request)
 }
 
 const struct route admin_projects_routes[] = {
-	{ADMIN_ROUTE(HTTP_POST, "/admin/projects/*/test", ACTION_CHANGE_PROJECTS, admin_project_test)},
+	{ADMIN_ROUTE(HTTP_POST, "/admin/projects/*/test", ACTION_CHANGE_PROJECTS, admin_project_test),
+		.bounds = BOUNDS_WORKSPACES},
 	{0},
 };

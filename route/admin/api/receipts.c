@@ -124,12 +124,17 @@ static void admin_receipts_latency(struct request *request)
 }
 
 const struct route admin_receipts_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/stream", ACTION_VIEW_RECEIPTS, admin_receipts_stream)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/histogram", ACTION_VIEW_RECEIPTS, admin_receipts_histogram)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/latency", ACTION_VIEW_RECEIPTS, admin_receipts_latency)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/spend/breakdown", ACTION_VIEW_SPEND, admin_spend_breakdown)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts", ACTION_VIEW, admin_receipts), .bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/stream", ACTION_VIEW_RECEIPTS, admin_receipts_stream),
+		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/histogram", ACTION_VIEW_RECEIPTS, admin_receipts_histogram),
+		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/latency", ACTION_VIEW_RECEIPTS, admin_receipts_latency),
+		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/spend/breakdown", ACTION_VIEW_SPEND, admin_spend_breakdown),
+		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/*/explain", ACTION_VIEW, admin_receipt_explain),
+		.bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/receipts/**", ACTION_VIEW, admin_receipt), .bounds = BOUNDS_CALLS},
 	{0},
 };

@@ -322,7 +322,7 @@ static void on_prepared(struct tenancy_ask *ask)
 	if (!request->gone && ask->status == 200)
 		admin_change_file(request, &decision->file);
 	else if (!request->gone)
-		admin_refuse_ask(request, ask);
+		page_refuse_ask(request, ask);
 	request_release(request);
 }
 

@@ -28,7 +28,7 @@ static void on_answer(struct tenancy_ask *ask)
 		request_answer(request, 200, MEDIA_JSON,
 			arena_copy(&request->arena, slice_of(ask->answer, ask->answer_bytes)));
 	else if (!request->gone)
-		admin_refuse_ask(request, ask);
+		page_refuse_ask(request, ask);
 	free(ask->answer);
 	request_release(request);
 }

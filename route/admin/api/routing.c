@@ -50,7 +50,7 @@ static bool read_query(struct request *request, enum api *api)
 
 	while (request_next_parameter(request, &rest, &name, &value)) {
 		if (slice_equal(name, SLICE("key"))) {
-			request->key = key_find_by_id(request->snapshot->keys, value);
+			request->key = bounds_item(request->admin.bounds, request->snapshot->keys, TENANT_KEY, value);
 			if (request->key)
 				continue;
 			page_refuse(request, 404, SLICE("key_not_found"),
@@ -85,6 +85,6 @@ static void admin_explain(struct request *request)
 const struct route admin_routing_routes[] = {
 	{ADMIN_ROUTE(HTTP_GET, "/admin/routing/shadow", ACTION_VIEW, admin_shadow)},
 	{HTTP_POST, SLICE_INIT("/admin/routing/explain"), ACCESS_ADMIN, ACTION_VIEW, EXPLAIN_BODY_BYTES,
-		.handle = admin_explain},
+		.handle = admin_explain, .bounds = BOUNDS_TENANTS},
 	{0},
 };

@@ -135,7 +135,7 @@ bool admin_caller_stands(const struct request *request)
 {
 	const struct snapshot *current = container_of(request->worker, struct call_shard, worker)->revocation.current;
 
-	return request_admin_stands(request, current ? current->settings : request->settings);
+	return request_admin_stands(request, current ? current : request->snapshot);
 }
 
 static void take_piece(struct sending *sending)
@@ -200,6 +200,7 @@ void admin_send_rows(struct request *request, const struct store_query *query, u
 	*sending = (struct sending){.query = *query, .request = request, .rows_left = count};
 	sending->query.shard = request->worker->shard;
 	sending->query.done = on_piece;
+	sending->query.filter.bounds = request->admin.bounds;
 	sending->query.namer = page_namer(request);
 	timer_init(&sending->timer, on_timer);
 	request->handler = sending;

@@ -6,7 +6,8 @@
 
 static void print_section(const struct request *request, struct text *text)
 {
-	section_print_for(request_role(request), request->route->subject, request->settings, text);
+	section_print_for(request->admin.bounds ? ROLE_VIEWER : request_role(request), request->route->subject,
+		request->settings, text);
 }
 
 static void show_section(struct request *request)
@@ -15,12 +16,14 @@ static void show_section(struct request *request)
 }
 
 const struct route admin_sections_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/routing", ACTION_VIEW, show_section), .subject = SECTION_ROUTING},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/routing", ACTION_VIEW, show_section), .subject = SECTION_ROUTING,
+		.bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/routing", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_ROUTING},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/cache", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_CACHE},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/guardrails", ACTION_VIEW, show_section), .subject = SECTION_GUARDRAILS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/guardrails", ACTION_VIEW, show_section), .subject = SECTION_GUARDRAILS,
+		.bounds = BOUNDS_NEEDLESS},
 	{ADMIN_ROUTE(HTTP_PATCH, "/admin/guardrails", ACTION_CHANGE_ROUTING, admin_tenancy), .verb = TENANCY_SECTION,
 		.subject = SECTION_GUARDRAILS},
 	{0},

@@ -93,7 +93,12 @@ static void admin_spend(struct request *request)
 		return;
 	}
 	query.limit = query.limit ? MIN(query.limit, request->internal ? UINT32_MAX : ROWS_MAX) : ROWS_DEFAULT;
-	page_ask_store(request, &query, page_answer_found);
+	if (request->admin.bounds)
+		query.spend_export = arena_zalloc(&request->arena, sizeof(*query.spend_export));
+	if (request->admin.bounds && !query.spend_export)
+		request_refuse_memory(request);
+	else
+		page_ask_store(request, &query, page_answer_found);
 }
 
 static void admin_usage(struct request *request)
@@ -175,8 +180,8 @@ static void admin_statement(struct request *request)
 }
 
 const struct route admin_spend_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/statement", ACTION_VIEW_SPEND, admin_statement)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/spend", ACTION_VIEW_SPEND, admin_spend)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/usage", ACTION_VIEW_SPEND, admin_usage)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/statement", ACTION_VIEW_SPEND, admin_statement), .bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/spend", ACTION_VIEW_SPEND, admin_spend), .bounds = BOUNDS_CALLS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/usage", ACTION_VIEW_SPEND, admin_usage), .bounds = BOUNDS_CALLS},
 	{0},
 };

@@ -65,6 +65,10 @@ static void print_status(const struct request *request, struct text *text)
 	json_put_string(text, "io", ring_backend_name(ring_features(request->worker->shard->ring)));
 	json_put_u64(text, "models", settings->model_count);
 	json_put_u64(text, "providers", settings->provider_count);
+	if (request->admin.bounds) { /* the rest is of all workspaces */
+		text_literal(text, "}\n");
+		return;
+	}
 	print_totals(services, text);
 	print_store(services, text);
 	weekly_print_status(services->weekly, text);
@@ -79,6 +83,6 @@ static void admin_status(struct request *request)
 }
 
 const struct route admin_status_routes[] = {
-	{ADMIN_ROUTE(HTTP_GET, "/admin/status", ACTION_VIEW, admin_status)},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/status", ACTION_VIEW, admin_status), .bounds = BOUNDS_NEEDLESS},
 	{0},
 };

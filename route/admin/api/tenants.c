@@ -15,15 +15,12 @@ struct admin_ask {
 	struct slice noted; /* of a note that is stored: the answer */
 };
 
-void admin_refuse_ask(struct request *request, const struct tenancy_ask *ask)
+bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed)
 {
-	struct api_error error = {.status = ask->status,
-		.code = ask->code,
-		.message = slice_of_string(ask->message),
-		.param = ask->param[0] ? slice_of_string(ask->param) : SLICE_NONE,
-		.retry_after_s = ask->status == 503};
-
-	request_refuse(request, &error);
+	if (bounds_reach(request->admin.bounds, request->snapshot->keys, kind, item) >= needed)
+		return true;
+	page_refuse(request, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL), SLICE_NONE);
+	return false;
 }
 
 struct slice admin_with_list(struct request *request, struct slice json, const char *name, struct slice items)
@@ -96,7 +93,7 @@ static void answer(struct request *request, const struct tenancy_ask *ask, struc
 	struct slice unmatched;
 
 	if (!json.data) {
-		admin_refuse_ask(request, ask);
+		page_refuse_ask(request, ask);
 		return;
 	}
 	unmatched = unmatched_models(request, ask);
@@ -226,37 +223,41 @@ void admin_note(struct request *request, const struct tenancy_note *note, struct
 									  .verb = TENANCY_##what
 
 const struct route admin_tenants_routes[] = {
-	{TENANT_ROUTE(GET, "/admin/keys", KEY, LIST, VIEW_TENANTS)},
-	{TENANT_ROUTE(POST, "/admin/keys", KEY, CREATE, CHANGE_KEYS)},
-	{TENANT_ROUTE(GET, "/admin/keys/*", KEY, SHOW, VIEW_TENANTS)},
-	{TENANT_ROUTE(PATCH, "/admin/keys/*", KEY, UPDATE, CHANGE_KEYS)},
-	{TENANT_ROUTE(DELETE, "/admin/keys/*", KEY, REMOVE, CHANGE_KEYS)},
-	{TENANT_ROUTE(POST, "/admin/keys/*/rotate", KEY, ROTATE, CHANGE_KEYS)},
-	{TENANT_ROUTE(GET, "/admin/teams", TEAM, LIST, VIEW_TENANTS)},
-	{TENANT_ROUTE(POST, "/admin/teams", TEAM, CREATE, CHANGE_TEAMS)},
-	{TENANT_ROUTE(GET, "/admin/teams/*", TEAM, SHOW, VIEW_TENANTS)},
-	{TENANT_ROUTE(PATCH, "/admin/teams/*", TEAM, UPDATE, CHANGE_TEAMS)},
-	{TENANT_ROUTE(DELETE, "/admin/teams/*", TEAM, REMOVE, CHANGE_TEAMS)},
-	{TENANT_ROUTE(GET, "/admin/workspaces", WORKSPACE, LIST, VIEW_TENANTS)},
+	{TENANT_ROUTE(GET, "/admin/keys", KEY, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/keys", KEY, CREATE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(GET, "/admin/keys/*", KEY, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(PATCH, "/admin/keys/*", KEY, UPDATE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(DELETE, "/admin/keys/*", KEY, REMOVE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/keys/*/rotate", KEY, ROTATE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(GET, "/admin/teams", TEAM, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/teams", TEAM, CREATE, CHANGE_TEAMS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(GET, "/admin/teams/*", TEAM, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(PATCH, "/admin/teams/*", TEAM, UPDATE, CHANGE_TEAMS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(DELETE, "/admin/teams/*", TEAM, REMOVE, CHANGE_TEAMS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(GET, "/admin/workspaces", WORKSPACE, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
 	{TENANT_ROUTE(POST, "/admin/workspaces", WORKSPACE, CREATE, CHANGE_WORKSPACES)},
-	{TENANT_ROUTE(GET, "/admin/workspaces/*", WORKSPACE, SHOW, VIEW_TENANTS)},
-	{TENANT_ROUTE(PATCH, "/admin/workspaces/*", WORKSPACE, UPDATE, CHANGE_WORKSPACES)},
-	{TENANT_ROUTE(DELETE, "/admin/workspaces/*", WORKSPACE, REMOVE, CHANGE_WORKSPACES)},
-	{TENANT_ROUTE(GET, "/admin/connections", CONNECTION, LIST, VIEW_TENANTS)},
-	{TENANT_ROUTE(POST, "/admin/connections", CONNECTION, CREATE, CHANGE_CONNECTIONS)},
-	{TENANT_ROUTE(GET, "/admin/connections/*", CONNECTION, SHOW, VIEW_TENANTS)},
-	{TENANT_ROUTE(PATCH, "/admin/connections/*", CONNECTION, UPDATE, CHANGE_CONNECTIONS)},
-	{TENANT_ROUTE(DELETE, "/admin/connections/*", CONNECTION, REMOVE, CHANGE_CONNECTIONS)},
-	{TENANT_ROUTE(GET, "/admin/projects", PROJECT, LIST, VIEW_TENANTS)},
-	{TENANT_ROUTE(POST, "/admin/projects", PROJECT, CREATE, CHANGE_PROJECTS)},
-	{TENANT_ROUTE(GET, "/admin/projects/**", PROJECT, SHOW, VIEW_TENANTS)},
-	{TENANT_ROUTE(PUT, "/admin/projects/**", PROJECT, PUT, CHANGE_PROJECTS)},
-	{TENANT_ROUTE(PATCH, "/admin/projects/**", PROJECT, UPDATE, CHANGE_PROJECTS)},
-	{TENANT_ROUTE(DELETE, "/admin/projects/**", PROJECT, REMOVE, CHANGE_PROJECTS)},
+	{TENANT_ROUTE(GET, "/admin/workspaces/*", WORKSPACE, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(PATCH, "/admin/workspaces/*", WORKSPACE, UPDATE, CHANGE_WORKSPACES), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(DELETE, "/admin/workspaces/*", WORKSPACE, REMOVE, CHANGE_WORKSPACES), .bounds = BOUNDS_REFUSED},
+	{TENANT_ROUTE(GET, "/admin/connections", CONNECTION, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/connections", CONNECTION, CREATE, CHANGE_CONNECTIONS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(GET, "/admin/connections/*", CONNECTION, SHOW, VIEW_TENANTS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(PATCH, "/admin/connections/*", CONNECTION, UPDATE, CHANGE_CONNECTIONS),
+		.bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(DELETE, "/admin/connections/*", CONNECTION, REMOVE, CHANGE_CONNECTIONS),
+		.bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(GET, "/admin/projects", PROJECT, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(POST, "/admin/projects", PROJECT, CREATE, CHANGE_PROJECTS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(GET, "/admin/projects/**", PROJECT, SHOW, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(PUT, "/admin/projects/**", PROJECT, PUT, CHANGE_PROJECTS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(PATCH, "/admin/projects/**", PROJECT, UPDATE, CHANGE_PROJECTS), .bounds = BOUNDS_WORKSPACES},
+	{TENANT_ROUTE(DELETE, "/admin/projects/**", PROJECT, REMOVE, CHANGE_PROJECTS), .bounds = BOUNDS_WORKSPACES},
 	{TENANT_ROUTE(GET, "/admin/tokens", TOKEN, LIST, VIEW_TOKENS)},
 	{TENANT_ROUTE(POST, "/admin/tokens", TOKEN, CREATE, CHANGE_TOKENS)},
-	{TENANT_ROUTE(GET, "/admin/tokens/*", TOKEN, SHOW, VIEW_TOKENS)},
+	{TENANT_ROUTE(GET, "/admin/tokens/*", TOKEN, SHOW, VIEW_TOKENS), .bounds = BOUNDS_REFUSED},
 	{TENANT_ROUTE(DELETE, "/admin/tokens/*", TOKEN, REMOVE, CHANGE_TOKENS)},
-	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit)},
+	{TENANT_ROUTE(GET, "/admin/personal-keys", PERSONAL_KEY, LIST, VIEW_TENANTS), .bounds = BOUNDS_TENANTS},
+	{TENANT_ROUTE(DELETE, "/admin/personal-keys/*", PERSONAL_KEY, REMOVE, CHANGE_KEYS), .bounds = BOUNDS_TENANTS},
+	{ADMIN_ROUTE(HTTP_GET, "/admin/audit", ACTION_VIEW_AUDIT, admin_audit), .bounds = BOUNDS_TENANTS},
 	{0},
 };

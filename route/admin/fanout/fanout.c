@@ -4,6 +4,7 @@
 #include "core/json_write.h"
 #include "route/admin/api/rows.h"
 #include "route/outputs/telemetry/live_feed.h"
+#include "route/serve/request/authenticate.h"
 #include "route/serve/request/page_events.h"
 
 #include <netinet/in.h>
@@ -97,10 +98,30 @@ static struct slice address_bytes(const struct sockaddr_storage *address)
 	return SLICE_NONE;
 }
 
+/* NULL data: out of memory. */
+static struct slice role_with_bounds(struct request *request)
+{
+	const struct bounds *bounds = request->admin.bounds;
+	struct slice role = slice_of_string(role_name(request_role(request)));
+	struct text text;
+
+	if (!bounds)
+		return role;
+	text = arena_text(&request->arena, (bounds->count + 2) * (TENANT_ID_BYTES_MAX + 1));
+	text_add(&text, role);
+	text_char(&text, ' ');
+	text_add(&text, bounds->of_teams ? PART_BOUND_TO_TEAMS : PART_BOUND_TO_WORKSPACES);
+	for (unsigned i = 0; i < bounds->count; i++) {
+		text_char(&text, ' ');
+		text_add(&text, bounds->ids[i]);
+	}
+	return text_or(&text, SLICE_NONE);
+}
+
 static void open_source(struct source *source)
 {
 	const struct request *request = source->fanout->request;
-	const struct admin_token_settings *token = request->admin_token;
+	const struct admin_token_settings *token = request->admin.token;
 	struct text query = source->fanout->query;
 	struct part_message message = {.verb = PART_OPEN,
 		.texts = {[PART_METHOD] = request->route->method == HTTP_DELETE ? SLICE("DELETE") : SLICE("GET"),
@@ -120,7 +141,7 @@ static void open_source(struct source *source)
 		message.texts[PART_WORKSPACE] = slice_of_string(request->key->workspace);
 		message.texts[PART_CALLER_ID] = slice_of_string(request->key->id);
 	} else {
-		message.texts[PART_ROLE] = slice_of_string(role_name(token ? token->role : ROLE_OWNER));
+		message.texts[PART_ROLE] = role_with_bounds(source->fanout->request);
 		message.texts[PART_CALLER_ID] = slice_of_string(token ? token->id : NULL);
 		message.texts[PART_CALLER_NAME] = slice_of_string(token ? token->name : NULL);
 	}

@@ -1,10 +1,11 @@
 /*
  * One member's part of a response: an internal request, whose response the asker pulls. The asker has authenticated the
- * caller, and this side checks the caller's role and workspace against the route. Everything that touches the request
+ * caller, and this side checks the caller's role and bounds against the route. Everything that touches the request
  * runs in the part's timer, so never inside its handler or while it is offloaded.
  */
 #include "route/admin/fanout/internal.h"
 
+#include "route/serve/request/authenticate.h"
 #include "route/serve/request/capture.h"
 #include "route/serve/request/offload.h"
 #include "route/control/tenancy/tenant_index.h"
@@ -162,16 +163,37 @@ static bool set_key(struct request *request, const struct slice *texts)
 	return true;
 }
 
+static bool set_bounds(struct request *request, struct slice words)
+{
+	struct bounds *bounds = arena_zalloc(&request->arena, sizeof(*bounds));
+	struct slice kind = slice_cut(&words, ' ');
+
+	if (!bounds)
+		return false;
+	request->admin.bounds = bounds;
+	bounds->of_teams = slice_equal(kind, PART_BOUND_TO_TEAMS);
+	while (words.size && bounds->count < BOUNDS_MAX) {
+		struct slice id = slice_cut(&words, ' ');
+
+		if (!id.size)
+			return false;
+		bounds->ids[bounds->count++] = id;
+	}
+	return (bounds->of_teams || slice_equal(kind, PART_BOUND_TO_WORKSPACES)) && request_within_bounds(request);
+}
+
 static bool set_admin(struct request *request, const struct slice *texts)
 {
 	struct admin_token_settings *token = arena_zalloc(&request->arena, sizeof(*token));
+	struct slice bounds = texts[PART_ROLE], role = slice_cut(&bounds, ' ');
 
-	if (!token || texts[PART_CALLER_ID].size >= sizeof(token->id) || !role_named(texts[PART_ROLE], &token->role))
+	if (!token || texts[PART_CALLER_ID].size >= sizeof(token->id) || !role_named(role, &token->role) ||
+		(role.size < texts[PART_ROLE].size && !set_bounds(request, bounds)))
 		return false;
 	memcpy(token->id, texts[PART_CALLER_ID].data, texts[PART_CALLER_ID].size);
 	token->name = string_of(texts[PART_CALLER_NAME]);
 	request->master_key = !token->id[0];
-	request->admin_token = request->master_key ? NULL : token;
+	request->admin.token = request->master_key ? NULL : token;
 	return role_may(token->role, request->route->permission);
 }
 

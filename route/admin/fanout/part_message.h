@@ -19,12 +19,19 @@ enum part_text {
 	PART_ADDRESS, /* the client's: 4 or 16 bytes */
 	PART_CERTIFICATE,
 	PART_WORKSPACE, /* if the caller is a key */
-	PART_ROLE,      /* if the caller is an admin */
+	PART_ROLE,      /* if the caller is an admin: see PART_BOUND_TO_TEAMS */
 	PART_CALLER_ID, /* empty for the master key */
 	PART_CALLER_NAME,
 	PART_PERSON, /* the end user, with a final NUL. Without a person it is left out, as older nodes do. */
 	PART_TEXTS
 };
+
+/*
+ * A bound admin's role is followed by one of these and the ids, with spaces between. To a node that knows no bounds
+ * that is no role, so it gives no part.
+ */
+#define PART_BOUND_TO_TEAMS SLICE("teams")
+#define PART_BOUND_TO_WORKSPACES SLICE("workspaces")
 
 enum {
 	PART_HEAD_BYTES = 9,

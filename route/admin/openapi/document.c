@@ -81,6 +81,15 @@ static const char *scope_name(uint32_t scope)
 	return field->names[__builtin_ctz(scope)];
 }
 
+static const char *const for_bound_admins[] = {
+	[BOUNDS_CLOSED] = "Not for bound admins.",
+	[BOUNDS_NEEDLESS] = "Also for bound admins.",
+	[BOUNDS_TENANTS] = "For bound admins within their bounds.",
+	[BOUNDS_WORKSPACES] = "For bound admins within their workspaces, and not for those of teams.",
+	[BOUNDS_REFUSED] = "Not for bound admins.",
+	[BOUNDS_CALLS] = "For bound admins within their bounds.",
+};
+
 static void print_access(const struct route *route, struct text *json)
 {
 	static const char *const schemes[] = {[ACCESS_OPEN] = "[]",
@@ -99,7 +108,7 @@ static void print_access(const struct route *route, struct text *json)
 	for (enum admin_role role = ROLE_OWNER; role--;)
 		if (role_may(role, route->permission))
 			text_format(json, ", %s", role_name(role));
-	text_literal(json, ".\"");
+	text_format(json, ". %s\"", for_bound_admins[route->bounds]);
 }
 
 /* ---- the request ---- */

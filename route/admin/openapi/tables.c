@@ -52,6 +52,7 @@ static const struct {
 	{"Team", &team_schema, NULL},
 	{"Workspace", &workspace_schema, NULL},
 	{"Token", &token_schema, NULL},
+	{"PersonalKey", &personal_key_shown_schema, NULL},
 	{"Connection", &connection_schema, &connection_input_schema},
 	{"Project", &project_schema, NULL},
 	{"Endpoint", &endpoint_schema, NULL},

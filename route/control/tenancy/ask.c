@@ -47,8 +47,9 @@ void tenancy_refuse_unknown(struct tenancy_ask *ask)
 		[TENANT_WORKSPACE] = {"workspace_not_found", 19},
 		[TENANT_TOKEN] = {"token_not_found", 15},
 		[TENANT_CONNECTION] = {"connection_not_found", 20},
-		[TENANT_PROJECT] = {"project_not_found", 17}};
-	const char *name = tenant_shapes[ask->kind].name;
+		[TENANT_PROJECT] = {"project_not_found", 17},
+		[TENANT_PERSONAL_KEY] = {"key_not_found", 13}};
+	const char *name = ask->kind == TENANT_PERSONAL_KEY ? "personal-key" : tenant_shapes[ask->kind].name;
 
 	tenancy_refuse(
 		ask, 404, codes[ask->kind], "id", "No %s has this id. GET /admin/%ss lists them.", name, name);
@@ -76,6 +77,19 @@ bool tenancy_print_answer(const struct tenancy *tenancy, struct tenancy_ask *ask
 	return false;
 }
 
+const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask *ask)
+{
+	return bounds_item(ask->actor.bounds, tenancy->config->tenants, ask->kind, ask->id);
+}
+
+void tenancy_shorten_urls(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, bool declared,
+	struct text *json, size_t from)
+{
+	enum reach reach = bounds_reach(ask->actor.bounds, tenancy->config->tenants, ask->kind, item);
+
+	urls_shorten(json, from, whole_urls_of(bounds_role_at(ask->actor.role, reach), ask->kind, declared));
+}
+
 struct shown {
 	const struct tenancy_ask *ask;
 	const void *item;
@@ -91,7 +105,7 @@ static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *
 	text_char(text, '{');
 	tenant_print(kind, item, stored, tenancy_wall_ns(tenancy), text);
 	text_char(text, '}');
-	urls_shorten(text, from, whole_urls_of(ask->actor.role, kind, !stored));
+	tenancy_shorten_urls(tenancy, ask, item, !stored, text, from);
 }
 
 static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)
@@ -103,7 +117,7 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 
 static void show(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {ask, tenancy_item(tenancy, ask->kind, ask->id)};
+	struct shown shown = {ask, tenancy_find(tenancy, ask)};
 
 	if (shown.item)
 		tenancy_print_answer(tenancy, ask, 200, print_shown, &shown);
@@ -257,7 +271,8 @@ static void list(struct tenancy *tenancy, struct tenancy_ask *ask)
 	else if (query.workspace.data)
 		walk = tenant_members(walk.index, ask->kind, TENANT_WORKSPACE, query.workspace);
 	walk.after = query.cursor;
-	for (unsigned seen = 1; query.count <= query.limit && !query.searched.data && (item = tenant_walk_next(&walk));
+	for (unsigned seen = 1; query.count <= query.limit && !query.searched.data &&
+				(item = bounds_walk_next(ask->actor.bounds, &walk));
 		seen++) {
 		if (matches(tenancy, &query, item))
 			query.items[query.count++] = item;

@@ -387,10 +387,27 @@ bool draft_check_connection(struct draft *d, const struct connection_settings *c
 		"%s", problem.message);
 }
 
+static bool check_personal_key(struct draft *d, const struct personal_key_settings *key)
+{
+	char person[PERSON_DIGEST_BYTES];
+	struct tenant_walk walk = tenant_personal_keys(d->tenancy->config->tenants, key->user, person);
+	const struct personal_key_settings *other;
+	unsigned count = 0;
+
+	while ((other = tenant_walk_next(&walk)))
+		count += other->expires_at_ns > tenancy_wall_ns(d->tenancy);
+	if (count < d->ask->personal_keys_max)
+		return true;
+	return draft_refuse(d, 409, SLICE("too_many"), NULL,
+		"You hold as many keys as you may, which is %u. Revoke one first.", d->ask->personal_keys_max);
+}
+
 static const char *name_of(enum tenant_kind kind, const void *item)
 {
 	if (kind == TENANT_KEY)
 		return ((const struct key_settings *)item)->name;
+	if (kind == TENANT_PERSONAL_KEY)
+		return ((const struct personal_key_settings *)item)->name;
 	if (kind == TENANT_TOKEN)
 		return ((const struct admin_token_settings *)item)->name;
 	return kind == TENANT_CONNECTION ? ((const struct connection_settings *)item)->name : NULL;
@@ -413,7 +430,7 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 {
 	const struct admin_token_settings *token = &tenant->item.token;
 
-	if (!check_direction(d, tenant, before))
+	if (!draft_check_bounds(d, tenant, before) || !check_direction(d, tenant, before))
 		return false;
 	switch (tenant->kind) {
 	case TENANT_KEY:
@@ -433,6 +450,8 @@ bool draft_check(struct draft *d, const struct tenant *tenant, const void *befor
 		return check_connection(d, &tenant->item.connection, before);
 	case TENANT_PROJECT:
 		return check_project(d, tenant, before);
+	case TENANT_PERSONAL_KEY:
+		return check_personal_key(d, &tenant->item.personal_key);
 	case TENANT_KINDS:
 		break;
 	}

@@ -54,6 +54,13 @@ bool draft_check(struct draft *draft, const struct tenant *tenant, const void *b
 bool draft_check_connection(struct draft *draft, const struct connection_settings *connection); /* its secrets, too */
 bool draft_check_unchanged(struct draft *draft, const struct tenant *tenant, const void *before);
 
+/* draft_bounds.c: whether the actor may touch `item` at all, with this patch, and to this end. False: refused. */
+bool draft_may_change(struct draft *draft, const void *item);
+bool draft_may_patch(struct draft *draft, const void *item, const struct config_node *patch);
+bool draft_check_bounds(struct draft *draft, const struct tenant *tenant, const void *before);
+/* Checks the bounds of a new token, and notes which teams or workspaces they mean. False: refused. */
+bool draft_bind_token(struct draft *draft, struct tenant *token, const struct config_node *tree);
+
 /* draft_upstreams.c. The second gives `after` the values of headers that it keeps, and seals all. False: refused. */
 bool draft_check_upstreams(
 	struct draft *draft, const struct project_settings *project, const struct project_settings *before);

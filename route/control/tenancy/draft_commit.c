@@ -2,10 +2,21 @@
 #include "route/control/tenancy/draft.h"
 
 #include "core/json_write.h"
-#include "route/control/tenancy/shown_urls.h"
 #include "route/control/tenancy/tenant_secrets.h"
 
 #include <stdlib.h>
+
+/* Whoever can reach the admin API can reach /metrics. */
+static void warn_of_metrics(
+	const struct telemetry_settings *telemetry, const struct admin_token_settings *token, struct text *json)
+{
+	if (!admin_bounds_ids(&token->bounds)->count || !telemetry->metrics || telemetry->metrics_token)
+		return;
+	json_put_array(json, "warnings");
+	json_put_string(json, NULL,
+		"/metrics is open, and shows this token's holder the names and spend of others. Set telemetry.metrics_token.");
+	text_char(json, ']');
+}
 
 static void print_changed(const struct tenancy *tenancy, const void *context, struct text *text)
 {
@@ -17,9 +28,11 @@ static void print_changed(const struct tenancy *tenancy, const void *context, st
 	}
 	text_char(text, '{');
 	tenant_print(d->ask->kind, d->item, d->stored, tenancy_wall_ns(tenancy), text);
-	urls_shorten(text, 0, whole_urls_of(d->ask->actor.role, d->ask->kind, !d->stored));
+	tenancy_shorten_urls(tenancy, d->ask, d->item, !d->stored, text, 0);
 	if (d->secret_bytes)
 		json_put_text(text, "secret", slice_of(d->secret, d->secret_bytes));
+	if (d->secret_bytes && d->ask->kind == TENANT_TOKEN)
+		warn_of_metrics(&draft_settings(d)->telemetry, d->item, text);
 	text_char(text, '}');
 }
 

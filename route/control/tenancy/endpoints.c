@@ -4,7 +4,6 @@
 #include "core/json_write.h"
 #include "core/schema.h"
 #include "route/settings/tables.h"
-#include "route/control/tenancy/shown_urls.h"
 
 #include <stdlib.h>
 
@@ -82,13 +81,12 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 		tenancy_print_endpoint(shown->project, ask->part, text);
 	else
 		print_list(shown->project, text);
-	urls_shorten(text, 0,
-		whole_urls_of(ask->actor.role, TENANT_PROJECT, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id)));
+	tenancy_shorten_urls(tenancy, ask, shown->project, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id), text, 0);
 }
 
 void tenancy_show_endpoints(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
-	struct shown shown = {tenancy_item(tenancy, TENANT_PROJECT, ask->id), ask};
+	struct shown shown = {tenancy_find(tenancy, ask), ask};
 
 	if (!shown.project)
 		tenancy_refuse_unknown(ask);

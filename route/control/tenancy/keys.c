@@ -89,6 +89,16 @@ struct caller caller_of_key_id(const struct tenant_index *index, const struct li
 	return (struct caller){key, key ? limit_subject_of(limits, key) : NULL};
 }
 
+const struct personal_key_settings *personal_key_find(const struct tenant_index *index, struct slice secret)
+{
+	uint8_t sha256[SECRET_HASH_BYTES];
+	const struct tenant *tenant = tenant_secret_is_well_formed(secret) && secret_hash(secret, sha256)
+					      ? trie_get(&index->personal_keys_by_secret, secret_hash_slice(sha256))
+					      : NULL;
+
+	return tenant ? &tenant->item.personal_key : NULL;
+}
+
 /* Takes the next KIND="VALUE" off a certificate's line, and returns KIND. A backslash keeps a quote inside the value. */
 static struct slice take_element(struct slice *line, struct slice *value)
 {
@@ -129,6 +139,7 @@ bool secret_is_known(const struct tenant_index *index, const struct settings *se
 	if (!secret_hash(secret, sha256))
 		return false;
 	return trie_find(&index->known_secrets, secret_hash_slice(sha256)) ||
+	       trie_find(&index->personal_keys_by_secret, secret_hash_slice(sha256)) ||
 	       trie_find(&index->keys_by_secret, secret_hash_slice(sha256)) || admin_token_find(settings, secret);
 }
 

@@ -38,6 +38,8 @@ struct caller key_find(const struct tenant_index *index, const struct limit_tabl
 const struct key_settings *key_find_by_id(const struct tenant_index *index, struct slice id);              /* or NULL */
 struct caller caller_of_key_id(const struct tenant_index *index, const struct limit_table *limits, const char *id);
 const struct admin_token_settings *admin_token_find(const struct settings *settings, struct slice secret); /* or NULL */
+const struct personal_key_settings *personal_key_find(
+	const struct tenant_index *index, struct slice secret); /* or NULL */
 void key_cache_wipe(struct key_cache *cache);
 
 /* The id of the key that a verified certificate (tls/identity.h) stands for, or NULL. Its first name with a key counts. */

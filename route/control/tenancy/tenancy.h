@@ -15,6 +15,7 @@
 #include "core/shard.h"
 #include "route/control/tenancy/replication/object.h"
 #include "route/control/access/roles.h"
+#include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/settings_ref.h"
 #include "route/control/tenancy/tenant.h"
 #include "store/records.h"
@@ -113,7 +114,9 @@ struct tenancy_actor { /* who asks; NULL data: the master key */
 	struct slice id, name;
 	bool anonymous; /* its authentication failed */
 	bool is_person; /* `id` is the end user whom a token names */
+	bool without_role; /* a person who manages their own keys */
 	enum admin_role role;
+	const struct bounds *bounds;
 	struct slice request_id;
 	struct slice client_certificate; /* NULL data: none was asked for */
 	char address[TENANCY_ADDRESS_BYTES];
@@ -166,6 +169,7 @@ struct tenancy_ask {
 	void *context;
 	struct tenancy_actor actor;
 	struct audit_progress audit;
+	unsigned personal_keys_max; /* for making one: how many that have not expired its person may then hold */
 	/* The answer: JSON (or CSV) from malloc(), the asker's to free; or an error with its code. */
 	unsigned status;
 	bool csv;

@@ -2,6 +2,7 @@
 #include "route/control/tenancy/tenant.h"
 
 #include "core/buffer.h"
+#include "core/clock.h"
 #include "core/json_write.h"
 #include "core/rand.h"
 #include "core/ulid.h"
@@ -71,6 +72,16 @@ static const char *project_workspace(const void *item)
 	return ((const struct project_settings *)item)->workspace;
 }
 
+static const char *personal_key_id(const void *item)
+{
+	return ((const struct personal_key_settings *)item)->id;
+}
+
+static const char *personal_key_workspace(const void *item)
+{
+	return ((const struct personal_key_settings *)item)->workspace;
+}
+
 const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 	[TENANT_KEY] = {.name = "key",
 		.id_prefix = "vk_",
@@ -131,6 +142,14 @@ const struct tenant_shape tenant_shapes[TENANT_KINDS] = {
 		.count_at = offsetof(struct settings, project_count),
 		.id_of = project_id,
 		.workspace_of = project_workspace},
+	[TENANT_PERSONAL_KEY] = {.name = "personal_key",
+		.id_prefix = "pk_",
+		.table = RECORDS_PERSONAL_KEYS,
+		.schema = &personal_key_schema,
+		.input = &personal_key_schema,
+		.item_bytes = sizeof(struct personal_key_settings),
+		.id_of = personal_key_id,
+		.workspace_of = personal_key_workspace},
 };
 
 static struct tenant *wrap(enum tenant_kind kind, const void *item)
@@ -211,6 +230,24 @@ const struct guardrails *tenant_guardrails(const struct tenant *tenant, unsigned
 	return tenant->kind == TENANT_WORKSPACE && index == 0 ? &tenant->item.workspace.guardrails : NULL;
 }
 
+void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYTES])
+{
+	struct text hex = text_over(digest, PERSON_DIGEST_BYTES - 1);
+	uint8_t sha256[SECRET_HASH_BYTES];
+	int rc = wc_Sha256Hash((const uint8_t *)user, (word32)strlen(user), sha256);
+
+	assert(rc == 0);
+	text_hex(&hex, sha256, sizeof(sha256));
+	digest[hex.size] = '\0';
+}
+
+static void settle_personal_key(struct personal_key_settings *key, const char *id)
+{
+	assert(strlen(id) < sizeof(key->id));
+	memcpy(key->id, id, strlen(id) + 1);
+	tenant_person_digest(key->user, key->person);
+}
+
 void tenant_settle(struct tenant *tenant)
 {
 	struct key_settings *key = &tenant->item.key;
@@ -238,6 +275,8 @@ void tenant_settle(struct tenant *tenant)
 	} else if (tenant->kind == TENANT_CONNECTION) {
 		assert(strlen(tenant->id) < sizeof(connection->id));
 		memcpy(connection->id, tenant->id, strlen(tenant->id) + 1);
+	} else if (tenant->kind == TENANT_PERSONAL_KEY) {
+		settle_personal_key(&tenant->item.personal_key, tenant->id);
 	}
 }
 
@@ -334,6 +373,50 @@ static void read_scopes(struct schema_walk *walk, const struct config_node *row,
 		key->scopes = scopes_implied_by(listed);
 }
 
+/*
+ * A node of 0.2.0 skips the settings that it does not know, and would take a bound token for an unbound one. So to such
+ * a node the token has expired, and `exact` has the real time. The node can still list and delete it.
+ */
+struct bound_row {
+	uint64_t expires_ns;
+	struct strings births;
+};
+
+static const struct schema_field bound_fields[] = {
+	{.name = "expires_at",
+		.type = SCHEMA_PARSED,
+		MEMBER(struct bound_row, expires_ns),
+		.parse = parse_rfc3339,
+		.print = print_time_or_null,
+		.expected = EXPECTED_RFC3339},
+	{.name = "births", .type = SCHEMA_STRINGS, MEMBER(struct bound_row, births)},
+};
+static const struct schema bound_schema = SCHEMA(bound_fields);
+
+static void print_bound_row(const struct admin_token_settings *token, struct text *json)
+{
+	const struct bound_row exact = {token->expires_at_ns, token->bounds.births};
+	struct admin_token_settings expired = *token;
+
+	expired.expires_at_ns = NS_PER_S;
+	schema_print_members(tenant_shapes[TENANT_TOKEN].schema, &expired, json);
+	text_literal(json, "},\"exact\":{");
+	schema_print_members(&bound_schema, &exact, json);
+}
+
+/* A row that such a node has written lacks both the bounds and `exact`, so its token stays expired. */
+static void read_bound_row(struct schema_walk *walk, const struct config_node *row, struct admin_token_settings *token)
+{
+	const struct config_node *exact = config_member(row, "exact");
+	struct bound_row bound = {0};
+
+	if (!exact || !admin_bounds_ids(&token->bounds)->count)
+		return;
+	schema_read(walk, &bound_schema, exact, row, &bound);
+	token->expires_at_ns = bound.expires_ns;
+	token->bounds.births = bound.births;
+}
+
 void tenant_print_row(const struct tenant *tenant, struct text *json)
 {
 	text_literal(json, "{\"meta\":{");
@@ -341,6 +424,8 @@ void tenant_print_row(const struct tenant *tenant, struct text *json)
 	text_literal(json, "},\"settings\":{");
 	if (tenant->kind == TENANT_KEY)
 		print_key_row(&tenant->item.key, json);
+	else if (tenant->kind == TENANT_TOKEN && admin_bounds_ids(&tenant->item.token.bounds)->count)
+		print_bound_row(&tenant->item.token, json);
 	else
 		schema_print_members(tenant_shapes[tenant->kind].schema, &tenant->item, json);
 	text_literal(json, "}}");
@@ -370,6 +455,8 @@ static struct tenant *read_row(enum tenant_kind kind, const struct config_node *
 	schema_read(&walk, &tenant_meta_schema, meta, tree, &tenant->meta);
 	if (kind == TENANT_KEY)
 		read_scopes(&walk, tree, &tenant->item.key);
+	if (kind == TENANT_TOKEN)
+		read_bound_row(&walk, tree, &tenant->item.token);
 	if (document->report->count || document->memory->failed || tenant->memory.failed)
 		tenant_give(&tenant);
 	return tenant;
@@ -482,15 +569,16 @@ void tenant_print(
 		print_key(item, tenant, wall_ns, json);
 	if (kind == TENANT_WORKSPACE)
 		json_put_bool(json, "built_in", !tenant && ((const struct workspace_settings *)item)->built_in);
-	if (kind == TENANT_TOKEN)
+	if (kind == TENANT_TOKEN || kind == TENANT_PERSONAL_KEY)
 		json_put_string(json, "secret_prefix", tenant ? tenant->meta.secret_prefix : NULL);
-	schema_print_members(shape->schema, item, json);
+	schema_print_members(kind == TENANT_PERSONAL_KEY ? &personal_key_shown_schema : shape->schema, item, json);
 }
 
 /* ---- secrets ---- */
 
-enum { PREFIX_TOKEN, PREFIX_ENDPOINTS, PREFIX_PLAIN, PREFIX_PROD, PREFIX_DEV, PREFIXES };
-static const char *const prefixes[PREFIXES] = {"gw_admin_", "pg_live_", "gw_virt_", "llm_gw_prod_", "llm_gw_dev_"};
+enum { PREFIX_TOKEN, PREFIX_ENDPOINTS, PREFIX_PLAIN, PREFIX_PROD, PREFIX_DEV, PREFIX_PERSONAL, PREFIXES };
+static const char *const prefixes[PREFIXES] = {
+	"gw_admin_", "pg_live_", "gw_virt_", "llm_gw_prod_", "llm_gw_dev_", "gw_user_"};
 
 static const char *prefix_of(const struct tenant *tenant)
 {
@@ -498,6 +586,8 @@ static const char *prefix_of(const struct tenant *tenant)
 
 	if (tenant->kind == TENANT_TOKEN)
 		return prefixes[PREFIX_TOKEN];
+	if (tenant->kind == TENANT_PERSONAL_KEY)
+		return prefixes[PREFIX_PERSONAL];
 	if (key->scopes == SCOPE_ENDPOINTS)
 		return prefixes[PREFIX_ENDPOINTS];
 	if (!key->environment)

@@ -20,6 +20,7 @@ enum tenant_kind {
 	TENANT_TOKEN,
 	TENANT_CONNECTION,
 	TENANT_PROJECT,
+	TENANT_PERSONAL_KEY,
 	TENANT_KINDS
 };
 
@@ -53,6 +54,7 @@ struct tenant {
 		struct admin_token_settings token;
 		struct connection_settings connection;
 		struct project_settings project;
+		struct personal_key_settings personal_key;
 	} item;
 };
 
@@ -64,7 +66,7 @@ struct tenant_shape {
 	enum record_table table;
 	const struct schema *schema, *input; /* as it is shown and stored; as it is read */
 	size_t item_bytes;
-	size_t list_at, count_at; /* in struct settings */
+	size_t list_at, count_at; /* in struct settings; 0: the file declares none */
 	const char *(*id_of)(const void *item);
 	const char *(*workspace_of)(const void *item); /* NULL: of none */
 };
@@ -82,7 +84,9 @@ static inline const void *tenant_item_of(const struct settings *settings, enum t
 
 static inline unsigned tenant_count_of(const struct settings *settings, enum tenant_kind kind)
 {
-	return *(const unsigned *)(const void *)((const char *)settings + tenant_shapes[kind].count_at);
+	size_t at = tenant_shapes[kind].count_at;
+
+	return at ? *(const unsigned *)(const void *)((const char *)settings + at) : 0;
 }
 
 /* Both return NULL when memory is out. */
@@ -116,6 +120,8 @@ struct tenant *tenant_copy(const struct tenant *tenant, struct json_parser *json
 void tenant_print(
 	enum tenant_kind kind, const void *item, const struct tenant *tenant, uint64_t wall_ns, struct text *json);
 const char *tenant_key_status(const struct key_settings *key, uint64_t wall_ns);
+
+void tenant_person_digest(const char *user, char digest[static PERSON_DIGEST_BYTES]); /* its SHA-256 in hex */
 
 static inline struct slice secret_hash_slice(const uint8_t *sha256)
 {

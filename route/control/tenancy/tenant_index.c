@@ -96,6 +96,15 @@ static bool link_secret(struct tenant_index *index, struct tenant *key, const ui
 	return true;
 }
 
+static bool link_personal_key(struct tenant_index *index, struct tenant *tenant, bool in)
+{
+	struct trie *by_secret = &index->personal_keys_by_secret;
+	struct slice secret = secret_hash_slice(tenant->meta.secret_sha256);
+
+	return (in ? trie_put(by_secret, secret, tenant, NULL) : trie_remove(by_secret, secret)) &&
+	       link_group(index, tenant, GROUP_PERSON, tenant->item.personal_key.person, in);
+}
+
 static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool in)
 {
 	const struct tenant_shape *shape = &tenant_shapes[tenant->kind];
@@ -103,6 +112,8 @@ static bool link_tenant(struct tenant_index *index, struct tenant *tenant, bool 
 
 	if (shape->workspace_of && !link_group(index, tenant, GROUP_WORKSPACE, shape->workspace_of(&tenant->item), in))
 		return false;
+	if (tenant->kind == TENANT_PERSONAL_KEY)
+		return link_personal_key(index, tenant, in);
 	if (tenant->kind != TENANT_KEY)
 		return true;
 	if (key->previous_until_ns && !link_secret(index, tenant, key->previous_sha256, in))
@@ -198,6 +209,7 @@ struct tenant_index *tenant_index_share(const struct tenant_index *previous)
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		index->by_id[kind] = trie_share(&previous->by_id[kind]);
 	index->keys_by_secret = trie_share(&previous->keys_by_secret);
+	index->personal_keys_by_secret = trie_share(&previous->personal_keys_by_secret);
 	index->groups = trie_share(&previous->groups);
 	return index;
 }
@@ -224,6 +236,7 @@ void tenant_index_free(struct tenant_index *index)
 	for (unsigned kind = 0; kind < TENANT_KINDS; kind++)
 		trie_fini(&index->by_id[kind]);
 	trie_fini(&index->keys_by_secret);
+	trie_fini(&index->personal_keys_by_secret);
 	trie_fini(&index->groups);
 	trie_fini(&index->known_secrets);
 	free(index);

@@ -14,8 +14,9 @@ struct tenant_index {
 	uint64_t id;                     /* random and never 0: a cache distinguishes indexes by it */
 	struct trie by_id[TENANT_KINDS]; /* holds the references */
 	struct trie keys_by_secret;      /* by SHA-256, including rotated secrets that are still valid */
-	struct trie groups;              /* by kind, group and id */
-	struct trie known_secrets;       /* secrets.c */
+	struct trie personal_keys_by_secret;
+	struct trie groups;        /* by kind, group and id */
+	struct trie known_secrets; /* secrets.c */
 };
 
 /* `base` must outlive the result; `tables` need not, and is NULL when nothing is stored. NULL: out of memory. */
@@ -37,6 +38,7 @@ enum tenant_group {
 	GROUP_WORKSPACE,
 	GROUP_TEAM,
 	GROUP_EXPIRING, /* keys that expire, or whose previous secret does */
+	GROUP_PERSON,   /* personal keys, by tenant_person_digest() */
 };
 
 /* Walks the tenants of a kind in a group, in the order of their ids. */
@@ -68,6 +70,15 @@ static inline struct tenant_walk tenant_members(
 		.kind = kind,
 		.group = owner_kind == TENANT_TEAM ? GROUP_TEAM : GROUP_WORKSPACE,
 		.owner = owner};
+}
+
+/* Walks a person's own keys. `memory` must outlive the walk. */
+static inline struct tenant_walk tenant_personal_keys(
+	const struct tenant_index *index, const char *user, char memory[static PERSON_DIGEST_BYTES])
+{
+	tenant_person_digest(user, memory);
+	return (struct tenant_walk){
+		.index = index, .kind = TENANT_PERSONAL_KEY, .group = GROUP_PERSON, .owner = slice_of_string(memory)};
 }
 
 #endif

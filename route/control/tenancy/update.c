@@ -115,7 +115,8 @@ static bool create(struct draft *d)
 	tenant = draft_read_tenant(d, tree);
 	if (!tenant)
 		return false;
-	if (!prepare_new(d, tenant) || !draft_check_patterns(d, tenant)) {
+	if ((tenant->kind == TENANT_TOKEN && !draft_bind_token(d, tenant, tree)) || !prepare_new(d, tenant) ||
+		!draft_check_patterns(d, tenant)) {
 		tenant_give(&tenant);
 		return false;
 	}
@@ -231,7 +232,7 @@ static bool update(struct draft *d, const void *item, struct tenant *before)
 	if (refuse_if_revoked(d, item))
 		return false;
 	patch = draft_read_body(d);
-	if (!patch)
+	if (!patch || !draft_may_patch(d, item, patch))
 		return false;
 	return before || is_built_in(d, item) ? update_stored(d, item, before, patch) : update_declared(d, item, patch);
 }
@@ -357,10 +358,12 @@ static bool work(struct draft *d)
 	stored = tenancy_stored(d->tenancy, ask->kind, ask->id);
 	if (!item && ask->verb == TENANCY_PUT && !ask->part.data)
 		return create(d);
-	if (!item) {
+	if (!tenancy_find(d->tenancy, ask)) {
 		tenancy_refuse_unknown(ask);
 		return false;
 	}
+	if (!draft_may_change(d, item))
+		return false;
 	if (ask->part.data)
 		return change_endpoint(d, item, stored);
 	if (ask->verb == TENANCY_UPDATE || ask->verb == TENANCY_PUT)

@@ -11,6 +11,7 @@
 #include "route/control/tenancy/keys.h"
 #include "route/oidc/person.h"
 #include "route/serve/request/authenticate.h"
+#include "route/serve/request/personal_key.h"
 
 #define CHECK_DELAY_NS (100 * NS_PER_MS)   /* a run of changes leads to one check */
 #define EXPIRY_WAIT_MAX_NS (60 * NS_PER_S) /* the wall clock may be set meanwhile */
@@ -132,6 +133,8 @@ void revocation_check(struct call *call)
 	const struct key_settings *key = revocation_find_key(
 		current, slice_of_string(call->request->key->id), call->request->key->secret_sha256);
 
+	if (call->request->identifying.personal_key_id && !personal_key_in(call->request, current))
+		key = NULL;
 	if (cut_if_ended(call, revocation_key_end(key, shard_wall_ns(shard->worker.shard))))
 		return;
 	check_at_expiry(shard, key->expires_at_ns);

@@ -1,6 +1,7 @@
 /* The routes of the clients' pages, and the refusal that pages share. */
 #include "route/serve/local/pages.h"
 
+#include "route/control/tenancy/tenancy.h"
 #include "route/serve/local/holder.h"
 #include "route/serve/local/sign_in.h"
 
@@ -12,6 +13,7 @@ const struct route *const page_routes[] = {
 	page_conversations_routes,
 	page_balance_routes,
 	page_holder_routes,
+	page_holder_keys_routes,
 	page_holder_receipts_routes,
 	page_dashboard_routes,
 	page_sign_in_routes,
@@ -21,6 +23,17 @@ const struct route *const page_routes[] = {
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param)
 {
 	const struct api_error error = api_error_of(status, code, message, param);
+
+	request_refuse(request, &error);
+}
+
+void page_refuse_ask(struct request *request, const struct tenancy_ask *ask)
+{
+	struct api_error error = {.status = ask->status,
+		.code = ask->code,
+		.message = slice_of_string(ask->message),
+		.param = ask->param[0] ? slice_of_string(ask->param) : SLICE_NONE,
+		.retry_after_s = ask->status == 503};
 
 	request_refuse(request, &error);
 }

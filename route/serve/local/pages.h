@@ -13,6 +13,9 @@ extern const struct route page_balance_routes[], page_conversations_routes[], pa
 /* Ends a request with an error of its status's usual type. */
 void page_refuse(struct request *request, unsigned status, struct slice code, struct slice message, struct slice param);
 
+struct tenancy_ask;
+void page_refuse_ask(struct request *request, const struct tenancy_ask *ask); /* sends the tenancy's error */
+
 /* Receives a query's result, valid until it returns. It does not run after an error, or when the client has left. */
 typedef void page_found(struct request *request, const struct store_query *query);
 page_found page_answer_found; /* sends the result unchanged */

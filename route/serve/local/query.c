@@ -2,7 +2,7 @@
 #include "route/serve/local/pages.h"
 
 #include "core/clock.h"
-#include "route/control/tenancy/tenant_index.h"
+#include "route/control/tenancy/bounds.h"
 #include "route/control/tenancy/tenant_names.h"
 #include "route/oidc/person.h"
 
@@ -23,7 +23,7 @@ static uint32_t receipts_days(const struct request *request)
 
 	if (request->workspace)
 		return request->workspace->receipts_days;
-	while ((workspace = tenant_walk_next(&workspaces)))
+	while ((workspace = bounds_walk_next(request->admin.bounds, &workspaces)))
 		if (workspace->receipts_days < days)
 			days = workspace->receipts_days;
 	return days;
@@ -82,11 +82,19 @@ void page_refuse_query(struct request *request, const struct store_query *query)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("These receipts fall into too many groups; 65,536 are the most. Ask for fewer days, or add "
 			      "a filter."));
+	else if (query->result == -ENODATA && query->filter.bounds)
+		page_refuse(request, 409, SLICE("receipts_expired"),
+			SLICE("For your teams or workspaces this sum comes from receipts, and some of those days' have expired "
+			      "('retention.receipts_days'). Ask for later days, or in UTC by team, workspace or day."),
+			SLICE_NONE);
 	else if (query->result == -ENODATA)
 		page_refuse(request, 409, SLICE("receipts_expired"),
 			SLICE("In this time zone the month begins or ends within a day of UTC, and receipts of that day have "
 			      "expired ('retention.receipts_days'), so no exact sum is possible. Ask for the month in UTC."),
 			SLICE("time_zone"));
+	else if (query->result == -E2BIG && query->filter.bounds)
+		request_refuse_overloaded(request, SLICE("range_too_large"),
+			SLICE("These days hold too many rows. Ask for fewer days at a time."));
 	else if (query->result == -E2BIG && query->spend_export)
 		request_refuse_overloaded(request, SLICE("range_too_large"),
 			SLICE("This month has too many rows for a statement. Export them from /admin/spend."));
@@ -124,6 +132,7 @@ void page_ask_store(struct request *request, const struct store_query *query, pa
 	*page = (struct page_query){*query, request, found};
 	page->query.shard = request->worker->shard;
 	page->query.done = replied;
+	page->query.filter.bounds = request->admin.bounds;
 	page->query.namer = page_namer(request);
 	request_hold(request);
 	store_query_start(request->worker->services->store, &page->query);

@@ -3,3 +3,4 @@ obj-y += challenge.o held.o own_credential.o postpone.o redeem.o
 request-tls-$(CONFIG_TLS) := token.o
 obj-y += $(request-tls-y)
 test-y += parameters_test route_test
+obj-y += personal_key.o

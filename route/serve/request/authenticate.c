@@ -6,6 +6,7 @@
 #include "route/oidc/jwt.h"
 #include "route/oidc/person.h"
 #include "route/outputs/cluster_hints/cluster_hints.h"
+#include "route/serve/request/personal_key.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
 #include "route/control/access/client_address.h"
@@ -242,6 +243,10 @@ static bool refuse_keyless(struct request *request, struct api_error *refusal)
 			SLICE("No API key was sent. Send it as 'Authorization: Bearer KEY' or 'x-api-key: KEY'."));
 	if (is_bad_token(request))
 		return refuse_token(request, refusal);
+	if (request->identifying.personal_key_id) {
+		*refusal = personal_key_refusal(request);
+		return false;
+	}
 	if (request->person && request->person->key_needs)
 		return refuse_left_out(request, SLICE("key_missing"), request->person->key_needs, refusal);
 	if (request->person)
@@ -295,6 +300,28 @@ static bool check_admin(
 	return true;
 }
 
+bool request_within_bounds(const struct request *request)
+{
+	return !request->admin.bounds || request->route->bounds != BOUNDS_CLOSED;
+}
+
+/* `token` is NULL for the master key. */
+static bool admit(struct request *request, const struct admin_token_settings *token, struct api_error *refusal)
+{
+	struct bounds *bounds;
+
+	request->admin.token = token;
+	if (!token || !admin_bounds_ids(&token->bounds)->count)
+		return true;
+	request->admin.bounds = bounds = arena_alloc(&request->arena, sizeof(*bounds));
+	if (!bounds) {
+		*refusal = api_error_no_memory();
+		return false;
+	}
+	bounds_resolve(bounds, &token->bounds, request->snapshot->keys);
+	return request_within_bounds(request) || refuse(refusal, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL));
+}
+
 /* To the admin API, a person is an admin token that lives as long as the request. */
 static bool authenticate_person(struct request *request, struct api_error *refusal)
 {
@@ -318,10 +345,11 @@ static bool authenticate_person(struct request *request, struct api_error *refus
 		*refusal = api_error_no_memory();
 		return false;
 	}
-	*token = (struct admin_token_settings){
-		.name = (char *)(uintptr_t)person->name, .role = person->role, .id = "person"};
-	request->admin_token = token;
-	return true;
+	*token = (struct admin_token_settings){.name = (char *)(uintptr_t)person->name,
+		.role = person->role,
+		.bounds = person->role_rule->bounds,
+		.id = "person"};
+	return admit(request, token, refusal);
 }
 
 static bool authenticate_admin(struct request *request, struct slice secret, struct api_error *refusal)
@@ -345,8 +373,7 @@ static bool authenticate_admin(struct request *request, struct slice secret, str
 	if (token && !role_may(token->role, request->route->permission))
 		return refuse(refusal, 403, SLICE("role_missing"),
 			SLICE("This admin token's role does not allow this. Ask an owner."));
-	request->admin_token = token;
-	return true;
+	return admit(request, token, refusal);
 }
 
 bool request_authenticate(struct request *request, struct api_error *refusal)
@@ -398,21 +425,24 @@ static bool is_still_mapped(const struct request *request, const struct caller_s
 bool request_key_stands(const struct request *request, const struct snapshot *current, const struct key_settings *key,
 	struct api_error *refusal)
 {
-	if (!is_still_mapped(request, &current->settings->access.callers))
+	if (request->identifying.personal_key_id ? !personal_key_stands(request, current)
+						 : !is_still_mapped(request, &current->settings->access.callers))
 		return refuse(refusal, 403, SLICE("key_missing"),
 			SLICE("This token or certificate is no longer mapped to the call's API key. Ask the gateway's operator."));
 	return check_address(request, key, limit_subject_of(current->limits, key)->workspace, refusal) &&
 	       check_scope(request, key, refusal);
 }
 
-bool request_admin_stands(const struct request *request, const struct settings *current)
+bool request_admin_stands(const struct request *request, const struct snapshot *snapshot)
 {
+	const struct settings *current = snapshot->settings;
 	struct slice secret = key_presented(&request->http->head);
 	const struct admin_token_settings *token = admin_token_find(current, secret);
 
 	if (request->internal) /* the node that sent the request checks this */
 		return true;
-	if (!address_allowed(&current->admin.allow_ips, request->client))
+	if (!address_allowed(&current->admin.allow_ips, request->client) ||
+		!bounds_stand(request->admin.bounds, request->snapshot->keys, snapshot->keys))
 		return false;
 	if (request->person) /* another configuration may give another role */
 		return current->access.callers.id == request->settings->access.callers.id &&
@@ -431,18 +461,20 @@ void request_set_key(struct request *request, const struct key_settings *key)
 
 enum admin_role request_role(const struct request *request)
 {
-	return request->admin_token ? request->admin_token->role : ROLE_OWNER;
+	return request->admin.token ? request->admin.token->role : ROLE_OWNER;
 }
 
 void request_actor(const struct request *request, struct tenancy_actor *actor)
 {
-	const struct admin_token_settings *token = request->admin_token; /* lives as long as the snapshot */
+	const struct admin_token_settings *token = request->admin.token; /* lives as long as the snapshot */
 	struct text address = text_over(actor->address, sizeof(actor->address) - 1);
 
 	actor->role = request_role(request);
-	actor->is_person = token && request->person;
+	actor->bounds = request->admin.bounds;
+	actor->without_role = request->route->access != ACCESS_ADMIN;
+	actor->is_person = request->person && (token || request->key);
 	actor->id = slice_of_string(actor->is_person ? request->person->user : token ? token->id : NULL);
-	actor->name = slice_of_string(token ? token->name : NULL);
+	actor->name = slice_of_string(token ? token->name : actor->is_person ? request->person->name : NULL);
 	actor->request_id = request_id(request);
 	actor->client_certificate = request->client_certificate;
 	client_address_print(request->client, &address);

@@ -24,7 +24,7 @@ typedef void request_resume(struct request *request);
 enum identity request_identify(struct request *request, request_resume *resume);
 
 /*
- * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin_token. A key that lacks
+ * Whether the caller may use the request's route. Sets request->key and ->workspace, or ->admin.token. A key that lacks
  * nothing but the scope is set although it is refused, so that its refusal leaves a receipt.
  */
 bool request_authenticate(struct request *request, struct api_error *refusal);
@@ -36,6 +36,9 @@ bool same_secret(struct slice a, struct slice b);
 struct tenancy_actor;
 enum admin_role request_role(const struct request *request); /* of an admin request; the master key is an owner */
 void request_actor(const struct request *request, struct tenancy_actor *actor);
+
+/* Whether the route is open to the request's bounds. */
+bool request_within_bounds(const struct request *request);
 
 /* Sets the request's key, without any check. */
 void request_set_key(struct request *request, const struct key_settings *key);
@@ -54,6 +57,6 @@ bool request_key_stands(const struct request *request, const struct snapshot *cu
 	struct api_error *refusal);
 
 /* Whether the master key or admin token of a long response is still valid. The client must not have left. */
-bool request_admin_stands(const struct request *request, const struct settings *current);
+bool request_admin_stands(const struct request *request, const struct snapshot *current);
 
 #endif

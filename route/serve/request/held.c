@@ -18,7 +18,7 @@ struct held_owner request_find_owner(const struct holding *held)
 	const struct services *services = request->worker->services;
 	const struct key_settings *key = request->key ? request->key : request->caller.key;
 
-	if (request->admin_token || request->master_key)
+	if (request->admin.token || request->master_key)
 		return (struct held_owner){.table = NULL};
 	if (key)
 		return workspace_held_owner(services, key->workspace);

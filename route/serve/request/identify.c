@@ -9,6 +9,7 @@
 #include "core/clock.h"
 #include "core/kconfig.h"
 #include "route/serve/request/page_events.h"
+#include "route/serve/request/personal_key.h"
 #include "route/serve/request/route.h"
 #include "route/serve/request/token.h"
 #include "route/control/access/lockout.h"
@@ -237,6 +238,7 @@ enum identity request_identify(struct request *request, request_resume *resume)
 {
 	const struct snapshot *snapshot = request->snapshot;
 	struct slice secret = request->route->access == ACCESS_OPEN ? SLICE_NONE : key_presented(&request->http->head);
+	enum identity identity = IDENTITY_SETTLED;
 
 	request->caller = (struct caller){0};
 	if (!secret.data)
@@ -246,6 +248,8 @@ enum identity request_identify(struct request *request, request_resume *resume)
 	request->caller = key_find(
 		snapshot->keys, snapshot->limits, &request->worker->tenancy->keys, secret, request->received_wall_ns);
 	if (CONFIG(CLUSTER) && request->worker->services->cluster)
-		return ask_cluster(request, secret, resume);
-	return IDENTITY_SETTLED;
+		identity = ask_cluster(request, secret, resume);
+	if (CONFIG(TLS) && !request->caller.key && identity == IDENTITY_SETTLED && request->route->access == ACCESS_KEY)
+		personal_key_identify(request, secret);
+	return identity;
 }

@@ -211,8 +211,8 @@ void request_log(const struct request *request, const struct log_field *more, un
 		fields[count++] = LOG_TEXT("key_id", slice_of_string(request->key->id));
 	if (request->person)
 		fields[count++] = LOG_TEXT("user", slice_of_string(request->person->user));
-	else if (request->admin_token)
-		fields[count++] = LOG_TEXT("admin_token", slice_of_string(request->admin_token->id));
+	else if (request->admin.token)
+		fields[count++] = LOG_TEXT("admin_token", slice_of_string(request->admin.token->id));
 	else if (request->master_key)
 		fields[count++] = LOG_TEXT("admin_token", SLICE("master"));
 	for (unsigned i = 0; i < more_count; i++)

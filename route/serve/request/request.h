@@ -64,14 +64,18 @@ struct request {
 	const struct person *person;           /* whom a token names; many may share a key. NULL: no token */
 	enum token_fault token_fault;
 	const struct key_settings *key;
-	const struct workspace_settings *workspace;     /* the key's; NULL: unknown */
-	const struct limit_subject *subject;            /* the key's limits */
-	const struct admin_token_settings *admin_token; /* of an admin route; NULL: the master key */
-	const struct limit_answer *admission;           /* by route/serve/call/admission.c; NULL: it was not asked */
-	bool master_key;                                /* the caller sent the master key */
+	const struct workspace_settings *workspace; /* the key's; NULL: unknown */
+	const struct limit_subject *subject;        /* the key's limits */
+	const struct limit_answer *admission;       /* by route/serve/call/admission.c; NULL: it was not asked */
+	bool master_key;                            /* the caller sent the master key */
 	struct {
-		bool waits, has_waited; /* see request_identify() */
-		bool body_came_early;   /* it was complete while the request waited */
+		const struct admin_token_settings *token; /* NULL: the master key */
+		const struct bounds *bounds;              /* NULL: the token has none */
+	} admin;                                          /* of an admin route */
+	struct {
+		const char *personal_key_id; /* which stands in for the person's token; NULL: none */
+		bool waits, has_waited;      /* see request_identify() */
+		bool body_came_early;        /* it was complete while the request waited */
 	} identifying;
 	/* Its answer. */
 	unsigned status;

@@ -9,6 +9,16 @@
 
 enum route_access { ACCESS_OPEN, ACCESS_KEY, ACCESS_ADMIN };
 
+/* What an admin route does for an admin who is bound to teams or workspaces. The default keeps them out. */
+enum route_bounds {
+	BOUNDS_CLOSED,     /* 403 */
+	BOUNDS_NEEDLESS,   /* it shows no tenant's name or amount */
+	BOUNDS_TENANTS,    /* it finds tenants through route/control/tenancy/bounds.h */
+	BOUNDS_WORKSPACES, /* the same, and a team's admin always gets 403 or 404 */
+	BOUNDS_REFUSED,    /* the same, and any bound admin does */
+	BOUNDS_CALLS,      /* it shows the calls that bounds_cover(), as every query of the store does */
+};
+
 struct route {
 	enum http_method method;
 	struct slice path; /* "*" stands for one segment; "**" for one or more */
@@ -16,6 +26,7 @@ struct route {
 	uint32_t permission;     /* enum key_scope of a key, enum admin_action of an admin token */
 	uint64_t body_bytes_max; /* of a page; 0: it takes none */
 	uint8_t subject, verb;   /* for a handler of several routes */
+	uint8_t bounds;          /* enum route_bounds */
 	bool streams;            /* its handler takes the body as it comes, and bounds it */
 	/* The head is there. NULL: it is a page, whose caller and media type are checked before its body is read. */
 	void (*begin)(struct request *request);

@@ -41,6 +41,7 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	receipt->ttft_ns = n % 3 ? receipt->latency_ns / 3 : 0;
 	snprintf(user, 16, "user-%u", (unsigned)rand_below(&rand, 3000));
 	receipt->user = n % 9 ? slice_of_string(user) : SLICE_NONE;
+	receipt->team = n % 5 == 1 ? SLICE("red") : n % 5 == 2 ? SLICE("blue") : n % 5 ? SLICE("green") : SLICE_NONE;
 	receipt->tag_count = n % RARE_EVERY == 17 ? 2 : n % 7 != 0;
 	receipt->tags[1] = (struct receipt_tag){SLICE("job"), SLICE("rare")};
 }
@@ -130,12 +131,15 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_USER] = SLICE_INIT("user-5")}, {.equals[DIMENSION_USER] = SLICE_INIT("")},
 		{.equals[DIMENSION_TAG] = SLICE_INIT("job=rare")}, {.equals[DIMENSION_TAG] = SLICE_INIT("")},
 		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000}};
+	static const struct bounds bounds[] = {{true, 3, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("blue")}},
+		{false, 1, {SLICE_INIT("main")}}, {.of_teams = true}};
 	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
 		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
 	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 8], .by = n / 4 % DIMENSION_NONE};
 	struct rand rand;
 
 	rand_seed(&rand, SEED + n);
+	query.filter.bounds = n % 7 < 3 ? &bounds[n % 7] : NULL;
 	query.limit = 1 + (uint32_t)rand_below(&rand, 100);
 	query.then = DIMENSION_TAG + (unsigned)rand_below(&rand, 4);
 	query.step_ns = n % 2 ? NS_PER_DAY / 24 : 30 * NS_PER_DAY;

@@ -29,6 +29,7 @@ extern const struct command command_what_if;
 extern const struct command command_statement;
 extern const struct command command_status;
 extern const struct command command_teams;
+extern const struct command command_tokens;
 extern const struct command command_top;
 extern const struct command command_upgrade;
 extern const struct command command_version;

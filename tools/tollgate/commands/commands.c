@@ -14,6 +14,7 @@ const struct command *const commands[] = {
 	&command_top,
 	&command_keys,
 	&command_teams,
+	&command_tokens,
 	&command_models,
 	&command_receipts,
 	&command_explain,

@@ -15,6 +15,7 @@ static const struct command_verb verbs[] = {
 
 static const struct command_option options[] = {
 	{"workspace", "ID", "its workspace (default: default)", .verbs = "create list"},
+	{"display-name", "NAME", "its name for people to read, or null", .verbs = "create update"},
 	{"rpm", "N", "requests a minute", .verbs = "create update"},
 	{"rph", "N", "requests an hour", .verbs = "create update"},
 	{"rpd", "N", "requests a day", .verbs = "create update"},

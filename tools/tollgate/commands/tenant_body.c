@@ -17,6 +17,10 @@ static const struct member {
 	enum form form;
 } members[] = {
 	{"name", NULL, "name", FORM_TEXT},
+	{"display-name", NULL, "display_name", FORM_TEXT_OR_NULL},
+	{"role", NULL, "role", FORM_TEXT},
+	{"teams", NULL, "teams", FORM_LIST},
+	{"workspaces", NULL, "workspaces", FORM_LIST},
 	{"workspace", NULL, "workspace", FORM_TEXT},
 	{"team", NULL, "team", FORM_TEXT_OR_NULL},
 	{"environment", NULL, "environment", FORM_TEXT},

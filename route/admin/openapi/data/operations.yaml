@@ -42,6 +42,7 @@ Operations:
       answer:
         name: string | null -- Null for the master key.
         role: Role
+        bounds: { $or: [{ teams: [string] }, { workspaces: [string] }, null], description: Those of the caller's teams or workspaces that still exist. Null without bounds. }
         version: string
         node: string
         first_run: boolean -- There is no real provider yet.
@@ -49,7 +50,7 @@ Operations:
         may: [string -- A method and a path.]
     GET /admin/status:
       id: getStatus
-      summary: Show version, counters and the store
+      summary: Show version, counters and the store; a bound admin gets no counters
       answer:
         status: =serving | =draining
         version: string
@@ -61,14 +62,14 @@ Operations:
         io: =io_uring | =epoll
         models: integer
         providers: integer
-        requests: integer
-        attempts: integer
-        in_flight: integer
-        connections: integer
-        upstream_connections: integer
-        store: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
-        recommendations: { open: integer -- When they were last looked for., weekly_run_at: time | null }
-        unrestricted_webhooks: [{ workspace: string, field: string, host: string }]
+        requests?: integer
+        attempts?: integer
+        in_flight?: integer
+        connections?: integer
+        upstream_connections?: integer
+        store?: { writable: boolean, receipts: integer, groups: integer, bytes: integer, replayed: integer, failed_commits: integer, spend_usd: number }
+        recommendations?: { open: integer -- When they were last looked for., weekly_run_at: time | null }
+        unrestricted_webhooks?: [{ workspace: string, field: string, host: string }]
     GET /admin/live:
       id: watchLive
       summary: Follow the figures and changes of this node, or of all

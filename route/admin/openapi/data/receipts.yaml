@@ -102,6 +102,17 @@ Own usage:
             starts_at?: time
             resets_at?: time
         per_request_usd: number | null
+    GET /v1/me/keys:
+      id: listOwnKeys
+      summary: List the keys of a person who has signed in
+      answer: { object: =list, data: [PersonalKey], max: integer -- How many they may hold. }
+    POST /v1/me/keys:
+      id: createOwnKey
+      summary: Make a key that acts as the person who has signed in
+      body: { name: string }
+      status: 201
+      answer: { secret: string -- It is shown only once., $with: PersonalKey }
+    DELETE /v1/me/keys/{id}: { id: revokeOwnKey, summary: Revoke such a key, answer: PersonalKey }
     GET /v1/me/spend:
       id: getOwnSpend
       summary: Sum the caller's spend

@@ -95,17 +95,17 @@ Cache and guardrails:
   operations:
     GET /admin/cache:
       id: getCache
-      summary: Show the cache's settings and figures
+      summary: Show the cache's settings and figures; a bound admin gets no figures
       answer:
         $with: CacheSettings
-        entries: integer | null
-        bytes: integer | null
-        misses: integer
-        hits: integer
-        semantic_hits: integer
-        shared: integer
-        savings_usd: number
-        semantic_index: SemanticIndex
+        entries?: integer | null
+        bytes?: integer | null
+        misses?: integer
+        hits?: integer
+        semantic_hits?: integer
+        shared?: integer
+        savings_usd?: number
+        semantic_index?: SemanticIndex
     PATCH /admin/cache:
       id: updateCache
       summary: Change the cache's settings

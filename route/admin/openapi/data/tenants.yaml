@@ -18,6 +18,13 @@ Tenants:
       optional: true
       answer: NewKey
 
+    GET /admin/personal-keys:
+      id: listPersonalKeys
+      summary: List the keys that people have made for themselves
+      query: [Paging, { workspace?: string }]
+      answer: { object: =list, data: [PersonalKey], $with: Page }
+    DELETE /admin/personal-keys/{id}: { id: revokePersonalKey, summary: Revoke a person's key, answer: PersonalKey }
+
     GET /admin/names:
       id: getNames
       summary: Find the names of keys, connections and admin tokens
@@ -85,10 +92,11 @@ Tenants:
       revoked_at: time | null
       $with: [KeySettings, Stored]
     NewKey: { secret: string -- It is shown only once., $with: Key }
+    PersonalKey: { id: string, object: =personal_key, secret_prefix: string, $with: [PersonalKeySettings, Stored] }
     Team: { object: =team, $with: [TeamSettings, Stored] }
     Workspace: { object: =workspace, built_in: boolean -- It is `default` and nobody has set it up. PATCH changes it., $with: [WorkspaceSettings, Stored] }
     Token: { id: string, object: =token, secret_prefix: string | null, $with: [TokenSettings, Stored] }
-    NewToken: { secret: string -- It is shown only once., $with: Token }
+    NewToken: { secret: string -- It is shown only once., warnings?: [string], $with: Token }
     Connection: { id: string, object: =connection, $with: [ConnectionSettings, Stored] }
 
 Endpoints:

@@ -37,7 +37,7 @@ static void print_actor(const struct tenancy_actor *actor, struct text *json)
 		text_add(json, actor->id.data ? SLICE("\"token\"") : SLICE("\"master_key\""));
 	json_put_text_or_null(json, "id", actor->id);
 	json_put_text_or_null(json, "name", actor->name);
-	json_put_string(json, "role", actor->anonymous ? NULL : role_name(actor->role));
+	json_put_string(json, "role", actor->anonymous || actor->without_role ? NULL : role_name(actor->role));
 	if (actor->client_certificate.data)
 		json_put_text(json, "client_certificate", actor->client_certificate);
 	text_char(json, '}');
@@ -115,6 +115,7 @@ void tenancy_audit_note(struct tenancy *tenancy, struct tenancy_ask *ask)
 
 struct audit_page {
 	struct tenancy *tenancy;
+	const struct bounds *bounds;
 	struct slice action, object, workspace; /* NULL data: any */
 	struct slice cursor;
 	unsigned limit; /* 0: none */
@@ -182,6 +183,47 @@ static bool is_wanted(const struct audit_page *page, struct slice wanted, struct
 	return !wanted.data || slice_equal(wanted, member_text(page->tenancy->json, 0, member));
 }
 
+/* A key that has changed its team is in such a record with both teams. */
+static bool is_of_bound_team(const struct audit_page *page, struct slice side)
+{
+	const struct json_parser *json = page->tenancy->json;
+	json_ref key = json_member(json, 0, side);
+
+	return !json_is(json, key, JSON_OBJECT) || bounds_name(page->bounds, member_text(json, key, SLICE("team")));
+}
+
+static bool is_budget_of_bound_team(const struct audit_page *page, struct slice object)
+{
+	const struct json_parser *json = page->tenancy->json;
+	struct slice scope = member_text(json, json_member(json, 0, SLICE("before")), SLICE("scope"));
+
+	if (slice_equal(scope, SLICE("key")))
+		return bounds_item(page->bounds, page->tenancy->config->tenants, TENANT_KEY, object);
+	return slice_equal(scope, SLICE("team")) && bounds_name(page->bounds, object);
+}
+
+/* A kind of record that is not named here is shown to no bound admin. */
+static bool is_within_bounds(const struct audit_page *page)
+{
+	static const char *const of_one_workspace[] = {
+		"auth", "budget", "connection", "content", "key", "personal_key", "project", "team", "workspace"};
+	const struct json_parser *json = page->tenancy->json;
+	struct slice action = member_text(json, 0, SLICE("action")), kind = slice_cut(&action, '.');
+	struct slice object = member_text(json, 0, SLICE("object"));
+
+	if (!page->bounds->of_teams) {
+		for (size_t i = 0; i < sizeof(of_one_workspace) / sizeof(of_one_workspace[0]); i++)
+			if (slice_equal(kind, slice_of_string(of_one_workspace[i])))
+				return bounds_name(page->bounds, member_text(json, 0, SLICE("workspace")));
+		return false;
+	}
+	if (slice_equal(kind, SLICE("key")) || slice_equal(kind, SLICE("personal_key")))
+		return is_of_bound_team(page, SLICE("before")) && is_of_bound_team(page, SLICE("after"));
+	if (slice_equal(kind, SLICE("budget")))
+		return is_budget_of_bound_team(page, object);
+	return slice_equal(kind, SLICE("team")) && bounds_name(page->bounds, object);
+}
+
 static bool tell_page(void *context, struct slice id, struct slice row)
 {
 	struct audit_page *page = context;
@@ -200,7 +242,7 @@ static bool tell_page(void *context, struct slice id, struct slice row)
 	page->rows++;
 	page->bytes += row.size;
 	parsed = parse_row(page->tenancy->json, &row, &copy);
-	if (parsed && is_wanted(page, page->action, SLICE("action")) &&
+	if (parsed && (!page->bounds || is_within_bounds(page)) && is_wanted(page, page->action, SLICE("action")) &&
 		is_wanted(page, page->object, SLICE("object")) &&
 		is_wanted(page, page->workspace, SLICE("workspace"))) {
 		if (page->csv)
@@ -271,7 +313,7 @@ static int print_piece(struct audit_page *page)
 void tenancy_audit_list(struct tenancy *tenancy, struct tenancy_ask *ask)
 {
 	const size_t capacity = (size_t)2 * (PIECE_BYTES + AUDIT_BYTES_MAX); /* CSV doubles the quotes */
-	struct audit_page page = {.tenancy = tenancy, .progress = &ask->audit};
+	struct audit_page page = {.tenancy = tenancy, .bounds = ask->actor.bounds, .progress = &ask->audit};
 
 	ask->code = SLICE_NONE;
 	if (!read_query(ask, &page))

@@ -161,12 +161,15 @@ static void find_by_secret(struct batch *batch, struct slice sha256)
 	const struct settings_ref *config = batch->job.tenancy->config;
 	const struct admin_token_settings *tokens = config->settings->admin_tokens;
 	const struct tenant *key = trie_get(&config->tenants->keys_by_secret, sha256);
+	const struct tenant *personal = trie_get(&config->tenants->personal_keys_by_secret, sha256);
 
 	if (key && !key->declared) {
 		add_tenant(batch, RECORDS_WORKSPACES, key->item.key.workspace);
 		add_tenant(batch, RECORDS_TEAMS, key->item.key.team);
 		add_tenant(batch, RECORDS_KEYS, key->id);
 	}
+	if (personal && !batch->count)
+		add_tenant(batch, RECORDS_PERSONAL_KEYS, personal->id);
 	for (unsigned i = 0; !batch->count && i < config->settings->admin_token_count; i++)
 		if (slice_equal(secret_hash_slice(tokens[i].secret_sha256), sha256))
 			add_tenant(batch, RECORDS_TOKENS, tokens[i].id);

@@ -5,7 +5,7 @@
  *   m NAME  a member of a tenant's meta   1, so a revocation stays and the earliest wins; updated_ns: itself
  *   k       the hashes of its secrets     the number of rotations, then the time
  *   m previous_until_ns                   the number of rotations, so the shorter of two overlaps wins
- *   e       a key's `exact` scopes        as a setting
+ *   e       `exact` of a key or a token   as a setting
  *   c       the sealed secrets            the time in ns; it has no value
  *   r       the whole row                 the time in ms; of an override that revokes, the highest
  */
@@ -34,6 +34,8 @@ const struct object_shape object_shapes[OBJECT_KINDS] = {
 	[OBJECT_CONNECTION] = {"connection", RECORDS_CONNECTIONS, TENANT_CONNECTION, ID_BYTES(connection_settings)},
 	[OBJECT_PROJECT] = {"project", RECORDS_PROJECTS, TENANT_PROJECT, TENANT_ID_BYTES_MAX},
 	[OBJECT_KEY] = {"key", RECORDS_KEYS, TENANT_KEY, ID_BYTES(key_settings)},
+	[OBJECT_PERSONAL_KEY] = {"personal_key", RECORDS_PERSONAL_KEYS, TENANT_PERSONAL_KEY,
+		ID_BYTES(personal_key_settings)},
 };
 
 static bool make_name(char name[static OBJECT_NAME_BYTES], unsigned kind, struct slice id)
@@ -253,7 +255,7 @@ static int print_row(const char *name, struct copy *copy, struct object_row *row
 		row->meta_bytes = copy->out.size;
 	}
 	copy_map(copy, settings_schema_of(name), json_next(copy->json, meta), JSON_NONE);
-	if (name[0] == OBJECT_KEY && json_type(copy->json, exact) == JSON_OBJECT) {
+	if ((name[0] == OBJECT_KEY || name[0] == OBJECT_TOKEN) && json_type(copy->json, exact) == JSON_OBJECT) {
 		text_literal(&copy->out, ",\"exact\":");
 		text_add(&copy->out, json_raw(copy->json, exact));
 	}
@@ -388,7 +390,7 @@ static void edit_meta(struct edit *edit, json_ref before, json_ref after)
 		field->value = value;
 		field->stamp = i == 0 ? MAX(field->stamp + 1, member_number(json, after, names[i])) : 1;
 	}
-	if (change->name[0] == OBJECT_KEY || change->name[0] == OBJECT_TOKEN)
+	if (change->name[0] == OBJECT_KEY || change->name[0] == OBJECT_TOKEN || change->name[0] == OBJECT_PERSONAL_KEY)
 		edit_secrets(edit, before, after);
 	if (change->new_credential) {
 		field = add_field(edit, 'c', SLICE(""));

@@ -274,12 +274,40 @@ static void every_set_of_scopes_comes_back(void **state)
 	tenant_give(&key);
 }
 
+/* A node of 0.2.0 keeps of a replicated token's row only the settings that it knows. */
+static void a_bound_token_has_expired_without_its_bounds(void **state)
+{
+	struct fixture *f = *state;
+	struct tenant *token = tenant_read_row(TENANT_TOKEN, SLICE("tok_1"), f->json,
+		pad(f, "{" META ",\"settings\":{\"name\":\"n\",\"role\":\"admin\",\"teams\":[\"t\"]}}"));
+	char row[ROW_BYTES] = "", *bounds, *rest;
+	struct text printed = text_over(row, sizeof(row) - 1);
+
+	assert_non_null(token);
+	tenant_print_row(token, &printed);
+	tenant_give(&token);
+	token = tenant_read_row(TENANT_TOKEN, SLICE("tok_1"), f->json, pad(f, row));
+	assert_non_null(token);
+	assert_int_equal(token->item.token.expires_at_ns, 0);
+	tenant_give(&token);
+	memcpy(strstr(row, ",\"exact\""), "}", 2);
+	bounds = strstr(row, "\"teams\"");
+	rest = strstr(row, "\"allow_ips\"");
+	memmove(bounds, rest, strlen(rest) + 1);
+	token = tenant_read_row(TENANT_TOKEN, SLICE("tok_1"), f->json, pad(f, row));
+	assert_non_null(token);
+	assert_int_equal(token->item.token.bounds.teams.count, 0);
+	assert_int_equal(token->item.token.expires_at_ns, 1000000000);
+	tenant_give(&token);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(rows_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_stored_default_is_nobodys_choice, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(every_set_of_scopes_comes_back, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_bound_token_has_expired_without_its_bounds, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(others_do_not, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(long_lists_come_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(merge_changes_two_levels, set_up, tear_down),

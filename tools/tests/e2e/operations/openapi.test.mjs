@@ -4,6 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { openBatchWorld, secretOf } from "../support/batch_world.mjs";
+import { openAlone, tokenOf } from "../support/bounds_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { codeSpans, rows } from "../docs/pages.mjs";
 import { KEY, MASTER_KEY, run } from "../support/harness.mjs";
@@ -129,6 +130,21 @@ const tests = {
   "the answers of files and batches": async (world) => {
     const own = await openBatchWorld(world.build, { app: "budget: { monthly_usd: 1 }" }), call = caller(world, own.base);
     await walkBatches((method, target, body, options) => call(method, target, body, { key: secretOf("app"), ...options }), own).finally(own.close);
+  },
+
+  "the answers of personal keys, and to a bound admin": async (world) => {
+    const own = await openAlone(world.build), call = caller(world, `http://127.0.0.1:${own.port}`);
+    try {
+      const person = { key: await own.issuer.token({ groups: ["red"] }) }, lead = { key: await tokenOf(own, { teams: ["red"] }) };
+      for (const [path, by] of [["/v1/me/keys", person], ["/admin/personal-keys", lead]]) {
+        const { id } = await call("POST", "/v1/me/keys", { name: "laptop" }, person);
+        await call("GET", path, undefined, by);
+        await call("DELETE", `${path}/${id}`, undefined, by);
+      }
+      for (const path of ["me", "status", "cache", "cluster", "spend"]) await call("GET", `/admin/${path}`, undefined, lead);
+    } finally {
+      await own.close();
+    }
   },
 
   "every route has succeeded once": ({ operations }) =>

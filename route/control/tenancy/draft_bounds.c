@@ -1,0 +1,194 @@
+/* What a bound admin may change, and the making of a bound token. */
+#include "route/control/tenancy/draft.h"
+
+#include "route/settings/admin_bounds.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { VALUE_BYTES = TENANT_ROW_BYTES_MAX, NUMBER_BYTES = 24 };
+
+static enum reach reach_of(const struct draft *d, enum tenant_kind kind, const void *item)
+{
+	return bounds_reach(d->ask->actor.bounds, d->tenancy->config->tenants, kind, item);
+}
+
+static bool refuse(struct draft *d, const char *param)
+{
+	return draft_refuse(d, 403, SLICE("out_of_bounds"), param, BOUNDS_REFUSAL);
+}
+
+bool draft_may_change(struct draft *d, const void *item)
+{
+	enum reach reach = reach_of(d, d->ask->kind, item);
+
+	return reach == REACH_FULL || (reach == REACH_BINDING && d->ask->verb == TENANCY_UPDATE) || refuse(d, NULL);
+}
+
+bool draft_may_patch(struct draft *d, const void *item, const struct config_node *patch)
+{
+	if (reach_of(d, d->ask->kind, item) == REACH_FULL)
+		return true;
+	for (const struct config_entry *entry = patch->first; entry; entry = entry->next)
+		if (!slice_equal(entry->key->text, SLICE("display_name")) &&
+			!slice_equal(entry->key->text, SLICE("alerts")))
+			return draft_refuse(d, 403, SLICE("out_of_bounds"), config_copy(&d->memory, entry->key->text),
+				"You are bound to this %s, so you can change only its display_name and alerts.",
+				d->shape->name);
+	return true;
+}
+
+/* ---- what the workspace sets ---- */
+
+struct comparison {
+	struct draft *draft;
+	char *memory; /* for two values */
+	const struct workspace_settings *workspace;
+	struct workspace_settings unset;
+};
+
+/* One setting, at the four places that tell whether it is overridden anew. */
+struct places {
+	const char *after, *before, *workspace, *unset;
+};
+
+/* What is too long to print counts as different. */
+static bool differ(const struct comparison *c, const struct schema_field *field, const char *a, const char *b)
+{
+	const struct schema alone = {field, 1};
+	struct text first = text_over(c->memory, VALUE_BYTES), second = text_over(c->memory + VALUE_BYTES, VALUE_BYTES);
+
+	schema_print_members(&alone, a, &first);
+	schema_print_members(&alone, b, &second);
+	return first.full || second.full || !slice_equal(text_slice(&first), text_slice(&second));
+}
+
+/* An override that an unbound admin has made may stay, and may be taken back. */
+/* NOLINTNEXTLINE(misc-no-recursion): as deep as the schema */
+static bool check_field(
+	const struct comparison *c, const char *parent, const struct schema_field *field, struct places at)
+{
+	char path[TENANCY_PARAM_BYTES];
+
+	snprintf(path, sizeof(path), "%.100s%s%.50s", parent, parent[0] ? "." : "", field->name);
+	if (field->type == SCHEMA_OBJECT) {
+		const struct places inner = {at.after + field->offset, at.before + field->offset,
+			at.workspace + field->offset, at.unset + field->offset};
+
+		for (unsigned i = 0; i < field->object->count; i++)
+			if (!check_field(c, path, &field->object->fields[i], inner))
+				return false;
+		return true;
+	}
+	if (!differ(c, field, at.workspace, at.unset) || !differ(c, field, at.after, at.unset) ||
+		!differ(c, field, at.after, at.before))
+		return true;
+	return draft_refuse(c->draft, 403, SLICE("out_of_bounds"), path,
+		"%s: the workspace sets this, and a bound admin cannot override it.", path);
+}
+
+/* `after` and `before` are keys or endpoints, as `schema` says. `before` is NULL for a new one. */
+static bool check_overrides(
+	const struct comparison *c, const struct schema *schema, const void *after, const void *before)
+{
+	static const char *const names[] = {"cache", "prompt_cache", "routing", "guardrails"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const struct schema_field *own = schema_find(schema, slice_of_string(names[i]));
+		struct schema_field field = *schema_find(&workspace_schema, slice_of_string(names[i]));
+		struct places at = {.workspace = (const char *)c->workspace + field.offset,
+			.unset = (const char *)&c->unset + field.offset};
+
+		if (!own)
+			continue;
+		assert(own->object == field.object && own->size == field.size);
+		at.after = (const char *)after + own->offset;
+		at.before = before ? (const char *)before + own->offset : at.unset;
+		field.offset = 0;
+		if (!check_field(c, "", &field, at))
+			return false;
+	}
+	return true;
+}
+
+static bool check_endpoints(
+	const struct comparison *c, const struct project_settings *after, const struct project_settings *before)
+{
+	for (unsigned i = 0; i < after->endpoint_count; i++) {
+		const struct endpoint_settings *old = NULL;
+
+		for (unsigned k = 0; before && k < before->endpoint_count; k++)
+			if (strcmp(before->endpoints[k].slug, after->endpoints[i].slug) == 0)
+				old = &before->endpoints[k];
+		if (!check_overrides(c, &endpoint_schema, &after->endpoints[i], old))
+			return false;
+	}
+	return true;
+}
+
+static bool check_against_workspace(struct draft *d, const struct tenant *tenant, const void *before)
+{
+	struct schema_walk walk = {.memory = &d->memory, .errors = &d->report, .warnings = &d->report, .quiet = true};
+	struct comparison c = {d, config_alloc(&d->memory, 2, VALUE_BYTES),
+		tenancy_item(d->tenancy, TENANT_WORKSPACE, slice_of_string(d->shape->workspace_of(&tenant->item))),
+		{0}};
+
+	schema_read(&walk, &workspace_schema, NULL, &(struct config_node){0}, &c.unset);
+	if (d->memory.failed)
+		return draft_refuse_memory(d);
+	if (!c.workspace)
+		return refuse(d, "workspace");
+	if (tenant->kind == TENANT_KEY)
+		return check_overrides(&c, d->shape->schema, &tenant->item, before);
+	return check_endpoints(&c, &tenant->item.project, before);
+}
+
+/* It comes before the other checks, whose messages would tell what others have. */
+bool draft_check_bounds(struct draft *d, const struct tenant *tenant, const void *before)
+{
+	const struct bounds *bounds = d->ask->actor.bounds;
+	const char *team = tenant->kind == TENANT_KEY ? tenant->item.key.team : NULL;
+
+	if (!bounds)
+		return true;
+	if (reach_of(d, tenant->kind, &tenant->item) < (before ? REACH_BINDING : REACH_FULL)) {
+		if (tenant->kind != TENANT_KEY || !bounds->of_teams)
+			return refuse(d, "workspace");
+		return draft_refuse(d, 403, SLICE("out_of_bounds"), "team",
+			"The key has to be in one of your teams. Name that team and its workspace.");
+	}
+	if (team && !bounds_item(bounds, d->tenancy->config->tenants, TENANT_TEAM, slice_of_string(team)))
+		return refuse(d, "team");
+	return (tenant->kind != TENANT_KEY && tenant->kind != TENANT_PROJECT) ||
+	       check_against_workspace(d, tenant, before);
+}
+
+/* ---- a new token ---- */
+
+bool draft_bind_token(struct draft *d, struct tenant *tenant, const struct config_node *tree)
+{
+	struct admin_bounds *bounds = &tenant->item.token.bounds;
+	const struct strings *ids = admin_bounds_ids(bounds);
+	enum tenant_kind kind = ids == &bounds->teams ? TENANT_TEAM : TENANT_WORKSPACE;
+	const char *param, *objection = admin_bounds_objection(bounds, tenant->item.token.role, tree, &param);
+	char **births;
+
+	if (objection)
+		return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: %s", param, objection);
+	if (!ids->count)
+		return true;
+	births = config_alloc(&tenant->memory, ids->count, sizeof(*births));
+	for (unsigned i = 0; births && i < ids->count; i++) {
+		const void *item = tenancy_item(d->tenancy, kind, slice_of_string(ids->list[i]));
+
+		if (!item)
+			return draft_refuse(d, 400, SLICE("invalid_value"), param, "%s: there is no %s \"%s\"", param,
+				tenant_shapes[kind].name, ids->list[i]);
+		births[i] = config_alloc(&tenant->memory, 1, NUMBER_BYTES);
+		if (births[i])
+			snprintf(births[i], NUMBER_BYTES, "%" PRIu64, bounds_birth_ns(kind, item));
+	}
+	bounds->births = (struct strings){.count = ids->count, .list = births};
+	return !tenant->memory.failed || draft_refuse_memory(d);
+}

@@ -1,0 +1,50 @@
+/* See kept_claims.h. */
+#include "route/oidc/kept_claims.h"
+
+#include "core/clock.h"
+#include "core/json_write.h"
+#include "proto/json/json.h"
+
+/* Whether a claim's name or path leads into the member `name`. */
+static bool leads_into(const char *claim, struct slice name)
+{
+	struct slice path = slice_of_string(claim);
+
+	return claim && slice_starts_with(path, name) && (path.size == name.size || path.data[name.size] == '.');
+}
+
+static bool is_kept(const struct issuer_settings *issuer, struct slice name)
+{
+	const char *const always[] = {
+		"iss", "aud", "client_id", "sub", "_claim_names", "hasgroups", issuer->user_claim, issuer->name_claim};
+
+	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
+		if (leads_into(always[i], name))
+			return true;
+	for (unsigned i = 0; i < issuer->key_count; i++)
+		if (leads_into(issuer->keys[i].claim, name))
+			return true;
+	return false;
+}
+
+void kept_claims_print(const struct issuer_settings *issuer, const struct json_parser *claims, uint64_t expires_at_ns,
+	struct text *json)
+{
+	text_char(json, '{');
+	json_put_u64(json, "exp", expires_at_ns / NS_PER_S);
+	for (json_ref at = json_first(claims, 0); at != JSON_NONE; at = json_next(claims, at))
+		if (is_kept(issuer, json_key(claims, at)) && !slice_equal(json_key(claims, at), SLICE("exp")))
+			text_add(json_put_key(json, json_key(claims, at)), json_raw(claims, at));
+	text_char(json, '}');
+}
+
+bool kept_claims_read(const struct caller_settings *callers, const struct json_parser *claims, const char *user,
+	uint64_t wall_ns, struct person *person)
+{
+	if (person_read(callers, claims, wall_ns, person) != TOKEN_GOOD || strcmp(person->user, user) != 0 ||
+		person->projects || !person->key_rule || !person->key_rule->personal_keys)
+		return false;
+	person->has_role = false;
+	person->expires_at_ns -= person->issuer->clock_skew_ns; /* that time is the gateway's own */
+	return true;
+}

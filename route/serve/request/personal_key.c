@@ -1,0 +1,73 @@
+/* See personal_key.h. */
+#include "route/serve/request/personal_key.h"
+
+#include "proto/json/arena.h"
+#include "route/oidc/kept_claims.h"
+
+#include <errno.h>
+
+/* 0, -ENOMEM, or -EPERM if the rules give it no key. */
+static int read_person(const struct request *request, const struct snapshot *snapshot,
+	const struct personal_key_settings *key, struct arena *arena, struct person *person)
+{
+	struct json_parser *json = request->worker->json;
+	int rc = json_parse_copy(json, arena, slice_of_string(key->claims));
+
+	if (rc == -ENOMEM)
+		return rc;
+	if (rc == 0 && json_type(json, 0) == JSON_OBJECT &&
+		kept_claims_read(
+			&snapshot->settings->access.callers, json, key->user, request->received_wall_ns, person))
+		return 0;
+	return -EPERM;
+}
+
+void personal_key_identify(struct request *request, struct slice secret)
+{
+	const struct snapshot *snapshot = request->snapshot;
+	const struct personal_key_settings *key = personal_key_find(snapshot->keys, secret);
+	struct person person;
+	int rc;
+
+	if (!key)
+		return;
+	request->identifying.personal_key_id = arena_copy_padded(&request->arena, slice_of_string(key->id)).data;
+	if (request->identifying.personal_key_id && key->expires_at_ns <= request->received_wall_ns)
+		return;
+	rc = request->identifying.personal_key_id ? read_person(request, snapshot, key, &request->arena, &person)
+						  : -ENOMEM;
+	if (rc == 0 && request_set_person(request, &person))
+		request->caller = caller_of_key_id(snapshot->keys, snapshot->limits, person.key_id);
+	else if (rc != -EPERM)
+		request->token_fault = TOKEN_BUSY;
+}
+
+const struct personal_key_settings *personal_key_in(const struct request *request, const struct snapshot *snapshot)
+{
+	return tenant_index_item(
+		snapshot->keys, TENANT_PERSONAL_KEY, slice_of_string(request->identifying.personal_key_id));
+}
+
+struct api_error personal_key_refusal(const struct request *request)
+{
+	if (personal_key_in(request, request->snapshot)->expires_at_ns <= request->received_wall_ns)
+		return api_error_of(401, SLICE("expired_api_key"),
+			SLICE("This personal key has expired. Sign in, and make a new one."), SLICE_NONE);
+	return api_error_of(403, SLICE("key_missing"),
+		SLICE("No rule allows this personal key any more. Ask the gateway's operator."), SLICE_NONE);
+}
+
+bool personal_key_stands(const struct request *request, const struct snapshot *current)
+{
+	const struct personal_key_settings *key = personal_key_in(request, current);
+	struct person person;
+	struct arena arena;
+	int rc;
+
+	if (!key)
+		return false;
+	arena_init(&arena, &request->worker->shard->arenas, REQUEST_ARENA_BYTES_MAX);
+	rc = read_person(request, current, key, &arena, &person);
+	arena_fini(&arena);
+	return rc == -ENOMEM || (rc == 0 && strcmp(person.key_id, request->key->id) == 0);
+}

@@ -1,0 +1,250 @@
+/* See share.h. */
+#include "store/search/share.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "core/clock.h"
+#include "core/zone.h"
+#include "store/spend.h"
+
+enum { DAY_BYTES = 4 };
+
+#define LAST_DAY (UINT64_MAX / NS_PER_DAY - 2)
+
+struct share {
+	struct edges *sums;          /* NULL once the query has it */
+	uint64_t since_ns, until_ns; /* the search covers the whole days of UTC around these */
+	uint64_t missing;            /* of the receipts that the totals count, those not met yet */
+	bool from_totals;
+	const struct column *columns[COLUMN_BLOOM]; /* of the current segment */
+};
+
+/* A name has the day before it in a daily export, and is the day itself in a sum by day. */
+static int add(struct search *search, enum counter_dimension by, uint32_t day, const struct slice *parts,
+	const struct counter *sum)
+{
+	const struct share *share = search->state;
+	bool has_day = by == COUNTER_DAY || search->query->spend_export->daily;
+	uint32_t name = htobe32(day);
+	int rc = edges_add(share->sums, by, slice_of(&name, has_day ? DAY_BYTES : 0), parts, sum);
+
+	return share->sums->count > SPEND_ROWS_MAX ? -E2BIG : rc;
+}
+
+/* ---- the totals ---- */
+
+static int add_total(
+	struct search *search, enum counter_dimension of, uint32_t day, struct slice name, struct slice value)
+{
+	const struct store_query *query = search->query;
+	struct share *share = search->state;
+	struct slice team = name, workspace = slice_cut(&team, '\0');
+	bool is_whole = (of == COUNTER_TEAM) == query->filter.bounds->of_teams; /* such rows hold each call once */
+	struct counter sum;
+	int rc;
+
+	if (!bounds_cover(query->filter.bounds, workspace, team))
+		return 0;
+	rc = counters_read_row(value, &sum);
+	if (rc < 0)
+		return rc;
+	if (!share->from_totals) {
+		share->missing += sum.receipts;
+		return 0;
+	}
+	if (is_whole)
+		rc = add(search, COUNTER_WORKSPACE, day, (struct slice[]){workspace, {0}}, &sum);
+	if (rc == 0 && is_whole && query->dimension == COUNTER_DAY)
+		rc = add(search, COUNTER_DAY, day, &SLICE_NONE, &sum);
+	if (rc == 0 && of == COUNTER_TEAM && query->dimension == COUNTER_TEAM)
+		rc = add(search, COUNTER_TEAM, day, (struct slice[]){name, {0}}, &sum);
+	return rc;
+}
+
+static int read_totals(struct search *search, enum counter_dimension of)
+{
+	uint64_t last_day = (search->filter.until_ns - 1) / NS_PER_DAY;
+	struct kv_walk *walk = kv_walk_open(search->kv, KV_COUNTERS);
+	char first[COUNTER_KEY_BYTES_MAX];
+	size_t size = counters_day_key(first, of, (uint32_t)(search->filter.since_ns / NS_PER_DAY), SLICE(""));
+	int rc = 0;
+
+	if (!walk)
+		return -EIO;
+	for (kv_walk_seek(walk, slice_of(first, size)); rc == 0 && kv_walk_valid(walk); kv_walk_next(walk)) {
+		struct slice key = kv_walk_key(walk);
+		uint32_t day;
+
+		if (key.size < size || !slice_starts_with(key, slice_of(first, size - DAY_BYTES)))
+			break;
+		memcpy(&day, key.data + size - DAY_BYTES, DAY_BYTES);
+		if (be32toh(day) > last_day)
+			break;
+		rc = add_total(search, of, be32toh(day), slice_after(key, size), kv_walk_value(walk));
+	}
+	if (rc == 0)
+		rc = kv_walk_error(walk);
+	kv_walk_close(walk);
+	return rc;
+}
+
+static int set_range(struct search *search)
+{
+	const struct store_query *query = search->query;
+	struct share *share = search->state;
+	uint32_t from_day = (uint32_t)MIN(query->from_day, LAST_DAY),
+		 end_day = (uint32_t)MIN(query->to_day, LAST_DAY) + 1;
+	struct zone zone;
+
+	if (query->time_zone.data && zone_load(query->time_zone, &zone) < 0)
+		return -ESRCH;
+	share->since_ns = query->time_zone.data ? edges_day_start_ns(&zone, from_day) : from_day * NS_PER_DAY;
+	share->until_ns = query->time_zone.data ? edges_day_start_ns(&zone, end_day) : end_day * NS_PER_DAY;
+	search->filter.since_ns = share->since_ns / NS_PER_DAY * NS_PER_DAY;
+	search->filter.until_ns = howmany(share->until_ns, NS_PER_DAY) * NS_PER_DAY;
+	return 0;
+}
+
+/* The totals are read first, so that new calls can only add to the receipts that are met. */
+static int begin(struct search *search)
+{
+	const unsigned known = 1u << COUNTER_DAY | 1u << COUNTER_WORKSPACE | 1u << COUNTER_TEAM;
+	const struct store_query *query = search->query;
+	struct share *share = search->state;
+	bool of_teams = query->filter.bounds->of_teams;
+	int rc = set_range(search);
+
+	if (rc < 0)
+		return rc;
+	share->sums = calloc(1, sizeof(*share->sums));
+	if (!share->sums)
+		return -ENOMEM;
+	share->from_totals = known >> query->dimension & 1 && share->since_ns == search->filter.since_ns &&
+			     share->until_ns == search->filter.until_ns;
+	rc = read_totals(search, of_teams ? COUNTER_TEAM : COUNTER_WORKSPACE);
+	if (!share->from_totals)
+		return rc;
+	search->block = 0;
+	return rc == 0 && !of_teams && query->dimension == COUNTER_TEAM ? read_totals(search, COUNTER_TEAM) : rc;
+}
+
+/* ---- the receipts ---- */
+
+/* The columns that make up a name of the running totals. A call without a value in the second is in no such row. */
+static const struct {
+	enum dimension first, second;
+} names[COUNTER_DIMENSIONS] = {
+	[COUNTER_WORKSPACE] = {DIMENSION_NONE, DIMENSION_WORKSPACE},
+	[COUNTER_TEAM] = {DIMENSION_WORKSPACE, DIMENSION_TEAM},
+	[COUNTER_USER] = {DIMENSION_WORKSPACE, DIMENSION_USER},
+	[COUNTER_KEY] = {DIMENSION_NONE, DIMENSION_KEY},
+	[COUNTER_RUN] = {DIMENSION_KEY, DIMENSION_RUN},
+	[COUNTER_PROVIDER] = {DIMENSION_NONE, DIMENSION_PROVIDER},
+	[COUNTER_MODEL] = {DIMENSION_NONE, DIMENSION_MODEL},
+	[COUNTER_ERROR_CODE] = {DIMENSION_NONE, DIMENSION_ERROR_CODE},
+	[COUNTER_ENDPOINT] = {DIMENSION_NONE, DIMENSION_ENDPOINT},
+	[COUNTER_PROJECT] = {DIMENSION_NONE, DIMENSION_PROJECT},
+};
+
+static int add_named(
+	struct search *search, enum counter_dimension by, uint32_t day, size_t row, const struct counter *call)
+{
+	const struct share *share = search->state;
+	struct slice parts[3] = {{0}}, second = edges_text_at(share->columns, names[by].second, row);
+	unsigned count = 0;
+
+	if (names[by].first != DIMENSION_NONE)
+		parts[count++] = edges_text_at(share->columns, names[by].first, row);
+	parts[count] = second;
+	return second.size ? add(search, by, day, parts, call) : 0;
+}
+
+/* COUNTER_TOTAL has each call with a tag once. */
+static int add_tags(struct search *search, uint32_t day, size_t row, const struct counter *call)
+{
+	const struct share *share = search->state;
+	struct slice workspace = edges_text_at(share->columns, DIMENSION_WORKSPACE, row);
+	struct slice wanted = search->query->spend_export->tag;
+	int rc = 0;
+
+	for (unsigned i = 0; rc == 0 && i < search->segment.tag_columns; i++) {
+		struct slice value = edges_text_at(share->columns, DIMENSION_TAG + i, row),
+			     name = slice_cut(&value, '=');
+
+		if (name.size && (!wanted.data || slice_equal(name, wanted)))
+			rc = add(search, COUNTER_TAG, day,
+				(struct slice[]){workspace, name, value.size ? value : SLICE(""), {0}}, call);
+	}
+	if (rc == 0 && edges_text_at(share->columns, DIMENSION_TAG, row).size)
+		rc = add(search, COUNTER_TOTAL, day, (struct slice[]){workspace, {0}}, call);
+	return rc;
+}
+
+/* The rows of workspaces are for a statement's remainder. */
+static int add_call(struct search *search, uint32_t day, size_t row)
+{
+	const struct share *share = search->state;
+	const struct counter call = edges_call_at(share->columns, row);
+	enum counter_dimension by = search->query->dimension;
+	int rc = add_named(search, COUNTER_WORKSPACE, day, row, &call);
+
+	if (rc < 0 || by == COUNTER_WORKSPACE)
+		return rc;
+	if (by == COUNTER_DAY)
+		return add(search, by, day, &SLICE_NONE, &call);
+	return by == COUNTER_TAG ? add_tags(search, day, row, &call) : add_named(search, by, day, row, &call);
+}
+
+static void fetch(struct search *search, unsigned first, unsigned count)
+{
+	edges_fetch(search, ((struct share *)search->state)->columns, first, first + count);
+}
+
+static int take(struct search *search)
+{
+	enum counter_dimension by = search->query->dimension;
+	struct share *share = search->state;
+	int rc;
+
+	fetch(search, DIMENSION_KEY, 1);
+	fetch(search, DIMENSION_WORKSPACE, 1);
+	if (by == COUNTER_TAG)
+		fetch(search, DIMENSION_TAG, search->segment.tag_columns);
+	else
+		fetch(search, names[by].second, 1);
+	fetch(search, COLUMN_WALL_NS, 1);
+	fetch(search, COLUMN_PROMPT_TOKENS, COLUMN_BLOOM - COLUMN_PROMPT_TOKENS);
+	rc = search->error;
+	for (size_t row = 0; rc == 0 && row < search->segment.rows; row++) {
+		uint64_t wall_ns = share->columns[COLUMN_WALL_NS]->values[row];
+
+		if (!search->matches[row])
+			continue;
+		share->missing -= share->missing > 0;
+		if (wall_ns >= share->since_ns && wall_ns < share->until_ns)
+			rc = add_call(search, (uint32_t)(wall_ns / NS_PER_DAY), row);
+	}
+	return rc;
+}
+
+static int finish(struct search *search)
+{
+	struct share *share = search->state;
+
+	if (share->missing)
+		return -ENODATA;
+	edges_sort(share->sums);
+	search->query->spend_export->edges = share->sums;
+	share->sums = NULL;
+	return 0;
+}
+
+static void end(struct search *search)
+{
+	edges_close(((struct share *)search->state)->sums);
+}
+
+const struct collector share_collector = {sizeof(struct share), begin, take, finish, end};
