@@ -60,6 +60,8 @@ static const struct maker {
 	{"ntn_", 40, TOKEN},
 	{"PMAK-", 50, TOKEN}, /* Linear, Notion, Postman */
 	{"gw_virt_", 32, TOKEN},
+	{"gw_user_", 32, TOKEN},
+	{"gw_admin_", 32, TOKEN},
 	{"llm_gw_", 32, TOKEN},
 	{"pg_live_", 32, TOKEN}, /* tollgate */
 	{"eyJ", 40, JWT},

@@ -1,11 +1,12 @@
 // Keys that people make for themselves at /v1/me/keys.
 import assert from "node:assert/strict";
 import { admin, receiptOf } from "../support/admin.mjs";
-import { CHAT, ask, beginStalled, issuersOf, must, openAlone, openTogether, outcome, withClock } from "../support/bounds_world.mjs";
+import { CHAT, ask, beginStalled, issuersOf, must, openAlone, openTogether, outcome, tokenOf, withClock } from "../support/bounds_world.mjs";
 import { chat, until } from "../support/harness.mjs";
 import { read } from "../support/http_project.mjs";
 
 const KEYS = "/v1/me/keys", DAY_MS = 86400000;
+const MANY_GROUPS = [...Array.from({ length: 199 }, (_, i) => `6f1c0d3a-9b7e-4f2a-8c5d-${`${i}`.padStart(12, "0")}`), "red"]; // the most that Entra ID sends
 const signIn = (world, sub, claims) => world.issuer.token({ sub, groups: ["red"], ...claims });
 const create = (node, token, name = "laptop") => ask(node, token, "POST", KEYS, { name });
 const use = (node, secret) => ask(node, secret, "POST", CHAT, chat("m", { max_tokens: 9 }), { "x-user": "somebody-else" });
@@ -56,6 +57,18 @@ const tests = {
     assert.doesNotMatch(`${listed.body}${audit.body}`, /a-private-club/);
   },
 
+  async "somebody in 200 groups can hold one"(world) {
+    const { secret } = await must(create(world, await signIn(world, "fay", { groups: MANY_GROUPS })));
+    await world.restart();
+    assert.equal(outcome(await use(world, secret)), "200");
+  },
+
+  async "the guardrails know its secret, and an admin token's"(world) {
+    const guarded = await must(admin(world, "POST", "/admin/keys", { name: "guarded", guardrails: { pii_detection_enabled: true, pii_action: "block" } }));
+    for (const secret of [guarded.secret, (await must(create(world, await signIn(world, "gus")))).secret, await tokenOf(world, {})])
+      assert.equal((await ask(world, guarded.secret, "POST", CHAT, { model: "m", max_tokens: 9, messages: [{ role: "user", content: `Try ${secret} now` }] })).status, 422, secret);
+  },
+
   async "the rules judge it at each call"(world) {
     const token = await signIn(world, "dan"), { secret } = await must(create(world, token)), [rule] = issuersOf(world).issuers[0].keys;
     const under = async (more) => {
@@ -84,7 +97,7 @@ const tests = {
 
 export const suites = [{ name: "personal keys", open: openAlone, tests }, { name: "personal keys in a cluster", open: openTogether, tests: {
   async "every node takes one, counts it and ends it"(world) {
-    const [first, second] = world.nodes, token = await signIn(world, "ada"), { id, secret } = await must(create(first, token));
+    const [first, second] = world.nodes, token = await signIn(world, "ada", { groups: MANY_GROUPS }), { id, secret } = await must(create(first, token));
     assert.equal(outcome(await use(second, secret)), "200");
     await must(create(second, token));
     assert.equal(outcome(await create(first, token)), "409 too_many");
