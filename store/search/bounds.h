@@ -10,20 +10,17 @@ struct bounds {
 	bool of_teams;  /* else of workspaces */
 	unsigned count; /* 0: all of them are gone, and nothing is within the bounds */
 	struct slice ids[BOUNDS_MAX];
+	struct slice workspaces[BOUNDS_MAX]; /* each id's; a deleted team of another workspace may have had that id */
 };
 
-static inline bool bounds_name(const struct bounds *bounds, struct slice id)
-{
-	for (unsigned i = 0; i < bounds->count; i++)
-		if (slice_equal(bounds->ids[i], id))
-			return true;
-	return false;
-}
-
-/* Whether a call of this workspace and team is within the bounds. */
+/* Whether a call or a record of this workspace and team is within the bounds. */
 static inline bool bounds_cover(const struct bounds *bounds, struct slice workspace, struct slice team)
 {
-	return !bounds || bounds_name(bounds, bounds->of_teams ? team : workspace);
+	for (unsigned i = 0; bounds && i < bounds->count; i++)
+		if (slice_equal(bounds->workspaces[i], workspace) &&
+			(!bounds->of_teams || slice_equal(bounds->ids[i], team)))
+			return true;
+	return !bounds;
 }
 
 #endif

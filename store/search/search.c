@@ -94,21 +94,35 @@ int search_mark_errors(struct search *search, uint8_t marks[static SEGMENT_ROWS_
 	return 0;
 }
 
-/* Keeps the rows that have one of the names. */
-static bool keep_equal(struct search *search, enum dimension dimension, const struct slice *names, unsigned count)
+static bool keep_equal(struct search *search, enum dimension dimension, struct slice name)
 {
-	unsigned end = dimension + (dimension == DIMENSION_TAG && names->size ? search->segment.tag_columns : 1);
+	unsigned end = dimension + (dimension == DIMENSION_TAG && name.size ? search->segment.tag_columns : 1);
 	uint8_t marks[SEGMENT_ROWS_MAX] = {0};
 
 	if (!is_loaded(search, COLUMN_BLOOM))
 		search->error = load_row(search, COLUMN_BLOOM);
 	for (unsigned number = dimension; number < end && !search->error; number++)
-		for (const struct slice *name = names; name < names + count; name++)
-			if (segment_may_hold(search->rows[COLUMN_BLOOM].value, number, *name) &&
-				search_column(search, number))
-				mark_name(search->columns[number], *name, search->segment.rows, marks);
+		if (segment_may_hold(search->rows[COLUMN_BLOOM].value, number, name) && search_column(search, number))
+			mark_name(search->columns[number], name, search->segment.rows, marks);
 	for (size_t i = 0; i < SEGMENT_ROWS_MAX; i++)
 		search->matches[i] &= marks[i];
+	return any_match(search);
+}
+
+static bool keep_within(struct search *search, const struct bounds *bounds)
+{
+	uint8_t before[SEGMENT_ROWS_MAX], kept[SEGMENT_ROWS_MAX] = {0};
+
+	memcpy(before, search->matches, sizeof(before));
+	for (unsigned i = 0; i < bounds->count && !search->error; i++) {
+		memcpy(search->matches, before, sizeof(before));
+		if ((bounds->of_teams && !keep_equal(search, DIMENSION_TEAM, bounds->ids[i])) ||
+			!keep_equal(search, DIMENSION_WORKSPACE, bounds->workspaces[i]))
+			continue;
+		for (size_t row = 0; row < SEGMENT_ROWS_MAX; row++)
+			kept[row] |= search->matches[row];
+	}
+	memcpy(search->matches, kept, sizeof(kept));
 	return any_match(search);
 }
 
@@ -116,15 +130,11 @@ static bool apply_filter(struct search *search)
 {
 	const struct receipt_filter *filter = &search->filter;
 	uint64_t last_ns = filter->until_ns - 1; /* 0, which means no end, wraps to the greatest time */
-	const struct bounds *bounds = filter->bounds;
-	bool left = true;
+	bool left = !filter->bounds || keep_within(search, filter->bounds);
 
-	if (bounds)
-		left = keep_equal(
-			search, bounds->of_teams ? DIMENSION_TEAM : DIMENSION_WORKSPACE, bounds->ids, bounds->count);
 	for (enum dimension d = 0; left && d < FILTER_DIMENSIONS; d++)
 		if (filter->equals[d].data)
-			left = keep_equal(search, d, &filter->equals[d], 1);
+			left = keep_equal(search, d, filter->equals[d]);
 	if (left && filter->min_latency_ms)
 		left = keep_between(search, COLUMN_LATENCY_MS, filter->min_latency_ms, UINT64_MAX);
 	if (left && filter->min_cost_nusd)

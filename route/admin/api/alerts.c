@@ -15,7 +15,7 @@ enum { ROW_BYTES = 128 };
 static void print_row(
 	const struct request *request, const struct workspace_settings *workspace, bool declared, struct text *json)
 {
-	enum reach reach = bounds_reach(request->admin.bounds, request->snapshot->keys, TENANT_WORKSPACE, workspace);
+	enum reach reach = bounds_reach(request->admin.bounds, TENANT_WORKSPACE, workspace);
 	enum whole_urls whole = whole_urls_of(bounds_role_at(request_role(request), reach), TENANT_WORKSPACE, declared);
 	const char *url = workspace->alert_webhook_url_from_variable ? SCHEMA_HIDDEN_VARIABLE : workspace->alert_webhook_url;
 	size_t url_at;

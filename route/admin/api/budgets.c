@@ -102,7 +102,7 @@ static const struct limit_subject *shared_subject(const struct page *page, char 
 
 static bool sees_spend(const struct request *request, enum tenant_kind kind, const void *item)
 {
-	return bounds_reach(request->admin.bounds, request->snapshot->keys, kind, item) >= REACH_BINDING;
+	return bounds_reach(request->admin.bounds, kind, item) >= REACH_BINDING;
 }
 
 static bool print_next_workspace(struct page *page)
@@ -394,8 +394,7 @@ static void find_endpoint(struct reset *reset)
 
 		for (unsigned k = 0; k < project->endpoint_count + project->route_count; k++, subject++) {
 			if (!subject->budget_count || strcmp(subject->budgets[0].meter->id, reset->id) != 0 ||
-				!bounds_reach(reset->request->admin.bounds, reset->request->snapshot->keys,
-					TENANT_PROJECT, project))
+				!bounds_reach(reset->request->admin.bounds, TENANT_PROJECT, project))
 				continue;
 			reset->kind = TENANT_PROJECT;
 			reset->tenant = project;

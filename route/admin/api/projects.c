@@ -319,7 +319,7 @@ static void admin_project_test(struct request *request)
 {
 	const struct project_settings *project = project_find_any(request->snapshot->endpoints, request->argument);
 
-	if (!bounds_reach(request->admin.bounds, request->snapshot->keys, TENANT_PROJECT, project))
+	if (!bounds_reach(request->admin.bounds, TENANT_PROJECT, project))
 		page_refuse(request, 404, SLICE("project_not_found"),
 			SLICE("There is no project with this id. GET /admin/projects lists them."), SLICE_NONE);
 	else if (!admin_reaches(request, TENANT_PROJECT, project, REACH_FULL))

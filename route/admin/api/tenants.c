@@ -17,7 +17,7 @@ struct admin_ask {
 
 bool admin_reaches(struct request *request, enum tenant_kind kind, const void *item, enum reach needed)
 {
-	if (bounds_reach(request->admin.bounds, request->snapshot->keys, kind, item) >= needed)
+	if (bounds_reach(request->admin.bounds, kind, item) >= needed)
 		return true;
 	page_refuse(request, 403, SLICE("out_of_bounds"), SLICE(BOUNDS_REFUSAL), SLICE_NONE);
 	return false;

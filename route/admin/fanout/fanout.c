@@ -107,13 +107,15 @@ static struct slice role_with_bounds(struct request *request)
 
 	if (!bounds)
 		return role;
-	text = arena_text(&request->arena, (bounds->count + 2) * (TENANT_ID_BYTES_MAX + 1));
+	text = arena_text(&request->arena, (2 * bounds->count + 2) * (TENANT_ID_BYTES_MAX + 1));
 	text_add(&text, role);
 	text_char(&text, ' ');
 	text_add(&text, bounds->of_teams ? PART_BOUND_TO_TEAMS : PART_BOUND_TO_WORKSPACES);
 	for (unsigned i = 0; i < bounds->count; i++) {
 		text_char(&text, ' ');
 		text_add(&text, bounds->ids[i]);
+		text_char(&text, ' ');
+		text_add(&text, bounds->workspaces[i]);
 	}
 	return text_or(&text, SLICE_NONE);
 }

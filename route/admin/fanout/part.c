@@ -173,11 +173,12 @@ static bool set_bounds(struct request *request, struct slice words)
 	request->admin.bounds = bounds;
 	bounds->of_teams = slice_equal(kind, PART_BOUND_TO_TEAMS);
 	while (words.size && bounds->count < BOUNDS_MAX) {
-		struct slice id = slice_cut(&words, ' ');
+		struct slice id = slice_cut(&words, ' '), workspace = slice_cut(&words, ' ');
 
-		if (!id.size)
+		if (!id.size || !workspace.size)
 			return false;
-		bounds->ids[bounds->count++] = id;
+		bounds->ids[bounds->count] = id;
+		bounds->workspaces[bounds->count++] = workspace;
 	}
 	return (bounds->of_teams || slice_equal(kind, PART_BOUND_TO_WORKSPACES)) && request_within_bounds(request);
 }

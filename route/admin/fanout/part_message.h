@@ -27,8 +27,8 @@ enum part_text {
 };
 
 /*
- * A bound admin's role is followed by one of these and the ids, with spaces between. To a node that knows no bounds
- * that is no role, so it gives no part.
+ * A bound admin's role is followed by one of these, and by each id and its workspace, with spaces between. To a node
+ * that knows no bounds that is no role, so it gives no part.
  */
 #define PART_BOUND_TO_TEAMS SLICE("teams")
 #define PART_BOUND_TO_WORKSPACES SLICE("workspaces")

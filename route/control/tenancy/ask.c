@@ -82,10 +82,10 @@ const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask
 	return bounds_item(ask->actor.bounds, tenancy->config->tenants, ask->kind, ask->id);
 }
 
-void tenancy_shorten_urls(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, bool declared,
-	struct text *json, size_t from)
+void tenancy_shorten_urls(
+	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from)
 {
-	enum reach reach = bounds_reach(ask->actor.bounds, tenancy->config->tenants, ask->kind, item);
+	enum reach reach = bounds_reach(ask->actor.bounds, ask->kind, item);
 
 	urls_shorten(json, from, whole_urls_of(bounds_role_at(ask->actor.role, reach), ask->kind, declared));
 }
@@ -105,7 +105,7 @@ static void print_item(const struct tenancy *tenancy, const struct tenancy_ask *
 	text_char(text, '{');
 	tenant_print(kind, item, stored, tenancy_wall_ns(tenancy), text);
 	text_char(text, '}');
-	tenancy_shorten_urls(tenancy, ask, item, !stored, text, from);
+	tenancy_shorten_urls(ask, item, !stored, text, from);
 }
 
 static void print_shown(const struct tenancy *tenancy, const void *context, struct text *text)

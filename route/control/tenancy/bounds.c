@@ -11,51 +11,39 @@ static enum tenant_kind binding_kind(const struct bounds *bounds)
 	return bounds->of_teams ? TENANT_TEAM : TENANT_WORKSPACE;
 }
 
-static bool has_team_in(const struct bounds *bounds, const struct tenant_index *index, const char *workspace)
+static bool has_team_in(const struct bounds *bounds, struct slice workspace)
 {
-	for (unsigned i = 0; i < bounds->count; i++) {
-		const struct team_settings *team = tenant_index_item(index, TENANT_TEAM, bounds->ids[i]);
-
-		if (team && strcmp(team->workspace, workspace) == 0)
+	for (unsigned i = 0; i < bounds->count; i++)
+		if (slice_equal(bounds->workspaces[i], workspace))
 			return true;
-	}
 	return false;
 }
 
 /* NULL: it is in none. */
 static const char *team_of(enum tenant_kind kind, const void *item)
 {
+	if (kind == TENANT_TEAM)
+		return ((const struct team_settings *)item)->id;
 	if (kind == TENANT_PERSONAL_KEY)
 		return ((const struct personal_key_settings *)item)->team;
 	return kind == TENANT_KEY ? ((const struct key_settings *)item)->team : NULL;
 }
 
-enum reach bounds_reach(
-	const struct bounds *bounds, const struct tenant_index *index, enum tenant_kind kind, const void *item)
+enum reach bounds_reach(const struct bounds *bounds, enum tenant_kind kind, const void *item)
 {
 	const struct tenant_shape *shape = &tenant_shapes[kind];
-	const char *workspace;
+	struct slice workspace;
 
 	if (!item || !bounds)
 		return item ? REACH_FULL : REACH_NONE;
-	if (kind == binding_kind(bounds))
-		return bounds_name(bounds, slice_of_string(shape->id_of(item))) ? REACH_BINDING : REACH_NONE;
 	if (!shape->workspace_of)
 		return REACH_NONE;
-	workspace = shape->workspace_of(item);
-	if (!bounds->of_teams)
-		return bounds_name(bounds, slice_of_string(workspace)) ? REACH_FULL : REACH_NONE;
-	if (!has_team_in(bounds, index, workspace))
-		return REACH_NONE;
-	if (bounds_name(bounds, slice_of_string(team_of(kind, item))))
-		return REACH_FULL;
-	return kind == TENANT_WORKSPACE || kind == TENANT_PROJECT ? REACH_SETTINGS : REACH_NONE;
-}
-
-enum reach bounds_reach_id(
-	const struct bounds *bounds, const struct tenant_index *index, enum tenant_kind kind, struct slice id)
-{
-	return bounds_reach(bounds, index, kind, tenant_index_item(index, kind, id));
+	workspace = slice_of_string(shape->workspace_of(item));
+	if (bounds_cover(bounds, workspace, slice_of_string(team_of(kind, item))))
+		return kind == binding_kind(bounds) ? REACH_BINDING : REACH_FULL;
+	if ((kind == TENANT_WORKSPACE || kind == TENANT_PROJECT) && has_team_in(bounds, workspace))
+		return REACH_SETTINGS;
+	return REACH_NONE;
 }
 
 const void *bounds_item(
@@ -63,7 +51,7 @@ const void *bounds_item(
 {
 	const void *item = tenant_index_item(index, kind, id);
 
-	return bounds_reach(bounds, index, kind, item) ? item : NULL;
+	return bounds_reach(bounds, kind, item) ? item : NULL;
 }
 
 /* There may be millions of keys, so only the groups of the bounds are looked at. */
@@ -93,7 +81,7 @@ const void *bounds_walk_next(const struct bounds *bounds, struct tenant_walk *wa
 
 	do
 		item = by_groups ? next_key(bounds, walk) : tenant_walk_next(walk);
-	while (item && !bounds_reach(bounds, walk->index, walk->kind, item));
+	while (item && !bounds_reach(bounds, walk->kind, item));
 	return item;
 }
 
@@ -129,8 +117,11 @@ void bounds_resolve(struct bounds *bounds, const struct admin_bounds *written, c
 		struct slice id = slice_of_string(ids->list[i]);
 		const void *item = tenant_index_item(index, binding_kind(bounds), id);
 
-		if (item && is_same(written, i, binding_kind(bounds), item))
-			bounds->ids[bounds->count++] = id;
+		if (!item || !is_same(written, i, binding_kind(bounds), item))
+			continue;
+		bounds->ids[bounds->count] = id;
+		bounds->workspaces[bounds->count++] =
+			bounds->of_teams ? slice_of_string(((const struct team_settings *)item)->workspace) : id;
 	}
 }
 
@@ -139,7 +130,7 @@ bool bounds_stand(const struct bounds *bounds, const struct tenant_index *then, 
 	for (unsigned i = 0; bounds && i < bounds->count; i++) {
 		enum tenant_kind kind = binding_kind(bounds);
 		const void *before = tenant_index_item(then, kind, bounds->ids[i]);
-		const void *after = tenant_index_item(now, kind, bounds->ids[i]);
+		const void *after = bounds_item(bounds, now, kind, bounds->ids[i]);
 
 		if (!before || !after || bounds_birth_ns(kind, before) != bounds_birth_ns(kind, after))
 			return false;

@@ -18,10 +18,7 @@ enum reach {
 #define BOUNDS_REFUSAL "You are bound to some teams or workspaces, and this is beyond them. Ask an admin who is not."
 
 /* `item` is the tenant's settings, or NULL, which is out of anybody's reach. */
-enum reach bounds_reach(
-	const struct bounds *bounds, const struct tenant_index *index, enum tenant_kind kind, const void *item);
-enum reach bounds_reach_id(
-	const struct bounds *bounds, const struct tenant_index *index, enum tenant_kind kind, struct slice id);
+enum reach bounds_reach(const struct bounds *bounds, enum tenant_kind kind, const void *item);
 
 /* As tenant_index_item() and tenant_walk_next(), without what is out of reach. */
 const void *bounds_item(
@@ -34,7 +31,7 @@ enum admin_role bounds_role_at(enum admin_role role, enum reach reach);
 /* Tells a team or a workspace from an earlier one with its id. */
 uint64_t bounds_birth_ns(enum tenant_kind kind, const void *item);
 
-/* Leaves out the teams or workspaces that are gone, or were made anew. The ids point into `written`. */
+/* Leaves out the teams or workspaces that are gone, or were made anew. It points into `written` and `index`. */
 void bounds_resolve(struct bounds *bounds, const struct admin_bounds *written, const struct tenant_index *index);
 
 /* Whether `now` still has all that the bounds were resolved to in `then`. */

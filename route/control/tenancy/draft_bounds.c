@@ -11,7 +11,7 @@ enum { VALUE_BYTES = TENANT_ROW_BYTES_MAX, NUMBER_BYTES = 24 };
 
 static enum reach reach_of(const struct draft *d, enum tenant_kind kind, const void *item)
 {
-	return bounds_reach(d->ask->actor.bounds, d->tenancy->config->tenants, kind, item);
+	return bounds_reach(d->ask->actor.bounds, kind, item);
 }
 
 static bool refuse(struct draft *d, const char *param)

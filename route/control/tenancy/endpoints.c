@@ -81,7 +81,7 @@ static void print_shown(const struct tenancy *tenancy, const void *context, stru
 		tenancy_print_endpoint(shown->project, ask->part, text);
 	else
 		print_list(shown->project, text);
-	tenancy_shorten_urls(tenancy, ask, shown->project, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id), text, 0);
+	tenancy_shorten_urls(ask, shown->project, !tenancy_stored(tenancy, TENANT_PROJECT, ask->id), text, 0);
 }
 
 void tenancy_show_endpoints(struct tenancy *tenancy, struct tenancy_ask *ask)

@@ -117,8 +117,8 @@ bool tenancy_remember_declared(struct tenancy *tenancy, const struct settings *b
 /* ask.c: the settings of the tenant that a question names; NULL if there is none within the actor's bounds. */
 const void *tenancy_find(const struct tenancy *tenancy, const struct tenancy_ask *ask);
 /* Shortens, from byte `from` on, the URLs of that tenant which the actor may not see. */
-void tenancy_shorten_urls(const struct tenancy *tenancy, const struct tenancy_ask *ask, const void *item, bool declared,
-	struct text *json, size_t from);
+void tenancy_shorten_urls(
+	const struct tenancy_ask *ask, const void *item, bool declared, struct text *json, size_t from);
 
 bool tenancy_remember_secret(struct tenancy *tenancy, const uint8_t *sha256);
 void tenancy_store_secrets(struct tenancy *tenancy); /* in the background; what fails is left for the next call */

@@ -131,8 +131,10 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_USER] = SLICE_INIT("user-5")}, {.equals[DIMENSION_USER] = SLICE_INIT("")},
 		{.equals[DIMENSION_TAG] = SLICE_INIT("job=rare")}, {.equals[DIMENSION_TAG] = SLICE_INIT("")},
 		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000}};
-	static const struct bounds bounds[] = {{true, 3, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("blue")}},
-		{false, 1, {SLICE_INIT("main")}}, {.of_teams = true}};
+	static const struct bounds bounds[] = {
+		{true, 4, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("green"), SLICE_INIT("blue")},
+			{SLICE_INIT("main"), SLICE_INIT("main"), SLICE_INIT("absent"), SLICE_INIT("main")}},
+		{false, 1, {SLICE_INIT("main")}, {SLICE_INIT("main")}}, {.of_teams = true}};
 	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
 		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
 	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 8], .by = n / 4 % DIMENSION_NONE};

@@ -183,13 +183,19 @@ static bool is_wanted(const struct audit_page *page, struct slice wanted, struct
 	return !wanted.data || slice_equal(wanted, member_text(page->tenancy->json, 0, member));
 }
 
+/* Whether the bounds cover this team of the record's workspace. */
+static bool covers(const struct audit_page *page, struct slice team)
+{
+	return bounds_cover(page->bounds, member_text(page->tenancy->json, 0, SLICE("workspace")), team);
+}
+
 /* A key that has changed its team is in such a record with both teams. */
 static bool is_of_bound_team(const struct audit_page *page, struct slice side)
 {
 	const struct json_parser *json = page->tenancy->json;
 	json_ref key = json_member(json, 0, side);
 
-	return !json_is(json, key, JSON_OBJECT) || bounds_name(page->bounds, member_text(json, key, SLICE("team")));
+	return !json_is(json, key, JSON_OBJECT) || covers(page, member_text(json, key, SLICE("team")));
 }
 
 static bool is_budget_of_bound_team(const struct audit_page *page, struct slice object)
@@ -199,7 +205,7 @@ static bool is_budget_of_bound_team(const struct audit_page *page, struct slice 
 
 	if (slice_equal(scope, SLICE("key")))
 		return bounds_item(page->bounds, page->tenancy->config->tenants, TENANT_KEY, object);
-	return slice_equal(scope, SLICE("team")) && bounds_name(page->bounds, object);
+	return slice_equal(scope, SLICE("team")) && covers(page, object);
 }
 
 /* A kind of record that is not named here is shown to no bound admin. */
@@ -214,14 +220,14 @@ static bool is_within_bounds(const struct audit_page *page)
 	if (!page->bounds->of_teams) {
 		for (size_t i = 0; i < sizeof(of_one_workspace) / sizeof(of_one_workspace[0]); i++)
 			if (slice_equal(kind, slice_of_string(of_one_workspace[i])))
-				return bounds_name(page->bounds, member_text(json, 0, SLICE("workspace")));
+				return covers(page, SLICE_NONE);
 		return false;
 	}
 	if (slice_equal(kind, SLICE("key")) || slice_equal(kind, SLICE("personal_key")))
 		return is_of_bound_team(page, SLICE("before")) && is_of_bound_team(page, SLICE("after"));
 	if (slice_equal(kind, SLICE("budget")))
 		return is_budget_of_bound_team(page, object);
-	return slice_equal(kind, SLICE("team")) && bounds_name(page->bounds, object);
+	return slice_equal(kind, SLICE("team")) && covers(page, object);
 }
 
 static bool tell_page(void *context, struct slice id, struct slice row)

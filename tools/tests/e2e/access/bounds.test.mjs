@@ -135,7 +135,28 @@ async function sumsAreThoseOfTheTotals(world) {
   assert.deepEqual(await readAll(await tokenOf(world, { teams: ["red"] })), expected);
 }
 
-const sums = { "they equal the running totals": sumsAreThoseOfTheTotals };
+// The token has a second team in the first workspace, so the workspace alone does not tell the two teams apart.
+async function namesakeHasNothing(world) {
+  const [node] = world.nodes, last = world.nodes.at(-1), team = "namesake", label = "bygone";
+  await make(node, "teams", { id: team, workspace: "foreign-space" });
+  const old = await make(node, "keys", { name: label, workspace: "foreign-space", team, budget: { monthly_usd: 1 } }), receipt = await call(last, { ...old, label });
+  await must(admin(node, "POST", "/admin/budgets/reset", { scope: "key", id: old.id, window: "monthly" }));
+  for (const path of [`keys/${old.id}`, `teams/${team}`]) await must(admin(node, "DELETE", `/admin/${path}`));
+  await make(node, "teams", { id: team, workspace: "ours" });
+  await make(node, "teams", { id: "neighbour", workspace: "foreign-space" });
+  const own = await call(last, { ...await make(node, "keys", { name: "k", workspace: "ours", team }), label: "new" });
+  const secret = await tokenOf(world, { teams: [team, "neighbour"] }), get = (path) => must(ask(node, secret, "GET", `/admin/${path}`));
+  for (const part of ["", "/content"]) assert.equal(await as(node, secret)("GET", `receipts/${receipt}${part}`), "404 receipt_not_found");
+  assert.deepEqual((await get("receipts")).data.map(({ request_id }) => request_id), [own]);
+  for (const by of ["team", "user"]) assert.equal((await get(`spend?by=${by}`)).total.requests, 1, by);
+  assert.deepEqual((await get(`audit?object=${team}`)).data.map(({ action, workspace }) => [action, workspace]), [["team.create", "ours"]]);
+  for (const path of ["keys", "audit"]) assert.doesNotMatch(JSON.stringify(await get(path)), new RegExp(`${label}|${old.id}`), path);
+}
+
+const sums = {
+  "they equal the running totals": sumsAreThoseOfTheTotals,
+  "a team has nothing of another workspace's earlier team with its id": namesakeHasNothing,
+};
 
 export const suites = [
   { name: "bounds", open: openAlone, tests },
