@@ -43,6 +43,7 @@ const LONG = [...ALONE, ...[
   "cluster/objects", "cluster/queries", "metering/budgets", "metering/limits_restarts", "operations/editor", "operations/handover",
   "operations/what_if", "outputs/live", "outputs/watch", "providers/engines", "routing/breakers", "store/clocks",
   "access/endless", "access/leaving", "operations/held_bytes", "routing/apart",
+  "access/bounds", "access/personal_keys",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);
