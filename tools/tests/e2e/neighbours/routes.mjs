@@ -76,6 +76,8 @@ const messageBatch = (hasEnded) => ({ ...anthropic, async prepare(world) {
 const nested = (depth) => ({ ...(depth && { child: nested(depth - 1) }), tag: "z" });
 const endpoint = (name, input, more) => ({ name, request: `POST /api/forms/${name}`, body: { input }, ...more });
 
+// The bad neighbour has keys and does not sign in.
+const forPeople = { outcome: /^HTTP\/1.1 403/ };
 // These routes share a rate limit, which the flood of the one before has used up.
 const ownUsage = { prepare: (world) => world.restart() };
 
@@ -157,6 +159,9 @@ export const ROUTES = {
   "GET /v1/me": ownUsage,
   "GET /v1/me/spend": ownUsage,
   "GET /v1/me/calls": ownUsage,
+  "GET /v1/me/keys": forPeople,
+  "POST /v1/me/keys": { ...forPeople, body: { name: "a" } },
+  "DELETE /v1/me/keys/{id}": { ...forPeople, request: "DELETE /v1/me/keys/a" },
   "GET /healthz": {},
   "GET /readyz": {},
   "GET /metrics": {},
