@@ -3,6 +3,7 @@ import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "
 import { Icon } from "./components/icon";
 import { Notice, Page } from "./components/layout";
 import { ask, toast, warnings } from "./lib/api";
+import { counted } from "./lib/format";
 import { leave } from "./lib/oidc";
 import { navigate, pageName, pageUrl } from "./lib/router";
 import { type Me, holder, me, openRecommendations } from "./lib/session";
@@ -10,10 +11,9 @@ import { theme, toggleTheme } from "./lib/theme";
 import logo from "./logo.svg";
 import { Me as HolderPage } from "./pages/me";
 import { SignIn } from "./pages/sign_in";
-import { MENU, ROUTES, type Route, SETUP, allowed } from "./routes";
+import { type Entry, MENU, ROUTES, type Route, allowed, entryOf, firstPage, tabsOf } from "./routes";
 import { Shortcuts } from "./shortcuts";
 
-const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
 /** It stands outside the menu, and is all that a person without a role sees. */
 const isHolderPage = () => pageName.value === "me" || holder.value;
 const Brand = () => (
@@ -23,17 +23,49 @@ const Brand = () => (
   </a>
 );
 
+/** How many recommendations are open, where one of these pages lists them. */
+function Waiting({ at }: { at: Route[] }) {
+  const open = at.some(({ name }) => name === "recommendations") ? openRecommendations.value : 0;
+  return open ? (
+    <span class="badge good" title={counted(open, "open recommendation")}>
+      {open}
+    </span>
+  ) : null;
+}
+
+function Tabs({ entry }: { entry: Entry }) {
+  const tabs = tabsOf(entry);
+  if (tabs.length < 2) return null;
+  return (
+    <div class="tabs" role="navigation" aria-label={entry.title}>
+      {tabs.map((route) => (
+        <a href={pageUrl(route.name)} aria-current={route.name === pageName.value && "page"}>
+          <span>{route.title}</span>
+          <Waiting at={[route]} />
+        </a>
+      ))}
+    </div>
+  );
+}
+
 function Sidebar({ user }: { user: Me }) {
   const [open, setOpen] = useState(false);
-  const link = ({ name, title }: Route) => (
-    <a href={pageUrl(name)} aria-current={name === pageName.value && "page"} onClick={() => setOpen(false)}>
-      <Icon name={name} />
-      <span>{title}</span>
-      {name === "recommendations" && openRecommendations.value > 0 && (
-        <span class="badge good">{openRecommendations.value}</span>
-      )}
-    </a>
-  );
+  function link(entry: Entry) {
+    const tabs = tabsOf(entry);
+    if (!tabs[0]) return null;
+    return (
+      <a
+        href={pageUrl(tabs[0].name)}
+        title={tabs.map(({ title }) => title).join(", ")}
+        aria-current={entry === entryOf(pageName.value)}
+        onClick={() => setOpen(false)}
+      >
+        <Icon name={entry.icon} />
+        <span>{entry.title}</span>
+        <Waiting at={tabs} />
+      </a>
+    );
+  }
   useEffect(() => {
     // Without an answer the menu has no count, and the page itself tells what is wrong.
     ask<{ recommendations: { open: number } }>("GET", "/admin/status").then(
@@ -53,15 +85,7 @@ function Sidebar({ user }: { user: Me }) {
           Menu
         </button>
       </div>
-      <nav>
-        {needsSetup() && link(SETUP)}
-        {Object.entries(MENU).map(([group, routes]) => (
-          <div role="group" aria-label={group}>
-            <small>{group}</small>
-            {routes.filter(allowed).map(link)}
-          </div>
-        ))}
-      </nav>
+      <nav aria-label="Menu">{MENU.map(link)}</nav>
       <div class="account">
         <small>
           {user.name ?? "master key"} · {user.role}
@@ -103,9 +127,10 @@ export function App() {
   const main = useRef<HTMLElement>(null);
   const user = me.value;
   const name = pageName.value;
+  const entry = entryOf(name);
   const hasMenu = user && !isHolderPage();
   useLayoutEffect(() => {
-    if (user && !name) navigate(pageUrl(needsSetup() ? "setup" : "live"), "replaceState");
+    if (user && !name) navigate(pageUrl(firstPage()), "replaceState");
     (user ? main.current : main.current?.querySelector("input"))?.focus();
     scrollTo(0, 0);
   }, [name, user]);
@@ -118,6 +143,7 @@ export function App() {
           <Brand />
         </header>
       )}
+      {hasMenu && entry && <Tabs entry={entry} />}
       <main id="content" ref={main} class="stack" tabIndex={-1}>
         <Content key={`${user?.role} ${name}`} name={name} />
         {(user || isHolderPage()) && <Messages />}

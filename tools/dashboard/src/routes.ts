@@ -1,6 +1,6 @@
-// The pages, in the order of the menu.
+// The menu: its entries, and the pages of each.
 import type { FunctionComponent } from "preact";
-import { may } from "./lib/session";
+import { may, me } from "./lib/session";
 import { Audit } from "./pages/audit";
 import { Balances } from "./pages/balances";
 import { Budgets } from "./pages/budgets";
@@ -29,58 +29,131 @@ import { WhatIf } from "./pages/what_if";
 import { Workspaces } from "./pages/workspaces";
 
 export interface Route {
-  name: string; // in the path, and of its icon
+  name: string; // in the path
   title: string;
   view: FunctionComponent;
   key?: string; // pressed after g
   needs?: string; // a route of the admin API; without one the page needs no sign-in
 }
 
-export const SETUP: Route = { name: "setup", title: "Setup", view: Setup, needs: "POST /admin/setup" };
+export interface Entry {
+  title: string;
+  icon: string;
+  tabs: Route[];
+  details?: Route[]; // pages about one thing, which only links lead to
+}
 
-export const MENU: Record<string, Route[]> = {
-  Observe: [
-    { name: "live", title: "Live", view: Live, key: "l", needs: "GET /admin/live" },
-    { name: "receipts", title: "Requests", view: Receipts, key: "r", needs: "GET /admin/receipts" },
-    { name: "runs", title: "Runs", view: Runs, key: "j", needs: "GET /admin/receipts" },
-    { name: "latency", title: "Latency", view: Latency, key: "v", needs: "GET /admin/receipts/latency" },
-    { name: "cost", title: "Cost", view: Cost, key: "c", needs: "GET /admin/spend/breakdown" },
-    {
-      name: "recommendations",
-      title: "Recommendations",
-      view: Recommendations,
-      key: "n",
-      needs: "GET /admin/recommendations",
-    },
-    { name: "what-if", title: "What if", view: WhatIf, key: "i", needs: "POST /admin/what-if" },
-  ],
-  Route: [
-    { name: "providers", title: "Providers", view: Providers, key: "p", needs: "GET /admin/deployments" },
-    { name: "models", title: "Models", view: Models, key: "m", needs: "GET /admin/models" },
-    { name: "routing", title: "Routing", view: Routing, key: "q", needs: "GET /admin/routing" },
-    { name: "endpoints", title: "Endpoints", view: Endpoints, key: "e", needs: "GET /admin/projects" },
-    { name: "mcp", title: "MCP servers", view: McpProjects, key: "x", needs: "GET /admin/projects" },
-    { name: "http", title: "HTTP APIs", view: HttpProjects, key: "z", needs: "GET /admin/projects" },
-    { name: "cache", title: "Cache", view: Cache, key: "h", needs: "GET /admin/cache" },
-    { name: "guardrails", title: "Guardrails", view: Guardrails, key: "g", needs: "GET /admin/guardrails" },
-    { name: "playground", title: "Playground", view: Playground, key: "y", needs: "GET /admin/models" },
-  ],
-  Tenants: [
-    { name: "keys", title: "Keys", view: Keys, key: "k", needs: "GET /admin/keys" },
-    { name: "teams", title: "Teams", view: Teams, key: "t", needs: "GET /admin/teams" },
-    { name: "workspaces", title: "Workspaces", view: Workspaces, key: "w", needs: "GET /admin/workspaces" },
-    { name: "budgets", title: "Budgets", view: Budgets, key: "b", needs: "GET /admin/budgets" },
-    { name: "balances", title: "Balances", view: Balances, key: "s", needs: "GET /admin/workspaces/{id}/balance" },
-  ],
-  Operate: [
-    { name: "configuration", title: "Configuration", view: Configuration, key: "f", needs: "GET /admin/config" },
-    { name: "cluster", title: "Cluster", view: Cluster, key: "u", needs: "GET /admin/cluster" },
-    { name: "tokens", title: "Admin tokens", view: Tokens, key: "o", needs: "GET /admin/tokens" },
-    { name: "audit", title: "Audit", view: Audit, key: "a", needs: "GET /admin/audit" },
-    { name: "api", title: "API reference", view: Reference, key: "d" },
-  ],
-};
+const SETUP: Route = { name: "setup", title: "Setup", view: Setup, needs: "POST /admin/setup" };
 
-export const ROUTES = [SETUP, ...Object.values(MENU).flat()];
+export const MENU: Entry[] = [
+  {
+    title: "Overview",
+    icon: "overview",
+    tabs: [{ name: "live", title: "Live", view: Live, key: "l", needs: "GET /admin/live" }, SETUP],
+  },
+  {
+    title: "Keys",
+    icon: "keys",
+    tabs: [{ name: "keys", title: "Keys", view: Keys, key: "k", needs: "GET /admin/keys" }],
+  },
+  {
+    title: "Teams",
+    icon: "teams",
+    tabs: [
+      { name: "teams", title: "Teams", view: Teams, key: "t", needs: "GET /admin/teams" },
+      { name: "workspaces", title: "Workspaces", view: Workspaces, key: "w", needs: "GET /admin/workspaces" },
+    ],
+  },
+  {
+    title: "Budgets",
+    icon: "budgets",
+    tabs: [
+      { name: "budgets", title: "Budgets", view: Budgets, key: "b", needs: "GET /admin/budgets" },
+      { name: "balances", title: "Balances", view: Balances, key: "s", needs: "GET /admin/workspaces/{id}/balance" },
+    ],
+  },
+  {
+    title: "Requests",
+    icon: "receipts",
+    tabs: [
+      { name: "receipts", title: "Requests", view: Receipts, key: "r", needs: "GET /admin/receipts" },
+      { name: "runs", title: "Runs", view: Runs, key: "j", needs: "GET /admin/receipts" },
+      { name: "latency", title: "Latency", view: Latency, key: "v", needs: "GET /admin/receipts/latency" },
+    ],
+  },
+  {
+    title: "Cost",
+    icon: "cost",
+    tabs: [
+      { name: "cost", title: "Cost", view: Cost, key: "c", needs: "GET /admin/spend/breakdown" },
+      {
+        name: "recommendations",
+        title: "Recommendations",
+        view: Recommendations,
+        key: "n",
+        needs: "GET /admin/recommendations",
+      },
+      { name: "what-if", title: "What if", view: WhatIf, key: "i", needs: "POST /admin/what-if" },
+    ],
+  },
+  {
+    title: "Models",
+    icon: "models",
+    tabs: [
+      { name: "models", title: "Models", view: Models, key: "m", needs: "GET /admin/models" },
+      { name: "routing", title: "Routing", view: Routing, key: "q", needs: "GET /admin/routing" },
+    ],
+  },
+  {
+    title: "Providers",
+    icon: "providers",
+    tabs: [{ name: "providers", title: "Providers", view: Providers, key: "p", needs: "GET /admin/deployments" }],
+  },
+  {
+    title: "Projects",
+    icon: "projects",
+    tabs: [
+      { name: "endpoints", title: "Endpoints", view: Endpoints, key: "e", needs: "GET /admin/projects" },
+      { name: "mcp", title: "MCP servers", view: McpProjects, key: "x", needs: "GET /admin/projects" },
+      { name: "http", title: "HTTP APIs", view: HttpProjects, key: "z", needs: "GET /admin/projects" },
+    ],
+  },
+  {
+    title: "Policies",
+    icon: "guardrails",
+    tabs: [
+      { name: "guardrails", title: "Guardrails", view: Guardrails, key: "g", needs: "GET /admin/guardrails" },
+      { name: "cache", title: "Cache", view: Cache, key: "h", needs: "GET /admin/cache" },
+    ],
+  },
+  {
+    title: "Playground",
+    icon: "playground",
+    tabs: [
+      { name: "playground", title: "Playground", view: Playground, key: "y", needs: "GET /admin/models" },
+      { name: "api", title: "API reference", view: Reference, key: "d" },
+    ],
+  },
+  {
+    title: "System",
+    icon: "configuration",
+    tabs: [
+      { name: "configuration", title: "Configuration", view: Configuration, key: "f", needs: "GET /admin/config" },
+      { name: "cluster", title: "Cluster", view: Cluster, key: "u", needs: "GET /admin/cluster" },
+      { name: "tokens", title: "Admin tokens", view: Tokens, key: "o", needs: "GET /admin/tokens" },
+      { name: "audit", title: "Audit", view: Audit, key: "a", needs: "GET /admin/audit" },
+    ],
+  },
+];
+
+const pagesOf = ({ tabs, details = [] }: Entry) => [...tabs, ...details];
+
+export const ROUTES = MENU.flatMap(pagesOf);
+export const entryOf = (name: string) => MENU.find((entry) => pagesOf(entry).some((route) => route.name === name));
 
 export const allowed = ({ needs }: Route) => !needs || may(needs);
+const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
+
+/** The tabs that the admin can use. An entry without one is not in their menu. */
+export const tabsOf = ({ tabs }: Entry) => tabs.filter((route) => (route === SETUP ? needsSetup() : allowed(route)));
+export const firstPage = () => (needsSetup() ? SETUP.name : "live");

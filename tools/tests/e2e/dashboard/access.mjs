@@ -19,7 +19,7 @@ const visitAll = (role) => async (tab, world) => {
   await admin(world, "POST", "keys", { name: `seen by ${role}` });
   await tab.open("configuration", (await admin(world, "POST", "tokens", { name: role, role })).secret);
   assert.equal(await tab.title(), role === "owner" ? "Configuration" : "Not allowed");
-  const titles = await tab.page.locator("nav a span:not(.badge)").allTextContents();
+  const titles = (await tab.menu()).flat();
   assert.deepEqual(new Set(titles), new Set([...COMMON_PAGES, ...ROLES[role].pages]));
   const buttons = [];
   for (const title of titles) {

@@ -83,8 +83,19 @@ export class Tab {
 
   signIn = (key) => this.submit({ "Master key or admin token": key }, "Sign in");
 
+  // The titles of the pages that the menu offers, by its entries.
+  menu = () => this.page.locator("nav a").evaluateAll((links) => links.map((link) => link.title.split(", ")));
+
+  // Goes to a page through the menu, and through its entry's tabs.
   async go(title) {
-    await this.page.locator("nav").getByText(title, { exact: true }).click();
+    const tab = this.page.locator(".tabs").getByText(title, { exact: true });
+    await this.page.locator("nav").waitFor({ state: "attached" });
+    const menu = await this.menu();
+    const entry = menu.findIndex((titles) => titles.includes(title));
+    assert.ok(entry >= 0, `the menu does not offer ${title}`);
+    const first = menu[entry][0] === title;
+    if (first || !(await tab.count())) await this.page.locator("nav a").nth(entry).click();
+    if (!first) await tab.click();
     await this.idle();
   }
 
