@@ -38,13 +38,18 @@ static void print_text(const struct page *page, struct slice text, bool whole, s
 		text_json_or_null(json, text);
 }
 
+static size_t content_bytes(const struct content *content)
+{
+	return content->request.size + content->answer.size + content->tool_calls.size + content->provider_message.size;
+}
+
 /* Runs on the shard or on an offload thread. */
 static void write_page(void *user)
 {
 	struct page *page = user;
 	const struct sealed_name *name = page->name;
 	const struct content *content = &page->content;
-	size_t bytes = name->owner.size + content->request.size + content->answer.size + content->provider_message.size;
+	size_t bytes = name->owner.size + content_bytes(content);
 	struct text json = arena_text(&page->request->arena, FRAME_BYTES + JSON_BYTES_A_BYTE * bytes);
 
 	text_char(&json, '{');
@@ -54,6 +59,7 @@ static void write_page(void *user)
 	json_put_bool(&json, "request_truncated", content->request_cut);
 	print_text(page, content->answer, !content->answer_cut && !content->streamed, json_put(&json, "response"));
 	json_put_bool(&json, "response_truncated", content->answer_cut);
+	print_text(page, content->tool_calls, true, json_put(&json, "tool_calls"));
 	json_put_text_or_null(&json, "provider_message", content->provider_message);
 	text_literal(&json, "}\n");
 	page->body = text_or(&json, SLICE_NONE);
@@ -81,7 +87,7 @@ static void send_page(void *user)
 static void answer_content(struct request *request, const struct sealed_name *name, const struct content *content)
 {
 	struct page *page = arena_alloc(&request->arena, sizeof(*page));
-	bool large = content->request.size + content->answer.size >= OFFLOAD_BYTES;
+	bool large = content_bytes(content) >= OFFLOAD_BYTES;
 	struct json_parser *parser = large ? request_open_parser(request) : request->worker->json;
 
 	if (!page || !parser) {

@@ -15,7 +15,8 @@ enum flags {
 	ANSWER_CUT = 8,
 	STREAMED = 16,
 	HAS_MESSAGE = 32,
-	FLAGS_ALL = 63
+	HAS_TOOL_CALLS = 64,
+	FLAGS_ALL = 127
 };
 
 struct content_write {
@@ -28,7 +29,27 @@ static unsigned flags_of(const struct content *content)
 	return (content->request.data ? HAS_REQUEST : 0) | (content->answer.data ? HAS_ANSWER : 0) |
 	       (content->request_cut || content->request.size > CONTENT_BYTES_MAX ? REQUEST_CUT : 0) |
 	       (content->answer_cut || content->answer.size > CONTENT_BYTES_MAX ? ANSWER_CUT : 0) |
-	       (content->streamed ? STREAMED : 0) | (content->provider_message.size ? HAS_MESSAGE : 0);
+	       (content->streamed ? STREAMED : 0) | (content->provider_message.size ? HAS_MESSAGE : 0) |
+	       (content->tool_calls.size ? HAS_TOOL_CALLS : 0);
+}
+
+void content_set_stream(struct content *content, struct recorded recorded)
+{
+	content->answer = recorded.text;
+	content->tool_calls = recorded.tool_calls;
+	content->streamed = recorded.text.data != NULL;
+	content->answer_cut = content->streamed && recorded.cut;
+}
+
+/* Writes nothing for an empty field, which its flag tells. */
+static void add_field(struct text *row, size_t length_bytes, struct slice field)
+{
+	uint32_t bytes = htole32((uint32_t)field.size);
+
+	if (!field.size)
+		return;
+	text_add(row, slice_of(&bytes, length_bytes));
+	text_add(row, field);
 }
 
 static struct slice bounded(struct slice text)
@@ -41,18 +62,15 @@ static struct slice write_row(struct arena *arena, const struct content *content
 	struct slice request = bounded(content->request), answer = bounded(content->answer);
 	struct slice message =
 		slice_of(content->provider_message.data, MIN(content->provider_message.size, UINT16_MAX));
-	uint16_t message_bytes = htole16((uint16_t)message.size);
-	struct text row =
-		arena_text(arena, HEAD_BYTES + sizeof(message_bytes) + message.size + request.size + answer.size);
+	struct text row = arena_text(arena, HEAD_BYTES + sizeof(uint16_t) + message.size + sizeof(uint32_t) +
+						    content->tool_calls.size + request.size + answer.size);
 	uint32_t request_bytes = htole32((uint32_t)request.size);
 
 	text_char(&row, VERSION);
 	text_char(&row, (char)flags_of(content));
 	text_add(&row, slice_of(&request_bytes, sizeof(request_bytes)));
-	if (message.size) {
-		text_add(&row, slice_of(&message_bytes, sizeof(message_bytes)));
-		text_add(&row, message);
-	}
+	add_field(&row, sizeof(uint16_t), message);
+	add_field(&row, sizeof(uint32_t), content->tool_calls);
 	text_add(&row, request);
 	text_add(&row, answer);
 	return text_or(&row, SLICE_NONE);
@@ -93,18 +111,18 @@ void content_keep(struct content_shard *shard, const struct stored_scope *scope,
 		metric_add(&shard->lost, 1);
 }
 
-static bool take_message(struct slice *rest, struct slice *message)
+static bool take_field(struct slice *rest, size_t length_bytes, struct slice *field)
 {
-	uint16_t bytes;
+	uint32_t bytes = 0;
 
-	if (rest->size < sizeof(bytes))
+	if (rest->size < length_bytes)
 		return false;
-	memcpy(&bytes, rest->data, sizeof(bytes));
-	*rest = slice_after(*rest, sizeof(bytes));
-	*message = slice_of(rest->data, le16toh(bytes));
-	if (message->size > rest->size)
+	memcpy(&bytes, rest->data, length_bytes);
+	*rest = slice_after(*rest, length_bytes);
+	*field = slice_of(rest->data, le32toh(bytes));
+	if (field->size > rest->size)
 		return false;
-	*rest = slice_after(*rest, message->size);
+	*rest = slice_after(*rest, field->size);
 	return true;
 }
 
@@ -120,7 +138,9 @@ int content_read(struct slice row, struct content *content)
 	memcpy(&request_bytes, row.data + 2, sizeof(request_bytes));
 	request_bytes = le32toh(request_bytes);
 	row = slice_after(row, HEAD_BYTES);
-	if (flags & HAS_MESSAGE && !take_message(&row, &content->provider_message))
+	if (flags & HAS_MESSAGE && !take_field(&row, sizeof(uint16_t), &content->provider_message))
+		return -EBADMSG;
+	if (flags & HAS_TOOL_CALLS && !take_field(&row, sizeof(uint32_t), &content->tool_calls))
 		return -EBADMSG;
 	if (flags & ~(unsigned)FLAGS_ALL || request_bytes > row.size)
 		return -EBADMSG;

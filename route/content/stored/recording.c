@@ -3,6 +3,7 @@
 #include "core/arena_text.h"
 #include "core/buffer.h"
 #include "proto/llm/gemini/gemini.h"
+#include "route/content/stored/streamed_calls.h"
 
 void recording_add(struct recording *recording, struct arena *arena, struct slice bytes)
 {
@@ -15,64 +16,65 @@ void recording_add(struct recording *recording, struct arena *arena, struct slic
 		recording->cut = true;
 }
 
-/* Returns the text that an event of OpenAI's or Anthropic's APIs adds to the first choice. */
-static struct slice delta_of(const struct json_parser *json)
+/* Returns JSON_NONE for an event of another choice, and for one of an API that has no choices. */
+static json_ref first_choice(const struct json_parser *json)
 {
-	json_ref choices = json_member(json, 0, SLICE("choices")), delta = json_member(json, 0, SLICE("delta"));
-	json_ref choice = JSON_NONE;
-	struct slice text;
+	json_ref list = json_member(json, 0, SLICE("choices"));
+	struct chat_choices choices =
+		chat_choices_of(json, list != JSON_NONE ? list : json_member(json, 0, SLICE("candidates")), true);
+	json_ref choice = chat_next_choice(json, &choices);
 
-	if (choices != JSON_NONE && json_type(json, choices) == JSON_ARRAY)
-		choice = json_first(json, choices);
-	if (choice != JSON_NONE) {
-		json_ref index = json_member(json, choice, SLICE("index"));
+	return choice == JSON_NONE || choices.number ? JSON_NONE : choice;
+}
 
-		if (index != JSON_NONE && !slice_equal(json_raw(json, index), SLICE("0")))
-			return SLICE_NONE;
-		delta = json_member(json, choice, SLICE("delta"));
-		if (delta == JSON_NONE)
-			return chat_member_text(json, choice, SLICE("text"));
-		return chat_member_text(json, delta, SLICE("content"));
-	}
+/* Returns the text that an event of OpenAI's or Anthropic's APIs adds to the first choice. */
+static struct slice delta_of(const struct json_parser *json, json_ref choice)
+{
+	json_ref delta = json_member(json, choice != JSON_NONE ? choice : 0, SLICE("delta"));
+	struct slice type;
+
+	if (choice != JSON_NONE)
+		return delta == JSON_NONE ? chat_member_text(json, choice, SLICE("text"))
+					  : chat_member_text(json, delta, SLICE("content"));
 	if (delta == JSON_NONE)
 		return SLICE_NONE;
 	if (json_type(json, delta) == JSON_OBJECT)
 		return chat_member_text(json, delta, SLICE("text"));
-	text = chat_member_text(json, 0, SLICE("type"));
-	return slice_ends_with(text, SLICE("text.delta")) ? chat_member_text(json, 0, SLICE("delta")) : SLICE_NONE;
+	type = chat_member_text(json, 0, SLICE("type"));
+	return slice_ends_with(type, SLICE("text.delta")) ? chat_member_text(json, 0, SLICE("delta")) : SLICE_NONE;
 }
 
-static void add_gemini_texts(const struct json_parser *json, struct text *text)
+static void add_gemini_texts(const struct json_parser *json, json_ref candidate, struct text *text)
 {
-	struct chat_choices choices = chat_choices_of(json, json_member(json, 0, SLICE("candidates")), true);
-	json_ref candidate = chat_next_choice(json, &choices);
-
-	if (candidate == JSON_NONE || choices.number)
-		return;
 	for (json_ref part = gemini_parts(json, candidate); part != JSON_NONE; part = json_next(json, part))
 		if (!chat_is_true(json, json_member(json, part, SLICE("thought"))))
 			text_add(text, chat_member_text(json, part, SLICE("text")));
 }
 
 /* The bytes after a line serve as the parser's padding. */
-struct slice recording_text(struct recording *recording, struct arena *arena, struct json_parser *json)
+struct recorded recording_read(struct recording *recording, struct arena *arena, struct json_parser *json)
 {
 	const struct slice lead = SLICE("data: ");
-	struct slice rest = text_slice(&recording->events);
+	struct slice rest = text_slice(&recording->events), tool_calls;
+	struct streamed_calls calls = {.arena = arena};
 	struct text text;
 
 	if (!rest.size)
-		return SLICE_NONE;
+		return (struct recorded){.cut = recording->cut};
 	text = arena_text(arena, rest.size);
 	memset(recording->events.data + rest.size, 0, BUFFER_PADDING_BYTES);
 	while (rest.size) {
 		struct slice line = slice_cut(&rest, '\n');
 		struct json_error error;
+		json_ref choice;
 
 		if (!slice_starts_with(line, lead) || json_parse(json, slice_after(line, lead.size), &error) < 0)
 			continue;
-		text_add(&text, delta_of(json));
-		add_gemini_texts(json, &text);
+		choice = first_choice(json);
+		text_add(&text, delta_of(json, choice));
+		add_gemini_texts(json, choice, &text);
+		streamed_calls_add(&calls, json, choice);
 	}
-	return text_or(&text, SLICE_NONE);
+	tool_calls = streamed_calls_print(&calls);
+	return (struct recorded){text_or(&text, SLICE_NONE), tool_calls, recording->cut || calls.cut};
 }

@@ -14,7 +14,14 @@ struct recording {
 
 void recording_add(struct recording *recording, struct arena *arena, struct slice bytes);
 
-/* Returns the first choice's text, in any dialect. Overwrites the view. NULL data: no events, or out of memory. */
-struct slice recording_text(struct recording *recording, struct arena *arena, struct json_parser *json);
+/* What the events say of the first choice. */
+struct recorded {
+	struct slice text;       /* NULL data: no events, or out of memory */
+	struct slice tool_calls; /* as streamed_calls_print() writes them */
+	bool cut;
+};
+
+/* Reads any dialect. Overwrites the view. */
+struct recorded recording_read(struct recording *recording, struct arena *arena, struct json_parser *json);
 
 #endif

@@ -43,6 +43,7 @@ Receipts:
         request_truncated: boolean
         response: any
         response_truncated: boolean
+        tool_calls: { $or: [[{ name: string, arguments: string }], null] }
         provider_message: string | null -- Why the provider refused or failed, in its own words.
     GET /admin/receipts/{id}/explain:
       id: explainReceipt

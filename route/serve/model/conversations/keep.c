@@ -86,9 +86,9 @@ enum call_step step_references_expanded(struct call *base)
 		base, call->payload.body.size + stored->inherited.size + stored->found.size, merge_found, NULL);
 }
 
-static struct slice streamed_text(struct model_call *call)
+static struct recorded read_stream(struct model_call *call)
 {
-	return recording_text(&call->stream.recording, &call->request->arena, call->payload.json);
+	return recording_read(&call->stream.recording, &call->request->arena, call->payload.json);
 }
 
 /* A turn is copied several times on its way to the store, so its size can be the cause even with a healthy store. */
@@ -137,7 +137,7 @@ static enum call_step write_session(struct call *base)
 	if (!call->payload.stream)
 		session->stored.result = session_write_answer(session, base->response.body, base->response.body_count);
 	else if (!call->stream.recording.cut)
-		session->stored.result = session_write_text(session, streamed_text(call));
+		session->stored.result = session_write_text(session, read_stream(call).text);
 	return CALL_NEXT;
 }
 
@@ -265,13 +265,10 @@ static void add_answer(struct model_call *call, struct content *content)
 {
 	const struct response *response = &call->base.response;
 
-	if (call->payload.stream) {
-		content->answer = streamed_text(call);
-		content->streamed = content->answer.data != NULL;
-		content->answer_cut = content->streamed && call->stream.recording.cut;
-	} else if (call->base.outcome == OUTCOME_SERVED && response->body_count) {
+	if (call->payload.stream)
+		content_set_stream(content, read_stream(call));
+	else if (call->base.outcome == OUTCOME_SERVED && response->body_count)
 		content->answer = beginning_of_answer(call);
-	}
 }
 
 /* Recordings and speech are not kept. */

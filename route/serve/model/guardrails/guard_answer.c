@@ -261,8 +261,8 @@ void guard_mask_content(struct model_call *call, struct content *content)
 	if (!own || !own->request_passed) {
 		*content = (struct content){.request = SLICE_NONE};
 	} else if (own->answer && content->streamed) {
-		content->answer = recording_text(&own->answer->recording, own->guard.arena, call->payload.json);
-		content->answer_cut = own->answer->recording.cut;
+		content_set_stream(
+			content, recording_read(&own->answer->recording, own->guard.arena, call->payload.json));
 	} else if (own->answer && content->answer.data) {
 		content->answer = own->content;
 	}

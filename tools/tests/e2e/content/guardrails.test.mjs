@@ -329,6 +329,10 @@ const personal = {
       assert.ok(text.match(/<EMAIL_1>/g).length > 1 && !PERSONAL.test(text), text);
       assert.equal((await ask(world, key, MAIL, way)).text, MAIL);
     }
+    for (const way of WAYS.filter(({ stream }) => stream)) {
+      const { tool_calls } = (await stored(world, await ask(world, key, MAIL, way), "/content")).body;
+      assert.deepEqual(tool_calls.map((call) => [call.name, JSON.parse(call.arguments)]), [["note", { said: "<EMAIL_1>" }]], JSON.stringify(way));
+    }
     assert.equal((await admin(world, "GET", `/admin/receipts/${invalid.headers.get("x-request-id")}/content`)).status, 404);
   },
 
