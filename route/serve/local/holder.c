@@ -202,6 +202,9 @@ static void print_me(const struct request *request, struct text *json)
 	}
 	json_put_bool(json, "sees_calls", key->scopes & SCOPE_RECEIPTS);
 	json_put_bool(json, "sees_models", key->scopes & SCOPE_MODELS);
+	json_put_u64(json, "personal_keys",
+		person && person->key_rule && !request->identifying.personal_key_id ? person->key_rule->personal_keys
+										    : 0);
 	print_budgets(request, &subject, json);
 	text_literal(json, "}\n");
 }

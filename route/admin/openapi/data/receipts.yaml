@@ -91,6 +91,7 @@ Own usage:
         user: { $or: [{ id: string, name: string }, null] }
         sees_calls: boolean -- Whether the key has the scope receipts.
         sees_models: boolean -- Whether it has the scope models.
+        personal_keys: integer -- How many keys of their own the caller may hold.
         budgets:
           - scope: =key | =team | =workspace | =tag | =user
             match: string | null -- The models that it bounds.

@@ -6,6 +6,7 @@ import { Chart } from "../components/chart";
 import { RangePicker } from "../components/filters";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Failure, Loaded, Notice, Page } from "../components/layout";
+import { OwnKeys } from "../components/own_keys";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Bar, Code, Money, Named, State, Time } from "../components/values";
 import { ApiError, ask, refresh, toast } from "../lib/api";
@@ -38,6 +39,7 @@ interface Holder {
   user: { name: string } | null;
   sees_calls: boolean;
   sees_models: boolean;
+  personal_keys: number;
   budgets: Budget[];
   per_request_usd: Nusd | null;
 }
@@ -234,13 +236,13 @@ function Token() {
   );
 }
 
-function Connect({ models }: { models: Model[] }) {
+function Connect({ models, mayMakeKeys }: { models: Model[]; mayMakeKeys: boolean }) {
   const [client, setClient] = useState(Object.keys(SNIPPETS)[0] ?? "");
   const [chosen, setChosen] = useState("");
   const choices = chatModelIds(models);
   const model = chosen || (choices[0] ?? "");
   const snippet = SNIPPETS[client]?.(location.origin, model || "MODEL");
-  const credential = bearer() ? "your key" : "your token";
+  const credential = bearer() ? "your key" : mayMakeKeys ? "one of your keys, or to your token" : "your token";
   return (
     <Card title="Connect" about={`Set TOLLGATE_KEY to ${credential}. Each client works with any chat model.`}>
       {!bearer() && <Token />}
@@ -262,11 +264,11 @@ function Connect({ models }: { models: Model[] }) {
   );
 }
 
-function Models({ sees_models }: Holder) {
+function Models({ sees_models, personal_keys }: Holder) {
   const models = useGet<List<Model>>(sees_models ? "/v1/models" : null, 0, bearer());
   return (
     <>
-      <Connect models={models.data?.data ?? []} />
+      <Connect models={models.data?.data ?? []} mayMakeKeys={personal_keys > 0} />
       <Card title="Models" about="Prices are for a million tokens.">
         {!sees_models && <p class="empty">This key lacks the scope models, so it cannot list them.</p>}
         <Loaded from={models}>
@@ -311,6 +313,7 @@ function Overview() {
       about={about}
       actions={
         <>
+          {me.value && <a href="/ui/">Dashboard</a>}
           <button onClick={refresh}>Refresh</button>
           <button onClick={toggleTheme}>{theme.value === "dark" ? "Light" : "Dark"}</button>
           <button onClick={() => (bearer() ? (clientKey.value = "") : void leave())}>Sign out</button>
@@ -322,6 +325,7 @@ function Overview() {
         {data && (
           <>
             <Budgets {...data} />
+            {!bearer() && data.personal_keys > 0 && <OwnKeys max={data.personal_keys} />}
             {data.sees_calls ? (
               <Usage />
             ) : (

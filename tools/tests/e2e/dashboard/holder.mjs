@@ -1,6 +1,6 @@
 // The page of a key's holder, at the clients' listener of a gateway whose admin API has another.
 import assert from "node:assert/strict";
-import { MASTER_KEY, eventually, freePort, openWorld, run } from "../support/harness.mjs";
+import { MASTER_KEY, chat, eventually, freePort, openWorld, post, run } from "../support/harness.mjs";
 import { ROUTES, callAs, holdersConfiguration, secretOf } from "../support/holders.mjs";
 import { startRealIssuer } from "../support/issuers.mjs";
 import { admin, browserSuite, nusd } from "./browser.mjs";
@@ -11,7 +11,7 @@ async function open(build) {
   const [port, adminPort] = [await freePort(), await freePort()], home = [`http://127.0.0.1:${port}/ui/`];
   const issuer = await startRealIssuer({ people: { ada: { email: "ada@example.org" } }, clients: [{ client_id: "dashboard", redirect_uris: home, post_logout_redirect_uris: home }] });
   const extraModels = "  - { id: other/vectors, provider: mock, upstream_model: mock, capabilities: [embeddings] }\n";
-  const world = await openWorld(build, { port, extraModels, admin: `  address: 127.0.0.1:${adminPort}\n`, extra: holdersConfiguration(issuer, ", client_id: dashboard") });
+  const world = await openWorld(build, { port, extraModels, admin: `  address: 127.0.0.1:${adminPort}\n`, extra: holdersConfiguration(issuer, ", client_id: dashboard").replace("{ key: staff }", "{ key: staff, personal_keys: 1 }") });
   return { ...world, base: `http://127.0.0.1:${port}`, admins: { base: `http://127.0.0.1:${adminPort}` }, close: () => world.close().finally(issuer.close) };
 }
 
@@ -94,7 +94,17 @@ const tests = {
     await tab.idle();
     assert.deepEqual([await tab.fact("Requests"), new URL(page.url()).search], ["2", "?range=30d"]);
     assert.deepEqual((await tab.table("Budgets")).filter((row) => row.Spent !== "–").map((row) => row.Limit), ["$3.00"]);
+    await tab.click("New key");
+    await tab.submit({ Name: "laptop" }, "Create");
+    const own = { key: await tab.code() };
+    await tab.click("Close");
+    await callAs(world, own);
+    await tab.click("Refresh");
+    assert.deepEqual([await tab.fact("Requests"), (await tab.table("Your keys")).map((row) => [row.Name, row.Status])], ["4", [["laptop", "active"]]]);
     await tab.inspect("me-person");
+    await tab.click("Revoke");
+    await tab.click("Revoke");
+    assert.equal((await post(world, "/v1/chat/completions", chat("test/mock"), own)).status, 401);
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByRole("button", { name: "Leave" }).click();
     await tab.field("Virtual key").waitFor();
