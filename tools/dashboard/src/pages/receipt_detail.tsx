@@ -1,9 +1,11 @@
 import { useState } from "preact/hooks";
 import { Action } from "../components/actions";
+import { Conversation } from "../components/conversation";
 import { Card, Dialog, Facts, Loaded, Notice } from "../components/layout";
 import { Table, moneyColumn, numberColumn } from "../components/table";
 import { Bar, Code, Money, Named, State, Time } from "../components/values";
-import { ask } from "../lib/api";
+import { ApiError, ask } from "../lib/api";
+import type { StoredContent } from "../lib/conversation";
 import { asCurl } from "../lib/curl";
 import { count, duration, sentence, sum, words } from "../lib/format";
 import { useGet } from "../lib/hooks";
@@ -25,27 +27,17 @@ interface Candidate {
   cost_usd: Nusd | null;
 }
 
-interface Content {
-  request: unknown;
-  response: unknown;
-  request_truncated: boolean;
-  response_truncated: boolean;
-  provider_message: string | null;
-}
-
 const pairs = (object: object) =>
   Object.entries(object)
     .map((pair) => pair.join("="))
     .join(", ");
 
-const callsModel = ({ api }: Receipt) => !["mcp.tool", "http", "files", "batches"].includes(api);
+export const callsModel = ({ api }: Receipt) => !["mcp.tool", "http", "files", "batches"].includes(api);
 
 const nonzero = (amount: Nusd) => amount !== 0n && <Money of={amount} />;
 
-function Summary({ receipt }: { receipt: Receipt }) {
-  const { execution, cost, cache, error } = receipt;
-  const { tokens } = execution;
-  const isModel = callsModel(receipt);
+function Headline({ receipt }: { receipt: Receipt }) {
+  const { execution, cost, error } = receipt;
   return (
     <>
       <Facts
@@ -53,66 +45,75 @@ function Summary({ receipt }: { receipt: Receipt }) {
         of={{
           Cost: <Money of={cost.total_usd} />,
           Latency: duration(execution.latency_ms),
-          "First token": isModel && duration(execution.ttft_ms),
+          "First token": callsModel(receipt) && duration(execution.ttft_ms),
           "In the gateway": duration(execution.routing_overhead_ms),
           "Waited for room": execution.queued_ms > 0 && duration(execution.queued_ms),
         }}
       />
       {error && <Notice tone="bad">{error.message}</Notice>}
-      {error && receipt.fallback.attempts.some(({ status }) => status) && (
-        <p class="muted">
-          A receipt omits the provider's own message. If the workspace stores content, load that below.
-        </p>
+      {cost.incomplete && (
+        <Notice tone="warn">
+          The cost may differ from the provider's bill: a price is missing, or the usage is an estimate.
+        </Notice>
       )}
-      {cost.incomplete && <Notice tone="warn">Something that this call used has no price.</Notice>}
-      <Facts
-        of={{
-          Status: (
-            <>
-              <State of={receipt.status} /> {receipt.finish_reason}
-            </>
-          ),
-          Error: error && [error.code, error.kind].filter(Boolean).join(", "),
-          "Refused by": error?.scope ?? error?.rule,
-          "Field at fault": error?.param,
-          [zoned("Time")]: <Time of={receipt.timestamp} />,
-          API: isModel ? (receipt.endpoint ?? receipt.api) : receipt.api,
-          Tool: receipt.api === "mcp.tool" && receipt.endpoint,
-          Route: receipt.api === "http" && receipt.endpoint,
-          "Asked for": receipt.routing.requested_model,
-          "Served by": isModel ? receipt.routing.winner : execution.provider,
-          Credential: nameOf(execution.credential),
-          "Provider's request id": execution.provider_request_id,
-          "Paid by the caller": cost.paid_by === "caller" && <Money of={cost.list_usd ?? 0n} />,
-          Key: nameOf(receipt.key_id),
-          Workspace: receipt.workspace,
-          Team: receipt.team,
-          User: receipt.user_name ? `${receipt.user_name} (${receipt.user})` : receipt.user,
-          Run: receipt.run && (
-            <a class="run-name" href={pageUrl("runs", { run: receipt.run, key: receipt.key_id })}>
-              {receipt.run}
-            </a>
-          ),
-          Node: receipt.node,
-          Tags: pairs(receipt.tags),
-          Tokens:
-            isModel &&
-            `${count(tokens.prompt)} in, ${count(tokens.completion)} out${tokens.estimated ? " (estimated)" : ""}`,
-          "Cached tokens": tokens.cached > 0 && count(tokens.cached),
-          "Reasoning tokens": tokens.reasoning > 0 && count(tokens.reasoning),
-          "Output cap": execution.output_cap !== null && count(execution.output_cap),
-          "Source of the cost": cost.source,
-          "Platform fee": cost.platform_fee_usd > 0n && <Money of={cost.platform_fee_usd} />,
-          Cache: cache.status,
-          "Saved by the cache": nonzero(cache.savings_usd),
-          "Saved by routing": nonzero(cost.routing_savings_usd),
-          "Saved by the prompt cache": nonzero(cost.prompt_cache_savings_usd),
-          "Spent on routing": nonzero(cost.routing_cost_usd),
-          "Spent on the semantic cache": nonzero(cost.cache_cost_usd),
-          "Guardrails found": pairs(receipt.guardrails.redactions),
-        }}
-      />
     </>
+  );
+}
+
+function Summary({ receipt }: { receipt: Receipt }) {
+  const { execution, cost, cache, error } = receipt;
+  const { tokens } = execution;
+  const isModel = callsModel(receipt);
+  const { key_id: id, workspace, team, user } = receipt;
+  const person = receipt.user_name ? `${receipt.user_name} (${user})` : user;
+  return (
+    <Facts
+      of={{
+        Status: (
+          <>
+            <State of={receipt.status} /> {receipt.finish_reason}
+          </>
+        ),
+        Error: error && [error.code, error.kind].filter(Boolean).join(", "),
+        "Refused by": error?.scope ?? error?.rule,
+        "Field at fault": error?.param,
+        [zoned("Time")]: <Time of={receipt.timestamp} />,
+        API: isModel ? (receipt.endpoint ?? receipt.api) : receipt.api,
+        Tool: receipt.api === "mcp.tool" && receipt.endpoint,
+        Route: receipt.api === "http" && receipt.endpoint,
+        "Asked for": receipt.routing.requested_model,
+        "Served by": isModel ? receipt.routing.winner : execution.provider,
+        Credential: nameOf(execution.credential),
+        "Provider's request id": execution.provider_request_id,
+        "Paid by the caller": cost.paid_by === "caller" && <Money of={cost.list_usd ?? 0n} />,
+        Key: id && <a href={pageUrl("key", { id })}>{nameOf(id)}</a>,
+        Workspace: workspace,
+        Team: team && <a href={pageUrl("team", { workspace, id: team })}>{team}</a>,
+        User: user && <a href={pageUrl("person", { workspace, user })}>{person}</a>,
+        Run: receipt.run && (
+          <a class="run-name" href={pageUrl("runs", { run: receipt.run, key: receipt.key_id })}>
+            {receipt.run}
+          </a>
+        ),
+        Node: receipt.node,
+        Tags: pairs(receipt.tags),
+        Tokens:
+          isModel &&
+          `${count(tokens.prompt)} in, ${count(tokens.completion)} out${tokens.estimated ? " (estimated)" : ""}`,
+        "Cached tokens": tokens.cached > 0 && count(tokens.cached),
+        "Reasoning tokens": tokens.reasoning > 0 && count(tokens.reasoning),
+        "Output cap": execution.output_cap !== null && count(execution.output_cap),
+        "Source of the cost": cost.source,
+        "Platform fee": cost.platform_fee_usd > 0n && <Money of={cost.platform_fee_usd} />,
+        Cache: cache.status,
+        "Saved by the cache": nonzero(cache.savings_usd),
+        "Saved by routing": nonzero(cost.routing_savings_usd),
+        "Saved by the prompt cache": nonzero(cost.prompt_cache_savings_usd),
+        "Spent on routing": nonzero(cost.routing_cost_usd),
+        "Spent on the semantic cache": nonzero(cost.cache_cost_usd),
+        "Guardrails found": pairs(receipt.guardrails.redactions),
+      }}
+    />
   );
 }
 
@@ -210,8 +211,8 @@ const PLACEHOLDERS: Record<string, object> = {
   rerank: { query: "…", documents: ["…"] },
 };
 
-/** No single JSON request or upload repeats a call of these. */
-const WITHOUT_CURL = ["realtime", "files", "batches", "batch", "images.edits"];
+/** These are no single request with a response. */
+const WITHOUT_CONTENT = ["realtime", "batch"];
 
 function geminiPath({ api, routing, stream }: Receipt) {
   const verb = stream ? "streamGenerateContent?alt=sse" : "generateContent";
@@ -237,27 +238,67 @@ function command(receipt: Receipt, stored: unknown) {
   });
 }
 
-function AsCurl({ receipt }: { receipt: Receipt }) {
-  const [content, setContent] = useState<Content>();
-  const load = async () => setContent(await ask<Content>("GET", `/admin/receipts/${receipt.request_id}/content`));
+/** Content is read only at a click, since each reading is audited. Null: the gateway has none. */
+type Stored = StoredContent | null | undefined;
+
+function ContentCard({ receipt, content, load }: { receipt: Receipt; content: Stored; load: () => Promise<void> }) {
+  const reached = receipt.error && receipt.fallback.attempts.some(({ status }) => status);
+  const what = reached ? "The provider's own message, the prompt and the response" : "The prompt and the response";
+  if (!may("GET /admin/receipts/{id}/content"))
+    return reached ? <p class="muted">{what} are not in a receipt, and your role may not read them.</p> : null;
   return (
     <Card
-      title="As curl"
-      about={!isObject(content?.request) && "A receipt holds no prompt. Reading a stored one is audited."}
-      actions={!content && may("GET /admin/receipts/{id}/content") && <Action label="Load stored content" run={load} />}
+      title="Conversation"
+      about={content === undefined && `${what} are stored apart from the receipt. Reading them is audited.`}
+      actions={content === undefined && <Action label="Load stored content" primary run={load} />}
     >
-      <Code text={command(receipt, content?.request)} />
+      {content === null && (
+        <Notice>
+          {what} of this call are not stored. A workspace stores them with retention.store_prompts and
+          retention.store_responses.
+        </Notice>
+      )}
       {content?.provider_message && <Notice tone="bad">The provider said: {content.provider_message}</Notice>}
-      {(content?.request_truncated || content?.response_truncated) && (
-        <Notice tone="warn">The content was too long to be stored whole.</Notice>
-      )}
-      {content && (
-        <details>
-          <summary>Stored prompt and answer</summary>
-          <Code text={printJson(content, 2)} />
-        </details>
-      )}
+      {content && <Conversation content={content} />}
     </Card>
+  );
+}
+
+function Details({ receipt }: { receipt: Receipt }) {
+  const [content, setContent] = useState<Stored>();
+  const hasContent = callsModel(receipt) && !WITHOUT_CONTENT.includes(receipt.api);
+
+  async function load() {
+    try {
+      setContent(await ask<StoredContent>("GET", `/admin/receipts/${receipt.request_id}/content`));
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === "content_not_kept")) throw error;
+      setContent(null);
+    }
+  }
+
+  return (
+    <>
+      <Headline receipt={receipt} />
+      {hasContent && <ContentCard receipt={receipt} content={content} load={load} />}
+      <Summary receipt={receipt} />
+      <Waterfall receipt={receipt} />
+      {callsModel(receipt) && <Candidates receipt={receipt} />}
+      {hasContent && receipt.api !== "images.edits" && (
+        <Card title="As curl" about={!isObject(content?.request) && "Without stored content, the prompt is left out."}>
+          <Code text={command(receipt, content?.request)} />
+        </Card>
+      )}
+      {Object.entries({ "The stored content as JSON": content, "The receipt as JSON": receipt }).map(
+        ([title, value]) =>
+          value && (
+            <details key={title}>
+              <summary>{title}</summary>
+              <Code text={printJson(value, 2)} />
+            </details>
+          ),
+      )}
+    </>
   );
 }
 
@@ -268,20 +309,7 @@ export function ReceiptDetail({ id }: { id: string }) {
   return (
     <Dialog title={id} sheet onClose={() => setParams({ id: null })}>
       {!wellFormed && <Notice tone="bad">Expected an id such as req_01M…, from the header x-request-id.</Notice>}
-      <Loaded from={found}>
-        {(receipt) => (
-          <>
-            <Summary receipt={receipt} />
-            <Waterfall receipt={receipt} />
-            {callsModel(receipt) && <Candidates receipt={receipt} />}
-            {callsModel(receipt) && !WITHOUT_CURL.includes(receipt.api) && <AsCurl receipt={receipt} />}
-            <details>
-              <summary>The receipt as JSON</summary>
-              <Code text={printJson(receipt, 2)} />
-            </details>
-          </>
-        )}
-      </Loaded>
+      <Loaded from={found}>{(receipt) => <Details receipt={receipt} />}</Loaded>
     </Dialog>
   );
 }

@@ -2,9 +2,9 @@ import { ExportCsv } from "../components/actions";
 import { RangePicker, Search, searchFinds } from "../components/filters";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { ListTable, Table, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Bar, Money, Named, State, Time } from "../components/values";
+import { Badge, Bar, Money, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
-import { compact, count, day, duration, sum } from "../lib/format";
+import { NONE, compact, count, day, duration, percent, sum } from "../lib/format";
 import { useList } from "../lib/hooks";
 import { type Nusd, sumUsd } from "../lib/money";
 import { nameOf } from "../lib/names";
@@ -12,7 +12,8 @@ import type { Receipt, Spend } from "../lib/objects";
 import { boundMs, useRange } from "../lib/ranges";
 import { pageUrl, param, urlWith, withQuery } from "../lib/router";
 import { zoneWords } from "../lib/zone";
-import { ReceiptDetail } from "./receipt_detail";
+import "../styles/conversation.css";
+import { ReceiptDetail, callsModel } from "./receipt_detail";
 
 const PAGE_ROWS = 1000;
 const SHORTEST_BAR = 0.01;
@@ -25,28 +26,50 @@ interface Run extends Spend {
 interface Call extends Receipt {
   startMs: number; // from the first call's start
   sum_usd: Nusd;
+  turn: number; // a model call begins one, and the tool and HTTP calls after it belong to it
 }
 
 function inOrder(receipts: Receipt[]): Call[] {
   const sorted = receipts.toSorted((a, b) => a.timestamp.localeCompare(b.timestamp));
   const firstMs = Date.parse(sorted[0]?.timestamp ?? "");
   let sum_usd = 0n;
+  let turn = 0;
   return sorted.map((each) => ({
     ...each,
     startMs: Date.parse(each.timestamp) - firstMs,
     sum_usd: (sum_usd += each.cost.total_usd),
+    turn: (turn += Number(callsModel(each))),
   }));
+}
+
+const promptTokens = (call: Call) => call.execution.tokens.prompt;
+const cachedTokens = (call: Call) => call.execution.tokens.cached;
+
+/** The share of the prompt that the provider read from its cache, unless the gateway's own cache had the response. */
+function Cached({ call }: { call: Call }) {
+  if (["hit", "semantic", "shared"].includes(call.cache.status ?? "")) return <Badge tone="good">whole response</Badge>;
+  if (!promptTokens(call)) return <>{NONE}</>;
+  const share = cachedTokens(call) / promptTokens(call);
+  return (
+    <div class="share" title={`${count(cachedTokens(call))} tokens`}>
+      <Bar share={share} />
+      {percent(share)}
+    </div>
+  );
 }
 
 function Timeline({ calls }: { calls: Call[] }) {
   const lengthMs = calls.reduce((most, call) => Math.max(most, call.startMs + call.execution.latency_ms), 1);
   const stop = calls.findLast(({ error }) => error?.code === "run_exceeded");
   const bar = ({ startMs, execution, status }: Call) => (
-    <Bar
-      from={Math.min(startMs / lengthMs, 1 - SHORTEST_BAR)}
-      share={Math.max(execution.latency_ms / lengthMs, SHORTEST_BAR)}
-      tone={status < 400 ? "good" : "bad"}
-    />
+    <div class="when">
+      <Bar
+        from={Math.min(startMs / lengthMs, 1 - SHORTEST_BAR)}
+        share={Math.max(execution.latency_ms / lengthMs, SHORTEST_BAR)}
+        tone={status < 400 ? "good" : "bad"}
+      />
+      <small>after {duration(startMs)}</small>
+    </div>
   );
   const name = (call: Call) => (
     <Named
@@ -55,7 +78,7 @@ function Timeline({ calls }: { calls: Call[] }) {
           {call.endpoint ?? call.execution.model ?? call.routing.requested_model ?? call.api}
         </a>
       }
-      detail={call.error?.code ?? call.api}
+      detail={`${callsModel(call) ? `Turn ${call.turn} · ` : ""}${call.error?.code ?? call.api}`}
     />
   );
   return (
@@ -64,14 +87,16 @@ function Timeline({ calls }: { calls: Call[] }) {
         tiles
         of={{
           Spend: <Money of={sumUsd(calls.map((call) => call.cost.total_usd))} />,
+          Turns: count(calls.at(-1)?.turn ?? 0),
           Calls: count(calls.length),
           Tokens: compact(sum(calls, (call) => call.execution.tokens.total)),
+          "From the cache": percent(sum(calls, cachedTokens) / sum(calls, promptTokens)),
           Length: duration(lengthMs),
         }}
       />
       {stop && <Notice tone="warn">{stop.error?.message}</Notice>}
       <Card
-        title="Timeline"
+        title="Turns"
         about={
           calls[0] && (
             <>
@@ -88,9 +113,11 @@ function Timeline({ calls }: { calls: Call[] }) {
           columns={[
             { title: "Call", cell: name },
             { title: "Status", cell: ({ status }) => <State of={status} /> },
-            numberColumn("Start", (call) => call.startMs, duration),
             { title: "When it ran", cell: bar },
             numberColumn("Latency", (call) => call.execution.latency_ms, duration),
+            numberColumn("Tokens in", (call) => (callsModel(call) ? promptTokens(call) : null)),
+            { title: "From the cache", cell: (call) => <Cached call={call} /> },
+            numberColumn("Tokens out", (call) => (callsModel(call) ? call.execution.tokens.completion : null)),
             moneyColumn("Cost", (call) => call.cost.total_usd),
             moneyColumn("So far", (call) => call.sum_usd),
           ]}

@@ -27,7 +27,7 @@ export const runs = {
     const rows = await tab.table("Calls");
     assert.deepEqual(rows.map((row) => [row.Status, nusd(row.Cost)]), receipts.map(({ status, cost }) => [String(status), cost.total_usd]));
     assert.deepEqual([nusd(rows.at(-1)["So far"]), nusd(await tab.fact("Spend"))], [total, total]);
-    const starts = await tab.top.locator(".bar rect").evaluateAll((bars) => bars.map((bar) => parseFloat(bar.getAttribute("x"))));
+    const starts = await tab.top.locator(".when .bar rect").evaluateAll((bars) => bars.map((bar) => parseFloat(bar.getAttribute("x"))));
     assert.ok(starts[0] === 0 && starts.at(-1) > 0 && starts.every((start, at) => !at || start >= starts[at - 1]), String(starts));
     await tab.inspect("run");
     await tab.top.getByRole("link", { name: "texts/summarize" }).click();
