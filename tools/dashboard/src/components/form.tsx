@@ -274,8 +274,9 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
     field.placeholder === "*" && !(field.path in edits) && getPath(object, field.path)
       ? { ...field, placeholder: "None" }
       : field;
-  const inputs = (some: Field[]) => (
-    <fieldset class="fields" disabled={disabled}>
+  const inputs = (some: Field[], heading?: string) => (
+    <fieldset key={heading} class={heading ? "fields section" : "fields"} disabled={disabled}>
+      {heading && <legend>{heading}</legend>}
       {some.map((field) => (
         <Input
           key={field.path}
@@ -287,10 +288,17 @@ export function Fields({ fields, object, edits, error, disabled, onEdits }: Fiel
       ))}
     </fieldset>
   );
+  const unfolded = fields.filter(({ group }) => !group);
+  const sections = [...new Set(unfolded.map(({ section }) => section))];
   const groups = [...new Set(fields.flatMap(({ group }) => group ?? []))];
   return (
     <>
-      {inputs(fields.filter(({ group }) => !group))}
+      {sections.map((heading) =>
+        inputs(
+          unfolded.filter(({ section }) => section === heading),
+          heading,
+        ),
+      )}
       {groups.map((title) => {
         const members = fields.filter(({ group }) => group === title);
         return (

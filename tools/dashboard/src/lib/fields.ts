@@ -16,12 +16,14 @@ export interface Field {
   placeholder?: string;
   required?: boolean;
   wide?: boolean;
+  section?: string; // the fields of a section stand under this heading
   group?: string; // the fields of a group are folded under this title
   fields?: Field[]; // of each row, if the kind is rows
   item?: string; // what such a row is called
 }
 
 export const grouped = (group: string, fields: Field[]) => fields.map((field): Field => ({ ...field, group }));
+export const headed = (section: string, fields: Field[]) => fields.map((field): Field => ({ ...field, section }));
 
 /** Of a key or a workspace. */
 export const PROMPT_CACHE_FIELD: Field = {

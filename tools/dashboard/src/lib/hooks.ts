@@ -37,13 +37,14 @@ function useLoad<T>(
   return state?.path === path ? { ...state, loading: state.stamp !== stamp } : { loading: path !== null };
 }
 
-/**
- * A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then.
- * A `key` is sent in place of the session's secret.
- */
-export function useGet<T>(path: string | null, pauseMs = 0, key?: string): Resource<T> {
+/** A null path loads nothing. With `pauseMs` it asks again that long after each answer, and does not count as loading then. */
+export function useLoaded<T>(
+  path: string | null,
+  load: (path: string, signal: AbortSignal) => Promise<T>,
+  pauseMs = 0,
+): Resource<T> {
   const [round, setRound] = useState(0);
-  const resource = useLoad(path, (target, signal) => ask<T>("GET", target, { signal, key }), round);
+  const resource = useLoad(path, load, round);
   useEffect(() => {
     if (!pauseMs || resource.loading) return;
     const timer = setInterval(() => document.hidden || setRound(round + 1), pauseMs);
@@ -51,6 +52,10 @@ export function useGet<T>(path: string | null, pauseMs = 0, key?: string): Resou
   }, [pauseMs, resource.loading, round]);
   return { ...resource, loading: resource.loading && !round };
 }
+
+/** A `key` is sent in place of the session's secret. */
+export const useGet = <T>(path: string | null, pauseMs = 0, key?: string) =>
+  useLoaded(path, (target, signal) => ask<T>("GET", target, { signal, key }), pauseMs);
 
 export interface ListResource<T> extends Resource<List<T>> {
   rows: T[];

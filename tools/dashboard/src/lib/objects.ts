@@ -7,6 +7,7 @@ import { withQuery } from "./router";
 export interface Stored {
   id: string;
   name?: string;
+  display_name?: string | null;
   declared: boolean;
   built_in?: boolean;
 }
@@ -23,7 +24,10 @@ export interface Key extends Stored, Bounded {
   team: string | null;
   secret_prefix: string | null;
   expires_at: string | null;
+  revoked_at: string | null;
+  created_at: string | null;
   disabled: boolean;
+  tags: Record<string, string> | null;
 }
 
 export interface Model {

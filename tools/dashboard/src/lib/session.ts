@@ -4,6 +4,7 @@ import { batch, effect, signal } from "@preact/signals";
 export interface Me {
   name: string | null;
   role: string;
+  bounds: { teams?: string[]; workspaces?: string[] } | null;
   version: string;
   node: string;
   first_run: boolean;
