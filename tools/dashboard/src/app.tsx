@@ -6,7 +6,8 @@ import { ask, toast, warnings } from "./lib/api";
 import { counted } from "./lib/format";
 import { leave } from "./lib/oidc";
 import { navigate, pageName, pageUrl } from "./lib/router";
-import { type Me, holder, me, openRecommendations } from "./lib/session";
+import { type Me, holder, may, me, openRecommendations } from "./lib/session";
+import { boundTo, useTenants } from "./lib/tenants";
 import { theme, toggleTheme } from "./lib/theme";
 import logo from "./logo.svg";
 import { Me as HolderPage } from "./pages/me";
@@ -48,6 +49,20 @@ function Tabs({ entry }: { entry: Entry }) {
   );
 }
 
+function Bounds({ teams, workspaces = [] }: { teams?: string[]; workspaces?: string[] }) {
+  const { teamName, workspaceName, loading } = useTenants();
+  const names = teams?.map(teamName) ?? workspaces.map(workspaceName);
+  const kind = teams ? "team" : "workspace";
+  return (
+    <small class="bounds" aria-busy={loading}>
+      {names.length
+        ? `Bound to the ${kind}${names.length > 1 ? "s" : ""} `
+        : `Bound to a ${kind} that no longer exists`}
+      <b>{names.join(", ")}</b>
+    </small>
+  );
+}
+
 function Sidebar({ user }: { user: Me }) {
   const [open, setOpen] = useState(false);
   function link(entry: Entry) {
@@ -67,6 +82,7 @@ function Sidebar({ user }: { user: Me }) {
     );
   }
   useEffect(() => {
+    if (!may("GET /admin/recommendations")) return void (openRecommendations.value = 0);
     // Without an answer the menu has no count, and the page itself tells what is wrong.
     ask<{ recommendations: { open: number } }>("GET", "/admin/status").then(
       ({ recommendations }) => (openRecommendations.value = recommendations.open),
@@ -90,6 +106,7 @@ function Sidebar({ user }: { user: Me }) {
         <small>
           {user.name ?? "master key"} · {user.role}
         </small>
+        {user.bounds && <Bounds {...user.bounds} />}
         <div class="row">
           <button onClick={toggleTheme}>{theme.value === "dark" ? "Light" : "Dark"}</button>
           <button onClick={leave}>Sign out</button>
@@ -119,7 +136,8 @@ function Content({ name }: { name: string }) {
   if (isHolderPage()) return <HolderPage />;
   if (route && allowed(route)) return <route.view />;
   if (!me.value) return <SignIn />;
-  if (route) return <Page title="Not allowed" about={`The role ${me.value.role} may not call ${route.needs}.`} />;
+  const who = `The role ${me.value.role}${boundTo() ? `, bound to a ${boundTo()},` : ""}`;
+  if (route) return <Page title="Not allowed" about={`${who} may not call ${route.needs}.`} />;
   return name ? <Page title="No such page" about="Choose one from the menu." /> : null;
 }
 

@@ -4,6 +4,7 @@ import "./styles/layout.css";
 import "./styles/controls.css";
 import "./styles/data.css";
 import "./styles/charts.css";
+import "./styles/overview.css";
 import "./lib/direction";
 import { render } from "preact";
 import { App } from "./app";

@@ -14,6 +14,7 @@ import { Keys } from "./pages/keys";
 import { Latency } from "./pages/latency";
 import { Live } from "./pages/live";
 import { Models } from "./pages/models";
+import { Overview } from "./pages/overview";
 import { Playground } from "./pages/playground";
 import { HttpProjects, McpProjects } from "./pages/projects";
 import { Providers } from "./pages/providers";
@@ -49,7 +50,11 @@ export const MENU: Entry[] = [
   {
     title: "Overview",
     icon: "overview",
-    tabs: [{ name: "live", title: "Live", view: Live, key: "l", needs: "GET /admin/live" }, SETUP],
+    tabs: [
+      { name: "overview", title: "Overview", view: Overview, key: "1", needs: "GET /admin/spend/breakdown" },
+      { name: "live", title: "Live", view: Live, key: "l", needs: "GET /admin/live" },
+      SETUP,
+    ],
   },
   {
     title: "Keys",
@@ -156,4 +161,4 @@ const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
 
 /** The tabs that the admin can use. An entry without one is not in their menu. */
 export const tabsOf = ({ tabs }: Entry) => tabs.filter((route) => (route === SETUP ? needsSetup() : allowed(route)));
-export const firstPage = () => (needsSetup() ? SETUP.name : "live");
+export const firstPage = () => (needsSetup() ? SETUP.name : "overview");

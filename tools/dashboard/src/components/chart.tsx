@@ -1,7 +1,7 @@
 // A chart over time, with the table behind it.
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
-import { DAY_MS, dateTime, day } from "../lib/format";
+import { DAY_MS, counted, dateTime, day } from "../lib/format";
 import { type Nusd, approximateUsd } from "../lib/money";
 import { theme } from "../lib/theme";
 import { fromClock, inUtc, toClock, zoned } from "../lib/zone";
@@ -46,25 +46,46 @@ function Canvas({
 
 type Value = number | Nusd | null;
 
-export interface ChartProps extends Omit<Plotted, "series"> {
+interface Mark {
+  timeMs: number;
+  label: string;
+}
+
+export interface ChartProps extends Omit<Plotted, "series" | "marksMs"> {
   title: string;
   about?: string;
   /** Amounts stay exact in the legend and the table. */
   series: { label: string; color?: string; values: Value[] }[];
+  /** Changes of settings. The legend names those near the pointer. */
+  marks?: Mark[];
 }
 
-export function Chart({ title, about, series, timesMs, marksMs, onSelect, ...style }: ChartProps) {
+/** The share of the chart's width within which the pointer is at a mark. */
+const MARK_REACH = 0.015;
+const MARK_REACH_LEAST_MS = 1000;
+
+function marksText(marks: Mark[], timesMs: number[], cursor: number | null) {
+  const [firstMs = 0, lastMs = 0, atMs = NaN] = [timesMs[0], timesMs.at(-1), timesMs[cursor ?? -1]];
+  const reachMs = Math.max((lastMs - firstMs) * MARK_REACH, MARK_REACH_LEAST_MS);
+  const [latest, ...more] = marks.filter(({ timeMs }) => Math.abs(timeMs - atMs) <= reachMs).reverse();
+  if (latest) return more.length ? `${latest.label}, and ${more.length} more` : latest.label;
+  const shown = marks.filter(({ timeMs }) => timeMs >= firstMs).length;
+  return shown ? counted(shown, "change") : "";
+}
+
+export function Chart({ title, about, series, timesMs, marks = [], onSelect, ...style }: ChartProps) {
   // The plot gets clock times, so that its ticks fall on the zone's hours and days.
   const rest = {
     ...style,
     timesMs: useMemo(() => timesMs.map(toClock), [timesMs, inUtc.value]),
-    marksMs: marksMs?.map(toClock),
+    marksMs: marks.map(({ timeMs }) => toClock(timeMs)),
     onSelect: onSelect && ((fromMs: number, toMs: number) => onSelect(fromClock(fromMs), fromClock(toMs))),
   };
   const [asTable, setAsTable] = useState(false);
   const [cursor, setCursor] = useState<number | null>(null);
   const time = (at: number) => ((rest.barMs ?? 0) >= DAY_MS ? day : dateTime)(rest.timesMs[at] ?? 0);
   const show = (value?: Value) => (typeof value === "bigint" ? <Money of={value} /> : rest.format(value));
+  const marked = marksText(marks, timesMs, cursor);
   const columns = series.map(({ label, values }): Column<number> => ({
     title: label,
     right: true,
@@ -103,6 +124,12 @@ export function Chart({ title, about, series, timesMs, marksMs, onSelect, ...sty
                 {label} {cursor !== null && <b>{show(series[index]?.values[cursor])}</b>}
               </li>
             ))}
+            {marked && (
+              <li>
+                <i class="mark" />
+                {marked}
+              </li>
+            )}
             {cursor !== null && <li>{time(cursor)}</li>}
           </ul>
         </>

@@ -1,6 +1,6 @@
 // The frames that pages are made of.
-import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useId, useLayoutEffect, useRef } from "preact/hooks";
 import type { Resource } from "../lib/hooks";
 import { getPath } from "../lib/json";
 
@@ -77,19 +77,27 @@ export function Notice({ tone = "plain", children }: { tone?: Tone; children: Co
 
 export const Failure = ({ error }: { error?: Error }) => (error ? <Notice tone="bad">{error.message}</Notice> : null);
 
+const unansweredOf = (answer: unknown) => (getPath(answer, "unanswered") ?? []) as string[];
+/** The nodes that an enclosing part of the page has named already. */
+const Told = createContext<string[]>([]);
+
 export function Unanswered({ of }: { of: unknown }) {
-  const nodes = getPath(of, "unanswered") as string[] | undefined;
-  return nodes?.length ? (
+  const nodes = unansweredOf(of);
+  const told = useContext(Told);
+  return nodes.some((node) => !told.includes(node)) ? (
     <Notice tone="warn">This is incomplete. These nodes did not answer: {nodes.join(", ")}.</Notice>
   ) : null;
 }
 
 export function Loaded<T>({ from, children }: { from: Resource<T>; children: (data: T) => ComponentChildren }) {
+  const told = [...useContext(Told), ...unansweredOf(from.data)];
   return (
     <div class="stack" aria-busy={from.loading}>
       <Failure error={from.error} />
       <Unanswered of={from.data} />
-      {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+      <Told.Provider value={told}>
+        {from.data === undefined ? from.loading && <p class="empty">Loading…</p> : children(from.data)}
+      </Told.Provider>
     </div>
   );
 }

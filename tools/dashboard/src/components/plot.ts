@@ -44,19 +44,22 @@ function timeLabel(ms: number, stepMs: number): string {
     : clock;
 }
 
+const MARK_PX = 5;
+
+/** Marks stand under the time axis, so that they hide no line, however many there are. */
 function drawMarks(plot: uPlot, marksMs: number[], color: string) {
   const { ctx, bbox } = plot;
+  const [size, top] = [MARK_PX * devicePixelRatio, bbox.top + bbox.height + devicePixelRatio];
   ctx.save();
-  ctx.strokeStyle = color;
-  ctx.lineWidth = devicePixelRatio;
-  ctx.setLineDash([4, 4]);
+  ctx.fillStyle = color;
   ctx.beginPath();
   for (const x of marksMs.map((ms) => plot.valToPos(ms, "x", true))) {
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
-    ctx.moveTo(x, bbox.top);
-    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.moveTo(x, top);
+    ctx.lineTo(x + size, top + size * 1.4);
+    ctx.lineTo(x - size, top + size * 1.4);
   }
-  ctx.stroke();
+  ctx.fill();
   ctx.restore();
 }
 
@@ -124,7 +127,8 @@ export function plotOptions(
     axes: [
       {
         ...axis,
-        size: 26,
+        size: 28,
+        gap: 10,
         space: 72,
         grid: { show: false },
         incrs: TICK_STEPS_MS.filter((ms) => ms >= barMs),

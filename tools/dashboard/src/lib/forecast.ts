@@ -3,7 +3,10 @@ const SHORTEST_BASIS_MS = 3_600_000;
 
 export const FORECAST_BASIS_MS = 7 * 24 * 3_600_000;
 
-/** This UTC month's spend so far, and its rest at the rate of the last week, or of the time since the first spend. */
+/**
+ * This month's spend so far, and its rest at the rate of the last week, or of the time since the first spend.
+ * It takes clock times.
+ */
 export function monthEndUsd(hours: { startMs: number; usd: number }[], nowMs: number): number | null {
   const now = new Date(nowMs);
   const monthMs = (ahead: number) => Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + ahead);

@@ -1,17 +1,15 @@
 import { ExportCsv } from "../components/actions";
-import { Chart } from "../components/chart";
 import { Filters, RangePicker } from "../components/filters";
+import { Link, groupOf, useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { BREAKDOWN, type Breakdown, Forecast, ROWS_MAX, type Row, Timeline, type View } from "../components/spend";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
 import { Bar, Money } from "../components/values";
 import type { Field } from "../lib/fields";
-import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
-import { DAY_MS, compact, count, day, iso, percent, roundedUsd, sentence } from "../lib/format";
-import { useGet } from "../lib/hooks";
-import { type Nusd, approximateUsd } from "../lib/money";
-import type { Savings, Spend } from "../lib/objects";
-import { STEPS_MS, boundMs, everyStep, inZone, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
-import { groupLabel, useReceiptFilters } from "../lib/receipt_filters";
+import { compact, count, iso, percent, sentence } from "../lib/format";
+import type { Savings } from "../lib/objects";
+import { STEPS_MS, boundMs, inZone, stepClockMs, useRange, useZoned } from "../lib/ranges";
+import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
 import { fromClock, zoneName } from "../lib/zone";
 
@@ -23,90 +21,6 @@ const GROUPING: Field[] = [
   { path: "by", label: "Group by", kind: "select", choices: DIMENSIONS },
   { path: "then", label: "Then by", kind: "select", choices: DIMENSIONS, placeholder: "Nothing" },
 ];
-const PATH = "/admin/spend/breakdown";
-const ROWS_MAX = 65_536;
-const NAMED_SERIES = 5;
-
-interface Row extends Spend {
-  name: string | null;
-  then: string | null;
-  user_name?: string;
-}
-
-interface Breakdown {
-  data: Row[];
-  total: Spend;
-  has_more: boolean;
-}
-
-interface View {
-  by: string;
-  then: string;
-  query: Query;
-}
-
-const rowLabel = (dimension: string, row: Row, member: "name" | "then") =>
-  dimension === "user" && row.user_name ? row.user_name : groupLabel(dimension, row[member]);
-
-function Forecast({ query }: View) {
-  const nowMs = Date.now();
-  const since = day(Math.min(new Date(nowMs).setUTCDate(1), nowMs - FORECAST_BASIS_MS));
-  const hours = useGet<Breakdown>(withQuery(PATH, { ...query, by: "hour", since, until: null }));
-  const spent = hours.data?.data.map((row) => ({ startMs: stepClockMs(row.name), usd: approximateUsd(row.spend_usd) }));
-  return (
-    <span
-      aria-busy={hours.loading}
-      title={hours.error?.message ?? "The month so far in UTC, and its rest at the last week's rate"}
-    >
-      {roundedUsd(monthEndUsd(spent ?? [], nowMs))}
-    </span>
-  );
-}
-
-/** One series for each of the most expensive names, and one for the rest. */
-function stack(rows: Row[], stepMs: number, label: (row: Row) => string) {
-  const clocksMs = everyStep(rows, stepMs);
-  const totals = new Map<string | null, Nusd>();
-  const paid = rows.filter((row) => row.spend_usd);
-  for (const row of paid) totals.set(row.then, (totals.get(row.then) ?? 0n) + row.spend_usd);
-  const names = [...totals]
-    .sort((a, b) => Number(b[1] - a[1]))
-    .slice(0, NAMED_SERIES)
-    .map(([name]) => name);
-  const labels = names
-    .flatMap((name) => paid.find((row) => row.then === name) ?? [])
-    .map(label)
-    .concat(totals.size > names.length ? ["All others"] : []);
-  const series = labels.map((label) => ({ label, values: clocksMs.map(() => 0n) }));
-  for (const row of paid) {
-    const values = (series[names.indexOf(row.then)] ?? series.at(-1))?.values ?? [];
-    const at = (stepClockMs(row.name) - (clocksMs[0] ?? 0)) / stepMs;
-    values[at] = (values[at] ?? 0n) + row.spend_usd;
-  }
-  return { timesMs: clocksMs.map(fromClock), series };
-}
-
-function Timeline({ by, then, query }: View) {
-  const step = [by, then].find((dimension) => dimension in STEPS_MS) ?? (spanMs(query) <= 2 * DAY_MS ? "hour" : "day");
-  const stepMs = STEPS_MS[step] ?? DAY_MS;
-  const split = [by, then].find((dimension) => !(dimension in STEPS_MS));
-  const timeline = useZoned<Breakdown>(PATH, { ...query, by: step, then: split, limit: ROWS_MAX });
-  return (
-    <Loaded from={timeline}>
-      {({ data, has_more }) =>
-        data.some((row) => row.spend_usd) && (
-          <Chart
-            title={`Spend by ${step}`}
-            about={has_more ? `Only the most expensive ${count(ROWS_MAX)} parts are drawn.` : undefined}
-            barMs={stepMs}
-            format={roundedUsd}
-            {...stack(data, stepMs, (row) => (split ? rowLabel(split, row, "then") : "Spend"))}
-          />
-        )
-      }
-    </Loaded>
-  );
-}
 
 /** The first and the last day or hour may reach beyond the range. */
 function narrowed(query: Query, dimension: string, name: string | null): Query {
@@ -120,22 +34,28 @@ function narrowed(query: Query, dimension: string, name: string | null): Query {
   };
 }
 
-function Rows({ by, then, query, data, total, has_more }: View & Breakdown) {
+function Rows({ by, then, query, groups, data, total, has_more }: View & Breakdown) {
   const share = (row: Row) => Number(row.spend_usd) / Number(total.spend_usd);
-  const nameColumn = (dimension: string, member: "name" | "then"): Column<Row> => ({
+  const group = (row: Row) => ({ ...query, ...groupOf(row, by, then) });
+  const first = (row: Row) => row.name !== null && narrowed(query, by, row.name);
+  function both(row: Row) {
+    const filters = first(row);
+    return filters && then ? row.then !== null && narrowed(filters, then, row.then) : filters;
+  }
+  const nameColumn = (dimension: string, filters: typeof first): Column<Row> => ({
     title: sentence(dimension),
-    sortBy: (row) => rowLabel(dimension, row, member),
-    cell(row) {
-      const text = rowLabel(dimension, row, member);
-      if (row.name === null || row[member] === null) return text;
-      return <a href={pageUrl("receipts", narrowed(narrowed(query, by, row.name), dimension, row[member]))}>{text}</a>;
-    },
+    sortBy: (row) => groups.label(dimension, group(row)),
+    cell: (row) => groups.link(dimension, group(row), filters(row)),
   });
+  function receipts(row: Row) {
+    const filters = both(row);
+    return <Link to={filters && pageUrl("receipts", filters)}>{count(row.requests)}</Link>;
+  }
   return (
     <Card
       title="Breakdown"
       about={[by, then].includes("tag") && "A call counts for each of its tags, and once in the total."}
-      actions={<ExportCsv path={withQuery(PATH, inZone({ ...query, by, then, limit: ROWS_MAX }))} name="spend" />}
+      actions={<ExportCsv path={withQuery(BREAKDOWN, inZone({ ...query, by, then, limit: ROWS_MAX }))} name="spend" />}
     >
       {has_more && (
         <Notice>
@@ -147,8 +67,8 @@ function Rows({ by, then, query, data, total, has_more }: View & Breakdown) {
         rows={data}
         empty="Nothing was spent in this range."
         columns={[
-          nameColumn(by, "name"),
-          Boolean(then) && nameColumn(then, "then"),
+          nameColumn(by, first),
+          then ? nameColumn(then, both) : false,
           {
             title: "Share",
             cell: (row) => (
@@ -158,7 +78,7 @@ function Rows({ by, then, query, data, total, has_more }: View & Breakdown) {
               </div>
             ),
           },
-          numberColumn("Requests", (row) => row.requests),
+          { ...numberColumn("Requests", (row) => row.requests), cell: receipts },
           numberColumn("Tokens in", (row) => row.prompt_tokens),
           numberColumn("Tokens out", (row) => row.completion_tokens),
           moneyColumn("Spend", (row) => row.spend_usd),
@@ -190,8 +110,9 @@ export function Cost() {
   const query = { ...filters.query, ...useRange() };
   const by = param("by") || "model";
   const then = param("then") === by ? "" : param("then");
-  const view: View = { by, then, query };
-  const breakdown = useZoned<Breakdown>(PATH, { ...query, by, then });
+  const groups = useGroups();
+  const view: View = { by, then, query, groups };
+  const breakdown = useZoned<Breakdown>(BREAKDOWN, { ...query, by, then });
   return (
     <Page
       title="Cost"
@@ -199,7 +120,7 @@ export function Cost() {
       actions={<RangePicker />}
     >
       <Filters fields={[...GROUPING, ...filters.fields]} more={filters.more} defaults={{ by }} />
-      <Loaded from={breakdown}>
+      <Loaded from={{ ...breakdown, loading: breakdown.loading || groups.loading }}>
         {(found) => (
           <>
             <Facts
@@ -209,7 +130,7 @@ export function Cost() {
                 Requests: count(found.total.requests),
                 Tokens: compact(found.total.prompt_tokens + found.total.completion_tokens),
                 Saved: <Money of={found.total.savings_usd} />,
-                "Forecast for this month": <Forecast {...view} />,
+                "Forecast for this month": <Forecast query={query} />,
               }}
             />
             <Timeline {...view} />

@@ -1,12 +1,14 @@
 import { Chart } from "../components/chart";
 import { Filters, RangePicker } from "../components/filters";
+import { type Groups, Link, useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
+import { BREAKDOWN, type Breakdown, ROWS_MAX } from "../components/spend";
 import { Table, numberColumn } from "../components/table";
 import type { Field } from "../lib/fields";
 import { DAY_MS, HOUR_MS, count, duration, percent, sentence } from "../lib/format";
 import { useGet } from "../lib/hooks";
 import { STEPS_MS, everyStep, spanMs, stepClockMs, useRange, useZoned } from "../lib/ranges";
-import { groupLabel, useReceiptFilters } from "../lib/receipt_filters";
+import { useReceiptFilters } from "../lib/receipt_filters";
 import { type Query, pageUrl, param, withQuery } from "../lib/router";
 import { PERCENTILES, type Percentiles } from "../lib/samples";
 import { fromClock } from "../lib/zone";
@@ -74,11 +76,15 @@ function Timeline({ query }: { query: Query }) {
   );
 }
 
-function Groups({ by, query, data, has_more }: { by: string; query: Query } & Latencies) {
-  const link = (row: Row) => {
-    const label = groupLabel(by, row.name);
-    return row.name === null ? label : <a href={pageUrl("receipts", { ...query, [by]: row.name })}>{label}</a>;
-  };
+function Rows({ by, query, groups, data, has_more }: { by: string; query: Query; groups: Groups } & Latencies) {
+  // Only sums of spend know people's names.
+  const people = useGet<Breakdown>(by === "user" ? withQuery(BREAKDOWN, { ...query, by, limit: ROWS_MAX }) : null);
+  const names = new Map(people.data?.data.map(({ name, user_name }) => [name, user_name]));
+  const group = (row: Row) => ({ ...query, [by]: row.name, user_name: names.get(row.name) });
+  const filters = (row: Row) => ({ ...query, [by]: row.name });
+  const receipts = (row: Row) => (
+    <Link to={row.name !== null && pageUrl("receipts", filters(row))}>{count(row.requests)}</Link>
+  );
   return (
     <Card title={`By ${by}`} about="TTFT is the time to a stream's first token.">
       {has_more && <Notice>These are the {count(data.length)} rows with the most requests.</Notice>}
@@ -87,8 +93,12 @@ function Groups({ by, query, data, has_more }: { by: string; query: Query } & La
         rows={data}
         empty="No request matches. Try a longer range or fewer filters."
         columns={[
-          { title: sentence(by), cell: link, sortBy: (row) => groupLabel(by, row.name) },
-          numberColumn("Requests", (row) => row.requests),
+          {
+            title: sentence(by),
+            cell: (row) => groups.link(by, group(row), filters(row)),
+            sortBy: (row) => groups.label(by, group(row)),
+          },
+          { ...numberColumn("Requests", (row) => row.requests), cell: receipts },
           numberColumn("Errors", errorRate, percent),
           ...PERCENTILES.map((name) => numberColumn<Row>(`Latency ${name}`, (row) => row.latency_ms?.[name], duration)),
           ...PERCENTILES.map((name) => numberColumn<Row>(`TTFT ${name}`, (row) => row.ttft_ms?.[name], duration)),
@@ -127,7 +137,8 @@ export function Latency() {
   const filters = useReceiptFilters(["model", "provider", "key"]);
   const query = { ...filters.query, ...useRange() };
   const by = DIMENSIONS.includes(param("by")) ? param("by") : "model";
-  const groups = useGet<Latencies>(withQuery(PATH, { ...query, by }));
+  const groups = useGroups();
+  const latencies = useGet<Latencies>(withQuery(PATH, { ...query, by }));
   return (
     <Page
       title="Latency"
@@ -135,7 +146,7 @@ export function Latency() {
       actions={<RangePicker />}
     >
       <Filters fields={[GROUPING, ...filters.fields]} more={filters.more} defaults={{ by }} />
-      <Loaded from={groups}>
+      <Loaded from={{ ...latencies, loading: latencies.loading || groups.loading }}>
         {(found) => (
           <>
             <Facts
@@ -150,7 +161,7 @@ export function Latency() {
               }}
             />
             <Timeline query={query} />
-            <Groups by={by} query={query} {...found} />
+            <Rows groups={groups} by={by} query={query} {...found} />
           </>
         )}
       </Loaded>

@@ -12,7 +12,7 @@ import { parseJson } from "../lib/json";
 import { approximateUsd, sumUsd } from "../lib/money";
 import { nameOf } from "../lib/names";
 import { PERCENTILES, type Sample, sumOverNodes, timeMs } from "../lib/samples";
-import { me } from "../lib/session";
+import { may, me } from "../lib/session";
 import { zoned } from "../lib/zone";
 
 const WINDOW_MS = 15 * 60_000;
@@ -92,14 +92,20 @@ function Totals({ samples }: Feed) {
           sum(samples, (each) => each.cache_hits) / sum(samples, (each) => each.cache_hits + each.cache_misses),
         ),
         "In flight": count(samples.at(-1)?.in_flight),
-        "Open breakers": <a href="/ui/providers">{count(samples.at(-1)?.breakers_open)}</a>,
+        "Open breakers": may("GET /admin/deployments") && (
+          <a href="/ui/providers">{count(samples.at(-1)?.breakers_open)}</a>
+        ),
       }}
     />
   );
 }
 
 function Charts({ samples, changes }: Feed) {
-  const axis = { timesMs: samples.map(timeMs), marksMs: changes.map(timeMs) };
+  const marks = changes.map((each) => ({
+    timeMs: timeMs(each),
+    label: `${each.action} ${nameOf(each.object) ?? ""}`.trim(),
+  }));
+  const axis = { timesMs: samples.map(timeMs), marks };
   const recent = samples.map((_, at) => samples.slice(Math.max(at + 1 - RATE_SAMPLES, 0), at + 1));
   const rate = (label: string, of: (sample: Sample) => number, perMs = 1000) => ({
     label,
@@ -144,7 +150,7 @@ function Charts({ samples, changes }: Feed) {
 
 function Changes({ changes }: Feed) {
   return (
-    <Card title="Changes" about="The charts mark each with a dashed line.">
+    <Card title="Changes" about="A triangle under the charts marks each. Point above it to see which.">
       <div class="short">
         <Table<Change>
           label="Changes"

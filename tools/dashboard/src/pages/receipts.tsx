@@ -2,9 +2,10 @@ import { ExportCsv, FormOpener } from "../components/actions";
 import { Cause } from "../components/cause";
 import { Chart } from "../components/chart";
 import { Filters, RangePicker } from "../components/filters";
+import { type Groups, useGroups } from "../components/groups";
 import { Card, Loaded, Page } from "../components/layout";
 import { ListTable, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Badge, State, Time } from "../components/values";
+import { Badge, Named, State, Time } from "../components/values";
 import { refresh } from "../lib/api";
 import { count, duration, iso, sum } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
@@ -52,7 +53,20 @@ function outcome({ status, cache, fallback }: Receipt) {
   );
 }
 
+function caller({ key_id, workspace, team, user, user_name }: Receipt, groups: Groups) {
+  const group = { key: key_id, workspace, team, user, user_name };
+  const detail = (
+    <>
+      {team && groups.link("team", group)}
+      {team && user && " · "}
+      {user && groups.link("user", group)}
+    </>
+  );
+  return key_id && <Named name={groups.link("key", group)} detail={detail} />;
+}
+
 export function Receipts() {
+  const groups = useGroups();
   const filters = useReceiptFilters(["model", "key", "status", "error_code", "cache", "fallback"]);
   const query = { ...filters.query, ...useRange() };
   const path = withQuery("/admin/receipts", query);
@@ -86,7 +100,7 @@ export function Receipts() {
       >
         <ListTable<Receipt>
           label="Receipts"
-          list={list}
+          list={{ ...list, loading: list.loading || groups.loading }}
           empty="No request matches. Try a longer range or fewer filters."
           columns={[
             {
@@ -105,7 +119,7 @@ export function Receipts() {
               sortBy: (each) => each.error?.code ?? "",
             },
             textColumn("Model", (each) => each.execution.model ?? each.routing.requested_model ?? each.endpoint),
-            textColumn("Key", (each) => nameOf(each.key_id)),
+            { ...textColumn("Key", (each) => nameOf(each.key_id)), cell: (each) => caller(each, groups) },
             numberColumn("Tokens", (each) => each.execution.tokens.total),
             numberColumn("Latency", (each) => each.execution.latency_ms, duration),
             moneyColumn("Cost", (each) => each.cost.total_usd),

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { MASTER_KEY } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
-const COMMON_PAGES = "Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");
+const COMMON_PAGES = "Overview,Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");
 const ADMIN_PAGES = ["What if", "Balances", "Admin tokens", "Audit"];
 const ADMIN_BUTTONS = ["New key", "Revoke", "New project", "New team", "New workspace", "New connection", "Save", "Remove entries", "Edit", "Deposit", "Dismiss"];
 const ROLES = {
@@ -19,7 +19,8 @@ const visitAll = (role) => async (tab, world) => {
   await admin(world, "POST", "keys", { name: `seen by ${role}` });
   await tab.open("configuration", (await admin(world, "POST", "tokens", { name: role, role })).secret);
   assert.equal(await tab.title(), role === "owner" ? "Configuration" : "Not allowed");
-  const titles = (await tab.menu()).flat();
+  const menu = await tab.menu(), titles = menu.flat();
+  assert.ok(menu.length <= 12, `${menu.length} entries`);
   assert.deepEqual(new Set(titles), new Set([...COMMON_PAGES, ...ROLES[role].pages]));
   const buttons = [];
   for (const title of titles) {

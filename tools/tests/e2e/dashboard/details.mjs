@@ -66,7 +66,7 @@ export const details = {
     await (await post(world, path, { contents: [{ parts: [{ text: "Hello" }] }] })).text();
     await tab.comesTo(async () => (await asked()).length, 1);
     await tab.open(`receipts?api=gemini.generate_content`);
-    await tab.top.locator("tbody a").click();
+    await tab.top.locator("tbody a").first().click();
     await tab.idle();
     await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: KEY });
     await tab.comesTo(async () => (await asked()).map(({ routing }) => routing.requested_model), [model, model]);

@@ -12,8 +12,7 @@ const number = (value) => value.toLocaleString("en-US");
 export const figures = {
   async "live: the totals are those of the calls, and a change is marked"(tab, world) {
     const since = (await admin(world, "GET", "status")).started_at;
-    await tab.open("");
-    assert.equal(await tab.title(), "Live");
+    await tab.open("live");
     await admin(world, "POST", "teams", { id: "marked" });
     let calls = 0;
     for (const burst of [5, 14, 9]) {
@@ -24,6 +23,12 @@ export const figures = {
     await tab.comesTo(() => tab.fact("Errors"), "7.1%");
     await tab.row("team.create").waitFor();
     await tab.click("Pause");
+    const chart = tab.card("Latency"), legend = chart.locator(".legend"), { width } = await chart.locator(".u-over").boundingBox();
+    assert.match(await legend.textContent(), /\d+ changes?$/);
+    for (let x = width - 2; !(await legend.textContent()).includes("team.create marked"); x -= 4) {
+      assert.ok(x > 0, "no place on the chart names the change");
+      await chart.locator(".u-over").hover({ position: { x, y: 50 } });
+    }
     await tab.inspect("live");
     await tab.click("Table", tab.card("Latency"));
     assert.ok((await tab.table("Latency")).some((row) => /^[\d.]+ (µs|ms|s)$/.test(row.p95)));
@@ -59,7 +64,7 @@ export const figures = {
       new Map(days.map(({ "Time (local)": day, ...parts }) => [day, Object.values(parts).reduce((sum, part) => sum + nusd(part), 0n)])),
       costsBy(receipts, ({ timestamp }) => local(timestamp).slice(0, 10)),
     );
-    await tab.row("user-3").getByText("support").click();
+    await tab.row(/user-3\s*support/).locator("[data-title=Requests] a").click();
     await tab.sees(`${number(receipts.filter(({ user, team }) => user === "user-3" && team === "support").length)} in all`);
   },
 

@@ -66,7 +66,9 @@ export const situations = {
 
   "on admin.address: a breaker is reset, and the playground's curl names the clients' port": within(adminListener, async (tab, { clients }) => {
     await (await post(clients, "/v1/chat/completions", chat("mock-status-500"))).text();
-    await tab.open("providers?q=mock-status-500");
+    await tab.open("");
+    assert.match(await tab.card("Failing providers").locator("li").textContent(), /1 of 1 request failed1 deployment out of use$/);
+    await tab.open("providers?q=mock-status-500", null);
     const state = async () => (await tab.table("Deployments"))[0].State;
     await tab.comesTo(state, "breaker open");
     await tab.click("Reset");
@@ -108,7 +110,7 @@ export const situations = {
     await tab.click("Revoke");
     await tab.sees("Revoked narrow, but these nodes have not confirmed it: n2.");
     await tab.inspect("cluster-incomplete");
-    for (const title of ["Requests", "Latency", "Cost", "Audit"]) {
+    for (const title of ["Overview", "Requests", "Latency", "Cost", "Audit"]) {
       await tab.go(title);
       await tab.sees("These nodes did not answer: n2.");
     }

@@ -90,12 +90,14 @@ export async function openWeek(build, { seed = 1, receipts = 3000, days = 7, sha
   const config = edit(weekConfiguration({ port, mock, dataDir: data, shards }));
   const world = { build, dataDir, mock, port, config, keys: KEYS, base: `http://127.0.0.1:${port}` };
   console.log(`          ${receipts} receipts over ${days} days, seed ${seed}`);
-  world.gateway = await startGateway(build, { dataDir, config, env });
-  await traffic(world);
-  await stop(world.gateway);
-  fs.renameSync(data, sample);
-  const filled = await run(`${build}/backfill`, [sample, data, receipts, days, seed].map(String));
-  assert.equal(filled.code, 0, filled.stderr);
+  if (receipts) {
+    world.gateway = await startGateway(build, { dataDir, config, env });
+    await traffic(world);
+    await stop(world.gateway);
+    fs.renameSync(data, sample);
+    const filled = await run(`${build}/backfill`, [sample, data, receipts, days, seed].map(String));
+    assert.equal(filled.code, 0, filled.stderr);
+  }
   world.gateway = await startGateway(build, { dataDir, config, env });
   world.close = async () => {
     await stop(world.gateway).finally(mock.stop);

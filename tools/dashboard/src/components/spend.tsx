@@ -1,0 +1,95 @@
+// Spend over time, and the month's forecast.
+import { FORECAST_BASIS_MS, monthEndUsd } from "../lib/forecast";
+import { DAY_MS, count, day, iso, roundedUsd } from "../lib/format";
+import { type Nusd, approximateUsd } from "../lib/money";
+import type { Spend } from "../lib/objects";
+import { STEPS_MS, everyStep, monthClockMs, spanMs, stepClockMs, useZoned } from "../lib/ranges";
+import type { Query } from "../lib/router";
+import { fromClock, toClock } from "../lib/zone";
+import { Chart } from "./chart";
+import { type Groups, groupOf } from "./groups";
+import { Loaded } from "./layout";
+
+export const BREAKDOWN = "/admin/spend/breakdown";
+export const ROWS_MAX = 65_536;
+const NAMED_SERIES = 5;
+
+export interface Row extends Spend {
+  name: string | null;
+  then: string | null;
+  user_name?: string;
+}
+
+export interface Breakdown {
+  data: Row[];
+  total: Spend;
+  has_more: boolean;
+}
+
+export interface View {
+  by: string;
+  then?: string;
+  query: Query;
+  groups: Groups;
+}
+
+export function Forecast({ query }: { query: Query }) {
+  const clockMs = toClock(Date.now());
+  const since = iso(fromClock(Math.min(monthClockMs(clockMs, 0), Date.parse(day(clockMs - FORECAST_BASIS_MS)))));
+  const hours = useZoned<Breakdown>(BREAKDOWN, { ...query, by: "hour", since, until: null });
+  const spent = hours.data?.data.map((row) => ({ startMs: stepClockMs(row.name), usd: approximateUsd(row.spend_usd) }));
+  return (
+    <span
+      aria-busy={hours.loading}
+      title={hours.error?.message ?? "The month so far, and its rest at the last week's rate"}
+    >
+      {roundedUsd(monthEndUsd(spent ?? [], clockMs))}
+    </span>
+  );
+}
+
+/** One series for each of the most expensive names, and one for the rest. */
+function stack(rows: Row[], stepMs: number, label: (row: Row) => string) {
+  const clocksMs = everyStep(rows, stepMs);
+  const totals = new Map<string | null, Nusd>();
+  const paid = rows.filter((row) => row.spend_usd);
+  for (const row of paid) totals.set(row.then, (totals.get(row.then) ?? 0n) + row.spend_usd);
+  const names = [...totals]
+    .sort((a, b) => Number(b[1] - a[1]))
+    .slice(0, NAMED_SERIES)
+    .map(([name]) => name);
+  const labels = names
+    .flatMap((name) => paid.find((row) => row.then === name) ?? [])
+    .map(label)
+    .concat(totals.size > names.length ? ["All others"] : []);
+  const series = labels.map((label) => ({ label, values: clocksMs.map(() => 0n) }));
+  for (const row of paid) {
+    const values = (series[names.indexOf(row.then)] ?? series.at(-1))?.values ?? [];
+    const at = (stepClockMs(row.name) - (clocksMs[0] ?? 0)) / stepMs;
+    values[at] = (values[at] ?? 0n) + row.spend_usd;
+  }
+  return { timesMs: clocksMs.map(fromClock), series };
+}
+
+export function Timeline({ by, then, query, groups }: View) {
+  const dimensions = then ? [by, then] : [by];
+  const step = dimensions.find((dimension) => dimension in STEPS_MS) ?? (spanMs(query) <= 2 * DAY_MS ? "hour" : "day");
+  const stepMs = STEPS_MS[step] ?? DAY_MS;
+  const split = dimensions.find((dimension) => !(dimension in STEPS_MS));
+  const timeline = useZoned<Breakdown>(BREAKDOWN, { ...query, by: step, then: split, limit: ROWS_MAX });
+  return (
+    <Loaded from={timeline}>
+      {({ data, has_more }) =>
+        data.some((row) => row.spend_usd) && (
+          <Chart
+            title={`Spend by ${step}`}
+            about={has_more ? `Only the most expensive ${count(ROWS_MAX)} parts are drawn.` : undefined}
+            barMs={stepMs}
+            format={roundedUsd}
+            {...stack(data, stepMs, (row) => (split ? groups.label(split, groupOf(row, step, split)) : "Spend"))}
+          />
+        )
+      }
+    </Loaded>
+  );
+}

@@ -1,0 +1,199 @@
+// The first page: what the month costs, who spends it, and what needs attention.
+import { useMemo } from "preact/hooks";
+import { ZoneSwitch } from "../components/filters";
+import { type Groups, groupOf, useGroups } from "../components/groups";
+import { Card, Facts, Loaded, Page } from "../components/layout";
+import { BREAKDOWN, type Breakdown, Forecast, type Row, Timeline } from "../components/spend";
+import { Table } from "../components/table";
+import { Bar, Money } from "../components/values";
+import { refresh, revision } from "../lib/api";
+import { DAY_MS, count, day, iso, percent } from "../lib/format";
+import { useGet, useList } from "../lib/hooks";
+import { monthClockMs } from "../lib/ranges";
+import { pageUrl, param, setParams, withQuery } from "../lib/router";
+import { may, me } from "../lib/session";
+import { boundTo } from "../lib/tenants";
+import { fromClock, inUtc, toClock, zoneWords } from "../lib/zone";
+import { BudgetsAtRisk, FailingProviders, RecentFailures, failuresOf } from "./overview_troubles";
+
+const SPENDERS_SHOWN = 5;
+const PERIODS = { week: "This week", month: "This month" };
+const SPENDERS = {
+  team: { title: "Teams", empty: "No team has spent anything." },
+  key: { title: "Keys", empty: "No key has spent anything." },
+  user: { title: "People", empty: "No paid request names a person or an end user." },
+};
+
+/** They stand still until the page is refreshed. A week begins on Monday, as a budget's does. */
+function useStarts() {
+  return useMemo(() => {
+    const todayMs = Date.parse(day(toClock(Date.now())));
+    const weekMs = todayMs - ((new Date(todayMs).getUTCDay() + 6) % 7) * DAY_MS;
+    return {
+      monthName: day(todayMs).slice(0, 7),
+      month: iso(fromClock(monthClockMs(todayMs, 0))),
+      week: iso(fromClock(weekMs)),
+      lastDay: iso(Date.now() - DAY_MS),
+    };
+  }, [revision.value, inUtc.value]);
+}
+
+function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: string; groups: Groups }) {
+  const { title, empty } = SPENDERS[by];
+  // A person's page needs their workspace. Each workspace may also have a row without a name.
+  const then = by === "user" ? "workspace" : undefined;
+  const breakdown = useGet<Breakdown>(withQuery(BREAKDOWN, { by, then, since }));
+  const all = (
+    <a href={pageUrl("cost", { by, then, since })} aria-label={`All ${title.toLowerCase()}`}>
+      All
+    </a>
+  );
+  return (
+    <Card title={title} actions={all}>
+      <Loaded from={breakdown}>
+        {({ data, total }) => (
+          <Table<Row>
+            label={title}
+            rows={data.filter((row) => row.name !== null && row.spend_usd).slice(0, SPENDERS_SHOWN)}
+            empty={empty}
+            columns={[
+              { title: "Name", cell: (row) => groups.link(by, groupOf(row, by, then), { [by]: row.name, since }) },
+              {
+                title: "Share",
+                cell: (row) => (
+                  <div class="share">
+                    <Bar share={Number(row.spend_usd) / Number(total.spend_usd)} />
+                    {percent(Number(row.spend_usd) / Number(total.spend_usd))}
+                  </div>
+                ),
+              },
+              { title: "Spend", right: true, cell: (row) => <Money of={row.spend_usd} /> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function WhoSpends({ starts, groups }: { starts: Record<keyof typeof PERIODS, string>; groups: Groups }) {
+  const period = param("period") === "week" ? "week" : "month";
+  const hasOneTeam = me.value?.bounds?.teams?.length === 1;
+  return (
+    <>
+      <div class="heading">
+        <h2>Who spends the most</h2>
+        <div class="segments" role="group" aria-label="Period">
+          {Object.entries(PERIODS).map(([name, title]) => (
+            <button type="button" aria-pressed={name === period} onClick={() => setParams({ period: name })}>
+              {title}
+            </button>
+          ))}
+        </div>
+      </div>
+      <div class="columns narrow">
+        {!hasOneTeam && <Spenders by="team" since={starts[period]} groups={groups} />}
+        <Spenders by="key" since={starts[period]} groups={groups} />
+        <Spenders by="user" since={starts[period]} groups={groups} />
+      </div>
+    </>
+  );
+}
+
+function Month({ data, total, starts }: Breakdown & { starts: ReturnType<typeof useStarts> }) {
+  const groups = useGroups();
+  const recent = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "error_code", since: starts.lastDay }));
+  const range = { range: starts.monthName };
+  const by = data.length > 1 ? "team" : "key";
+  const cost = pageUrl("cost", { ...range, by });
+  return (
+    <div class="stack overview" aria-busy={groups.loading}>
+      <Facts
+        tiles
+        of={{
+          "Spend this month": (
+            <a href={cost}>
+              <Money of={total.spend_usd} />
+            </a>
+          ),
+          "Forecast for this month": <Forecast query={{}} />,
+          "Saved this month": (
+            <a href={cost}>
+              <Money of={total.savings_usd} />
+            </a>
+          ),
+          "Requests this month": <a href={pageUrl("receipts", range)}>{count(total.requests)}</a>,
+          "Failed in 24 hours": (
+            <a href={pageUrl("latency", { range: "24h" })}>
+              {percent(recent.data && failuresOf(recent.data.data) / recent.data.total.requests)}
+            </a>
+          ),
+        }}
+      />
+      <div class="columns">
+        {total.spend_usd > 0n && <Timeline by={by} query={{ since: starts.month }} groups={groups} />}
+        <BudgetsAtRisk />
+      </div>
+      <WhoSpends starts={starts} groups={groups} />
+      <div class="heading">
+        <h2>What failed in the last 24 hours</h2>
+      </div>
+      <div class="columns">
+        <RecentFailures causes={recent} since={starts.lastDay} groups={groups} />
+        <FailingProviders since={starts.lastDay} />
+      </div>
+    </div>
+  );
+}
+
+const FIRST_STEPS = [
+  ["POST /admin/setup", "setup", "Add a provider", "Its API key stays in the gateway."],
+  ["POST /admin/teams", "teams", "Create a team", "Its keys share one budget, and reports show its spend."],
+  ["POST /admin/keys", "keys", "Create a key", "Give each application its own, with a budget."],
+  ["GET /admin/models", "playground", "Send a request", "Try a model with a key, or copy the request as curl."],
+] as const;
+
+function Welcome() {
+  return (
+    <Card
+      title={`No requests ${boundTo() ? `from your ${boundTo()} ` : ""}yet`}
+      about="After the first, this page shows what the month costs, who spends it, and what needs attention."
+    >
+      <ol class="first-steps">
+        {FIRST_STEPS.filter(([needs, page]) => may(needs) && (page !== "setup" || me.value?.first_run)).map(
+          ([, page, title, about]) => (
+            <li>
+              <a href={pageUrl(page)}>{title}</a>
+              <p class="muted">{about}</p>
+            </li>
+          ),
+        )}
+      </ol>
+    </Card>
+  );
+}
+
+export function Overview() {
+  const starts = useStarts();
+  const month = useGet<Breakdown>(withQuery(BREAKDOWN, { by: "team", since: starts.month }));
+  // A month that has just begun is empty too.
+  const earlier = useList(month.data?.total.requests === 0 ? "/admin/receipts?limit=1" : null, 1);
+  const isNew = earlier.data?.data.length === 0 && !earlier.data.unanswered?.length;
+  const monthTitle = new Date(starts.monthName).toLocaleDateString("en-US", { month: "long", timeZone: "UTC" });
+  return (
+    <Page
+      title="Overview"
+      about={`${monthTitle} so far, in ${zoneWords()}.`}
+      actions={
+        <>
+          <ZoneSwitch />
+          <button onClick={refresh}>Refresh</button>
+        </>
+      }
+    >
+      <Loaded from={{ ...month, loading: month.loading || earlier.loading }}>
+        {(found) => (isNew ? <Welcome /> : (earlier.data || !earlier.loading) && <Month {...found} starts={starts} />)}
+      </Loaded>
+    </Page>
+  );
+}
