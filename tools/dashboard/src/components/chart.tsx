@@ -62,11 +62,11 @@ export interface ChartProps extends Omit<Plotted, "series" | "marksMs"> {
 
 /** The share of the chart's width within which the pointer is at a mark. */
 const MARK_REACH = 0.015;
-const MARK_REACH_LEAST_MS = 1000;
 
 function marksText(marks: Mark[], timesMs: number[], cursor: number | null) {
   const [firstMs = 0, lastMs = 0, atMs = NaN] = [timesMs[0], timesMs.at(-1), timesMs[cursor ?? -1]];
-  const reachMs = Math.max((lastMs - firstMs) * MARK_REACH, MARK_REACH_LEAST_MS);
+  // The pointer snaps to a point, which covers the time since the one before it.
+  const reachMs = Math.max((lastMs - firstMs) * MARK_REACH, atMs - (timesMs[(cursor ?? 0) - 1] ?? atMs));
   const [latest, ...more] = marks.filter(({ timeMs }) => Math.abs(timeMs - atMs) <= reachMs).reverse();
   if (latest) return more.length ? `${latest.label}, and ${more.length} more` : latest.label;
   const shown = marks.filter(({ timeMs }) => timeMs >= firstMs).length;
