@@ -87,7 +87,7 @@ function Control({ id, field, text, invalid, onText }: InputProps & { id: string
             {...common}
             type="text"
             list={options.length ? `${id}-list` : undefined}
-            inputMode={kind === "usd" || kind === "number" ? "decimal" : "text"}
+            inputMode={kind === "usd" || kind === "number" || kind === "limit" ? "decimal" : "text"}
             placeholder={placeholder}
             autocomplete="off"
             spellcheck={false}
@@ -170,7 +170,7 @@ function Order({ field, text, invalid, onText }: InputProps) {
 }
 
 /** A list of maps. */
-function Rows({ field: { label, hint, item = "row", fields = [] }, text, onText }: InputProps) {
+function Rows({ field: { label, hint, terse, item = "row", fields = [] }, text, onText }: InputProps) {
   const rows = parseRows(text);
   const set = (next: Row[]) => onText(printJson(next));
   const others = ({ stored }: Row) =>
@@ -185,7 +185,7 @@ function Rows({ field: { label, hint, item = "row", fields = [] }, text, onText 
       {rows.map((row, index) => (
         <Card
           title={`${sentence(item)} ${index + 1}`}
-          about={others(row)}
+          about={!terse && others(row)}
           actions={
             <button type="button" onClick={() => set(rows.toSpliced(index, 1))}>
               Remove
@@ -335,13 +335,15 @@ export function Form({ fields: given = [], object, submit, danger, readOnly, but
   return (
     <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(send))}>
       <Fields fields={fields} object={object} edits={edits} error={task.error} disabled={readOnly} onEdits={setEdits} />
-      <Failure error={task.error} />
       {!readOnly && (
-        <div class="row">
-          <button class={danger ? "danger" : "primary"} aria-disabled={task.busy}>
-            {submit}
-          </button>
-          {buttons}
+        <div class="stack form-foot">
+          <Failure error={task.error} />
+          <div class="row">
+            <button class={danger ? "danger" : "primary"} aria-disabled={task.busy}>
+              {submit}
+            </button>
+            {buttons}
+          </div>
         </div>
       )}
     </form>

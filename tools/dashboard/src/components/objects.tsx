@@ -3,45 +3,64 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { change } from "../lib/api";
 import type { Field } from "../lib/fields";
-import { compact, day, words } from "../lib/format";
-import { useList } from "../lib/hooks";
+import { compact, counted, day, sentence, words } from "../lib/format";
+import { type Resource, useList } from "../lib/hooks";
+import { type JsonObject, getPath } from "../lib/json";
 import type { Bounded, Spend, Stored } from "../lib/objects";
 import { may } from "../lib/session";
+import { DISPLAY_NAME } from "../lib/tenant_fields";
+import { type Kind, governs, isDeclared, mayRename, titleOf } from "../lib/tenants";
 import { Delete, FormOpener } from "./actions";
-import { Dialog, Failure, Unanswered } from "./layout";
+import type { FormProps } from "./form";
+import { Dialog, Failure, Loaded, Notice, Page, Unanswered } from "./layout";
 import { type Column, actionsColumn, moneyColumn } from "./table";
 import { Badge, Code, Money } from "./values";
 
-type Kind = "key" | "team" | "workspace" | "token" | "connection" | "project";
+export const SECRET_NOTE = "The gateway keeps only its hash, and cannot show it again.";
 
-export function SecretDialog({ secret, onClose }: { secret: string; onClose: () => void }) {
-  return (
-    <Dialog title="Copy the secret now" onClose={onClose}>
-      <p>The gateway keeps only its hash, and cannot show it again.</p>
-      <Code text={secret} />
-    </Dialog>
-  );
+interface CreateProps {
+  kind: Kind;
+  fields: FormProps["fields"];
+  defaults?: object;
+  /** Turns the form's values into the request's body. */
+  complete?: (values: JsonObject) => object;
 }
 
-export function Create({ kind, fields, defaults }: { kind: Kind; fields: Field[]; defaults?: object }) {
-  const [secret, setSecret] = useState<string>();
-  if (!may(`POST /admin/${kind}s`)) return null;
-  const create = async (values: object) =>
-    setSecret((await change<{ secret?: string }>(`Created the ${kind}`, "POST", `/admin/${kind}s`, values)).secret);
+export function Create({ kind, fields, defaults, complete = (values) => values }: CreateProps) {
+  const [made, setMade] = useState<{ secret?: string; warnings?: string[] }>();
+  if (!may(`POST /admin/${kind}s`) || !governs(kind)) return null;
+  const create = async (values: JsonObject) =>
+    setMade(await change<object>(`Created the ${kind}`, "POST", `/admin/${kind}s`, complete(values)));
   return (
     <>
       <FormOpener label={`New ${kind}`} primary fields={fields} object={defaults} submit="Create" onSubmit={create} />
-      {secret && <SecretDialog secret={secret} onClose={() => setSecret(undefined)} />}
+      {made?.secret && (
+        <Dialog title="Copy the secret now" onClose={() => setMade(undefined)}>
+          <p>{SECRET_NOTE}</p>
+          <Code text={made.secret} />
+          {made.warnings?.map((text) => (
+            <Notice tone="warn">{text}</Notice>
+          ))}
+        </Dialog>
+      )}
     </>
   );
 }
 
-export function Edit({ kind, object, fields }: { kind: Kind; object: Stored; fields: Field[] }) {
-  const name = object.name ?? object.id;
+interface EditProps {
+  kind: Kind;
+  object: Stored;
+  fields: Field[];
+  label?: string;
+  title?: string;
+}
+
+export function Edit({ kind, object, fields, label = "Edit", title }: EditProps) {
+  const name = titleOf(object);
   return (
     <FormOpener
-      label="Edit"
-      title={`Edit ${name}`}
+      label={label}
+      title={title ?? `${label} ${name}`}
       fields={fields}
       object={object}
       submit="Save"
@@ -52,21 +71,39 @@ export function Edit({ kind, object, fields }: { kind: Kind; object: Stored; fie
 
 export const Declared = () => <Badge>in the file</Badge>;
 
-/** Edit and Delete, for the roles that may. */
+const mayDelete = (kind: Kind) => may(`DELETE /admin/${kind}s/{id}`) && governs(kind);
+
+/** Edit and Delete, for those who may. An admin can only rename what binds them. */
+export function editActions(kind: Kind, object: Stored, fields: Field[], more?: ComponentChildren) {
+  if (!mayDelete(kind) && !mayRename(kind)) return null;
+  if (isDeclared(object)) return <Declared />;
+  if (mayRename(kind)) return <Edit kind={kind} object={object} fields={[DISPLAY_NAME]} label="Rename" />;
+  return (
+    <>
+      {more}
+      {fields.length > 0 && <Edit kind={kind} object={object} fields={fields} />}
+      {!object.built_in && <Delete name={titleOf(object)} path={`/admin/${kind}s/${object.id}`} />}
+    </>
+  );
+}
+
 export function editColumn<T extends Stored>(kind: Kind, fields: Field[], more?: (object: T) => ComponentChildren) {
   return (
-    may(`DELETE /admin/${kind}s/{id}`) &&
-    actionsColumn<T>((object) =>
-      object.declared && !object.built_in ? (
-        <Declared />
-      ) : (
-        <>
-          {more?.(object)}
-          {fields.length > 0 && <Edit kind={kind} object={object} fields={fields} />}
-          {!object.built_in && <Delete name={object.name ?? object.id} path={`/admin/${kind}s/${object.id}`} />}
-        </>
-      ),
-    )
+    (mayDelete(kind) || mayRename(kind)) &&
+    actionsColumn<T>((object) => editActions(kind, object, fields, more?.(object)))
+  );
+}
+
+/** Stands for the page of something that is still loading, or is not there. */
+export function Missing({ kind, from }: { kind: string; from: Resource<unknown> }) {
+  const isGone = !from.loading && !from.error;
+  return (
+    <Page
+      title={isGone ? `No such ${kind}` : sentence(kind)}
+      about={isGone && "It may have been deleted, or it is not yours to see."}
+    >
+      <Loaded from={from}>{() => null}</Loaded>
+    </Page>
   );
 }
 
@@ -75,7 +112,8 @@ export const boundsColumn: Column<Bounded> = {
   cell({ budget, limits }) {
     const amounts = Object.entries(budget).filter(([, amount]) => typeof amount === "bigint");
     const rates = Object.entries(limits).filter(([, limit]) => typeof limit === "number" && limit > 0);
-    if (!amounts.length && !rates.length) return null;
+    const models = (getPath(budget, "models") ?? []) as object[];
+    if (!amounts.length && !rates.length && !models.length) return null;
     return (
       <div class="badges">
         {amounts.map(([name, amount]) => (
@@ -83,6 +121,7 @@ export const boundsColumn: Column<Bounded> = {
             <Money of={amount} /> {words(name.replace("_usd", ""))}
           </Badge>
         ))}
+        {models.length > 0 && <Badge>{counted(models.length, "bound")} by model</Badge>}
         {rates.map(([name, limit]) => (
           <Badge>
             {compact(limit)} {name}

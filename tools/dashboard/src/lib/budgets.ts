@@ -1,7 +1,8 @@
 // The rows of /admin/budgets, and what follows from them.
 import { runsOutMs } from "./forecast";
-import { dateTime } from "./format";
+import { DAY_MS, dateTime, day, iso } from "./format";
 import { useList } from "./hooks";
+import { getPath, withPath } from "./json";
 import type { Nusd } from "./money";
 
 export interface Budget {
@@ -23,8 +24,14 @@ export interface Budget {
 export const useBudgets = () => useList<Budget>("/admin/budgets", Infinity);
 
 /** What a reset or a release names, and what tells rows apart. */
-export const rowOf = ({ scope, id, workspace, match, window }: Budget) => ({ scope, id, workspace, match, window });
-export const budgetId = (budget: Budget) => JSON.stringify(rowOf(budget));
+export const rowOf = ({ scope, id, workspace, match, window }: Limit & { workspace: string }) => ({
+  scope,
+  id,
+  workspace,
+  match,
+  window,
+});
+export const budgetId = (budget: Limit & { workspace: string }) => JSON.stringify(rowOf(budget));
 
 export const gone = (budget: Budget) => budget.spent_usd + budget.unaccounted_usd;
 export const left = (budget: Budget) => (gone(budget) < budget.limit_usd ? budget.limit_usd - gone(budget) : 0n);
@@ -36,6 +43,31 @@ export function outlook(budget: Budget) {
   if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
   if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
   return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)} UTC` } as const;
+}
+
+/** A gateway may know a zone that this browser does not. */
+export function knownZone(timeZone: string) {
+  try {
+    return new Intl.DateTimeFormat("sv", { timeZone }).resolvedOptions().timeZone;
+  } catch {
+    return "UTC";
+  }
+}
+
+/** The window that holds a time. Weeks begin on Monday. */
+export function windowAt(window: string, zone: string, nowMs: number) {
+  const timeZone = knownZone(zone);
+  const clockAt = (ms: number) => Date.parse(`${new Date(ms).toLocaleString("sv", { timeZone }).replace(" ", "T")}Z`);
+  // The zone's offset may differ between the first guess and the time itself.
+  const timeOf = (clockMs: number) => iso([0, 1].reduce((ms) => ms + clockMs - clockAt(ms), clockMs));
+  const today = new Date(day(clockAt(nowMs)));
+  const mondayMs = +today - ((today.getUTCDay() + 6) % 7) * DAY_MS;
+  const monthMs = (later: number) => Date.UTC(today.getUTCFullYear(), today.getUTCMonth() + later);
+  const [startMs = 0, endMs = 0] =
+    { daily: [+today, +today + DAY_MS], weekly: [mondayMs, mondayMs + 7 * DAY_MS], monthly: [monthMs(0), monthMs(1)] }[
+      window
+    ] ?? [];
+  return { firstDay: day(startMs), starts_at: timeOf(startMs), resets_at: timeOf(endMs) };
 }
 
 export interface Spender {
@@ -51,4 +83,32 @@ export function covering(budgets: Budget[], { workspace, team, key, tags }: Spen
   return Object.entries({ key: [key], team: [team], tag: tagIds, workspace: [workspace] }).flatMap(([scope, ids]) =>
     budgets.filter((each) => each.scope === scope && each.workspace === workspace && ids.some((id) => id === each.id)),
   );
+}
+
+/** Names one limit in the settings of a key, a team or a workspace. `id` matters only for a tag. */
+export type Limit = Pick<Budget, "scope" | "id" | "match" | "window">;
+
+/** The limit's amount and time zone, and the merge patch that changes it, which replaces a list as a whole. */
+export function locate(owner: object, { scope, id, match, window }: Limit) {
+  const budget = scope === "user" ? "users.budget" : "budget";
+  const tag = { list: "tag_budgets", name: "tag", value: id };
+  const steps = [
+    ...(scope === "tag" ? [tag] : []),
+    ...(match ? [{ list: `${budget}.models`, name: "match", value: match }] : []),
+  ];
+  const last = match ? `${window}_usd` : `${budget}.${window}_usd`;
+  const items = (at: unknown, list: string) => (getPath(at, list) ?? []) as object[];
+  const enter = (at: unknown, { list, name, value }: typeof tag) =>
+    items(at, list).find((item) => getPath(item, name) === value);
+  function patch(amount: unknown, at: object = owner, depth = 0): object {
+    const [step, base] = [steps[depth], depth ? at : {}];
+    if (!step) return withPath(base, last, amount);
+    const changed = (item: object) => (item === enter(at, step) ? patch(amount, item, depth + 1) : item);
+    return withPath(base, step.list, items(at, step.list).map(changed));
+  }
+  return {
+    amount: getPath(steps.reduce<unknown>(enter, owner), last) as Nusd | null | undefined,
+    timeZone: (getPath(scope === "tag" ? enter(owner, tag) : owner, `${budget}.time_zone`) as string | null) ?? "UTC",
+    patch,
+  };
 }

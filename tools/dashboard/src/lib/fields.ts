@@ -19,6 +19,7 @@ export interface Field {
   section?: string; // the fields of a section stand under this heading
   group?: string; // the fields of a group are folded under this title
   fields?: Field[]; // of each row, if the kind is rows
+  terse?: boolean; // such a row does not list its members without a field
   item?: string; // what such a row is called
 }
 
@@ -69,6 +70,8 @@ const lines = kind<string[]>(
   (text) => text.split("\n").filter(Boolean),
 );
 
+const readNumber = (text: string) => (Number.isFinite(Number(text)) ? Number(text) : expected("a number"));
+
 function readTag(item: string): [string, string] {
   const [, name, value] = /^([^=]+)=(.*)$/.exec(item) ?? [];
   return name && value !== undefined ? [name.trim(), value.trim()] : expected("NAME=VALUE, with commas between");
@@ -114,7 +117,8 @@ const KINDS = {
   ),
   flag,
   either: flag, // yes, no or unset
-  number: kind<number>(String, (text) => (Number.isFinite(Number(text)) ? Number(text) : expected("a number"))),
+  number: kind<number>(String, readNumber),
+  limit: kind<number>((limit) => String(limit || ""), readNumber), // 0 means none
   usd: kind<Nusd>(
     decimalUsd,
     (text) => parseUsd(text.trim()) ?? expected("an amount such as 12.50, with at most 9 decimals"),

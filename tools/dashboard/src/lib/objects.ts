@@ -3,6 +3,7 @@ import type { Choice, Field } from "./fields";
 import { useList, usePaused } from "./hooks";
 import type { Nusd } from "./money";
 import { withQuery } from "./router";
+import { me } from "./session";
 
 export interface Stored {
   id: string;
@@ -157,21 +158,21 @@ export const BUDGET_FIELDS: Field[] = [
 ];
 
 export const REQUEST_LIMIT_FIELDS: Field[] = [
-  { path: "limits.rpm", label: "Requests a minute", kind: "number", placeholder: "No limit" },
-  { path: "limits.rph", label: "Requests an hour", kind: "number", placeholder: "No limit" },
+  { path: "limits.rpm", label: "Requests a minute", kind: "limit", placeholder: "No limit" },
+  { path: "limits.rph", label: "Requests an hour", kind: "limit", placeholder: "No limit" },
 ];
 
 export const LIMIT_FIELDS: Field[] = [
   ...REQUEST_LIMIT_FIELDS,
-  { path: "limits.rpd", label: "Requests a day", kind: "number", placeholder: "No limit" },
-  { path: "limits.tpm", label: "Tokens a minute", kind: "number", placeholder: "No limit" },
+  { path: "limits.rpd", label: "Requests a day", kind: "limit", placeholder: "No limit" },
+  { path: "limits.tpm", label: "Tokens a minute", kind: "limit", placeholder: "No limit" },
   {
     path: "limits.tpm_counts_cached",
     label: "Cache reads count as tokens",
     kind: "either",
     placeholder: "Default (yes)",
   },
-  { path: "limits.concurrency", label: "Requests at once", kind: "number", placeholder: "No limit" },
+  { path: "limits.concurrency", label: "Requests at once", kind: "limit", placeholder: "No limit" },
 ];
 
 export type KeyPicker = Pick<Field, "kind" | "choices" | "hint">;
@@ -208,5 +209,9 @@ export const chatModelIds = (models: { id: string; capabilities?: string[] }[]) 
 export const useChatModels = () => ["auto", ...chatModelIds(useList<Model>("/admin/models").rows)];
 
 export function useWorkspaceField(): Field {
-  return { path: "workspace", label: "Workspace", placeholder: "default", choices: useIds("/admin/workspaces") };
+  const field: Field = { path: "workspace", label: "Workspace", choices: useIds("/admin/workspaces") };
+  // A bound admin may not have the default.
+  return me.value?.bounds
+    ? { ...field, kind: "select", placeholder: "Choose one", required: true }
+    : { ...field, placeholder: "default" };
 }

@@ -1,14 +1,13 @@
 // Which keys a budget refuses now. Receipts tell it, so it holds for all nodes and within the admin's bounds.
 import { ask } from "./api";
-import { type Budget, left } from "./budgets";
+import { type Budget, type Limit, budgetId, left, locate, windowAt } from "./budgets";
 import { DAY_MS, day, iso } from "./format";
 import { type List, useLoaded } from "./hooks";
-import { getPath } from "./json";
 import { type Nusd, parseUsd } from "./money";
-import type { Key, Receipt } from "./objects";
+import type { Key, Receipt, Stored } from "./objects";
 import { stepClockMs } from "./ranges";
 import { type Query, withQuery } from "./router";
-import { type Team, type Workspace, boundTo } from "./tenants";
+import type { Team, Workspace } from "./tenants";
 import { toClock, zonedDateTime } from "./zone";
 
 /** A key got 402, and none of its requests has been served since. */
@@ -18,13 +17,10 @@ interface Streak {
   sinceMs: number; // the minute of the first refusal since the key was last served
 }
 
-export interface Refusal extends Streak {
-  scope: string;
-  window: string; // or per_request
+export interface Refusal extends Streak, Limit {
   needed?: Nusd; // the most that the request could have cost
   budget?: Budget; // if it has a row that the admin may see
-  team?: Team;
-  workspace?: Workspace;
+  owner?: Stored; // whose settings have the limit, unless that is an endpoint's or a balance
 }
 
 /** Each key takes a few requests, so only those with the most refusals are followed up. */
@@ -79,37 +75,41 @@ async function loadStreaks(query: Query, signal: AbortSignal): Promise<Streak[]>
   return streaks;
 }
 
-/** Only a refusal's message names its tag, its bound by model and its amount. */
-function explain(streak: Streak, budgets: Budget[]): Refusal {
+const amountIn = ({ error }: Receipt, pattern: RegExp) => parseUsd(pattern.exec(error?.message ?? "")?.[1] ?? "");
+
+/** Only a refusal's message names its tag, its bound by model and its amounts. */
+function explain(streak: Streak, budgets: Budget[], teams: Team[], workspaces: Workspace[]): Refusal {
   const { key, receipt } = streak;
-  const [scope, window, message] = [
-    receipt.error?.scope ?? "",
-    receipt.error?.kind ?? "",
-    receipt.error?.message ?? "",
-  ];
-  const [, tag, match = null] =
-    /^The \w+ budget of (?:the tag )?(.*?)(?: for the models (.*))? has no room/.exec(message) ?? [];
-  const id = { key: key.id, team: receipt.team, workspace: key.workspace, endpoint: receipt.endpoint, tag }[scope];
-  const fits = (each: Budget) =>
-    each.scope === scope &&
-    each.id === id &&
-    each.workspace === key.workspace &&
-    each.window === window &&
-    each.match === match;
-  const needed = parseUsd(/may cost up to ([\d.]+) USD/.exec(message)?.[1] ?? "");
-  return { ...streak, scope, window, needed, budget: budgets.find(fits) };
+  const [scope, window] = [receipt.error?.scope ?? "", receipt.error?.kind ?? ""];
+  const [, name, match = null] =
+    /^The \w+ budget of (?:the tag )?(.*?)(?: for the models (.*))? has no room/.exec(receipt.error?.message ?? "") ??
+    [];
+  const ids = { key: key.id, team: receipt.team, workspace: key.workspace, endpoint: receipt.endpoint, tag: name };
+  const limit = { scope, id: ids[scope as keyof typeof ids] ?? "", match, window };
+  const workspace = workspaces.find(({ id }) => id === key.workspace);
+  return {
+    ...streak,
+    ...limit,
+    needed: amountIn(receipt, /may cost up to ([\d.]+) USD/),
+    budget: budgets.find((each) => budgetId(each) === budgetId({ ...limit, workspace: key.workspace })),
+    owner: { key, team: teams.find(({ id }) => id === receipt.team), workspace, tag: workspace, user: workspace }[
+      scope
+    ],
+  };
 }
 
 /** False once the request would fit: the budget was raised, reset or removed, or a new window has begun. */
-function stands({ key, receipt, scope, window, needed, budget, team, workspace }: Refusal) {
+function stands(refusal: Refusal) {
+  const { key, receipt, scope, window, needed = 0n, budget, owner } = refusal;
   if (scope === "team" && key.team !== receipt.team) return false;
-  if (needed === undefined || scope === "balance") return true;
   if (budget) return left(budget) - budget.reserved_usd < needed;
-  const owner = { key, team, workspace, user: workspace?.users }[scope];
-  const limit = getPath(owner, `budget.${window}_usd`) as Nusd | null | undefined;
-  if (window === "per_request") return !owner || (limit != null && limit < needed);
-  // An end user's budget has no row, and a team's admin does not get the workspace's rows.
-  return scope === "user" || (boundTo() === "team" && scope !== "key" && scope !== "team");
+  if (!owner) return scope === "balance";
+  // There is no row for one request, for an end user, or of a workspace for a team's admin. So the settings tell.
+  const { amount, timeZone } = locate(owner, refusal);
+  if (amount == null) return false;
+  if (window === "per_request") return amount < needed;
+  const isRaised = amount > (amountIn(receipt, / USD: of ([\d.]+) USD/) ?? amount);
+  return !isRaised && Date.parse(windowAt(window, timeZone, Date.now()).starts_at) <= Date.parse(receipt.timestamp);
 }
 
 async function loadRefusals(query: Query, signal: AbortSignal): Promise<Refusal[]> {
@@ -120,13 +120,7 @@ async function loadRefusals(query: Query, signal: AbortSignal): Promise<Refusal[
     allOf<Team>("/admin/teams?limit=1000", signal),
     allOf<Workspace>("/admin/workspaces?limit=1000", signal),
   ]);
-  return streaks
-    .map((streak) => ({
-      ...explain(streak, budgets),
-      team: teams.find(({ id }) => id === streak.key.team),
-      workspace: workspaces.find(({ id }) => id === streak.key.workspace),
-    }))
-    .filter(stands);
+  return streaks.map((streak) => explain(streak, budgets, teams, workspaces)).filter(stands);
 }
 
 /** The active keys that got 402 within the last day, and would get it again. `query` narrows the receipts. */
@@ -144,16 +138,16 @@ export function refusingSince(sinceMs: number) {
 }
 
 /** Which budget refuses, as the subject of a sentence: "Its team's daily budget". */
-export function refuserOf({ scope, window, budget, receipt }: Refusal) {
+export function refuserOf({ scope, id, match, window }: Refusal) {
   const whose = {
     key: "Its own",
     team: "Its team's",
     workspace: "The workspace's",
-    tag: budget ? `The tag ${budget.id}'s` : "A tag's",
-    endpoint: `The endpoint ${receipt.endpoint}'s`,
+    tag: `The tag ${id}'s`,
+    endpoint: `The endpoint ${id}'s`,
     user: "An end user's",
   }[scope];
   if (!whose) return "The workspace's balance";
   const what = window === "per_request" ? "budget for one request" : `${window} budget`;
-  return `${whose} ${what}${budget?.match ? ` for the models ${budget.match}` : ""}`;
+  return `${whose} ${what}${match ? ` for the models ${match}` : ""}`;
 }

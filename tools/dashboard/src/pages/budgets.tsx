@@ -1,33 +1,23 @@
 import { FormOpener } from "../components/actions";
+import { budgetColumns } from "../components/budgets";
 import { SilentMembers } from "../components/cluster";
 import { Search, searchFinds } from "../components/filters";
-import { Card, Page } from "../components/layout";
-import { Release } from "../components/release";
-import { ListTable, actionsColumn, moneyColumn, textColumn } from "../components/table";
-import { Badge, Bar, Named } from "../components/values";
+import { Card, Failure, Page } from "../components/layout";
+import { Declared, Edit, boundsColumn } from "../components/objects";
+import { RaiseRefuser, Reason } from "../components/refusal";
+import { ListTable, Table, actionsColumn, textColumn } from "../components/table";
+import { Badge } from "../components/values";
 import { change, download } from "../lib/api";
+import { type Budget, budgetId, useBudgets } from "../lib/budgets";
 import type { Field } from "../lib/fields";
-import { runsOutMs } from "../lib/forecast";
-import { dateTime, day, percent } from "../lib/format";
+import { percent } from "../lib/format";
 import { useList } from "../lib/hooks";
-import type { Nusd } from "../lib/money";
+import type { Key } from "../lib/objects";
+import { type Refusal, refusingSince, useRefusals } from "../lib/refusals";
 import { withQuery } from "../lib/router";
 import { may } from "../lib/session";
-
-interface Budget {
-  scope: string;
-  id: string;
-  name: string | null;
-  workspace: string;
-  match: string | null;
-  time_zone: string;
-  window: string;
-  limit_usd: Nusd;
-  spent_usd: Nusd;
-  unaccounted_usd: Nusd;
-  starts_at: string;
-  resets_at: string;
-}
+import { END_USER_FIELDS, TAG_BUDGETS_FIELD } from "../lib/tenant_fields";
+import { type Tenants, type Workspace, isDeclared, keyUrl, mayChange, titleOf, useTenants } from "../lib/tenants";
 
 interface Alert {
   workspace: string;
@@ -41,58 +31,6 @@ const ALERT_FIELDS: Field[] = [
   { path: "threshold_percent", label: "Threshold (%)", kind: "number" },
   { path: "webhook_url", label: "Webhook", wide: true },
 ];
-
-const gone = (budget: Budget) => budget.spent_usd + budget.unaccounted_usd;
-const share = (budget: Budget) => (budget.limit_usd ? Number(gone(budget)) / Number(budget.limit_usd) : 1);
-
-function outlook(budget: Budget) {
-  if (gone(budget) >= budget.limit_usd) return { tone: "bad", text: "spent" } as const;
-  const endMs = runsOutMs(share(budget), Date.parse(budget.starts_at), Date.now());
-  if (endMs === null) return { tone: "plain", text: "too early to say" } as const;
-  if (endMs >= Date.parse(budget.resets_at)) return { tone: "good", text: "lasts" } as const;
-  return { tone: "warn", text: `runs out ${dateTime(endMs).slice(0, 16)} UTC` } as const;
-}
-
-/** A gateway may know a zone that this browser does not. */
-function endOf({ resets_at, time_zone }: Budget) {
-  if (time_zone === "UTC") return day(resets_at);
-  try {
-    const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
-    return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
-  } catch {
-    return day(resets_at);
-  }
-}
-
-function detailOf({ scope, workspace, match }: Budget) {
-  const owner = scope === "workspace" ? scope : `${scope} in ${workspace}`;
-  return match === null ? owner : `${owner}, models ${match}`;
-}
-
-function resetBudget({ scope, id, name, workspace, match, window }: Budget) {
-  return (
-    <FormOpener
-      label="Reset"
-      title={`Reset the ${window} budget of ${name ?? id}?`}
-      submit="Reset"
-      danger
-      onSubmit={() => change("Reset", "POST", "/admin/budgets/reset", { scope, id, workspace, match, window })}
-    >
-      The whole amount can be spent again until the window ends. Receipts and statements stay as they are.
-    </FormOpener>
-  );
-}
-
-function releaseBudget({ scope, id, name, workspace, match, window, unaccounted_usd }: Budget) {
-  if (!unaccounted_usd) return null;
-  return (
-    <Release
-      of={`the ${window} budget of ${name ?? id}`}
-      amount={unaccounted_usd}
-      row={{ scope, id, workspace, match, window }}
-    />
-  );
-}
 
 const STATEMENT_FIELDS: Field[] = [
   { path: "month", label: "Month", required: true, hint: "Such as 2026-01" },
@@ -144,9 +82,68 @@ function editAlert(alert: Alert) {
   );
 }
 
+function RefusedKeys({ rows }: { rows: Refusal[] }) {
+  return (
+    <Card title="Keys that a budget refuses" about="Their requests get 402.">
+      <Table<Refusal>
+        label="Refused keys"
+        rows={rows}
+        rowKey={({ key }) => key.id}
+        columns={[
+          { title: "Key", cell: ({ key }) => <a href={keyUrl(key.id)}>{key.name}</a> },
+          { title: "Status", cell: ({ sinceMs }) => <Badge tone="bad">{refusingSince(sinceMs)}</Badge> },
+          { title: "Reason", cell: (each) => <Reason of={each} /> },
+          may("PATCH /admin/keys/{id}") && actionsColumn((each) => <RaiseRefuser of={each} primary />),
+        ]}
+      />
+    </Card>
+  );
+}
+
+function usersAndTags(workspace: Workspace) {
+  if (isDeclared(workspace)) return <Declared />;
+  const edit = (label: string, fields: Field[]) => (
+    <Edit
+      kind="workspace"
+      object={workspace}
+      fields={fields}
+      label={label}
+      title={`${label} of ${titleOf(workspace)}`}
+    />
+  );
+  return [edit("End users", END_USER_FIELDS), edit("Tag budgets", [TAG_BUDGETS_FIELD])];
+}
+
+function UsersAndTags({ tenants }: { tenants: Tenants }) {
+  return (
+    <Card
+      title="End users and tags"
+      about="A workspace can give a budget to each of its users, and to the requests with a tag."
+    >
+      <ListTable<Workspace>
+        label="End users and tags"
+        list={tenants.workspaces}
+        rowKey={({ id }) => id}
+        columns={[
+          textColumn("Workspace", titleOf),
+          textColumn("Users are named in", ({ users }) =>
+            [users.header, users.from_body && "the body"].filter(Boolean).join(" or "),
+          ),
+          { title: "Each user has", cell: ({ users }) => boundsColumn.cell(users) },
+          textColumn("Tags with a budget", ({ tag_budgets }) => tag_budgets.map(({ tag }) => tag).join(", ")),
+          mayChange("workspace") && actionsColumn(usersAndTags),
+        ]}
+      />
+    </Card>
+  );
+}
+
 export function Budgets() {
-  const budgets = useList<Budget>("/admin/budgets");
+  const [budgets, refusals, tenants] = [useBudgets(), useRefusals(), useTenants()];
+  const keys = useList<Key>(mayChange("key") ? "/admin/keys?limit=1000" : null, 1000);
   const alerts = useList<Alert>("/admin/alerts");
+  const loading = budgets.loading || refusals.loading || tenants.loading || keys.loading;
+  const teamName = ({ scope, id }: Budget) => (scope === "team" ? tenants.teamName(id) : "");
   return (
     <Page
       title="Budgets"
@@ -154,41 +151,36 @@ export function Budgets() {
       actions={<Statement budgets={budgets.rows} />}
     >
       <SilentMembers />
+      <Failure error={refusals.error} />
+      {refusals.rows.length > 0 && <RefusedKeys rows={refusals.rows} />}
       <Card title="Current windows" about="The outlook continues each window's rate so far." actions={<Search />}>
         <ListTable<Budget>
           label="Budgets"
-          list={budgets}
-          filter={(each) => searchFinds(each.name, each.id, each.scope, each.workspace, each.match)}
+          list={{ ...budgets, loading }}
+          rowKey={budgetId}
+          filter={(each) =>
+            searchFinds(
+              each.name,
+              each.id,
+              teamName(each),
+              each.scope,
+              each.workspace,
+              tenants.workspaceName(each.workspace),
+              each.match,
+            )
+          }
           empty="No budget here."
-          columns={[
-            { title: "Budget", cell: (each) => <Named name={each.name ?? each.id} detail={detailOf(each)} /> },
-            { title: "Window", cell: (each) => <Named name={each.window} detail={<time>until {endOf(each)}</time>} /> },
-            {
-              title: "Used",
-              sortBy: share,
-              cell: (each) => (
-                <div class="share">
-                  <Bar share={share(each)} tone={outlook(each).tone} />
-                  {percent(share(each))}
-                </div>
-              ),
-            },
-            moneyColumn("Spent", (each) => each.spent_usd),
-            budgets.rows.some((each) => each.unaccounted_usd) &&
-              moneyColumn("Unaccounted", (each) => each.unaccounted_usd),
-            moneyColumn("Limit", (each) => each.limit_usd),
-            { title: "Outlook", cell: (each) => <Badge tone={outlook(each).tone}>{outlook(each).text}</Badge> },
-            may("POST /admin/budgets/reset") && actionsColumn((each) => [releaseBudget(each), resetBudget(each)]),
-          ]}
+          columns={budgetColumns(budgets.rows, tenants, keys.rows, refusals.rows)}
         />
       </Card>
+      <UsersAndTags tenants={tenants} />
       <Card title="Alerts" about="The webhook hears of budgets at the threshold, expiring keys and unusual spend.">
         <ListTable<Alert>
           label="Alerts"
           list={alerts}
           rowKey={(alert) => alert.workspace}
           columns={[
-            textColumn("Workspace", (alert) => alert.workspace),
+            textColumn("Workspace", (alert) => tenants.workspaceName(alert.workspace)),
             { title: "Threshold", cell: (alert) => percent(alert.threshold_percent / 100) },
             textColumn("Webhook", (alert) => alert.webhook_url),
             may("PATCH /admin/alerts") && actionsColumn(editAlert),

@@ -2,45 +2,51 @@ import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { Create, boundsColumn, editColumn, useMonthSpend } from "../components/objects";
 import { ListTable, textColumn } from "../components/table";
-import { useList } from "../lib/hooks";
-import { BUDGET_FIELDS, type Bounded, LIMIT_FIELDS, type Stored, useWorkspaceField } from "../lib/objects";
-import { BUDGET_DETAIL_FIELDS } from "../lib/policies";
-import { pageUrl } from "../lib/router";
-
-interface Team extends Stored, Bounded {
-  workspace: string;
-}
-
-const FIELDS = [...BUDGET_FIELDS, ...LIMIT_FIELDS, ...BUDGET_DETAIL_FIELDS];
+import { Named } from "../components/values";
+import { DISPLAY_NAME, TEAM_FIELDS, namingFields, usualWorkspace, withId, workspaceField } from "../lib/tenant_fields";
+import { type Team, teamUrl, titleOf, useTenants } from "../lib/tenants";
 
 export function Teams() {
-  const list = useList<Team>("/admin/teams");
+  const tenants = useTenants();
   const spend = useMonthSpend("team");
-  const newFields = [{ path: "id", label: "Name", required: true }, useWorkspaceField(), ...FIELDS];
   return (
     <Page
       title="Teams"
       about="Groups of keys that share a budget and limits."
-      actions={<Create kind="team" fields={newFields} />}
+      actions={
+        <Create
+          kind="team"
+          fields={(edits) => [...namingFields(edits), workspaceField(tenants), ...TEAM_FIELDS]}
+          defaults={{ workspace: usualWorkspace(tenants) }}
+          complete={withId}
+        />
+      }
     >
       <Card title="All teams" actions={<Search />}>
         {spend.notice}
         <ListTable<Team>
           label="Teams"
-          list={list}
+          list={{ ...tenants.teams, loading: tenants.loading }}
           rowKey={({ id }) => id}
-          filter={(team) => searchFinds(team.id, team.workspace)}
+          filter={(team) =>
+            searchFinds(team.id, team.display_name, team.workspace, tenants.workspaceName(team.workspace))
+          }
           empty="No team here. A key joins a team by naming it."
           columns={[
             {
               title: "Team",
-              cell: ({ id }) => <a href={pageUrl("keys", { team: id })}>{id}</a>,
-              sortBy: ({ id }) => id,
+              cell: (team) => (
+                <Named
+                  name={<a href={teamUrl(team.workspace, team.id)}>{titleOf(team)}</a>}
+                  detail={titleOf(team) !== team.id && team.id}
+                />
+              ),
+              sortBy: titleOf,
             },
-            textColumn("Workspace", (team) => team.workspace),
+            textColumn("Workspace", (team) => tenants.workspaceName(team.workspace)),
             boundsColumn,
             spend.column,
-            editColumn("team", FIELDS),
+            editColumn("team", [DISPLAY_NAME, ...TEAM_FIELDS]),
           ]}
         />
       </Card>

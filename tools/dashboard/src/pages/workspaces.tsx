@@ -2,39 +2,21 @@ import { Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { Create, boundsColumn, editColumn, useMonthSpend } from "../components/objects";
 import { ListTable, textColumn } from "../components/table";
-import { type Field, PROMPT_CACHE_FIELD } from "../lib/fields";
+import { Named } from "../components/values";
 import { useList } from "../lib/hooks";
-import { BUDGET_FIELDS, type Bounded, LIMIT_FIELDS, type Stored } from "../lib/objects";
-import { useTenantPolicyFields } from "../lib/policies";
 import { pageUrl } from "../lib/router";
-
-interface Workspace extends Stored, Bounded {
-  plan: string;
-  residency: string | null;
-}
-
-const FIELDS: Field[] = [
-  { path: "plan", label: "Plan", placeholder: "enterprise" },
-  { path: "residency", label: "Residency", placeholder: "Any region" },
-  ...BUDGET_FIELDS,
-  ...LIMIT_FIELDS,
-  PROMPT_CACHE_FIELD,
-  { path: "platform_fee_percent", label: "Platform fee (%)", kind: "number" },
-  { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
-  { path: "retention.receipts_days", label: "Retention (days)", kind: "number", placeholder: "90" },
-  { path: "retention.store_prompts", label: "Store prompts", kind: "flag" },
-  { path: "retention.store_responses", label: "Store responses", kind: "flag" },
-];
+import { DISPLAY_NAME, namingFields, useWorkspaceFields, withId } from "../lib/tenant_fields";
+import { type Workspace, boundTo, titleOf } from "../lib/tenants";
 
 export function Workspaces() {
   const list = useList<Workspace>("/admin/workspaces");
   const spend = useMonthSpend("workspace");
-  const fields = [...FIELDS, ...useTenantPolicyFields()];
+  const fields = useWorkspaceFields();
   return (
     <Page
       title="Workspaces"
       about="The tenants. Each owns its keys, teams, projects and balance."
-      actions={<Create kind="workspace" fields={[{ path: "id", label: "Name", required: true }, ...fields]} />}
+      actions={<Create kind="workspace" fields={(edits) => [...namingFields(edits), ...fields]} complete={withId} />}
     >
       <Card title="All workspaces" actions={<Search />}>
         {spend.notice}
@@ -42,19 +24,24 @@ export function Workspaces() {
           label="Workspaces"
           list={list}
           rowKey={({ id }) => id}
-          filter={({ id }) => searchFinds(id)}
+          filter={({ id, display_name }) => searchFinds(id, display_name)}
           empty="No workspace matches."
           columns={[
             {
               title: "Workspace",
-              cell: ({ id }) => <a href={pageUrl("keys", { workspace: id })}>{id}</a>,
-              sortBy: ({ id }) => id,
+              cell: (each) => (
+                <Named
+                  name={<a href={pageUrl("keys", { workspace: each.id })}>{titleOf(each)}</a>}
+                  detail={titleOf(each) !== each.id && each.id}
+                />
+              ),
+              sortBy: titleOf,
             },
             textColumn("Plan", (workspace) => workspace.plan),
             textColumn("Residency", (workspace) => workspace.residency),
             boundsColumn,
-            spend.column,
-            editColumn("workspace", fields),
+            boundTo() === "team" ? { ...spend.column, title: "Your teams' spend this month" } : spend.column,
+            editColumn("workspace", [DISPLAY_NAME, ...fields]),
           ]}
         />
       </Card>

@@ -1,0 +1,190 @@
+// Tables of budgets, and the button that raises one.
+import { change } from "../lib/api";
+import {
+  type Budget,
+  type Limit,
+  budgetId,
+  covering,
+  knownZone,
+  left,
+  locate,
+  outlook,
+  rowOf,
+  share,
+  useBudgets,
+} from "../lib/budgets";
+import { day, percent } from "../lib/format";
+import type { Nusd } from "../lib/money";
+import type { Key, Stored } from "../lib/objects";
+import { type Refusal, refusingSince } from "../lib/refusals";
+import { pageUrl } from "../lib/router";
+import { may } from "../lib/session";
+import { type Tenants, governs, isDeclared, keyUrl, mayChange, personUrl, teamUrl, titleOf } from "../lib/tenants";
+import { FormOpener } from "./actions";
+import { Release } from "./release";
+import { type Column, actionsColumn, moneyColumn } from "./table";
+import { Badge, Bar, Money, Named } from "./values";
+
+/** The kind of object whose settings have a budget of each scope. An endpoint's is changed in its own form. */
+const OWNER_KINDS: Record<string, "key" | "team" | "workspace" | undefined> = {
+  key: "key",
+  team: "team",
+  workspace: "workspace",
+  tag: "workspace",
+  user: "workspace",
+};
+
+/** The wider budgets of a key or a team, which a higher limit does not lift. */
+function WiderBudgets({ limit, owner }: { limit: Limit; owner: Stored }) {
+  const budgets = useBudgets();
+  const { workspace, team, tags } = owner as Key;
+  const wider = covering(budgets.rows, { workspace, team, tags }).filter(
+    ({ match }) => !match || match === limit.match,
+  );
+  return (
+    <div aria-busy={budgets.loading}>
+      {wider.map((each) => (
+        <p class="muted">
+          The {each.scope}'s {each.window} budget applies too, and has <Money of={left(each)} /> left.
+        </p>
+      ))}
+    </div>
+  );
+}
+
+/** Why the admin cannot raise this limit, or null if they can. */
+export function cannotRaise(scope: string, owner?: Stored) {
+  const kind = OWNER_KINDS[scope];
+  if (!kind || !owner)
+    return scope === "balance" ? "A deposit ends this." : "Its endpoint's settings have this budget.";
+  if (!mayChange(kind)) return governs(kind) ? "An admin can raise it." : "An admin of the whole gateway can raise it.";
+  return isDeclared(owner) ? "The configuration file sets it, so raise it there." : null;
+}
+
+interface RaiseProps {
+  limit: Limit;
+  owner?: Stored;
+  spent?: Nusd;
+  needed?: Nusd;
+  primary?: boolean;
+}
+
+export function Raise({ limit, owner, spent, needed, primary }: RaiseProps) {
+  if (!owner || cannotRaise(limit.scope, owner)) return null;
+  const { amount, patch } = locate(owner, limit);
+  if (amount == null) return null;
+  const whose = { tag: `the tag ${limit.id}`, user: `each user of ${titleOf(owner)}` }[limit.scope] ?? titleOf(owner);
+  const what = limit.window === "per_request" ? "budget for one request" : `${limit.window} budget`;
+  const path = `/admin/${OWNER_KINDS[limit.scope]}s/${owner.id}`;
+  return (
+    <FormOpener
+      label="Raise"
+      primary={primary}
+      title={`Raise the ${what} of ${whose}`}
+      fields={[{ path: "amount", label: "New limit (USD)", kind: "usd", required: true }]}
+      object={{ amount }}
+      submit="Save"
+      onSubmit={(values) => change(`Saved the budget of ${whose}`, "PATCH", path, patch(values.amount))}
+    >
+      <p>
+        The limit{limit.match && ` for the models ${limit.match}`} is <Money of={amount} />
+        {spent !== undefined && (
+          <>
+            , of which <Money of={spent} /> is spent
+          </>
+        )}
+        .{" "}
+        {needed !== undefined && (
+          <>
+            The last refused request could have cost up to <Money of={needed} />.
+          </>
+        )}
+      </p>
+      {OWNER_KINDS[limit.scope] !== "workspace" && <WiderBudgets limit={limit} owner={owner} />}
+    </FormOpener>
+  );
+}
+
+function endOf({ resets_at, time_zone }: Budget) {
+  if (knownZone(time_zone) === "UTC") return day(resets_at);
+  const local = new Date(resets_at).toLocaleString("sv", { timeZone: time_zone }); // Swedish writes ISO dates
+  return `${local.slice(0, 16).replace(" 00:00", "")}, ${time_zone}`;
+}
+
+function nameOfBudget({ scope, id, name }: Budget, { teamName, workspaceName }: Tenants) {
+  return scope === "team" ? teamName(id) : scope === "workspace" ? workspaceName(id) : (name ?? id);
+}
+
+const urlOf = ({ scope, id, workspace }: Budget) =>
+  ({ key: keyUrl(id), team: teamUrl(workspace, id), user: personUrl(workspace, id) })[scope] ??
+  pageUrl("cost", { workspace, [scope]: id });
+
+function detailOf({ scope, workspace, match }: Budget, tenants: Tenants) {
+  const owner = scope === "workspace" ? scope : `${scope} in ${tenants.workspaceName(workspace)}`;
+  return match === null ? owner : `${owner}, models ${match}`;
+}
+
+function resets(budget: Budget, name: string) {
+  const kind = budget.scope === "endpoint" ? "project" : OWNER_KINDS[budget.scope];
+  if (!may("POST /admin/budgets/reset") || budget.scope === "user" || !kind || !governs(kind)) return null;
+  const [of, row] = [`the ${budget.window} budget of ${name}`, rowOf(budget)];
+  return (
+    <>
+      {budget.unaccounted_usd > 0n && <Release of={of} amount={budget.unaccounted_usd} row={row} />}
+      <FormOpener
+        label="Reset"
+        title={`Reset ${of}?`}
+        submit="Reset"
+        danger
+        onSubmit={() => change("Reset", "POST", "/admin/budgets/reset", row)}
+      >
+        The whole amount can be spent again until the window ends. Receipts and statements stay as they are.
+      </FormOpener>
+    </>
+  );
+}
+
+/** `keys` are those whose budgets can be raised from here. */
+export function budgetColumns(rows: Budget[], tenants: Tenants, keys: Key[], refusals: Refusal[]) {
+  const keysById = new Map(keys.map((key) => [key.id, key]));
+  const ownerOf = ({ scope, id, workspace }: Budget) =>
+    scope === "key" ? keysById.get(id) : scope === "team" ? tenants.team(id) : tenants.workspace(workspace);
+  function state(budget: Budget) {
+    const times = refusals.flatMap((each) =>
+      each.budget && budgetId(each.budget) === budgetId(budget) ? each.sinceMs : [],
+    );
+    return times.length ? ({ tone: "bad", text: refusingSince(Math.min(...times)) } as const) : outlook(budget);
+  }
+  const acts = (budget: Budget) => !cannotRaise(budget.scope, ownerOf(budget)) || resets(budget, "");
+  const columns: (Column<Budget> | false)[] = [
+    {
+      title: "Budget",
+      cell: (each) => (
+        <Named name={<a href={urlOf(each)}>{nameOfBudget(each, tenants)}</a>} detail={detailOf(each, tenants)} />
+      ),
+    },
+    { title: "Window", cell: (each) => <Named name={each.window} detail={<time>until {endOf(each)}</time>} /> },
+    {
+      title: "Used",
+      sortBy: share,
+      cell: (each) => (
+        <div class="share">
+          <Bar share={share(each)} tone={state(each).tone} />
+          {percent(share(each))}
+        </div>
+      ),
+    },
+    moneyColumn("Spent", (each) => each.spent_usd),
+    rows.some((each) => each.unaccounted_usd) && moneyColumn("Unaccounted", (each) => each.unaccounted_usd),
+    moneyColumn("Limit", (each) => each.limit_usd),
+    { title: "Outlook", cell: (each) => <Badge tone={state(each).tone}>{state(each).text}</Badge> },
+    rows.some(acts) &&
+      actionsColumn((each) => (
+        <>
+          <Raise limit={each} owner={ownerOf(each)} spent={each.spent_usd} />
+          {resets(each, nameOfBudget(each, tenants))}
+        </>
+      )),
+  ];
+  return columns;
+}

@@ -1,0 +1,98 @@
+// Why a key or a person is refused, and what ends it.
+import type { ComponentChildren } from "preact";
+import { left } from "../lib/budgets";
+import { dateTime, sentence } from "../lib/format";
+import { type Nusd, exactUsd, shortUsd } from "../lib/money";
+import type { Key, Receipt } from "../lib/objects";
+import { type Refusal, refuserOf, refusingSince } from "../lib/refusals";
+import { Raise, cannotRaise } from "./budgets";
+import type { Tone } from "./layout";
+import { Money, ReceiptLink, Time } from "./values";
+
+export const RaiseRefuser = ({ of, primary }: { of: Refusal; primary?: boolean }) => (
+  <Raise limit={of} owner={of.owner} spent={of.budget?.spent_usd} needed={of.needed} primary={primary} />
+);
+
+/** A sentence that names the budget, and tells why the request does not fit it. */
+export function Reason({ of }: { of: Refusal }) {
+  const { budget, needed, window } = of;
+  if (budget && !left(budget)) return <>{refuserOf(of)} is spent.</>;
+  // Rounded to cents, the two amounts may look the same.
+  const isClose = budget && needed !== undefined && shortUsd(left(budget)) === shortUsd(needed);
+  const amount = (nusd?: Nusd) => (isClose ? exactUsd(nusd ?? 0n) : <Money of={nusd} />);
+  return (
+    <>
+      {refuserOf(of)}{" "}
+      {budget ? (
+        <>
+          has {amount(left(budget))} left
+          {budget.reserved_usd > 0n && (
+            <>
+              , with <Money of={budget.reserved_usd} /> reserved for requests in flight
+            </>
+          )}
+          , but the last request
+        </>
+      ) : (
+        `${window === "per_request" ? "is too low" : "had no room"} for the last request, which`
+      )}{" "}
+      could have cost up to {amount(needed)}.
+    </>
+  );
+}
+
+function Banner(props: {
+  tone: Tone;
+  title: ComponentChildren;
+  action?: ComponentChildren;
+  children: ComponentChildren;
+}) {
+  return (
+    <div class={`banner ${props.tone}`}>
+      <div role="status">
+        <b>{props.title}</b>
+        <p>{props.children}</p>
+      </div>
+      {props.action}
+    </div>
+  );
+}
+
+export function RefusalBanner({ of }: { of: Refusal }) {
+  return (
+    <Banner tone="bad" title={refusingSince(of.sinceMs)} action={<RaiseRefuser of={of} primary />}>
+      <Reason of={of} /> {cannotRaise(of.scope, of.owner)}{" "}
+      <ReceiptLink id={of.receipt.request_id}>See that request</ReceiptLink>
+    </Banner>
+  );
+}
+
+/** Such a key gets 401, which leaves no receipt. */
+export function StatusBanner({ of: { status, expires_at, revoked_at } }: { of: Key }) {
+  const at = (time: string | null) => (time ? ` on ${dateTime(time).slice(0, 16)} UTC` : "");
+  const [title, remedy] =
+    {
+      disabled: ["This key is disabled", "It works again once it is enabled."],
+      expired: [`This key expired${at(expires_at)}`, "It works again with a later expiry."],
+      revoked: [`This key was revoked${at(revoked_at)}`, "That is permanent, so its holder needs a new key."],
+    }[status] ?? [];
+  return title ? (
+    <Banner tone={status === "revoked" ? "bad" : "warn"} title={title}>
+      Its requests get 401, and leave no receipt. {remedy}
+    </Banner>
+  ) : null;
+}
+
+/** Says so if the gateway itself refused the newest request. */
+export function LastRefusal({ of }: { of?: Receipt }) {
+  if (!of?.error || of.status >= 499 || of.error.code.startsWith("upstream_")) return null;
+  const { code, message } = of.error;
+  return (
+    <Banner tone="warn" title={`The last request was refused with ${of.status}: ${sentence(code).toLowerCase()}`}>
+      {message}{" "}
+      <ReceiptLink id={of.request_id}>
+        See the request of <Time of={of.timestamp} />
+      </ReceiptLink>
+    </Banner>
+  );
+}

@@ -1,0 +1,159 @@
+// The forms of keys, teams and workspaces.
+import { type Choice, type Edits, type Field, PROMPT_CACHE_FIELD, grouped, headed } from "./fields";
+import { type JsonObject, getPath } from "./json";
+import { BUDGET_FIELDS, LIMIT_FIELDS, type Key, type Stored, useIds } from "./objects";
+import { BUDGET_DETAIL_FIELDS, useTenantPolicyFields } from "./policies";
+import { type Tenants, type Workspace, boundTo, idFrom, titleOf } from "./tenants";
+
+export const SCOPES = [
+  ...["chat", "responses", "embeddings", "moderations", "images", "audio", "models", "endpoints", "receipts"],
+  ...["files", "batches", "realtime", "rerank"],
+];
+
+const BOUNDS = [...headed("Budget", BUDGET_FIELDS), ...headed("Rate limits", LIMIT_FIELDS)];
+
+export const choicesOf = (objects: Stored[]) => objects.map((each): Choice => [each.id, titleOf(each)]);
+
+/** The workspace that a new object gets unless another is chosen. A bound admin may not have `default`. */
+export const usualWorkspace = ({ workspace, workspaces }: Tenants) =>
+  (workspace("default") ?? workspaces.rows[0])?.id ?? "default";
+
+export const workspaceField = ({ workspaces }: Tenants): Field => ({
+  path: "workspace",
+  label: "Workspace",
+  kind: "select",
+  choices: choicesOf(workspaces.rows),
+});
+
+// ---- teams and workspaces ----
+
+export const DISPLAY_NAME: Field = { path: "display_name", label: "Name" };
+
+/** Of a new team or workspace. The id follows the name until one is typed. */
+export function namingFields(edits: Edits): Field[] {
+  const derived = idFrom(edits.display_name ?? "");
+  return [
+    { ...DISPLAY_NAME, required: true },
+    { path: "id", label: "Id", placeholder: derived, required: !derived, hint: "For the API. It cannot change." },
+  ];
+}
+
+export const withId = (values: JsonObject) => ({ ...values, id: values.id ?? idFrom(String(values.display_name)) });
+
+export const TEAM_FIELDS = [...BOUNDS, ...BUDGET_DETAIL_FIELDS];
+
+const windowFields = (path: string, whose: string) =>
+  BUDGET_FIELDS.slice(0, 3).map((field) => ({ ...field, path: path + field.path, label: `${whose} ${field.label}` }));
+
+export const END_USER_FIELDS: Field[] = [
+  { path: "users.header", label: "Header that names the user", placeholder: "Such as X-User-Id" },
+  { path: "users.from_body", label: "Also take the user from the body, such as OpenAI's user", kind: "flag" },
+  { path: "users.required", label: "Refuse requests that name no user", kind: "flag" },
+  ...windowFields("users.", "Each user's"),
+  { path: "users.limits.rpm", label: "Each user's requests a minute", kind: "limit", placeholder: "No limit" },
+  { path: "users.limits.tpm", label: "Each user's tokens a minute", kind: "limit", placeholder: "No limit" },
+  { path: "users.limits.concurrency", label: "Each user's requests at once", kind: "limit", placeholder: "No limit" },
+];
+
+export const TAG_BUDGETS_FIELD: Field = {
+  path: "tag_budgets",
+  label: "Budgets for tags",
+  hint: "Each covers the requests that carry its tag, from their key or from the header X-Gateway-Tags.",
+  kind: "rows",
+  item: "tag budget",
+  terse: true,
+  fields: [
+    { path: "tag", label: "Tag", required: true, placeholder: "job=nightly", wide: true },
+    ...windowFields("", "The tag's"),
+  ],
+};
+
+export const useWorkspaceFields = (): Field[] => [
+  ...BOUNDS,
+  ...headed("Data", [
+    { path: "retention.receipts_days", label: "Retention (days)", kind: "number", placeholder: "90" },
+    { path: "residency", label: "Residency", placeholder: "Any region" },
+    { path: "retention.store_prompts", label: "Store prompts", kind: "flag" },
+    { path: "retention.store_responses", label: "Store responses", kind: "flag" },
+  ]),
+  ...grouped("End users", END_USER_FIELDS),
+  ...grouped("Tag budgets", [TAG_BUDGETS_FIELD]),
+  ...grouped("Plan, fee and access", [
+    { path: "plan", label: "Plan", placeholder: "enterprise" },
+    { path: "platform_fee_percent", label: "Platform fee (%)", kind: "number" },
+    { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
+  ]),
+  ...grouped("Prompt cache", [PROMPT_CACHE_FIELD]),
+  ...useTenantPolicyFields(),
+];
+
+// ---- keys ----
+
+const KEY_SETTINGS: Field[] = [
+  { path: "environment", label: "Environment", kind: "select", choices: ["prod", "dev"], placeholder: "None" },
+  { path: "expires_at", label: "Expires (UTC)", kind: "time" },
+  { path: "tags", label: "Tags", kind: "tags", placeholder: "project=shop, owner=ada" },
+  ...BOUNDS,
+  ...grouped("Access", [
+    { path: "endpoints", label: "Endpoints", kind: "list", placeholder: "*" },
+    { path: "allow_ips", label: "Allowed IPs", kind: "list", placeholder: "Any" },
+    { path: "scopes", label: "Scopes", kind: "set", choices: SCOPES },
+  ]),
+  ...grouped("Runs", [
+    { path: "runs.budget_usd", label: "USD a run", kind: "usd", placeholder: "No budget" },
+    { path: "runs.max_calls", label: "Calls a run", kind: "limit", placeholder: "No limit" },
+    { path: "runs.max_minutes", label: "Minutes a run", kind: "limit", placeholder: "No limit" },
+    { path: "runs.required", label: "Each call must name a run", kind: "flag" },
+  ]),
+  ...grouped("Queue and prompt cache", [
+    { path: "queue_weight", label: "Queue weight", kind: "number", placeholder: "1" },
+    PROMPT_CACHE_FIELD,
+  ]),
+];
+
+/** A bound admin cannot override these settings of a workspace on its keys. */
+function isLocked({ path }: Field, workspace?: Workspace) {
+  const value = getPath(workspace, path);
+  const isSet = Array.isArray(value) ? value.length > 0 : value != null;
+  return isSet && boundTo() !== null && /^(cache|prompt_cache|routing|guardrails)\b/.test(path);
+}
+
+export function useKeyForm(tenants: Tenants) {
+  const models = useIds("/admin/models");
+  const settings: Field[] = [
+    {
+      path: "models",
+      label: "Models",
+      kind: "list",
+      choices: models,
+      placeholder: "*",
+      hint: "Names or globs, with commas between",
+    },
+    ...KEY_SETTINGS,
+    ...useTenantPolicyFields(),
+  ];
+  const fieldsIn = (workspace: string, place: Field[]): Field[] => [
+    { path: "name", label: "Name", required: true },
+    ...place,
+    ...settings.filter((field) => !isLocked(field, tenants.workspace(workspace))),
+  ];
+  const teamField = (workspace?: string): Field => ({
+    path: "team",
+    label: "Team",
+    kind: "select",
+    choices: choicesOf(tenants.teams.rows.filter((team) => !workspace || team.workspace === workspace)),
+    placeholder: boundTo() === "team" ? undefined : "None",
+  });
+  /** A team decides the workspace. */
+  const workspaceOf = ({ team, workspace }: JsonObject) =>
+    tenants.team(team as string)?.workspace ?? ((workspace as string) || usualWorkspace(tenants));
+  return {
+    settings,
+    ofKey: ({ workspace }: Key) => fieldsIn(workspace, [teamField(workspace)]),
+    ofNewKey: (values: JsonObject) =>
+      fieldsIn(workspaceOf(values), values.team ? [teamField()] : [teamField(), workspaceField(tenants)]),
+    workspaceOf,
+  };
+}
+
+export type KeyForm = ReturnType<typeof useKeyForm>;

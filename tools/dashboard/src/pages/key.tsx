@@ -1,0 +1,72 @@
+import { useKeyActions } from "../components/keys";
+import { Failure, Page } from "../components/layout";
+import { Missing } from "../components/objects";
+import { LastRefusal, RefusalBanner, StatusBanner } from "../components/refusal";
+import { CoveringBudgets, SettingsCard, Usage, useNewest } from "../components/usage";
+import { Time } from "../components/values";
+import { covering, useBudgets } from "../lib/budgets";
+import { useList } from "../lib/hooks";
+import type { Key } from "../lib/objects";
+import { useRefusals } from "../lib/refusals";
+import { param, withQuery } from "../lib/router";
+import { useKeyForm } from "../lib/tenant_fields";
+import { teamUrl, useTenants } from "../lib/tenants";
+
+function Details({ of: key }: { of: Key }) {
+  const subject = { key: key.id };
+  const tenants = useTenants();
+  const form = useKeyForm(tenants);
+  const { actions, dialog } = useKeyActions(form);
+  const [budgets, refusals, newest] = [useBudgets(), useRefusals(subject), useNewest(subject)];
+  const [refusal] = refusals.rows;
+  const team = key.team && <a href={teamUrl(key.workspace, key.team)}>{tenants.teamName(key.team)}</a>;
+  const workspace = tenants.workspaceName(key.workspace);
+  // A request that a budget refused is old news once that budget has room.
+  const isNews =
+    key.status === "active" && (newest.receipt?.status !== 402 || (newest.receipt.error?.scope ?? "run") === "run");
+  return (
+    <Page
+      title={key.name}
+      about={
+        <>
+          A key {team && <>of the team {team}, </>}in the workspace {workspace}
+        </>
+      }
+      actions={actions(key)}
+    >
+      <div class="stack" aria-busy={refusals.loading}>
+        <Failure error={refusals.error} />
+        <StatusBanner of={key} />
+        {refusal && <RefusalBanner of={refusal} />}
+        {isNews && <LastRefusal of={newest.receipt} />}
+      </div>
+      <Usage subject={subject} newest={newest}>
+        <CoveringBudgets
+          from={budgets}
+          rows={covering(budgets.rows, { ...key, key: key.id })}
+          tenants={tenants}
+          keys={[key]}
+          refusals={refusals.rows}
+        />
+      </Usage>
+      <SettingsCard
+        first={{
+          Id: key.id,
+          "Secret begins with": key.secret_prefix,
+          Created: key.created_at && <Time of={key.created_at} />,
+        }}
+        fields={form.settings}
+        object={key}
+      />
+      {dialog}
+    </Page>
+  );
+}
+
+export function KeyPage() {
+  const id = param("id");
+  // A search finds nothing where asking for the key itself would be refused.
+  const found = useList<Key>(id ? withQuery("/admin/keys", { search: id }) : null);
+  const key = found.rows.find((each) => each.id === id);
+  return key ? <Details key={id} of={key} /> : <Missing kind="key" from={found} />;
+}
