@@ -22,10 +22,17 @@ export interface ProviderEntry {
   credentials?: CredentialEntry[] | null;
 }
 
-export interface ModelEntry {
-  id: string;
+export interface DeploymentEntry {
   provider?: string;
-  deployments?: { provider: string }[] | null;
+  upstream_model?: string;
+  catalog_model?: string;
+  credential?: string;
+  weight?: number;
+}
+
+export interface ModelEntry extends Pick<DeploymentEntry, "provider" | "upstream_model" | "catalog_model"> {
+  id: string;
+  deployments?: DeploymentEntry[] | null;
   fallback?: string[] | null;
 }
 
@@ -36,14 +43,15 @@ export interface Change {
 }
 
 interface ConfigFile {
-  document: { providers?: unknown; models?: unknown; routing?: object | null } | null;
+  document: { providers?: unknown; models?: unknown; routing?: object | null; identity?: unknown } | null;
+  fixed_text: string;
   version: string | null;
   writable: boolean;
   reason: string | null;
 }
 
 /** The file on the disk may be one that the gateway would refuse. */
-const entries = <T>(list: unknown, name: string) =>
+export const entries = <T>(list: unknown, name: string) =>
   (Array.isArray(list) ? list.filter((each) => isObject(each) && typeof each[name] === "string") : []) as T[];
 
 export function useConfig() {
@@ -90,6 +98,12 @@ export function setOrRemove(path: string[], given: unknown): Change {
 /** What a form has edited in the entry at `path`. */
 export const changesOf = (path: string[], values: JsonObject, patch: JsonObject) =>
   Object.keys(patch).map((name) => setOrRemove([...path, name], values[name]));
+
+/** The wildcard that serves a model without an entry of its own. */
+export const wildcardOf = (entries: ModelEntry[], id: string) =>
+  entries
+    .filter((entry) => entry.id.endsWith("*") && id.startsWith(entry.id.slice(0, -1)))
+    .toSorted((a, b) => b.id.length - a.id.length)[0];
 
 export const modelPath = (id: string) => ["models", `id=${id}`];
 export const providerPath = (name: string) => ["providers", `name=${name}`];
