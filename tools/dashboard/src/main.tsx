@@ -5,6 +5,7 @@ import "./styles/controls.css";
 import "./styles/data.css";
 import "./styles/charts.css";
 import "./styles/overview.css";
+import "./styles/tenants.css";
 import "./lib/direction";
 import { render } from "preact";
 import { App } from "./app";

@@ -10,11 +10,14 @@ import { Configuration } from "./pages/configuration";
 import { Cost } from "./pages/cost";
 import { Endpoints } from "./pages/endpoints";
 import { Guardrails } from "./pages/guardrails";
+import { KeyPage } from "./pages/key";
 import { Keys } from "./pages/keys";
 import { Latency } from "./pages/latency";
 import { Live } from "./pages/live";
 import { Models } from "./pages/models";
 import { Overview } from "./pages/overview";
+import { People } from "./pages/people";
+import { PersonPage } from "./pages/person";
 import { Playground } from "./pages/playground";
 import { HttpProjects, McpProjects } from "./pages/projects";
 import { Providers } from "./pages/providers";
@@ -24,6 +27,8 @@ import { Reference } from "./pages/reference";
 import { Routing } from "./pages/routing";
 import { Runs } from "./pages/runs";
 import { Setup } from "./pages/setup";
+import { SignInSettings } from "./pages/sign_in_settings";
+import { TeamPage } from "./pages/team";
 import { Teams } from "./pages/teams";
 import { Tokens } from "./pages/tokens";
 import { WhatIf } from "./pages/what_if";
@@ -60,13 +65,19 @@ export const MENU: Entry[] = [
     title: "Keys",
     icon: "keys",
     tabs: [{ name: "keys", title: "Keys", view: Keys, key: "k", needs: "GET /admin/keys" }],
+    details: [{ name: "key", title: "Key", view: KeyPage, needs: "GET /admin/keys" }],
   },
   {
     title: "Teams",
     icon: "teams",
     tabs: [
       { name: "teams", title: "Teams", view: Teams, key: "t", needs: "GET /admin/teams" },
+      { name: "people", title: "People", view: People, needs: "GET /admin/spend/breakdown" },
       { name: "workspaces", title: "Workspaces", view: Workspaces, key: "w", needs: "GET /admin/workspaces" },
+    ],
+    details: [
+      { name: "team", title: "Team", view: TeamPage, needs: "GET /admin/teams" },
+      { name: "person", title: "Person", view: PersonPage, needs: "GET /admin/spend/breakdown" },
     ],
   },
   {
@@ -146,6 +157,7 @@ export const MENU: Entry[] = [
       { name: "configuration", title: "Configuration", view: Configuration, key: "f", needs: "GET /admin/config" },
       { name: "cluster", title: "Cluster", view: Cluster, key: "u", needs: "GET /admin/cluster" },
       { name: "tokens", title: "Admin tokens", view: Tokens, key: "o", needs: "GET /admin/tokens" },
+      { name: "sign-in-settings", title: "Sign-in", view: SignInSettings, needs: "PATCH /admin/config" },
       { name: "audit", title: "Audit", view: Audit, key: "a", needs: "GET /admin/audit" },
     ],
   },

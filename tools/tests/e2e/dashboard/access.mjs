@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { MASTER_KEY } from "../support/harness.mjs";
 import { admin } from "./browser.mjs";
 
-const COMMON_PAGES = "Overview,Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,Workspaces,Budgets,Cluster,API reference".split(",");
+const COMMON_PAGES = "Overview,Live,Requests,Runs,Latency,Cost,Recommendations,Providers,Models,Routing,Endpoints,MCP servers,HTTP APIs,Cache,Guardrails,Playground,Keys,Teams,People,Workspaces,Budgets,Cluster,API reference".split(",");
 const ADMIN_PAGES = ["What if", "Balances", "Admin tokens", "Audit"];
 const ADMIN_BUTTONS = ["New key", "Revoke", "New project", "New team", "New workspace", "New connection", "Save", "Remove entries", "Edit", "Deposit", "Dismiss"];
 const ROLES = {
@@ -11,7 +11,7 @@ const ROLES = {
   billing: { pages: ["Balances"], buttons: ["Deposit", "Edit"] },
   developer: { pages: [], buttons: ["New key", "Revoke", "New project", "Edit"] },
   admin: { pages: ADMIN_PAGES, buttons: ADMIN_BUTTONS },
-  owner: { pages: [...ADMIN_PAGES, "Configuration"], buttons: [...ADMIN_BUTTONS, "New token", "Add provider", "Add model"] },
+  owner: { pages: [...ADMIN_PAGES, "Configuration", "Sign-in"], buttons: [...ADMIN_BUTTONS, "New token", "Add provider", "Add model"] },
 };
 
 // A page that asked for more than the role may would leave a 403 in the console.
