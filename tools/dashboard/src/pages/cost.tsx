@@ -4,9 +4,10 @@ import { Link, groupOf, useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { BREAKDOWN, type Breakdown, Forecast, ROWS_MAX, type Row, Timeline, type View } from "../components/spend";
 import { type Column, Table, moneyColumn, numberColumn } from "../components/table";
-import { Bar, Money } from "../components/values";
+import { shareColumn } from "../components/usage";
+import { Money } from "../components/values";
 import type { Field } from "../lib/fields";
-import { compact, count, iso, percent, sentence } from "../lib/format";
+import { compact, count, iso, sentence } from "../lib/format";
 import type { Savings } from "../lib/objects";
 import { STEPS_MS, boundMs, inZone, stepClockMs, useRange, useZoned } from "../lib/ranges";
 import { useReceiptFilters } from "../lib/receipt_filters";
@@ -35,7 +36,6 @@ function narrowed(query: Query, dimension: string, name: string | null): Query {
 }
 
 function Rows({ by, then, query, groups, data, total, has_more }: View & Breakdown) {
-  const share = (row: Row) => Number(row.spend_usd) / Number(total.spend_usd);
   const group = (row: Row) => ({ ...query, ...groupOf(row, by, then) });
   const first = (row: Row) => row.name !== null && narrowed(query, by, row.name);
   function both(row: Row) {
@@ -69,15 +69,7 @@ function Rows({ by, then, query, groups, data, total, has_more }: View & Breakdo
         columns={[
           nameColumn(by, first),
           then ? nameColumn(then, both) : false,
-          {
-            title: "Share",
-            cell: (row) => (
-              <div class="share">
-                <Bar share={share(row)} />
-                {percent(share(row))}
-              </div>
-            ),
-          },
+          shareColumn(total),
           { ...numberColumn("Requests", (row) => row.requests), cell: receipts },
           numberColumn("Tokens in", (row) => row.prompt_tokens),
           numberColumn("Tokens out", (row) => row.completion_tokens),

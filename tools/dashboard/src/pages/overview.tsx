@@ -5,7 +5,8 @@ import { type Groups, groupOf, useGroups } from "../components/groups";
 import { Card, Facts, Loaded, Page } from "../components/layout";
 import { BREAKDOWN, type Breakdown, Forecast, type Row, Timeline } from "../components/spend";
 import { Table } from "../components/table";
-import { Bar, Money } from "../components/values";
+import { shareColumn } from "../components/usage";
+import { Money } from "../components/values";
 import { refresh, revision } from "../lib/api";
 import { DAY_MS, count, day, iso, percent } from "../lib/format";
 import { useGet, useList } from "../lib/hooks";
@@ -58,15 +59,7 @@ function Spenders({ by, since, groups }: { by: keyof typeof SPENDERS; since: str
             empty={empty}
             columns={[
               { title: "Name", cell: (row) => groups.link(by, groupOf(row, by, then), { [by]: row.name, since }) },
-              {
-                title: "Share",
-                cell: (row) => (
-                  <div class="share">
-                    <Bar share={Number(row.spend_usd) / Number(total.spend_usd)} />
-                    {percent(Number(row.spend_usd) / Number(total.spend_usd))}
-                  </div>
-                ),
-              },
+              shareColumn(total),
               { title: "Spend", right: true, cell: (row) => <Money of={row.spend_usd} /> },
             ]}
           />
