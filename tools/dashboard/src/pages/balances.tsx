@@ -12,7 +12,8 @@ import { useGet, useList } from "../lib/hooks";
 import type { Nusd } from "../lib/money";
 import { type Stored, useWorkspaceField } from "../lib/objects";
 import { param } from "../lib/router";
-import { may } from "../lib/session";
+import { may, me } from "../lib/session";
+import { governs, mayChange } from "../lib/tenants";
 import { zoned } from "../lib/zone";
 
 interface Balance {
@@ -60,7 +61,7 @@ const RELOAD_FIELDS: Field[] = [
 function AutoReload({ path }: { path: string }) {
   const workspace = useGet<Workspace>(path);
   const object = workspace.data;
-  const editable = object && may("PATCH /admin/workspaces/{id}");
+  const editable = object && mayChange("workspace");
   const edit =
     object?.declared && !object.built_in ? (
       <Declared />
@@ -89,7 +90,7 @@ function AutoReload({ path }: { path: string }) {
 }
 
 export function Balances() {
-  const workspace = param("workspace") || "default";
+  const workspace = param("workspace") || (me.value?.bounds?.workspaces?.[0] ?? "default");
   const path = `/admin/workspaces/${encodeURIComponent(workspace)}`;
   const balance = useGet<Balance>(`${path}/balance`);
   const ledger = useList<Transaction>(`${path}/transactions`);
@@ -105,7 +106,7 @@ export function Balances() {
       />
     );
   const held = balance.data?.unaccounted_usd;
-  const release = !!held && may("POST /admin/budgets/release") && (
+  const release = !!held && governs("workspace") && may("POST /admin/budgets/release") && (
     <Release of={`the balance of ${workspace}`} amount={held} row={{ scope: "balance", id: workspace }} />
   );
   return (
@@ -114,7 +115,7 @@ export function Balances() {
       about="Prepaid credit, from which a workspace pays for hosted models."
       actions={[release, credit("Refund", "refunds"), credit("Deposit", "deposits")]}
     >
-      <Filters fields={[useWorkspaceField()]} />
+      <Filters fields={[useWorkspaceField()]} defaults={me.value?.bounds ? { workspace } : {}} />
       <SilentMembers />
       <Loaded from={balance}>
         {({ balance_usd, credited_usd, used_usd, unaccounted_usd, free_allowances }) => (
