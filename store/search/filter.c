@@ -18,6 +18,7 @@ const char *const dimension_names[DIMENSION_NONE + 1] = {
 	[DIMENSION_STATUS_CLASS] = "status_class",
 	[DIMENSION_ERROR_CODE] = "error_code",
 	[DIMENSION_RUN] = "run",
+	[DIMENSION_GUARDRAIL] = "guardrail",
 	[DIMENSION_TAG] = "tag",
 	[DIMENSION_DAY] = "day",
 	[DIMENSION_HOUR] = "hour",
@@ -37,6 +38,29 @@ static const size_t member_offsets[DIMENSION_TAG] = {
 	[DIMENSION_RUN] = offsetof(struct receipt, run),
 };
 
+static void add_guardrail(const struct receipt *receipt, struct text *text)
+{
+	if (slice_equal(receipt->error.code, SLICE("guardrail_blocked"))) {
+		text_literal(text, "blocked:");
+		text_add(text, receipt->error.rule.size ? receipt->error.rule : receipt->error.kind);
+		return;
+	}
+	for (struct slice rest = receipt->redactions; rest.size;) {
+		struct slice count = slice_cut(&rest, ',');
+
+		text_string(text, text->size ? "," : "");
+		text_add(text, slice_cut(&count, '='));
+	}
+}
+
+bool guardrail_value_has(struct slice value, struct slice wanted)
+{
+	for (struct slice rest = value; rest.size;)
+		if (slice_equal(slice_cut(&rest, ','), wanted))
+			return true;
+	return slice_equal(value, wanted);
+}
+
 static struct slice derived_value(const struct receipt *receipt, unsigned dimension, struct text text)
 {
 	struct slice endpoint = receipt->endpoint;
@@ -54,6 +78,9 @@ static struct slice derived_value(const struct receipt *receipt, unsigned dimens
 	case DIMENSION_STATUS_CLASS:
 		text_u64(&text, receipt->status / 100u);
 		text_literal(&text, "xx");
+		break;
+	case DIMENSION_GUARDRAIL:
+		add_guardrail(receipt, &text);
 		break;
 	default:
 		if (dimension - DIMENSION_TAG >= receipt->tag_count)
@@ -78,6 +105,8 @@ static bool has_value(const struct receipt *receipt, enum dimension dimension, s
 	unsigned count = dimension == DIMENSION_TAG && wanted.size ? receipt->tag_count : 1;
 	char memory[DIMENSION_VALUE_BYTES];
 
+	if (dimension == DIMENSION_GUARDRAIL)
+		return guardrail_value_has(dimension_value(receipt, dimension, memory), wanted);
 	for (unsigned i = 0; i < count; i++)
 		if (slice_equal(wanted, dimension_value(receipt, dimension + i, memory)))
 			return true;

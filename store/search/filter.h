@@ -22,7 +22,8 @@ enum dimension {
 	DIMENSION_STATUS_CLASS, /* "4xx" */
 	DIMENSION_ERROR_CODE,
 	DIMENSION_RUN,
-	DIMENSION_TAG, /* "name=value"; a receipt has several */
+	DIMENSION_GUARDRAIL, /* "blocked:" and the rule or kind, or else the kinds that were found: "email,phone" */
+	DIMENSION_TAG,       /* "name=value"; a receipt has several */
 	FILTER_DIMENSIONS,
 	DIMENSION_DAY = FILTER_DIMENSIONS,
 	DIMENSION_HOUR,
@@ -40,6 +41,9 @@ struct receipt_filter {                         /* zeroed: every receipt */
 };
 
 bool filter_matches(const struct receipt_filter *filter, const struct receipt *receipt);
+
+/* Whether a value of DIMENSION_GUARDRAIL is `wanted`, or lists it. */
+bool guardrail_value_has(struct slice value, struct slice wanted);
 
 enum { DIMENSION_VALUE_BYTES = 512 };
 

@@ -126,6 +126,8 @@ const struct receipt_parameter receipt_parameters[] = {
 		ONE_OF("true", "false")},
 	{"status", "string", "An HTTP status, or a class such as 5xx.", ALL, read_status, AT(filter)},
 	{"error_code", "string", "Why the call failed, such as budget_exceeded.", EQUALS(ERROR_CODE)},
+	{"guardrail", "string", "A kind of data that was found, such as email, or blocked: and a kind or a rule.",
+		EQUALS(GUARDRAIL)},
 	{"min_latency_ms", "integer", "The minimum latency, in whole milliseconds.", ALL, read_number,
 		AT(filter.min_latency_ms)},
 	{"min_cost_usd", "string", "The minimum total cost, as a decimal such as 0.05.", ALL, read_usd,

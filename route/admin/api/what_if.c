@@ -2,14 +2,17 @@
 #include "route/admin/api/report.h"
 
 #include "core/clock.h"
+#include "core/schema_value.h"
+#include "proto/llm/chat/chat.h"
 #include "route/admin/what_if/what_if.h"
+#include "route/control/tenancy/tenant_index.h"
 #include "route/metering/limits/reset.h"
 #include "route/metering/limits/shard.h"
 
 #include <errno.h>
 #include <sys/param.h>
 
-enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MAX = 1000 };
+enum { BODY_BYTES = 4 << 20, ERRORS_BYTES = 16384, LIMIT_DEFAULT = 100, LIMIT_MAX = 1000, USD_DIGITS = 9 };
 #define SPAN_DEFAULT_NS (7 * 86400 * NS_PER_S)
 
 struct job {
@@ -18,6 +21,39 @@ struct job {
 	struct what_if question;
 	struct text errors, ignored;
 };
+
+/* Adds to *known if the budget has that member. */
+static bool read_amount(const struct json_parser *json, json_ref budget, const char *name, int64_t *nusd, size_t *known)
+{
+	json_ref value = json_member(json, budget, slice_of_string(name));
+
+	*nusd = -1;
+	*known += value != JSON_NONE;
+	return !chat_given(json, value) || (schema_decimal(json_raw(json, value), USD_DIGITS, nusd) && *nusd >= 0 &&
+						   *nusd <= INT64_C(1000000000) * 1000000000);
+}
+
+static bool read_budget(struct job *job, const struct json_parser *json, json_ref value)
+{
+	struct slice scope = chat_member_text(json, value, SLICE("scope")),
+		     id = chat_member_text(json, value, SLICE("id"));
+	struct other_budget *budget = &job->question.budget;
+	size_t members = 0, known = 2;
+
+	budget->kind = TENANT_KEY;
+	while (budget->kind <= TENANT_WORKSPACE &&
+		!slice_equal(scope, slice_of_string(tenant_shapes[budget->kind].name)))
+		budget->kind++;
+	if (budget->kind > TENANT_WORKSPACE || !id.size || id.size > TENANT_ID_BYTES_MAX ||
+		!tenant_index_item(job->report.request->snapshot->keys, budget->kind, id))
+		return false;
+	memcpy(budget->id, id.data, id.size);
+	for (json_ref member = json_first(json, value); member != JSON_NONE; member = json_next(json, member))
+		members++;
+	return read_amount(json, value, "daily_usd", &budget->daily_nusd, &known) &&
+	       read_amount(json, value, "weekly_usd", &budget->weekly_nusd, &known) &&
+	       read_amount(json, value, "monthly_usd", &budget->monthly_nusd, &known) && members == known;
+}
 
 static bool read_member(struct job *job, const struct json_parser *json, json_ref value)
 {
@@ -30,6 +66,8 @@ static bool read_member(struct job *job, const struct json_parser *json, json_re
 		job->config = text;
 		return is_text;
 	}
+	if (slice_equal(name, SLICE("budget")))
+		return json_type(json, value) == JSON_OBJECT && read_budget(job, json, value);
 	if (slice_equal(name, SLICE("since")))
 		return parameter_time(text, &job->question.coverage.since_ns);
 	if (slice_equal(name, SLICE("until")))
@@ -46,7 +84,8 @@ static bool refuse(struct job *job, struct slice param)
 	job->report.refusal = api_error_of(400, SLICE("invalid_value"),
 		SLICE("Send a JSON object with any of: config (YAML as a string), since and until (RFC 3339 or Unix "
 		      "seconds, "
-		      "since being the earlier and in the past), limit (0 to 1000)."),
+		      "since being the earlier and in the past), limit (0 to 1000), budget (the scope key, team or "
+		      "workspace, the id of one that exists, and any of daily_usd, weekly_usd and monthly_usd)."),
 		param.size ? text_slice(&job->errors) : SLICE_NONE);
 	return false;
 }

@@ -20,10 +20,18 @@ void what_if_print_ignored(const struct settings *running, const struct settings
 struct tenant_index;
 void what_if_print_budget_gaps(const struct tenant_index *tenants, bool has_reset, struct text *json);
 
+/* Amounts that replace those of one key's, team's or workspace's budget, whether it is declared or stored. */
+struct other_budget {
+	enum tenant_kind kind;
+	char id[TENANT_ID_BYTES_MAX + 1];              /* empty: no budget changes */
+	int64_t daily_nusd, weekly_nusd, monthly_nusd; /* -1: none */
+};
+
 struct what_if {
 	const struct store *store;
 	struct settings *settings; /* as parsed from a file */
 	const struct tenant_tables *stored;
+	struct other_budget budget;
 	struct coverage coverage;
 	struct text *ignored; /* the items so far */
 	bool has_reset;

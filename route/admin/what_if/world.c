@@ -1,6 +1,8 @@
 #include "route/admin/what_if/world.h"
 
+#include "route/admin/what_if/what_if.h"
 #include "route/control/tenancy/tenancy.h"
+#include "route/control/tenancy/tenant_index.h"
 #include "route/serve/model/shard.h"
 
 #include <stdlib.h>
@@ -16,8 +18,51 @@ static void alert_nobody(struct limit_shard *owner, const struct limit_subject *
 	(void)refusal;
 }
 
+/* The running gateway uses the stored tenant too, so `tables` get a copy that may change. False: out of memory. */
+static bool unshare_tenant(struct tenant_tables *tables, enum tenant_kind kind, struct slice id)
+{
+	struct tenant *shared = trie_get(&tables->of[kind], id);
+	struct tenant *copy = shared ? tenant_of_declared(kind, &shared->item) : NULL;
+	bool done;
+
+	if (!copy)
+		return !shared;
+	copy->declared = false;
+	copy->meta = shared->meta;
+	done = tenant_tables_put(tables, copy);
+	tenant_give(&copy);
+	return done;
+}
+
+static void replace_amounts(struct tenant *tenant, const struct other_budget *other)
+{
+	struct budget_settings *budget = tenant->kind == TENANT_KEY    ? &tenant->item.key.budget
+					 : tenant->kind == TENANT_TEAM ? &tenant->item.team.budget
+								       : &tenant->item.workspace.budget;
+
+	budget->daily_nusd = other->daily_nusd;
+	budget->weekly_nusd = other->weekly_nusd;
+	budget->monthly_nusd = other->monthly_nusd;
+}
+
+/* An index makes its own copies of the declared tenants. */
+static bool make_version(struct tenancy_version *version, struct settings_ref *base, const struct tenant_tables *stored,
+	const struct other_budget *budget)
+{
+	struct slice id = slice_of_string(budget ? budget->id : NULL);
+	struct tenant_tables own = tenant_tables_share(stored);
+	bool made = (!id.size || unshare_tenant(&own, budget->kind, id)) && tenancy_version_make(version, base, &own);
+	struct tenant *tenant = made && id.size ? trie_get(&version->tenants->by_id[budget->kind], id) : NULL;
+
+	if (tenant)
+		replace_amounts(tenant, budget);
+	tenant_tables_fini(&own);
+	return made;
+}
+
 /* Avoids snapshot_make(), which reads certificates. */
-static bool open_snapshot(struct world *world, struct settings *settings, const struct tenant_tables *stored)
+static bool open_snapshot(struct world *world, struct settings *settings, const struct tenant_tables *stored,
+	const struct other_budget *budget)
 {
 	struct tenancy_version version;
 	struct settings_ref *made;
@@ -27,14 +72,15 @@ static bool open_snapshot(struct world *world, struct settings *settings, const 
 		.deployments = deployment_view_make(world->deployments, settings),
 		.ref = {.settings = settings, .count = 1}};
 	if (!world->base.model_index || !world->base.deployments ||
-		!tenancy_version_make(&version, &world->base.ref, stored))
+		!make_version(&version, &world->base.ref, stored, budget))
 		return false;
 	made = snapshot_make_version(&version, world->deployments, world->book, NULL);
 	world->snapshot = made ? snapshot_of(made) : NULL;
 	return made != NULL;
 }
 
-struct world *world_open(struct settings *settings, const struct tenant_tables *stored)
+struct world *world_open(
+	struct settings *settings, const struct tenant_tables *stored, const struct other_budget *budget)
 {
 	static const struct limit_hooks hooks = {.budgets_changed = alert_nobody};
 	struct world *world = aligned_alloc(_Alignof(struct world), sizeof(*world));
@@ -52,7 +98,7 @@ struct world *world_open(struct settings *settings, const struct tenant_tables *
 	world->models.kind = &model_call_kind;
 	world->book = limit_book_open(1);
 	if (!world->calls.worker.json || !world->book || deployments_open(&world->deployments, 1) < 0 ||
-		!open_snapshot(world, settings, stored)) {
+		!open_snapshot(world, settings, stored, budget)) {
 		world_close(world);
 		return NULL;
 	}

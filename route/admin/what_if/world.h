@@ -7,6 +7,7 @@
 
 #include "route/serve/model/state/call.h"
 
+struct other_budget;
 struct tenant_tables;
 
 struct world {
@@ -20,8 +21,9 @@ struct world {
 	struct snapshot base, *snapshot;
 };
 
-/* `settings` come from a file, and must outlive the world. Returns NULL if out of memory. */
-struct world *world_open(struct settings *settings, const struct tenant_tables *stored);
+/* `settings` come from a file. They and `stored` must outlive the world. `budget` may be NULL. NULL: out of memory. */
+struct world *world_open(
+	struct settings *settings, const struct tenant_tables *stored, const struct other_budget *budget);
 void world_close(struct world *world); /* accepts NULL */
 
 #endif

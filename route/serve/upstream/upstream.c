@@ -5,7 +5,7 @@
 
 #include <assert.h>
 
-enum { HEAD_FRAME_BYTES = 512 };
+enum { HEAD_FRAME_BYTES = 512, SIGNATURE_BYTES = 512 };
 
 static struct upstream_call *call_of(struct http_call *http)
 {
@@ -99,6 +99,9 @@ static size_t head_bytes(const struct upstream_options *options, const struct cr
 	size_t bytes = HEAD_FRAME_BYTES + options->method.size + options->path.size + options->query.size +
 		       options->lines.size + slice_of_string(credential ? credential->api_key : NULL).size;
 
+	if (credential && credential->access_key_id)
+		bytes += SIGNATURE_BYTES + strlen(credential->access_key_id) +
+			 slice_of_string(credential->session_token).size;
 	if (options->backend)
 		return bytes + strlen(options->backend->url->path) + options->backend->header_lines.size;
 	return bytes + strlen(request->provider->host) + upstream_configured_bytes(request) +

@@ -44,6 +44,7 @@ static void make_receipt(struct receipt *receipt, uint64_t n, char user[static 1
 	receipt->team = n % 5 == 1 ? SLICE("red") : n % 5 == 2 ? SLICE("blue") : n % 5 ? SLICE("green") : SLICE_NONE;
 	receipt->tag_count = n % RARE_EVERY == 17 ? 2 : n % 7 != 0;
 	receipt->tags[1] = (struct receipt_tag){SLICE("job"), SLICE("rare")};
+	receipt->redactions = n % 11 == 1 ? SLICE("email=2,phone=1") : n % 11 == 2 ? SLICE("phone=3") : SLICE_NONE;
 }
 
 static int open_world(void **state)
@@ -130,14 +131,16 @@ static struct store_query draw_query(unsigned n)
 		{.equals[DIMENSION_KEY] = SLICE_INIT("vk_two"), .equals[DIMENSION_STATUS_CLASS] = SLICE_INIT("5xx")},
 		{.equals[DIMENSION_USER] = SLICE_INIT("user-5")}, {.equals[DIMENSION_USER] = SLICE_INIT("")},
 		{.equals[DIMENSION_TAG] = SLICE_INIT("job=rare")}, {.equals[DIMENSION_TAG] = SLICE_INIT("")},
-		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000}};
+		{.equals[DIMENSION_MODEL] = SLICE_INIT("absent")}, {.min_latency_ms = 990, .min_cost_nusd = 30000},
+		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("phone")}, {.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("")},
+		{.equals[DIMENSION_GUARDRAIL] = SLICE_INIT("email,phone")}};
 	static const struct bounds bounds[] = {
 		{true, 4, {SLICE_INIT("red"), SLICE_INIT("absent"), SLICE_INIT("green"), SLICE_INIT("blue")},
 			{SLICE_INIT("main"), SLICE_INIT("main"), SLICE_INIT("absent"), SLICE_INIT("main")}},
 		{false, 1, {SLICE_INIT("main")}, {SLICE_INIT("main")}}, {.of_teams = true}};
 	static const enum store_query_kind kinds[] = {STORE_QUERY_LIST, STORE_QUERY_HISTOGRAM, STORE_QUERY_BREAKDOWN,
 		STORE_QUERY_LATENCY, STORE_QUERY_LATENCY};
-	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 8], .by = n / 4 % DIMENSION_NONE};
+	struct store_query query = {.kind = kinds[n % 5], .filter = filters[n % 11], .by = n / 4 % DIMENSION_NONE};
 	struct rand rand;
 
 	rand_seed(&rand, SEED + n);

@@ -3,7 +3,10 @@
 
 #include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
+#include "route/settings/text.h"
 #include "tools/tollgate/litellm/services.h"
+
+#include <fnmatch.h>
 
 struct choice {
 	const struct service *service;
@@ -125,6 +128,34 @@ static void answer_trial(const struct trial *trial, const struct settings *setti
 	edit_answer(trial->edit, &json);
 }
 
+/* Without its query. The rest is what the caller sent, so it reveals nothing. */
+static const char *list_url(struct edit *edit, const struct provider_settings *provider)
+{
+	const struct url_parts parts = {
+		.https = provider->tls, .host = slice_of_string(provider->host), .port = provider->port};
+	struct text url = edit_text(edit, 2 * PATH_MAX);
+	struct slice rest, path;
+
+	text_string(&url, provider->tls ? "https://" : "http://");
+	url_add_authority(&parts, &url);
+	provider_list_path(provider, &(struct credential_settings){0}, &url);
+	rest = text_slice(&url);
+	path = slice_cut(&rest, '?');
+	return edit_print(edit, "%.*s", SLICE_ARGUMENTS(path));
+}
+
+/* A server answers 404, or with its web page, where the base URL lacks its version. */
+static const char *suggest_url(const struct trial *trial, const char *failure)
+{
+	char memory[PATH_MAX];
+	const char *url = starter_base_url(trial->choice.service, trial->choice.base, memory);
+
+	if (!url || fnmatch("*://*/v[0-9]*", url, 0) == 0 ||
+		(!strstr(failure, "status 404") && !strstr(failure, "not a list")))
+		return "";
+	return edit_print(trial->edit, " A base URL usually ends in a version, so try %s/v1", url);
+}
+
 /* Tests the key by listing models, which needs the key and costs nothing. */
 void setup_test(struct edit *edit)
 {
@@ -140,7 +171,9 @@ void setup_test(struct edit *edit)
 	provider_lists_init(&lists, NULL, NULL);
 	settings = configuration_parse(&source, text_slice(&yaml), on_error, NULL, &trial);
 	if (*lists.failure)
-		trial.error = edit_print(edit, "The provider did not list its models: %s.", lists.failure);
+		trial.error = edit_print(edit, "The provider did not list its models%s%s: %s.%s",
+			settings ? " at " : "", settings ? list_url(edit, settings->providers) : "", lists.failure,
+			suggest_url(&trial, lists.failure));
 	answer_trial(&trial, settings);
 	settings_free(settings);
 	provider_lists_fini(&lists);

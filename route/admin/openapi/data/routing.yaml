@@ -45,6 +45,18 @@ Routing:
       summary: List the keys that may use a model
       query: { model: string, cursor?: string }
       answer: { data: [{ id: string, name: string | null, workspace: string, team: string | null }], $with: Page }
+    POST /admin/models/test:
+      id: testModel
+      summary: Send a short chat to a provider's model, which need not be configured
+      body: { provider: string, upstream_model: string, credential?: string }
+      answer:
+        url: string -- What was asked. Its query is left out.
+        answer: string | null
+        provider: string
+        ok: boolean
+        status: integer | null
+        latency_ms: number
+        error: { $or: [{ kind: string, message: string | null }, null] }
     GET /admin/providers:
       id: listProviders
       summary: List providers with their addresses and their names for models
@@ -124,6 +136,15 @@ Cache and guardrails:
       answer: { object: =list, data: [{ request_id: string, model: string, similarity: number, match: boolean, refused_by: string | null }] }
     GET /admin/guardrails: { id: getGuardrails, summary: Show the guardrails, answer: Guardrails }
     PATCH /admin/guardrails: { id: updateGuardrails, summary: Change the guardrails, body: GuardrailPatch, answer: Guardrails }
+    POST /admin/guardrails/test:
+      id: testGuardrails
+      summary: Show what the guardrails do to a text
+      body: { text: string -- At most 8192 bytes., key?: string | null -- Adds the guardrails of this key and its workspace. }
+      answer:
+        text: string | null -- What a provider would get.
+        blocked: { $or: [{ kind: string, rule: string | null, message: string }, null] }
+        found: [{ kind: string, count: integer }]
+        hooks_skipped: boolean -- A real request would also pass hooks.
 
   schemas:
     CacheFilter: { workspace?: string, key?: string, model?: string }

@@ -495,7 +495,7 @@ static int set_up(void **state)
 {
 	(void)state;
 	settings = settings_parse(slice_of_string(yaml), complain, NULL, NULL);
-	world = settings ? world_open(settings, &(struct tenant_tables){0}) : NULL;
+	world = settings ? world_open(settings, &(struct tenant_tables){0}, NULL) : NULL;
 	return world ? 0 : -1;
 }
 

@@ -35,6 +35,7 @@ const ENTRIES = {
   "GET /admin/models/keys": list(() => ({ query: "model=m" })),
   "GET /admin/names": list(({ key, connection, token }) => ({ query: `ids=${key},${connection},${token}` })),
   "GET /admin/audit": list(({ key, workspace }) => ["limit=1000", "format=csv", `object=${key}`, `workspace=${workspace}`].map((query) => ({ query }))),
+  "POST /admin/guardrails/test": one([200, 200], ({ key }) => ({ body: { key, text: "Hello" } })),
   "POST /admin/routing/explain": one([200, 200], ({ key }) => ({ query: `key=${key}`, body: chat("m") })),
 
   "GET /admin/receipts": list((things) => [{}, { query: "format=csv" }, { query: "format=jsonl" }, ...filters(things)]),
@@ -102,7 +103,7 @@ const ENTRIES = {
   ...Object.fromEntries([
     "GET /admin/live", "POST /admin/what-if", "GET /admin/recommendations", ...["check", "apply", "undo", "dismiss"].map((verb) => `POST /admin/recommendations/{id}/${verb}`),
     "POST /admin/workspaces", "GET /admin/tokens", "POST /admin/tokens", "DELETE /admin/tokens/{id}",
-    "GET /admin/providers", "GET /admin/deployments", ...["disable", "enable", "reset"].map((verb) => `POST /admin/deployments/${verb}`),
+    "GET /admin/providers", "POST /admin/models/test", "GET /admin/deployments", ...["disable", "enable", "reset"].map((verb) => `POST /admin/deployments/${verb}`),
     "PATCH /admin/routing", "GET /admin/routing/shadow", "PATCH /admin/guardrails", "PATCH /admin/cache", "DELETE /admin/cache",
     "GET /admin/cache/semantic", "POST /admin/cache/semantic/matches", "GET /admin/retention", "POST /admin/retention/sweep",
     "POST /admin/reload", "POST /admin/drain", ...["leave", "voters", "rehome"].map((verb) => `POST /admin/cluster/${verb}`),

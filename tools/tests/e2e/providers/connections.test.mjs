@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import fs from "node:fs";
 import http from "node:http";
 import path from "node:path";
-import { MASTER_KEY, configuration, freePort, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
+import { MASTER_KEY, configuration, freePort, post, startGateway, startMock, temporaryFolder } from "../support/harness.mjs";
 
 const SECRET = "a-secret-of-the-workspace-0123456789", AKID = "AKIDEXAMPLE0123456789", TOKEN = "session-token-0123456789";
 
@@ -112,6 +112,21 @@ const tests = {
     const closed = await test(world, await made(world, { name: "n", provider: "closed", api_key: SECRET }));
     assert.deepEqual([closed.ok, closed.status, closed.error.kind], [false, null, "connect"]);
     assert.equal((await admin(world, "POST", "/admin/connections/conn_0/test")).body.error.code, "connection_not_found");
+  },
+
+  async "a model's test asks each kind of provider what a client's call would"(world) {
+    const { provider } = world, messages = [{ role: "user", content: "Say hello in five words or fewer." }];
+    const sent = ({ method, url, headers, body }) => [method, url, JSON.parse(body), ...["authorization", "x-api-key", "api-key", "x-goog-api-key", "anthropic-version"].map((name) => headers[name])];
+    Object.assign(provider, { status: 400, body: JSON.stringify({ message: "No.", error: { message: "No." } }) });
+    for (const [kind] of KINDS) {
+      provider.asked = [];
+      const { body } = await admin(world, "POST", "/admin/models/test", { provider: `at-${kind}`, upstream_model: "m" });
+      const [tested] = provider.asked, cap = "max_completion_tokens" in JSON.parse(tested.body) ? "max_completion_tokens" : "max_tokens";
+      await (await post(world, "/v1/chat/completions", { model: `at/${kind}`, messages, [cap]: 256 })).text();
+      assert.deepEqual(sent(tested), sent(provider.asked[1]), kind);
+      assert.deepEqual([body.ok, body.error.message, body.url], [false, "No.", `http://127.0.0.1:${provider.port}${tested.url.split("?")[0]}`], kind);
+    }
+    Object.assign(provider, { status: 0, body: null });
   },
 
   async "bad input names the field, for each kind its own"(world) {
