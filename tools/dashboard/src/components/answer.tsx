@@ -1,7 +1,9 @@
 // Calling a model from the dashboard: the key that pays, and what came back.
-import { change } from "../lib/api";
+import { ask, change } from "../lib/api";
 import type { Answer } from "../lib/chat";
 import { HOUR_MS, count, duration, iso } from "../lib/format";
+import type { List } from "../lib/hooks";
+import { withQuery } from "../lib/router";
 import { clientKey, clientOrigin, may, me } from "../lib/session";
 import { Action } from "./actions";
 import { Input } from "./form";
@@ -14,7 +16,15 @@ export function requireClientKey() {
   if (!clientKey.value) throw new Error("Give a virtual key first.");
 }
 
-export function ClientKey({ workspace = "default" }: { workspace?: string }) {
+/** Where a new key belongs. A bound admin's has to be in one of their teams or workspaces. */
+async function homeOfKey(workspace?: string) {
+  const { teams, workspaces } = me.value?.bounds ?? {};
+  if (!teams) return { workspace: workspace ?? workspaces?.[0] ?? "default" };
+  const { data } = await ask<List<{ id: string; workspace: string }>>("GET", withQuery("/admin/teams", { workspace }));
+  return { workspace: data[0]?.workspace, team: data[0]?.id };
+}
+
+export function ClientKey({ workspace }: { workspace?: string }) {
   if (!canCall())
     return (
       <Notice>
@@ -24,7 +34,7 @@ export function ClientKey({ workspace = "default" }: { workspace?: string }) {
     );
 
   async function create() {
-    const key = { name: "playground", workspace, expires_at: iso(Date.now() + HOUR_MS) };
+    const key = { name: "playground", ...(await homeOfKey(workspace)), expires_at: iso(Date.now() + HOUR_MS) };
     clientKey.value = (
       await change<{ secret: string }>("Created a key for one hour", "POST", "/admin/keys", key)
     ).secret;

@@ -32,6 +32,7 @@ export function useReceiptFilters(shown: string[]) {
     { path: "key", label: "Key" },
     { path: "status", label: "Status", kind: "select", choices: ["2xx", "4xx", "5xx", "402", "422", "429", "499"] },
     { path: "error_code", label: "Error", choices: USUAL_ERROR_CODES },
+    { path: "guardrail", label: "Guardrail" },
     { path: "cache", label: "Cache", kind: "select", choices: ["hit", "semantic", "shared", "miss", "bypass"] },
     {
       path: "fallback",

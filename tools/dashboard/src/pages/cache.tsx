@@ -117,21 +117,24 @@ function Totals(state: CacheState) {
 export function Cache() {
   const cache = useGet<CacheState>("/admin/cache");
   const keys = useKeys();
+  const seesFigures = may("GET /admin/cache/semantic"); // they are of all workspaces, so a bound admin gets none
   return (
     <Page
       title="Cache"
-      about="Responses that need no provider. Counts are since this node's start."
+      about={`Responses that need no provider.${seesFigures ? " Counts are since this node's start." : ""}`}
       actions={may("DELETE /admin/cache") && <Purge keys={keys.all} />}
     >
-      <OneNode what="The figures and the search cover" />
+      {seesFigures && <OneNode what="The figures and the search cover" />}
       <Loaded from={cache}>
         {(state) => (
           <>
-            <Totals {...state} />
+            {seesFigures && <Totals {...state} />}
             <Settings path="/admin/cache" fields={FIELDS} object={state} />
-            <Card title="Semantic index">
-              <Figures of={state.semantic_index} />
-            </Card>
+            {seesFigures && (
+              <Card title="Semantic index">
+                <Figures of={state.semantic_index} />
+              </Card>
+            )}
           </>
         )}
       </Loaded>

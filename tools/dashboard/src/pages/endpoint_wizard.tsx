@@ -14,6 +14,7 @@ import {
   useChatModels,
 } from "../lib/objects";
 import { rulesField } from "../lib/policies";
+import { may } from "../lib/session";
 
 export interface Endpoint extends Bounded {
   slug: string;
@@ -110,7 +111,9 @@ const steps = (models: string[], credentials: string[], isNew: boolean): Step[] 
 
 /** Each credential, and then each with one of its models. Their names have no slash, but a model's may. */
 function useFailoverChoices() {
-  const names = useList<Deployment>("/admin/deployments").rows.map((each) => each.deployment);
+  const names = useList<Deployment>(may("GET /admin/deployments") ? "/admin/deployments" : null).rows.map(
+    (each) => each.deployment,
+  );
   const declared = names.filter((name) => !isId(name.split("/")[1] ?? "")); // the gateway refuses a connection here
   const withModels = declared.map((name) => name.replace(/^([^/]+\/[^/]+)\//, "$1:"));
   return [...new Set(withModels.map((entry) => entry.replace(/:.*/, ""))), ...withModels];

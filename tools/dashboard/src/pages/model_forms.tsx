@@ -1,10 +1,16 @@
-// Adding and changing models and their fallbacks.
-import { FormOpener } from "../components/actions";
+// Adding and changing models, their deployments and their fallbacks.
+import { useState } from "preact/hooks";
+import { FormOpener, Opener } from "../components/actions";
+import { Fields, submitting } from "../components/form";
+import { Failure, Loaded } from "../components/layout";
 import { ApiError } from "../lib/api";
-import { type Config, changesOf, declareModels, dropFallbacks, modelPath, pruned } from "../lib/config";
-import type { Field } from "../lib/fields";
+import { type Config, changesOf, declareModels, dropFallbacks, modelPath, pruned, wildcardOf } from "../lib/config";
+import { type Edits, type Field, applyEdits, patchOf } from "../lib/fields";
+import { type List, useGet, useTask } from "../lib/hooks";
 import { type JsonObject, getPath } from "../lib/json";
-import type { Model } from "../lib/objects";
+import { type Model, chatModelIds } from "../lib/objects";
+import "../styles/settings.css";
+import { type DeploymentRow, Deployments, placeChanges, placeOf, rowsOf } from "./model_deployments";
 
 interface Props {
   config: Config;
@@ -81,60 +87,110 @@ function checkPrice(values: JsonObject, patch: JsonObject) {
   if (missing) throw new ApiError("Give both the input and the output price, or neither.", 0, `price.${missing}`);
 }
 
-export function AddModel({ config, models }: Props) {
-  const fields: Field[] = [
-    { path: "id", label: "Name", required: true, hint: "What clients ask for" },
-    {
-      path: "provider",
-      label: "Provider",
-      kind: "select",
-      choices: config.providers.map(({ name }) => name),
-      placeholder: "Choose",
-      required: true,
-    },
-    { path: "upstream_model", label: "Name at the provider", placeholder: "The same" },
-    {
-      path: "catalog_model",
-      label: "Name in the catalog",
-      placeholder: "The same",
-      hint: "For the prices of an Azure deployment",
-    },
-    ...modelFields(models),
-  ];
-  function add(values: JsonObject) {
+const NAME: Field = { path: "id", label: "Name", required: true, wide: true, hint: "What clients ask for" };
+
+/** Without a `model` it adds one. `first` are the deployments that it starts from. */
+function ModelForm({
+  config,
+  models,
+  model,
+  first,
+  onDone,
+}: Props & { model?: Model; first: DeploymentRow[]; onDone: () => void }) {
+  const [edits, setEdits] = useState<Edits>({});
+  const [rows, setRows] = useState<DeploymentRow[]>();
+  const task = useTask();
+  const object = model && (config.models.find(({ id }) => id === model.id) ?? { fallback: model.fallback });
+  const fields = modelFields(
+    models.filter((other) => other !== model),
+    model,
+  );
+
+  function add() {
+    const values = applyEdits([NAME, ...fields], edits);
     checkPrice(values, values);
     return config.save("Added the model", [
       ...declareModels(models, values.fallback),
-      { op: "add", path: ["models"], value: pruned(values) },
+      { op: "add", path: ["models"], value: pruned({ id: values.id, ...placeOf(rows ?? first), ...values }) },
     ]);
   }
-  return <FormOpener label="Add model" primary fields={fields} submit="Add" onSubmit={add} />;
-}
 
-export function ModelActions({ config, models, model }: Props & { model: Model }) {
-  const { id } = model;
-  const entry = config.models.find((each) => each.id === id);
-  function save(values: JsonObject, patch: JsonObject) {
-    const changes = changesOf(modelPath(id), values, patch);
+  function save({ id }: Model) {
+    const [values, patch] = [applyEdits(fields, edits, object), patchOf(fields, edits, object)];
+    const changes = [...(rows ? placeChanges(modelPath(id), rows) : []), ...changesOf(modelPath(id), values, patch)];
     const declared = [...declareModels(models, [id]), ...declareModels(models, patch.fallback)];
     checkPrice(values, patch);
     return config.save(`Saved ${id}`, changes.length ? [...declared, ...changes] : []);
   }
+
+  const submit = () => (model ? save(model) : add()).then(onDone);
+  const form = { object, edits, error: task.error, onEdits: setEdits };
+  return (
+    <form class="stack" aria-busy={task.busy} onSubmit={submitting(() => task.run(submit))}>
+      {!model && <Fields fields={[NAME]} {...form} />}
+      <Deployments
+        id={model?.id ?? edits.id?.trim() ?? ""}
+        providers={config.providers.map(({ name }) => name)}
+        testable={!model || chatModelIds([model]).length > 0}
+        rows={rows ?? first}
+        onRows={setRows}
+      />
+      <Fields fields={fields} {...form} />
+      <Failure error={task.error} />
+      <div class="row">
+        <button class="primary" aria-disabled={task.busy}>
+          {model ? "Save" : "Add"}
+        </button>
+        <button type="button" onClick={onDone}>
+          Cancel
+        </button>
+      </div>
+    </form>
+  );
+}
+
+export function AddModel(props: Props) {
+  return (
+    <Opener label="Add model" primary>
+      {(close) => <ModelForm {...props} first={[{ key: 0, stored: {}, edits: {} }]} onDone={close} />}
+    </Opener>
+  );
+}
+
+interface Served {
+  name: string;
+  models: { id: string; upstream_model: string }[];
+}
+
+/** Only the gateway knows what a wildcard's model is called at its provider. */
+function EditOfWildcard(props: Props & { model: Model; onDone: () => void }) {
+  const { id, providers } = props.model;
+  const entry = wildcardOf(props.config.models, id) ?? { id, deployments: providers.map((provider) => ({ provider })) };
+  const served = useGet<List<Served>>("/admin/providers");
+  const nameIn = (all: Served[]) => (provider?: string) =>
+    all.find(({ name }) => name === provider)?.models.find((each) => each.id === id)?.upstream_model;
+  return (
+    <Loaded from={served}>{({ data }) => <ModelForm {...props} first={rowsOf(id, entry, nameIn(data))} />}</Loaded>
+  );
+}
+
+export function ModelActions(props: Props & { model: Model }) {
+  const { config, model } = props;
+  const { id } = model;
+  const entry = config.models.find((each) => each.id === id);
   const remove = () =>
     config.save(`Deleted ${id}`, [...dropFallbacks(config.models, [model]), { op: "remove", path: modelPath(id) }]);
   return (
     <>
-      <FormOpener
-        label="Edit"
-        title={`Edit ${id}`}
-        fields={modelFields(
-          models.filter((other) => other !== model),
-          model,
-        )}
-        object={entry ?? { fallback: model.fallback }}
-        submit="Save"
-        onSubmit={save}
-      />
+      <Opener label="Edit" title={`Edit ${id}`}>
+        {(close) =>
+          entry ? (
+            <ModelForm {...props} first={rowsOf(id, entry)} onDone={close} />
+          ) : (
+            <EditOfWildcard {...props} onDone={close} />
+          )
+        }
+      </Opener>
       {entry && (
         <FormOpener label="Delete" title={`Delete ${id}?`} submit="Delete" danger onSubmit={remove}>
           It is no other model's fallback any more, but Routing or a key may still name it. If a wildcard covers it, it

@@ -23,6 +23,13 @@ interface Connection extends Stored {
   disabled: boolean;
 }
 
+interface TestResult {
+  ok: boolean;
+  status: number | null;
+  latency_ms: number;
+  error: { message: string | null } | null;
+}
+
 /** A connection's deployments have its id in place of a credential's name. */
 const titleOf = ({ deployment }: Deployment) => withNames(deployment);
 
@@ -78,11 +85,8 @@ function controls({ deployment, disabled }: Deployment) {
 }
 
 async function test({ id, provider }: Connection) {
-  const result = await ask<{ ok: boolean; status: number | null; latency_ms: number; error: string | null }>(
-    "POST",
-    `/admin/connections/${id}/test`,
-  );
-  if (!result.ok) throw new Error(result.error ?? `${provider} answered ${result.status}.`);
+  const result = await ask<TestResult>("POST", `/admin/connections/${id}/test`);
+  if (!result.ok) throw new Error(result.error?.message ?? `${provider} answered ${result.status}.`);
   toast.value = `${provider} answered in ${duration(result.latency_ms)}`;
 }
 
@@ -202,7 +206,19 @@ function useShown(deployments: Deployment[]) {
   return { rows: listed.size && !param("q") ? deployments.filter(matters) : deployments, loading: models.loading };
 }
 
-export function Providers() {
+/** A bound admin sees no deployments, which are the whole gateway's. */
+function OwnConnections() {
+  const providers = new Set(useList<Model>("/admin/models").rows.flatMap((model) => model.providers));
+  return (
+    <Page title="Providers" about="The APIs that serve your models.">
+      <Connections providers={[...providers]} />
+    </Page>
+  );
+}
+
+export const Providers = () => (may("GET /admin/deployments") ? <AllProviders /> : <OwnConnections />);
+
+function AllProviders() {
   const deployments = useGet<List<Deployment>>("/admin/deployments", 5000);
   const config = useConfig();
   const { rows, loading } = useShown(deployments.data?.data ?? []);

@@ -6,7 +6,7 @@ import { Locked } from "../components/editor";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Notice, Page } from "../components/layout";
 import { Badge } from "../components/values";
-import { ApiError } from "../lib/api";
+import { ApiError, warn } from "../lib/api";
 import { type Change, type Config, changesOf, entries, pruned, useConfig } from "../lib/config";
 import { type Choice, type Field, grouped } from "../lib/fields";
 import { counted } from "../lib/format";
@@ -27,7 +27,19 @@ const SELDOM = grouped("More settings", [
   { path: "mcp_scopes", label: "Scopes of MCP clients", kind: "list", placeholder: "The same", wide: true },
   { path: "jwks_url", label: "URL of the public keys", placeholder: "From discovery", wide: true },
   { path: "tls.ca", label: "CA file", placeholder: "The system's", wide: true },
+  {
+    path: "user_prefix",
+    label: "Prefix of people's names",
+    kind: "quoted",
+    wide: true,
+    hint: 'Spend and data follow the name. "" is none. An issuer that replaces another needs a new one.',
+  },
 ]);
+
+/** Shows the warnings that concern sign-in, such as that of a bound role while /metrics is open. */
+async function saveIssuers(config: Config, done: string, changes: Change[]) {
+  for (const text of await config.save(done, changes)) if (/identity|issuer|\/metrics/.test(text)) warn(text);
+}
 
 function useIssuerFields(hasSecret: boolean): Field[] {
   const keys = useList<Key>("/admin/keys?status=active&limit=1000").rows;
@@ -126,9 +138,9 @@ function NewIssuer({ config, issuers, onDone }: Props & { onDone: () => void }) 
 
   async function add(given: JsonObject) {
     const values = filledIn(given, fields);
-    const user_prefix = issuers.length ? `${String(values.issuer)}#` : null;
+    const user_prefix = values.user_prefix ?? (issuers.length ? `${String(values.issuer)}#` : null);
     const added: Change = { op: "add", path: ISSUERS_PATH, value: pruned({ ...values, user_prefix }) };
-    await config.save("Added the issuer", [...keepPrefixes(issuers), added]);
+    await saveIssuers(config, "Added the issuer", [...keepPrefixes(issuers), added]);
     onDone();
   }
 
@@ -164,7 +176,7 @@ function EditIssuer({
 
   async function save(values: JsonObject, { client_secret, forget_secret, ...patch }: JsonObject) {
     const changed = client_secret || forget_secret ? { ...patch, client_secret } : patch;
-    await config.save("Saved the issuer", changesOf(path, values, changed));
+    await saveIssuers(config, "Saved the issuer", changesOf(path, values, changed));
     onDone();
   }
 
@@ -226,8 +238,8 @@ function IssuerCard({ config, issuers, issuer }: Props & { issuer: Issuer }) {
           Audience: [issuer.audience].flat().join(", "),
           "Client id": issuer.client_id ?? "None, so no sign-in to the dashboard",
           "Client secret": issuer.client_secret ? "Stored, hidden" : "None",
-          "A person is their": issuer.user_claim ?? "sub",
-          "Their name is in": issuer.name_claim,
+          "User claim": issuer.user_claim ?? "sub",
+          "Name claim": issuer.name_claim,
         }}
       />
       <div class="columns">

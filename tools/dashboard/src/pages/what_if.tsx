@@ -2,16 +2,24 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { type Coverage, CoverageNote } from "../components/coverage";
 import { Editor, useConfigText } from "../components/editor";
 import { RangePicker } from "../components/filters";
-import { Form } from "../components/form";
+import { Fields, submitting } from "../components/form";
 import { Card, Facts, Failure, Notice, Page } from "../components/layout";
 import { Table, moneyColumn, numberColumn, textColumn } from "../components/table";
 import { Figure, Money, Named, ReceiptLink, State, Time } from "../components/values";
 import { ask } from "../lib/api";
+import { useConfig } from "../lib/config";
+import type { Edits } from "../lib/fields";
 import { count, iso } from "../lib/format";
+import { useList, useTask } from "../lib/hooks";
 import { getPath } from "../lib/json";
 import type { Nusd } from "../lib/money";
+import type { Model } from "../lib/objects";
 import { useRange } from "../lib/ranges";
+import { param, setParams } from "../lib/router";
+import { configDraft, may } from "../lib/session";
 import { zoned } from "../lib/zone";
+import "../styles/settings.css";
+import { type Question, anotherModel, anotherPrice, useAnotherBudget } from "./what_if_questions";
 
 type Pair<T> = Record<"past" | "what_if", T>;
 type ModelSums = Pair<{ requests: number; spend_usd: Nusd }> & { model: string };
@@ -165,22 +173,47 @@ function Result({ coverage, replayed, repriced, assumed, without_history, models
   );
 }
 
+const KINDS = { model: "Another model", price: "Another price", budget: "Another budget", yaml: "Edit the YAML" };
+type Kind = keyof typeof KINDS;
+
+const ABOUT: Record<Kind, string> = {
+  model: "A call keeps its tokens. Whether the other model answers as well, a replay cannot tell.",
+  price: "Rates that the model's entry leaves out follow the input's, as in the catalog.",
+  budget: "The replay shows which calls it would have refused.",
+  yaml: "Left empty, the running configuration is replayed.",
+};
+
+/** The questions about models change the configuration, so they are for the role that may read it. */
+function useKind(): [Kind, Kind[]] {
+  const offered = (Object.keys(KINDS) as Kind[]).slice(may("GET /admin/config") ? 0 : 2);
+  const first = configDraft.value ? "yaml" : (offered[0] ?? "yaml");
+  return [offered.find((kind) => kind === param("ask")) ?? first, offered];
+}
+
 export function WhatIf() {
   const { file, text, edit } = useConfigText();
+  const config = useConfig();
+  const models = useList<Model>("/admin/models").rows;
+  const [kind, offered] = useKind();
+  const [edits, setEdits] = useState<Edits>({});
+  const questions: Record<Kind, Question> = {
+    model: anotherModel(config, models, edits),
+    price: anotherPrice(config, models, edits),
+    budget: useAnotherBudget(edits),
+    yaml: { fields: [], body: () => ({ config: text.trim() ? text + (file.data?.fixed_text ?? "") : null }) },
+  };
+  const { fields, object, body: bodyOf } = questions[kind];
   const { since, until } = useRange();
+  const task = useTask();
   const [report, setReport] = useState<Report & { question: string }>();
-  const question = JSON.stringify([text, since, until]);
+  const question = JSON.stringify([kind, kind === "yaml" ? text : edits, since, until]);
   // A replay holds one of the gateway's few places for reports until its request ends.
   const running = useRef<AbortController | null>(null);
   useEffect(() => () => running.current?.abort(), []);
 
   async function replay() {
     setReport(undefined);
-    const body = {
-      config: text.trim() ? text + (file.data?.fixed_text ?? "") : null,
-      since: since && iso(since),
-      until: until ? iso(until) : null,
-    };
+    const body = { ...bodyOf(), since: since && iso(since), until: until ? iso(until) : null };
     const { signal } = (running.current = new AbortController());
     setReport({ ...(await ask<Report>("POST", "/admin/what-if", { body, signal })), question });
   }
@@ -191,15 +224,30 @@ export function WhatIf() {
       about="Past calls, replayed against another configuration. Nothing is applied or spent."
       actions={<RangePicker />}
     >
-      <Card title="The other configuration" about="Left empty, the running one is replayed.">
-        <Failure error={file.error} />
-        <div class="short" aria-busy={file.loading}>
-          <Editor text={text} onText={edit} />
+      <form class="card" aria-busy={task.busy || config.file.loading} onSubmit={submitting(() => task.run(replay))}>
+        <div class="segments questions" role="group" aria-label="Question">
+          {offered.map((each) => (
+            <button type="button" aria-pressed={each === kind} onClick={() => setParams({ ask: each })}>
+              {KINDS[each]}
+            </button>
+          ))}
         </div>
-        <Form submit="Replay" onSubmit={replay} />
-      </Card>
+        <p class="muted">{ABOUT[kind]}</p>
+        <Fields fields={fields} object={object} edits={edits} error={task.error} onEdits={setEdits} />
+        {kind === "yaml" && (
+          <div class="short" aria-busy={file.loading}>
+            <Editor text={text} onText={edit} />
+          </div>
+        )}
+        <Failure error={file.error ?? task.error} />
+        <div>
+          <button class="primary" aria-disabled={task.busy}>
+            Replay
+          </button>
+        </div>
+      </form>
       {report && report.question !== question && (
-        <Notice tone="warn">This result is for an earlier text or range. Replay again.</Notice>
+        <Notice tone="warn">This result is for an earlier question or range. Replay again.</Notice>
       )}
       {report && <Ignored {...report} />}
       {report && <Result {...report} />}

@@ -145,6 +145,8 @@ export const editing = {
       await tab.go("Models");
       await addModel(tab, `${Name}/m`, Name, "m");
       assert.match(await ownerOf(Name), owner);
+      const { answer, error } = await admin(world, "POST", "models/test", { provider: Name, upstream_model: "m" });
+      assert.match(answer ?? error.kind, Name === "oauth" ? /^credential$/ : owner);
       await tab.go("Providers");
     }
     assert.ok(cloud.calls.some(({ target }) => target.includes("/projects/shop/locations/europe-west4/")));
