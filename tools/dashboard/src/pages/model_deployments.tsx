@@ -27,7 +27,7 @@ interface TestResult {
 const FIELDS: Field[] = [
   { path: "provider", label: "Provider", kind: "select", placeholder: "Choose", required: true },
   { path: "upstream_model", label: "Name at the provider" },
-  { path: "catalog_model", label: "Name in the catalog", placeholder: "The same", hint: "For an Azure deployment" },
+  { path: "catalog_model", label: "Name in the catalog", placeholder: "The same", hint: "For prices at Azure" },
   { path: "weight", label: "Weight", kind: "number", placeholder: "1" },
 ];
 

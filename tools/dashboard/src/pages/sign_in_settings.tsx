@@ -6,7 +6,7 @@ import { Locked } from "../components/editor";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Notice, Page } from "../components/layout";
 import { Badge } from "../components/values";
-import { ApiError, warn } from "../lib/api";
+import { ApiError, warn, warnings } from "../lib/api";
 import { type Change, type Config, changesOf, entries, pruned, useConfig } from "../lib/config";
 import { type Choice, type Field, grouped } from "../lib/fields";
 import { counted } from "../lib/format";
@@ -38,7 +38,10 @@ const SELDOM = grouped("More settings", [
 
 /** Shows the warnings that concern sign-in, such as that of a bound role while /metrics is open. */
 async function saveIssuers(config: Config, done: string, changes: Change[]) {
-  for (const text of await config.save(done, changes)) if (/identity|issuer|\/metrics/.test(text)) warn(text);
+  for (const line of await config.save(done, changes)) {
+    const text = line.replace(/^.*?: warning: /, "");
+    if (/identity|issuer|\/metrics/.test(text) && !warnings.value.includes(text)) warn(text);
+  }
 }
 
 function useIssuerFields(hasSecret: boolean): Field[] {

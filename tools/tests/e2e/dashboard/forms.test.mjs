@@ -165,7 +165,7 @@ const tests = {
       await tab.comesTo(async () => (await tab.table("Receipts")).length, count);
       await tab.go("Guardrails");
     }
-    assert.doesNotMatch(world.gateway.child.output() + JSON.stringify(await admin(world, "GET", "audit")), /ann@example/);
+    assert.doesNotMatch(world.gateway.child.output() + (await world.admin("GET", "/audit")).text, /ann@example/);
   },
 
   async "what if: another model, price or budget, without YAML"(tab, world) {

@@ -117,12 +117,14 @@ const tests = {
   async "a model's test asks each kind of provider what a client's call would"(world) {
     const { provider } = world, messages = [{ role: "user", content: "Say hello in five words or fewer." }];
     const sent = ({ method, url, headers, body }) => [method, url, JSON.parse(body), ...["authorization", "x-api-key", "api-key", "x-goog-api-key", "anthropic-version"].map((name) => headers[name])];
+    await admin(world, "POST", "/admin/workspaces", { id: "unconnected" });
+    const key = (await admin(world, "POST", "/admin/keys", { name: "k", workspace: "unconnected" })).body.secret;
     Object.assign(provider, { status: 400, body: JSON.stringify({ message: "No.", error: { message: "No." } }) });
     for (const [kind] of KINDS) {
       provider.asked = [];
       const { body } = await admin(world, "POST", "/admin/models/test", { provider: `at-${kind}`, upstream_model: "m" });
       const [tested] = provider.asked, cap = "max_completion_tokens" in JSON.parse(tested.body) ? "max_completion_tokens" : "max_tokens";
-      await (await post(world, "/v1/chat/completions", { model: `at/${kind}`, messages, [cap]: 256 })).text();
+      await (await post(world, "/v1/chat/completions", { model: `at/${kind}`, messages, [cap]: 256 }, { key })).text();
       assert.deepEqual(sent(tested), sent(provider.asked[1]), kind);
       assert.deepEqual([body.ok, body.error.message, body.url], [false, "No.", `http://127.0.0.1:${provider.port}${tested.url.split("?")[0]}`], kind);
     }
