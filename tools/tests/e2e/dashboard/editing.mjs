@@ -88,7 +88,9 @@ export const editing = {
     await tab.click("Close");
     assert.match(await call(world, key, "shaky"), /^502/);
     await tab.top.getByRole("link", { name: "shop" }).click();
+    await tab.top.getByRole("link", { name: "Upstream error" }).click();
     await tab.row("shaky").getByRole("link").first().click();
+    await tab.page.locator("dialog[open]").waitFor();
     await tab.top.getByText(/upstream.error/).first().waitFor();
     await tab.top.getByText("500").first().waitFor();
     await tab.inspect("first-failure");
