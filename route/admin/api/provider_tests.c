@@ -107,8 +107,8 @@ static void print_failure(struct text *json, struct slice kind, struct slice mes
 	text_char(json, '}');
 }
 
-static void print_transport_failure(const struct provider_test *test, struct text *json,
-	const struct upstream_failure *failure)
+static void print_transport_failure(
+	const struct provider_test *test, struct text *json, const struct upstream_failure *failure)
 {
 	char memory[UPSTREAM_CAUSE_BYTES + 64];
 	struct text message = text_over(memory, sizeof(memory));
