@@ -40,6 +40,7 @@ export interface Route {
   view: FunctionComponent;
   key?: string; // pressed after g
   needs?: string; // a route of the admin API; without one the page needs no sign-in
+  or?: string; // another route, which will do too
 }
 
 export interface Entry {
@@ -123,7 +124,16 @@ export const MENU: Entry[] = [
   {
     title: "Providers",
     icon: "providers",
-    tabs: [{ name: "providers", title: "Providers", view: Providers, key: "p", needs: "GET /admin/deployments" }],
+    tabs: [
+      {
+        name: "providers",
+        title: "Providers",
+        view: Providers,
+        key: "p",
+        needs: "GET /admin/deployments",
+        or: "POST /admin/connections",
+      },
+    ],
   },
   {
     title: "Projects",
@@ -168,7 +178,7 @@ const pagesOf = ({ tabs, details = [] }: Entry) => [...tabs, ...details];
 export const ROUTES = MENU.flatMap(pagesOf);
 export const entryOf = (name: string) => MENU.find((entry) => pagesOf(entry).some((route) => route.name === name));
 
-export const allowed = ({ needs }: Route) => !needs || may(needs);
+export const allowed = ({ needs, or = "" }: Route) => !needs || may(needs) || may(or);
 const needsSetup = () => Boolean(me.value?.first_run) && allowed(SETUP);
 
 /** The tabs that the admin can use. An entry without one is not in their menu. */

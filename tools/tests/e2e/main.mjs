@@ -20,7 +20,7 @@ const LONG = [...ALONE, ...[
   // These are slow.
   "clients/gemini",
   "sockets/transport",
-  "access/tokens", "dashboard/sign_in", "dashboard/conversation",
+  "access/tokens", "dashboard/sign_in", "dashboard/conversation", "dashboard/forms",
   "mcp/lists", "mcp/subscriptions",
   "metering/budget_zones", "metering/statements", "operations/local_gateway",
   "cluster/budgets", "cluster/standing",

@@ -290,7 +290,12 @@ Advice:
     POST /admin/what-if:
       id: whatIf
       summary: Replay receipts against another configuration
-      body: { config?: string | null -- YAML; by default the current one., since?: time | null, until?: time | null, limit?: integer }
+      body:
+        config?: string | null -- YAML; by default the current one.
+        budget?: { scope: =key | =team | =workspace, id: string, daily_usd?: number | null, weekly_usd?: number | null, monthly_usd?: number | null }
+        since?: time | null
+        until?: time | null
+        limit?: integer
       answer:
         object: =what_if
         coverage: Coverage

@@ -86,6 +86,20 @@ function readHeader(line: string): [string, string] {
   return name && value !== undefined ? [name.trim(), value.trim()] : expected("NAME: VALUE on each line");
 }
 
+const BYTE_UNITS = Object.entries({ GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 });
+
+/** In the largest unit that keeps it exact. */
+function showBytes(bytes: number) {
+  const [unit, size] = BYTE_UNITS.find(([, size]) => bytes >= size && bytes % size === 0) ?? ["B", 1];
+  return `${bytes / size} ${unit}`;
+}
+
+function readBytes(text: string) {
+  const [, amount, unit] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]+)\s*$/i.exec(text) ?? [];
+  const [, size] = BYTE_UNITS.find(([name]) => name.toLowerCase() === unit?.toLowerCase()) ?? [];
+  return size ? Math.round(Number(amount) * size) : expected("a size with B, KiB, MiB or GiB, such as 512 MiB");
+}
+
 const KINDS = {
   text: trimmed,
   secret: trimmed,
@@ -119,6 +133,7 @@ const KINDS = {
   either: flag, // yes, no or unset
   number: kind<number>(String, readNumber),
   limit: kind<number>((limit) => String(limit || ""), readNumber), // 0 means none
+  bytes: kind<number>(showBytes, readBytes),
   usd: kind<Nusd>(
     decimalUsd,
     (text) => parseUsd(text.trim()) ?? expected("an amount such as 12.50, with at most 9 decimals"),

@@ -63,7 +63,13 @@ export const GUARDRAIL_FIELDS: Field[] = [
   { path: "pii_action", label: "Action on PII", kind: "select", choices: ["redact", "mask", "block", "flag"] },
   { path: "allowed_tools", label: "Allowed tools", kind: "list", placeholder: "All" },
   { path: "languages", label: "Allowed languages", kind: "list", placeholder: "All", hint: "Such as en, de" },
-  { path: "max_input_bytes", label: "Max request size (bytes)", kind: "number", placeholder: "No limit" },
+  {
+    path: "max_input_bytes",
+    label: "Max request size",
+    kind: "bytes",
+    placeholder: "No limit",
+    hint: "Such as 64 KiB",
+  },
   {
     path: "pii_types",
     label: "PII types",

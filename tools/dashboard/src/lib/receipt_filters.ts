@@ -1,7 +1,5 @@
 // The filters that receipts, their histogram and the breakdown of spend all take.
 import type { Field } from "./fields";
-import { words } from "./format";
-import { nameOf } from "./names";
 import { useIds } from "./objects";
 import { params } from "./router";
 
@@ -21,9 +19,6 @@ const USUAL_ERROR_CODES = [
   "upstream_timeout",
   "client_closed_request",
 ];
-
-export const groupLabel = (dimension: string, name: string | null) =>
-  (dimension === "key" ? nameOf(name) : name) ?? `No ${words(dimension)}`;
 
 /** The filters of `shown` are the `fields`, and the others are `more`. */
 export function useReceiptFilters(shown: string[]) {

@@ -35,7 +35,7 @@ interface Match {
 const FIELDS: Field[] = [
   { path: "cache_enabled", label: "Enable cache", kind: "flag" },
   { path: "ttl_seconds", label: "TTL (seconds)", kind: "number" },
-  { path: "max_bytes", label: "Max size (bytes)", kind: "number" },
+  { path: "max_bytes", label: "Max size", kind: "bytes", hint: "Such as 512 MiB or 2 GiB" },
   { path: "exclude_models", label: "Excluded models", kind: "list" },
   { path: "semantic.enabled", label: "Semantic cache", kind: "flag" },
   { path: "semantic.similarity_threshold", label: "Similarity threshold", kind: "number" },

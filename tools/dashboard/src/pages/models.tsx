@@ -6,7 +6,7 @@ import { Search, searchFinds } from "../components/filters";
 import { Form } from "../components/form";
 import { Card, Facts, Page } from "../components/layout";
 import { ListTable, Table, actionsColumn, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Named, State } from "../components/values";
+import { Badge, Named, State } from "../components/values";
 import { ask } from "../lib/api";
 import { useConfig } from "../lib/config";
 import type { Field } from "../lib/fields";
@@ -137,7 +137,12 @@ export function Models() {
           columns={[
             {
               title: "Model",
-              cell: (model) => <Named name={model.id} detail={words(model.capabilities.join(", "))} />,
+              cell: (model) => (
+                <>
+                  <Named name={model.id} detail={words(model.capabilities.join(", "))} />
+                  {!model.price && <Badge tone="warn">no price, so budgets refuse it</Badge>}
+                </>
+              ),
               sortBy: ({ id }) => id,
             },
             textColumn("Providers", (model) => model.providers.join(", ")),

@@ -93,7 +93,7 @@ const HTTP: Kind<HttpRoute> = {
     { path: "upstreams", label: "Upstreams", kind: "lines", required: true, hint: "One base URL a line" },
     HEADERS,
     TIMEOUT,
-    { path: "max_body_bytes", label: "Max body size (bytes)", kind: "number", placeholder: "1073741824" },
+    { path: "max_body_bytes", label: "Max body size", kind: "bytes", placeholder: "1 GiB" },
     PRICE,
     ...REQUEST_LIMIT_FIELDS,
     ...BUDGET_FIELDS.filter(({ path }) => path !== "budget.per_request_usd" && path !== "budget.unbounded_reserve_usd"),

@@ -214,8 +214,8 @@ export const changes = {
     await call(world, secret, saying(`${ODD_TEXT}\nA second line`), { "x-user": user, "x-gateway-tags": "note=it's $HOME" });
     await tab.open("cost?workspace=stored&by=user");
     assert.match(await tab.exportCsv(), /^"'=1\+1 <b>/m);
-    await tab.top.getByRole("link", { name: user }).click();
-    await tab.row(user).getByRole("link").click();
+    await tab.row(user).locator("[data-title=Requests] a").click();
+    await tab.card("Receipts").locator("tbody tr", { hasText: user }).getByRole("link").first().click();
     assert.equal(await tab.fact("User"), user);
     await tab.click("Load stored content");
     const { stdout } = await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: secret });

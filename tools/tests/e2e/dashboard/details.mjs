@@ -5,7 +5,7 @@ import { admin } from "./browser.mjs";
 
 export const details = {
   async "what if names ignored changes and other credentials, and says when its result is out of date"(tab) {
-    await tab.open("what-if?range=24h");
+    await tab.open("what-if?ask=yaml&range=24h");
     const text = await tab.field("Configuration in YAML").inputValue();
     await tab.submit({ "Configuration in YAML": `${text.replace("name: primary", "name: spare")}cache: { ttl_seconds: 60 }` }, "Replay");
     assert.ok((await tab.table("Differences")).some((row) => row["What if"].endsWith("north/spare")));
@@ -17,7 +17,7 @@ export const details = {
   },
 
   async "leaving the page ends its replay"(tab) {
-    await tab.open("what-if");
+    await tab.open("what-if?ask=yaml");
     await tab.page.route("**/admin/what-if", () => {}); // holds the request
     await Promise.all([tab.page.waitForRequest(/admin\/what-if/), tab.top.getByRole("button", { name: "Replay" }).click()]);
     await Promise.all([tab.page.waitForEvent("requestfailed", (request) => request.method() === "POST"), tab.go("Teams")]);

@@ -133,7 +133,7 @@ export const figures = {
 
   async "what if: a model at half its price saves half of what it cost"(tab, world) {
     const receipts = await receiptsOf(world);
-    await tab.open("what-if?range=30d");
+    await tab.open("what-if?ask=yaml&range=30d");
     const text = await tab.field("Configuration in YAML").inputValue();
     await tab.submit({ "Configuration in YAML": text.replace("input: 15, output: 75", "input: 7.5, output: 37.5") }, "Replay");
     assert.equal(nusd(await tab.fact("It cost")), costOf(receipts));

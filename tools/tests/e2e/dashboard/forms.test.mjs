@@ -47,6 +47,9 @@ const tests = {
     assert.deepEqual([world.calls.at(-1).body.model, world.calls.at(-1).secret], ["gpt-typo", "sk-north-secret"]);
     await tab.click("Add");
     assert.deepEqual(await placesOf(world, "new", 1), ["/north/v1/chat/completions gpt-typo"]);
+    assert.deepEqual(await tab.top.locator("tr", { hasText: "no price" }).locator("b").allTextContents(), ["new"]);
+    const { secret } = await admin(world, "POST", "keys", { name: "capped", budget: { daily_usd: 5 } });
+    assert.match((await say(world, "new", "Hello", secret)).error.message, /price/);
 
     const edit = () => tab.click("Edit", tab.row("north/chat"));
     await edit();
@@ -214,6 +217,11 @@ const tests = {
       await tab.sees("It passes unchanged.");
       await tab.go("Cache");
       if (bounds.teams) await tab.inspect("cache-bound");
+      if (bounds.workspaces) {
+        await tab.go("Providers");
+        await tab.click("New connection");
+        await tab.submit({ Name: "own", Workspace: ["shop"], Provider: ["south"], "API key": "sk-own" }, "Create");
+      }
       await tab.go("Endpoints");
       await tab.click(opener);
       await tab.click("Close");
@@ -225,6 +233,18 @@ const tests = {
       assert.equal(await tab.top.locator(".answer").textContent(), "Hello");
       await tab.click("Sign out", tab.page);
     }
+  },
+
+  async "sizes have units"(tab, world) {
+    await tab.open("cache");
+    assert.equal(await tab.field("Max size").inputValue(), "1 GiB");
+    await tab.submit({ "Max size": "2" }, "Save");
+    await tab.sees("expected a size with");
+    await tab.submit({ "Max size": "1.5gib" }, "Save");
+    assert.deepEqual([(await admin(world, "GET", "cache")).max_bytes, await tab.field("Max size").inputValue()], [1.5 * 2 ** 30, "1536 MiB"]);
+    await tab.go("Guardrails");
+    await tab.submit({ "Max request size": "2 KiB" }, "Save");
+    assert.match((await say(world, "cheap", "a".repeat(2048))).error.message, /2048 bytes/);
   },
 
   async "the routes behind the forms refuse what they cannot use"(_, world) {

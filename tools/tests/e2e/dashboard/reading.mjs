@@ -57,7 +57,7 @@ export const reading = {
   },
 
   async "a replay tells its range in the zone in which it was chosen"(tab) {
-    await tab.open("what-if");
+    await tab.open("what-if?ask=yaml");
     await tab.click("7d");
     await tab.click("Replay");
     await tab.sees(/receipts between \S+ 00:00:00 and .* local time\./);
@@ -109,7 +109,7 @@ export const reading = {
     await tab.page.reload();
     await tab.idle();
     assert.deepEqual([await tab.field("Key").inputValue(), (await tab.table("Receipts")).map((row) => row.Key)], [name, [name]]);
-    await tab.top.locator("tbody a").click();
+    await tab.top.locator("tbody a").first().click();
     await tab.comesTo(() => tab.fact("Credential"), "our own");
     await tab.open(`cost?by=key&key=${id}`, null);
     assert.deepEqual((await tab.table("Breakdown")).map((row) => row.Key), [name]);
