@@ -191,8 +191,12 @@ export function CoveringBudgets({ from, rows, tenants, keys = [], refusals = [],
   );
 }
 
+/** The gateway shows these values where nothing was set. */
+const DEFAULTS: Record<string, unknown> = { "limits.tpm_counts_cached": true, queue_weight: 1 };
+
 function settingText(field: Field, object: object) {
   const value = getPath(object, field.path);
+  if (value === DEFAULTS[field.path]) return null;
   if (typeof value === "bigint") return <Money of={value} />;
   if (typeof value === "boolean") return value ? "yes" : field.kind === "either" && "no";
   if (!Array.isArray(value)) return fieldText(field, object, {}).replace(/^(\d{4}-\d\d-\d\d)T/, "$1 ");
@@ -215,7 +219,9 @@ export function SettingsCard(props: {
   const set = Object.fromEntries(fields.map((field) => [field.label, settingText(field, object)]));
   return (
     <Card title="Settings" about={about} actions={actions}>
-      <Facts of={{ ...first, ...set }} />
+      <div class="settings">
+        <Facts of={{ ...first, ...set }} />
+      </div>
     </Card>
   );
 }
