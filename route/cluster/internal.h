@@ -83,7 +83,12 @@ struct cluster_server {
 
 struct cluster_problem_state {
 	uint64_t key, since_ns; /* of the case that is watched; 0: there is none */
-	char node[GOSSIP_NAME_BYTES], workspace[129];
+	char node[GOSSIP_NAME_BYTES], workspace[129], detail[384];
+};
+
+/* In wall time, of the last time that an alarm was raised. */
+struct cluster_alarm_times {
+	uint64_t raised_ns, ended_ns; /* 0: it has not */
 };
 
 struct cluster_metrics {
@@ -111,6 +116,8 @@ struct cluster {
 	struct cluster_seeds *seeds;
 	struct cluster_voters *voters;
 	struct cluster_problem_state problems[CLUSTER_PROBLEMS];
+	struct cluster_alarm_times alarm_times[CLUSTER_ALARMS];
+	atomic_bool awaits_config;
 
 	struct sockaddr_storage bound;
 	struct cluster_sockets sockets;

@@ -9,20 +9,48 @@
 static const struct {
 	const char *name;
 	unsigned after_s;
-	const char *message;
+	const char *message, *past; /* while it lasts, and afterwards */
 } kinds[CLUSTER_PROBLEMS] = {
 	[PROBLEM_HOME_DEAD] = {"home_dead", 3,
-		"A workspace's owner node is down, and no other has taken over. Start it, or declare it lost."},
+		"A workspace's owner node is down, and no other has taken over. Start it, or declare it lost.",
+		"A workspace's owner node was down, and no other had taken over."},
 	[PROBLEM_HOME_UNKNOWN] = {"home_unknown", 10,
-		"A workspace has no owner node among the members. Start all nodes of cluster.join and cluster.home, or declare its owner lost."},
+		"A workspace has no owner node among the members. Start all nodes of cluster.join and cluster.home, or declare its owner lost.",
+		"A workspace had no owner node, as happens while the nodes of a new cluster start one by one."},
 	[PROBLEM_HOME_MISNAMED] = {"home_misnamed", 10,
-		"cluster.home names no member, so new workspaces get no owner node. Correct it, or start that node."},
+		"cluster.home names no member, so new workspaces get no owner node. Correct it, or start that node.",
+		"cluster.home named no member, so new workspaces got no owner node."},
 	[PROBLEM_EQUAL_NAMES] = {"equal_names", 5,
-		"Two live members have the same name. Give each its own cluster.node."},
+		"Two live members have the same name. Give each its own cluster.node.",
+		"Two live members had the same name."},
 	[PROBLEM_MAJORITY_LOST] = {"majority_lost", 3,
-		"This node reaches no majority of the voters, so it cannot act as an owner node. Start or reconnect them."},
+		"This node reaches no majority of the voters, so it cannot act as an owner node. Start or reconnect them.",
+		"This node reached no majority of the voters, so it could not act as an owner node."},
 	[PROBLEM_VOTER_DEAD] = {"voter_dead", 10,
-		"A voter is down, so fewer further failures are survived. Start it, or remove it from the voters."},
+		"A voter is down, so fewer further failures are survived. Start it, or remove it from the voters.",
+		"A voter was down."},
+	[PROBLEM_CONFIG_DIFFERS] = {"config_differs", 10,
+		"A member's providers, models or prices differ from this node's, so one request can be served or billed in two ways. Make them alike, or set cluster.compare_config to false.",
+		"A member's providers, models or prices differed from this node's."},
+	[PROBLEM_CONFIG_NOT_APPLIED] = {"config_not_applied", 0,
+		"A node cannot apply the cluster's latest configuration, and keeps its previous one. Mend the cause and reload it, or undo the change at another node.",
+		"A node could not apply the cluster's latest configuration."},
+	[PROBLEM_CONFIG_CONFLICT] = {"config_conflict", 0,
+		"Two nodes changed the configuration before either had heard of the other, and one change was undone. This node's history may lack it, but the named node's has it. The next change ends this alarm.",
+		"Two nodes changed the configuration at once, and one change was undone."},
+	[PROBLEM_SECRETS_MISSING] = {"secrets_missing", 10,
+		"A node's file has encrypted secrets that no member has given it, so it serves no model. Start a node that has the same file, or copy the present file of one.",
+		"A node waited for the encrypted secrets of its file."},
+};
+
+/* The protocol reports each time that it meets these, and never that their cause has ended. */
+static const char *const event_messages[GOSSIP_ALARMS] = {
+	[GOSSIP_ALARM_CLONE] =
+		"Two processes ran on copies of one data directory. Stop the copy, empty its directory, and restart the original.",
+	[GOSSIP_ALARM_CLOCK] = "This node's clock differed from the others' by over a minute.",
+	[GOSSIP_ALARM_FUTURE] = "A member's record was dated over a minute ahead. Check that member's clock.",
+	[GOSSIP_ALARM_DIVERGED] = "Two nodes held different records after a repair. Report this as a bug.",
+	[GOSSIP_ALARM_FULL] = "A node could not join. Raise cluster.max_nodes.",
 };
 
 const char *cluster_problem_name(unsigned problem)
@@ -40,13 +68,20 @@ const char *cluster_node_name(const struct cluster *cluster, uint64_t node, char
 	return memory;
 }
 
+static void describe(struct cluster_problem_state *state, struct cluster_case found)
+{
+	snprintf(state->node, sizeof(state->node), "%s", found.node ? found.node : "");
+	snprintf(state->workspace, sizeof(state->workspace), "%s", found.workspace ? found.workspace : "");
+	snprintf(state->detail, sizeof(state->detail), "%s", found.detail ? found.detail : "");
+}
+
 static void raise_alarm(struct cluster *cluster, enum cluster_problem problem, struct cluster_case found)
 {
 	struct cluster_problem_state *state = &cluster->problems[problem];
 	metric *alarms = &cluster->metrics.alarms[GOSSIP_ALARMS + problem];
 
-	snprintf(state->node, sizeof(state->node), "%s", found.node ? found.node : "");
-	snprintf(state->workspace, sizeof(state->workspace), "%s", found.workspace ? found.workspace : "");
+	describe(state, found);
+	cluster->alarm_times[GOSSIP_ALARMS + problem] = (struct cluster_alarm_times){shard_wall_ns(&cluster->shard), 0};
 	metric_set(&cluster->metrics.problems[problem], 1);
 	metric_set(alarms, metric_get(alarms) + 1);
 	cluster_say(cluster, LOG_ERROR, "cluster alarm", LOG_TEXT("alarm", slice_of_string(kinds[problem].name)),
@@ -69,29 +104,62 @@ void cluster_note_problem(
 	} else if (!present) {
 		state->since_ns = 0;
 		metric_set(&cluster->metrics.problems[problem], 0);
-		if (raised)
-			cluster_say(cluster, LOG_INFO, "cluster alarm has ended",
-				LOG_TEXT("alarm", slice_of_string(kinds[problem].name)));
-	} else if (!raised && cluster_now_ns(cluster) - state->since_ns >= kinds[problem].after_s * NS_PER_S) {
+		if (!raised)
+			return;
+		cluster->alarm_times[GOSSIP_ALARMS + problem].ended_ns = shard_wall_ns(&cluster->shard);
+		cluster_say(cluster, LOG_INFO, "cluster alarm has ended",
+			LOG_TEXT("alarm", slice_of_string(kinds[problem].name)));
+	} else if (raised) {
+		describe(state, found);
+	} else if (cluster_now_ns(cluster) - state->since_ns >= kinds[problem].after_s * NS_PER_S) {
 		raise_alarm(cluster, problem, found);
 	}
+}
+
+static void print_time(struct text *json, const char *name, uint64_t wall_ns)
+{
+	if (!json_put_known(json, name, wall_ns))
+		return;
+	text_char(json, '"');
+	text_rfc3339(json, wall_ns);
+	text_char(json, '"');
+}
+
+static void print_alarm(const struct cluster *cluster, unsigned alarm, struct text *json)
+{
+	static const struct cluster_problem_state no_case;
+	const struct cluster_alarm_times *times = &cluster->alarm_times[alarm];
+	bool is_event = alarm < GOSSIP_ALARMS;
+	unsigned problem = is_event ? 0 : alarm - GOSSIP_ALARMS;
+	const struct cluster_problem_state *state = is_event ? &no_case : &cluster->problems[problem];
+	const char *message = times->ended_ns ? kinds[problem].past : kinds[problem].message;
+
+	json_put_object(json, NULL);
+	json_put_string(json, "alarm", is_event ? gossip_alarm_names[alarm] : kinds[problem].name);
+	json_put_string(json, "node", state->node[0] ? state->node : NULL);
+	json_put_string(json, "workspace", state->workspace[0] ? state->workspace : NULL);
+	json_put_string(json, "message", is_event ? event_messages[alarm] : message);
+	json_put_string(json, "detail", state->detail[0] ? state->detail : NULL);
+	print_time(json, "raised_at", times->raised_ns);
+	print_time(json, "ended_at", times->ended_ns);
+	text_char(json, '}');
+}
+
+static bool lasts(const struct cluster *cluster, unsigned alarm)
+{
+	return alarm >= GOSSIP_ALARMS && metric_get(&cluster->metrics.problems[alarm - GOSSIP_ALARMS]);
 }
 
 void cluster_problems_print(const struct cluster *cluster, struct text *json)
 {
 	json_put_array(json, "problems");
-	for (unsigned i = 0; i < CLUSTER_PROBLEMS; i++) {
-		const struct cluster_problem_state *state = &cluster->problems[i];
-
-		if (!metric_get(&cluster->metrics.problems[i]))
-			continue;
-		json_put_object(json, NULL);
-		json_put_string(json, "alarm", kinds[i].name);
-		json_put_string(json, "node", state->node[0] ? state->node : NULL);
-		json_put_string(json, "workspace", state->workspace[0] ? state->workspace : NULL);
-		json_put_string(json, "message", kinds[i].message);
-		text_char(json, '}');
-	}
+	for (unsigned alarm = 0; alarm < CLUSTER_ALARMS; alarm++)
+		if (lasts(cluster, alarm))
+			print_alarm(cluster, alarm, json);
+	text_literal(json, "],\"past_alarms\":[");
+	for (unsigned alarm = 0; alarm < CLUSTER_ALARMS; alarm++)
+		if (cluster->alarm_times[alarm].raised_ns && !lasts(cluster, alarm))
+			print_alarm(cluster, alarm, json);
 	text_char(json, ']');
 }
 

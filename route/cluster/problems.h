@@ -14,6 +14,10 @@ enum cluster_problem {
 	PROBLEM_EQUAL_NAMES,
 	PROBLEM_MAJORITY_LOST,
 	PROBLEM_VOTER_DEAD,
+	PROBLEM_CONFIG_DIFFERS,
+	PROBLEM_CONFIG_NOT_APPLIED,
+	PROBLEM_CONFIG_CONFLICT,
+	PROBLEM_SECRETS_MISSING,
 	CLUSTER_PROBLEMS,
 };
 
@@ -22,6 +26,7 @@ struct cluster_case {
 	uint64_t key;          /* tells the cases of one problem apart */
 	const char *node;      /* may be NULL */
 	const char *workspace; /* may be NULL */
+	const char *detail;    /* a sentence; may be NULL */
 };
 
 /* Call it again and again for each case. A problem shows the first case found, until that one is no longer `present`.

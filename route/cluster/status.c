@@ -155,8 +155,8 @@ static const char *reject_name(unsigned index)
 
 static const char *service_name(unsigned index)
 {
-	static const char *const names[] = {
-		"gossip", "identity", "escrow", "cache", "kept", "objects", "query", "forward", "runs", "mcp"};
+	static const char *const names[] = {"gossip", "identity", "escrow", "cache", "kept", "objects", "query",
+		"forward", "runs", "mcp", "config"};
 
 	_Static_assert(sizeof(names) / sizeof(names[0]) == CLUSTER_SERVICES, "a name for each service");
 	return names[index];

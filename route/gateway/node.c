@@ -116,6 +116,11 @@ int node_reload(struct node *node, struct settings *settings, char *why, size_t 
 	return config ? node_use_config(node, config, why, why_bytes) : -EINVAL;
 }
 
+struct config_exchange *node_config_exchange(const struct node *node)
+{
+	return node->exchange;
+}
+
 struct snapshot *node_borrow_config(const struct node *node)
 {
 	return snapshot_borrow(node->config);

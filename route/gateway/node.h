@@ -30,6 +30,7 @@ struct node_options {
 	uint32_t arena_blocks_kept;
 	unsigned memory_shift; /* of each shard: see struct shard_options */
 	struct reload_queue *reloads; /* the caller serves it; NULL: there is no file to read again */
+	bool exchanges_config;        /* the caller serves node_config_exchange(), which a simulation does not */
 	bool runs_weekly;             /* looks for recommendations, on a real thread that a simulation cannot have */
 	int log_fd;                   /* -1: no log */
 	/* In the shard's thread, once for each shard that was started. */
@@ -55,6 +56,8 @@ const struct settings *node_settings(const struct node *node);
 const struct snapshot_tls *node_tls(const struct node *node); /* of these settings */
 const struct deployment_view *node_deployments(const struct node *node); /* likewise */
 bool node_lacks_embedder(const struct node *node);            /* which these settings need */
+
+struct config_exchange *node_config_exchange(const struct node *node); /* NULL: there is no cluster */
 
 /* To take a reload back. The second takes the reference over, and fails as node_reload() does. */
 struct snapshot *node_borrow_config(const struct node *node);

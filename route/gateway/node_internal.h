@@ -24,6 +24,7 @@ struct node {
 	struct spawner spawner;
 	struct node_shard *shards;
 	struct part_server *parts; /* NULL: no cluster */
+	struct config_exchange *exchange;
 };
 
 /* node_services.c. After a failure, node_close() closes what was opened. */

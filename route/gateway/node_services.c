@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "proto/http/server_peers.h"
 #include "route/content/cache/storage.h"
+#include "route/cluster/config_exchange.h"
 #include "route/cluster/lifecycle.h"
 #include "route/gateway/shard.h"
 #include "route/gateway/issuers.h"
@@ -213,10 +214,16 @@ static int open_cluster(struct node *node, char *why, size_t why_bytes)
 		.ring_without = node->options.ring.without,
 		.shards_drained = shards_drained,
 		.context = &node->gateway};
+	int rc;
 
 	if (!CONFIG(CLUSTER) || !settings->cluster.enabled)
 		return 0;
-	return cluster_open(&node->gateway.services.cluster, &options, why, why_bytes);
+	rc = cluster_open(&node->gateway.services.cluster, &options, why, why_bytes);
+	if (rc < 0 || !node->options.exchanges_config)
+		return rc;
+	node->exchange = config_exchange_open(node->gateway.services.cluster);
+	snprintf(why, why_bytes, "out of memory");
+	return node->exchange ? 0 : -ENOMEM;
 }
 
 int node_open_services(struct node *node, char *why, size_t why_bytes)
@@ -350,8 +357,10 @@ void node_close(struct node *node)
 		limit_book_close(node->gateway.limits);
 	free(node->gateway.services.cache_versions);
 	free(node->gateway.services.held);
-	if (CONFIG(CLUSTER))
+	if (CONFIG(CLUSTER)) {
 		cluster_close(node->gateway.services.cluster);
+		config_exchange_close(node->exchange);
+	}
 	lockout_close(node->gateway.services.lockout);
 	run_table_close(node->gateway.services.runs);
 	memo_close(node->gateway.services.prompt_counts);

@@ -83,7 +83,7 @@ static const struct schema_field fact_fields[] = {
 	TRAIT_FLAG(refuses_forced_tools),
 	TRAIT_FLAG(lacks_native_schema),
 };
-static const struct schema fact_schema = SCHEMA(fact_fields);
+const struct schema catalog_fact_schema = SCHEMA(fact_fields);
 static_assert(sizeof(fact_fields) / sizeof(fact_fields[0]) <= CATALOG_FIELDS_MAX, "a match holds every field");
 
 /* A file, or one provider in it. The struct is read only for validation. */
@@ -100,7 +100,7 @@ struct named_list {
 
 static const struct schema_field section_fields[] = {
 	{.name = "name", LIST_NAME},
-	{.name = "models", LIST_ITEMS, .item_size = sizeof(struct catalog_model), .object = &fact_schema},
+	{.name = "models", LIST_ITEMS, .item_size = sizeof(struct catalog_model), .object = &catalog_fact_schema},
 };
 static const struct schema section_schema = SCHEMA(section_fields);
 
@@ -165,7 +165,7 @@ void settings_catalog_model(struct schema_walk *walk, const struct catalog_sourc
 	if (rows.failed)
 		walk->memory->failed = true;
 	else if (match.map.count)
-		schema_read(walk, &fact_schema, &match.map, NULL, facts);
+		schema_read(walk, &catalog_fact_schema, &match.map, NULL, facts);
 	config_memory_fini(&rows);
 }
 
@@ -180,7 +180,7 @@ void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_
 	if (!tree)
 		walk->memory->failed = true;
 	else if (config_member(tree, "price"))
-		schema_read(walk, &fact_schema, tree, NULL, facts);
+		schema_read(walk, &catalog_fact_schema, tree, NULL, facts);
 	config_memory_fini(&memory);
 }
 

@@ -32,6 +32,8 @@ void settings_catalog_priced_row(struct schema_walk *walk, const struct catalog_
 /* Whether a model with a known `use` has one of capability_names at a provider of that kind. */
 bool catalog_model_allow(const struct catalog_model *facts, const struct provider_kind *kind, const char *capability);
 
+extern const struct schema catalog_fact_schema; /* of struct catalog_model */
+
 /* Tables that the configuration shares. */
 extern const struct schema price_schema, price_variant_schema;
 extern const char *const vendor_names[], *const price_tier_names[];

@@ -73,7 +73,7 @@ enum cluster_budget { CLUSTER_BUDGET_STRICT, CLUSTER_BUDGET_BOUNDED, CLUSTER_BUD
 enum cluster_cut_off { CLUSTER_SHARE, CLUSTER_DENY, CLUSTER_OPEN };
 
 struct cluster_settings {
-	bool enabled, has_advertise;
+	bool enabled, has_advertise, shared_config, compare_config;
 	char *node, *home;
 	struct sockaddr_storage bind, advertise;
 	struct strings join, keys;

@@ -13,7 +13,12 @@ struct settings_load {
 	struct schema_walk walk;       /* its memory outlives the load */
 	struct config_memory *scratch; /* this one does not; reports lie in it too */
 	const struct switched_off *switched_off;
+	struct settings_meaning *meaning;
 };
+
+/* Lets whoever loaded the settings keep an object with them. It is released with them, or at once if false is returned. */
+bool settings_attach(struct settings *settings, void *object, void (*release)(void *object));
+void *settings_attachment(const struct settings *settings); /* NULL: none */
 
 /* The entries of a part of the root, in the order of the settings' items; NULL beyond them or when it is not given. */
 const struct config_entry *settings_entries(const struct settings_load *load, const char *part);

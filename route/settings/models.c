@@ -5,6 +5,7 @@
 #include "route/providers/catalog/model_names.h"
 #include "route/providers/dialects/dialect.h"
 #include "route/settings/catalog.h"
+#include "route/settings/meaning.h"
 #include "route/settings/price_review.h"
 #include "route/settings/price_update.h"
 
@@ -232,6 +233,8 @@ void settings_derive_models(struct settings_load *load)
 
 	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)
 		derive_deployments(load, catalog, &settings->models[i], entry->value);
+	if (settings->cluster.enabled && !load->walk.errors->count && !load->walk.memory->failed)
+		*load->meaning = settings_meaning_make(load, catalog);
 	settings_expand_wildcards(load, catalog);
 	entry = settings_entries(load, "models");
 	for (unsigned i = 0; i < settings->model_count; i++, entry = entry->next)

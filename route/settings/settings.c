@@ -7,6 +7,7 @@
 #include "route/settings/changes.h"
 #include "route/settings/fields.h"
 #include "route/settings/load.h"
+#include "route/settings/meaning.h"
 #include "route/settings/tables.h"
 
 #include <errno.h>
@@ -23,7 +24,27 @@ struct loaded {
 	struct config_memory memory;
 	struct settings_outline outline;
 	struct field_digest digest;
+	struct settings_meaning meaning;
+	void *attachment;
 };
+
+const struct settings_meaning *settings_meaning(const struct settings *settings)
+{
+	return &((const struct loaded *)settings)->meaning;
+}
+
+bool settings_attach(struct settings *settings, void *object, void (*release)(void *object))
+{
+	struct loaded *loaded = (struct loaded *)settings;
+
+	loaded->attachment = config_hold(&loaded->memory, object, release) ? object : NULL;
+	return loaded->attachment;
+}
+
+void *settings_attachment(const struct settings *settings)
+{
+	return ((const struct loaded *)settings)->attachment;
+}
 
 const struct field_digest *settings_digest(const struct settings *settings)
 {
@@ -103,6 +124,7 @@ static bool load_into(struct loaded *loaded, struct config_source source, struct
 		.source = &source,
 		.lister = lister,
 		.scratch = scratch,
+		.meaning = &loaded->meaning,
 		.walk = {.memory = &loaded->memory, .errors = &errors, .warnings = &warnings}};
 
 	config_report_init(&errors, scratch);

@@ -2,6 +2,7 @@
 #include "core/json_write.h"
 #include "route/admin/api/admin.h"
 #include "route/admin/api/reload.h"
+#include "route/cluster/config_exchange.h"
 #include "route/serve/request/authenticate.h"
 
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 enum {
 	ERRORS_BYTES = 1 << 20, /* holds CONFIG_COMPLAINTS_MAX lines */
 	LIST_BYTES = 32 << 10,
-	FRAME_BYTES = 128, /* the JSON around the lists */
+	FRAME_BYTES = 160, /* the JSON around the lists */
 };
 
 /* Counts all items, and lists those that fit. */
@@ -28,7 +29,8 @@ struct reload_job {
 	struct api_error refusal; /* status 0 means that the configuration has errors */
 	char *json;               /* the response for RELOAD_ANSWERED, on the heap */
 	size_t json_bytes;
-	struct text errors, answer;
+	struct text errors, answer, unconfirmed;
+	bool shared; /* The change was sent to the cluster. */
 	struct json_items changes, warnings;
 	struct tenancy_ask audit;
 };
@@ -90,6 +92,12 @@ void reload_job_change(struct reload_job *job, const char *path, const char *cha
 	end_item(&job->changes, &text);
 }
 
+void reload_job_unconfirmed(struct reload_job *job, const char *names)
+{
+	job->shared = true;
+	text_string(&job->unconfirmed, names);
+}
+
 void reload_job_finish(struct reload_job *job, enum reload_result result)
 {
 	job->result = result;
@@ -131,6 +139,11 @@ static void on_audited(struct tenancy_ask *audit)
 	struct text *answer = &job->answer;
 
 	answer->size--; /* Drop the closing brace, to extend the audited object. */
+	if (job->shared) {
+		json_put_array(answer, "unconfirmed");
+		text_add(answer, text_slice(&job->unconfirmed));
+		text_char(answer, ']');
+	}
 	json_put_u64(answer, "warning_count", job->warnings.count);
 	json_put_array(answer, "warnings");
 	text_add(answer, text_slice(&job->warnings.text));
@@ -226,7 +239,8 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 	*job = (struct reload_job){.message.open = on_finished,
 		.request = request,
 		.errors = arena_text(&request->arena, ERRORS_BYTES),
-		.answer = arena_text(&request->arena, 2 * LIST_BYTES + FRAME_BYTES),
+		.answer = arena_text(&request->arena, 2 * LIST_BYTES + CONFIG_NAMES_BYTES + FRAME_BYTES),
+		.unconfirmed = arena_text(&request->arena, CONFIG_NAMES_BYTES),
 		.changes.text = arena_text(&request->arena, LIST_BYTES),
 		.warnings.text = arena_text(&request->arena, LIST_BYTES),
 		.audit = {.shard = request->worker->shard, .done = on_audited, .verb = TENANCY_NOTE}};
@@ -237,7 +251,7 @@ static struct reload_job *make_job(struct request *request, struct file_change *
 		.argument = arena_copy(&request->arena, request->argument),
 		.actor = request->admin.token ? job->audit.actor.name : SLICE("master key"),
 		.body = arena_copy_padded(&request->arena, request->http->body)};
-	if (!job->order.body.data)
+	if (!job->order.body.data || job->unconfirmed.full)
 		return NULL;
 	return job->errors.full || job->answer.full || job->changes.text.full || job->warnings.text.full ? NULL : job;
 }

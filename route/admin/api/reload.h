@@ -63,6 +63,7 @@ const struct reload_order *reload_job_order(const struct reload_job *job);
 void reload_job_error(struct reload_job *job, const char *line);
 void reload_job_warning(struct reload_job *job, const char *line);
 void reload_job_change(struct reload_job *job, const char *path, const char *change);
+void reload_job_unconfirmed(struct reload_job *job, const char *names); /* JSON strings, with commas between */
 void reload_job_finish(struct reload_job *job, enum reload_result result);
 
 /* These finish a job without a reload, and copy everything but `code`. NULL data in `json` means out of memory. */

@@ -129,11 +129,12 @@ static bool print_voters(const struct client *client)
 	return print_table(client, voter_columns, "voters");
 }
 
-static void print_problem(const struct client *client, json_ref problem)
+static void print_alarm(const struct client *client, json_ref problem, const char *title)
 {
-	static const char *const parts[][2] = {
-		{"\nProblem ", "alarm"}, {", node ", "node"}, {", workspace ", "workspace"}, {":\n  ", "message"}};
+	static const char *const parts[][2] = {{" ", "alarm"}, {", node ", "node"}, {", workspace ", "workspace"},
+		{":\n  ", "message"}, {"\n  ", "detail"}, {"\n  Raised at ", "raised_at"}, {", ended at ", "ended_at"}};
 
+	printf("\n%s", title);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {
 		if (client_find(client, problem, parts[i][1]) == JSON_NONE)
 			continue;
@@ -156,8 +157,11 @@ static bool print_status(const struct client *client)
 	if (keys_differ(client))
 		puts("\nThe members' cluster keys differ. Finish this step of the rotation before the next.");
 	for (json_ref at = first_of(client, 0, "problems"); at != JSON_NONE; at = json_next(client->parser, at))
-		print_problem(client, at);
-	if (alarm != JSON_NONE)
+		print_alarm(client, at, "Problem");
+	for (json_ref at = first_of(client, 0, "past_alarms"); at != JSON_NONE; at = json_next(client->parser, at))
+		print_alarm(
+			client, at, client_find(client, at, "ended_at") == JSON_NONE ? "Earlier alarm" : "Ended alarm");
+	if (alarm != JSON_NONE && client_find(client, 0, "past_alarms") == JSON_NONE) /* an older release */
 		printf("\nAlarms since this node started: %.*s\n", (int)alarms.size, alarms.data);
 	if (first_of(client, 0, "rights.workspaces") == JSON_NONE)
 		return true;

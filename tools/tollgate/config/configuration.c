@@ -3,6 +3,7 @@
 
 #include "route/settings/load.h"
 #include "tools/tollgate/litellm/adapt.h"
+#include "tools/tollgate/config/basis.h"
 #include "tools/tollgate/config/demo.h"
 #include "tools/tollgate/config/encrypted.h"
 #include "tools/tollgate/config/key_file.h"
@@ -19,8 +20,9 @@ struct reading {
 	struct configuration *configuration;
 	configuration_tell *tell;
 	void *context;
-	bool generated; /* the YAML's line numbers mean nothing to the user */
-	bool failed;    /* one of our variables is missing: further errors would mislead */
+	bool generated;      /* the YAML's line numbers mean nothing to the user */
+	bool failed;         /* one of our variables is missing: further errors would mislead */
+	unsigned file_lines; /* as in struct config_basis */
 	struct adaptation adaptation;
 	struct config_source variables;                     /* for those within encrypted secrets */
 	char written_keys[STARTER_KEYS][STARTER_KEY_BYTES]; /* see key_file.h */
@@ -62,6 +64,8 @@ static void report(const struct reading *reading, struct adapt_place place, bool
 
 static struct adapt_place place_of(const struct reading *reading, unsigned line, unsigned column)
 {
+	if (reading->file_lines && line > reading->file_lines)
+		return (struct adapt_place){"the shared configuration", 0, 0};
 	if (line && line <= reading->adaptation.line_count)
 		return reading->adaptation.origins[line - 1];
 	return (struct adapt_place){reading->configuration->path, reading->generated ? 0 : line, column};
@@ -169,11 +173,41 @@ static struct config_source source_of(struct reading *reading, struct slice yaml
 		.edit = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX)) ? encrypted_read : NULL};
 }
 
+static struct settings *parse_with(struct reading *reading, struct slice yaml, const struct stored_version *shared,
+	settings_complain *complain, settings_complain *warn, void *context)
+{
+	const struct configuration *c = reading->configuration;
+	struct config_basis *basis = basis_make(&(struct basis_request){.source = source_of(reading, yaml),
+		.data_dir = c->started_in,
+		.draft = shared,
+		.fixes_keys = !c->path,
+		.may_wait = c->last_read.data || (!c->loaded && !c->takes_over),
+		.inspects = !c->serves});
+	struct settings *settings = NULL;
+
+	if (basis && !basis->errors.count) {
+		const struct config_source source = source_of(reading, basis->yaml);
+
+		reading->file_lines = basis->file_lines;
+		settings = settings_parse_source(&source, c->lister, complain, warn, context);
+	}
+	if (basis)
+		config_report_tell(&basis->errors, complain, context);
+	if (settings && warn)
+		config_report_tell(&basis->warnings, warn, context);
+	if (settings && settings_attach(settings, basis, basis_free))
+		return settings;
+	if (settings || !basis)
+		complain(context, 0, 0, "not enough memory to load this configuration");
+	else
+		basis_free(basis);
+	settings_free(settings);
+	return NULL;
+}
+
 static struct settings *parse(struct reading *reading, struct slice yaml)
 {
-	const struct config_source source = source_of(reading, yaml);
-
-	return settings_parse_source(&source, reading->configuration->lister, on_error, on_warning, reading);
+	return parse_with(reading, yaml, reading->configuration->shared_draft, on_error, on_warning, reading);
 }
 
 /* Unlike --listen, the variable may stand beside a file of ours, which ignores it: the container image sets it. */
@@ -211,7 +245,6 @@ static struct settings *load_environment(struct reading *reading)
 	struct settings *settings = NULL;
 	char what[LINE_BYTES / 2];
 
-	reading->generated = true;
 	if (rc < 0) {
 		snprintf(what, sizeof(what), "%s/%s cannot be read",
 			starter.data_dir ? starter.data_dir : ADAPT_DATA_DIR, starter_unread_file(&starter));
@@ -298,7 +331,10 @@ struct settings *configuration_load(struct configuration *configuration, configu
 	struct reading reading = {.configuration = configuration, .tell = tell, .context = context};
 	struct settings *settings;
 
-	if (!configuration->path)
+	reading.generated = !configuration->path;
+	if (configuration->last_read.data)
+		settings = parse(&reading, configuration->last_read);
+	else if (!configuration->path)
 		settings = load_environment(&reading);
 	else
 		settings = configuration->draft.data ? load_own(&reading, configuration->draft) : load_file(&reading);
@@ -311,8 +347,8 @@ struct settings *configuration_parse(struct configuration *configuration, struct
 	settings_complain *complain, settings_complain *warn, void *context)
 {
 	struct reading reading = {.configuration = configuration, .generated = !configuration->path};
-	const struct config_source source = source_of(&reading, yaml);
-	struct settings *settings = settings_parse_source(&source, configuration->lister, complain, warn, context);
+	const struct stored_version none = {0}; /* The text has the shared sections. */
+	struct settings *settings = parse_with(&reading, yaml, &none, complain, warn, context);
 
 	explicit_bzero(reading.written_keys, sizeof(reading.written_keys));
 	return settings;

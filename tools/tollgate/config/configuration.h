@@ -20,6 +20,9 @@ struct configuration {
 	bool ignores_file;             /* CONFIGURATION_HERE was there at the start, and is not to be read */
 	struct slice draft;            /* replaces the file, or else the starter's editable sections; NULL data: none */
 	struct shifts draft_shifts;    /* map errors back to the text that the author saw */
+	struct slice last_read;        /* a basis' `file`, to load in place of the source; NULL data: none */
+	const struct stored_version *shared_draft; /* replaces the stored one; may be NULL */
+	const char *started_in;                    /* the data_dir of the running gateway; NULL: none runs yet */
 
 	bool loaded;
 	struct demo *demo;

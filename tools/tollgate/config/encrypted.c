@@ -3,9 +3,11 @@
 
 #include "core/config_expand.h"
 #include "core/hex.h"
+#include "core/pack.h"
 #include "core/text.h"
 #include "route/settings/tables.h"
 #include "store/sealed.h"
+#include "tools/tollgate/config/basis.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -21,6 +23,8 @@ struct walk {
 	struct sealed *sealed;                 /* NULL until the first secret needs it */
 	char row[SEALED_KEY_BYTES];
 	unsigned clear_line;
+	struct slice fetched; /* for revealing, like the next two */
+	struct packer known, unknown;
 };
 
 static void visit_all(struct walk *walk, struct config_node *node)
@@ -106,21 +110,30 @@ static struct slice encrypted_bytes(struct slice text, struct config_memory *mem
 	return bytes ? slice_of(bytes, size) : SLICE_NONE;
 }
 
+/* NULL data: it failed. */
+static struct slice unseal(struct walk *walk, struct slice bytes)
+{
+	size_t size = bytes.size - SEALED_OVERHEAD_BYTES;
+	char *text = bytes.size >= SEALED_OVERHEAD_BYTES ? config_alloc(walk->memory, size + 1, 1) : NULL;
+
+	return text && sealed_unseal(walk->sealed, walk->row, bytes, text) == 0 ? slice_of(text, size) : SLICE_NONE;
+}
+
 static void decrypt_secret(struct walk *walk, struct config_node *secret)
 {
-	struct slice bytes = encrypted_bytes(secret->text, walk->memory);
-	char *text = bytes.data ? config_alloc(walk->memory, bytes.size - SEALED_OVERHEAD_BYTES + 1, 1) : NULL;
+	struct slice bytes = encrypted_bytes(secret->text, walk->memory), text;
 
-	if (!text || !open_key(walk, secret))
+	if (!bytes.data || !open_key(walk, secret))
 		return;
-	if (sealed_unseal(walk->sealed, walk->row, bytes, text) < 0) {
+	text = unseal(walk, bytes);
+	if (!text.data) {
 		config_complain(walk->errors, secret->line, secret->column,
 			"a secret cannot be decrypted (expected it unchanged, and its key in TOLLGATE_KEK, "
 			"TOLLGATE_KEK_PREVIOUS or %.64s/kek)",
 			walk->data_dir);
 		return;
 	}
-	secret->text = slice_of(text, bytes.size - SEALED_OVERHEAD_BYTES);
+	secret->text = text;
 	secret->plain = false;
 	config_expand(secret, walk->variables, walk->memory, walk->errors);
 }
@@ -146,13 +159,122 @@ void encrypted_write(
 	run(&(struct walk){encrypt_secret, data_dir, memory, .errors = errors}, root);
 }
 
+const char *encrypted_data_dir(const struct config_node *root)
+{
+	const struct config_node *given = config_member(root, "data_dir");
+
+	return !config_is_null(given) && given->kind == CONFIG_SCALAR
+		       ? given->text.data
+		       : schema_find(&settings_schema, SLICE("data_dir"))->fallback;
+}
+
 void encrypted_read(
 	void *variables, struct config_node *root, struct config_memory *memory, struct config_report *errors)
 {
-	const struct config_node *given = config_member(root, "data_dir");
-	const char *data_dir = !config_is_null(given) && given->kind == CONFIG_SCALAR
-				       ? given->text.data
-				       : schema_find(&settings_schema, SLICE("data_dir"))->fallback;
+	run(&(struct walk){decrypt_secret, encrypted_data_dir(root), memory, errors, .variables = variables}, root);
+}
 
-	run(&(struct walk){decrypt_secret, data_dir, memory, errors, .variables = variables}, root);
+/* ---- for a cluster ---- */
+
+static struct slice convert_file(struct slice bytes, bool seals, const char *data_dir, struct config_memory *memory)
+{
+	struct config_report ignored;
+	struct walk walk = {.data_dir = data_dir, .memory = memory, .errors = &ignored};
+	struct slice result = SLICE_NONE;
+	char *sealed;
+
+	config_report_init(&ignored, memory);
+	sealed_key(&(struct sealed_name){SEALED_CONFIGURATION, SLICE(""), SLICE("file")}, walk.row);
+	if (!open_key(&walk, &(struct config_node){0}))
+		return result;
+	if (!seals) {
+		result = unseal(&walk, bytes);
+	} else if (sealed_seal(walk.sealed, walk.row, bytes, 0, &sealed) == 0) {
+		result = parts_join(slice_of(sealed, bytes.size + SEALED_OVERHEAD_BYTES), SLICE(""), memory);
+		free(sealed);
+	}
+	sealed_close(walk.sealed);
+	return result;
+}
+
+struct slice encrypted_seal(struct slice content, const char *data_dir, struct config_memory *memory)
+{
+	return convert_file(content, true, data_dir, memory);
+}
+
+struct slice encrypted_unseal(struct slice sealed, const char *data_dir, struct config_memory *memory)
+{
+	return convert_file(sealed, false, data_dir, memory);
+}
+
+static void list_secret(struct walk *walk, struct config_node *secret)
+{
+	struct slice bytes = encrypted_bytes(secret->text, walk->memory), text;
+	struct hash id = hash_of(secret->text);
+
+	if (!bytes.data || config_secret_find(packed(&walk->known), &id).data)
+		return;
+	text = config_secret_find(walk->fetched, &id);
+	if (!text.data && open_key(walk, secret))
+		text = unseal(walk, bytes);
+	pack_bytes(text.data ? &walk->known : &walk->unknown, &id, sizeof(id));
+	if (text.data)
+		pack_string(&walk->known, text);
+}
+
+/* A secret takes the place of its encrypted form and of that form's quotes. One in a line of comment stays encrypted.
+ */
+static void write_line(struct text *text, struct slice line, struct slice known)
+{
+	bool is_comment = line.data[strspn(line.data, " ")] == '#';
+
+	for (const char *at;
+		!is_comment && (at = memmem(line.data, line.size, ENCRYPTED_PREFIX, strlen(ENCRYPTED_PREFIX)));) {
+		size_t start = (size_t)(at - line.data);
+		size_t end =
+			start + strlen(ENCRYPTED_PREFIX) + strspn(at + strlen(ENCRYPTED_PREFIX), "0123456789abcdef");
+		struct hash id = hash_of(slice_of(at, end - start));
+		struct slice secret = config_secret_find(known, &id);
+		size_t quote = secret.data && start && strchr("\"'", at[-1]);
+
+		text_add(text, slice_of(line.data, secret.data ? start - quote : end));
+		if (secret.data)
+			text_json(text, secret);
+		line = slice_after(line, end + quote);
+	}
+	text_add(text, line);
+}
+
+struct revealed encrypted_reveal(
+	struct slice yaml, const char *data_dir, struct slice fetched, struct config_memory *memory)
+{
+	enum { GROWTH = 3 }; /* Two digits become one byte, which takes up to six in JSON. */
+	struct config_report ignored;
+	struct walk walk = {list_secret, data_dir, memory, &ignored, .fetched = fetched};
+	struct config_node *root;
+	struct text text;
+
+	config_report_init(&ignored, memory);
+	root = slice_contains(yaml, SLICE(ENCRYPTED_PREFIX))
+		       ? config_parse(&(struct config_source){.yaml = yaml, .verbatim = true}, memory, &ignored)
+		       : NULL;
+	if (!root || root->kind != CONFIG_MAP)
+		return (struct revealed){.text = yaml};
+	for (struct config_entry **link = &root->first; *link;)
+		if (parts_is_own((*link)->key->text, false))
+			*link = (*link)->next;
+		else
+			link = &(*link)->next;
+	walk.known = packer_over(config_alloc(memory, yaml.size, 1), yaml.size);
+	walk.unknown = packer_over(config_alloc(memory, yaml.size, 1), yaml.size);
+	text = text_over(config_alloc(memory, GROWTH * yaml.size + 1, 1), GROWTH * yaml.size);
+	yaml = parts_join(yaml, SLICE(""), memory); /* with a NUL at its end */
+	if (memory->failed)
+		return (struct revealed){.text = SLICE("")};
+	run(&walk, root);
+	while (yaml.size) {
+		write_line(&text, slice_cut(&yaml, '\n'), packed(&walk.known));
+		text_string(&text, yaml.data ? "\n" : "");
+	}
+	return (struct revealed){text_slice(&text), packed(&walk.known), packed(&walk.unknown)};
 }

@@ -31,4 +31,20 @@ unsigned encrypted_first_in_clear(const struct config_node *root);
 void encrypted_read(
 	void *variables, struct config_node *root, struct config_memory *memory, struct config_report *errors);
 
+/* The folder whose key a configuration's secrets are under. */
+const char *encrypted_data_dir(const struct config_node *root);
+
+/* These encrypt and decrypt the whole content of a file. NULL data: the key is missing or wrong, or memory->failed. */
+struct slice encrypted_seal(struct slice content, const char *data_dir, struct config_memory *memory);
+struct slice encrypted_unseal(struct slice sealed, const char *data_dir, struct config_memory *memory);
+
+/* The lists are those of route/cluster/config_exchange.h. */
+struct revealed {
+	struct slice text, known, unknown;
+};
+
+/* Writes out the encrypted secrets of the sections that a cluster shares, with this node's key or from `fetched`. */
+struct revealed encrypted_reveal(
+	struct slice yaml, const char *data_dir, struct slice fetched, struct config_memory *memory);
+
 #endif

@@ -208,6 +208,7 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 	if (node_reload(node, settings, why, sizeof(why)) < 0) {
 		config->format = node_settings(node)->log.format;
 		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s", why);
+		snprintf(config->first_error, sizeof(config->first_error), "%s", why);
 		if (config->job)
 			reload_job_error(config->job, why);
 		return RELOAD_REFUSED;

@@ -160,6 +160,7 @@ static int open_node(struct run *run, struct settings *settings, char *why, size
 		.arena_blocks_kept = CONFIG_ARENA_BLOCKS_KEPT,
 		.memory_shift = run->plan.memory_shift,
 		.reloads = &run->reloads,
+		.exchanges_config = true,
 		.runs_weekly = true,
 		.log_fd = STDERR_FILENO,
 		.shard_started = on_shard_started,
@@ -270,6 +271,7 @@ static uint64_t serve(struct run *run)
 		run_config_follow_lists(&run->config, run->node);
 		if (signal_number == SIGHUP)
 			reload(run, NULL);
+		editor_follow_cluster(&run->editor);
 		flushed += serve_job(run); /* more may follow soon */
 	}
 }

@@ -4,7 +4,6 @@
  */
 #include "tools/tollgate/editor/edit.h"
 
-#include "route/control/snapshot/snapshot.h"
 #include "store/receipt_block.h"
 #include "tools/tollgate/litellm/adapt.h"
 #include "tools/tollgate/cli/private_file.h"
@@ -48,7 +47,7 @@ struct slice config_version(struct edit *edit, struct slice text)
 
 	if (!text.data)
 		return SLICE_NONE;
-	hash = hash_of(text);
+	hash = hash_of(edit->basis->shares ? shared_part(edit, text) : text);
 	text_hex(&version, hash.bytes, VERSION_DIGITS / 2);
 	return text_slice(&version);
 }
@@ -128,6 +127,8 @@ void config_file_open(struct edit *edit)
 		open_file(edit, path);
 	else
 		open_starter(edit);
+	if (edit->basis->shares)
+		shared_open(edit);
 }
 
 bool config_file_is_writable(struct edit *edit)
@@ -223,22 +224,21 @@ static int replace_file(struct edit *edit, const char *draft)
 }
 
 /* Revert to the snapshot, not by a reload: the file may be invalid, or hold an edit that was never current. */
-static void save_or_revert(struct edit *edit, struct slice text, const char *draft, struct snapshot *earlier)
+static void save_or_revert(struct edit *edit, struct slice text, const char *draft)
 {
 	int rc = replace_file(edit, draft);
 
 	if (rc < 0) {
 		unlink(draft);
-		refuse_write(edit, rc, run_config_revert(edit->editor->config, edit->editor->node, earlier));
+		refuse_write(edit, rc, run_config_revert(edit->editor->config, edit->editor->node, edit->snapshot));
 	} else {
 		finish(edit, text);
 	}
 }
 
-void config_file_apply(struct edit *edit, struct slice text)
+void config_file_replace(struct edit *edit, struct slice text)
 {
 	const char *draft = edit_print(edit, "%s.tollgate-draft", edit->file.path);
-	struct snapshot *earlier = node_borrow_config(edit->editor->node);
 	int rc = edit->memory.failed ? -ENOMEM : text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : 0;
 
 	unlink(draft); /* left by a crash */
@@ -249,6 +249,13 @@ void config_file_apply(struct edit *edit, struct slice text)
 	if (rc < 0)
 		refuse_write(edit, rc, true);
 	else if (make_current(edit, text, draft))
-		save_or_revert(edit, text, draft, earlier);
-	snapshot_give(&earlier);
+		save_or_revert(edit, text, draft);
+}
+
+void config_file_apply(struct edit *edit, struct slice text)
+{
+	if (edit->basis->shares)
+		shared_apply(edit, text);
+	else
+		config_file_replace(edit, text);
 }

@@ -4,6 +4,7 @@
 
 #include "proto/json/json.h"
 #include "route/settings/price_update.h"
+#include "tools/tollgate/config/basis.h"
 #include "tools/tollgate/editor/editor.h"
 #include "tools/tollgate/editor/yaml_patch.h"
 
@@ -16,11 +17,19 @@ struct config_file {
 	struct slice fixed;    /* what the options add to the text of a gateway without a file; otherwise empty */
 	bool exists;           /* otherwise `text` is the starter's, and the first change makes the file */
 	const char *read_only; /* why, in a sentence; NULL: it can be written */
+	/* Under cluster.shared_config, `text` has the shared version's sections, and these describe the host's file. */
+	struct slice host_text;
+	struct config_parts parts;
+	const char *own_read_only;
 };
 
 struct edit {
 	const struct editor *editor;
-	struct reload_job *job;
+	struct reload_job *job;           /* NULL: another node has made the change */
+	struct snapshot *snapshot;        /* current when the job began; a reference */
+	const struct config_basis *basis; /* of that snapshot */
+	const uint8_t *salt;              /* of the placeholders */
+	bool needs_restart;               /* the text that edit_accepts() has seen */
 	struct config_memory memory;
 	struct config_report errors, warnings;
 	struct shifts shifts; /* caused by restoring secrets in the posted text */
@@ -49,12 +58,22 @@ bool config_file_is_writable(struct edit *edit);
 bool config_file_has_version(struct edit *edit); /* the one that the body names */
 void config_file_refuse_changed(struct edit *edit);
 
-/* Makes `text` both the running configuration and the file's content, or neither. */
+/* Makes `text` both the running configuration and the stored one, or neither. The second writes it to the file. */
 void config_file_apply(struct edit *edit, struct slice text);
+void config_file_replace(struct edit *edit, struct slice text);
+
+/* shared.c. The first three are only for cluster.shared_config. */
+void shared_open(struct edit *edit);
+void shared_apply(struct edit *edit, struct slice text);
+void shared_change_prices(struct edit *edit, struct slice prices); /* empty: the built-in ones */
+struct slice shared_part(struct edit *edit, struct slice text);
+void shared_start(struct edit *edit);
+void shared_follow(struct edit *edit);
 
 /* history.c. `actor` has NULL data for a version that was written by other means. */
 int history_add(struct edit *edit, struct slice text, struct slice actor); /* 0 or -errno */
 struct slice history_find(struct edit *edit);                              /* the version that the path names */
+int history_add_shared(struct edit *edit, const struct shared_version *version);
 void history_list(struct edit *edit);
 
 /* file_change.c. The second gives a wildcard's model an entry of its own; false: see patch->problem. */
@@ -72,6 +91,7 @@ void config_patch(struct edit *edit);
 /* prices.c */
 void prices_update(struct edit *edit);
 void prices_reset(struct edit *edit);
+int prices_store(const struct editor *editor, const char *draft); /* NULL removes the update. 0 or -errno. */
 
 /* setup.c */
 void setup_show(struct edit *edit);

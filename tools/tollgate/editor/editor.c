@@ -7,6 +7,7 @@
 #include "route/admin/recommendations/change.h"
 #include "route/settings/exposure.h"
 #include "route/settings/changes.h"
+#include "route/control/snapshot/snapshot.h"
 #include "route/control/snapshot/tls.h"
 #include "tools/tollgate/editor/diff.h"
 
@@ -21,7 +22,7 @@ enum {
 
 static struct secrets secrets_of(struct edit *edit)
 {
-	return (struct secrets){edit->editor->salt, &edit->memory, &edit->errors, &edit->shifts};
+	return (struct secrets){edit->salt, &edit->memory, &edit->errors, &edit->shifts};
 }
 
 static struct slice hidden(struct edit *edit, struct slice text)
@@ -124,6 +125,12 @@ static void on_general_warning(void *edit, const char *message)
 	on_warning(edit, 0, 0, message);
 }
 
+static void on_restart(void *edit, const char *message)
+{
+	((struct edit *)edit)->needs_restart = true;
+	on_general_warning(edit, message);
+}
+
 /* Changes that do not fit are left out. */
 static void print_change(void *context, const char *path, const char *change)
 {
@@ -174,7 +181,7 @@ static void review(struct edit *edit, struct slice text, struct text *changes)
 		return;
 	check_certificates(edit, settings);
 	exposure_list(settings, on_general_warning, edit);
-	run_list_restarts(current, settings, on_general_warning, edit);
+	run_list_restarts(current, settings, on_restart, edit);
 	settings_changes(settings_outline(current), settings_outline(settings), print_change, changes);
 	settings_free(settings);
 }
@@ -261,12 +268,41 @@ static void restore(struct edit *edit)
 		config_file_apply(edit, text);
 }
 
+/* The snapshot keeps the basis while a change replaces it. */
+static void run_task(const struct editor *editor, struct reload_job *job, void (*task)(struct edit *))
+{
+	struct edit edit = {.editor = editor,
+		.job = job,
+		.snapshot = node_borrow_config(editor->node),
+		.basis = basis_of(node_settings(editor->node)),
+		.salt = editor->salt};
+
+	config_memory_init(&edit.memory, MEMORY_BYTES_MAX);
+	config_report_init(&edit.errors, &edit.memory);
+	config_report_init(&edit.warnings, &edit.memory);
+	if (job)
+		config_file_open(&edit);
+	task(&edit);
+	if (edit.body)
+		json_parser_close(edit.body);
+	config_memory_fini(&edit.memory);
+	snapshot_give(&edit.snapshot);
+}
+
+void editor_follow_cluster(const struct editor *editor)
+{
+	if (node_config_exchange(editor->node))
+		run_task(editor, NULL, shared_follow);
+}
+
 void editor_init(struct editor *editor, struct run_config *config, struct node *node)
 {
 	*editor = (struct editor){.config = config, .node = node};
 	snprintf(editor->data_dir, sizeof(editor->data_dir), "%s", node_settings(node)->data_dir);
 	config->source.lister->price_update = price_update_path(editor->data_dir, editor->price_update);
 	rand_system(editor->salt, sizeof(editor->salt));
+	config->source.started_in = editor->data_dir;
+	run_task(editor, NULL, shared_start);
 }
 
 void editor_serve(const struct editor *editor, struct reload_job *job)
@@ -287,14 +323,6 @@ void editor_serve(const struct editor *editor, struct reload_job *job)
 		[TASK_PLAN_CHANGE] = file_change_plan,
 		[TASK_MAKE_CHANGE] = file_change_make,
 	};
-	struct edit edit = {.editor = editor, .job = job};
 
-	config_memory_init(&edit.memory, MEMORY_BYTES_MAX);
-	config_report_init(&edit.errors, &edit.memory);
-	config_report_init(&edit.warnings, &edit.memory);
-	config_file_open(&edit);
-	tasks[reload_job_order(job)->task](&edit);
-	if (edit.body)
-		json_parser_close(edit.body);
-	config_memory_fini(&edit.memory);
+	run_task(editor, job, tasks[reload_job_order(job)->task]);
 }

@@ -1,6 +1,9 @@
 /*
  * Earlier versions of the configuration: data_dir/config-history/ID.yaml, with mode 0600 and with their secrets. A
  * file's first line is a comment that holds its time and actor as JSON members.
+ *
+ * A shared version has only its sections, encrypted. The API knows it by an id that is the same at every node, since a
+ * load balancer may send the list and the restore to different ones.
  */
 #include "tools/tollgate/editor/edit.h"
 
@@ -8,6 +11,7 @@
 #include "core/json_write.h"
 #include "route/serve/request/parameters.h"
 #include "tools/tollgate/cli/private_file.h"
+#include "tools/tollgate/config/encrypted.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -16,9 +20,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { VERSIONS_KEPT = 50, HEAD_BYTES = 1024 };
+enum { VERSIONS_KEPT = 50, HEAD_BYTES = 1024, SHARED_IDS = 1000000 };
+
+#define SHARED_MARK "# shared "
 
 struct version {
+	uint64_t id; /* in the API */
 	struct slice members, text;
 };
 
@@ -52,6 +59,14 @@ static bool read_version(struct edit *edit, uint64_t id, struct version *version
 	if (edit_read_file(edit, path_of(edit, id), HEAD_BYTES + EDIT_FILE_BYTES_MAX, &version->text) < 0)
 		return false;
 	version->members = slice_after(slice_cut(&version->text, '\n'), strlen("# "));
+	version->id = id;
+	if (slice_starts_with(
+		    version->text, SLICE(SHARED_MARK))) { /* The file must not get its secrets in the clear. */
+		if (!edit->basis->shares ||
+			!parameter_u64(slice_after(slice_cut(&version->text, '\n'), strlen(SHARED_MARK)), &version->id))
+			return false;
+		version->text = encrypted_unseal(version->text, edit->editor->data_dir, &edit->memory);
+	}
 	return version->text.data && slice_starts_with(version->members, SLICE("\"time\":"));
 }
 
@@ -73,9 +88,10 @@ static int write_version(struct edit *edit, uint64_t id, struct slice content)
 	return rc;
 }
 
-int history_add(struct edit *edit, struct slice text, struct slice actor)
+/* `stored` is what the file holds of `text`. */
+static int add(struct edit *edit, struct slice text, struct slice stored, struct slice actor)
 {
-	struct text content = edit_text(edit, HEAD_BYTES + text.size);
+	struct text content = edit_text(edit, HEAD_BYTES + stored.size);
 	uint64_t id = newest_id(edit), wall_ns = clock_wall_ns();
 	struct version newest;
 	struct stat status;
@@ -89,17 +105,41 @@ int history_add(struct edit *edit, struct slice text, struct slice actor)
 	text_literal(&content, "\",\"actor\":");
 	text_json_or_null(&content, actor);
 	text_char(&content, '\n');
-	text_add(&content, text);
+	text_add(&content, stored);
 	return write_version(edit, id + 1, text_slice(&content));
+}
+
+/* Under cluster.shared_config the file has no versions, since its shared sections are out of use. */
+int history_add(struct edit *edit, struct slice text, struct slice actor)
+{
+	return edit->basis->shares ? 0 : add(edit, text, text, actor);
+}
+
+int history_add_shared(struct edit *edit, const struct shared_version *version)
+{
+	struct slice sealed = encrypted_seal(version->text, edit->editor->data_dir, &edit->memory);
+	struct hash hash = hash_of(version->text);
+	uint64_t id = (version->stamp.generation + 1) * SHARED_IDS +
+		      (uint64_t)(hash.bytes[0] << 16 | hash.bytes[1] << 8 | hash.bytes[2]) % SHARED_IDS;
+	struct slice mark = slice_of_string(edit_print(edit, SHARED_MARK "%" PRIu64 "\n", id));
+
+	return sealed.data ? add(edit, version->text, parts_join(mark, sealed, &edit->memory), version->actor)
+			   : -ENOKEY;
 }
 
 struct slice history_find(struct edit *edit)
 {
+	uint64_t newest = newest_id(edit), wanted;
+	bool valid = parameter_u64(reload_job_order(edit->job)->argument, &wanted);
 	struct version version;
-	uint64_t id;
 
-	if (parameter_u64(reload_job_order(edit->job)->argument, &id) && read_version(edit, id, &version))
-		return version.text;
+	for (uint64_t id = newest; valid && id && newest - id < VERSIONS_KEPT; id--) {
+		if ((wanted < SHARED_IDS && id != wanted) || !read_version(edit, id, &version) || version.id != wanted)
+			continue;
+		return edit->basis->shares
+			       ? parts_join(edit->file.parts.own, shared_part(edit, version.text), &edit->memory)
+			       : version.text;
+	}
 	reload_job_refuse(edit->job, 404, SLICE("version_not_found"),
 		"There is no version with this id. GET /admin/config/history lists them.", SLICE_NONE);
 	return SLICE_NONE;
@@ -114,14 +154,18 @@ void history_list(struct edit *edit)
 
 	text_literal(&json, "{\"data\":[");
 	for (uint64_t id = newest; id && newest - id < VERSIONS_KEPT; id--) {
+		struct slice hash;
+
 		if (!read_version(edit, id, &version))
 			continue;
+		hash = config_version(edit, version.text);
 		text_string(&json, count++ ? ",{\"id\":" : "{\"id\":");
-		text_u64(&json, id);
-		json_put_text(&json, "version", config_version(edit, version.text));
+		text_u64(&json, version.id);
+		json_put_text(&json, "version", hash);
 		text_char(&json, ',');
 		text_add(&json, version.members);
-		json_put_bool(&json, "current", id == newest && slice_equal(version.text, edit->file.text));
+		json_put_bool(
+			&json, "current", id == newest && slice_equal(hash, config_version(edit, edit->file.text)));
 		text_char(&json, '}');
 	}
 	text_literal(&json, "]}\n");

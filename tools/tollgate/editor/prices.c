@@ -5,7 +5,6 @@
 #include "tools/tollgate/editor/edit.h"
 
 #include "route/settings/catalog.h"
-#include "route/control/snapshot/snapshot.h"
 #include "tools/tollgate/cli/private_file.h"
 
 #include <errno.h>
@@ -20,21 +19,20 @@ static void refuse_write(struct edit *edit, int rc, bool unchanged)
 		SLICE_NONE);
 }
 
-/* Stores the draft, or removes the stored update if `draft` is NULL. */
-static int store(const struct editor *editor, const char *draft)
+int prices_store(const struct editor *editor, const char *draft)
 {
 	if (draft)
 		return rename(draft, editor->price_update) < 0 ? -errno : 0;
 	return unlink(editor->price_update) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-static void store_or_revert(struct edit *edit, const char *draft, struct snapshot *earlier)
+static void store_or_revert(struct edit *edit, const char *draft)
 {
 	const struct editor *editor = edit->editor;
-	int rc = store(editor, draft);
+	int rc = prices_store(editor, draft);
 
 	if (rc < 0) {
-		refuse_write(edit, rc, run_config_revert(editor->config, editor->node, earlier));
+		refuse_write(edit, rc, run_config_revert(editor->config, editor->node, edit->snapshot));
 		return;
 	}
 	rc = edit_sync_folder(editor->data_dir);
@@ -47,17 +45,19 @@ static void reload_with(struct edit *edit, const char *draft)
 {
 	const struct editor *editor = edit->editor;
 	struct model_lister *lister = editor->config->source.lister;
-	struct snapshot *earlier = node_borrow_config(editor->node);
 	struct settings *settings;
 
+	if (edit->basis->shares) {
+		shared_change_prices(edit, draft ? edit_field(edit, "text") : SLICE(""));
+		return;
+	}
 	lister->price_update = draft ? draft : "";
 	settings = run_config_load_draft(editor->config, edit->job, SLICE_NONE, (struct shifts){0});
 	lister->price_update = editor->price_update;
 	if (run_config_try(editor->config, editor->node, edit->job, settings))
-		store_or_revert(edit, draft, earlier);
+		store_or_revert(edit, draft);
 	else
 		reload_job_finish(edit->job, RELOAD_REFUSED);
-	snapshot_give(&earlier);
 }
 
 static void report_error(void *context, unsigned line, unsigned column, const char *message)

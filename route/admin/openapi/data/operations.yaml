@@ -208,7 +208,7 @@ Configuration:
     BasedOn: { version: string -- The file's current version. }
     Complaint: { line: integer -- 0 for the whole file., column: integer, message: string }
     Change: { path: string, change: =added | =changed | =removed }
-    Reloaded: { change_count: integer, changes: [Change], warning_count: integer, warnings: [string], audited: boolean }
+    Reloaded: { change_count: integer, changes: [Change], warning_count: integer, warnings: [string], audited: boolean, unconfirmed?: [string] }
     FirstProvider: { service: string, api_key?: string | null, base_url?: string | null }
 
 Cluster:
@@ -226,7 +226,9 @@ Cluster:
         members: [Member]
         heads?: [{ origin: string, log: =durable, have: integer, known: integer, hash: string }]
         alarms?: [string]
-        problems?: [{ alarm: string, node: string | null, workspace: string | null, message: string }]
+        problems?: [Alarm]
+        past_alarms?: [Alarm]
+        shared_config?: boolean
         voters?: [Voter]
         takeover?: =on | =off | =no_majority
         objects?: { pending: integer, without_secret: integer, unreadable: integer }
@@ -258,6 +260,14 @@ Cluster:
       rtt_ms?: number | null
       clock_offset_ms?: number
       keys?: [string -- A fingerprint.]
+    Alarm:
+      alarm: string
+      node: string | null
+      workspace: string | null
+      message: string
+      detail: string | null
+      raised_at: time
+      ended_at: time | null -- Null while it lasts, and where the gateway cannot tell.
     Voter: { node: string, id: string, reachable: boolean }
     HeldRights: { held_usd: number, held_elsewhere_usd: number, lent_usd: number, unaccounted_usd: number }
     Rights:

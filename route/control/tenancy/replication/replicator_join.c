@@ -1,6 +1,7 @@
 /* Decides whether this node knows enough to serve: it has caught up, and hears the other members. */
 #include "route/control/tenancy/replication/replicator_internal.h"
 
+#include "route/cluster/config_exchange.h"
 #include "route/cluster/lifecycle.h"
 
 #include <sys/param.h>
@@ -166,7 +167,8 @@ bool replicator_is_behind(const struct tenancy *tenancy)
 bool replicator_is_joining(const struct tenancy *tenancy)
 {
 	return tenancy && tenancy->replicator &&
-	       (atomic_load(&tenancy->replicator->joining) || replicator_is_behind(tenancy));
+	       (atomic_load(&tenancy->replicator->joining) || replicator_is_behind(tenancy) ||
+		       cluster_awaits_config(tenancy->replicator->cluster));
 }
 
 bool replicator_is_stale(const struct tenancy *tenancy, const struct settings *settings, uint64_t now_ns)

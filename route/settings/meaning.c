@@ -1,0 +1,104 @@
+/* See meaning.h. */
+#include "route/settings/meaning.h"
+
+#include "route/settings/catalog.h"
+#include "route/settings/load.h"
+#include "route/settings/tables.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+static uint64_t hash_string(const char *text, uint64_t hash)
+{
+	return XXH64(text ? text : "", text ? strlen(text) + 1 : 0, hash);
+}
+
+static uint64_t hash_struct(const struct schema *schema, const char *base, uint64_t hash);
+
+static uint64_t hash_field(const struct schema_field *field, const char *base, uint64_t hash)
+{
+	const void *place = base + field->offset, *count = base + field->count_offset;
+	const struct strings *strings = place;
+
+	switch (field->type) {
+	case SCHEMA_STRING:
+	case SCHEMA_ANY:
+		return hash_string(*(char *const *)place, hash);
+	case SCHEMA_ROW:
+		return hash_string(*(char *const *const *)place ? **(char *const *const *)place : NULL, hash);
+	case SCHEMA_STRINGS:
+		for (unsigned i = 0; i < strings->count; i++)
+			hash = hash_string(strings->list[i], hash);
+		return hash_string(NULL, hash);
+	case SCHEMA_OBJECT:
+		return hash_struct(field->object, place, hash);
+	case SCHEMA_LIST:
+		for (size_t i = 0; i < *(const unsigned *)count; i++)
+			hash = hash_struct(field->object, *(char *const *)place + i * field->item_size, hash);
+		return hash;
+	case SCHEMA_PAIRS:
+	case SCHEMA_NAMED: /* These tables have only secret ones. */
+		return hash;
+	default:
+		return XXH64(place, field->size, hash);
+	}
+}
+
+static uint64_t hash_struct(const struct schema *schema, const char *base, uint64_t hash)
+{
+	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		if (field->secret)
+			continue;
+		hash = hash_field(field, base, hash);
+		if (field->present_at)
+			hash = XXH64(base + field->present_at - 1, sizeof(bool), hash);
+	}
+	return hash;
+}
+
+/* One address can be written in several ways, so its parts count. */
+static uint64_t hash_provider(struct provider_settings provider)
+{
+	uint64_t address =
+		hash_string(provider.host, hash_string(provider.path_prefix, 2u * provider.port + provider.tls));
+
+	provider.base_url = NULL;
+	return hash_struct(&provider_schema, (const char *)&provider, address);
+}
+
+/* The deployments hold what the short form says. */
+static uint64_t hash_model(struct model_settings model)
+{
+	model.provider_name = model.upstream_model = NULL;
+	return hash_struct(&model_schema, (const char *)&model, 0);
+}
+
+/* Only the rows of a file have a tree. */
+static uint64_t hash_rows(const struct catalog_section *section, struct schema_walk *walk, uint64_t hash)
+{
+	for (const struct catalog_row *row = section->rows; row->node; row++) {
+		struct catalog_model facts = {0};
+
+		schema_read(walk, &catalog_fact_schema, row->node, NULL, &facts);
+		hash = hash_struct(&catalog_fact_schema, (const char *)&facts, hash_string(section->providers, hash));
+	}
+	return hash;
+}
+
+struct settings_meaning settings_meaning_make(const struct settings_load *load, const struct catalog_source *catalog)
+{
+	const struct settings *settings = load->settings;
+	struct config_report ignored; /* The rows were checked when their file was read. */
+	struct schema_walk walk = {.memory = load->scratch, .errors = &ignored, .warnings = &ignored};
+	struct settings_meaning meaning = {0};
+
+	config_report_init(&ignored, load->scratch);
+	for (unsigned i = 0; i < settings->provider_count; i++)
+		meaning.of[MEANING_PROVIDERS] += hash_provider(settings->providers[i]);
+	for (unsigned i = 0; i < settings->model_count; i++)
+		meaning.of[MEANING_MODELS] += hash_model(settings->models[i]);
+	for (; catalog->name; catalog++)
+		for (const struct catalog_section *section = catalog->sections; section->providers; section++)
+			meaning.of[MEANING_PRICES] = hash_rows(section, &walk, meaning.of[MEANING_PRICES]);
+	return meaning;
+}

@@ -1,0 +1,359 @@
+/*
+ * The editor under cluster.shared_config. Its text is the file's own sections and then the shared ones. A change of the
+ * former goes to the file. A change of the latter, or of the prices, becomes a new shared version: as with the file,
+ * that is first made current and then stored. Only then do the other nodes hear of it, and apply it in the same way.
+ */
+#include "tools/tollgate/editor/edit.h"
+
+#include "core/clock.h"
+#include "route/control/snapshot/snapshot.h"
+#include "route/control/tenancy/replication/replicator.h"
+#include "store/sealed.h"
+#include "tools/tollgate/cli/private_file.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#define CONFIRM_WAIT_NS (5 * NS_PER_S) /* Each node asks its providers for their models first. */
+
+enum { ANCESTORS_MAX = 1024, CONFIRM_POLL_MS = 10 };
+
+/* NULL: there is no cluster. */
+static struct config_exchange *exchange_of(const struct editor *editor)
+{
+	return CONFIG(CLUSTER) ? node_config_exchange(editor->node) : NULL;
+}
+
+static bool split(struct edit *edit, struct slice text, struct config_parts *parts)
+{
+	return text.data && parts_split(parts, text, !edit->editor->config->source.path, &edit->memory);
+}
+
+struct slice shared_part(struct edit *edit, struct slice text)
+{
+	struct config_parts parts;
+
+	return split(edit, text, &parts) ? parts.shared : text;
+}
+
+void shared_open(struct edit *edit)
+{
+	const struct shared_version *version = &edit->basis->stored.version;
+	struct config_file *file = &edit->file;
+
+	if (!split(edit, file->text, &file->parts)) {
+		file->read_only =
+			file->read_only ? file->read_only : "The file is not valid YAML. Repair it on the host.";
+		return;
+	}
+	file->host_text = file->text;
+	file->own_read_only = file->read_only;
+	file->read_only = NULL;
+	if (version->stamp.id)
+		file->text = parts_join(file->parts.own, version->text, &edit->memory);
+	if (version->salt.size == SECRETS_SALT_BYTES)
+		edit->salt = (const uint8_t *)version->salt.data;
+}
+
+/* ---- making a version current ---- */
+
+static void offer(struct edit *edit)
+{
+	const struct settings *settings = node_settings(edit->editor->node);
+	struct config_basis *basis = basis_of(settings);
+	const struct config_offer offer = {.served = basis->stored.version.stamp,
+		.meaning = *settings_meaning(settings),
+		.shares = basis->shares,
+		.compares = settings->cluster.compare_config,
+		.overruled = basis->stored.overruled,
+		.version = shared_version_pack(&basis->stored.version, &edit->memory),
+		.secrets = basis->secrets,
+		.wanted = basis->wanted};
+
+	if (CONFIG(CLUSTER) && exchange_of(edit->editor) && !edit->memory.failed)
+		basis->offered = config_exchange_offer(exchange_of(edit->editor), &offer);
+}
+
+/* Uses the file as it was last loaded: an edit on the host takes effect only with its author's reload. */
+static struct settings *load(struct edit *edit, const struct stored_version *stored, const char *prices)
+{
+	struct run_config *config = edit->editor->config;
+	struct settings *settings;
+
+	*config->first_error = '\0';
+	config->source.last_read = edit->basis->file;
+	config->source.shared_draft = stored;
+	config->source.lister->price_update = prices;
+	settings = run_config_load_draft(config, edit->job, SLICE_NONE, (struct shifts){0});
+	config->source.last_read = SLICE_NONE;
+	config->source.shared_draft = NULL;
+	config->source.lister->price_update = edit->editor->price_update;
+	return settings;
+}
+
+/* The prices go first: a node that crashes in between still has its old version, and fetches the new one again. */
+static int store(struct edit *edit, const struct stored_version *next, const char *prices_draft)
+{
+	int rc = prices_store(edit->editor, next->version.prices.size ? prices_draft : NULL);
+
+	return rc < 0 ? rc : basis_store_version(edit->editor->data_dir, next, &edit->memory);
+}
+
+static void add_to_history(struct edit *edit, const struct shared_version *version, struct slice file_sections)
+{
+	const struct shared_version of_file = {.text = file_sections};
+	int rc = edit_sync_folder(edit->editor->data_dir);
+
+	if (rc == 0 && !edit->basis->stored.version.stamp.id && file_sections.size)
+		rc = history_add_shared(edit, &of_file);
+	if (rc == 0)
+		rc = history_add_shared(edit, version);
+	if (rc < 0)
+		run_say(edit->editor->config, LOG_WARN,
+			"tollgate: warning: this version may be missing from the history: %s", strerror(-rc));
+}
+
+/* Returns 0, -EINVAL if the errors were reported, or the -errno of the disk. After an error the old version is current.
+ */
+static int adopt(struct edit *edit, const struct shared_version *version, bool overruled)
+{
+	const struct editor *editor = edit->editor;
+	const char *draft = edit_print(edit, "%s.tollgate-draft", editor->price_update);
+	struct stored_version next = {*version, edit->basis->stored.file_sections, overruled};
+	struct config_parts loaded = {0};
+	int rc = split(edit, edit->basis->file, &loaded) ? 0 : -ENOMEM;
+
+	if (!edit->basis->stored.version.stamp.id)
+		next.file_sections = hash_of(loaded.shared_plain);
+	unlink(draft); /* left by a crash */
+	if (rc == 0 && version->prices.size)
+		rc = private_file_create(draft, version->prices);
+	if (rc == 0 && !run_config_try(editor->config, editor->node, edit->job, load(edit, &next, draft)))
+		rc = -EINVAL;
+	else if (rc == 0 && (rc = store(edit, &next, draft)) < 0)
+		run_config_revert(editor->config, editor->node, edit->snapshot);
+	unlink(draft);
+	if (rc == 0) {
+		add_to_history(edit, version, loaded.shared);
+		offer(edit);
+	}
+	return rc;
+}
+
+/* ---- a change at this node ---- */
+
+static void refuse(struct edit *edit, struct slice code, const char *message)
+{
+	reload_job_refuse(edit->job, 409, code, message, SLICE_NONE);
+}
+
+/* Of two changes that were made at once, all nodes take the one with the higher id. */
+static void await_members(struct edit *edit, struct config_exchange *exchange, struct config_stamp stamp)
+{
+	uint64_t deadline_ns = clock_monotonic_ns() + CONFIRM_WAIT_NS;
+	struct config_view view;
+	bool lost;
+
+	do {
+		poll(NULL, 0, CONFIRM_POLL_MS);
+		config_exchange_view(exchange, &view);
+		lost = view.newest.generation == stamp.generation && view.newest.id > stamp.id;
+	} while (!lost && (view.checked_id != stamp.id || view.confirming) && clock_monotonic_ns() < deadline_ns);
+	if (lost) {
+		refuse(edit, SLICE("config_changed"),
+			"Another node was changed at the same moment, and its change replaces this one. Read the "
+			"configuration again, and repeat the change.");
+		return;
+	}
+	if (*view.unconfirmed)
+		reload_job_warning(
+			edit->job, edit_print(edit, "these nodes do not have the change: %s", view.unconfirmed));
+	reload_job_unconfirmed(edit->job, view.unconfirmed);
+	reload_job_finish(edit->job, RELOAD_DONE);
+}
+
+/* A node that is behind would undo what it lacks. */
+static void publish(struct edit *edit, struct slice text, struct slice prices)
+{
+	const struct shared_version *served = &edit->basis->stored.version;
+	struct config_exchange *exchange = exchange_of(edit->editor);
+	const uint64_t parent = htole64(served->stamp.id);
+	struct shared_version next = {.salt = slice_of(edit->salt, SECRETS_SALT_BYTES),
+		.actor = reload_job_order(edit->job)->actor,
+		.ancestors = parts_join(slice_of(&parent, sizeof(parent)), served->ancestors, &edit->memory),
+		.text = basis_reveal(text, edit->editor->data_dir, &edit->memory),
+		.prices = prices};
+	struct config_view view = {0};
+	int rc;
+
+	if (CONFIG(CLUSTER) && exchange)
+		config_exchange_view(exchange, &view);
+	if (config_stamp_is_after(view.newest, served->stamp) ||
+		(CONFIG(CLUSTER) && replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy))) {
+		refuse(edit, SLICE("config_changed"),
+			"This node may lack the cluster's latest configuration. Read it again in a moment, or use another "
+			"node if GET /admin/cluster says that this one cannot apply it.");
+		return;
+	}
+	next.ancestors.size = MIN(next.ancestors.size, ANCESTORS_MAX * sizeof(parent));
+	next.stamp.generation = MAX(view.generation_max, served->stamp.generation) + 1;
+	rand_system(&next.stamp.id, sizeof(next.stamp.id));
+	next.stamp.id |= 1;
+	rc = edit->memory.failed ? -ENOMEM : next.text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : adopt(edit, &next, false);
+	if (rc == -EINVAL)
+		reload_job_finish(edit->job, RELOAD_REFUSED);
+	else if (rc < 0)
+		refuse(edit, SLICE("config_read_only"),
+			edit_print(edit, "The shared configuration cannot be stored in %s (%s).",
+				edit->editor->data_dir, strerror(-rc)));
+	else if (CONFIG(CLUSTER) && exchange)
+		await_members(edit, exchange, next.stamp);
+	else
+		reload_job_finish(edit->job, RELOAD_DONE);
+}
+
+void shared_change_prices(struct edit *edit, struct slice prices)
+{
+	const struct shared_version *served = &edit->basis->stored.version;
+
+	publish(edit, served->stamp.id ? served->text : shared_part(edit, edit->basis->file), prices);
+}
+
+/* `version` does not cover a node's own sections, so a text may be another node's, or older than the host's edit. */
+static void change_own(struct edit *edit, struct slice text, const struct config_parts *parts)
+{
+	struct config_file *file = &edit->file;
+	struct config_parts loaded;
+
+	if (file->own_read_only) {
+		refuse(edit, SLICE("config_read_only"),
+			edit_print(edit, "This changes a section that is each node's own. %s", file->own_read_only));
+	} else if (edit->needs_restart) {
+		refuse(edit, SLICE("cannot_edit"),
+			"This changes a node's own setting that needs a restart, as another node's text would. Edit it on the "
+			"host.");
+	} else if (file->exists && !file->fixed.size && split(edit, edit->basis->file, &loaded) &&
+		   !slice_equal(loaded.own_plain, file->parts.own_plain)) {
+		refuse(edit, SLICE("config_changed"),
+			"The file was edited on the host. Reload, and repeat the change.");
+	} else {
+		file->text = file->host_text;
+		config_file_replace(edit, edit->basis->stored.version.stamp.id
+						  ? parts_join(parts->own, file->parts.shared, &edit->memory)
+						  : text);
+	}
+}
+
+void shared_apply(struct edit *edit, struct slice text)
+{
+	struct config_parts before, after;
+	struct slice prices = edit->basis->stored.version.prices;
+
+	if (!edit_accepts(edit, text))
+		return;
+	if (!edit->basis->stored.version.stamp.id) /* The first change takes this node's update along, if it has one. */
+		(void)edit_read_file(edit, edit->editor->price_update, RELOAD_BODY_BYTES, &prices);
+	if (!split(edit, edit->file.text, &before) || !split(edit, text, &after))
+		reload_job_answer(edit->job, SLICE_NONE);
+	else if (slice_equal(before.own_plain, after.own_plain))
+		publish(edit, after.shared, prices);
+	else if (slice_equal(before.shared_plain, after.shared_plain))
+		change_own(edit, text, &after);
+	else
+		refuse(edit, SLICE("cannot_edit"),
+			"This changes both shared sections and this node's own, as another node's text would. Make the two "
+			"changes one after the other.");
+}
+
+/* ---- a change at another node ---- */
+
+/* A node that is further behind than the ancestors reach takes itself for one. */
+static bool undoes(const struct shared_version *version, const struct shared_version *served)
+{
+	const uint64_t id = htole64(served->stamp.id);
+
+	return id && !memmem(version->ancestors.data, version->ancestors.size, &id, sizeof(id)) &&
+	       version->stamp.generation - served->stamp.generation < ANCESTORS_MAX &&
+	       !(slice_equal(version->text, served->text) && slice_equal(version->prices, served->prices));
+}
+
+/* `rc` is as from adopt(). */
+static void report_failure(struct edit *edit, struct config_exchange *exchange, uint64_t id, int rc)
+{
+	if (rc == -EINVAL)
+		config_exchange_refuse(exchange, id, edit->editor->config->first_error);
+	else if (rc < 0)
+		config_exchange_refuse(exchange, id, edit_print(edit, "It cannot be stored: %s.", strerror(-rc)));
+}
+
+static void receive_version(struct edit *edit, struct config_exchange *exchange, struct slice bytes)
+{
+	const struct shared_version *served = &edit->basis->stored.version;
+	struct shared_version version;
+
+	if (!edit->basis->shares || !shared_version_unpack(&version, bytes) ||
+		!config_stamp_is_after(version.stamp, served->stamp))
+		return;
+	report_failure(edit, exchange, version.stamp.id, adopt(edit, &version, undoes(&version, served)));
+}
+
+/* The load waits again if some secrets are still missing. */
+static void receive_secrets(struct edit *edit, struct config_exchange *exchange, struct slice secrets)
+{
+	const struct editor *editor = edit->editor;
+	int rc = basis_store_secrets(editor->data_dir, secrets, &edit->memory);
+
+	if (rc == 0 && !run_config_try(editor->config, editor->node, NULL, load(edit, NULL, editor->price_update)))
+		rc = -EINVAL;
+	report_failure(edit, exchange, CONFIG_ID_OF_FILE, rc);
+}
+
+/* One start with TOLLGATE_KEK_PREVIOUS moves both files to the new key. */
+static void reseal(struct edit *edit)
+{
+	int rc = basis_store_secrets(edit->editor->data_dir, SLICE(""), &edit->memory);
+
+	if (rc == 0 && edit->basis->stored.version.stamp.id)
+		rc = basis_store_version(edit->editor->data_dir, &edit->basis->stored, &edit->memory);
+	if (rc < 0)
+		run_say(edit->editor->config, LOG_WARN,
+			"tollgate: warning: the shared configuration stays under its previous key: %s", strerror(-rc));
+}
+
+void shared_start(struct edit *edit)
+{
+	struct config_exchange *exchange = exchange_of(edit->editor);
+
+	if (getenv("TOLLGATE_KEK_PREVIOUS"))
+		reseal(edit);
+	offer(edit);
+	if (CONFIG(CLUSTER) && exchange && edit->editor->config->source.takes_over)
+		config_exchange_settle(exchange);
+}
+
+void shared_follow(struct edit *edit)
+{
+	struct config_exchange *exchange = exchange_of(edit->editor);
+	enum config_delivery delivery;
+	size_t size;
+	char *bytes;
+
+	if (!CONFIG(CLUSTER) || !exchange)
+		return;
+	if (!edit->basis->offered)
+		offer(edit);
+	if (!replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy))
+		config_exchange_settle(exchange);
+	delivery = config_exchange_take(exchange, &bytes, &size);
+	if (delivery == DELIVERY_VERSION)
+		receive_version(edit, exchange, slice_of(bytes, size));
+	else if (delivery == DELIVERY_SECRETS && edit->basis->wanted.size)
+		receive_secrets(edit, exchange, slice_of(bytes, size));
+	if (delivery)
+		sealed_free(bytes, size);
+}
