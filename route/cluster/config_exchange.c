@@ -35,14 +35,13 @@ struct config_exchange {
 	struct slice version, secrets, wanted; /* one allocation, in this order */
 	struct config_view view;
 	uint64_t holder; /* a live member that serves view.newest */
-	enum config_delivery delivery;
+	_Atomic(enum config_delivery) delivery;
 	char *delivered;
 	size_t delivered_bytes;
 
-	/* The cluster's thread alone uses the rest. A request is an enum config_delivery, and the ids of wanted
-	 * secrets. */
+	/* The cluster's thread alone uses the rest. */
 	struct cluster_call call;
-	char request[1 + WANTED_MAX * CONFIG_SECRET_ID_BYTES];
+	char request[1 + WANTED_MAX * CONFIG_SECRET_ID_BYTES]; /* an enum config_delivery, and the ids of secrets */
 	bool fetching;
 	uint64_t retry_ns;
 	size_t turn; /* The members are asked in turn. */
@@ -357,6 +356,11 @@ void config_exchange_settle(struct config_exchange *exchange)
 	exchange->settled = true;
 	note_readiness(exchange);
 	pthread_mutex_unlock(&exchange->mutex);
+}
+
+bool config_exchange_has_delivery(struct config_exchange *exchange)
+{
+	return atomic_load(&exchange->delivery);
 }
 
 enum config_delivery config_exchange_take(struct config_exchange *exchange, char **bytes, size_t *size)

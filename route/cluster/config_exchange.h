@@ -63,6 +63,8 @@ void config_exchange_refuse(struct config_exchange *exchange, uint64_t id, const
 /* From now on, the node stays ready while it fetches a version. */
 void config_exchange_settle(struct config_exchange *exchange);
 
+bool config_exchange_has_delivery(struct config_exchange *exchange);
+
 /* Takes what was fetched. The caller frees the bytes with sealed_free(). */
 enum config_delivery config_exchange_take(struct config_exchange *exchange, char **bytes, size_t *size);
 

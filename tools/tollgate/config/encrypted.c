@@ -222,8 +222,7 @@ static void list_secret(struct walk *walk, struct config_node *secret)
 		pack_string(&walk->known, text);
 }
 
-/* A secret takes the place of its encrypted form and of that form's quotes. One in a line of comment stays encrypted.
- */
+/* A secret replaces its encrypted form and that form's quotes. One in a line of comment stays encrypted. */
 static void write_line(struct text *text, struct slice line, struct slice known)
 {
 	bool is_comment = line.data[strspn(line.data, " ")] == '#';

@@ -246,6 +246,15 @@ static bool serve_job(struct run *run)
 	return true;
 }
 
+static void follow_cluster(struct run *run)
+{
+	if (!editor_tell_cluster(&run->editor))
+		return;
+	systemd_set_busy(&run->control.systemd, true);
+	editor_follow_cluster(&run->editor);
+	systemd_set_busy(&run->control.systemd, false);
+}
+
 /* Returns for how long the drain is to be announced. */
 static uint64_t serve(struct run *run)
 {
@@ -271,7 +280,7 @@ static uint64_t serve(struct run *run)
 		run_config_follow_lists(&run->config, run->node);
 		if (signal_number == SIGHUP)
 			reload(run, NULL);
-		editor_follow_cluster(&run->editor);
+		follow_cluster(run);
 		flushed += serve_job(run); /* more may follow soon */
 	}
 }

@@ -68,6 +68,7 @@ void shared_apply(struct edit *edit, struct slice text);
 void shared_change_prices(struct edit *edit, struct slice prices); /* empty: the built-in ones */
 struct slice shared_part(struct edit *edit, struct slice text);
 void shared_start(struct edit *edit);
+void shared_tell(struct edit *edit);
 void shared_follow(struct edit *edit);
 
 /* history.c. `actor` has NULL data for a version that was written by other means. */

@@ -289,10 +289,17 @@ static void run_task(const struct editor *editor, struct reload_job *job, void (
 	snapshot_give(&edit.snapshot);
 }
 
+bool editor_tell_cluster(const struct editor *editor)
+{
+	if (!CONFIG(CLUSTER) || !node_config_exchange(editor->node))
+		return false;
+	run_task(editor, NULL, shared_tell);
+	return config_exchange_has_delivery(node_config_exchange(editor->node));
+}
+
 void editor_follow_cluster(const struct editor *editor)
 {
-	if (node_config_exchange(editor->node))
-		run_task(editor, NULL, shared_follow);
+	run_task(editor, NULL, shared_follow);
 }
 
 void editor_init(struct editor *editor, struct run_config *config, struct node *node)

@@ -18,7 +18,8 @@ struct editor {
 void editor_init(struct editor *editor, struct run_config *config, struct node *node);
 void editor_serve(const struct editor *editor, struct reload_job *job); /* also finishes the job */
 
-/* Call it often: tells the cluster of this node's configuration, and applies what other nodes have changed. */
+/* Call the first often. It returns true if another node's change has come, which the second applies. */
+bool editor_tell_cluster(const struct editor *editor);
 void editor_follow_cluster(const struct editor *editor);
 
 #endif

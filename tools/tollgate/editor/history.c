@@ -60,8 +60,8 @@ static bool read_version(struct edit *edit, uint64_t id, struct version *version
 		return false;
 	version->members = slice_after(slice_cut(&version->text, '\n'), strlen("# "));
 	version->id = id;
-	if (slice_starts_with(
-		    version->text, SLICE(SHARED_MARK))) { /* The file must not get its secrets in the clear. */
+	if (slice_starts_with(version->text, SLICE(SHARED_MARK))) {
+		/* Without shared_config, a restore would write its secrets to the file in the clear. */
 		if (!edit->basis->shares ||
 			!parameter_u64(slice_after(slice_cut(&version->text, '\n'), strlen(SHARED_MARK)), &version->id))
 			return false;

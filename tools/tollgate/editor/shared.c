@@ -118,8 +118,7 @@ static void add_to_history(struct edit *edit, const struct shared_version *versi
 			"tollgate: warning: this version may be missing from the history: %s", strerror(-rc));
 }
 
-/* Returns 0, -EINVAL if the errors were reported, or the -errno of the disk. After an error the old version is current.
- */
+/* Returns 0, -EINVAL if the errors were reported, or the disk's -errno. After an error the old version is current. */
 static int adopt(struct edit *edit, const struct shared_version *version, bool overruled)
 {
 	const struct editor *editor = edit->editor;
@@ -336,20 +335,21 @@ void shared_start(struct edit *edit)
 		config_exchange_settle(exchange);
 }
 
+void shared_tell(struct edit *edit)
+{
+	if (!edit->basis->offered)
+		offer(edit);
+	if (CONFIG(CLUSTER) && !replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy))
+		config_exchange_settle(exchange_of(edit->editor));
+}
+
 void shared_follow(struct edit *edit)
 {
 	struct config_exchange *exchange = exchange_of(edit->editor);
-	enum config_delivery delivery;
-	size_t size;
-	char *bytes;
+	size_t size = 0;
+	char *bytes = NULL;
+	enum config_delivery delivery = CONFIG(CLUSTER) ? config_exchange_take(exchange, &bytes, &size) : DELIVERY_NONE;
 
-	if (!CONFIG(CLUSTER) || !exchange)
-		return;
-	if (!edit->basis->offered)
-		offer(edit);
-	if (!replicator_is_joining(node_gateway(edit->editor->node)->services.tenancy))
-		config_exchange_settle(exchange);
-	delivery = config_exchange_take(exchange, &bytes, &size);
 	if (delivery == DELIVERY_VERSION)
 		receive_version(edit, exchange, slice_of(bytes, size));
 	else if (delivery == DELIVERY_SECRETS && edit->basis->wanted.size)
