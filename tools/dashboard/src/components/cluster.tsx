@@ -5,6 +5,7 @@ import { Failure, Notice } from "./layout";
 interface Status {
   enabled: boolean;
   node: string;
+  shared_config?: boolean;
   members: { node: string; state: string }[];
 }
 
@@ -15,6 +16,19 @@ export function OneNode({ what }: { what: string }) {
   return (
     <Notice>
       {what} the node {data.node} alone.
+    </Notice>
+  );
+}
+
+/** Which nodes a change of the configuration reaches. */
+export function ChangeReach() {
+  const { data, error } = useGet<Status>("/admin/cluster");
+  if (!data?.enabled) return <Failure error={error} />;
+  return (
+    <Notice>
+      {data.shared_config
+        ? "The nodes share their configuration. A change here reaches all of them, except in a node's own sections, such as listen and log."
+        : `Each node has its own file, unless cluster.shared_config is on. A change here reaches the node ${data.node} alone.`}
     </Notice>
   );
 }

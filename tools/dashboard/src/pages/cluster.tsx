@@ -1,7 +1,7 @@
 import { FormOpener } from "../components/actions";
 import { Card, Facts, Loaded, Notice, Page } from "../components/layout";
 import { type Column, Table, moneyColumn, numberColumn, textColumn } from "../components/table";
-import { Badge, Code, Named, State } from "../components/values";
+import { Badge, Code, Named, State, Time } from "../components/values";
 import { change } from "../lib/api";
 import { count, duration, words } from "../lib/format";
 import { useGet } from "../lib/hooks";
@@ -39,19 +39,23 @@ interface Voter {
   reachable: boolean;
 }
 
-interface Problem {
+interface Alarm {
   alarm: string;
   node: string | null;
   workspace: string | null;
   message: string;
+  detail: string | null;
+  raised_at: string;
+  ended_at: string | null;
 }
 
 interface Status {
   enabled: boolean;
   node: string;
   members: Member[];
-  alarms?: string[];
-  problems?: Problem[];
+  shared_config?: boolean;
+  problems?: Alarm[];
+  past_alarms?: Alarm[];
   voters?: Voter[];
   takeover?: string;
   rights?: { workspaces?: Rights[] };
@@ -91,18 +95,34 @@ const RIGHTS_COLUMNS: Column<Rights>[] = [
   moneyColumn("Unaccounted", (rights) => rights.unaccounted_usd),
 ];
 
-function problemNotice({ alarm, node, workspace, message }: Problem) {
+function describe({ alarm, node, workspace, message, detail }: Alarm) {
   const subject = [words(alarm), node && `node ${node}`, workspace && `workspace ${workspace}`];
+  return `${subject.filter(Boolean).join(", ")}. ${message} ${detail ?? ""}`;
+}
+
+function problemNotice(problem: Alarm) {
   return (
     <Notice tone="bad">
-      Alarm: {subject.filter(Boolean).join(", ")}. {message}
+      Alarm: {describe(problem)} Raised: <Time of={problem.raised_at} />.
+    </Notice>
+  );
+}
+
+// Without an end, the gateway cannot tell whether the cause lasts.
+function pastNotice(past: Alarm) {
+  return past.ended_at ? (
+    <Notice>
+      This alarm has ended: {describe(past)} Raised: <Time of={past.raised_at} />. Ended: <Time of={past.ended_at} />.
+    </Notice>
+  ) : (
+    <Notice tone="warn">
+      Earlier alarm: {describe(past)} Last raised: <Time of={past.raised_at} />.
     </Notice>
   );
 }
 
 function overview(status: Status) {
-  const { enabled, node, members, alarms, problems = [], voters, takeover, rights } = status;
-  const earlier = alarms?.filter((name) => !problems.some(({ alarm }) => alarm === name));
+  const { enabled, node, members, problems = [], past_alarms = [], voters, takeover, rights } = status;
   const present = members.filter(({ state }) => state !== "left");
   const leave = (
     <FormOpener
@@ -119,9 +139,7 @@ function overview(status: Status) {
     <>
       {!enabled && <Notice>This gateway runs alone. The configuration's section "cluster" joins it to others.</Notice>}
       {problems.map(problemNotice)}
-      {earlier?.map((alarm) => (
-        <Notice tone="warn">Alarm since this node started: {words(alarm)}</Notice>
-      ))}
+      {past_alarms.map(pastNotice)}
       <Facts
         tiles
         of={{
@@ -129,6 +147,7 @@ function overview(status: Status) {
           Alive: `${present.filter(({ state }) => state === "alive").length} of ${present.length}`,
           Regions: count(new Set(present.map(({ region }) => region)).size),
           Takeover: words(takeover ?? "off"),
+          Configuration: status.shared_config ? "Shared" : "Each node's own",
         }}
       />
       <Card title="Members" actions={enabled && may("POST /admin/cluster/leave") && leave}>

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Action, Opener } from "../components/actions";
-import { OneNode } from "../components/cluster";
+import { ChangeReach } from "../components/cluster";
 import { Diff, Editor, useConfigText } from "../components/editor";
 import { Form } from "../components/form";
 import { Card, Dialog, Loaded, Notice, Page } from "../components/layout";
@@ -119,7 +119,7 @@ export function Configuration() {
   );
   return (
     <Page title="Configuration" about="A change is checked first, and applied without cutting a call.">
-      <OneNode what="Each node has its own file. A change here reaches" />
+      <ChangeReach />
       <Loaded from={file}>
         {(current) => (
           <>

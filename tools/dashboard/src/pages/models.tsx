@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Opener } from "../components/actions";
-import { OneNode } from "../components/cluster";
+import { ChangeReach } from "../components/cluster";
 import { Locked } from "../components/editor";
 import { Search, searchFinds } from "../components/filters";
 import { Form } from "../components/form";
@@ -125,7 +125,7 @@ export function Models() {
         </>
       }
     >
-      {config.editable && <OneNode what="Each node has its own models. A change here reaches" />}
+      {config.editable && <ChangeReach />}
       <Locked config={config} />
       <Card title="Catalog" about="Prices are for a million tokens." actions={<Search />}>
         <ListTable<Model>

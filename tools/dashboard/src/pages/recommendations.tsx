@@ -270,7 +270,7 @@ export function Recommendations() {
             {!coverage.whole && (
               <Notice>
                 Idle or wide keys, budgets and servers are not judged in a cluster, since that needs all calls. A change
-                of the configuration file reaches this node alone.
+                of the configuration file reaches this node alone, unless cluster.shared_config is on.
               </Notice>
             )}
             {has_more && status === "open" && <Notice>There are more. They appear as these are decided.</Notice>}

@@ -1,5 +1,5 @@
 import { Settings } from "../components/actions";
-import { OneNode } from "../components/cluster";
+import { ChangeReach } from "../components/cluster";
 import { Locked } from "../components/editor";
 import { Form } from "../components/form";
 import { Card, Loaded, Page } from "../components/layout";
@@ -54,7 +54,7 @@ function RulesAndBreaker({ current, models }: { current: object; models: Model[]
       title="Circuit breaker and rules"
       about="These are part of the configuration, which the role owner may change."
     >
-      {config.editable && <OneNode what="A change here reaches" />}
+      {config.editable && <ChangeReach />}
       <Locked config={config} what="They" />
       <Form
         key={config.file.data?.version}

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { OneNode } from "../components/cluster";
+import { ChangeReach } from "../components/cluster";
 import { Fields, Form, submitting } from "../components/form";
 import { Card, Failure, Loaded, Notice, Page } from "../components/layout";
 import { Code } from "../components/values";
@@ -85,7 +85,7 @@ export function Setup() {
 
   return (
     <Page title="Setup" about="Three steps from a provider's key to the first response.">
-      <OneNode what="Each node has its own file. The provider is saved on" />
+      <ChangeReach />
       {done ? (
         <FirstCall model={trial?.model ?? "auto"} />
       ) : (
