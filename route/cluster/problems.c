@@ -133,15 +133,19 @@ static void print_alarm(const struct cluster *cluster, unsigned alarm, struct te
 	unsigned problem = is_event ? 0 : alarm - GOSSIP_ALARMS;
 	const struct cluster_problem_state *state = is_event ? &no_case : &cluster->problems[problem];
 	const char *message = times->ended_ns ? kinds[problem].past : kinds[problem].message;
+	char whole[2 * sizeof(state->detail)];
 
 	json_put_object(json, NULL);
 	json_put_string(json, "alarm", is_event ? gossip_alarm_names[alarm] : kinds[problem].name);
 	json_put_string(json, "node", state->node[0] ? state->node : NULL);
 	json_put_string(json, "workspace", state->workspace[0] ? state->workspace : NULL);
-	json_put_string(json, "message", is_event ? event_messages[alarm] : message);
-	json_put_string(json, "detail", state->detail[0] ? state->detail : NULL);
-	print_time(json, "raised_at", times->raised_ns);
-	print_time(json, "ended_at", times->ended_ns);
+	snprintf(whole, sizeof(whole), "%s%s%s", is_event ? event_messages[alarm] : message,
+		state->detail[0] ? " " : "", state->detail);
+	json_put_string(json, "message", whole);
+	if (is_event || times->ended_ns) {
+		print_time(json, "raised_at", times->raised_ns);
+		print_time(json, "ended_at", times->ended_ns);
+	}
 	text_char(json, '}');
 }
 

@@ -132,7 +132,7 @@ static bool print_voters(const struct client *client)
 static void print_alarm(const struct client *client, json_ref problem, const char *title)
 {
 	static const char *const parts[][2] = {{" ", "alarm"}, {", node ", "node"}, {", workspace ", "workspace"},
-		{":\n  ", "message"}, {"\n  ", "detail"}, {"\n  Raised at ", "raised_at"}, {", ended at ", "ended_at"}};
+		{":\n  ", "message"}, {"\n  Raised at ", "raised_at"}, {", ended at ", "ended_at"}};
 
 	printf("\n%s", title);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(*parts); i++) {

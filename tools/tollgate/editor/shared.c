@@ -285,7 +285,8 @@ static bool undoes(const struct shared_version *version, const struct shared_ver
 static void report_failure(struct edit *edit, struct config_exchange *exchange, uint64_t id, int rc)
 {
 	if (rc == -EINVAL)
-		config_exchange_refuse(exchange, id, edit->editor->config->first_error);
+		config_exchange_refuse(
+			exchange, id, edit_print(edit, "Its first error: %s.", edit->editor->config->first_error));
 	else if (rc < 0)
 		config_exchange_refuse(exchange, id, edit_print(edit, "It cannot be stored: %s.", strerror(-rc)));
 }

@@ -226,8 +226,8 @@ Cluster:
         members: [Member]
         heads?: [{ origin: string, log: =durable, have: integer, known: integer, hash: string }]
         alarms?: [string]
-        problems?: [Alarm]
-        past_alarms?: [Alarm]
+        problems?: [{ alarm: string, node: string | null, workspace: string | null, message: string }]
+        past_alarms?: [PastAlarm]
         shared_config?: boolean
         voters?: [Voter]
         takeover?: =on | =off | =no_majority
@@ -260,14 +260,13 @@ Cluster:
       rtt_ms?: number | null
       clock_offset_ms?: number
       keys?: [string -- A fingerprint.]
-    Alarm:
+    PastAlarm:
       alarm: string
       node: string | null
       workspace: string | null
       message: string
-      detail: string | null
       raised_at: time
-      ended_at: time | null -- Null while it lasts, and where the gateway cannot tell.
+      ended_at: time | null -- Null where the gateway cannot tell.
     Voter: { node: string, id: string, reachable: boolean }
     HeldRights: { held_usd: number, held_elsewhere_usd: number, lent_usd: number, unaccounted_usd: number }
     Rights:

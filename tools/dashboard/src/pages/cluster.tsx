@@ -39,12 +39,14 @@ interface Voter {
   reachable: boolean;
 }
 
-interface Alarm {
+interface Problem {
   alarm: string;
   node: string | null;
   workspace: string | null;
   message: string;
-  detail: string | null;
+}
+
+interface PastAlarm extends Problem {
   raised_at: string;
   ended_at: string | null;
 }
@@ -54,8 +56,8 @@ interface Status {
   node: string;
   members: Member[];
   shared_config?: boolean;
-  problems?: Alarm[];
-  past_alarms?: Alarm[];
+  problems?: Problem[];
+  past_alarms?: PastAlarm[];
   voters?: Voter[];
   takeover?: string;
   rights?: { workspaces?: Rights[] };
@@ -95,21 +97,17 @@ const RIGHTS_COLUMNS: Column<Rights>[] = [
   moneyColumn("Unaccounted", (rights) => rights.unaccounted_usd),
 ];
 
-function describe({ alarm, node, workspace, message, detail }: Alarm) {
+function describe({ alarm, node, workspace, message }: Problem) {
   const subject = [words(alarm), node && `node ${node}`, workspace && `workspace ${workspace}`];
-  return `${subject.filter(Boolean).join(", ")}. ${message} ${detail ?? ""}`;
+  return `${subject.filter(Boolean).join(", ")}. ${message}`;
 }
 
-function problemNotice(problem: Alarm) {
-  return (
-    <Notice tone="bad">
-      Alarm: {describe(problem)} Raised: <Time of={problem.raised_at} />.
-    </Notice>
-  );
+function problemNotice(problem: Problem) {
+  return <Notice tone="bad">Alarm: {describe(problem)}</Notice>;
 }
 
 // Without an end, the gateway cannot tell whether the cause lasts.
-function pastNotice(past: Alarm) {
+function pastNotice(past: PastAlarm) {
   return past.ended_at ? (
     <Notice>
       This alarm has ended: {describe(past)} Raised: <Time of={past.raised_at} />. Ended: <Time of={past.ended_at} />.

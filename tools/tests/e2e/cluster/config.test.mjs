@@ -165,7 +165,7 @@ const shared = {
     for (const node of nodes) {
       const found = await until(() => problem(node, "config_not_applied"), `${node.name} has the problem`);
       assert.equal(found.node, "n3");
-      assert.match(found.detail, /THIRD_KEY is not set/);
+      assert.match(found.message, /THIRD_KEY is not set/);
     }
     assert.deepEqual([await serves(n3, "of-second"), await serves(n3, "of-third"), await n3.ready()], [true, false, true]);
     assert.equal((await patch(n3, [addModel("on-an-old-version")])).body.error.code, "config_changed");
@@ -186,7 +186,7 @@ const shared = {
     const ended = await until(async () => (await n1.status()).past_alarms.find(({ alarm }) => alarm === "config_not_applied"), "the alarm ends");
     assert.ok(Date.parse(ended.raised_at) <= Date.parse(ended.ended_at));
     assert.match((await command(n1, "cluster", "status", "--url", n1.base)).stdout,
-      /Ended alarm config_not_applied, node n3:\n {2}A node could not apply.*\n.*THIRD_KEY.*\n {2}Raised at 2\S+, ended at 2/);
+      /Ended alarm config_not_applied, node n3:\n {2}A node could not apply.*THIRD_KEY.*\n {2}Raised at 2\S+, ended at 2/);
   },
 
   "the shared version survives a backup and a new TOLLGATE_KEK, without the other nodes": async (cluster) => {
@@ -242,12 +242,12 @@ const apart = {
     return withCluster(build, { config, nodes: [{}, otherWords, { ...cheaper, cluster: { compare_config: false } }, cheaper] }, async ({ nodes }) => {
       const [n1, n2, n3, n4] = nodes;
       for (const node of [n1, n2]) {
-        const { node: name, detail } = await until(() => problem(node, "config_differs"), `${node.name} has the problem`);
-        assert.deepEqual([name, detail], ["n4", "The models differ."]);
+        const { node: name, message } = await until(() => problem(node, "config_differs"), `${node.name} has the problem`);
+        assert.deepEqual([name, message.split(". ").at(-1)], ["n4", "The models differ."]);
       }
       assert.equal(await problem(n3, "config_differs"), undefined);
       assert.equal((await n4.admin("PUT", "/admin/catalog", { text: PRICES })).status, 200);
-      await until(async () => (await problem(n1, "config_differs")).detail === "The models and the catalog's prices differ.", "the update counts");
+      await until(async () => (await problem(n1, "config_differs")).message.endsWith("The models and the catalog's prices differ."), "the update counts");
       assert.equal(storedPrices(n1), null);
       await changed(n4, [{ op: "set", path: ["models", "id=first", "price", "input"], value: 1 }]);
       await n4.admin("DELETE", "/admin/catalog");
