@@ -107,6 +107,11 @@ static bool name_of(const struct store_query *query, bool of_days, struct slice 
 	return is_of_tag(query, *name);
 }
 
+static bool has_all_in_edges(const struct store_query *query)
+{
+	return query->filter.bounds || (query->spend_export && query->spend_export->has_all_in_edges);
+}
+
 /* Whether the all-time totals answer the query. */
 static bool is_all_time(const struct store_query *query)
 {
@@ -293,7 +298,7 @@ static int gather_edges(const struct store_query *query, struct slice last, size
 
 static int gather_month(struct kv *kv, const struct store_query *query, struct rows *rows)
 {
-	int rc = query->filter.bounds ? 0 : gather(kv, query, rows);
+	int rc = has_all_in_edges(query) ? 0 : gather(kv, query, rows);
 
 	if (rc == 0)
 		rc = gather_edges(query, SLICE(""), SIZE_MAX, rows);
@@ -360,7 +365,8 @@ static int gather_statement(struct kv *kv, const struct store_query *query, stru
 		.filter = query->filter,
 		.from_day = query->from_day,
 		.to_day = query->to_day,
-		.spend_export = &(struct spend_export){.edges = query->spend_export->edges}};
+		.spend_export = &(struct spend_export){
+			.edges = query->spend_export->edges, .has_all_in_edges = has_all_in_edges(query)}};
 	struct rows all = {0}, workspaces = {0};
 	int rc = gather_month(kv, query, &all);
 	size_t next = 0;
@@ -388,8 +394,8 @@ static int gather_piece(struct kv *kv, const struct store_query *query, struct r
 
 	if (!walk)
 		return -EIO;
-	if (query->filter.bounds)
-		rc = 0; /* the edges have all rows */
+	if (has_all_in_edges(query))
+		rc = 0;
 	else if (daily || query->dimension == COUNTER_DAY)
 		rc = gather_run(walk, query, slice_of(prefix, 2), slice_of(&from_day, DAY_BYTES), rows);
 	else
@@ -478,7 +484,7 @@ static void sort_page(const struct store_query *query, struct rows *rows)
 }
 
 /* A call is in the row of each of its tags, and once in the total. */
-static int answer_bound_page(struct store_query *query, struct rows *rows)
+static int answer_edges_page(struct store_query *query, struct rows *rows)
 {
 	const struct store_query once = {
 		.dimension = query->dimension == COUNTER_TAG ? COUNTER_TOTAL : query->dimension,
@@ -563,8 +569,8 @@ bool spend_answer(struct kv *kv, struct store_query *query)
 		query->slice_count++;
 		return false;
 	}
-	if (rc == 0 && query->filter.bounds && query->format == STORE_FORMAT_JSON)
-		rc = answer_bound_page(query, &rows);
+	if (rc == 0 && has_all_in_edges(query) && query->format == STORE_FORMAT_JSON)
+		rc = answer_edges_page(query, &rows);
 	else if (rc == 0)
 		rc = query->spend_export ? answer_piece(kv, query, &rows) : answer_page(kv, query, &rows);
 	rows_fini(&rows);

@@ -14,6 +14,7 @@ struct spend_export {
 	bool is_statement;
 	struct slice tag;
 	struct edges *edges; /* of days in the query's time zone: the first piece sums them, for spend_export_fini() */
+	bool has_all_in_edges; /* the caller has made `edges`, and the counters are not read */
 	size_t last_bytes;
 	char last[COUNTER_KEY_BYTES_MAX]; /* the name at which the piece before ended, if the query has a cursor */
 };

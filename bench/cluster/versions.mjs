@@ -1,25 +1,30 @@
 // Nodes of two builds side by side. Each shared thing is tried from each node to each other one, and then the old nodes
 // are renewed under load. The first run has an old home, and the second a new one. In the third all are old and in
-// `join`, so they become voters.
+// `join`, so they become voters. The load's provider keeps its own bill, which statements and the budget must equal, also
+// after one node has been destroyed and another has left.
 //
-// usage: node versions.mjs BUILD OLD_BUILD
+// usage: node versions.mjs BUILD OLD_BUILD [voters]      With `voters`, only the third run is made.
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import fs from "node:fs";
 import path from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { ask, count, openCalls, saying, spread } from "../../tools/tests/e2e/support/cluster_calls.mjs";
+import { Provider, TOKENS_A_USD } from "../../tools/tests/e2e/support/cluster_money.mjs";
 import { Load } from "../../tools/tests/e2e/support/cluster_renewal.mjs";
-import { CHAT, DONE, call, expectReceiptsOnce, expectSound } from "../../tools/tests/e2e/support/generations.mjs";
-import { MASTER_KEY, startMock, until } from "../../tools/tests/e2e/support/harness.mjs";
+import { CHAT, DONE, begin, call, expectReceiptsOnce, expectSound } from "../../tools/tests/e2e/support/generations.mjs";
+import { MASTER_KEY, run as runProgram, until } from "../../tools/tests/e2e/support/harness.mjs";
 
-const [build, oldBuild] = process.argv.slice(2).map((folder) => path.resolve(folder));
-assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD");
-const ALLOWED = 12, CALLS_A_STEP = 40;
+const [build, oldBuild] = process.argv.slice(2, 4).map((folder) => path.resolve(folder)), onlyVoters = process.argv[4] === "voters";
+assert.ok(oldBuild, "usage: node versions.mjs BUILD OLD_BUILD [voters]");
+const ALLOWED = 12, CALLS_A_STEP = 40, UNSENT_MS = 10000;
 
-// An output token costs 0.001 USD.
-const settingsWith = (mock) => ({
-  providers: [{ name: "own" }, { name: "test", base_url: `${mock.base}/v1`, credentials: [{ name: "one", api_key: "any" }] }],
+// An output token of own/m costs 0.001 USD.
+const settingsWith = (till) => ({
+  providers: [{ name: "own" }, { name: "test", base_url: `http://127.0.0.1:${till.server.address().port}/v1`, credentials: [{ name: "one", api_key: "any" }] }],
   models: [{ id: "own/m", aliases: ["m"], provider: "own", upstream_model: "m", price: { input: 0, output: 1000 } },
-    { id: "test/mock", provider: "test", upstream_model: "mock" }],
+    { id: "test/mock", provider: "test", upstream_model: "mock", price: { input: 0, output: 1e6 / TOKENS_A_USD } }],
   lockout: { failures: 0 },
   projects: [{ id: "app", endpoints: [{ slug: "talk", model: "m", user_template: "{{input.text}}", sessions: { enabled: true } }] }],
   keys: { app: { scopes: ["chat", "responses", "endpoints"] }, cached: { cache: { cache_enabled: true } } },
@@ -84,8 +89,8 @@ const checks = {
     };
   },
   async "an idempotency key"(from, name) {
-    const once = (node) => ask(node, "app", saying(name), { "idempotency-key": name }), { text } = await once(from);
-    return async (to) => assert.equal((await once(to)).text, text);
+    const send = (node) => ask(node, "app", saying(name), { "idempotency-key": name }), { text } = await send(from);
+    return async (to) => assert.equal((await send(to)).text, text);
   },
   async "a session"(from, name, world) {
     const session = (await talk(from, name)).headers["x-session-id"];
@@ -149,15 +154,18 @@ async function restart(node, load) {
 }
 
 // The home is first restarted as it is, so that nodes of the other version stand in for it.
-async function renew({ cluster, nodes }) {
-  const key = await makeKey(nodes[0], "load", { limits: { rpm: 1000000 }, budget: { monthly_usd: 1000 } });
+async function renew(world) {
+  const { cluster, nodes } = world;
+  const key = world.loadKey = await makeKey(nodes[0], "load", { limits: { rpm: 1000000 }, budget: { monthly_usd: 1000 } });
   const load = new Load(nodes[0], key.secret, 6), [first, ...others] = nodes.filter((node) => node.build === oldBuild);
   const steps = [[nodes[0], nodes[0].build, restart], [first, build, (node) => node.handOver()], ...others.map((node) => [node, build, restart])];
   try {
     for (const node of nodes.slice(1)) await load.add(node);
     await load.expectAnswers(CALLS_A_STEP, "at the start");
     for (const [node, next, how] of steps) {
-      for (const other of nodes) assert.notEqual((await other.status()).takeover, "on", "takeover waits for the last old node");
+      const statuses = await Promise.all(nodes.map((other) => other.status()));
+      if (statuses.some(({ takeover }) => !takeover)) // a release without voters
+        for (const { takeover } of statuses) assert.notEqual(takeover, "on", "takeover waits for the last old node");
       node.build = next;
       await how(node, load);
       await cluster.joined();
@@ -169,6 +177,33 @@ async function renew({ cluster, nodes }) {
   assert.deepEqual(load.failed, []);
   await expectReceiptsOnce(nodes.at(-1).base, load.answered);
   console.log(`\t${load.answered.length} calls answered, each with one receipt`);
+}
+
+async function expectBill({ nodes, till, loadKey }) {
+  const month = new Date().toISOString().slice(0, 7), tokensOf = (usd) => Math.round(usd * TOKENS_A_USD);
+  for (const node of nodes.filter(({ running }) => running)) {
+    const { headers, text } = await begin(node.base, `/admin/statement?month=${month}&by=key&format=jsonl`, undefined, { key: MASTER_KEY });
+    const row = (await text).split("\n").filter(Boolean).map((line) => JSON.parse(line)).find(({ key }) => key === loadKey.id);
+    console.log(`\t${node.name}'s statement has ${row?.spend_usd} USD of a bill of ${till.billedTokens / TOKENS_A_USD}`);
+    assert.deepEqual([tokensOf(row?.spend_usd), headers["x-gateway-unanswered"]], [till.billedTokens, undefined], node.name);
+    const budget = async () => (await node.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === loadKey.id);
+    await until(async () => tokensOf((await budget()).spent_usd) === till.billedTokens, `${node.name}'s budget has the bill`);
+  }
+}
+
+// What the nodes spent while they were old outlives them too.
+async function expectBillWithoutNodes(world) {
+  const [destroyed, leaving, last] = world.nodes, { id } = await destroyed.status();
+  await sleep(UNSENT_MS);
+  await destroyed.kill();
+  fs.rmSync(destroyed.store, { recursive: true });
+  for (const node of [leaving, last])
+    await until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
+  await expectBill(world);
+  const left = await runProgram(`${build}/tollgate`, ["cluster", "leave", leaving.name], { TOLLGATE_URL: leaving.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
+  assert.equal(left.code, 0, left.stderr);
+  await leaving.stop();
+  await expectBill(world);
 }
 
 async function expectAgreement({ cluster, nodes }) {
@@ -185,8 +220,11 @@ async function expectTakeover({ cluster, nodes: [home, ...others] }) {
   await home.start();
 }
 
-async function run(mock, builds, voters = false) {
-  const world = await openCalls(build, 0, settingsWith(mock)), { cluster, nodes } = world;
+async function run(builds, voters = false) {
+  const till = new Provider();
+  till.server.keepAliveTimeout = 0;
+  await once(till.server.listen(0, "127.0.0.1"), "listening");
+  const world = { ...await openCalls(build, 0, settingsWith(till)), till }, { cluster, nodes } = world;
   try {
     for (const own of builds) Object.assign(await cluster.add({ cluster: { lease_wait_ms: 2000 } }), { build: own });
     if (voters) cluster.seeds = nodes.map(({ address }) => address);
@@ -197,11 +235,16 @@ async function run(mock, builds, voters = false) {
     const checkRenewed = await makeForEachPair(world, "from before the renewal");
     await attempt("equal records and no alarm, side by side", () => expectAgreement(world));
     await attempt("renewal under load", () => renew(world));
+    await attempt("the provider's bill, after the renewal", () => expectBill(world));
     await checkRenewed();
     await attempt("equal records and no alarm, after the renewal", () => expectAgreement(world));
     if (voters) await attempt("a takeover after the renewal", () => expectTakeover(world));
     for (const node of nodes.toReversed()) await node.stop().then(() => expectSound(build, node.store));
+    for (const node of nodes) await node.start();
+    await cluster.joined();
+    await attempt("the provider's bill, without two of the nodes", () => expectBillWithoutNodes(world));
   } finally {
+    till.server.close().closeAllConnections();
     await world.close();
   }
 }
@@ -224,13 +267,10 @@ async function forward(outsideBuild, insideBuild) {
   }
 }
 
-await forward(oldBuild, build);
-await forward(build, oldBuild);
-const mock = await startMock(build);
-try {
-  await run(mock, [oldBuild, build, oldBuild]);
-  await run(mock, [build, oldBuild, oldBuild]);
-  await run(mock, [oldBuild, oldBuild, oldBuild], true);
-} finally {
-  await mock.stop();
+if (!onlyVoters) {
+  await forward(oldBuild, build);
+  await forward(build, oldBuild);
+  await run([oldBuild, build, oldBuild]);
+  await run([build, oldBuild, oldBuild]);
 }
+await run([oldBuild, oldBuild, oldBuild], true);

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-enum { RECEIPTS_DEFAULT = 100, HISTOGRAM_DAYS = 7, BUCKETS_WANTED = 200 };
+enum { RECEIPTS_DEFAULT = 100, BUCKETS_WANTED = 200 };
 
 static void admin_receipt(struct request *request)
 {

@@ -53,20 +53,28 @@ static void refuse_parameter(struct request *request, struct slice name)
 		name);
 }
 
-/* False: the request was refused. */
-static bool read_query(struct request *request, enum store_format format, struct store_query *query)
+/* Returns the parameter that is wrong; NULL data: none is. */
+static struct slice read_sum(
+	struct request *request, struct slice rest, enum store_format format, struct store_query *query)
 {
-	struct slice rest = request->http->head.query, name, value;
+	struct slice name, value;
 
 	*query = (struct store_query){
 		.kind = STORE_QUERY_SPEND, .format = format, .dimension = COUNTER_WORKSPACE, .to_day = UINT32_MAX};
-	while (request_next_parameter(request, &rest, &name, &value)) {
-		if (set_parameter(query, name, value))
-			continue;
-		refuse_parameter(request, name);
-		return false;
-	}
-	return true;
+	while (request_next_parameter(request, &rest, &name, &value))
+		if (!set_parameter(query, name, value))
+			return name.data ? name : SLICE("");
+	return SLICE_NONE;
+}
+
+/* False: the request was refused. */
+static bool read_query(struct request *request, enum store_format format, struct store_query *query)
+{
+	struct slice wrong = read_sum(request, request->http->head.query, format, query);
+
+	if (wrong.data)
+		refuse_parameter(request, wrong);
+	return !wrong.data;
 }
 
 static void export_rows(struct request *request, struct store_query *query, bool daily)
@@ -143,26 +151,31 @@ static bool set_statement_parameter(struct store_query *query, struct slice name
 	return slice_equal(name, SLICE("tag")) && value.size && value.size <= TAG_BYTES_MAX;
 }
 
-/* Returns the parameter that is wrong or missing; NULL data: none is. */
-static struct slice read_statement(struct request *request, struct store_query *query)
+/*
+ * Returns the parameter that is wrong or missing; NULL data: none is. Every call has one key and one workspace, so those
+ * statements are plain exports.
+ */
+static struct slice read_statement(
+	struct request *request, struct slice rest, struct spend_export *export, struct store_query *query)
 {
-	struct slice rest = request->http->head.query, name, value;
+	struct slice name, value;
 
+	*query = (struct store_query){
+		.kind = STORE_QUERY_SPEND, .format = STORE_FORMAT_CSV, .dimension = COUNTER_TEAM, .spend_export = export};
 	while (request_next_parameter(request, &rest, &name, &value))
 		if (!set_statement_parameter(query, name, value))
 			return name;
 	if (!query->to_day)
 		return SLICE("month");
+	export->is_statement = query->dimension == COUNTER_TEAM || query->dimension == COUNTER_TAG;
 	return (query->dimension == COUNTER_TAG) == (query->spend_export->tag.data != NULL) ? SLICE_NONE : SLICE("tag");
 }
 
-/* Every call has one key and one workspace, so those statements are plain exports. */
 static void admin_statement(struct request *request)
 {
 	struct spend_export *export = arena_zalloc(&request->arena, sizeof(*export));
-	struct store_query query = {
-		.kind = STORE_QUERY_SPEND, .format = STORE_FORMAT_CSV, .dimension = COUNTER_TEAM, .spend_export = export};
-	struct slice wrong = export ? read_statement(request, &query) : SLICE_NONE;
+	struct store_query query;
+	struct slice wrong = export ? read_statement(request, request->http->head.query, export, &query) : SLICE_NONE;
 
 	if (wrong.data) {
 		request_refuse_invalid(request, SLICE("invalid_query"),
@@ -175,8 +188,20 @@ static void admin_statement(struct request *request)
 		request_refuse_memory(request);
 		return;
 	}
-	export->is_statement = query.dimension == COUNTER_TEAM || query.dimension == COUNTER_TAG;
 	admin_send_rows(request, &query, ROWS_ALL);
+}
+
+bool admin_spend_read(struct request *request, struct slice parameters, struct store_query *query)
+{
+	struct spend_export *export = query->spend_export;
+
+	if (request->route->handle == admin_statement)
+		return !read_statement(request, parameters, export, query).data;
+	if (read_sum(request, parameters, STORE_FORMAT_JSON, query).data)
+		return false;
+	export->daily = request->route->handle == admin_usage && query->dimension != COUNTER_DAY;
+	query->spend_export = export;
+	return true;
 }
 
 const struct route admin_spend_routes[] = {

@@ -14,8 +14,6 @@ enum { DOCUMENTS_BYTES_MAX = 64 << 20, FRAME_BYTES = 2048, CURSOR_PARAMETER_BYTE
 #define KEEP_NS (3 * NS_PER_S)
 #define STATUS_WAIT_NS (30 * NS_PER_S) /* for a member that replies, but whose store does not */
 
-static void advance(struct fanout *fanout);
-
 /* ---- the members ---- */
 
 static bool take_reply(struct source *source, struct slice bytes)
@@ -50,7 +48,7 @@ static void on_reply(struct cluster_call *call)
 	source->asking = 0;
 	free(call->reply);
 	free((void *)(uintptr_t)call->body.data);
-	advance(fanout);
+	fanout_advance(fanout);
 	request_release(fanout->request);
 }
 
@@ -182,15 +180,24 @@ void fanout_take(struct source *source, size_t bytes)
 
 /* ---- the client ---- */
 
+static bool is_missing(const struct source *source)
+{
+	return source->failed && !source->excused;
+}
+
 static void list_unanswered(const struct fanout *fanout, struct text *text, void (*add)(struct text *, struct slice))
 {
 	size_t start = text->size;
 
 	for (unsigned i = 0; i < fanout->count; i++) {
-		if (!fanout->sources[i].failed)
+		if (!is_missing(&fanout->sources[i]))
 			continue;
 		text_string(text, text->size > start ? "," : "");
 		add(text, fanout->sources[i].member->name);
+	}
+	for (unsigned i = 0; i < fanout->gone_count; i++) {
+		text_string(text, text->size > start ? "," : "");
+		add(text, fanout->gone[i]);
 	}
 }
 
@@ -203,7 +210,7 @@ void fanout_print_unanswered(const struct fanout *fanout, struct text *json)
 
 size_t fanout_frame_bytes(const struct fanout *fanout)
 {
-	return FRAME_BYTES + (size_t)fanout->count * 6 * GOSSIP_NAME_BYTES;
+	return FRAME_BYTES + ((size_t)fanout->count + fanout->gone_count) * 6 * GOSSIP_NAME_BYTES;
 }
 
 static void add_header_name(struct text *header, struct slice name)
@@ -214,10 +221,10 @@ static void add_header_name(struct text *header, struct slice name)
 
 static void add_unanswered_header(const struct fanout *fanout, struct text *headers)
 {
-	bool any = false;
+	bool any = fanout->gone_count;
 
 	for (unsigned i = 0; i < fanout->count; i++)
-		any |= fanout->sources[i].failed;
+		any |= is_missing(&fanout->sources[i]);
 	if (!any || headers->full)
 		return;
 	headers->full = !arena_text_reserve(&fanout->request->arena, headers, fanout_frame_bytes(fanout));
@@ -340,12 +347,12 @@ static void merge(struct fanout *fanout)
 		fanout->finished = true;
 		request->cause = SLICE("invalid_api_key");
 		request_break(request);
-	} else if (fanout->eager || request->head_sent || has_statuses(fanout)) {
+	} else if (fanout->eager || request->head_sent || (has_statuses(fanout) && fanout_knows_absent(fanout))) {
 		fanout->merge(fanout);
 	}
 }
 
-static void advance(struct fanout *fanout)
+void fanout_advance(struct fanout *fanout)
 {
 	struct request *request = fanout->request;
 
@@ -364,7 +371,7 @@ static void advance(struct fanout *fanout)
 
 static void on_timer(struct timer *timer)
 {
-	advance(container_of(timer, struct fanout, timer));
+	fanout_advance(container_of(timer, struct fanout, timer));
 }
 
 static void on_drained(struct request *request)
@@ -372,13 +379,13 @@ static void on_drained(struct request *request)
 	struct fanout *fanout = request->handler;
 
 	fanout->waits_for_client = false;
-	advance(fanout);
+	fanout_advance(fanout);
 }
 
 static void on_done(struct request *request)
 {
 	page_done(request);
-	advance(request->handler); /* closes the sources */
+	fanout_advance(request->handler); /* closes the sources */
 }
 
 static void on_freed(struct request *request)
@@ -409,5 +416,5 @@ void fanout_start(struct fanout *fanout)
 	timer_init(&fanout->timer, on_timer);
 	for (unsigned i = 0; i < fanout->count; i++)
 		open_source(&fanout->sources[i]);
-	advance(fanout);
+	fanout_advance(fanout);
 }

@@ -24,6 +24,7 @@ struct source {
 	struct slice media_type;
 	bool open;    /* the member has more */
 	bool failed;  /* The member counts as unanswered. */
+	bool excused; /* It has failed, but the response lacks nothing of it. */
 	bool named;   /* The stream's head listed the member as unanswered. */
 	bool starved; /* the merge needs more, however much is queued */
 	struct byte_queue queue;
@@ -41,6 +42,9 @@ struct list_cursor {
 	uint64_t ties; /* receipts seen so far with that time */
 	char id[ULID_TEXT_BYTES];
 };
+
+/* What the totals of absent nodes are asked about a route's query. */
+enum absent_question { ABSENT_SETTLED, ABSENT_SPEND, ABSENT_CALLS, ABSENT_RECEIPT };
 
 typedef void fanout_step(struct fanout *fanout);
 
@@ -67,15 +71,24 @@ struct fanout {
 	struct text out;
 	size_t step_bytes;
 	bool waits_for_client, finished;
+	enum absent_question absent;
+	bool asked_absent;
+	unsigned default_days; /* how far back the members search without `since`; 0: to the beginning */
+	struct slice *gone;    /* the former members whose share is missing */
+	unsigned gone_count;
 	unsigned count;
-	struct source sources[]; /* this node first */
+	struct source sources[]; /* this node first, and the totals of absent nodes last */
 };
 
 /* routes.c: finds only the routes that fan out. */
 bool fanout_find_route(enum http_method method, struct slice path, struct route_match *match);
 
+/* absent.c: call it once the failed members are known. False: the fanout advances again when it is true. */
+bool fanout_knows_absent(struct fanout *fanout);
+
 /* fanout.c */
 void fanout_start(struct fanout *fanout);
+void fanout_advance(struct fanout *fanout);
 /* True when all responses are complete and no call is in flight. Rejects the request if they grow too large. */
 bool fanout_has_all(struct fanout *fanout);
 void fanout_print_unanswered(const struct fanout *fanout, struct text *json); /* a JSON member, with a leading comma */

@@ -30,6 +30,8 @@ void merge_found(struct fanout *fanout)
 	}
 	if (fanout->finished || (!whole && (!best || best->status != 200)))
 		return;
+	if (!best && !fanout_knows_absent(fanout))
+		return;
 	if (!best && silent) {
 		fanout_refuse_unanswered(fanout);
 		return;

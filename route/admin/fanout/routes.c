@@ -202,35 +202,40 @@ static void plan_purge(struct fanout *fanout)
 	fanout->merge = merge_sums;
 }
 
-static const struct {
+static const struct route_plan {
 	enum http_method method;
 	struct slice path; /* as in its route */
 	fanout_step *plan;
+	enum absent_question absent;
+	unsigned default_days;
 } plans[] = {
-	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), plan_receipt},
-	{HTTP_GET, SLICE_INIT("/v1/me/spend"), plan_own_spend},
-	{HTTP_GET, SLICE_INIT("/v1/me/calls"), plan_own_calls},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/**"), plan_receipt},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/*/explain"), plan_receipt},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/*/content"), plan_receipt},
-	{HTTP_GET, SLICE_INIT("/admin/receipts"), plan_receipts},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/stream"), plan_stream},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/histogram"), plan_histogram},
-	{HTTP_GET, SLICE_INIT("/admin/receipts/latency"), plan_latency},
-	{HTTP_GET, SLICE_INIT("/admin/spend"), plan_spend},
-	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), plan_breakdown},
-	{HTTP_GET, SLICE_INIT("/admin/statement"), plan_statement},
-	{HTTP_GET, SLICE_INIT("/admin/usage"), plan_usage},
-	{HTTP_GET, SLICE_INIT("/admin/audit"), plan_audit},
-	{HTTP_GET, SLICE_INIT("/admin/live"), plan_live},
-	{HTTP_DELETE, SLICE_INIT("/admin/cache"), plan_purge},
+	{HTTP_GET, SLICE_INIT("/v1/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
+	{HTTP_GET, SLICE_INIT("/v1/me/spend"), .plan = plan_own_spend, .absent = ABSENT_CALLS,
+		.default_days = HOLDER_DAYS_DEFAULT},
+	{HTTP_GET, SLICE_INIT("/v1/me/calls"), .plan = plan_own_calls, .absent = ABSENT_CALLS,
+		.default_days = HOLDER_DAYS_DEFAULT},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/**"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/*/explain"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/*/content"), .plan = plan_receipt, .absent = ABSENT_RECEIPT},
+	{HTTP_GET, SLICE_INIT("/admin/receipts"), .plan = plan_receipts, .absent = ABSENT_CALLS},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/stream"), .plan = plan_stream},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/histogram"), .plan = plan_histogram, .absent = ABSENT_CALLS,
+		.default_days = HISTOGRAM_DAYS},
+	{HTTP_GET, SLICE_INIT("/admin/receipts/latency"), .plan = plan_latency, .absent = ABSENT_CALLS},
+	{HTTP_GET, SLICE_INIT("/admin/spend"), .plan = plan_spend, .absent = ABSENT_SPEND},
+	{HTTP_GET, SLICE_INIT("/admin/spend/breakdown"), .plan = plan_breakdown, .absent = ABSENT_CALLS},
+	{HTTP_GET, SLICE_INIT("/admin/statement"), .plan = plan_statement, .absent = ABSENT_SPEND},
+	{HTTP_GET, SLICE_INIT("/admin/usage"), .plan = plan_usage, .absent = ABSENT_SPEND},
+	{HTTP_GET, SLICE_INIT("/admin/audit"), .plan = plan_audit},
+	{HTTP_GET, SLICE_INIT("/admin/live"), .plan = plan_live},
+	{HTTP_DELETE, SLICE_INIT("/admin/cache"), .plan = plan_purge},
 };
 
-static fanout_step *plan_of(const struct route *route)
+static const struct route_plan *plan_of(const struct route *route)
 {
 	for (size_t i = 0; i < sizeof(plans) / sizeof(plans[0]); i++)
 		if (plans[i].method == route->method && slice_equal(plans[i].path, route->path))
-			return plans[i].plan;
+			return &plans[i];
 	return NULL;
 }
 
@@ -308,7 +313,8 @@ static struct fanout *make_fanout(struct request *request)
 {
 	const struct cluster_member *members[CONFIG_CLUSTER_MAX_NODES];
 	unsigned count = cluster_members(request->worker->services->cluster, members);
-	struct fanout *fanout = arena_zalloc(&request->arena, sizeof(*fanout) + count * sizeof(fanout->sources[0]));
+	struct fanout *fanout =
+		arena_zalloc(&request->arena, sizeof(*fanout) + (count + 1) * sizeof(fanout->sources[0]));
 
 	if (!fanout)
 		return NULL;
@@ -322,7 +328,8 @@ static struct fanout *make_fanout(struct request *request)
 
 bool fanout_takes(struct request *request)
 {
-	fanout_step *plan = plan_of(request->route);
+	const struct route_plan *row = plan_of(request->route);
+	fanout_step *plan = row ? row->plan : NULL;
 	struct fanout *fanout;
 
 	if (!plan)
@@ -342,6 +349,8 @@ bool fanout_takes(struct request *request)
 		ask_one(fanout);
 		return true;
 	}
+	fanout->absent = row->absent;
+	fanout->default_days = row->default_days;
 	plan(fanout);
 	if (fanout->merge)
 		fanout_start(fanout);

@@ -49,6 +49,7 @@ struct limit_book {
 	struct limit_accounts accounts;
 	struct cluster *cluster; /* NULL: none */
 	struct escrow_service *escrow;
+	struct totals *totals;
 	unsigned offered_count; /* new budgets without spend of which the escrow was told */
 	unsigned shard_count;
 	bool bounds_runs; /* some key does, or did */

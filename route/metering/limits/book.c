@@ -5,6 +5,7 @@
 #include "core/kconfig.h"
 #include "core/text.h"
 #include "route/metering/escrow/service.h"
+#include "route/metering/totals/totals.h"
 #include "route/metering/limits/merge.h"
 #include "store/recent.h"
 #include "store/store.h"
@@ -41,6 +42,8 @@ void limit_book_close(struct limit_book *book)
 {
 	if (CONFIG(CLUSTER) && book->escrow)
 		escrow_service_close(book->escrow);
+	if (CONFIG(CLUSTER) && book->totals)
+		totals_close(book->totals);
 	free_addresses(book);
 	trie_fini(&book->entries);
 	limit_history_fini(&book->history);

@@ -1,5 +1,5 @@
 /* Between the book and the escrow: what runs on the cluster's thread, and the notices that are sent there. */
-#include "route/cluster/cluster.h"
+#include "route/cluster/lifecycle.h"
 #include "route/metering/limits/terms.h"
 
 #include <stdlib.h>
@@ -105,7 +105,9 @@ static void serve_want(void *context, const struct account_want *want)
 
 static void on_tick(void *context)
 {
-	limit_accounts_serve_wants(limit_book_accounts(context), serve_want, context);
+	struct limit_book *book = context;
+
+	limit_accounts_serve_wants(limit_book_accounts(book), serve_want, book);
 }
 
 /* ---- notices ---- */
@@ -168,10 +170,43 @@ static bool is_offered(struct limit_book *book, const struct escrow_terms *terms
 	return true;
 }
 
+/* A bound by model has no row of its own, since it counts only the calls that were made under it. */
+static bool name_row(const struct limit_binding *b, const struct budget_scope *scope)
+{
+	static const struct {
+		enum counter_dimension dimension;
+		bool has_workspace, has_id;
+	} rows[BUDGET_PLACES] = {[BUDGET_KEY] = {COUNTER_KEY, false, true},
+		[BUDGET_TEAM] = {COUNTER_TEAM, true, true},
+		[BUDGET_WORKSPACE] = {COUNTER_WORKSPACE, true, false},
+		[BUDGET_ENDPOINT] = {COUNTER_ENDPOINT, false, true},
+		[BUDGET_TAG] = {COUNTER_TAG, true, true},
+		[BUDGET_USER] = {COUNTER_USER, true, true}};
+	struct slice id = slice_of_string(rows[scope->place].has_id ? scope->meter->id : "");
+	char memory[NAME_BYTES_MAX];
+	struct text name = text_over(memory, sizeof(memory));
+	struct escrow_terms terms = {0};
+
+	if (scope->meter->match || !b->workspace)
+		return true;
+	text_string(&name, rows[scope->place].has_workspace ? b->workspace->id : "");
+	if (name.size && id.size)
+		text_char(&name, '\0');
+	if (scope->place == BUDGET_TAG) {
+		text_add(&name, slice_cut(&id, '='));
+		text_char(&name, '\0');
+	}
+	text_add(&name, id);
+	limit_terms_of_budget(b->book, scope->meter, BUDGET_DAILY, budget_moment(clock_wall_ns()), &terms);
+	return totals_name_budget(b->book->totals, terms.id.name, rows[scope->place].dimension, text_slice(&name));
+}
+
 bool limit_notify_budget(const struct limit_binding *b, const struct budget_scope *scope, bool is_new)
 {
 	uint32_t moment = budget_moment(clock_wall_ns());
 
+	if (is_new && !name_row(b, scope))
+		return false;
 	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
 		uint32_t period = budget_period(window, budget_day(scope->meter, window, moment));
 		const struct budget_account *account = &scope->meter->accounts->of[window][period & 1];
@@ -321,9 +356,10 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 {
 	book->cluster = cluster;
 	book->accounts.with_shares = true;
-	book->escrow =
-		escrow_service_open(&(struct escrow_service_options){cluster, store, book, find_meter, on_alert});
-	if (!book->escrow)
+	book->totals = totals_open(cluster, store);
+	book->escrow = escrow_service_open(
+		&(struct escrow_service_options){cluster, store, book, find_meter, on_alert});
+	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
 	budget_gossip_open(book);
@@ -333,6 +369,11 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 struct escrow_service *limit_book_escrow(const struct limit_book *book)
 {
 	return book->escrow;
+}
+
+struct totals *limit_shard_totals(const struct limit_shard *shard)
+{
+	return shard->book->totals;
 }
 
 int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)

@@ -4,10 +4,12 @@
 
 #include "route/metering/escrow/service.h"
 #include "route/metering/limits/limits.h"
+#include "route/metering/totals/totals.h"
 
-/* Opens the escrow, before anything is bound and before cluster_start(). False: out of memory. */
+/* Opens the escrow and the totals, before anything is bound and before cluster_start(). False: out of memory. */
 bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct store *store);
 struct escrow_service *limit_book_escrow(const struct limit_book *book); /* NULL: there is no cluster */
+struct totals *limit_shard_totals(const struct limit_shard *shard);      /* likewise */
 
 /* Any thread: what a balance or an allowance has paid beyond this node's receipts, unaccounted rights included. */
 int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance);

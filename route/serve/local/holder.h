@@ -7,7 +7,7 @@
 
 #include "route/serve/request/route.h"
 
-enum { HOLDER_CALLS = 100 }; /* the newest of a range */
+enum { HOLDER_CALLS = 100 /* the newest of a range */, HOLDER_DAYS_DEFAULT = 30 };
 
 extern const struct route page_holder_routes[], page_holder_keys_routes[], page_holder_receipts_routes[];
 

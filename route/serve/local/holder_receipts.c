@@ -6,7 +6,7 @@
 #include "route/oidc/person.h"
 #include "route/serve/local/pages.h"
 
-enum { DAYS_DEFAULT = 30, DAYS_MAX = 93, GROUPS_MAX = 24 * (DAYS_MAX + 1) };
+enum { DAYS_MAX = 93, GROUPS_MAX = 24 * (DAYS_MAX + 1) };
 
 static bool read_by(struct slice value, enum dimension *by)
 {
@@ -56,8 +56,8 @@ static bool read_query(struct request *request, struct store_query *query)
 				"by (model, day or hour) and time_zone.",
 				name);
 	end_ns = filter->until_ns ? filter->until_ns : request->received_wall_ns;
-	if (!filter->since_ns && end_ns > DAYS_DEFAULT * NS_PER_DAY)
-		filter->since_ns = end_ns - DAYS_DEFAULT * NS_PER_DAY;
+	if (!filter->since_ns && end_ns > HOLDER_DAYS_DEFAULT * NS_PER_DAY)
+		filter->since_ns = end_ns - HOLDER_DAYS_DEFAULT * NS_PER_DAY;
 	if (end_ns > filter->since_ns && end_ns - filter->since_ns > DAYS_MAX * NS_PER_DAY)
 		return refuse(request, "A range has at most 93 days. Ask for a shorter one.", SLICE("since"));
 	filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);

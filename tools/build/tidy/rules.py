@@ -21,7 +21,7 @@ ORDERS = {
     "proto/llm": "chat known repair openai responses anthropic gemini bedrock cohere fit",
     "route": "types providers settings provider_auth oidc cluster metering routing control content outputs serve admin gateway",
     "route/providers": "dialects kinds catalog",
-    "route/metering": "money escrow limits cluster_limits runs",
+    "route/metering": "money escrow totals limits cluster_limits runs",
     "route/routing": "health queue replay_inputs deployments auto",
     "route/control": "access tenancy endpoints snapshot",
     "route/content": "semantic memo guardrails stored provider_objects cache",

@@ -223,7 +223,8 @@ bool client_stream(
 	if (rc < 0 && rc != -ECANCELED)
 		return client_fail(client, "%s", why);
 	if (client->answer.incomplete)
-		warn_once(client, "this lacks the nodes that did not respond", SLICE("see `tollgate cluster`"));
+		warn_once(client, "this lacks the nodes that did not respond",
+			slice_of_string(client->answer.unanswered));
 	return client->answer.status == 200 ? true : fail_with_refusal(client, parse_answer(client));
 }
 

@@ -200,6 +200,13 @@ static int take_piece(struct reading *r, struct slice piece)
 	return 0;
 }
 
+static void note_unanswered(struct http_answer *answer, struct slice nodes)
+{
+	answer->incomplete = nodes.data != NULL;
+	if (answer->incomplete)
+		snprintf(answer->unanswered, sizeof(answer->unanswered), "%.*s", (int)nodes.size, nodes.data);
+}
+
 /* 0 once the response is complete, -EINPROGRESS before, or another -errno. */
 static int take_bytes(struct reading *r, struct slice bytes)
 {
@@ -210,7 +217,7 @@ static int take_bytes(struct reading *r, struct slice bytes)
 		switch (http_parser_next(r->parser, &bytes, &piece)) {
 		case HTTP_PARSED_HEAD:
 			r->answer->status = r->head.status;
-			r->answer->incomplete = http_header(&r->head, SLICE("x-gateway-unanswered")).data != NULL;
+			note_unanswered(r->answer, http_header(&r->head, SLICE("x-gateway-unanswered")));
 			r->answer->retry_after_s = retry_after_read(&r->head, clock_wall_ns());
 			rc = r->head.status < 200 ? -EPROTO : take_piece(r, SLICE("")); /* allocates the body */
 			break;

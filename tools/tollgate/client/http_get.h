@@ -11,6 +11,7 @@ struct http_answer {
 	char *body; /* malloc'ed; HTTP_GET_PADDING readable bytes behind it, the first of them NUL */
 	size_t body_bytes;
 	bool incomplete;        /* x-gateway-unanswered says that some nodes are missing */
+	char unanswered[256];   /* the start of its value */
 	unsigned retry_after_s; /* as retry_after_read() gives it */
 };
 

@@ -20,7 +20,7 @@ Common:
     OfNode:
       node?: string -- In a cluster, asks this member alone.
     Gathered:
-      unanswered?: { $is: [string], description: "In a cluster: the members whose part is missing." }
+      unanswered?: { $is: [string], description: "In a cluster: the present or former members whose part is missing." }
     Replicated:
       unconfirmed?: { $is: [string], description: "After a change in a cluster: the members that may not have it yet." }
       unmatched_models?: { $is: [string], description: "After a change of a key, a team or a workspace: the entries of its lists and bounds that match no model." }

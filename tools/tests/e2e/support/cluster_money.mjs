@@ -10,7 +10,7 @@ export const TOKENS_A_USD = 100000;
 export const FREE_TOKENS = 1000;
 export const tokensOf = (usd) => Math.round(usd * TOKENS_A_USD);
 
-class Provider {
+export class Provider {
   calls = 0;
   billedTokens = 0;
   promptTokens = 1;

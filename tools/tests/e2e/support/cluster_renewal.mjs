@@ -20,7 +20,8 @@ export class Load {
   #stopped = false;
   #clients;
 
-  constructor(node, key, clients) {
+  constructor(node, key, clients, model = "test/mock") {
+    this.model = model;
     this.pool.push(node);
     this.#clients = Promise.all(Array.from({ length: clients }, () => this.#client(key)));
   }
@@ -28,7 +29,7 @@ export class Load {
   async #client(key) {
     while (!this.#stopped) {
       const turn = this.#turn++, node = this.pool[turn % this.pool.length], stream = turn % 7 < 3;
-      const answer = call(node.base, CHAT, chat("test/mock", { stream, max_tokens: 100 }), { key }).catch((error) => ({ text: error.code }));
+      const answer = call(node.base, CHAT, chat(this.model, { stream, max_tokens: 100 }), { key }).catch((error) => ({ text: error.code }));
       this.#open.set(answer, node);
       const { status, text, id } = await answer;
       this.#open.delete(answer);

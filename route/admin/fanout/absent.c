@@ -1,0 +1,160 @@
+/*
+ * The nodes that do not answer, or are no members any more. Their daily totals join a sum of spend as one more source.
+ * In any query over calls, the totals also tell which of those nodes had a share that the response lacks.
+ */
+#include "route/admin/api/receipt_query.h"
+#include "route/admin/fanout/internal.h"
+#include "route/metering/limits/cluster.h"
+#include "store/spend.h"
+
+enum { GONE_NAMES_MAX = 100 }; /* so that clients accept the header */
+
+struct asking {
+	struct totals_ask ask;
+	struct fanout *fanout;
+	struct store_query query;
+	struct spend_export export;
+	uint64_t answered[];
+};
+
+/* ---- what the members were asked ---- */
+
+static bool read_spend(struct fanout *fanout, struct store_query *query)
+{
+	return admin_spend_read(fanout->request, text_slice(&fanout->query), query);
+}
+
+static bool read_filter(struct fanout *fanout, struct store_query *query)
+{
+	struct request *request = fanout->request;
+	struct slice rest = text_slice(&fanout->query), name, value;
+	struct receipt_filter *filter = &query->filter;
+	uint64_t end_ns;
+
+	while (request_next_parameter(request, &rest, &name, &value))
+		for (const struct receipt_parameter *row = receipt_parameters; row->name; row++)
+			if (slice_equal(name, slice_of_string(row->name)))
+				row->read(value, (char *)query + row->offset); /* the members have validated it */
+	end_ns = filter->until_ns ? filter->until_ns : request->received_wall_ns;
+	if (fanout->default_days && !filter->since_ns)
+		filter->since_ns = end_ns - MIN(end_ns, fanout->default_days * NS_PER_DAY);
+	if (request->key)
+		filter->equals[DIMENSION_KEY] = slice_of_string(request->key->id);
+	if (request->key && request->person)
+		filter->equals[DIMENSION_USER] = slice_of_string(request->person->user);
+	return true;
+}
+
+static bool read_receipt_id(struct fanout *fanout, struct store_query *query)
+{
+	struct ulid id;
+
+	if (!request_id_parse(fanout->request->argument, &id))
+		return false;
+	query->filter.since_ns = ulid_wall_ns(&id);
+	query->filter.until_ns = query->filter.since_ns + NS_PER_MS;
+	if (fanout->request->key)
+		query->filter.equals[DIMENSION_WORKSPACE] = slice_of_string(fanout->request->key->workspace);
+	return true;
+}
+
+/* ---- the answer ---- */
+
+static struct source *source_of(struct fanout *fanout, uint64_t node)
+{
+	for (unsigned i = 0; i < fanout->count; i++)
+		if (fanout->sources[i].member->id == node)
+			return &fanout->sources[i];
+	return NULL;
+}
+
+/* A replacement often has the name of the node that it replaced. */
+static void name_gone(struct fanout *fanout, struct slice name)
+{
+	for (unsigned i = 0; i < fanout->gone_count; i++)
+		if (slice_equal(fanout->gone[i], name))
+			return;
+	if (fanout->gone_count < GONE_NAMES_MAX)
+		fanout->gone[fanout->gone_count++] = arena_copy(&fanout->request->arena, name);
+}
+
+/* A member that is up may be serving calls that its totals lack, so it stays named while it is silent. */
+static void note_nodes(struct fanout *fanout, const struct totals_ask *ask)
+{
+	for (const struct absent_node *node = ask->nodes; node < ask->nodes + ask->node_count; node++) {
+		struct source *source = source_of(fanout, node->id);
+
+		if (source && fanout->absent != ABSENT_RECEIPT)
+			source->excused =
+				!node->lacks && (!cluster_member_is_up(source->member) || source->member->draining);
+		else if (!source && node->lacks)
+			name_gone(fanout, slice_of_string(node->name));
+	}
+}
+
+/* False: out of memory. */
+static bool take_answer(struct fanout *fanout, const struct totals_ask *ask)
+{
+	struct slice sums = slice_of(ask->query->json, ask->query->json_size);
+	struct source *source = &fanout->sources[fanout->count];
+
+	fanout->gone = arena_alloc(&fanout->request->arena, GONE_NAMES_MAX * sizeof(*fanout->gone));
+	if (ask->result < 0 || !fanout->gone)
+		return false;
+	note_nodes(fanout, ask);
+	for (unsigned i = 0; i < fanout->gone_count; i++)
+		if (!fanout->gone[i].data)
+			return false;
+	if (!sums.size)
+		return true;
+	*source = (struct source){.fanout = fanout, .member = fanout->sources[0].member, .status = 200};
+	fanout->count++;
+	return byte_queue_add(&source->queue, sums);
+}
+
+static void on_answer(struct totals_ask *ask)
+{
+	struct fanout *fanout = container_of(ask, struct asking, ask)->fanout;
+
+	if (!fanout->finished && !fanout->request->gone && !take_answer(fanout, ask)) {
+		fanout->finished = true;
+		request_refuse_memory(fanout->request);
+	}
+	store_query_fini(ask->query);
+	totals_ask_fini(ask);
+	fanout->absent = ABSENT_SETTLED;
+	fanout_advance(fanout);
+	request_release(fanout->request);
+}
+
+bool fanout_knows_absent(struct fanout *fanout)
+{
+	static bool (*const readers[])(struct fanout *, struct store_query *) = {
+		[ABSENT_SPEND] = read_spend, [ABSENT_CALLS] = read_filter, [ABSENT_RECEIPT] = read_receipt_id};
+	struct request *request = fanout->request;
+	struct asking *asking;
+
+	if (fanout->absent == ABSENT_SETTLED || fanout->asked_absent)
+		return fanout->absent == ABSENT_SETTLED;
+	asking = arena_zalloc(&request->arena, sizeof(*asking) + fanout->count * sizeof(asking->answered[0]));
+	if (asking)
+		asking->query.spend_export = &asking->export;
+	if (!asking || !readers[fanout->absent](fanout, &asking->query)) {
+		fanout->finished = true;
+		request_refuse_memory(request);
+		return false;
+	}
+	asking->fanout = fanout;
+	asking->query.filter.bounds = request->admin.bounds;
+	asking->ask = (struct totals_ask){.shard = request->worker->shard,
+		.done = on_answer,
+		.query = &asking->query,
+		.answered = asking->answered};
+	for (unsigned i = 0; i < fanout->count; i++)
+		if (!fanout->sources[i].failed)
+			asking->answered[asking->ask.answered_count++] = fanout->sources[i].member->id;
+	fanout->asked_absent = true;
+	request_hold(request);
+	totals_ask_start(limit_shard_totals(request->worker->limits), &asking->ask);
+	return false;
+}

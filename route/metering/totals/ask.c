@@ -1,0 +1,355 @@
+/*
+ * What absent nodes add to a query. The cluster's thread copies the parts of their sheets that the query needs, and the
+ * store's reader adds those up, since that can take long.
+ */
+#include "core/array.h"
+#include "route/metering/totals/internal.h"
+#include "store/search/edges.h"
+#include "store/spend.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct copied_share {
+	struct day_share share;
+	size_t node; /* its place in ask->nodes */
+	char *memory;
+};
+
+/* The filters of receipts that a sheet can rule out. The names of teams and users begin with their workspace. */
+static const struct {
+	enum dimension filter;
+	enum counter_dimension rows;
+} filters[] = {{DIMENSION_KEY, COUNTER_KEY}, {DIMENSION_WORKSPACE, COUNTER_WORKSPACE}, {DIMENSION_TEAM, COUNTER_TEAM},
+	{DIMENSION_USER, COUNTER_USER}, {DIMENSION_PROJECT, COUNTER_PROJECT}, {DIMENSION_ENDPOINT, COUNTER_ENDPOINT},
+	{DIMENSION_MODEL, COUNTER_MODEL}, {DIMENSION_PROVIDER, COUNTER_PROVIDER},
+	{DIMENSION_ERROR_CODE, COUNTER_ERROR_CODE}, {DIMENSION_RUN, COUNTER_RUN}};
+
+enum { FILTERS = sizeof(filters) / sizeof(filters[0]) };
+
+/* ---- on the store's reader ---- */
+
+struct summing {
+	const struct store_query *query;
+	struct edges *sums;
+	const struct day_share *share;
+	enum counter_dimension rows; /* those that are being visited */
+};
+
+static bool is_within_bounds(const struct summing *summing, struct slice name)
+{
+	struct slice workspace = slice_cut(&name, '\0');
+
+	return bounds_cover(summing->query->filter.bounds, workspace, name);
+}
+
+static int find_within_bounds(void *summing, struct slice name, const struct counter *counter)
+{
+	(void)counter;
+	return is_within_bounds(summing, name);
+}
+
+static int find_name(void *wanted, struct slice name, const struct counter *counter)
+{
+	const char *last_part = memrchr(name.data, '\0', name.size);
+
+	(void)counter;
+	return slice_equal(
+		last_part ? slice_after(name, (size_t)(last_part - name.data) + 1) : name, *(struct slice *)wanted);
+}
+
+/* The rows that hold each call within the query's bounds once. */
+static enum counter_dimension whole_rows(const struct store_query *query)
+{
+	return query->filter.bounds && query->filter.bounds->of_teams ? COUNTER_TEAM : COUNTER_WORKSPACE;
+}
+
+static bool may_have(const struct day_share *share, enum counter_dimension rows, share_visit *find, void *context)
+{
+	return share->changes.lacking >> rows & 1 || day_share_each(share, rows, find, context);
+}
+
+static bool may_have_calls(struct summing *summing)
+{
+	const struct store_query *query = summing->query;
+
+	for (unsigned i = 0; i < FILTERS; i++) {
+		struct slice wanted = query->filter.equals[filters[i].filter];
+
+		if (wanted.size && !may_have(summing->share, filters[i].rows, find_name, &wanted))
+			return false;
+	}
+	return !query->filter.bounds || may_have(summing->share, whole_rows(query), find_within_bounds, summing);
+}
+
+/* As in store/search/share.c, a name has the day before it in a daily export, and is the day in a sum by day. */
+static int add(struct summing *summing, enum counter_dimension by, struct slice name, const struct counter *counter)
+{
+	uint32_t day = htobe32(summing->share->day);
+	bool has_day = by == COUNTER_DAY || summing->query->spend_export->daily;
+	int rc = edges_add(
+		summing->sums, by, slice_of(&day, has_day ? sizeof(day) : 0), (struct slice[]){name, {0}}, counter);
+
+	return summing->sums->count >= SPEND_ROWS_MAX ? -E2BIG : rc;
+}
+
+static int add_whole(void *context, struct slice name, const struct counter *counter)
+{
+	struct summing *summing = context;
+
+	if (!is_within_bounds(summing, name))
+		return 0;
+	if (summing->query->dimension == COUNTER_DAY)
+		return add(summing, COUNTER_DAY, SLICE(""), counter);
+	return add(summing, COUNTER_WORKSPACE, slice_cut(&name, '\0'), counter);
+}
+
+/* COUNTER_TOTAL gets each call with a tag once. */
+static int add_row(void *context, struct slice name, const struct counter *counter)
+{
+	struct summing *summing = context;
+	struct slice wanted = summing->query->spend_export->tag, rest = name, workspace = slice_cut(&rest, '\0');
+	struct counter negative = {0};
+	int rc;
+
+	if (!is_within_bounds(summing, name) || (wanted.data && !slice_equal(slice_cut(&rest, '\0'), wanted)))
+		return 0;
+	if (summing->rows == COUNTER_TAG_OVERLAP) {
+		counter_subtract(&negative, counter);
+		return add(summing, COUNTER_TOTAL, workspace, &negative);
+	}
+	rc = add(summing, summing->rows, name, counter);
+	return rc == 0 && summing->rows == COUNTER_TAG ? add(summing, COUNTER_TOTAL, workspace, counter) : rc;
+}
+
+/* The rows that the query adds up. Beside those of its dimension, a statement needs the workspaces' for its remainder.
+ */
+static uint32_t summed_rows(const struct store_query *query)
+{
+	uint32_t rows = query->spend_export->is_statement ? 1u << whole_rows(query) : 0;
+
+	if (query->dimension == COUNTER_WORKSPACE || (query->dimension == COUNTER_DAY && query->filter.bounds))
+		return 1u << whole_rows(query);
+	if (query->dimension == COUNTER_TAG && query->format == STORE_FORMAT_JSON)
+		rows |= 1u << COUNTER_TAG_OVERLAP;
+	return rows | 1u << query->dimension;
+}
+
+/* The rows whose names tell whether they are within the query's bounds. */
+static uint32_t usable_rows(const struct store_query *query)
+{
+	const uint32_t of_workspaces =
+		1u << COUNTER_WORKSPACE | 1u << COUNTER_USER | 1u << COUNTER_TAG | 1u << COUNTER_TAG_OVERLAP;
+
+	if (!query->filter.bounds)
+		return SHEET_FULL;
+	return 1u << COUNTER_TEAM | (query->filter.bounds->of_teams ? 0 : of_workspaces);
+}
+
+/* Adds what the day's sheets have for a query of spend. 0: that is all; 1: the node had more; or an error. */
+static int add_day(struct summing *summing, bool is_whole_day)
+{
+	const struct store_query *query = summing->query;
+	const struct day_share *share = summing->share;
+	uint32_t summed = summed_rows(query), usable = is_whole_day ? usable_rows(query) : 0;
+	bool lacks = share->changes.lacking & summed;
+	int rc = 0;
+
+	for (unsigned rows = COUNTER_DAY; rc == 0 && rows < COUNTER_DIMENSIONS; rows++) {
+		summing->rows = rows;
+		if ((summed & ~usable) >> rows & 1)
+			lacks |= share->base.rows[rows].size || share->changes.rows[rows].size;
+		if (!((summed & usable) >> rows & 1))
+			continue;
+		if (rows == whole_rows(query))
+			rc = day_share_each(share, rows, add_whole, summing);
+		if (rc == 0 && rows != COUNTER_WORKSPACE)
+			rc = day_share_each(share, rows, add_row, summing);
+	}
+	return rc < 0 ? rc : lacks;
+}
+
+static int print_sums(struct totals_ask *ask, struct edges *sums, struct kv *kv)
+{
+	struct store_query *query = ask->query;
+
+	edges_sort(sums);
+	query->store = ask->work.store;
+	query->spend_export->edges = sums;
+	query->spend_export->has_all_in_edges = true;
+	query->cursor = 0;
+	query->limit = SPEND_ROWS_MAX;
+	spend_answer(kv, query);
+	spend_export_fini(query->spend_export);
+	return query->result;
+}
+
+/* If the sums cannot be made, as with too many rows, every node that has a share is named. */
+static void add_up(struct store_work *work, struct kv *kv)
+{
+	struct totals_ask *ask = container_of(work, struct totals_ask, work);
+	struct summing summing = {.query = ask->query, .sums = calloc(1, sizeof(struct edges))};
+	int rc = summing.sums ? 0 : -ENOMEM;
+
+	for (struct copied_share *at = ask->shares; rc >= 0 && at < ask->shares + ask->share_count; at++) {
+		summing.share = &at->share;
+		if (!may_have_calls(&summing))
+			continue;
+		rc = ask->query->kind != STORE_QUERY_SPEND
+			     ? 1
+			     : add_day(&summing, at->share.day * NS_PER_DAY >= ask->since_ns &&
+							 at->share.changes.end_s <= ask->until_ns / NS_PER_S);
+		ask->nodes[at->node].lacks |= rc != 0;
+	}
+	if (rc >= 0 && summing.sums->count)
+		rc = print_sums(ask, summing.sums, kv);
+	else
+		edges_close(summing.sums);
+	for (size_t i = 0; rc < 0 && i < ask->share_count; i++)
+		ask->nodes[ask->shares[i].node].lacks = true;
+}
+
+/* ---- on the cluster's thread ---- */
+
+static uint32_t needed_rows(const struct store_query *query)
+{
+	uint32_t rows = query->kind == STORE_QUERY_SPEND ? summed_rows(query) : 0;
+
+	for (unsigned i = 0; i < FILTERS; i++)
+		rows |= query->filter.equals[filters[i].filter].size ? 1u << filters[i].rows : 0;
+	return rows | (query->filter.bounds ? 1u << whole_rows(query) : 0);
+}
+
+static bool copy_share(struct totals_ask *ask, struct day_share share)
+{
+	struct sheet *sheets[] = {&share.base, &share.changes, &share.counted_base, &share.counted_changes, NULL};
+	uint32_t rows = needed_rows(ask->query);
+	struct packer writer;
+	size_t bytes = 0;
+
+	for (struct sheet **sheet = sheets; *sheet; sheet++)
+		bytes += sheet_bytes(*sheet, rows);
+	if (!ARRAY_RESERVE(ask->shares, ask->share_capacity, ask->share_count + 1))
+		return false;
+	writer = packer_over(malloc(bytes), bytes);
+	if (!writer.start)
+		return false;
+	for (struct sheet **sheet = sheets; *sheet; sheet++) {
+		size_t start = packed_bytes(&writer);
+
+		sheet_write(*sheet, rows, &writer);
+		**sheet = sheet_read(slice_after(packed(&writer), start));
+	}
+	ask->shares[ask->share_count++] = (struct copied_share){share, ask->node_count - 1, writer.start};
+	return true;
+}
+
+static bool is_in_range(const struct totals_ask *ask, uint64_t since_s, uint64_t until_s)
+{
+	return until_s > ask->since_ns / NS_PER_S && since_s <= (ask->until_ns - 1) / NS_PER_S;
+}
+
+/* A busy node that was declared dead may only be cut off. So it may be serving until the members forget it. */
+static uint64_t unsent_until_s(const struct totals_ask *ask, const struct totals_node *node)
+{
+	struct cluster *cluster = ask->totals->cluster;
+	const struct cluster_member *member = cluster_member_by_id(cluster, node->id);
+	uint64_t until_s = node->is.unsent_until_s, now_s = shard_wall_ns(cluster_thread(cluster)) / NS_PER_S;
+
+	return until_s && member && member->state != CLUSTER_LEFT ? MAX(until_s, MIN(now_s + 1, until_s + DAY_S))
+								  : until_s;
+}
+
+/* False: out of memory. */
+static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
+{
+	struct absent_node *absent = &ask->nodes[ask->node_count++];
+	uint64_t end_day = MIN(node->end_day, (ask->until_ns - 1) / NS_PER_DAY + 1);
+	struct day_share share;
+
+	absent->id = node->id;
+	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node));
+	if (node->is.born_ms)
+		memcpy(absent->name, node->is.name, sizeof(absent->name));
+	else
+		snprintf(absent->name, sizeof(absent->name), "%016" PRIx64, node->id);
+	for (uint64_t day = MAX(node->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++)
+		if (totals_share(ask->totals, node, (uint32_t)day, &share) &&
+			is_in_range(ask, day * DAY_S, share.changes.end_s) && !copy_share(ask, share))
+			return false;
+	return true;
+}
+
+static int set_range(struct totals_ask *ask)
+{
+	const struct store_query *query = ask->query;
+	uint32_t from_day = MIN(query->from_day, UINT16_MAX), end_day = MIN(query->to_day, UINT16_MAX) + 1;
+	struct zone zone;
+
+	if (query->kind != STORE_QUERY_SPEND) {
+		ask->since_ns = query->filter.since_ns;
+		ask->until_ns = query->filter.until_ns ? query->filter.until_ns : UINT64_MAX;
+		return 0;
+	}
+	if (query->time_zone.data && zone_load(query->time_zone, &zone) < 0)
+		return -ESRCH;
+	ask->since_ns = query->time_zone.data ? edges_day_start_ns(&zone, from_day) : from_day * NS_PER_DAY;
+	ask->until_ns = query->time_zone.data ? edges_day_start_ns(&zone, end_day) : end_day * NS_PER_DAY;
+	return 0;
+}
+
+static int copy_nodes(struct totals_ask *ask)
+{
+	const struct totals *totals = ask->totals;
+	int rc = set_range(ask);
+
+	ask->nodes = rc == 0 ? calloc(totals->node_count, sizeof(*ask->nodes)) : NULL;
+	if (!ask->nodes)
+		return rc < 0 ? rc : -ENOMEM;
+	for (size_t i = 1; i < totals->node_count; i++)
+		if (!array_has_u64(ask->answered, ask->answered_count, totals->nodes[i].id) &&
+			!copy_node(ask, &totals->nodes[i]))
+			return -ENOMEM;
+	return 0;
+}
+
+DEFINE_REPLY(on_copied, struct totals_ask, message)
+
+static void on_added(struct store_work *work)
+{
+	on_copied(&container_of(work, struct totals_ask, work)->message);
+}
+
+static void on_shard(struct letter *message)
+{
+	struct totals_ask *ask = container_of(message, struct totals_ask, message);
+
+	ask->work = (struct store_work){.shard = ask->shard, .run = add_up, .done = on_added};
+	store_work_start(ask->totals->store, &ask->work);
+}
+
+static void on_asked(struct letter *message)
+{
+	struct totals_ask *ask = container_of(message, struct totals_ask, message);
+
+	ask->result = copy_nodes(ask);
+	shard_send(ask->shard, message, ask->result == 0 && ask->share_count ? on_shard : on_copied,
+		cluster_thread(ask->totals->cluster));
+}
+
+void totals_ask_start(struct totals *totals, struct totals_ask *ask)
+{
+	ask->totals = totals;
+	shard_send(cluster_thread(totals->cluster), &ask->message, on_asked, ask->shard);
+}
+
+void totals_ask_fini(struct totals_ask *ask)
+{
+	for (size_t i = 0; i < ask->share_count; i++)
+		free(ask->shares[i].memory);
+	free(ask->shares);
+	free(ask->nodes);
+}

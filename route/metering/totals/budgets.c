@@ -1,0 +1,153 @@
+/*
+ * A node reports its earlier spend to a new budget when it learns of it. An absent node cannot, so its sheets do: they
+ * count in each account to which it has never reported.
+ */
+#include "route/metering/escrow/formats.h"
+#include "route/metering/totals/internal.h"
+#include "store/search/edges.h"
+
+#include <stdlib.h>
+
+enum { WINDOW_DAYS_MAX = 33 };    /* a month, and the days for which its account stays open */
+#define REPORT_NS (10 * NS_PER_S) /* a node that has returned gets this long for its reports */
+
+struct budget_row {
+	size_t size;
+	char name[]; /* as in struct edge_row */
+};
+
+bool totals_name_budget(struct totals *totals, uint64_t budget, enum counter_dimension dimension, struct slice name)
+{
+	struct budget_row *row = malloc(sizeof(*row) + 1 + name.size);
+	bool done;
+
+	if (!row)
+		return false;
+	row->size = 1 + name.size;
+	row->name[0] = (char)dimension;
+	memcpy(row->name + 1, name.data, name.size);
+	pthread_mutex_lock(&totals->lock);
+	done = trie_put(&totals->budgets, slice_of(&budget, sizeof(budget)), row, free);
+	pthread_mutex_unlock(&totals->lock);
+	return done;
+}
+
+static uint64_t now_ns(struct totals *totals)
+{
+	return shard_now_ns(cluster_thread(totals->cluster));
+}
+
+void totals_forget_windows(struct totals_node *node)
+{
+	trie_fini(&node->windows);
+	node->windows = (struct trie){0};
+}
+
+void totals_follow_members(struct totals *totals)
+{
+	uint64_t today = shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_DAY;
+
+	for (struct totals_node *node = totals->nodes + 1; node < totals->nodes + totals->node_count; node++) {
+		const struct gossip_member *member = gossip_member(cluster_gossip(totals->cluster), node->id);
+
+		if (!member || member->state != GOSSIP_ALIVE || member->draining)
+			node->absent_until_ns = now_ns(totals) + REPORT_NS;
+		if (now_ns(totals) >= node->absent_until_ns || node->end_day + WINDOW_DAYS_MAX < today)
+			totals_forget_windows(node);
+	}
+}
+
+/* ---- a node's sums over a window, which are kept until its sheets change ---- */
+
+struct window_sum {
+	struct edges *sums;
+	enum counter_dimension dimension;
+};
+
+static int add_row(void *context, struct slice name, const struct counter *counter)
+{
+	const struct window_sum *sum = context;
+
+	return edges_add(sum->sums, sum->dimension, SLICE(""), (struct slice[]){name, {0}}, counter);
+}
+
+static void close_sums(void *sums)
+{
+	edges_close(sums);
+}
+
+/* NULL: out of memory. */
+static const struct edges *sums_of(
+	struct totals *totals, struct totals_node *node, const struct escrow_id *account, uint8_t dimension)
+{
+	const uint32_t window[] = {account->first_day, account->kind, dimension};
+	struct window_sum sum = {trie_get(&node->windows, slice_of(window, sizeof(window))), dimension};
+	struct day_share share;
+	int rc = 0;
+
+	if (sum.sums)
+		return sum.sums;
+	sum.sums = calloc(1, sizeof(*sum.sums));
+	if (!sum.sums)
+		return NULL;
+	for (uint32_t day = account->first_day; rc == 0 && day < escrow_end_day(account); day++)
+		if (totals_share(totals, node, day, &share))
+			rc = day_share_each(&share, dimension, add_row, &sum);
+	if (rc < 0) {
+		edges_close(sum.sums);
+		return NULL;
+	}
+	edges_sort(sum.sums);
+	return trie_put(&node->windows, slice_of(window, sizeof(window)), sum.sums, close_sums) ? sum.sums : NULL;
+}
+
+static bool has_charged(struct totals *totals, uint64_t node, struct escrow_id account)
+{
+	uint8_t id[ESCROW_ID_BYTES];
+	const struct gossip_record *record =
+		gossip_get(cluster_gossip(totals->cluster), ESCROW_CLASS_RIGHTS, escrow_id_write(&account, id), node);
+	struct unpacker entries;
+	struct escrow_row row;
+
+	return record && escrow_row_read(record->value, &row, &entries) && (row.charged || row.inherited);
+}
+
+/* In a time zone, a UTC day also has calls of the window before. A node that knew the budget then has reported all. */
+static bool has_reported(struct totals *totals, uint64_t node, const struct escrow_id *account)
+{
+	struct escrow_id before = *account;
+
+	before.first_day = budget_first_day((enum budget_window)account->kind, account->first_day - 1);
+	return has_charged(totals, node, *account) || has_charged(totals, node, before);
+}
+
+static int64_t spend_nusd(struct totals *totals, struct totals_node *node, const struct escrow_id *account)
+{
+	char memory[1 + COUNTER_KEY_BYTES_MAX];
+	struct packer name = PACKER(memory);
+	const struct budget_row *row;
+	const struct edges *sums;
+	size_t at;
+
+	pthread_mutex_lock(&totals->lock);
+	row = trie_get(&totals->budgets, slice_of(&account->name, sizeof(account->name)));
+	if (row)
+		pack_bytes(&name, row->name, row->size);
+	pthread_mutex_unlock(&totals->lock);
+	sums = packed_bytes(&name) ? sums_of(totals, node, account, (uint8_t)memory[0]) : NULL;
+	if (!sums)
+		return 0;
+	at = edges_find(sums, packed(&name));
+	return at < sums->count && slice_equal(sums->rows[at].name, packed(&name)) ? sums->rows[at].sum.spend_nusd : 0;
+}
+
+int64_t totals_unreported_nusd(struct totals *totals, const struct escrow_id *account)
+{
+	int64_t nusd = 0;
+
+	for (struct totals_node *node = totals->nodes + 1; node < totals->nodes + totals->node_count; node++)
+		if (account->kind < ESCROW_BALANCE && node->end_day > account->first_day &&
+			now_ns(totals) < node->absent_until_ns && !has_reported(totals, node->id, account))
+			nusd = escrow_add(nusd, spend_nusd(totals, node, account));
+	return nusd;
+}

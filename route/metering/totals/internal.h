@@ -1,0 +1,93 @@
+/*
+ * What the files of this folder share. All of it belongs to the cluster's thread, unless it says otherwise.
+ *
+ * The records are durable and never expire. Their id is a kind (u8), and for a sheet its day (u32).
+ *
+ *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints
+ *   BASE        a sheet
+ *   CHANGES     the rows that differ from a BASE. It counts only beside the one that it names by its receipts.
+ *   INHERITED   what a restored store held of its first day, before it served
+ */
+#ifndef ROUTE_METERING_TOTALS_INTERNAL_H
+#define ROUTE_METERING_TOTALS_INTERNAL_H
+
+#include "core/clock.h"
+#include "core/trie.h"
+#include "route/cluster/cluster.h"
+#include "route/metering/totals/sheet.h"
+#include "route/metering/totals/totals.h"
+
+#include <pthread.h>
+#include <sys/param.h>
+
+/* These numbers are part of the wire format. */
+enum { TOTALS_CLASS = 14 };
+enum totals_kind { TOTALS_NODE, TOTALS_BASE, TOTALS_CHANGES, TOTALS_INHERITED };
+
+enum { TOTALS_ID_BYTES = 5, DAY_S = 86400 };
+
+struct node_record { /* zeroed: the node has written none */
+	char name[GOSSIP_NAME_BYTES];
+	uint64_t restored_from, born_ms;
+	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its sheets; 0: none is */
+};
+
+/* A node that has published totals, however long ago. */
+struct totals_node {
+	uint64_t id;
+	struct node_record is;
+	uint32_t first_day, end_day; /* of its sheets */
+	uint64_t absent_until_ns;    /* budgets count its sheets until then */
+	struct trie windows;         /* budgets.c: its sums, by the window's kind and first day */
+};
+
+struct listed_day {
+	uint32_t day;
+	uint64_t receipts;
+};
+
+/* The state of publish.c. While `working`, the store's reader owns `days`, `memory`, `sheet` and `result`. */
+struct publisher {
+	struct store_work work;
+	bool speaks, working, stopping;
+	bool looked;    /* a round has begun since the start */
+	bool inherits;  /* this is the first round of a restored store */
+	bool published; /* this round has found new calls */
+	uint64_t due_ns, seen_receipts, node_seq;
+	struct listed_day *days; /* those that the round has yet to look at, the oldest first */
+	size_t day_count, day_capacity;
+	size_t kept_bytes, sent_bytes; /* of the newer days; in this round */
+	size_t changes_bytes;          /* sent since the last BASE */
+	uint32_t dimensions;
+	char *memory;
+	struct sheet sheet;
+	int result;
+};
+
+struct totals {
+	struct cluster *cluster;
+	struct store *store;
+	struct totals_node *nodes; /* this node first */
+	size_t node_count, node_capacity;
+	struct publisher publisher;
+	pthread_mutex_t lock; /* guards `budgets` */
+	struct trie budgets;  /* each one's row, by its name in the escrow */
+};
+
+/* nodes.c */
+struct slice totals_id(enum totals_kind kind, uint32_t day, char bytes[static TOTALS_ID_BYTES]);
+void totals_pack_node(const struct node_record *node, struct packer *writer);
+/* Sheets point into records, so they are valid until the next call that changes gossip. */
+void totals_sheets(struct totals *totals, uint64_t node, uint32_t day, struct sheet *base, struct sheet *changes);
+bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share);
+
+/* publish.c */
+void totals_publish_start(void *totals);
+void totals_publish_tick(struct totals *totals);
+bool totals_publish_stop(void *totals, enum cluster_stop why);
+
+/* budgets.c */
+void totals_follow_members(struct totals *totals);
+void totals_forget_windows(struct totals_node *node);
+
+#endif

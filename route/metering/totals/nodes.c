@@ -1,0 +1,158 @@
+/* The nodes that have published totals, and what their records say. */
+#include "core/array.h"
+#include "route/metering/totals/internal.h"
+
+#include <stdlib.h>
+
+struct slice totals_id(enum totals_kind kind, uint32_t day, char bytes[static TOTALS_ID_BYTES])
+{
+	struct packer writer = packer_over(bytes, TOTALS_ID_BYTES);
+
+	pack_u8(&writer, (uint8_t)kind);
+	if (kind != TOTALS_NODE)
+		pack_u32(&writer, day);
+	return packed(&writer);
+}
+
+void totals_pack_node(const struct node_record *node, struct packer *writer)
+{
+	pack_string(writer, slice_of_string(node->name));
+	pack_u64(writer, node->restored_from);
+	pack_varint(writer, node->born_ms);
+	pack_varint(writer, node->unsent_since_s);
+	pack_varint(writer, node->unsent_until_s);
+}
+
+static void read_node(struct slice value, struct node_record *node)
+{
+	struct unpacker reader = unpacker_over(value);
+	struct slice name = unpack_string(&reader);
+	struct node_record read = {.restored_from = unpack_u64(&reader)};
+
+	read.born_ms = unpack_varint(&reader);
+	read.unsent_since_s = unpack_varint(&reader);
+	read.unsent_until_s = unpack_varint(&reader);
+	if (reader.bad || name.size >= sizeof(read.name))
+		return;
+	memcpy(read.name, name.data, name.size);
+	*node = read;
+}
+
+/* NULL: out of memory. */
+static struct totals_node *node_of(struct totals *totals, uint64_t id)
+{
+	for (size_t i = 0; i < totals->node_count; i++)
+		if (totals->nodes[i].id == id)
+			return &totals->nodes[i];
+	if (!ARRAY_RESERVE(totals->nodes, totals->node_capacity, totals->node_count + 1))
+		return NULL;
+	totals->nodes[totals->node_count] = (struct totals_node){.id = id, .first_day = UINT32_MAX};
+	return &totals->nodes[totals->node_count++];
+}
+
+static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct totals_node *node = node_of(context, record->origin);
+	struct unpacker id = unpacker_over(record->id);
+	uint8_t kind = unpack_u8(&id);
+	uint32_t day = unpack_u32(&id);
+
+	(void)before;
+	if (node && kind == TOTALS_NODE)
+		read_node(record->value, &node->is);
+	if (!node || id.bad || day > UINT16_MAX)
+		return;
+	node->first_day = MIN(node->first_day, day);
+	node->end_day = MAX(node->end_day, day + 1);
+	totals_forget_windows(node);
+}
+
+static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
+{
+	char id[TOTALS_ID_BYTES];
+	const struct gossip_record *record =
+		gossip_get(cluster_gossip(totals->cluster), TOTALS_CLASS, totals_id(kind, day, id), node);
+
+	return record ? sheet_read(record->value) : (struct sheet){0};
+}
+
+/* Without changes, `changes` has the base's figures and no rows. So it always has the latest figures. */
+void totals_sheets(struct totals *totals, uint64_t node, uint32_t day, struct sheet *base, struct sheet *changes)
+{
+	*base = sheet_of(totals, node, TOTALS_BASE, day);
+	*changes = sheet_of(totals, node, TOTALS_CHANGES, day);
+	if (!base->receipts || changes->base_receipts != base->receipts)
+		*changes = (struct sheet){.receipts = base->receipts, .end_s = base->end_s, .lacking = base->lacking};
+}
+
+/*
+ * A restored store holds calls of the node that was backed up, and the latest such heir counts them. Returns the node
+ * whose inheritance `node` must leave out: its heir, or itself if its own backup was restored again. NULL: none.
+ */
+static const struct totals_node *find_heir(const struct totals *totals, const struct totals_node *node)
+{
+	const struct totals_node *heir = NULL;
+	bool has_later_twin = false;
+
+	for (const struct totals_node *at = totals->nodes; at < totals->nodes + totals->node_count; at++) {
+		if (at->is.restored_from == node->id && (!heir || at->is.born_ms > heir->is.born_ms))
+			heir = at;
+		has_later_twin |= at->is.restored_from == node->is.restored_from && at->is.born_ms > node->is.born_ms;
+	}
+	return !heir && has_later_twin && node->is.restored_from ? node : heir;
+}
+
+/* False: the node has no share of that day. Before its first day, all that an heir has is inherited. */
+bool totals_share(struct totals *totals, const struct totals_node *node, uint32_t day, struct day_share *share)
+{
+	const struct totals_node *heir;
+
+	*share = (struct day_share){.day = day};
+	totals_sheets(totals, node->id, day, &share->base, &share->changes);
+	heir = share->base.receipts ? find_heir(totals, node) : NULL;
+	if (heir && day < heir->is.born_ms / 1000 / DAY_S)
+		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
+	else if (heir)
+		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
+	share->changes.lacking |= share->counted_changes.lacking;
+	return share->changes.receipts > share->counted_changes.receipts;
+}
+
+static void on_tick(void *totals)
+{
+	totals_follow_members(totals);
+	totals_publish_tick(totals);
+}
+
+struct totals *totals_open(struct cluster *cluster, struct store *store)
+{
+	struct totals *totals = calloc(1, sizeof(*totals));
+
+	if (!totals || !node_of(totals, cluster_self(cluster)->id)) {
+		free(totals);
+		return NULL;
+	}
+	totals->cluster = cluster;
+	totals->store = store;
+	pthread_mutex_init(&totals->lock, NULL);
+	gossip_register(cluster_gossip(cluster),
+		&(struct gossip_class){
+			.class = TOTALS_CLASS, .kind = GOSSIP_DURABLE, .context = totals, .changed = on_record});
+	cluster_add_user(cluster, &(struct cluster_user){.context = totals,
+					  .start = totals_publish_start,
+					  .tick = on_tick,
+					  .stop = totals_publish_stop});
+	return totals;
+}
+
+void totals_close(struct totals *totals)
+{
+	for (size_t i = 0; i < totals->node_count; i++)
+		totals_forget_windows(&totals->nodes[i]);
+	trie_fini(&totals->budgets);
+	pthread_mutex_destroy(&totals->lock);
+	free(totals->publisher.days);
+	free(totals->publisher.memory);
+	free(totals->nodes);
+	free(totals);
+}

@@ -1,0 +1,305 @@
+/*
+ * Copies this node's counters into its records, in rounds. A round lists the days, and scans each one whose number of
+ * receipts differs from its sheet's. That also covers a store's history, and calls that are booked late.
+ *
+ * A node that dies cannot say what it had left to send. So it says beforehand that calls of the next seconds may be
+ * missing, and takes that back after a round without new calls.
+ */
+#include "core/array.h"
+#include "route/metering/totals/internal.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only SHEET_BRIEF */
+	ROUND_BYTES_MAX = 4 << 20,
+	UNSENT_S = 10,
+	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 5 * PACK_VARINT_BYTES_MAX,
+};
+#define ROUND_NS (3 * NS_PER_S)
+
+static uint64_t now_s(struct totals *totals)
+{
+	return shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_S;
+}
+
+/* ---- records ---- */
+
+/* `since_day`: the first day whose sheet may be behind; UINT32_MAX: none is. After a failure the next call repeats it.
+ */
+static void write_node(struct totals *totals, uint32_t since_day)
+{
+	struct node_record *own = &totals->nodes[0].is, node = *own;
+	struct gossip *gossip = cluster_gossip(totals->cluster);
+	char id[TOTALS_ID_BYTES], value[NODE_BYTES_MAX];
+	struct gossip_record record = {.class = TOTALS_CLASS, .id = totals_id(TOTALS_NODE, 0, id)};
+	struct packer writer = PACKER(value);
+
+	snprintf(node.name, sizeof(node.name), "%s", cluster_self(totals->cluster)->name.data);
+	node.restored_from = cluster_restored_from(totals->cluster);
+	node.born_ms = own->born_ms ? own->born_ms : shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_MS;
+	node.unsent_since_s = since_day == UINT32_MAX ? 0 : (uint64_t)since_day * DAY_S;
+	node.unsent_until_s = since_day == UINT32_MAX ? 0 : now_s(totals) + UNSENT_S;
+	if (memcmp(&node, own, sizeof(node)) == 0)
+		return;
+	totals_pack_node(&node, &writer);
+	record.value = packed(&writer);
+	record.urgent = !own->unsent_until_s || totals->publisher.stopping;
+	if (gossip_write(gossip, &record, record.urgent ? &totals->publisher.node_seq : NULL) == 0)
+		*own = node;
+}
+
+static int write_sheet(struct totals *totals, enum totals_kind kind, uint32_t day, const struct sheet *sheet)
+{
+	size_t bytes = sheet_bytes(sheet, SHEET_FULL);
+	struct packer writer = packer_over(malloc(bytes), bytes);
+	char id[TOTALS_ID_BYTES];
+	struct gossip_record record = {.class = TOTALS_CLASS, .id = totals_id(kind, day, id)};
+	int rc;
+
+	if (!writer.start)
+		return -ENOMEM;
+	sheet_write(sheet, SHEET_FULL, &writer);
+	record.value = packed(&writer);
+	rc = gossip_write(cluster_gossip(totals->cluster), &record, NULL);
+	totals->publisher.sent_bytes += record.value.size;
+	free(writer.start);
+	return rc;
+}
+
+/* Each sheet of changes repeats the last one's rows. Once they have cost as much as a new base, that is written. */
+static int write_day(struct totals *totals, uint32_t day)
+{
+	struct publisher *publisher = &totals->publisher;
+	struct sheet *sheet = &publisher->sheet, base, changes;
+	uint64_t start_s = (uint64_t)day * DAY_S, time_s = now_s(totals);
+	size_t bytes = sheet_bytes(sheet, SHEET_FULL);
+	char *memory = malloc(bytes);
+	int rc;
+
+	if (!memory)
+		return -ENOMEM;
+	totals_sheets(totals, totals->nodes[0].id, day, &base, &changes);
+	sheet->end_s = time_s < start_s ? start_s + DAY_S : MIN(MAX(time_s + 1, changes.end_s), start_s + DAY_S);
+	changes = sheet_changes(&base, sheet, memory);
+	publisher->changes_bytes += sheet_bytes(&changes, SHEET_FULL);
+	if (publisher->changes_bytes < bytes && sheet->receipts > base.receipts &&
+		publisher->dimensions == SHEET_FULL) {
+		rc = write_sheet(totals, TOTALS_CHANGES, day, &changes);
+	} else {
+		publisher->changes_bytes = 0;
+		rc = write_sheet(totals, TOTALS_BASE, day, sheet);
+	}
+	free(memory);
+	if (rc == 0 && publisher->dimensions != SHEET_FULL)
+		rc = write_sheet(totals, TOTALS_CHANGES, day, &(struct sheet){0});
+	if (rc == 0 && publisher->inherits && day >= totals->nodes[0].is.born_ms / 1000 / DAY_S)
+		rc = write_sheet(totals, TOTALS_INHERITED, day, sheet);
+	return rc;
+}
+
+/* ---- on the store's reader ---- */
+
+static void list_days(struct store_work *work, struct kv *kv)
+{
+	struct publisher *publisher = container_of(work, struct publisher, work);
+	const struct slice prefix = slice_of((const char[]){COUNTER_DAY, 0}, 2);
+	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
+	int rc = 0;
+
+	publisher->day_count = 0;
+	publisher->result = -EIO;
+	if (!walk)
+		return;
+	for (kv_walk_seek(walk, prefix); rc == 0 && kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
+		kv_walk_next(walk)) {
+		struct unpacker name = unpacker_over(slice_after(kv_walk_key(walk), prefix.size));
+		struct counter counter;
+
+		rc = ARRAY_RESERVE(publisher->days, publisher->day_capacity, publisher->day_count + 1)
+			     ? counters_read_row(kv_walk_value(walk), &counter)
+			     : -ENOMEM;
+		if (rc == 0)
+			publisher->days[publisher->day_count++] =
+				(struct listed_day){__builtin_bswap32(unpack_u32(&name)), counter.receipts};
+	}
+	publisher->result = rc < 0 ? rc : kv_walk_error(walk);
+	kv_walk_close(walk);
+}
+
+static void scan_day(struct store_work *work, struct kv *kv)
+{
+	struct publisher *publisher = container_of(work, struct publisher, work);
+
+	if (!publisher->memory)
+		publisher->memory = malloc(SHEET_BYTES_MAX);
+	publisher->result = publisher->memory ? sheet_scan(kv, publisher->days[publisher->day_count - 1].day,
+							publisher->dimensions, publisher->memory, &publisher->sheet)
+					      : -ENOMEM;
+}
+
+/* ---- a round ---- */
+
+/* The first day whose sheet is behind, among those that the round has not published; else `otherwise`. */
+static uint32_t first_unsent_day(struct totals *totals, uint32_t otherwise)
+{
+	const struct publisher *publisher = &totals->publisher;
+	struct sheet base, changes;
+
+	for (size_t i = 0; i < publisher->day_count && publisher->days[i].day < otherwise; i++) {
+		totals_sheets(totals, totals->nodes[0].id, publisher->days[i].day, &base, &changes);
+		if (changes.receipts != publisher->days[i].receipts)
+			return publisher->days[i].day;
+	}
+	return otherwise;
+}
+
+static uint32_t today(struct totals *totals)
+{
+	return (uint32_t)(now_s(totals) / DAY_S);
+}
+
+/* After an error the node's record still says that calls are missing, so a later round tries again. */
+static void end_round(struct totals *totals)
+{
+	struct publisher *publisher = &totals->publisher;
+	bool is_busy = publisher->result < 0 || store_counts(totals->store).receipts != publisher->seen_receipts ||
+		       (publisher->published && !publisher->stopping);
+
+	publisher->working = publisher->inherits = false;
+	if (publisher->speaks)
+		write_node(totals, first_unsent_day(totals, is_busy ? today(totals) : UINT32_MAX));
+}
+
+static void on_worked(struct store_work *work);
+
+static void start_work(struct totals *totals, void (*run)(struct store_work *work, struct kv *kv))
+{
+	totals->publisher.work = (struct store_work){.shard = cluster_thread(totals->cluster),
+		.run = run,
+		.done = on_worked,
+		.needs_counters = run == list_days};
+	store_work_start(totals->store, &totals->publisher.work);
+}
+
+/* Goes back to the next day that needs a new sheet, because it has new calls or has to become brief. False: none does.
+ */
+static bool find_next_day(struct totals *totals)
+{
+	struct publisher *publisher = &totals->publisher;
+	struct sheet base, changes;
+
+	for (; publisher->day_count && publisher->sent_bytes < ROUND_BYTES_MAX; publisher->day_count--) {
+		const struct listed_day *listed = &publisher->days[publisher->day_count - 1];
+
+		totals_sheets(totals, totals->nodes[0].id, listed->day, &base, &changes);
+		publisher->dimensions = publisher->kept_bytes < KEPT_BYTES_MAX ? SHEET_FULL : SHEET_BRIEF;
+		publisher->published |= changes.receipts != listed->receipts;
+		if (changes.receipts != listed->receipts ||
+			sheet_bytes(&base, publisher->dimensions) < sheet_bytes(&base, SHEET_FULL))
+			return true;
+		publisher->kept_bytes += sheet_bytes(&base, SHEET_FULL) + sheet_bytes(&changes, SHEET_FULL);
+	}
+	return false;
+}
+
+static void on_worked(struct store_work *work)
+{
+	struct totals *totals = container_of(work, struct totals, publisher.work);
+	struct publisher *publisher = &totals->publisher;
+
+	publisher->speaks &= cluster_speaks(totals->cluster);
+	if (publisher->speaks && publisher->result == 0 && work->run == scan_day) {
+		publisher->result = write_day(totals, publisher->days[publisher->day_count - 1].day);
+		publisher->kept_bytes += sheet_bytes(&publisher->sheet, SHEET_FULL);
+		publisher->day_count -= publisher->result == 0;
+	} else if (publisher->speaks && publisher->result == 0 && first_unsent_day(totals, UINT32_MAX) != UINT32_MAX) {
+		write_node(totals, first_unsent_day(totals, today(totals)));
+	}
+	if (publisher->speaks && publisher->result == 0 && find_next_day(totals))
+		start_work(totals, scan_day);
+	else
+		end_round(totals);
+}
+
+static void begin_round(struct totals *totals, uint64_t receipts)
+{
+	struct publisher *publisher = &totals->publisher;
+
+	publisher->due_ns = shard_now_ns(cluster_thread(totals->cluster)) + ROUND_NS;
+	publisher->seen_receipts = receipts;
+	publisher->kept_bytes = publisher->sent_bytes = 0;
+	publisher->inherits = !totals->nodes[0].is.born_ms && cluster_restored_from(totals->cluster);
+	publisher->working = publisher->looked = true;
+	publisher->published = false;
+	start_work(totals, list_days);
+}
+
+void totals_publish_start(void *context)
+{
+	struct publisher *publisher = &((struct totals *)context)->publisher;
+
+	publisher->speaks = true;
+	publisher->stopping = publisher->looked = false;
+}
+
+/* A new node has lost no records, and a restored one must note what it has inherited before it serves. */
+static bool may_write(struct totals *totals)
+{
+	return totals->publisher.speaks &&
+	       (!totals->nodes[0].is.born_ms || gossip_recovered(cluster_gossip(totals->cluster)));
+}
+
+void totals_publish_tick(struct totals *totals)
+{
+	struct publisher *publisher = &totals->publisher;
+	const struct node_record *own = &totals->nodes[0].is;
+	uint64_t receipts = store_counts(totals->store).receipts;
+
+	if (publisher->working || !may_write(totals))
+		return;
+	if (publisher->looked && receipts != publisher->seen_receipts && !own->unsent_until_s)
+		write_node(totals, today(totals));
+	if (!publisher->looked || ((own->unsent_until_s || publisher->day_count) &&
+					  shard_now_ns(cluster_thread(totals->cluster)) >= publisher->due_ns))
+		begin_round(totals, receipts);
+}
+
+/* One member that stays is enough, since it forwards the records. */
+static bool is_heard(struct totals *totals)
+{
+	const struct gossip *gossip = cluster_gossip(totals->cluster);
+	bool alone = true;
+
+	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
+		const struct gossip_member *member = gossip_member_at(gossip, i);
+
+		if (member->state != GOSSIP_ALIVE || member->draining)
+			continue;
+		if (!totals->publisher.node_seq || gossip_confirmed(gossip, member->is.id, totals->publisher.node_seq))
+			return true;
+		alone = false;
+	}
+	return alone;
+}
+
+/* After a hand-over, the next process publishes the rest. */
+bool totals_publish_stop(void *context, enum cluster_stop why)
+{
+	struct totals *totals = context;
+	struct publisher *publisher = &totals->publisher;
+
+	publisher->speaks &= why != CLUSTER_STOP_HANDOVER;
+	if (publisher->working)
+		return !publisher->speaks;
+	if (may_write(totals) &&
+		(!publisher->stopping || (totals->nodes[0].is.unsent_until_s && publisher->result == 0))) {
+		publisher->stopping = true;
+		begin_round(totals, store_counts(totals->store).receipts);
+		return false;
+	}
+	publisher->speaks = false;
+	return why == CLUSTER_STOP_HANDOVER || is_heard(totals);
+}

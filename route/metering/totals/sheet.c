@@ -1,0 +1,229 @@
+/* See sheet.h. */
+#include "route/metering/totals/sheet.h"
+
+#include <endian.h>
+#include <errno.h>
+
+enum { FIGURES = 4 + SAVINGS_PARTS, FIGURES_BYTES_MAX = FIGURES * PACK_VARINT_BYTES_MAX };
+enum { ROW_BYTES_MAX = COUNTER_KEY_BYTES_MAX + FIGURES_BYTES_MAX + 2 * PACK_VARINT_BYTES_MAX };
+
+/* A later version may add dimensions behind these, and figures behind a row's. */
+struct sheet sheet_read(struct slice bytes)
+{
+	struct unpacker reader = unpacker_over(bytes);
+	struct sheet sheet = {.receipts = unpack_varint(&reader)};
+
+	sheet.base_receipts = unpack_varint(&reader);
+	sheet.end_s = unpack_varint(&reader);
+	sheet.lacking = (uint32_t)unpack_varint(&reader);
+	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS && unpack_has_more(&reader); dimension++)
+		sheet.rows[dimension] = unpack_string(&reader);
+	return reader.bad ? (struct sheet){0} : sheet;
+}
+
+size_t sheet_bytes(const struct sheet *sheet, uint32_t dimensions)
+{
+	size_t bytes = SHEET_FRAME_BYTES;
+
+	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++)
+		bytes += dimensions >> dimension & 1 ? sheet->rows[dimension].size : 0;
+	return bytes;
+}
+
+void sheet_write(const struct sheet *sheet, uint32_t dimensions, struct packer *writer)
+{
+	pack_varint(writer, sheet->receipts);
+	pack_varint(writer, sheet->base_receipts);
+	pack_varint(writer, sheet->end_s);
+	pack_varint(writer, sheet->lacking);
+	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++)
+		pack_string(writer, dimensions >> dimension & 1 && sheet->rows[dimension].size ? sheet->rows[dimension]
+											       : SLICE(""));
+}
+
+/* ---- rows ---- */
+
+static void write_row(struct packer *writer, struct slice name, const struct counter *counter)
+{
+	int64_t figures[FIGURES] = {(int64_t)counter->receipts, counter->spend_nusd, (int64_t)counter->prompt_tokens,
+		(int64_t)counter->completion_tokens};
+	char bytes[FIGURES_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+	unsigned count = FIGURES;
+
+	memcpy(&figures[FIGURES - SAVINGS_PARTS], counter->savings.nusd, sizeof(counter->savings.nusd));
+	while (count && !figures[count - 1])
+		count--;
+	for (unsigned i = 0; i < count; i++)
+		pack_signed(&value, figures[i]);
+	pack_string(writer, name);
+	pack_string(writer, packed(&value));
+}
+
+static struct counter read_figures(struct slice bytes)
+{
+	struct unpacker reader = unpacker_over(bytes.size ? bytes : SLICE(""));
+	int64_t figures[FIGURES] = {0};
+	struct counter counter;
+
+	for (unsigned i = 0; i < FIGURES && unpack_has_more(&reader); i++)
+		figures[i] = unpack_signed(&reader);
+	counter = (struct counter){.receipts = (uint64_t)figures[0],
+		.spend_nusd = figures[1],
+		.prompt_tokens = (uint64_t)figures[2],
+		.completion_tokens = (uint64_t)figures[3]};
+	memcpy(counter.savings.nusd, &figures[FIGURES - SAVINGS_PARTS], sizeof(counter.savings.nusd));
+	return counter;
+}
+
+struct cursor {
+	struct unpacker reader;
+	struct slice name, figures;
+	bool ended;
+};
+
+static void advance(struct cursor *cursor)
+{
+	cursor->name = unpack_string(&cursor->reader);
+	cursor->figures = unpack_string(&cursor->reader);
+	cursor->ended = cursor->reader.bad;
+}
+
+static struct cursor first_row(const struct sheet *sheet, enum counter_dimension dimension)
+{
+	struct cursor cursor = {
+		.reader = unpacker_over(sheet->rows[dimension].size ? sheet->rows[dimension] : SLICE(""))};
+
+	advance(&cursor);
+	return cursor;
+}
+
+/* Moves on to the row of that name, and returns its figures; empty: there is none. */
+static struct slice seek(struct cursor *cursor, struct slice name)
+{
+	while (!cursor->ended && slice_compare(cursor->name, name) < 0)
+		advance(cursor);
+	return !cursor->ended && slice_equal(cursor->name, name) ? cursor->figures : SLICE("");
+}
+
+/* ---- from the counters ---- */
+
+static int scan_dimension(struct kv_walk *walk, struct slice prefix, size_t room_bytes, struct packer *writer)
+{
+	size_t start = packed_bytes(writer);
+
+	for (kv_walk_seek(walk, prefix); kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
+		kv_walk_next(walk)) {
+		struct counter counter;
+
+		if (packed_bytes(writer) - start + ROW_BYTES_MAX > room_bytes)
+			return -E2BIG;
+		if (kv_walk_key(walk).size > COUNTER_KEY_BYTES_MAX ||
+			counters_read_row(kv_walk_value(walk), &counter) < 0)
+			return -EBADMSG;
+		write_row(writer, slice_after(kv_walk_key(walk), prefix.size), &counter);
+	}
+	return kv_walk_error(walk);
+}
+
+static struct slice prefix_of(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, uint32_t day)
+{
+	const uint32_t name = htobe32(day);
+
+	if (dimension == COUNTER_DAY)
+		return slice_of(key, counters_key(key, dimension, slice_of(&name, sizeof(name)), SLICE_NONE));
+	return slice_of(key, counters_day_key(key, dimension, day, SLICE("")));
+}
+
+/* One walk sees one state of the database, so all dimensions count the same calls. Runs have no bound, and no room. */
+int sheet_scan(struct kv *kv, uint32_t day, uint32_t dimensions, char *memory, struct sheet *sheet)
+{
+	struct packer writer = packer_over(memory, SHEET_BYTES_MAX);
+	struct kv_walk *walk = kv_walk_open(kv, KV_COUNTERS);
+	char key[COUNTER_KEY_BYTES_MAX];
+	int rc = 0;
+
+	*sheet = (struct sheet){0};
+	if (!walk)
+		return -EIO;
+	for (unsigned dimension = COUNTER_DAY; rc == 0 && dimension < COUNTER_DIMENSIONS; dimension++) {
+		size_t start = packed_bytes(&writer), room_bytes = SHEET_BYTES_MAX - start;
+
+		if (!((SHEET_FULL | 1u << COUNTER_RUN) >> dimension & 1))
+			continue;
+		if (room_bytes > SHEET_DIMENSION_BYTES_MAX)
+			room_bytes = SHEET_DIMENSION_BYTES_MAX;
+		rc = scan_dimension(
+			walk, prefix_of(key, dimension, day), dimensions >> dimension & 1 ? room_bytes : 0, &writer);
+		sheet->rows[dimension] = slice_after(packed(&writer), start);
+		sheet->lacking |= rc == -E2BIG ? 1u << dimension : 0;
+		rc = rc == -E2BIG ? 0 : rc;
+	}
+	kv_walk_close(walk);
+	sheet->receipts = read_figures(first_row(sheet, COUNTER_DAY).figures).receipts;
+	return rc;
+}
+
+struct sheet sheet_changes(const struct sheet *base, const struct sheet *now, char *memory)
+{
+	struct packer writer = packer_over(memory, sheet_bytes(now, SHEET_FULL));
+	struct sheet changes = *now;
+
+	changes.base_receipts = base->receipts;
+	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS; dimension++) {
+		struct cursor before = first_row(base, dimension);
+		size_t start = packed_bytes(&writer);
+
+		for (struct cursor row = first_row(now, dimension); !row.ended; advance(&row)) {
+			if (slice_equal(row.figures, seek(&before, row.name)))
+				continue;
+			pack_string(&writer, row.name);
+			pack_string(&writer, row.figures);
+		}
+		changes.rows[dimension] = slice_after(packed(&writer), start);
+	}
+	return changes;
+}
+
+/* ---- a share ---- */
+
+void counter_subtract(struct counter *rest, const struct counter *part)
+{
+	rest->receipts -= part->receipts;
+	rest->prompt_tokens -= part->prompt_tokens;
+	rest->completion_tokens -= part->completion_tokens;
+	rest->spend_nusd = (int64_t)((uint64_t)rest->spend_nusd - (uint64_t)part->spend_nusd);
+	savings_subtract(&rest->savings, &part->savings);
+}
+
+static struct counter latest(struct cursor *base, struct cursor *changes, struct slice name)
+{
+	struct slice older = seek(base, name), newer = seek(changes, name);
+
+	return read_figures(newer.size ? newer : older);
+}
+
+int day_share_each(const struct day_share *share, enum counter_dimension dimension, share_visit *visit, void *context)
+{
+	struct cursor base = first_row(&share->base, dimension), changes = first_row(&share->changes, dimension);
+	struct cursor counted_base = first_row(&share->counted_base, dimension);
+	struct cursor counted_changes = first_row(&share->counted_changes, dimension);
+	int rc = 0;
+
+	while (rc == 0 && !(base.ended && changes.ended)) {
+		int order = base.ended ? 1 : changes.ended ? -1 : slice_compare(base.name, changes.name);
+		struct slice name = order < 0 ? base.name : changes.name;
+		struct counter counter = read_figures(order < 0 ? base.figures : changes.figures);
+		const struct counter counted = latest(&counted_base, &counted_changes, name);
+
+		if (counter.receipts > counted.receipts) {
+			counter_subtract(&counter, &counted);
+			rc = visit(context, name, &counter);
+		}
+		if (order <= 0)
+			advance(&base);
+		if (order >= 0)
+			advance(&changes);
+	}
+	return rc;
+}

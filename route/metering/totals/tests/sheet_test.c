@@ -1,0 +1,163 @@
+/* Sheets against the counters that they were read from. */
+#include "route/metering/totals/sheet.h"
+
+#include "core/clock.h"
+#include "core/rand.h"
+#include "store/disk_sim.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <cmocka.h>
+
+enum { DAY = 22000, SEED = 50, KEYS = 300, ROUNDS = 6, CALLS_A_ROUND = 100 };
+
+struct world {
+	struct rand rand;
+	struct sim_disk *disk;
+	struct kv *kv;
+	struct kv_batch *batch;
+	struct counters *counters;
+	int64_t spend_nusd[KEYS];
+	char memory[3][SHEET_BYTES_MAX], packed[SHEET_BYTES_MAX + SHEET_FRAME_BYTES];
+};
+
+static int set_up(void **state)
+{
+	struct world *world = *state = calloc(1, sizeof(*world));
+	char why[256];
+
+	rand_seed(&world->rand, SEED);
+	world->disk = sim_disk_open(&world->rand);
+	sim_disk_use(world->disk);
+	assert_int_equal(kv_open(&world->kv, "/db", false, why, sizeof(why)), 0);
+	world->batch = kv_batch_open();
+	return counters_open(&world->counters);
+}
+
+static int tear_down(void **state)
+{
+	struct world *world = *state;
+
+	counters_close(world->counters);
+	kv_batch_close(world->batch);
+	kv_close(world->kv);
+	sim_disk_use(NULL);
+	sim_disk_close(world->disk);
+	free(world);
+	return 0;
+}
+
+static void call(struct world *world, const char *key, uint32_t day, int64_t nusd)
+{
+	static struct receipt receipt;
+
+	receipt = (struct receipt){.wall_ns = day * NS_PER_DAY,
+		.workspace = SLICE("w"),
+		.key_id = slice_of_string(key),
+		.model = SLICE("m"),
+		.provider_cost_nusd = nusd};
+	counters_add(world->counters, &receipt);
+}
+
+static void put(void *context, struct slice key, struct slice value)
+{
+	struct world *world = context;
+
+	kv_batch_put(world->kv, world->batch, KV_COUNTERS, key, value);
+}
+
+static struct sheet scan(struct world *world, uint32_t dimensions, unsigned place)
+{
+	struct sheet sheet;
+
+	kv_batch_clear(world->batch);
+	counters_take_touched(world->counters, put, world);
+	assert_int_equal(kv_write(world->kv, world->batch, false), 0);
+	assert_int_equal(sheet_scan(world->kv, DAY, dimensions, world->memory[place], &sheet), 0);
+	return sheet;
+}
+
+static int note_key(void *spend_nusd, struct slice name, const struct counter *counter)
+{
+	uint64_t key;
+
+	assert_true(slice_decimal(name, 3, &key) && key < KEYS);
+	((int64_t *)spend_nusd)[key] += counter->spend_nusd;
+	return 0;
+}
+
+static void call_at_random(struct world *world, struct rand *rand)
+{
+	for (unsigned i = 0; i < CALLS_A_ROUND; i++) {
+		unsigned key = (unsigned)(rand_u64(rand) % KEYS), day = DAY - 1 + (unsigned)(rand_u64(rand) % 3);
+		int64_t nusd = (int64_t)(rand_u64(rand) >> (20 + i % 44));
+		char name[8];
+
+		snprintf(name, sizeof(name), "%u", key);
+		call(world, name, day, nusd);
+		world->spend_nusd[key] += day == DAY ? nusd : 0;
+	}
+}
+
+static void a_base_and_its_changes_give_the_counters(void **state)
+{
+	struct world *world = *state;
+	struct day_share share = {.day = DAY};
+	int64_t at_base_nusd[KEYS];
+
+	print_message("seed %d\n", SEED);
+	call_at_random(world, &world->rand);
+	share.base = scan(world, SHEET_FULL, 0);
+	memcpy(at_base_nusd, world->spend_nusd, sizeof(at_base_nusd));
+	for (unsigned round = 0; round < ROUNDS; round++) {
+		struct packer writer = PACKER(world->packed);
+		int64_t found_nusd[KEYS] = {0};
+		struct sheet now;
+
+		call_at_random(world, &world->rand);
+		now = scan(world, SHEET_FULL, 1);
+		share.changes = sheet_changes(&share.base, &now, world->memory[2]);
+		assert_true(share.changes.rows[COUNTER_KEY].size < now.rows[COUNTER_KEY].size);
+		sheet_write(&share.changes, SHEET_FULL, &writer);
+		share.changes = sheet_read(packed(&writer));
+		assert_int_equal(share.changes.base_receipts, share.base.receipts);
+		/* In every other round, an heir counts the base's calls. */
+		share.counted_base = round % 2 ? share.base : (struct sheet){0};
+		if (round % 2)
+			memcpy(found_nusd, at_base_nusd, sizeof(found_nusd));
+		assert_int_equal(day_share_each(&share, COUNTER_KEY, note_key, found_nusd), 0);
+		assert_memory_equal(found_nusd, world->spend_nusd, sizeof(found_nusd));
+	}
+}
+
+static void a_sheet_says_which_rows_it_lacks(void **state)
+{
+	enum { NAME_BYTES = 120, CALLS = SHEET_DIMENSION_BYTES_MAX / NAME_BYTES };
+	struct world *world = *state;
+	char name[NAME_BYTES + 1];
+	struct sheet sheet;
+
+	for (unsigned i = 0; i < CALLS; i++) {
+		snprintf(name, sizeof(name), "%0*u", NAME_BYTES, i);
+		call(world, name, DAY, 1);
+	}
+	sheet = scan(world, SHEET_FULL, 0);
+	assert_int_equal(sheet.receipts, CALLS);
+	assert_int_equal(sheet.lacking, 1 << COUNTER_KEY);
+	assert_in_range(sheet.rows[COUNTER_KEY].size, SHEET_DIMENSION_BYTES_MAX * 9 / 10, SHEET_DIMENSION_BYTES_MAX);
+	sheet = scan(world, SHEET_BRIEF, 0);
+	assert_int_equal(sheet.lacking, 1 << COUNTER_KEY | 1 << COUNTER_MODEL);
+	assert_true(sheet.rows[COUNTER_WORKSPACE].size && !sheet.rows[COUNTER_KEY].size);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(a_base_and_its_changes_give_the_counters, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_sheet_says_which_rows_it_lacks, set_up, tear_down),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
