@@ -162,7 +162,13 @@ int64_t escrow_spent(const struct escrow_account *account)
 
 	FOR_EACH_HOLDER (holder, account)
 		sum = escrow_add(sum, escrow_max(holder->row.spent, holder->reported));
-	return escrow_max(sum, account->own.row.spent + account->spent_elsewhere);
+	return escrow_add(
+		escrow_max(sum, account->own.row.spent + account->spent_elsewhere), account->borrow.unreported);
+}
+
+int64_t escrow_unreported(const struct escrow *escrow, const struct escrow_id *id)
+{
+	return escrow->host.unreported_nusd ? escrow->host.unreported_nusd(escrow->host.context, id) : 0;
 }
 
 int64_t escrow_lost(const struct escrow_account *account)
@@ -203,6 +209,7 @@ static bool load(struct escrow_account *account, struct slice name)
 	for (; record; record = gossip_next(record))
 		if (!merge_record(account, record))
 			return false;
+	account->borrow.unreported = escrow_unreported(escrow, &account->terms.id);
 	account->durable_charged = account->own.row.charged;
 	account->terms.limit = account->own.row.limit;
 	account->last_borrowed = account->own.row.received;
@@ -407,6 +414,7 @@ void escrow_rights_review(void *context, const struct gossip_record *record)
 			escrow_account_wake(account);
 		}
 	} else {
+		sum.spent_elsewhere = escrow_add(sum.spent_elsewhere, escrow_unreported(escrow, &id));
 		escrow_show_spend(escrow, &id, sum.spent_elsewhere, sum.lost_elsewhere, sum.own.row.lost);
 	}
 }

@@ -97,6 +97,7 @@ struct escrow_account {
 		uint64_t silent_ns;            /* since when the home has not answered; 0: it has */
 		uint64_t progress_ns;          /* when the last loan or LEND arrived */
 		uint64_t chosen_ns, choose_ns; /* the last and the next choice of peers */
+		int64_t unreported; /* as in struct escrow_host; it comes off the limit that a BORROW names */
 		bool ahead;
 	} borrow;
 	struct {
@@ -169,6 +170,7 @@ int64_t escrow_version(const struct escrow_holder *holder);
 int64_t escrow_exposure(const struct escrow_holder *holder); /* the most that the node can have spent */
 int64_t escrow_outstanding(const struct escrow_account *account);
 int64_t escrow_spent(const struct escrow_account *account); /* by all nodes */
+int64_t escrow_unreported(const struct escrow *escrow, const struct escrow_id *id);
 int64_t escrow_lost(const struct escrow_account *account);
 void escrow_rights_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
 void escrow_rights_review(void *escrow, const struct gossip_record *record);

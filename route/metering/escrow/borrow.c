@@ -21,7 +21,7 @@ static struct escrow_message describe(const struct escrow_account *account)
 {
 	struct escrow_message ask = {.type = ESCROW_BORROW,
 		.number = account->borrow.number,
-		.limit = escrow_add(account->terms.limit, 0),
+		.limit = escrow_add(account->terms.limit, -account->borrow.unreported),
 		.least = ESCROW_AMOUNT_MAX,
 		.spare = escrow_held(&account->own) - escrow_own_taken(account)};
 

@@ -219,14 +219,17 @@ static bool may_close(const struct escrow_account *account)
 /* An overdraft is not given back: it would be charged again at once, and that row would set off the other nodes. */
 static bool holds_too_much(const struct escrow_account *account)
 {
-	return escrow_outstanding(account) > account->terms.limit &&
+	return escrow_outstanding(account) + account->borrow.unreported > account->terms.limit &&
 	       escrow_held(&account->own) > escrow_own_taken(account);
 }
 
 static void step(struct escrow_account *account)
 {
 	struct escrow *escrow = account->escrow;
+	int64_t unreported = escrow_unreported(escrow, &account->terms.id);
 
+	account->check_limit |= unreported > account->borrow.unreported;
+	account->borrow.unreported = unreported;
 	escrow_read_meter(account);
 	account->least_block = escrow_min(escrow_block(&account->own), account->own.row.spent);
 	account->most_debt = escrow_debt(&account->own);

@@ -62,6 +62,8 @@ struct escrow_host {
 	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
 	void (*alert)(void *context, const struct escrow_alert *alert); /* at the workspace's home only */
 	const struct majority *majority;                                /* NULL: there are never voters */
+	/* What absent nodes spent in that window, and never told the account. NULL: nothing. */
+	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
 };
 
 struct escrow_settings {
@@ -72,6 +74,7 @@ struct escrow_settings {
 	char home[GOSSIP_NAME_BYTES];     /* the home of new workspaces; empty: a seed */
 	uint64_t seeds[GOSSIP_SEEDS_MAX]; /* node ids; 0: that seed has not answered yet */
 	unsigned seed_count;
+	bool served_alone; /* the store has receipts, and this process is its first in a cluster */
 };
 
 /* Call before gossip_load(), since it registers the escrow's record classes. NULL: out of memory. */

@@ -7,6 +7,9 @@
 /* Under this id, each node's record names its lowest seed in place of a consent. */
 enum { SEED_RECORD = 0, SLICE_WORKSPACES = 1024 };
 
+#define JOINING_NS (10 * NS_PER_S)
+#define FIRST_ANSWER_NS (500 * NS_PER_MS) /* a seed that is up has answered by then */
+
 #define NAME_OF(id) slice_of(&(uint64_t){htole64(id)}, sizeof(uint64_t))
 
 struct escrow_workspace *escrow_workspace_find(const struct escrow *escrow, uint64_t id)
@@ -224,6 +227,44 @@ static bool all_seeds_consent(const struct escrow *escrow, const struct escrow_w
 	return workspace->consent == escrow->self;
 }
 
+bool escrow_awaits_first_home(const struct escrow *escrow)
+{
+	const struct trie *workspaces = &escrow->workspaces;
+
+	for (const struct trie_entry *at = trie_first(workspaces); at; at = trie_after(workspaces, at->name))
+		if (((const struct escrow_workspace *)at->value)->term.generation)
+			return false;
+	return workspaces->count && !escrow->settings.served_alone;
+}
+
+/* A workspace that is made after the node has joined gets its home as in any cluster. */
+static bool keeps_workspaces(const struct escrow *escrow)
+{
+	return escrow->settings.served_alone &&
+	       (gossip_member_count(escrow->gossip) == 1 || escrow->now_ns - escrow->lends_ns < JOINING_NS ||
+		       !escrow->lends);
+}
+
+/*
+ * The node first catches up, so a home that its members have stays. If it reaches none of them, it spends what it could
+ * have spent alone, and replaces() chooses one of the two homes when they meet.
+ */
+static void keep(struct escrow *escrow, struct escrow_workspace *workspace)
+{
+	bool is_alone = escrow->lends && escrow->now_ns - escrow->lends_ns >= FIRST_ANSWER_NS &&
+			gossip_member_count(escrow->gossip) == 1;
+
+	workspace->moved_ns = escrow->now_ns; /* calls wait, as for a move */
+	if (!is_alone && !gossip_caught_up(escrow->gossip))
+		return;
+	workspace->consent = escrow->self;
+	if (escrow_has_voters(escrow))
+		escrow_claim_guarded(escrow, workspace, escrow->self);
+	else
+		escrow_name_home(
+			escrow, workspace, (struct escrow_term){.owner = escrow->self, .holder = escrow->self});
+}
+
 /* Even a record without a consent announces the workspace to the proposer, whose configuration may lack it. */
 static void claim(struct escrow *escrow, struct escrow_workspace *workspace)
 {
@@ -365,7 +406,9 @@ static bool settle(struct escrow *escrow, struct escrow_workspace *workspace)
 		return true;
 	if (successor && successor != escrow->self)
 		return false;
-	if (!term->generation)
+	if (!term->generation && keeps_workspaces(escrow))
+		keep(escrow, workspace);
+	else if (!term->generation)
 		claim(escrow, workspace);
 	else if (successor)
 		escrow_succeed(escrow, workspace);

@@ -2,7 +2,8 @@
  * Each workspace has one home, the only node that mints its rights. A home names its successor. One that restarts names
  * a deputy, and takes its place back afterwards. With three voters or more, a majority replaces a home that falls
  * silent (takeover.c). With fewer, the first home needs the consent of its seeds, each of which consents once, and only
- * an operator can declare a home lost.
+ * an operator can declare a home lost. A store that has served alone needs no consent: it stays the home of each
+ * workspace that has none.
  */
 #ifndef ROUTE_METERING_ESCROW_HOMES_H
 #define ROUTE_METERING_ESCROW_HOMES_H
@@ -23,6 +24,9 @@ struct escrow_home {
 /* Returns the workspace's home. If it has none yet, this starts the search for the first. */
 struct escrow_home escrow_home(struct escrow *escrow, uint64_t workspace);
 struct escrow_sums escrow_workspace_sums(const struct escrow *escrow, uint64_t workspace);
+
+/* Whether no workspace has ever had a home, and this node will not become one by itself. */
+bool escrow_awaits_first_home(const struct escrow *escrow);
 
 /* Whether this node has lost its lease, so that a majority may have replaced it as a home. */
 bool escrow_is_cut_off(const struct escrow *escrow);

@@ -232,6 +232,13 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 	return service->options.find_meter(service->options.context, id, meter);
 }
 
+static int64_t unreported_nusd(void *context, const struct escrow_id *id)
+{
+	const struct escrow_service *service = context;
+
+	return service->options.unreported_nusd(service->options.context, id);
+}
+
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
@@ -283,7 +290,8 @@ static void configure(struct escrow_service *service)
 		.epsilon_percent = current->epsilon_percent,
 		.max_nodes = current->max_nodes,
 		.wait_ns = current->lease_wait_ms * NS_PER_MS,
-		.restored_from = cluster_restored_from(cluster)};
+		.restored_from = cluster_restored_from(cluster),
+		.served_alone = service->served_alone};
 
 	snprintf(settings.home, sizeof(settings.home), "%s", current->home ? current->home : "");
 	settings.seed_count = cluster_seeds(cluster, settings.seeds);
@@ -304,7 +312,10 @@ static void on_tick(void *context)
 static void on_start(void *context)
 {
 	struct escrow_service *service = context;
+	const struct gossip *gossip = escrow_gossip(service);
 
+	for (size_t i = 0; i < gossip_head_count(gossip); i++)
+		service->served_alone &= !gossip_head_at(gossip, i).have; /* a member has stored records */
 	service->speaks = true;
 	service->stopping = false;
 	escrow_set_phase(service->escrow, ESCROW_SERVING);
@@ -346,7 +357,7 @@ struct escrow_service *escrow_service_open(const struct escrow_service_options *
 {
 	struct escrow_service *service = calloc(1, sizeof(*service));
 	const struct escrow_host host = {
-		service, monotonic_ns, wake, find_meter, alert, cluster_majority(options->cluster)};
+		service, monotonic_ns, wake, find_meter, alert, cluster_majority(options->cluster), unreported_nusd};
 	const struct cluster_user loans = {service, ESCROW_BORROW, ESCROW_LEND, .message = on_message};
 	const struct cluster_user rest = {service, ESCROW_RECALL, ESCROW_WITNESS, .message = on_message,
 		.start = on_start, .tick = on_tick, .progress = wake, .drain = on_drain, .stop = on_stop,
@@ -361,6 +372,7 @@ struct escrow_service *escrow_service_open(const struct escrow_service_options *
 		return NULL;
 	}
 	service->thread = cluster_thread(options->cluster);
+	service->served_alone = store_counts(options->store).receipts > 0;
 	pthread_mutex_init(&service->lock, NULL);
 	turn_hook_init(&service->run, run);
 	timer_init(&service->timer, on_timer);

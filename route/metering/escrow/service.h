@@ -16,6 +16,7 @@ struct escrow_service_options {
 	/* As in struct escrow_host. The workspace's id lives as long as the service. */
 	bool (*find_meter)(void *context, const struct escrow_id *id, struct escrow_meter *meter);
 	void (*alert)(void *context, const char *workspace, const struct escrow_alert *alert);
+	int64_t (*unreported_nusd)(void *context, const struct escrow_id *id);
 };
 
 /* Open before cluster_start(), and close after cluster_stop(). NULL: out of memory. */

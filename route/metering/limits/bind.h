@@ -50,6 +50,7 @@ struct limit_book {
 	struct cluster *cluster; /* NULL: none */
 	struct escrow_service *escrow;
 	struct totals *totals;
+	atomic_bool awaits_owner; /* no workspace has ever had one */
 	unsigned offered_count; /* new budgets without spend of which the escrow was told */
 	unsigned shard_count;
 	bool bounds_runs; /* some key does, or did */

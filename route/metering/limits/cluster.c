@@ -25,6 +25,11 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 	return true;
 }
 
+static int64_t unreported_nusd(void *book, const struct escrow_id *id)
+{
+	return totals_unreported_nusd(((struct limit_book *)book)->totals, id);
+}
+
 /* ---- borrowing for a call ---- */
 
 struct borrowing {
@@ -108,6 +113,7 @@ static void on_tick(void *context)
 	struct limit_book *book = context;
 
 	limit_accounts_serve_wants(limit_book_accounts(book), serve_want, book);
+	book->awaits_owner = escrow_awaits_first_home(escrow_of(book->escrow));
 }
 
 /* ---- notices ---- */
@@ -356,9 +362,11 @@ bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct st
 {
 	book->cluster = cluster;
 	book->accounts.with_shares = true;
+	/* Until the first tick. A store that has served, or that a running process hands over, goes on serving. */
+	book->awaits_owner = !store_counts(store).receipts && cluster_sockets(cluster).listener < 0;
 	book->totals = totals_open(cluster, store);
 	book->escrow = escrow_service_open(
-		&(struct escrow_service_options){cluster, store, book, find_meter, on_alert});
+		&(struct escrow_service_options){cluster, store, book, find_meter, on_alert, unreported_nusd});
 	if (!book->totals || !book->escrow)
 		return false;
 	cluster_add_user(cluster, &(struct cluster_user){.context = book, .tick = on_tick});
@@ -374,6 +382,11 @@ struct escrow_service *limit_book_escrow(const struct limit_book *book)
 struct totals *limit_shard_totals(const struct limit_shard *shard)
 {
 	return shard->book->totals;
+}
+
+bool limit_shard_awaits_owner(const struct limit_shard *shard)
+{
+	return shard->book->awaits_owner;
 }
 
 int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance)

@@ -10,6 +10,7 @@
 bool limit_book_join(struct limit_book *book, struct cluster *cluster, struct store *store);
 struct escrow_service *limit_book_escrow(const struct limit_book *book); /* NULL: there is no cluster */
 struct totals *limit_shard_totals(const struct limit_shard *shard);      /* likewise */
+bool limit_shard_awaits_owner(const struct limit_shard *shard);          /* a new cluster has no owner node yet */
 
 /* Any thread: what a balance or an allowance has paid beyond this node's receipts, unaccounted rights included. */
 int64_t limit_balance_elsewhere_nusd(const struct limit_book *book, struct balance_meter *balance);

@@ -2,6 +2,7 @@
 #include "route/serve/local/pages.h"
 
 #include "route/control/tenancy/replication/replicator.h"
+#include "route/metering/limits/cluster.h"
 
 static void page_healthz(struct request *request)
 {
@@ -18,7 +19,8 @@ static void page_readyz(struct request *request)
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"starting\"}\n"));
 	else if (!store_writable(services->store))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"store_not_writable\"}\n"));
-	else if (replicator_is_joining(services->tenancy))
+	else if (replicator_is_joining(services->tenancy) ||
+		 (CONFIG(CLUSTER) && services->cluster && limit_shard_awaits_owner(request->worker->limits)))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"joining\"}\n"));
 	else if (replicator_is_stale(services->tenancy, request->settings, request_now_ns(request)))
 		request_answer(request, 503, MEDIA_JSON, SLICE("{\"status\":\"cluster_stale\"}\n"));

@@ -131,7 +131,7 @@ workspaces:
       const nodes = [await cluster.add(), await cluster.add(), await cluster.add()];
       for (const node of nodes) node.options.cluster.join = nodes.filter((other) => other !== node).map(({ address }) => address);
       for (const node of nodes.slice(0, 2)) await node.start();
-      await cluster.joined();
+      await until(async () => (await Promise.all(cluster.running().map((node) => node.status()))).every(({ members }) => members.length === 2), "two nodes have met");
       for (const node of cluster.running()) assert.match((await call(node, APP, 100)).text, /no owner node yet/);
       await nodes[2].start();
       for (const node of nodes) await node.reload({ lease_wait_ms: 30000 });

@@ -9,6 +9,7 @@ import { MASTER_KEY, chat, run, until } from "../support/harness.mjs";
 const DAY_S = 86400, FIRST_NOON = Date.parse("2031-03-31T12:00:00Z"), MONTH = "month=2031-04";
 const MODEL = "  - { id: test/dear, provider: mock, upstream_model: mock, price: { input: 0, output: 1000 } }\n";
 const EXTRA = "workspaces: [{ id: default, users: { header: X-User } }]\n";
+const LATER = `workspaces: [{ id: default, users: { header: X-User, budget: { monthly_usd: 0.004 } }, tag_budgets: [{ tag: "job=late", budget: { weekly_usd: 0.005 } }] }]\n`;
 const SUMS = [
   ...["day", "workspace", "team", "key", "user", "model", "provider", "tag", "error_code"].flatMap((by) =>
     [`spend?by=${by}`, `spend?by=${by}&from=2031-04-01&format=csv`, `usage?by=${by}`]),
@@ -133,10 +134,29 @@ const tests = {
     assert.deepEqual([code, /this lacks the nodes .*: n3/.test(stderr)], [1, true], stderr);
   },
 
-  async "it counts once when it returns"(world) {
-    await world.nodes[2].start();
-    await world.cluster.joined();
-    assert.deepEqual(await books(world, world.nodes[0]), world.books);
+  async "a budget that is set later counts its spend, and only once when it returns"(world) {
+    const { nodes: [n1, n2, n3], keys, cluster } = world;
+    const allowed = async (key, headers) => {
+      let count = 0;
+      for (const node of [n2, n1]) for (let answer; (answer = await use(node, key, headers)).status !== 402; count++) assert.equal(answer.status, 200, answer.text);
+      return count;
+    };
+    const limit = async (path, body) => assert.equal((await n1.admin("PATCH", `/admin/${path}`, body)).status, 200) ?? cluster.converged();
+    await limit(`keys/${keys.late.id}`, { budget: { monthly_usd: 0.005 } });
+    await limit("teams/red", { budget: { daily_usd: 0.002 } });
+    const spentUsd = async () => (await n2.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === keys.late.id).spent_usd;
+    await until(async () => await spentUsd() === 0.003, "the budget shows the spend");
+    assert.deepEqual([await allowed(keys.late), await allowed(keys.red)], [2, 1]);
+    for (const node of world.nodes) node.options.extra = LATER;
+    for (const node of [n1, n2]) await node.reload();
+    assert.deepEqual([await allowed(keys.plain, { "x-user": "bob" }), await allowed(keys.plain, { "x-gateway-tags": "job=late" })], [1, 2]);
+    world.books = await books(world, n1);
+    await n3.start();
+    await cluster.joined();
+    assert.deepEqual(await books(world, n1), world.books);
+    await limit(`keys/${keys.late.id}`, { budget: { monthly_usd: 0.006 } });
+    await until(async () => (await use(n1, keys.late)).status === 200, "the higher budget serves");
+    assert.equal(await allowed(keys.late), 0);
   },
 
   async "a node that dies with its disk is in every sum, and its restored backup counts once"(world) {

@@ -141,7 +141,8 @@ const tests = {
   }),
 
   "a misnamed home, a workspace without a home and equal names show until they are corrected": ({ build }) =>
-    withCluster(build, { cluster: { node: "twin", home: "typo" } }, async (cluster) => {
+    withCluster(build, { nodes: 0, cluster: { node: "twin", home: "typo" } }, async (cluster) => {
+      for (const node of [await cluster.add(), await cluster.add()]) await node.start(); // without an owner, neither gets ready
       const [n1, n2] = cluster.nodes;
       await expectProblem(n1, "equal_names", { node: "twin" });
       await expectProblem(n2, "home_misnamed", { node: "typo" });
