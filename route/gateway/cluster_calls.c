@@ -14,11 +14,14 @@ int cluster_calls_open(struct cluster_calls *calls, struct gateway *gateway, cha
 	struct services *services = &gateway->services;
 	struct cluster *cluster = services->cluster;
 
-	calls->kept = (struct stored_service){cluster, services->store, services->started_wall_ns};
+	calls->kept = (struct stored_service){
+		.cluster = cluster, .store = services->store, .started_wall_ns = services->started_wall_ns};
+	calls->objects = (struct object_service){cluster, services->store, &services->has_objects};
 	calls->cache = (struct cache_service){cluster, services->store, services->cache_versions};
 	calls->runs = (struct run_service){cluster, services->runs};
 	run_service_register(&calls->runs);
 	stored_service_register(&calls->kept);
+	object_service_register(&calls->objects, &calls->kept);
 	cache_service_register(&calls->cache);
 	if (CONFIG(MCP_GATEWAY))
 		mcp_serve_cluster(services);

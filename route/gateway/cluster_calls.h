@@ -1,14 +1,16 @@
-/* Opens the modules that calls use in a cluster: limits, runs, hints, kept rows, the cache and residency. */
+/* Opens the modules that calls use in a cluster: limits, runs, hints, kept rows, files, the cache and residency. */
 #ifndef ROUTE_GATEWAY_CLUSTER_CALLS_H
 #define ROUTE_GATEWAY_CLUSTER_CALLS_H
 
 #include "route/content/cache/remote.h"
+#include "route/content/provider_objects/answer.h"
 #include "route/gateway/gateway.h"
 #include "route/content/stored/remote.h"
 #include "route/metering/runs/peers.h"
 
 struct cluster_calls {
 	struct stored_service kept;
+	struct object_service objects;
 	struct cache_service cache;
 	struct run_service runs;
 };

@@ -1,1 +1,1 @@
-obj-y += provider_object.o
+obj-y += answer.o provider_object.o query.o

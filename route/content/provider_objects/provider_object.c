@@ -3,7 +3,6 @@
 
 #include "core/array.h"
 #include "core/buffer.h"
-#include "core/pack.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -125,15 +124,16 @@ int provider_object_is_known(const struct store *store, struct slice id)
 	return has_prefix(store, slice_of(id_key(key, &(struct object_owner){{0}}, id).data, ID_PREFIX_BYTES));
 }
 
-int provider_object_is_foreign(const struct store *store, const struct object_owner *owner, struct slice id)
+int provider_object_standing(const struct store *store, const struct object_owner *owner, struct slice id,
+	struct provider_object *object, char **memory)
 {
 	char key[ID_KEY_BYTES];
-	int known = provider_object_is_known(store, id), own;
+	int err = read_row(store, id_key(key, owner, id), object, memory), known;
 
-	if (known <= 0)
-		return known;
-	own = has_prefix(store, id_key(key, owner, id));
-	return own < 0 ? own : !own;
+	if (err != -ENOENT)
+		return err ? err : object->object.size ? OBJECT_OWNED : OBJECT_DELETED;
+	known = provider_object_is_known(store, id);
+	return known < 0 ? known : known ? OBJECT_FOREIGN : OBJECT_UNKNOWN;
 }
 
 /* ---- writing ---- */
@@ -206,7 +206,7 @@ struct listing {
 
 static bool is_wanted(const struct provider_object_page *page, const struct provider_object *object)
 {
-	bool named = !page->ids;
+	bool named = !page->id_count;
 
 	for (unsigned i = 0; i < page->id_count && !named; i++)
 		named = slice_equal(page->ids[i], object->id);
@@ -216,17 +216,16 @@ static bool is_wanted(const struct provider_object_page *page, const struct prov
 
 static int add_to_page(struct provider_object_page *page, const struct provider_object *object)
 {
-	size_t bytes = 2 * PACK_VARINT_BYTES_MAX + object->id.size + object->object.size;
+	size_t bytes = sizeof(object->place) + 2 * PACK_VARINT_BYTES_MAX + object->id.size + object->object.size;
 	struct packer p;
 
-	if (!is_wanted(page, object))
-		return 0;
 	page->has_more = page->count == page->limit || page->size > PAGE_BYTES_MAX;
 	if (page->has_more)
 		return 0;
 	if (!ARRAY_RESERVE(page->bytes, page->capacity, page->size + bytes + BUFFER_PADDING_BYTES))
 		return -ENOMEM;
 	p = packer_over(page->bytes + page->size, bytes);
+	pack_bytes(&p, &object->place, sizeof(object->place));
 	pack_string(&p, object->id);
 	pack_string(&p, object->object);
 	memset(p.at, 0, BUFFER_PADDING_BYTES);
@@ -248,7 +247,7 @@ static bool take_listed(void *context, struct slice order, struct slice id_hash)
 	memcpy(key + 1, id_hash.data, id_hash.size);
 	memcpy(key + ID_PREFIX_BYTES, &listing->page->owner, sizeof(listing->page->owner));
 	listing->err = read_row(listing->store, slice_of(key, sizeof(key)), &object, &memory);
-	if (!listing->err)
+	if (!listing->err && is_wanted(listing->page, &object))
 		listing->err = add_to_page(listing->page, &object);
 	free(memory);
 	return !listing->err && !listing->page->has_more;
@@ -258,16 +257,55 @@ int provider_object_list(const struct store *store, struct provider_object_page 
 {
 	struct provider_object from = {.owner = page->owner, .kind = page->kind};
 	struct listing listing = {.store = store, .page = page};
-	char key[ID_KEY_BYTES], order[ORDER_KEY_BYTES], *memory = NULL;
-	int err = 0;
+	char order[ORDER_KEY_BYTES];
+	int err;
 
 	memset(&from.place, page->oldest_first ? 0 : 0xff, sizeof(from.place));
-	if (page->after.size)
-		err = read_row(store, id_key(key, &page->owner, page->after), &from, &memory);
-	free(memory);
-	if (err || from.kind != page->kind)
-		return err ? err : -ENOENT;
+	if (page->after.size == sizeof(from.place))
+		memcpy(&from.place, page->after.data, sizeof(from.place));
 	listing.from = order_key(order, &from);
 	err = records_read(store, RECORDS_ASSETS, listing.from, !page->oldest_first, take_listed, &listing);
 	return err ? err : listing.err;
+}
+
+bool provider_object_next(struct unpacker *bytes, struct provider_object *item)
+{
+	const char *place = unpack_bytes(bytes, sizeof(item->place));
+
+	if (!place)
+		return false;
+	memcpy(&item->place, place, sizeof(item->place));
+	item->id = unpack_string(bytes);
+	item->object = unpack_string(bytes);
+	return !bytes->bad;
+}
+
+/* The result ends where either part was cut off, since what that part lacks might come next. */
+bool provider_object_merge(struct provider_object_page *page, struct slice bytes, bool has_more)
+{
+	char *before = page->bytes;
+	struct unpacker ours = unpacker_over(before ? slice_of(before, page->size) : SLICE(""));
+	struct unpacker theirs = unpacker_over(bytes);
+	struct provider_object our, their;
+	bool has_our = provider_object_next(&ours, &our), has_their = provider_object_next(&theirs, &their);
+	bool had_more = page->has_more;
+	int err = 0;
+
+	page->bytes = NULL;
+	page->size = page->capacity = page->count = 0;
+	page->has_more = false;
+	while (!err && !page->has_more && (has_our ? has_their || !has_more : has_their && !had_more)) {
+		int order = has_our && has_their ? memcmp(&our.place, &their.place, sizeof(our.place)) *
+							   (page->oldest_first ? 1 : -1)
+						 : has_their - has_our;
+
+		err = add_to_page(page, order <= 0 ? &our : &their);
+		if (order <= 0)
+			has_our = provider_object_next(&ours, &our);
+		if (order >= 0) /* a restored backup has the same row as its original */
+			has_their = provider_object_next(&theirs, &their);
+	}
+	page->has_more |= had_more || has_more;
+	free(before);
+	return !err;
 }

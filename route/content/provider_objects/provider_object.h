@@ -11,6 +11,7 @@
 #ifndef ROUTE_CONTENT_PROVIDER_OBJECTS_PROVIDER_OBJECT_H
 #define ROUTE_CONTENT_PROVIDER_OBJECTS_PROVIDER_OBJECT_H
 
+#include "core/pack.h"
 #include "store/records.h"
 
 /* Rows store these numbers. */
@@ -21,6 +22,11 @@ enum provider_object_kind {
 	OBJECT_ANTHROPIC_BATCH,
 	PROVIDER_OBJECT_KINDS
 };
+
+/* How an id stands to one owner. These numbers are part of the wire format. */
+enum object_standing { OBJECT_UNKNOWN, OBJECT_FOREIGN, OBJECT_DELETED, OBJECT_OWNED };
+
+enum { OBJECT_ID_BYTES_MAX = 200, OBJECT_PAGE_IDS_MAX = 100 };
 
 struct object_owner {
 	char hash[SEALED_HASH_BYTES];
@@ -44,11 +50,13 @@ struct object_owner object_owner_of(struct slice workspace, struct slice person)
 
 bool objects_exist(const struct store *store);                            /* any thread */
 int provider_object_is_known(const struct store *store, struct slice id); /* to any owner: 1, 0 or -EIO */
-/* The same, but 0 if `owner` has or had it. */
-int provider_object_is_foreign(const struct store *store, const struct object_owner *owner, struct slice id);
 
 /* 0, -ENOENT, -ENOMEM or -EIO. The object points into *memory, which the caller frees in any case. */
 int provider_object_find(const struct store *store, const struct object_owner *owner, struct slice id,
+	struct provider_object *object, char **memory);
+
+/* Returns an enum object_standing, -ENOMEM or -EIO. From OBJECT_DELETED on, it sets the object likewise. */
+int provider_object_standing(const struct store *store, const struct object_owner *owner, struct slice id,
 	struct provider_object *object, char **memory);
 
 /* Adds an object unless its owner knows the id. `with` may be NULL, and is written in the same batch. */
@@ -60,19 +68,25 @@ int provider_object_update(struct records_work *work, const struct provider_obje
 struct provider_object_page {
 	struct object_owner owner;
 	enum provider_object_kind kind;
-	struct slice after, purpose; /* empty: from the first; any */
-	struct slice *ids;           /* the only ones that are wanted; NULL: any */
+	struct slice after;   /* the bytes of a place; empty: from the first */
+	struct slice purpose; /* empty: any */
+	struct slice *ids;    /* the only ones that are wanted, if there are any */
 	unsigned id_count;
 	bool oldest_first;
 	uint64_t limit, now_s;
 	/* Out. */
-	char *bytes; /* the id and the object of each, as by pack_string(); padded; the caller frees it */
+	char *bytes; /* for provider_object_next(); padded; the caller frees it */
 	size_t size, capacity;
 	unsigned count;
 	bool has_more;
 };
 
-int provider_object_list(
-	const struct store *store, struct provider_object_page *page); /* -ENOENT: `after` is not known */
+int provider_object_list(const struct store *store, struct provider_object_page *page);
+
+/* Adds the `bytes` of another store's page to this one, within its limit. False: out of memory. */
+bool provider_object_merge(struct provider_object_page *page, struct slice bytes, bool has_more);
+
+/* Reads the place, id and object of a page's next item. False: there is none. */
+bool provider_object_next(struct unpacker *bytes, struct provider_object *item);
 
 #endif

@@ -219,9 +219,8 @@ static void on_performed(struct store_sealed *sealed)
 	free(served);
 }
 
-static void serve(void *context, struct cluster_request *request)
+static void serve_row(const struct stored_service *service, struct cluster_request *request)
 {
-	const struct stored_service *service = context;
 	struct unpacker u = unpacker_over(request->body);
 	struct store_sealed sealed = {.shard = cluster_thread(service->cluster), .done = on_performed};
 	bool valid = stored_unpack(&u, &sealed) && sealed.kind != STORE_SEALED_CLAIM;
@@ -234,6 +233,16 @@ static void serve(void *context, struct cluster_request *request)
 	sealed.row.value = unpack_rest(&u);
 	*served = (struct served){sealed, service, request};
 	store_sealed_start(service->store, &served->sealed);
+}
+
+static void serve(void *context, struct cluster_request *request)
+{
+	const struct stored_service *service = context;
+
+	if (request->body.size && (uint8_t)request->body.data[0] >= STORED_OTHER_MIN)
+		service->other(service->other_context, request);
+	else
+		serve_row(service, request);
 }
 
 void stored_service_register(struct stored_service *service)

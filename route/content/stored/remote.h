@@ -15,7 +15,11 @@ struct stored_service {
 	struct cluster *cluster;
 	struct store *store;
 	uint64_t started_wall_ns;
+	cluster_handler *other; /* gets the requests whose first byte is STORED_OTHER_MIN or more */
+	void *other_context;
 };
+
+enum { STORED_OTHER_MIN = 0x80 }; /* a release that has no such requests replies -EBADMSG */
 
 void stored_service_register(struct stored_service *service); /* before cluster_start() */
 

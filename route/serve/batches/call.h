@@ -22,6 +22,7 @@ struct object_call {
 	object_step *then;
 	unsigned pending; /* messages that are under way */
 	struct records_work work;
+	struct object_query query;
 	struct job_message message;
 	struct transfer transfer;
 	bool begun, asked_provider;
@@ -85,7 +86,16 @@ enum call_step object_tell_job(
 	struct object_call *call, enum job_event event, const struct ulid *id, object_step *then);
 enum call_step object_fail_store(struct object_call *call);
 
+/* The first prepares call->query. The second takes what starting it has returned. */
+struct object_query *object_new_query(struct object_call *call);
+enum call_step object_await_query(struct object_call *call, bool started, object_step *then);
+
 void object_ask(struct object_call *call, struct transfer_ask ask); /* as transfer_start(); its end wakes the call */
+
+/* ---- locate.c ---- */
+
+/* CALL_RECEIVE in a cluster, once the body is there, and again after its wait. CALL_DONE: the call has ended. */
+object_step object_locate;
 
 /* ---- verbs.c ---- */
 

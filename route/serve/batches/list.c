@@ -1,15 +1,13 @@
-/* Lists of files and batches. They come from the rows of objects: a provider's own list has everybody's. */
+/* Lists of files and batches. They come from all nodes' rows of objects: a provider's own list has everybody's. */
 #include "route/serve/batches/call.h"
 
 #include "core/clock.h"
 #include "core/json_write.h"
-#include "core/pack.h"
 #include "route/serve/request/parameters.h"
 
-#include <errno.h>
 #include <sys/param.h>
 
-enum { LIMIT_USUAL = 20, LIMIT_MAX = 1000, IDS_MAX = 100, FRAME_BYTES = 128 + 3 * OBJECT_ID_BYTES_MAX };
+enum { LIMIT_USUAL = 20, LIMIT_MAX = 1000, FRAME_BYTES = 128 + 3 * OBJECT_ID_BYTES_MAX };
 
 void add_object(const struct object_call *call, struct slice id, struct slice object, struct text *json)
 {
@@ -46,11 +44,11 @@ static bool add_id(struct object_call *call, struct slice id)
 	struct provider_object_page *page = &call->page;
 
 	if (!page->ids)
-		page->ids = arena_alloc(&call->base.request->arena, IDS_MAX * sizeof(*page->ids));
-	if (!page->ids || page->id_count == IDS_MAX)
+		page->ids = arena_alloc(&call->base.request->arena, OBJECT_PAGE_IDS_MAX * sizeof(*page->ids));
+	if (!page->ids || page->id_count == OBJECT_PAGE_IDS_MAX)
 		return false;
 	page->ids[page->id_count++] = id;
-	page->limit = IDS_MAX;
+	page->limit = OBJECT_PAGE_IDS_MAX;
 	return true;
 }
 
@@ -69,7 +67,7 @@ static bool take_parameter(struct object_call *call, struct slice name, struct s
 	if (is(name, "before_id"))
 		page->oldest_first = call->page_is_reversed = true;
 	if (is(name, "after") || is(name, "after_id") || is(name, "before_id") || is(name, "page"))
-		page->after = value;
+		call->id = value;
 	else if (is(name, "purpose"))
 		page->purpose = value;
 	else
@@ -77,17 +75,27 @@ static bool take_parameter(struct object_call *call, struct slice name, struct s
 	return true;
 }
 
-static int read_page(struct records_work *work)
-{
-	return provider_object_list(work->store, &object_call_of_work(work)->page);
-}
-
 static enum call_step take_page(struct object_call *call)
 {
-	if (call->work.result == -ENOENT)
+	return call->query.result < 0 ? call_fail(&call->base, object_query_error(&call->query)) : CALL_NEXT;
+}
+
+static enum call_step read_page(struct object_call *call)
+{
+	return object_await_query(call, object_query_page(object_new_query(call), &call->page), take_page);
+}
+
+static enum call_step take_cursor(struct object_call *call)
+{
+	const struct object_sighting *cursor = call->query.sightings;
+
+	if (take_page(call) != CALL_NEXT)
+		return CALL_FAIL;
+	if (cursor->standing < OBJECT_DELETED || cursor->kind != call->kind)
 		return object_refuse(call, SLICE("invalid_value"),
 			SLICE("The list cannot go on from this id, since it is not in the list."), SLICE_NONE);
-	return call->work.result < 0 ? object_fail_store(call) : CALL_NEXT;
+	call->page.after = slice_of(&cursor->place, sizeof(cursor->place));
+	return read_page(call);
 }
 
 enum call_step list_begin(struct object_call *call)
@@ -106,33 +114,28 @@ enum call_step list_begin(struct object_call *call)
 				      "'ids', and an id in 'after', 'after_id', 'before_id' or 'page'."),
 				arena_copy(&request->arena, name));
 	call->page.limit = MIN(call->page.limit, LIMIT_MAX);
-	return object_store(call, read_page, take_page);
+	if (!call->id.size)
+		return read_page(call);
+	return object_await_query(
+		call, object_query_ids(object_new_query(call), &call->page.owner, &call->id, 1), take_cursor);
 }
 
 /* ---- the response ---- */
-
-struct item {
-	struct slice id, object;
-};
 
 enum call_step list_finish(struct object_call *call)
 {
 	const struct provider_object_page *page = &call->page;
 	struct arena *arena = &call->base.request->arena;
 	struct unpacker u = unpacker_over(slice_of(page->bytes, page->size));
-	struct item *items = arena_zalloc(arena, (page->count + 1) * sizeof(*items));
+	struct provider_object *items = arena_zalloc(arena, (page->count + 1) * sizeof(*items));
 	struct text json =
 		arena_text(arena, FRAME_BYTES + page->size + page->count * (call->origin.size + OBJECT_SLACK_BYTES));
 	struct slice last_id;
 
 	if (!items)
 		return object_fail_memory(call);
-	for (unsigned i = 0; i < page->count; i++) {
-		struct item *item = &items[call->page_is_reversed ? page->count - 1 - i : i];
-
-		item->id = unpack_string(&u);
-		item->object = unpack_string(&u);
-	}
+	for (unsigned i = 0; i < page->count; i++)
+		provider_object_next(&u, &items[call->page_is_reversed ? page->count - 1 - i : i]);
 	last_id = items[page->count ? page->count - 1 : 0].id;
 	text_string(&json, call->kind < OBJECT_ANTHROPIC_FILE ? "{\"object\":\"list\",\"data\":[" : "{\"data\":[");
 	for (unsigned i = 0; i < page->count; i++) {

@@ -1,6 +1,7 @@
 /* The kind of call that serves files and batches: its routes, its verbs and its table of steps. See call.h. */
 #include "route/serve/batches/batches.h"
 
+#include "core/kconfig.h"
 #include "route/serve/batches/intake.h"
 #include "route/serve/call/guard.h"
 
@@ -89,6 +90,15 @@ static enum call_step receive(struct call *base)
 	return step_received(base);
 }
 
+static enum call_step received(struct call *base)
+{
+	enum call_step next = step_received(base);
+
+	if (next != CALL_NEXT || !CONFIG(CLUSTER) || !base->request->worker->services->cluster)
+		return next;
+	return object_locate(object_call_of(base));
+}
+
 static enum call_step guard(struct call *base)
 {
 	return base->request->route->verb == CREATE ? check_creation_body(base) : CALL_NEXT;
@@ -138,7 +148,7 @@ static enum call_step answer(struct call *base)
 /* clang-format off */
 static const struct call_step_row steps[CALL_DONE] = {
 	[CALL_AUTHENTICATE]  = {step_authenticate,  NULL,                 TO(REFUSE)},
-	[CALL_RECEIVE]       = {receive,            step_received,        TO(REFUSE)},
+	[CALL_RECEIVE]       = {receive,            received,             TO(REFUSE) | TO(DONE)},
 	[CALL_USER]          = {step_user,          step_user_found,      TO(REFUSE)},
 	[CALL_GUARD]         = {guard,              step_guard_resume,    TO(REFUSE)},
 	[CALL_PRICE]         = {step_find_limits,   NULL,                 TO(REFUSE)},

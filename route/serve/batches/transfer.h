@@ -6,7 +6,7 @@
 #include "route/serve/batches/credentials.h"
 #include "route/serve/upstream/upstream.h"
 
-enum { TRANSFER_WINDOW_BYTES = 64 * 1024, OBJECT_ID_BYTES_MAX = 200 };
+enum { TRANSFER_WINDOW_BYTES = 64 * 1024 };
 
 struct transfer {
 	struct request *request; /* held while the transfer runs */

@@ -153,6 +153,12 @@ static enum call_step after_adding(struct object_call *call)
 	return call->work.result < 0 ? object_fail_store(call) : object_serve_object(call, call->status.object.object);
 }
 
+static enum call_step store_file(struct object_call *call)
+{
+	atomic_store(&call->base.request->worker->services->has_objects, true);
+	return object_store(call, add_row, after_adding);
+}
+
 static enum call_step take_file(struct object_call *call)
 {
 	struct request *request = call->base.request;
@@ -167,8 +173,9 @@ static enum call_step take_file(struct object_call *call)
 			return object_fail_memory(call);
 		call->status.object.lines = call->row;
 	}
-	atomic_store(&request->worker->services->has_objects, true);
-	return object_store(call, add_row, after_adding);
+	if (!request->worker->services->cluster || atomic_load(&request->worker->services->has_objects))
+		return store_file(call);
+	return object_await_query(call, object_query_announce(object_new_query(call)), store_file);
 }
 
 enum call_step upload_finish(struct object_call *call)

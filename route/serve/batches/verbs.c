@@ -24,12 +24,9 @@ static int find_row(struct records_work *work)
 
 static enum call_step refuse_unknown(struct object_call *call, enum provider_object_kind kind)
 {
-	const struct request *request = call->base.request;
 	bool is_file = kind == OBJECT_OPENAI_FILE || kind == OBJECT_ANTHROPIC_FILE;
 	struct slice message = arena_format(&call->base.request->arena, SLICE("There is no such id."),
-		"This workspace has no %s with this id.%s", is_file ? "file" : "batch",
-		request->worker->services->cluster ? " In a cluster, only the node that handed an id out knows it."
-						   : "");
+		"This workspace has no %s with this id.", is_file ? "file" : "batch");
 
 	return call_fail(&call->base, api_error_of(404, is_file ? SLICE("file_not_found") : SLICE("batch_not_found"),
 					      message, kind == call->kind ? SLICE_NONE : SLICE("input_file_id")));

@@ -48,6 +48,22 @@ enum call_step object_fail_store(struct object_call *call)
 					      SLICE("The gateway cannot use its store at the moment. Try again.")));
 }
 
+static void on_queried(struct object_query *query)
+{
+	object_replied(container_of(query, struct object_call, query));
+}
+
+struct object_query *object_new_query(struct object_call *call)
+{
+	call->query = (struct object_query){.scope = request_stored_scope(call->base.request), .done = on_queried};
+	return &call->query;
+}
+
+enum call_step object_await_query(struct object_call *call, bool started, object_step *then)
+{
+	return started ? await_reply(call, then) : object_fail_memory(call);
+}
+
 static void on_told(struct job_message *message)
 {
 	object_replied(container_of(message, struct object_call, message));

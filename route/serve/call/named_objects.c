@@ -3,12 +3,9 @@
 
 #include "route/oidc/person.h"
 #include "route/routing/deployments/allowed.h"
-#include "route/routing/replay_inputs/replay_inputs.h"
 #include "route/serve/call/shared.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 
 enum { CHEAP_FILES_MAX = 16 };
 
@@ -80,64 +77,42 @@ enum call_step named_objects_search(
 
 /* ---- the look-up ---- */
 
-/* -EACCES: the file is another owner's. -EXDEV: it is not at the credential of the others. */
-static int find_file(const struct store *store, struct named_objects *named, struct slice id)
+static void note_file(struct named_objects *named, const struct object_sighting *file)
 {
-	struct provider_object object;
-	char *memory;
-	int err = provider_object_find(store, &named->owner, id, &object, &memory);
-	uint64_t credential = err ? 0 : input_name(object.credential);
-
-	free(memory);
-	if (err == -ENOENT) {
-		named->owns_all_files = false;
-		err = provider_object_is_foreign(store, &named->owner, id);
-		return err > 0 ? -EACCES : err;
-	}
-	if (err)
-		return err;
-	if (named->credential && credential != named->credential)
-		return -EXDEV;
-	named->credential = credential;
-	return 0;
+	named->has_foreign |= file->standing == OBJECT_FOREIGN;
+	named->owns_all_files &= file->standing == OBJECT_OWNED;
+	if (file->standing != OBJECT_OWNED)
+		return;
+	named->are_apart |= named->credential && file->credential != named->credential;
+	named->credential = file->credential;
 }
 
-static int find_files(struct records_work *work)
+static void on_found(struct object_query *query)
 {
-	struct named_objects *named = container_of(work, struct named_objects, work);
-	int err = 0;
+	struct named_objects *named = container_of(query, struct named_objects, query);
 
 	named->owns_all_files = true;
-	for (unsigned i = 0; !err && i < named->references.file_count; i++)
-		err = find_file(work->store, named, named->references.files[i]);
-	return err;
-}
-
-static void on_found(struct records_work *work)
-{
-	const struct named_objects *named = container_of(work, struct named_objects, work);
-	struct request *request = named->call->request;
-
+	for (unsigned i = 0; i < named->references.file_count; i++)
+		note_file(named, &query->sightings[i]);
 	call_wake(named->call, named->waits_in);
-	request_release(request);
 }
 
 enum call_step named_objects_look_up(struct call *call, struct named_objects *named, call_step_function *again)
 {
-	struct request *request = call->request;
+	const struct references *found = &named->references;
+	struct object_owner owner;
 
-	if (named->references.file_count > CHEAP_FILES_MAX && !named->asked_admission && call_is_admitted_early(call)) {
+	if (found->file_count > CHEAP_FILES_MAX && !named->asked_admission && call_is_admitted_early(call)) {
 		named->asked_admission = true;
 		return call_admit(call, again);
 	}
 	named->call = call;
 	named->waits_in = call->step;
 	named->looked_up = true;
-	named->owner = request_object_owner(request);
-	named->work = (struct records_work){.shard = request->worker->shard, .work = find_files, .done = on_found};
-	request_hold(request);
-	records_work_start(request->worker->services->store, &named->work);
-	return CALL_WAIT;
+	named->query = (struct object_query){.scope = request_stored_scope(call->request), .done = on_found};
+	owner = request_object_owner(call->request);
+	return object_query_ids(&named->query, &owner, found->files, found->file_count) ? CALL_WAIT
+											: call_refuse_memory(call);
 }
 
 /* ---- the verdict ---- */
@@ -146,21 +121,18 @@ enum call_step named_objects_judge(struct call *call, const struct named_objects
 {
 	struct slice field = named->references.file_field;
 
-	if (named->work.result == -EACCES)
+	if (named->has_foreign)
 		return call_refuse(
 			call, api_error_of(403, named_objects_shared.code,
 				      SLICE("This request names a file of another workspace or person. Upload "
 					    "the file yourself, or send its content."),
 				      field));
-	if (named->work.result == -EXDEV)
+	if (named->are_apart)
 		return call_refuse(call, api_error_of(400, SLICE("files_apart"),
 						 SLICE("The files are stored under different credentials, and one call "
 						       "cannot reach them all."),
 						 field));
-	if (named->work.result < 0)
-		return call_refuse(call, api_error_overloaded(SLICE("store_failed"),
-						 SLICE("The files could not be looked up. Try again in a moment.")));
-	return CALL_NEXT;
+	return named->query.result < 0 ? call_refuse(call, object_query_error(&named->query)) : CALL_NEXT;
 }
 
 struct slice named_objects_unowned(const struct named_objects *named)

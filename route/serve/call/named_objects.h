@@ -8,7 +8,7 @@
 #ifndef ROUTE_SERVE_CALL_NAMED_OBJECTS_H
 #define ROUTE_SERVE_CALL_NAMED_OBJECTS_H
 
-#include "route/content/provider_objects/provider_object.h"
+#include "route/content/provider_objects/query.h"
 #include "route/control/tenancy/tenant_index.h"
 #include "route/routing/deployments/references.h"
 #include "route/serve/call/call.h"
@@ -23,8 +23,8 @@ struct named_objects {                /* zeroed: the call names none */
 	bool asked_admission;
 	struct call *call;
 	enum call_step waits_in;
-	struct object_owner owner;
-	struct records_work work;
+	struct object_query query;
+	bool has_foreign, are_apart;
 };
 
 extern const struct api_error named_objects_shared; /* without its `param` */

@@ -30,7 +30,7 @@ struct lane {
 /* Opening, `opened`, perhaps `upgraded`, and `ended`. It lies in its request's arena. */
 struct forward {
 	struct request *request;
-	const char *region;
+	const char *region; /* NULL: only `node` can serve it */
 	uint64_t id, node, connection;
 	struct lane write, read, close;
 	struct tunnel_bytes queued, sending;
@@ -60,11 +60,15 @@ const char *residency_elsewhere(const struct request *request)
 	return residency_foreign(request->worker->services->cluster, caller.subject->workspace);
 }
 
-static void refuse(struct request *request)
+static void refuse(const struct forward *forward)
 {
-	request_refuse_overloaded(request, SLICE("region_unavailable"),
-		SLICE("This workspace is served only by nodes of its region, and none of them responds. Try again in a "
-		      "moment."));
+	if (forward->region)
+		request_refuse_overloaded(forward->request, SLICE("region_unavailable"),
+			SLICE("This workspace is served only by nodes of its region, and none of them responds. Try again "
+			      "in a moment."));
+	else
+		request_refuse_overloaded(forward->request, SLICE("node_unanswered"),
+			SLICE("The node of the cluster that has this id does not respond. Try again in a moment."));
 }
 
 static void send_verb(struct forward *forward, struct lane *lane, enum tunnel_verb verb, struct slice body,
@@ -111,7 +115,7 @@ static void fail(struct forward *forward)
 	else if (forward->request->head_sent)
 		request_break(forward->request);
 	else
-		refuse(forward->request);
+		refuse(forward);
 	end(forward);
 }
 
@@ -283,7 +287,8 @@ static void try_to_open(struct timer *pause)
 	struct forward *forward = container_of(pause, struct forward, pause);
 
 	forward->tries++;
-	forward->node = choose_node(forward);
+	if (forward->region)
+		forward->node = choose_node(forward);
 	if (forward->node)
 		send_bytes(forward, TUNNEL_OPEN);
 	else
@@ -358,6 +363,8 @@ static bool queue_head(struct forward *forward)
 	text_add(&text, head->target);
 	text_literal(&text, " HTTP/1.1\r\n" MARK ": 1\r\n");
 	header_add(&text, SLICE("Host: "), http_header(head, SLICE("host")));
+	if (request->http->over_tls && !forward->region) /* for the URLs in a response */
+		text_literal(&text, "X-Forwarded-Proto: https\r\n");
 	print_headers(head, &text);
 	if (head->chunked)
 		text_literal(&text, "Transfer-Encoding: chunked\r\n");
@@ -411,7 +418,9 @@ static void on_broken(struct request *request, unsigned status)
 static void on_done(struct request *request)
 {
 	const struct forward *forward = request->handler;
-	const struct log_field field = LOG_TEXT("forwarded_to", slice_of_string(forward->region));
+	const struct cluster_member *member = cluster_member_by_id(request->worker->services->cluster, forward->node);
+	const struct log_field field =
+		LOG_TEXT("forwarded_to", forward->region || !member ? slice_of_string(forward->region) : member->name);
 
 	metric_add(&request->worker->metrics.pages[status_class(request->status)], 1);
 	request_log(request, &field, 1);
@@ -432,7 +441,8 @@ bool residency_forwards(const struct request *request)
 	return request->route->handle == on_body_end;
 }
 
-void residency_forward(struct request *request, const char *region)
+/* False: the request is refused. */
+static bool begin(struct request *request, const char *region, uint64_t node)
 {
 	static const struct route route = {.path = SLICE_INIT(""), .access = ACCESS_KEY, .handle = on_body_end};
 	static const struct request_events events = {
@@ -441,8 +451,9 @@ void residency_forward(struct request *request, const char *region)
 	struct forward *forward = arena_zalloc(&request->arena, sizeof(*forward));
 
 	if (!forward) {
+		request->events = NULL;
 		request_refuse_memory(request);
-		return;
+		return false;
 	}
 	request->route = &route;
 	request->events = &events;
@@ -450,6 +461,7 @@ void residency_forward(struct request *request, const char *region)
 	request->http->watched = true;
 	forward->request = request;
 	forward->region = region;
+	forward->node = node;
 	forward->id = rand_u64(&request->worker->shard->rand);
 	timer_init(&forward->pause, try_to_open);
 	forward->parser = http_parser_open(HTTP_PARSE_RESPONSES, &limits);
@@ -458,8 +470,20 @@ void residency_forward(struct request *request, const char *region)
 	else if (atomic_load(&request->worker->services->draining))
 		request_refuse_overloaded(
 			request, SLICE("draining"), SLICE("This gateway is shutting down. Try again."));
-	else if (request_header(request, SLICE(MARK)).data)
-		refuse(request);
+	else if (region && request_header(request, SLICE(MARK)).data)
+		refuse(forward);
 	else
 		http_parser_begin(forward->parser, &forward->answer, request->http->head.method == HTTP_HEAD);
+	return !request->head_sent;
+}
+
+void residency_forward(struct request *request, const char *region)
+{
+	begin(request, region, 0);
+}
+
+void residency_forward_to(struct request *request, uint64_t node)
+{
+	if (begin(request, NULL, node))
+		on_body_end(request);
 }

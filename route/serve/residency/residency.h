@@ -1,7 +1,7 @@
 /*
  * Residency in a cluster. A node outside a workspace's region does not serve its keys: it forwards each request,
  * unread, to a node inside (forward.c). That one relays it to its own HTTP server (relay.c), and keeps receipt and
- * content.
+ * content. A request about a file or a batch of another node takes the same way.
  */
 #ifndef ROUTE_SERVE_RESIDENCY_RESIDENCY_H
 #define ROUTE_SERVE_RESIDENCY_RESIDENCY_H
@@ -30,6 +30,7 @@ const char *residency_elsewhere(const struct request *request);
 
 /* Takes the request over. request->dialect is that of its route. */
 void residency_forward(struct request *request, const char *region);
-bool residency_forwards(const struct request *request); /* the request must have a route */
+void residency_forward_to(struct request *request, uint64_t node); /* likewise, once the whole body is there */
+bool residency_forwards(const struct request *request);            /* the request must have a route */
 
 #endif

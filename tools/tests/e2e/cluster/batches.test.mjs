@@ -1,7 +1,9 @@
 // A batch in a cluster, and through a hand-over to a new process.
 import assert from "node:assert/strict";
+import crypto from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { openBatchProvider } from "../support/batch_provider.mjs";
-import { LINE_NUSD, batchClients, costOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
+import { LINE_NUSD, batchClients, costOf, fileOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
 import { MASTER_KEY, until } from "../support/harness.mjs";
 
@@ -13,7 +15,11 @@ async function withNodes(build, nodes, use) {
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${node.store}
 shards: 2
-${upstream(provider.url)}keys: [{ name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }]
+${upstream(provider.url)}workspaces: [{ id: theirs }]
+keys:
+  - { name: free, secret: ${secretOf("free")} }
+  - { name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }
+  - { name: stranger, secret: ${secretOf("stranger")}, workspace: theirs }
 `;
   try {
     await withCluster(build, { nodes, config }, (cluster) => use(provider, ...cluster.nodes.map((node) => Object.assign(node, { client: batchClients(node.base) }))));
@@ -28,12 +34,65 @@ const expectBookedOnce = async (node) => {
   assert.deepEqual([receipts.length, costOf(receipts)], [LINES, LINES * LINE_NUSD]);
 };
 
+const idsOf = async (pages) => (await Array.fromAsync(pages)).map(({ id }) => id);
+const upload = (node, content = "text") => node.client.openai("app").files.create({ file: new File([content], "a.txt"), purpose: "user_data" });
+const chatWith = (node, name, file_id) =>
+  node.client.openai(name).chat.completions.create({ model: "gpt", max_tokens: 10, messages: [{ role: "user", content: [{ type: "file", file: { file_id } }] }] });
+
+const asksToRetry = (promise) => assert.rejects(promise, (error) => {
+  assert.deepEqual([error.status, error.code, error.headers.get("retry-after")], [503, "node_unanswered", "1"]);
+  return true;
+});
+
 const tests = {
-  "the node that created a batch holds its money against all nodes, also after a restart, and alone knows its id": ({ build }) =>
+  "an id works at every node and for its owner alone, and gets 503 while its node is down": ({ build }) =>
+    withNodes(build, 3, async (provider, a, b, c) => {
+      const [atA, atB, atC] = [a, b, c].map((node) => node.client.openai("app"));
+      const content = crypto.randomBytes(5 << 20), large = await upload(c, content);
+      await chatWith(a, "free", large.id);
+      await refuses(chatWith(b, "stranger", large.id), 403, /a file of another workspace/);
+      await refuses(b.client.openai("stranger").files.content(large.id), 404, /file_not_found/);
+      assert.ok(content.equals(Buffer.from(await (await atA.files.content(large.id)).arrayBuffer())));
+
+      const input = await atA.files.create({ file: fileOf(many(3, line)), purpose: "batch" });
+      const { id } = await atB.batches.create({ input_file_id: input.id, endpoint: "/v1/chat/completions", completion_window: "24h" });
+      assert.equal((await atC.batches.cancel(id)).status, "cancelling");
+      provider.end(id);
+      const { output_file_id } = await atB.batches.retrieve(id);
+      assert.equal((await (await atC.files.content(output_file_id)).text()).trim().split("\n").length, 3);
+      assert.equal((await a.client.booked("app")).length, 3);
+      assert.equal((await a.client.admin("receipts?api=batches")).data.length, 3, "each call has one receipt");
+
+      const files = [large.id, input.id, output_file_id];
+      for (const node of [b, b, a, c, b]) {
+        await sleep(2); // A list's order is by the millisecond.
+        files.push((await upload(node)).id);
+      }
+      assert.equal((await atA.files.delete(files[3])).deleted, true);
+      await refuses(atC.files.retrieve(files.splice(3, 1)[0]), 404, /file_not_found/);
+      for (const limit of [1, 2, 100]) assert.deepEqual(await idsOf(atC.files.list({ limit })), files.toReversed());
+      assert.deepEqual(await idsOf(atB.files.list({ limit: 3, order: "asc" })), files);
+      assert.deepEqual([await idsOf(atC.batches.list()), await idsOf(a.client.openai("stranger").files.list())], [[id], []]);
+
+      const claude = [a, b, c].map((node) => node.client.anthropic("app").messages.batches), made = await claude[0].create({ requests: many(2, request) });
+      assert.equal((await claude[1].cancel(made.id)).processing_status, "canceling");
+      provider.end(made.id);
+      assert.equal((await Array.fromAsync(await claude[2].results(made.id))).length, 2);
+      assert.deepEqual(await idsOf(claude[1].list()), [made.id]);
+      await a.client.booked("app");
+      await claude[2].delete(made.id);
+
+      await c.kill();
+      await Promise.all([atA.files.retrieve(large.id), atB.files.list(), chatWith(a, "free", large.id)].map(asksToRetry));
+      assert.equal((await atB.batches.retrieve(id)).id, id);
+      await c.start();
+      await until(() => atA.files.retrieve(large.id).catch(() => null), "the id works again");
+    }),
+
+  "the node that created a batch holds its money against all nodes, also after a restart": ({ build }) =>
     withNodes(build, 2, async (provider, home, other) => {
       const { id } = await other.client.submit("app", many(LINES, line));
       await refuses(home.client.submit("app", many(LINES, line)), 402, /budget/);
-      await refuses(home.client.openai("app").batches.retrieve(id), 404, /only the node that handed an id out/);
       await other.stop();
       const asked = Promise.withResolvers();
       provider.pause = (stage) => stage === "retrieve" && asked.resolve();

@@ -1,0 +1,68 @@
+/*
+ * In a cluster, the node that handed out an id serves all calls about it. It also creates the batches of its files, so
+ * that one node knows them all when it has to search for one (search.c). Any other node forwards the request before it
+ * has counted it, and writes no receipt.
+ */
+#include "route/serve/batches/call.h"
+
+#include "route/serve/residency/residency.h"
+
+#include <errno.h>
+
+/* Empty: the call names none, or its body is refused later. */
+static struct slice named_id(const struct object_call *call)
+{
+	const struct request *request = call->base.request;
+	struct json_parser *json = request->worker->json;
+	struct json_error error;
+
+	if (call->id.size || request->http->head.method != HTTP_POST || !request->http->body.size)
+		return call->id;
+	if (json_parse(json, request->http->body, &error) < 0 || !json_is(json, 0, JSON_OBJECT))
+		return SLICE_NONE;
+	return chat_member_text(json, 0, SLICE("input_file_id"));
+}
+
+static void on_located(struct object_query *query)
+{
+	call_wake(&container_of(query, struct object_call, query)->base, CALL_RECEIVE);
+}
+
+/* The call has no part in what follows. */
+static enum call_step forward(struct object_call *call, uint64_t node)
+{
+	struct request *request = call->base.request;
+
+	call_fini(&call->base);
+	residency_forward_to(request, node);
+	return CALL_DONE;
+}
+
+/* A member of an older release cannot say whether it has the id. If it alone may have it, it gets the request. */
+static enum call_step take_location(struct object_call *call)
+{
+	struct object_query *query = &call->query;
+	const struct object_sighting *seen = query->sightings;
+
+	if (!query->result && seen->standing < OBJECT_DELETED && query->older_count > 1)
+		query->result = -EHOSTUNREACH;
+	if (query->result < 0)
+		return call_refuse(&call->base, object_query_error(query));
+	if (seen->standing < OBJECT_DELETED && query->older_count)
+		return forward(call, query->older_node);
+	return seen->standing == OBJECT_OWNED && seen->node ? forward(call, seen->node) : CALL_NEXT;
+}
+
+enum call_step object_locate(struct object_call *call)
+{
+	struct slice id;
+
+	if (call->query.done)
+		return take_location(call);
+	id = named_id(call);
+	if (!id.size)
+		return CALL_NEXT;
+	call->query = (struct object_query){.scope = request_stored_scope(call->base.request), .done = on_located};
+	return object_query_ids(&call->query, &call->status.object.owner, &id, 1) ? CALL_WAIT
+										  : call_refuse_memory(&call->base);
+}
