@@ -234,6 +234,11 @@ void cluster_leave(struct cluster *cluster)
 	cluster->life.leave = true;
 }
 
+void cluster_stay(struct cluster *cluster)
+{
+	cluster->life.leave = false;
+}
+
 bool cluster_speaks(const struct cluster *cluster)
 {
 	enum cluster_phase phase = cluster->life.phase;

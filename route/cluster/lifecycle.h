@@ -45,6 +45,7 @@ void cluster_retire(struct cluster *cluster);
 struct cluster_sockets cluster_sockets(const struct cluster *cluster); /* valid until the node retires or drains */
 
 void cluster_leave(struct cluster *cluster); /* any thread; makes the next drain a permanent departure */
+void cluster_stay(struct cluster *cluster);  /* takes that back, on a shard that has not drained yet */
 void cluster_drain(struct cluster *cluster);
 bool cluster_drained(const struct cluster *cluster);
 

@@ -9,6 +9,7 @@
 #include "route/metering/limits/reset.h"
 #include "route/metering/runs/table.h"
 #include "route/outputs/notify/watch.h"
+#include "route/serve/batches/batches.h"
 #include "route/admin/recommendations/weekly.h"
 
 #include <assert.h>
@@ -95,10 +96,18 @@ const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
 	.watch = run_watch,
 	.tick = run_tick};
 
-/* Requests of other nodes need the shards. In a hand-over, the node begins to gossip in handover_accept(). */
-static void on_all_started(struct gateway *gateway)
+/* In a hand-over, the node begins to gossip in handover_accept(). */
+static bool speaks_at_start(const struct gateway *gateway)
 {
-	if (CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
+	return CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused);
+}
+
+/* Requests of other nodes need the shards, and the escrow needs their holds (route/metering/limits/hold.h). */
+static void on_ready(void *context)
+{
+	struct gateway *gateway = context;
+
+	if (atomic_fetch_sub(&gateway->services.shards_starting, 1) == 1 && speaks_at_start(gateway))
 		cluster_speak(gateway->services.cluster);
 }
 
@@ -110,8 +119,10 @@ static void on_start(struct shard *shard)
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
 		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
 	tenancy_shard_started(node->gateway.services.tenancy);
-	if (own->result == 0 && atomic_fetch_sub(&node->gateway.services.shards_starting, 1) == 1)
-		on_all_started(&node->gateway);
+	if (own->result == 0 && speaks_at_start(&node->gateway))
+		jobs_when_held(own->gateway_shard->calls.jobs, on_ready, &node->gateway);
+	else if (own->result == 0)
+		on_ready(&node->gateway);
 	node->options.shard_started(node->options.context);
 }
 

@@ -227,7 +227,7 @@ void gateway_shard_drain(struct gateway_shard *gs)
 	if (gs->draining)
 		return;
 	gs->draining = true;
-	jobs_stop(gs->calls.jobs);
+	jobs_drain(gs->calls.jobs);
 	model_shard_drain(&gs->models);
 	shard_snapshot_drain(gs->snapshot);
 	if (CONFIG(MCP_GATEWAY) && gs->calls.mcp_servers)

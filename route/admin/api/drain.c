@@ -1,16 +1,20 @@
 /*
  * POST /admin/drain does what SIGTERM does: the control thread sees services->drain_announced and does the rest. POST
- * /admin/cluster/leave also announces to the other nodes that this one will not return.
+ * /admin/cluster/leave also announces to the other nodes that this one will not return. It is refused while the
+ * node has a batch under way, which no other node would book.
  */
 #include "route/admin/api/admin.h"
 #include "route/cluster/lifecycle.h"
 #include "route/serve/request/authenticate.h"
+#include "store/records.h"
 
 enum { VERB_DRAIN, VERB_LEAVE };
 
 struct drain {
 	struct request *request; /* held */
 	struct tenancy_ask audit;
+	struct records_work count;
+	unsigned batch_count;
 };
 
 /* The drain proceeds even if the store cannot write the audit record. */
@@ -25,6 +29,41 @@ static void on_audited(struct tenancy_ask *audit)
 		request_answer(request, 200, MEDIA_JSON,
 			audit->status == 200 ? SLICE("{\"status\":\"draining\",\"audited\":true}\n")
 					     : SLICE("{\"status\":\"draining\",\"audited\":false}\n"));
+	request_release(request);
+}
+
+static bool count_batch(void *context, struct slice id, struct slice row)
+{
+	(void)id, (void)row;
+	((struct drain *)context)->batch_count++;
+	return true;
+}
+
+static int count_batches(struct records_work *work)
+{
+	return records_read(
+		work->store, RECORDS_JOBS, SLICE(""), false, count_batch, container_of(work, struct drain, count));
+}
+
+/* If the store fails, the node drains, and jobs_drain() keeps it from leaving with a batch. */
+static void on_counted(struct records_work *work)
+{
+	struct drain *drain = container_of(work, struct drain, count);
+	struct request *request = drain->request;
+	struct api_error error;
+
+	if (!drain->batch_count) {
+		tenancy_ask_start(request->worker->services->tenancy, &drain->audit);
+		return;
+	}
+	error = api_error_of(409, SLICE("batch_not_booked"),
+		arena_format(&request->arena, SLICE("This node has batches under way."),
+			"This node has %u batch%s under way, which no other node can book. Take it out of the load "
+			"balancer, wait for its batches or cancel them, and try again.",
+			drain->batch_count, drain->batch_count == 1 ? "" : "es"),
+		SLICE_NONE);
+	if (!request->gone)
+		request_refuse(request, &error);
 	request_release(request);
 }
 
@@ -52,6 +91,7 @@ static void admin_drain(struct request *request)
 		return;
 	}
 	*drain = (struct drain){.request = request,
+		.count = {.shard = request->worker->shard, .work = count_batches, .done = on_counted},
 		.audit = {.shard = request->worker->shard,
 			.done = on_audited,
 			.verb = TENANCY_NOTE,
@@ -60,7 +100,10 @@ static void admin_drain(struct request *request)
 				.object = services->node}}};
 	request_actor(request, &drain->audit.actor);
 	request_hold(request);
-	tenancy_ask_start(services->tenancy, &drain->audit);
+	if (request->route->verb == VERB_LEAVE)
+		records_work_start(services->store, &drain->count);
+	else
+		tenancy_ask_start(services->tenancy, &drain->audit);
 }
 
 static void admin_leave(struct request *request)

@@ -58,7 +58,10 @@ static void inherit(struct escrow_account *account, int64_t settled)
 	account->dirty |= row->inherited > 0;
 }
 
-/* The meter was read from the receipts. A clean stop left a block that equals them, and a crash a larger one. */
+/*
+ * The meter was read from the receipts. A clean stop left a block that equals them, and a crash a larger one. Either
+ * block also covers the holds (route/metering/limits/hold.h), which are all that is reserved so far and are not lost.
+ */
 static void attach_anew(struct escrow_account *account)
 {
 	const struct escrow_meter *meter = &account->terms.meter;
@@ -69,6 +72,7 @@ static void attach_anew(struct escrow_account *account)
 	account->has_seen_lost = true;
 	settled = escrow_add(used, account->seen_lost);
 	inherit(account, settled);
+	block = escrow_max(block - escrow_add(*meter->reserved, 0), escrow_min(block, row->spent));
 	meter->share->offset = escrow_max(block - settled, -row->inherited);
 	meter->share->attached = true;
 	lost = settled + meter->share->offset - escrow_max(row->spent, used - row->inherited + row->lost);

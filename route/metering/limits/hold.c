@@ -22,12 +22,17 @@ static void give_back(const struct limit_hold *hold)
 	budget_settle(hold->budgets, hold->count, hold->moment, hold->nusd, 0);
 }
 
-void limit_hold_release(struct limit_hold *hold)
+void limit_hold_leave(struct limit_hold *hold)
 {
-	give_back(hold);
 	if (hold->moment)
 		list_remove(&hold->link);
 	*hold = (struct limit_hold){0};
+}
+
+void limit_hold_release(struct limit_hold *hold)
+{
+	give_back(hold);
+	limit_hold_leave(hold);
 }
 
 /* The new amount comes first, so that another process never finds the money free. */

@@ -4,6 +4,9 @@
  * for was admitted before. Only the workspace's owner shard may call these.
  *
  * Holds move into a new window before the first request of that window is decided, so it never begins without them.
+ *
+ * In a cluster, a node keeps the lease for its holds while it is stopped. It sets them all again before it speaks,
+ * since the escrow writes off whatever else that lease covers.
  */
 #ifndef ROUTE_METERING_LIMITS_HOLD_H
 #define ROUTE_METERING_LIMITS_HOLD_H
@@ -45,5 +48,6 @@ void limit_hold_book(
 	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd);
 
 void limit_hold_release(struct limit_hold *hold);
+void limit_hold_leave(struct limit_hold *hold); /* likewise, but the money stays reserved until the process ends */
 
 #endif

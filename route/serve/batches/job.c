@@ -2,6 +2,8 @@
 #include "route/serve/batches/job.h"
 
 #include "core/clock.h"
+#include "core/kconfig.h"
+#include "route/cluster/lifecycle.h"
 #include "route/serve/batches/batches.h"
 
 #include <assert.h>
@@ -32,12 +34,19 @@ static void on_due(struct timer *timer)
 
 	assert(!job->poll && !job->creating);
 	job->hurried = false;
-	if ((has_turn || job->lacks_user) && poll_start(job, !has_turn)) {
+	if ((has_turn || job->lacks_user) && poll_start(job, !has_turn))
 		job->shard->poll_count++;
-		job->lacks_user = false;
-	} else {
+	else
 		plan_poll(job, WAIT_FIRST_NS);
-	}
+}
+
+void job_note_held(struct job *job)
+{
+	struct job_shard *jobs = job->shard;
+
+	if (job->lacks_user && --jobs->lacking_count == 0 && jobs->held)
+		jobs->held(jobs->held_context);
+	job->lacks_user = false;
 }
 
 static void end_job(struct job *job)
@@ -161,7 +170,7 @@ static void on_message(struct letter *letter)
 	struct job_message *message = container_of(letter, struct job_message, letter);
 	struct job_shard *jobs = call_shard_of(message->to)->jobs;
 
-	message->taken = jobs && !jobs->stopped && take_event(jobs, message);
+	message->taken = jobs && (!jobs->stopped || message->event != JOB_CREATING) && take_event(jobs, message);
 	shard_send(message->from->shard, letter, on_reply, message->to->shard);
 }
 
@@ -206,6 +215,7 @@ static bool load_job(void *context, struct slice id, struct slice row)
 		return false;
 	}
 	job->lacks_user = record.user.size > 0;
+	loading->jobs->lacking_count += job->lacks_user;
 	plan_poll(job, 0);
 	return true;
 }
@@ -227,6 +237,14 @@ int jobs_open(struct call_shard *calls, struct shard_snapshot *const *current)
 		atomic_store(&services->has_objects, true);
 	err = records_read(services->store, RECORDS_JOBS, SLICE(""), false, load_job, &loading);
 	return err ? err : loading.err;
+}
+
+void jobs_when_held(struct job_shard *jobs, void (*then)(void *context), void *context)
+{
+	jobs->held = then;
+	jobs->held_context = context;
+	if (!jobs->lacking_count)
+		then(context);
 }
 
 static void each_job(struct job_shard *jobs, void (*function)(struct job *job))
@@ -271,8 +289,31 @@ void jobs_stop(struct job_shard *jobs)
 	each_job(jobs, end_job);
 }
 
+/* The new process of a hand-over that fails shares its meters with the old one, and has to take its holds out. */
+void jobs_drain(struct job_shard *jobs)
+{
+	struct cluster *cluster = jobs ? jobs->calls->worker.services->cluster : NULL;
+
+	if (!CONFIG(CLUSTER) || !cluster || !(jobs->held || cluster_speaks(cluster))) {
+		jobs_stop(jobs);
+		return;
+	}
+	jobs_pause(jobs);
+	jobs->stopped = jobs->keeps_money = true;
+	if (!list_empty(&jobs->jobs)) /* it may have been created since the node agreed to leave */
+		cluster_stay(cluster);
+}
+
+static void leave_money(struct job *job)
+{
+	for (unsigned i = 0; i < job->record.model_count; i++)
+		limit_hold_leave(&job->holds[i]);
+}
+
 void jobs_close(struct job_shard *jobs)
 {
+	if (jobs && jobs->keeps_money)
+		each_job(jobs, leave_money);
 	jobs_stop(jobs);
 	free(jobs);
 }

@@ -20,6 +20,10 @@ struct job_shard {
 	struct list jobs;
 	unsigned poll_count;
 	bool paused, stopped;
+	bool keeps_money;            /* see jobs_drain() */
+	unsigned lacking_count;      /* of the jobs with `lacks_user` */
+	void (*held)(void *context); /* see jobs_when_held(); NULL: the process began by a hand-over, or alone */
+	void *held_context;
 };
 
 /* Creating, then waiting for its timer and polling in turn, until it has ended. job.c frees it after its last poll. */
@@ -80,6 +84,7 @@ struct job_message {
 void job_tell(struct request *request, struct job_message *message);
 
 bool job_set_row(struct job *job, struct slice row); /* copies it; false: out of memory */
+void job_note_held(struct job *job);                 /* a poll has bound its end user */
 void job_poll_ended(struct job *job);
 
 /* ---- poll.c ---- */

@@ -93,12 +93,20 @@ void poll_fail(struct poll *poll, const char *cause)
 	poll_end(poll);
 }
 
+static int remove_row(struct records_work *work)
+{
+	const struct record row = job_row(&poll_of_work(work)->job->record.id, SLICE_NONE);
+
+	return records_write_now(work, &row, 1);
+}
+
 static void on_stored(struct records_work *work)
 {
 	struct poll *poll = poll_of_work(work);
 
 	if (work->result < 0 || (poll->row.size && !job_set_row(poll->job, poll->row)))
 		poll->stopped = true;
+	poll->job->ended |= work->work == remove_row && work->result == 0; /* also if the poll was stopped meanwhile */
 	poll->row = SLICE_NONE;
 	poll_replied(poll);
 }
@@ -126,22 +134,9 @@ void poll_store_record(struct poll *poll, const struct job_record *record, int (
 	poll_store(poll, work, then);
 }
 
-static int remove_row(struct records_work *work)
-{
-	const struct record row = job_row(&poll_of_work(work)->job->record.id, SLICE_NONE);
-
-	return records_write_now(work, &row, 1);
-}
-
-static void end_with_job(struct poll *poll)
-{
-	poll->job->ended = true;
-	poll_end(poll);
-}
-
 void poll_drop_job(struct poll *poll)
 {
-	poll_store(poll, remove_row, end_with_job);
+	poll_store(poll, remove_row, poll_end);
 }
 
 static void on_transfer_done(struct transfer *transfer)
@@ -272,6 +267,7 @@ static enum call_step go_on(struct call *call)
 		poll->stopped = true;
 	else if (call->request->worker->limits->clustered && poll->models[0].subject->budget_count)
 		borrow_rights(poll);
+	job_note_held(poll->job);
 	poll_replied(poll);
 	return CALL_DONE;
 }

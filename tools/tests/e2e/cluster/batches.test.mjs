@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { LINE_NUSD, batchClients, costOf, fileOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, until } from "../support/harness.mjs";
+import { MASTER_KEY, run, until } from "../support/harness.mjs";
 
 const LINES = 2000; // They reserve more than half of the budget.
 
@@ -15,11 +15,12 @@ async function withNodes(build, nodes, use) {
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${node.store}
 shards: 2
-${upstream(provider.url)}workspaces: [{ id: theirs }]
+${upstream(provider.url)}workspaces: [{ id: theirs }, { id: people, users: { header: x-user, budget: { monthly_usd: 1.5 } } }]
 keys:
   - { name: free, secret: ${secretOf("free")} }
   - { name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }
   - { name: stranger, secret: ${secretOf("stranger")}, workspace: theirs }
+  - { name: staff, secret: ${secretOf("staff")}, workspace: people, budget: { monthly_usd: 100 } }
 `;
   try {
     await withCluster(build, { nodes, config }, (cluster) => use(provider, ...cluster.nodes.map((node) => Object.assign(node, { client: batchClients(node.base) }))));
@@ -89,20 +90,41 @@ const tests = {
       await until(() => atA.files.retrieve(large.id).catch(() => null), "the id works again");
     }),
 
-  "the node that created a batch holds its money against all nodes, also after a restart": ({ build }) =>
+  "a batch's money is held against all nodes while its own is stopped or dead, and its booking frees the rest": ({ build }) =>
     withNodes(build, 2, async (provider, home, other) => {
-      const { id } = await other.client.submit("app", many(LINES, line));
-      await refuses(home.client.submit("app", many(LINES, line)), 402, /budget/);
-      await other.stop();
-      const asked = Promise.withResolvers();
-      provider.pause = (stage) => stage === "retrieve" && asked.resolve();
-      await other.start();
-      await asked.promise;
-      await refuses(home.client.submit("app", many(LINES, line)), 402, /budget/);
-      provider.end(id);
+      // The first fills its key's budget, and the second its end user's.
+      const submit = (node) => [node.client.submit("app", many(LINES, line)),
+        node.client.submit("staff", many(LINES, line), { defaultHeaders: { "x-user": "ann" } })];
+      const isHeld = (status) => Promise.all(submit(home).map((batch) => refuses(batch, status, /budget/)));
+      const batches = await Promise.all(submit(other));
+      await isHeld(402);
+      for (const end of ["stop", "kill"]) {
+        await other[end]();
+        await home.reload({ lease_wait_ms: 100 });
+        await isHeld(503);
+        await home.reload({ lease_wait_ms: 30000 });
+        await other.start();
+        await home.cluster.joined();
+        await isHeld(402);
+      }
+      for (const { id } of batches) provider.end(id);
       await expectBookedOnce(other);
+      await other.client.booked("staff");
       await until(async () => nusd((await home.client.budget("app")).spent_usd) === LINES * LINE_NUSD, "the spend at the home");
-      await home.client.submit("app", many(LINES, line));
+      await Promise.all(submit(home));
+    }),
+
+  "a node does not leave while it has a batch to book": ({ build }) =>
+    withNodes(build, 2, async (provider, home, other) => {
+      const leave = () => run(`${build}/tollgate`, ["cluster", "leave", other.name, "--url", other.base, "--admin-key", MASTER_KEY]);
+      const { id } = await other.client.submit("app", many(3, line)), refused = await leave();
+      assert.equal(refused.code, 1);
+      assert.match(refused.stderr, /1 batch under way/);
+      assert.ok(await other.ready());
+      provider.end(id);
+      await other.client.booked("app");
+      assert.equal((await leave()).code, 0);
+      await other.gateway.child.ended;
     }),
 
   "a batch that a client sends again to another node is billed there, and in doubt at the first": ({ build }) =>

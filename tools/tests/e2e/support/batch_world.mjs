@@ -39,8 +39,8 @@ export function batchClients(base) {
     admin,
     openai: (name, options) => new OpenAI({ apiKey: secretOf(name), baseURL: `${base}/v1`, maxRetries: 0, ...options }),
     anthropic: (name, options) => new Anthropic({ apiKey: secretOf(name), baseURL: base, maxRetries: 0, ...options }),
-    async submit(name, lines) {
-      const client = world.openai(name), file = await client.files.create({ file: fileOf(lines), purpose: "batch" });
+    async submit(name, lines, options) {
+      const client = world.openai(name, options), file = await client.files.create({ file: fileOf(lines), purpose: "batch" });
       return client.batches.create({ input_file_id: file.id, endpoint: lines[0].url, completion_window: "24h" });
     },
     keyId: async (name) => (await admin("keys?limit=100")).data.find((key) => key.name === name).id,
