@@ -109,7 +109,12 @@ static void start_subscribing(struct mcp_call *call)
 
 static void start_stream(struct mcp_call *call)
 {
-	mcp_stream_open(call->request, call->project, &call->client.caller, mcp_relay_to_legacy, call);
+	struct request *request = call->request;
+	mcp_spread *spread = mcp_spread_of(request);
+
+	mcp_stream_open(request, call->project, &call->client.caller, mcp_relay_to_legacy, call);
+	if (spread && request->status < 400)
+		mcp_client_opened(request, call->project, &call->client.caller, spread);
 }
 
 static enum call_step listen_to_changes(struct mcp_call *call)

@@ -343,13 +343,14 @@ static int attach(struct mcp_stream *stream)
 	int rc = -EBUSY;
 
 	if (!stream->id.data || stream->uris.size)
-		rc = mcp_subscriber_attach(&client, !stream->id.data, &stream->subscriber, &stream->number);
+		rc = mcp_subscriber_attach(
+			&client, &stream->request->id, !stream->id.data, &stream->subscriber, &stream->number);
 	if (rc != -EBUSY)
 		return rc;
 	_Static_assert(sizeof(stream->caller.name) == sizeof(stream->request->id), "a request's id is a name");
 	memcpy(stream->caller.name, &stream->request->id, sizeof(stream->caller.name));
 	stream->has_own_sessions = true;
-	return mcp_subscriber_attach(&client, false, &stream->subscriber, &stream->number);
+	return mcp_subscriber_attach(&client, &stream->request->id, false, &stream->subscriber, &stream->number);
 }
 
 static void start(struct mcp_stream *stream)

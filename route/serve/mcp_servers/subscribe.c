@@ -215,6 +215,14 @@ void mcp_subscribe(struct request *request, const struct project_settings *proje
 		on_lists(&own->wait);
 }
 
+void mcp_client_opened(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
+	mcp_spread *spread)
+{
+	const struct mcp_subscriber_key client = client_of(request, project, caller);
+
+	tell(request, &client, MCP_UPDATE_OPENED, slice_of(&request->id, sizeof(request->id)), spread, NULL);
+}
+
 void mcp_client_end(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
 	mcp_spread *spread)
 {
@@ -249,6 +257,8 @@ bool mcp_hear_update(struct worker *worker, const struct mcp_update *update)
 		return !mcp_subscriber_is_served(&client);
 	if (update->kind == MCP_UPDATE_ENDED)
 		mcp_subscriber_end(&client);
+	else if (update->kind == MCP_UPDATE_OPENED && uri.size == sizeof(struct ulid))
+		mcp_subscriber_supersede(&client, (const struct ulid *)uri.data);
 	else if (is_uri(uri) && (update->kind == MCP_UPDATE_SUBSCRIBED || update->kind == MCP_UPDATE_UNSUBSCRIBED))
 		mcp_subscriber_change(&client, uri, update->kind == MCP_UPDATE_SUBSCRIBED);
 	return false;

@@ -184,8 +184,8 @@ static int change(struct mcp_subscriber *subscriber, struct slice uri, bool subs
 
 /* ---- These take it. ---- */
 
-int mcp_subscriber_attach(
-	const struct mcp_subscriber_key *client, bool replaces, struct mcp_subscriber **subscriber, uint64_t *stream)
+int mcp_subscriber_attach(const struct mcp_subscriber_key *client, const struct ulid *request_id, bool replaces,
+	struct mcp_subscriber **subscriber, uint64_t *stream)
 {
 	struct mcp_subscriber *found;
 	int rc = -ENOMEM;
@@ -194,6 +194,8 @@ int mcp_subscriber_attach(
 	found = find_or_add(client);
 	if (found) {
 		rc = attach(client, replaces, found);
+		if (rc == 0)
+			found->opened_by = *request_id;
 		*subscriber = rc == 0 ? found : NULL;
 		*stream = found->stream;
 		settle(found, client->now_ns);
@@ -253,6 +255,17 @@ bool mcp_subscriber_is_served(const struct mcp_subscriber_key *client)
 	is_served = !subscriber || !subscriber->stream || subscriber->applied == subscriber->version;
 	pthread_mutex_unlock(&client->registry->lock);
 	return is_served;
+}
+
+void mcp_subscriber_supersede(const struct mcp_subscriber_key *client, const struct ulid *request_id)
+{
+	struct mcp_subscriber *subscriber;
+
+	pthread_mutex_lock(&client->registry->lock);
+	subscriber = find(client);
+	if (subscriber && subscriber->stream && memcmp(&subscriber->opened_by, request_id, sizeof(*request_id)) < 0)
+		end_stream(client->registry, subscriber);
+	pthread_mutex_unlock(&client->registry->lock);
 }
 
 void mcp_subscriber_end(const struct mcp_subscriber_key *client)

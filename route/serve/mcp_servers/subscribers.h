@@ -20,7 +20,8 @@ struct mcp_subscriber {
 	uint8_t name[MCP_CLIENT_NAME_BYTES];
 	unsigned holds;
 	uint64_t stream_count, idle_since_ns;
-	char *uris; /* each ends with NUL */
+	struct ulid opened_by; /* the request of its current stream */
+	char *uris;            /* each ends with NUL */
 	size_t uri_bytes;
 };
 
@@ -36,8 +37,8 @@ struct mcp_subscriber_key {
  * Gives the client a stream, which replaces its present one if `replaces`. 0; -EBUSY if it has one; -EMFILE at the
  * project's max_streams; -ENOMEM. The subscriber lasts until it is detached.
  */
-int mcp_subscriber_attach(
-	const struct mcp_subscriber_key *client, bool replaces, struct mcp_subscriber **subscriber, uint64_t *stream);
+int mcp_subscriber_attach(const struct mcp_subscriber_key *client, const struct ulid *request_id, bool replaces,
+	struct mcp_subscriber **subscriber, uint64_t *stream);
 void mcp_subscriber_detach(
 	struct mcp_registry *registry, struct mcp_subscriber *subscriber, uint64_t stream, uint64_t now_ns);
 
@@ -48,6 +49,8 @@ uint64_t mcp_subscriber_read(struct mcp_registry *registry, const struct mcp_sub
 int mcp_subscriber_change(const struct mcp_subscriber_key *client, struct slice uri, bool subscribe);
 bool mcp_subscriber_is_served(
 	const struct mcp_subscriber_key *client); /* its stream serves all changes, or it has none */
+void mcp_subscriber_supersede(
+	const struct mcp_subscriber_key *client, const struct ulid *request_id); /* ends an older stream */
 void mcp_subscriber_end(const struct mcp_subscriber_key *client);
 
 void mcp_subscribers_free(struct mcp_registry *registry);

@@ -28,13 +28,14 @@ enum mcp_update_kind {
 	MCP_UPDATE_SUBSCRIBED = 1,
 	MCP_UPDATE_UNSUBSCRIBED = 2,
 	MCP_UPDATE_ENDED = 3,
-	MCP_UPDATE_AWAITED = 4
+	MCP_UPDATE_AWAITED = 4,
+	MCP_UPDATE_OPENED = 5
 };
 
 struct mcp_update {
 	enum mcp_update_kind kind;
 	struct slice key_id, name;
-	struct slice body; /* the project's id, a NUL and a URI */
+	struct slice body; /* the project's id, a NUL and a URI; or the id of the request that opened a stream */
 };
 
 /*
@@ -50,6 +51,10 @@ bool mcp_hear_update(struct worker *worker, const struct mcp_update *update);
 /* resources/subscribe and resources/unsubscribe of a legacy client. `spread` is NULL without a cluster. */
 void mcp_subscribe(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
 	const struct mcp_message *message, mcp_spread *spread);
+
+/* After mcp_stream_open() in a cluster: ends the client's earlier streams on the other nodes. */
+void mcp_client_opened(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
+	mcp_spread *spread);
 
 /* After DELETE: ends the client's stream, subscriptions and sessions with servers. It does not answer the request. */
 void mcp_client_end(struct request *request, const struct project_settings *project, const struct mcp_caller *caller,
