@@ -77,6 +77,13 @@ test-epoll:
 	$(Q)$(remake) setup-python setup-promtool $B/embedder.table all
 	$(Q)tools/tests/without_io_uring tools/tests/run $B '$(PART)'
 
+# The end-to-end tests of clients, with three nodes behind HAProxy in the place of each gateway.
+test-balancer:
+	$(Q)tools/build/setup/packages install test-balancer
+	$(Q)$(remake) setup-libraries setup-node
+	$(Q)$(remake) setup-python all
+	$(Q)tools/tests/balancer/run $B '$(PART)'
+
 # A build of its own, with its own libraries.
 cross_make = $(remake) B=$B/arm64 DEPS=$B/arm64/deps CROSS_COMPILE=aarch64-linux-gnu- SYSROOT=$(abspath $B/arm64/sysroot)
 
@@ -290,4 +297,4 @@ lint:
 
 .PHONY: setup setup-libraries setup-node setup-python setup-promtool setup-embedder setup-encoder unit unit-tests test test-long minimal plain-twins faults soak sim sim-check sim-compilers \
 	run bench bench-quick bench-lookup bench-micro bench-instructions bench-profile bench-keep bench-compare train fuzz fuzz-builds \
-	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint
+	fuzz-programs fuzz-smoke strace-check arm64 test-arm64 test-balancer test-engines test-epoll test-real test-sanitizers valgrind tidy docs screenshots lint

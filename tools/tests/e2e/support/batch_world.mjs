@@ -33,7 +33,7 @@ export const many = (count, make) => Array.from({ length: count }, (_, at) => ma
 export const fileOf = (lines) => new File([lines.map((each) => `${JSON.stringify(each)}\n`).join("")], "input.jsonl");
 
 // Each function takes the name of a key first.
-export function batchClients(base) {
+export function batchClients(base, gateway = () => null) {
   const admin = async (target) => (await fetch(`${base}/admin/${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).json();
   const world = {
     admin,
@@ -46,7 +46,7 @@ export function batchClients(base) {
     keyId: async (name) => (await admin("keys?limit=100")).data.find((key) => key.name === name).id,
     async budget(name) {
       const id = await world.keyId(name);
-      return (await admin("budgets")).data.find((row) => row.id === id);
+      return (await (gateway()?.budgets?.() ?? admin("budgets"))).data.find((row) => row.id === id);
     },
     async receipts(name) {
       const all = [], query = `receipts?api=batch&key=${await world.keyId(name)}&limit=1000`;
@@ -77,7 +77,7 @@ log: { access: false }
 ${upstream(provider.url)}keys:
 ${Object.entries(keys).map(([name, rest]) => `  - { name: ${name}, secret: ${secretOf(name)}, ${rest} }`).join("\n")}
 ${more}`;
-  const world = { ...batchClients(base), base, provider, config, data: `${dataDir}/data`,
+  const world = { ...batchClients(base, () => world.gateway), base, provider, config, data: `${dataDir}/data`,
     start: async () => (world.gateway = await startGateway(build, { dataDir, config: world.config, env })),
     async close() {
       assert.equal((await world.gateway.stop()).code, 0, world.gateway.child.output().slice(-4000));

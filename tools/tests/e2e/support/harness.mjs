@@ -156,7 +156,12 @@ ${extraModels}keys:
 ${extra}`;
 }
 
-export async function startGateway(build, { dataDir, args = [], config, env = {} }) {
+// A suite may put something else in the place of each single gateway, as tools/tests/balancer does.
+export const standIn = { start: null };
+
+export const startGateway = (build, options) => (standIn.start ?? startProcess)(build, options);
+
+export async function startProcess(build, { dataDir, args = [], config, env = {} }) {
   const file = path.join(dataDir, "tollgate.yaml");
   fs.writeFileSync(file, config, { mode: 0o600 });
   const { child } = await start(`${build}/tollgate`, ["run", "-c", file, ...args], { ready: /; ready("\})?\n/, env });

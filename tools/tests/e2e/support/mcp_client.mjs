@@ -161,7 +161,7 @@ export async function openMcpGateway(build, settings) {
     connect: (project, revision, options) => new Client(base, project, revision, options).connect(),
     reload: (changes) => world.gateway.reload(mcpConfiguration(port, path.join(dataDir, "data"), { ...settings, ...changes })),
     logged: (part) => world.gateway.child.output().split("\n").filter((line) => line.includes(part)),
-    metrics: async () => (await fetch(`${base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text(),
+    metrics: async () => world.gateway.metrics?.() ?? (await fetch(`${base}/metrics`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text(),
     receipts: async (query) => (await adminGet(base, `/admin/receipts?${query}`)).data,
     tagged: (tag, count) => receiptsTagged(world, `test=${tag}`, count),
     async stop() {
