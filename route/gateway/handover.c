@@ -68,11 +68,14 @@ void gateway_announce_drain(struct gateway *gateway)
 	atomic_store(&gateway->services.drain_announced, true);
 }
 
-/* Leaves new calls in the sockets' queues while the node cannot borrow yet. */
-static void resume_cluster(struct cluster *cluster)
+/* Leaves new calls in the sockets' queues while the node cannot borrow yet. Its shards set their holds first. */
+static void resume_cluster(struct gateway *gateway)
 {
+	struct cluster *cluster = gateway->services.cluster;
 	uint64_t deadline_ns = clock_monotonic_ns() + CLUSTER_WAIT_NS;
 
+	while (atomic_load(&gateway->services.shards_starting) && clock_monotonic_ns() < deadline_ns)
+		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
 	cluster_speak(cluster);
 	while (!cluster_speaks(cluster) && clock_monotonic_ns() < deadline_ns)
 		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
@@ -98,7 +101,7 @@ void handover_accept(struct gateway *gateway)
 {
 	limit_book_accounts(gateway->limits)->inheriting = false;
 	if (CONFIG(CLUSTER) && gateway->services.cluster)
-		resume_cluster(gateway->services.cluster);
+		resume_cluster(gateway);
 	each_server(gateway, http_server_resume);
 	gateway_each_shard(gateway, resume_jobs, NULL);
 }

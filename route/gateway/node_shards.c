@@ -96,18 +96,16 @@ const struct tenancy_hooks node_tenancy_hooks = {.make_snapshot = make_snapshot,
 	.watch = run_watch,
 	.tick = run_tick};
 
-/* In a hand-over, the node begins to gossip in handover_accept(). */
-static bool speaks_at_start(const struct gateway *gateway)
-{
-	return CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused);
-}
-
-/* Requests of other nodes need the shards, and the escrow needs their holds (route/metering/limits/hold.h). */
+/*
+ * Requests of other nodes need the shards, and the escrow needs their holds (route/metering/limits/hold.h). With
+ * inherited sockets, the node begins to gossip in handover_accept().
+ */
 static void on_ready(void *context)
 {
 	struct gateway *gateway = context;
+	bool is_last = atomic_fetch_sub(&gateway->services.shards_starting, 1) == 1;
 
-	if (atomic_fetch_sub(&gateway->services.shards_starting, 1) == 1 && speaks_at_start(gateway))
+	if (is_last && CONFIG(CLUSTER) && gateway->services.cluster && !(gateway->sockets && gateway->sockets->paused))
 		cluster_speak(gateway->services.cluster);
 }
 
@@ -119,7 +117,8 @@ static void on_start(struct shard *shard)
 	own->result = gateway_shard_open(&own->gateway_shard, &node->gateway, shard,
 		snapshot_of(tenancy_config(node->gateway.services.tenancy)), own->why, sizeof(own->why));
 	tenancy_shard_started(node->gateway.services.tenancy);
-	if (own->result == 0 && speaks_at_start(&node->gateway))
+	if (own->result == 0 && node->gateway.services.cluster &&
+		!limit_book_accounts(node->gateway.limits)->inheriting)
 		jobs_when_held(own->gateway_shard->calls.jobs, on_ready, &node->gateway);
 	else if (own->result == 0)
 		on_ready(&node->gateway);
