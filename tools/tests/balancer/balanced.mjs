@@ -50,15 +50,17 @@ const isReady = async ({ port }) => (await fetch(`http://127.0.0.1:${port}/ready
 const askAll = (nodes, target) => Promise.all(nodes.map(async ({ port }) =>
   (await fetch(`http://127.0.0.1:${port}${target}`, { headers: { authorization: `Bearer ${MASTER_KEY}` } })).text()));
 
-// Metrics are each node's own, so they are added up, as an operator would.
+// Metrics are each node's own, so counters are added up, and the highest of a gauge counts.
 async function metricsOf(nodes) {
   const sums = new Map();
-  for (const [, series, value] of (await askAll(nodes, "/metrics")).join("").matchAll(/^(\w.*) (\S+)$/gm))
-    sums.set(series, (sums.get(series) ?? 0) + Number(value));
+  for (const [, series, value] of (await askAll(nodes, "/metrics")).join("").matchAll(/^(\w.*) (\S+)$/gm)) {
+    const before = sums.get(series) ?? 0;
+    sums.set(series, /^\w+_(total|bucket|count|sum)\b/.test(series) ? before + Number(value) : Math.max(before, Number(value)));
+  }
   return [...sums].map(([series, sum]) => `${series} ${sum}\n`).join("");
 }
 
-// So is a budget's `reserved_usd`. The node that has spent knows of it first.
+// A budget's `reserved_usd` is each node's own too, and the node that has spent knows of that first.
 async function budgetsOf(nodes) {
   const [first, ...others] = (await askAll(nodes, "/admin/budgets")).map((text) => JSON.parse(text));
   for (const { data } of others)
