@@ -10,6 +10,7 @@ enum { KEY_METER = 1, TEAM_METER };
 
 #define BEGIN_NS (2 * LIMIT_HOUR_NS)
 #define PARTITION_NS (20 * NS_PER_S)
+#define STALL_NS (3 * NS_PER_S)
 #define QUIET_NS (30 * NS_PER_S)
 
 /* A message between nodes or threads, or a call. */
@@ -141,7 +142,7 @@ static void host_send(void *context, uint64_t to, enum quota_message type, struc
 	uint64_t late_ns = type == QUOTA_GRANT && world->now_ns < world->flood_ns ? world->hiccup_ns : 0;
 
 	if ((cut && node->id % 2 == 0) || is_partitioned(node) != is_partitioned(&world->nodes[to - 1]) ||
-		is_unheard(node, to))
+		is_unheard(node, to) || (type == QUOTA_GRANT && world->now_ns < world->stall_until_ns))
 		return;
 	for (unsigned copies = 1 + (draw(world, 100) < world->loss_percent); copies > 0; copies--) {
 		struct event *event;
@@ -241,7 +242,6 @@ static void on_decided(struct quota_ticket *ticket)
 	quotas_expect(world, !cut_off || world->story >= LOSSY, "a call was cut off", world->admitted, world->limit);
 	world->retry_ns = ticket->lease ? 0 : world->now_ns + MAX(ticket->answer.fits_ns, own_ns) - own_ns;
 	plan(call, ticket->lease ? draw(world, 4 * NS_PER_S) : 0);
-	world->given_up += !ticket->lease && cut_off && world->now_ns < world->event_ns;
 	if (!ticket->lease)
 		return;
 	if (world->admitted == ADMISSIONS_MAX)
@@ -299,6 +299,9 @@ static void on_demand(struct timer *timer)
 	if (world->story == WITHIN_LIMIT) {
 		count = 1;
 		gap_ns = 100 * NS_PER_S / calls;
+	} else if (world->now_ns < world->stall_until_ns) { /* no later grant tells the voters what came back */
+		count = calls;
+		gap_ns = world->event_ns - world->now_ns;
 	} else if (waits) {
 		gap_ns *= 2;
 	} else if (world->now_ns - BEGIN_NS - LIMIT_MINUTE_NS < 4 * NS_PER_S) {
@@ -501,6 +504,10 @@ static void choose(struct quota_world *world)
 	world->event_ns = world->flood_ns + draw(world, slides && draw(world, 2) ? 70 * NS_PER_S : 5 * NS_PER_S);
 	world->unheard_ns = world->story == TAKEOVER && draw(world, 3) ? draw(world, 3 * NS_PER_S) : 0;
 	world->deaf_successor = world->unheard_ns && draw(world, 2);
+	if (world->story == TAKEOVER && !slides && !world->unheard_ns && draw(world, 3)) {
+		world->stall_until_ns = world->flood_ns + STALL_NS;
+		world->event_ns += 2 * STALL_NS;
+	}
 	world->end_ns = BEGIN_NS + (slides || world->story >= CUT_OFF ? 100 : 45) * NS_PER_S;
 	world->settings = (struct cluster_settings){.max_nodes = SHARES,
 		.lease_wait_ms = world->story >= CUT_OFF ? 300 + (uint32_t)(2 * world->delay_ns / NS_PER_MS)

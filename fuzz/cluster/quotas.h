@@ -52,10 +52,10 @@ struct quota_world {
 	uint32_t generation; /* the first node is the home in even ones, and the second in odd ones */
 	unsigned boots, renewed, voter_count;
 	uint64_t takeover_ns; /* 0: none yet */
-	uint64_t given_up;    /* calls that were refused after waiting in vain for the first home */
 	uint64_t unheard_ns;
 	bool deaf_successor;
-	uint64_t hiccup_ns; /* the delay of the first grants */
+	uint64_t hiccup_ns;      /* the delay of the first grants */
+	uint64_t stall_until_ns; /* until then no grant arrives, so calls give up */
 	struct cluster_settings settings;
 	unsigned node_count, shard_count;
 	struct quota_machine nodes[NODES_MAX];

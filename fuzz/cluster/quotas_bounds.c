@@ -75,15 +75,12 @@ static void check_lower_bound(struct quota_world *world)
 	}
 }
 
-/*
- * A takeover costs little of a limit: the margin, what the lost nodes held, and what is leased but unused. Calls that
- * gave up may count too, since the voters keep the highest total.
- */
+/* A takeover costs little of a limit: the margin, what the lost nodes held, and what is leased but unused. */
 static void check_after_takeover(struct quota_world *world)
 {
 	bool slides = limit_kinds[world->kind].window_ns == LIMIT_MINUTE_NS;
 	uint64_t from_ns = slides ? world->takeover_ns + SETTLED_NS : 0;
-	uint64_t sum = admitted_between(world, from_ns, UINT64_MAX) + (slides ? 0 : world->given_up);
+	uint64_t sum = admitted_between(world, from_ns, UINT64_MAX);
 
 	if (from_ns + 70 * NS_PER_S < world->end_ns)
 		quotas_expect(world, sum >= world->limit / 2, "too little after a takeover", sum, world->limit / 2);

@@ -3,13 +3,17 @@
 
 #include "route/metering/limits/merge.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 /* A takeover costs a key its margin for one window, so a day's margin is smaller. */
 enum { WINDOW_MARGIN_PART = 16, DAY_MARGIN_PART = 100 };
-enum { MARK_BYTES_MAX = 8 + 2 * PACK_VARINT_BYTES_MAX };
+enum { MARK_BYTES_MAX = 8 + 3 * PACK_VARINT_BYTES_MAX };
 
 #define NO_BOUND UINT64_MAX
+#define CORRECT_NS (100 * NS_PER_MS) /* what comes back in this time shares an announcement */
+
+/* ---- the home ---- */
 
 static uint64_t part_of(uint64_t limit, unsigned part)
 {
@@ -71,6 +75,7 @@ void announce_begin(struct home_meter *meter, const struct limit_scope *scope)
 	meter->granted = (struct quota_mark){
 		MAX(MAX(total->rpm.window.used, total->rph.window.used), total->rpd.used), total->tpm.window.used};
 	meter->announced = (struct quota_mark){0};
+	meter->correction = 0;
 }
 
 static void announce(struct home_meter *meter)
@@ -84,11 +89,13 @@ static void announce(struct home_meter *meter)
 	pack_u64(&out, meter->term);
 	pack_varint(&out, meter->granted.requests);
 	pack_varint(&out, meter->granted.tokens);
+	pack_varint(&out, ++meter->number);
 	for (unsigned i = 0; i < node->voter_count; i++)
 		if (node->voters[i] != node->id && quota_is_live(node, node->voters[i]))
 			quota_send(node, node->voters[i], QUOTA_TRANSFER, &out);
 	meter->announced = meter->granted;
 	meter->announced_ns = node->time.now_ns;
+	meter->returned_tokens = 0;
 }
 
 struct quota_mark announce_grant(
@@ -122,14 +129,89 @@ bool announce_is_held(struct home_meter *meter, struct quota_mark mark)
 	return false;
 }
 
+/* Nearly every request gives some tokens back, so those wait until they are worth an announcement. */
+void announce_return(struct home_meter *meter, const struct limit_scope *scope, const struct limit_time *debited,
+	const struct quota_amount *unused)
+{
+	struct quota_node *node = meter->node;
+
+	if (!meter->announced.requests || debited->now_ns > meter->announced_ns)
+		return;
+	meter->returned_tokens += unused->tokens;
+	if (!unused->requests && meter->returned_tokens <= margin_of(scope).tokens / 2)
+		return;
+	meter->correction = meter->number + 1;
+	if (!timer_armed(&meter->correct_timer))
+		timer_arm(&node->timers, &meter->correct_timer, node->time.now_ns + CORRECT_NS);
+}
+
+/* A successor takes the highest total that any voter has, so a majority is not enough. */
+static bool is_corrected(const struct home_meter *meter)
+{
+	const struct quota_node *node = meter->node;
+
+	for (unsigned i = 0; i < node->voter_count; i++) {
+		const struct counted *voter = home_meter_counted(meter, node->voters[i]);
+
+		if (voter && voter->member != node->id && quota_is_live(node, voter->member) &&
+			voter->held_number < meter->correction)
+			return false;
+	}
+	return true;
+}
+
+void announce_correct(struct timer *correct_timer)
+{
+	struct home_meter *meter = container_of(correct_timer, struct home_meter, correct_timer);
+	struct quota_node *node = meter->node;
+
+	if (!meter->announcing || quota_term_of(node, meter->workspace) != meter->term || is_corrected(meter))
+		return;
+	announce(meter);
+	timer_arm(&node->timers, correct_timer, node->time.now_ns + CORRECT_NS);
+}
+
 void announce_on_reply(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in)
 {
 	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(id));
 	struct counted *voter = meter ? home_meter_counted(meter, from) : NULL;
 	uint64_t term = unpack_u64(in), requests = unpack_varint(in), tokens = unpack_varint(in);
+	uint64_t number = unpack_varint(in);
 
 	if (!voter || in->bad || term != meter->term)
 		return;
 	voter->held = (struct quota_mark){MAX(voter->held.requests, requests), MAX(voter->held.tokens, tokens)};
+	voter->held_number = MAX(voter->held_number, number);
 	quota_decide_waiting(meter);
+}
+
+/* ---- a voter ---- */
+
+bool announce_inherit(struct home_meter *meter)
+{
+	if (meter->heard && !home_meter_inherit(meter, &meter->heard->total))
+		return false;
+	free(meter->heard);
+	meter->heard = NULL;
+	return true;
+}
+
+/* A transfer has no number, and neither has an older release's announcement. A successor needs the total at once. */
+bool announce_hear(struct home_meter *meter, struct limit_meter *total, struct slice end)
+{
+	struct unpacker in = unpacker_over(end);
+	uint64_t term = unpack_u64(&in), number;
+
+	unpack_varint(&in);
+	unpack_varint(&in);
+	number = unpack_varint(&in);
+	if (in.bad || quota_term_of(meter->node, meter->workspace))
+		return home_meter_inherit(meter, total);
+	if (meter->heard && meter->heard->term != term && !announce_inherit(meter))
+		return false;
+	if (!meter->heard)
+		meter->heard = calloc(1, sizeof(*meter->heard));
+	if (meter->heard && number > meter->heard->number)
+		*meter->heard = (struct heard_total){term, number, *total};
+	return meter->heard != NULL;
 }

@@ -5,8 +5,12 @@
  *
  *   granted by the old home <= announced total + margin <= the successor's count
  *
- * A home announces when half of its margin is used, so few requests wait. An announcement is a QUOTA_TRANSFER with two
- * more fields, which the reply repeats. Voters keep the totals in memory alone.
+ * A home announces when half of its margin is used, so few requests wait. An announcement is a QUOTA_TRANSFER that ends
+ * in the term, the sums of its grants and a number. The reply repeats that end. Voters keep the totals in memory alone.
+ *
+ * A total falls when a grant comes back unused, as after a request gave up waiting. The home then announces until each
+ * live voter has heard of it, and a voter keeps a term's latest total, not its highest. The bound holds for any of
+ * them, since the margin is measured in the sums of the grants, which only grow.
  */
 #ifndef ROUTE_METERING_CLUSTER_LIMITS_ANNOUNCE_H
 #define ROUTE_METERING_CLUSTER_LIMITS_ANNOUNCE_H
@@ -22,6 +26,16 @@ struct quota_mark announce_grant(
 
 /* Whether a majority holds that mark. If not, this announces it, or repeats an announcement that seems lost. */
 bool announce_is_held(struct home_meter *meter, struct quota_mark mark);
+
+/* Call after a part of a grant has come back. */
+void announce_return(struct home_meter *meter, const struct limit_scope *scope, const struct limit_time *debited,
+	const struct quota_amount *unused);
+void announce_correct(struct timer *correct_timer);
+
+/* At a voter. `end` is what follows the total. False: out of memory. */
+bool announce_hear(struct home_meter *meter, struct limit_meter *total, struct slice end);
+/* Adds the last announcement to the meter's total, which cannot be undone. False: out of memory. */
+bool announce_inherit(struct home_meter *meter);
 
 /* `in` is after the meter's id. */
 void announce_on_reply(struct quota_node *node, uint64_t from, uint64_t id, struct unpacker *in);

@@ -1,5 +1,5 @@
 /* A node as a borrower: it asks homes, reports what became of its loans, and decides alone when it is cut off. */
-#include "route/metering/cluster_limits/home_meter.h"
+#include "route/metering/cluster_limits/announce.h"
 
 #include <stdlib.h>
 
@@ -97,7 +97,8 @@ void quota_on_count(struct quota_node *node, uint64_t from, uint64_t id, struct 
 	uint8_t memory[QUOTA_MESSAGE_BYTES];
 	struct packer out = PACKER(memory);
 
-	if (!meter)
+	/* A home needs no copy of its own announcement, and may yet correct it. */
+	if (!meter || (former && former->heard && former->heard->term != term && !announce_inherit(former)))
 		return;
 	enter_term(meter, term);
 	pack_u64(&out, id);

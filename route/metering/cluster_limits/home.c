@@ -165,11 +165,12 @@ static void credit(struct home_grant *grant, const struct quota_use *reported)
 
 	list_remove(&grant->link); /* if the grant is still waiting, its borrower has given up */
 	for (unsigned i = 0; i < grant->ask.scope_count; i++) {
-		const struct home_meter *meter = find_meter(grant, i, &scope);
+		struct home_meter *meter = find_meter(grant, i, &scope);
 
 		if (!meter)
 			continue;
 		quota_credit(grant->node, &scope, &grant->debited, &change);
+		announce_return(meter, &scope, &grant->debited, &change.unused);
 		scope.meter = meter->sum;
 		if (scope.meter)
 			quota_credit(grant->node, &scope, &grant->debited, &change);

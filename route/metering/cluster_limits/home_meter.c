@@ -1,6 +1,7 @@
 /* See home_meter.h. */
 #include "route/metering/cluster_limits/home_meter.h"
 
+#include "route/metering/cluster_limits/announce.h"
 #include "route/metering/limits/merge.h"
 
 #include <stdlib.h>
@@ -163,6 +164,7 @@ static void free_meter(void *value)
 	struct home_meter *meter = value;
 
 	free(meter->sum);
+	free(meter->heard);
 	free(meter->name);
 	free(meter->counted);
 	free(meter);
@@ -176,10 +178,11 @@ static void forget_meter(struct timer *timer)
 	while (list_take_first(&meter->waiting))
 		continue;
 	timer_disarm(&meter->node->timers, &meter->count_timer);
+	timer_disarm(&meter->node->timers, &meter->correct_timer);
 	trie_remove(&meter->node->home_meters, QUOTA_KEY(id));
 }
 
-static struct home_meter *meter_of(struct quota_node *node, uint64_t id, uint64_t workspace)
+struct home_meter *home_meter_of(struct quota_node *node, uint64_t id, uint64_t workspace)
 {
 	struct home_meter *meter = trie_get(&node->home_meters, QUOTA_KEY(id));
 
@@ -193,6 +196,7 @@ static struct home_meter *meter_of(struct quota_node *node, uint64_t id, uint64_
 		quota_meter_init(&meter->total);
 		list_init(&meter->waiting);
 		timer_init(&meter->count_timer, count);
+		timer_init(&meter->correct_timer, announce_correct);
 		timer_init(&meter->idle_timer, forget_meter);
 	}
 	timer_arm(&node->timers, &meter->idle_timer, node->time.now_ns + QUOTA_IDLE_NS);
@@ -227,22 +231,20 @@ static bool begin_term(struct home_meter *meter, uint64_t term)
 
 bool home_meter_prepare(struct quota_node *node, const struct quota_scope *scope, uint64_t workspace, uint64_t term)
 {
-	struct home_meter *meter = meter_of(node, scope->id, workspace);
+	struct home_meter *meter = home_meter_of(node, scope->id, workspace);
 
-	if (!meter || !learn_name(meter, scope->name))
+	if (!meter || !learn_name(meter, scope->name) || !announce_inherit(meter))
 		return false;
 	if (meter->term != term && !begin_term(meter, term))
 		return false;
 	return count_new_members(meter);
 }
 
-bool home_meter_inherit(struct quota_node *node, uint64_t id, uint64_t workspace, struct limit_meter *total)
+bool home_meter_inherit(struct home_meter *meter, struct limit_meter *total)
 {
-	struct home_meter *meter = meter_of(node, id, workspace);
-
-	if (!meter || !keep_sum_apart(meter))
+	if (!keep_sum_apart(meter))
 		return false;
-	limit_meter_merge(&meter->total, total, &node->time);
+	limit_meter_merge(&meter->total, total, &meter->node->time);
 	return true;
 }
 

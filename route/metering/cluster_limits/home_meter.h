@@ -14,7 +14,14 @@ struct counted {
 	uint64_t member;
 	uint64_t slots;         /* the slots that the member still holds from earlier terms */
 	struct quota_mark held; /* the last announcement that it confirmed */
+	uint64_t held_number;
 	bool answered;
+};
+
+/* The latest announcement that a voter has heard. */
+struct heard_total {
+	uint64_t term, number;
+	struct limit_meter total;
 };
 
 struct home_meter {
@@ -36,15 +43,19 @@ struct home_meter {
 	/* These belong to announce.c. */
 	bool announcing;
 	struct quota_mark granted, announced;
-	uint64_t announced_ns;
+	uint64_t announced_ns, returned_tokens; /* the tokens have come back since that time */
+	uint64_t number, correction;            /* of the last announcement, and of the one that all voters need */
+	struct timer correct_timer;
+	struct heard_total *heard; /* NULL: `total` has all that was heard */
 };
 
 uint64_t quota_term_of(const struct quota_node *node, uint64_t workspace); /* 0: this node is not its home */
 
-/* These make the meter if it is missing. False: out of memory. */
+/* These make the meter if it is missing. NULL or false: out of memory. */
+struct home_meter *home_meter_of(struct quota_node *node, uint64_t id, uint64_t workspace);
 bool home_meter_prepare(struct quota_node *node, const struct quota_scope *scope, uint64_t workspace, uint64_t term);
-bool home_meter_inherit(struct quota_node *node, uint64_t id, uint64_t workspace, struct limit_meter *total);
 
+bool home_meter_inherit(struct home_meter *meter, struct limit_meter *total); /* false: out of memory */
 bool home_meter_is_counting(const struct home_meter *meter);
 struct counted *home_meter_counted(const struct home_meter *meter, uint64_t member); /* NULL: it was not asked */
 void home_meter_put(struct packer *out, struct home_meter *meter);                   /* as QUOTA_TRANSFER has it */

@@ -9,10 +9,12 @@ enum { SAVED_METER_BYTES = 2048 }; /* holds every slot */
 static bool take_meter(struct quota_node *node, uint64_t id, struct unpacker *in, const struct limit_time *written)
 {
 	uint64_t workspace = unpack_u64(in);
+	struct home_meter *meter;
 	struct limit_meter total;
 
 	quota_take_total(in, &total, written);
-	return !in->bad && home_meter_inherit(node, id, workspace, &total);
+	meter = in->bad ? NULL : home_meter_of(node, id, workspace);
+	return meter && announce_hear(meter, &total, unpack_rest(in));
 }
 
 /* ---- to the next homes ---- */
@@ -40,7 +42,7 @@ static bool send_total(struct quota_node *node, struct quota_transfer *transfer)
 	uint32_t generation;
 	uint64_t home;
 
-	if (!meter || !limit_meter_advance(&meter->total, &node->time))
+	if (!meter || !announce_inherit(meter) || !limit_meter_advance(&meter->total, &node->time))
 		return false;
 	home = node->host.home_of(node->host.context, meter->workspace, &generation);
 	if (!home || home == node->id)
@@ -110,7 +112,7 @@ char *quota_node_save(struct quota_node *node, size_t *bytes)
 		uint8_t memory[SAVED_METER_BYTES];
 		struct packer out = PACKER(memory);
 
-		if (!limit_meter_advance(&meter->total, &node->time))
+		if (!announce_inherit(meter) || !limit_meter_advance(&meter->total, &node->time))
 			continue;
 		home_meter_put(&out, meter);
 		pack_string(&all, packed(&out));
