@@ -34,6 +34,9 @@ struct run {
 	struct sim_event strike;
 	uint64_t victims[2];
 	struct majority_state before; /* their death */
+	struct {
+		uint64_t origin, seq;
+	} stored[MACHINES_MAX]; /* what a majority had of each node's log when the voters last changed */
 };
 
 static struct majority *majority_at(const struct machine *machine)
@@ -57,6 +60,52 @@ static bool is_leased(const struct machine *machine)
 
 /* ---- safety, after every event ---- */
 
+static bool lacks(const struct machine *machine, uint64_t origin, uint64_t seq)
+{
+	const struct gossip *gossip = machine_gossip(machine);
+
+	for (size_t i = 0; i < gossip_head_count(gossip); i++)
+		if (gossip_head_at(gossip, i).origin == origin)
+			return gossip_head_at(gossip, i).have < seq && origin != majority_at(machine)->self;
+	return seq > 0;
+}
+
+/* Call when the voters change. Those that end here must have passed on what was stored before they began. */
+static void check_stored(struct run *run)
+{
+	const struct majority_voters *voters = &run->latest.voters;
+
+	for (unsigned i = 0; i < MACHINES_MAX && voters->count; i++) {
+		unsigned lacking = 0;
+
+		FOR_RUNNING (machine, run->world)
+			lacking += machine->state == MACHINE_UP &&
+				   majority_voters_have(voters, majority_at(machine)->self) &&
+				   lacks(machine, run->stored[i].origin, run->stored[i].seq);
+		if (voters->count - lacking < majority_of(voters->count))
+			broken(run->world->sim, "P11 one majority", "most voters lack a record that a majority stored");
+	}
+}
+
+static void note_stored(struct run *run)
+{
+	const struct majority_voters *voters = &run->latest.voters;
+
+	FOR_RUNNING (machine, run->world) {
+		uint64_t seq = 0;
+		unsigned count;
+
+		do {
+			seq++;
+			count = 0;
+			for (unsigned i = 0; i < voters->count; i++)
+				count += gossip_confirmed(machine_gossip(machine), voters->ids[i], seq);
+		} while (count >= majority_of(voters->count));
+		run->stored[machine->index].origin = majority_at(machine)->self;
+		run->stored[machine->index].seq = seq - 1;
+	}
+}
+
 static void check_decision(struct run *run, const struct machine *machine)
 {
 	const struct majority *majority = majority_at(machine);
@@ -66,6 +115,10 @@ static void check_decision(struct run *run, const struct machine *machine)
 	if (run->hashes[number] && run->hashes[number] != hash)
 		broken(run->world->sim, "P11 one majority", "%s has another decision %" PRIu64, machine->name, number);
 	run->hashes[number] = hash;
+	if (majority->state.voters_since > run->latest.voters_since) {
+		check_stored(run);
+		note_stored(run);
+	}
 	if (number > run->latest.number) {
 		run->latest = majority->state;
 		run->proposal_count = 0;

@@ -102,3 +102,21 @@ bool gossip_catching_up(const struct gossip *gossip)
 {
 	return gossip->catching_up;
 }
+
+/* A head passes the seq of a replaced record without it, so a log whose origin still writes has to be whole. */
+static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
+{
+	const struct peer *origin = log->own ? NULL : gossip_peer(gossip, log->head.origin);
+
+	return origin && origin->catch_up.compared && log->head.have < log->head.known;
+}
+
+bool gossip_has_fetched(struct gossip *gossip, uint64_t member)
+{
+	const struct peer *peer = gossip_peer(gossip, member);
+
+	for (size_t i = 0; i < gossip->log_count; i++)
+		if (is_behind(gossip->logs[i]) || may_lack_replacement(gossip, gossip->logs[i]))
+			return false;
+	return peer && peer->catch_up.compared;
+}

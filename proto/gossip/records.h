@@ -63,6 +63,8 @@ bool gossip_caught_up(const struct gossip *gossip);
 /* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */
 void gossip_catch_up(struct gossip *gossip);
 bool gossip_catching_up(const struct gossip *gossip);
+/* Whether the latest catch-up, which may still be waiting for others, has brought all that this member had. */
+bool gossip_has_fetched(struct gossip *gossip, uint64_t member);
 
 /*
  * A `changed` callback whose effect takes time holds back the acknowledgement of its record and of later ones. The

@@ -157,6 +157,9 @@ static void end_changes(struct cluster_voters *voters, bool all)
 				    !majority_stored(voters->majority);
 		if (change->timed_out && !all && cluster_now_ns(voters->cluster) < change->until_ns)
 			continue;
+		if (majority_is_voter(voters->majority, change->id) != change->votes &&
+			!majority_settled(voters->majority))
+			change->refusal = MAJORITY_UNSETTLED;
 		list_remove(&change->link);
 		end_change(change);
 	}

@@ -96,6 +96,8 @@ static const struct {
 	[MAJORITY_FULL] = {400, "invalid_value", "There are nine voters, which is the most. Remove one first."},
 	[MAJORITY_UNFOUNDED] = {503, "voters_unchanged",
 		"The first voters need all nodes of cluster.join to be up, and all members to be upgraded."},
+	[MAJORITY_UNSETTLED] = {503, "voters_unchanged",
+		"Most voters have not yet copied the leases and payments from before the last change of the voters. Check that they reach each other over TCP too, and try again."},
 };
 
 static void on_changed(struct voter_change *change)

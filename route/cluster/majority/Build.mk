@@ -1,3 +1,3 @@
-obj-y += formats.o lease.o majority.o vote.o proposals.o
+obj-y += formats.o lease.o majority.o storage.o vote.o proposals.o
 
 test-y += formats_test

@@ -51,6 +51,10 @@ struct majority {
 	uint64_t voters_known_ns;
 	struct majority_silent silent;
 	uint64_t silent_grew_ns;
+	struct settling {
+		uint64_t due_ns; /* of the next catch-up; 0: no majority is seen to know the voters yet */
+		bool fetches;
+	} settling;
 
 	/* As a proposer. */
 	struct majority_ballot highest;
@@ -77,6 +81,9 @@ void majority_renew(struct majority *majority);
 bool majority_granted(const struct majority *majority, uint64_t node); /* a grant of this node may be running */
 uint64_t majority_find_missed(const struct majority *majority);        /* a node that a majority misses, or 0 */
 void majority_on_lease_message(struct majority *majority, uint64_t from, uint8_t type, struct slice body);
+
+/* storage.c. It changes `own`, which the caller writes. */
+void majority_settle(struct majority *majority);
 
 /* vote.c. It changes `own`, which the caller writes. */
 void majority_vote(struct majority *majority);

@@ -17,8 +17,10 @@ static void take_state(struct majority *majority, const struct majority_state *s
 {
 	bool new_epoch = majority_state_epoch(state, majority->self) != majority_epoch(majority, majority->self);
 
-	if (state->voters_since != majority->state.voters_since)
+	if (state->voters_since != majority->state.voters_since) {
 		majority->voters_known_ns = majority->now_ns;
+		majority->settling = (struct settling){0};
+	}
 	majority->state = *state;
 	majority->own.state = slice_of(memcpy(majority->encoded, encoded.data, encoded.size), encoded.size);
 	majority->own.vote = (struct majority_vote){0};
@@ -104,6 +106,7 @@ static void step(struct majority *majority)
 		majority_vote(majority);
 		if (majority_in_force(majority) && !majority_pledged(majority, majority->self, majority->own.pledge))
 			majority->own.pledge = majority->state.number;
+		majority_settle(majority);
 		note_seeds(majority);
 		write_own(majority);
 	}
@@ -129,6 +132,7 @@ static void on_record(void *context, const struct gossip_record *changed, const 
 	take_if_later(majority, record.state);
 	if (changed->origin == majority->self) {
 		majority->own.pledge = record.pledge;
+		majority->own.settled = record.settled;
 		if (slice_equal(record.state, majority->own.state))
 			majority->own.vote = record.vote;
 	}

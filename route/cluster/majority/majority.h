@@ -13,6 +13,8 @@
  *     grants includes such a voter. After a restart a voter assumes that it has just granted to everybody.
  *   - One voter changes at a time, so the majorities before and after overlap. A voter accepts the next change only
  *     when its grants to nodes that did not know the last one have run out.
+ *   - Majorities need not overlap across two changes. So the next one is proposed only when a majority of the new
+ *     voters has fetched what the old ones stored (storage.c).
  *   - Only a node that has pledged, in a durable record, to go by its lease can have its epoch ended.
  *
  * This needs that no clock runs 5 % faster than another, also across a suspend, and that one process speaks for a node.
@@ -101,6 +103,18 @@ bool majority_is_voter(const struct majority *majority, uint64_t node);
 bool majority_answers(const struct majority *majority, uint64_t voter); /* lately, to this node */
 bool majority_reached(const struct majority *majority);                 /* a majority answers, or there are no voters */
 
+/* Whether the voters have taken over what those before the last change stored. The next change waits for that. */
+bool majority_settled(const struct majority *majority);
+
+/* ---- records that outlive a minority ---- */
+
+/* Whether a majority has this node's urgent record with that seq and all before it; while not in force, its disk. */
+bool majority_has_stored(const struct majority *majority, uint64_t seq);
+/* Whether this node has every record that a majority had at the last gossip_catch_up(). True without voters. */
+bool majority_has_fetched(const struct majority *majority);
+
+/* ---- changes of the voters ---- */
+
 enum majority_refusal {
 	MAJORITY_BEGUN,     /* or there is nothing to do */
 	MAJORITY_BUSY,      /* this node is still asking for another change, or has just started */
@@ -108,6 +122,7 @@ enum majority_refusal {
 	MAJORITY_UNFIT,     /* the new voter is not alive, or does not know the protocol */
 	MAJORITY_FULL,
 	MAJORITY_UNFOUNDED, /* there are no voters, and the first ones cannot be taken from cluster.join yet */
+	MAJORITY_UNSETTLED, /* a change has waited in vain for majority_settled() */
 };
 
 /* Asks the voters to add or remove one, for MAJORITY_CHANGE_MS at most. majority_is_voter() shows the result. */

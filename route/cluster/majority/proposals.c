@@ -89,7 +89,7 @@ static bool propose_change(const struct majority *majority, struct majority_vote
 	} else if (voters->count < MAJORITY_VOTERS_MAX) {
 		majority_voters_add(voters, majority->change.node);
 	}
-	return voters->count != majority->state.voters.count;
+	return voters->count != majority->state.voters.count && majority_settled(majority);
 }
 
 bool majority_proposal(const struct majority *majority, struct majority_decree *decree)

@@ -120,7 +120,8 @@ void escrow_on_witness(struct escrow_account *account, struct escrow_holder *fro
 	const struct majority_voters *voters;
 	unsigned witnesses = 0;
 
-	if (!account->announcement.digest)
+	/* A node without its lease may be counting voters that have been changed since. */
+	if (!account->announcement.digest || !majority_leased(account->escrow->host.majority))
 		return;
 	if (message->number != account->announcement.digest) {
 		send_vector(account, from->node);

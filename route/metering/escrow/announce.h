@@ -13,8 +13,8 @@
  * minted, take the one with the greatest vector. At its last mint it counted every other home's whole ceiling, and
  * stayed within the limit. A burn or a withdrawal is durable before anybody counts it. So the bound of account.h
  * holds whatever the clocks do, and even if two nodes believe that they are the home. fuzz/cluster/takeover.pml checks
- * this on a model. Majorities also share a voter across one change of the voters, but not across two. So a ceiling must
- * reach the new voters, in the old ones' rows, before the second change.
+ * this on a model. Majorities also share a voter across one change of the voters, but not across two. So the second
+ * change waits until the ceilings have reached the new voters, in the old ones' rows: see majority_settled().
  *
  * A home withdraws what it has announced and not minted as soon as no BORROW waits for it, also when it returns after
  * its death. So a successor writes off only the dead home's own rights, and the loans that it was making.
