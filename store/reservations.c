@@ -36,6 +36,7 @@ struct reservations {
 	char *map;
 	bool damaged;
 	struct reservation *slots;
+	uint32_t boot;               /* of the machine; 0: unknown */
 	uint32_t next_free;          /* all before it are taken */
 	uint32_t index[INDEX_SLOTS]; /* a slot's number, from 1; 0: none */
 };
@@ -259,6 +260,7 @@ static struct reservations *file_for(struct reservations *first, uint64_t name)
 
 struct reservation *reservations_slot(struct reservations *r, uint64_t name, uint32_t day)
 {
+	struct reservation *slot;
 	uint32_t *place;
 
 	name += name == 0; /* 0 is no name */
@@ -270,6 +272,11 @@ struct reservation *reservations_slot(struct reservations *r, uint64_t name, uin
 		*place = ++r->next_free;
 		r->slots[*place - 1].name = name;
 	}
-	r->slots[*place - 1].last_day = day;
-	return &r->slots[*place - 1];
+	slot = &r->slots[*place - 1];
+	r->boot = r->boot ? r->boot : (uint32_t)disk_boot_id();
+	if (slot->boot != r->boot || !r->boot)
+		slot->under_way[0].idle_uusd = slot->under_way[1].idle_uusd = 0;
+	slot->boot = r->boot;
+	slot->last_day = day;
+	return slot;
 }

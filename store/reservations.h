@@ -29,8 +29,10 @@ enum { RESERVATION_WINDOWS = 3, RESERVATIONS_MAX = 16384 /* in one file */ };
 struct reservation {
 	_Alignas(128) uint64_t name; /* a hash of whose it is; 0: the slot is free */
 	uint32_t last_day;           /* since 1970, UTC: when it was given out last */
+	uint32_t boot;               /* of the machine, at that time */
 	struct {
 		_Atomic uint32_t day;
+		_Atomic uint32_t idle_uusd; /* reserved besides, by idle sessions; cleared after a power cut */
 		_Atomic int64_t nusd;
 	} under_way[2]; /* by the day's parity */
 	struct {

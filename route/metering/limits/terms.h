@@ -19,8 +19,8 @@ static inline void limit_terms_find(
 	if (kind == ESCROW_BALANCE) {
 		struct balance_meter *balance = memory;
 
-		terms->meter = (struct escrow_meter){
-			shares, &balance->used_nusd, &balance->reserved_nusd, &balance->lost_nusd, 0, 0};
+		terms->meter = (struct escrow_meter){shares, &balance->used_nusd, &balance->reserved_nusd,
+			&balance->lost_nusd, 0, 0, &balance->idle_nusd};
 		return;
 	}
 	slot = budget_period(window, day) & 1;
@@ -31,13 +31,13 @@ static inline void limit_terms_find(
 
 		terms->meter =
 			(struct escrow_meter){&shares[slot], (_Atomic int64_t *)&meter->accounts[slot].used_tokens,
-				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, &none, 0, 0};
+				(_Atomic int64_t *)&meter->accounts[slot].reserved_tokens, &none, 0, 0, NULL};
 	} else {
 		struct budget_account *account = &((struct budget_accounts *)memory)->of[window][slot];
 
 		terms->meter = (struct escrow_meter){&shares[2 * window + slot], &account->used_nusd,
 			&account->reserved_nusd, &account->lost_nusd,
-			budget_forgiven_nusd(memory, window, budget_period(window, day)), 0};
+			budget_forgiven_nusd(memory, window, budget_period(window, day)), 0, NULL};
 	}
 }
 
@@ -46,6 +46,7 @@ static inline void limit_terms_of_budget(const struct limit_book *book, const st
 	enum budget_window window, uint32_t moment, struct escrow_terms *terms)
 {
 	limit_terms_find(book, meter->accounts, (enum escrow_kind)window, budget_day(meter, window, moment), terms);
+	terms->meter.idle = (_Atomic int64_t *)&meter->idle_nusd[window];
 	terms->scope_id = meter->id;
 	terms->calendar = meter->calendar;
 	if (terms->meter.forgiven)

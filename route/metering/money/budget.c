@@ -265,6 +265,8 @@ int64_t budget_left(const struct budget_scope *scopes, unsigned count, uint32_t 
 	return left;
 }
 
+#define NUSD_PER_UUSD INT64_C(1000)
+
 /* Again if another process or thread has booked meanwhile, whose newer sum this may have overwritten. */
 static inline void keep_sum(
 	_Atomic int64_t *kept_nusd, const _Atomic int64_t *reserved_nusd, const _Atomic int64_t *stored_nusd)
@@ -289,6 +291,7 @@ static void keep(const struct budget_meter *meter, uint32_t moment)
 		return;
 	if (atomic_load_explicit(&kept->under_way[day & 1].day, memory_order_relaxed) != day) {
 		atomic_store_explicit(&kept->under_way[day & 1].nusd, 0, memory_order_relaxed);
+		atomic_store_explicit(&kept->under_way[day & 1].idle_uusd, 0, memory_order_relaxed);
 		atomic_store_explicit(&kept->under_way[day & 1].day, day, memory_order_relaxed);
 	}
 	keep_sum(&kept->under_way[day & 1].nusd, &account->reserved_nusd, &meter->stored_nusd[day & 1]);
@@ -320,13 +323,18 @@ void balance_clear_idle_slot(const struct balance_meter *balance, struct reserva
 void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
 {
 	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++) {
+		uint32_t day = scope->balance ? 0 : budget_day(scope->meter, BUDGET_DAILY, moment);
+		struct reservation *kept = scope->balance ? scope->kept : scope->meter->kept;
+
 		if (scope->balance) {
 			scope->balance->stored_nusd += nusd;
 			keep_balance(scope);
 		} else {
-			scope->meter->stored_nusd[budget_day(scope->meter, BUDGET_DAILY, moment) & 1] += nusd;
+			scope->meter->stored_nusd[day & 1] += nusd;
 			keep(scope->meter, moment);
 		}
+		if (kept && kept->under_way[day & 1].day == day)
+			kept->under_way[day & 1].idle_uusd += (uint32_t)(nusd / NUSD_PER_UUSD);
 	}
 }
 
@@ -362,6 +370,7 @@ void balance_keep(struct balance_meter *balance, struct reservation *kept, bool 
 {
 	add_to(&kept->lost[0].nusd, MAX(kept->under_way[0].nusd, 0));
 	kept->under_way[0].nusd = 0;
+	balance->idle_nusd = atomic_exchange(&kept->under_way[0].idle_uusd, 0) * NUSD_PER_UUSD;
 	raise_to(&kept->lost[0].nusd, clustered ? 0 : balance->released_nusd);
 	balance->lost_nusd = kept->lost[0].nusd;
 }
@@ -372,7 +381,11 @@ int64_t budget_keep(struct budget_meter *meter, struct reservation *kept, uint32
 	for (unsigned i = 0; i < 2; i++) {
 		uint32_t of_day = atomic_load_explicit(&kept->under_way[i].day, memory_order_relaxed);
 		int64_t nusd = atomic_load_explicit(&kept->under_way[i].nusd, memory_order_relaxed);
+		int64_t idle_nusd = atomic_exchange(&kept->under_way[i].idle_uusd, 0) * NUSD_PER_UUSD;
 
+		for (enum budget_window window = 0; idle_nusd && window < BUDGET_WINDOWS; window++)
+			if (budget_period(window, of_day) == period_at(meter, window, moment))
+				meter->idle_nusd[window] += idle_nusd;
 		if (budget_is_future(BUDGET_DAILY, of_day))
 			of_day = budget_day(meter, BUDGET_DAILY, moment);
 		/* A death in between counts it once more rather than not at all. */

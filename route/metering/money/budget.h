@@ -67,6 +67,7 @@ struct budget_meter {
 	const struct escrow_share *shares;     /* in the order of accounts->of; NULL: there is no cluster */
 	int64_t notified_nusd[BUDGET_WINDOWS]; /* the limits of which the cluster was told last */
 	int64_t next_alert_nusd[BUDGET_WINDOWS][BUDGET_MARKS]; /* from this limit on, a told mark is news; 0: unknown */
+	_Atomic int64_t idle_nusd[BUDGET_WINDOWS];             /* as in struct escrow_meter */
 	/* The part of what is forgiven that was unaccounted. The accounts' fixed form has no room for it. */
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
@@ -85,7 +86,7 @@ struct balance_meter {
 	bool reloading; /* more was asked for; and after that was refused, not before: */
 	uint64_t reload_after_ns;
 	/* A process of an older release shares the members above, and leaves these at zero. */
-	_Atomic int64_t paid_nusd, lost_nusd, released_nusd, stored_nusd;
+	_Atomic int64_t paid_nusd, lost_nusd, released_nusd, stored_nusd, idle_nusd;
 };
 
 /* What counts against its credit for good. */

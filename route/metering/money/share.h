@@ -40,8 +40,9 @@ struct escrow_share { /* zeroed: nothing may be spent */
 struct escrow_meter {
 	struct escrow_share *share;
 	const _Atomic int64_t *used, *reserved, *lost;
-	int64_t forgiven; /* by resets and releases; a part of this window's limit, and of no other's */
-	int64_t released; /* the part of that which was unaccounted money */
+	int64_t forgiven;      /* by resets and releases; a part of this window's limit, and of no other's */
+	int64_t released;      /* the part of that which was unaccounted money */
+	_Atomic int64_t *idle; /* what idle sessions had reserved when the last process died; may be NULL */
 };
 
 /* An amount moves from promised to reserved to used or lost. Read in that order, it is never missed. */

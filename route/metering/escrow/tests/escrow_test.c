@@ -51,7 +51,7 @@ static bool find_meter(void *context, const struct escrow_id *id, struct escrow_
 	struct node *node = context;
 
 	*meter = (struct escrow_meter){&node->share, &node->used, &node->reserved, &node->lost,
-		id && id->first_day == account.first_day ? node->forgiven : 0, 0};
+		id && id->first_day == account.first_day ? node->forgiven : 0, 0, NULL};
 	return !id || id->name == account.name;
 }
 

@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { admin } from "../support/admin.mjs";
 import { call, served, tokensOf, useUp, withMoney } from "../support/cluster_money.mjs";
-import { KEY, MASTER_KEY, until } from "../support/harness.mjs";
+import { ringKey } from "../support/cluster_world.mjs";
+import { KEY, MASTER_KEY, freePort, until } from "../support/harness.mjs";
 import { openProjects } from "../support/http_project.mjs";
 import { connect, newKey, socketSettings } from "../support/sockets.mjs";
 
@@ -180,6 +181,24 @@ const sessions = {
   },
 };
 
+const clusterSessions = {
+  async "a crash loses only the lease's margin and what a session may be running"(world) {
+    const { key, row } = await openSession(world, { monthly_usd: 50 }), sockets = [];
+    for (let i = 0; i < 20; i++) {
+      sockets.push(await connect(world, "/v1/realtime?model=voice", { key }));
+      await sockets[i].until("session.created");
+    }
+    for (const socket of sockets.slice(0, 3)) await speak({ socket });
+    await world.crash();
+    await until(async () => (await admin(world, "GET", "/admin/cluster")).json.rights.unaccounted_usd, "the write-off");
+    const { unaccounted_usd } = await row();
+    assert.ok(tokensOf(unaccounted_usd) >= tokensOf(3 * 0.4) && tokensOf(unaccounted_usd) <= tokensOf(4 * 0.4), `${unaccounted_usd} USD`);
+  },
+};
+
+const clusterOfOne = async (world) =>
+  ({ ...await socketSettings(world), cluster: { enabled: true, bind: `127.0.0.1:${await freePort()}`, keys: [ringKey()], lease_wait_ms: 30000 } });
+
 const keys = {
   async "a renamed key is warned of once, at a reload and at a start"(world) {
     const warnings = () => world.gateway.child.output().split("a key has a new name").length - 1;
@@ -199,4 +218,5 @@ export const suites = [
   { name: "spend that a new id leaves behind", open: (build) => openProjects(build, () => ({})), tests: keys },
   { name: "unaccounted money", open: (build) => ({ build, close() {} }), tests: calls },
   { name: "unaccounted money of realtime sessions", open: (build) => openProjects(build, socketSettings), tests: sessions },
+  { name: "unaccounted money of realtime sessions in a cluster", open: (build) => openProjects(build, clusterOfOne), tests: clusterSessions },
 ];
