@@ -520,3 +520,64 @@ static uint64_t takeovers(uint64_t seed)
 	return seed % 8 ? stormy(seed, true) : calm(seed, true);
 }
 WORKLOAD(takeovers);
+
+/* ---- a deposit while its home is lost ---- */
+
+static bool have_voters(struct world *world)
+{
+	for (unsigned i = 0; i < world->machine_count; i++) {
+		const struct ask *status =
+			ask_wait(ask_http(&world->machines[i], WORLD_MASTER_KEY, "GET", "/admin/cluster", NULL));
+
+		if (!slice_equal(look_string(look_member(bytes_slice(&status->body), "takeover")), SLICE("on")))
+			return false;
+	}
+	return true;
+}
+
+static void expect_credited(struct machine *machine, const char *usd)
+{
+	const struct ask *balance =
+		ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", "/admin/workspaces/default/balance", NULL));
+	struct slice credited = look_member(bytes_slice(&balance->body), "credited_usd");
+
+	if (!slice_equal(credited, slice_of_string(usd)))
+		broken(machine->world->sim, "P2 no lost money", "%s has %.*s USD of deposits, not %s", machine->name,
+			(int)credited.size, credited.data, usd);
+}
+
+/* The home is cut off at some step of a deposit. One that got 200 outlives it, and one that is repeated counts once. */
+static uint64_t deposits(uint64_t seed)
+{
+	struct machine *home, *other;
+	struct ask *paid;
+	struct run run;
+
+	open_run(&run, seed, 0);
+	run.audit.kind = ESCROW_BALANCE;
+	run.world->hosted = true;
+	choose_voters(run.world);
+	start_run(&run, 50);
+	while (!have_voters(run.world))
+		world_run(run.world, NS_PER_S);
+	world_run(run.world, NS_PER_S);
+	home = &run.world->machines[0];
+	other = &run.world->machines[1 + seed % (run.world->machine_count - 1)];
+	paid = deposit(home, 100);
+	world_run(run.world, sim_between(run.world->sim, 0, (seed % 2 ? 15 : 200) * NS_PER_MS));
+	world_isolate(home, 20 * NS_PER_S);
+	for (int i = 0; ask_wait(paid)->status != 200; i++) {
+		if (i == 30)
+			expect_served(paid);
+		world_run(run.world, NS_PER_S / 2);
+		paid = deposit(other, 100);
+	}
+	world_run(run.world, 10 * NS_PER_S);
+	expect_credited(other, "1");
+	world_heal(run.world);
+	world_run(run.world, 2 * NS_PER_S);
+	for (unsigned i = 0; i < run.world->machine_count; i++)
+		expect_credited(&run.world->machines[i], "1");
+	return world_close(run.world);
+}
+WORKLOAD(deposits, .sampled = true);

@@ -7,9 +7,11 @@
 #include "core/json_write.h"
 #include "core/schema_value.h"
 #include "route/metering/limits/cluster.h"
+#include "route/serve/request/authenticate.h"
 #include "store/ledger.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 enum { USD_DIGITS = 9, ANSWER_BYTES = 4096, TRANSACTIONS_DEFAULT = 100, TRANSACTIONS_MAX = 1000 };
 
@@ -19,6 +21,7 @@ struct admin_post {
 	struct escrow_payment payment;
 	struct limit_credit credit;
 	struct admin_ask *audit;
+	struct tenancy_ask unconfirmed; /* the audit record of a payment that is booked, and still refused */
 	char answer[ANSWER_BYTES];
 };
 
@@ -154,15 +157,22 @@ static void print_transaction(const struct ledger_post *post, struct text *json)
 	text_char(json, '}');
 }
 
+static struct tenancy_note note_of(struct admin_post *post)
+{
+	struct text json = text_over(post->answer, sizeof(post->answer));
+
+	print_transaction(&post->post, &json);
+	return (struct tenancy_note){.kind = "balance",
+		.verb = ledger_kind_name(post->post.kind),
+		.object = post->post.workspace,
+		.after = text_slice(&json)};
+}
+
 /* What is new goes to the audit log, also when the client has left. */
 static void finish(struct admin_post *post)
 {
-	struct text json = text_over(post->answer, sizeof(post->answer));
-	struct tenancy_note note = {
-		.kind = "balance", .verb = ledger_kind_name(post->post.kind), .object = post->post.workspace};
+	const struct tenancy_note note = note_of(post);
 
-	print_transaction(&post->post, &json);
-	note.after = text_slice(&json);
 	if (!post->post.repeated)
 		admin_ask_note(post->audit, &note, note.after);
 	else if (!post->request->gone)
@@ -184,8 +194,12 @@ static void refuse_post(struct request *request, int result)
 			SLICE("A workspace can be credited at most one billion USD in total."), SLICE("amount_usd"));
 	else if (result == -EHOSTUNREACH)
 		request_refuse_overloaded(request, SLICE("home_unreachable"),
-			SLICE("This workspace's owner node has not responded; with a 'reference' it is safe to try "
-			      "again."));
+			SLICE("This workspace's owner node has not responded, or reaches no majority of the voters; "
+			      "with a 'reference' it is safe to try again."));
+	else if (result == -EINPROGRESS)
+		request_refuse_overloaded(request, SLICE("home_unreachable"),
+			SLICE("This workspace's owner node has the transaction, but a majority of the voters has not "
+			      "confirmed it, so it may or may not count; with a 'reference' it is safe to try again."));
 	else
 		request_refuse_overloaded(request, SLICE("store_not_writable"),
 			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "
@@ -193,11 +207,35 @@ static void refuse_post(struct request *request, int result)
 	request_release(request);
 }
 
+static void on_unconfirmed_noted(struct tenancy_ask *ask)
+{
+	free(ask->answer);
+	free(ask->replication.unconfirmed);
+	refuse_post(container_of(ask, struct admin_post, unconfirmed)->request, -EINPROGRESS);
+}
+
+/* A repeat of the request finds the row and writes no audit record, so this one has to. */
+static void note_unconfirmed(struct admin_post *post)
+{
+	struct request *request = post->request;
+
+	post->unconfirmed = (struct tenancy_ask){.shard = request->worker->shard,
+		.done = on_unconfirmed_noted,
+		.verb = TENANCY_NOTE,
+		.note = note_of(post)};
+	request_actor(request, &post->unconfirmed.actor);
+	tenancy_ask_start(request->worker->services->tenancy, &post->unconfirmed);
+}
+
 static void posted(struct ledger_post *ledger)
 {
 	struct admin_post *post = container_of(ledger, struct admin_post, post);
 	struct request *request = post->request;
 
+	if (ledger->result == -EINPROGRESS && !ledger->repeated) {
+		note_unconfirmed(post);
+		return;
+	}
 	if (ledger->result < 0) {
 		refuse_post(request, ledger->result);
 		return;

@@ -19,7 +19,7 @@ struct majority;
 
 /* These numbers are part of the wire format. */
 enum { ESCROW_CLASS_USAGE = 3, ESCROW_CLASS_RIGHTS = 4, ESCROW_CLASS_HOME = 6, ESCROW_CLASS_PAYMENT = 7 };
-enum { ESCROW_CLASS_SPEND = 20 };
+enum { ESCROW_CLASS_SPEND = 20, ESCROW_CLASS_TOP_UP = 31 };
 enum escrow_message_type {
 	ESCROW_BORROW = 0x20,
 	ESCROW_LEND = 0x21,
@@ -52,6 +52,7 @@ struct escrow_alert {
 	enum budget_place place;
 	enum budget_mark mark;
 	int64_t limit_nusd, used_nusd, reserved_nusd, lost_nusd;
+	bool has_open_top_up; /* of a balance; the service sets it */
 };
 
 struct escrow_host {

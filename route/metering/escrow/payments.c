@@ -3,9 +3,14 @@
  * Each node publishes the rows of its ledger that no record has, and copies the records that its ledger lacks. So
  * ledgers that began apart, or whose home was lost, still come to the same sum.
  *
+ * A payment succeeds once a majority of the voters has its record. A row cannot be taken back, so the home first makes
+ * sure that a majority stores its records at all. A home that is cut off then refuses without having booked anything.
+ *
  *   id:    u64 workspace, u64 identity
  *   value: number at its origin, u8 kind, wall time, amount, workspace, note, reference
  */
+#include "route/cluster/confirmation.h"
+#include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
 
 #include <assert.h>
@@ -14,9 +19,10 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-enum { REPLY_BYTES_MAX = 32, TWINS_MAX = 4096 };
-#define GAP_NS NS_PER_S /* a copy waits for those before it, so that all ledgers number them alike */
-#define CONFIRM_NS (2 * NS_PER_S)
+enum { ID_BYTES = 16, REPLY_BYTES_MAX = 32, TWINS_MAX = 4096 };
+#define GAP_NS NS_PER_S           /* a copy waits for those before it, so that all ledgers number them alike */
+#define CONFIRM_NS (2 * NS_PER_S) /* for all live members */
+#define STORE_NS (4 * NS_PER_S)   /* for a majority; a payment waits twice within FORWARD_NS */
 #define FORWARD_NS (10 * NS_PER_S)
 
 /* A payment on its way into this node's ledger: a copy, or a new one at the home. */
@@ -30,7 +36,8 @@ struct payment {
 	struct gossip_hold hold;
 	bool holds;
 	struct cluster_request *request; /* set only for a new payment */
-	uint64_t barrier;
+	struct escrow_wait wait;
+	bool posted;
 	char value[];
 };
 
@@ -98,6 +105,25 @@ static bool has_row(const struct escrow_tenant *tenant, uint64_t identity)
 	return trie_find(&tenant->payments, slice_of(&identity, sizeof(identity))) != NULL;
 }
 
+static struct slice write_id(const struct escrow_tenant *tenant, uint64_t identity, uint8_t bytes[static ID_BYTES])
+{
+	struct packer id = packer_over(bytes, ID_BYTES);
+
+	pack_u64(&id, tenant->hash);
+	pack_u64(&id, identity);
+	return packed(&id);
+}
+
+/* Any origin's record, or NULL. */
+static const struct gossip_record *find_record(
+	struct escrow_service *service, const struct escrow_tenant *tenant, struct slice reference)
+{
+	uint64_t identity = identity_of(&(struct ledger_row){.reference = reference});
+	uint8_t id[ID_BYTES];
+
+	return gossip_first(escrow_gossip(service), ESCROW_CLASS_PAYMENT, write_id(tenant, identity, id));
+}
+
 /* ---- from the ledger to records ---- */
 
 struct scan {
@@ -109,17 +135,15 @@ static int publish_row(void *context, uint64_t number, const struct ledger_row *
 {
 	struct escrow_tenant *tenant = ((struct scan *)context)->tenant;
 	struct gossip *gossip = escrow_gossip(((struct scan *)context)->service);
-	uint8_t id_bytes[16], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
-	struct packer id = PACKER(id_bytes), value = PACKER(value_bytes);
+	uint8_t id[ID_BYTES], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
+	struct packer value = PACKER(value_bytes);
 	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
 	uint64_t identity = identity_of(row);
 
 	while (has_row(tenant, identity))
 		identity++;
-	pack_u64(&id, tenant->hash);
-	pack_u64(&id, identity);
 	write_value(&value, slice_of_string(tenant->id), number, row);
-	record.id = packed(&id);
+	record.id = write_id(tenant, identity, id);
 	record.value = packed(&value);
 	if (!gossip_first(gossip, record.class, record.id) && gossip_write(gossip, &record, NULL) < 0)
 		return -ENOMEM;
@@ -139,6 +163,11 @@ static void publish(struct escrow_service *service, struct escrow_tenant *tenant
 					    tenant->ledger.number, publish_row, &(struct scan){service, tenant}) == 0;
 	if (balance)
 		balance_credit(balance, tenant->ledger.number, tenant->ledger.credit_nusd);
+}
+
+bool escrow_is_paid(struct escrow_service *service, const struct escrow_tenant *tenant, struct slice reference)
+{
+	return find_record(service, tenant, reference) != NULL;
 }
 
 /* ---- from records to the ledger ---- */
@@ -239,18 +268,28 @@ void escrow_payments_free(struct escrow_tenant *tenant)
 	trie_fini(&tenant->payments);
 }
 
-/* ---- a new payment, at the home ---- */
+/* ---- waiting for the voters ---- */
 
-static bool is_confirmed(const struct gossip *gossip, uint64_t seq)
+struct escrow_wait escrow_wait_begin(struct escrow_service *service)
 {
-	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
-		const struct gossip_member *member = gossip_member_at(gossip, i);
-
-		if (gossip_is_live(member) && !gossip_confirmed(gossip, member->is.id, seq))
-			return false;
-	}
-	return true;
+	return (struct escrow_wait){
+		service->speaks ? escrow_barrier(service->escrow) : 0, shard_now_ns(service->thread)};
 }
+
+bool escrow_wait_is_over(struct escrow_service *service, const struct escrow_wait *wait)
+{
+	return !service->speaks || !wait->barrier || escrow_is_cut_off(service->escrow) ||
+	       shard_now_ns(service->thread) >= wait->begun_ns + STORE_NS;
+}
+
+int escrow_wait_result(struct escrow_service *service, const struct escrow_wait *wait)
+{
+	if (majority_has_stored(cluster_majority(service->options.cluster), wait->barrier ? wait->barrier : UINT64_MAX))
+		return 0;
+	return escrow_wait_is_over(service, wait) ? -EHOSTUNREACH : -EAGAIN;
+}
+
+/* ---- a new payment, at the home ---- */
 
 static void reply(struct payment *payment)
 {
@@ -267,15 +306,25 @@ static void reply(struct payment *payment)
 	free(payment);
 }
 
-void escrow_payments_answer(struct escrow_service *service)
+/* Members confirm a node's own records only. So the home writes a repeated payment again if it has it from another. */
+static bool own_record(struct payment *payment)
 {
-	list_for_each_safe (payment, &service->payments, struct payment, link) {
-		if (service->speaks && shard_now_ns(service->thread) < payment->until_ns &&
-			!is_confirmed(escrow_gossip(service), payment->barrier))
-			continue;
-		list_remove(&payment->link);
-		reply(payment);
-	}
+	struct gossip *gossip = escrow_gossip(payment->service);
+	const struct gossip_record *found;
+	uint8_t id[ID_BYTES], value_bytes[ESCROW_PAYMENT_BYTES_MAX];
+	struct packer value = PACKER(value_bytes);
+	struct gossip_record record = {.class = ESCROW_CLASS_PAYMENT, .urgent = true};
+
+	if (!payment->post.reference.size)
+		return true;
+	found = find_record(payment->service, payment->tenant, payment->post.reference);
+	if (!found)
+		return false;
+	record.id = slice_of(memcpy(id, found->id.data, ID_BYTES), ID_BYTES);
+	pack_slice(&value, found->value);
+	record.value = packed(&value);
+	return gossip_get(gossip, record.class, record.id, cluster_self(payment->service->options.cluster)->id) ||
+	       gossip_write(gossip, &record, NULL) == 0;
 }
 
 static void on_posted(struct ledger_post *post)
@@ -283,14 +332,48 @@ static void on_posted(struct ledger_post *post)
 	struct payment *payment = end_post(post);
 	struct escrow_service *service = payment->service;
 
-	if (post->result < 0 || !service->speaks) {
+	if (post->result < 0) {
 		reply(payment);
 		return;
 	}
-	publish(service, payment->tenant);
-	payment->barrier = escrow_barrier(service->escrow);
-	payment->until_ns = shard_now_ns(service->thread) + CONFIRM_NS;
+	payment->posted = true;
+	payment->wait = (struct escrow_wait){0};
+	if (service->speaks)
+		publish(service, payment->tenant);
+	if (payment->tenant->published && own_record(payment))
+		payment->wait = escrow_wait_begin(service);
 	list_append(&service->payments, &payment->link);
+	escrow_payments_answer(service);
+}
+
+/* So that the next call may use the money at any node. */
+static bool awaits_members(const struct payment *payment)
+{
+	struct escrow_service *service = payment->service;
+
+	return payment->posted && service->speaks &&
+	       shard_now_ns(service->thread) < payment->wait.begun_ns + CONFIRM_NS &&
+	       confirmation_is_awaited(escrow_gossip(service), payment->wait.barrier);
+}
+
+void escrow_payments_answer(struct escrow_service *service)
+{
+	list_for_each_safe (payment, &service->payments, struct payment, link) {
+		int result = escrow_wait_result(service, &payment->wait);
+
+		if (result == -EAGAIN || (result == 0 && awaits_members(payment)))
+			continue;
+		list_remove(&payment->link);
+		if (payment->posted) {
+			payment->post.result = result == 0 ? 0 : -EINPROGRESS;
+			reply(payment);
+		} else if (result == 0 && service->speaks && !service->stopping) {
+			start_post(payment, on_posted);
+		} else {
+			payment->post.result = -EHOSTUNREACH;
+			reply(payment);
+		}
+	}
 }
 
 static void serve(void *context, struct cluster_request *request)
@@ -304,7 +387,9 @@ static void serve(void *context, struct cluster_request *request)
 		return;
 	}
 	payment->request = request;
-	start_post(payment, on_posted);
+	payment->wait = escrow_wait_begin(service);
+	list_append(&service->payments, &payment->link);
+	escrow_payments_answer(service);
 }
 
 void escrow_payments_open(struct escrow_service *service)

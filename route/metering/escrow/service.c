@@ -1,6 +1,7 @@
 /* See service.h. */
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
+#include "route/metering/runs/writers.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -153,6 +154,14 @@ static void drop_lost_voter(const struct escrow_move *move)
 		majority_force_out(majority, move->rehome.lost);
 }
 
+static bool forfeit_runs(const struct escrow_move *move)
+{
+	const struct escrow_rehome *rehome = &move->rehome;
+
+	return !rehome->forfeit || rehome->dry_run ||
+	       run_writers_forfeit(move->service->options.cluster, rehome->lost, rehome->workspace);
+}
+
 /* Returns true when the move has ended. */
 static bool advance_move(struct escrow_move *move)
 {
@@ -167,7 +176,7 @@ static bool advance_move(struct escrow_move *move)
 	}
 	drop_lost_voter(move);
 	move->begun = true;
-	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome)) {
+	if (!move->barrier && escrow_rehome(service->escrow, &move->rehome) && forfeit_runs(move)) {
 		move->result = 0;
 		if (move->rehome.dry_run)
 			return true;
@@ -242,14 +251,16 @@ static int64_t unreported_nusd(void *context, const struct escrow_id *id)
 static void alert(void *context, const struct escrow_alert *alert)
 {
 	struct escrow_service *service = context;
-	const struct escrow_tenant *tenant = escrow_tenant_find(service, alert->workspace);
+	struct escrow_tenant *tenant = escrow_tenant_find(service, alert->workspace);
+	struct escrow_alert told = *alert;
 
 	if (!tenant || service->stopping)
 		return;
+	told.has_open_top_up = alert->id.kind == ESCROW_BALANCE && escrow_has_open_top_up(service, tenant);
 	/* A balance looks low while payments are still on their way into this node's ledger. */
 	if (alert->id.kind != ESCROW_BALANCE ||
 		(gossip_caught_up(escrow_gossip(service)) && list_empty(&tenant->copies)))
-		service->options.alert(service->options.context, tenant->id, alert);
+		service->options.alert(service->options.context, tenant->id, &told);
 }
 
 static void fall_silent(struct escrow_service *service)
@@ -260,6 +271,7 @@ static void fall_silent(struct escrow_service *service)
 	escrow_set_phase(service->escrow, ESCROW_SILENT);
 	advance_moves(service);
 	escrow_payments_answer(service);
+	escrow_top_ups_answer(service);
 }
 
 static void run(struct turn_hook *hook)
@@ -272,6 +284,7 @@ static void run(struct turn_hook *hook)
 	}
 	timer_arm(&service->thread->timers, &service->timer, escrow_run(service->escrow));
 	escrow_payments_answer(service);
+	escrow_top_ups_answer(service);
 	escrow_gossip(service); /* makes gossip send and sync */
 }
 
@@ -345,7 +358,7 @@ static bool on_stop(void *context, enum cluster_stop why)
 		look_at_tenants(service, SIZE_MAX);
 		escrow_set_phase(service->escrow, why == CLUSTER_STOP_LEAVE ? ESCROW_LEAVING : ESCROW_STOPPING);
 	}
-	if (service->posting || (exits && !escrow_settled(service->escrow))) {
+	if (service->posting || !list_empty(&service->payments) || (exits && !escrow_settled(service->escrow))) {
 		wake(service);
 		return false;
 	}
@@ -382,6 +395,7 @@ struct escrow_service *escrow_service_open(const struct escrow_service_options *
 	cluster_add_user(options->cluster, &loans);
 	cluster_add_user(options->cluster, &rest);
 	escrow_payments_open(service);
+	escrow_top_ups_open(service);
 	escrow_usage_open(service);
 	return service;
 }

@@ -52,8 +52,42 @@ struct escrow_payment { /* private to the service until the post is done */
 	uint8_t value[ESCROW_PAYMENT_BYTES_MAX];
 };
 
-/* As ledger_post_start(), but at the workspace's home. The result may also be -EHOSTUNREACH. */
+/*
+ * As ledger_post_start(), but at the workspace's home, and 0 means that a majority of the voters has the payment. The
+ * result may also be -EHOSTUNREACH, or -EINPROGRESS: the home has it, and it counts unless the home is lost.
+ */
 void escrow_pay(struct escrow_service *service, struct escrow_payment *payment, struct ledger_post *post);
+
+/* A wait until other nodes have stored what this one has written. */
+struct escrow_wait {
+	uint64_t barrier, begun_ns;
+};
+
+/* An automatic top-up is open from before its webhook is called until it is credited or declined. */
+struct escrow_top_up {
+	struct shard *shard;
+	void (*done)(struct escrow_top_up *top_up);
+	struct slice workspace;
+	char reference[LEDGER_REFERENCE_BYTES_MAX + 1];
+	int64_t amount_nusd;
+	enum { ESCROW_TOP_UP_NONE, ESCROW_TOP_UP_NEW, ESCROW_TOP_UP_ASKED } offer; /* what those two describe */
+	uint64_t ledger_number; /* of the balance that was found to need a new one */
+	int result;
+	/* The rest is private to the service. */
+	struct letter message;
+	struct list link;
+	struct escrow_service *service;
+	struct escrow_tenant *tenant;
+	struct escrow_wait wait;
+	bool chosen;
+};
+
+/*
+ * Sets `reference` and `amount_nusd` to the workspace's open top-up, and opens the offered one if there is none. The
+ * result is 0 once a majority of the voters has it; -ENOENT: there is none; -EHOSTUNREACH.
+ */
+void escrow_top_up_open(struct escrow_service *service, struct escrow_top_up *top_up);
+void escrow_top_up_decline(struct escrow_top_up *top_up); /* one that was opened; a payment closes it by itself */
 
 struct escrow_move {
 	struct shard *shard;

@@ -41,7 +41,7 @@ struct escrow_service {
 	pthread_mutex_t lock; /* guards `tenants` and `turns` */
 	struct trie tenants;
 	struct list turns; /* the tenants, the next to be looked at first */
-	struct list moves, payments;
+	struct list moves, payments, top_ups;
 	unsigned posting; /* rows that the store is writing */
 };
 
@@ -58,6 +58,16 @@ void escrow_payments_open(struct escrow_service *service);
 void escrow_payments_look(struct escrow_service *service, struct escrow_tenant *tenant);
 void escrow_payments_answer(struct escrow_service *service);
 void escrow_payments_free(struct escrow_tenant *tenant);
+bool escrow_is_paid(struct escrow_service *service, const struct escrow_tenant *tenant, struct slice reference);
+
+struct escrow_wait escrow_wait_begin(struct escrow_service *service);
+/* 0: a majority of the voters has stored it; -EAGAIN: not yet; -EHOSTUNREACH: it has not in time. */
+int escrow_wait_result(struct escrow_service *service, const struct escrow_wait *wait);
+bool escrow_wait_is_over(struct escrow_service *service, const struct escrow_wait *wait);
+
+void escrow_top_ups_open(struct escrow_service *service);
+void escrow_top_ups_answer(struct escrow_service *service);
+bool escrow_has_open_top_up(struct escrow_service *service, struct escrow_tenant *tenant);
 
 void escrow_usage_open(struct escrow_service *service);
 void escrow_usage_look(struct escrow_service *service, struct escrow_tenant *tenant);

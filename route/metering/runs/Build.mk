@@ -1,2 +1,2 @@
-obj-y += claim.o peers.o table.o
+obj-y += claim.o peers.o table.o writers.o
 test-y += table_test

@@ -5,6 +5,7 @@
 #include "core/clock.h"
 #include "route/cluster/rpc.h"
 #include "route/cluster/voters.h"
+#include "route/metering/runs/writers.h"
 #include "route/settings/settings.h"
 
 #include <errno.h>
@@ -54,6 +55,8 @@ static void advance(struct round *round)
 	bool reached = round->missing <= 0;
 
 	if (round->exchange && (!round->open || (reached && !round->exchange->waits_for_all))) {
+		if (round->exchange->waits_for_all)
+			run_writers_end_claims(round->exchange, now_s());
 		end(round->exchange, reached);
 		round->exchange = NULL;
 	}
@@ -229,4 +232,5 @@ static void serve(void *context, struct cluster_request *request)
 void run_service_register(struct run_service *service)
 {
 	cluster_serve(service->cluster, CLUSTER_SERVICE_RUNS, serve, service);
+	run_writers_register(service);
 }

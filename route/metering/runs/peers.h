@@ -19,6 +19,7 @@ struct run_exchange {
 	struct cluster *cluster;
 	struct run_table *table;
 	struct run_id id;
+	uint64_t workspace; /* escrow_workspace_hash() of the key's */
 	struct shard *shard;
 	void (*done)(struct run_exchange *exchange); /* on `shard`, in a later turn */
 	bool waits_for_all;                          /* also when enough members have replied */

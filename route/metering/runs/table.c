@@ -427,3 +427,25 @@ bool run_table_merge(struct run_table *table, const struct run_id *id, uint32_t 
 			return false;
 	return true;
 }
+
+uint32_t run_table_tag(const struct run_table *table)
+{
+	return table->tag;
+}
+
+void run_table_end_claims(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, uint32_t tag, bool frees_money)
+{
+	struct copy copy;
+
+	FOR_EACH_ROW(row, bucket_of(table, id))
+	{
+		if (row->writer >> 32 != tag || !copy_row(row, id, now_s, &copy) || is_own(table, &copy))
+			continue;
+		raise_calls(&row->used_calls, copy.claimed_calls - copy.released_calls);
+		if (frees_money)
+			raise_nusd(&row->released_nusd, copy.claimed_nusd - copy.used_nusd);
+		else
+			raise_nusd(&row->used_nusd, copy.claimed_nusd - copy.released_nusd);
+	}
+}

@@ -77,4 +77,13 @@ void run_hold_settle(const struct run_hold *hold, struct run_amount claimed, str
 void run_table_pack(struct run_table *table, const struct run_id *id, uint32_t now_s, struct packer *rows);
 bool run_table_merge(struct run_table *table, const struct run_id *id, uint32_t now_s, struct slice rows);
 
+uint32_t run_table_tag(const struct run_table *table); /* of the rows that this node adds to; never 0 */
+
+/*
+ * For the thread that merges. Counts the open claims in the rows with that tag as used, or with `frees_money` only
+ * their calls. It leaves this node's own rows alone.
+ */
+void run_table_end_claims(
+	struct run_table *table, const struct run_id *id, uint32_t now_s, uint32_t tag, bool frees_money);
+
 #endif

@@ -164,7 +164,8 @@ void alert_budgets(struct webhook_shard *own, const struct limit_subject *subjec
 	for (unsigned i = 0; i < subject->budget_count; i++)
 		alert_budget(own, subject, &subject->budgets[i], moment, refusal);
 	if (subject->has_balance && !own->retired)
-		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance, 0);
+		auto_reload_look(own, subject->workspace, subject->budgets[subject->budget_count].balance,
+			&(struct auto_reload_cluster){0});
 }
 
 void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, const char *workspace,
@@ -185,6 +186,8 @@ void alert_cluster(struct webhook_shard *own, const struct limit_shard *limits, 
 				  alert->id.first_day, &account, alert->mark == BUDGET_FULL});
 	} else if (subject->balance && !own->retired) {
 		auto_reload_look(own, subject->workspace, subject->balance->meter,
-			limit_balance_elsewhere_nusd(limits->book, subject->balance->meter));
+			&(struct auto_reload_cluster){limit_book_escrow(limits->book),
+				limit_balance_elsewhere_nusd(limits->book, subject->balance->meter),
+				alert->has_open_top_up});
 	}
 }

@@ -3,8 +3,10 @@
 
 #include "core/clock.h"
 #include "core/json_write.h"
+#include "core/kconfig.h"
 #include "core/pack.h"
 #include "core/ulid.h"
+#include "route/metering/escrow/service.h"
 #include "route/metering/limits/limits.h"
 #include "store/ledger.h"
 #include "store/records.h"
@@ -12,7 +14,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { ROW_VERSION = 1, ROW_BYTES = 32, REFERENCE_BYTES = 64 };
+enum { ROW_VERSION = 1, ROW_BYTES = 32 };
 #define REFUSED_PAUSE_NS (60 * NS_PER_S) /* after a webhook that did not say yes */
 
 /* In a balance's reload_after_ns: the store has no open top-up. With any other value it has to be asked. */
@@ -26,8 +28,10 @@ struct reload {
 	struct ulid id;
 	struct records_work work;
 	struct ledger_post post;
+	struct escrow_service *escrow; /* NULL: there is no cluster */
+	struct escrow_top_up top_up;   /* it has the reference also without one */
 	uint64_t after_ns; /* the balance's reload_after_ns, once the row is gone */
-	char workspace[RECORD_ID_BYTES_MAX + 1], reference[REFERENCE_BYTES];
+	char workspace[RECORD_ID_BYTES_MAX + 1];
 };
 
 static uint64_t after_pause_ns(const struct reload *reload)
@@ -99,7 +103,7 @@ static int open_top_up(struct records_work *work)
 	size_t size;
 	int err = records_get(work->store, RECORDS_TOP_UPS, reload->post.workspace, &value, &size);
 
-	if (err == -ENOENT && reload->is_low)
+	if (err == -ENOENT && reload->is_low && !reload->escrow)
 		return add_row(reload);
 	if (!err)
 		err = read_row(reload, slice_of(value, size));
@@ -151,6 +155,14 @@ static void posted(struct ledger_post *post)
 	close_top_up(reload, NONE_OPEN);
 }
 
+static void declined(struct escrow_top_up *top_up)
+{
+	struct reload *reload = container_of(top_up, struct reload, top_up);
+
+	reload->own->storing--;
+	close_top_up(reload, after_pause_ns(reload));
+}
+
 static void asked(struct webhook_shard *own, void *context, enum webhook_outcome outcome)
 {
 	struct reload *reload = context;
@@ -162,17 +174,22 @@ static void asked(struct webhook_shard *own, void *context, enum webhook_outcome
 		return;
 	}
 	say(reload, LOG_WARN, "a balance is low, and its reload was not approved");
-	if (outcome == WEBHOOK_DECLINED)
-		close_top_up(reload, after_pause_ns(reload));
-	else
+	if (outcome != WEBHOOK_DECLINED) {
 		end(reload, after_pause_ns(reload));
+	} else if (CONFIG(CLUSTER) && reload->escrow) {
+		own->storing++;
+		reload->top_up.done = declined;
+		escrow_top_up_decline(&reload->top_up);
+	} else {
+		close_top_up(reload, after_pause_ns(reload));
+	}
 }
 
 /* ---- asking ---- */
 
 static void name(struct reload *reload)
 {
-	struct text reference = text_over(reload->reference, sizeof(reload->reference));
+	struct text reference = text_over(reload->top_up.reference, sizeof(reload->top_up.reference) - 1);
 	char id[ULID_TEXT_BYTES];
 
 	ulid_print(&reload->id, id);
@@ -205,30 +222,61 @@ static bool ask(struct reload *reload)
 	       webhook_send(reload->own, workspace, WEBHOOK_AUTO_RELOAD, text_slice(&json), asked, reload);
 }
 
+/* A node without a majority asks for nothing. It, or its successor, tries again when the balance next refuses a call. */
+static void opened_in_cluster(struct escrow_top_up *top_up)
+{
+	struct reload *reload = container_of(top_up, struct reload, top_up);
+
+	reload->own->storing--;
+	reload->post.reference = slice_of_string(top_up->reference);
+	reload->post.amount_nusd = top_up->amount_nusd;
+	if (top_up->result < 0)
+		end(reload, top_up->result == -ENOENT ? NONE_OPEN : 0);
+	else if (!ask(reload))
+		end(reload, after_pause_ns(reload));
+}
+
+static void open_in_cluster(struct reload *reload, bool has_row)
+{
+	struct escrow_top_up *top_up = &reload->top_up;
+
+	top_up->shard = reload->own->shard;
+	top_up->done = opened_in_cluster;
+	top_up->workspace = reload->post.workspace;
+	top_up->amount_nusd = reload->post.amount_nusd;
+	top_up->offer = has_row ? ESCROW_TOP_UP_ASKED : reload->is_low ? ESCROW_TOP_UP_NEW : ESCROW_TOP_UP_NONE;
+	reload->own->storing++;
+	if (CONFIG(CLUSTER))
+		escrow_top_up_open(reload->escrow, top_up);
+}
+
 static void opened(struct records_work *work)
 {
 	struct reload *reload = container_of(work, struct reload, work);
 
 	reload->own->storing--;
-	if (work->result == -ENOENT) {
-		end(reload, NONE_OPEN);
-		return;
-	}
 	name(reload);
-	if (work->result < 0)
+	if (work->result < 0 && work->result != -ENOENT) {
 		say(reload, LOG_ERROR, "a balance is not reloaded, because the store cannot keep the top-up's id");
-	if (work->result < 0 || !ask(reload))
 		end(reload, after_pause_ns(reload));
+	} else if (reload->escrow) {
+		open_in_cluster(reload, work->result == 0);
+	} else if (work->result == -ENOENT) {
+		end(reload, NONE_OPEN);
+	} else if (!ask(reload)) {
+		end(reload, after_pause_ns(reload));
+	}
 }
 
 void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
-	struct balance_meter *balance, int64_t spent_elsewhere_nusd)
+	struct balance_meter *balance, const struct auto_reload_cluster *cluster)
 {
-	int64_t left_nusd = balance->credit_nusd - add_nusd(balance_gone_nusd(balance), spent_elsewhere_nusd);
+	uint64_t ledger_number = balance->number;
+	int64_t left_nusd = balance->credit_nusd - add_nusd(balance_gone_nusd(balance), cluster->spent_elsewhere_nusd);
 	struct reload *reload;
 
 	if (balance->reloading || !workspace->auto_reload_webhook_url ||
-		(balance->reload_after_ns == NONE_OPEN && !is_low(workspace, left_nusd)) ||
+		(balance->reload_after_ns == NONE_OPEN && !is_low(workspace, left_nusd) && !cluster->has_open_top_up) ||
 		shard_now_ns(own->shard) < balance->reload_after_ns || own->closed ||
 		strlen(workspace->id) > RECORD_ID_BYTES_MAX)
 		return;
@@ -240,6 +288,8 @@ void auto_reload_look(struct webhook_shard *own, const struct workspace_settings
 		.left_nusd = left_nusd,
 		.is_low = is_low(workspace, left_nusd),
 		.id = ulid_make(&own->shard->rand, shard_wall_ns(own->shard)),
+		.escrow = cluster->escrow,
+		.top_up.ledger_number = ledger_number,
 		.post = {.shard = own->shard,
 			.done = posted,
 			.kind = LEDGER_AUTO_RELOAD,

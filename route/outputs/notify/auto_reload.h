@@ -8,6 +8,8 @@
  * or not the balance is still low, until it is credited or declined. The ledger takes each reference once.
  *
  *   RECORDS_TOP_UPS  workspace   u8 version, the 16 bytes of a ULID, u64 amount in nano-USD
+ *
+ * In a cluster, the escrow keeps open top-ups in place of that row. A row from before the cluster is offered to it.
  */
 #ifndef ROUTE_OUTPUTS_NOTIFY_AUTO_RELOAD_H
 #define ROUTE_OUTPUTS_NOTIFY_AUTO_RELOAD_H
@@ -15,8 +17,16 @@
 #include "route/metering/money/budget.h"
 #include "route/outputs/notify/webhook.h"
 
+struct escrow_service;
+
+struct auto_reload_cluster { /* zeroed: there is none */
+	struct escrow_service *escrow;
+	int64_t spent_elsewhere_nusd;
+	bool has_open_top_up;
+};
+
 /* On the shard that counts the balance, after it changed or was too small. */
 void auto_reload_look(struct webhook_shard *own, const struct workspace_settings *workspace,
-	struct balance_meter *balance, int64_t spent_elsewhere_nusd);
+	struct balance_meter *balance, const struct auto_reload_cluster *cluster);
 
 #endif

@@ -1,6 +1,8 @@
 /* Holds a call to the bounds of its run. The run is asked before the key's limits, and holds at least what they do. */
 #include "route/serve/call/shared.h"
 
+#include "core/kconfig.h"
+#include "route/metering/escrow/service.h"
 #include "route/metering/runs/claim.h"
 
 #include <sys/param.h>
@@ -41,6 +43,8 @@ bool call_open_run(struct call *call)
 			.done = on_done}};
 	if (!run_id_of(slice_of_string(request->key->id), person, call->receipt.run, &run->claim.exchange.id))
 		return false;
+	if (CONFIG(CLUSTER) && services->cluster)
+		run->claim.exchange.workspace = escrow_workspace_hash(slice_of_string(request->key->workspace));
 	call->run = run;
 	return true;
 }

@@ -59,6 +59,24 @@ const tests = {
     await until(async () => (await call(third, "a")).final, "the refusal");
   }, { voters: true }),
 
+  "a forfeit frees what a dead node held of a run, in that workspace alone": inCluster(async ({ nodes: [first, second, third] }, provider) => {
+    const call = await agentOf(first, { budget_usd: 0.01 }), forfeit = (more) => first.admin("POST", "/admin/cluster/rehome", { lost: "n3", forfeit: true, ...more });
+    await until(async () => (await call(third, "a")).status === 200, "the first call");
+    provider.holdFrom = provider.calls;
+    const open = call(third, "a", { max_tokens: 900 }).catch(() => null);
+    await until(() => provider.held.length, "the held call");
+    await first.cluster.converged();
+    await third.kill();
+    await open;
+    provider.release();
+    await until(async () => (await forfeit({ dry_run: true })).status === 200, "its death");
+    assert.equal((await forfeit({ workspace: "other" })).status, 200);
+    await until(async () => (await call(second, "a")).status === 402, "the refusal");
+    assert.equal((await forfeit({ workspace: "default" })).status, 200);
+    await until(async () => (await call(first, "a")).status === 200, "the freed money");
+    assert.equal(await loop(call, [first, second], "a"), 8);
+  }, { voters: true, extra: "workspaces: [{ id: default }, { id: other }]\n" }),
+
   "without voters, a member that seems dead stops bounded runs unless the mode allows an overspend": inCluster(async ({ nodes: [first, second] }) => {
     const call = await agentOf(first, { max_calls: 5 });
     await second.kill();

@@ -1,0 +1,200 @@
+/*
+ * A workspace's open top-up outlives its home, so that a successor repeats its id and the customer is charged once. A
+ * home reads from a majority of the voters before it opens a new one, and stores it at a majority before it is used.
+ *
+ * A node's record has the last top-up that it opened or took over. That is open until a payment has its reference, or
+ * some node has declined it. A node empties its own record for that, and writes a mark only if another's has it too.
+ *
+ *   id: u64 workspace               value: amount, reference; or nothing
+ *   id: u64 workspace, reference    value: nothing. This is the mark.
+ */
+#include "route/cluster/voters.h"
+#include "route/metering/escrow/service_internal.h"
+
+#include <errno.h>
+
+enum { BYTES_MAX = 16 + LEDGER_REFERENCE_BYTES_MAX };
+
+struct opened {
+	int64_t amount_nusd;
+	struct slice reference; /* points into a record */
+};
+
+static struct slice write_id(
+	const struct escrow_tenant *tenant, struct slice reference, uint8_t bytes[static BYTES_MAX])
+{
+	struct packer id = packer_over(bytes, BYTES_MAX);
+
+	pack_u64(&id, tenant->hash);
+	pack_slice(&id, reference);
+	return packed(&id);
+}
+
+static const struct gossip_record *first_record(
+	struct escrow_service *service, const struct escrow_tenant *tenant, struct slice reference)
+{
+	uint8_t id[BYTES_MAX];
+
+	return gossip_first(escrow_gossip(service), ESCROW_CLASS_TOP_UP, write_id(tenant, reference, id));
+}
+
+static bool write_record(const struct escrow_top_up *top_up, struct slice reference, struct slice value)
+{
+	uint8_t id[BYTES_MAX];
+	const struct gossip_record record = {.class = ESCROW_CLASS_TOP_UP,
+		.urgent = true,
+		.id = write_id(top_up->tenant, reference, id),
+		.value = value};
+
+	return gossip_write(escrow_gossip(top_up->service), &record, NULL) == 0;
+}
+
+static bool read_record(const struct gossip_record *record, struct opened *opened)
+{
+	struct unpacker reader = unpacker_over(record->value);
+
+	opened->amount_nusd = escrow_take_amount(&reader);
+	opened->reference = unpack_string(&reader);
+	return !reader.bad && opened->amount_nusd > 0 && opened->reference.size > 0 &&
+	       opened->reference.size <= LEDGER_REFERENCE_BYTES_MAX &&
+	       !memchr(opened->reference.data, '\0', opened->reference.size);
+}
+
+static bool is_closed(struct escrow_service *service, const struct escrow_tenant *tenant, struct slice reference)
+{
+	return escrow_is_paid(service, tenant, reference) || first_record(service, tenant, reference);
+}
+
+/* This node's own comes first, since its record may be the only one that has it. */
+static bool find_open(struct escrow_service *service, struct escrow_tenant *tenant, struct opened *found)
+{
+	struct opened opened;
+
+	*found = (struct opened){0};
+	escrow_payments_look(service, tenant);
+	for (const struct gossip_record *at = first_record(service, tenant, SLICE("")); at; at = gossip_next(at))
+		if ((!found->amount_nusd || at->origin == cluster_self(service->options.cluster)->id) &&
+			read_record(at, &opened) && !is_closed(service, tenant, opened.reference))
+			*found = opened;
+	return found->amount_nusd > 0;
+}
+
+bool escrow_has_open_top_up(struct escrow_service *service, struct escrow_tenant *tenant)
+{
+	struct opened opened;
+
+	return find_open(service, tenant, &opened);
+}
+
+/* ---- opening ---- */
+
+/* Payments that have come since the balance was found to be low may have filled it. */
+static bool is_offer_good(const struct escrow_top_up *top_up)
+{
+	const struct escrow_tenant *tenant = top_up->tenant;
+
+	if (top_up->offer == ESCROW_TOP_UP_NEW)
+		return list_empty(&tenant->copies) && tenant->ledger.number == top_up->ledger_number;
+	return top_up->offer == ESCROW_TOP_UP_ASKED;
+}
+
+static int choose(struct escrow_top_up *top_up)
+{
+	uint8_t bytes[BYTES_MAX];
+	struct packer value = PACKER(bytes);
+	struct opened opened;
+
+	if (find_open(top_up->service, top_up->tenant, &opened) && top_up->offer != ESCROW_TOP_UP_ASKED) {
+		top_up->amount_nusd = opened.amount_nusd;
+		memcpy(top_up->reference, opened.reference.data, opened.reference.size);
+		top_up->reference[opened.reference.size] = '\0';
+	} else if (!is_offer_good(top_up)) {
+		return -ENOENT;
+	}
+	pack_varint(&value, (uint64_t)top_up->amount_nusd);
+	pack_string(&value, slice_of_string(top_up->reference));
+	if (!write_record(top_up, SLICE(""), packed(&value)))
+		return -EHOSTUNREACH;
+	top_up->chosen = true;
+	top_up->wait = escrow_wait_begin(top_up->service);
+	return escrow_wait_result(top_up->service, &top_up->wait);
+}
+
+/* The first wait stores the payment of the last top-up, before the record forgets that one. -EAGAIN: it goes on. */
+static int advance(struct escrow_top_up *top_up)
+{
+	struct escrow_service *service = top_up->service;
+	const struct majority *majority = cluster_majority(service->options.cluster);
+	int result = service->speaks && top_up->tenant ? escrow_wait_result(service, &top_up->wait) : -EHOSTUNREACH;
+
+	if (result < 0 || top_up->chosen)
+		return result;
+	if (!majority_in_force(majority) || majority_has_fetched(majority))
+		return choose(top_up);
+	return escrow_wait_is_over(service, &top_up->wait) ? -EHOSTUNREACH : -EAGAIN;
+}
+
+DEFINE_REPLY(on_reply, struct escrow_top_up, message)
+
+void escrow_top_ups_answer(struct escrow_service *service)
+{
+	list_for_each_safe (top_up, &service->top_ups, struct escrow_top_up, link) {
+		top_up->result = advance(top_up);
+		if (top_up->result == -EAGAIN)
+			continue;
+		list_remove(&top_up->link);
+		shard_send(top_up->shard, &top_up->message, on_reply, service->thread);
+	}
+}
+
+static void on_open(struct letter *message)
+{
+	struct escrow_top_up *top_up = container_of(message, struct escrow_top_up, message);
+	struct escrow_service *service = top_up->service;
+
+	top_up->tenant = escrow_tenant_of(service, top_up->workspace);
+	top_up->wait = escrow_wait_begin(service);
+	if (service->speaks && majority_in_force(cluster_majority(service->options.cluster)))
+		gossip_catch_up(escrow_gossip(service));
+	list_append(&service->top_ups, &top_up->link);
+	escrow_top_ups_answer(service);
+}
+
+void escrow_top_up_open(struct escrow_service *service, struct escrow_top_up *top_up)
+{
+	top_up->service = service;
+	top_up->chosen = false;
+	shard_send(service->thread, &top_up->message, on_open, top_up->shard);
+}
+
+/* ---- declining ---- */
+
+/* If these writes are lost, the top-up is asked for again, and declined again. */
+static void on_decline(struct letter *message)
+{
+	struct escrow_top_up *top_up = container_of(message, struct escrow_top_up, message);
+	struct escrow_service *service = top_up->service;
+	struct slice reference = slice_of_string(top_up->reference);
+	struct opened opened;
+	bool is_elsewhere = false;
+
+	if (service->speaks && write_record(top_up, SLICE(""), SLICE("")))
+		for (const struct gossip_record *at = first_record(service, top_up->tenant, SLICE("")); at;
+			at = gossip_next(at))
+			is_elsewhere |= read_record(at, &opened) && slice_equal(opened.reference, reference);
+	if (is_elsewhere)
+		write_record(top_up, reference, SLICE(""));
+	shard_send(top_up->shard, &top_up->message, on_reply, service->thread);
+}
+
+void escrow_top_up_decline(struct escrow_top_up *top_up)
+{
+	shard_send(top_up->service->thread, &top_up->message, on_decline, top_up->shard);
+}
+
+void escrow_top_ups_open(struct escrow_service *service)
+{
+	list_init(&service->top_ups);
+	gossip_register(
+		escrow_gossip(service), &(struct gossip_class){.class = ESCROW_CLASS_TOP_UP, .kind = GOSSIP_DURABLE});
+}
