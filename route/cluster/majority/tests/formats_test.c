@@ -84,7 +84,11 @@ static void the_largest_record_fits_and_a_cut_one_is_refused(void **unused)
 	assert_true(majority_record_read(packed(&record_writer), &record_read));
 	assert_true(record_read.vote.accepted && majority_state_read(record_read.state, &state_read));
 	assert_memory_equal(state_read.endings, state.endings, sizeof(state.endings));
-	for (size_t size = 0; size < packed_bytes(&record_writer); size++)
+	assert_false(record_read.is_older);
+	/* An older release's record ends before the last field. */
+	assert_true(majority_record_read(slice_of(record_bytes, packed_bytes(&record_writer) - 1), &record_read));
+	assert_true(record_read.is_older);
+	for (size_t size = 0; size < packed_bytes(&record_writer) - 1; size++)
 		assert_false(majority_record_read(slice_of(record_bytes, size), &record_read));
 	for (size_t size = 0; size < record.state.size; size++)
 		assert_false(majority_state_read(slice_of(state_bytes, size), &state_read));
