@@ -5,6 +5,7 @@
 #include "core/json_write.h"
 #include "route/cluster/members.h"
 #include "route/metering/limits/cluster.h"
+#include "route/metering/runs/writers.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -191,6 +192,7 @@ static void admin_rehome(struct request *request)
 	rehome->request = request;
 	rehome->move.shard = request->worker->shard;
 	rehome->move.done = on_moved;
+	rehome->move.forfeit_runs = run_writers_forfeit;
 	request_hold(request);
 	escrow_move_start(escrow, &rehome->move);
 }

@@ -1,7 +1,6 @@
 /* See service.h. */
 #include "route/cluster/voters.h"
 #include "route/metering/escrow/service_internal.h"
-#include "route/metering/runs/writers.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -159,7 +158,7 @@ static bool forfeit_runs(const struct escrow_move *move)
 	const struct escrow_rehome *rehome = &move->rehome;
 
 	return !rehome->forfeit || rehome->dry_run ||
-	       run_writers_forfeit(move->service->options.cluster, rehome->lost, rehome->workspace);
+	       move->forfeit_runs(move->service->options.cluster, rehome->lost, rehome->workspace);
 }
 
 /* Returns true when the move has ended. */

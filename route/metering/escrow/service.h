@@ -93,6 +93,7 @@ struct escrow_move {
 	struct shard *shard;
 	void (*done)(struct escrow_move *move);
 	struct escrow_rehome rehome;
+	bool (*forfeit_runs)(struct cluster *cluster, uint64_t node, uint64_t workspace); /* false: try again */
 	/* Out: 0; -EBUSY: the lost node is live; -ETIMEDOUT: a home has not answered, and may still move. */
 	int result;
 	struct escrow_home home; /* of the workspace, if one was named */
