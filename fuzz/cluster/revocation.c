@@ -349,18 +349,9 @@ static void new_key(struct world *world, const struct secret *key)
 	expect_status(admin(maker, "GET", "/admin/teams/t", NULL), 200, "a start publishes what only its store has");
 }
 
-static bool seed_is_ready(struct world *world)
-{
-	return !replicator_is_joining(node_gateway(world->machines->node)->services.tenancy);
-}
-
-/* A node that has not stored that it has joined does so again after a crash, and then waits for silent members too. */
 static void start_with_key(struct world *world)
 {
 	world_start(world);
-	if (!world_run_until(world, 10 * NS_PER_S, seed_is_ready))
-		broken(world->sim, "a node that has caught up is ready", "not after 10 s");
-	world_run(world, NS_PER_S);
 	on_made(ask_wait(admin(world->machines, "POST", "/admin/keys", "{\"name\":\"k\"}")));
 }
 

@@ -103,6 +103,11 @@ bool gossip_catching_up(const struct gossip *gossip)
 	return gossip->catching_up;
 }
 
+bool gossip_gave_up_on(const struct gossip_member *member)
+{
+	return container_of(member, struct peer, member)->catch_up.unanswered >= SILENT_TICKS;
+}
+
 /* A head passes the seq of a replaced record without it, so a log whose origin still writes has to be whole. */
 static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
 {

@@ -63,6 +63,7 @@ bool gossip_caught_up(const struct gossip *gossip);
 /* Fetches each member's current durable records, skipping members silent for 3 s. Calls progress() when done. */
 void gossip_catch_up(struct gossip *gossip);
 bool gossip_catching_up(const struct gossip *gossip);
+bool gossip_gave_up_on(const struct gossip_member *member); /* the latest catch-up did, and it is still silent */
 /* Whether the latest catch-up, which may still be waiting for others, has brought all that this member had. */
 bool gossip_has_fetched(struct gossip *gossip, uint64_t member);
 

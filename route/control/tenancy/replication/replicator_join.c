@@ -136,7 +136,7 @@ static bool has_all_records(struct replicator *replicator)
 	for (size_t i = 1; i < gossip_member_count(gossip); i++) {
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 
-		if (gossip_is_live(member) && !has_published(gossip, member->is.id))
+		if (gossip_is_live(member) && !gossip_gave_up_on(member) && !has_published(gossip, member->is.id))
 			return false;
 	}
 	return gossip_caught_up(gossip);
