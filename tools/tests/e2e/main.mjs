@@ -28,7 +28,7 @@ const LONG = [...ALONE, ...[
   "translation/background", "translation/conversations",
   "cluster/voters", "routing/differential",
   "cluster/runs", "metering/runs",
-  "cluster/deaths",
+  "cluster/deaths", "cluster/config", "cluster/growth", "cluster/payments", "cluster/totals",
   "clients/batches", "cluster/batches", "store/batch_deaths", "store/batch_doubts", "metering/batch_windows",
   "access/projects", "cluster/projects",
   "content/prompt_cache",

@@ -1,7 +1,7 @@
 // The issuers at which people sign in, with the rules that give them roles and keys.
 import { useState } from "preact/hooks";
 import { FormOpener, Opener } from "../components/actions";
-import { OneNode } from "../components/cluster";
+import { ChangeReach } from "../components/cluster";
 import { Locked } from "../components/editor";
 import { Form, Input } from "../components/form";
 import { Card, Facts, Notice, Page } from "../components/layout";
@@ -268,7 +268,7 @@ export function SignInSettings() {
         )
       }
     >
-      {config.editable && <OneNode what="A change here reaches" />}
+      {config.editable && <ChangeReach />}
       <Locked config={config} what="Issuers" />
       {issuers.map((issuer) => (
         <IssuerCard key={issuer.issuer} config={config} issuers={issuers} issuer={issuer} />

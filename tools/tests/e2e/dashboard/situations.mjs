@@ -17,6 +17,11 @@ async function twoNodes({ build }) {
   return Object.assign(cluster, { base: cluster.nodes[0].base });
 }
 
+async function sharingNodes({ build }) {
+  const cluster = await openCluster(build, { cluster: { shared_config: true }, nodes: [{ env: { ONLY_AT_N1: "5000" } }, {}] });
+  return Object.assign(cluster, { base: cluster.nodes[0].base });
+}
+
 async function threeVoters({ build }) {
   const cluster = await openCluster(build, { nodes: 3, voters: true });
   return Object.assign(cluster, { base: cluster.nodes[0].base });
@@ -77,6 +82,21 @@ export const situations = {
     await tab.fill({ Model: ["test/mock"] }, tab.card("First"));
     await tab.submit({ Prompt: "Hello" }, "Show as curl");
     assert.match((await run("sh", ["-c", await tab.code()], { TOLLGATE_KEY: KEY })).stdout, /data: \[DONE\]/);
+  }),
+
+  "a shared configuration: a change reaches all nodes, and an alarm says when it has ended": within(sharingNodes, async (tab, { nodes: [n1] }) => {
+    async function setTimeoutTo(value) {
+      const { version } = (await n1.admin("GET", "/admin/config")).body;
+      assert.equal((await n1.admin("PATCH", "/admin/config", { version, changes: [{ op: "set", path: ["drain_timeout_ms"], value }] })).status, 200);
+    }
+    await setTimeoutTo("${ONLY_AT_N1}");
+    await tab.open("configuration");
+    await tab.sees("A change here reaches all of them");
+    await tab.go("Cluster");
+    await tab.sees("ONLY_AT_N1 is not set");
+    await setTimeoutTo(4000);
+    await tab.sees("This alarm has ended: config not applied, node n2. A node could not apply");
+    await tab.inspect("cluster-ended-alarm");
   }),
 
   "a cluster: members, a node that did not answer, and a revocation that it did not confirm": within(twoNodes, async (tab, { nodes }) => {
