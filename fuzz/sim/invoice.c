@@ -1,29 +1,13 @@
 /* See invoice.h. */
 #include "fuzz/sim/invoice.h"
 
-#include <sys/param.h>
-
-struct figures invoice_figures_after(const struct attempt *attempt, unsigned deltas)
-{
-	struct figures figures = attempt->figures;
-	int64_t text_tokens = figures.completion - attempt->unseen_tokens;
-
-	if (deltas < attempt->deltas)
-		figures.completion = attempt->unseen_tokens + text_tokens * deltas / attempt->deltas;
-	return figures;
-}
-
 struct figures invoice_figures(const struct scenario *s, const struct attempt *attempt)
 {
-	struct figures figures;
-
 	if (attempt->refused)
 		return (struct figures){0};
 	if (!call_is_stream(book_call(&s->book, attempt->call)))
 		return attempt->figures;
-	figures = invoice_figures_after(attempt, attempt->deltas_sent);
-	figures.completion = MIN(figures.completion + INVOICE_STOPPING_TOKENS, attempt->figures.completion);
-	return figures;
+	return invoice_stream_figures(attempt);
 }
 
 int64_t invoice_attempt_nusd(const struct scenario *s, const struct attempt *attempt)

@@ -8,12 +8,31 @@
 #ifndef FUZZ_SIM_INVOICE_H
 #define FUZZ_SIM_INVOICE_H
 
+#include <sys/param.h>
+
 #include "fuzz/sim/scenario.h"
 
 enum { INVOICE_STOPPING_TOKENS = 32 }; /* made after the connection has ended */
 
 /* What a stream has used when so many pieces of its text are made. */
-struct figures invoice_figures_after(const struct attempt *attempt, unsigned deltas);
+static inline struct figures invoice_figures_after(const struct attempt *attempt, unsigned deltas)
+{
+	struct figures figures = attempt->figures;
+	int64_t text_tokens = figures.completion - attempt->unseen_tokens;
+
+	if (deltas < attempt->deltas)
+		figures.completion = attempt->unseen_tokens + text_tokens * deltas / attempt->deltas;
+	return figures;
+}
+
+/* What a stream is billed if its connection ends now. The provider of fuzz/cluster goes by this too. */
+static inline struct figures invoice_stream_figures(const struct attempt *attempt)
+{
+	struct figures figures = invoice_figures_after(attempt, attempt->deltas_sent);
+
+	figures.completion = MIN(figures.completion + INVOICE_STOPPING_TOKENS, attempt->figures.completion);
+	return figures;
+}
 
 struct figures invoice_figures(const struct scenario *s, const struct attempt *attempt);
 int64_t invoice_attempt_nusd(const struct scenario *s, const struct attempt *attempt);

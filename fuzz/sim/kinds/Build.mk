@@ -1,3 +1,3 @@
-sim-y += kinds.o frames.o http.o mcp.o batches.o websocket.o realtime.o background.o
+sim-y += kinds.o frames.o http.o mcp.o batch_formats.o batches.o websocket.o realtime.o background.o
 test-y += frames_test
 frames_test-y := frames.o ../bytes.o

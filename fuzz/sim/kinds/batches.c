@@ -11,11 +11,10 @@
 
 #include "fuzz/sim/bill.h"
 #include "fuzz/sim/invariants.h"
+#include "fuzz/sim/kinds/batch_formats.h"
 #include "fuzz/sim/look.h"
 #include "fuzz/sim/provider.h"
 #include "fuzz/sim/tongue.h"
-
-#define BOUNDARY "b0undary"
 
 enum { LINE_OUTPUT_TOKENS = 200, LINE_TEXT_BYTES_MAX = 200 };
 enum { MANY_LINES = 140 }; /* more than the gateway books in one commit */
@@ -49,23 +48,7 @@ static unsigned count_served(const struct scenario *s, const struct call *upload
 
 static void print_result(struct bytes *lines, const struct attempt *result)
 {
-	const struct answer_told told = {
-		.kind = CALL_CHAT, .attempt = result, .model = model_terms[MODEL_BATCH].upstream[0]};
-
-	bytes_print(lines, "{\"id\":\"batch_req_%u\",\"custom_id\":\"sim-%u\",", result->call, result->call);
-	if (result->status == 408) {
-		bytes_add(lines,
-			SLICE("\"response\":null,\"error\":{\"code\":\"batch_expired\",\"message\":\"No.\"}}\n"));
-		return;
-	}
-	bytes_print(lines, "\"error\":null,\"response\":{\"status_code\":%u,\"body\":", result->status);
-	if (result->status == 200)
-		tongue_openai.write_answer(lines, &told);
-	else
-		bytes_add(lines, SLICE("{\"error\":{\"message\":\"No.\",\"type\":\"invalid_request_error\"}}"));
-	while (lines->data[lines->size - 1] == '\n')
-		lines->size--;
-	bytes_add(lines, SLICE("}}\n"));
+	batch_print_result(lines, result, model_terms[MODEL_BATCH].upstream[0]);
 }
 
 /* ---- The client ---- */
@@ -116,19 +99,13 @@ static struct call *add_call(struct scenario *s)
 
 static void write_form(const struct scenario *s, const struct call *upload, struct bytes *form)
 {
-	bytes_print(form,
-		"--" BOUNDARY "\r\nContent-Disposition: form-data; name=\"purpose\"\r\n\r\nbatch\r\n--" BOUNDARY
-		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"sim-%u.jsonl\"\r\n\r\n",
-		upload->id);
+	batch_open_form(form, upload->id);
 	for (unsigned i = 0; i < upload->line_count; i++) {
-		bytes_print(form,
-			"{\"custom_id\":\"sim-%u\",\"method\":\"POST\",\"url\":\"/v1/chat/completions\",\"body\":{"
-			"\"model\":\"%s\",\"max_tokens\":%u,\"messages\":[{\"role\":\"user\",\"content\":\"",
-			line_of(s, upload, i)->id, model_terms[MODEL_BATCH].id, LINE_OUTPUT_TOKENS);
+		batch_open_line(form, line_of(s, upload, i)->id, model_terms[MODEL_BATCH].id, LINE_OUTPUT_TOKENS);
 		kind_print_text(form, line_of(s, upload, i));
-		bytes_add(form, SLICE("\"}]}}\n"));
+		bytes_add(form, SLICE(BATCH_LINE_END));
 	}
-	bytes_add(form, SLICE("\r\n--" BOUNDARY "--\r\n"));
+	bytes_add(form, SLICE(BATCH_FORM_END));
 }
 
 static void write_request(struct scenario *s, struct call *call, struct outgoing *request)
@@ -136,16 +113,13 @@ static void write_request(struct scenario *s, struct call *call, struct outgoing
 	switch (call->kind) {
 	case CALL_UPLOAD:
 		bytes_add(&request->target, SLICE("/v1/files"));
-		bytes_add(&request->headers, SLICE("Content-Type: multipart/form-data; boundary=" BOUNDARY "\r\n"));
+		bytes_add(&request->headers, SLICE(BATCH_FORM_TYPE));
 		write_form(s, call, &request->body);
 		break;
 	case CALL_BATCH:
 		bytes_add(&request->target, SLICE("/v1/batches"));
 		bytes_add(&request->headers, SLICE("Content-Type: application/json\r\n"));
-		bytes_print(&request->body,
-			"{\"input_file_id\":\"file-sim-%u\",\"endpoint\":\"/v1/chat/completions\","
-			"\"completion_window\":\"24h\",\"metadata\":{\"call\":\"sim-%u\"}}",
-			call->parent, call->id);
+		batch_print_creation(&request->body, call->parent, call->id);
 		break;
 	case CALL_BATCH_POLL:
 		request->method = "GET";
@@ -253,16 +227,13 @@ static const char *serve_upload(struct scenario *s, const struct incoming *reque
 	struct call *upload = kind_find_call(s, &kind_batches, request->body);
 
 	if (!upload || upload->kind != CALL_UPLOAD || !has_lines(s, upload, request->body) ||
-		!slice_ends_with(request->body, SLICE("\r\n--" BOUNDARY "--\r\n")))
+		!slice_ends_with(request->body, SLICE(BATCH_FORM_END)))
 		return "a file that is not the client's";
 	if (upload->attempt_count)
 		return "a file that was sent before";
 	kind_add_attempt(s, upload, request, reply)->stored = !request->refusal;
 	if (!request->refusal)
-		bytes_print(&reply->body,
-			"{\"id\":\"file-sim-%u\",\"object\":\"file\",\"bytes\":%zu,\"created_at\":%" PRIu64
-			",\"filename\":\"lines.jsonl\",\"purpose\":\"batch\"}",
-			upload->id, request->body.size, wall_s(s));
+		batch_print_file(&reply->body, upload->id, request->body.size, wall_s(s));
 	return NULL;
 }
 
@@ -273,16 +244,9 @@ static void print_batch(const struct scenario *s, const struct call *batch, stru
 	bool ended = sim_now_ns(s->sim) >= object->ends_ns;
 	unsigned served = ended ? count_served(s, upload) : 0, failed = ended ? upload->line_count - served : 0;
 
-	bytes_print(json,
-		"{\"id\":\"batch_sim-%u\",\"object\":\"batch\",\"input_file_id\":\"file-sim-%u\",\"status\":\"%s\","
-		"\"created_at\":%" PRIu64 ",\"request_counts\":{\"total\":%u,\"completed\":%u,\"failed\":%u}",
-		batch->id, upload->id, ended ? "completed" : "in_progress", object->created_s, upload->line_count,
-		served, failed);
-	if (served)
-		bytes_print(json, ",\"output_file_id\":\"output-sim-%u\"", batch->id);
-	if (failed)
-		bytes_print(json, ",\"error_file_id\":\"errors-sim-%u\"", batch->id);
-	bytes_add(json, SLICE("}"));
+	batch_print_object(json,
+		&(struct batch_told){batch->id, upload->id, ended ? "completed" : "in_progress", object->created_s,
+			upload->line_count, served, failed});
 }
 
 static void run_line(struct scenario *s, struct call *line, const struct incoming *request)
