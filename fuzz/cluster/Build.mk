@@ -2,8 +2,13 @@
 cluster_sim := main.o world.o machine.o faults.o traffic.o small_lockout.o small_reservations.o
 cluster_sim += fleet.o replication.o forgery.o figures.o quotas.o quotas_bounds.o
 cluster_sim += audit.o budgets.o failover.o limits.o revocation.o runs.o shares.o voters.o
+cluster_sim += $(addprefix everything/,history.o clients.o operator.o upstream.o judge.o)
 
-cluster_sim_objs := $(addprefix $B/fuzz/cluster/,$(cluster_sim)) $(addprefix $B/fuzz/sim/,bytes.o look.o small_runs.o wire.o)
+# What it shares with the simulation of one gateway.
+cluster_sim_shared := book.o bytes.o look.o small_runs.o wire.o words.o kinds/batch_formats.o tongue.o
+cluster_sim_shared += $(patsubst %,tongue_%.o,anthropic bedrock cohere gemini native openai responses)
+
+cluster_sim_objs := $(addprefix $B/fuzz/cluster/,$(cluster_sim)) $(addprefix $B/fuzz/sim/,$(cluster_sim_shared))
 cluster_sim_objs += $B/proto/gossip/tests/network.o $(filter $B/core/% $B/store/%,$(sim_objs))
 extra_objs += $(cluster_sim_objs)
 

@@ -52,12 +52,11 @@ static void on_billed(struct ask *call, int64_t nusd)
 
 	if (!node) /* another workspace's call */
 		return;
-	if (call->verbose) {
+	audit->billed += amount;
+	if (call->verbose)
 		node->unsure += amount;
-	} else {
+	else
 		node->billed += amount;
-		audit->billed += amount;
-	}
 }
 
 static void on_stream_end(struct ask *call)
@@ -71,7 +70,6 @@ static void on_stream_end(struct ask *call)
 		return;
 	node->unsure -= amount;
 	node->billed += amount;
-	audit->billed += amount;
 }
 
 struct ask *audit_call(struct machine *machine, const char *key, unsigned tokens, bool stream)
@@ -133,6 +131,8 @@ static void check_bound(struct world *world)
 	}
 }
 
+static void note_loans(struct machine *machine, bool crash);
+
 void audit_start(struct audit *audit)
 {
 	struct world *world = audit->world;
@@ -141,6 +141,7 @@ void audit_start(struct audit *audit)
 	audit->first_day = budget_first_day(BUDGET_MONTHLY, (uint32_t)(sim_wall_ns(world->clients) / LIMIT_DAY_NS) - 1);
 	world->billed = on_billed;
 	world->stepped = check_bound;
+	world->ending = note_loans;
 	check_bound(world);
 }
 
@@ -170,6 +171,7 @@ static void add_loans(struct audit *audit, const struct loans *loans, struct boo
 			books->nodes[lender].held -= escrow_max(given, taken);
 			books->nodes[borrower].held += escrow_max(given, taken);
 			books->borrowed[borrower] += escrow_max(given, taken);
+			books->lent[lender] += escrow_max(0, given - loans->taken[borrower][lender]);
 		}
 	}
 }
@@ -201,6 +203,28 @@ struct books audit_books(struct audit *audit, const struct machine *machine, uns
 	return books;
 }
 
+/* ---- forfeits ---- */
+
+static void note_loans(struct machine *machine, bool crash)
+{
+	struct audit *audit = machine->world->context;
+	struct audited_node *node = audit_node(audit, machine);
+
+	(void)crash;
+	node->lent = 0;
+	for (unsigned window = 0; window < audit->windows; window++)
+		node->lent += audit_books(audit, machine, window).lent[node - audit->nodes];
+}
+
+void audit_allow_forfeit(struct audit *audit, struct audited_node *node)
+{
+	if (!node->forfeited)
+		audit->bound += escrow_max(node->billed + node->unsure, node->used[0] + node->used[1]) + node->lent;
+	node->forfeited = true;
+}
+
+/* ---- the check of the books ---- */
+
 /* Returns NULL if the node's rows agree with its bill. The rows of a node that is gone may be old. */
 static const char *find_error(struct audit *audit, const struct audited_node *node, const struct node_books *sum)
 {
@@ -208,7 +232,7 @@ static const char *find_error(struct audit *audit, const struct audited_node *no
 		return "counts more than was billed";
 	if (audit_is_gone(audit, node))
 		return NULL;
-	if (sum->block < node->billed)
+	if (sum->block < node->billed + node->unsure)
 		return "has spent beyond its block";
 	if (!node->machine->crashes && (sum->lost || sum->spent < node->billed))
 		return "has lost count without a crash";

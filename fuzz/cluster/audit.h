@@ -18,7 +18,9 @@ struct audited_node {
 	struct escrow_terms terms[2];
 	int64_t used[2]; /* kept while the node is down */
 	int64_t billed;
-	int64_t unsure; /* the whole price of long streams that were cut, or are under way */
+	int64_t unsure; /* its further bill for streams that were cut or are under way, which it may only estimate */
+	int64_t lent;   /* what others had of its rights when it last stopped */
+	bool forfeited;
 };
 
 struct audit { /* the world's context */
@@ -39,6 +41,7 @@ struct books {
 		int64_t held, block, spent, lost;
 	} nodes[AUDIT_NODES_MAX];
 	int64_t borrowed[AUDIT_NODES_MAX];
+	int64_t lent[AUDIT_NODES_MAX]; /* by its own record, less what each borrower has given back */
 	/* The node has a loan that the lender's record lacks. Until records converge, a LEND may just be ahead. */
 	bool unfounded[AUDIT_NODES_MAX];
 };
@@ -47,7 +50,10 @@ void audit_start(struct audit *audit); /* call once the world has started */
 struct audited_node *audit_node(struct audit *audit, const struct machine *machine);
 bool audit_is_gone(struct audit *audit, const struct audited_node *node);
 
-/* A stream has no cap, so it extends its reservation as it goes. */
+/* A forfeit at a node that is out of date can release what the gone node had spent and lent, and no more. */
+void audit_allow_forfeit(struct audit *audit, struct audited_node *node);
+
+/* A stream has no limit of its own. The provider bills all of it, also if it is cut. */
 struct ask *audit_call(struct machine *machine, const char *key, unsigned tokens, bool stream);
 
 int64_t audit_taken(struct audit *audit, unsigned window); /* used and reserved at all nodes */

@@ -57,12 +57,30 @@ static void crash(struct machine *machine)
 
 static void lose_disk(struct machine *machine)
 {
-	if (machine->index == 0 || machine->disks_lost)
-		return;
-	machine_crash(machine, false);
-	machine->disks_lost++;
-	sim_disk_close(machine->disk);
-	machine->disk = sim_disk_open(sim_rand(machine->world->sim));
+	if (machine->index != 0 && !machine->disks_lost)
+		machine_lose_disk(machine);
+}
+
+bool world_is_disturbed(const struct world *world, uint64_t since_ns)
+{
+	for (const struct machine *one = world->machines; one < world->machines + world->machine_count; one++)
+		if (one->starts && !one->gone && (one->state != MACHINE_UP || one->up_ns >= since_ns))
+			return true;
+	return world->outage_until_ns >= since_ns || world->cut_until_ns >= since_ns ||
+	       (world->storming && (world->faults & FAULT_LOSS));
+}
+
+bool world_may_forget(const struct ask *call)
+{
+	const struct world *world = call->machine->world;
+	bool missed = call->ended ? call->disturbed : world_is_disturbed(world, call->sent_ns);
+	unsigned forgetful = 0, ignorant = 0;
+
+	for (const struct machine *one = world->machines; one < world->machines + world->machine_count; one++) {
+		forgetful += one->forgot_ns >= call->sent_ns;
+		ignorant += one->forgot_ns >= call->sent_ns || one->gone || one->disks_lost;
+	}
+	return forgetful && (missed || ignorant > 1);
 }
 
 void world_note_outage(struct world *world, uint64_t duration_ns)

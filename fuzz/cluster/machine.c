@@ -37,17 +37,17 @@ static struct settings *settings_of(struct machine *machine)
 	if (CONFIG(SENTENCE_ENCODER))
 		bytes_add(&yaml, SLICE("cache: { semantic: { encoder_file: none } }\n"));
 	bytes_print(&yaml, "cluster: { enabled: true, node: %s, home: n0, join: [", machine->name);
-	for (unsigned i = 0; i < world->seed_count; i++)
+	for (unsigned i = 0, listed = 0; i < world->seed_count; i++)
 		if (!(world->unlisted[machine->index] >> i & 1))
-			bytes_print(&yaml, "%s\"10.0.1.%u:%d\"", i ? ", " : "", i + 1, GOSSIP_PORT);
+			bytes_print(&yaml, "%s\"10.0.1.%u:%d\"", listed++ ? ", " : "", i + 1, GOSSIP_PORT);
 	bytes_print(&yaml, "], keys: [%s]%s }\n", rings[machine->ring_step],
 		world->cluster_yaml ? world->cluster_yaml : "");
 	bytes_print(&yaml,
 		"providers: [{ name: p, kind: openai, base_url: \"http://10.0.2.1:%d/v1\","
 		" credentials: [{ name: c, api_key: up }] }]\n"
-		"models: [{ id: " WORLD_MODEL ", provider: p, price: { input: %d, output: %d }%s%s }]\n",
+		"models: [{ id: " WORLD_MODEL ", provider: p, price: { input: %d, output: %d }%s%s }%s]\n",
 		HTTP_PORT, INPUT_TOKEN_NUSD / 1000, OUTPUT_TOKEN_NUSD / 1000, world->hosted ? ", hosted: true" : "",
-		world->model_yaml ? world->model_yaml : "");
+		world->model_yaml ? world->model_yaml : "", world->more_models ? world->more_models : "");
 	if (world->configure)
 		world->configure(machine, &yaml);
 	settings = settings_parse(bytes_slice(&yaml), complain, note_warning, world->sim);
@@ -99,6 +99,7 @@ static void look_at_start(struct machine *machine)
 		if (node_start_result(machine->node, i, why, sizeof(why)) < 0)
 			broken(machine->world->sim, "a node starts", "%s: %s", machine->name, why);
 	machine->state = MACHINE_UP;
+	machine->up_ns = sim_now_ns(machine->world->sim);
 }
 
 /* Most machines are back at once, and some only after the others have declared them dead. */
@@ -197,11 +198,22 @@ void machine_crash(struct machine *machine, bool power)
 		machine->world->ending(machine, true);
 	machine->crashes++;
 	sim_process_kill(machine->process);
-	if (power)
+	if (power) {
+		machine->forgot_ns = sim_now_ns(machine->world->sim);
 		sim_disk_cut_power(machine->disk);
-	else
+	} else {
 		sim_disk_process_died(machine->disk);
+	}
 	went_down(machine);
+}
+
+void machine_lose_disk(struct machine *machine)
+{
+	machine_crash(machine, false);
+	machine->disks_lost++;
+	machine->forgot_ns = sim_now_ns(machine->world->sim);
+	sim_disk_close(machine->disk);
+	machine->disk = sim_disk_open(sim_rand(machine->world->sim));
 }
 
 void machine_drain(struct machine *machine)

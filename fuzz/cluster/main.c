@@ -11,12 +11,18 @@
 
 #include "fuzz/cluster/workload.h"
 
-enum { JOBS_MAX = 64, EXIT_BROKEN = 3 };
+enum { JOBS_MAX = 64, WORKLOADS_MAX = 32, EXIT_BROKEN = 3 };
+enum { HISTORIES_FOR_ALL_KINDS = 100 };
+
+struct tally {
+	uint64_t histories, served[WORKLOAD_KINDS_MAX];
+};
 
 struct job {
 	pid_t pid; /* 0: free */
 	const struct workload *workload;
-	uint64_t seed, hash;
+	struct tally *tally;
+	uint64_t seed, hash, served[WORKLOAD_KINDS_MAX];
 };
 
 struct run {
@@ -25,12 +31,14 @@ struct run {
 	bool until_broken;
 	struct job *jobs; /* shared with the children */
 	uint64_t running, histories, broken, crashed, hash;
+	struct tally tallies[WORKLOADS_MAX]; /* in the order of the workloads */
 };
 
 extern const struct workload *const first_workload[] __asm__("__start_workloads");
 extern const struct workload *const workloads_end[] __asm__("__stop_workloads");
 
 static _Thread_local bool tracing;
+static _Thread_local struct job *own_job; /* in a child */
 
 static const char help[] =
 	"usage: cluster-sim --seeds FROM[-TO] [--only WORKLOAD] [--jobs N] [--trace] [--until-broken]\n"
@@ -55,6 +63,12 @@ void broken(const struct sim *sim, const char *property, const char *format, ...
 	putchar('\n');
 	fflush(stdout);
 	_exit(EXIT_BROKEN);
+}
+
+void served(unsigned kind)
+{
+	assert(kind < WORKLOAD_KINDS_MAX);
+	own_job->served[kind]++;
 }
 
 static bool read_options(struct run *run, int argc, char **argv)
@@ -103,6 +117,9 @@ static void reap(struct run *run)
 	run->hash += job->hash;
 	run->broken += is_broken;
 	run->crashed += status && !is_broken;
+	job->tally->histories++;
+	for (unsigned kind = 0; kind < WORKLOAD_KINDS_MAX; kind++)
+		job->tally->served[kind] += job->served[kind];
 	if (status)
 		printf("  %s: %s --only %s --seeds %" PRIu64 "\n", is_broken ? "replay" : "crashed", run->program,
 			job->workload->name, job->seed);
@@ -110,16 +127,17 @@ static void reap(struct run *run)
 }
 
 /* The child skips the leak check of exit(), because a killed gateway frees nothing. */
-static void start(struct run *run, const struct workload *workload, uint64_t seed)
+static void start(struct run *run, const struct workload *workload, struct tally *tally, uint64_t seed)
 {
 	struct job *job = job_of(run, 0);
 	pid_t pid;
 
-	*job = (struct job){.workload = workload, .seed = seed};
+	*job = (struct job){.workload = workload, .tally = tally, .seed = seed};
 	fflush(stdout);
 	pid = fork();
 	assert(pid >= 0);
 	if (pid == 0) {
+		own_job = job;
 		job->hash = workload->run(seed);
 		fflush(stdout);
 		_exit(0);
@@ -138,6 +156,23 @@ static bool is_due(const struct run *run, const struct workload *workload, uint6
 	return !workload->on_request && (!workload->sampled || seed <= FULL_SEEDS || seed % SAMPLE_STEP == 0);
 }
 
+/* Returns whether a kind is missing, although there were enough histories for all. */
+static bool print_kinds(const struct workload *workload, const struct tally *tally)
+{
+	bool missing = false;
+
+	if (!workload->kinds || !tally->histories)
+		return false;
+	printf("Served in %" PRIu64 " histories of %s:\n", tally->histories, workload->name);
+	for (unsigned kind = 0; workload->kinds[kind]; kind++) {
+		bool never = !tally->served[kind] && tally->histories >= HISTORIES_FOR_ALL_KINDS;
+
+		printf("%10" PRIu64 "  %s%s\n", tally->served[kind], workload->kinds[kind], never ? ": FAILED" : "");
+		missing |= never;
+	}
+	return missing;
+}
+
 static int usage(void)
 {
 	fputs(help, stderr);
@@ -150,7 +185,9 @@ static int usage(void)
 int main(int argc, char **argv)
 {
 	struct run run = {.program = argv[0], .job_count = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN)};
+	bool missing = false;
 
+	assert(workloads_end - first_workload <= WORKLOADS_MAX);
 	if (!read_options(&run, argc, argv))
 		return usage();
 	/* Page faults are half the cost of a history, so freed memory is kept. Large tables stay sparse. */
@@ -162,12 +199,14 @@ int main(int argc, char **argv)
 	for (uint64_t seed = run.from; seed <= run.to && !(run.until_broken && run.broken); seed++)
 		for (const struct workload *const *row = first_workload; row != workloads_end; row++)
 			if (is_due(&run, *row, seed))
-				start(&run, *row, seed);
+				start(&run, *row, &run.tallies[row - first_workload], seed);
 	while (run.running)
 		reap(&run);
 	if (!run.histories)
 		return usage();
+	for (const struct workload *const *row = first_workload; row != workloads_end; row++)
+		missing |= print_kinds(*row, &run.tallies[row - first_workload]);
 	printf("%" PRIu64 " histories, %" PRIu64 " broken, %" PRIu64 " crashed, hash %016" PRIx64 "\n", run.histories,
 		run.broken, run.crashed, run.hash);
-	return run.until_broken ? !run.broken : run.broken || run.crashed;
+	return run.until_broken ? !run.broken : run.broken || run.crashed || missing;
 }

@@ -1,5 +1,6 @@
 /*
- * Agents that loop for ever, each call at any node. In a storm the provider never bills a run more than its bounds.
+ * Agents that loop for ever, each call at any node. In a storm the provider never bills a run more than its bounds, but
+ * for the calls that a power cut or a lost disk may have taken from a majority.
  * Without faults, each run also gets all of its calls, or nearly all of its money.
  */
 #include "fuzz/cluster/world.h"
@@ -41,14 +42,23 @@ static void configure(struct machine *machine, struct bytes *yaml)
 
 static void on_billed(struct ask *call, int64_t nusd)
 {
-	const struct agents *agents = call->machine->world->context;
-	struct run *run = ((struct loop *)call->context)->run;
+	const struct world *world = call->machine->world;
+	const struct agents *agents = world->context;
+	struct run *run = ((struct loop *)call->context)->run, known = {0};
 
 	run->billed_nusd += nusd;
 	run->calls++;
-	if (agents->counts_calls ? run->calls > CALLS_MAX : run->billed_nusd > BUDGET_NUSD)
-		broken(call->machine->world->sim, "P16 runs", "%s takes a run to %u calls and %" PRId64 " nano-USD",
-			call->machine->name, run->calls, run->billed_nusd);
+	for (size_t i = 0; i < world->ask_count; i++) {
+		const struct ask *one = world->asks[i];
+
+		if (one->billed_nusd && ((struct loop *)one->context)->run == run && !world_may_forget(one)) {
+			known.billed_nusd += one->billed_nusd;
+			known.calls++;
+		}
+	}
+	if (agents->counts_calls ? known.calls > CALLS_MAX : known.billed_nusd > BUDGET_NUSD)
+		broken(world->sim, "P16 runs", "%s takes a run to %u calls and %" PRId64 " nano-USD",
+			call->machine->name, known.calls, known.billed_nusd);
 }
 
 static void on_answer(struct ask *call)
@@ -110,7 +120,7 @@ static void expect_used_up(struct world *world)
 				run->billed_nusd);
 }
 
-/* A power cut and a lost disk may forget counts, so processes are killed here, and not by the world. */
+/* Most of the world's crashes are power cuts. These kills forget nothing. */
 static void storm(struct world *world, bool kills)
 {
 	for (unsigned second = 0; second < STORM_S; second++) {
@@ -125,7 +135,7 @@ static void storm(struct world *world, bool kills)
 static uint64_t runs(uint64_t seed)
 {
 	struct agents agents = {.counts_calls = seed % 3 == 0, .key_has_budget = seed % 5 == 0, .looping = true};
-	struct world *world = world_open(seed, FAULTS_ALL & ~(FAULT_CRASH | FAULT_DISK_LOSS | FAULT_LEAVE));
+	struct world *world = world_open(seed, FAULTS_ALL);
 
 	world->context = &agents;
 	world->configure = configure;

@@ -7,15 +7,6 @@
 #define ANSWER_START "{\"id\":\"c\",\"created\":1,\"model\":\"one\","
 #define CHUNK_START "data: " ANSWER_START "\"object\":\"chat.completion.chunk\",\"choices\":["
 
-/* One connection at the provider. */
-struct served {
-	struct sim_peer peer;
-	struct world *world;
-	struct wire wire;
-	struct bytes request, answer;
-	struct sim_event ready;
-};
-
 /* Returns whether a message has ended. */
 static bool read_message(const struct world *world, struct wire *wire, struct slice bytes, struct bytes *body)
 {
@@ -37,10 +28,17 @@ static void end_ask(struct ask *ask, unsigned status)
 		sim_peer_close(&ask->peer);
 	ask->status = status;
 	ask->ended = true;
+	ask->disturbed = world_is_disturbed(ask->machine->world, ask->sent_ns);
 	ask->machine->world->open_asks--;
 	sim_note(ask->machine->world->sim, ask->machine->host, "answer", status, 0);
 	if (ask->done)
 		ask->done(ask);
+}
+
+void ask_hang_up(struct ask *ask)
+{
+	if (!ask->ended)
+		end_ask(ask, 0);
 }
 
 static void on_connected(struct sim_peer *peer, int result)
@@ -86,8 +84,10 @@ struct ask *ask_http(struct machine *machine, const char *key, const char *metho
 		bytes_print(&ask->request, "authorization: Bearer %s\r\n", key);
 	if (world->headers)
 		bytes_print(&ask->request, "%s", world->headers);
+	if (body && !(world->headers && strstr(world->headers, "Content-Type:")))
+		bytes_print(&ask->request, "content-type: application/json\r\n");
 	if (body)
-		bytes_print(&ask->request, "content-type: application/json\r\ncontent-length: %zu\r\n", strlen(body));
+		bytes_print(&ask->request, "content-length: %zu\r\n", strlen(body));
 	bytes_print(&ask->request, "\r\n%s", body ? body : "");
 	sim_host_address(machine->host, HTTP_PORT, &address);
 	sim_peer_connect(&ask->peer, world->clients, &address);
@@ -152,9 +152,9 @@ static void write_answer(struct bytes *answer, bool stream, const struct ask *ca
 	bytes_free(&body);
 }
 
-static void serve(struct served *served, struct slice request)
+static void serve(struct connection *connection, struct slice request)
 {
-	struct world *world = served->world;
+	struct world *world = connection->world;
 	struct slice prompt = look_string(look_member(look_item(look_member(request, "messages"), 0), "content"));
 	int64_t number, cap, output, nusd;
 	struct ask *call;
@@ -168,51 +168,59 @@ static void serve(struct served *served, struct slice request)
 		output = cap < output ? cap : output;
 	nusd = (int64_t)call->input_tokens * INPUT_TOKEN_NUSD + output * OUTPUT_TOKEN_NUSD;
 	call->billed_nusd += nusd;
-	write_answer(&served->answer, slice_equal(look_member(request, "stream"), SLICE("true")), call, output);
-	sim_after(world->sim, &served->ready, call->provider_ns);
+	write_answer(&connection->answer, slice_equal(look_member(request, "stream"), SLICE("true")), call, output);
+	sim_after(world->sim, &connection->ready, call->provider_ns);
 	if (world->billed)
 		world->billed(call, nusd);
 }
 
 static void on_request(struct sim_peer *peer, const char *bytes, size_t size)
 {
-	struct served *served = container_of(peer, struct served, peer);
+	struct connection *connection = container_of(peer, struct connection, peer);
 
-	if (read_message(served->world, &served->wire, slice_of(bytes, size), &served->request))
-		serve(served, bytes_slice(&served->request));
+	if (!read_message(connection->world, &connection->wire, slice_of(bytes, size), &connection->request))
+		return;
+	if (connection->world->serve)
+		connection->world->serve(connection);
+	else
+		serve(connection, bytes_slice(&connection->request));
 }
 
 static void on_ready(struct sim_event *event)
 {
-	struct served *served = container_of(event, struct served, ready);
+	struct connection *connection = container_of(event, struct connection, ready);
 
-	sim_peer_send(&served->peer, served->answer.data, served->answer.size);
-	served->request.size = served->answer.size = 0;
+	sim_peer_send(&connection->peer, connection->answer.data, connection->answer.size);
+	connection->request.size = connection->answer.size = 0;
+	if (connection->sent)
+		connection->sent(connection);
 }
 
 static void on_closed(struct sim_peer *peer, int result)
 {
-	struct served *served = container_of(peer, struct served, peer);
+	struct connection *connection = container_of(peer, struct connection, peer);
 
 	if (result == 0)
 		sim_peer_close(peer);
-	sim_event_cancel(served->world->sim, &served->ready);
-	wire_free(&served->wire);
-	bytes_free(&served->request);
-	bytes_free(&served->answer);
-	free(served);
+	sim_event_cancel(connection->world->sim, &connection->ready);
+	wire_free(&connection->wire);
+	bytes_free(&connection->request);
+	bytes_free(&connection->answer);
+	free(connection);
 }
 
 static struct sim_peer *on_accept(struct sim_listener *listener, const struct sockaddr_storage *from)
 {
-	struct served *served = sim_grown(NULL, sizeof(*served));
+	struct connection *connection = sim_grown(NULL, sizeof(*connection));
+	struct world *world = container_of(listener, struct world, provider);
+	unsigned last_byte = ntohl(((const struct sockaddr_in *)from)->sin_addr.s_addr) & UINT8_MAX;
 
-	(void)from;
-	*served = (struct served){.peer = {.received = on_request, .closed = on_closed},
-		.world = container_of(listener, struct world, provider),
-		.wire.requests = true,
+	*connection = (struct connection){.peer = {.received = on_request, .closed = on_closed},
+		.world = world,
+		.from = &world->machines[last_byte - 1],
+		.wire = {.requests = true, .any_method = world->serve != NULL},
 		.ready.run = on_ready};
-	return &served->peer;
+	return &connection->peer;
 }
 
 void provider_open(struct world *world)

@@ -7,11 +7,14 @@
 #include "core/clock.h"
 #include "core/sim/sim.h"
 
+enum { WORKLOAD_KINDS_MAX = 32 };
+
 struct workload {
 	const char *name;
 	uint64_t (*run)(uint64_t seed); /* returns the hash of the history */
 	bool on_request;                /* runs only when it is named */
 	bool sampled; /* histories vary little, so beyond seed 300 only every 11th runs, unless it is named */
+	const char *const *kinds; /* the names of what served() counts, up to a NULL; may be NULL */
 };
 
 /* Adds a row to the table of workloads, which the linker gathers. */
@@ -19,6 +22,9 @@ struct workload {
 	static const struct workload function##_row = {.name = #function, .run = function, __VA_ARGS__};               \
 	static const struct workload *const function##_entry __attribute__((used, section("workloads"))) =             \
 		&function##_row
+
+/* Counts one of the workload's `kinds`. A run of many histories fails if a kind was never served. */
+void served(unsigned kind);
 
 /* Ends the history as a failure. `property` is like "P3 convergence". */
 _Noreturn void broken(const struct sim *sim, const char *property, const char *format, ...)

@@ -60,6 +60,7 @@ struct machine {
 	bool dies_after_send;
 	unsigned shards_started, ring_step;
 	uint64_t drain_ends_ns;
+	uint64_t up_ns, forgot_ns; /* when it last came up, and when it last lost its power or its disk */
 	struct sim_event look, crash;
 };
 
@@ -70,6 +71,7 @@ struct ask {
 	void *context;
 	uint64_t sent_ns;
 	bool ended;
+	bool disturbed;  /* world_is_disturbed() held when it ended */
 	unsigned status; /* 0: no complete response came */
 	struct bytes body;
 	struct wire wire; /* for wire_header() */
@@ -80,6 +82,19 @@ struct ask {
 	int64_t billed_nusd;
 	struct sim_peer peer;
 	struct bytes request;
+};
+
+/* One connection at the provider. */
+struct connection {
+	struct world *world;
+	struct machine *from;
+	struct wire wire;
+	struct bytes request, answer;
+	struct sim_event ready; /* sends `answer` */
+	/* For a workload that serves requests itself. Each may be NULL. */
+	void *context;
+	void (*sent)(struct connection *connection);
+	struct sim_peer peer;
 };
 
 struct world {
@@ -94,11 +109,13 @@ struct world {
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */
 	const char *model_yaml;   /* likewise, of the model */
+	const char *more_models;  /* further entries of `models`, likewise */
 	const char *headers;      /* whole lines, for the requests that are made while it is set */
 	void (*configure)(struct machine *machine, struct bytes *yaml); /* appends workspaces, keys and the like */
 	void (*stepped)(struct world *world);                           /* after every event */
 	void (*billed)(struct ask *call, int64_t nusd);                 /* a call has reached the provider */
 	void (*ending)(struct machine *machine, bool crash);            /* the machine's node is about to stop */
+	void (*serve)(struct connection *connection);                   /* takes the place of the provider's answers */
 
 	bool storming;
 	uint64_t cut_until_ns;     /* the end of the last partition so far */
@@ -131,6 +148,7 @@ struct ask *ask_http(
 	struct machine *machine, const char *key, const char *method, const char *target, const char *body);
 struct ask *ask_call(struct machine *machine, const char *key, unsigned max_tokens, bool stream); /* 0: no cap */
 struct ask *ask_wait(struct ask *ask); /* runs the world until the request ends; do not call from an event */
+void ask_hang_up(struct ask *ask);
 void provider_open(struct world *world);
 
 /* machine.c. Enter machine->process before a call into its node that reads a clock or the disk. */
@@ -138,6 +156,7 @@ void machine_open(struct world *world, unsigned index);
 void machine_start_after(struct machine *machine, uint64_t delay_ns);
 void machine_crash(struct machine *machine, bool power); /* restarts later, unless it is `gone` */
 void machine_drain(struct machine *machine);             /* likewise */
+void machine_lose_disk(struct machine *machine);         /* likewise, as a new node */
 void machine_leave(struct machine *machine);
 void machine_act_newer(struct machine *machine);
 void machine_reload(struct machine *machine);
@@ -147,5 +166,12 @@ const struct gossip *machine_gossip(const struct machine *machine);
 void faults_begin(struct world *world);
 void world_note_outage(struct world *world, uint64_t duration_ns);
 void world_isolate(struct machine *machine, uint64_t duration_ns);
+/* Whether a node that is not `gone` may have missed a message since then. */
+bool world_is_disturbed(const struct world *world, uint64_t since_ns);
+/*
+ * Whether the cluster may have forgotten that a call counts in its run. A run's counts are not synced, and a call needs
+ * only a majority to know them. So one lost memory can be enough if the other nodes missed the call, and else it takes two.
+ */
+bool world_may_forget(const struct ask *call);
 
 #endif

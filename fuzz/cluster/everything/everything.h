@@ -1,0 +1,184 @@
+/*
+ * The workload `everything`: clients send all that costs or brings money, each request to a drawn node, while nodes
+ * fail and an operator changes the cluster. The judge knows only what the provider has billed, what the billing system
+ * has charged, and what clients were told. It never reads a gateway's memory or records.
+ */
+#ifndef FUZZ_CLUSTER_EVERYTHING_EVERYTHING_H
+#define FUZZ_CLUSTER_EVERYTHING_EVERYTHING_H
+
+#include "fuzz/cluster/world.h"
+#include "fuzz/sim/book.h"
+
+#define BUDGET_NUSD INT64_C(1000000000)
+#define RUN_NUSD INT64_C(60000000)
+#define TOP_UP_NUSD INT64_C(200000000)
+#define THRESHOLD_NUSD INT64_C(100000000)
+#define KEY_END "-0123456789abcdef0123456789"
+
+/* The gateway must assume that WORLD_MODEL and the hosted one reason unseen. It knows that the plain one does not. */
+#define PLAIN_MODEL "sim/plain"
+#define HOSTED_MODEL "sim/hosted"
+
+enum { ORDERS_MAX = 1024, CHARGES_MAX = 256, BATCH_LINES = 3, RUNS = 2, PROMPT_TOKENS = 8 };
+enum { ONE_IN_2 = SIM_ALWAYS / 2, ONE_IN_4 = SIM_ALWAYS / 4, ONE_IN_8 = SIM_ALWAYS / 8 };
+
+enum served_kind {
+	SERVED_CALL,
+	SERVED_STREAM,
+	SERVED_CUT_STREAM,
+	SERVED_RUN_CALL,
+	SERVED_RUN_END,
+	SERVED_BACKGROUND,
+	SERVED_BACKGROUND_POLL,
+	SERVED_BACKGROUND_CANCEL,
+	SERVED_UPLOAD,
+	SERVED_BATCH,
+	SERVED_BATCH_POLL,
+	SERVED_BATCH_CANCEL,
+	SERVED_BATCH_RESULTS,
+	SERVED_ELSEWHERE,
+	SERVED_NODE_DOWN,
+	SERVED_DEPOSIT,
+	SERVED_REPEATED_DEPOSIT,
+	SERVED_TOP_UP,
+	SERVED_REPEATED_TOP_UP,
+	SERVED_JOIN,
+	SERVED_LEAVE,
+	SERVED_VOTER_CHANGE,
+	SERVED_MOVE,
+	SERVED_FORFEIT,
+	SERVED_STATEMENT,
+	SERVED_LACKING_STATEMENT,
+	SERVED_REST,
+	SERVED_KINDS
+};
+
+/* Each has a key of its name. */
+enum payer { PAYER_BUDGET, PAYER_BALANCE, PAYER_RUNS, PAYERS };
+
+enum order_kind { ORDER_CALL, ORDER_STREAM, ORDER_BACKGROUND, ORDER_BATCH, ORDER_DEPOSIT };
+
+/* A machine with one disk. */
+struct site {
+	struct machine *machine; /* NULL: it has not been ready, so the load balancer sends it nothing */
+	uint64_t id;             /* set when it goes */
+	enum { SITE_THERE, SITE_LEAVING, SITE_LEFT, SITE_DESTROYED } state;
+	bool probed; /* the load balancer is waiting for its /readyz */
+	bool left_in_a_storm, forfeited;
+	uint64_t heard_ns; /* what it had booked until then has had 10 s to reach the others */
+};
+
+/* What one client wants, over all the requests that this takes. Its id is the marker of book.h. */
+struct order {
+	struct history *history;
+	uint32_t id;
+	enum order_kind kind;
+	enum payer payer;
+	unsigned run;
+	const char *model;
+	unsigned max_tokens, tokens; /* of the output, or of each line's: what is asked for, and what the model writes */
+	int64_t deposit_nusd;
+	bool overreaches; /* it asks for more than is left */
+
+	/* As the client saw it. */
+	struct ask *first, *latest;
+	enum served_kind step; /* what the latest request is for */
+	struct sim_event next;
+	char response_id[48];
+	bool has_batch, has_results, cancelled, finished;
+	uint64_t done_ns; /* when it had its whole answer, saw its end, or was acknowledged; 0: not yet */
+
+	/* As the provider saw it. */
+	struct site *site; /* that sent it; before that, the one that the client asked */
+	struct attempt attempt;
+	const struct tongue *tongue;
+	uint64_t arrived_ns, ended_ns;
+	unsigned lines_served;
+	struct sim_event batch_end;
+	int64_t billed_nusd;
+
+	bool interrupted; /* its node stopped while it may have been under way */
+};
+
+struct charge {
+	char id[64];
+	bool declined;
+};
+
+struct history { /* the world's context */
+	struct world *world;
+	uint64_t midnight_ns; /* when the month ends, by the world's clock */
+	struct sim_event tick;
+	struct site sites[2 * MACHINES_MAX];
+	struct order orders[ORDERS_MAX];
+	unsigned order_count;
+	bool healed;
+
+	/* The billing system. */
+	struct charge charges[CHARGES_MAX];
+	unsigned charge_count;
+	int64_t charged_nusd;
+
+	/* The operator. */
+	bool may_destroy, may_leave;
+	struct machine *doomed;
+	struct sim_event destruction;
+	uint64_t busy_until_ns;       /* a change of the voters may be under way */
+	uint64_t voter_changes_ns[2]; /* the latest first */
+};
+
+static inline struct history *history_of(const struct machine *machine)
+{
+	return machine->world->context;
+}
+
+static inline struct site *site_of(const struct machine *machine)
+{
+	return &history_of(machine)->sites[2 * machine->index + machine->disks_lost];
+}
+
+static inline bool site_is_gone(const struct site *site)
+{
+	return site->state == SITE_LEFT || site->state == SITE_DESTROYED;
+}
+
+static inline int64_t price_nusd(int64_t prompt_tokens, int64_t output_tokens)
+{
+	return prompt_tokens * INPUT_TOKEN_NUSD + output_tokens * OUTPUT_TOKEN_NUSD;
+}
+
+#define FOR_EACH_ORDER(order, history)                                                                                 \
+	for (struct order * (order) = (history)->orders; (order) < (history)->orders + (history)->order_count;         \
+		(order)++)
+#define FOR_EACH_SITE(site, history)                                                                                   \
+	for (struct site * (site) = (history)->sites;                                                                  \
+		(site) < (history)->sites + sizeof((history)->sites) / sizeof(struct site); (site)++)
+
+/* clients.c */
+extern const char *const payer_names[PAYERS];
+struct machine *clients_pick(struct history *history); /* as the load balancer does; NULL: no node is up */
+void clients_act(struct history *history);
+struct order *clients_call(struct machine *machine, enum payer payer, int64_t nusd); /* one that costs that much */
+void clients_deposit(struct machine *machine);
+bool clients_have_finished(struct world *world);
+
+/* operator.c */
+void operator_watch(struct history *history); /* call it several times a second */
+void operator_act(struct history *history);
+void operator_note_ending(struct machine *machine, bool crash);
+void operator_give_up_the_gone(struct history *history); /* runs the world */
+
+/* upstream.c: the provider and the billing system. */
+void upstream_serve(struct connection *connection);
+int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
+
+/* judge.c. The last three run the world, and are for the time after the faults. */
+int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
+void judge_bill(struct order *order);                               /* its bill has grown */
+void judge_top_up(struct history *history);                         /* a new one is about to be charged */
+void judge_status(const struct order *order, const struct ask *ask, bool names_id);
+void judge_payments(struct history *history);
+void judge_statements(struct history *history);
+void judge_the_rest(struct history *history, enum payer payer);
+
+#endif

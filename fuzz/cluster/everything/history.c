@@ -1,0 +1,128 @@
+/* The course of a history: a calm time, a storm, and the reckoning. */
+#include <stdlib.h>
+
+#include "fuzz/cluster/everything/everything.h"
+#include "route/cluster/majority/majority.h"
+
+#define TICK_NS (250 * NS_PER_MS)
+#define CALM_NS (12 * NS_PER_S) /* long enough for the first receipts to have to outlive their node */
+#define STORM_NS (20 * NS_PER_S)
+
+static const char *const kinds[SERVED_KINDS + 1] = {
+	[SERVED_CALL] = "calls",
+	[SERVED_STREAM] = "whole streams",
+	[SERVED_CUT_STREAM] = "streams whose client left",
+	[SERVED_RUN_CALL] = "calls in a run",
+	[SERVED_RUN_END] = "refusals at a run's bound",
+	[SERVED_BACKGROUND] = "background responses",
+	[SERVED_BACKGROUND_POLL] = "polls of a response",
+	[SERVED_BACKGROUND_CANCEL] = "cancellations of a response",
+	[SERVED_UPLOAD] = "uploads",
+	[SERVED_BATCH] = "batches",
+	[SERVED_BATCH_POLL] = "polls of a batch",
+	[SERVED_BATCH_CANCEL] = "cancellations of a batch",
+	[SERVED_BATCH_RESULTS] = "downloads of results",
+	[SERVED_ELSEWHERE] = "requests for another node's id",
+	[SERVED_NODE_DOWN] = "503s for an id",
+	[SERVED_DEPOSIT] = "deposits at the first attempt",
+	[SERVED_REPEATED_DEPOSIT] = "deposits that were repeated",
+	[SERVED_TOP_UP] = "automatic top-ups",
+	[SERVED_REPEATED_TOP_UP] = "repeated requests for a top-up",
+	[SERVED_JOIN] = "nodes that joined",
+	[SERVED_LEAVE] = "nodes that left",
+	[SERVED_VOTER_CHANGE] = "changes of the voters",
+	[SERVED_MOVE] = "moves of a workspace",
+	[SERVED_FORFEIT] = "forfeits",
+	[SERVED_STATEMENT] = "complete statements",
+	[SERVED_LACKING_STATEMENT] = "statements that name a missing node",
+	[SERVED_REST] = "calls for all that was left",
+};
+
+static void configure(struct machine *machine, struct bytes *yaml)
+{
+	(void)machine;
+	bytes_print(yaml,
+		"workspaces: [{ id: default }, { id: shop, auto_reload:"
+		" { threshold_usd: %g, amount_usd: %g, webhook_url: \"http://10.0.2.1:%d/charge\" } }]\n"
+		"keys:\n"
+		"  - { name: budget, secret: sk-budget" KEY_END ", budget: { monthly_usd: %g } }\n"
+		"  - { name: balance, secret: sk-balance" KEY_END ", workspace: shop }\n"
+		"  - { name: runs, secret: sk-runs" KEY_END ", runs: { budget_usd: %g } }\n",
+		THRESHOLD_NUSD / 1e9, TOP_UP_NUSD / 1e9, HTTP_PORT, BUDGET_NUSD / 1e9, RUN_NUSD / 1e9);
+}
+
+static void on_tick(struct sim_event *event)
+{
+	struct history *history = container_of(event, struct history, tick);
+	struct world *world = history->world;
+
+	operator_watch(history);
+	if (world->storming || sim_chance(world->sim, ONE_IN_2))
+		clients_act(history);
+	if (world->storming && sim_chance(world->sim, ONE_IN_8))
+		operator_act(history);
+	sim_after(world->sim, event, sim_between(world->sim, 0, 2 * TICK_NS));
+}
+
+/* The operator takes over the faults after which a node is gone, so that a majority of the voters remains. */
+static struct history *open_history(uint64_t seed)
+{
+	struct world *world = world_open(seed, (FAULTS_ALL | FAULTS_OF_LEASES) & ~(FAULT_FORGERY | FAULT_NEWER));
+	struct history *history = calloc(1, sizeof(*history));
+
+	if (!history)
+		abort();
+	history->world = world;
+	history->tick.run = on_tick;
+	history->may_destroy = world->faults & FAULT_DISK_LOSS;
+	history->may_leave = world->faults & FAULT_LEAVE;
+	world->faults &= ~(unsigned)(FAULT_DISK_LOSS | FAULT_LEAVE);
+	world->seed_count = MAJORITY_VOTERS_MIN;
+	if (world->machine_count == world->seed_count)
+		world->faults &= ~(unsigned)FAULT_JOIN;
+	world->more_models = ", { id: " PLAIN_MODEL
+			     ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
+			     ", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
+	world->context = history;
+	world->configure = configure;
+	world->serve = upstream_serve;
+	world->ending = operator_note_ending;
+	return history;
+}
+
+/* A pause can outlast world_heal(). */
+static void await_nodes(struct history *history)
+{
+	struct world *world = history->world;
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++)
+		if (machine->state == MACHINE_UP)
+			ask_wait(ask_http(machine, NULL, "GET", "/healthz", NULL));
+	operator_watch(history);
+}
+
+static uint64_t everything(uint64_t seed)
+{
+	struct history *history = open_history(seed);
+	struct world *world = history->world;
+
+	world_start(world);
+	history->midnight_ns = sim_now_ns(world->sim) + NS_PER_DAY - sim_wall_ns(world->clients) % NS_PER_DAY;
+	sim_after(world->sim, &history->tick, 0);
+	world_run(world, CALM_NS);
+	world_storm(world, STORM_NS);
+	sim_event_cancel(world->sim, &history->tick);
+	sim_event_cancel(world->sim, &history->destruction);
+	world_heal(world);
+	await_nodes(history);
+	history->healed = true;
+	if (!world_run_until(world, 120 * NS_PER_S, clients_have_finished))
+		broken(world->sim, "P17 every order ends", "a client still waits after the faults");
+	operator_give_up_the_gone(history);
+	judge_statements(history);
+	judge_payments(history);
+	judge_the_rest(history, PAYER_BUDGET);
+	judge_the_rest(history, PAYER_BALANCE);
+	return world_close(world);
+}
+WORKLOAD(everything, .kinds = kinds, .on_request = true);

@@ -1,0 +1,423 @@
+/* What must hold. docs/internals/cluster-protocol.md lists the properties, and each allowance with its reason. */
+#include <sys/param.h>
+
+#include "fuzz/cluster/everything/everything.h"
+
+#define P1 "P1 never over a budget"
+#define P7 "P7 what is left can be had"
+#define P16 "P16 runs"
+#define P18 "P18 each payment counts once"
+#define P19 "P19 an id works at any node"
+#define P20 "P20 a statement equals the bill"
+
+#define SLACK_NUSD (BUDGET_NUSD / 200)   /* a prompt's reservation, and what nodes keep of their leases */
+#define CRASH_NUSD INT64_C(50000000)     /* the manual's usual margin of a crash */
+#define PATIENCE_NS (100 * NS_PER_S)     /* the gateway repeats a top-up, and searches for a batch, for a minute */
+#define DRIFTED_NS (2 * NS_PER_S)        /* how far a clock has drifted at midnight, at most */
+#define PAYMENT_SPREAD_NS (5 * NS_PER_S) /* until an owner's balance shows a payment */
+
+enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 262144 };
+enum month { JANUARY, FEBRUARY, MONTHS };
+
+static uint64_t now_ns(const struct history *history)
+{
+	return sim_now_ns(history->world->sim);
+}
+
+static _Noreturn void wrong_answer(const struct ask *ask, const char *property, const char *what)
+{
+	broken(ask->machine->world->sim, property, "%s: %s answered %u %.*s", what, ask->machine->name, ask->status,
+		(int)ask->body.size, ask->body.data);
+}
+
+/* ---- what an order may have come to in the gateway's books ---- */
+
+/* In the mode `process`, a power cut takes what was written before it. */
+static bool power_cut_may_lose(const struct order *order)
+{
+	const struct machine *machine = order->site->machine;
+
+	return strcmp(order->history->world->durability, "power") != 0 && machine &&
+	       machine->forgot_ns >= order->first->sent_ns && order->site->state != SITE_DESTROYED;
+}
+
+/* Whether its node must have booked exactly its bill. The search for an unconfirmed batch needs the right time. */
+static bool is_exact(const struct order *order)
+{
+	const struct site *site = order->site;
+
+	if (order->kind == ORDER_BATCH)
+		return order->has_batch || !(order->history->world->faults & FAULT_CLOCK);
+	if (!order->arrived_ns)
+		return order->first->status >= 400;
+	if (power_cut_may_lose(order) || (site->state == SITE_DESTROYED && site->machine->crashes > 1))
+		return false;
+	return order->done_ns || (!order->interrupted && strcmp(order->model, PLAIN_MODEL) != 0);
+}
+
+/* Whether the other nodes must know its bill without its node. */
+static bool has_spread(const struct order *order)
+{
+	uint64_t booking_ns = order->kind == ORDER_BATCH ? NS_PER_S : 0;
+
+	return order->done_ns && order->done_ns + booking_ns <= order->site->heard_ns;
+}
+
+/* An estimate is at most a token for each byte of the prompt, and all the output that the provider was to make. */
+static int64_t most_booked_nusd(const struct order *order)
+{
+	if (is_exact(order) || order->done_ns || order->kind == ORDER_BATCH)
+		return order->billed_nusd;
+	return price_nusd(PROMPT_BYTES_MAX, order->arrived_ns && order->kind != ORDER_CALL ? order->tokens : 0) +
+	       (order->kind == ORDER_CALL ? order->billed_nusd : 0);
+}
+
+/* The most that it can leave as unaccounted money. */
+static int64_t most_held_nusd(const struct order *order)
+{
+	if (is_exact(order) || order->kind == ORDER_BATCH)
+		return 0;
+	return price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+}
+
+static bool is_paid_by(const struct order *order, enum payer payer)
+{
+	return order->payer == payer && order->kind != ORDER_DEPOSIT;
+}
+
+static unsigned count_crashes(const struct world *world)
+{
+	unsigned crashes = 0;
+
+	for (unsigned i = 0; i < world->machine_count; i++)
+		crashes += world->machines[i].crashes;
+	return crashes;
+}
+
+/* ---- the bill ---- */
+
+/* A deposit whose client has no answer yet may have been booked. */
+static int64_t paid_in_nusd(struct history *history)
+{
+	int64_t nusd = history->charged_nusd;
+
+	FOR_EACH_ORDER (order, history)
+		nusd += order->deposit_nusd;
+	return nusd;
+}
+
+/* Whether it surely took money of that month. A batch that runs over midnight holds its money in both. */
+static bool counts_in(const struct order *order, enum month month)
+{
+	const struct history *history = order->history;
+	uint64_t booked_ns = order->kind == ORDER_BATCH ? order->ended_ns : order->first->sent_ns;
+
+	if (!(history->world->faults & FAULT_MIDNIGHT))
+		return month == JANUARY;
+	if (history->world->faults & FAULT_CLOCK)
+		return false;
+	if (month == JANUARY)
+		return order->arrived_ns + DRIFTED_NS < history->midnight_ns;
+	return (booked_ns ? booked_ns : now_ns(history)) > history->midnight_ns + DRIFTED_NS;
+}
+
+/* A forfeit lets that money be spent again which its node had spent without the others knowing. */
+static int64_t binding_nusd(const struct order *order)
+{
+	return order->site->forfeited && !(is_exact(order) && has_spread(order)) ? 0 : order->billed_nusd;
+}
+
+int64_t judge_left_nusd(struct history *history, enum payer payer)
+{
+	enum month month = now_ns(history) < history->midnight_ns ? JANUARY : FEBRUARY;
+	int64_t nusd = payer == PAYER_BUDGET ? BUDGET_NUSD : paid_in_nusd(history);
+
+	FOR_EACH_ORDER (order, history)
+		if (order->payer == payer && (payer == PAYER_BALANCE || counts_in(order, month)))
+			nusd -= sim_event_waits(&order->batch_end) ? upstream_batch_nusd(order, BATCH_LINES)
+								   : binding_nusd(order);
+	return nusd;
+}
+
+/* A run's counts may also be lost while the call's nodes are outvoted by two new voters. */
+static bool run_may_forget(const struct order *order)
+{
+	return world_may_forget(order->first) ||
+	       (order->first->disturbed && order->history->voter_changes_ns[1] > order->first->sent_ns);
+}
+
+static void expect_within(const struct order *order, const char *what, int64_t billed_nusd, int64_t bound_nusd)
+{
+	if (billed_nusd > bound_nusd)
+		broken(order->history->world->sim, order->payer == PAYER_RUNS ? P16 : P1,
+			"order %u at %s takes the bill of %s to %" PRId64 " of %" PRId64 " nano-USD", order->id,
+			order->site->machine->name, what, billed_nusd, bound_nusd);
+}
+
+void judge_bill(struct order *latest)
+{
+	struct history *history = latest->history;
+	int64_t all_nusd = 0, month_nusd[MONTHS] = {0}, run_nusd = 0;
+
+	FOR_EACH_ORDER (order, history) {
+		if (order->payer != latest->payer)
+			continue;
+		all_nusd += binding_nusd(order);
+		for (enum month month = JANUARY; month < MONTHS; month++)
+			month_nusd[month] += counts_in(order, month) ? binding_nusd(order) : 0;
+		if (order->payer == PAYER_RUNS && order->run == latest->run && !run_may_forget(order))
+			run_nusd += order->billed_nusd;
+	}
+	if (latest->payer == PAYER_RUNS) {
+		expect_within(latest, "a run", run_nusd, RUN_NUSD);
+	} else if (latest->payer == PAYER_BALANCE) {
+		expect_within(latest, "the balance", all_nusd, paid_in_nusd(history));
+	} else {
+		expect_within(latest, "January", month_nusd[JANUARY], BUDGET_NUSD);
+		expect_within(latest, "February", month_nusd[FEBRUARY], BUDGET_NUSD);
+		expect_within(latest, "both months", all_nusd, MONTHS * BUDGET_NUSD);
+	}
+}
+
+/* ---- what clients are told ---- */
+
+/* An id ends with its node's place in the cluster. A batch's is synced, and the others are as safe as a receipt. */
+static bool may_be_unknown(const struct order *order)
+{
+	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited)
+		return true;
+	return !order->has_batch && power_cut_may_lose(order);
+}
+
+void judge_status(const struct order *order, const struct ask *ask, bool names_id)
+{
+	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
+
+	if (ask->status == 404 && names_id && !may_be_unknown(order))
+		wrong_answer(ask, P19, "an id that a client was given");
+	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
+		wrong_answer(ask, P19, "no Retry-After");
+	if (ask->status == 0 || ask->status == 200 || ask->status == 503 || too_late ||
+		(ask->status == 404 && names_id) || (ask->status == 402 && order->kind != ORDER_DEPOSIT))
+		return;
+	wrong_answer(ask, "statuses are what the contract says", "an order");
+}
+
+/* ---- payments ---- */
+
+/* A second id for one fall of the balance charges the customer twice, even if both are credited. */
+void judge_top_up(struct history *history)
+{
+	int64_t least_nusd = history->charged_nusd - count_crashes(history->world) * CRASH_NUSD;
+
+	FOR_EACH_ORDER (order, history) {
+		if (order->done_ns && order->done_ns + PAYMENT_SPREAD_NS < now_ns(history))
+			least_nusd += order->deposit_nusd;
+		if (is_paid_by(order, PAYER_BALANCE) && (!order->overreaches || order->arrived_ns))
+			least_nusd -= MAX(most_booked_nusd(order), most_held_nusd(order));
+	}
+	if (least_nusd >= THRESHOLD_NUSD)
+		broken(history->world->sim, P18, "a new top-up is charged while at least %" PRId64 " nano-USD are left",
+			least_nusd);
+}
+
+static struct ask *get(struct machine *machine, const char *target)
+{
+	struct ask *ask = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", target, NULL));
+
+	if (ask->status != 200)
+		wrong_answer(ask, "a healed node serves", target);
+	return ask;
+}
+
+static int64_t amount_in(const struct ask *ask, struct slice object, const char *name)
+{
+	int64_t nusd;
+
+	if (!look_nusd(look_member(object, name), &nusd))
+		wrong_answer(ask, "an answer has its amounts", name);
+	return nusd;
+}
+
+static int64_t read_balance(struct machine *machine, const char *name)
+{
+	struct ask *ask = get(machine, "/admin/workspaces/shop/balance");
+
+	return amount_in(ask, bytes_slice(&ask->body), name);
+}
+
+/* Each deposit has been acknowledged by now. A call lets the owner look at a top-up that is still open. */
+void judge_payments(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
+		while (machine->state == MACHINE_UP) {
+			int64_t credited_nusd = read_balance(machine, "credited_usd"), paid_nusd = paid_in_nusd(history);
+
+			if (credited_nusd == paid_nusd)
+				break;
+			if (credited_nusd > paid_nusd || now_ns(history) > until_ns)
+				broken(world->sim, P18,
+					"%s has credited %" PRId64 " nano-USD for deposits of %" PRId64
+					" and top-ups of %" PRId64,
+					machine->name, credited_nusd, paid_nusd - history->charged_nusd,
+					history->charged_nusd);
+			ask_wait(clients_call(machine, PAYER_BALANCE, 0)->first);
+			world_run(world, 2 * NS_PER_S);
+		}
+	}
+}
+
+/* ---- statements ---- */
+
+struct statement {
+	int64_t nusd[PAYERS];
+	bool lacks; /* it names a node as unanswered */
+};
+
+/* No field here has a comma. */
+static struct slice field_in(struct slice head, struct slice row, const char *name)
+{
+	while (head.size && !slice_equal(slice_cut(&head, ','), slice_of_string(name)))
+		slice_cut(&row, ',');
+	return slice_cut(&row, ',');
+}
+
+static struct slice cut_row(struct slice *rows)
+{
+	struct slice row = slice_cut(rows, '\n');
+
+	return slice_cut(&row, '\r');
+}
+
+static void add_month(struct statement *statement, struct machine *machine, const char *target)
+{
+	struct ask *ask = get(machine, target);
+	struct slice rows = bytes_slice(&ask->body), head = cut_row(&rows);
+
+	statement->lacks |= wire_header(&ask->wire, "x-gateway-unanswered").size != 0;
+	while (rows.size) {
+		struct slice row = cut_row(&rows);
+		struct slice key = look_string(field_in(head, row, "key_name"));
+		enum payer payer = 0;
+		int64_t nusd;
+
+		while (payer < PAYERS && !slice_equal(key, slice_of_string(payer_names[payer])))
+			payer++;
+		if (payer == PAYERS || !look_nusd(field_in(head, row, "spend_usd"), &nusd))
+			wrong_answer(ask, P20, "a row lacks its key or its amount");
+		statement->nusd[payer] += nusd;
+	}
+}
+
+/* A node that has left in an orderly way has handed over all of its totals. */
+static bool may_be_missing(const struct site *site)
+{
+	return site->state == SITE_DESTROYED || site->left_in_a_storm;
+}
+
+/* Returns whether it is right. If not, and that is final, the history ends. */
+static bool check_statement(struct machine *machine, const struct statement *statement, bool final)
+{
+	struct history *history = history_of(machine);
+	bool may_lack = false;
+
+	FOR_EACH_SITE (site, history)
+		may_lack |= may_be_missing(site);
+	if (statement->lacks && !may_lack && final)
+		broken(machine->world->sim, P20, "%s names a node as missing, and none is", machine->name);
+	for (enum payer payer = 0; payer < PAYERS; payer++) {
+		int64_t least_nusd = 0, most_nusd = 0, nusd = statement->nusd[payer];
+
+		FOR_EACH_ORDER (order, history) {
+			bool excused = statement->lacks && may_be_missing(order->site) && !has_spread(order);
+
+			if (!is_paid_by(order, payer))
+				continue;
+			least_nusd += is_exact(order) && !excused ? order->billed_nusd : 0;
+			most_nusd += most_booked_nusd(order);
+		}
+		if (nusd >= least_nusd && nusd <= most_nusd)
+			continue;
+		if (!final)
+			return false;
+		broken(machine->world->sim, P20,
+			"%s has %" PRId64 " nano-USD for the key %s, not %" PRId64 " to %" PRId64 ", and names %s node",
+			machine->name, nusd, payer_names[payer], least_nusd, most_nusd, statement->lacks ? "a" : "no");
+	}
+	return !statement->lacks || may_lack;
+}
+
+void judge_statements(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
+		while (machine->state == MACHINE_UP) {
+			struct statement statement = {0};
+
+			add_month(&statement, machine, "/admin/statement?month=2026-01&by=key");
+			if (world->faults & FAULT_MIDNIGHT)
+				add_month(&statement, machine, "/admin/statement?month=2026-02&by=key");
+			if (check_statement(machine, &statement, now_ns(history) > until_ns)) {
+				served(statement.lacks ? SERVED_LACKING_STATEMENT : SERVED_STATEMENT);
+				break;
+			}
+			world_run(world, 2 * NS_PER_S);
+		}
+	}
+}
+
+/* ---- the money that nobody has spent ---- */
+
+static int64_t read_unaccounted(struct machine *machine, enum payer payer)
+{
+	struct ask *ask;
+
+	if (payer == PAYER_BALANCE)
+		return read_balance(machine, "unaccounted_usd");
+	ask = get(machine, "/admin/budgets");
+	return amount_in(ask, look_item(look_member(bytes_slice(&ask->body), "data"), 0), "unaccounted_usd");
+}
+
+/* Only a crash and a call that was cut may leave unaccounted money. */
+static int64_t unspent_nusd(struct machine *machine, enum payer payer)
+{
+	struct history *history = history_of(machine);
+	int64_t unaccounted_nusd = read_unaccounted(machine, payer), held_nusd = 0;
+	int64_t nusd = payer == PAYER_BUDGET ? BUDGET_NUSD : paid_in_nusd(history);
+
+	FOR_EACH_ORDER (order, history) {
+		if (!is_paid_by(order, payer))
+			continue;
+		nusd -= most_booked_nusd(order);
+		held_nusd += most_held_nusd(order);
+	}
+	if (!count_crashes(machine->world) && unaccounted_nusd > held_nusd)
+		broken(machine->world->sim, P7, "%s shows %" PRId64 " nano-USD of the %s as unaccounted, without a cause",
+			machine->name, unaccounted_nusd, payer_names[payer]);
+	return nusd - unaccounted_nusd;
+}
+
+/* One call asks for all that is neither billed nor shown as unaccounted, and a second for more than is left. */
+void judge_the_rest(struct history *history, enum payer payer)
+{
+	struct machine *machine = clients_pick(history);
+	uint64_t until_ns = now_ns(history) + PATIENCE_NS;
+
+	for (int64_t nusd; (nusd = unspent_nusd(machine, payer) - SLACK_NUSD) > 0;) {
+		struct ask *ask = ask_wait(clients_call(machine, payer, nusd)->first);
+
+		if (ask->status == 200) {
+			served(SERVED_REST);
+			break;
+		}
+		if (now_ns(history) > until_ns)
+			wrong_answer(ask, P7, payer_names[payer]);
+		world_run(history->world, 2 * NS_PER_S);
+	}
+	ask_wait(clients_call(machine, payer, judge_left_nusd(history, payer) + SLACK_NUSD)->first);
+}

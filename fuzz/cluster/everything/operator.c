@@ -1,0 +1,253 @@
+/*
+ * The operator and the load balancer. They change the cluster through the admin API, as the manual says. So that a
+ * majority survives, there are always three voters or more, and at most one node is destroyed.
+ */
+#include "fuzz/cluster/everything/everything.h"
+#include "route/cluster/voters.h"
+
+#define SPREAD_NS (10 * NS_PER_S) /* the manual's promise for a node's totals */
+#define CHANGE_NS ((MAJORITY_CHANGE_MS + 1000) * NS_PER_MS)
+
+static uint64_t id_of(const struct machine *machine)
+{
+	return gossip_member_at(machine_gossip(machine), 0)->is.id;
+}
+
+/* ---- the load balancer ---- */
+
+static void on_probed(struct ask *ask)
+{
+	struct site *site = ask->context;
+
+	site->probed = false;
+	if (ask->status != 200 || site != site_of(ask->machine))
+		return;
+	site->machine = ask->machine;
+	if (ask->machine->world->storming)
+		served(SERVED_JOIN);
+}
+
+void operator_watch(struct history *history)
+{
+	struct world *world = history->world;
+	uint64_t now_ns = sim_now_ns(world->sim);
+	bool calm = now_ns > SPREAD_NS && !world_is_disturbed(world, now_ns - SPREAD_NS);
+
+	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
+		struct site *site = site_of(machine);
+		struct ask *probe;
+
+		if (machine->state != MACHINE_UP)
+			continue;
+		if (calm)
+			site->heard_ns = now_ns - SPREAD_NS;
+		if (site->machine || site->probed)
+			continue;
+		site->probed = true;
+		probe = ask_http(machine, NULL, "GET", "/readyz", NULL);
+		probe->context = site;
+		probe->done = on_probed;
+	}
+}
+
+/* ---- the voters ---- */
+
+/* What the best informed node knows. */
+static const struct majority *latest_majority(const struct world *world)
+{
+	const struct majority *latest = NULL;
+
+	for (const struct machine *one = world->machines; one < world->machines + world->machine_count; one++) {
+		const struct majority *majority =
+			one->node ? cluster_majority(node_gateway(one->node)->services.cluster) : NULL;
+
+		if (majority && (!latest || majority_decisions(majority) > majority_decisions(latest)))
+			latest = majority;
+	}
+	return latest;
+}
+
+static bool votes(const struct machine *machine)
+{
+	return majority_is_voter(latest_majority(machine->world), id_of(machine));
+}
+
+/* Whether three voters remain without one more, beside one that is leaving. */
+static bool has_spare_voter(struct history *history)
+{
+	const struct majority *majority = latest_majority(history->world);
+	unsigned count = majority_voters(majority)->count;
+
+	FOR_EACH_SITE (site, history)
+		count -= (site->state == SITE_LEAVING || site->state == SITE_LEFT) &&
+			 majority_is_voter(majority, site->id);
+	return count > MAJORITY_VOTERS_MIN;
+}
+
+static void begin_change(struct history *history)
+{
+	history->busy_until_ns = UINT64_MAX;
+	history->voter_changes_ns[1] = history->voter_changes_ns[0];
+	history->voter_changes_ns[0] = sim_now_ns(history->world->sim) + CHANGE_NS;
+}
+
+/* A change whose request has failed may still be made. */
+static void end_change(const struct ask *ask)
+{
+	bool is_open = ask->status == 0 || ask->status == 503;
+
+	history_of(ask->machine)->busy_until_ns = sim_now_ns(ask->machine->world->sim) + (is_open ? CHANGE_NS : 0);
+}
+
+static void on_voters_changed(struct ask *ask)
+{
+	end_change(ask);
+	if (ask->status == 200)
+		served(SERVED_VOTER_CHANGE);
+}
+
+static void change_voter(struct machine *machine)
+{
+	struct history *history = history_of(machine);
+	struct machine *asked = clients_pick(history);
+	char body[64];
+
+	if (!asked || sim_now_ns(history->world->sim) < history->busy_until_ns ||
+		(votes(machine) && !has_spare_voter(history)))
+		return;
+	snprintf(body, sizeof(body), "{\"%s\":\"%016" PRIx64 "\"}", votes(machine) ? "remove" : "add", id_of(machine));
+	begin_change(history);
+	ask_http(asked, WORLD_MASTER_KEY, "POST", "/admin/cluster/voters", body)->done = on_voters_changed;
+}
+
+/* ---- nodes that go ---- */
+
+static void on_leaving(struct ask *ask)
+{
+	struct machine *machine = ask->machine;
+
+	end_change(ask);
+	if (ask->status != 200 || machine->state != MACHINE_UP || machine->up_ns > ask->sent_ns)
+		return;
+	history_of(machine)->may_leave = false;
+	site_of(machine)->state = SITE_LEAVING;
+	site_of(machine)->id = id_of(machine);
+	machine_leave(machine);
+}
+
+static void leave(struct machine *machine)
+{
+	struct history *history = history_of(machine);
+
+	if (!history->may_leave || sim_now_ns(history->world->sim) < history->busy_until_ns ||
+		machine == history->doomed || (votes(machine) && !has_spare_voter(history)))
+		return;
+	begin_change(history);
+	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
+}
+
+/* A node that crashes while it leaves is started again. */
+void operator_note_ending(struct machine *machine, bool crash)
+{
+	struct history *history = history_of(machine);
+	struct site *site = site_of(machine);
+	uint64_t now_ns = sim_now_ns(machine->world->sim);
+
+	FOR_EACH_ORDER (order, history)
+		order->interrupted |= order->site == site && !order->done_ns;
+	if (site->state != SITE_LEAVING)
+		return;
+	site->state = crash ? SITE_THERE : SITE_LEFT;
+	site->left_in_a_storm = !crash && world_is_disturbed(machine->world, now_ns - SPREAD_NS);
+	machine->gone = !crash;
+	if (!crash)
+		served(SERVED_LEAVE);
+}
+
+/* Half of the machines return with an empty disk. They no longer list themselves, so that they wait for the cluster. */
+static void on_destruction(struct sim_event *event)
+{
+	struct history *history = container_of(event, struct history, destruction);
+	struct machine *machine = history->doomed;
+	struct site *site = site_of(machine);
+
+	if (site->state != SITE_THERE)
+		return;
+	site->state = SITE_DESTROYED;
+	machine->gone = sim_chance(history->world->sim, ONE_IN_2);
+	history->world->unlisted[machine->index] = 1u << machine->index;
+	machine_lose_disk(machine);
+	if (machine->gone)
+		sim_event_cancel(history->world->sim, &machine->look);
+}
+
+/* A machine often fails in steps: first its network, and then the rest. It is still asked for something in between. */
+static void destroy(struct machine *machine)
+{
+	struct history *history = history_of(machine);
+	struct sim *sim = history->world->sim;
+
+	if (!history->may_destroy)
+		return;
+	history->may_destroy = false;
+	history->doomed = machine;
+	site_of(machine)->id = id_of(machine);
+	if (sim_chance(sim, ONE_IN_2))
+		world_isolate(machine, 5 * NS_PER_S);
+	clients_deposit(machine);
+	history->destruction.run = on_destruction;
+	sim_after(sim, &history->destruction, sim_between(sim, 0, 5 * NS_PER_S));
+}
+
+static void on_moved(struct ask *ask)
+{
+	if (ask->status == 200)
+		served(SERVED_MOVE);
+}
+
+static void move_workspace(struct machine *machine)
+{
+	const char *body = sim_chance(machine->world->sim, ONE_IN_2) ? "{\"workspace\":\"default\"}"
+								     : "{\"workspace\":\"shop\"}";
+
+	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body)->done = on_moved;
+}
+
+void operator_act(struct history *history)
+{
+	static void (*const menu[])(struct machine *machine) = {
+		change_voter, change_voter, leave, leave, destroy, move_workspace};
+	struct machine *machine = clients_pick(history);
+
+	if (machine)
+		menu[sim_between(history->world->sim, 0, sizeof(menu) / sizeof(*menu) - 1)](machine);
+}
+
+/* The command is refused while the node still seems alive. */
+static void forfeit(struct history *history, struct site *site)
+{
+	struct world *world = history->world;
+	struct ask *ask = NULL;
+	char body[64];
+
+	site->forfeited = true;
+	snprintf(body, sizeof(body), "{\"lost\":\"%016" PRIx64 "\",\"forfeit\":true}", site->id);
+	for (int second = 0; second < 300; second++) {
+		ask = ask_wait(ask_http(clients_pick(history), WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body));
+		if (ask->status == 200) {
+			served(SERVED_FORFEIT);
+			return;
+		}
+		world_run(world, NS_PER_S);
+	}
+	broken(world->sim, "a node that is gone can be given up", "%s answered %u %.*s", ask->machine->name,
+		ask->status, (int)ask->body.size, ask->body.data);
+}
+
+void operator_give_up_the_gone(struct history *history)
+{
+	FOR_EACH_SITE (site, history)
+		if (site->state == SITE_DESTROYED || site->left_in_a_storm)
+			forfeit(history, site);
+	world_converge(history->world);
+}
