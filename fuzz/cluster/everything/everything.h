@@ -121,7 +121,7 @@ struct history { /* the world's context */
 
 	/* The operator. */
 	bool may_destroy, may_leave;
-	struct machine *doomed;
+	struct machine *doomed, *cashier; /* the latter was last made the owner of the balance */
 	struct sim_event destruction;
 	uint64_t busy_until_ns;       /* a change of the voters may be under way */
 	uint64_t voter_changes_ns[2]; /* the latest first */

@@ -74,10 +74,16 @@ static struct history *open_history(uint64_t seed)
 		abort();
 	history->world = world;
 	history->tick.run = on_tick;
-	history->may_destroy = world->faults & FAULT_DISK_LOSS;
+	history->cashier = &world->machines[0];
+	world->seed_count = seed % 7 ? MAJORITY_VOTERS_MIN : 1;
+	history->may_destroy = (world->faults & FAULT_DISK_LOSS) && world->seed_count > 1;
 	history->may_leave = world->faults & FAULT_LEAVE;
 	world->faults &= ~(unsigned)(FAULT_DISK_LOSS | FAULT_LEAVE);
-	world->seed_count = MAJORITY_VOTERS_MIN;
+	/* Few histories are large, so that many can be run. */
+	if (seed % 3)
+		world->shard_count = 1;
+	if (seed % 5 && world->machine_count > 4)
+		world->machine_count = 4;
 	if (world->machine_count == world->seed_count)
 		world->faults &= ~(unsigned)FAULT_JOIN;
 	world->more_models = ", { id: " PLAIN_MODEL

@@ -14,9 +14,10 @@
 #define CRASH_NUSD INT64_C(50000000)     /* the manual's usual margin of a crash */
 #define PATIENCE_NS (100 * NS_PER_S)     /* the gateway repeats a top-up, and searches for a batch, for a minute */
 #define DRIFTED_NS (2 * NS_PER_S)        /* how far a clock has drifted at midnight, at most */
+#define RECOVERY_NS (10 * NS_PER_S) /* until the others see that a node is back */
 #define PAYMENT_SPREAD_NS (5 * NS_PER_S) /* until an owner's balance shows a payment */
 
-enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 262144 };
+enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
 enum month { JANUARY, FEBRUARY, MONTHS };
 
 static uint64_t now_ns(const struct history *history)
@@ -189,6 +190,11 @@ static bool may_be_unknown(const struct order *order)
 	return !order->has_batch && power_cut_may_lose(order);
 }
 
+static bool may_be_unreachable(const struct order *order, const struct ask *ask)
+{
+	return order->site->state != SITE_THERE || world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
+}
+
 void judge_status(const struct order *order, const struct ask *ask, bool names_id)
 {
 	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
@@ -197,6 +203,8 @@ void judge_status(const struct order *order, const struct ask *ask, bool names_i
 		wrong_answer(ask, P19, "an id that a client was given");
 	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
 		wrong_answer(ask, P19, "no Retry-After");
+	if (ask->status == 503 && names_id && order->step != SERVED_BATCH && !may_be_unreachable(order, ask))
+		wrong_answer(ask, P19, "its node is up");
 	if (ask->status == 0 || ask->status == 200 || ask->status == 503 || too_late ||
 		(ask->status == 404 && names_id) || (ask->status == 402 && order->kind != ORDER_DEPOSIT))
 		return;
@@ -383,6 +391,22 @@ static int64_t read_unaccounted(struct machine *machine, enum payer payer)
 	return amount_in(ask, look_item(look_member(bytes_slice(&ask->body), "data"), 0), "unaccounted_usd");
 }
 
+/* Beside its open calls, a crash writes off a margin of at least one request, and a power cut also recent calls. */
+static int64_t most_written_off_nusd(struct history *history, enum payer payer)
+{
+	int64_t largest_nusd = 0, recent_nusd = 0;
+
+	FOR_EACH_ORDER (order, history) {
+		int64_t nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+
+		if (!is_paid_by(order, payer) || !order->arrived_ns || order->kind == ORDER_BATCH)
+			continue;
+		largest_nusd = MAX(largest_nusd, nusd);
+		recent_nusd += order->site->machine->forgot_ns >= order->first->sent_ns ? nusd : 0;
+	}
+	return recent_nusd + count_crashes(history->world) * (CRASH_NUSD + largest_nusd);
+}
+
 /* Only a crash and a call that was cut may leave unaccounted money. */
 static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 {
@@ -396,7 +420,7 @@ static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 		nusd -= most_booked_nusd(order);
 		held_nusd += most_held_nusd(order);
 	}
-	if (!count_crashes(machine->world) && unaccounted_nusd > held_nusd)
+	if (unaccounted_nusd > held_nusd + most_written_off_nusd(history, payer))
 		broken(machine->world->sim, P7, "%s shows %" PRId64 " nano-USD of the %s as unaccounted, without a cause",
 			machine->name, unaccounted_nusd, payer_names[payer]);
 	return nusd - unaccounted_nusd;

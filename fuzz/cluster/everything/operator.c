@@ -1,6 +1,7 @@
 /*
  * The operator and the load balancer. They change the cluster through the admin API, as the manual says. So that a
- * majority survives, there are always three voters or more, and at most one node is destroyed.
+ * majority survives, there are always three voters or more, and at most one node is destroyed. A cluster without
+ * voters stays so, and keeps its disks and its one seed.
  */
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"
@@ -112,7 +113,7 @@ static void change_voter(struct machine *machine)
 	struct machine *asked = clients_pick(history);
 	char body[64];
 
-	if (!asked || sim_now_ns(history->world->sim) < history->busy_until_ns ||
+	if (!asked || history->world->seed_count == 1 || sim_now_ns(history->world->sim) < history->busy_until_ns ||
 		(votes(machine) && !has_spare_voter(history)))
 		return;
 	snprintf(body, sizeof(body), "{\"%s\":\"%016" PRIx64 "\"}", votes(machine) ? "remove" : "add", id_of(machine));
@@ -140,7 +141,7 @@ static void leave(struct machine *machine)
 	struct history *history = history_of(machine);
 
 	if (!history->may_leave || sim_now_ns(history->world->sim) < history->busy_until_ns ||
-		machine == history->doomed || (votes(machine) && !has_spare_voter(history)))
+		(machine->index == 0 && machine->world->seed_count == 1) || machine == history->doomed || (votes(machine) && !has_spare_voter(history)))
 		return;
 	begin_change(history);
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
@@ -189,6 +190,8 @@ static void destroy(struct machine *machine)
 
 	if (!history->may_destroy)
 		return;
+	if (history->cashier->state == MACHINE_UP && sim_chance(sim, ONE_IN_2))
+		machine = history->cashier;
 	history->may_destroy = false;
 	history->doomed = machine;
 	site_of(machine)->id = id_of(machine);
@@ -207,9 +210,11 @@ static void on_moved(struct ask *ask)
 
 static void move_workspace(struct machine *machine)
 {
-	const char *body = sim_chance(machine->world->sim, ONE_IN_2) ? "{\"workspace\":\"default\"}"
-								     : "{\"workspace\":\"shop\"}";
+	bool shop = sim_chance(machine->world->sim, ONE_IN_2);
+	const char *body = shop ? "{\"workspace\":\"shop\"}" : "{\"workspace\":\"default\"}";
 
+	if (shop)
+		history_of(machine)->cashier = machine;
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body)->done = on_moved;
 }
 
