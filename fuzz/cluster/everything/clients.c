@@ -238,7 +238,7 @@ static bool read_failure(const struct order *order, const struct ask *ask)
 	if (order->kind == ORDER_DEPOSIT)
 		return true;
 	return ask != order->first && order->step != SERVED_BATCH && ask->status != 404 &&
-	       !(order->history->healed && site_is_gone(order->site));
+	       !(order->history->healed && (site_is_gone(order->site) || judge_may_be_unknown(order)));
 }
 
 static void on_answer(struct ask *ask)

@@ -176,6 +176,7 @@ int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
 void judge_bill(struct order *order);                               /* its bill has grown */
 void judge_top_up(struct history *history);                         /* a new one is about to be charged */
+bool judge_may_be_unknown(const struct order *order); /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
 void judge_payments(struct history *history);
 void judge_statements(struct history *history);

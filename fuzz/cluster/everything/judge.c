@@ -183,23 +183,24 @@ void judge_bill(struct order *latest)
 /* ---- what clients are told ---- */
 
 /* An id ends with its node's place in the cluster. A batch's is synced, and the others are as safe as a receipt. */
-static bool may_be_unknown(const struct order *order)
+bool judge_may_be_unknown(const struct order *order)
 {
 	if (order->site->state == SITE_LEAVING || order->site->state == SITE_LEFT || order->site->forfeited)
 		return true;
 	return !order->has_batch && power_cut_may_lose(order);
 }
 
+/* An id that is lost gets 503 too, while any node that might have it is down. */
 static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 {
-	return order->site->state != SITE_THERE || world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
+	return order->site->state != SITE_THERE || judge_may_be_unknown(order) || world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }
 
 void judge_status(const struct order *order, const struct ask *ask, bool names_id)
 {
 	bool too_late = order->step == SERVED_BACKGROUND_CANCEL && ask->status == 400;
 
-	if (ask->status == 404 && names_id && !may_be_unknown(order))
+	if (ask->status == 404 && names_id && !judge_may_be_unknown(order))
 		wrong_answer(ask, P19, "an id that a client was given");
 	if (ask->status == 503 && names_id && !wire_header(&ask->wire, "retry-after").data)
 		wrong_answer(ask, P19, "no Retry-After");
