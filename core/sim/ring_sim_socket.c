@@ -33,14 +33,14 @@ static void complete(struct sim_socket *socket, struct op *op, int result)
 static void on_late_sent(struct sim_event *event);
 static void on_shut(struct sim_event *event);
 
-struct sim_socket *sim_socket_open(struct ring *ring)
+static struct sim_socket *open_for(struct sim_process *process, struct ring *ring)
 {
-	struct sim *sim = ring->sim;
+	struct sim *sim = process->host->sim;
 	struct sim_socket *socket = sim_allocate(sizeof(*socket));
 
 	socket->number = NUMBER_FIRST + (int)sim->socket_count;
 	socket->ring = ring;
-	socket->process = ring->process;
+	socket->process = process;
 	socket->sending.late.run = on_late_sent;
 	socket->shut.run = on_shut;
 	list_init(&socket->ready_link);
@@ -51,6 +51,11 @@ struct sim_socket *sim_socket_open(struct ring *ring)
 	sim->sockets = sim_array_room(sim->sockets, sim->socket_count, &sim->socket_capacity);
 	sim->sockets[sim->socket_count++] = socket;
 	return socket;
+}
+
+struct sim_socket *sim_socket_open(struct ring *ring)
+{
+	return open_for(ring->process, ring);
 }
 
 struct sim_socket *sim_socket_find(const struct sim *sim, int number)
@@ -130,12 +135,15 @@ static void start_connect(struct sim_socket *socket, struct op *op)
 static void accept_one(struct sim_socket *socket, struct sim_end *end)
 {
 	struct sim_socket *accepted = sim_socket_open(socket->ring);
+	struct sockaddr_in peer = end->connection->addresses[0];
 
+	if (socket->listening.port == SIM_UNIX_PORT)
+		peer = (struct sockaddr_in){.sin_family = AF_UNIX};
 	own(accepted, end);
 	ring_sim_post(socket->ring, &(struct completion){.op = socket->accept,
 					    .result = accepted->number,
 					    .more = true,
-					    .peer = end->connection->addresses[0]});
+					    .peer = peer});
 }
 
 static void progress_accept(struct sim_socket *socket)
@@ -167,6 +175,17 @@ void sim_socket_listen(struct sim_socket *socket)
 	socket->listens = true;
 	socket->listening.arrived = on_arrived;
 	list_append(&socket->process->host->listening, &socket->listening.link);
+}
+
+int sim_process_listen(struct sim_process *process, uint16_t port)
+{
+	struct sim_socket *socket = open_for(process, NULL);
+
+	socket->listening.port = port;
+	socket->listening.reuse_port = true;
+	socket->listening.backlog = SOMAXCONN;
+	sim_socket_listen(socket);
+	return socket->number;
 }
 
 /* ---- Receive ---- */

@@ -179,6 +179,12 @@ struct sim_process *sim_process_current(void);
 void sim_process_kill(struct sim_process *process);
 bool sim_process_killed(const struct sim_process *process);
 
+/* A host has one Unix socket, whatever its path. It is reached like this port of 127.0.0.1. */
+enum { SIM_UNIX_PORT = 1 };
+
+/* Opens a listening socket that no ring has yet, as a program does for its shards. Several may have one port. */
+int sim_process_listen(struct sim_process *process, uint16_t port);
+
 /* What the process has open; an orderly end leaves 0 of each (a socket is gone once its close was submitted). */
 unsigned sim_process_sockets(const struct sim_process *process);
 unsigned sim_process_rings(const struct sim_process *process);

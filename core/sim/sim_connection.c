@@ -304,6 +304,10 @@ struct sim_end *sim_connection_start(struct sim_host *host, const struct sockadd
 	if (address->sa_family == AF_INET) {
 		memcpy(&c->addresses[1], address, sizeof(c->addresses[1]));
 		c->hosts[1] = sim_host_find(host, c->addresses[1].sin_addr);
+	} else if (address->sa_family == AF_UNIX) {
+		c->addresses[1] = (struct sockaddr_in){
+			.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons(SIM_UNIX_PORT)};
+		c->hosts[1] = host;
 	}
 	c->addresses[0] = (struct sockaddr_in){.sin_family = AF_INET,
 		.sin_addr = c->hosts[1] == host ? c->addresses[1].sin_addr : host->address,

@@ -1,4 +1,6 @@
 /* One machine of the cluster: its configuration, and the starts and stops of its gateway. */
+#include <assert.h>
+
 #include "core/kconfig.h"
 #include "fuzz/cluster/world.h"
 #include "route/cluster/internal.h"
@@ -60,6 +62,21 @@ static void on_shard_started(void *context)
 	((struct machine *)context)->shards_started++;
 }
 
+static const struct gateway_sockets *open_sockets(struct machine *machine)
+{
+	unsigned shards = machine->world->shard_count;
+
+	assert(shards <= MACHINE_SHARDS_MAX);
+	for (unsigned i = 0; i < shards; i++)
+		machine->listeners[i] =
+			(struct gateway_socket){.fd = sim_process_listen(machine->process, HTTP_PORT), .shard = i};
+	machine->listeners[shards] = (struct gateway_socket){
+		.fd = sim_process_listen(machine->process, SIM_UNIX_PORT), .listener = SOCKET_CLIENT_RELAY};
+	machine->sockets = (struct gateway_sockets){
+		.all = machine->listeners, .count = shards + 1, .client_relay.sun_family = AF_UNIX};
+	return &machine->sockets;
+}
+
 static void start(struct machine *machine)
 {
 	struct node_options options = {.name = machine->name,
@@ -81,6 +98,7 @@ static void start(struct machine *machine)
 	sim_process_set_user(machine->process, machine);
 	sim_process_enter(machine->process);
 	options.settings = settings_of(machine);
+	options.sockets = machine->world->relays ? open_sockets(machine) : NULL;
 	rc = node_open(&machine->node, &options, why, sizeof(why));
 	for (unsigned i = 0; rc == 0 && i < options.shard_count; i++)
 		rc = node_start_shard(machine->node, i, -1, why, sizeof(why));

@@ -14,11 +14,12 @@
 #include "fuzz/sim/wire.h"
 #include "proto/gossip/records.h"
 #include "route/gateway/node.h"
+#include "route/gateway/sockets.h"
 
 #define WORLD_MASTER_KEY "sim-master-key-0123456789abcdef0123456789"
 #define WORLD_MODEL "sim/one"
 
-enum { MACHINES_MAX = 10, HTTP_PORT = 8080, GOSSIP_PORT = 7946 };
+enum { MACHINES_MAX = 10, MACHINE_SHARDS_MAX = 2, HTTP_PORT = 8080, GOSSIP_PORT = 7946 };
 enum { INPUT_TOKEN_NUSD = 1000, OUTPUT_TOKEN_NUSD = 10000 }; /* the model's prices */
 
 enum fault {
@@ -55,6 +56,8 @@ struct machine {
 	struct sim_disk *disk;
 	struct sim_process *process; /* NULL while the machine is down */
 	struct node *node;
+	struct gateway_sockets sockets;
+	struct gateway_socket listeners[MACHINE_SHARDS_MAX + 1];
 	unsigned starts, crashes, disks_lost;
 	bool gone; /* the machine stays down */
 	bool dies_after_send;
@@ -105,6 +108,7 @@ struct world {
 	unsigned unlisted[MACHINES_MAX]; /* for each machine, a bit for each that its own `join` leaves out */
 	const char *durability;
 	bool hosted; /* the balance pays for the model */
+	bool relays; /* each node has the Unix socket through which it serves requests that others forward */
 	/* Set by the workload. Each may be NULL. */
 	void *context;
 	const char *cluster_yaml; /* further fields of `cluster`, each with a comma before it */

@@ -89,6 +89,7 @@ static struct history *open_history(uint64_t seed)
 	world->more_models = ", { id: " PLAIN_MODEL
 			     ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
 			     ", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
+	world->relays = true;
 	world->context = history;
 	world->configure = configure;
 	world->serve = upstream_serve;
