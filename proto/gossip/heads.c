@@ -38,6 +38,7 @@ static void send_heads(struct gossip *gossip, struct peer *to, uint8_t flags)
 	struct packer writer = PACKER(bytes);
 	size_t header_bytes;
 
+	gossip_tell_dead_if_new(gossip, to);
 	pack_fixed(&writer, 0, 1);
 	pack_fixed(&writer, gossip_members_hash(gossip), 4);
 	pack_fixed(&writer, horizon_s(gossip), 4);

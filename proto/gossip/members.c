@@ -7,6 +7,7 @@
 #include "proto/gossip/state.h"
 
 enum { FLAG_DRAINING = 1, BRIDGES = 2, FORGET_S = 86400, RUMOURS_PER_TICK = 8 };
+#define NEW_NS (30 * NS_PER_S)
 
 const struct gossip_member *gossip_member(const struct gossip *gossip, uint64_t id)
 {
@@ -197,6 +198,16 @@ void gossip_tell_members(struct gossip *gossip, struct peer *to)
 		return;
 	for (size_t i = 0; i < gossip->peer_count; i++)
 		tell_member(gossip, to, &gossip->peers[i]);
+}
+
+/* The members' hash covers only the live ones, yet a dead one may have what a newcomer is asked for. */
+void gossip_tell_dead_if_new(struct gossip *gossip, struct peer *to)
+{
+	if (gossip->now_ns >= to->new_until_ns)
+		return;
+	FOR_OTHERS (peer, gossip)
+		if (peer != to && peer->member.state == GOSSIP_DEAD)
+			tell_member(gossip, to, peer);
 }
 
 static void start_rumour(const struct gossip *gossip, struct peer *about)
@@ -402,6 +413,7 @@ void gossip_on_member(struct gossip *gossip, const struct arrival *from, struct 
 	} else if (gone_s < FORGET_S / 2) { /* Otherwise members would re-add it to each other forever. */
 		peer = add_peer(gossip, &news, from->peer);
 		if (peer) {
+			peer->new_until_ns = gossip->now_ns + NEW_NS;
 			update_peer(gossip, peer, &news);
 			peer->member.since_ns -= MIN(gone_s * NS_PER_S, peer->member.since_ns);
 		} else if (gossip_is_live(&news)) {

@@ -71,6 +71,7 @@ struct peer {
 	unsigned rumours[GROUPS]; /* how many more times to send its state */
 	unsigned rank;            /* by id, among the live members of its region */
 	bool probed;              /* in this round */
+	uint64_t new_until_ns;    /* until then it may still be joining */
 	uint64_t ping_rate_ns, table_rate_ns, clone_rate_ns, send_rate_ns;
 	int64_t clock_ms;   /* its wall clock minus our monotonic clock; valid once heard */
 	uint64_t confirmed; /* the highest seq of our durable log that it acknowledged */
@@ -290,6 +291,7 @@ unsigned gossip_transmissions(const struct gossip *gossip);
 void gossip_put_member(const struct gossip *gossip, struct packer *writer, const struct peer *peer);
 void gossip_tell_state(struct gossip *gossip, struct peer *to, const struct peer *about);
 void gossip_tell_members(struct gossip *gossip, struct peer *to);
+void gossip_tell_dead_if_new(struct gossip *gossip, struct peer *to);
 uint32_t gossip_members_hash(const struct gossip *gossip);
 void gossip_set_state(struct gossip *gossip, struct peer *peer, enum gossip_state state);
 void gossip_suspect(struct gossip *gossip, struct peer *peer, uint64_t accuser);

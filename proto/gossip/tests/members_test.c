@@ -225,6 +225,30 @@ static void a_node_knows_the_members_after_its_join_and_after_a_restart(void **s
 	assert_true(gossip_knows_members(last->gossip));
 }
 
+/* Otherwise it would deny that anybody has the files and responses of the dead one. */
+static void a_newcomer_knows_the_dead_when_it_has_caught_up(void **state)
+{
+	enum { LAST_SEED = SEED + 20 };
+
+	for (uint64_t seed = SEED; seed <= LAST_SEED; seed++) {
+		struct network *network = *state = network_open(seed, 4, 1);
+		struct core *dead = &network->cores[2], *newcomer = &network->cores[3];
+
+		for (unsigned i = 0; i < 3; i++)
+			core_start(&network->cores[i]);
+		run_ms(state, 4000);
+		core_crash(dead, 0);
+		run_ms(state, 15000);
+		network->loss = SIM_ALWAYS / 5;
+		core_start(newcomer);
+		while (!gossip_caught_up(newcomer->gossip))
+			run_ms(state, 1);
+		assert_non_null(view(newcomer, dead));
+		if (seed < LAST_SEED)
+			network_close(network);
+	}
+}
+
 /* Among three, a suspicion ends together with such a pause, so the last pings decide. */
 static void pauses_of_five_seconds_kill_nobody_under_loss(void **state)
 {
@@ -332,6 +356,7 @@ int main(void)
 		TEST(a_member_drains_leaves_returns_dies_and_is_forgotten),
 		TEST(one_broken_path_kills_nobody),
 		TEST(a_node_knows_the_members_after_its_join_and_after_a_restart),
+		TEST(a_newcomer_knows_the_dead_when_it_has_caught_up),
 		TEST(pauses_of_five_seconds_kill_nobody_under_loss),
 		TEST(both_clones_find_out_but_a_restart_is_none),
 		TEST(a_wrong_clock_is_outvoted),
