@@ -112,3 +112,35 @@ static uint64_t fleet(uint64_t seed)
 	return world_close(world);
 }
 WORKLOAD(fleet, .sampled = true);
+
+/* A node is paused while another joins and stores a conversation. Its next request may come before its news. */
+static uint64_t newcomer(uint64_t seed)
+{
+	struct world *world = world_open(seed, 0);
+	struct machine *sleeper = &world->machines[1], *last = &world->machines[2];
+	struct slice id;
+	struct ask *ask;
+	char target[96];
+
+	world->configure = configure;
+	world->machine_count = 3;
+	world->region_count = 1;
+	world->faults = FAULT_JOIN;
+	world_start(world);
+	world_run(world, NS_PER_S);
+	sim_host_wedge(sleeper->host, 5 * NS_PER_S);
+	sim_path_cut(last->host, sleeper->host, 5 * NS_PER_S);
+	sim_path_cut(world->machines[0].host, sleeper->host, 5 * NS_PER_S);
+	machine_start_after(last, 0);
+	world_run(world, 4 * NS_PER_S);
+	ask = ask_wait(ask_http(last, KEY, "POST", "/v1/conversations", "{}"));
+	id = look_string(look_member(bytes_slice(&ask->body), "id"));
+	if (ask->status != 200)
+		broken(world->sim, "a new node serves", "%s answered %u", last->name, ask->status);
+	snprintf(target, sizeof(target), "/v1/conversations/%.*s", (int)id.size, id.data);
+	ask = ask_wait(ask_http(sleeper, KEY, "GET", target, NULL));
+	if (ask->status != 200 && ask->status != 503)
+		broken(world->sim, "P19 an id works at any node", "%s answered %u", sleeper->name, ask->status);
+	return world_close(world);
+}
+WORKLOAD(newcomer, .sampled = true);

@@ -303,6 +303,21 @@ static void overreach(struct machine *machine)
 	clients_call(machine, payer, judge_left_nusd(history_of(machine), payer) + OVERREACH_NUSD)->overreaches = true;
 }
 
+static void on_overreach(struct sim_event *event)
+{
+	struct history *history = container_of(event, struct history, overreach);
+	struct machine *machine = history->world->storming ? clients_pick(history) : NULL;
+
+	if (machine)
+		overreach(machine);
+}
+
+void clients_overreach_soon(struct history *history)
+{
+	history->overreach.run = on_overreach;
+	sim_after(history->world->sim, &history->overreach, sim_between(history->world->sim, 0, NS_PER_S / 2));
+}
+
 static struct order *add_stream(struct machine *machine, enum order_kind kind)
 {
 	struct sim *sim = machine->world->sim;

@@ -108,7 +108,7 @@ struct charge {
 struct history { /* the world's context */
 	struct world *world;
 	uint64_t midnight_ns; /* when the month ends, by the world's clock */
-	struct sim_event tick;
+	struct sim_event tick, overreach;
 	struct site sites[2 * MACHINES_MAX];
 	struct order orders[ORDERS_MAX];
 	unsigned order_count;
@@ -159,6 +159,7 @@ extern const char *const payer_names[PAYERS];
 struct machine *clients_pick(struct history *history); /* as the load balancer does; NULL: no node is up */
 void clients_act(struct history *history);
 struct order *clients_call(struct machine *machine, enum payer payer, int64_t nusd); /* one that costs that much */
+void clients_overreach_soon(struct history *history);
 void clients_deposit(struct machine *machine);
 bool clients_have_finished(struct world *world);
 

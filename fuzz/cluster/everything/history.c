@@ -59,7 +59,7 @@ static void on_tick(struct sim_event *event)
 	operator_watch(history);
 	if (world->storming || sim_chance(world->sim, ONE_IN_2))
 		clients_act(history);
-	if (world->storming && sim_chance(world->sim, ONE_IN_8))
+	if (world->storming && sim_chance(world->sim, ONE_IN_8 * 3 / 2))
 		operator_act(history);
 	sim_after(world->sim, event, sim_between(world->sim, 0, 2 * TICK_NS));
 }

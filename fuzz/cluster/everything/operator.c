@@ -147,21 +147,23 @@ static void leave(struct machine *machine)
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
 }
 
-/* A node that crashes while it leaves is started again. */
+/* A node is started again if it crashes while it leaves, or stays a member for a batch that came at the last moment. */
 void operator_note_ending(struct machine *machine, bool crash)
 {
 	struct history *history = history_of(machine);
 	struct site *site = site_of(machine);
 	uint64_t now_ns = sim_now_ns(machine->world->sim);
+	bool has_left = !crash && gossip_member_at(machine_gossip(machine), 0)->state == GOSSIP_LEFT;
 
 	FOR_EACH_ORDER (order, history)
 		order->interrupted |= order->site == site && !order->done_ns;
+	clients_overreach_soon(history);
 	if (site->state != SITE_LEAVING)
 		return;
-	site->state = crash ? SITE_THERE : SITE_LEFT;
-	site->left_in_a_storm = !crash && world_is_disturbed(machine->world, now_ns - SPREAD_NS);
-	machine->gone = !crash;
-	if (!crash)
+	site->state = has_left ? SITE_LEFT : SITE_THERE;
+	site->left_in_a_storm = has_left && world_is_disturbed(machine->world, now_ns - SPREAD_NS);
+	machine->gone = has_left;
+	if (has_left)
 		served(SERVED_LEAVE);
 }
 
@@ -195,11 +197,11 @@ static void destroy(struct machine *machine)
 	history->may_destroy = false;
 	history->doomed = machine;
 	site_of(machine)->id = id_of(machine);
-	if (sim_chance(sim, ONE_IN_2))
-		world_isolate(machine, 5 * NS_PER_S);
+	if (!sim_chance(sim, ONE_IN_4))
+		world_isolate(machine, 8 * NS_PER_S);
 	clients_deposit(machine);
 	history->destruction.run = on_destruction;
-	sim_after(sim, &history->destruction, sim_between(sim, 0, 5 * NS_PER_S));
+	sim_after(sim, &history->destruction, sim_between(sim, 0, 8 * NS_PER_S));
 }
 
 static void on_moved(struct ask *ask)
@@ -221,7 +223,7 @@ static void move_workspace(struct machine *machine)
 void operator_act(struct history *history)
 {
 	static void (*const menu[])(struct machine *machine) = {
-		change_voter, change_voter, leave, leave, destroy, move_workspace};
+		change_voter, change_voter, leave, leave, destroy, destroy, move_workspace};
 	struct machine *machine = clients_pick(history);
 
 	if (machine)
