@@ -174,7 +174,8 @@ void world_isolate(struct machine *machine, uint64_t duration_ns);
 bool world_is_disturbed(const struct world *world, uint64_t since_ns);
 /*
  * Whether the cluster may have forgotten that a call counts in its run. A run's counts are not synced, and a call needs
- * only a majority to know them. So one lost memory can be enough if the other nodes missed the call, and else it takes two.
+ * only a majority to know them. So one lost memory can be enough if the other nodes missed the call, and else it takes
+ * two.
  */
 bool world_may_forget(const struct ask *call);
 

@@ -65,7 +65,8 @@ static const char *write_request(const struct order *order, struct bytes *target
 	switch (order->step) {
 	case SERVED_BACKGROUND:
 		bytes_print(target, "/v1/responses");
-		bytes_print(body, "{\"model\":\"%s\",\"background\":true,\"max_output_tokens\":%u,\"input\":\"sim-%u\"}",
+		bytes_print(body,
+			"{\"model\":\"%s\",\"background\":true,\"max_output_tokens\":%u,\"input\":\"sim-%u\"}",
 			order->model, order->max_tokens, order->id);
 		return "POST";
 	case SERVED_BACKGROUND_POLL:
@@ -203,8 +204,9 @@ static bool read_results(const struct order *order, const struct ask *ask)
 	for (size_t i = 0; i < ask->body.size; i++)
 		lines += ask->body.data[i] == '\n';
 	if (lines != order->lines_served)
-		broken(ask->machine->world->sim, "P19 an id works at any node", "batch %u has %u results, and %s sent %u",
-			order->id, order->lines_served, ask->machine->name, lines);
+		broken(ask->machine->world->sim, "P19 an id works at any node",
+			"batch %u has %u results, and %s sent %u", order->id, order->lines_served, ask->machine->name,
+			lines);
 	return false;
 }
 
@@ -359,8 +361,8 @@ static void upload(struct machine *machine)
 
 void clients_act(struct history *history)
 {
-	static void (*const menu[])(struct machine *machine) = {
-		call, call, call, call, call, stream, stream, respond_in_background, upload, clients_deposit, overreach};
+	static void (*const menu[])(struct machine * machine) = {call, call, call, call, call, stream, stream,
+		respond_in_background, upload, clients_deposit, overreach};
 	struct machine *machine = clients_pick(history);
 
 	if (machine)

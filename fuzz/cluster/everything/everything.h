@@ -76,7 +76,8 @@ struct order {
 	enum payer payer;
 	unsigned run;
 	const char *model;
-	unsigned max_tokens, tokens; /* of the output, or of each line's: what is asked for, and what the model writes */
+	unsigned max_tokens,
+		tokens; /* of the output, or of each line's: what is asked for, and what the model writes */
 	int64_t deposit_nusd;
 	bool overreaches; /* it asks for more than is left */
 
@@ -177,7 +178,7 @@ int64_t upstream_batch_nusd(const struct order *batch, unsigned lines);
 int64_t judge_left_nusd(struct history *history, enum payer payer); /* if the batches that run are completed */
 void judge_bill(struct order *order);                               /* its bill has grown */
 void judge_top_up(struct history *history);                         /* a new one is about to be charged */
-bool judge_may_be_unknown(const struct order *order); /* its id */
+bool judge_may_be_unknown(const struct order *order);               /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
 void judge_payments(struct history *history);
 void judge_statements(struct history *history);

@@ -86,9 +86,9 @@ static struct history *open_history(uint64_t seed)
 		world->machine_count = 4;
 	if (world->machine_count == world->seed_count)
 		world->faults &= ~(unsigned)FAULT_JOIN;
-	world->more_models = ", { id: " PLAIN_MODEL
-			     ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
-			     ", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
+	world->more_models =
+		", { id: " PLAIN_MODEL ", provider: p, upstream_model: gpt-4o-mini, price: { input: 1, output: 10 } }"
+		", { id: " HOSTED_MODEL ", provider: p, hosted: true, price: { input: 1, output: 10 } }";
 	world->relays = true;
 	world->context = history;
 	world->configure = configure;

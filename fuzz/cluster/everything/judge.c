@@ -14,7 +14,7 @@
 #define CRASH_NUSD INT64_C(50000000)     /* the manual's usual margin of a crash */
 #define PATIENCE_NS (100 * NS_PER_S)     /* the gateway repeats a top-up, and searches for a batch, for a minute */
 #define DRIFTED_NS (2 * NS_PER_S)        /* how far a clock has drifted at midnight, at most */
-#define RECOVERY_NS (10 * NS_PER_S) /* until the others see that a node is back */
+#define RECOVERY_NS (10 * NS_PER_S)      /* until the others see that a node is back */
 #define PAYMENT_SPREAD_NS (5 * NS_PER_S) /* until an owner's balance shows a payment */
 
 enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
@@ -193,7 +193,8 @@ bool judge_may_be_unknown(const struct order *order)
 /* An id that is lost gets 503 too, while any node that might have it is down. */
 static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 {
-	return order->site->state != SITE_THERE || judge_may_be_unknown(order) || world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
+	return order->site->state != SITE_THERE || judge_may_be_unknown(order) ||
+	       world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }
 
 void judge_status(const struct order *order, const struct ask *ask, bool names_id)
@@ -263,7 +264,8 @@ void judge_payments(struct history *history)
 
 	for (struct machine *machine = world->machines; machine < world->machines + world->machine_count; machine++) {
 		while (machine->state == MACHINE_UP) {
-			int64_t credited_nusd = read_balance(machine, "credited_usd"), paid_nusd = paid_in_nusd(history);
+			int64_t credited_nusd = read_balance(machine, "credited_usd"),
+				paid_nusd = paid_in_nusd(history);
 
 			if (credited_nusd == paid_nusd)
 				break;
@@ -422,8 +424,9 @@ static int64_t unspent_nusd(struct machine *machine, enum payer payer)
 		held_nusd += most_held_nusd(order);
 	}
 	if (unaccounted_nusd > held_nusd + most_written_off_nusd(history, payer))
-		broken(machine->world->sim, P7, "%s shows %" PRId64 " nano-USD of the %s as unaccounted, without a cause",
-			machine->name, unaccounted_nusd, payer_names[payer]);
+		broken(machine->world->sim, P7,
+			"%s shows %" PRId64 " nano-USD of the %s as unaccounted, without a cause", machine->name,
+			unaccounted_nusd, payer_names[payer]);
 	return nusd - unaccounted_nusd;
 }
 

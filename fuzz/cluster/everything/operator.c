@@ -141,7 +141,8 @@ static void leave(struct machine *machine)
 	struct history *history = history_of(machine);
 
 	if (!history->may_leave || sim_now_ns(history->world->sim) < history->busy_until_ns ||
-		(machine->index == 0 && machine->world->seed_count == 1) || machine == history->doomed || (votes(machine) && !has_spare_voter(history)))
+		(machine->index == 0 && machine->world->seed_count == 1) || machine == history->doomed ||
+		(votes(machine) && !has_spare_voter(history)))
 		return;
 	begin_change(history);
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
@@ -222,7 +223,7 @@ static void move_workspace(struct machine *machine)
 
 void operator_act(struct history *history)
 {
-	static void (*const menu[])(struct machine *machine) = {
+	static void (*const menu[])(struct machine * machine) = {
 		change_voter, change_voter, leave, leave, destroy, destroy, move_workspace};
 	struct machine *machine = clients_pick(history);
 
@@ -240,7 +241,8 @@ static void forfeit(struct history *history, struct site *site)
 	site->forfeited = true;
 	snprintf(body, sizeof(body), "{\"lost\":\"%016" PRIx64 "\",\"forfeit\":true}", site->id);
 	for (int second = 0; second < 300; second++) {
-		ask = ask_wait(ask_http(clients_pick(history), WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body));
+		ask = ask_wait(
+			ask_http(clients_pick(history), WORLD_MASTER_KEY, "POST", "/admin/cluster/rehome", body));
 		if (ask->status == 200) {
 			served(SERVED_FORFEIT);
 			return;

@@ -30,8 +30,8 @@ static void answer(struct connection *connection, unsigned status, struct bytes 
 {
 	struct sim *sim = connection->world->sim;
 
-	bytes_print(&connection->answer, "HTTP/1.1 %u X\r\ncontent-type: application/json\r\ncontent-length: %zu\r\n\r\n",
-		status, body->size);
+	bytes_print(&connection->answer,
+		"HTTP/1.1 %u X\r\ncontent-type: application/json\r\ncontent-length: %zu\r\n\r\n", status, body->size);
 	bytes_add(&connection->answer, bytes_slice(body));
 	bytes_free(body);
 	sim_after(sim, &connection->ready, sim_between(sim, NS_PER_MS, most_ns));

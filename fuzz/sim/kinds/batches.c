@@ -244,9 +244,8 @@ static void print_batch(const struct scenario *s, const struct call *batch, stru
 	bool ended = sim_now_ns(s->sim) >= object->ends_ns;
 	unsigned served = ended ? count_served(s, upload) : 0, failed = ended ? upload->line_count - served : 0;
 
-	batch_print_object(json,
-		&(struct batch_told){batch->id, upload->id, ended ? "completed" : "in_progress", object->created_s,
-			upload->line_count, served, failed});
+	batch_print_object(json, &(struct batch_told){batch->id, upload->id, ended ? "completed" : "in_progress",
+					 object->created_s, upload->line_count, served, failed});
 }
 
 static void run_line(struct scenario *s, struct call *line, const struct incoming *request)
