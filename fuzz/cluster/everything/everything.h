@@ -168,6 +168,7 @@ bool clients_have_finished(struct world *world);
 void operator_watch(struct history *history); /* call it several times a second */
 void operator_act(struct history *history);
 void operator_note_ending(struct machine *machine, bool crash);
+bool operator_may_lack_majority(struct history *history);
 void operator_give_up_the_gone(struct history *history); /* runs the world */
 
 /* upstream.c: the provider and the billing system. */

@@ -123,6 +123,8 @@ static uint64_t everything(uint64_t seed)
 	world_heal(world);
 	await_nodes(history);
 	history->healed = true;
+	if (operator_may_lack_majority(history))
+		operator_give_up_the_gone(history);
 	if (!world_run_until(world, 120 * NS_PER_S, clients_have_finished))
 		broken(world->sim, "P17 every order ends", "a client still waits after the faults");
 	operator_give_up_the_gone(history);

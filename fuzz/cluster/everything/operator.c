@@ -253,10 +253,20 @@ static void forfeit(struct history *history, struct site *site)
 		ask->status, (int)ask->body.size, ask->body.data);
 }
 
+/* A voter that leaves in a storm may be gone before it is voted out. With a second loss, the majority may be too. */
+bool operator_may_lack_majority(struct history *history)
+{
+	unsigned lost = 0;
+
+	FOR_EACH_SITE (site, history)
+		lost += site->state == SITE_DESTROYED || site->left_in_a_storm;
+	return lost > 1;
+}
+
 void operator_give_up_the_gone(struct history *history)
 {
 	FOR_EACH_SITE (site, history)
-		if (site->state == SITE_DESTROYED || site->left_in_a_storm)
+		if ((site->state == SITE_DESTROYED || site->left_in_a_storm) && !site->forfeited)
 			forfeit(history, site);
 	world_converge(history->world);
 }
