@@ -87,22 +87,24 @@ static void put_row(void *context, struct slice key, struct slice value)
 	rows->count++;
 }
 
-/* Rows that nothing reads any more, in the order of their keys: 0.1.0's lists by key, and 0.1.1's segments. */
-static const struct slice old_prefixes[] = {SLICE_INIT("k"), SLICE_INIT("r\1"), SLICE_INIT("s\1")};
+/* The keys that nothing reads any more, in order: 0.1.0's lists by key, and segments of all older versions. */
+static const struct old_keys {
+	char kind;
+	char end[2]; /* the prefix of the first key after them */
+} old_keys[] = {{'k', {'l'}}, {'r', {'r', SEGMENT_VERSION}}, {'s', {'s', SEGMENT_VERSION}}};
 
 /* Resumes at the last key removed, so that no step walks over the deletions of earlier steps. */
-static void sweep_prefix(struct indexer *indexer, struct rows *rows, struct kv_walk *walk, struct slice prefix)
+static void sweep_keys(struct indexer *indexer, struct rows *rows, struct kv_walk *walk, const struct old_keys *old)
 {
 	struct slice last = slice_of(indexer->swept, sizeof(indexer->swept));
-	int order = memcmp(last.data, prefix.data, prefix.size);
 
-	if (order > 0)
+	if (last.data[0] > old->kind)
 		return;
-	kv_walk_seek(walk, order == 0 ? last : prefix);
+	kv_walk_seek(walk, last.data[0] == old->kind ? last : slice_of(&old->kind, 1));
 	for (; kv_walk_valid(walk) && rows->count < WORK_A_STEP; kv_walk_next(walk), rows->count++) {
 		struct slice key = kv_walk_key(walk);
 
-		if (!slice_starts_with(key, prefix))
+		if (slice_compare(key, slice_of(old->end, sizeof(old->end))) >= 0)
 			break;
 		memcpy(indexer->swept, key.data, MIN(key.size, sizeof(indexer->swept)));
 		kv_batch_delete(rows->kv, rows->batch, KV_INDEX, key);
@@ -116,8 +118,8 @@ static int sweep_old_rows(struct indexer *indexer, struct rows *rows)
 
 	if (!walk)
 		return -EIO;
-	for (size_t i = 0; rc == 0 && i < sizeof(old_prefixes) / sizeof(*old_prefixes); i++) {
-		sweep_prefix(indexer, rows, walk, old_prefixes[i]);
+	for (size_t i = 0; rc == 0 && i < sizeof(old_keys) / sizeof(*old_keys); i++) {
+		sweep_keys(indexer, rows, walk, &old_keys[i]);
 		rc = kv_walk_error(walk);
 	}
 	indexer->all_swept = rows->count < WORK_A_STEP;

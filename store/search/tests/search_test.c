@@ -289,7 +289,7 @@ static void a_lost_column_is_made_up_for_and_reported(void **state)
 	assert_int_equal(wrong_block(world), 1);
 }
 
-static void key_rows_of_the_release_go(void **state)
+static void rows_of_earlier_releases_go(void **state)
 {
 	struct world *world = *state;
 
@@ -298,9 +298,8 @@ static void key_rows_of_the_release_go(void **state)
 
 		block_key(key + 2, block);
 		kv_batch_put(world->kv, world->batch, KV_INDEX, slice_of(key, sizeof(key)), SLICE("\1hash"));
-		for (const char *kind = "rs"; *kind;
-			kind++) { /* a head and a column of the first version of segments */
-			char old[23] = {*kind, 1};
+		for (const char *kind = "rs"; *kind; kind++) { /* a head and a column of each older version */
+			char old[23] = {*kind, (char)(1 + block % (SEGMENT_VERSION - 1))};
 
 			block_key(old + 2, block);
 			kv_batch_put(
@@ -310,8 +309,13 @@ static void key_rows_of_the_release_go(void **state)
 	write_batch(world);
 	index_all(world);
 	assert_int_equal(count_rows(world, SLICE("k")), 0);
-	assert_int_equal(count_rows(world, SLICE("r\1")) + count_rows(world, SLICE("s\1")), 0);
-	assert_true(count_rows(world, slice_of((char[]){'r', SEGMENT_VERSION}, 2)) > 0);
+	for (const char *kind = "rs"; *kind; kind++) {
+		const char current[] = {*kind, SEGMENT_VERSION};
+
+		assert_true(count_rows(world, slice_of(current, 2)) > 0);
+		assert_int_equal(count_rows(world, slice_of(current, 1)), count_rows(world, slice_of(current, 2)));
+	}
+	assert_int_equal(wrong_block(world), 0);
 }
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, open_world, close_world)
@@ -324,7 +328,7 @@ int main(void)
 		IN_WORLD(pages_have_each_receipt_once_and_in_order),
 		IN_WORLD(expired_receipts_leave_the_segments),
 		IN_WORLD(a_lost_column_is_made_up_for_and_reported),
-		IN_WORLD(key_rows_of_the_release_go),
+		IN_WORLD(rows_of_earlier_releases_go),
 	};
 
 	printf("seed %d\n", SEED);
