@@ -62,6 +62,8 @@ struct recorded recording_read(struct recording *recording, struct arena *arena,
 	if (!rest.size)
 		return (struct recorded){.cut = recording->cut};
 	text = arena_text(arena, rest.size);
+	if (text.full) /* Guardrails mask only a response that has a text, so its tool calls must not stand alone. */
+		return (struct recorded){.cut = recording->cut};
 	memset(recording->events.data + rest.size, 0, BUFFER_PADDING_BYTES);
 	while (rest.size) {
 		struct slice line = slice_cut(&rest, '\n');
