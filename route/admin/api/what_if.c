@@ -47,7 +47,7 @@ static bool read_budget(struct job *job, const struct json_parser *json, json_re
 	if (budget->kind > TENANT_WORKSPACE || !id.size || id.size > TENANT_ID_BYTES_MAX ||
 		!tenant_index_item(job->report.request->snapshot->keys, budget->kind, id))
 		return false;
-	memcpy(budget->id, id.data, id.size);
+	*(char *)mempcpy(budget->id, id.data, id.size) = '\0';
 	for (json_ref member = json_first(json, value); member != JSON_NONE; member = json_next(json, member))
 		members++;
 	return read_amount(json, value, "daily_usd", &budget->daily_nusd, &known) &&
