@@ -5,8 +5,9 @@ const FORBIDDEN = [
   [/\.(html|svg)$/, /<script(?![^>]*\ssrc=)|\son\w+=|javascript:/i, "an inline script"],
   [/\.(html|svg)$/, /<style|\sstyle=/i, "an inline style"],
   [/\.(html|svg|css)$/, /(?:src=|href=|url\(|@import\s*)["']?(?:\w+:|\/\/)/i, "an outside address"],
-  // The namespaces of SVG and XHTML are names, which nothing fetches. So are the issuers that the form for sign-in offers.
-  [/\.js$/, /https?:\/\/(?!www\.w3\.org\/|accounts\.google\.com\b|login\.microsoftonline\.com\/|cognito-idp\.<)\w/, "an outside address"],
+  // The namespaces of SVG and XHTML are names, which nothing fetches. So are the issuers that the form for sign-in
+  // offers: Google's has no path, and the others have a <BLANK> to fill in.
+  [/\.js$/, /https?:\/\/(?!www\.w3\.org\/|accounts\.google\.com["`]|[\w./-]+<[A-Z-]+>)\w/, "an outside address"],
 ];
 
 export function problems(files) {

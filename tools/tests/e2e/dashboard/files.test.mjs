@@ -53,7 +53,7 @@ const tests = {
       ["a.html", '<p style="color: red">', /inline style/],
       ["a.svg", "<style>", /inline style/],
       ["a.css", "a{background:url(//example.org/a)}", /outside address/],
-      ["a.js", '"https://example.org"', /outside address/],
+      ...["example.org", "accounts.google.com/gsi/client", "accounts.google.com.example.org", "login.microsoftonline.com/common"].map((address) => ["a.js", `"https://${address}"`, /outside address/]),
       ["a.js", "", /120000 bytes/, Buffer.alloc(120000)],
     ]) assert.match(problems([{ name, plain, brotli }]).join(), problem);
   },
