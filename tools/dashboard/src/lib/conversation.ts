@@ -1,6 +1,6 @@
 // Reads a stored request and its response as one list of messages, whichever API the client spoke.
 // A client may have sent anything, so whatever has an unknown shape is kept as JSON.
-import { type JsonObject, getPath, isObject, printJson } from "./json";
+import { type JsonObject, getPath, isObject, parseJson, printJson } from "./json";
 
 export interface StoredContent {
   request: unknown;
@@ -42,7 +42,7 @@ const flatText = (value: unknown) =>
 function argumentsText(value: unknown): string {
   let members = value;
   try {
-    if (typeof value === "string") members = JSON.parse(value);
+    if (typeof value === "string") members = parseJson(value);
   } catch {
     // A custom tool takes any text, and a stream may have been cut.
   }

@@ -78,6 +78,9 @@ const tests = {
     assert.equal((await messages(tab)).length, 22);
     await show(tab, (await call(world, "/v1/chat/completions", { model: "test/mock", messages: [7, null, [], { role: "constructor", content: { a: 1 }, tool_calls: [null] }] })).id);
     assert.match((await messages(tab)).flat().join(" "), /User 7 .*"a": 1/s);
+    const order = { id: "call_1", type: "function", function: { name: "refund", arguments: '{"order":12345678901234567891}' } };
+    await show(tab, (await call(world, "/v1/chat/completions", { model: "test/mock", messages: [{ role: "assistant", tool_calls: [order] }] })).id);
+    assert.deepEqual((await messages(tab))[0], ["Assistant", "Calls refund", "order: 12345678901234567891"]);
   },
 
   async "a failed call shows what the provider said, or that it is not stored"(tab, world) {
