@@ -1,5 +1,5 @@
 // Which keys a budget refuses now. Receipts tell it, so it holds for all nodes and within the admin's bounds.
-import { ask } from "./api";
+import { ApiError, ask } from "./api";
 import { type Budget, type Limit, budgetId, left, locate, windowAt } from "./budgets";
 import { DAY_MS, day, iso } from "./format";
 import { type List, useLoaded } from "./hooks";
@@ -51,6 +51,16 @@ async function firstRefusalMs(key: string, servedAt: string | undefined, signal:
   return Number.isFinite(dayMs) ? first("minute", iso(dayMs + DAY_MS)) : dayMs;
 }
 
+/** Receipts outlast a key that has left the file, or the admin's bounds. */
+async function findKey(id: string, signal: AbortSignal) {
+  try {
+    return await ask<Key>("GET", `/admin/keys/${id}`, { signal });
+  } catch (error) {
+    if (error instanceof ApiError && error.code === "key_not_found") return undefined;
+    throw error;
+  }
+}
+
 async function streakOf(id: string, signal: AbortSignal): Promise<Streak[]> {
   const newest = async (query: Query) =>
     (await rowsOf<Receipt>("/admin/receipts", { ...query, key: id, limit: 1 }, signal))[0];
@@ -58,7 +68,7 @@ async function streakOf(id: string, signal: AbortSignal): Promise<Streak[]> {
   const receipt = await newest({ status: 402, since: served?.timestamp });
   // A run's bound leaves the key's other runs alone, and a provider's own 402 has no scope.
   if (!receipt?.error?.scope || receipt.error.scope === "run") return [];
-  const key = (await rowsOf<Key>("/admin/keys", { search: id }, signal)).find((each) => each.id === id);
+  const key = await findKey(id, signal);
   if (key?.status !== "active") return [];
   const firstMs = await firstRefusalMs(id, served?.timestamp, signal);
   return [{ key, receipt, sinceMs: Math.min(firstMs, Date.parse(receipt.timestamp)) }];
