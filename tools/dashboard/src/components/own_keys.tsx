@@ -5,6 +5,7 @@ import { counted } from "../lib/format";
 import { type List, useGet } from "../lib/hooks";
 import { zoned } from "../lib/zone";
 import { FormOpener } from "./actions";
+import { Revoke } from "./keys";
 import { Card, Dialog, Loaded } from "./layout";
 import { Table, actionsColumn, textColumn } from "./table";
 import { Code, State, Time } from "./values";
@@ -14,18 +15,6 @@ interface OwnKey {
   name: string;
   expires_at: string;
 }
-
-const Revoke = ({ id, name }: OwnKey) => (
-  <FormOpener
-    label="Revoke"
-    title={`Revoke ${name}?`}
-    submit="Revoke"
-    danger
-    onSubmit={() => change(`Revoked ${name}`, "DELETE", `/v1/me/keys/${id}`)}
-  >
-    Whatever uses this key stops working at once.
-  </FormOpener>
-);
 
 export function OwnKeys({ max }: { max: number }) {
   const keys = useGet<List<OwnKey>>("/v1/me/keys");
@@ -60,7 +49,7 @@ export function OwnKeys({ max }: { max: number }) {
                 cell: ({ expires_at }) => <State of={Date.parse(expires_at) > Date.now() ? "active" : "expired"} />,
               },
               { title: zoned("Expires"), cell: ({ expires_at }) => <Time of={expires_at} /> },
-              actionsColumn((key) => <Revoke {...key} />),
+              actionsColumn(({ id, name }) => <Revoke name={name} path={`/v1/me/keys/${id}`} />),
             ]}
           />
         )}

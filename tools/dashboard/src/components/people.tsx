@@ -81,7 +81,7 @@ export function PeopleTable({ subject, tenants, filter }: PeopleProps) {
   );
 }
 
-export function OwnKeys({ workspace, user }: Record<"workspace" | "user", string>) {
+export function KeysOfPerson({ workspace, user }: Record<"workspace" | "user", string>) {
   return (
     <Card title="Own keys" about="Keys that this person has made. They act as the person.">
       <ListTable<PersonalKey>

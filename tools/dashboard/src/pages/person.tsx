@@ -1,6 +1,6 @@
 import { Page } from "../components/layout";
 import { Edit, Missing } from "../components/objects";
-import { OwnKeys } from "../components/people";
+import { KeysOfPerson } from "../components/people";
 import { LastRefusal } from "../components/refusal";
 import { CoveringBudgets, SettingsCard, SpentByKey, Usage, useBreakdown, useNewest } from "../components/usage";
 import { type Budget, covering, useBudgets, windowAt } from "../lib/budgets";
@@ -54,7 +54,7 @@ function Details({ workspace, user, tenants }: { workspace: Workspace; user: str
       </Usage>
       <div class="columns">
         <SpentByKey subject={subject} />
-        <OwnKeys workspace={workspace.id} user={user} />
+        <KeysOfPerson workspace={workspace.id} user={user} />
       </div>
       <SettingsCard
         about="The workspace has the same settings for each of its people."
