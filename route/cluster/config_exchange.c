@@ -1,7 +1,7 @@
 /* See config_exchange.h. The control thread and the cluster's share the struct under its mutex. No shard takes that. */
 #include "route/cluster/config_exchange.h"
 
-#include "core/json_write.h"
+#include "core/text.h"
 #include "route/cluster/internal.h"
 #include "store/sealed.h"
 
@@ -16,7 +16,7 @@
 #define FETCH_RETRY_NS NS_PER_S
 
 enum { CLASS_CONFIG = 13, RECORD_BYTES = 128 + CONFIG_REASON_BYTES, WANTED_MAX = 1024 };
-enum { SHARES = 1, COMPARES = 2, OVERRULED = 4, LACKS_SECRETS = 8 };
+enum { SHARES = 1, COMPARES = 2, OVERRULED = 4, LACKS_SECRETS = 8, IGNORES_EDIT = 16 };
 
 /* A node's record. */
 struct state {
@@ -30,7 +30,7 @@ struct state {
 struct config_exchange {
 	struct cluster *cluster;
 	pthread_mutex_t mutex;
-	bool offered, settled;
+	bool offered, settled, has_providers;
 	struct state own;
 	struct slice version, secrets, wanted; /* one allocation, in this order */
 	struct config_view view;
@@ -65,6 +65,7 @@ static void publish(struct config_exchange *exchange, struct gossip *gossip)
 	pack_u64(&writer, own->refused_id);
 	for (unsigned part = 0; part < MEANING_PARTS; part++)
 		pack_u64(&writer, own->meaning.of[part]);
+	pack_u64(&writer, own->meaning.tables);
 	pack_string(&writer, slice_of_string(own->reason));
 	record.value = packed(&writer);
 	if (!before || !slice_equal(before->value, record.value))
@@ -84,6 +85,7 @@ static uint32_t read_state(const struct gossip_record *record, struct state *sta
 	state->refused_id = unpack_u64(&reader);
 	for (unsigned part = 0; part < MEANING_PARTS; part++)
 		state->meaning.of[part] = unpack_u64(&reader);
+	state->meaning.tables = unpack_u64(&reader);
 	reason = unpack_string(&reader);
 	snprintf(state->reason, sizeof(state->reason), "%.*s", (int)reason.size, reason.data);
 	return reader.bad ? 0 : boot;
@@ -96,16 +98,22 @@ static bool state_of(const struct gossip *gossip, const struct gossip_member *me
 	       gossip_is_live(member);
 }
 
-static bool lacks_version(const struct config_exchange *exchange)
+static bool is_behind(const struct config_exchange *exchange)
 {
-	return exchange->own.flags & SHARES && config_stamp_is_after(exchange->view.newest, exchange->own.served) &&
-	       exchange->view.newest.id != exchange->own.refused_id;
+	return exchange->own.flags & SHARES && config_stamp_is_after(exchange->view.newest, exchange->own.served);
+}
+
+static bool should_fetch_version(const struct config_exchange *exchange)
+{
+	return is_behind(exchange) && exchange->view.newest.id != exchange->own.refused_id;
 }
 
 static void note_readiness(struct config_exchange *exchange)
 {
-	atomic_store(&exchange->cluster->awaits_config,
-		!exchange->offered || exchange->wanted.size || (!exchange->settled && lacks_version(exchange)));
+	bool awaits_version =
+		exchange->has_providers ? !exchange->settled && should_fetch_version(exchange) : is_behind(exchange);
+
+	atomic_store(&exchange->cluster->awaits_config, !exchange->offered || exchange->wanted.size || awaits_version);
 }
 
 static void note_unconfirmed(struct text *names, const struct gossip_member *member)
@@ -172,22 +180,25 @@ static const char *find_difference(const struct state *own, const struct state *
 
 	for (unsigned part = 0; part < MEANING_PARTS; part++)
 		parts |= (unsigned)(own->meaning.of[part] != state->meaning.of[part]) << part;
-	return own->flags & state->flags & COMPARES ? details[parts] : NULL;
+	return own->flags & state->flags & COMPARES && own->meaning.tables == state->meaning.tables ? details[parts]
+												    : NULL;
 }
 
 static const char *find_detail(enum cluster_problem problem, const struct state *own, const struct state *state)
 {
+	static const uint8_t flags[CLUSTER_PROBLEMS] = {[PROBLEM_CONFIG_CONFLICT] = OVERRULED,
+		[PROBLEM_CONFIG_EDIT_IGNORED] = IGNORES_EDIT,
+		[PROBLEM_SECRETS_MISSING] = LACKS_SECRETS};
+
 	if (problem == PROBLEM_CONFIG_DIFFERS)
 		return find_difference(own, state);
 	if (problem == PROBLEM_CONFIG_NOT_APPLIED)
 		return state->refused_id ? state->reason : NULL;
-	return state->flags & (problem == PROBLEM_CONFIG_CONFLICT ? OVERRULED : LACKS_SECRETS) ? "" : NULL;
+	return state->flags & flags[problem] ? "" : NULL;
 }
 
-/* Another release may have further settings, and so other hashes for the same meaning. */
 static void check(struct config_exchange *exchange, const struct gossip *gossip, enum cluster_problem problem)
 {
-	const char *release = gossip_member_at(gossip, 0)->is.version;
 	struct cluster_case found = {0};
 	struct state state;
 
@@ -195,10 +206,8 @@ static void check(struct config_exchange *exchange, const struct gossip *gossip,
 		const struct gossip_member *member = gossip_member_at(gossip, i);
 
 		found.node = member->is.name;
-		if (state_of(gossip, member, &state) &&
-			(problem != PROBLEM_CONFIG_DIFFERS ||
-				(!member->self && strcmp(member->is.version, release) == 0)))
-			found.detail = find_detail(problem, &exchange->own, &state);
+		if (state_of(gossip, member, &state))
+			found.detail = find_detail(problem, member->self ? &state : &exchange->own, &state);
 	}
 	cluster_note_problem(exchange->cluster, problem, found, found.detail);
 }
@@ -264,7 +273,7 @@ static void fetch(struct config_exchange *exchange, const struct gossip *gossip)
 
 	if (exchange->fetching || exchange->delivery || cluster_now_ns(exchange->cluster) < exchange->retry_ns)
 		return;
-	if (lacks_version(exchange)) {
+	if (should_fetch_version(exchange)) {
 		pack_u8(&request, DELIVERY_VERSION);
 	} else if (exchange->wanted.size && peers && exchange->own.refused_id != CONFIG_ID_OF_FILE) {
 		node = gossip_member_at(gossip, 1 + exchange->turn % peers)->is.id;
@@ -302,13 +311,6 @@ static void on_tick(void *context)
 	pthread_mutex_unlock(&exchange->mutex);
 }
 
-static void print_status(void *context, struct text *json)
-{
-	const struct config_exchange *exchange = context;
-
-	json_put_bool(json, "shared_config", cluster_settings(exchange->cluster)->shared_config);
-}
-
 /* ---- the control thread's side ---- */
 
 static void free_offer(struct config_exchange *exchange)
@@ -330,13 +332,15 @@ bool config_exchange_offer(struct config_exchange *exchange, const struct config
 	pthread_mutex_lock(&exchange->mutex);
 	free_offer(exchange);
 	exchange->offered = true;
+	exchange->has_providers = offer->has_providers;
 	exchange->version = slice_of(copy.start, offer->version.size);
 	exchange->secrets = slice_of(copy.start + offer->version.size, offer->secrets.size);
 	exchange->wanted = slice_of(copy.at - offer->wanted.size, offer->wanted.size);
 	exchange->own = (struct state){.served = offer->served,
 		.meaning = offer->meaning,
 		.flags = (offer->shares ? SHARES : 0) | (offer->compares ? COMPARES : 0) |
-			 (offer->overruled ? OVERRULED : 0) | (offer->wanted.size ? LACKS_SECRETS : 0)};
+			 (offer->overruled ? OVERRULED : 0) | (offer->wanted.size ? LACKS_SECRETS : 0) |
+			 (offer->ignores_edit ? IGNORES_EDIT : 0)};
 	note_readiness(exchange);
 	pthread_mutex_unlock(&exchange->mutex);
 	return true;
@@ -401,7 +405,7 @@ struct config_exchange *config_exchange_open(struct cluster *cluster)
 		&(struct gossip_class){
 			.class = CLASS_CONFIG, .kind = GOSSIP_DURABLE, .context = exchange, .changed = on_record});
 	cluster_serve(cluster, CLUSTER_SERVICE_CONFIG, serve, exchange);
-	cluster_add_user(cluster, &(struct cluster_user){.context = exchange, .tick = on_tick, .status = print_status});
+	cluster_add_user(cluster, &(struct cluster_user){.context = exchange, .tick = on_tick});
 	return exchange;
 }
 

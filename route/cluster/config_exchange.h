@@ -34,6 +34,8 @@ struct config_offer {
 	struct config_stamp served;
 	struct settings_meaning meaning;
 	bool shares, compares;
+	bool has_providers;   /* Without any, the node has no older configuration worth serving. */
+	bool ignores_edit;    /* The shared sections of its file were edited on the host. */
 	bool overruled;       /* The served version has replaced one that its author had not seen. */
 	struct slice version; /* the served one, for the members that ask */
 	/* The file's encrypted secrets: the id and a packed string of each that is known, and the ids of the others. */
@@ -82,7 +84,7 @@ static inline struct slice config_secret_find(struct slice secrets, const void *
 	return SLICE_NONE;
 }
 
-/* Any thread: the node has started, and lacks a version or secrets that the members have. */
+/* Any thread: the node lacks a version or secrets that it needs before it is ready. */
 bool cluster_awaits_config(const struct cluster *cluster);
 
 #endif

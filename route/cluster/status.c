@@ -73,6 +73,7 @@ static void print_status(struct text *json, const struct cluster *cluster, bool 
 	json_put_nonempty(json, "node", self->name);
 	print_hex(json, "id", self->id, 8);
 	json_put_nonempty(json, "region", self->region);
+	json_put_bool(json, "shared_config", cluster_settings(cluster)->shared_config);
 	if (cluster_restored_from(cluster))
 		print_hex(json, "restored_from", cluster_restored_from(cluster), 8);
 	json_put_array(json, "members");

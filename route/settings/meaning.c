@@ -85,12 +85,25 @@ static uint64_t hash_rows(const struct catalog_section *section, struct schema_w
 	return hash;
 }
 
+static uint64_t hash_table(const struct schema *schema, uint64_t hash)
+{
+	for (const struct schema_field *field = schema->fields; field < schema->fields + schema->count; field++) {
+		hash = hash_string(field->name, hash_string(field->fallback, hash + field->size));
+		for (const char *const *name = field->names; name && *name; name++)
+			hash = hash_string(*name, hash);
+		if (field->object)
+			hash = hash_table(field->object, hash);
+	}
+	return hash;
+}
+
 struct settings_meaning settings_meaning_make(const struct settings_load *load, const struct catalog_source *catalog)
 {
 	const struct settings *settings = load->settings;
 	struct config_report ignored; /* The rows were checked when their file was read. */
 	struct schema_walk walk = {.memory = load->scratch, .errors = &ignored, .warnings = &ignored};
-	struct settings_meaning meaning = {0};
+	struct settings_meaning meaning = {
+		.tables = hash_table(&provider_schema, hash_table(&model_schema, hash_table(&catalog_fact_schema, 0)))};
 
 	config_report_init(&ignored, load->scratch);
 	for (unsigned i = 0; i < settings->provider_count; i++)

@@ -16,6 +16,7 @@ enum meaning_part { MEANING_PROVIDERS, MEANING_MODELS, MEANING_PRICES, MEANING_P
 
 struct settings_meaning {
 	uint64_t of[MEANING_PARTS];
+	uint64_t tables; /* of the settings that this release has; the others compare only where it is equal */
 };
 
 /* Call once the deployments are derived, and before wildcards are expanded. */

@@ -139,6 +139,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} sees two members with the same name"
+      - alert: TollgateClusterConfiguration
+        expr: tollgate_cluster_problems{alarm=~"config_.*|secrets_missing"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} sees a problem with its cluster's configuration: {{ $labels.alarm }}"
       - alert: TollgateClusterAlarm
         expr: increase(tollgate_cluster_alarms_total[15m]) > 0
         labels: { severity: warning }

@@ -188,6 +188,14 @@ tests:
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - interval: 1m
     input_series:
+      - { series: 'tollgate_cluster_problems{instance="bad",alarm="config_differs"}', values: 1x30 }
+      - { series: 'tollgate_cluster_problems{instance="good",alarm="config_differs"}', values: 1x20 0x9 }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="TollgateClusterConfiguration",alertstate="firing"})
+        eval_time: 30m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - interval: 1m
+    input_series:
       - { series: 'tollgate_cluster_problems{instance="bad",alarm="equal_names"}', values: 1x30 }
       - { series: 'tollgate_cluster_problems{instance="good",alarm="equal_names"}', values: 1x20 0x9 }
     promql_expr_test:

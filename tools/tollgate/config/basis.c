@@ -4,7 +4,6 @@
 #include "core/pack.h"
 #include "route/settings/load.h"
 #include "route/settings/tables.h"
-#include "tools/tollgate/cli/private_file.h"
 #include "tools/tollgate/config/encrypted.h"
 
 #include <errno.h>
@@ -59,22 +58,13 @@ static int read_file(const char *data_dir, const char *name, struct slice *conte
 	return content->data ? rc : -EBADMSG;
 }
 
-static int write_file(const char *data_dir, const char *name, struct slice content, struct config_memory *memory)
-{
-	struct slice sealed = encrypted_seal(content, data_dir, memory);
-	char path[PATH_MAX + NAME_MAX];
-
-	snprintf(path, sizeof(path), "%s/%s", data_dir, name);
-	return memory->failed ? -ENOMEM : sealed.data ? private_file_replace(path, sealed) : -ENOKEY;
-}
-
-int basis_store_version(const char *data_dir, const struct stored_version *stored, struct config_memory *memory)
+struct slice basis_seal_version(const char *data_dir, const struct stored_version *stored, struct config_memory *memory)
 {
 	struct slice head = parts_join(slice_of(&stored->file_sections, sizeof(struct hash)),
 		stored->overruled ? SLICE("1") : SLICE("0"), memory);
 
-	return write_file(data_dir, BASIS_VERSION_FILE,
-		parts_join(head, shared_version_pack(&stored->version, memory), memory), memory);
+	return encrypted_seal(
+		parts_join(head, shared_version_pack(&stored->version, memory), memory), data_dir, memory);
 }
 
 static int read_version(const char *data_dir, struct stored_version *stored, struct config_memory *memory)
@@ -99,10 +89,9 @@ static struct slice read_secrets(const char *data_dir, struct config_memory *mem
 	return read_file(data_dir, BASIS_SECRETS_FILE, &secrets, memory) == 0 ? secrets : SLICE("");
 }
 
-int basis_store_secrets(const char *data_dir, struct slice secrets, struct config_memory *memory)
+struct slice basis_seal_secrets(const char *data_dir, struct slice secrets, struct config_memory *memory)
 {
-	secrets = parts_join(read_secrets(data_dir, memory), secrets, memory);
-	return secrets.size ? write_file(data_dir, BASIS_SECRETS_FILE, secrets, memory) : 0;
+	return encrypted_seal(parts_join(read_secrets(data_dir, memory), secrets, memory), data_dir, memory);
 }
 
 struct slice basis_reveal(struct slice yaml, const char *data_dir, struct config_memory *memory)
@@ -140,7 +129,8 @@ static bool find_version(struct making *making)
 	}
 	if (rc == -EBADMSG)
 		config_complain(report, 0, 0,
-			"%.200s/" BASIS_VERSION_FILE " cannot be decrypted (expected its key in TOLLGATE_KEK, "
+			"%.200s/" BASIS_VERSION_FILE
+			" cannot be decrypted (expected it undamaged, and its key in TOLLGATE_KEK, "
 			"TOLLGATE_KEK_PREVIOUS or kek; remove the file to fetch it from the other nodes again)",
 			making->data_dir);
 	else if (rc < 0 && rc != -ENOENT)
@@ -153,9 +143,16 @@ static void use_version(struct making *making)
 {
 	const struct config_parts *parts = &making->parts;
 	struct config_basis *basis = making->basis;
+	struct slice shared =
+		parts_read_shared(parts, basis->stored.version.text, making->request->fixes_keys, &making->scratch);
 	struct hash now = hash_of(parts->shared_plain);
 
-	if (parts->shared_plain.size && memcmp(&now, &basis->stored.file_sections, sizeof(now)) != 0)
+	if (!shared.data)
+		config_complain(&basis->errors, 0, 0,
+			"the shared configuration has a section that this node keeps for itself, or is not valid YAML");
+	basis->ignores_edit = parts->shared_plain.size && !slice_equal(parts->shared_plain, shared) &&
+			      memcmp(&now, &basis->stored.file_sections, sizeof(now)) != 0;
+	if (basis->ignores_edit)
 		config_complain(&basis->warnings, 0, 0,
 			"sections that the cluster shares were edited in this file, and the edit is not applied "
 			"(cluster.shared_config): make it through the admin API, and take those sections out of the file");

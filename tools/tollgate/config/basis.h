@@ -37,6 +37,7 @@ struct config_basis {
 	struct slice yaml;   /* what is loaded */
 	unsigned file_lines; /* Later lines of `yaml` are the shared version's. 0: there are none. */
 	bool shares;
+	bool ignores_edit; /* as in struct config_offer */
 	struct stored_version stored;
 	struct slice secrets, wanted; /* as in struct config_offer; with `wanted`, only the own sections are loaded */
 	bool offered;                 /* to the cluster */
@@ -61,8 +62,9 @@ struct slice basis_reveal(struct slice yaml, const char *data_dir, struct config
 struct slice shared_version_pack(const struct shared_version *version, struct config_memory *memory);
 bool shared_version_unpack(struct shared_version *version, struct slice bytes); /* it points into the bytes */
 
-/* Both return 0 or -errno. The second adds to the stored secrets. */
-int basis_store_version(const char *data_dir, const struct stored_version *stored, struct config_memory *memory);
-int basis_store_secrets(const char *data_dir, struct slice secrets, struct config_memory *memory);
+/* The contents of the two files. The second adds to the stored secrets. NULL data: as from encrypted_seal(). */
+struct slice basis_seal_version(
+	const char *data_dir, const struct stored_version *stored, struct config_memory *memory);
+struct slice basis_seal_secrets(const char *data_dir, struct slice secrets, struct config_memory *memory);
 
 #endif

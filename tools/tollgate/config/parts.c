@@ -118,3 +118,13 @@ bool parts_split(struct config_parts *parts, struct slice yaml, bool fixes_keys,
 	}
 	return !memory->failed;
 }
+
+struct slice parts_read_shared(
+	const struct config_parts *parts, struct slice shared, bool fixes_keys, struct config_memory *memory)
+{
+	const struct config_node *root = read_map(parts_join(parts->own_in_place, shared, memory), memory);
+
+	if (!root || !slice_equal(print_plain(root, true, fixes_keys, memory), parts->own_plain))
+		return SLICE_NONE;
+	return print_plain(root, false, fixes_keys, memory);
+}

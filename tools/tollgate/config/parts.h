@@ -20,6 +20,13 @@ bool parts_is_own(struct slice section, bool fixes_keys);
  */
 bool parts_split(struct config_parts *parts, struct slice yaml, bool fixes_keys, struct config_memory *memory);
 
+/*
+ * Returns what another node's `shared` means after these own sections, as in shared_plain. NULL data: it is no YAML
+ * there, or it would add to the own sections.
+ */
+struct slice parts_read_shared(
+	const struct config_parts *parts, struct slice shared, bool fixes_keys, struct config_memory *memory);
+
 struct slice parts_join(struct slice own, struct slice shared, struct config_memory *memory); /* see memory->failed */
 
 #endif

@@ -11,7 +11,9 @@
 #include "route/control/snapshot/tls.h"
 #include "route/outputs/telemetry/telemetry.h"
 #include "route/control/tenancy/tenancy.h"
+#include "tools/tollgate/config/basis.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -191,6 +193,21 @@ static void wait_until_current(struct node *node)
 	}
 }
 
+/* Takes the settings. A node whose stored version has gone would silently go back to its file's sections. */
+static int make_current(struct node *node, struct settings *settings, char *why, size_t why_bytes)
+{
+	const struct config_basis *served = basis_of(node_settings(node)), *loaded = basis_of(settings);
+
+	if (!loaded->shares || !config_stamp_is_after(served->stored.version.stamp, loaded->stored.version.stamp))
+		return node_reload(node, settings, why, why_bytes);
+	snprintf(why, why_bytes,
+		"data_dir/" BASIS_VERSION_FILE
+		" is missing, or older than the version that this node serves (any change "
+		"of the shared sections writes it again)");
+	settings_free(settings);
+	return -ESTALE;
+}
+
 static enum reload_result reload(struct run_config *config, struct node *node, struct settings *settings)
 {
 	char why[512];
@@ -205,7 +222,7 @@ static enum reload_result reload(struct run_config *config, struct node *node, s
 	if (config->job)
 		settings_changes(
 			settings_outline(node_settings(node)), settings_outline(settings), on_change, config->job);
-	if (node_reload(node, settings, why, sizeof(why)) < 0) {
+	if (make_current(node, settings, why, sizeof(why)) < 0) {
 		config->format = node_settings(node)->log.format;
 		run_say(config, LOG_ERROR, "tollgate: the configuration was not changed: %s", why);
 		snprintf(config->first_error, sizeof(config->first_error), "%s", why);
@@ -305,7 +322,7 @@ void run_config_follow_lists(struct run_config *config, struct node *node)
 	if (!provider_lists_tick(&config->lists, node_settings(node)))
 		return;
 	settings = load_unchanged(config, node_settings(node));
-	if (!settings || node_reload(node, settings, why, sizeof(why)) < 0) {
+	if (!settings || make_current(node, settings, why, sizeof(why)) < 0) {
 		run_say(config, LOG_WARN,
 			"tollgate: warning: a provider has listed its models, but they wait for a reload: %s", why);
 		return;

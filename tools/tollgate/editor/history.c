@@ -119,8 +119,9 @@ int history_add_shared(struct edit *edit, const struct shared_version *version)
 {
 	struct slice sealed = encrypted_seal(version->text, edit->editor->data_dir, &edit->memory);
 	struct hash hash = hash_of(version->text);
-	uint64_t id = (version->stamp.generation + 1) * SHARED_IDS +
-		      (uint64_t)(hash.bytes[0] << 16 | hash.bytes[1] << 8 | hash.bytes[2]) % SHARED_IDS;
+	/* The id is stored in the clear, so only a file's sections, which have no stamp, are named by their hash. */
+	uint64_t name = version->stamp.id ? version->stamp.id : (uint64_t)(hash.bytes[0] << 8 | hash.bytes[1]);
+	uint64_t id = (version->stamp.generation + 1) * SHARED_IDS + name % SHARED_IDS;
 	struct slice mark = slice_of_string(edit_print(edit, SHARED_MARK "%" PRIu64 "\n", id));
 
 	return sealed.data ? add(edit, version->text, parts_join(mark, sealed, &edit->memory), version->actor)

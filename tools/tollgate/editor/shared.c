@@ -70,6 +70,8 @@ static void offer(struct edit *edit)
 		.meaning = *settings_meaning(settings),
 		.shares = basis->shares,
 		.compares = settings->cluster.compare_config,
+		.has_providers = settings->provider_count,
+		.ignores_edit = basis->ignores_edit,
 		.overruled = basis->stored.overruled,
 		.version = shared_version_pack(&basis->stored.version, &edit->memory),
 		.secrets = basis->secrets,
@@ -96,12 +98,32 @@ static struct settings *load(struct edit *edit, const struct stored_version *sto
 	return settings;
 }
 
-/* The prices go first: a node that crashes in between still has its old version, and fetches the new one again. */
-static int store(struct edit *edit, const struct stored_version *next, const char *prices_draft)
+static const char *path_of(struct edit *edit, const char *name, bool draft)
 {
-	int rc = prices_store(edit->editor, next->version.prices.size ? prices_draft : NULL);
+	return edit_print(edit, "%s/%s%s", edit->editor->data_dir, name, draft ? ".tollgate-draft" : "");
+}
 
-	return rc < 0 ? rc : basis_store_version(edit->editor->data_dir, next, &edit->memory);
+/* For a file in data_dir. NULL data in `content`: it could not be encrypted. */
+static int write_draft(struct edit *edit, const char *name, struct slice content)
+{
+	const char *draft = path_of(edit, name, true);
+
+	unlink(draft); /* left by a crash */
+	if (edit->memory.failed)
+		return -ENOMEM;
+	return !content.data ? -ENOKEY : content.size > CONFIG_BYTES_MAX ? -EFBIG : private_file_create(draft, content);
+}
+
+static int commit_draft(struct edit *edit, const char *name)
+{
+	return rename(path_of(edit, name, true), path_of(edit, name, false)) < 0 ? -errno : 0;
+}
+
+static int store(struct edit *edit, const char *name, struct slice content)
+{
+	int rc = write_draft(edit, name, content);
+
+	return rc < 0 ? rc : commit_draft(edit, name);
 }
 
 static void add_to_history(struct edit *edit, const struct shared_version *version, struct slice file_sections)
@@ -118,25 +140,47 @@ static void add_to_history(struct edit *edit, const struct shared_version *versi
 			"tollgate: warning: this version may be missing from the history: %s", strerror(-rc));
 }
 
-/* Returns 0, -EINVAL if the errors were reported, or the disk's -errno. After an error the old version is current. */
-static int adopt(struct edit *edit, const struct shared_version *version, bool overruled)
+/* The prices go first: a node that crashes in between still has its old version, and fetches the new one again. */
+static int make_current(struct edit *edit, const struct stored_version *next)
 {
 	const struct editor *editor = edit->editor;
-	const char *draft = edit_print(edit, "%s.tollgate-draft", editor->price_update);
-	struct stored_version next = {*version, edit->basis->stored.file_sections, overruled};
-	struct config_parts loaded = {0};
-	int rc = split(edit, edit->basis->file, &loaded) ? 0 : -ENOMEM;
+	const char *prices = path_of(edit, PRICE_UPDATE_FILE, true);
+	int rc;
 
+	if (!run_config_try(editor->config, editor->node, edit->job, load(edit, next, prices)))
+		return -EINVAL;
+	rc = prices_store(editor, next->version.prices.size ? prices : NULL);
+	if (rc == 0)
+		rc = commit_draft(edit, BASIS_VERSION_FILE);
+	if (rc < 0)
+		run_config_revert(editor->config, editor->node, edit->snapshot);
+	return rc;
+}
+
+/*
+ * Both files are written before either is replaced, so a full disk changes nothing. Returns 0, -EINVAL if the errors
+ * were reported, or the disk's -errno. After an error the old version is current.
+ */
+static int adopt(struct edit *edit, const struct shared_version *version, bool overruled)
+{
+	struct stored_version next = {*version, edit->basis->stored.file_sections, overruled};
+	struct config_parts loaded;
+	int rc;
+
+	if (version->text.size > EDIT_FILE_BYTES_MAX)
+		return -EFBIG;
+	if (!split(edit, edit->basis->file, &loaded))
+		return -ENOMEM;
 	if (!edit->basis->stored.version.stamp.id)
 		next.file_sections = hash_of(loaded.shared_plain);
-	unlink(draft); /* left by a crash */
+	unlink(path_of(edit, PRICE_UPDATE_FILE, true));
+	rc = write_draft(edit, BASIS_VERSION_FILE, basis_seal_version(edit->editor->data_dir, &next, &edit->memory));
 	if (rc == 0 && version->prices.size)
-		rc = private_file_create(draft, version->prices);
-	if (rc == 0 && !run_config_try(editor->config, editor->node, edit->job, load(edit, &next, draft)))
-		rc = -EINVAL;
-	else if (rc == 0 && (rc = store(edit, &next, draft)) < 0)
-		run_config_revert(editor->config, editor->node, edit->snapshot);
-	unlink(draft);
+		rc = write_draft(edit, PRICE_UPDATE_FILE, version->prices);
+	if (rc == 0)
+		rc = make_current(edit, &next);
+	unlink(path_of(edit, PRICE_UPDATE_FILE, true));
+	unlink(path_of(edit, BASIS_VERSION_FILE, true));
 	if (rc == 0) {
 		add_to_history(edit, version, loaded.shared);
 		offer(edit);
@@ -151,14 +195,17 @@ static void refuse(struct edit *edit, struct slice code, const char *message)
 	reload_job_refuse(edit->job, 409, code, message, SLICE_NONE);
 }
 
-/* Of two changes that were made at once, all nodes take the one with the higher id. */
+/* Of two changes at once, all nodes take the one with the higher id. This thread also writes the log, as it waits. */
 static void await_members(struct edit *edit, struct config_exchange *exchange, struct config_stamp stamp)
 {
 	uint64_t deadline_ns = clock_monotonic_ns() + CONFIRM_WAIT_NS;
+	struct log *log = node_gateway(edit->editor->node)->log;
 	struct config_view view;
 	bool lost;
 
 	do {
+		if (log)
+			log_flush(log);
 		poll(NULL, 0, CONFIRM_POLL_MS);
 		config_exchange_view(exchange, &view);
 		lost = view.newest.generation == stamp.generation && view.newest.id > stamp.id;
@@ -203,7 +250,7 @@ static void publish(struct edit *edit, struct slice text, struct slice prices)
 	next.stamp.generation = MAX(view.generation_max, served->stamp.generation) + 1;
 	rand_system(&next.stamp.id, sizeof(next.stamp.id));
 	next.stamp.id |= 1;
-	rc = edit->memory.failed ? -ENOMEM : next.text.size > EDIT_FILE_BYTES_MAX ? -EFBIG : adopt(edit, &next, false);
+	rc = adopt(edit, &next, false);
 	if (rc == -EINVAL)
 		reload_job_finish(edit->job, RELOAD_REFUSED);
 	else if (rc < 0)
@@ -271,7 +318,7 @@ void shared_apply(struct edit *edit, struct slice text)
 
 /* ---- a change at another node ---- */
 
-/* A node that is further behind than the ancestors reach takes itself for one. */
+/* Whether `version` was made without the served one. Beyond the ancestors that it lists, nobody can tell. */
 static bool undoes(const struct shared_version *version, const struct shared_version *served)
 {
 	const uint64_t id = htole64(served->stamp.id);
@@ -306,7 +353,7 @@ static void receive_version(struct edit *edit, struct config_exchange *exchange,
 static void receive_secrets(struct edit *edit, struct config_exchange *exchange, struct slice secrets)
 {
 	const struct editor *editor = edit->editor;
-	int rc = basis_store_secrets(editor->data_dir, secrets, &edit->memory);
+	int rc = store(edit, BASIS_SECRETS_FILE, basis_seal_secrets(editor->data_dir, secrets, &edit->memory));
 
 	if (rc == 0 && !run_config_try(editor->config, editor->node, NULL, load(edit, NULL, editor->price_update)))
 		rc = -EINVAL;
@@ -316,10 +363,13 @@ static void receive_secrets(struct edit *edit, struct config_exchange *exchange,
 /* One start with TOLLGATE_KEK_PREVIOUS moves both files to the new key. */
 static void reseal(struct edit *edit)
 {
-	int rc = basis_store_secrets(edit->editor->data_dir, SLICE(""), &edit->memory);
+	const char *data_dir = edit->editor->data_dir;
+	int rc = 0;
 
+	if (access(path_of(edit, BASIS_SECRETS_FILE, false), F_OK) == 0)
+		rc = store(edit, BASIS_SECRETS_FILE, basis_seal_secrets(data_dir, SLICE(""), &edit->memory));
 	if (rc == 0 && edit->basis->stored.version.stamp.id)
-		rc = basis_store_version(edit->editor->data_dir, &edit->basis->stored, &edit->memory);
+		rc = store(edit, BASIS_VERSION_FILE, basis_seal_version(data_dir, &edit->basis->stored, &edit->memory));
 	if (rc < 0)
 		run_say(edit->editor->config, LOG_WARN,
 			"tollgate: warning: the shared configuration stays under its previous key: %s", strerror(-rc));

@@ -113,17 +113,51 @@ const shared = {
     await expectKeySent(n2, "of-second", SECRET);
   },
 
-  "a host's edit is reported, and a reload, check and upgrade keep the shared version": async ({ nodes: [, n2] }) => {
+  "a host's edit is reported, and a reload, check and upgrade keep the shared version": async ({ nodes: [n1, n2] }) => {
     assert.deepEqual((await n2.admin("POST", "/admin/reload")).body.warnings.filter((line) => /not applied/.test(line)), []);
-    fs.writeFileSync(n2.gateway.file, n2.text().replace("id: first", "id: edited"));
+    fs.writeFileSync(n2.gateway.file, n2.text().replace("id: first", "id: edited").replace("upstream-secret", '"${NOT_SET}"'));
     const { body } = await n2.admin("POST", "/admin/reload");
     assert.equal(body.change_count, 0);
     assert.match(body.warnings.join("\n"), /the edit is not applied/);
     const checked = await command(n2, "check", "-c", n2.gateway.file);
     assert.match(checked.stdout, /good: 2 providers, 2 models/);
     assert.match(checked.stderr, /the edit is not applied/);
+    assert.equal((await until(() => problem(n1, "config_edit_ignored"), "n1 reports the edit")).node, "n2");
     await n2.handOver();
     assert.deepEqual([await n2.ready(), await serves(n2, "of-second"), await serves(n2, "edited")], [true, true, false]);
+    await until(async () => !(await problem(n1, "config_edit_ignored")), "the former file ends the alarm");
+  },
+
+  "a file that has the shared version's sections is no edit": async ({ nodes: [n1] }) => {
+    const before = fs.readFileSync(n1.gateway.file, "utf8"), { document } = await shown(n1);
+    const secrets = ["upstream-secret", SECRET, KEY];
+    for (const [i, holder] of document.providers.map(({ credentials }) => credentials[0]).entries()) holder.api_key = secrets[i];
+    document.keys[0].secret = KEY;
+    const own = before.replace(/^(providers|models|keys):.*\n( .*\n)*/gm, "");
+    const sections = ["providers", "models", "keys", "drain_timeout_ms"].map((name) => `${name}: ${JSON.stringify(document[name])}\n`);
+    fs.writeFileSync(n1.gateway.file, own + sections.join(""));
+    const { body } = await n1.admin("POST", "/admin/reload");
+    fs.writeFileSync(n1.gateway.file, before);
+    assert.equal((await n1.admin("POST", "/admin/reload")).status, 200);
+    assert.deepEqual(body.warnings.filter((line) => /not applied/.test(line)), []);
+  },
+
+  "a reload does not go back to the file when the stored version has gone": async ({ nodes: [n1] }) => {
+    fs.rmSync(`${n1.store}/shared-config`);
+    assert.match(JSON.stringify((await n1.admin("POST", "/admin/reload")).body), /shared-config is missing/);
+    assert.ok(await serves(n1, "of-second"));
+    await changed(n1, [addModel("writes-it-again")]);
+    assert.equal((await n1.admin("POST", "/admin/reload")).status, 200);
+  },
+
+  "a change that cannot be stored leaves no prices behind, and a crash's draft stops nothing": async ({ nodes: [n1] }) => {
+    const draft = `${n1.store}/shared-config.tollgate-draft`;
+    fs.mkdirSync(draft);
+    const { body } = await n1.admin("PUT", "/admin/catalog", { text: PRICES });
+    fs.rmdirSync(draft);
+    assert.deepEqual([body.error?.code, storedPrices(n1)], ["config_read_only", null]);
+    fs.writeFileSync(draft, "left by a crash");
+    await changed(n1, [addModel("after-a-crash")]);
   },
 
   "another node's change does not apply an edit that waits for its reload": async (cluster) => {
@@ -189,6 +223,24 @@ const shared = {
       /Ended alarm config_not_applied, node n3:\n {2}A node could not apply.*THIRD_KEY.*\n {2}Raised at 2\S+, ended at 2/);
   },
 
+  "a node without providers is not ready until it can apply the shared version": async (cluster) => {
+    const n5 = await cluster.add({ config: (node) => file(node).replace(/^(providers|models|keys):.*\n( .*\n)*/gm, "") });
+    await n5.start();
+    await until(() => problem(n5, "config_not_applied"), "n5 has refused the version");
+    await until(async () => (await n5.status()).members.filter(({ state }) => state === "alive").length === 5, "n5 knows all");
+    await cluster.converged();
+    await agreed(cluster.nodes.slice(0, 4));
+    assert.ok((await changed(cluster.nodes[0], [addModel("beside-n5")])).unconfirmed.includes("n5"));
+    const wasReady = await n5.ready();
+    await n5.stop();
+    assert.equal(wasReady, false);
+    n5.options.env = { THIRD_KEY: "key-of-n5" };
+    await n5.start();
+    await until(() => n5.ready(), "n5 is ready");
+    assert.ok(await serves(n5, "beside-n5"));
+    await n5.stop();
+  },
+
   "the shared version survives a backup and a new TOLLGATE_KEK, without the other nodes": async (cluster) => {
     const n4 = cluster.nodes[3], backups = path.join(cluster.folder, "backups"), { env } = n4.options, kek = ringKey();
     const backup = await command(n4, "backup", "-d", n4.store, backups);
@@ -204,11 +256,15 @@ const shared = {
       assert.ok((await shown(n4)).document.models.some(({ id }) => id === "while-down"));
       await n4.stop();
     }
+    fs.truncateSync(`${n4.store}/shared-config`, 100);
+    const damaged = await command(n4, "run", "-c", n4.gateway.file);
+    assert.deepEqual([damaged.code, /shared-config cannot be decrypted/.test(damaged.stderr)], [1, true], damaged.stderr);
   },
 
   "of two changes at once, one is refused or reported": async (cluster) => {
-    const nodes = cluster.nodes.slice(0, 3), { version } = await shown(nodes[0]);
+    const nodes = cluster.nodes.slice(0, 3);
     await agreed(nodes);
+    const { version } = await shown(nodes[0]);
     const answers = await Promise.all(nodes.map((node) => patch(node, [addModel(`at-${node.name}`)], version)));
     await agreed(nodes);
     const ids = (await shown(nodes[0])).document.models.map(({ id }) => id);
@@ -235,12 +291,18 @@ const shared = {
 };
 
 const apart = {
-  "config_differs names a node whose files mean something else": ({ build }) => {
+  "config_differs names a node whose files mean something else, also in another release": ({ build }) => {
     const otherWords = { models: "  - { price: { output: 2.0, input: 1.00 }, id: first, deployments: [{ provider: mock, upstream_model: mock }] }" };
     const cheaper = { models: "  - { id: first, provider: mock, upstream_model: mock, price: { input: 0.4, output: 2 } }" };
     const config = (node) => file(node).replace("upstream-secret", `secret-of-${node.name}`);
-    return withCluster(build, { config, nodes: [{}, otherWords, { ...cheaper, cluster: { compare_config: false } }, cheaper] }, async ({ nodes }) => {
-      const [n1, n2, n3, n4] = nodes;
+    return withCluster(build, { config, nodes: [{}, otherWords, { ...cheaper, cluster: { compare_config: false } }] }, async (cluster) => {
+      const { nodes } = cluster, [n1, n2, n3] = nodes, n4 = await cluster.add(cheaper);
+      const { version } = (await n1.status()).members[0];
+      fs.writeFileSync(`${n4.dataDir}/tollgate`, fs.readFileSync(`${build}/tollgate`, "latin1").replaceAll(`${version}\0`, `9${version.slice(1)}\0`),
+        { encoding: "latin1", mode: 0o700 });
+      n4.build = n4.dataDir;
+      await n4.start();
+      assert.notEqual((await n4.status()).members[0].version, version);
       for (const node of [n1, n2]) {
         const { node: name, message } = await until(() => problem(node, "config_differs"), `${node.name} has the problem`);
         assert.deepEqual([name, message.split(". ").at(-1)], ["n4", "The models differ."]);

@@ -61,11 +61,29 @@ static void own_sections_keep_their_lines(void **state)
 	config_memory_fini(&memory);
 }
 
+static void a_shared_text_cannot_reach_own_sections(void **state)
+{
+	static const char *const refused[] = {"proxy: { url: x }\n", "  file: /tmp/log\nmodels: []\n", "log: {}\n",
+		"keys: []\n", "models: [\n", "---\nio: epoll\n"};
+	struct config_memory memory;
+	struct config_parts parts;
+
+	(void)state;
+	config_memory_init(&memory, 1 << 20);
+	assert_true(parts_split(&parts, SLICE("models: []\nlog:\n  level: info\n"), true, &memory));
+	expect_text(parts_read_shared(&parts, SLICE("models:\n- id: info\n"), true, &memory), PLAIN_SHARED);
+	assert_non_null(parts_read_shared(&parts, SLICE(""), true, &memory).data);
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
+		assert_null(parts_read_shared(&parts, slice_of_string(refused[i]), true, &memory).data);
+	config_memory_fini(&memory);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_text_is_split),
 		cmocka_unit_test(own_sections_keep_their_lines),
+		cmocka_unit_test(a_shared_text_cannot_reach_own_sections),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
