@@ -197,6 +197,7 @@ static const char *find_detail(enum cluster_problem problem, const struct state 
 	return state->flags & flags[problem] ? "" : NULL;
 }
 
+/* This node's record may lag behind its offer, so the two are not compared. */
 static void check(struct config_exchange *exchange, const struct gossip *gossip, enum cluster_problem problem)
 {
 	struct cluster_case found = {0};
