@@ -239,6 +239,8 @@ static void serve(void *context, struct cluster_request *request)
 {
 	const struct stored_service *service = context;
 
+	if (peers_serve_roll_call(service->cluster, request))
+		return;
 	if (request->body.size && (uint8_t)request->body.data[0] >= STORED_OTHER_MIN)
 		service->other(service->other_context, request);
 	else

@@ -98,12 +98,24 @@ static bool is_offer_good(const struct escrow_top_up *top_up)
 	return top_up->offer == ESCROW_TOP_UP_ASKED;
 }
 
+/* A workspace may have moved since its balance was found to be low. Two nodes that chose at once would choose two ids.
+ */
+static bool is_home(const struct escrow_top_up *top_up)
+{
+	const struct escrow_service *service = top_up->service;
+
+	return !service->stopping &&
+	       escrow_home(service->escrow, top_up->tenant->hash).holder == cluster_self(service->options.cluster)->id;
+}
+
 static int choose(struct escrow_top_up *top_up)
 {
 	uint8_t bytes[BYTES_MAX];
 	struct packer value = PACKER(bytes);
 	struct opened opened;
 
+	if (!is_home(top_up))
+		return -EHOSTUNREACH;
 	if (find_open(top_up->service, top_up->tenant, &opened) && top_up->offer != ESCROW_TOP_UP_ASKED) {
 		top_up->amount_nusd = opened.amount_nusd;
 		memcpy(top_up->reference, opened.reference.data, opened.reference.size);
