@@ -240,7 +240,7 @@ static void die_in_a_sync(struct machine *machine)
 	sim_after(machine->world->sim, &machine->crash, 300 * NS_PER_MS);
 }
 
-/* Without a forfeit the bound stays. With one, a node that has heard nothing may lend the whole limit again. */
+/* Without a forfeit the bound stays. With one, the node that is asked may have heard nothing of the gone one. */
 static void give_up_the_gone(struct run *run, struct machine *machine)
 {
 	struct audit *audit = &run->audit;
@@ -248,11 +248,12 @@ static void give_up_the_gone(struct run *run, struct machine *machine)
 	/* Without a majority the operator would vouch that the silent voters have stopped, and they may not have. */
 	if (!majority_reached(cluster_majority(node_gateway(machine->node)->services.cluster)))
 		return;
-	for (const struct audited_node *node = audit->nodes; node < audit->nodes + AUDIT_NODES_MAX; node++) {
+	for (struct audited_node *node = audit->nodes; node < audit->nodes + AUDIT_NODES_MAX; node++) {
 		if (!audit_is_gone(audit, node) || seems_live(machine, node))
 			continue;
 		declare_lost(machine, node, run->hasty);
-		audit->bound += run->hasty ? amount_of(run, INT64_C(100) * PERCENT_TOKENS) : 0;
+		if (run->hasty)
+			audit_allow_forfeit(audit, node);
 	}
 }
 

@@ -143,4 +143,4 @@ static uint64_t newcomer(uint64_t seed)
 		broken(world->sim, "P19 an id works at any node", "%s answered %u", sleeper->name, ask->status);
 	return world_close(world);
 }
-WORKLOAD(newcomer, .on_request = true);
+WORKLOAD(newcomer, .sampled = true);

@@ -134,4 +134,4 @@ static uint64_t everything(uint64_t seed)
 	judge_the_rest(history, PAYER_BALANCE);
 	return world_close(world);
 }
-WORKLOAD(everything, .kinds = kinds, .on_request = true);
+WORKLOAD(everything, .kinds = kinds);
