@@ -125,8 +125,7 @@ static int add_row(void *context, struct slice name, const struct counter *count
 	return rc == 0 && summing->rows == COUNTER_TAG ? add(summing, COUNTER_TOTAL, workspace, counter) : rc;
 }
 
-/* The rows that the query adds up. Beside those of its dimension, a statement needs the workspaces' for its remainder.
- */
+/* The rows that the query adds up. A statement also needs those of the workspaces, for its remainder. */
 static uint32_t summed_rows(const struct store_query *query)
 {
 	uint32_t rows = query->spend_export->is_statement ? 1u << whole_rows(query) : 0;

@@ -41,6 +41,11 @@ struct totals_node {
 	struct trie windows;         /* budgets.c: its sums, by the window's kind and first day */
 };
 
+static inline uint64_t totals_born_day(const struct totals_node *node)
+{
+	return node->is.born_ms / 1000 / DAY_S;
+}
+
 struct listed_day {
 	uint32_t day;
 	uint64_t receipts;

@@ -50,21 +50,27 @@ static struct totals_node *node_of(struct totals *totals, uint64_t id)
 	return &totals->nodes[totals->node_count++];
 }
 
+/* What a restored store has inherited comes off the share of another node, whose sums then change too. */
 static void on_record(void *context, const struct gossip_record *record, const struct gossip_record *before)
 {
-	struct totals_node *node = node_of(context, record->origin);
+	struct totals *totals = context;
+	struct totals_node *node = node_of(totals, record->origin);
 	struct unpacker id = unpacker_over(record->id);
 	uint8_t kind = unpack_u8(&id);
 	uint32_t day = unpack_u32(&id);
+	bool may_be_inherited = false;
 
-	(void)before;
-	if (node && kind == TOTALS_NODE)
+	if (node && kind == TOTALS_NODE) {
 		read_node(record->value, &node->is);
-	if (!node || id.bad || day > UINT16_MAX)
-		return;
-	node->first_day = MIN(node->first_day, day);
-	node->end_day = MAX(node->end_day, day + 1);
-	totals_forget_windows(node);
+		may_be_inherited = !before;
+	} else if (node && !id.bad && day <= UINT16_MAX) {
+		node->first_day = MIN(node->first_day, day);
+		node->end_day = MAX(node->end_day, day + 1);
+		totals_forget_windows(node);
+		may_be_inherited = kind == TOTALS_INHERITED || day < totals_born_day(node);
+	}
+	for (size_t i = 0; may_be_inherited && node->is.restored_from && i < totals->node_count; i++)
+		totals_forget_windows(&totals->nodes[i]);
 }
 
 static struct sheet sheet_of(struct totals *totals, uint64_t node, enum totals_kind kind, uint32_t day)
@@ -110,7 +116,7 @@ bool totals_share(struct totals *totals, const struct totals_node *node, uint32_
 	*share = (struct day_share){.day = day};
 	totals_sheets(totals, node->id, day, &share->base, &share->changes);
 	heir = share->base.receipts ? find_heir(totals, node) : NULL;
-	if (heir && day < heir->is.born_ms / 1000 / DAY_S)
+	if (heir && day < totals_born_day(heir))
 		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
 	else if (heir)
 		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);

@@ -16,6 +16,7 @@ enum {
 	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only SHEET_BRIEF */
 	ROUND_BYTES_MAX = 4 << 20,
 	UNSENT_S = 10,
+	LONG_CALL_S = 600,
 	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 5 * PACK_VARINT_BYTES_MAX,
 };
 #define ROUND_NS (3 * NS_PER_S)
@@ -27,8 +28,7 @@ static uint64_t now_s(struct totals *totals)
 
 /* ---- records ---- */
 
-/* `since_day`: the first day whose sheet may be behind; UINT32_MAX: none is. After a failure the next call repeats it.
- */
+/* `since_day` is the first day whose sheet may be behind; UINT32_MAX: none is. The next call repeats a failed write. */
 static void write_node(struct totals *totals, uint32_t since_day)
 {
 	struct node_record *own = &totals->nodes[0].is, node = *own;
@@ -85,7 +85,7 @@ static int write_day(struct totals *totals, uint32_t day)
 	sheet->end_s = time_s < start_s ? start_s + DAY_S : MIN(MAX(time_s + 1, changes.end_s), start_s + DAY_S);
 	changes = sheet_changes(&base, sheet, memory);
 	publisher->changes_bytes += sheet_bytes(&changes, SHEET_FULL);
-	if (publisher->changes_bytes < bytes && sheet->receipts > base.receipts &&
+	if (publisher->changes_bytes < bytes && sheet->receipts >= base.receipts &&
 		publisher->dimensions == SHEET_FULL) {
 		rc = write_sheet(totals, TOTALS_CHANGES, day, &changes);
 	} else {
@@ -95,7 +95,7 @@ static int write_day(struct totals *totals, uint32_t day)
 	free(memory);
 	if (rc == 0 && publisher->dimensions != SHEET_FULL)
 		rc = write_sheet(totals, TOTALS_CHANGES, day, &(struct sheet){0});
-	if (rc == 0 && publisher->inherits && day >= totals->nodes[0].is.born_ms / 1000 / DAY_S)
+	if (rc == 0 && publisher->inherits && day >= totals_born_day(&totals->nodes[0]))
 		rc = write_sheet(totals, TOTALS_INHERITED, day, sheet);
 	return rc;
 }
@@ -156,9 +156,10 @@ static uint32_t first_unsent_day(struct totals *totals, uint32_t otherwise)
 	return otherwise;
 }
 
-static uint32_t today(struct totals *totals)
+/* A call counts on the day on which it began, so those that end soon after midnight may change the day before. */
+static uint32_t first_open_day(struct totals *totals)
 {
-	return (uint32_t)(now_s(totals) / DAY_S);
+	return (uint32_t)((now_s(totals) - LONG_CALL_S) / DAY_S);
 }
 
 /* After an error the node's record still says that calls are missing, so a later round tries again. */
@@ -170,7 +171,7 @@ static void end_round(struct totals *totals)
 
 	publisher->working = publisher->inherits = false;
 	if (publisher->speaks)
-		write_node(totals, first_unsent_day(totals, is_busy ? today(totals) : UINT32_MAX));
+		write_node(totals, first_unsent_day(totals, is_busy ? first_open_day(totals) : UINT32_MAX));
 }
 
 static void on_worked(struct store_work *work);
@@ -184,8 +185,7 @@ static void start_work(struct totals *totals, void (*run)(struct store_work *wor
 	store_work_start(totals->store, &totals->publisher.work);
 }
 
-/* Goes back to the next day that needs a new sheet, because it has new calls or has to become brief. False: none does.
- */
+/* Goes back to the next day that has new calls, or whose sheet has to become brief. False: there is none. */
 static bool find_next_day(struct totals *totals)
 {
 	struct publisher *publisher = &totals->publisher;
@@ -216,7 +216,7 @@ static void on_worked(struct store_work *work)
 		publisher->kept_bytes += sheet_bytes(&publisher->sheet, SHEET_FULL);
 		publisher->day_count -= publisher->result == 0;
 	} else if (publisher->speaks && publisher->result == 0 && first_unsent_day(totals, UINT32_MAX) != UINT32_MAX) {
-		write_node(totals, first_unsent_day(totals, today(totals)));
+		write_node(totals, first_unsent_day(totals, first_open_day(totals)));
 	}
 	if (publisher->speaks && publisher->result == 0 && find_next_day(totals))
 		start_work(totals, scan_day);
@@ -261,7 +261,7 @@ void totals_publish_tick(struct totals *totals)
 	if (publisher->working || !may_write(totals))
 		return;
 	if (publisher->looked && receipts != publisher->seen_receipts && !own->unsent_until_s)
-		write_node(totals, today(totals));
+		write_node(totals, first_open_day(totals));
 	if (!publisher->looked || ((own->unsent_until_s || publisher->day_count) &&
 					  shard_now_ns(cluster_thread(totals->cluster)) >= publisher->due_ns))
 		begin_round(totals, receipts);

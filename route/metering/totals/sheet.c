@@ -6,6 +6,7 @@
 
 enum { FIGURES = 4 + SAVINGS_PARTS, FIGURES_BYTES_MAX = FIGURES * PACK_VARINT_BYTES_MAX };
 enum { ROW_BYTES_MAX = COUNTER_KEY_BYTES_MAX + FIGURES_BYTES_MAX + 2 * PACK_VARINT_BYTES_MAX };
+enum { WORKSPACE_BYTES_LEAST = 4096 };
 
 /* A later version may add dimensions behind these, and figures behind a row's. */
 struct sheet sheet_read(struct slice bytes)
@@ -108,22 +109,64 @@ static struct slice seek(struct cursor *cursor, struct slice name)
 
 /* ---- from the counters ---- */
 
-static int scan_dimension(struct kv_walk *walk, struct slice prefix, size_t room_bytes, struct packer *writer)
+/* The first key behind those of this key's workspace. */
+static struct slice workspace_end(struct slice key, size_t prefix_bytes, char memory[static COUNTER_KEY_BYTES_MAX + 1])
 {
-	size_t start = packed_bytes(writer);
+	struct slice name = slice_after(key, prefix_bytes);
+	size_t bytes = prefix_bytes + slice_cut(&name, '\0').size;
 
-	for (kv_walk_seek(walk, prefix); kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix);
-		kv_walk_next(walk)) {
+	memcpy(memory, key.data, bytes);
+	memory[bytes] = 1;
+	return slice_of(memory, bytes + 1);
+}
+
+/* Skips a workspace's rows beyond `share_bytes`. -E2BIG: the room is used up. */
+static int scan_rows(
+	struct kv_walk *walk, struct slice prefix, size_t room_bytes, size_t share_bytes, struct packer *writer)
+{
+	size_t start = packed_bytes(writer), workspace_start = start;
+	char memory[COUNTER_KEY_BYTES_MAX + 1];
+	struct slice end = prefix;
+
+	kv_walk_seek(walk, prefix);
+	while (kv_walk_valid(walk) && slice_starts_with(kv_walk_key(walk), prefix)) {
+		struct slice key = kv_walk_key(walk);
 		struct counter counter;
 
 		if (packed_bytes(writer) - start + ROW_BYTES_MAX > room_bytes)
 			return -E2BIG;
-		if (kv_walk_key(walk).size > COUNTER_KEY_BYTES_MAX ||
-			counters_read_row(kv_walk_value(walk), &counter) < 0)
+		if (key.size > COUNTER_KEY_BYTES_MAX || counters_read_row(kv_walk_value(walk), &counter) < 0)
 			return -EBADMSG;
-		write_row(writer, slice_after(kv_walk_key(walk), prefix.size), &counter);
+		if (slice_compare(key, end) >= 0) {
+			end = workspace_end(key, prefix.size, memory);
+			workspace_start = packed_bytes(writer);
+		}
+		write_row(writer, slice_after(key, prefix.size), &counter);
+		if (packed_bytes(writer) - workspace_start < share_bytes)
+			kv_walk_next(walk);
+		else
+			kv_walk_seek(walk, end);
 	}
 	return kv_walk_error(walk);
+}
+
+/*
+ * Clients choose tags and users. If those do not fit, each workspace's share is halved until they do, so that only the
+ * largest workspaces lose rows. -E2BIG: rows are left out.
+ */
+static int scan_dimension(struct kv_walk *walk, enum counter_dimension dimension, struct slice prefix,
+	size_t room_bytes, struct packer *writer)
+{
+	const struct packer before = *writer;
+	int rc = scan_rows(walk, prefix, room_bytes, room_bytes, writer);
+
+	if (rc != -E2BIG || (dimension != COUNTER_TAG && dimension != COUNTER_USER))
+		return rc;
+	for (size_t bytes = room_bytes / 2; rc == -E2BIG && bytes >= WORKSPACE_BYTES_LEAST; bytes /= 2) {
+		*writer = before;
+		rc = scan_rows(walk, prefix, room_bytes, bytes, writer);
+	}
+	return rc < 0 ? rc : -E2BIG;
 }
 
 static struct slice prefix_of(char key[static COUNTER_KEY_BYTES_MAX], enum counter_dimension dimension, uint32_t day)
@@ -153,8 +196,8 @@ int sheet_scan(struct kv *kv, uint32_t day, uint32_t dimensions, char *memory, s
 			continue;
 		if (room_bytes > SHEET_DIMENSION_BYTES_MAX)
 			room_bytes = SHEET_DIMENSION_BYTES_MAX;
-		rc = scan_dimension(
-			walk, prefix_of(key, dimension, day), dimensions >> dimension & 1 ? room_bytes : 0, &writer);
+		rc = scan_dimension(walk, dimension, prefix_of(key, dimension, day),
+			dimensions >> dimension & 1 ? room_bytes : 0, &writer);
 		sheet->rows[dimension] = slice_after(packed(&writer), start);
 		sheet->lacking |= rc == -E2BIG ? 1u << dimension : 0;
 		rc = rc == -E2BIG ? 0 : rc;

@@ -29,8 +29,7 @@ struct absent_node {
 struct totals_ask {
 	struct shard *shard;
 	void (*done)(struct totals_ask *ask);
-	/* A query of spend gets all rows in `json`, or none if no node adds any. Of other kinds only the filter counts.
-	 */
+	/* A query of spend gets the nodes' rows in `json`, if there are any. Of others, only the filter is read. */
 	struct store_query *query;
 	const uint64_t *answered;
 	unsigned answered_count;

@@ -152,11 +152,55 @@ static void a_sheet_says_which_rows_it_lacks(void **state)
 	assert_true(sheet.rows[COUNTER_WORKSPACE].size && !sheet.rows[COUNTER_KEY].size);
 }
 
+static void call_with_tag(struct world *world, const char *workspace, const char *value)
+{
+	static struct receipt receipt;
+
+	receipt =
+		(struct receipt){.wall_ns = DAY * NS_PER_DAY, .workspace = slice_of_string(workspace), .tag_count = 1};
+	receipt.tags[0].name = SLICE("trace");
+	receipt.tags[0].value = slice_of_string(value);
+	counters_add(world->counters, &receipt);
+}
+
+static int count_by_first_letter(void *counts, struct slice name, const struct counter *counter)
+{
+	((uint64_t *)counts)[name.data[0] - 'a'] += counter->receipts;
+	return 0;
+}
+
+static void one_workspace_leaves_room_for_the_tags_of_others(void **state)
+{
+	enum { VALUE_BYTES = 130, MANY = 8000, FEW = 50 };
+	struct world *world = *state;
+	struct day_share share = {.day = DAY};
+	char value[VALUE_BYTES + 1];
+	uint64_t counts[4] = {0};
+
+	for (unsigned i = 0; i < MANY; i++) {
+		snprintf(value, sizeof(value), "%0*u", VALUE_BYTES, i);
+		call_with_tag(world, "a", value);
+		call_with_tag(world, "c", value);
+		if (i >= FEW)
+			continue;
+		call_with_tag(world, "b", value);
+		call_with_tag(world, "d", value);
+	}
+	share.base = scan(world, SHEET_FULL, 0);
+	assert_int_equal(share.base.lacking, 1 << COUNTER_TAG);
+	assert_int_equal(day_share_each(&share, COUNTER_TAG, count_by_first_letter, counts), 0);
+	assert_int_equal(counts[1], FEW);
+	assert_int_equal(counts[3], FEW);
+	assert_in_range(counts[0], MANY / 5, MANY - 1);
+	assert_int_equal(counts[2], counts[0]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_base_and_its_changes_give_the_counters, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_sheet_says_which_rows_it_lacks, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(one_workspace_leaves_room_for_the_tags_of_others, set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

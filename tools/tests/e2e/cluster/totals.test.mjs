@@ -27,6 +27,7 @@ const named = async (...asked) => (await get(...asked)).headers["x-gateway-unans
 const command = (node, ...words) => run(`${node.build}/tollgate`, words, { TOLLGATE_URL: node.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
 const use = (node, { secret }, headers, model = "test/dear") => call(node.base, "/v1/chat/completions", chat(model, { max_tokens: 1 }), { key: secret, headers });
 const seenAs = (node, id, state) => until(async () => (await node.status()).members.some((one) => one.id === id && one.state === state), `a node is ${state}`);
+const spentUsd = async (node, key) => (await node.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === key.id).spent_usd;
 
 async function make(node, what, body) {
   const made = await node.admin("POST", `/admin/${what}`, body);
@@ -144,8 +145,7 @@ const tests = {
     const limit = async (path, body) => assert.equal((await n1.admin("PATCH", `/admin/${path}`, body)).status, 200) ?? cluster.converged();
     await limit(`keys/${keys.late.id}`, { budget: { monthly_usd: 0.005 } });
     await limit("teams/red", { budget: { daily_usd: 0.002 } });
-    const spentUsd = async () => (await n2.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === keys.late.id).spent_usd;
-    await until(async () => await spentUsd() === 0.003, "the budget shows the spend");
+    await until(async () => await spentUsd(n2, keys.late) === 0.003, "the budget shows the spend");
     assert.deepEqual([await allowed(keys.late), await allowed(keys.red)], [2, 1]);
     for (const node of world.nodes) node.options.extra = LATER;
     for (const node of [n1, n2]) await node.reload();
@@ -169,11 +169,15 @@ const tests = {
     fs.rmSync(n3.store, { recursive: true });
     await seenAs(n1, id, "dead");
     assert.deepEqual(await books(world, n1), before);
+    const { spend_usd } = (await n1.admin("GET", "/admin/spend?by=key")).body.data.find(({ key }) => key === keys.plain.id);
+    assert.equal((await n1.admin("PATCH", `/admin/keys/${keys.plain.id}`, { budget: { monthly_usd: 1 } })).status, 200);
+    await until(async () => await spentUsd(n1, keys.plain) === spend_usd, "a later budget counts the dead node");
     assert.equal((await command(n3, "restore", backup, "-d", n3.store)).code, 0);
     await n3.start();
     await cluster.joined();
     await leave(n3, n1);
     assert.deepEqual(await books(world, n1), before);
+    await until(async () => await spentUsd(n1, keys.plain) === spend_usd, "the budget counts the backup's calls once");
     world.books = before;
   },
 
@@ -181,7 +185,7 @@ const tests = {
     const { nodes: [n1, n2], cluster } = world;
     await leave(n2, n1);
     await n1.stop();
-    world.setDay(1000);
+    world.setDay(1000.5); // midnight, for the next test
     await n1.start();
     const n4 = await (await cluster.add()).start();
     await cluster.joined();
@@ -189,6 +193,20 @@ const tests = {
     assert.deepEqual((await books(world, n4)).map(([target, , text]) => [target, text]), world.books.map(([target, , text]) => [target, text]));
     assert.deepEqual((await named(n4, "receipts")).split(",").sort(), ["n1", "n2", "n3"]);
     assert.equal(await named(n4, "receipts?since=2031-05-01"), undefined);
+  },
+
+  async "a node that dies busy just after midnight is also named for the day on which its last calls may have begun"({ cluster, keys }) {
+    const n4 = cluster.nodes.at(-1), n5 = await (await cluster.add({ cluster: { join: [n4.address] } })).start();
+    await cluster.joined();
+    const { id } = await n5.status(), sinceMs = performance.now();
+    const load = until(() => use(n5, keys.blue).then(() => false, () => true), "the node dies");
+    await until(() => performance.now() - sinceMs > 1000, "the node has said that it is busy");
+    await cluster.converged();
+    await n5.kill();
+    await load;
+    await seenAs(n4, id, "dead");
+    const namedOn = (day) => named(n4, `spend?from=${day}&to=${day}`);
+    assert.deepEqual([await namedOn("2033-12-24"), await namedOn("2033-12-25"), await namedOn("2033-12-26")], [undefined, "n5", "n5"]);
   },
 };
 
