@@ -275,10 +275,15 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 		memcpy(absent->name, node->is.name, sizeof(absent->name));
 	else
 		snprintf(absent->name, sizeof(absent->name), "%016" PRIx64, node->id);
-	for (uint64_t day = MAX(node->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++)
-		if (totals_share(ask->totals, node, (uint32_t)day, &share) &&
-			is_in_range(ask, day * DAY_S, share.changes.end_s) && !copy_share(ask, share))
+	for (uint64_t day = MAX(node->first_day, ask->since_ns / NS_PER_DAY); day < end_day; day++) {
+		if (!totals_share(ask->totals, node, (uint32_t)day, &share) ||
+			!is_in_range(ask, day * DAY_S, share.changes.end_s))
+			continue;
+		if (share.late_heir && array_has_u64(ask->answered, ask->answered_count, share.late_heir))
+			absent->lacks = true; /* the heir's answer has an unknown part of this share */
+		else if (!copy_share(ask, share))
 			return false;
+	}
 	return true;
 }
 

@@ -120,6 +120,9 @@ bool totals_share(struct totals *totals, const struct totals_node *node, uint32_
 		totals_sheets(totals, heir->id, day, &share->counted_base, &share->counted_changes);
 	else if (heir)
 		share->counted_changes = sheet_of(totals, heir->id, TOTALS_INHERITED, day);
+	if (heir && !share->counted_changes.receipts && day < totals_born_day(heir) && heir->is.unsent_until_s &&
+		heir->is.unsent_since_s / DAY_S <= day)
+		share->late_heir = heir->id;
 	share->changes.lacking |= share->counted_changes.lacking;
 	return share->changes.receipts > share->counted_changes.receipts;
 }

@@ -44,6 +44,7 @@ struct sheet sheet_changes(const struct sheet *base, const struct sheet *now, ch
 struct day_share {
 	uint32_t day;
 	struct sheet base, changes, counted_base, counted_changes;
+	uint64_t late_heir; /* that other node, if it has yet to say which of the day's calls it counts; else 0 */
 };
 
 /* Visits the share's rows of a dimension that have calls, until `visit` returns another value than 0. Returns that. */
