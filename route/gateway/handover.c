@@ -72,10 +72,11 @@ void gateway_announce_drain(struct gateway *gateway)
 static void resume_cluster(struct gateway *gateway)
 {
 	struct cluster *cluster = gateway->services.cluster;
-	uint64_t deadline_ns = clock_monotonic_ns() + CLUSTER_WAIT_NS;
+	uint64_t deadline_ns;
 
-	while (atomic_load(&gateway->services.shards_starting) && clock_monotonic_ns() < deadline_ns)
+	while (gateway->sockets->paused && atomic_load(&gateway->services.shards_starting)) /* only for the store */
 		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);
+	deadline_ns = clock_monotonic_ns() + CLUSTER_WAIT_NS;
 	cluster_speak(cluster);
 	while (!cluster_speaks(cluster) && clock_monotonic_ns() < deadline_ns)
 		nanosleep(&(struct timespec){.tv_nsec = NS_PER_MS}, NULL);

@@ -21,19 +21,23 @@ static struct shard *shard_of(const struct job *job)
 	return job->shard->calls->worker.shard;
 }
 
+/* A shard with inherited sockets starts paused, and its node waits for the polls that only hold. */
 static void plan_poll(struct job *job, uint64_t after_ns)
 {
-	if (!job->poll && !job->creating && !job->shard->paused)
+	bool is_awaited = job->lacks_user && job->shard->held && !job->shard->stopped;
+
+	if (!job->poll && !job->creating && (!job->shard->paused || is_awaited))
 		timer_arm(&shard_of(job)->timers, &job->timer, shard_now_ns(shard_of(job)) + after_ns);
 }
 
 static void on_due(struct timer *timer)
 {
 	struct job *job = container_of(timer, struct job, timer);
-	bool has_turn = job->shard->poll_count < POLLS_MAX;
+	bool has_turn = !job->shard->paused && job->shard->poll_count < POLLS_MAX;
 
 	assert(!job->poll && !job->creating);
 	job->hurried = false;
+	job->polled_wall_ns = shard_wall_ns(shard_of(job));
 	if ((has_turn || job->lacks_user) && poll_start(job, !has_turn))
 		job->shard->poll_count++;
 	else
@@ -64,6 +68,19 @@ static void end_job(struct job *job)
 	free(job);
 }
 
+/* Only a poll borrows for a hold, so one is due when a window begins. Other nodes would get its money first. */
+static uint64_t next_wait_ns(const struct job *job)
+{
+	uint64_t wall_ns = shard_wall_ns(shard_of(job));
+	uint64_t quarter_ends_ns = (job->polled_wall_ns / BUDGET_QUARTER_NS + 1) * BUDGET_QUARTER_NS;
+	uint32_t before = budget_moment(job->polled_wall_ns), after = budget_moment(quarter_ends_ns);
+
+	for (unsigned i = 0; job->shard->calls->worker.limits->clustered && i < job->record.model_count; i++)
+		if (!limit_hold_is_at(&job->holds[i], before) || !limit_hold_is_at(&job->holds[i], after))
+			return MIN(job->wait_ns, quarter_ends_ns - MIN(wall_ns, quarter_ends_ns));
+	return job->wait_ns;
+}
+
 void job_poll_ended(struct job *job)
 {
 	assert(job->poll && job->shard->poll_count > 0);
@@ -73,7 +90,7 @@ void job_poll_ended(struct job *job)
 	if (job->ended)
 		end_job(job);
 	else
-		plan_poll(job, job->hurried ? 0 : job->wait_ns);
+		plan_poll(job, job->hurried ? 0 : next_wait_ns(job));
 }
 
 bool job_set_row(struct job *job, struct slice row)
@@ -243,6 +260,8 @@ void jobs_when_held(struct job_shard *jobs, void (*then)(void *context), void *c
 {
 	jobs->held = then;
 	jobs->held_context = context;
+	list_for_each (job, &jobs->jobs, struct job, link)
+		plan_poll(job, 0);
 	if (!jobs->lacking_count)
 		then(context);
 }

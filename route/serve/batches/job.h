@@ -35,9 +35,10 @@ struct job {
 	struct poll *poll;
 	struct timer timer;
 	uint64_t wait_ns;
-	bool creating;   /* a call is asking the provider for the batch, and alone writes the row */
-	bool hurried;    /* a client has seen it end during a poll */
-	bool lacks_user; /* it was loaded, and its end user's budget may not hold its money yet */
+	uint64_t polled_wall_ns; /* when its latest poll began */
+	bool creating;           /* a call is asking the provider for the batch, and alone writes the row */
+	bool hurried;            /* a client has seen it end during a poll */
+	bool lacks_user;         /* it was loaded, and its end user's budget may not hold its money yet */
 	bool ended;
 	bool warned;
 	struct limit_hold holds[]; /* by model */
@@ -58,11 +59,12 @@ struct poll {
 	bool given_up; /* its booking takes the reservation for the results */
 	struct timer timer;
 	struct records_work work;
-	struct limit_extension extension;
 	struct slice row; /* the job's next */
 	struct poll_model {
 		const struct model_settings *settings; /* NULL: it is not configured any more */
 		const struct limit_subject *subject;
+		struct limit_extension extension; /* see borrow_rights() */
+		struct poll *poll;
 	} models[JOB_MODELS_MAX];
 	uint32_t line_counts[JOB_MODELS_MAX]; /* by model, once the booking has begun */
 };

@@ -228,22 +228,25 @@ static void on_rights(struct limit_extension *extension)
 {
 	if (extension->granted)
 		limit_extension_give_back(extension); /* on the owner shard, so at once */
-	poll_replied(container_of(extension, struct poll, extension));
+	poll_replied(container_of(extension, struct poll_model, extension)->poll);
 }
 
 /* A hold asks nobody. Asking for the least amount beside it makes this node borrow what it lacks for both. */
-static void borrow_rights(struct poll *poll)
+static void borrow_rights(struct poll *poll, struct poll_model *model)
 {
 	const struct request *request = poll->call.request;
 
-	poll->extension = (struct limit_extension){.subject = poll->models[0].subject,
+	if (!request->worker->limits->clustered || !model->subject->budget_count)
+		return;
+	model->poll = poll;
+	model->extension = (struct limit_extension){.subject = model->subject,
 		.shard = request->worker->limits,
 		.nusd = 1,
 		.moment = call_moment(&poll->call),
 		.decided = on_rights};
 	poll->pending++;
-	if (limit_extension_start(&poll->extension) == 1)
-		on_rights(&poll->extension);
+	if (limit_extension_start(&model->extension) == 1)
+		on_rights(&model->extension);
 }
 
 /* ---- the start ---- */
@@ -265,8 +268,8 @@ static enum call_step go_on(struct call *call)
 	poll->then = poll->only_holds ? poll_end : ask_provider;
 	if (poll->stopped || !hold_money(poll))
 		poll->stopped = true;
-	else if (call->request->worker->limits->clustered && poll->models[0].subject->budget_count)
-		borrow_rights(poll);
+	for (unsigned i = 0; !poll->stopped && i < poll->job->record.model_count; i++)
+		borrow_rights(poll, &poll->models[i]); /* each may have bounds of its own */
 	job_note_held(poll->job);
 	poll_replied(poll);
 	return CALL_DONE;

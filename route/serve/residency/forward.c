@@ -363,9 +363,9 @@ static bool queue_head(struct forward *forward)
 	text_add(&text, head->target);
 	text_literal(&text, " HTTP/1.1\r\n" MARK ": 1\r\n");
 	header_add(&text, SLICE("Host: "), http_header(head, SLICE("host")));
-	if (request->http->over_tls && !forward->region) /* for the URLs in a response */
-		text_literal(&text, "X-Forwarded-Proto: https\r\n");
 	print_headers(head, &text);
+	if (request->http->over_tls) /* for the URLs in a response; a proxy's own header comes first, and counts */
+		text_literal(&text, "X-Forwarded-Proto: https\r\n");
 	if (head->chunked)
 		text_literal(&text, "Transfer-Encoding: chunked\r\n");
 	else if (head->has_length)

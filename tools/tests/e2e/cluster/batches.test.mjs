@@ -1,24 +1,33 @@
 // A batch in a cluster, and through a hand-over to a new process.
 import assert from "node:assert/strict";
 import crypto from "node:crypto";
+import { once } from "node:events";
+import fs from "node:fs";
+import https from "node:https";
+import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ownClock } from "../../faults/host.mjs";
 import { openBatchProvider } from "../support/batch_provider.mjs";
 import { LINE_NUSD, batchClients, costOf, fileOf, line, many, nusd, refuses, request, secretOf, upstream } from "../support/batch_world.mjs";
+import { issue } from "../support/certificates.mjs";
 import { withCluster } from "../support/cluster_world.mjs";
-import { MASTER_KEY, run, until } from "../support/harness.mjs";
+import { MASTER_KEY, freePort, run, startProcess, temporaryFolder, until, withSocket } from "../support/harness.mjs";
 
 const LINES = 2000; // They reserve more than half of the budget.
+const CLOCK_READ_MS = 1000; // A shard reads the wall clock so often.
 
 async function withNodes(build, nodes, use) {
   const provider = await openBatchProvider();
-  const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }]
+  const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }${node.options.listener ?? ""}]
 admin: { master_key: ${MASTER_KEY} }
 data_dir: ${node.store}
 shards: 2
-${upstream(provider.url)}workspaces: [{ id: theirs }, { id: people, users: { header: x-user, budget: { monthly_usd: 1.5 } } }]
+${upstream(provider.url).replace("kind: anthropic,", "$& region: eu,")}workspaces: [{ id: theirs }, { id: europe, residency: eu }, { id: people, users: { header: x-user, budget: { monthly_usd: 1.5 } } }]
 keys:
   - { name: free, secret: ${secretOf("free")} }
   - { name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }
+  - { name: bounded, secret: ${secretOf("bounded")}, budget: { models: [{ match: claude, daily_usd: 1 }, { match: big, daily_usd: 1 }] } }
+  - { name: resident, secret: ${secretOf("resident")}, workspace: europe }
   - { name: stranger, secret: ${secretOf("stranger")}, workspace: theirs }
   - { name: staff, secret: ${secretOf("staff")}, workspace: people, budget: { monthly_usd: 100 } }
 `;
@@ -103,7 +112,8 @@ const tests = {
         await home.reload({ lease_wait_ms: 100 });
         await isHeld(503);
         await home.reload({ lease_wait_ms: 30000 });
-        await other.start();
+        if (end === "stop") await other.start();
+        else other.gateway = await startProcess(build, { dataDir: other.dataDir, config: other.text(), wrapper: withSocket(other.port) });
         await home.cluster.joined();
         await isHeld(402);
       }
@@ -113,6 +123,41 @@ const tests = {
       await until(async () => nusd((await home.client.budget("app")).spent_usd) === LINES * LINE_NUSD, "the spend at the home");
       await Promise.all(submit(home));
     }),
+
+  async "a new day's bound of each model holds a batch against all nodes"({ build }) {
+    const clock = ownClock(), { env } = clock, midnightMs = Date.UTC(new Date().getUTCFullYear() + 1, 0, 10);
+    assert.ok(env, clock.why);
+    clock.set((midnightMs - 600000 - Date.now()) / 1000);
+    await withNodes(build, [{ env }, { env }], async (provider, home, other) => {
+      const large = [request("a", { max_tokens: 225000 }), request("b", { model: "big", max_tokens: 22500 })]; // Each reserves 0.90 USD.
+      const send = (node, requests) => node.client.anthropic("bounded").messages.batches.create({ requests });
+      const isTomorrow = async (node) => Date.parse((await node.admin("GET", "/admin/cluster")).headers.get("date")) >= midnightMs;
+      await send(other, large);
+      clock.set((midnightMs + 5000 - Date.now()) / 1000);
+      await sleep(CLOCK_READ_MS);
+      await until(async () => (await isTomorrow(home)) && isTomorrow(other), "the new day");
+      let polls = 0;
+      provider.pause = (stage) => (polls += stage === "retrieve");
+      await until(() => polls >= 2, "a poll that began in the new day");
+      for (const one of large) await refuses(send(home, [one]), 402, /budget/);
+    }).finally(clock.close);
+  },
+
+  async "a batch stays within its residency, and its results_url keeps the scheme of a client outside"({ build }) {
+    const folder = temporaryFolder(), port = await freePort();
+    issue(folder, "gateway", { names: "IP:127.0.0.1" });
+    const listener = `, { address: "127.0.0.1:${port}", tls: { cert: ${folder}/gateway.pem, key: ${folder}/gateway.key } }`;
+    await withNodes(build, [{ region: "eu" }, { region: "us", listener }], async (provider, inside, outside) => {
+      const batches = inside.client.anthropic("resident").messages.batches, { id } = await batches.create({ requests: many(2, request) });
+      const options = { ca: fs.readFileSync(`${folder}/issuer.pem`), agent: false, headers: { "x-api-key": secretOf("resident") } };
+      const url = `https://127.0.0.1:${port}/v1/messages/batches/${id}`;
+      provider.end(id);
+      const [response] = await once(https.get(url, options), "response");
+      assert.equal((await json(response)).results_url, `${url}/results`);
+      await outside.kill(); // It would be missed if it were asked.
+      assert.deepEqual(await idsOf(batches.list()), [id]);
+    }).finally(() => fs.rmSync(folder, { recursive: true }));
+  },
 
   "a node does not leave while it has a batch to book": ({ build }) =>
     withNodes(build, 2, async (provider, home, other) => {

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import http from "node:http";
 import path from "node:path";
 import { CHAT, DONE, generationsSuite } from "../support/generations.mjs";
-import { chat, freePort, start, until } from "../support/harness.mjs";
+import { chat, freePort, start, until, withSocket } from "../support/harness.mjs";
 
-// Node has neither Unix datagrams nor exec.
+// Node has no Unix datagrams.
 const MANAGER = `
 import socket, struct, sys
 s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
@@ -15,12 +15,6 @@ print("listening", flush=True)
 while True:
     text, (credentials,), _, _ = s.recvmsg(4096, 64)
     print(struct.unpack("3i", credentials[2])[0], *text.decode().splitlines(), flush=True)`;
-const ACTIVATOR = `
-import os, socket, sys
-s = socket.create_server(("127.0.0.1", int(sys.argv[1])))
-os.dup2(s.fileno(), 3)
-os.set_inheritable(3, True)
-os.execve(sys.argv[2], sys.argv[2:], {**os.environ, "LISTEN_FDS": "1", "LISTEN_PID": str(os.getpid())})`;
 const withOwnPid = (variable) => ["sh", "-c", `export ${variable}=$$; exec "$@"`, "sh"];
 
 export const suites = [generationsSuite("service", {
@@ -80,7 +74,7 @@ export const suites = [generationsSuite("service", {
   },
 
   async "an activated socket is served and handed on; one of another address is an error"(world) {
-    const activated = (port) => ({ wrapper: ["python3", "-c", ACTIVATOR, String(port)] });
+    const activated = (port) => ({ wrapper: withSocket(port) });
     world.configure();
     assert.equal(await world.spawn(activated(await freePort())).ready(), false);
     assert.match(world.said, /the inherited socket on 127.0.0.1:\d+ is neither/);

@@ -161,10 +161,19 @@ export const standIn = { start: null };
 
 export const startGateway = (build, options) => (standIn.start ?? startProcess)(build, options);
 
-export async function startProcess(build, { dataDir, args = [], config, env = {} }) {
+// A `wrapper` that passes a listening socket, as systemd does. Node has no exec.
+export const withSocket = (port) => ["python3", "-c", `
+import os, socket, sys
+s = socket.create_server(("127.0.0.1", ${port}))
+os.dup2(s.fileno(), 3)
+os.set_inheritable(3, True)
+os.execve(sys.argv[1], sys.argv[1:], {**os.environ, "LISTEN_FDS": "1", "LISTEN_PID": str(os.getpid())})`];
+
+export async function startProcess(build, { dataDir, args = [], config, env = {}, wrapper = [] }) {
   const file = path.join(dataDir, "tollgate.yaml");
   fs.writeFileSync(file, config, { mode: 0o600 });
-  const { child } = await start(`${build}/tollgate`, ["run", "-c", file, ...args], { ready: /; ready("\})?\n/, env });
+  const [program, ...rest] = [...wrapper, `${build}/tollgate`, "run", "-c", file, ...args];
+  const { child } = await start(program, rest, { ready: /; ready("\})?\n/, env });
   return {
     child, file,
     // Resolves when every shard has the new configuration.
