@@ -36,7 +36,7 @@ struct services {
 	uint64_t sketch_seed; /* secret: route/serve/model/routing/sample.h */
 	unsigned shard_count;
 	atomic_bool drain_announced, draining; /* /readyz says 503; then calls are refused too */
-	atomic_bool has_objects;               /* a file or a batch was stored at a provider through this node */
+	atomic_bool has_objects;               /* this node or another has stored a file or a batch at a provider */
 	atomic_uint shards_starting;
 	_Atomic(char *) openapi;                               /* NULL: nobody has asked for it yet */
 	atomic_uint report_count;                              /* route/admin/api/report.h */
