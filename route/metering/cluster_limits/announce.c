@@ -89,7 +89,8 @@ static void announce(struct home_meter *meter)
 	pack_u64(&out, meter->term);
 	pack_varint(&out, meter->granted.requests);
 	pack_varint(&out, meter->granted.tokens);
-	pack_varint(&out, ++meter->number);
+	meter->number = ++node->last_announcement;
+	pack_varint(&out, meter->number);
 	for (unsigned i = 0; i < node->voter_count; i++)
 		if (node->voters[i] != node->id && quota_is_live(node, node->voters[i]))
 			quota_send(node, node->voters[i], QUOTA_TRANSFER, &out);

@@ -27,7 +27,8 @@ struct quota_transfers {
 struct quota_node {
 	struct quota_host host;
 	uint64_t id, instance, last_loan;
-	struct limit_time time; /* read whenever the host calls the node */
+	uint64_t last_announcement; /* not a meter's, since a voter may keep a meter longer than its home does */
+	struct limit_time time;     /* read whenever the host calls the node */
 	struct timers timers;
 	struct list to_self; /* messages */
 	uint64_t members[CONFIG_CLUSTER_MAX_NODES], voters[CONFIG_CLUSTER_MAX_NODES];

@@ -68,6 +68,13 @@ static void host_decided(void *context, struct quota_order *order)
 	(void)order;
 }
 
+static uint64_t host_takeover_age_ns(void *context, uint64_t workspace)
+{
+	(void)context;
+	(void)workspace;
+	return UINT64_MAX;
+}
+
 static void run_ms(unsigned duration_ms)
 {
 	for (; duration_ms > 0; duration_ms--) {
@@ -93,8 +100,8 @@ static struct quota_order *ask(uint64_t node, uint64_t meter, struct limit_setti
 
 static int open_world(void **state)
 {
-	const struct quota_host host = {
-		NULL, host_time, host_settings, host_home_of, host_send, host_restore, host_decided, NULL};
+	const struct quota_host host = {NULL, host_time, host_settings, host_home_of, host_send, host_restore,
+		host_decided, host_takeover_age_ns};
 
 	(void)state;
 	memset(&world, 0, sizeof(world));
@@ -172,6 +179,31 @@ static void test_all_totals_and_paces_reach_the_deputy(void **state)
 		assert_int_equal(ask(2, id, paced)->answer.limit, 2);
 }
 
+static void test_a_voter_hears_of_a_meter_that_its_home_has_made_anew(void **state)
+{
+	const struct limit_settings three = {.rpd = 3};
+	struct quota_loan *last = NULL;
+
+	(void)state;
+	for (uint64_t id = 1; id <= 2; id++)
+		quota_node_set_voters(world.nodes[id], (const uint64_t[]){1, 2}, 2);
+	for (unsigned i = 0; i < 3; i++)
+		last = ask(1, 7, three)->loan;
+	run_ms(2000);
+	quota_node_report(last, &(struct quota_use){.unused.requests = 1}, true);
+	run_ms(200); /* the correction makes the voter keep its meter longer than the home */
+	world.now_ns += QUOTA_IDLE_NS - NS_PER_S;
+	run_ms(5);
+	assert_int_equal(world.nodes[1]->home_meters.count, 0);
+	for (unsigned i = 0; i < 3; i++)
+		assert_non_null(ask(1, 7, three)->loan);
+
+	world.home = 2;
+	quota_node_set_members(world.nodes[2], &world.home, 1);
+	quota_node_set_voters(world.nodes[2], &world.home, 1);
+	assert_int_equal(ask(2, 7, three)->answer.limit, 3);
+}
+
 static void test_a_count_of_any_size_fits_its_message(void **state)
 {
 	enum { COUNTED_HEAD_BYTES = 20 };
@@ -212,6 +244,7 @@ int main(void)
 		TEST(test_an_ask_outlasts_the_term_in_which_it_waited),
 		TEST(test_a_daily_limit_that_is_added_later_is_counted_by_name),
 		TEST(test_all_totals_and_paces_reach_the_deputy),
+		TEST(test_a_voter_hears_of_a_meter_that_its_home_has_made_anew),
 		TEST(test_a_count_of_any_size_fits_its_message),
 	};
 
