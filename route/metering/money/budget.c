@@ -320,6 +320,15 @@ void balance_clear_idle_slot(const struct balance_meter *balance, struct reserva
 		keep_sum(&kept->under_way[0].nusd, &balance->reserved_nusd, &balance->stored_nusd);
 }
 
+/* The sum may have been cleared or have wrapped meanwhile. It stops at zero, so that it is never too high. */
+static void add_idle(_Atomic uint32_t *idle_uusd, int64_t nusd)
+{
+	uint32_t before = *idle_uusd;
+
+	while (!atomic_compare_exchange_weak(idle_uusd, &before, (uint32_t)MAX(before + nusd / NUSD_PER_UUSD, 0)))
+		continue;
+}
+
 void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t moment, int64_t nusd)
 {
 	for (const struct budget_scope *scope = scopes; scope < scopes + count; scope++) {
@@ -334,7 +343,7 @@ void budget_spare(const struct budget_scope *scopes, unsigned count, uint32_t mo
 			keep(scope->meter, moment);
 		}
 		if (kept && kept->under_way[day & 1].day == day)
-			kept->under_way[day & 1].idle_uusd += (uint32_t)(nusd / NUSD_PER_UUSD);
+			add_idle(&kept->under_way[day & 1].idle_uusd, nusd);
 	}
 }
 

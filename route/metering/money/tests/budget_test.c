@@ -218,6 +218,23 @@ static void test_a_cut_call_stays_held(void **state)
 	assert_int_equal(balance_unaccounted_nusd(&next_balance), 47);
 }
 
+static void test_an_idle_sum_that_was_cleared_frees_nothing(void **state)
+{
+	struct reservation kept = {.name = 1};
+	struct budget_meter meter = EMPTY_METER, next = EMPTY_METER;
+	struct budget_scope scope = scope_of(&meter, -1, -1, 9000);
+
+	(void)state;
+	budget_keep(&meter, &kept, DAY);
+	budget_reserve(&scope, 1, DAY, 5000 + 2000);
+	budget_spare(&scope, 1, DAY, 5000);
+	kept.under_way[0].idle_uusd = kept.under_way[1].idle_uusd = 0; /* by a reload, if the boot id is unknown */
+	budget_spare(&scope, 1, DAY, -5000);
+	budget_spare(&scope, 1, DAY, 2000);
+	budget_keep(&next, &kept, DAY);
+	assert_int_equal(next.idle_nusd[BUDGET_MONTHLY], 2000);
+}
+
 static void test_a_release_without_its_file_adds_no_money(void **state)
 {
 	struct reservation kept = {.name = 1}, kept_balance = {.name = 2};
@@ -374,6 +391,7 @@ int main(void)
 		cmocka_unit_test(test_bring_back),
 		cmocka_unit_test(test_lost),
 		cmocka_unit_test(test_a_cut_call_stays_held),
+		cmocka_unit_test(test_an_idle_sum_that_was_cleared_frees_nothing),
 		cmocka_unit_test(test_a_release_without_its_file_adds_no_money),
 		cmocka_unit_test(test_future_windows_are_void),
 		cmocka_unit_test(test_catching_up_counts_no_call_twice),
