@@ -45,6 +45,19 @@ static bool charge(struct escrow_account *account, int64_t block)
 	return more > 0;
 }
 
+/* A crash loses the block, except for what idle sessions had reserved. That leaves it before the write-off. */
+static void release_idle(struct escrow_account *account)
+{
+	_Atomic int64_t *kept = account->terms.meter.idle;
+	int64_t unspent = escrow_block(&account->own) - account->own.row.spent;
+	int64_t idle = kept ? escrow_min(atomic_exchange(kept, 0), unspent) : 0;
+
+	if (idle <= 0)
+		return;
+	account->own.row.released += idle;
+	account->dirty = true;
+}
+
 /* A restored store has receipts that the old node's row counts already. */
 static void inherit(struct escrow_account *account, int64_t settled)
 {
@@ -118,8 +131,10 @@ bool escrow_attach(struct escrow_account *account, const struct escrow_terms *te
 		account->terms.calendar = terms->calendar;
 		account->terms.alert_percent = terms->alert_percent;
 	}
-	if (!share->attached)
+	if (!share->attached) {
+		release_idle(account);
 		attach_anew(account);
+	}
 	/* What was spent without rights, before the limit or the cluster began, concerns all nodes at once. */
 	if (new_terms && charge(account, escrow_own_taken(account)))
 		account->dirty = account->urgent = account->check_limit = true;

@@ -286,20 +286,6 @@ static void note_zone(struct escrow *escrow, uint64_t id)
 		escrow->broken = true;
 }
 
-/* A crash loses the block, except for what idle sessions had reserved. That has to leave it before it is written off.
- */
-static void release_idle(struct escrow_account *account, const struct escrow_terms *terms)
-{
-	const struct escrow_share *share = terms->meter.share;
-	int64_t idle = terms->meter.idle ? atomic_exchange(terms->meter.idle, 0) : 0;
-
-	idle = escrow_min(idle, escrow_block(&account->own) - account->own.row.spent);
-	if (idle <= 0 || (share->attached && share->first_day == terms->id.first_day))
-		return;
-	account->own.row.released += idle;
-	account->dirty = true;
-}
-
 static void take_notices(struct escrow *escrow)
 {
 	struct list *first;
@@ -315,8 +301,6 @@ static void take_notices(struct escrow *escrow)
 			account = escrow_account_open(escrow, &terms->id, terms->workspace);
 		if (!queued->notice.refused)
 			escrow_configure_share(escrow, &queued->notice);
-		if (account)
-			release_idle(account, terms);
 		if (account && escrow_attach(account, terms)) {
 			escrow_note_told(account, queued->notice.told, terms->limit);
 			account->alert.refused |= queued->notice.refused;

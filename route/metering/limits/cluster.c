@@ -150,8 +150,9 @@ static bool notify(struct limit_book *book, const struct workspace_settings *wor
 static bool is_news(const struct escrow_terms *terms, bool is_new)
 {
 	const struct escrow_share *share = terms->meter.share;
+	bool had_idle_sessions = terms->meter.idle && *terms->meter.idle;
 
-	if (!*terms->meter.used && !*terms->meter.reserved && !*terms->meter.lost)
+	if (!*terms->meter.used && !*terms->meter.reserved && !*terms->meter.lost && !had_idle_sessions)
 		return false;
 	if (share->first_day != terms->id.first_day || !share->attached)
 		return terms->limit >= 0;

@@ -194,6 +194,16 @@ const clusterSessions = {
     const { unaccounted_usd } = await row();
     assert.ok(tokensOf(unaccounted_usd) >= tokensOf(3 * 0.4) && tokensOf(unaccounted_usd) <= tokensOf(4 * 0.4), `${unaccounted_usd} USD`);
   },
+
+  async "a crash loses only the margin of a budget that has nothing but idle sessions"(world) {
+    const { key, row, socket } = await openSession(world, { monthly_usd: 50 });
+    for (let i = 0; i < 10; i++) await (await connect(world, "/v1/realtime?model=voice", { key })).until("session.created");
+    socket.close(); // so there is surely a margin, whose write-off shows
+    await until(async () => tokensOf((await row()).reserved_usd) === tokensOf(10 * 0.4), "the end of one session");
+    await world.crash();
+    const lostUsd = await until(async () => (await row()).unaccounted_usd, "the write-off");
+    assert.ok(lostUsd < 5 * 0.4, `${lostUsd} USD`);
+  },
 };
 
 const clusterOfOne = async (world) =>
