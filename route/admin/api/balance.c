@@ -185,25 +185,43 @@ static void credited(struct limit_credit *credit)
 	finish(container_of(credit, struct admin_post, credit));
 }
 
-static void refuse_post(struct request *request, int result)
+#define WITH_ADVICE(what, is_repeatable)                                                                               \
+	((is_repeatable) ? SLICE(what " It is safe to try again with the same 'reference'.")                           \
+			 : SLICE(what " Without a 'reference' a repeat would be another payment, so check the "        \
+				      "workspace's transactions first, once all nodes are back."))
+
+/* The payment may count all the same. So a client is told to try again only if it has sent a reference. */
+static struct api_error error_of(int result, bool is_repeatable)
 {
+	struct api_error error = api_error_overloaded(SLICE("home_unreachable"),
+		WITH_ADVICE("This workspace's owner node has not responded, or reaches no majority of the voters.",
+			is_repeatable));
+
+	if (result == -EINPROGRESS) {
+		error.message = WITH_ADVICE("This workspace's owner node has the transaction, but a majority of the "
+					    "voters has not confirmed it, so it may or may not count.",
+			is_repeatable);
+	} else if (result != -EHOSTUNREACH) {
+		error.code = SLICE("store_not_writable");
+		error.message = WITH_ADVICE("The gateway cannot store the transaction at the moment.", is_repeatable);
+	}
+	error.final = !is_repeatable;
+	error.retry_after_s = is_repeatable ? error.retry_after_s : 0;
+	return error;
+}
+
+static void refuse_post(const struct admin_post *post)
+{
+	const struct api_error error = error_of(post->post.result, post->post.reference.size > 0);
+	struct request *request = post->request;
+
 	if (request->gone)
 		; /* nobody waits */
-	else if (result == -ERANGE)
+	else if (post->post.result == -ERANGE)
 		request_refuse_invalid(request, SLICE("invalid_value"),
 			SLICE("A workspace can be credited at most one billion USD in total."), SLICE("amount_usd"));
-	else if (result == -EHOSTUNREACH)
-		request_refuse_overloaded(request, SLICE("home_unreachable"),
-			SLICE("This workspace's owner node has not responded, or reaches no majority of the voters; "
-			      "with a 'reference' it is safe to try again."));
-	else if (result == -EINPROGRESS)
-		request_refuse_overloaded(request, SLICE("home_unreachable"),
-			SLICE("This workspace's owner node has the transaction, but a majority of the voters has not "
-			      "confirmed it, so it may or may not count; with a 'reference' it is safe to try again."));
 	else
-		request_refuse_overloaded(request, SLICE("store_not_writable"),
-			SLICE("The gateway cannot store the transaction at the moment; with a 'reference' it is safe "
-			      "to try again."));
+		request_refuse(request, &error);
 	request_release(request);
 }
 
@@ -211,7 +229,7 @@ static void on_unconfirmed_noted(struct tenancy_ask *ask)
 {
 	free(ask->answer);
 	free(ask->replication.unconfirmed);
-	refuse_post(container_of(ask, struct admin_post, unconfirmed)->request, -EINPROGRESS);
+	refuse_post(container_of(ask, struct admin_post, unconfirmed));
 }
 
 /* A repeat of the request finds the row and writes no audit record, so this one has to. */
@@ -237,7 +255,7 @@ static void posted(struct ledger_post *ledger)
 		return;
 	}
 	if (ledger->result < 0) {
-		refuse_post(request, ledger->result);
+		refuse_post(post);
 		return;
 	}
 	post->credit.shard = request->worker->limits;

@@ -34,8 +34,10 @@ const tests = {
     withMoney(build, { nodes: 3, voters: true }, async (cluster) => {
       const owner = await ownerOf(cluster, "default"), others = cluster.nodes.filter((node) => node !== owner);
       await owner.reload({ keys: [ringKey()] });
-      for (const { status, body } of await Promise.all([{ amount_usd: 500, reference: "inv-1" }, { amount_usd: 7 }].map((body) => deposit(owner, body))))
-        assert.deepEqual([status, body.error?.code], [503, "home_unreachable"]);
+      const refusals = await Promise.all([{ amount_usd: 500, reference: "inv-1" }, { amount_usd: 7 }].map((body) => deposit(owner, body)));
+      assert.deepEqual(refusals.map(({ status, body, headers }) => [status, body.error?.code, headers.has("retry-after"), headers.get("x-should-retry")]),
+        [[503, "home_unreachable", true, null], [503, "home_unreachable", false, "false"]]);
+      assert.match(refusals[1].body.error.message, /a repeat would be another payment/);
       for (const node of others) await until(async () => (await deposit(node, { amount_usd: 500, reference: "inv-1" })).status === 200, "the repeat");
       await owner.reload({ keys: [cluster.key] });
       await cluster.joined();
