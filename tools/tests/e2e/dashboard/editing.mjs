@@ -89,6 +89,7 @@ export const editing = {
     assert.match(await call(world, key, "shaky"), /^502/);
     await tab.top.getByRole("link", { name: "shop" }).click();
     await tab.top.getByRole("link", { name: "Upstream error" }).click();
+    await tab.table("Receipts");
     await tab.row("shaky").getByRole("link").first().click();
     await tab.page.locator("dialog[open]").waitFor();
     await tab.top.getByText(/upstream.error/).first().waitFor();
