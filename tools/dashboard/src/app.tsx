@@ -37,10 +37,11 @@ function Waiting({ at }: { at: Route[] }) {
 function Tabs({ entry }: { entry: Entry }) {
   const tabs = tabsOf(entry);
   if (tabs.length < 2) return null;
+  const list = entry.details?.find(({ name }) => name === pageName.value)?.list;
   return (
     <div class="tabs" role="navigation" aria-label={entry.title}>
       {tabs.map((route) => (
-        <a href={pageUrl(route.name)} aria-current={route.name === pageName.value && "page"}>
+        <a href={pageUrl(route.name)} aria-current={route.name === pageName.value ? "page" : route.name === list}>
           <span>{route.title}</span>
           <Waiting at={[route]} />
         </a>

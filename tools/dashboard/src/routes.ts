@@ -41,6 +41,7 @@ export interface Route {
   key?: string; // pressed after g
   needs?: string; // a route of the admin API; without one the page needs no sign-in
   or?: string; // another route, which will do too
+  list?: string; // the tab that lists what this page is about
 }
 
 export interface Entry {
@@ -77,8 +78,8 @@ export const MENU: Entry[] = [
       { name: "workspaces", title: "Workspaces", view: Workspaces, key: "w", needs: "GET /admin/workspaces" },
     ],
     details: [
-      { name: "team", title: "Team", view: TeamPage, needs: "GET /admin/teams" },
-      { name: "person", title: "Person", view: PersonPage, needs: "GET /admin/spend/breakdown" },
+      { name: "team", title: "Team", view: TeamPage, list: "teams", needs: "GET /admin/teams" },
+      { name: "person", title: "Person", view: PersonPage, list: "people", needs: "GET /admin/spend/breakdown" },
     ],
   },
   {

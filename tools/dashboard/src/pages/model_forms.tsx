@@ -136,14 +136,16 @@ function ModelForm({
         onRows={setRows}
       />
       <Fields fields={fields} {...form} />
-      <Failure error={task.error} />
-      <div class="row">
-        <button class="primary" aria-disabled={task.busy}>
-          {model ? "Save" : "Add"}
-        </button>
-        <button type="button" onClick={onDone}>
-          Cancel
-        </button>
+      <div class="stack form-foot">
+        <Failure error={task.error} />
+        <div class="row">
+          <button class="primary" aria-disabled={task.busy}>
+            {model ? "Save" : "Add"}
+          </button>
+          <button type="button" onClick={onDone}>
+            Cancel
+          </button>
+        </div>
       </div>
     </form>
   );

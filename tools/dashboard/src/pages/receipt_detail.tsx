@@ -15,6 +15,7 @@ import { nameOf } from "../lib/names";
 import type { Receipt } from "../lib/objects";
 import { pageUrl, setParams } from "../lib/router";
 import { may } from "../lib/session";
+import { keyUrl, personUrl, teamUrl, useTenants } from "../lib/tenants";
 import { zoned } from "../lib/zone";
 
 type Span = Receipt["fallback"]["attempts"][number] & { startMs: number; served: boolean };
@@ -65,6 +66,7 @@ function Summary({ receipt }: { receipt: Receipt }) {
   const { tokens } = execution;
   const isModel = callsModel(receipt);
   const { key_id: id, workspace, team, user } = receipt;
+  const { teamName, workspaceName } = useTenants();
   const person = receipt.user_name ? `${receipt.user_name} (${user})` : user;
   return (
     <Facts
@@ -86,10 +88,10 @@ function Summary({ receipt }: { receipt: Receipt }) {
         Credential: nameOf(execution.credential),
         "Provider's request id": execution.provider_request_id,
         "Paid by the caller": cost.paid_by === "caller" && <Money of={cost.list_usd ?? 0n} />,
-        Key: id && <a href={pageUrl("key", { id })}>{nameOf(id)}</a>,
-        Workspace: workspace,
-        Team: team && <a href={pageUrl("team", { workspace, id: team })}>{team}</a>,
-        User: user && <a href={pageUrl("person", { workspace, user })}>{person}</a>,
+        Key: id && <a href={keyUrl(id)}>{nameOf(id)}</a>,
+        Workspace: workspace && workspaceName(workspace),
+        Team: workspace && team && <a href={teamUrl(workspace, team)}>{teamName(team)}</a>,
+        User: workspace && user && <a href={personUrl(workspace, user)}>{person}</a>,
         Run: receipt.run && (
           <a class="run-name" href={pageUrl("runs", { run: receipt.run, key: receipt.key_id })}>
             {receipt.run}
