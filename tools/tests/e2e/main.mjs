@@ -44,7 +44,7 @@ const LONG = [...ALONE, ...[
   "operations/what_if", "outputs/live", "outputs/watch", "providers/engines", "routing/breakers", "store/clocks",
   "access/endless", "access/leaving", "operations/held_bytes", "routing/apart",
   "access/bounds", "access/personal_keys",
-  "dashboard/tenants",
+  "dashboard/overview", "dashboard/tenants",
 ].map(fileOf)];
 // The other files mostly wait.
 const WIDTH = Math.min(os.availableParallelism() + 1, 8);

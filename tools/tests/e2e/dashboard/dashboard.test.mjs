@@ -7,7 +7,6 @@ import { details } from "./details.mjs";
 import { editing } from "./editing.mjs";
 import { figures } from "./figures.mjs";
 import { holderSuite } from "./holder.mjs";
-import { overviewSuites } from "./overview.mjs";
 import { reading } from "./reading.mjs";
 import { runs } from "./runs.mjs";
 import { projects } from "./projects.mjs";
@@ -18,4 +17,4 @@ const AGENT = "  - { id: south/agent, provider: south, upstream_model: mock-tool
 const ALLOW = "webhooks: { allow: [127.0.0.1] }\n";
 const open = (build) => openWeek(build, { edit: (yaml) => yaml.replace("workspaces:\n", `${AGENT}${ALLOW}$&`) });
 
-export const suites = Object.entries({ figures, reading, changes, editing, details, access, situations, runs, projects, budgets }).map(([name, tests]) => browserSuite(name, open, tests)).concat(holderSuite, overviewSuites);
+export const suites = Object.entries({ figures, reading, changes, editing, details, access, situations, runs, projects, budgets }).map(([name, tests]) => browserSuite(name, open, tests)).concat(holderSuite);

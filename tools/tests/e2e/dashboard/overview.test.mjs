@@ -40,6 +40,24 @@ async function expectSpenders(tab, label, receipts, nameOf) {
   for (const [name, cost] of rows) assert.equal(cost, all.get(name), name);
 }
 
+// The browser counts the clicks that `find` needs from the first page.
+async function clicksOf(tab, find) {
+  await tab.open("", null);
+  assert.equal(await tab.title(), "Overview");
+  await tab.page.evaluate("clicks = 0, addEventListener('click', () => clicks++, true)");
+  await find();
+  return tab.page.evaluate("clicks");
+}
+
+// The other tests inspect a page in the state that they need. ALL_LOOKS adds each as it opens.
+async function inspectPages(tab, state) {
+  const titles = "Live,Keys,Teams,People,Workspaces,Budgets,Balances,Requests,Runs,Latency,Cost,What if,Models,Providers,Guardrails,Cache,Admin tokens,Sign-in";
+  for (const title of process.env.ALL_LOOKS ? titles.split(",") : []) {
+    await tab.go(title);
+    await tab.inspect(`${title.toLowerCase().replace(" ", "-")}-${state}`);
+  }
+}
+
 // The tab fails on any refused request.
 const walk = (bounds, key, corner, foreign) => async (tab, world) => {
   for (const model of ["north/small", "no-such-model"]) await call(tab, world.keys[key], model);
@@ -93,6 +111,7 @@ const month = {
     await tab.top.locator(".tiles a").first().click();
     await tab.idle();
     assert.deepEqual([await tab.title(), nusd(await tab.fact("Spend"))], ["Cost", costOf(receipts)]);
+    await inspectPages(tab, "month");
   },
 
   async "a refused key, a budget at risk, a failed request and a failing provider are each one click from their cause"(tab, world) {
@@ -118,7 +137,7 @@ const month = {
     assert.equal(await tab.page.locator("nav [aria-current=true]").textContent(), "Keys");
     await tab.go("Overview");
     await follow(tab, "Data science", risks);
-    assert.equal(await tab.title(), "Data science");
+    assert.deepEqual([await tab.title(), await tab.page.locator(".tabs [aria-current=true]").textContent()], ["Data science", "Teams"]);
 
     await tab.go("Overview");
     const cause = tab.top.locator("tr", { has: tab.page.locator(`a[href*="error_code=${error.code}&"]`) });
@@ -131,6 +150,7 @@ const month = {
     await tab.go("Overview");
     await cause.getByRole("link").nth(1).click();
     assert.equal(address(tab).searchParams.get("id"), failed.id);
+    await tab.comesTo(() => tab.fact("Team"), TITLES.search);
 
     await tab.page.goBack();
     const providers = tab.card("Failing providers"), link = providers.getByRole("link", { name: /failed$/ });
@@ -138,6 +158,38 @@ const month = {
     assert.match(await link.textContent(), new RegExp(`^${south.filter(({ status }) => status >= 500).length} of ${number(south.length)} requests? failed$`));
     await follow(tab, "south", providers);
     assert.deepEqual([await tab.title(), (await tab.table("Providers")).length], ["Providers", 1]);
+  },
+
+  async "three clicks from the first page tell who spent the most this week, why a key is refused, and what a provider said"(tab, world) {
+    await admin(world, "POST", "workspaces", { id: "stored", retention: { store_responses: true } });
+    const app = await admin(world, "POST", "keys", { name: "app", workspace: "stored" });
+    // The overview names neither this key nor this call: a budget does not refuse the one, and the other is not the latest.
+    const narrow = await admin(world, "POST", "keys", { name: "narrow", models: ["south/*"] });
+    const failed = await call(tab, app.secret, "south/down");
+    await call(tab, world.keys.web, "south/down");
+    await call(tab, world.keys.web, "north/large");
+    assert.equal((await call(tab, narrow.secret, "north/large")).status, 403);
+    const said = await (await post(world.mock, "/v1/chat/completions", chat("mock-status-502"), { key: "upstream-secret" })).json();
+    const week = Map.groupBy(await receiptsOf(world, `since=${weekStart()}`), ({ key_id }) => key_id);
+    const [[most]] = [...week].sort(([, a], [, b]) => Number(costOf(b) - costOf(a))), { name } = await admin(world, "GET", `keys/${most}`);
+    await tab.open("");
+
+    assert.equal(await clicksOf(tab, async () => {
+      await tab.click("This week");
+      assert.equal((await tab.table("Keys"))[0].Name, name);
+    }), 1);
+    assert.equal(await clicksOf(tab, async () => {
+      await tab.go("Keys");
+      await follow(tab, "narrow");
+      await tab.sees("The last request was refused with 403: model not allowed");
+    }), 2);
+    assert.equal(await clicksOf(tab, async () => {
+      await follow(tab, "Upstream error");
+      await tab.top.locator(`a[href*="${failed.id}"]`).first().click();
+      await tab.page.locator("dialog[open]").waitFor();
+      await tab.click("Load stored content");
+      await tab.sees(`The provider said: ${said.error.message}`);
+    }), 3);
   },
 
   async "names in Cost, Latency and Requests lead to their pages, and counts to their receipts"(tab, world) {
@@ -163,10 +215,7 @@ const unused = {
     await tab.open("");
     assert.deepEqual(await tab.texts(tab.card("No requests yet").getByRole("link")), ["Create a team", "Create a key", "Send a request"]);
     await tab.inspect("overview-unused");
-    for (const title of process.env.ALL_LOOKS ? ["Live", "Requests", "Latency", "Cost"] : []) {
-      await tab.go(title);
-      await tab.inspect(`${title.toLowerCase()}-unused`);
-    }
+    await inspectPages(tab, "unused");
     await tab.go("Overview");
     const { id } = await call(tab, world.keys.lab, "north/small");
     await tab.click("Refresh");
@@ -178,4 +227,4 @@ const unused = {
   },
 };
 
-export const overviewSuites = [browserSuite("a month", openMonth, month), browserSuite("no request yet", openUnused, unused)];
+export const suites = [browserSuite("a month", openMonth, month), browserSuite("no request yet", openUnused, unused)];
