@@ -106,7 +106,10 @@ export async function signIn(key: string) {
   const answer = await ask<Me>("GET", "/admin/me", { key }).catch(async (error: ApiError) => {
     // Beside admin.address, the clients' listener has no admin API.
     if (error.code !== "role_missing" && error.code !== "unknown_path") throw error;
-    await send("GET", "/v1/me", { key }).catch(() => Promise.reject(error));
+    await send("GET", "/v1/me", { key }).catch((refusal: ApiError) => {
+      // A holder who reloads often gets 429, which must not end their session.
+      if (refusal.status !== 429) throw error;
+    });
     return undefined;
   });
   batch(() => {
