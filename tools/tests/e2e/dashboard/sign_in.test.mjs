@@ -116,17 +116,6 @@ const tests = {
     assert.equal((await send(world, "GET", "/v1/me", { key: await tab.page.evaluate("navigator.clipboard.readText()") })).status, 200);
   },
 
-  async "a person who has asked too often stays signed in after a reload"(tab, world) {
-    tab.expectFailure("403.*/admin/me");
-    tab.expectFailure("429.*/v1/me");
-    await signIn(tab, "alan");
-    const key = await bearer(tab), ask = () => send(world, "GET", "/v1/me", { key });
-    await eventually(async () => (await Promise.all(Array.from({ length: 50 }, ask))).some(({ status }) => status === 429), "the limit");
-    await tab.page.reload();
-    await tab.idle();
-    assert.deepEqual([await tab.title(), await bearer(tab)], ["Your usage", key]);
-  },
-
   async "an expired token ends the session, unless the issuer renews it"(tab, world) {
     const expiry = async () => {
       const key = await bearer(tab);
@@ -193,6 +182,18 @@ const tests = {
     await eventually(async () => (await admin(world, "GET", `/admin/receipts/${id}`)).status === 200, "the receipt");
     await tab.open("cost?by=user", null);
     await tab.row("ada@example.com").first().waitFor();
+  },
+
+  // It comes last, since the limit holds for ten seconds.
+  async "a person who has asked too often stays signed in after a reload"(tab, world) {
+    tab.expectFailure("403.*/admin/me");
+    tab.expectFailure("429.*/v1/me");
+    await signIn(tab, "alan");
+    const key = await bearer(tab), ask = () => send(world, "GET", "/v1/me", { key });
+    await eventually(async () => (await Promise.all(Array.from({ length: 50 }, ask))).some(({ status }) => status === 429), "the limit");
+    await tab.page.reload();
+    await tab.idle();
+    assert.deepEqual([await tab.title(), await bearer(tab)], ["Your usage", key]);
   },
 };
 
