@@ -172,6 +172,18 @@ const tests = {
   },
 
   // The last test, since it changes the configuration.
+  // The limit holds for ten seconds, so no later test opens alan's page.
+  async "a person who has asked too often stays signed in after a reload"(tab, world) {
+    tab.expectFailure("403.*/admin/me");
+    tab.expectFailure("429.*/v1/me");
+    await signIn(tab, "alan");
+    const key = await bearer(tab), ask = () => send(world, "GET", "/v1/me", { key });
+    await eventually(async () => (await Promise.all(Array.from({ length: 50 }, ask))).some(({ status }) => status === 429), "the limit");
+    await tab.page.reload();
+    await tab.idle();
+    assert.deepEqual([await tab.title(), await bearer(tab)], ["Your usage", key]);
+  },
+
   async "the gateway redeems the code of a client that has a secret, and spend shows the person's name"(tab, world) {
     await world.reload({ identity: { issuers: [{ issuer: world.issuer.url, audience: "tollgate", client_id: "confidential", client_secret: SECRET, name_claim: "email",
       keys: [{ key: "staff" }], roles: [{ role: "admin" }] }] } });
@@ -182,18 +194,6 @@ const tests = {
     await eventually(async () => (await admin(world, "GET", `/admin/receipts/${id}`)).status === 200, "the receipt");
     await tab.open("cost?by=user", null);
     await tab.row("ada@example.com").first().waitFor();
-  },
-
-  // It comes last, since the limit holds for ten seconds.
-  async "a person who has asked too often stays signed in after a reload"(tab, world) {
-    tab.expectFailure("403.*/admin/me");
-    tab.expectFailure("429.*/v1/me");
-    await signIn(tab, "alan");
-    const key = await bearer(tab), ask = () => send(world, "GET", "/v1/me", { key });
-    await eventually(async () => (await Promise.all(Array.from({ length: 50 }, ask))).some(({ status }) => status === 429), "the limit");
-    await tab.page.reload();
-    await tab.idle();
-    assert.deepEqual([await tab.title(), await bearer(tab)], ["Your usage", key]);
   },
 };
 
