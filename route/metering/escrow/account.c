@@ -141,10 +141,11 @@ int64_t escrow_version(const struct escrow_holder *holder)
 
 int64_t escrow_exposure(const struct escrow_holder *holder)
 {
+	int64_t least = escrow_max(holder->row.spent, holder->floor);
+
 	if (holder->forfeited == escrow_version(holder))
-		return holder->row.spent;
-	return escrow_max(
-		escrow_held(holder) + escrow_unseen_mints(holder), escrow_max(escrow_block(holder), holder->row.spent));
+		return least;
+	return escrow_max(escrow_held(holder) + escrow_unseen_mints(holder), escrow_max(escrow_block(holder), least));
 }
 
 int64_t escrow_outstanding(const struct escrow_account *account)
@@ -209,6 +210,7 @@ static bool load(struct escrow_account *account, struct slice name)
 	for (; record; record = gossip_next(record))
 		if (!merge_record(account, record))
 			return false;
+	escrow_read_holds(account);
 	account->borrow.unreported = escrow_unreported(escrow, &account->terms.id);
 	account->durable_charged = account->own.row.charged;
 	account->terms.limit = account->own.row.limit;

@@ -51,6 +51,7 @@ struct escrow_holder {
 	int64_t recorded;          /* the part of escrow_version() that its last record gives */
 	int64_t reported;          /* its spend, if a report is newer than its row */
 	int64_t forfeited;
+	int64_t floor;      /* it counts as having at least this much: see holds.h */
 	int64_t ceiling;    /* the highest that it has announced; 0 in `own` */
 	uint64_t witnessed; /* the last digest that it has confirmed as a voter */
 	struct escrow_ask ask;

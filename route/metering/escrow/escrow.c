@@ -230,6 +230,7 @@ static void step(struct escrow_account *account)
 
 	account->check_limit |= unreported > account->borrow.unreported;
 	account->borrow.unreported = unreported;
+	escrow_read_holds(account);
 	escrow_read_meter(account);
 	account->least_block = escrow_min(escrow_block(&account->own), account->own.row.spent);
 	account->most_debt = escrow_debt(&account->own);
@@ -357,6 +358,7 @@ static void work(struct escrow *escrow)
 		escrow->reviewed = escrow->review_cursor == 0;
 	}
 	escrow_follow_majority(escrow);
+	escrow_write_holds(escrow);
 	take_notices(escrow);
 	if (!escrow->lends && list_empty(&escrow->notices)) {
 		escrow->lends = true;
@@ -390,6 +392,7 @@ uint64_t escrow_run(struct escrow *escrow)
 		work(escrow);
 	escrow->running = false;
 	escrow_finish_requests(escrow);
+	escrow_finish_hold_waits(escrow);
 	if (works && has_backlog(escrow))
 		return escrow->now_ns + NS_PER_MS;
 	if (works && list_empty(&escrow->waiting) && list_empty(&escrow->requests))
@@ -409,8 +412,10 @@ void escrow_set_phase(struct escrow *escrow, enum escrow_phase phase)
 		escrow_return_shares(escrow);
 	wake_some(escrow, SIZE_MAX);
 	escrow_wake(escrow);
-	if (phase == ESCROW_SILENT)
-		escrow_finish_requests(escrow);
+	if (phase != ESCROW_SILENT)
+		return;
+	escrow_finish_requests(escrow);
+	escrow_finish_hold_waits(escrow);
 }
 
 /* Whether a member that stays has confirmed the barrier. One is enough, since it forwards the records. */
@@ -434,7 +439,8 @@ bool escrow_settled(struct escrow *escrow)
 {
 	if (!escrow_may_write(escrow))
 		return true;
-	if (has_backlog(escrow) || escrow->homes_due || escrow_homes_are_moving(escrow))
+	if (has_backlog(escrow) || !list_empty(&escrow->holds.unwritten) || escrow->homes_due ||
+		escrow_homes_are_moving(escrow))
 		return false;
 	if (!escrow->barrier)
 		escrow->barrier = escrow_barrier(escrow);
@@ -472,12 +478,17 @@ struct escrow *escrow_open(struct gossip *gossip, const struct escrow_host *host
 	list_init(&escrow->requests);
 	list_init(&escrow->notices);
 	list_init(&escrow->outbox);
+	list_init(&escrow->holds.unwritten);
+	list_init(&escrow->holds.waits);
 	list_init(&escrow->standing.turns);
 	list_init(&escrow->standing.keys.ages);
 	list_init(&escrow->standing.users.ages);
 	escrow->standing.users.of_users = true;
 	class.class = ESCROW_CLASS_RIGHTS;
 	class.changed = escrow_rights_changed;
+	gossip_register(gossip, &class);
+	class.class = ESCROW_CLASS_HOLD;
+	class.changed = escrow_hold_changed;
 	gossip_register(gossip, &class);
 	class.class = ESCROW_CLASS_HOME;
 	class.changed = escrow_home_changed;
@@ -496,6 +507,7 @@ void escrow_close(struct escrow *escrow)
 	list_take_each (message, &escrow->outbox, struct held_message, link)
 		free(message);
 	trie_fini(&escrow->accounts);
+	trie_fini(&escrow->holds.own);
 	trie_fini(&escrow->standing.names);
 	trie_fini(&escrow->workspaces);
 	free(escrow);

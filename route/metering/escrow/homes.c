@@ -93,6 +93,9 @@ void escrow_write_term(struct escrow *escrow, struct escrow_workspace *workspace
 {
 	if (!write_record(escrow, workspace->id, workspace->consent, term))
 		return;
+	if (term->accepted && term->holder == escrow->self && workspace->term.holder &&
+		(workspace->term.holder != escrow->self || !workspace->term.accepted))
+		workspace->lacks_holds = escrow->holds.wants_catch_up = true;
 	workspace->term = *term;
 	workspace->moved_ns = escrow->now_ns;
 	workspace->giving = !term->accepted;
@@ -152,6 +155,7 @@ void escrow_home_changed(void *context, const struct gossip_record *record, cons
 	if (record->origin == escrow->self)
 		workspace->consent = consent;
 	if (replaces(&term, &workspace->term)) {
+		workspace->named_by = record->origin;
 		workspace->term = term;
 		workspace->moved_ns = escrow->now_ns;
 		workspace->giving = false;

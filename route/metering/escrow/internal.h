@@ -6,6 +6,7 @@
 #include "core/trie.h"
 #include "route/cluster/majority/majority.h"
 #include "route/metering/escrow/announce.h"
+#include "route/metering/escrow/holds.h"
 #include "route/metering/escrow/homes.h"
 
 #define ESCROW_DAY_MS UINT64_C(86400000)
@@ -31,6 +32,8 @@ struct escrow_workspace {
 	uint64_t behind_ms; /* the most that one of its windows has ended after UTC's */
 	struct list behind; /* in escrow->behind if that is not 0 */
 	uint64_t asked_ns, moved_ns;
+	uint64_t named_by; /* the other node from whose record the term came */
+	bool lacks_holds;  /* this node has become the home, and has not caught up yet: see holds.h */
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
 	unsigned standing_keys, standing_users; /* its places in the two parts of the table of standing shares */
 };
@@ -72,6 +75,11 @@ struct escrow {
 		uint64_t round;
 		unsigned count;
 	} reports;
+	struct {
+		struct trie own;
+		struct list unwritten, waits;
+		bool wants_catch_up;
+	} holds;
 	struct escrow_metrics metrics;
 };
 
@@ -117,6 +125,14 @@ bool escrow_stands(const struct escrow *escrow, const struct escrow_id *id);   /
 int64_t escrow_standing_limit(const struct escrow *escrow, const struct escrow_id *id, int64_t otherwise);
 void escrow_fetch_shares(struct escrow *escrow);
 void escrow_return_shares(struct escrow *escrow);
+
+/* holds.c */
+void escrow_read_holds(struct escrow_account *account);        /* sets each holder's floor */
+bool escrow_knows_holds(const struct escrow_account *account); /* false while a new home catches up */
+void escrow_write_holds(struct escrow *escrow);
+void escrow_finish_hold_waits(struct escrow *escrow);
+bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace); /* false: out of memory */
+void escrow_hold_changed(void *escrow, const struct gossip_record *record, const struct gossip_record *before);
 
 /* reports.c */
 void escrow_tell_spend(struct escrow_account *account); /* writes a report or makes the row dirty, if it is time */

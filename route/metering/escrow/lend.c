@@ -100,14 +100,14 @@ static bool lend(struct escrow_account *account, const struct escrow_holder *bor
 static void lend_own(struct escrow_account *account, struct escrow_holder *borrower)
 {
 	struct escrow_ask *ask = &borrower->ask;
-	int64_t spare = escrow_held(&account->own) - escrow_own_taken(account);
+	int64_t spare = escrow_held(&account->own) - escrow_max(escrow_own_taken(account), account->own.floor);
 
 	/* Two nodes that both gather rights would pass them back and forth, so the lower id keeps its own. */
 	if (!list_empty(&account->claims) && account->own.node < borrower->node)
 		ask->least = escrow_max(ask->least, ask->need);
 	if (spare >= ask->least && (ask->limit >= account->own.row.limit || pool_for(account, borrower) >= 0)) {
 		escrow_shrink_block(account);
-		spare = escrow_held(&account->own) - escrow_block(&account->own);
+		spare = escrow_held(&account->own) - escrow_max(escrow_block(&account->own), account->own.floor);
 		if (spare >= ask->least && lend(account, borrower, escrow_min(spare, escrow_max(ask->need, spare / 2))))
 			answer(account, borrower, 0);
 		assert(spare < 0 || escrow_debt(&account->own) == 0); /* what calls may spend was not lent */
@@ -271,7 +271,8 @@ static struct escrow_holder *longest_unserved(const struct escrow_account *accou
 void escrow_lend(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
-	bool mints = escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account);
+	bool mints = escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account) &&
+		     escrow_knows_holds(account);
 	struct escrow_holder *first = longest_unserved(account);
 	bool lacking = false;
 

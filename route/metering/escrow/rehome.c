@@ -3,7 +3,6 @@
 
 enum {
 	SLICE_RECORDS = 65536,
-	AHEAD_MS = 600000,                     /* the lost home lent before a window began, and by its own clock */
 	ZONE_AHEAD_MAX_MS = 14 * 3600 * 1000,  /* Pacific/Kiritimati */
 	ZONE_BEHIND_MAX_MS = 12 * 3600 * 1000, /* Etc/GMT+12 */
 };
@@ -68,7 +67,7 @@ static void forfeit(void *context, const struct gossip_record *record)
 /* The lost home may have known of a zone that this node will hear of later, as when files are changed one by one. */
 static void freeze(const struct escrow *escrow, const struct escrow_workspace *workspace, struct escrow_term *term)
 {
-	uint64_t time_ms = gossip_time_ms(escrow->gossip) + AHEAD_MS;
+	uint64_t time_ms = gossip_time_ms(escrow->gossip) + ESCROW_AHEAD_MAX_MS;
 	uint32_t latest_day = (uint32_t)((time_ms + ZONE_AHEAD_MAX_MS) / ESCROW_DAY_MS);
 	uint32_t day = workspace->has_zone ? latest_day : (uint32_t)(time_ms / ESCROW_DAY_MS);
 
@@ -141,7 +140,8 @@ bool escrow_rehome(struct escrow *escrow, struct escrow_rehome *rehome)
 	if (rehome->forfeit && !rehome->walked && !escrow_is_live(escrow, rehome->lost)) {
 		rehome->cursor = gossip_walk(escrow->gossip, ESCROW_CLASS_RIGHTS, rehome->cursor, SLICE_RECORDS,
 			forfeit, &(struct visit){escrow, rehome});
-		rehome->walked = rehome->cursor == 0;
+		rehome->walked = rehome->cursor == 0 &&
+				 (rehome->dry_run || escrow_forfeit_holds(escrow, rehome->lost, rehome->workspace));
 		return false;
 	}
 	if (rehome->dry_run)

@@ -1,6 +1,8 @@
 /* See hold.h. */
 #include "route/metering/limits/hold.h"
 
+#include "core/kconfig.h"
+#include "route/metering/escrow/service.h"
 #include "route/metering/limits/bind.h"
 
 #include <sys/param.h>
@@ -12,8 +14,16 @@ unsigned limit_hold_owner(const struct limit_shard *any, const char *workspace)
 
 static void add_stored(const struct limit_hold *hold, int64_t nusd)
 {
-	for (unsigned i = 0; i < hold->count; i++)
+	for (unsigned i = 0; i < hold->count; i++) {
 		hold->budgets[i].meter->stored_nusd[hold->slots[i]] += nusd;
+		hold->budgets[i].meter->held_nusd += nusd;
+	}
+}
+
+static void tell_cluster(const struct limit_hold *hold)
+{
+	if (CONFIG(CLUSTER) && hold->count && hold->owner->clustered)
+		limit_hold_tell(hold);
 }
 
 static void give_back(const struct limit_hold *hold)
@@ -29,9 +39,11 @@ void limit_hold_leave(struct limit_hold *hold)
 	*hold = (struct limit_hold){0};
 }
 
-void limit_hold_release(struct limit_hold *hold)
+void limit_hold_release(struct limit_hold *hold, bool for_good)
 {
 	give_back(hold);
+	if (for_good)
+		tell_cluster(hold);
 	limit_hold_leave(hold);
 }
 
@@ -39,8 +51,11 @@ void limit_hold_release(struct limit_hold *hold)
 static void replace(
 	struct limit_hold *hold, const struct budget_scope *budgets, unsigned count, uint32_t moment, int64_t nusd)
 {
-	struct limit_hold next = {.link = hold->link, .nusd = nusd, .moment = moment, .count = count};
+	struct limit_hold next = *hold;
 
+	next.nusd = nusd;
+	next.moment = moment;
+	next.count = count;
 	for (unsigned i = 0; i < count; i++) {
 		next.budgets[i] = budgets[i];
 		next.slots[i] = budget_day(budgets[i].meter, BUDGET_DAILY, moment) & 1;
@@ -67,10 +82,19 @@ void limit_holds_move(struct limit_shard *owner, uint32_t moment)
 void limit_hold_set(
 	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd)
 {
+	struct limit_hold before;
+
 	limit_holds_move(owner, 0);
+	before = *hold;
+	hold->owner = owner;
+	if (CONFIG(CLUSTER) && owner->clustered)
+		hold->workspace =
+			escrow_workspace_hash(slice_of_string(subject->workspace ? subject->workspace->id : ""));
 	if (!hold->moment)
 		list_append(&owner->holds, &hold->link);
 	replace(hold, subject->budgets, subject->budget_count, owner->holds_moment, nusd);
+	tell_cluster(hold);
+	tell_cluster(&before); /* it may have left a budget */
 }
 
 bool limit_hold_is_at(const struct limit_hold *hold, uint32_t moment)

@@ -6,7 +6,8 @@
  * Holds move into a new window before the first request of that window is decided, so it never begins without them.
  *
  * In a cluster, a node keeps the lease for its holds while it is stopped. It sets them all again before it speaks,
- * since the escrow writes off whatever else that lease covers.
+ * since the escrow writes off whatever else that lease covers. The other nodes keep the same amount free in later
+ * windows (route/metering/escrow/holds.h).
  */
 #ifndef ROUTE_METERING_LIMITS_HOLD_H
 #define ROUTE_METERING_LIMITS_HOLD_H
@@ -15,6 +16,8 @@
 
 struct limit_hold {       /* zeroed: nothing is held */
 	struct list link; /* in its shard's holds */
+	struct limit_shard *owner;
+	uint64_t workspace; /* as the escrow names it */
 	int64_t nusd;
 	uint32_t moment;
 	unsigned count;
@@ -47,7 +50,18 @@ void limit_hold_keep_key(const struct limit_hold *hold, struct limit_subject *su
 void limit_hold_book(
 	struct limit_hold *hold, struct limit_shard *owner, const struct limit_subject *subject, int64_t nusd);
 
-void limit_hold_release(struct limit_hold *hold);
+/* `for_good`: no other process holds it instead, so the other nodes are told. */
+void limit_hold_release(struct limit_hold *hold, bool for_good);
 void limit_hold_leave(struct limit_hold *hold); /* likewise, but the money stays reserved until the process ends */
+
+/* ---- hold_cluster.c: only in a cluster ---- */
+
+struct limit_hold_wait {
+	void (*done)(struct limit_hold_wait *wait, bool is_safe); /* may run at once */
+};
+
+/* Waits until no other node can get the money of these new holds in a window after that of the moment `admitted`. */
+void limit_holds_await(const struct limit_hold *holds, unsigned count, uint32_t admitted, struct limit_hold_wait *wait);
+void limit_hold_tell(const struct limit_hold *hold); /* tells the escrow each of its budgets' sums that has changed */
 
 #endif

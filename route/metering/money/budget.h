@@ -72,6 +72,7 @@ struct budget_meter {
 	_Atomic int64_t released_nusd[BUDGET_WINDOWS];
 	_Atomic uint16_t released_period[BUDGET_WINDOWS];
 	atomic_bool is_first; /* receipts name its account, to tell them from earlier calls' (limits/recount.h) */
+	int64_t held_nusd, told_nusd; /* on the owner shard: the sum of its holds, and what the cluster was told of it */
 	/* For route/metering/limits: the lists of all meters, and of those that may have unaccounted money. */
 	atomic_bool watched;
 	enum budget_place place;

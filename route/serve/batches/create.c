@@ -214,6 +214,11 @@ static enum call_step after_holding(struct object_call *call)
 	if (!call->message.taken)
 		return call_fail(&call->base, api_error_overloaded(SLICE("gateway_overloaded"),
 						      SLICE("The gateway cannot take on a batch now. Try again.")));
+	if (call->message.unshared) {
+		call->base.error = api_error_overloaded(SLICE("budget_unreachable"),
+			SLICE("The other nodes have not confirmed that they keep this batch's money free, so it was not created. Try again."));
+		return withdraw(call);
+	}
 	return object_store(call, write_job_row, ask_provider);
 }
 

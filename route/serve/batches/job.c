@@ -61,14 +61,15 @@ static void end_job(struct job *job)
 		return;
 	}
 	for (unsigned i = 0; i < job->record.model_count; i++)
-		limit_hold_release(&job->holds[i]);
+		limit_hold_release(&job->holds[i], !job->shard->stopped || job->shard->keeps_money);
 	timer_disarm(&shard_of(job)->timers, &job->timer);
 	list_remove(&job->link);
 	free(job->memory);
 	free(job);
 }
 
-/* Only a poll borrows for a hold, so one is due when a window begins. Other nodes would get its money first. */
+/* Only a poll borrows for a hold, so one is due when a window begins. An owner of an older release keeps nothing free.
+ */
 static uint64_t next_wait_ns(const struct job *job)
 {
 	uint64_t wall_ns = shard_wall_ns(shard_of(job));
@@ -182,12 +183,27 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 
 DEFINE_REPLY(on_reply, struct job_message, letter)
 
+static void on_shared(struct limit_hold_wait *wait, bool is_safe)
+{
+	struct job_message *message = container_of(wait, struct job_message, wait);
+
+	message->unshared = !is_safe;
+	shard_send(message->from->shard, &message->letter, on_reply, message->to->shard);
+}
+
 static void on_message(struct letter *letter)
 {
 	struct job_message *message = container_of(letter, struct job_message, letter);
 	struct job_shard *jobs = call_shard_of(message->to)->jobs;
 
 	message->taken = jobs && (!jobs->stopped || message->event != JOB_CREATING) && take_event(jobs, message);
+	if (CONFIG(CLUSTER) && message->taken && message->event == JOB_CREATING && message->to->limits->clustered) {
+		const struct job *job = find_job(jobs, &message->id);
+
+		message->wait.done = on_shared;
+		limit_holds_await(job->holds, job->record.model_count, message->moment, &message->wait);
+		return;
+	}
 	shard_send(message->from->shard, letter, on_reply, message->to->shard);
 }
 

@@ -76,10 +76,13 @@ struct job_message {
 	enum job_event { JOB_CREATING, JOB_SENT, JOB_REFUSED, JOB_SEEN_ENDED } event;
 	struct ulid id;
 	struct slice row; /* for the first two */
+	uint32_t moment;  /* at which the call's money was reserved */
 	void (*done)(struct job_message *message);
-	bool taken;   /* out: the money is held */
-	bool crowded; /* out: it is not, since the workspace has WORKSPACE_JOBS_MAX */
+	bool taken;    /* out: the money is held */
+	bool crowded;  /* out: it is not, since the workspace has WORKSPACE_JOBS_MAX */
+	bool unshared; /* out: it is held, but other nodes might get it in a later window */
 	struct worker *from, *to;
+	struct limit_hold_wait wait;
 	struct letter letter;
 };
 

@@ -71,7 +71,8 @@ static void on_told(struct job_message *message)
 
 enum call_step object_tell_job(struct object_call *call, enum job_event event, const struct ulid *id, object_step *then)
 {
-	call->message = (struct job_message){.event = event, .id = *id, .row = call->row, .done = on_told};
+	call->message = (struct job_message){
+		.event = event, .id = *id, .row = call->row, .moment = call_moment(&call->base), .done = on_told};
 	job_tell(call->base.request, &call->message);
 	return await_reply(call, then);
 }

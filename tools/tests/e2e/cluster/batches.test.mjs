@@ -16,7 +16,7 @@ import { MASTER_KEY, freePort, run, startProcess, temporaryFolder, until, withSo
 const LINES = 2000; // They reserve more than half of the budget.
 const CLOCK_READ_MS = 1000; // A shard reads the wall clock so often.
 
-async function withNodes(build, nodes, use) {
+async function withNodes(build, nodes, use, options) {
   const provider = await openBatchProvider();
   const config = (node) => `listen: [{ address: "127.0.0.1:${node.port}" }${node.options.listener ?? ""}]
 admin: { master_key: ${MASTER_KEY} }
@@ -27,12 +27,13 @@ keys:
   - { name: free, secret: ${secretOf("free")} }
   - { name: app, secret: ${secretOf("app")}, budget: { monthly_usd: 1.5 } }
   - { name: bounded, secret: ${secretOf("bounded")}, budget: { models: [{ match: claude, daily_usd: 1 }, { match: big, daily_usd: 1 }] } }
+  - { name: windows, secret: ${secretOf("windows")}, budget: { daily_usd: 1, weekly_usd: 1, monthly_usd: 1 } }
   - { name: resident, secret: ${secretOf("resident")}, workspace: europe }
   - { name: stranger, secret: ${secretOf("stranger")}, workspace: theirs }
   - { name: staff, secret: ${secretOf("staff")}, workspace: people, budget: { monthly_usd: 100 } }
 `;
   try {
-    await withCluster(build, { nodes, config }, (cluster) => use(provider, ...cluster.nodes.map((node) => Object.assign(node, { client: batchClients(node.base) }))));
+    await withCluster(build, { nodes, config, ...options }, (cluster) => use(provider, ...cluster.nodes.map((node) => Object.assign(node, { client: batchClients(node.base) }))));
   } finally {
     provider.close();
   }
@@ -141,6 +142,36 @@ const tests = {
       await until(() => polls >= 2, "a poll that began in the new day");
       for (const one of large) await refuses(send(home, [one]), 402, /budget/);
     }).finally(clock.close);
+  },
+
+  async "new windows keep the money of a dead node's batch free, also under a new owner, until it is booked or forfeited"({ build }) {
+    const clock = ownClock(), { env } = clock;
+    let midnightMs = 0; // A month begins on a Monday.
+    for (let month = 0; new Date(midnightMs).getUTCDay() !== 1; month++) midnightMs = Date.UTC(new Date().getUTCFullYear() + 1, month, 1);
+    assert.ok(env, clock.why);
+    clock.set((midnightMs - 180000 - Date.now()) / 1000);
+    await withNodes(build, [{ env }, { env }, { env }], async (provider, home, second, third) => {
+      const send = (node, usd) => node.client.anthropic("windows").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
+      const isTomorrow = async (node) => Date.parse((await node.admin("GET", "/admin/cluster")).headers.get("date")) >= midnightMs;
+      const isRefused = (node, usd) => refuses(send(node, usd), 503, /cannot reach the nodes/);
+      const isServed = (node, usd) => until(() => send(node, usd).catch(() => null), `a batch of ${usd} USD`);
+      const { id } = await send(home, 0.6), { id: homeId } = await home.status();
+      await home.kill();
+      clock.set((midnightMs + 5000 - Date.now()) / 1000);
+      await until(async () => (await isTomorrow(second)) && isTomorrow(third), "the new windows");
+      await sleep(CLOCK_READ_MS);
+      await isServed(second, 0.3);
+      await isRefused(third, 0.2);
+
+      provider.end(id);
+      await home.start();
+      await home.client.booked("windows");
+      await isServed(home, 0.6);
+      await home.kill();
+      await isRefused(third, 0.2);
+      await until(async () => (await third.admin("POST", "/admin/cluster/rehome", { lost: homeId, forfeit: true })).status === 200, "the forfeit");
+      await isServed(third, 0.6);
+    }, { voters: true, cluster: { lease_wait_ms: 1000 } }).finally(clock.close);
   },
 
   async "a batch stays within its residency, and its results_url keeps the scheme of a client outside"({ build }) {

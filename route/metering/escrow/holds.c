@@ -1,0 +1,317 @@
+/*
+ * See holds.h.
+ *
+ *   id: u64 budget                value: u64 workspace, amount; for each window its first day and what is booked
+ *   id: u64 node, u64 workspace   value: a seq. A forfeit has voided that node's holds up to it. Workspace 0: all.
+ */
+#include "route/metering/escrow/internal.h"
+
+#include <stdlib.h>
+
+enum {
+	KEPT_S = 35 * 86400, /* longer than a batch is followed */
+	ID_BYTES_MAX = 16,
+	VALUE_BYTES_MAX = 8 + (1 + 2 * BUDGET_WINDOWS) * PACK_VARINT_BYTES_MAX,
+};
+
+struct own_hold {
+	struct list unwritten;
+	struct escrow_hold hold;
+};
+
+/* ---- records ---- */
+
+static struct slice write_id(const uint64_t *parts, unsigned count, uint8_t bytes[static ID_BYTES_MAX])
+{
+	struct packer id = packer_over(bytes, ID_BYTES_MAX);
+
+	for (unsigned i = 0; i < count; i++)
+		pack_u64(&id, parts[i]);
+	return packed(&id);
+}
+
+#define HOLD_ID(name) write_id(&(name), 1, (uint8_t[ID_BYTES_MAX]){0})
+#define FORFEIT_ID(node, workspace) write_id((uint64_t[]){node, workspace}, 2, (uint8_t[ID_BYTES_MAX]){0})
+
+static bool write_record(struct escrow *escrow, struct slice id, struct slice value)
+{
+	const struct gossip_record record = {.class = ESCROW_CLASS_HOLD,
+		.urgent = true,
+		.expires_s = (uint32_t)(gossip_time_ms(escrow->gossip) / 1000) + KEPT_S,
+		.id = id,
+		.value = value};
+
+	return gossip_write(escrow->gossip, &record, &escrow->seq) == 0;
+}
+
+static bool read_hold(const struct gossip_record *record, struct escrow_hold *hold)
+{
+	struct unpacker id = unpacker_over(record->id), value = unpacker_over(record->value);
+
+	hold->name = unpack_u64(&id);
+	hold->workspace = unpack_u64(&value);
+	hold->nusd = escrow_take_amount(&value);
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		hold->windows[window].first_day = (uint32_t)unpack_varint(&value);
+		hold->windows[window].used_nusd = escrow_take_amount(&value);
+	}
+	return record->id.size == sizeof(hold->name) && !value.bad && hold->workspace;
+}
+
+static bool write_hold(struct escrow *escrow, const struct escrow_hold *hold)
+{
+	uint8_t bytes[VALUE_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+
+	pack_u64(&value, hold->workspace);
+	pack_varint(&value, (uint64_t)escrow_add(hold->nusd, 0));
+	for (enum budget_window window = 0; window < BUDGET_WINDOWS; window++) {
+		pack_varint(&value, hold->windows[window].first_day);
+		pack_varint(&value, (uint64_t)escrow_add(hold->windows[window].used_nusd, 0));
+	}
+	return write_record(escrow, HOLD_ID(hold->name), packed(&value));
+}
+
+bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace)
+{
+	uint8_t bytes[PACK_VARINT_BYTES_MAX];
+	struct packer value = PACKER(bytes);
+
+	for (size_t i = 0; i < gossip_head_count(escrow->gossip); i++)
+		if (gossip_head_at(escrow->gossip, i).origin == node)
+			pack_varint(&value, gossip_head_at(escrow->gossip, i).known);
+	return !packed_bytes(&value) || write_record(escrow, FORFEIT_ID(node, workspace), packed(&value));
+}
+
+static bool is_forfeited(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
+{
+	const struct gossip_record *mark =
+		gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+
+	for (; mark; mark = gossip_next(mark)) {
+		struct unpacker value = unpacker_over(mark->value);
+
+		if (unpack_varint(&value) >= record->seq)
+			return true;
+	}
+	return false;
+}
+
+/* ---- all nodes' holds in an account ---- */
+
+void escrow_read_holds(struct escrow_account *account)
+{
+	struct escrow *escrow = account->escrow;
+	const struct escrow_id *id = &account->terms.id;
+	const struct gossip_record *record = gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, HOLD_ID(id->name));
+	struct escrow_hold hold;
+
+	FOR_EACH_HOLDER (holder, account)
+		holder->floor = 0;
+	for (; record && id->kind < ESCROW_BALANCE; record = gossip_next(record)) {
+		struct escrow_holder *holder;
+
+		if (!read_hold(record, &hold) || hold.windows[id->kind].first_day > id->first_day ||
+			is_forfeited(escrow, record, 0) || is_forfeited(escrow, record, hold.workspace))
+			continue;
+		holder = escrow_holder_of(account, record->origin);
+		escrow->broken |= !holder;
+		if (!holder)
+			continue;
+		if (hold.windows[id->kind].first_day == id->first_day)
+			holder->floor = escrow_add(hold.windows[id->kind].used_nusd, -holder->row.inherited);
+		holder->floor = escrow_add(holder->floor, hold.nusd);
+		account->check_limit |= hold.nusd && holder->floor > escrow_held(holder);
+	}
+}
+
+/* This node may have rights in the next window that the hold needs. The account's step gives them back. */
+static void wake_next_window(struct escrow *escrow, const struct escrow_hold *hold, enum budget_window window)
+{
+	struct escrow_id id = {hold->name, hold->windows[window].first_day, (enum escrow_kind)window};
+	struct escrow_account *account = NULL;
+	uint8_t bytes[ESCROW_ID_BYTES];
+
+	if (id.first_day > escrow_today(escrow) + 1)
+		return;
+	id.first_day = escrow_end_day(&id);
+	if (gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&id, bytes), escrow->self))
+		account = escrow_account_open(escrow, &id, hold->workspace);
+	if (account)
+		escrow_account_wake(account);
+}
+
+/* ---- this node's holds ---- */
+
+static void free_own(void *value)
+{
+	list_remove(&((struct own_hold *)value)->unwritten);
+	free(value);
+}
+
+static void plan_write(struct escrow *escrow, struct own_hold *own)
+{
+	if (list_empty(&own->unwritten))
+		list_append(&escrow->holds.unwritten, &own->unwritten);
+	escrow_wake(escrow);
+}
+
+void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold)
+{
+	struct own_hold *own = trie_get(&escrow->holds.own, HOLD_ID(hold->name));
+
+	if (!own && (own = malloc(sizeof(*own)))) {
+		list_init(&own->unwritten);
+		own = trie_put(&escrow->holds.own, HOLD_ID(hold->name), own, free_own) ? own : NULL;
+	}
+	escrow->broken |= !own;
+	if (!own)
+		return;
+	own->hold = *hold;
+	plan_write(escrow, own);
+}
+
+void escrow_write_holds(struct escrow *escrow)
+{
+	list_for_each_safe (own, &escrow->holds.unwritten, struct own_hold, unwritten) {
+		if (!write_hold(escrow, &own->hold))
+			return;
+		list_remove(&own->unwritten);
+		if (!own->hold.nusd)
+			trie_remove(&escrow->holds.own, HOLD_ID(own->hold.name));
+	}
+}
+
+/* An earlier process wrote the record, and this one's holds replace it. */
+static void replace_earlier(struct escrow *escrow, struct escrow_hold earlier)
+{
+	struct own_hold *own = trie_get(&escrow->holds.own, HOLD_ID(earlier.name));
+
+	if (own) {
+		plan_write(escrow, own);
+	} else if (earlier.nusd) {
+		earlier.nusd = 0;
+		escrow_set_hold(escrow, &earlier);
+	}
+}
+
+void escrow_hold_changed(void *context, const struct gossip_record *record, const struct gossip_record *before)
+{
+	struct escrow *escrow = context;
+	const struct trie *own = &escrow->holds.own;
+	struct unpacker id = unpacker_over(record->id);
+	struct escrow_hold hold;
+
+	(void)before;
+	if (record->id.size == ID_BYTES_MAX && unpack_u64(&id) == escrow->self) /* it is back after a forfeit */
+		for (const struct trie_entry *at = trie_first(own); at; at = trie_after(own, at->name))
+			plan_write(escrow, at->value);
+	if (!read_hold(record, &hold))
+		return;
+	if (record->origin == escrow->self)
+		replace_earlier(escrow, hold);
+	for (enum budget_window window = 0; hold.nusd && escrow_may_write(escrow) && window < BUDGET_WINDOWS; window++)
+		wake_next_window(escrow, &hold, window);
+}
+
+/* ---- catching up ---- */
+
+/* Whether a majority has answered the latest catch-up. One that has ended without that begins again. */
+static bool has_fetched_voters(struct escrow *escrow)
+{
+	if (!escrow_has_voters(escrow) || majority_has_fetched(escrow->host.majority))
+		return true;
+	escrow->holds.wants_catch_up |= !gossip_catching_up(escrow->gossip);
+	return false;
+}
+
+static bool has_fetched(struct escrow *escrow, uint64_t node)
+{
+	if (node == escrow->self || gossip_has_fetched(escrow->gossip, node))
+		return true;
+	escrow->holds.wants_catch_up |= !gossip_catching_up(escrow->gossip);
+	return false;
+}
+
+/* Without voters, only the last home surely has them. If that is lost, the operator has vouched for the rest. */
+bool escrow_knows_holds(const struct escrow_account *account)
+{
+	struct escrow *escrow = account->escrow;
+	struct escrow_workspace *workspace = account->workspace;
+
+	if (workspace->lacks_holds && !escrow->holds.wants_catch_up)
+		workspace->lacks_holds = escrow_has_voters(escrow) ? !has_fetched_voters(escrow)
+								   : escrow_is_live(escrow, workspace->named_by) &&
+									     !has_fetched(escrow, workspace->named_by);
+	return !workspace->lacks_holds || account->terms.id.kind >= ESCROW_BALANCE;
+}
+
+/* ---- waiting until a hold is safe ---- */
+
+void escrow_await_holds(struct escrow *escrow, struct escrow_hold_wait *wait)
+{
+	wait->is_safe = escrow->settings.mode == CLUSTER_BUDGET_OBSERVE;
+	wait->barrier = 0;
+	wait->catches_up = false;
+	if (wait->is_safe || escrow->phase == ESCROW_SILENT) {
+		wait->done(wait);
+		return;
+	}
+	list_append(&escrow->holds.waits, &wait->link);
+	escrow_wake(escrow);
+}
+
+static bool has_room(struct escrow *escrow, const struct escrow_terms *terms, uint64_t workspace)
+{
+	struct escrow_account *account = escrow_account_open(escrow, &terms->id, workspace);
+
+	if (!account)
+		return false;
+	escrow_read_holds(account);
+	return !escrow_is_frozen(account) && escrow_outstanding(account) + account->borrow.unreported <= terms->limit;
+}
+
+static bool is_stored(const struct escrow *escrow, const struct escrow_term *term, uint64_t seq)
+{
+	return term->accepted && !escrow_successor(escrow, term) &&
+	       gossip_confirmed(escrow->gossip, term->holder, seq) &&
+	       (!escrow_has_voters(escrow) || majority_has_stored(escrow->host.majority, seq));
+}
+
+/* The catch-up brings all that was lent before the home had the record. */
+static bool is_safe(struct escrow *escrow, struct escrow_hold_wait *wait)
+{
+	const struct escrow_workspace *workspace = escrow_workspace_of(escrow, wait->workspace);
+
+	if (!wait->barrier && list_empty(&escrow->holds.unwritten) && !escrow->broken)
+		wait->barrier = escrow_barrier(escrow);
+	if (!workspace || !wait->barrier || !is_stored(escrow, &workspace->term, wait->barrier))
+		return false;
+	if (!wait->ahead_count)
+		return true;
+	escrow->holds.wants_catch_up |= !wait->catches_up;
+	wait->catches_up = true;
+	if (escrow->holds.wants_catch_up || !has_fetched_voters(escrow) || !has_fetched(escrow, workspace->term.holder))
+		return false;
+	for (unsigned i = 0; i < wait->ahead_count; i++)
+		if (!has_room(escrow, &wait->ahead[i], wait->workspace))
+			return false;
+	return true;
+}
+
+void escrow_finish_hold_waits(struct escrow *escrow)
+{
+	list_for_each_safe (wait, &escrow->holds.waits, struct escrow_hold_wait, link) {
+		bool is_over = escrow->phase == ESCROW_SILENT || escrow->now_ns >= wait->deadline_ns;
+
+		wait->is_safe = !is_over && escrow_may_write(escrow) && is_safe(escrow, wait);
+		if (!is_over && !wait->is_safe)
+			continue;
+		list_remove(&wait->link);
+		wait->done(wait);
+	}
+	if (escrow->holds.wants_catch_up && escrow_may_write(escrow)) {
+		escrow->holds.wants_catch_up = false;
+		gossip_catch_up(escrow->gossip);
+	}
+}
