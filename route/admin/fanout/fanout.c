@@ -185,17 +185,28 @@ static bool is_missing(const struct source *source)
 	return source->failed && !source->excused;
 }
 
+/* Whether one of the first `count` sources is missing under that name, which a replacement often takes over. */
+static bool is_listed(const struct fanout *fanout, unsigned count, struct slice name)
+{
+	for (unsigned i = 0; i < count; i++)
+		if (is_missing(&fanout->sources[i]) && slice_equal(fanout->sources[i].member->name, name))
+			return true;
+	return false;
+}
+
 static void list_unanswered(const struct fanout *fanout, struct text *text, void (*add)(struct text *, struct slice))
 {
 	size_t start = text->size;
 
 	for (unsigned i = 0; i < fanout->count; i++) {
-		if (!is_missing(&fanout->sources[i]))
+		if (!is_missing(&fanout->sources[i]) || is_listed(fanout, i, fanout->sources[i].member->name))
 			continue;
 		text_string(text, text->size > start ? "," : "");
 		add(text, fanout->sources[i].member->name);
 	}
 	for (unsigned i = 0; i < fanout->gone_count; i++) {
+		if (is_listed(fanout, fanout->count, fanout->gone[i]))
+			continue;
 		text_string(text, text->size > start ? "," : "");
 		add(text, fanout->gone[i]);
 	}
