@@ -253,20 +253,47 @@ static void forfeit(struct history *history, struct site *site)
 		ask->status, (int)ask->body.size, ask->body.data);
 }
 
+static bool is_lost(const struct site *site)
+{
+	return site->state == SITE_DESTROYED || site->left_in_a_storm;
+}
+
 /* A voter that leaves in a storm may be gone before it is voted out. With a second loss, the majority may be too. */
 bool operator_may_lack_majority(struct history *history)
 {
 	unsigned lost = 0;
 
 	FOR_EACH_SITE (site, history)
-		lost += site->state == SITE_DESTROYED || site->left_in_a_storm;
+		lost += is_lost(site);
 	return lost > 1;
+}
+
+/* A forfeit forces its node out only if the majority is known to be gone by then. Later, the alarm says what to do. */
+static void restore_majority(struct history *history)
+{
+	struct machine *machine = clients_pick(history);
+	char body[64];
+
+	world_run(history->world, SPREAD_NS);
+	FOR_EACH_SITE (site, history) {
+		struct ask *status;
+
+		if (!is_lost(site))
+			continue;
+		status = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", "/admin/cluster", NULL));
+		if (!slice_contains(look_member(bytes_slice(&status->body), "alarms"), SLICE("majority_lost")))
+			return;
+		snprintf(body, sizeof(body), "{\"remove\":\"%016" PRIx64 "\",\"force\":true}", site->id);
+		ask_wait(ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/voters", body));
+	}
 }
 
 void operator_give_up_the_gone(struct history *history)
 {
 	FOR_EACH_SITE (site, history)
-		if ((site->state == SITE_DESTROYED || site->left_in_a_storm) && !site->forfeited)
+		if (is_lost(site) && !site->forfeited)
 			forfeit(history, site);
+	if (operator_may_lack_majority(history))
+		restore_majority(history);
 	world_converge(history->world);
 }
