@@ -80,6 +80,7 @@ struct escrow_top_up {
 	struct escrow_tenant *tenant;
 	struct escrow_wait wait;
 	bool chosen;
+	uint64_t generation; /* of the holder that chose it */
 };
 
 /*

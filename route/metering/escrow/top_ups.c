@@ -5,7 +5,11 @@
  * A node's record has the last top-up that it opened or took over. That is open until a payment has its reference, or
  * some node has declined it. A node empties its own record for that, and writes a mark only if another's has it too.
  *
- *   id: u64 workspace               value: amount, reference; or nothing
+ * A home that is cut off may have written a top-up that no majority stored, and that it therefore never asked for. Its
+ * successor opens another, and the first must not be charged when its record arrives. So a record has its writer's
+ * generation, and a fence: the records of generations below any fence are void.
+ *
+ *   id: u64 workspace               value: amount, reference, generation, fence. An empty record has the amount 0.
  *   id: u64 workspace, reference    value: nothing. This is the mark.
  */
 #include "route/cluster/voters.h"
@@ -13,11 +17,12 @@
 
 #include <errno.h>
 
-enum { BYTES_MAX = 16 + LEDGER_REFERENCE_BYTES_MAX };
+enum { BYTES_MAX = 4 * PACK_VARINT_BYTES_MAX + LEDGER_REFERENCE_BYTES_MAX };
 
 struct opened {
 	int64_t amount_nusd;
 	struct slice reference; /* points into a record */
+	uint64_t generation, fence;
 };
 
 static struct slice write_id(
@@ -49,12 +54,27 @@ static bool write_record(const struct escrow_top_up *top_up, struct slice refere
 	return gossip_write(escrow_gossip(top_up->service), &record, NULL) == 0;
 }
 
+static bool write_opened(const struct escrow_top_up *top_up, const struct opened *opened)
+{
+	uint8_t bytes[BYTES_MAX];
+	struct packer value = PACKER(bytes);
+
+	pack_varint(&value, (uint64_t)opened->amount_nusd);
+	pack_string(&value, opened->reference);
+	pack_varint(&value, opened->generation);
+	pack_varint(&value, opened->fence);
+	return write_record(top_up, SLICE(""), packed(&value));
+}
+
+/* False: it has no top-up. Its fence is read all the same. */
 static bool read_record(const struct gossip_record *record, struct opened *opened)
 {
 	struct unpacker reader = unpacker_over(record->value);
 
 	opened->amount_nusd = escrow_take_amount(&reader);
 	opened->reference = unpack_string(&reader);
+	opened->generation = unpack_varint(&reader);
+	opened->fence = unpack_varint(&reader);
 	return !reader.bad && opened->amount_nusd > 0 && opened->reference.size > 0 &&
 	       opened->reference.size <= LEDGER_REFERENCE_BYTES_MAX &&
 	       !memchr(opened->reference.data, '\0', opened->reference.size);
@@ -65,16 +85,34 @@ static bool is_closed(struct escrow_service *service, const struct escrow_tenant
 	return escrow_is_paid(service, tenant, reference) || first_record(service, tenant, reference);
 }
 
-/* This node's own comes first, since its record may be the only one that has it. */
-static bool find_open(struct escrow_service *service, struct escrow_tenant *tenant, struct opened *found)
+static uint64_t highest_fence(struct escrow_service *service, const struct escrow_tenant *tenant)
 {
+	struct opened opened;
+	uint64_t fence = 0;
+
+	for (const struct gossip_record *at = first_record(service, tenant, SLICE("")); at; at = gossip_next(at)) {
+		read_record(at, &opened);
+		fence = opened.fence > fence ? opened.fence : fence;
+	}
+	return fence;
+}
+
+/*
+ * Finds an open top-up whose reference is not `except`. This node's own comes first, since its record may be the only
+ * one that has it.
+ */
+static bool find_open(
+	struct escrow_service *service, struct escrow_tenant *tenant, struct slice except, struct opened *found)
+{
+	uint64_t fence = highest_fence(service, tenant);
 	struct opened opened;
 
 	*found = (struct opened){0};
 	escrow_payments_look(service, tenant);
 	for (const struct gossip_record *at = first_record(service, tenant, SLICE("")); at; at = gossip_next(at))
 		if ((!found->amount_nusd || at->origin == cluster_self(service->options.cluster)->id) &&
-			read_record(at, &opened) && !is_closed(service, tenant, opened.reference))
+			read_record(at, &opened) && opened.generation >= fence &&
+			!slice_equal(opened.reference, except) && !is_closed(service, tenant, opened.reference))
 			*found = opened;
 	return found->amount_nusd > 0;
 }
@@ -83,7 +121,7 @@ bool escrow_has_open_top_up(struct escrow_service *service, struct escrow_tenant
 {
 	struct opened opened;
 
-	return find_open(service, tenant, &opened);
+	return find_open(service, tenant, SLICE(""), &opened);
 }
 
 /* ---- opening ---- */
@@ -98,34 +136,45 @@ static bool is_offer_good(const struct escrow_top_up *top_up)
 	return top_up->offer == ESCROW_TOP_UP_ASKED;
 }
 
-/* A workspace may have moved since its balance was found to be low. Two nodes that chose at once would choose two ids.
- */
-static bool is_home(const struct escrow_top_up *top_up)
+/* 0: the workspace has moved since its balance was found to be low. Two nodes at once would choose two ids. */
+static uint64_t own_generation(const struct escrow_top_up *top_up)
 {
 	const struct escrow_service *service = top_up->service;
+	struct escrow_home home = escrow_home(service->escrow, top_up->tenant->hash);
 
-	return !service->stopping &&
-	       escrow_home(service->escrow, top_up->tenant->hash).holder == cluster_self(service->options.cluster)->id;
+	return !service->stopping && home.holder == cluster_self(service->options.cluster)->id ? home.holder_generation
+											       : 0;
+}
+
+/* A majority has every top-up that was asked for. So if it has no other open one, any that turns up later was not. */
+static uint64_t new_fence(const struct escrow_top_up *top_up)
+{
+	struct escrow_service *service = top_up->service;
+	struct opened other;
+
+	return majority_in_force(cluster_majority(service->options.cluster)) &&
+			       !find_open(service, top_up->tenant, slice_of_string(top_up->reference), &other)
+		       ? top_up->generation
+		       : highest_fence(service, top_up->tenant);
 }
 
 static int choose(struct escrow_top_up *top_up)
 {
-	uint8_t bytes[BYTES_MAX];
-	struct packer value = PACKER(bytes);
 	struct opened opened;
 
-	if (!is_home(top_up))
+	top_up->generation = own_generation(top_up);
+	if (!top_up->generation)
 		return -EHOSTUNREACH;
-	if (find_open(top_up->service, top_up->tenant, &opened) && top_up->offer != ESCROW_TOP_UP_ASKED) {
+	if (find_open(top_up->service, top_up->tenant, SLICE(""), &opened) && top_up->offer != ESCROW_TOP_UP_ASKED) {
 		top_up->amount_nusd = opened.amount_nusd;
 		memcpy(top_up->reference, opened.reference.data, opened.reference.size);
 		top_up->reference[opened.reference.size] = '\0';
 	} else if (!is_offer_good(top_up)) {
 		return -ENOENT;
 	}
-	pack_varint(&value, (uint64_t)top_up->amount_nusd);
-	pack_string(&value, slice_of_string(top_up->reference));
-	if (!write_record(top_up, SLICE(""), packed(&value)))
+	opened = (struct opened){
+		top_up->amount_nusd, slice_of_string(top_up->reference), top_up->generation, new_fence(top_up)};
+	if (!write_opened(top_up, &opened))
 		return -EHOSTUNREACH;
 	top_up->chosen = true;
 	top_up->wait = escrow_wait_begin(top_up->service);
@@ -139,8 +188,10 @@ static int advance(struct escrow_top_up *top_up)
 	const struct majority *majority = cluster_majority(service->options.cluster);
 	int result = service->speaks && top_up->tenant ? escrow_wait_result(service, &top_up->wait) : -EHOSTUNREACH;
 
-	if (result < 0 || top_up->chosen)
+	if (result < 0)
 		return result;
+	if (top_up->chosen) /* a successor may have read from the majority before that had the record */
+		return own_generation(top_up) == top_up->generation ? 0 : -EHOSTUNREACH;
 	if (!majority_in_force(majority) || majority_has_fetched(majority))
 		return choose(top_up);
 	return escrow_wait_is_over(service, &top_up->wait) ? -EHOSTUNREACH : -EAGAIN;
@@ -190,7 +241,8 @@ static void on_decline(struct letter *message)
 	struct opened opened;
 	bool is_elsewhere = false;
 
-	if (service->speaks && write_record(top_up, SLICE(""), SLICE("")))
+	if (service->speaks && write_opened(top_up, &(struct opened){.reference = SLICE(""),
+							    .fence = highest_fence(service, top_up->tenant)}))
 		for (const struct gossip_record *at = first_record(service, top_up->tenant, SLICE("")); at;
 			at = gossip_next(at))
 			is_elsewhere |= read_record(at, &opened) && slice_equal(opened.reference, reference);
