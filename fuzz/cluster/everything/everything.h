@@ -63,7 +63,8 @@ struct site {
 	struct machine *machine; /* NULL: it has not been ready, so the load balancer sends it nothing */
 	uint64_t id;             /* set when it goes */
 	enum { SITE_THERE, SITE_LEAVING, SITE_LEFT, SITE_DESTROYED } state;
-	bool probed; /* the load balancer is waiting for its /readyz */
+	bool probed;         /* the load balancer is waiting for its /readyz */
+	bool asked_to_leave; /* and it has neither refused nor stopped */
 	bool left_in_a_storm, forfeited;
 	uint64_t heard_ns; /* what it had booked until then has had 10 s to reach the others */
 };

@@ -190,9 +190,13 @@ bool judge_may_be_unknown(const struct order *order)
 	return !order->has_batch && power_cut_may_lose(order);
 }
 
-/* An id that is lost gets 503 too, while any node that might have it is down. */
+/* An id that is lost gets 503 too, while any node that might have it is down. A leaving node takes no request. */
 static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 {
+	if (slice_contains(bytes_slice(&ask->body), SLICE("\"code\":\"draining\"")) &&
+		(site_of(ask->machine)->asked_to_leave || site_is_gone(site_of(ask->machine)) ||
+			order->site->asked_to_leave))
+		return true;
 	return order->site->state != SITE_THERE || judge_may_be_unknown(order) ||
 	       world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }

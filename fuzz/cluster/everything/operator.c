@@ -128,6 +128,7 @@ static void on_leaving(struct ask *ask)
 	struct machine *machine = ask->machine;
 
 	end_change(ask);
+	site_of(machine)->asked_to_leave &= ask->status == 200;
 	if (ask->status != 200 || machine->state != MACHINE_UP || machine->up_ns > ask->sent_ns)
 		return;
 	history_of(machine)->may_leave = false;
@@ -145,6 +146,7 @@ static void leave(struct machine *machine)
 		(votes(machine) && !has_spare_voter(history)))
 		return;
 	begin_change(history);
+	site_of(machine)->asked_to_leave = true;
 	ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/leave", "{}")->done = on_leaving;
 }
 
@@ -159,6 +161,7 @@ void operator_note_ending(struct machine *machine, bool crash)
 	FOR_EACH_ORDER (order, history)
 		order->interrupted |= order->site == site && !order->done_ns;
 	clients_overreach_soon(history);
+	site->asked_to_leave = false;
 	if (site->state != SITE_LEAVING)
 		return;
 	site->state = has_left ? SITE_LEFT : SITE_THERE;
