@@ -115,20 +115,11 @@ static bool has_witnessed(const struct escrow_account *account, uint64_t voter)
 	return false;
 }
 
-void escrow_on_witness(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+static void count_witnesses(struct escrow_account *account)
 {
-	const struct majority_voters *voters;
+	const struct majority_voters *voters = majority_voters(account->escrow->host.majority);
 	unsigned witnesses = 0;
 
-	/* A node without its lease may be counting voters that have been changed since. */
-	if (!account->announcement.digest || !majority_leased(account->escrow->host.majority))
-		return;
-	if (message->number != account->announcement.digest) {
-		send_vector(account, from->node);
-		return;
-	}
-	from->witnessed = message->number;
-	voters = majority_voters(account->escrow->host.majority);
 	for (unsigned i = 0; i < voters->count; i++)
 		witnesses += has_witnessed(account, voters->ids[i]);
 	if (witnesses <= voters->count / 2)
@@ -137,6 +128,19 @@ void escrow_on_witness(struct escrow_account *account, struct escrow_holder *fro
 	assert(account->announcement.proposed <= account->announcement.ceiling);
 	account->announcement.agreed = account->announcement.proposed;
 	account->announcement.digest = 0;
+}
+
+void escrow_on_witness(struct escrow_account *account, struct escrow_holder *from, const struct escrow_message *message)
+{
+	/* A node without its lease may be counting voters that have been changed since. */
+	if (!account->announcement.digest || !majority_leased(account->escrow->host.majority))
+		return;
+	if (message->number != account->announcement.digest) {
+		send_vector(account, from->node);
+		return;
+	}
+	from->witnessed = message->number;
+	count_witnesses(account);
 }
 
 int64_t escrow_mintable(struct escrow_account *account, struct escrow_ask *ask, int64_t amount)
@@ -206,5 +210,7 @@ void escrow_announce(struct escrow_account *account)
 		ask_voters(account);
 	} else if (account->escrow->now_ns - announcement->sent_ns >= REPEAT_NS) {
 		ask_voters(account);
+		if (majority_leased(account->escrow->host.majority)) /* a silent voter may have been removed */
+			count_witnesses(account);
 	}
 }
