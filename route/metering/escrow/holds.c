@@ -233,17 +233,17 @@ static bool has_fetched(struct escrow *escrow, uint64_t node)
 	return false;
 }
 
-/* Without voters, only the last home surely has them. If that is lost, the operator has vouched for the rest. */
-bool escrow_knows_holds(const struct escrow_account *account)
+/* Without voters, only the last home surely has the records. If that is lost, the operator has vouched for the rest. */
+bool escrow_has_caught_up(struct escrow *escrow, struct escrow_workspace *workspace)
 {
-	struct escrow *escrow = account->escrow;
-	struct escrow_workspace *workspace = account->workspace;
-
-	if (workspace->lacks_holds && !escrow->holds.wants_catch_up)
-		workspace->lacks_holds = escrow_has_voters(escrow) ? !has_fetched_voters(escrow)
-								   : escrow_is_live(escrow, workspace->named_by) &&
-									     !has_fetched(escrow, workspace->named_by);
-	return !workspace->lacks_holds || account->terms.id.kind >= ESCROW_BALANCE;
+	if (!workspace->is_behind || escrow->holds.wants_catch_up)
+		return !workspace->is_behind;
+	if (escrow_has_voters(escrow))
+		workspace->is_behind = !has_fetched_voters(escrow);
+	else
+		workspace->is_behind =
+			escrow_is_live(escrow, workspace->named_by) && !has_fetched(escrow, workspace->named_by);
+	return !workspace->is_behind;
 }
 
 /* ---- waiting until a hold is safe ---- */

@@ -73,7 +73,8 @@ struct escrow_home escrow_home(struct escrow *escrow, uint64_t id)
 		return (struct escrow_home){0};
 	term = &workspace->term;
 	return (struct escrow_home){term->owner_generation, term->owner, term->holder, term->accepted,
-		term->frozen_day != 0, term->generation, escrow_may_mint(escrow, workspace), term->taken_over_ms};
+		term->frozen_day != 0, term->generation, escrow_may_mint(escrow, workspace), term->taken_over_ms,
+		!term->accepted || !escrow_has_caught_up(escrow, workspace)};
 }
 
 /* ---- records ---- */
@@ -95,7 +96,7 @@ void escrow_write_term(struct escrow *escrow, struct escrow_workspace *workspace
 		return;
 	if (term->accepted && term->holder == escrow->self && workspace->term.holder &&
 		(workspace->term.holder != escrow->self || !workspace->term.accepted))
-		workspace->lacks_holds = escrow->holds.wants_catch_up = true;
+		workspace->is_behind = escrow->holds.wants_catch_up = true;
 	workspace->term = *term;
 	workspace->moved_ns = escrow->now_ns;
 	workspace->giving = !term->accepted;

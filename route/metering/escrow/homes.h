@@ -19,6 +19,7 @@ struct escrow_home {
 	uint64_t holder_generation; /* rises with every change of the holder */
 	bool may_grant;             /* this node is the holder, and has its lease */
 	uint64_t taken_over_ms;     /* the cluster's time at which a majority last replaced the holder; 0: never */
+	bool is_behind;             /* the holder is new; if it is this node, it may still lack records */
 };
 
 /* Returns the workspace's home. If it has none yet, this starts the search for the first. */

@@ -33,7 +33,7 @@ struct escrow_workspace {
 	struct list behind; /* in escrow->behind if that is not 0 */
 	uint64_t asked_ns, moved_ns;
 	uint64_t named_by; /* the other node from whose record the term came */
-	bool lacks_holds;  /* this node has become the home, and has not caught up yet: see holds.h */
+	bool is_behind;    /* this node has become the home, and may still lack holds and payments */
 	struct escrow_window windows[ESCROW_WINDOWS_MAX];
 	unsigned standing_keys, standing_users; /* its places in the two parts of the table of standing shares */
 };
@@ -127,8 +127,8 @@ void escrow_fetch_shares(struct escrow *escrow);
 void escrow_return_shares(struct escrow *escrow);
 
 /* holds.c */
-void escrow_read_holds(struct escrow_account *account);        /* sets each holder's floor */
-bool escrow_knows_holds(const struct escrow_account *account); /* false while a new home catches up */
+void escrow_read_holds(struct escrow_account *account);                               /* sets each holder's floor */
+bool escrow_has_caught_up(struct escrow *escrow, struct escrow_workspace *workspace); /* since it became the home */
 void escrow_write_holds(struct escrow *escrow);
 void escrow_finish_hold_waits(struct escrow *escrow);
 bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace); /* false: out of memory */

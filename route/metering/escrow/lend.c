@@ -271,8 +271,9 @@ static struct escrow_holder *longest_unserved(const struct escrow_account *accou
 void escrow_lend(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
-	bool mints = escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account) &&
-		     escrow_knows_holds(account);
+	bool mints =
+		escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account) &&
+		(account->terms.id.kind >= ESCROW_BALANCE || escrow_has_caught_up(account->escrow, account->workspace));
 	struct escrow_holder *first = longest_unserved(account);
 	bool lacking = false;
 
