@@ -287,6 +287,19 @@ static void note_zone(struct escrow *escrow, uint64_t id)
 		escrow->broken = true;
 }
 
+/* A crash may have left a block for a budget without a receipt. Only its meter can write that off. NULL: it has not. */
+static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const struct escrow_terms *terms)
+{
+	uint8_t id[ESCROW_ID_BYTES];
+	struct escrow_account *account = NULL;
+
+	if (terms->meter.share &&
+		gossip_get(escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&terms->id, id), escrow->self))
+		account = escrow_account_open(escrow, &terms->id, terms->workspace);
+	return account && !account->terms.meter.share && escrow_block(&account->own) > account->own.row.spent ? account
+													      : NULL;
+}
+
 static void take_notices(struct escrow *escrow)
 {
 	struct list *first;
@@ -294,12 +307,12 @@ static void take_notices(struct escrow *escrow)
 	for (unsigned i = 0; i < SLICE_ITEMS && (first = list_take_first(&escrow->notices)); i++) {
 		struct queued_notice *queued = container_of(first, struct queued_notice, link);
 		const struct escrow_terms *terms = &queued->notice.terms;
-		struct escrow_account *account = NULL;
+		struct escrow_account *account;
 
 		if (queued->notice.has_zone)
 			note_zone(escrow, terms->workspace);
-		if (!queued->notice.unused)
-			account = escrow_account_open(escrow, &terms->id, terms->workspace);
+		account = queued->notice.unused ? open_if_block_is_left(escrow, terms)
+						: escrow_account_open(escrow, &terms->id, terms->workspace);
 		if (!queued->notice.refused)
 			escrow_configure_share(escrow, &queued->notice);
 		if (account && escrow_attach(account, terms)) {

@@ -698,6 +698,25 @@ static void a_quiet_account_closes_though_a_crash_has_left_its_block(void **stat
 	assert_int_equal(nodes[1].escrow->accounts.count, 0);
 }
 
+static void a_block_that_a_crash_has_left_is_written_off_though_the_budget_has_no_receipt(void **state)
+{
+	struct escrow_notice notice = {
+		.unused = true, .terms = {.workspace = WORKSPACE, .limit = LIMIT, .scope_id = "key"}};
+	struct escrow_account *open;
+
+	(void)state;
+	notice.terms.id = account = this_week();
+	open = escrow_account_open(nodes[1].escrow, &account, WORKSPACE);
+	open->own.row.charged = 10;
+	open->own.row.limit = open->terms.limit = LIMIT;
+	open->dirty = true;
+	run_ms(1000);
+	find_meter(&nodes[1], NULL, &notice.terms.meter);
+	assert_true(escrow_notify(nodes[1].escrow, &notice));
+	run_ms(1000);
+	assert_int_equal(escrow_sums(nodes[1].escrow).lost_nusd, 10);
+}
+
 static void use_budgets(struct node *node, enum budget_place place, uint64_t first_name, unsigned count)
 {
 	struct escrow_terms terms = {
@@ -1001,6 +1020,7 @@ int main(void)
 		TEST(a_reset_raises_the_standing_limit_of_its_own_window_alone),
 		TEST(a_recalled_share_is_fetched_again_unless_little_is_left),
 		TEST(a_quiet_account_closes_though_a_crash_has_left_its_block),
+		TEST(a_block_that_a_crash_has_left_is_written_off_though_the_budget_has_no_receipt),
 		TEST(a_workspace_cannot_take_the_places_of_another),
 		TEST(a_denial_counts_what_the_borrower_holds_by_then),
 		TEST(the_sums_have_a_local_day_that_is_over_in_utc),
