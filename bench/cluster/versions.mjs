@@ -179,13 +179,13 @@ async function renew(world) {
   console.log(`\t${load.answered.length} calls answered, each with one receipt`);
 }
 
-async function expectBill({ nodes, till, loadKey }, unanswered) {
+async function expectBill({ nodes, till, loadKey }) {
   const month = new Date().toISOString().slice(0, 7), tokensOf = (usd) => Math.round(usd * TOKENS_A_USD);
   for (const node of nodes.filter(({ running }) => running)) {
     const { headers, text } = await begin(node.base, `/admin/statement?month=${month}&by=key&format=jsonl`, undefined, { key: MASTER_KEY });
     const row = (await text).split("\n").filter(Boolean).map((line) => JSON.parse(line)).find(({ key }) => key === loadKey.id);
     console.log(`\t${node.name}'s statement has ${row?.spend_usd} USD of a bill of ${till.billedTokens / TOKENS_A_USD}`);
-    assert.deepEqual([tokensOf(row?.spend_usd), headers["x-gateway-unanswered"]], [till.billedTokens, unanswered], node.name);
+    assert.deepEqual([tokensOf(row?.spend_usd), headers["x-gateway-unanswered"]], [till.billedTokens, undefined], node.name);
     const budget = async () => (await node.admin("GET", "/admin/budgets")).body.data.find(({ id }) => id === loadKey.id);
     await until(async () => tokensOf((await budget()).spent_usd) === till.billedTokens, `${node.name}'s budget has the bill`);
   }
@@ -199,11 +199,11 @@ async function expectBillWithoutNodes(world) {
   fs.rmSync(destroyed.store, { recursive: true });
   for (const node of [leaving, last])
     await until(async () => (await node.status()).members.find((member) => member.id === id).state === "dead", "the death is known");
-  await expectBill(world, destroyed.name);
+  await expectBill(world);
   const left = await runProgram(`${build}/tollgate`, ["cluster", "leave", leaving.name], { TOLLGATE_URL: leaving.base, TOLLGATE_MASTER_KEY: MASTER_KEY });
   assert.equal(left.code, 0, left.stderr);
   await leaving.stop();
-  await expectBill(world, destroyed.name);
+  await expectBill(world);
 }
 
 async function expectAgreement({ cluster, nodes }) {

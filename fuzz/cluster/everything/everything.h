@@ -13,6 +13,7 @@
 #define RUN_NUSD INT64_C(60000000)
 #define TOP_UP_NUSD INT64_C(200000000)
 #define THRESHOLD_NUSD INT64_C(100000000)
+#define SPREAD_NS (10 * NS_PER_S) /* the manual's promise for a node's totals */
 #define KEY_END "-0123456789abcdef0123456789"
 
 /* The gateway must assume that WORLD_MODEL and the hosted one reason unseen. It knows that the plain one does not. */

@@ -16,6 +16,7 @@
 #define DRIFTED_NS (2 * NS_PER_S)        /* how far a clock has drifted at midnight, at most */
 #define RECOVERY_NS (10 * NS_PER_S)      /* until the others see that a node is back */
 #define PAYMENT_SPREAD_NS (5 * NS_PER_S) /* until an owner's balance shows a payment */
+#define PAUSE_NS (3 * NS_PER_S)          /* after which a node without calls may tell the others that it is idle */
 
 enum { PROMPT_BYTES_MAX = 400, UNLIMITED_TOKENS = 25000 /* a quarter of the budget */ };
 enum month { JANUARY, FEBRUARY, MONTHS };
@@ -333,6 +334,35 @@ static bool may_be_missing(const struct site *site)
 	return site->state == SITE_DESTROYED || site->left_in_a_storm;
 }
 
+/* The first moment, from its last undisturbed second on, at which the node had answered no call for PAUSE_NS. */
+static uint64_t first_pause_ns(struct history *history, const struct site *site)
+{
+	uint64_t pause_ns = site->heard_ns + SPREAD_NS - NS_PER_S;
+
+	for (bool moved = true; moved;) {
+		moved = false;
+		FOR_EACH_ORDER (order, history) {
+			if (order->site != site || order->kind > ORDER_STREAM || !order->done_ns ||
+				order->done_ns > pause_ns || order->done_ns + PAUSE_NS <= pause_ns)
+				continue;
+			pause_ns = order->done_ns + PAUSE_NS;
+			moved = true;
+		}
+	}
+	return pause_ns;
+}
+
+/*
+ * Whether the others may have last heard that its node was idle. Nobody can tell such a node from one that died idle,
+ * which must not be named.
+ */
+static bool may_be_unannounced(const struct order *order)
+{
+	uint64_t pause_ns = first_pause_ns(order->history, order->site);
+
+	return order->done_ns ? order->done_ns > pause_ns : order->site->machine->forgot_ns > pause_ns;
+}
+
 /* Returns whether it is right. If not, and that is final, the history ends. */
 static bool check_statement(struct machine *machine, const struct statement *statement, bool final)
 {
@@ -347,7 +377,8 @@ static bool check_statement(struct machine *machine, const struct statement *sta
 		int64_t least_nusd = 0, most_nusd = 0, nusd = statement->nusd[payer];
 
 		FOR_EACH_ORDER (order, history) {
-			bool excused = statement->lacks && may_be_missing(order->site) && !has_spread(order);
+			bool excused = may_be_missing(order->site) && !has_spread(order) &&
+				       (statement->lacks || may_be_unannounced(order));
 
 			if (!is_paid_by(order, payer))
 				continue;

@@ -6,7 +6,6 @@
 #include "fuzz/cluster/everything/everything.h"
 #include "route/cluster/voters.h"
 
-#define SPREAD_NS (10 * NS_PER_S) /* the manual's promise for a node's totals */
 #define CHANGE_NS ((MAJORITY_CHANGE_MS + 1000) * NS_PER_MS)
 
 static uint64_t id_of(const struct machine *machine)

@@ -251,21 +251,15 @@ static bool is_in_range(const struct totals_ask *ask, uint64_t since_s, uint64_t
 	return until_s > ask->since_ns / NS_PER_S && since_s <= (ask->until_ns - 1) / NS_PER_S;
 }
 
-/*
- * Whether it may have served calls of the range that its sheets lack. A node that seems dead or stopped may be serving
- * behind a partition, even if it was idle when it was last heard. That is assumed until the members forget it.
- */
-static bool may_have_unsent(const struct totals_ask *ask, const struct totals_node *node)
+/* A busy node that was declared dead may only be cut off. So it may be serving until the members forget it. */
+static uint64_t unsent_until_s(const struct totals_ask *ask, const struct totals_node *node)
 {
 	struct cluster *cluster = ask->totals->cluster;
 	const struct cluster_member *member = cluster_member_by_id(cluster, node->id);
-	uint64_t idle_s = node->is.idle_s, now_s = shard_wall_ns(cluster_thread(cluster)) / NS_PER_S;
-	uint64_t since_s = idle_s ? idle_s - LONG_CALL_S : node->is.unsent_since_s;
-	uint64_t until_s = idle_s ? idle_s + IDLE_RENEWAL_S + UNSENT_S : node->is.unsent_until_s;
+	uint64_t until_s = node->is.unsent_until_s, now_s = shard_wall_ns(cluster_thread(cluster)) / NS_PER_S;
 
-	if (until_s && member && member->state != CLUSTER_LEFT)
-		until_s = MAX(until_s, MIN(now_s + 1, until_s + DAY_S));
-	return is_in_range(ask, since_s, until_s);
+	return until_s && member && member->state != CLUSTER_LEFT ? MAX(until_s, MIN(now_s + 1, until_s + DAY_S))
+								  : until_s;
 }
 
 /* False: out of memory. */
@@ -276,7 +270,7 @@ static bool copy_node(struct totals_ask *ask, const struct totals_node *node)
 	struct day_share share;
 
 	absent->id = node->id;
-	absent->lacks = !node->is.born_ms || may_have_unsent(ask, node);
+	absent->lacks = !node->is.born_ms || is_in_range(ask, node->is.unsent_since_s, unsent_until_s(ask, node));
 	if (node->is.born_ms)
 		memcpy(absent->name, node->is.name, sizeof(absent->name));
 	else

@@ -3,9 +3,10 @@
  *
  * The records are durable and never expire. Their id is a kind (u8), and for a sheet its day (u32).
  *
- *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s, unsent_until_s and idle_s as
- * varints BASE        a sheet CHANGES     the rows that differ from a BASE. It counts only beside the one that it names
- * by its receipts. INHERITED   what a restored store held of its first day, before it served
+ *   NODE        its name as a string; restored_from (u64); born_ms, unsent_since_s and unsent_until_s as varints
+ *   BASE        a sheet
+ *   CHANGES     the rows that differ from a BASE. It counts only beside the one that it names by its receipts.
+ *   INHERITED   what a restored store held of its first day, before it served
  */
 #ifndef ROUTE_METERING_TOTALS_INTERNAL_H
 #define ROUTE_METERING_TOTALS_INTERNAL_H
@@ -23,19 +24,12 @@
 enum { TOTALS_CLASS = 14 };
 enum totals_kind { TOTALS_NODE, TOTALS_BASE, TOTALS_CHANGES, TOTALS_INHERITED };
 
-enum {
-	TOTALS_ID_BYTES = 5,
-	DAY_S = 86400,
-	UNSENT_S = 10,
-	LONG_CALL_S = 600,
-	IDLE_RENEWAL_S = 600,
-};
+enum { TOTALS_ID_BYTES = 5, DAY_S = 86400 };
 
 struct node_record { /* zeroed: the node has written none */
 	char name[GOSSIP_NAME_BYTES];
 	uint64_t restored_from, born_ms;
 	uint64_t unsent_since_s, unsent_until_s; /* calls of that time may be missing in its sheets; 0: none is */
-	uint64_t idle_s;                         /* when it last said that none is; 0: it is busy, or has left */
 };
 
 /* A node that has published totals, however long ago. */
@@ -60,7 +54,7 @@ struct listed_day {
 /* The state of publish.c. While `working`, the store's reader owns `days`, `memory`, `sheet` and `result`. */
 struct publisher {
 	struct store_work work;
-	bool speaks, working, stopping, leaving;
+	bool speaks, working, stopping;
 	bool looked;    /* a round has begun since the start */
 	bool inherits;  /* this is the first round of a restored store */
 	bool published; /* this round has found new calls */

@@ -21,7 +21,6 @@ void totals_pack_node(const struct node_record *node, struct packer *writer)
 	pack_varint(writer, node->born_ms);
 	pack_varint(writer, node->unsent_since_s);
 	pack_varint(writer, node->unsent_until_s);
-	pack_varint(writer, node->idle_s);
 }
 
 static void read_node(struct slice value, struct node_record *node)
@@ -33,7 +32,6 @@ static void read_node(struct slice value, struct node_record *node)
 	read.born_ms = unpack_varint(&reader);
 	read.unsent_since_s = unpack_varint(&reader);
 	read.unsent_until_s = unpack_varint(&reader);
-	read.idle_s = unpack_varint(&reader);
 	if (reader.bad || name.size >= sizeof(read.name))
 		return;
 	memcpy(read.name, name.data, name.size);

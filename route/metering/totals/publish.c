@@ -3,8 +3,7 @@
  * receipts differs from its sheet's. That also covers a store's history, and calls that are booked late.
  *
  * A node that dies cannot say what it had left to send. So it says beforehand that calls of the next seconds may be
- * missing, and takes that back after a round without new calls. An idle node may be cut off and then serve, so it keeps
- * saying until when it was idle. Only a node that leaves says that nothing will follow.
+ * missing, and takes that back after a round without new calls.
  */
 #include "core/array.h"
 #include "route/metering/totals/internal.h"
@@ -16,7 +15,9 @@
 enum {
 	KEPT_BYTES_MAX = 64 << 20, /* beyond, a node's older days keep only SHEET_BRIEF */
 	ROUND_BYTES_MAX = 4 << 20,
-	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 6 * PACK_VARINT_BYTES_MAX,
+	UNSENT_S = 10,
+	LONG_CALL_S = 600,
+	NODE_BYTES_MAX = GOSSIP_NAME_BYTES + 5 * PACK_VARINT_BYTES_MAX,
 };
 #define ROUND_NS (3 * NS_PER_S)
 
@@ -41,7 +42,6 @@ static void write_node(struct totals *totals, uint32_t since_day)
 	node.born_ms = own->born_ms ? own->born_ms : shard_wall_ns(cluster_thread(totals->cluster)) / NS_PER_MS;
 	node.unsent_since_s = since_day == UINT32_MAX ? 0 : (uint64_t)since_day * DAY_S;
 	node.unsent_until_s = since_day == UINT32_MAX ? 0 : now_s(totals) + UNSENT_S;
-	node.idle_s = since_day == UINT32_MAX && !totals->publisher.leaving ? now_s(totals) : 0;
 	if (memcmp(&node, own, sizeof(node)) == 0)
 		return;
 	totals_pack_node(&node, &writer);
@@ -242,7 +242,7 @@ void totals_publish_start(void *context)
 	struct publisher *publisher = &((struct totals *)context)->publisher;
 
 	publisher->speaks = true;
-	publisher->stopping = publisher->leaving = publisher->looked = false;
+	publisher->stopping = publisher->looked = false;
 }
 
 /* A new node has lost no records, and a restored one must note what it has inherited before it serves. */
@@ -262,8 +262,6 @@ void totals_publish_tick(struct totals *totals)
 		return;
 	if (publisher->looked && receipts != publisher->seen_receipts && !own->unsent_until_s)
 		write_node(totals, first_open_day(totals));
-	else if (publisher->looked && own->idle_s && now_s(totals) - own->idle_s >= IDLE_RENEWAL_S)
-		write_node(totals, UINT32_MAX);
 	if (!publisher->looked || ((own->unsent_until_s || publisher->day_count) &&
 					  shard_now_ns(cluster_thread(totals->cluster)) >= publisher->due_ns))
 		begin_round(totals, receipts);
@@ -299,7 +297,6 @@ bool totals_publish_stop(void *context, enum cluster_stop why)
 	if (may_write(totals) &&
 		(!publisher->stopping || (totals->nodes[0].is.unsent_until_s && publisher->result == 0))) {
 		publisher->stopping = true;
-		publisher->leaving = why == CLUSTER_STOP_LEAVE;
 		begin_round(totals, store_counts(totals->store).receipts);
 		return false;
 	}

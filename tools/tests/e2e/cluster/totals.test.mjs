@@ -159,13 +159,11 @@ const tests = {
     assert.equal(await allowed(keys.late), 0);
   },
 
-  // The others cannot tell an idle node that died from one that was cut off, served, and died then.
-  async "a node that dies with its disk is in every sum, is named from then on, and its restored backup counts once"(world) {
+  async "a node that dies with its disk is in every sum, and its restored backup counts once"(world) {
     const { nodes: [n1, n2, n3], keys, cluster } = world, backup = `${cluster.folder}/backup`, { id } = await n3.status();
     assert.equal((await command(n3, "backup", backup, "-d", n3.store)).code, 0);
     await served(n3, keys.plain, { "x-user": "cy", "x-gateway-tags": "job=night" });
-    const before = (await books(world, n1)).map(([target, , text]) =>
-      target.includes("month=2031-03") ? [target, undefined, text] : [target, "n3", text.replace('"unanswered":[]', '"unanswered":["n3"]')]);
+    const before = await books(world, n1);
     await published([n1, n2, n3]);
     await n3.kill();
     fs.rmSync(n3.store, { recursive: true });
@@ -209,23 +207,6 @@ const tests = {
     await seenAs(n4, id, "dead");
     const namedOn = (day) => named(n4, `spend?from=${day}&to=${day}`);
     assert.deepEqual([await namedOn("2033-12-24"), await namedOn("2033-12-25"), await namedOn("2033-12-26")], [undefined, "n5", "n5"]);
-  },
-
-  async "an idle node that stops or dies may serve behind a partition, so it is named from then on, but not for its idle days"({ cluster, setDay }) {
-    const n4 = cluster.nodes.at(-2), namedOn = (day) => named(n4, `spend?from=${day}&to=${day}`);
-    const [n6, n7] = [await cluster.add({ cluster: { join: [n4.address] } }), await cluster.add({ cluster: { join: [n4.address] } })];
-    for (const node of [n6, n7]) await node.start();
-    await cluster.joined();
-    const ids = [(await n6.status()).id, (await n7.status()).id];
-    await cluster.converged();
-    setDay(1010);
-    await published([n4, n6, n7]);
-    await n6.stop();
-    await n7.kill();
-    for (const id of ids) await seenAs(n4, id, "dead");
-    assert.deepEqual([await namedOn("2034-01-03"), (await namedOn("2034-01-04"))?.split(",").sort()], [undefined, ["n6", "n7"]]);
-    assert.equal(await namedOn("2033-12-24"), undefined);
-    assert.equal(await namedOn("2033-12-26"), "n5");
   },
 };
 
