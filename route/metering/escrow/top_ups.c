@@ -192,7 +192,8 @@ static int advance(struct escrow_top_up *top_up)
 		return result;
 	if (top_up->chosen) /* a successor may have read from the majority before that had the record */
 		return own_generation(top_up) == top_up->generation ? 0 : -EHOSTUNREACH;
-	if (!majority_in_force(majority) || majority_has_fetched(majority))
+	if (majority_in_force(majority) ? majority_has_fetched(majority)
+					: !escrow_home(service->escrow, top_up->tenant->hash).is_behind)
 		return choose(top_up);
 	return escrow_wait_is_over(service, &top_up->wait) ? -EHOSTUNREACH : -EAGAIN;
 }
