@@ -97,7 +97,10 @@ const calls = {
         assert.deepEqual((await release(nodes[0], body)).body.unconfirmed, []);
       assert.deepEqual(await held(nodes[1]), [0, 0]);
       await until(async () => (await call(nodes[1], key.secret, 500, HOSTED)).ok, "the money can be spent");
-      assert.equal(await useUp(nodes, key.secret, 100, HOSTED), 500);
+      // Two nodes that race for the last call of a budget and a balance can both be refused once.
+      let tokens = 0;
+      await until(async () => (tokens += await useUp(nodes, key.secret, 100, HOSTED)) >= 500, "the rest is spent");
+      assert.equal(tokens, 500);
     }),
 
   "an end user's budget keeps what a crash cut off": ({ build }) =>
