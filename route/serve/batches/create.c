@@ -203,6 +203,16 @@ static enum call_step ask_provider(struct object_call *call)
 	return take_batch(call);
 }
 
+static enum call_step after_cluster(struct object_call *call)
+{
+	if (call->message.taken)
+		return object_store(call, write_job_row, ask_provider);
+	call->base.error = api_error_overloaded(SLICE("budget_unreachable"),
+		SLICE("The other nodes have not confirmed that they keep this batch's money free, so it was not created. Try again."));
+	return withdraw(call);
+}
+
+/* The money counts twice until the call's own reservation is released, so that comes before any wait. */
 static enum call_step after_holding(struct object_call *call)
 {
 	create_release(call);
@@ -214,11 +224,8 @@ static enum call_step after_holding(struct object_call *call)
 	if (!call->message.taken)
 		return call_fail(&call->base, api_error_overloaded(SLICE("gateway_overloaded"),
 						      SLICE("The gateway cannot take on a batch now. Try again.")));
-	if (call->message.unshared) {
-		call->base.error = api_error_overloaded(SLICE("budget_unreachable"),
-			SLICE("The other nodes have not confirmed that they keep this batch's money free, so it was not created. Try again."));
-		return withdraw(call);
-	}
+	if (call->base.request->worker->limits->clustered)
+		return object_tell_job(call, JOB_AWAITS_CLUSTER, &call->record.id, after_cluster);
 	return object_store(call, write_job_row, ask_provider);
 }
 

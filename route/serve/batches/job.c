@@ -68,8 +68,7 @@ static void end_job(struct job *job)
 	free(job);
 }
 
-/* Only a poll borrows for a hold, so one is due when a window begins. An owner of an older release keeps nothing free.
- */
+/* Only a poll borrows for a hold. One is due when a window begins, since an older release keeps no money free. */
 static uint64_t next_wait_ns(const struct job *job)
 {
 	uint64_t wall_ns = shard_wall_ns(shard_of(job));
@@ -183,11 +182,11 @@ static bool take_event(struct job_shard *jobs, struct job_message *message)
 
 DEFINE_REPLY(on_reply, struct job_message, letter)
 
-static void on_shared(struct limit_hold_wait *wait, bool is_safe)
+static void on_cluster_answered(struct limit_hold_wait *wait, bool is_safe)
 {
 	struct job_message *message = container_of(wait, struct job_message, wait);
 
-	message->unshared = !is_safe;
+	message->taken = is_safe;
 	shard_send(message->from->shard, &message->letter, on_reply, message->to->shard);
 }
 
@@ -195,12 +194,13 @@ static void on_message(struct letter *letter)
 {
 	struct job_message *message = container_of(letter, struct job_message, letter);
 	struct job_shard *jobs = call_shard_of(message->to)->jobs;
+	const struct job *job;
 
-	message->taken = jobs && (!jobs->stopped || message->event != JOB_CREATING) && take_event(jobs, message);
-	if (CONFIG(CLUSTER) && message->taken && message->event == JOB_CREATING && message->to->limits->clustered) {
-		const struct job *job = find_job(jobs, &message->id);
-
-		message->wait.done = on_shared;
+	if (message->event != JOB_AWAITS_CLUSTER) {
+		message->taken =
+			jobs && (!jobs->stopped || message->event != JOB_CREATING) && take_event(jobs, message);
+	} else if (CONFIG(CLUSTER) && jobs && (job = find_job(jobs, &message->id))) {
+		message->wait.done = on_cluster_answered;
 		limit_holds_await(job->holds, job->record.model_count, message->moment, &message->wait);
 		return;
 	}

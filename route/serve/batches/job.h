@@ -73,14 +73,13 @@ struct poll {
 
 /* What a call tells a job. Embedded in the call, which stays until done() runs on its own shard. */
 struct job_message {
-	enum job_event { JOB_CREATING, JOB_SENT, JOB_REFUSED, JOB_SEEN_ENDED } event;
+	enum job_event { JOB_CREATING, JOB_SENT, JOB_REFUSED, JOB_SEEN_ENDED, JOB_AWAITS_CLUSTER } event;
 	struct ulid id;
 	struct slice row; /* for the first two */
 	uint32_t moment;  /* at which the call's money was reserved */
 	void (*done)(struct job_message *message);
-	bool taken;    /* out: the money is held */
-	bool crowded;  /* out: it is not, since the workspace has WORKSPACE_JOBS_MAX */
-	bool unshared; /* out: it is held, but other nodes might get it in a later window */
+	bool taken;   /* out: the money is held; after JOB_AWAITS_CLUSTER, the other nodes also keep it free */
+	bool crowded; /* out: it is not, since the workspace has WORKSPACE_JOBS_MAX */
 	struct worker *from, *to;
 	struct limit_hold_wait wait;
 	struct letter letter;

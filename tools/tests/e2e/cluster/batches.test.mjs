@@ -125,6 +125,22 @@ const tests = {
       await Promise.all(submit(home));
     }),
 
+  "a batch that waits for a silent owner reserves its money once, and is then withdrawn": ({ build }) =>
+    withNodes(build, 2, async (provider, home, other) => {
+      const send = (usd) => other.client.anthropic("staff").messages.batches.create({ requests: [request("a", { max_tokens: usd * 250000 })] });
+      const isWithdrawn = (usd) => refuses(send(usd), 503, /have not confirmed/);
+      const { id } = await send(0.001); // This brings a lease of 0.30 USD.
+      home.gateway.child.kill("SIGSTOP");
+      try {
+        await Promise.all([isWithdrawn(0.12), sleep(1000).then(() => isWithdrawn(0.12))]);
+      } finally {
+        home.gateway.child.kill("SIGCONT");
+      }
+      await home.cluster.joined();
+      provider.end(id);
+      assert.deepEqual([(await other.client.booked("staff")).length, provider.batches.size], [1, 1]);
+    }, { cluster: { lease_wait_ms: 1000 } }),
+
   async "a new day's bound of each model holds a batch against all nodes"({ build }) {
     const clock = ownClock(), { env } = clock, midnightMs = Date.UTC(new Date().getUTCFullYear() + 1, 0, 10);
     assert.ok(env, clock.why);
