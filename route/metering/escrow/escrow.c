@@ -287,7 +287,7 @@ static void note_zone(struct escrow *escrow, uint64_t id)
 		escrow->broken = true;
 }
 
-/* A crash may have left a block for a budget without a receipt. Only its meter can write that off. NULL: it has not. */
+/* A crash may have left a block for a budget without a receipt. Only its meter can write that off. NULL: none is. */
 static struct escrow_account *open_if_block_is_left(struct escrow *escrow, const struct escrow_terms *terms)
 {
 	uint8_t id[ESCROW_ID_BYTES];

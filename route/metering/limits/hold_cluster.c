@@ -82,7 +82,9 @@ static void on_wait(struct letter *message)
 	escrow_await_holds(escrow_of(waiting->owner->book->escrow), &waiting->wait);
 }
 
-/* Adds the budget's windows in which rights may be out that were lent without regard to it. Returns how many it limits.
+/*
+ * Adds the budget's later windows whose rights may have been lent before the hold was known. Returns the number of
+ * windows in which the budget has a limit.
  */
 static unsigned add_windows(struct waiting *waiting, const struct budget_scope *scope, uint32_t admitted)
 {
