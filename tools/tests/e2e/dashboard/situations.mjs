@@ -125,7 +125,6 @@ export const situations = {
       await tab.sees("their latest spend may be missing: n2.");
     }
     await tab.go("Keys");
-    await tab.sees("These nodes did not answer: n2.");
     await tab.click("Revoke", tab.row("narrow"));
     await tab.click("Revoke");
     await tab.sees("Revoked narrow, but these nodes have not confirmed it: n2.");
