@@ -208,6 +208,7 @@ void escrow_hold_changed(void *context, const struct gossip_record *record, cons
 			plan_write(escrow, at->value);
 	if (!read_hold(record, &hold))
 		return;
+	escrow->holds.are_in_use = true;
 	if (record->origin == escrow->self)
 		replace_earlier(escrow, hold);
 	for (enum budget_window window = 0; hold.nusd && escrow_may_write(escrow) && window < BUDGET_WINDOWS; window++)

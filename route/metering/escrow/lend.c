@@ -268,12 +268,17 @@ static struct escrow_holder *longest_unserved(const struct escrow_account *accou
 	return first;
 }
 
+/* A new home catches up in any case, but calls wait for that only in a cluster that is known to have batches. */
+static bool knows_holds(const struct escrow_account *account)
+{
+	return account->terms.id.kind >= ESCROW_BALANCE || escrow_has_caught_up(account->escrow, account->workspace) ||
+	       !account->escrow->holds.are_in_use;
+}
+
 void escrow_lend(struct escrow_account *account)
 {
 	const struct escrow *escrow = account->escrow;
-	bool mints =
-		escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account) &&
-		(account->terms.id.kind >= ESCROW_BALANCE || escrow_has_caught_up(account->escrow, account->workspace));
+	bool mints = escrow_may_mint(escrow, account->workspace) && !escrow_is_frozen(account) && knows_holds(account);
 	struct escrow_holder *first = longest_unserved(account);
 	bool lacking = false;
 
