@@ -64,7 +64,7 @@ struct gossip_head gossip_head_at(const struct gossip *gossip, size_t index)
 {
 	struct gossip_head head = gossip->logs[index]->head;
 
-	head.known = MAX(head.known, head.have);
+	head.known = MAX(head.known, gossip_log_top(gossip->logs[index])); /* a restart forgets `known` */
 	return head;
 }
 

@@ -59,6 +59,27 @@ static void an_urgent_write_goes_around_a_broken_path(void **state)
 	assert_true(holds(&cores[2], RECORD(CLASS_DURABLE, "a", "revoked")));
 }
 
+/* A forfeit voids a node's holds up to the known seq. */
+static void a_record_beyond_a_gap_is_still_known_after_a_restart(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	uint64_t id = cores->identity.id, seq;
+
+	core_isolate(cores, 900 * NS_PER_MS);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "lost"));
+	run_ms(state, 1000);
+	cores[1].cut_until_ns[0] = UINT64_MAX;
+	seq = core_write(cores, RECORD(CLASS_DURABLE, "b", "kept", .urgent = true));
+	while (!holds(&cores[1], RECORD(CLASS_DURABLE, "b", "kept")))
+		sim_step(cores->network->sim);
+	core_crash(cores, 0);
+	run_ms(state, 1000);
+	core_crash(&cores[1], 1000);
+	core_start(&cores[1]);
+	assert_true(head_of(cores[1].gossip, id).have < seq);
+	assert_int_equal(head_of(cores[1].gossip, id).known, seq);
+}
+
 static void count_record(void *context, const struct gossip_record *record)
 {
 	*(size_t *)context += record->value.size;
@@ -391,6 +412,7 @@ int main(void)
 		TEST(a_durable_write_leaves_only_after_its_sync),
 		TEST(a_hold_delays_only_what_came_after_it),
 		TEST(an_urgent_write_goes_around_a_broken_path),
+		TEST(a_record_beyond_a_gap_is_still_known_after_a_restart),
 		TEST(a_newcomer_catches_up_on_a_dead_origin_of_a_newer_version),
 		TEST(a_disk_that_went_back_in_time_converges),
 		TEST(the_bulk_log_of_an_older_version_is_empty),
