@@ -74,18 +74,20 @@ static void inherit(struct escrow_account *account, int64_t settled)
 /*
  * The meter was read from the receipts. A clean stop left a block that equals them, and a crash a larger one. Either
  * block also covers the holds (route/metering/limits/hold.h), which are all that is reserved so far and are not lost.
+ * If the window has ended since the start, they have left its meter, and only what was told of them remains.
  */
 static void attach_anew(struct escrow_account *account)
 {
 	const struct escrow_meter *meter = &account->terms.meter;
 	struct escrow_row *row = &account->own.row;
 	int64_t used = escrow_add(*meter->used, 0), block = escrow_block(&account->own), settled, lost;
+	int64_t holds = escrow_max(escrow_add(*meter->reserved, 0), escrow_own_hold_floor(account) - used);
 
 	account->seen_lost = escrow_add(*meter->lost, 0);
 	account->has_seen_lost = true;
 	settled = escrow_add(used, account->seen_lost);
 	inherit(account, settled);
-	block = escrow_max(block - escrow_add(*meter->reserved, 0), escrow_min(block, row->spent));
+	block = escrow_max(block - holds, escrow_min(block, row->spent));
 	meter->share->offset = escrow_max(block - settled, -row->inherited);
 	meter->share->attached = true;
 	lost = settled + meter->share->offset - escrow_max(row->spent, used - row->inherited + row->lost);

@@ -171,6 +171,16 @@ void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold)
 	plan_write(escrow, own);
 }
 
+int64_t escrow_own_hold_floor(const struct escrow_account *account)
+{
+	const struct escrow_id *id = &account->terms.id;
+	const struct own_hold *own = trie_get(&account->escrow->holds.own, HOLD_ID(id->name));
+
+	if (!own || id->kind >= ESCROW_BALANCE || own->hold.windows[id->kind].first_day != id->first_day)
+		return 0;
+	return escrow_add(own->hold.windows[id->kind].used_nusd, own->hold.nusd);
+}
+
 void escrow_write_holds(struct escrow *escrow)
 {
 	list_for_each_safe (own, &escrow->holds.unwritten, struct own_hold, unwritten) {

@@ -130,6 +130,8 @@ void escrow_return_shares(struct escrow *escrow);
 /* holds.c */
 void escrow_read_holds(struct escrow_account *account);                               /* sets each holder's floor */
 bool escrow_has_caught_up(struct escrow *escrow, struct escrow_workspace *workspace); /* since it became the home */
+/* What this process has told of its holds in the account's window, plus what the meter had booked by then. */
+int64_t escrow_own_hold_floor(const struct escrow_account *account);
 void escrow_write_holds(struct escrow *escrow);
 void escrow_finish_hold_waits(struct escrow *escrow);
 bool escrow_forfeit_holds(struct escrow *escrow, uint64_t node, uint64_t workspace); /* false: out of memory */

@@ -253,6 +253,33 @@ static void unaccounted_money_is_not_given_back(void **state)
 	assert_int_equal(nodes[2].share.used_elsewhere, 1000);
 }
 
+/* Returns what is written off of a block of 5,000 when a new meter is attached in which nothing is reserved. */
+static int64_t lost_after_a_start(struct node *node, uint32_t first_day_of_hold)
+{
+	struct escrow_hold hold = {.name = account.name, .workspace = WORKSPACE, .nusd = 5000};
+
+	assert_true(spends(node, hold.nusd, LIMIT));
+	node->used = 0;
+	node->reserved = hold.nusd;
+	hold.windows[BUDGET_WEEKLY].first_day = first_day_of_hold;
+	escrow_set_hold(node->escrow, &hold);
+	run_ms(3000);
+	node->reserved = 0;
+	node->share.attached = false;
+	assert_true(spends(node, 1, LIMIT));
+	run_ms(1000);
+	return escrow_sums(node->escrow).lost_nusd;
+}
+
+/* The window ends after a start has set the holds again, and before the escrow reads the meter. */
+static void a_hold_that_has_moved_to_the_next_window_is_not_written_off(void **state)
+{
+	(void)state;
+	account = this_week();
+	assert_in_range(lost_after_a_start(&nodes[1], account.first_day), 0, LIMIT / 100);
+	assert_in_range(lost_after_a_start(&nodes[2], account.first_day + 7), 5000, 5000 + LIMIT / 100);
+}
+
 static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
 {
 	(void)state;
@@ -992,6 +1019,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(a_deposit_counts_while_older_calls_wait),
 		TEST(unaccounted_money_is_not_given_back),
+		TEST(a_hold_that_has_moved_to_the_next_window_is_not_written_off),
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
 		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
 		TEST(a_forfeit_outlasts_the_open_account),
