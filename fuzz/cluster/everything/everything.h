@@ -100,7 +100,8 @@ struct order {
 	struct sim_event batch_end;
 	int64_t billed_nusd;
 
-	bool interrupted; /* its node stopped while it may have been under way */
+	bool interrupted;  /* its node stopped while it may have been under way */
+	bool cut_creation; /* its node crashed during the request for its batch, before the provider had that */
 };
 
 struct charge {

@@ -77,6 +77,8 @@ static int64_t most_booked_nusd(const struct order *order)
 /* The most that it can leave as unaccounted money. */
 static int64_t most_held_nusd(const struct order *order)
 {
+	if (order->cut_creation && !order->arrived_ns) /* a request in flight, whose money was not yet a stored hold */
+		return BATCH_LINES * price_nusd(PROMPT_BYTES_MAX, order->max_tokens) / 2;
 	if (is_exact(order) || order->kind == ORDER_BATCH)
 		return 0;
 	return price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);

@@ -157,8 +157,13 @@ void operator_note_ending(struct machine *machine, bool crash)
 	uint64_t now_ns = sim_now_ns(machine->world->sim);
 	bool has_left = !crash && gossip_member_at(machine_gossip(machine), 0)->state == GOSSIP_LEFT;
 
-	FOR_EACH_ORDER (order, history)
-		order->interrupted |= order->site == site && !order->done_ns;
+	FOR_EACH_ORDER (order, history) {
+		if (order->site != site)
+			continue;
+		order->interrupted |= !order->done_ns;
+		order->cut_creation |=
+			crash && order->step == SERVED_BATCH && !order->latest->ended && !order->arrived_ns;
+	}
 	clients_overreach_soon(history);
 	site->asked_to_leave = false;
 	if (site->state != SITE_LEAVING)
