@@ -230,6 +230,7 @@ static void step(struct escrow_account *account)
 
 	account->check_limit |= unreported > account->borrow.unreported;
 	account->borrow.unreported = unreported;
+	escrow_complete_forfeits(account);
 	escrow_read_holds(account);
 	escrow_read_meter(account);
 	account->least_block = escrow_min(escrow_block(&account->own), account->own.row.spent);

@@ -97,6 +97,42 @@ static bool is_forfeited(const struct escrow *escrow, const struct gossip_record
 	return false;
 }
 
+static bool precedes_forfeit(const struct escrow *escrow, const struct gossip_record *record, uint64_t workspace)
+{
+	const struct gossip_record *mark =
+		gossip_first(escrow->gossip, ESCROW_CLASS_HOLD, FORFEIT_ID(record->origin, workspace));
+
+	for (; mark; mark = gossip_next(mark))
+		if (record->hlc < mark->hlc)
+			return true;
+	return false;
+}
+
+/*
+ * A dead node's last record may not have reached the node that forfeits, which then voids only an earlier one. This
+ * voids the last one too, unless the holder was granted something that this record does not have.
+ */
+void escrow_complete_forfeits(struct escrow_account *account)
+{
+	const struct escrow *escrow = account->escrow;
+	uint8_t id[ESCROW_ID_BYTES];
+
+	FOR_EACH_HOLDER (holder, account) {
+		const struct gossip_record *record;
+
+		if (!holder->forfeited || holder->forfeited >= escrow_version(holder) || holder == &account->own ||
+			holder->borrowed > holder->row.received || escrow_unseen_mints(holder) ||
+			escrow_is_live(escrow, holder->node))
+			continue;
+		record = gossip_get(
+			escrow->gossip, ESCROW_CLASS_RIGHTS, escrow_id_write(&account->terms.id, id), holder->node);
+		if (record && (precedes_forfeit(escrow, record, 0) ||
+				      precedes_forfeit(escrow, record, account->terms.workspace)))
+			account->dirty |= escrow_merge_entry(account, &account->own,
+				&(struct escrow_entry){.node = holder->node, .forfeited = escrow_version(holder)});
+	}
+}
+
 /* ---- all nodes' holds in an account ---- */
 
 void escrow_read_holds(struct escrow_account *account)
