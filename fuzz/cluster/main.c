@@ -187,7 +187,8 @@ int main(int argc, char **argv)
 	struct run run = {.program = argv[0], .job_count = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN)};
 	bool missing = false;
 
-	assert(workloads_end - first_workload <= WORKLOADS_MAX);
+	for (unsigned i = 0; first_workload + i != workloads_end; i++)
+		assert(i < WORKLOADS_MAX);
 	if (!read_options(&run, argc, argv))
 		return usage();
 	/* Page faults are half the cost of a history, so freed memory is kept. Large tables stay sparse. */

@@ -322,9 +322,10 @@ static void add_month(struct statement *statement, struct machine *machine, cons
 		enum payer payer = 0;
 		int64_t nusd;
 
-		while (payer < PAYERS && !slice_equal(key, slice_of_string(payer_names[payer])))
+		while (payer < PAYERS - 1 && !slice_equal(key, slice_of_string(payer_names[payer])))
 			payer++;
-		if (payer == PAYERS || !look_nusd(field_in(head, row, "spend_usd"), &nusd))
+		if (!slice_equal(key, slice_of_string(payer_names[payer])) ||
+			!look_nusd(field_in(head, row, "spend_usd"), &nusd))
 			wrong_answer(ask, P20, "a row lacks its key or its amount");
 		statement->nusd[payer] += nusd;
 	}
