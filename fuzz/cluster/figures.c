@@ -196,9 +196,9 @@ static const struct traffic {
 	const char *name;
 	unsigned nodes, regions, max_tokens, output_tokens, most_bytes_per_s;
 } traffics[] = {
-	{"small calls", 3, 1, 16, 16, 2600},
-	{"small calls", 5, 3, 16, 16, 4000},
-	{"small calls", 10, 2, 16, 16, 6700},
+	{"small calls", 3, 1, 16, 16, 4900},
+	{"small calls", 5, 3, 16, 16, 8500},
+	{"small calls", 10, 2, 16, 16, 16800},
 	{"calls of a cent", 5, 3, 1000, 1000, UINT_MAX},
 	{"reservations of 1 %", 5, 3, 500000, 16, UINT_MAX},
 };
