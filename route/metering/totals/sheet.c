@@ -19,7 +19,9 @@ struct sheet sheet_read(struct slice bytes)
 	sheet.lacking = (uint32_t)unpack_varint(&reader);
 	for (unsigned dimension = COUNTER_DAY; dimension < COUNTER_DIMENSIONS && unpack_has_more(&reader); dimension++)
 		sheet.rows[dimension] = unpack_string(&reader);
-	return reader.bad ? (struct sheet){0} : sheet;
+	if (reader.bad)
+		return (struct sheet){0};
+	return sheet;
 }
 
 size_t sheet_bytes(const struct sheet *sheet, uint32_t dimensions)
