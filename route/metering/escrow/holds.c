@@ -204,6 +204,7 @@ void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold)
 	if (!own)
 		return;
 	own->hold = *hold;
+	escrow->holds.are_in_use |= hold->nusd > 0;
 	plan_write(escrow, own);
 }
 
