@@ -1,3 +1,4 @@
+/* See streamed_calls.h. */
 #include "route/content/stored/streamed_calls.h"
 
 #include "core/arena_text.h"

@@ -1,3 +1,4 @@
+// The page of one key: its spend, budgets, errors and settings.
 import { useKeyActions } from "../components/keys";
 import { Failure, Page } from "../components/layout";
 import { Missing } from "../components/objects";

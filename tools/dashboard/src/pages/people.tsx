@@ -1,3 +1,4 @@
+// The list of people and end users, with what each has spent.
 import { RangePicker, Search, searchFinds } from "../components/filters";
 import { Card, Page } from "../components/layout";
 import { PeopleTable } from "../components/people";

@@ -1,3 +1,4 @@
+// The page of one person or end user: their spend, budget and own keys.
 import { Page } from "../components/layout";
 import { Edit, Missing } from "../components/objects";
 import { KeysOfPerson } from "../components/people";

@@ -1,3 +1,4 @@
+// The page of one team: its spend, budgets, keys and people.
 import { KeysTable, NewKey } from "../components/keys";
 import { Card, Page } from "../components/layout";
 import { Missing, editActions } from "../components/objects";
