@@ -115,7 +115,10 @@ void limit_holds_await(const struct limit_hold *holds, unsigned count, uint32_t 
 	if (waiting)
 		*waiting = (struct waiting){.owner = owner,
 			.outer = wait,
-			.wait = {on_waited, holds->workspace, shard_now_ns(owner->shard) + WAIT_NS, waiting->ahead}};
+			.wait = {.done = on_waited,
+				.workspace = holds->workspace,
+				.deadline_ns = shard_now_ns(owner->shard) + WAIT_NS,
+				.ahead = waiting->ahead}};
 	for (const struct limit_hold *hold = holds; is_told && hold < holds + count; hold++) {
 		limit_hold_tell(hold);
 		for (unsigned i = 0; i < hold->count; i++) {
