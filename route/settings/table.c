@@ -199,11 +199,32 @@ static const struct schema_field http_fields[] = {
 };
 static const struct schema http_schema = SCHEMA(http_fields);
 
+static const struct schema_field private_network_fields[] = {
+	ROW_NETWORKS("allow", struct settings, webhooks_allow, "Their addresses or ranges. Empty: none."),
+};
+static const struct schema private_network_schema = SCHEMA(private_network_fields);
+
 static const struct schema_field webhook_fields[] = {
-	ROW_NETWORKS("allow", struct settings, webhooks_allow,
-		"The private networks that webhooks set through the admin API may reach. Empty: none."),
+	ROW_NETWORKS("allow", struct settings, older_allow, "Another name of `private_networks.allow`. Both lists count."),
 };
 static const struct schema webhook_schema = SCHEMA(webhook_fields);
+
+/* `private_networks` has been read, since its row comes first. */
+static void join_allowed_networks(struct schema_walk *walk, const struct config_node *node, void *target)
+{
+	struct settings *settings = target;
+	struct strings *all = &settings->webhooks_allow;
+	const struct strings *more = &settings->older_allow;
+	char **list = more->count ? config_alloc(walk->memory, all->count + more->count, sizeof(*list)) : NULL;
+
+	(void)node;
+	if (!list)
+		return;
+	for (unsigned i = 0; i < all->count + more->count; i++)
+		list[i] = i < all->count ? all->list[i] : more->list[i - all->count];
+	*all = (struct strings){.count = all->count + more->count, .list = list};
+	all->compiled = networks_compile(all, walk->memory);
+}
 
 static const struct schema_field proxy_fields[] = {
 	{.name = "url",
@@ -307,7 +328,13 @@ static const struct schema_field root_fields[] = {
 		.finish = guardrails_finish,
 		.meaning = "What may be sent to a provider, and what may come back."},
 	ROW_PART("lockout", lockout_schema, "Locks out clients that repeatedly send unknown keys."),
-	ROW_PART("webhooks", webhook_schema, "Where webhooks may go. Those in this file may go anywhere."),
+	ROW_PART("private_networks", private_network_schema,
+		"The [private networks](operations.md#private-addresses) that a URL from the admin API may reach."),
+	{.name = "webhooks",
+		.type = SCHEMA_OBJECT,
+		.object = &webhook_schema,
+		.finish = join_allowed_networks,
+		.meaning = "Another name of `private_networks`."},
 	ROW_PART("telemetry", telemetry_schema, "Metrics and traces."),
 	ROW_ITEMS("receipt_sinks", SCHEMA_NAMED, struct settings, telemetry.sinks, telemetry.sink_count, sink_schema,
 		"Where [every receipt is sent](receipts.md#sinks): at most 8 Kafka topics or HTTP receivers."),

@@ -20,7 +20,7 @@ struct posted {
 
 static const char *const unread_sections[] = {"listen", "data_dir", "disk_reserve_bytes", "durability", "shards", "io",
 	"log", "http", "drain_announce_ms", "drain_timeout_ms", "telemetry", "receipt_sinks", "cluster", "lockout",
-	"webhooks", NULL};
+	"private_networks", "webhooks", NULL};
 static const char *const unread_fields[] = {"tls", "address", "headers", "allow_ips", "input_schema", "output_schema",
 	"table_file", "encoder_file", "guardrails", "alerts", "auto_reload", NULL};
 static const char *const secrets[] = {"master_key", "secret", "secret_sha256", "api_key", "access_key_id",
