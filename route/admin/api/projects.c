@@ -1,6 +1,7 @@
 /*
  * Whether a project works, as this node reaches it. An MCP project's servers are asked for their lists. An HTTP route's
  * upstreams each get one request that has no effect, and only its status is told. Neither is a call: no key pays.
+ * What the node already knows of the servers can be read without asking them.
  */
 #include "route/admin/api/admin.h"
 
@@ -11,6 +12,7 @@
 #include "route/serve/mcp_servers/lists.h"
 #include "route/serve/request/page_events.h"
 #include "route/serve/upstream/upstream.h"
+#include "route/settings/projects.h"
 
 #include <sys/param.h>
 
@@ -28,7 +30,7 @@ static void begin_answer(struct text *json, const struct project_settings *proje
 {
 	text_char(json, '{');
 	json_put_string(json, "id", project->id);
-	json_put_string(json, "kind", project->kind == PROJECT_MCP ? "mcp" : "http");
+	json_put_string(json, "kind", project_kind_names[project->kind]);
 }
 
 /* The response is written in one piece. */
@@ -45,7 +47,7 @@ static struct text print_servers(struct request *request, const struct project_s
 
 	begin_answer(&json, project);
 	json_put_array(&json, "servers");
-	for (unsigned i = 0; i < project->server_count; i++) {
+	for (unsigned i = 0; CONFIG(MCP_GATEWAY) && i < project->server_count; i++) {
 		json_put_object(&json, NULL);
 		json_put_string(&json, "name", project->servers[i].upstream.name);
 		mcp_server_print_state(request, project, i, true, &json);
@@ -55,18 +57,22 @@ static struct text print_servers(struct request *request, const struct project_s
 	return json;
 }
 
+static void answer_servers(struct request *request, const struct project_settings *project)
+{
+	struct text json = print_servers(request, project, SMALL_ANSWER_BYTES);
+
+	if (json.full)
+		json = print_servers(request, project, LARGE_ANSWER_BYTES);
+	request_answer_json(request, &json);
+}
+
 static void on_lists(struct mcp_lists_wait *wait)
 {
 	struct request *request = wait->request;
 
 	request->handler = NULL;
-	if (!request->gone) {
-		struct text json = print_servers(request, wait->project, SMALL_ANSWER_BYTES);
-
-		if (json.full)
-			json = print_servers(request, wait->project, LARGE_ANSWER_BYTES);
-		request_answer_json(request, &json);
-	}
+	if (!request->gone)
+		answer_servers(request, wait->project);
 	request_release(request);
 }
 
@@ -313,18 +319,35 @@ static void test_route(struct request *request, const struct project_settings *p
 		start_probes(test);
 }
 
-/* ---- the route ---- */
+/* ---- the routes ---- */
 
-static void admin_project_test(struct request *request)
+/* NULL: refused. */
+static const struct project_settings *find_project(struct request *request)
 {
 	const struct project_settings *project = project_find_any(request->snapshot->endpoints, request->argument);
 
-	if (!bounds_reach(request->admin.bounds, TENANT_PROJECT, project))
-		page_refuse(request, 404, SLICE("project_not_found"),
-			SLICE("There is no project with this id. GET /admin/projects lists them."), SLICE_NONE);
-	else if (!admin_reaches(request, TENANT_PROJECT, project, REACH_FULL))
+	if (bounds_reach(request->admin.bounds, TENANT_PROJECT, project))
+		return project;
+	page_refuse(request, 404, SLICE("project_not_found"),
+		SLICE("There is no project with this id. GET /admin/projects lists them."), SLICE_NONE);
+	return NULL;
+}
+
+static void admin_project_servers(struct request *request)
+{
+	const struct project_settings *project = find_project(request);
+
+	if (project)
+		answer_servers(request, project);
+}
+
+static void admin_project_test(struct request *request)
+{
+	const struct project_settings *project = find_project(request);
+
+	if (!project || !admin_reaches(request, TENANT_PROJECT, project, REACH_FULL))
 		return;
-	else if (CONFIG(MCP_GATEWAY) && project->kind == PROJECT_MCP)
+	if (CONFIG(MCP_GATEWAY) && project->kind == PROJECT_MCP)
 		test_servers(request, project);
 	else if (CONFIG(HTTP_GATEWAY) && project->kind == PROJECT_HTTP)
 		test_route(request, project);
@@ -335,6 +358,8 @@ static void admin_project_test(struct request *request)
 }
 
 const struct route admin_projects_routes[] = {
+	{ADMIN_ROUTE(HTTP_GET, "/admin/projects/*/servers", ACTION_VIEW_TENANTS, admin_project_servers),
+		.bounds = BOUNDS_TENANTS},
 	{ADMIN_ROUTE(HTTP_POST, "/admin/projects/*/test", ACTION_CHANGE_PROJECTS, admin_project_test),
 		.bounds = BOUNDS_WORKSPACES},
 	{0},

@@ -118,6 +118,10 @@ Endpoints:
       body: { route?: string -- By default the first., path?: string -- One that the route serves. }
       optional: true
       answer: { $or: [McpProjectTest, HttpRouteTest] }
+    GET /admin/projects/{id}/servers:
+      id: listServers
+      summary: Show what this node knows of a project's MCP servers, without asking them
+      answer: McpProjectTest
     GET /admin/projects/{id}/endpoints:
       route: GET /admin/projects/{id}
       id: listEndpoints
@@ -151,7 +155,7 @@ Endpoints:
     Endpoint: { object: =endpoint, project: string, $with: [EndpointSettings, Replicated] }
     McpProjectTest:
       id: string
-      kind: =mcp
+      kind: =mcp | =http | =endpoints
       servers:
         - name: string
           state: =up | =down | =unknown

@@ -41,6 +41,7 @@ export function Action({ label, primary, run }: ButtonProps & { run: () => unkno
 interface OpenerProps extends ButtonProps {
   title?: string;
   sheet?: boolean;
+  onClosed?: () => void;
 }
 
 export function Opener({
@@ -48,10 +49,14 @@ export function Opener({
   primary,
   title = label,
   sheet,
+  onClosed,
   children,
 }: OpenerProps & { children: (close: () => void) => ComponentChildren }) {
   const [open, setOpen] = useState(false);
-  const close = () => setOpen(false);
+  const close = () => {
+    setOpen(false);
+    onClosed?.();
+  };
   return (
     <>
       <button type="button" class={primary ? "primary" : undefined} onClick={() => setOpen(true)}>

@@ -35,6 +35,20 @@ export interface Tool {
   inputSchema?: unknown;
 }
 
+export interface ServerState {
+  name: string;
+  state: string;
+  revision: string | null;
+  error: string | null;
+  status: number | null;
+  tools: Tool[];
+  tool_count: number | null;
+  prompt_count: number | null;
+  resource_count: number | null;
+}
+
+export const causeOf = ({ error, status }: ServerState) => error && (status ? `${error} (status ${status})` : error);
+
 export const METHODS = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
 
 const REVISION = "2026-07-28";

@@ -57,3 +57,23 @@ export const SNIPPETS: Record<string, (origin: string, model: string) => Snippet
       'Shell. In ~/.gemini/settings.json, set security.auth.selectedType to "gemini-api-key".',
     ),
 };
+
+const json = (where: string, value: object): Snippet => ({ where, text: JSON.stringify(value, null, 2) });
+const bearer = (variable: string) => ({ Authorization: `Bearer ${variable}` });
+
+export const MCP_SNIPPETS: Record<string, (name: string, url: string) => Snippet> = {
+  "Claude Code": (name, url) =>
+    json("In .mcp.json", { mcpServers: { [name]: { type: "http", url, headers: bearer("${TOLLGATE_KEY}") } } }),
+  Codex: (name, url) => ({
+    where: "In ~/.codex/config.toml",
+    text: [`[mcp_servers.${JSON.stringify(name)}]`, `url = "${url}"`, 'bearer_token_env_var = "TOLLGATE_KEY"'].join(
+      "\n",
+    ),
+  }),
+  "Gemini CLI": (name, url) =>
+    json("In ~/.gemini/settings.json", {
+      mcpServers: { [name]: { httpUrl: url, headers: bearer("${TOLLGATE_KEY}") } },
+    }),
+  opencode: (name, url) =>
+    json("In opencode.json", { mcp: { [name]: { type: "remote", url, headers: bearer("{env:TOLLGATE_KEY}") } } }),
+};

@@ -12,7 +12,15 @@ import type { Field } from "../lib/fields";
 import { bytes, duration } from "../lib/format";
 import { useTask } from "../lib/hooks";
 import { type JsonObject, getPath, parseJson, printJson } from "../lib/json";
-import { type HttpRoute, type Project, type Tool, exampleArguments, toolCall } from "../lib/projects";
+import {
+  type HttpRoute,
+  type Project,
+  type ServerState,
+  type Tool,
+  causeOf,
+  exampleArguments,
+  toolCall,
+} from "../lib/projects";
 import { clientKey, may } from "../lib/session";
 
 const SHOWN_BYTES = 65536;
@@ -134,18 +142,6 @@ const Outcome = ({ ok, children }: { ok: boolean; children: string }) => (
 
 // ---- MCP ----
 
-interface ServerState {
-  name: string;
-  state: string;
-  revision: string | null;
-  error: string | null;
-  status: number | null;
-  tools: Tool[];
-  tool_count: number | null;
-  prompt_count: number | null;
-  resource_count: number | null;
-}
-
 function ToolCall({ project, tools }: { project: Project; tools: Tool[] }) {
   const [name, setName] = useState("");
   const tool = tools.find((each) => each.name === name) ?? tools[0];
@@ -168,7 +164,6 @@ function ToolCall({ project, tools }: { project: Project; tools: Tool[] }) {
 
 export function McpTrial({ project }: { project: Project }) {
   const { result, task, again } = useTest<{ servers: ServerState[] }>(project, {});
-  const cause = ({ error, status }: ServerState) => error && (status ? `${error} (status ${status})` : error);
   return (
     <div class="stack" aria-busy={task.busy}>
       <Card title="Servers" about="Each was just asked for its lists." actions={again}>
@@ -178,8 +173,8 @@ export function McpTrial({ project }: { project: Project }) {
           rows={result?.servers ?? []}
           empty={task.busy ? "Asking…" : "No server was asked."}
           columns={[
-            { title: "Server", cell: (server) => <Named name={server.name} detail={cause(server)} /> },
-            { title: "State", cell: ({ state }) => <Outcome ok={state === "up"}>{state}</Outcome> },
+            { title: "Server", cell: (server) => <Named name={server.name} detail={causeOf(server)} /> },
+            { title: "State", cell: ({ state }) => <State of={state} /> },
             textColumn("Revision", (server) => server.revision),
             numberColumn("Tools", (server) => server.tool_count),
             numberColumn("Prompts", (server) => server.prompt_count),

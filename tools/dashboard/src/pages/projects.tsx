@@ -1,8 +1,11 @@
 // The pages of MCP projects and of HTTP projects, which differ in their list: servers or routes.
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { Action, Delete, FormOpener, Opener } from "../components/actions";
-import { Card, Loaded, Page } from "../components/layout";
+import type { FormProps } from "../components/form";
+import { Card, Loaded, Notice, Page } from "../components/layout";
 import { Create, Declared, boundsColumn } from "../components/objects";
+import { AllowNetwork, isPrivateAddress } from "../components/private_networks";
 import { type Column, Table, actionsColumn, moneyColumn, textColumn } from "../components/table";
 import { Named } from "../components/values";
 import { ApiError, ask, change } from "../lib/api";
@@ -13,6 +16,7 @@ import { BUDGET_FIELDS, REQUEST_LIMIT_FIELDS, useWorkspaceField } from "../lib/o
 import { type HttpRoute, METHODS, type Project, type Server, type Upstream } from "../lib/projects";
 import { pageUrl } from "../lib/router";
 import { clientOrigin, may } from "../lib/session";
+import { ClientSettings, useServerColumns } from "./mcp_servers";
 import { HttpTrial, McpTrial, mayTest } from "./project_trials";
 
 interface Kind<T extends Upstream> {
@@ -24,7 +28,9 @@ interface Kind<T extends Upstream> {
   items: (project: Project) => T[];
   fields: Field[];
   defaults: object;
-  columns: (project: Project) => Column<T>[];
+  useColumns: (project: Project) => { columns: Column<T>[]; notice?: ComponentChildren };
+  urls: (item: T) => string[];
+  clientSettings?: (project: Project) => ComponentChildren;
   /** Tests the whole project, or else each item. */
   trial?: (project: Project) => ComponentChildren;
   itemTrial?: (project: Project, item: T) => ComponentChildren;
@@ -41,11 +47,6 @@ const HEADERS: Field = {
 const PRICE: Field = { path: "price.per_call_usd", label: "USD a call", kind: "usd", placeholder: "0" };
 const TIMEOUT: Field = { path: "timeout_ms", label: "Timeout (ms)", kind: "number", placeholder: "60000" };
 
-const shared = <T extends Upstream>(): Column<T>[] => [
-  textColumn("Headers", (item) => Object.keys(item.headers).join(", ")),
-  moneyColumn("Price a call", (item) => item.price.per_call_usd),
-];
-
 const MCP: Kind<Server> = {
   kind: "mcp",
   title: "MCP servers",
@@ -56,7 +57,7 @@ const MCP: Kind<Server> = {
   fields: [
     NAME,
     { path: "prefix", label: "Prefix of its tools", kind: "quoted", placeholder: "NAME_", hint: 'Write "" for none.' },
-    { path: "url", label: "URL", required: true, wide: true, hint: "Its streamable HTTP endpoint" },
+    { path: "url", label: "URL", required: true, wide: true, hint: "Its streamable HTTP or SSE endpoint" },
     HEADERS,
     {
       path: "tools",
@@ -71,11 +72,9 @@ const MCP: Kind<Server> = {
     PRICE,
   ],
   defaults: {},
-  columns: () => [
-    { title: "Server", cell: ({ name, url }) => <Named name={name} detail={url} /> },
-    textColumn("Tools", ({ prefix, tools }) => tools.map((glob) => prefix + glob).join(", ")),
-    ...shared<Server>(),
-  ],
+  useColumns: useServerColumns,
+  urls: (server) => [server.url],
+  clientSettings: (project) => <ClientSettings project={project} />,
   trial: (project) => <McpTrial project={project} />,
 };
 
@@ -99,20 +98,24 @@ const HTTP: Kind<HttpRoute> = {
     ...BUDGET_FIELDS.filter(({ path }) => path !== "budget.per_request_usd" && path !== "budget.unbounded_reserve_usd"),
   ],
   defaults: { methods: METHODS },
-  columns: (project) => [
-    {
-      title: "Route",
-      cell: ({ name, methods, path }) => (
-        <Named
-          name={<a href={pageUrl("receipts", { endpoint: `${project.id}/${name}` })}>{name}</a>}
-          detail={methods.length === METHODS.length ? path : `${methods.join(", ")} ${path}`}
-        />
-      ),
-    },
-    textColumn("Upstreams", (route) => route.upstreams.join(", ")),
-    ...shared<HttpRoute>(),
-    boundsColumn,
-  ],
+  useColumns: (project) => ({
+    columns: [
+      {
+        title: "Route",
+        cell: ({ name, methods, path }) => (
+          <Named
+            name={<a href={pageUrl("receipts", { endpoint: `${project.id}/${name}` })}>{name}</a>}
+            detail={methods.length === METHODS.length ? path : `${methods.join(", ")} ${path}`}
+          />
+        ),
+      },
+      textColumn("Upstreams", (route) => route.upstreams.join(", ")),
+      textColumn("Headers", (route) => Object.keys(route.headers).join(", ")),
+      moneyColumn("Price a call", (route) => route.price.per_call_usd),
+      boundsColumn,
+    ],
+  }),
+  urls: (route) => route.upstreams,
   itemTrial: (project, route) => <HttpTrial project={project} route={route} />,
 };
 
@@ -126,10 +129,39 @@ const edited = (item: object, patch: JsonObject): JsonObject =>
     };
   }, item as JsonObject);
 
+type ItemFormProps<T extends Upstream> = Omit<FormProps, "fields"> & { of: Kind<T>; label: string; title?: string };
+
+/** The form of a server or route. When the gateway refuses a private address, it offers to allow it. */
+function ItemForm<T extends Upstream>({ of, onSubmit, ...props }: ItemFormProps<T>) {
+  const [refusedUrl, setRefusedUrl] = useState<string>();
+
+  async function submit(values: JsonObject, patch: JsonObject) {
+    setRefusedUrl(undefined);
+    try {
+      await onSubmit(values, patch);
+    } catch (error) {
+      if (error instanceof ApiError && isPrivateAddress(error.message))
+        setRefusedUrl(of.urls(values as unknown as T)[0]);
+      throw error;
+    }
+  }
+
+  return (
+    <FormOpener {...props} sheet fields={of.fields} onSubmit={submit} onClosed={() => setRefusedUrl(undefined)}>
+      {refusedUrl && (
+        <Notice tone="warn">
+          The gateway calls a private address only after an owner has allowed it. <AllowNetwork url={refusedUrl} />
+        </Notice>
+      )}
+    </FormOpener>
+  );
+}
+
 function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of: Kind<T> }) {
   const editable = !project.declared && may("PATCH /admin/projects/{id}");
   const path = `/admin/projects/${project.id}`;
   const items = of.items(project);
+  const { columns, notice } = of.useColumns(project);
 
   // A PATCH replaces the whole list, which somebody may have changed since the page was loaded.
   async function save(done: string, name: string | null, make: (list: object[], at: number) => object[]) {
@@ -151,11 +183,10 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
           {() => of.itemTrial?.(project, item)}
         </Opener>
       )}
-      <FormOpener
+      <ItemForm
+        of={of}
         label={editable ? "Edit" : "View"}
         title={`${project.id}/${item.name}`}
-        sheet
-        fields={of.fields}
         object={item}
         readOnly={!editable}
         submit="Save"
@@ -185,6 +216,11 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
       actions={
         <>
           {project.declared && <Declared />}
+          {of.clientSettings && (
+            <Opener label="Connect a client" title={`Connect a client to ${project.id}`}>
+              {() => of.clientSettings?.(project)}
+            </Opener>
+          )}
           {of.trial && items.length > 0 && mayTest() && (
             <Opener label="Test" title={`Test ${project.id}`} sheet>
               {() => of.trial?.(project)}
@@ -192,10 +228,9 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
           )}
           {editable && (
             <>
-              <FormOpener
+              <ItemForm
+                of={of}
                 label={`New ${of.item}`}
-                sheet
-                fields={of.fields}
                 object={of.defaults}
                 submit="Create"
                 onSubmit={(item) => save(`Created the ${of.item}`, null, (list) => [...list, item])}
@@ -206,12 +241,13 @@ function ProjectCard<T extends Upstream>({ project, of }: { project: Project; of
         </>
       }
     >
+      {notice}
       <Table<T>
         label={`${of.item === "server" ? "Servers" : "Routes"} of ${project.id}`}
         rows={items}
         rowKey={(item) => item.name}
         empty={`This project has no ${of.item} yet.`}
-        columns={[...of.columns(project).map((column) => ({ ...column, sortBy: undefined })), actionsColumn(actions)]}
+        columns={[...columns.map((column) => ({ ...column, sortBy: undefined })), actionsColumn(actions)]}
       />
     </Card>
   );

@@ -87,6 +87,7 @@ const ENTRIES = {
   "PUT /admin/projects/{id}": one([403, 200], ({ project }) => ({ id: project, body: {} })),
   "PATCH /admin/projects/{id}": one([403, 200], ({ project }) => ({ id: project, body: {} })),
   "POST /admin/projects/{id}/test": one([403, 200], ({ web }) => ({ id: web })),
+  "GET /admin/projects/{id}/servers": one([200, 200], ({ project }) => ({ id: project })),
   "GET /admin/projects/{id}/endpoints": one([200, 200], ({ project }) => ({ id: project })),
   "GET /admin/projects/{id}/endpoints/{slug}": one([200, 200], ({ project }) => ({ id: project })),
   "PUT /admin/projects/{id}/endpoints/{slug}": one([403, 200], ({ project }) => ({ id: project, body: { model: "n" } })),

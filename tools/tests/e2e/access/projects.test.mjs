@@ -151,6 +151,11 @@ const served = {
     assert.doesNotMatch(JSON.stringify(states) + world.gateway.child.output(), /hidden-/);
     wiki.tools.push(tool("sum"));
     assert.equal((await test())[0].tool_count, 2);
+
+    const { secret } = await ok(world, "POST", "tokens", { name: "onlooker", role: "viewer" });
+    wiki.tools.push(tool("sort"));
+    const known = await ok(world, "GET", "projects/tools/servers", undefined, secret);
+    assert.deepEqual(known.servers.map(({ state, tool_count }) => [state, tool_count]), [["up", 2], ["down", null], ["down", null]]);
   },
 
   async "a test ends when its client leaves"(world) {

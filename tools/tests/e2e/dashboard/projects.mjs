@@ -32,8 +32,7 @@ export const projects = {
       await tab.submit(values, "Create");
     }
     await tab.click("Move up", tab.row("old"));
-    assert.deepEqual((await tab.table("Servers of tools")).map((row) => row.Tools), ["*", "wiki_*", "gone_*"]);
-    await tab.inspect("mcp");
+    assert.deepEqual((await tab.table("Servers of tools")).map((row) => row.Tools.replace(/^(–|\d tools?)/, "")), ["*", "wiki_*", "gone_*"]);
 
     await tab.click("Test");
     const states = await tab.table("State of the servers");
@@ -49,7 +48,44 @@ export const projects = {
     await openReceipt(tab);
     assert.deepEqual([await tab.fact("Tool"), await tab.fact("Served by"), nusd(await tab.fact("Cost"))], ["tools/wiki_weather", "tools/wiki", nusd("0.001")]);
     await tab.inspect("mcp-receipt");
+    await tab.click("Close");
+
+    await tab.go("MCP servers");
+    const servers = await tab.table("Servers of tools");
+    assert.deepEqual(servers.map((row) => [row.State.match(/^(up|down)/)?.[0], row.Tools, row["Calls in 24 h"], row.Failed, nusd(row.Spend)]),
+      [["up", "1 tool*", "0", "0", 0n], ["up", "2 toolswiki_*", "1", "0", nusd("0.001")], ["down", "–gone_*", "0", "0", 0n]]);
+    assert.match(servers[2].State, /^down\w/);
+    await tab.inspect("mcp");
+    await tab.click("2 tools");
+    assert.deepEqual((await tab.table("Tools")).map((row) => [row.Tool.replace(MARKUP, "").slice(0, 11), row["Calls in 24 h"]]), [["wiki_search", "0"], ["wiki_weathe", "1"]]);
+    await tab.sees(MARKUP);
+    await tab.inspect("mcp-tools");
+    await tab.click("Close");
+
+    await tab.click("Connect a client");
+    assert.deepEqual(JSON.parse(await tab.code()).mcpServers.tools, { type: "http", url: `${world.base}/mcp/tools`, headers: { Authorization: "Bearer ${TOLLGATE_KEY}" } });
+    await tab.inspect("mcp-client");
   }),
+
+  "an owner allows a server's private address from its form": async (tab, world) => {
+    await admin(world, "POST", "projects", { id: "inside", kind: "mcp" });
+    await tab.open("mcp");
+    await tab.click("New server", tab.card("inside"));
+    tab.expectFailure("400.*/inside");
+    const url = `http://127.0.0.2:${await freePort()}/mcp`;
+    await tab.submit({ Name: "wiki", URL: url }, "Create");
+    await tab.sees("the address is private");
+    await tab.inspect("mcp-private");
+    await tab.click("Allow the address");
+    assert.equal(await tab.field("Address or range").inputValue(), "127.0.0.2");
+    await tab.inspect("mcp-allow");
+    await tab.click("Allow");
+    await tab.click("Create");
+    assert.equal((await admin(world, "GET", "projects/inside")).servers[0].url, url);
+    const { document } = await admin(world, "GET", "config");
+    assert.deepEqual([document.private_networks, document.webhooks], [{ allow: ["127.0.0.2"] }, { allow: ["127.0.0.1"] }]);
+    await admin(world, "DELETE", "projects/inside");
+  },
 
   "a route keeps its secret through an edit, asks for it at a new URL, and is tried": closing(async (tab, world, own) => {
     const [upstream, other] = [own(await startUpstream()), own(await startUpstream())];

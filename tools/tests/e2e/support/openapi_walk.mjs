@@ -113,6 +113,7 @@ async function tenants(call) {
   await call("POST", `${at.keys}/rotate`, { overlap_seconds: 60 });
   await call("POST", `${at.connections}/test`);
   for (const project of ["tools", "api"]) await call("POST", `/admin/projects/${project}/test`, {});
+  await call("GET", "/admin/projects/tools/servers");
   await call("PUT", at.projects, { workspace: "w" });
   const endpoint = `${at.projects}/endpoints/e`;
   await call("PUT", endpoint, { model: MODEL, input_schema: PARAMETERS, rules: [{ when: { input_tokens: { gte: 9 } }, use: { model: MODEL } }] });
