@@ -172,7 +172,8 @@ void operator_watch(struct history *history); /* call it several times a second 
 void operator_act(struct history *history);
 void operator_note_ending(struct machine *machine, bool crash);
 bool operator_may_lack_majority(struct history *history);
-void operator_give_up_the_gone(struct history *history); /* runs the world */
+bool operator_is_told_of_lost_owner(struct history *history); /* runs the world */
+void operator_give_up_the_gone(struct history *history);      /* likewise */
 
 /* upstream.c: the provider and the billing system. */
 void upstream_serve(struct connection *connection);

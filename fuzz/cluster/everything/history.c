@@ -7,6 +7,7 @@
 #define TICK_NS (250 * NS_PER_MS)
 #define CALM_NS (12 * NS_PER_S) /* long enough for the first receipts to have to outlive their node */
 #define STORM_NS (20 * NS_PER_S)
+#define PATIENCE_NS (120 * NS_PER_S)
 
 static const char *const kinds[SERVED_KINDS + 1] = {
 	[SERVED_CALL] = "calls",
@@ -108,6 +109,18 @@ static void await_nodes(struct history *history)
 	operator_watch(history);
 }
 
+static void await_clients(struct history *history)
+{
+	struct world *world = history->world;
+
+	if (!world_run_until(world, PATIENCE_NS, clients_have_finished) && operator_is_told_of_lost_owner(history)) {
+		operator_give_up_the_gone(history);
+		world_run_until(world, PATIENCE_NS, clients_have_finished);
+	}
+	if (!clients_have_finished(world))
+		broken(world->sim, "P17 every order ends", "a client still waits after the faults");
+}
+
 static uint64_t everything(uint64_t seed)
 {
 	struct history *history = open_history(seed);
@@ -125,8 +138,7 @@ static uint64_t everything(uint64_t seed)
 	history->healed = true;
 	if (operator_may_lack_majority(history))
 		operator_give_up_the_gone(history);
-	if (!world_run_until(world, 120 * NS_PER_S, clients_have_finished))
-		broken(world->sim, "P17 every order ends", "a client still waits after the faults");
+	await_clients(history);
 	operator_give_up_the_gone(history);
 	judge_statements(history);
 	judge_payments(history);

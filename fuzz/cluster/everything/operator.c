@@ -260,19 +260,38 @@ static void forfeit(struct history *history, struct site *site)
 		ask->status, (int)ask->body.size, ask->body.data);
 }
 
+static bool has_alarm(struct machine *machine, struct slice code)
+{
+	const struct ask *status = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", "/admin/cluster", NULL));
+
+	return slice_contains(look_member(bytes_slice(&status->body), "alarms"), code);
+}
+
 static bool is_lost(const struct site *site)
 {
 	return site->state == SITE_DESTROYED || site->left_in_a_storm;
 }
 
-/* A voter that leaves in a storm may be gone before it is voted out. With a second loss, the majority may be too. */
-bool operator_may_lack_majority(struct history *history)
+static unsigned count_lost(struct history *history)
 {
 	unsigned lost = 0;
 
 	FOR_EACH_SITE (site, history)
 		lost += is_lost(site);
-	return lost > 1;
+	return lost;
+}
+
+/* A voter that leaves in a storm may be gone before it is voted out. With a second loss, the majority may be too. */
+bool operator_may_lack_majority(struct history *history)
+{
+	return count_lost(history) > 1;
+}
+
+/* An owner that leaves while it is cut off hands nothing over, and without voters nobody replaces it. */
+bool operator_is_told_of_lost_owner(struct history *history)
+{
+	return history->world->seed_count == 1 && count_lost(history) &&
+	       has_alarm(clients_pick(history), SLICE("home_dead"));
 }
 
 /* A forfeit forces its node out only if the majority is known to be gone by then. Later, the alarm says what to do. */
@@ -283,12 +302,9 @@ static void restore_majority(struct history *history)
 
 	world_run(history->world, SPREAD_NS);
 	FOR_EACH_SITE (site, history) {
-		struct ask *status;
-
 		if (!is_lost(site))
 			continue;
-		status = ask_wait(ask_http(machine, WORLD_MASTER_KEY, "GET", "/admin/cluster", NULL));
-		if (!slice_contains(look_member(bytes_slice(&status->body), "alarms"), SLICE("majority_lost")))
+		if (!has_alarm(machine, SLICE("majority_lost")))
 			return;
 		snprintf(body, sizeof(body), "{\"remove\":\"%016" PRIx64 "\",\"force\":true}", site->id);
 		ask_wait(ask_http(machine, WORLD_MASTER_KEY, "POST", "/admin/cluster/voters", body));
