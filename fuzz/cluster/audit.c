@@ -239,10 +239,12 @@ static const char *find_error(struct audit *audit, const struct audited_node *no
 	return NULL;
 }
 
-/* After a power cut, a budget may also write off old reservations, whose calls had ended. */
-static bool is_overdrawn(const struct audit *audit, const struct node_books *row)
+/* After a power cut, a budget or a balance may also write off old reservations, whose calls had ended. */
+static bool is_overdrawn(const struct audit *audit, const struct audited_node *node, const struct node_books *row)
 {
-	return row->block - (audit->kind == ESCROW_MONTHLY ? row->lost : 0) > row->held;
+	bool may_be_stale = audit->kind != ESCROW_ALLOWANCE && node->machine && node->machine->forgot_ns;
+
+	return row->block - (may_be_stale ? row->lost : 0) > row->held;
 }
 
 static void check_books(struct audit *audit, const struct machine *machine)
@@ -258,7 +260,7 @@ static void check_books(struct audit *audit, const struct machine *machine)
 			a->held + b->held, a->block + b->block, a->spent + b->spent, a->lost + b->lost};
 		const char *error = node->machine ? find_error(audit, node, &sum) : NULL;
 
-		if ((is_overdrawn(audit, a) || is_overdrawn(audit, b)) && !audit->overdraws &&
+		if ((is_overdrawn(audit, node, a) || is_overdrawn(audit, node, b)) && !audit->overdraws &&
 			!audit_is_gone(audit, node))
 			error = "has a block beyond its rights";
 		if (books[0].unfounded[i] || books[1].unfounded[i])
