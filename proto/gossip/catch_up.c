@@ -108,12 +108,16 @@ bool gossip_gave_up_on(const struct gossip_member *member)
 	return container_of(member, struct peer, member)->catch_up.unanswered >= SILENT_TICKS;
 }
 
-/* A head passes the seq of a replaced record without it, so a log whose origin still writes has to be whole. */
+/*
+ * A head passes the seq of a replaced record without it, so a log whose origin still writes has to be whole. Once is
+ * enough: under load, there is seldom a moment at which all logs are.
+ */
 static bool may_lack_replacement(struct gossip *gossip, const struct log *log)
 {
 	const struct peer *origin = log->own ? NULL : gossip_peer(gossip, log->head.origin);
 
-	return origin && origin->catch_up.compared && log->head.have < log->head.known;
+	return origin && origin->catch_up.compared && log->head.have < log->head.known &&
+	       log->whole < log->catch_up.seq;
 }
 
 bool gossip_has_fetched(struct gossip *gossip, uint64_t member)

@@ -245,6 +245,8 @@ void gossip_on_delta(struct gossip *gossip, const struct arrival *from, struct u
 		return;
 	}
 	advance(gossip, log, lo, hi);
+	if (log->head.have >= log->head.known)
+		log->whole = log->head.have;
 	gap = log->head.have < hi;
 	gossip_want(gossip, from->peer, log, senders_have,
 		gap && (flags & DELTA_ACKNOWLEDGE) ? 0 : timers_of(gossip, from->peer)->tick_ns);

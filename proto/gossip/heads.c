@@ -144,11 +144,13 @@ static void repair(struct gossip *gossip, struct peer *peer, struct log *log)
 }
 
 /* Returns how long to wait before requesting records, since they may be about to be pushed anyway. */
-static uint64_t patience_ns(const struct gossip *gossip, const struct log *log)
+static uint64_t patience_ns(const struct gossip *gossip, const struct peer *peer, const struct log *log)
 {
 	const struct timers *timers = gossip->groups[is_far(gossip, log)].timers;
 
 	if (!gossip->caught_up && !is_wanted(log))
+		return 0;
+	if (gossip->caught_up && gossip->catching_up && !peer->catch_up.compared) /* calls may be waiting */
 		return 0;
 	return 2 * timers->tick_ns;
 }
@@ -167,7 +169,7 @@ static void compare_head(struct gossip *gossip, struct peer *peer, struct unpack
 	if (!gossip->heads_seen)
 		log->first_known = have;
 	if (have > log->head.have && !log->own) {
-		gossip_want(gossip, peer, log, have, patience_ns(gossip, log));
+		gossip_want(gossip, peer, log, have, patience_ns(gossip, peer, log));
 	} else if (top > gossip_log_top(log)) {
 		gossip_ask(gossip, peer, log, log->head.have + 1);
 		hurry(gossip);

@@ -149,6 +149,7 @@ struct log {
 		uint64_t lo, hi;
 	} ranges[TRAIN_DATAGRAMS_MAX]; /* received ranges, since DELTAs may arrive out of order */
 	uint64_t pushed[GROUPS];
+	uint64_t whole;       /* the head when it last reached all that was known of the log */
 	uint64_t first_known; /* the head in the first peer's HEADS, which startup must reach */
 	struct {
 		uint64_t seq, source, due_ns, rate_ns;

@@ -304,6 +304,27 @@ static void catching_up_needs_every_datagram_of_the_heads(void **state)
 	}
 }
 
+static void catching_up_waits_for_no_push_and_later_gaps_do_not_undo_it(void **state)
+{
+	struct core *cores = joined(state, 2, 1);
+	uint64_t origin = cores->identity.id;
+
+	core_isolate(cores, 300 * NS_PER_MS);
+	core_write(cores, RECORD(CLASS_DURABLE, "a", "missed"));
+	run_ms(state, 300);
+	gossip_catch_up(cores[1].gossip);
+	core_wake(&cores[1]);
+	run_ms(state, 50);
+	assert_true(gossip_has_fetched(cores[1].gossip, origin));
+	core_isolate(cores, 300 * NS_PER_MS);
+	core_write(cores, RECORD(CLASS_DURABLE, "b", "missed later"));
+	run_ms(state, 300);
+	core_write(cores, RECORD(CLASS_DURABLE, "c", "beyond the gap"));
+	while (head_of(cores[1].gossip, origin).have == head_of(cores[1].gossip, origin).known)
+		sim_step(cores->network->sim);
+	assert_true(gossip_has_fetched(cores[1].gossip, origin));
+}
+
 static void write_many_frames(struct core *core)
 {
 	static const char value[100000];
@@ -423,6 +444,7 @@ int main(void)
 		TEST(a_record_dated_ahead_is_older_than_its_successor),
 		TEST(catching_up_ends_when_the_source_restarts_with_less),
 		TEST(catching_up_needs_every_datagram_of_the_heads),
+		TEST(catching_up_waits_for_no_push_and_later_gaps_do_not_undo_it),
 		TEST(catching_up_goes_around_a_member_whose_frames_are_lost),
 		TEST(catching_up_includes_own_records_that_the_disk_has_lost),
 		TEST(a_record_that_one_member_holds_reaches_all_in_twenty_seconds),
