@@ -204,7 +204,6 @@ void escrow_set_hold(struct escrow *escrow, const struct escrow_hold *hold)
 	if (!own)
 		return;
 	own->hold = *hold;
-	escrow->holds.are_in_use |= hold->nusd > 0;
 	plan_write(escrow, own);
 }
 
@@ -255,7 +254,6 @@ void escrow_hold_changed(void *context, const struct gossip_record *record, cons
 			plan_write(escrow, at->value);
 	if (!read_hold(record, &hold))
 		return;
-	escrow->holds.are_in_use = true;
 	if (record->origin == escrow->self)
 		replace_earlier(escrow, hold);
 	for (enum budget_window window = 0; hold.nusd && escrow_may_write(escrow) && window < BUDGET_WINDOWS; window++)

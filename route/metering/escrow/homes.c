@@ -157,6 +157,7 @@ void escrow_home_changed(void *context, const struct gossip_record *record, cons
 		workspace->consent = consent;
 	if (replaces(&term, &workspace->term)) {
 		workspace->named_by = record->origin;
+		workspace->is_behind |= record->origin == escrow->self; /* it may have crashed while it caught up */
 		workspace->term = term;
 		workspace->moved_ns = escrow->now_ns;
 		workspace->giving = false;

@@ -79,7 +79,6 @@ struct escrow {
 		struct trie own;
 		struct list unwritten, waits;
 		bool wants_catch_up;
-		bool are_in_use; /* some node has told of one */
 	} holds;
 	struct escrow_metrics metrics;
 };

@@ -13,13 +13,20 @@ static bool awaits_disk(const struct escrow_account *account, const struct escro
 	return !gossip_durable(account->escrow->gossip, borrower->answer_seq);
 }
 
+/* Only a budget has holds. */
+static bool knows_holds(const struct escrow_account *account)
+{
+	return account->terms.id.kind >= ESCROW_BALANCE || escrow_has_caught_up(account->escrow, account->workspace);
+}
+
 /* An empty LEND keeps the borrower's calls waiting. It is marked as a peer's, so that it ends no BORROW. */
 static void ask_for_patience(struct escrow_account *account, const struct escrow_holder *borrower)
 {
 	const struct escrow *escrow = account->escrow;
 	bool recalls = account->recall.number && escrow->now_ns - account->recall.begun_ns < escrow->settings.wait_ns;
+	bool catches_up = escrow_may_mint(escrow, account->workspace) && !knows_holds(account);
 
-	if (recalls || awaits_disk(account, borrower) || escrow_awaits_voters(account, borrower))
+	if (recalls || catches_up || awaits_disk(account, borrower) || escrow_awaits_voters(account, borrower))
 		escrow_tell(account, borrower->node,
 			&(struct escrow_message){.type = ESCROW_LEND, .flags = ESCROW_FROM_PEER});
 }
@@ -235,10 +242,22 @@ static void recall(struct escrow_account *account)
 
 /* ---- the step ---- */
 
-/* A loan to a node that is gone would be stranded, even after a forfeit. */
-static bool is_gone(const struct escrow_account *account, const struct escrow_holder *borrower)
+/*
+ * A loan to a node that is gone would be stranded, even after a forfeit. A draining node stays only for its calls, and
+ * it repeats a BORROW for as long as one of them waits.
+ */
+static bool is_abandoned(const struct escrow_account *account, const struct escrow_holder *borrower)
 {
-	return borrower != &account->own && !escrow_is_live(account->escrow, borrower->node);
+	const struct escrow *escrow = account->escrow;
+	uint64_t silent_ns = escrow->now_ns - borrower->ask.heard_ns;
+
+	if (silent_ns > PATIENCE_NS)
+		return true;
+	if (borrower == &account->own)
+		return false;
+	return !escrow_is_live(escrow, borrower->node) ||
+	       (gossip_member(escrow->gossip, borrower->node)->draining &&
+		       (borrower->ask.flags & ESCROW_AHEAD || silent_ns > 2 * ESCROW_TICK_NS));
 }
 
 static void serve(struct escrow_account *account, struct escrow_holder *borrower, bool mints)
@@ -248,7 +267,7 @@ static void serve(struct escrow_account *account, struct escrow_holder *borrower
 	ask->unannounced = 0;
 	if (!ask->number)
 		return;
-	if (account->escrow->now_ns - ask->heard_ns > PATIENCE_NS || is_gone(account, borrower))
+	if (is_abandoned(account, borrower))
 		ask->number = 0;
 	else if (ask->seen < escrow_lent(&account->own, borrower->node)) /* the last loan has not arrived */
 		answer(account, borrower, 0);
@@ -266,13 +285,6 @@ static struct escrow_holder *longest_unserved(const struct escrow_account *accou
 		if (holder->ask.number && (!first || holder->served_ns < first->served_ns))
 			first = holder;
 	return first;
-}
-
-/* A new home catches up in any case, but calls wait for that only in a cluster that is known to have batches. */
-static bool knows_holds(const struct escrow_account *account)
-{
-	return account->terms.id.kind >= ESCROW_BALANCE || escrow_has_caught_up(account->escrow, account->workspace) ||
-	       !account->escrow->holds.are_in_use;
 }
 
 void escrow_lend(struct escrow_account *account)

@@ -54,6 +54,49 @@ static void a_hold_that_has_moved_to_the_next_window_is_not_written_off(void **s
 	assert_in_range(lost_after_a_start(&nodes[2], account.first_day + 7), 5000, 5000 + LIMIT / 100);
 }
 
+static void move_home(struct node *from, const struct node *to)
+{
+	escrow_ask_move(
+		from->escrow, escrow_workspace_find(from->escrow, WORKSPACE), to->core->identity.id, ESCROW_FOR_GOOD);
+}
+
+static bool knows_hold(const struct node *node)
+{
+	return gossip_first(node->core->gossip, ESCROW_CLASS_HOLD, slice_of(&account.name, sizeof(account.name)));
+}
+
+static void a_new_home_that_has_heard_of_no_hold_keeps_its_money_free(void **state)
+{
+	struct escrow_hold hold = {.workspace = WORKSPACE, .nusd = 5000};
+	struct call call;
+
+	(void)state;
+	account = this_week();
+	hold.windows[BUDGET_WEEKLY].first_day = account.first_day - 7;
+	nodes[1].core->cut_until_ns[2] = UINT64_MAX;
+	escrow_set_hold(nodes[1].escrow, &hold);
+	while (!knows_hold(&nodes[0]))
+		run_ms(2);
+	move_home(&nodes[0], &nodes[2]);
+	while (!escrow_home(nodes[2].escrow, WORKSPACE).may_grant) {
+		assert_false(knows_hold(&nodes[2]));
+		run_ms(2);
+	}
+	nodes[0].core->cut_until_ns[2] = monotonic_ns(NULL) + wait_ns / 2;
+	start(&call, &nodes[2], LIMIT - hold.nusd + 1, LIMIT);
+	assert_false(is_granted(&call));
+	assert_true(spends(&nodes[2], LIMIT - hold.nusd, LIMIT));
+}
+
+static void calls_wait_while_a_new_home_catches_up(void **state)
+{
+	(void)state;
+	account = this_week();
+	nodes[2].core->cut_until_ns[0] = monotonic_ns(NULL) + 5 * wait_ns;
+	move_home(&nodes[0], &nodes[2]);
+	assert_true(spends(&nodes[1], 100, LIMIT));
+}
+
 static void a_lower_limit_counts_spend_that_is_learnt_later(void **state)
 {
 	(void)state;
@@ -84,6 +127,23 @@ static void an_ask_that_outlives_its_node_gets_no_loan(void **state)
 
 	(void)state;
 	lose(&nodes[1]);
+	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
+	escrow_on_borrow(at_home, escrow_holder_of(at_home, nodes[1].core->identity.id), &borrow);
+	escrow_account_wake(at_home);
+	run_ms(100);
+	assert_true(spends(&nodes[2], LIMIT, LIMIT));
+}
+
+static void a_draining_node_gets_no_loan_that_no_call_waits_for(void **state)
+{
+	const struct escrow_message borrow = {
+		.number = 1, .flags = ESCROW_AHEAD, .limit = LIMIT, .need = 1, .least = 1};
+	struct escrow_account *at_home;
+
+	(void)state;
+	gossip_set_draining(nodes[1].core->gossip, true);
+	run_ms(1000);
+	core_isolate(nodes[1].core, 3600 * NS_PER_S);
 	at_home = escrow_account_open(nodes[0].escrow, &account, WORKSPACE);
 	escrow_on_borrow(at_home, escrow_holder_of(at_home, nodes[1].core->identity.id), &borrow);
 	escrow_account_wake(at_home);
@@ -476,6 +536,9 @@ int main(void)
 		TEST(a_deposit_counts_while_older_calls_wait),
 		TEST(unaccounted_money_is_not_given_back),
 		TEST(a_hold_that_has_moved_to_the_next_window_is_not_written_off),
+		TEST(a_new_home_that_has_heard_of_no_hold_keeps_its_money_free),
+		TEST(calls_wait_while_a_new_home_catches_up),
+		TEST(a_draining_node_gets_no_loan_that_no_call_waits_for),
 		TEST(a_lower_limit_counts_spend_that_is_learnt_later),
 		TEST(nodes_with_a_lower_limit_do_not_each_spend_its_rest),
 		TEST(a_forfeit_outlasts_the_open_account),

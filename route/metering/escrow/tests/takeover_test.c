@@ -132,6 +132,23 @@ static void a_home_mints_alone_once_the_lost_voters_are_removed(void **state)
 	assert_true(spends(&nodes[0], LIMIT / 2, LIMIT));
 }
 
+/* Its memory does not say whether it had caught up before it crashed. */
+static void a_home_that_loads_its_term_catches_up_with_the_voters(void **state)
+{
+	struct escrow *escrow;
+
+	(void)state;
+	open_voters(3);
+	escrow = nodes[0].escrow;
+	gossip_catch_up(escrow->gossip); /* a new process has compared no heads */
+	escrow_workspace_find(escrow, WORKSPACE)->term = (struct escrow_term){0};
+	escrow_home_changed(
+		escrow, gossip_get(escrow->gossip, ESCROW_CLASS_HOME, SLICE("\7\0\0\0\0\0\0\0"), escrow->self), NULL);
+	assert_true(escrow_home(escrow, WORKSPACE).is_behind);
+	run_ms(1000);
+	assert_false(escrow_home(escrow, WORKSPACE).is_behind);
+}
+
 static void a_successor_sends_the_alerts(void **state)
 {
 	(void)state;
@@ -178,6 +195,7 @@ int main(void)
 		TEST_OWN_CLUSTER(later_mints_do_not_stand_in_for_a_missing_one_from_before),
 		TEST_OWN_CLUSTER(a_forfeit_that_was_out_of_date_does_not_void_the_next),
 		TEST_OWN_CLUSTER(a_home_mints_alone_once_the_lost_voters_are_removed),
+		TEST_OWN_CLUSTER(a_home_that_loads_its_term_catches_up_with_the_voters),
 		TEST_OWN_CLUSTER(a_successor_sends_the_alerts),
 	};
 
