@@ -110,7 +110,8 @@ static void serve_call(struct connection *connection, const struct tongue *tongu
 
 	note_arrival(connection, order);
 	order->tongue = tongue;
-	*attempt = (struct attempt){.call = order->id, .number = 1, .figures = {PROMPT_TOKENS, tokens}};
+	*attempt = (struct attempt){
+		.call = order->id, .number = 1, .figures = {.prompt = PROMPT_TOKENS, .completion = tokens}};
 	if (order->kind == ORDER_CALL) {
 		tongue->write_answer(&body, &told);
 		answer(connection, 200, &body, 300 * NS_PER_MS);
@@ -197,7 +198,7 @@ static void print_results(const struct order *batch, bool good, struct bytes *li
 		batch_print_result(lines,
 			&(struct attempt){.call = batch->id * BATCH_LINES + i,
 				.status = good ? 200 : 499,
-				.figures = {PROMPT_TOKENS, batch->tokens}},
+				.figures = {.prompt = PROMPT_TOKENS, .completion = batch->tokens}},
 			"one");
 }
 
