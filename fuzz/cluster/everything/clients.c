@@ -250,6 +250,10 @@ static void on_answer(struct ask *ask)
 	bool names_id = ask != order->first && order->kind != ORDER_DEPOSIT;
 
 	judge_status(order, ask, names_id);
+	if ((ask->status == 402 || ask->status == 503) && (!names_id || order->step == SERVED_BATCH)) {
+		order->refused_ns = sim_now_ns(sim);
+		judge_refusal(order, ask);
+	}
 	if (names_id && ask->status == 200 && ask->machine != order->site->machine)
 		served(SERVED_ELSEWHERE);
 	if (names_id && ask->status == 503)

@@ -89,7 +89,8 @@ struct order {
 	struct sim_event next;
 	char response_id[48];
 	bool has_batch, has_results, cancelled, finished;
-	uint64_t done_ns; /* when it had its whole answer, saw its end, or was acknowledged; 0: not yet */
+	uint64_t done_ns;    /* when it had its whole answer, saw its end, or was acknowledged; 0: not yet */
+	uint64_t refused_ns; /* when its call or its new batch got 402 or 503; 0: it has not */
 
 	/* As the provider saw it. */
 	struct site *site; /* that sent it; before that, the one that the client asked */
@@ -116,6 +117,7 @@ struct history { /* the world's context */
 	struct site sites[2 * MACHINES_MAX];
 	struct order orders[ORDERS_MAX];
 	unsigned order_count;
+	uint64_t storm_ended_ns; /* 0: not yet */
 	bool healed;
 
 	/* The billing system. */
@@ -185,6 +187,7 @@ void judge_bill(struct order *order);                               /* its bill 
 void judge_top_up(struct history *history);                         /* a new one is about to be charged */
 bool judge_may_be_unknown(const struct order *order);               /* its id */
 void judge_status(const struct order *order, const struct ask *ask, bool names_id);
+void judge_refusal(const struct order *order, const struct ask *ask);
 void judge_payments(struct history *history);
 void judge_statements(struct history *history);
 void judge_the_rest(struct history *history, enum payer payer);

@@ -133,6 +133,7 @@ static uint64_t everything(uint64_t seed)
 	world_storm(world, STORM_NS);
 	sim_event_cancel(world->sim, &history->tick);
 	sim_event_cancel(world->sim, &history->destruction);
+	history->storm_ended_ns = sim_now_ns(world->sim);
 	world_heal(world);
 	await_nodes(history);
 	history->healed = true;

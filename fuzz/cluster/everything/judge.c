@@ -193,14 +193,18 @@ bool judge_may_be_unknown(const struct order *order)
 	return !order->has_batch && power_cut_may_lose(order);
 }
 
-/* An id that is lost gets 503 too, while any node that might have it is down. A leaving node takes no request. */
+/* A leaving node takes no request. */
+static bool is_draining(const struct order *order, const struct ask *ask)
+{
+	return slice_contains(bytes_slice(&ask->body), SLICE("\"code\":\"draining\"")) &&
+	       (site_of(ask->machine)->asked_to_leave || site_is_gone(site_of(ask->machine)) ||
+		       order->site->asked_to_leave);
+}
+
+/* An id that is lost gets 503 too, while any node that might have it is down. */
 static bool may_be_unreachable(const struct order *order, const struct ask *ask)
 {
-	if (slice_contains(bytes_slice(&ask->body), SLICE("\"code\":\"draining\"")) &&
-		(site_of(ask->machine)->asked_to_leave || site_is_gone(site_of(ask->machine)) ||
-			order->site->asked_to_leave))
-		return true;
-	return order->site->state != SITE_THERE || judge_may_be_unknown(order) ||
+	return is_draining(order, ask) || order->site->state != SITE_THERE || judge_may_be_unknown(order) ||
 	       world_is_disturbed(ask->machine->world, ask->sent_ns - RECOVERY_NS);
 }
 
@@ -486,4 +490,56 @@ void judge_the_rest(struct history *history, enum payer payer)
 		world_run(history->world, 2 * NS_PER_S);
 	}
 	ask_wait(clients_call(machine, payer, judge_left_nusd(history, payer) + SLACK_NUSD)->first);
+}
+
+/* ---- refusals ---- */
+
+/* Whether all nodes have been in reach of each other, without delay, since RECOVERY_NS before the request. */
+static bool is_calm(const struct ask *ask)
+{
+	struct history *history = history_of(ask->machine);
+	const struct world *world = history->world;
+	uint64_t since_ns = ask->sent_ns - RECOVERY_NS;
+
+	FOR_EACH_SITE (site, history)
+		if (may_be_missing(site))
+			return false;
+	if ((world->faults & (FAULT_LOSS | FAULT_DELAY)) && (world->storming || history->storm_ended_ns >= since_ns))
+		return false;
+	return !world_is_disturbed(world, since_ns);
+}
+
+/* The most that it can have taken of its payer's money at any moment since then. */
+static int64_t most_taken_nusd(const struct order *order, uint64_t since_ns)
+{
+	int64_t worst_nusd = price_nusd(PROMPT_BYTES_MAX, order->max_tokens ? order->max_tokens : UNLIMITED_TOKENS);
+
+	if (order->refused_ns && order->refused_ns + NS_PER_S < since_ns && !order->arrived_ns)
+		return 0;
+	if (order->done_ns && order->done_ns + NS_PER_S < since_ns && is_exact(order))
+		return order->billed_nusd;
+	return order->kind == ORDER_BATCH ? BATCH_LINES * worst_nusd / 2 : worst_nusd;
+}
+
+static bool may_lack_money(const struct order *refused, const struct ask *ask)
+{
+	struct history *history = refused->history;
+	int64_t left_nusd = refused->payer == PAYER_RUNS ? RUN_NUSD : BUDGET_NUSD;
+
+	if (refused->payer == PAYER_BALANCE) /* a client cannot tell when a top-up is credited */
+		return true;
+	FOR_EACH_ORDER (order, history)
+		if (order->payer == refused->payer && (order->payer != PAYER_RUNS || order->run == refused->run))
+			left_nusd -= most_taken_nusd(order, ask->sent_ns);
+	return left_nusd < most_written_off_nusd(history, refused->payer);
+}
+
+/* A calm cluster refuses only for lack of money. A new batch names a file, which may be out of reach as any id. */
+void judge_refusal(const struct order *order, const struct ask *ask)
+{
+	if (!is_calm(ask) || (ask->status == 503 && order->step == SERVED_BATCH && may_be_unreachable(order, ask)) ||
+		is_draining(order, ask))
+		return;
+	if (ask->status == 503 || !may_lack_money(order, ask))
+		wrong_answer(ask, P7, "a refusal without a cause");
 }
