@@ -78,7 +78,7 @@ struct schema_field {
 	schema_check *check;
 	schema_parse *parse;
 	const void *(*compile)(const struct strings *strings, struct config_memory *memory); /* STRINGS */
-	schema_print *print;                                                                 /* PARSED: as JSON */
+	schema_print *print;                                                                 /* PARSED, OBJECT: as JSON */
 	const struct schema *object;
 	schema_finish *finish; /* OBJECT, and each item of a LIST */
 };

@@ -81,7 +81,7 @@ static void print_value(const struct schema_field *field, const void *base, stru
 	const void *place = at(base, field->offset);
 	bool has_variable = field->variable_at && *(const bool *)at(base, field->variable_at - 1u);
 
-	switch (field->type) {
+	switch (field->print ? SCHEMA_PARSED : field->type) {
 	case SCHEMA_STRING:
 		if (has_variable)
 			text_json(json, SLICE(SCHEMA_HIDDEN_VARIABLE));

@@ -55,9 +55,9 @@ static void check_request(const struct token_exchange_request *request)
 
 static struct credential_settings settings_of(struct slice choice)
 {
-	unsigned source = choice.size ? (unsigned char)choice.data[0] % (SOURCE_COUNT + 1) : 0;
-	struct credential_settings credential = {.identity = {.given = source < SOURCE_COUNT,
-							 .source = source % SOURCE_COUNT,
+	unsigned source = choice.size ? (unsigned char)choice.data[0] % (SOURCE_TOKEN_EXCHANGE + 1) : 0;
+	struct credential_settings credential = {.identity = {.given = source < SOURCE_TOKEN_EXCHANGE,
+							 .source = source % SOURCE_TOKEN_EXCHANGE,
 							 .token_url = "http://issuer.invalid"},
 		.api_key_file = "key"};
 

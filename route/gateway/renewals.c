@@ -315,6 +315,7 @@ static bool bind_project(struct renewals *renewals, const struct project_setting
 
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++)
 		if (upstream->credential.identity.given && !upstream->credential.slot &&
+			!identity_is_callers(&upstream->credential.identity) &&
 			!bind_credential(renewals, NULL, &upstream->credential, project->id, upstream->name))
 			return false;
 	return true;

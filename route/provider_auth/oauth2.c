@@ -28,4 +28,6 @@ void oauth2_begin(struct token_exchange *exchange)
 	}
 	token_exchange_form(exchange, "scope", identity->scope);
 	token_exchange_form(exchange, "audience", identity->audience);
+	token_exchange_form(
+		exchange, "resource", identity->resource && *identity->resource ? identity->resource : NULL);
 }

@@ -25,7 +25,7 @@ static const struct credential_settings *walk_projects(struct walk *walk)
 		const struct upstream_settings *upstream;
 
 		while ((upstream = project_upstream(&walk->settings->projects[walk->project], walk->next++))) {
-			if (!upstream->credential.identity.given)
+			if (!upstream->credential.identity.given || identity_is_callers(&upstream->credential.identity))
 				continue;
 			snprintf(walk->name, sizeof(walk->name), "%s", upstream->full_name);
 			return &upstream->credential;

@@ -14,6 +14,8 @@ static void (*const sources[SOURCE_COUNT])(struct token_exchange *exchange) = {
 	[SOURCE_AWS] = aws_begin,
 	[SOURCE_AZURE] = azure_begin,
 	[SOURCE_GOOGLE] = google_begin,
+	[SOURCE_TOKEN_EXCHANGE] = oauth2_begin,
+	[SOURCE_USER_OAUTH] = oauth2_begin, /* which refuses it: it has no token_url */
 };
 
 const char *token_exchange_source_name(const struct credential_settings *credential)

@@ -14,6 +14,7 @@ enum {
 	MCP_SERVER = 4,
 	HTTP_ROUTE = 8,
 	WITH_IDENTITY = 16,
+	FROM_CALLER = 32, /* `caller_header` or `forward_headers` names it */
 	UPSTREAM = MCP_SERVER | HTTP_ROUTE,
 	ALL = PROVIDER | UPSTREAM,
 };
@@ -27,8 +28,10 @@ static const struct {
 	{"accept-encoding", PROVIDER | MCP_SERVER}, {"user-agent", PROVIDER}, {"anthropic-version", PROVIDER},
 	{"keep-alive", UPSTREAM}, {"trailer", UPSTREAM}, {"proxy-*", UPSTREAM}, {"mcp-*", MCP_SERVER},
 	{"last-event-id", MCP_SERVER}, {"x-forwarded-*", HTTP_ROUTE}, {"forwarded", HTTP_ROUTE}, {"via", HTTP_ROUTE},
-	{"authorization", WITH_CREDENTIALS | WITH_IDENTITY}, {"api-key", WITH_CREDENTIALS},
-	{"x-api-key", WITH_CREDENTIALS}, {"x-goog-api-key", WITH_CREDENTIALS}, {"x-amz-*", WITH_CREDENTIALS}};
+	{"authorization", WITH_CREDENTIALS | WITH_IDENTITY | FROM_CALLER}, {"api-key", WITH_CREDENTIALS | FROM_CALLER},
+	{"x-api-key", WITH_CREDENTIALS | FROM_CALLER}, {"x-goog-api-key", WITH_CREDENTIALS | FROM_CALLER},
+	{"x-amz-*", WITH_CREDENTIALS}, {"x-gateway-key", FROM_CALLER}, {"x-litellm-api-key", FROM_CALLER},
+	{"sec-websocket-protocol", FROM_CALLER}, {"cookie", FROM_CALLER}};
 
 static bool is_reserved(const char *name, unsigned towards)
 {
@@ -117,4 +120,47 @@ void settings_check_upstream_headers(struct settings_load *load, struct upstream
 			if (strcasecmp(headers[i].name, headers[k].name) == 0)
 				settings_error(load, map, headers[i].name,
 					"header %.64s appears twice (expected once, in any case)", headers[i].name);
+}
+
+/* Some servers take "_" for "-", so a client could stand in for the gateway with such a name. */
+static bool is_same_header(const char *a, const char *b)
+{
+	while (*a && (tolower((unsigned char)*a) == tolower((unsigned char)*b) ||
+			     (*b && strchr("-_", *a) && strchr("-_", *b))))
+		a++, b++;
+	return *a == *b;
+}
+
+/* `earlier` is how many of `forward_headers` it must differ from. */
+static bool is_taken(const struct mcp_server_settings *server, const char *name, unsigned earlier)
+{
+	bool taken = is_reserved(name, MCP_SERVER | FROM_CALLER);
+
+	for (unsigned i = 0; i < server->upstream.header_count; i++)
+		taken = taken || is_same_header(name, server->upstream.headers[i].name);
+	for (unsigned i = 0; i < earlier; i++)
+		taken = taken || is_same_header(name, server->forward_headers.list[i]);
+	return taken;
+}
+
+void settings_check_caller_headers(
+	struct settings_load *load, const struct mcp_server_settings *server, const struct config_node *node)
+{
+	const struct strings *names = &server->forward_headers;
+
+	if (names->count > FORWARD_HEADERS_MAX) {
+		settings_error(load, node, "forward_headers", "forward_headers has %u names (expected at most %d)",
+			names->count, FORWARD_HEADERS_MAX);
+		return;
+	}
+	for (unsigned i = 0; i <= names->count; i++) {
+		const char *name = i < names->count ? names->list[i] : server->caller_header;
+		const char *field = i < names->count ? "forward_headers" : "caller_header";
+
+		if (name && is_taken(server, name, i))
+			settings_error(load, node, field,
+				"%s cannot name %s (expected a header that carries no key or cookie, that the gateway does "
+				"not decide, and that headers, forward_headers and caller_header name only once)",
+				field, name);
+	}
 }

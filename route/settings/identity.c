@@ -1,10 +1,11 @@
 /* A credential's `identity`: its table, and which fields go with which source. Nothing here reads a file. */
 #include "route/settings/identity.h"
 
+#include "core/json_write.h"
 #include "route/providers/kinds/provider_kind.h"
 #include "route/settings/tables.h"
 
-const char *const identity_source_names[] = {"oauth2", "aws", "azure", "google", NULL};
+const char *const identity_source_names[] = {"oauth2", "aws", "azure", "google", "token_exchange", "user_oauth", NULL};
 
 #define ROW(m, says) ROW_TEXT(#m, struct identity_settings, m, says)
 
@@ -14,28 +15,39 @@ static const struct schema_field identity_fields[] = {
 		MEMBER(struct identity_settings, source),
 		.names = identity_source_names,
 		.required = true,
-		.meaning = "Who issues the tokens."},
+		.meaning = "Who issues the tokens. `token_exchange` and `user_oauth` are for MCP servers only."},
 	ROW_BOOL("metadata", struct identity_settings, metadata, "false",
 		"`aws`, `azure`, `google`: whether the instance's metadata service may be asked."),
-	ROW(scope, "`oauth2`, `azure`, `google`: the token's scope. Unset: none, or that of the cloud's models."),
+	ROW(scope,
+		"All but `aws`: the token's scope. Unset: none, or that of the cloud's models or of the MCP server."),
 	{.name = "token_url",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, token_url),
 		.max = 2048,
 		.check = check_url,
 		.expected = EXPECTED_URL,
-		.meaning = "`oauth2`: the token endpoint. It is required."},
-	ROW(client_id, "`oauth2`: required. `azure`: replaces `AZURE_CLIENT_ID`."),
+		.meaning = "`oauth2`, `token_exchange`: the token endpoint. It is required."},
+	ROW(client_id, "`oauth2`, `token_exchange`: required. `azure`: replaces `AZURE_CLIENT_ID`. "
+		       "`user_oauth`: unset, the gateway registers itself."),
 	{.name = "client_secret",
 		.type = SCHEMA_STRING,
 		MEMBER(struct identity_settings, client_secret),
 		.min = 1,
 		.max = 4096,
 		.secret = true,
-		.meaning = "`oauth2`: required. `azure`: replaces `AZURE_CLIENT_SECRET`."},
+		.meaning = "`oauth2`, `token_exchange`: required. `azure`: replaces `AZURE_CLIENT_SECRET`. "
+			   "`user_oauth`: that of `client_id`, if it has one."},
 	ROW_BOOL("basic_auth", struct identity_settings, basic_auth, "false",
-		"`oauth2`: whether the client's id and secret go in an `Authorization` header, and not in the form."),
-	ROW(audience, "`oauth2`: sent as `audience`, which some issuers require."),
+		"`oauth2`, `token_exchange`: whether the client's id and secret go in an `Authorization` header, "
+		"and not in the form."),
+	ROW(audience, "`oauth2`, `token_exchange`: sent as `audience`, which some issuers require."),
+	{.name = "resource",
+		.type = SCHEMA_STRING,
+		MEMBER(struct identity_settings, resource),
+		.max = 2048,
+		.meaning =
+			"`oauth2`, `token_exchange`: sent as `resource`. Unset: an MCP server's URL without its query, "
+			"unless `token_exchange` has an `audience`. `\"\"`: nothing, as Entra ID requires."},
 	ROW(tenant_id, "`azure`: replaces `AZURE_TENANT_ID`."),
 	ROW(token_file, "`aws`, `azure`: replaces `AWS_WEB_IDENTITY_TOKEN_FILE` or `AZURE_FEDERATED_TOKEN_FILE`."),
 	ROW(profile, "`aws`: replaces `AWS_PROFILE`. Keys and roles in the environment are then ignored."),
@@ -64,6 +76,8 @@ enum {
 	AWS = 1 << SOURCE_AWS,
 	AZURE = 1 << SOURCE_AZURE,
 	GOOGLE = 1 << SOURCE_GOOGLE,
+	USER_OAUTH = 1 << SOURCE_USER_OAUTH,
+	TOKEN_URL = OAUTH2 | 1 << SOURCE_TOKEN_EXCHANGE,
 };
 
 static const struct field_rule {
@@ -72,12 +86,13 @@ static const struct field_rule {
 	const char *needs, *excludes;
 } rules[] = {
 	{"metadata", .allowed = AWS | AZURE | GOOGLE},
-	{"scope", .allowed = OAUTH2 | AZURE | GOOGLE},
-	{"token_url", .allowed = OAUTH2, .required = OAUTH2},
-	{"client_id", .allowed = OAUTH2 | AZURE, .required = OAUTH2},
-	{"client_secret", .allowed = OAUTH2 | AZURE, .required = OAUTH2},
-	{"basic_auth", .allowed = OAUTH2},
-	{"audience", .allowed = OAUTH2},
+	{"scope", .allowed = TOKEN_URL | AZURE | GOOGLE | USER_OAUTH},
+	{"token_url", .allowed = TOKEN_URL, .required = TOKEN_URL},
+	{"client_id", .allowed = TOKEN_URL | AZURE | USER_OAUTH, .required = TOKEN_URL},
+	{"client_secret", .allowed = TOKEN_URL | AZURE | USER_OAUTH, .required = TOKEN_URL},
+	{"basic_auth", .allowed = TOKEN_URL},
+	{"audience", .allowed = TOKEN_URL},
+	{"resource", .allowed = TOKEN_URL},
 	{"tenant_id", .allowed = AZURE},
 	{"token_file", .allowed = AWS | AZURE, .excludes = "client_secret"},
 	{"profile", .allowed = AWS, .excludes = "token_file"},
@@ -118,23 +133,49 @@ static bool has_known_source(const struct identity_settings *identity, const str
 	return source && slice_equal(source->text, slice_of_string(identity_source_names[identity->source]));
 }
 
-static void check_fields(
-	struct settings_load *load, const struct identity_settings *identity, const struct config_node *node)
+static void check_fields(struct settings_load *load, const struct identity_settings *identity, bool of_mcp_server,
+	const struct config_node *node)
 {
+	if (identity_is_callers(identity) && !of_mcp_server)
+		settings_error(load, node, "source", "source %s belongs to MCP servers (expected another)",
+			identity_source_names[identity->source]);
+	if (identity->source == SOURCE_USER_OAUTH && identity->client_secret && !identity->client_id)
+		settings_error(
+			load, node, "client_secret", "client_secret has no effect (expected client_id beside it)");
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
 		check_field(load, &rules[i], identity->source, node);
 }
 
-void settings_check_bearer_identity(
-	struct settings_load *load, const struct identity_settings *identity, const struct config_node *node)
+void settings_print_server_identity(const void *field, struct text *json)
+{
+	const struct identity_settings *identity = field;
+
+	if (identity->source != SOURCE_USER_OAUTH) {
+		text_literal(json, "null");
+		return;
+	}
+	text_literal(json, "{\"source\":\"user_oauth\"");
+	json_put_string(json, "client_id", identity->client_id);
+	json_put_string(json, "client_secret", identity->client_secret ? SCHEMA_HIDDEN_SECRET : NULL);
+	json_put_string(json, "scope", identity->scope);
+	text_char(json, '}');
+}
+
+void settings_check_bearer_identity(struct settings_load *load, const struct identity_settings *identity,
+	bool of_mcp_server, const struct config_node *node)
 {
 	if (!has_known_source(identity, node))
 		return;
-	check_fields(load, identity, node);
+	if (load->walk.typed && (identity->source != SOURCE_USER_OAUTH || identity->ca)) {
+		settings_error(load, node, NULL,
+			"identity: only the configuration file sets this (expected source user_oauth without ca, or null)");
+		return;
+	}
+	check_fields(load, identity, of_mcp_server, node);
 	if (identity->source == SOURCE_AWS)
 		settings_error(
 			load, node, "source", "source aws belongs to bedrock (expected oauth2, azure or google)");
-	else if (identity->source != SOURCE_OAUTH2 && !has(node, "scope"))
+	else if ((1 << identity->source & (AZURE | GOOGLE)) && !has(node, "scope"))
 		settings_error(load, node, NULL, "\"scope\" is missing (the default is that of the cloud's models)");
 }
 
@@ -143,7 +184,7 @@ static void check_identity(struct settings_load *load, const struct provider_set
 {
 	if (!has_known_source(identity, node))
 		return;
-	check_fields(load, identity, node);
+	check_fields(load, identity, false, node);
 	if (identity->source == SOURCE_AWS && !(provider->kind->credential_fields & CREDENTIAL_AWS))
 		settings_error(load, node, "source", "source aws belongs to bedrock (expected another for kind %s)",
 			provider->kind->name);

@@ -12,7 +12,10 @@ void settings_check_renewing(struct settings_load *load, const struct provider_s
 	const struct credential_settings *credential, const struct config_node *node);
 
 /* Checks the identity of an MCP server or an HTTP route. */
-void settings_check_bearer_identity(
-	struct settings_load *load, const struct identity_settings *identity, const struct config_node *node);
+void settings_check_bearer_identity(struct settings_load *load, const struct identity_settings *identity,
+	bool of_mcp_server, const struct config_node *node);
+
+/* For schema_field.print: only `user_oauth` reaches the admin API and the store, and its secret is hidden. */
+void settings_print_server_identity(const void *field, struct text *json);
 
 #endif

@@ -115,11 +115,22 @@ static void finish_upstream(struct settings_load *load, const struct project_set
 	check_tls(load, upstream, node);
 	settings_check_upstream_headers(load, upstream, project->kind, config_member(node, "headers"));
 	if (identity->given)
-		settings_check_bearer_identity(load, identity, config_member(node, "identity"));
+		settings_check_bearer_identity(
+			load, identity, project->kind == PROJECT_MCP, config_member(node, "identity"));
 }
 
-static void finish_server(struct settings_load *load, struct mcp_server_settings *server)
+static void finish_server(
+	struct settings_load *load, struct mcp_server_settings *server, const struct config_node *node)
 {
+	struct identity_settings *identity = &server->upstream.credential.identity;
+	struct slice url = slice_of_string(server->url);
+
+	server->upstream.per_caller =
+		server->caller_header || server->forward_headers.count || identity_is_callers(identity);
+	settings_check_caller_headers(load, server, node);
+	if (identity->token_url && !identity->resource && url.data &&
+		!(identity->source == SOURCE_TOKEN_EXCHANGE && identity->audience))
+		identity->resource = config_copy(load->walk.memory, slice_cut(&url, '?')); /* a query may be secret */
 	derive_urls(load, &server->upstream, &server->url, 1, false);
 	if (!server->prefix)
 		server->prefix = join(load, server->upstream.name ? server->upstream.name : "", "_", "");
@@ -184,7 +195,7 @@ void project_finish(struct schema_walk *walk, const struct config_node *node, vo
 	check_kind(&load, project, node);
 	for (unsigned i = 0; entry && project_upstream(project, i); i++, entry = entry->next) {
 		if (project->kind == PROJECT_MCP)
-			finish_server(&load, &project->servers[i]);
+			finish_server(&load, &project->servers[i], entry->value);
 		else
 			finish_route(&load, &project->routes[i], entry->value);
 		finish_upstream(&load, project, project_upstream(project, i), entry->value);

@@ -16,6 +16,10 @@ bool check_route_path(struct slice text);
 
 bool settings_server_header_is_valid(const char *name, const char *value, bool has_identity); /* headers.c */
 
+struct settings_load;
+void settings_check_caller_headers(
+	struct settings_load *load, const struct mcp_server_settings *server, const struct config_node *node);
+
 /* Checks a struct project_settings that has been read, and derives the rest of its servers and routes. */
 void project_finish(struct schema_walk *walk, const struct config_node *node, void *target);
 

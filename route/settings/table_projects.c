@@ -57,14 +57,13 @@ static const struct schema call_price_schema = SCHEMA(price_fields);
 	{.name = "name", .type = SCHEMA_STRING, MEMBER(struct upstream_settings, name), .required = true, \
 		.check = check_name, .expected = EXPECTED_NAME, .meaning = (says)}
 
-#define ROWS_REACHING \
+#define ROWS_REACHING(...) /* takes the rest of the row of `identity` */ \
 	{.name = "headers", .type = SCHEMA_PAIRS, .offset = offsetof(struct upstream_settings, headers), \
 		.count_offset = offsetof(struct upstream_settings, header_count), .secret = true, \
 		.meaning = "Headers of every request, at most 2,048 bytes. Their values are secrets."}, \
 	{.name = "identity", .type = SCHEMA_OBJECT, .offset = offsetof(struct upstream_settings, credential.identity), \
 		PRESENT(struct upstream_settings, credential.identity.given), .object = &identity_schema, \
-		.file_only = true, \
-		.meaning = "Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`."}, \
+		__VA_ARGS__}, \
 	{.name = "tls", .type = SCHEMA_OBJECT, .object = &tls_schema, .file_only = true, \
 		.meaning = "How the certificate of an `https` URL is verified."}, \
 	{.name = "proxy", .type = SCHEMA_STRING, MEMBER(struct upstream_settings, proxy_url), .secret = true, \
@@ -110,8 +109,30 @@ static const struct schema_field server_fields[] = {
 		.restricts = true,
 		.fallback = "false",
 		.meaning = "Whether only those globs of a key's `endpoints` count that begin with `PROJECT/`."},
-	ROWS_REACHING,
-	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000", "How long a request may take."),
+	ROW_BOOL("shared_session", struct mcp_server_settings, shared_session, "false",
+		"Whether clients of 2026-07-28 with the same key and person share one session with this legacy server, "
+		"and so its state. It saves a handshake for each call."),
+	{.name = "caller_header",
+		.type = SCHEMA_STRING,
+		MEMBER(struct mcp_server_settings, caller_header),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning =
+			"A header in which the gateway names the caller: a person's `user`, or `key:` and a key's id."},
+	{.name = "forward_headers",
+		.type = SCHEMA_STRINGS,
+		MEMBER(struct mcp_server_settings, forward_headers),
+		.check = check_name,
+		.expected = EXPECTED_NAME,
+		.meaning = "The names of at most 16 headers of the client that go on to the server."},
+	ROWS_REACHING(.print = settings_print_server_identity,
+		.meaning =
+			"Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`. The "
+			"admin API takes and shows only `user_oauth`, with `client_id`, `client_secret` and `scope`."),
+	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000",
+		"How long a request may take. Each progress notification starts it anew."),
+	ROW_MS("total_timeout_ms", struct mcp_server_settings, total_timeout_ns, 1, "3600000",
+		"How long a request may take while the server reports progress. A larger `timeout_ms` wins."),
 	ROW_INT("max_tools", struct mcp_server_settings, max_tools, 1, 10000, "1000",
 		"The most tools that are taken from the server. Its prompts and its resources have the same limit."),
 	ROW_INT("max_response_bytes", struct mcp_server_settings, max_response_bytes, 1024, GIB, "16777216",
@@ -166,7 +187,8 @@ static const struct schema_field route_fields[] = {
 		.expected = EXPECTED_BASE_URL ", of at most 2048 bytes",
 		.meaning =
 			"1 to 16 base URLs, among which requests are balanced. The path below the project is appended."},
-	ROWS_REACHING,
+	ROWS_REACHING(.file_only = true,
+		.meaning = "Gets short-lived tokens for `Authorization`, and renews them. The source cannot be `aws`."),
 	ROW_MS("timeout_ms", struct upstream_settings, timeout_ns, 1, "60000",
 		"How long to wait for the headers of a response."),
 	ROW_MS("idle_timeout_ms", struct http_route_settings, idle_ns, 1, "60000",

@@ -4,7 +4,7 @@
 
 #include "route/types/provider.h"
 
-enum { PROJECT_SERVERS_MAX = 64, PROJECT_ROUTES_MAX = 256, ROUTE_UPSTREAMS_MAX = 16 };
+enum { PROJECT_SERVERS_MAX = 64, PROJECT_ROUTES_MAX = 256, ROUTE_UPSTREAMS_MAX = 16, FORWARD_HEADERS_MAX = 16 };
 
 struct upstream_url {
 	const char *text; /* It may hold a secret, so messages name the host. */
@@ -21,6 +21,7 @@ struct upstream_settings {
 	bool guarded; /* It came through the admin API: `webhooks.allow` applies, and it has no identity, tls or proxy.
 		       */
 	bool lacks_secrets; /* The values of its headers have not reached this node, so nothing may be sent to it. */
+	bool per_caller;    /* It is an MCP server that learns who calls, so nothing is sent to it without a caller. */
 	bool url_from_variable, mentions_headers;
 	unsigned url_count, header_count; /* A server has one URL. */
 	struct upstream_url *urls;
@@ -40,8 +41,12 @@ struct mcp_server_settings {
 	char *prefix;         /* never NULL, but may be empty */
 	struct strings tools; /* globs on the server's own names */
 	bool needs_grant;     /* see project_glob_counts() */
+	bool shared_session;
 	uint32_t max_tools;
-	uint64_t max_response_bytes;
+	uint64_t max_response_bytes, total_timeout_ns;
+	char *caller_header; /* NULL: none */
+	struct strings forward_headers;
+	struct upstream_settings token_endpoint; /* of `token_exchange`; else it has no URL */
 };
 
 struct http_route_settings {

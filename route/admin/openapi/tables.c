@@ -137,7 +137,7 @@ static void print_fields(const struct schema *schema, enum use use, struct text 
 			continue;
 		begin_member(
 			slice_of_string(field->name), use == USE_SHOWN || (use == USE_INPUT && field->required), yaml);
-		if (field->type == SCHEMA_ANY)
+		if (field->type == SCHEMA_ANY || (field->object && field->print))
 			text_literal(yaml, "any");
 		else if (field->type <= SCHEMA_PARSED)
 			print_scalar(field, use, yaml);

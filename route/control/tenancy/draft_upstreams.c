@@ -66,7 +66,8 @@ bool draft_seal_project(struct draft *d, struct tenant *after, const struct proj
 		return draft_refuse_memory(d);
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++) {
 		if (upstream->lacks_secrets)
-			return refuse_member(d, SLICE("secret_required"), project, i, "headers",
+			return refuse_member(d, SLICE("secret_required"), project, i,
+				upstream->header_count ? "headers" : "identity",
 				"a stored value is kept only for the name and the URLs that it was set with (expected each "
 				"value again, or {} for no headers)");
 		if (header_bytes(upstream) > HEADERS_BYTES_MAX)

@@ -1,6 +1,7 @@
 /*
  * A sealed text has lines, each of which begins with a letter. A server or a route is one line `s` or `r` with its
  * name, a line `u` for each URL, and a line `h` for each header, with a space between its name and its value.
+ * The secret of a server's OAuth client counts as a header, under a name that no header can have.
  */
 #include "route/control/tenancy/project_secrets.h"
 
@@ -10,10 +11,17 @@
 #include <errno.h>
 #include <strings.h>
 
+#define CLIENT_SECRET "identity:client_secret"
+
+static bool has_secrets(const struct upstream_settings *upstream)
+{
+	return upstream->header_count || upstream->credential.identity.client_secret;
+}
+
 bool project_has_headers(const struct project_settings *project)
 {
 	for (unsigned i = 0; project_upstream(project, i); i++)
-		if (project_upstream(project, i)->header_count)
+		if (has_secrets(project_upstream(project, i)))
 			return true;
 	return false;
 }
@@ -85,23 +93,29 @@ static struct slice find_value(struct slice lines, const char *name)
 	return SLICE_NONE;
 }
 
+/* False: it stays hidden. */
+static bool unseal_value(const char *name, char **value, struct slice lines, struct config_memory *memory)
+{
+	struct slice found;
+
+	if (!*value || strcmp(*value, SCHEMA_HIDDEN_SECRET) != 0)
+		return true;
+	found = find_value(lines, name);
+	if (found.data)
+		*value = config_copy(memory, found);
+	return found.data != NULL;
+}
+
 static void unseal_upstream(struct upstream_settings *upstream, struct slice lines, struct config_memory *memory)
 {
 	for (unsigned i = 0; i < upstream->url_count; i++)
 		if (!has_url(lines, upstream->urls[i].text))
 			lines = SLICE_NONE;
-	for (unsigned i = 0; i < upstream->header_count; i++) {
-		struct named_value *header = &upstream->headers[i];
-		struct slice value;
-
-		if (strcmp(header->value, SCHEMA_HIDDEN_SECRET) != 0)
-			continue;
-		value = find_value(lines, header->name);
-		if (value.data)
-			header->value = config_copy(memory, value);
-		else
-			upstream->lacks_secrets = true;
-	}
+	for (unsigned i = 0; i < upstream->header_count; i++)
+		upstream->lacks_secrets |=
+			!unseal_value(upstream->headers[i].name, &upstream->headers[i].value, lines, memory);
+	upstream->lacks_secrets |=
+		!unseal_value(CLIENT_SECRET, &upstream->credential.identity.client_secret, lines, memory);
 }
 
 int project_unseal(struct project_settings *project, struct slice sealed, struct config_memory *memory)
@@ -130,13 +144,15 @@ static size_t add_lines(struct text *text, const struct project_settings *projec
 	size_t bytes = 0;
 
 	for (unsigned i = 0; (upstream = project_upstream(project, i)); i++) {
-		if (!upstream->header_count)
+		if (!has_secrets(upstream))
 			continue;
 		bytes += add_line(text, letter_of(project), upstream->name, NULL);
 		for (unsigned k = 0; k < upstream->url_count; k++)
 			bytes += add_line(text, 'u', upstream->urls[k].text, NULL);
 		for (unsigned k = 0; k < upstream->header_count; k++)
 			bytes += add_line(text, 'h', upstream->headers[k].name, upstream->headers[k].value);
+		if (upstream->credential.identity.client_secret)
+			bytes += add_line(text, 'h', CLIENT_SECRET, upstream->credential.identity.client_secret);
 	}
 	return bytes;
 }

@@ -76,6 +76,7 @@ bool mcp_shared_give(struct mcp_registry *registry, struct mcp_shared *shared, b
 		for (unsigned kind = 0; kind < MCP_LIST_KINDS; kind++)
 			mcp_list_give(shared->lists[kind].cached.list);
 		mcp_sessions_free(&shared->sessions);
+		free(shared->instructions);
 		free(shared);
 	}
 	return given;

@@ -51,7 +51,8 @@ struct mcp_shared {
 	struct list sessions; /* the least recently used first */
 	unsigned session_count;
 	uint64_t list_failures;
-	char name[]; /* PROJECT/NAME */
+	char *instructions; /* from malloc(); NULL: none */
+	char name[];        /* PROJECT/NAME */
 };
 
 enum { MCP_SUBSCRIBER_BUCKETS = 1024 };
