@@ -41,7 +41,8 @@ struct mcp_exchange_handler {
 struct mcp_server_session {
 	uint32_t server; /* mcp_server_tag() */
 	enum mcp_revision revision;
-	struct slice id; /* empty: there is no session */
+	struct slice id;    /* empty: there is no session */
+	const char *key_id; /* in whose share its notifications count; NULL: the gateway's */
 };
 
 /* A hash of the server's name and URL, which is the same on every node. */
@@ -98,7 +99,7 @@ const struct mcp_exchange_report *mcp_exchange_report(const struct mcp_exchange 
 /*
  * Posts a response or notification into a session, from any shard or node. It outlives the request. A large message
  * is taken out of the request's arena, so the caller must not read it afterwards. Returns 0, -ENOMEM, or -EDQUOT if the
- * workspace has used up its share of memory or of such messages.
+ * caller has used up its share of memory or of such messages.
  */
 int mcp_server_post(struct request *request, const struct project_settings *project, unsigned server,
 	const struct mcp_server_session *session, struct slice message);

@@ -17,8 +17,8 @@ void mcp_handshake_give_up_claim(struct mcp_exchange *exchange)
 /* An id that cannot be copied has NULL data, which fails the next request. */
 static void use(struct mcp_exchange *exchange, enum mcp_revision revision, struct slice id)
 {
-	exchange->report.session = (struct mcp_server_session){
-		exchange->server->tag, revision, id.size ? arena_copy(exchange->transfer.arena, id) : SLICE("")};
+	exchange->report.session = (struct mcp_server_session){exchange->server->tag, revision,
+		id.size ? arena_copy(exchange->transfer.arena, id) : SLICE(""), exchange->ask.caller->key_id};
 }
 
 static void ask_in(struct mcp_exchange *exchange, enum mcp_revision revision, struct slice session_id)

@@ -17,6 +17,7 @@ struct notification {
 	struct mcp_transfer transfer;
 	struct mcp_servers *own;
 	struct held_owner workspace;
+	uint64_t key; /* a hash of its id */
 	struct holding held;
 	struct arena arena;
 	struct list link;
@@ -59,14 +60,30 @@ static void on_failed(struct mcp_transfer *transfer, enum mcp_failure failure, c
 	end(transfer);
 }
 
-/* A workspace gets no more places than are left, so one whose servers never respond leaves room for the others. */
-static bool has_room(const struct mcp_servers *own, uint64_t workspace)
+static uint64_t hash_key(const char *key_id)
 {
-	unsigned count = 0;
+	return seeded_hash(0, slice_of_string(key_id ? key_id : ""));
+}
+
+/*
+ * A workspace gets no more places than are left, and a key no more than are left to its workspace. So one whose servers
+ * never respond leaves room for the others.
+ */
+static bool has_room(const struct mcp_servers *own, uint64_t workspace, uint64_t key)
+{
+	unsigned taken = own->notification_count;
 
 	list_for_each (notification, &own->notifications, struct notification, link)
-		count += notification->workspace.id == workspace;
-	return count < NOTIFICATIONS_MAX - own->notification_count;
+		if (notification->workspace.id == workspace)
+			taken += 1 + (notification->key == key);
+	return taken < NOTIFICATIONS_MAX;
+}
+
+bool mcp_may_notify(const struct request *request)
+{
+	return has_room(mcp_servers_of(request),
+		workspace_held_owner(request->worker->services, request->key->workspace).id,
+		hash_key(request->key->id));
 }
 
 static struct slice keep(struct arena *arena, struct request *from, struct slice message)
@@ -87,13 +104,14 @@ static int start(struct mcp_server *server, enum http_method method, const struc
 	struct notification *notification;
 	int err;
 
-	if (!has_room(own, workspace.id))
+	if (!has_room(own, workspace.id, hash_key(session->key_id)))
 		return -EDQUOT;
 	notification = message.data ? malloc(sizeof(*notification)) : NULL;
 	if (!notification)
 		return -ENOMEM;
 	notification->own = own;
 	notification->workspace = workspace;
+	notification->key = hash_key(session->key_id);
 	notification->held = (struct holding){.find_owner = find_owner};
 	list_append(&own->notifications, &notification->link);
 	own->notification_count++;

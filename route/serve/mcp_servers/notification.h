@@ -12,4 +12,6 @@ void mcp_notification_post(struct mcp_server *server, const struct mcp_server_se
 void mcp_notification_delete(struct mcp_server *server, const struct mcp_server_session *session);
 void mcp_notifications_cancel(struct mcp_servers *own);
 
+bool mcp_may_notify(const struct request *request); /* its key has room for one more */
+
 #endif
