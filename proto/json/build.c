@@ -102,11 +102,9 @@ static const char *skip_digits(const char *c, const char *end)
 	return c;
 }
 
-/* The usual number: few digits, no exponent. What is neither clearly right nor wrong is left to who knows all the
- * bounds. */
+/* The usual number has no exponent. */
 static bool is_number(struct slice number)
 {
-	enum { DIGITS_SURE = 18 };
 	const char *end = number.data + number.size, *begin = number.data, *c;
 
 	if (*begin == '-')
@@ -114,8 +112,6 @@ static bool is_number(struct slice number)
 	c = skip_digits(begin, end);
 	if (c == begin || (*begin == '0' && c - begin > 1))
 		return false;
-	if (c - begin > DIGITS_SURE)
-		return json_is_number(number);
 	if (c < end && *c == '.') {
 		const char *fraction = ++c;
 

@@ -3,7 +3,9 @@
 #include <simdjson.h>
 
 #include <cerrno>
+#include <cfloat>
 #include <charconv>
+#include <cmath>
 #include <new>
 
 extern "C" {
@@ -19,6 +21,16 @@ static_assert(SIMDJSON_PADDING <= BUFFER_PADDING_BYTES, "simdjson reads this far
 struct json_engine {
 	std::unique_ptr<internal::dom_parser_implementation> parser;
 };
+
+/* About the power of ten of a number that is not zero. */
+static double magnitude(std::string_view number)
+{
+	std::string_view digits = number.substr(0, number.find_first_of("eE"));
+	std::string_view exponent = number.substr(std::min(number.find_first_not_of("eE+", digits.size()), number.size()));
+	double shift = double(std::min(digits.find('.'), digits.size())) - double(digits.find_first_of("123456789"));
+
+	return shift + json_engine_double(slice_of(exponent.data(), exponent.size()));
+}
 
 extern "C" {
 
@@ -59,7 +71,8 @@ double json_engine_double(struct slice number)
 	std::from_chars_result read = std::from_chars(number.data, number.data + number.size, value);
 
 	if (read.ec == std::errc::result_out_of_range)
-		return number.data[0] == '-' ? -0.0 : 0.0;
+		return std::copysign(magnitude({number.data, number.size}) > 0 ? DBL_MAX : 0.0,
+			number.data[0] == '-' ? -1.0 : 1.0);
 	return value;
 }
 }

@@ -21,7 +21,7 @@ int json_engine_resize(struct json_engine *engine, size_t capacity_bytes);
  */
 int json_engine_index(struct json_engine *engine, struct slice document, uint32_t **tokens, uint32_t *count);
 
-/* Of a well-formed JSON number that a double can hold; what is too small for one is 0. */
+/* Of a well-formed JSON number of any size. What is too small for a double is 0, and too large, DBL_MAX. */
 double json_engine_double(struct slice number);
 
 #endif

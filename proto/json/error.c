@@ -1,7 +1,7 @@
 /*
  * Locates the first fault of a document that is not JSON (RFC 8259), byte by byte. It holds the same bounds as the
- * parser: JSON_DEPTH_MAX nested containers, integers of 64 bits, numbers within a double, whole surrogate pairs, valid
- * UTF-8. Nesting is a bit for each open container (set: an object), so the input cannot make it recurse.
+ * parser: JSON_DEPTH_MAX nested containers, whole surrogate pairs, valid UTF-8. Nesting is a bit for each open
+ * container (set: an object), so the input cannot make it recurse.
  */
 #include "proto/json/error.h"
 
@@ -153,72 +153,11 @@ static size_t skip_digits(struct reader *r)
 	return r->at - begin;
 }
 
-/* Whether digits (without leading zeros) make at least `least` as numbers of the same length or longer. */
-static bool reaches(const unsigned char *digits, size_t count, const char *least)
-{
-	size_t length = strlen(least);
-
-	return count > length || (count == length && memcmp(digits, least, count) >= 0);
-}
-
-/*
- * Whether the number in [begin, at) rounds to infinity. Its first significant digit stands at 10^(magnitude - 1); the
- * first number that rounds up to infinity is 17976931348623158079...e289, of magnitude 309.
- */
-static bool overflows_double(const struct reader *r, size_t begin, int64_t exponent)
-{
-	static const char least[] = "17976931348623158079";
-	const unsigned char *c = r->data + begin, *end = r->data + r->at;
-	int64_t magnitude = exponent;
-	bool point = false, significant = false;
-	size_t matched = 0;
-	int order = 0; /* of the digits against `least`, once they differ */
-
-	for (; c < end && (is_digit(*c) || *c == '.' || *c == '-'); c++) {
-		if (*c == '.')
-			point = true;
-		if (!is_digit(*c))
-			continue;
-		significant = significant || *c != '0';
-		if (significant && !point)
-			magnitude++;
-		else if (!significant && point)
-			magnitude--;
-		if (significant && !order && matched < sizeof(least) - 1)
-			order = (int)*c - (int)least[matched++];
-	}
-	if (!significant || magnitude < 309)
-		return false;
-	return magnitude > 309 || order > 0 || (order == 0 && matched == sizeof(least) - 1);
-}
-
-/* Bounded, so that it cannot overflow: beyond a thousand million it makes no difference. */
-static int64_t read_exponent(struct reader *r)
-{
-	bool negative = peek(r, 0) == '-';
-	int64_t exponent = 0;
-
-	if (negative || peek(r, 0) == '+')
-		r->at++;
-	if (!is_digit(peek(r, 0))) {
-		fail_at(r, r->at, "exponent needs a digit");
-		return 0;
-	}
-	for (; is_digit(peek(r, 0)); r->at++)
-		if (exponent < 1000000000)
-			exponent = exponent * 10 + (peek(r, 0) - '0');
-	return negative ? -exponent : exponent;
-}
-
-/* Numbers that are well-formed and too large are reported at their first byte. */
 static bool read_number(struct reader *r)
 {
-	size_t begin = r->at, digits, count;
-	bool negative = peek(r, 0) == '-', integer = true;
-	int64_t exponent = 0;
+	size_t digits, count;
 
-	if (negative)
-		r->at++;
+	r->at += peek(r, 0) == '-';
 	digits = r->at;
 	count = skip_digits(r);
 	if (count == 0)
@@ -226,23 +165,14 @@ static bool read_number(struct reader *r)
 	if (count > 1 && r->data[digits] == '0')
 		return fail_at(r, digits, "number with a leading zero");
 	if (peek(r, 0) == '.') {
-		integer = false;
 		r->at++;
 		if (skip_digits(r) == 0)
 			return fail_at(r, r->at, "number needs a digit after its point");
 	}
-	if (peek(r, 0) == 'e' || peek(r, 0) == 'E') {
-		integer = false;
-		r->at++;
-		exponent = read_exponent(r);
-		if (r->message)
-			return false;
-	}
-	if (integer && reaches(r->data + digits, count, negative ? "9223372036854775809" : "18446744073709551616"))
-		return fail_at(r, begin, "integer does not fit in 64 bits");
-	if (!integer && overflows_double(r, begin, exponent))
-		return fail_at(r, begin, "number is too large");
-	return true;
+	if (peek(r, 0) != 'e' && peek(r, 0) != 'E')
+		return true;
+	r->at += peek(r, 1) == '-' || peek(r, 1) == '+' ? 2 : 1;
+	return skip_digits(r) > 0 || fail_at(r, r->at, "exponent needs a digit");
 }
 
 static bool read_atom(struct reader *r, const char *name)

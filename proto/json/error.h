@@ -10,7 +10,7 @@
 /* 0 when the document is good JSON within our bounds; else -EINVAL, and error is filled in with the first fault. */
 int json_explain(struct slice document, struct json_error *error);
 
-/* Whether it is a number, all of it, and within the same bounds. */
+/* Whether it is a number, all of it. */
 bool json_is_number(struct slice number);
 
 #endif

@@ -318,26 +318,17 @@ struct slice json_string(const struct json_parser *p, json_ref value)
 	return n->escaped ? string_at(p, n->token) : unquoted(raw_at(p, n->token, n->end));
 }
 
-/* Its digits' value, which 64 bits hold. */
-static uint64_t read_magnitude(struct slice integer)
-{
-	uint64_t magnitude = 0;
-
-	for (size_t i = integer.data[0] == '-'; i < integer.size; i++)
-		magnitude = magnitude * 10 + (uint64_t)(integer.data[i] - '0');
-	return magnitude;
-}
-
 static bool read_integer(struct slice text, int64_t *integer)
 {
-	uint64_t magnitude = read_magnitude(text);
+	enum { DIGITS_MAX = 19 }; /* 64 bits hold any such number */
+	bool negative = text.data[0] == '-';
+	uint64_t magnitude = 0;
 
-	if (text.data[0] == '-')
-		*integer = (int64_t)(0 - magnitude);
-	else if (magnitude <= INT64_MAX)
-		*integer = (int64_t)magnitude;
-	else
+	for (size_t i = negative; i < text.size; i++)
+		magnitude = magnitude * 10 + (uint64_t)(text.data[i] - '0');
+	if (text.size - negative > DIGITS_MAX || magnitude > (uint64_t)INT64_MAX + negative)
 		return false;
+	*integer = (int64_t)(negative ? 0 - magnitude : magnitude);
 	return true;
 }
 
@@ -362,22 +353,16 @@ bool json_integer(const struct json_parser *p, json_ref value, int64_t *integer)
 
 bool json_number(const struct json_parser *p, json_ref value, double *number)
 {
-	struct slice text;
+	enum json_type type = json_type(p, value);
+	int64_t integer;
 
-	switch (json_type(p, value)) {
-	case JSON_INTEGER:
-		text = json_raw(p, value);
-		if (text.data[0] == '-')
-			*number = (double)(int64_t)(0 - read_magnitude(text));
-		else
-			*number = (double)read_magnitude(text);
-		return true;
-	case JSON_NUMBER:
+	if (type == JSON_INTEGER && read_integer(json_raw(p, value), &integer))
+		*number = (double)integer;
+	else if (type == JSON_INTEGER || type == JSON_NUMBER)
 		*number = json_engine_double(json_raw(p, value));
-		return true;
-	default:
+	else
 		return false;
-	}
+	return true;
 }
 
 /* ---- containers ---- */

@@ -9,6 +9,7 @@
 #include "proto/json/view.h"
 
 #include <errno.h>
+#include <float.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -175,6 +176,29 @@ static void escaped_texts_lie_apart(void **state)
 	json_parser_close(p);
 }
 
+static void numbers_of_any_size_are_read(void **state)
+{
+	static const struct {
+		const char *text;
+		double value;
+	} table[] = {{"-9223372036854776000", -0x1p63}, {"18446744073709551617", 0x1p64},
+		{"100000000000000000000000000", 1e26}, {"1e999", DBL_MAX}, {"-1.8E+308", -DBL_MAX},
+		{"0.00018e312", DBL_MAX}, {"1000e-999", 0}, {"0e999", 0}};
+	struct json_parser *p = open_parser();
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		struct slice document = padded(slice_of_string(table[i].text));
+		struct json_error error;
+		double number;
+
+		assert_int_equal(json_parse(p, document, &error), 0);
+		assert_true(json_number(p, 0, &number) && number == table[i].value);
+		free((void *)(uintptr_t)document.data);
+	}
+	json_parser_close(p);
+}
+
 static void integers_are_whole_and_fit(void **state)
 {
 	static const struct {
@@ -195,6 +219,10 @@ static void integers_are_whole_and_fit(void **state)
 		{"-9223372036854775808.0", true, INT64_MIN},
 		{"0.5", false, 0},
 		{"1e300", false, 0},
+		{"-9223372036854775809", false, 0},
+		{"18446744073709551617", false, 0},
+		{"-18446744073709551617", false, 0},
+		{"1e999", false, 0},
 		{"\"1\"", false, 0},
 		{"true", false, 0},
 		{"null", false, 0},
@@ -254,12 +282,6 @@ static void faults_are_located(void **state)
 		FAULT("[1e]", 3, "exponent needs a digit"),
 		FAULT("[1e+]", 4, "exponent needs a digit"),
 		FAULT("[+1]", 1, "expected a value"),
-		FAULT("[0, 18446744073709551616]", 4, "integer does not fit in 64 bits"),
-		FAULT("[-9223372036854775809]", 1, "integer does not fit in 64 bits"),
-		FAULT("[100000000000000000000000000]", 1, "integer does not fit in 64 bits"),
-		FAULT("{\"a\": 1e999}", 6, "number is too large"),
-		FAULT("[-1.8e308]", 1, "number is too large"),
-		FAULT("[0.00018e312]", 1, "number is too large"),
 		FAULT("[\"a]", 1, "string is not closed"),
 		FAULT("[\"a\\\"]", 1, "string is not closed"),
 		FAULT("[\"a\nb\"]", 3, "control character in a string: it must be escaped"),
@@ -572,6 +594,7 @@ int main(void)
 		cmocka_unit_test(values_know_their_bytes),
 		cmocka_unit_test(members_are_found_by_unescaped_key),
 		cmocka_unit_test(escaped_texts_lie_apart),
+		cmocka_unit_test(numbers_of_any_size_are_read),
 		cmocka_unit_test(integers_are_whole_and_fit),
 		cmocka_unit_test(faults_are_located),
 		cmocka_unit_test(depth_and_size_are_bounded),
